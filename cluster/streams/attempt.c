@@ -77,7 +77,7 @@ int attempt_conflict(struct attempt *a, enum replay replay, struct error *e)
                      replay == REPLAY_NO_ANSWER ? STREAM_ANSWER_NOT_KEPT : STREAM_NUMBER_USED);
 }
 
-/* RET_RESULT stays empty if there is no row, or no table yet. */
+/* Extracts the stored answer. RET_RESULT stays empty if there is no row, or no table yet. */
 static int read_kept(struct attempt *a, const struct replica_answer *answer, struct cursor *ret_result,
                      struct error *e)
 {
@@ -187,7 +187,7 @@ static void take_key(struct attempt *a, uint32_t step)
     struct error e;
 
     command_put_key(&a->command, &key);
-    command_add_sender(&a->command, "", 0); /* it has no row in the audit */
+    command_add_sender(&a->command, "", 0); /* an empty sender keeps it out of the audit */
     if (buf_check(&a->command, "the command", &e)) {
         a->recalled(a, NULL, &e);
         return;

@@ -14,7 +14,7 @@ static struct commit *commit_at(struct list *link)
     return CONTAINER_OF(link, struct commit, link);
 }
 
-/* Those that were refused come first. NULL: none waits. */
+/* Refused COMMITs come first. Returns NULL if no COMMIT is waiting. */
 static struct commit *take_next(struct commits *cs)
 {
     struct list *link = list_empty(&cs->refused) ? list_pop(&cs->waiting) : list_pop(&cs->refused);
@@ -22,24 +22,25 @@ static struct commit *take_next(struct commits *cs)
     if (link == NULL) {
         return NULL;
     }
-    commit_at(link)->waits = false;
+    commit_at(link)->is_waiting = false;
     return commit_at(link);
 }
 
-static bool any_waits(const struct commits *cs)
+static bool has_waiting(const struct commits *cs)
 {
     return !list_empty(&cs->waiting) || !list_empty(&cs->refused);
 }
 
 static void queue_commit(struct commit *c, struct list *queue)
 {
-    c->waits = true;
+    assert(!c->is_waiting);
+    c->is_waiting = true;
     list_push(queue, &c->link);
 }
 
-static void tell_check(struct commits *cs, struct commit *c, enum open_transaction_check check)
+static void complete_check(struct commits *cs, struct commit *c, enum open_transaction_check check)
 {
-    cs->flying += check == CHECK_PASSED;
+    cs->pending += check == CHECK_PASSED;
     cs->keeps_turn = cs->keeps_turn || (check == CHECK_PASSED && c->was_refused);
     c->checked(c, check);
 }
@@ -49,7 +50,7 @@ static void tell_check(struct commits *cs, struct commit *c, enum open_transacti
 static void check_on_thread(struct env_work *work)
 {
     struct commits *cs = CONTAINER_OF(work, struct commits, work);
-    bool has_failed = !head_enter(cs->head, cs->begins_anew) && cs->begins_anew;
+    bool has_failed = !head_enter(cs->head, cs->resets_head) && cs->resets_head;
 
     LIST_EACH (&cs->checking, link) {
         struct commit *c = commit_at(link);
@@ -59,13 +60,14 @@ static void check_on_thread(struct env_work *work)
     head_leave(cs->head);
 }
 
-/* Single writes go behind the COMMITs that are on their way. An exclusive transaction waits until those have
- * landed. */
-static void give_up_turn(struct commits *cs)
+/* Single writes may follow the pending COMMITs into the log. An exclusive transaction waits until those
+ * COMMITs have ended. */
+static void release_turn(struct commits *cs)
 {
+    assert(cs->has_turn);
     cs->has_turn = cs->head_is_open = false;
-    turn_let_writes_pass(cs->context->turn, cs->flying);
-    if (cs->flying > 0) {
+    turn_let_writes_pass(cs->context->turn, cs->pending);
+    if (cs->pending > 0) {
         turn_share(cs->context->turn, &cs->writes);
     }
     turn_leave(cs->context->turn, &cs->turn);
@@ -76,6 +78,7 @@ static void round_done(struct env_work *work)
     struct commits *cs = CONTAINER_OF(work, struct commits, work);
     struct list *link;
 
+    assert(cs->is_checking);
     while ((link = list_pop(&cs->checking)) != NULL) {
         struct commit *c = commit_at(link);
 
@@ -83,35 +86,37 @@ static void round_done(struct env_work *work)
             cs->head_is_open = false;
             queue_commit(c, &cs->refused);
         } else {
-            tell_check(cs, c, c->check);
+            complete_check(cs, c, c->check);
         }
     }
     cs->is_checking = false;
     if (turn_waiting(cs->context->turn) > 0 && !cs->keeps_turn) {
-        give_up_turn(cs);
+        release_turn(cs);
     }
     poll_commits(cs);
 }
 
-/* A COMMIT that is alone needs no check if nothing was applied since its snapshot. */
+/* A single COMMIT needs no check if nothing was applied since its snapshot. */
 static void start_round(struct commits *cs)
 {
     struct commit *c = take_next(cs);
 
-    if (cs->flying == 0 && !any_waits(cs) &&
+    assert(cs->has_turn);
+    assert(!cs->is_checking);
+    if (cs->pending == 0 && !has_waiting(cs) &&
         open_transaction_is_current(c->open, applier_position(cs->context->applier)->index)) {
         cs->head_is_open = false;
-        tell_check(cs, c, CHECK_PASSED);
+        complete_check(cs, c, CHECK_PASSED);
         return;
     }
     if (cs->head == NULL && (cs->head = head_new(store_transactions(cs->context->store))) == NULL) {
-        tell_check(cs, c, CHECK_FAILED);
+        complete_check(cs, c, CHECK_FAILED);
         return;
     }
     for (unsigned count = 1; c != NULL; c = count++ < ROUND_MAX ? take_next(cs) : NULL) {
         list_push(&cs->checking, &c->link);
     }
-    cs->begins_anew = cs->flying == 0;
+    cs->resets_head = cs->pending == 0;
     cs->is_checking = cs->head_is_open = true;
     cs->work = (struct env_work){
         .run = check_on_thread, .done = round_done, .thread = ENV_TRANSACTION, .is_urgent = true};
@@ -120,7 +125,8 @@ static void start_round(struct commits *cs)
 
 /* ---- the turn ---- */
 
-/* False: nothing more can be done now. IS_NEW: the turn has just come, so others may wait. */
+/* Returns false if nothing more can be done now. IS_NEW is true if the turn was just granted: a round then
+ * starts even if others are waiting. */
 static bool take_step(struct commits *cs, bool is_new)
 {
     struct turn *turn = cs->context->turn;
@@ -128,11 +134,11 @@ static bool take_step(struct commits *cs, bool is_new)
     if (cs->is_checking) {
         return false;
     }
-    if (cs->flying == 0) {
+    if (cs->pending == 0) {
         cs->keeps_turn = false;
         turn_leave(turn, &cs->writes);
     }
-    if (!cs->has_turn && !any_waits(cs)) {
+    if (!cs->has_turn && !has_waiting(cs)) {
         turn_leave(turn, &cs->turn);
         return false;
     }
@@ -141,11 +147,11 @@ static bool take_step(struct commits *cs, bool is_new)
         return cs->has_turn;
     }
     bool others_wait = !is_new && turn_waiting(turn) > 0;
-    if ((others_wait && !cs->keeps_turn) || (cs->flying == 0 && !any_waits(cs))) {
-        give_up_turn(cs);
+    if ((others_wait && !cs->keeps_turn) || (cs->pending == 0 && !has_waiting(cs))) {
+        release_turn(cs);
         return true;
     }
-    if (others_wait || !any_waits(cs) || (cs->flying > 0 && !cs->head_is_open)) {
+    if (others_wait || !has_waiting(cs) || (cs->pending > 0 && !cs->head_is_open)) {
         return false;
     }
     start_round(cs);
@@ -175,7 +181,7 @@ static void on_turn(struct turn_ticket *ticket, bool has)
 
     cs->has_turn = has;
     while (!has && (c = take_next(cs)) != NULL) {
-        tell_check(cs, c, CHECK_LATER);
+        complete_check(cs, c, CHECK_LATER);
     }
     run_steps(cs, true);
 }
@@ -190,10 +196,10 @@ void commits_check(struct commits *cs, struct commit *c)
 
 bool commits_withdraw(struct commits *cs, struct commit *c)
 {
-    if (!c->waits) {
+    if (!c->is_waiting) {
         return false;
     }
-    c->waits = false;
+    c->is_waiting = false;
     list_remove(&c->link);
     poll_commits(cs);
     return true;
@@ -201,8 +207,8 @@ bool commits_withdraw(struct commits *cs, struct commit *c)
 
 void commits_landed(struct commits *cs, struct commit *c, bool done, bool again)
 {
-    assert(cs->flying > 0);
-    cs->flying--;
+    assert(cs->pending > 0);
+    cs->pending--;
     cs->head_is_open = cs->head_is_open && done;
     if (again) {
         c->was_refused = true;

@@ -1,6 +1,6 @@
-/* conflicts: the statements whose answers had changed when their concurrent transactions were checked, for
- * the status and the metrics. Statements that differ only in their values are one entry, and values are not
- * kept.
+/* conflicts: records, for the status and the metrics, the statements whose results had changed when their
+ * concurrent transactions were checked. Statements that differ only in their values share an entry, and
+ * values are not stored.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_STREAMS_CONFLICTS_H
@@ -12,15 +12,15 @@
 enum { CONFLICTS_MAX = 16, CONFLICT_SQL_MAX = 200 };
 
 struct conflict {
-    char sql[CONFLICT_SQL_MAX]; /* a longer one ends with ... */
+    char sql[CONFLICT_SQL_MAX]; /* a longer text is cut, and ends with ... */
     uint64_t count;
     uint64_t last_ms; /* Unix time */
 };
 
-/* Memory of the owner; zeros at first. */
+/* The owner provides the memory, which starts zeroed. */
 struct conflicts {
-    struct metrics *metrics; /* to be set, and kept; NULL: there are no series */
-    unsigned count;          /* to be read, as is the next */
+    struct metrics *metrics; /* set by the owner, and kept; NULL: no series are registered */
+    unsigned count;          /* read-only, like STATEMENT */
     struct conflict statement[CONFLICTS_MAX];
 
     /* Private. */
@@ -28,10 +28,11 @@ struct conflicts {
     struct buf labels[CONFLICTS_MAX];
 };
 
-/* In place of the oldest entry if there is no room. SQL may be empty: it is not known. Returns the text of
- * the entry, borrowed until the next call. */
+/* Replaces the oldest entry if the table is full. SQL is empty if the statement is not known. Returns the
+ * text of the entry, borrowed until the next call. */
 const char *conflicts_add(struct conflicts *c, struct cursor sql, uint64_t wall_ms);
-/* Does not touch the registry, which may be gone, and must not be rendered again. */
+/* Does not touch the metrics registry, which may already be freed. The registry must not be rendered
+ * again. */
 void conflicts_close(struct conflicts *c);
 
 #endif

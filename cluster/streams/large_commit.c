@@ -1,5 +1,6 @@
 #include "cluster/streams/large_commit.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "cluster/requests/requests.h"
@@ -39,6 +40,7 @@ static void submit_last_step(struct replica_request *whole, struct replica_reque
     struct batcher_answer refused = {.error = not_leader};
     struct command decoded;
 
+    assert(l->last_step == NULL);
     l->last_step = step;
     l->run = (struct trials_command){.bytes = step->command,
                                      .len = step->len,
@@ -56,13 +58,13 @@ static void submit_last_step(struct replica_request *whole, struct replica_reque
 static void on_done(struct replica_request *whole, const struct replica_answer *answer)
 {
     const struct large_commit *l = CONTAINER_OF(whole, struct large_commit, whole);
-    struct batcher_answer told = {
+    struct batcher_answer reply = {
         .error = answer->error, .result = answer->result, .len = answer->len, .index = answer->index};
 
     if (l->last_step == NULL && !is_in_its_term(l)) {
-        told.error = not_leader;
+        reply.error = not_leader;
     }
-    l->commit->done(l->commit, &told);
+    l->commit->done(l->commit, &reply);
 }
 
 int large_commit_send(struct context *context, struct trials_command *commit, uint64_t timeout_ms,

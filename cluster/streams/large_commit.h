@@ -1,5 +1,5 @@
-/* large_commit: the COMMIT of an exclusive transaction that is too large for one entry. It goes in parts
- * (cluster/requests/large.h), while its transaction keeps the turn.
+/* large_commit: sends the COMMIT of an exclusive transaction that is too large for one entry in parts
+ * (cluster/requests/large.h). The transaction keeps the turn meanwhile.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_STREAMS_LARGE_COMMIT_H
@@ -9,8 +9,8 @@
 
 struct large_commit;
 
-/* In place of trials_push() for COMMIT, whose DONE comes in the same way. TIMEOUT_MS: of each part. RET_LARGE
- * is the caller's to free(), in DONE or later. Errors: Q_NOMEM. */
+/* Replaces trials_push() for COMMIT, whose DONE is called in the same way. TIMEOUT_MS applies to each part.
+ * The caller must free() RET_LARGE, in DONE or later. Errors: Q_NOMEM. */
 int large_commit_send(struct context *context, struct trials_command *commit, uint64_t timeout_ms,
                       struct large_commit **ret_large, struct error *e);
 

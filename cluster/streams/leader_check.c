@@ -1,5 +1,7 @@
 #include "cluster/streams/leader_check.h"
 
+#include <assert.h>
+
 #include "cluster/requests/requests.h"
 #include "raft_glue/applier.h"
 
@@ -31,6 +33,7 @@ static void on_round(struct replica_request *request, const struct replica_answe
 {
     struct leader_check *l = CONTAINER_OF(request, struct leader_check, request);
 
+    assert(l->is_pending);
     l->is_pending = false;
     if (answer->error.code == Q_OK) {
         l->confirmed = l->begun;

@@ -1,5 +1,6 @@
 #include "cluster/streams/read_locks.h"
 
+#include <assert.h>
 #include <xxhash.h>
 
 #include "base/object.h"
@@ -8,7 +9,8 @@
 #include "storage/execute/row_ids.h"
 
 enum { CREDIT_FULL = 255, STEPS_LOOKED_AT = 64 };
-/* A rank credit above these counts the INSERTs without a rank until the table is locked no longer. */
+/* A rank credit above these values counts down the INSERTs without a rank until the table is no longer
+ * locked. */
 enum { RANKS_UNKNOWN, RANKS_NONE };
 
 void read_locks_init(struct read_locks *l)
@@ -18,7 +20,7 @@ void read_locks_init(struct read_locks *l)
 
 /* ---- which reads are locked ---- */
 
-/* A hash of the first name behind FROM, INTO or UPDATE, in any case of letters; 0: there is none. */
+/* A case-insensitive hash of the first name after FROM, INTO or UPDATE; 0 if there is none. */
 static uint32_t find_table(struct cursor sql)
 {
     const char *at = (const char *)sql.p, *end = (const char *)sql.end;
@@ -47,7 +49,7 @@ static bool counts_lower_rows(struct cursor sql)
     return false;
 }
 
-static bool sums_up(struct cursor sql)
+static bool has_aggregate(struct cursor sql)
 {
     const char *at = (const char *)sql.p, *end = (const char *)sql.end;
     struct token before = {.kind = TOKEN_OTHER}, t;
@@ -61,7 +63,7 @@ static bool sums_up(struct cursor sql)
     return false;
 }
 
-static bool returns_what_it_found(struct cursor sql)
+static bool has_returning(struct cursor sql)
 {
     const char *at = (const char *)sql.p;
 
@@ -81,9 +83,9 @@ static const struct text_habit *habit_of(struct read_locks *l, const struct step
         *habit = (struct text_habit){
             .text = text,
             .table = table,
-            .credit = step->kind == STEP_READ ? table != 0 : returns_what_it_found(sql),
+            .credit = step->kind == STEP_READ ? table != 0 : has_returning(sql),
             .inserts = token_first_is((const char *)sql.p, (const char *)sql.end, "insert replace"),
-            .sums = step->kind == STEP_READ && sums_up(sql),
+            .sums = step->kind == STEP_READ && has_aggregate(sql),
             .ranks = step->kind == STEP_READ && counts_lower_rows(sql)};
     }
     return habit;
@@ -158,6 +160,7 @@ static struct read_lock **place_of(struct read_locks *l, uint64_t key)
 
 static void unlock(struct read_locks *l, struct read_lock *lock)
 {
+    assert(lock->owner != NULL);
     *place_of(l, lock->key) = lock->next;
     lock->owner = NULL;
 }
@@ -183,19 +186,20 @@ static bool is_patient(const struct lock_owner *owner)
     return owner->waits_to_sum || (owner->waits_at != NULL && *owner->waits_at > RANKS_NONE);
 }
 
-static uint64_t all_ms(const struct lock_owner *owner)
+static uint64_t total_wait_ms(const struct lock_owner *owner)
 {
     return is_patient(owner) ? READ_LOCKS_PATIENT_ALL_MS : READ_LOCKS_ALL_MS;
 }
 
-/* OVERDUE: the holder that loses this lock, if it has it. False: OWNER waits. */
+/* OVERDUE is an idle holder that loses the lock if it has it. Returns false if OWNER must wait. */
 static bool take_lock(struct read_locks *l, struct lock_owner *owner, uint64_t key,
                       const struct lock_owner *overdue)
 {
     struct read_lock *held = *place_of(l, key);
 
+    assert(owner->waits_for == NULL);
     if (held != NULL && held->owner != overdue) {
-        if (waits_for(held->owner, owner) || owner->waited_ms >= all_ms(owner)) {
+        if (waits_for(held->owner, owner) || owner->waited_ms >= total_wait_ms(owner)) {
             return true;
         }
         owner->waits_for = held->owner;
@@ -218,14 +222,15 @@ bool read_locks_take(struct read_locks *l, struct lock_owner *owner, struct curs
     const struct lock_owner *overdue = owner->waits_for;
     uint64_t waited_ms = owner->since_ms != 0 ? now_ms + 1 - owner->since_ms : 0;
     uint64_t holder_ms = is_patient(owner) ? READ_LOCKS_PATIENT_HOLDER_MS : READ_LOCKS_HOLDER_MS;
-    bool sleeps = overdue != NULL && waited_ms >= holder_ms && now_ms - overdue->active_ms >= holder_ms;
+    bool is_holder_idle =
+        overdue != NULL && waited_ms >= holder_ms && now_ms - overdue->active_ms >= holder_ms;
     struct step step;
 
     owner->active_ms = now_ms;
-    if (overdue != NULL && !sleeps && owner->waited_ms + waited_ms < all_ms(owner)) {
+    if (overdue != NULL && !is_holder_idle && owner->waited_ms + waited_ms < total_wait_ms(owner)) {
         return false;
     }
-    overdue = sleeps ? overdue : NULL;
+    overdue = is_holder_idle ? overdue : NULL;
     stop_waiting(owner);
     owner->waited_ms += waited_ms;
     owner->since_ms = 0;

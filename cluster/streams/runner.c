@@ -3,14 +3,14 @@
 #include "cluster/requests/requests.h"
 #include "cluster/streams/skip_record.h"
 
-static void runner_go_on(struct runner *r);
+static void runner_continue(struct runner *r);
 
 static struct runner *runner_of(struct attempt *a)
 {
     return CONTAINER_OF(a, struct runner, part.attempt);
 }
 
-/* FAILED NULL: all steps have their outcomes. */
+/* FAILED is NULL if all steps have their outcomes. */
 static void runner_finish(struct runner *r, const struct error *failed)
 {
     struct attempt *a = &r->part.attempt;
@@ -31,9 +31,9 @@ static void runner_finish(struct runner *r, const struct error *failed)
     r->done(r, &answer);
 }
 
-/* ---- what a command has answered ---- */
+/* ---- the result of a command ---- */
 
-/* A command that is refused as a whole, and VACUUM, answer without a status. */
+/* Takes a result without a status: that of VACUUM, or of a command that was refused as a whole. */
 static void take_plain(struct stream_run *run, struct cursor body)
 {
     struct result_sql item;
@@ -47,8 +47,9 @@ static void take_plain(struct stream_run *run, struct cursor body)
     }
 }
 
-/* The steps end as if they had run one by one. FIRST is the result of the first statement; a failure behind
- * that of the last one is the COMMIT's. Returns whether it has committed. */
+/* Gives the steps of a batch the outcomes that they would have had one by one. FIRST is the result of the
+ * first statement. A failure after the last statement's result belongs to the COMMIT. Returns true if the
+ * batch has committed. */
 static bool take_batch(struct stream_run *run, const struct stream_result *first, struct cursor body)
 {
     struct stream_result result = *first;
@@ -62,7 +63,7 @@ static bool take_batch(struct stream_run *run, const struct stream_result *first
         stream_run_take(run, &result);
     } while (!failed && stream_result_next(&body, &result));
     if (failed) {
-        stream_run_next(run, &step); /* all are skipped up to the ROLLBACK */
+        stream_run_next(run, &step); /* skips all steps up to the ROLLBACK */
     }
     stream_run_end_transaction(run);
     stream_run_succeed(run);
@@ -93,10 +94,10 @@ static void runner_take(struct runner *r, const uint8_t *bytes, size_t n)
     a->may_have_written = a->may_have_written || (done && r->writes);
 }
 
-/* ---- writes that this attempt has gone past ---- */
+/* ---- writes that this attempt has passed over ---- */
 
-static void pass(struct runner *r, enum runner_passed kind, uint32_t step,
-                 const struct stream_run_mark *since)
+static void note_passed(struct runner *r, enum runner_passed kind, uint32_t step,
+                        const struct stream_run_mark *since)
 {
     if (r->passed.kind == PASSED_NONE && attempt_may_skip(&r->part.attempt)) {
         r->passed.kind = kind;
@@ -105,8 +106,9 @@ static void pass(struct runner *r, enum runner_passed kind, uint32_t step,
     }
 }
 
-/* The steps from SINCE on have ended without a look at their keys. */
-static void pass_skipped(struct runner *r, const struct stream_run_mark *since)
+/* The steps from SINCE on have ended without a lookup of their keys. Notes the first that could have
+ * written. */
+static void note_skipped(struct runner *r, const struct stream_run_mark *since)
 {
     const struct attempt *a = &r->part.attempt;
     struct cursor steps = since->left;
@@ -117,7 +119,7 @@ static void pass_skipped(struct runner *r, const struct stream_run_mark *since)
          i++) {
         if (step_may_write(&step) || step.kind == STEP_BEGIN || step.kind == STEP_BEGIN_READONLY ||
             step.kind == STEP_SAVEPOINT) {
-            pass(r, PASSED_STEP, i, since);
+            note_passed(r, PASSED_STEP, i, since);
             return;
         }
     }
@@ -138,7 +140,8 @@ static bool has_succeeded(struct cursor result)
     return item.item != RESULT_STATEMENT_ERROR;
 }
 
-/* Another attempt has the key of the write that was passed, with this RESULT. Errors: Q_CONFLICT. */
+/* Another attempt has taken the key of the write that was passed over, with this RESULT. Errors:
+ * Q_CONFLICT. */
 static int take_other_attempt(struct runner *r, struct cursor result, struct error *e)
 {
     struct attempt *a = &r->part.attempt;
@@ -173,18 +176,18 @@ static void on_key_settled(struct attempt *a, const struct cursor *result, const
     }
     if (own.phase == STREAM_OPEN && (failed != NULL || now->phase != STREAM_OPEN || now->term != own.term ||
                                      now->transaction != own.transaction)) {
-        transactions_break(a->context->transactions, a->order); /* its client does not hear of it */
+        transactions_break(a->context->transactions, a->order); /* the client will never learn of it */
     }
     r->may_differ = r->may_differ && r->passed.kind == PASSED_COMMAND;
     r->passed.kind = PASSED_NONE;
     if (failed != NULL) {
         runner_finish(r, failed);
     } else {
-        runner_go_on(r);
+        runner_continue(r);
     }
 }
 
-/* Most failures are kept with their key, but not that of OR ROLLBACK, nor a long one. */
+/* Most failures are stored with their key, but not a long one, nor that of OR ROLLBACK. */
 static void on_failure_recalled(struct attempt *a, const struct cursor *result, const struct error *failed)
 {
     struct runner *r = runner_of(a);
@@ -196,16 +199,16 @@ static void on_failure_recalled(struct attempt *a, const struct cursor *result, 
     }
 }
 
-/* The command had no key, or has run as a read, which looks for none. */
+/* The command had no key, or has run as a read, which does not look up its key. */
 static void after_read(struct runner *r)
 {
     const struct attempt *a = &r->part.attempt;
 
     if (a->run.number < a->summary.writes_before) {
-        pass_skipped(r, &r->sent);
+        note_skipped(r, &r->sent);
     }
     r->may_differ = true;
-    runner_go_on(r);
+    runner_continue(r);
 }
 
 static void take_answer(struct runner *r, const struct replica_answer *answer)
@@ -226,10 +229,10 @@ static void take_answer(struct runner *r, const struct replica_answer *answer)
                memchr(a->run.ends.data + r->sent.number, OUTCOME_FAILED, a->run.number - r->sent.number) !=
                    NULL &&
                attempt_may_skip(a)) {
-        pass(r, PASSED_COMMAND, r->sent.number, &r->sent);
+        note_passed(r, PASSED_COMMAND, r->sent.number, &r->sent);
         attempt_recall(a, r->sent.number, on_failure_recalled);
     } else {
-        runner_go_on(r);
+        runner_continue(r);
     }
 }
 
@@ -255,15 +258,15 @@ static void take_refusal(struct runner *r, const struct error *why)
     }
 }
 
-/* Whether it tells of the statement, and not of this node or the cluster. Of a read, Q_BUSY tells of the
+/* True if the error concerns the statement, and not this node or the cluster. For a read, Q_BUSY concerns the
  * node. */
-static bool is_of_step(const struct runner *r, enum error_code code)
+static bool is_step_error(const struct runner *r, enum error_code code)
 {
     return code == Q_SQL || code == Q_INVALID || code == Q_TOO_BIG || code == Q_NO_SPACE ||
            (code == Q_BUSY && r->writes);
 }
 
-/* A read that a stop has ended has that error as its result. */
+/* A read that was ended by the node's shutdown has that error in its result. */
 static struct error error_of(const struct runner *r, const struct replica_answer *answer)
 {
     struct cursor body;
@@ -288,11 +291,11 @@ static void on_answer(struct replica_request *request, const struct replica_answ
         take_answer(r, answer);
     } else if (e.code == Q_UNKNOWN && !context_ends(a->context) &&
                env_now_ms(a->context->env) < r->deadline_ms) {
-        runner_submit(r); /* its key tells */
+        runner_submit(r); /* its key makes a repeat safe */
     } else if (answer->replay != REPLAY_NONE) {
         attempt_conflict(a, answer->replay, &e);
         runner_finish(r, &e);
-    } else if (r->unknown || !is_of_step(r, e.code)) {
+    } else if (r->unknown || !is_step_error(r, e.code)) {
         a->may_have_written = a->may_have_written || r->unknown;
         runner_finish(r, &e);
     } else {
@@ -318,7 +321,7 @@ static void runner_submit(struct runner *r)
     requests_submit(a->context->requests, &a->request);
 }
 
-/* Sends COUNT statements, which begin at STEPS, as one command. READS: it may not write. */
+/* Sends COUNT statements, which begin at STEPS, as one command. READS is true if it must not write. */
 static void send_steps(struct runner *r, struct cursor steps, uint32_t count, bool reads)
 {
     struct attempt *a = &r->part.attempt;
@@ -346,7 +349,7 @@ static void send_steps(struct runner *r, struct cursor steps, uint32_t count, bo
         runner_finish(r, &e);
         return;
     }
-    surely_writes = surely_writes && r->writes; /* then no reader has to compile it first */
+    surely_writes = surely_writes && r->writes; /* saves compiling it on a reader first */
     a->request = (struct replica_request){
         .command = a->command.data,
         .len = a->command.len,
@@ -360,8 +363,8 @@ static void send_steps(struct runner *r, struct cursor steps, uint32_t count, bo
     runner_submit(r);
 }
 
-/* PART has not committed. Returns whether another attempt could commit it, or could write behind it where
- * this one does not, or the reverse. */
+/* PART has not committed. Returns true if another attempt could commit it, or if the attempts could differ in
+ * the writes after it. */
 static bool needs_key(const struct transaction_part *part)
 {
     const struct attempt *a = &part->attempt;
@@ -388,14 +391,14 @@ static void on_part_done(struct transaction_part *part, const struct error *fail
     if (!part->has_key) {
         r->may_differ = false; /* the key settles all steps so far, or no write is left */
         if (needs_key(part)) {
-            pass(r, PASSED_TRANSACTION, part->key_step, &part->start);
+            note_passed(r, PASSED_TRANSACTION, part->key_step, &part->start);
         }
     }
-    runner_go_on(r);
+    runner_continue(r);
 }
 
-/* The stream is OPEN here only if its steps have ended. */
-static void runner_go_on(struct runner *r)
+/* The stream is OPEN here only if all steps of the request have ended. */
+static void runner_continue(struct runner *r)
 {
     struct attempt *a = &r->part.attempt;
     const struct stream_run_mark before = stream_run_mark(&a->run);
@@ -403,7 +406,7 @@ static void runner_go_on(struct runner *r)
     bool more = r->passed.kind != PASSED_TRANSACTION && a->run.stream.phase != STREAM_OPEN &&
                 stream_run_next(&a->run, &step);
 
-    pass_skipped(r, &before);
+    note_skipped(r, &before);
     if (r->passed.kind != PASSED_NONE && (!more || step.kind != STEP_READ) &&
         stream_run_check(&a->run, NULL) == 0) {
         attempt_skip(a, r->passed.step, &r->passed.since, on_key_settled);
@@ -437,8 +440,8 @@ void runner_start(struct runner *r)
         transactions_break(a->context->transactions, a->order);
     }
     if (a->run.stream.phase == STREAM_OPEN) {
-        transactions_run(a->context->transactions, &r->part); /* also without steps: it counts the requests */
+        transactions_run(a->context->transactions, &r->part); /* even without steps, to count the request */
     } else {
-        runner_go_on(r);
+        runner_continue(r);
     }
 }

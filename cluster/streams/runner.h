@@ -1,11 +1,14 @@
-/* runner: runs the steps of one attempt at a request, on this node. A step outside of a transaction is a
- * request like any other (requests.h), and so is a whole batch (steps.h); the others go to transactions.h,
- * which works only at the leader.
+/* runner: runs the steps of one attempt at a request, on this node. A step outside of a transaction is an
+ * ordinary request (requests.h), and so is a whole batch (steps.h). The other steps go to transactions.h,
+ * which works only on the leader.
  *
- * Attempts at one request can take different ways, because reads run again and a BEGIN or a write may be
- * refused. So an attempt that has gone past a write which another one could do takes the key of that write
- * (attempt_skip()), before it writes anything else and before it answers. One key is enough for all writes
- * that it has passed since: another attempt comes to the first of them first.
+ * Attempts at one request can take different paths, because reads run again, and a BEGIN or a write may be
+ * refused. So an attempt that has passed over a write which another attempt could do takes the key of that
+ * write (attempt_skip()), before it writes anything else and before it answers. Otherwise:
+ * 1. An attempt skips a write, and tells the client that the write was not done.
+ * 2. An earlier attempt at the same request, which was delayed, does the write.
+ *
+ * The key of the first such write covers all later ones, because another attempt reaches it first.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_STREAMS_RUNNER_H
@@ -13,35 +16,35 @@
 
 #include "cluster/streams/transactions.h"
 
-/* How an attempt has gone past a write. */
+/* Why an attempt has passed over a write. */
 enum runner_passed {
     PASSED_NONE,
-    PASSED_STEP,        /* it was skipped */
-    PASSED_COMMAND,     /* it was refused, or has failed */
+    PASSED_STEP,        /* the step was skipped */
+    PASSED_COMMAND,     /* the command was refused, or has failed */
     PASSED_TRANSACTION, /* its transaction has not committed */
 };
 
-/* The caller embeds it, fills the first part, and initializes the attempt. */
+/* The caller embeds a runner, fills the first part, and initializes the attempt. */
 struct runner {
     struct transaction_part part;
     struct result_spill *spill; /* NULL: none */
-    /* Once; it may come inside runner_start(). The runner may be closed and freed in it. */
+    /* Called once, possibly inside runner_start(). It may close and free the runner. */
     void (*done)(struct runner *, const struct stream_answer *);
-    /* Optional: as that of a request. */
+    /* Optional: see struct replica_request. */
     bool (*abandoned)(const struct runner *);
 
     /* Private. */
-    uint32_t batch; /* statements of the command that is under way, if it is a batch */
-    bool writes;    /* that command has a key */
-    bool unknown;   /* and may have been done before */
+    uint32_t batch; /* the number of statements if the command in progress is a batch, else 0 */
+    bool writes;    /* true if that command has a key */
+    bool unknown;   /* true if an earlier submission of it has an unknown outcome */
     uint64_t deadline_ms;
-    struct stream_run_mark sent; /* before that command */
-    bool may_differ;             /* a step so far may end in another way in another attempt */
+    struct stream_run_mark sent; /* the state of the run before that command */
+    bool may_differ;             /* true if a step so far may end differently in another attempt */
     struct {
         enum runner_passed kind;
-        uint32_t step; /* of its key */
+        uint32_t step; /* the step of the write's key */
         struct stream_run_mark since;
-    } passed; /* the first write that was passed, while its key is not taken */
+    } passed; /* the first write that was passed over, until its key is taken */
 };
 
 void runner_start(struct runner *r);

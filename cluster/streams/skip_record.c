@@ -4,7 +4,7 @@
 
 #include "storage/execute/idempotency.h"
 
-enum { OUTCOMES_MAX = IDEMPOTENCY_ANSWER_MAX - 256 }; /* the rest of the result has room beside them */
+enum { OUTCOMES_MAX = IDEMPOTENCY_ANSWER_MAX - 256 }; /* leaves room for the rest of the result */
 
 static struct cursor outcomes_from(const struct stream_run *run, size_t at)
 {
@@ -12,7 +12,7 @@ static struct cursor outcomes_from(const struct stream_run *run, size_t at)
                                   : cursor_of("", 0);
 }
 
-/* Rows in a spill are in a file of this node. */
+/* Spilled rows cannot be kept, because they are in a file of this node. */
 static bool can_keep(struct cursor outcomes)
 {
     bool can = cursor_left(&outcomes) <= OUTCOMES_MAX;
@@ -30,13 +30,19 @@ static uint64_t hash_of_ends(const struct stream_run *run, uint32_t count)
     return count > 0 ? XXH3_64bits(run->ends.data, count) : 0;
 }
 
+/* The earliest of the start, SINCE and the end of RUN from which the outcomes can be kept. */
+static struct stream_run_mark first_kept(const struct stream_run *run, const struct stream_run_mark *since)
+{
+    if (can_keep(outcomes_from(run, 0))) {
+        return (struct stream_run_mark){.number = 0};
+    }
+    return can_keep(outcomes_from(run, since->bytes)) ? *since : stream_run_mark(run);
+}
+
 void skip_record_put(struct buf *command, const struct stream_run *run, const struct stream_run_mark *since)
 {
     static const char sql[] = "SELECT ?";
-    const struct stream_run_mark from = can_keep(outcomes_from(run, 0))
-                                            ? (struct stream_run_mark){.number = 0}
-                                        : can_keep(outcomes_from(run, since->bytes)) ? *since
-                                                                                     : stream_run_mark(run);
+    const struct stream_run_mark from = first_kept(run, since);
     const struct cursor outcomes = outcomes_from(run, from.bytes);
     struct buf record = {.max = SIZE_MAX};
 
@@ -74,7 +80,7 @@ bool skip_record_find(struct cursor result, struct cursor *ret_record)
     return true;
 }
 
-/* Where RUN was before step NUMBER, but for its stream. */
+/* The mark of RUN before step NUMBER, without its stream. */
 static struct stream_run_mark mark_at(const struct stream_run *run, struct cursor steps, uint32_t number)
 {
     struct cursor outcomes = outcomes_from(run, 0);
@@ -89,7 +95,7 @@ static struct stream_run_mark mark_at(const struct stream_run *run, struct curso
         .left = steps, .number = number, .bytes = run->outcomes.len - cursor_left(&outcomes)};
 }
 
-/* Whether each outcome has a step, and a stream that stays open has no further steps. */
+/* True if each outcome has a step, and a stream that stays open has no further steps. */
 static bool fits_steps(struct cursor outcomes, const struct stream_run_mark *mark)
 {
     struct cursor steps = mark->left;

@@ -1,11 +1,11 @@
-/* skip_record: an attempt has gone past a write without doing it. The record takes the key of that write, so
- * no other attempt can do it, and gives the others the outcomes of this one.
+/* skip_record: records that an attempt has skipped a write. The record takes the key of that write, so no
+ * other attempt can do the write, and it gives the other attempts the outcomes of this one.
  *
- * It is the result of a command that selects it as a BLOB. That command has no COMMAND_STREAM, so no step can
- * have such a result. Only with ABILITY_KEPT_FAILURES: older nodes would take it for a write that was done.
+ * The record is the result of a command that selects it as a BLOB. That command has no COMMAND_STREAM, so no
+ * step can have such a result. It needs ABILITY_KEPT_FAILURES: older nodes would mistake it for a done write.
  *
  * Format, little-endian:
- *     u32 from            the first step whose outcome it has: 0, unless the outcomes before are too long
+ *     u32 from            the first step with an outcome here: 0, unless the earlier outcomes are too long
  *     u64 ends            XXH3-64 of the enum outcome_end of the steps before FROM
  *     the stream          after its last outcome (storage/command/stream.h)
  *     the outcomes        until the end (storage/command/outcome.h) */
@@ -14,12 +14,12 @@
 
 #include "storage/engine/stream_run.h"
 
-/* Makes the command, without its key, for RUN as it is now. The write lies at or behind SINCE. */
+/* Encodes the command, without its key, for the current state of RUN. The write is at or after SINCE. */
 void skip_record_put(struct buf *command, const struct stream_run *run, const struct stream_run_mark *since);
-/* False: RESULT is not that of such a command. RET_RECORD is borrowed from it. */
+/* Returns false if RESULT is not that of such a command. RET_RECORD is borrowed from RESULT. */
 bool skip_record_find(struct cursor result, struct cursor *ret_record);
-/* RUN, of these STEPS, becomes what the attempt of RECORD was. False, and RUN stays as it is: a step whose
- * outcome RECORD does not have has ended in another way, or has not run. */
+/* Gives RUN, which runs STEPS, the state of the attempt that made RECORD. Returns false, and leaves RUN
+ * unchanged, if a step whose outcome is not in RECORD has ended differently or has not run. */
 bool skip_record_take(struct cursor record, struct cursor steps, struct stream_run *run);
 
 #endif

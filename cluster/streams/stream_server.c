@@ -1,5 +1,6 @@
 #include "cluster/streams/stream_server.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <xxhash.h>
 
@@ -8,7 +9,7 @@
 enum {
     RUNS_MAX = 4096,
     ANSWERS_MAX = 1024,
-    ANSWER_BYTES_MAX = 64 * 1024 * 1024, /* of all that are kept */
+    ANSWER_BYTES_MAX = 64 * 1024 * 1024, /* for all kept answers together */
 };
 
 /* One request, while it runs and afterwards. */
@@ -18,9 +19,9 @@ struct served {
     uint8_t id[STREAM_ID_BYTES];
     uint64_t account, request, hash;
 
-    struct run *run; /* NULL: it is answered */
-    bool is_kept;    /* among the answered ones */
-    bool is_void;    /* no repeat finds it: it has failed, or a later request of its stream has come */
+    struct run *run; /* NULL once the request is answered */
+    bool is_kept;    /* true if it is in the list of answered requests */
+    bool is_void;    /* true if repeats ignore it: it has failed, or its stream has sent a later request */
     struct list waiters;
     struct buf answer;
     uint64_t index;
@@ -30,7 +31,7 @@ struct run {
     struct runner runner;
     struct served *served;
     struct stream_request_body order;
-    uint8_t bytes[]; /* of ORDER */
+    uint8_t bytes[]; /* ORDER points into these */
 };
 
 struct forwarded_stream {
@@ -60,16 +61,21 @@ static void stream_server_forget(struct served *served)
 
 static void forget_answer(struct served *served)
 {
+    assert(served->is_kept);
+    assert(served->owner->answers > 0);
     served->owner->answers--;
     served->owner->answer_bytes -= served->answer.cap;
     stream_server_forget(served);
 }
 
-/* The oldest go first. That of an open transaction is nowhere else, so only its bytes can make it go. */
+/* Evicts the oldest answers first. An answer of an open transaction is stored nowhere else, so only the limit
+ * on bytes evicts it. */
 static void keep_answer(struct served *served)
 {
     struct stream_server *s = served->owner;
 
+    assert(served->run == NULL);
+    assert(!served->is_kept);
     served->is_kept = true;
     list_push(&s->answered, &served->link);
     s->answers++;
@@ -95,6 +101,7 @@ static void on_run(struct runner *runner, const struct stream_answer *answer)
     struct rpc_reply reply;
     struct list *link;
 
+    assert(served->owner->runs > 0);
     stream_answer_put(answer, &served->answer, &reply);
     served->index = reply.index;
     served->is_void = served->is_void || reply.error.code != Q_OK;
@@ -125,6 +132,15 @@ static void wait_for(struct served *served, struct stream_waiter *waiter)
     list_push(&served->waiters, &waiter->link);
 }
 
+/* Copies BYTES into RUN, decodes them, and checks the steps. */
+static int decode_request(struct run *run, struct cursor bytes, struct steps_summary *ret_summary,
+                          struct error *e)
+{
+    memcpy(run->bytes, bytes.p, cursor_left(&bytes));
+    TRY(stream_request_body_get(cursor_of(run->bytes, cursor_left(&bytes)), &run->order, e));
+    return steps_check(run->order.steps, ret_summary, e);
+}
+
 static int stream_server_start(struct stream_server *s, struct cursor bytes, uint64_t hash,
                                struct stream_waiter *waiter, struct error *e)
 {
@@ -132,19 +148,19 @@ static int stream_server_start(struct stream_server *s, struct cursor bytes, uin
     struct served *served = calloc(1, sizeof *served);
     struct run *run = calloc(1, sizeof *run + cursor_left(&bytes));
     struct steps_summary summary;
-    int rc = served != NULL && run != NULL ? 0 : Q_NOMEM;
 
-    if (rc == 0) {
-        memcpy(run->bytes, bytes.p, cursor_left(&bytes));
-        rc = stream_request_body_get(cursor_of(run->bytes, cursor_left(&bytes)), &run->order, e);
-    } else {
-        error_set(e, Q_NOMEM, "out of memory for a request");
-    }
-    if (rc != 0 || steps_check(run->order.steps, &summary, e) != 0) {
+    if (served == NULL || run == NULL) {
         free(served);
         free(run);
-        return (int)e->code;
+        return error_set(e, Q_NOMEM, "out of memory for a request");
     }
+    int rv = decode_request(run, bytes, &summary, e);
+    if (rv != 0) {
+        free(served);
+        free(run);
+        return rv;
+    }
+    assert(s->runs < RUNS_MAX);
     *served = (struct served){.owner = s,
                               .account = run->order.account,
                               .request = run->order.stream.request,
@@ -166,7 +182,7 @@ static int stream_server_start(struct stream_server *s, struct cursor bytes, uin
     return 0;
 }
 
-/* The newest one of the stream of ORDER; NULL: there is none. */
+/* The newest request of ORDER's stream, or NULL. */
 static struct served *stream_server_find(const struct stream_server *s,
                                          const struct stream_request_body *order)
 {
@@ -200,7 +216,7 @@ static int ask_stream_server(struct stream_server *s, struct cursor bytes, struc
         return 0;
     }
     if (last != NULL && last->request >= order.stream.request) {
-        if (last->request == order.stream.request) { /* its client does not know what that one did */
+        if (last->request == order.stream.request) { /* the client does not know what LAST did */
             transactions_break(s->context->transactions, &order);
         }
         return error_set(e, Q_CONFLICT, STREAM_NUMBER_USED);

@@ -1,5 +1,6 @@
 #include "cluster/streams/streams.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -8,13 +9,14 @@
 #include "cluster/streams/runner.h"
 #include "storage/command/result_spill.h"
 
-/* For so many election timeouts a request seeks a leader. Then its client may know a better node. */
+/* A request waits for a leader for this many election timeouts. Then it fails: its client may know a better
+ * node. */
 enum { SEEK_ELECTIONS = 10 };
 
 static const struct error not_found = {.code = Q_NO_LEADER, .text = "leader not found"};
 
 /* One request. */
-struct asking {
+struct routed_request {
     struct list link;
     struct streams *owner;
     struct stream_request *request;
@@ -22,26 +24,26 @@ struct asking {
     enum { SEEKING, HERE, SERVED, FORWARDED, ANSWERED } state;
     bool submitting;
     bool may_have_written;
-    uint64_t seek_until_ms; /* 0: it has not had to yet */
+    uint64_t seek_until_ms; /* 0 until it first waits for a leader */
     uint64_t deadline_ms;   /* SERVED and FORWARDED */
 
     struct runner runner;
     struct stream_waiter waiter;
     struct rpc_call call;
-    struct buf bytes;            /* of the order; ANSWERED: of the outcomes */
+    struct buf bytes;            /* the encoded request; when ANSWERED, the outcomes */
     struct stream_answer answer; /* ANSWERED */
 };
 
-static void route(struct asking *q);
+static void route(struct routed_request *q);
 
-static uint64_t now_ms(const struct asking *q)
+static uint64_t now_ms(const struct routed_request *q)
 {
     return env_now_ms(q->owner->context->env);
 }
 
-/* ---- the end ---- */
+/* ---- ending ---- */
 
-static void streams_forget(struct asking *q)
+static void streams_forget(struct routed_request *q)
 {
     list_remove(&q->link);
     attempt_close(&q->runner.part.attempt);
@@ -49,22 +51,24 @@ static void streams_forget(struct asking *q)
     free(q);
 }
 
-static void streams_tell(struct asking *q, const struct stream_answer *answer)
+static void streams_complete(struct routed_request *q, const struct stream_answer *answer)
 {
     list_remove(&q->link);
     q->request->done(q->request, answer);
     streams_forget(q);
 }
 
-static void tell_later(struct rpc_call *call, UNUSED const struct rpc_reply *reply)
+static void on_deferred_answer(struct rpc_call *call, UNUSED const struct rpc_reply *reply)
 {
-    struct asking *q = CONTAINER_OF(call, struct asking, call);
+    struct routed_request *q = CONTAINER_OF(call, struct routed_request, call);
 
-    streams_tell(q, &q->answer);
+    assert(q->state == ANSWERED);
+    streams_complete(q, &q->answer);
 }
 
-static void streams_finish(struct asking *q, const struct stream_answer *answer)
+static void streams_finish(struct routed_request *q, const struct stream_answer *answer)
 {
+    assert(q->state != ANSWERED);
     q->state = ANSWERED;
     q->answer = *answer;
     if (q->submitting) {
@@ -81,28 +85,29 @@ static void streams_finish(struct asking *q, const struct stream_answer *answer)
         stream_answer_doubt(&q->answer.error);
     }
     if (q->submitting) {
-        q->call.done = tell_later;
+        q->call.done = on_deferred_answer;
         rpc_end(q->owner->context->rpc, &q->call, NULL);
     } else {
-        streams_tell(q, &q->answer);
+        streams_complete(q, &q->answer);
     }
 }
 
-static void streams_fail(struct asking *q, const struct error *why)
+static void streams_fail(struct routed_request *q, const struct error *why)
 {
     streams_finish(q, &(struct stream_answer){.error = *why});
 }
 
-/* ---- the way ---- */
+/* ---- routing ---- */
 
-static void seek(struct asking *q, const struct error *why)
+static void wait_for_leader(struct routed_request *q, const struct error *why)
 {
     const struct context *c = q->owner->context;
-    uint64_t patience = (uint64_t)SEEK_ELECTIONS * c->config->election_ms,
+    uint64_t seek_ms = (uint64_t)SEEK_ELECTIONS * c->config->election_ms,
              timeout = q->request->order.timeout_ms;
 
-    q->seek_until_ms =
-        q->seek_until_ms != 0 ? q->seek_until_ms : now_ms(q) + (patience < timeout ? patience : timeout);
+    if (q->seek_until_ms == 0) {
+        q->seek_until_ms = now_ms(q) + (seek_ms < timeout ? seek_ms : timeout);
+    }
     if (now_ms(q) >= q->seek_until_ms || context_ends(c)) {
         streams_fail(q, why);
     } else {
@@ -112,20 +117,20 @@ static void seek(struct asking *q, const struct error *why)
 
 static void on_run(struct runner *runner, const struct stream_answer *answer)
 {
-    streams_finish(CONTAINER_OF(runner, struct asking, runner), answer);
+    streams_finish(CONTAINER_OF(runner, struct routed_request, runner), answer);
 }
 
-static bool is_abandoned(const struct asking *q)
+static bool is_abandoned(const struct routed_request *q)
 {
     return q->request->abandoned != NULL && q->request->abandoned(q->request);
 }
 
 static bool runner_is_abandoned(const struct runner *runner)
 {
-    return is_abandoned(CONTAINER_OF(runner, const struct asking, runner));
+    return is_abandoned(CONTAINER_OF(runner, const struct routed_request, runner));
 }
 
-static void run_here(struct asking *q)
+static void run_here(struct routed_request *q)
 {
     struct context *c = q->owner->context;
 
@@ -138,19 +143,20 @@ static void run_here(struct asking *q)
     runner_start(&q->runner);
 }
 
-/* Whether it may write without a further request: within an open transaction only a COMMIT does. */
-static bool may_write(const struct asking *q)
+/* True if Q may write without a further request. Inside an open transaction, only a COMMIT does. */
+static bool may_write(const struct routed_request *q)
 {
     return q->summary.commits || q->summary.count > 1 || q->request->order.stream.phase != STREAM_OPEN;
 }
 
-static void on_reply(struct asking *q, const struct rpc_reply *reply)
+static void on_reply(struct routed_request *q, const struct rpc_reply *reply)
 {
     enum error_code code = reply->error.code;
     struct stream_answer answer;
 
+    assert(q->state == SERVED || q->state == FORWARDED);
     stream_answer_get(reply, &answer);
-    /* The leader's own errors say whether it has written; those of the way there and back do not. */
+    /* The leader's own errors say whether it has written. Errors of the transport do not. */
     if (may_write(q) && code != Q_OK &&
         (code == Q_UNKNOWN || (q->state == FORWARDED && code != Q_NOT_LEADER))) {
         q->may_have_written = true;
@@ -159,7 +165,7 @@ static void on_reply(struct asking *q, const struct rpc_reply *reply)
         answer.error = not_found;
     }
     if (error_needs_next_leader(code)) {
-        seek(q, &answer.error);
+        wait_for_leader(q, &answer.error);
     } else {
         streams_finish(q, &answer);
     }
@@ -167,16 +173,16 @@ static void on_reply(struct asking *q, const struct rpc_reply *reply)
 
 static void on_served(struct stream_waiter *waiter, const struct rpc_reply *reply)
 {
-    on_reply(CONTAINER_OF(waiter, struct asking, waiter), reply);
+    on_reply(CONTAINER_OF(waiter, struct routed_request, waiter), reply);
 }
 
 static void on_forwarded(struct rpc_call *call, const struct rpc_reply *reply)
 {
-    on_reply(CONTAINER_OF(call, struct asking, call), reply);
+    on_reply(CONTAINER_OF(call, struct routed_request, call), reply);
 }
 
-/* It may wait for the turn, run, and commit. */
-static void send_to_leader(struct asking *q, uint64_t leader)
+/* The deadline allows for waiting for the turn, running and committing. */
+static void send_to_leader(struct routed_request *q, uint64_t leader)
 {
     struct context *c = q->owner->context;
     struct error e;
@@ -198,13 +204,13 @@ static void send_to_leader(struct asking *q, uint64_t leader)
     q->state = FORWARDED;
     q->call = (struct rpc_call){.done = on_forwarded};
     if (leader == 0 || !rpc_send(c->rpc, leader, RPC_STREAM, 0, q->bytes.data, q->bytes.len, &q->call)) {
-        seek(q, &not_found);
+        wait_for_leader(q, &not_found);
     }
 }
 
-/* The leader may still have a transaction that only its client takes for FAILED. It is told once, if it is
- * there. */
-static bool frees_turn(const struct asking *q, uint64_t leader)
+/* The leader may still have a transaction that only its client considers FAILED. The request then goes to the
+ * leader once, if one is known, so that the transaction releases the turn. */
+static bool frees_turn(const struct routed_request *q, uint64_t leader)
 {
     const struct stream *stream = &q->request->order.stream;
 
@@ -212,8 +218,8 @@ static bool frees_turn(const struct asking *q, uint64_t leader)
            q->seek_until_ms == 0;
 }
 
-/* A member that has not announced its rules may only be unknown here, as after a start. */
-static void wait_for_version(struct asking *q, uint64_t leader)
+/* A member that has not announced its command version may support streams, as after a restart. */
+static void wait_for_version(struct routed_request *q, uint64_t leader)
 {
     const struct context *c = q->owner->context;
     uint64_t member;
@@ -226,16 +232,17 @@ static void wait_for_version(struct asking *q, uint64_t leader)
     if (member == c->id || command_version_has_announced(c->versions, member)) {
         streams_fail(q, &e);
     } else {
-        seek(q, leader != 0 ? &e : &not_found);
+        wait_for_leader(q, leader != 0 ? &e : &not_found);
     }
 }
 
-static void route(struct asking *q)
+static void route(struct routed_request *q)
 {
     const struct context *c = q->owner->context;
     uint64_t leader = consensus_leader(c->consensus);
     struct error e;
 
+    assert(q->state == SEEKING);
     if (requests_check(c, &e)) {
         streams_fail(q, &e);
         return;
@@ -244,8 +251,8 @@ static void route(struct asking *q)
         wait_for_version(q, leader);
         return;
     }
-    if (!command_version_has(command_version_next(c),
-                             ABILITY_MORE_FLAGS)) { /* an older node would take them for a count */
+    /* An older node would mistake these flags for a count. */
+    if (!command_version_has(command_version_next(c), ABILITY_MORE_FLAGS)) {
         q->request->order.stream.settings.flags &= (uint16_t)~STREAM_MORE_FLAGS;
     }
     if (q->summary.opens || q->request->order.stream.phase == STREAM_OPEN || frees_turn(q, leader)) {
@@ -265,7 +272,7 @@ static void refuse_without_memory(struct rpc_call *call, const struct rpc_reply 
 void streams_submit(struct streams *s, struct stream_request *request)
 {
     static const struct error no_memory = {.code = Q_NOMEM, .text = "out of memory for a request"};
-    struct asking *q = calloc(1, sizeof *q);
+    struct routed_request *q = calloc(1, sizeof *q);
     struct error e;
 
     if (q == NULL) {
@@ -287,9 +294,9 @@ void streams_submit(struct streams *s, struct stream_request *request)
     q->submitting = false;
 }
 
-/* ---- time ---- */
+/* ---- deadlines ---- */
 
-static void give_up_streams(struct asking *q, const struct error *why)
+static void abort_request(struct routed_request *q, const struct error *why)
 {
     if (q->state == FORWARDED) {
         rpc_withdraw(q->owner->context->rpc, &q->call);
@@ -301,14 +308,15 @@ static void give_up_streams(struct asking *q, const struct error *why)
     streams_fail(q, why);
 }
 
-/* Calls EACH for those that wait for a leader. Callbacks may end others, and bring new ones. */
-static void walk(struct streams *s, void (*each)(struct asking *q))
+/* Calls EACH for every request that waits for a leader. Callbacks may end other requests, and add new
+ * ones. */
+static void for_each_waiting(struct streams *s, void (*each)(struct routed_request *q))
 {
-    struct list mine, *link;
+    struct list pending, *link;
 
-    list_take(&mine, &s->under_way);
-    while ((link = list_pop(&mine)) != NULL) {
-        struct asking *q = CONTAINER_OF(link, struct asking, link);
+    list_take(&pending, &s->under_way);
+    while ((link = list_pop(&pending)) != NULL) {
+        struct routed_request *q = CONTAINER_OF(link, struct routed_request, link);
 
         list_push(&s->under_way, link);
         if (q->state != HERE && q->state != ANSWERED) {
@@ -317,12 +325,12 @@ static void walk(struct streams *s, void (*each)(struct asking *q))
     }
 }
 
-static void tick(struct asking *q)
+static void tick(struct routed_request *q)
 {
     static const struct error late = {.code = Q_TIMEOUT, .text = "the leader did not answer in time"};
 
     if (is_abandoned(q) || (q->state != SEEKING && now_ms(q) >= q->deadline_ms)) {
-        give_up_streams(q, &late);
+        abort_request(q, &late);
     } else if (q->state == SEEKING) {
         route(q);
     }
@@ -331,20 +339,20 @@ static void tick(struct asking *q)
 void streams_tick(struct streams *s)
 {
     transactions_poll(&s->transactions);
-    walk(s, tick);
+    for_each_waiting(s, tick);
 }
 
-static void close_one(struct asking *q)
+static void close_one(struct routed_request *q)
 {
     static const struct error stopping = {.code = Q_CLOSED, .text = "this node is stopping"};
 
-    give_up_streams(q, &stopping);
+    abort_request(q, &stopping);
 }
 
 void streams_give_up(struct streams *s)
 {
     transactions_poll(&s->transactions);
-    walk(s, close_one);
+    for_each_waiting(s, close_one);
 }
 
 bool streams_idle(const struct streams *s)
@@ -352,7 +360,7 @@ bool streams_idle(const struct streams *s)
     return list_empty(&s->under_way) && stream_server_idle(&s->server) && transactions_idle(&s->transactions);
 }
 
-/* ---- life ---- */
+/* ---- lifecycle ---- */
 
 void streams_init(struct streams *s)
 {
@@ -370,7 +378,7 @@ void streams_close(struct streams *s)
     }
     while (!list_empty(&s->under_way)) {
         /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): each turn removes the first item of the list */
-        streams_forget(CONTAINER_OF(s->under_way.next, struct asking, link));
+        streams_forget(CONTAINER_OF(s->under_way.next, struct routed_request, link));
     }
     stream_server_close(&s->server);
     transactions_close(&s->transactions);

@@ -1,4 +1,4 @@
-/* streams: the requests of streams that have come to this node: where each runs, and when it is tried again.
+/* streams: routes the requests of streams that arrive at this node, and retries them.
  *
  *     submit ── no open transaction ──> HERE (runner.h) ───────────────────────────> answered
  *         `──> this node leads: SERVED (stream_server.h); else FORWARDED to the leader ──^
@@ -13,7 +13,7 @@
 #include "cluster/streams/stream_server.h"
 #include "cluster/streams/transactions.h"
 
-/* Memory of the owner, which sets the first part; the rest begins as zeros. */
+/* The owner provides the memory and sets the first part; the rest starts zeroed. */
 struct streams {
     struct context *context;
 
@@ -25,17 +25,17 @@ struct streams {
 };
 
 void streams_init(struct streams *s);
-/* Requests under way get no callback. Before the store is closed, and after all that they may wait for. Also
- * if it was never initialized. */
+/* Requests in progress get no callback. Call it before the store is closed, and after closing all that the
+ * requests may wait for. Also safe if S was never initialized. */
 void streams_close(struct streams *s);
 
-/* As replica_submit_stream() says. */
+/* See replica_submit_stream(). */
 void streams_submit(struct streams *s, struct stream_request *request);
-/* About every 50 ms. */
+/* Call about every 50 ms. */
 void streams_tick(struct streams *s);
-/* Ends whatever waits for a leader, as requests_give_up() does. */
+/* Ends all requests that wait for a leader, like requests_give_up(). */
 void streams_give_up(struct streams *s);
-/* No request is under way, and no transaction is open. */
+/* True if no request is in progress, and no transaction is open. */
 bool streams_idle(const struct streams *s);
 
 #endif

@@ -1,5 +1,6 @@
 #include "cluster/streams/transactions.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <xxhash.h>
@@ -16,15 +17,16 @@
 #include "storage/execute/row_ids.h"
 
 enum {
-    /* If the settings do not say. */
+    /* Defaults of settings. */
     TIMEOUT_MS = 30000,
     BYTES_MAX = 256 * 1024 * 1024,
     MEMORY_MAX = 512 * 1024 * 1024,
 
-    WATCH_IDS_MS = 10000, /* after the last concurrent transaction (row_ids.h) */
-    ACTIVE_MS = 10,       /* after its last request, a transaction may commit soon */
-    KEPT_ANSWER_MAX = IDEMPOTENCY_ANSWER_MAX - 256, /* the rest of the result has room beside it */
-    /* Of an entry, besides the statements: headers, the answer, rights and sender. */
+    /* Row ids are watched this long after the last concurrent transaction (row_ids.h). */
+    WATCH_IDS_MS = 10000,
+    ACTIVE_MS = 10, /* this long after its last request, a transaction is expected to commit soon */
+    KEPT_ANSWER_MAX = IDEMPOTENCY_ANSWER_MAX - 256, /* leaves room for the rest of the result */
+    /* The bytes of an entry besides the statements: headers, the answer, rights and sender. */
     ENTRY_EXTRA = BATCH_HEADER_BYTES + IDEMPOTENCY_ANSWER_MAX + RIGHTS_CALLS_MAX + COMMAND_SENDER_MAX + 256,
 };
 
@@ -46,38 +48,38 @@ static const struct metric counter_table[TRANSACTIONS_COUNTERS] = {
          "Concurrent transactions that took the turn, because they were large or changed the schema."},
 };
 
-/* What the leader knows of one. */
+/* The leader's state of one transaction. */
 struct led_transaction {
     struct list link, same_id, blocked;
     struct transactions *owner;
     enum { WAITING, IDLE, BLOCKED, RUNNING, CONFIRMING, COMMITTING, DISCARDING } state;
-    struct transaction_part *part; /* but while it is IDLE or DISCARDING */
+    struct transaction_part *part; /* the current request; NULL while IDLE or DISCARDING */
 
     uint8_t id[STREAM_ID_BYTES];
-    uint64_t account, request; /* of its stream; REQUEST: the one that it runs or expects */
+    uint64_t account, request; /* of its stream; REQUEST is the number of the current or the next request */
     uint64_t term, number;
     uint64_t since_ms;                 /* when it began to wait, then when it began */
     uint64_t renewed_ms, renewed_rows; /* when its time limit began, and the rows that it had changed then */
     uint64_t asked_ms;  /* when its request began to wait for the turn, a check or a majority */
-    uint64_t active_ms; /* when its last request came */
+    uint64_t active_ms; /* when its last request arrived */
     enum { READING, EXCLUSIVE, CONCURRENT } kind;
-    bool has_place;   /* among the concurrent ones, also after it has become exclusive */
-    bool has_entered; /* the drain */
+    bool has_place;   /* true if it counts as concurrent, even after it has become exclusive */
+    bool is_in_drain; /* true between drain_enter() and drain_leave() */
     bool is_confirmed, stopped;
-    enum stream_failure failure; /* STOPPED */
+    enum stream_failure failure; /* valid if STOPPED */
     struct leader_moment began;
-    uint64_t needs; /* the commit index then */
-    uint64_t entry; /* of its COMMIT, when that is done */
+    uint64_t needs; /* the commit index at BEGAN */
+    uint64_t entry; /* the log index of its COMMIT, once that is done */
 
     struct open_transaction *open;
     struct turn_ticket ticket;
     struct lock_owner locks;
     struct env_work work;
-    uint64_t time_ms, disk_bytes; /* of WORK, as is the next */
+    uint64_t time_ms, disk_bytes; /* the inputs of WORK; END is its output */
     enum open_transaction_end end;
     struct commit check;
     struct trials_command commit;
-    struct large_commit *large; /* NULL: COMMIT fits into an entry */
+    struct large_commit *large; /* NULL if the COMMIT fits into one entry */
 };
 
 static const struct error not_leader = {.code = Q_NOT_LEADER, .text = "this node does not lead any more"};
@@ -109,7 +111,7 @@ static uint64_t applied_index(const struct transactions *ts)
 
 static void run_blocked(struct led_transaction *t);
 
-/* ---- the end ---- */
+/* ---- ending ---- */
 
 static void transactions_forget(struct led_transaction *t)
 {
@@ -123,8 +125,8 @@ static void transactions_forget(struct led_transaction *t)
 
 static void leave_drain(struct led_transaction *t)
 {
-    if (t->has_entered) {
-        t->has_entered = false;
+    if (t->is_in_drain) {
+        t->is_in_drain = false;
         drain_leave(t->owner->context->drain);
     }
 }
@@ -137,17 +139,21 @@ static void discard_on_thread(struct env_work *work)
     t->open = NULL;
 }
 
-static void discarded(struct env_work *work)
+static void on_discarded(struct env_work *work)
 {
     transactions_forget(CONTAINER_OF(work, struct led_transaction, work));
 }
 
-/* T, which has begun, is gone afterwards. Its snapshot takes a while to give up. Those that have waited for
- * it go on in finish_part(). */
+/* Ends T, which has begun. The caller must not use T afterwards. Releasing its snapshot takes a while, so
+ * that runs on a thread. finish_part() resumes the transactions that waited for T. */
 static void transactions_end(struct led_transaction *t, enum counter how)
 {
     struct transactions *ts = t->owner;
 
+    assert(t->state != WAITING);
+    assert(t->state != DISCARDING);
+    assert(t->kind != READING || ts->reading > 0);
+    assert(!t->has_place || ts->concurrent > 0);
     metric_add(&ts->counters[how], 1);
     metric_add(&ts->counters[G_OPEN], -1);
     ts->context->handover->open--;
@@ -166,7 +172,7 @@ static void transactions_end(struct led_transaction *t, enum counter how)
     if (open_transaction_work(t->open).may_hold) {
         t->state = DISCARDING;
         t->work = (struct env_work){
-            .run = discard_on_thread, .done = discarded, .thread = ENV_TRANSACTION, .is_urgent = true};
+            .run = discard_on_thread, .done = on_discarded, .thread = ENV_TRANSACTION, .is_urgent = true};
         env_run(ts->context->env, &t->work);
     } else {
         transactions_forget(t);
@@ -184,14 +190,14 @@ static void finish_part(struct transaction_part *part, const struct error *faile
     }
 }
 
-/* Returns the statement, as conflicts_add(). */
+/* Returns the text of the statement, like conflicts_add(). */
 static const char *note_conflict(const struct led_transaction *t)
 {
     return conflicts_add(&t->owner->conflicts, open_transaction_work(t->open).conflict,
                          env_wall_ms(t->owner->context->env));
 }
 
-/* Its client hears of it with its next request. */
+/* Ends T, and remembers the failure for its client's next request. */
 static void end_failed(struct led_transaction *t, enum stream_failure failure)
 {
     struct transactions *ts = t->owner;
@@ -207,30 +213,33 @@ static void end_failed(struct led_transaction *t, enum stream_failure failure)
     transactions_end(t, failure == STREAM_CONFLICT ? C_CONFLICT : C_FAILED);
 }
 
-/* T has a request, and is on no thread. Without the term, the request goes to the next leader. */
+/* Fails T and its current request. If T's term is over, the request is sent to the next leader. */
 static void fail_request(struct led_transaction *t, enum stream_failure failure)
 {
     struct transaction_part *part = t->part;
     bool is_deposed = !is_in_its_term(t);
 
+    assert(t->state == BLOCKED || t->state == COMMITTING);
     stream_fail(&part->attempt.run.stream, failure);
     end_failed(t, is_deposed ? STREAM_OTHER_LEADER : failure);
     finish_part(part, is_deposed ? &not_leader : NULL);
 }
 
-/* T has not begun, and is gone afterwards. */
+/* Frees T, which has not begun, and returns its request. */
 static struct transaction_part *stop_waiting(struct led_transaction *t)
 {
     struct transaction_part *part = t->part;
 
+    assert(t->state == WAITING);
     turn_leave(t->owner->context->turn, &t->ticket);
     part->transaction = NULL;
     transactions_forget(t);
     return part;
 }
 
-/* Others need not wait until its statement has stopped: it cannot commit any more. */
-static void stop(struct led_transaction *t, enum stream_failure failure)
+/* A running transaction releases the turn at once, before its statement has stopped: it can no longer
+ * commit. */
+static void stop_transaction(struct led_transaction *t, enum stream_failure failure)
 {
     if (t->state == IDLE) {
         end_failed(t, failure);
@@ -247,10 +256,11 @@ static void stop(struct led_transaction *t, enum stream_failure failure)
     }
 }
 
-/* ---- the turn of a concurrent one ---- */
+/* ---- making a concurrent transaction exclusive ---- */
 
 static void make_exclusive(struct led_transaction *t)
 {
+    assert(t->state == BLOCKED);
     metric_add(&t->owner->counters[C_MADE_EXCLUSIVE], 1);
     t->kind = EXCLUSIVE;
     open_transaction_take_turn(t->open);
@@ -275,8 +285,8 @@ static void ask_for_turn(struct led_transaction *t)
 
 /* ---- COMMIT ---- */
 
-/* What a repeat needs: the stream's settings, and the outcomes before the COMMIT. Nothing if that is too
- * long. */
+/* Encodes what a repeat needs: the stream's settings, and the outcomes before the COMMIT. Encodes nothing if
+ * that is too long. */
 static void put_answer(const struct transaction_part *part, struct buf *answer)
 {
     const struct stream_run *run = &part->attempt.run;
@@ -314,7 +324,7 @@ int transactions_take_answer(struct transaction_part *part, struct cursor result
     return 0;
 }
 
-/* The COMMIT was applied, with this RESULT, or refused for WHY. True: it is done. */
+/* The COMMIT was applied with ANSWER, or refused with WHY. Returns true if it has committed. */
 static bool end_commit(struct led_transaction *t, const struct batcher_answer *answer, struct error *why)
 {
     struct stream_run *run = &t->part->attempt.run;
@@ -343,7 +353,7 @@ static bool end_commit(struct led_transaction *t, const struct batcher_answer *a
     return true;
 }
 
-/* False: the COMMIT in ANSWER was the first with its key. */
+/* Ends T if an earlier attempt had taken the COMMIT's key. Returns false if this COMMIT was the first. */
 static bool end_as_replay(struct led_transaction *t, const struct batcher_answer *answer)
 {
     struct transaction_part *part = t->part;
@@ -362,18 +372,18 @@ static bool end_as_replay(struct led_transaction *t, const struct batcher_answer
     return true;
 }
 
-/* Tells the head how a concurrent COMMIT has ended. True: it is checked again, as what it follows was not
- * done. */
+/* Reports the end of a concurrent COMMIT to commits.h. Returns true if the COMMIT will be checked again,
+ * because its predecessor was not done. */
 static bool complete_check(struct led_transaction *t, const struct batcher_answer *answer)
 {
     struct stream_result result;
     struct cursor body;
     struct error why;
-    int rc = answer->error.code != Q_OK ? Q_UNKNOWN
+    int rv = answer->error.code != Q_OK ? Q_UNKNOWN
                                         : result_open(answer->result, answer->len, RESULT_SQL, &body, &why);
-    bool done = rc == 0 && stream_result_next(&body, &result) && result.outcome.end == OUTCOME_DONE;
+    bool done = rv == 0 && stream_result_next(&body, &result) && result.outcome.end == OUTCOME_DONE;
     bool again =
-        rc == Q_CONFLICT && is_in_its_term(t) && now_ms(t) - t->asked_ms < t->part->attempt.order->timeout_ms;
+        rv == Q_CONFLICT && is_in_its_term(t) && now_ms(t) - t->asked_ms < t->part->attempt.order->timeout_ms;
 
     metric_add(&t->owner->counters[C_CHECKED_AGAIN], again);
     commits_landed(&t->owner->commits, &t->check, done, again);
@@ -387,6 +397,7 @@ static void on_committed(struct trials_command *command, const struct batcher_an
     struct error why = answer->error;
     bool is_lost = why.code == Q_UNKNOWN || why.code == Q_NOT_LEADER || why.code == Q_CLOSED;
 
+    assert(t->state == COMMITTING);
     attempt_saw(&part->attempt, answer->index);
     if (is_lost) {
         turn_wait_for_log(t->owner->context->turn);
@@ -408,11 +419,11 @@ static void on_committed(struct trials_command *command, const struct batcher_an
     part->attempt.may_have_written = part->attempt.may_have_written || done;
     t->entry = done ? answer->index : 0;
     transactions_end(t, done ? C_COMMITTED : C_FAILED);
-    turn_poll(part->attempt.context->turn); /* the next one runs while this one is answered */
+    turn_poll(part->attempt.context->turn); /* the next transaction runs while this one is answered */
     finish_part(part, NULL);
 }
 
-/* Half of the concurrent transactions whose clients are at work, with T itself. */
+/* Half the number of concurrent transactions with active clients, including T. */
 static uint32_t company_of(const struct led_transaction *t)
 {
     uint64_t now = now_ms(t);
@@ -438,7 +449,7 @@ static int push_commit(struct led_transaction *t, const struct command *decoded,
     return trials_push(c->trials, &t->commit, decoded, e);
 }
 
-/* It is never given up: so this node knows its outcome for as long as it leads. */
+/* A COMMIT is never withdrawn, so this node knows its outcome for as long as it is the leader. */
 static void send_commit(struct led_transaction *t)
 {
     const struct open_transaction_work work = open_transaction_work(t->open);
@@ -447,12 +458,13 @@ static void send_commit(struct led_transaction *t)
     struct buf answer = {.max = SIZE_MAX};
     struct command decoded;
 
+    assert(t->state == COMMITTING);
     put_answer(t->part, &answer);
     buf_clear(&a->command);
     open_transaction_put_commit(t->open, command_version_next(a->context),
                                 cursor_of(answer.data, answer.failed == Q_OK ? answer.len : 0), &a->command);
     buf_close(&answer);
-    int rc = attempt_seal(a, true, t->part->key_step, &refused.error);
+    int rv = attempt_seal(a, true, t->part->key_step, &refused.error);
     t->commit = (struct trials_command){
         .bytes = a->command.data,
         .len = a->command.len,
@@ -461,13 +473,13 @@ static void send_commit(struct led_transaction *t)
         .company = t->kind == CONCURRENT ? company_of(t) : 0,
         .done = on_committed,
     };
-    if (rc != 0 || command_decode(a->command.data, a->command.len, &decoded, &refused.error) != 0 ||
+    if (rv != 0 || command_decode(a->command.data, a->command.len, &decoded, &refused.error) != 0 ||
         push_commit(t, &decoded, &refused.error) != 0) {
         on_committed(&t->commit, &refused);
     }
 }
 
-/* The COMMIT of a concurrent one fails, and that ends it. */
+/* Fails the COMMIT of a concurrent transaction, which ends the transaction. */
 static void refuse_commit(struct led_transaction *t, enum stream_failure failure)
 {
     struct transaction_part *part = t->part;
@@ -489,6 +501,7 @@ static void on_checked(struct commit *check, enum open_transaction_check how)
 {
     struct led_transaction *t = CONTAINER_OF(check, struct led_transaction, check);
 
+    assert(t->state == COMMITTING);
     if (how == CHECK_LATER || !is_in_its_term(t)) {
         if (how == CHECK_PASSED) {
             commits_landed(&t->owner->commits, check, false, false);
@@ -525,7 +538,10 @@ static bool is_confirmed(struct led_transaction *t)
     return t->is_confirmed;
 }
 
-/* Whether the client would act on rows that a deposed leader may have shown it. */
+/* True if a majority must confirm the leader before the client is answered. Otherwise:
+ * 1. This node is deposed without noticing, and the new leader acknowledges a write.
+ * 2. A transaction begins here, reads the old rows, and ends without a log entry.
+ * 3. Its client acts on rows that lack an acknowledged write. */
 static bool must_confirm(struct led_transaction *t)
 {
     bool ends_without_entry = t->end == OPEN_IS_DONE || t->end == OPEN_ENDED;
@@ -541,6 +557,7 @@ static void finish_run(struct led_transaction *t)
     struct stream_run *run = &part->attempt.run;
     struct error e = not_leader;
 
+    assert(t->state == RUNNING || t->state == CONFIRMING);
     list_remove(&t->blocked);
     if (!is_in_its_term(t) || stream_run_check(run, &e) != 0) {
         end_failed(t, e.code == Q_NOT_LEADER ? STREAM_OTHER_LEADER : STREAM_LOST);
@@ -563,7 +580,7 @@ static void finish_run(struct led_transaction *t)
         t->asked_ms = now_ms(t);
         list_push(&t->owner->blocked, &t->blocked);
         if (!leader_check_has_entry(&t->owner->leader_check, &t->began)) {
-            leader_check_ask(&t->owner->leader_check, &t->began); /* else only if that takes long */
+            leader_check_ask(&t->owner->leader_check, &t->began); /* with an entry, the next poll asks */
         }
         return;
     } else if (t->end == OPEN_COMMITS) {
@@ -596,6 +613,7 @@ static void run_done(struct env_work *work)
     struct led_transaction *t = CONTAINER_OF(work, struct led_transaction, work);
     const struct open_transaction_work done = open_transaction_work(t->open);
 
+    assert(t->state == RUNNING);
     attempt_saw(&t->part->attempt, done.index);
     if (t->kind == EXCLUSIVE && done.rows_affected >= t->renewed_rows + OPEN_TRANSACTION_BULK_ROWS) {
         t->renewed_ms = now_ms(t);
@@ -613,7 +631,7 @@ static enum step_kind next_kind(const struct transaction_part *part)
     return step.kind;
 }
 
-/* Takes what the next steps of T need. False: it must wait. */
+/* Acquires what the next steps of T need. Returns false if T must wait. */
 static bool may_run(struct led_transaction *t)
 {
     struct transactions *ts = t->owner;
@@ -625,23 +643,23 @@ static bool may_run(struct led_transaction *t)
     if (t->kind != CONCURRENT || t->end == OPEN_IS_LONG) {
         return true;
     }
-    t->has_entered = t->has_entered || drain_enter(ts->context->drain);
-    bool may = t->has_entered &&
+    t->is_in_drain = t->is_in_drain || drain_enter(ts->context->drain);
+    bool may = t->is_in_drain &&
                read_locks_take(&ts->locks, &t->locks, t->part->attempt.run.left, now_ms(t), &needs);
     open_transaction_need(t->open, needs);
     open_transaction_order_ids(t->open, t->locks.ranked);
     return may;
 }
 
-/* A concurrent one that begins with a read may end without an entry. If no other is in the log, none will
- * confirm the leader for it. */
+/* A concurrent transaction that begins with a read may end without an entry. If it is the only one, no other
+ * transaction's entry will confirm the leader for it. */
 static bool confirms_early(const struct led_transaction *t)
 {
     return !t->has_place || (next_kind(t->part) == STEP_READ && !open_transaction_work(t->open).has_run &&
                              t->owner->concurrent == 1);
 }
 
-/* Sends the request of T to a thread, or lets it wait on. */
+/* Sends the request of T to a thread, or leaves it blocked. */
 static void run_blocked(struct led_transaction *t)
 {
     struct context *c = t->owner->context;
@@ -672,6 +690,7 @@ static void run_blocked(struct led_transaction *t)
 
 static void run_statements(struct led_transaction *t, struct transaction_part *part)
 {
+    assert(t->state == IDLE || t->state == WAITING);
     t->state = RUNNING;
     t->part = part;
     t->active_ms = now_ms(t);
@@ -691,6 +710,7 @@ static void transactions_begin(struct led_transaction *t)
     struct transactions *ts = t->owner;
     struct stream_run *steps = &t->part->attempt.run;
 
+    assert(t->state == WAITING);
     list_remove(&t->blocked);
     t->since_ms = t->renewed_ms = now_ms(t);
     t->has_place = t->kind == CONCURRENT;
@@ -732,9 +752,10 @@ static bool has_free_place(const struct led_transaction *t)
     return t->kind != READING || ts->reading < TRANSACTIONS_READING_MAX;
 }
 
-/* T is WAITING, and has not asked for the turn. */
 static void try_to_begin(struct led_transaction *t)
 {
+    assert(t->state == WAITING);
+    assert(!turn_is_asked_by(&t->ticket));
     if (is_held(t) || !has_free_place(t)) {
         if (list_empty(&t->blocked)) {
             list_push(&t->owner->blocked, &t->blocked);
@@ -752,7 +773,7 @@ static void on_turn(struct turn_ticket *ticket, bool has)
     struct led_transaction *t = CONTAINER_OF(ticket, struct led_transaction, ticket);
 
     if (!has || !is_in_its_term(t)) {
-        stop(t, STREAM_OTHER_LEADER);
+        stop_transaction(t, STREAM_OTHER_LEADER);
     } else if (t->state != WAITING) {
         make_exclusive(t);
     } else if (is_held(t)) {
@@ -763,7 +784,7 @@ static void on_turn(struct turn_ticket *ticket, bool has)
     }
 }
 
-/* The BEGIN fails. If its client is prepared for that, the stream goes on without a transaction. */
+/* Fails the BEGIN. The stream continues without a transaction only if its client is prepared for that. */
 static void refuse_begin(struct transaction_part *part, const struct error *why)
 {
     struct stream_run *run = &part->attempt.run;
@@ -778,7 +799,8 @@ static void refuse_begin(struct transaction_part *part, const struct error *why)
     part->done(part, NULL);
 }
 
-/* Until the rules are in force, it is exclusive: that is one way to run it. */
+/* Until the command version has ABILITY_CHAIN, a concurrent transaction runs as an exclusive one, which is
+ * also correct. */
 static bool is_concurrent(const struct transaction_part *part)
 {
     struct cursor left = part->attempt.run.left;
@@ -789,7 +811,7 @@ static bool is_concurrent(const struct transaction_part *part)
            steps_next(&left, &step) && stream_run_begins_concurrent(&part->attempt.run, &step);
 }
 
-static int make(struct transaction_part *part, bool writes, struct error *e)
+static int create_transaction(struct transaction_part *part, bool writes, struct error *e)
 {
     struct transactions *ts = part->owner;
     const struct context *c = ts->context;
@@ -821,7 +843,11 @@ static int make(struct transaction_part *part, bool writes, struct error *e)
     t->term = consensus_term(c->consensus);
     t->number = ++ts->numbers;
     t->since_ms = env_now_ms(c->env);
-    t->kind = !writes ? READING : config.concurrent ? CONCURRENT : EXCLUSIVE;
+    if (writes) {
+        t->kind = config.concurrent ? CONCURRENT : EXCLUSIVE;
+    } else {
+        t->kind = READING;
+    }
     t->began = leader_check_now(&ts->leader_check);
     t->needs = consensus_commit(c->consensus);
     list_init(&t->blocked);
@@ -835,7 +861,7 @@ static int make(struct transaction_part *part, bool writes, struct error *e)
     return 0;
 }
 
-/* IS_CONFIRMED: a majority has confirmed the leader since the request came. */
+/* IS_CONFIRMED is true if a majority has confirmed the leader since the request arrived. */
 static void open_new(struct transaction_part *part, bool is_confirmed)
 {
     struct transactions *ts = part->owner;
@@ -848,7 +874,7 @@ static void open_new(struct transaction_part *part, bool is_confirmed)
         refuse_begin(part, &e);
         return;
     }
-    if (make(part, writes, &e)) {
+    if (create_transaction(part, writes, &e)) {
         refuse_begin(part, &e);
         return;
     }
@@ -858,7 +884,7 @@ static void open_new(struct transaction_part *part, bool is_confirmed)
     try_to_begin(t);
 }
 
-/* Whether this node knows all that was committed before its term, and would serve a read. */
+/* True if this node has applied all entries that were committed before its term, and would serve a read. */
 static bool may_begin_unconfirmed(const struct transaction_part *part)
 {
     const struct context *c = part->owner->context;
@@ -868,16 +894,24 @@ static bool may_begin_unconfirmed(const struct transaction_part *part)
 
 /* ---- requests ---- */
 
-/* This node does not have the transaction of PART's stream. */
+/* Why this node does not have the transaction of STREAM. */
+static enum stream_failure failure_of(const struct transactions *ts, const struct stream *stream)
+{
+    unsigned at = stream->transaction % TRANSACTIONS_FAILURES_KEPT;
+
+    if (stream->term != consensus_term(ts->context->consensus)) {
+        return STREAM_OTHER_LEADER;
+    }
+    return ts->failed[at].number == stream->transaction ? ts->failed[at].failure : STREAM_LOST;
+}
+
+/* Fails PART's stream, whose transaction this node does not have. */
 static void fail_unknown(struct transaction_part *part)
 {
     struct transactions *ts = part->owner;
     struct stream *stream = &part->attempt.run.stream;
-    unsigned at = stream->transaction % TRANSACTIONS_FAILURES_KEPT;
 
-    stream_fail(stream, stream->term != consensus_term(ts->context->consensus) ? STREAM_OTHER_LEADER
-                        : ts->failed[at].number == stream->transaction         ? ts->failed[at].failure
-                                                                               : STREAM_LOST);
+    stream_fail(stream, failure_of(ts, stream));
     if (stream->failure == STREAM_OTHER_LEADER) {
         reruns_expect(&ts->reruns, ts->context, stream->id);
     }
@@ -902,7 +936,7 @@ static void on_recalled(struct attempt *a, const struct cursor *result, const st
     }
 }
 
-/* That of a stream; NULL: there is none. */
+/* The transaction of a stream, or NULL. */
 static struct led_transaction *transactions_find(const struct transactions *ts,
                                                  const uint8_t id[STREAM_ID_BYTES], uint64_t account)
 {
@@ -948,11 +982,15 @@ void transactions_run(struct transactions *ts, struct transaction_part *part)
         run_statements(t, part);
     } else {
         if (t != NULL) {
-            stop(t, STREAM_LOST); /* its client has gone on without it */
+            stop_transaction(t, STREAM_LOST); /* its client has continued without it */
         }
-        /* A late attempt at a concurrent transaction that commits nothing holds up no other. */
+        /* A late attempt at a concurrent transaction that commits nothing blocks no other transaction. */
         bool may_be_late = a->summary.writes_before > a->run.number + 1 &&
                            (open || a->summary.writes_after_end || !is_concurrent(part));
+        /* A COMMIT's key is looked up before its transaction is reported as lost. Otherwise:
+         * 1. The old leader commits the transaction, and its answer is lost.
+         * 2. The client repeats the COMMIT here, and is told that the transaction was rolled back.
+         * 3. The client runs the transaction again, which stores its rows twice. */
         if (a->summary.commits || may_be_late) {
             attempt_recall(a, part->key_step, on_recalled);
         } else if (open) {
@@ -980,11 +1018,11 @@ void transactions_break(struct transactions *ts, const struct stream_request_bod
     struct led_transaction *t = transactions_find(ts, order->stream.id, order->account);
 
     if (t != NULL && t->state != WAITING && t->request <= order->stream.request + 1) {
-        stop(t, STREAM_LOST);
+        stop_transaction(t, STREAM_LOST);
     }
 }
 
-/* ---- time ---- */
+/* ---- waking and time limits ---- */
 
 static void wake_one(struct led_transaction *t)
 {
@@ -997,11 +1035,11 @@ static void wake_one(struct led_transaction *t)
     }
 }
 
-/* Callbacks may end others, and bring new ones. */
+/* Callbacks may end other transactions, and add new ones. */
 void transactions_wake(struct context *c)
 {
     struct transactions *ts = c->transactions;
-    struct list mine, *link;
+    struct list pending, *link;
 
     if (ts == NULL || ts->is_waking) {
         return;
@@ -1009,8 +1047,8 @@ void transactions_wake(struct context *c)
     ts->is_waking = true;
     do {
         ts->wakes_again = false;
-        list_take(&mine, &ts->blocked);
-        while ((link = list_pop(&mine)) != NULL) {
+        list_take(&pending, &ts->blocked);
+        while ((link = list_pop(&pending)) != NULL) {
             list_push(&ts->blocked, link);
             wake_one(CONTAINER_OF(link, struct led_transaction, blocked));
         }
@@ -1039,7 +1077,7 @@ static void refuse_waiting(struct led_transaction *t, uint64_t ms)
     refuse_begin(stop_waiting(t), &e);
 }
 
-/* True: T is gone. */
+/* Returns true if T has ended. */
 static bool end_if_unconfirmed(struct led_transaction *t, bool is_late)
 {
     static const struct error late = {.code = Q_TIMEOUT,
@@ -1058,7 +1096,7 @@ static bool end_if_unconfirmed(struct led_transaction *t, bool is_late)
     return true;
 }
 
-/* True: T may be gone, and others with it. */
+/* Returns true if T may be freed, and other transactions with it. */
 static bool end_if_over(struct led_transaction *t)
 {
     const struct context *c = t->owner->context;
@@ -1070,22 +1108,26 @@ static bool end_if_over(struct led_transaction *t)
     }
     if (t->state == COMMITTING && (is_late || !is_in_its_term(t)) &&
         commits_withdraw(&t->owner->commits, &t->check)) {
-        (is_in_its_term(t) ? refuse_commit : fail_request)(t, STREAM_NO_TURN);
+        if (is_in_its_term(t)) {
+            refuse_commit(t, STREAM_NO_TURN);
+        } else {
+            fail_request(t, STREAM_NO_TURN);
+        }
         return true;
     }
     if (t->state == COMMITTING || t->state == DISCARDING || t->stopped) {
         return false;
     }
     if (!is_in_its_term(t)) {
-        stop(t, STREAM_OTHER_LEADER);
+        stop_transaction(t, STREAM_OTHER_LEADER);
     } else if (t->state == WAITING && ms >= t->part->attempt.order->timeout_ms) {
         refuse_waiting(t, ms);
     } else if (t->state != WAITING && now_ms(t) - t->renewed_ms >= transactions_timeout_ms(c)) {
-        stop(t, STREAM_TIME_OVER);
+        stop_transaction(t, STREAM_TIME_OVER);
     } else if (t->state != WAITING && t->kind == EXCLUSIVE && turn_is_over(c->turn)) {
-        stop(t, STREAM_TURN_OVER);
+        stop_transaction(t, STREAM_TURN_OVER);
     } else if (t->kind == CONCURRENT && turn_is_asked_by(&t->ticket) && is_late) {
-        stop(t, STREAM_NO_TURN);
+        stop_transaction(t, STREAM_NO_TURN);
     } else {
         return false;
     }

@@ -1,4 +1,4 @@
-/* transactions: the open transactions of the leader: their beginning, their time, and their COMMIT.
+/* transactions: the leader's open transactions: their BEGIN, their time limits, and their COMMIT.
  *
  *     BEGIN ── WAITING ── IDLE ──> BLOCKED <──> RUNNING, on a thread ──> CONFIRMING ──> IDLE, or the end
  *                           `── the server ends it: FAILED                   `── COMMITTING ── the end
@@ -9,13 +9,14 @@
  *     concurrent   a free place           locks (read_locks.h), drain.h     before it ends without an entry
  *
  * Each BEGIN also waits for a handover (handover.h), and at a new leader for reruns (reruns.h).
- * The first statement of each waits until all is applied that was committed at its BEGIN.
+ * The first statement waits until all entries are applied that were committed at the BEGIN.
  *
- * A transaction lives in one term of one leader, and its COMMIT goes into that leader's log or none. So a
- * leader that does not have it, and finds no answer of its COMMIT (attempt.h), knows that it is rolled back.
+ * A transaction exists in one term of one leader, and its COMMIT goes into that leader's log or into none. So
+ * a leader that has neither the transaction nor an answer of its COMMIT (attempt.h) knows that the
+ * transaction was rolled back.
  *
- * Threads: loop only. Statements run on ENV_TRANSACTION; those of a reading transaction, and of a concurrent
- * one that takes long, on ENV_READER. */
+ * Threads: loop only. Statements run on ENV_TRANSACTION. Those of a reading transaction, and of a
+ * long-running concurrent transaction, run on ENV_READER. */
 #ifndef QUORATE_CLUSTER_STREAMS_TRANSACTIONS_H
 #define QUORATE_CLUSTER_STREAMS_TRANSACTIONS_H
 
@@ -28,24 +29,24 @@
 #include "cluster/streams/reruns.h"
 
 enum {
-    TRANSACTIONS_READING_MAX = 32, /* that only read, at once */
+    TRANSACTIONS_READING_MAX = 32, /* read-only transactions that are open at a time */
     TRANSACTIONS_CONCURRENT_MAX = 256,
     TRANSACTIONS_FAILURES_KEPT = 256,
     TRANSACTIONS_COUNTERS = 7,
 };
 
-/* Memory of the owner, which sets the first part; the rest begins as zeros. */
+/* The owner provides the memory and sets the first part; the rest starts zeroed. */
 struct transactions {
     struct context *context;
-    struct conflicts conflicts; /* to be read */
+    struct conflicts conflicts; /* read-only */
 
     /* Private. */
-    struct list all, by_id[UINT8_MAX + 1]; /* by the first byte of the id of their stream */
-    struct list blocked; /* those that wait for anything but the turn, a thread or the log */
+    struct list all, by_id[UINT8_MAX + 1]; /* BY_ID: by the first byte of the stream id */
+    struct list blocked; /* transactions that wait for anything but the turn, a thread or the log */
     bool is_waking, wakes_again;
-    uint64_t numbers; /* that were given out */
+    uint64_t numbers; /* the last transaction number that was assigned */
     unsigned reading, concurrent;
-    uint64_t concurrent_ms; /* when one of those was open last */
+    uint64_t concurrent_ms; /* when a concurrent transaction was last open */
     struct commits commits;
     struct leader_check leader_check;
     struct read_locks locks;
@@ -53,48 +54,48 @@ struct transactions {
     struct {
         uint64_t number;
         enum stream_failure failure;
-    } failed[TRANSACTIONS_FAILURES_KEPT]; /* by their number */
+    } failed[TRANSACTIONS_FAILURES_KEPT]; /* recent failures, by transaction number */
     struct metric counters[TRANSACTIONS_COUNTERS];
 };
 
 void transactions_init(struct transactions *ts);
-/* Those that wait get no callback. Idle, or the world has crashed. */
+/* Waiting requests get no callback. TS must be idle, unless the simulator has crashed the node. */
 void transactions_close(struct transactions *ts);
 
 /* The part of an attempt that belongs to one transaction. The caller fills the first part. */
 struct transaction_part {
     struct attempt attempt;
-    /* FAILED NULL: the steps have ended, or the transaction has; else the attempt has failed as a whole, and
-     * the transaction is gone. It may come inside transactions_run(). */
+    /* If FAILED is NULL, the steps or the transaction have ended. Otherwise the attempt has failed as a
+     * whole, and the transaction is gone. May be called inside transactions_run(). */
     void (*done)(struct transaction_part *, const struct error *failed);
 
-    /* To be read in DONE. */
-    struct stream_run_mark start; /* before its first step */
-    uint32_t key_step;            /* of its COMMIT's key */
-    bool has_key;                 /* that key is taken, by this attempt or another */
+    /* Read-only, valid in DONE. */
+    struct stream_run_mark start; /* the state of the run before the part's first step */
+    uint32_t key_step;            /* the step of the COMMIT's key */
+    bool has_key;                 /* true if this attempt or another has taken that key */
 
     /* Private. */
     struct transactions *owner;
     struct led_transaction *transaction;
-    uint64_t term; /* in which it came */
+    uint64_t term; /* the term in which the part arrived */
 };
 
 /* Runs the next steps of PART: its stream is OPEN, or the next step is a BEGIN or a SAVEPOINT. */
 void transactions_run(struct transactions *ts, struct transaction_part *part);
-/* Another attempt has the key of PART, with this RESULT, which becomes PART's. Errors: Q_CONFLICT. */
+/* Another attempt has taken the key of PART, with this RESULT. PART adopts the result. Errors: Q_CONFLICT. */
 int transactions_take_answer(struct transaction_part *part, struct cursor result, struct error *e);
-/* Whether this node has an open transaction of the stream. */
+/* True if this node has an open transaction of the stream. */
 bool transactions_has(const struct transactions *ts, const uint8_t id[STREAM_ID_BYTES], uint64_t account);
-/* The client of PART has left: if it waits for the turn, it ends now, with Q_TIMEOUT. */
+/* Call when PART's client has left. If PART is waiting to begin, it ends now, with Q_TIMEOUT. */
 void transactions_abandon(struct transaction_part *part);
-/* The client of this stream has lost its way: its transaction is FAILED. */
+/* Fails the transaction of ORDER's stream, because its client no longer knows the transaction's state. */
 void transactions_break(struct transactions *ts, const struct stream_request_body *order);
 
-/* When more was applied, and after a drain: those that wait may go on. */
+/* Call after entries were applied, and after a drain: resumes the blocked transactions that can continue. */
 void transactions_wake(struct context *c);
-/* About every 50 ms: ends those whose time or term is over. */
+/* Call about every 50 ms: ends the transactions whose time or term is over. */
 void transactions_poll(struct transactions *ts);
-/* There is none, and nothing is on a thread. */
+/* True if there is no transaction, and no work on a thread. */
 bool transactions_idle(const struct transactions *ts);
 /* How long a transaction may be open. */
 uint64_t transactions_timeout_ms(const struct context *c);
