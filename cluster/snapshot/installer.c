@@ -1,5 +1,6 @@
 #include "cluster/snapshot/installer.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <string.h>
 
@@ -10,8 +11,9 @@
 
 enum { LEFT_OVER_MS = 30000 };
 
-/* The lowest index of a snapshot that helps a fenced node. The log must go on behind it. And the entry after
- * which the content differed must be in it: another SQLite would apply that with another result again. */
+/* Returns the lowest index of a snapshot that can rebuild a fenced node. The log must continue after the
+ * snapshot. The snapshot must also contain the entry at which the content diverged: a different SQLite would
+ * apply that entry with a different result again. */
 static uint64_t rebuild_index(const struct context *c)
 {
     const struct meta_state *meta = consensus_meta(c->consensus);
@@ -20,8 +22,8 @@ static uint64_t rebuild_index(const struct context *c)
     return meta->fence == META_FENCE_MAJORITY && meta->fence_index > index ? meta->fence_index : index;
 }
 
-/* What would help now; 0: nothing is needed. */
-static uint64_t needed(const struct context *c)
+/* Returns the lowest index of a snapshot that this node needs now, or 0 if it needs none. */
+static uint64_t needed_index(const struct context *c)
 {
     uint64_t wanted = consensus_snapshot_wanted(c->consensus);
 
@@ -34,12 +36,13 @@ static uint64_t needed(const struct context *c)
     return wanted > 0 || !c->fence->raised ? wanted : rebuild_index(c);
 }
 
-/* What is in the WAL cannot be used again, so it goes into the file first. */
-static void want(struct installer *i, uint64_t index)
+/* Requests a snapshot. The receiver can reuse pages of the database file but not of the WAL, so a checkpoint
+ * is requested first. */
+static void request_snapshot(struct installer *i, uint64_t index)
 {
     const struct context *c = i->context;
 
-    i->looked_after = true;
+    i->handled_leftover = true;
     if (i->receiver->state == SNAPSHOT_IDLE && !c->fence->raised && applier_position(c->applier)->index > 0) {
         compactor_make_room(c->compactor, applier_floor(c->applier));
     }
@@ -56,18 +59,18 @@ void installer_fetch(void *ctx, UNUSED uint64_t from, uint64_t index, UNUSED uin
     const struct context *c = ctx;
 
     if (can_install(c) && !c->divergence->keeps) {
-        want(c->installer, index);
+        request_snapshot(c->installer, index);
     }
 }
 
-static void begin_installer(struct installer *i, bool log, uint64_t index, uint64_t term)
+static void begin_install(struct installer *i, bool resets_log, uint64_t index, uint64_t term)
 {
     i->context->fence->installing = true;
-    i->log = log;
+    i->resets_log = resets_log;
     i->index = index;
     i->term = term;
     context_log(i->context, "rebuild_started index=%" PRIu64 " term=%" PRIu64 " log=%s", index, term,
-                log ? "anew" : "kept");
+                resets_log ? "anew" : "kept");
     applier_stop(i->context->applier);
     snapshots_cancel(i->context->snapshots, false);
     batcher_abandon(i->context->batcher);
@@ -78,7 +81,7 @@ void installer_begin(void *ctx)
     const struct context *c = ctx;
     const struct meta_state *meta = consensus_meta(c->consensus);
 
-    begin_installer(c->installer, true, meta->installing_index, meta->installing_term);
+    begin_install(c->installer, true, meta->installing_index, meta->installing_term);
 }
 
 static void on_staged(struct installer *i, const struct manifest *m)
@@ -104,11 +107,11 @@ static void on_staged(struct installer *i, const struct manifest *m)
             snapshot_receiver_want(i->receiver, wanted > m->index ? wanted : m->index + 1);
         }
     } else if (!c->fence->raised || consensus_role(c->consensus) == CONSENSUS_LEADER) {
-        return; /* not needed any more; or leadership is about to be transferred */
+        return; /* the snapshot is no longer needed, or leadership is about to be transferred */
     } else {
         rv = consensus_rebuild(c->consensus, &snapshot, &e);
         if (rv == 0) {
-            begin_installer(i, false, m->index, m->term);
+            begin_install(i, false, m->index, m->term);
         } else if (rv == Q_CONFLICT) {
             snapshot_receiver_want(i->receiver, m->index + 1);
         }
@@ -118,14 +121,16 @@ static void on_staged(struct installer *i, const struct manifest *m)
     }
 }
 
-/* ---- the switch ---- */
+/* ---- replacing the database ---- */
 
 int installer_finish(void *ctx, const struct consensus_snapshot *snapshot, struct error *e)
 {
     const struct context *c = ctx;
-    int rv = stage_swap(c->env, c->config->dir, snapshot->index, snapshot->term, e);
 
-    return rv == 0 ? 0 : error_wrap(e, "the install that was under way, of index %" PRIu64, snapshot->index);
+    if (stage_swap(c->env, c->config->dir, snapshot->index, snapshot->term, e) != 0) {
+        return error_wrap(e, "the install that was under way, of index %" PRIu64, snapshot->index);
+    }
+    return 0;
 }
 
 static int swap_files(void *ctx, struct error *e)
@@ -140,9 +145,11 @@ static void swap_on_thread(struct env_work *work)
     struct installer *i = CONTAINER_OF(work, struct installer, work);
     const struct context *c = i->context;
 
-    i->rc = store_swap(c->store, TIMED_WAIT_NO_LIMIT, swap_files, i, &i->error);
-    i->rc = i->rc == 0 ? context_keep_wal_name(c, &i->error) : i->rc;
-    i->verified = i->rc == 0 && c->config->verify_installs ? store_verify(c->store, &i->error) : 0;
+    i->rv = store_swap(c->store, TIMED_WAIT_NO_LIMIT, swap_files, i, &i->error);
+    if (i->rv == 0) {
+        i->rv = context_keep_wal_name(c, &i->error);
+    }
+    i->verify_rv = i->rv == 0 && c->config->verify_installs ? store_verify(c->store, &i->error) : 0;
 }
 
 static void log_install(struct installer *i)
@@ -152,9 +159,9 @@ static void log_install(struct installer *i)
     context_log(i->context,
                 "%s index=%" PRIu64 " term=%" PRIu64 " bytes=%" PRIu64 " chunks=%" PRIu32 " reused=%" PRIu32
                 " fetched=%" PRIu32 " wire=%" PRIu64,
-                i->log ? "installed" : "rebuilt", i->index, i->term, p.bytes_all, p.chunks_all,
+                i->resets_log ? "installed" : "rebuilt", i->index, i->term, p.bytes_all, p.chunks_all,
                 p.chunks_reused, p.chunks_fetched, p.bytes_wire);
-    if (i->verified != 0) { /* its sender does not know that it is wrong */
+    if (i->verify_rv != 0) { /* the sender does not know that its database is wrong */
         context_log(i->context,
                     "install_unverified index=%" PRIu64 " from=%" PRIu64
                     " error=\"%s\" not_asked_ms=%" PRIu64,
@@ -171,15 +178,17 @@ static void swap_done(struct env_work *work)
     struct context *c = i->context;
     bool recovering = consensus_recovering(c->consensus);
 
+    assert(i->swapping);
+    assert(c->fence->installing);
     i->swapping = c->fence->installing = false;
     if (c->dead) {
         return;
     }
-    if (i->rc == 0) {
+    if (i->rv == 0) {
         applier_moved(c->applier);
-        i->rc = consensus_installed(c->consensus, &i->error);
+        i->rv = consensus_installed(c->consensus, &i->error);
     }
-    if (i->rc != 0) {
+    if (i->rv != 0) {
         c->fatal(c, &i->error);
         return;
     }
@@ -197,6 +206,7 @@ static void swap_done(struct env_work *work)
     }
 }
 
+/* Starts the swap when nothing uses the database any more. */
 static void try_swap(struct installer *i)
 {
     const struct context *c = i->context;
@@ -209,16 +219,16 @@ static void try_swap(struct installer *i)
     }
 }
 
-/* Staged by an earlier process, and of no use: a leader that has been there for so long would have said that
- * a snapshot is needed. */
+/* True if the stage may hold a snapshot from an earlier process that is of no use. A leader that has been
+ * known for LEFT_OVER_MS would have told this node that it needs a snapshot. */
 static bool is_left_over(struct installer *i)
 {
     uint64_t now = env_now_ms(i->context->env);
 
-    if (consensus_leader(i->context->consensus) == 0 || i->led_since_ms == 0) {
-        i->led_since_ms = now;
+    if (consensus_leader(i->context->consensus) == 0 || i->leader_since_ms == 0) {
+        i->leader_since_ms = now;
     }
-    return !i->looked_after && now - i->led_since_ms >= LEFT_OVER_MS;
+    return !i->handled_leftover && now - i->leader_since_ms >= LEFT_OVER_MS;
 }
 
 void installer_tick(struct installer *i)
@@ -228,11 +238,11 @@ void installer_tick(struct installer *i)
     if (c->fence->installing && !c->stopping) {
         try_swap(i);
     }
-    uint64_t index = needed(c);
+    uint64_t index = needed_index(c);
     if (index > 0) {
-        want(i, index);
+        request_snapshot(i, index);
     } else if (!c->fence->installing && (i->receiver->state != SNAPSHOT_IDLE || is_left_over(i))) {
-        i->looked_after = true;
+        i->handled_leftover = true;
         snapshot_receiver_end(i->receiver, true);
     }
     const struct manifest *staged = snapshot_receiver_tick(i->receiver);

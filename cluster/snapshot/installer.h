@@ -1,11 +1,11 @@
-/* installer: a database from the other members, where the log cannot bring this node's forward, or this one
- * is wrong: has it fetched (snapshot_receiver.h), and puts it in the place of the old one.
+/* installer: replaces this node's database with a snapshot from other members, if the log cannot bring the
+ * database up to date or the database is wrong. snapshot_receiver.h fetches the snapshot.
  *
- *   1. Each tick asks which snapshot would help: one that the leader names, one behind the losses of
- *      a damaged log, or one that the log of a fenced node continues. The receiver stages it.
+ *   1. Each tick determines which snapshot is needed: the one that the leader names, one that covers the lost
+ *      entries of a damaged log, or one that the log of a fenced node continues. The receiver stages it.
  *   2. Consensus makes the install durable (raft_glue/member/snapshot_install.h). Applying stops.
- *   3. When no entry, try or snapshot uses the database any more, the worker thread swaps the files.
- *   4. Consensus ends the install, the fence is lifted, and applying goes on behind the snapshot.
+ *   3. When no entry, trial or snapshot uses the database any more, the worker thread swaps the files.
+ *   4. Consensus ends the install, the fence is lifted, and applying resumes after the snapshot's index.
  *
  * Threads: loop only; files are swapped on the worker thread. */
 #ifndef QUORATE_CLUSTER_SNAPSHOT_INSTALLER_H
@@ -15,22 +15,22 @@
 #include "cluster/snapshot/snapshot_receiver.h"
 #include "raft_glue/member/consensus.h"
 
-/* Memory of the owner, which sets the first part; the rest begins as zeros. */
+/* The owner allocates this struct, sets the first group of fields, and zeroes the rest. */
 struct installer {
     struct context *context;
-    void (*advanced)(void *ctx); /* the database is another one, and entries are applied again */
+    void (*advanced)(void *ctx); /* called when the database is replaced and applying resumes */
 
-    /* To be read. */
+    /* Read-only for other modules. */
     struct snapshot_receiver *receiver;
-    uint64_t count; /* of snapshots that became the database */
+    uint64_t count; /* number of installed snapshots */
     /* Private. */
-    bool swapping;         /* on the worker thread; before, what is applied or copied still ends */
-    bool log;              /* it begins anew behind the snapshot */
-    uint64_t index, term;  /* of the snapshot */
-    bool looked_after;     /* what an earlier process has staged is used, or gone */
-    uint64_t led_since_ms; /* there has been a leader */
+    bool swapping;            /* True while the worker thread swaps the files. */
+    bool resets_log;          /* True if the log is emptied and restarts after the snapshot. */
+    uint64_t index, term;     /* of the snapshot */
+    bool handled_leftover;    /* True if the stage of an earlier process is reused or removed. */
+    uint64_t leader_since_ms; /* start of the period in which a leader has been known */
     struct env_work work;
-    int rc, verified; /* of the swap, and of the scan behind it */
+    int rv, verify_rv; /* results of the swap, and of the scan that verifies the new database */
     struct error error;
 };
 

@@ -1,5 +1,6 @@
 #include "cluster/snapshot/snapshot_receiver.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,10 +13,10 @@ enum { SNAPSHOT_RECEIVER_MAGIC = 0x51c0de13 };
 enum snapshot_counter { C_RECEIVED_BYTES, C_REUSED, C_FETCHED, C_WRONG, C_STAGED };
 
 enum {
-    STEP_CHUNKS = 8, /* scanned or verified in one piece of work: others wait for the worker thread, too */
-    ROOM_MS = 1000,  /* until a full disk is tried again */
+    STEP_CHUNKS = 8, /* chunks scanned or verified per work item, because the worker thread is shared */
+    NO_SPACE_RETRY_MS = 1000, /* delay before a retry on a full disk */
     RATE_MS = 2000,
-    SAY_MS = 3000,
+    PROGRESS_LOG_MS = 3000,
     TROUBLE_MS = 30000,
 };
 
@@ -31,12 +32,12 @@ static const struct metric counter_table[SNAPSHOT_RECEIVER_COUNTERS] = {
     [C_STAGED] = {METRIC_COUNTER, "quorate_ship_images_staged_total", NULL, "Snapshots received completely."},
 };
 
-/* The same one is said again after TROUBLE_MS. */
+/* Logs why the transfer waits. The same reason is logged at most once in TROUBLE_MS. */
 static void log_trouble(struct snapshot_receiver *t, const struct error *why)
 {
     uint64_t now = env_now_ms(t->context->env);
 
-    t->said_ms = now;
+    t->last_log_ms = now;
     if (strcmp(t->logged.text, why->text) != 0 || now - t->logged_ms >= TROUBLE_MS) {
         t->logged = *why;
         t->logged_ms = now;
@@ -44,16 +45,17 @@ static void log_trouble(struct snapshot_receiver *t, const struct error *why)
     }
 }
 
-/* Member ID gave what is not what it should be. */
-static void blame(struct snapshot_receiver *t, uint64_t id, const struct error *why)
+/* Logs that member ID sent invalid data, and stops asking that member for SNAPSHOT_WRONG_MS. */
+static void penalize_source(struct snapshot_receiver *t, uint64_t id, const struct error *why)
 {
     metric_add(&t->counters[C_WRONG], 1);
     snapshot_sources_find(&t->sources, id)->wait_until_ms = env_now_ms(t->context->env) + SNAPSHOT_WRONG_MS;
-    t->said_ms = env_now_ms(t->context->env);
+    t->last_log_ms = env_now_ms(t->context->env);
     context_log(t->context, "ship_wrong from=%" PRIu64 " error=\"%s\"", id, why->text);
 }
 
-/* Gives QUESTION a number, unless it has one: then it was asked before. */
+/* Assigns QUESTION a new number, unless it is a repeat and has one already. Returns false if it is not
+ * sent. */
 static bool send_question(struct snapshot_receiver *t, uint64_t to, struct snapshot_question *question)
 {
     question->head = (struct rpc_head){t->last.session,
@@ -67,6 +69,7 @@ static bool send_question(struct snapshot_receiver *t, uint64_t to, struct snaps
 /* Runs the work of STATE on the worker thread. */
 static void run_work(struct snapshot_receiver *t, enum snapshot_state state)
 {
+    assert(!t->busy);
     if (state != t->state && state != SNAPSHOT_FETCHING) {
         t->step_done = false;
     }
@@ -76,7 +79,7 @@ static void run_work(struct snapshot_receiver *t, enum snapshot_state state)
     env_run(t->context->env, &t->work);
 }
 
-/* ---- a manifest, from one member after the other ---- */
+/* ---- requesting a manifest, from one member at a time ---- */
 
 unsigned snapshot_receiver_members(const struct context *c, uint64_t ret_ids[PEERS_MAX])
 {
@@ -108,7 +111,7 @@ int snapshot_receiver_check(const struct context *c, const struct manifest *m, s
     return 0;
 }
 
-/* NUMBER as in send_question(). */
+/* NUMBER is that of the question to repeat, or 0 for a new question. */
 static void ask_manifest(struct snapshot_receiver *t, uint64_t to, uint64_t number)
 {
     struct snapshot_question q = {.head.number = number,
@@ -124,7 +127,7 @@ static void ask_manifest(struct snapshot_receiver *t, uint64_t to, uint64_t numb
     t->ask_deadline_ms = sent ? env_now_ms(t->context->env) + SNAPSHOT_ASK_MS : 0;
 }
 
-/* No source is being asked, and what has come of a manifest is of no use. */
+/* Forgets the pending question, and discards the parts of a manifest that have arrived. */
 static void forget_question(struct snapshot_receiver *t)
 {
     buf_clear(&t->manifest_bytes);
@@ -134,14 +137,15 @@ static void forget_question(struct snapshot_receiver *t)
 
 static void ask_begin(struct snapshot_receiver *t)
 {
+    assert(!t->busy);
     t->state = SNAPSHOT_ASKING;
     t->restart = false;
     t->declined = 0;
     forget_question(t);
 }
 
-/* The next one may be asked at once. */
-static void decline(struct snapshot_receiver *t)
+/* Gives up on the current member. The next member may be asked at once. */
+static void skip_member(struct snapshot_receiver *t)
 {
     forget_question(t);
     t->declined++;
@@ -166,15 +170,15 @@ static void ask_poll(struct snapshot_receiver *t)
         return;
     }
     if (t->asked != 0 && t->part_index == 0 && t->asked_number == 0) {
-        ask_manifest(t, t->asked, 0); /* it was busy */
+        ask_manifest(t, t->asked, 0); /* the member has answered Q_BUSY */
         return;
     }
     if (t->asked != 0) {
         error_set(&t->trouble, Q_TIMEOUT, "member %" PRIu64 " did not answer", t->asked);
-        decline(t);
+        skip_member(t);
     }
     unsigned n = snapshot_receiver_members(t->context, ids);
-    for (; t->asked == 0 && t->declined < n; t->declined += t->asked == 0, t->next += t->asked == 0) {
+    while (t->asked == 0 && t->declined < n) {
         uint64_t id = ids[t->next % n];
         const struct snapshot_source *source = snapshot_sources_find(&t->sources, id);
         if (source->avoid_until_ms > now) {
@@ -184,14 +188,20 @@ static void ask_poll(struct snapshot_receiver *t)
         } else if (source->wait_until_ms <= now) {
             ask_manifest(t, id, 0);
         }
+        if (t->asked == 0) {
+            t->declined++;
+            t->next++;
+        }
     }
     if (t->asked == 0) {
         end_round(t, n);
     }
 }
 
-static void use(struct snapshot_receiver *t, struct manifest *m)
+/* Takes ownership of M, and starts to stage its snapshot. */
+static void use_manifest(struct snapshot_receiver *t, struct manifest *m)
 {
+    assert(t->state == SNAPSHOT_ASKING);
     manifest_close(&t->manifest);
     t->manifest = *m;
     t->source = t->asked;
@@ -200,12 +210,12 @@ static void use(struct snapshot_receiver *t, struct manifest *m)
     forget_question(t);
     t->reopen = true;
     run_work(t, SNAPSHOT_SCANNING);
-    t->said_ms = env_now_ms(t->context->env);
+    t->last_log_ms = env_now_ms(t->context->env);
     context_log(t->context,
                 "%s from=%" PRIu64 " index=%" PRIu64 " term=%" PRIu64 " bytes=%" PRIu64 " chunks=%" PRIu32,
-                t->manifests ? "ship_resumed" : "ship_started", t->source, t->manifest.index,
+                t->had_manifest ? "ship_resumed" : "ship_started", t->source, t->manifest.index,
                 t->manifest.term, t->manifest.snapshot_bytes, t->manifest.chunks);
-    t->manifests = true;
+    t->had_manifest = true;
 }
 
 static void take_manifest_bytes(struct snapshot_receiver *t)
@@ -219,21 +229,21 @@ static void take_manifest_bytes(struct snapshot_receiver *t)
             error_set(&e, Q_CORRUPT, "the manifest is not of the index that it was given for");
             manifest_close(&m);
         }
-        blame(t, t->asked, &e);
+        penalize_source(t, t->asked, &e);
         t->trouble = e;
-        decline(t);
+        skip_member(t);
     } else if (snapshot_receiver_check(t->context, &m, &t->trouble) != 0 || m.index < t->at_least) {
         manifest_close(&m);
-        decline(t);
+        skip_member(t);
     } else {
-        use(t, &m);
+        use_manifest(t, &m);
     }
 }
 
 static void ask_answered(struct snapshot_receiver *t, uint64_t from, const struct snapshot_answer *answer)
 {
     if (t->state != SNAPSHOT_ASKING || t->asked != from || t->asked_number != answer->head.number) {
-        return; /* too late */
+        return; /* a late answer */
     }
     if (answer->error.code == Q_BUSY) {
         forget_question(t);
@@ -244,22 +254,22 @@ static void ask_answered(struct snapshot_receiver *t, uint64_t from, const struc
     }
     t->trouble = answer->error;
     if (answer->error.code != Q_OK) {
-        decline(t);
+        skip_member(t);
     } else if (answer->kind != SNAPSHOT_MANIFEST || answer->offset != t->manifest_bytes.len ||
                answer->len == 0 || answer->bytes > SNAPSHOT_MANIFEST_MAX ||
                answer->len > answer->bytes - answer->offset ||
                (t->part_index != 0 && (answer->index != t->part_index || answer->term != t->part_term ||
                                        answer->bytes != t->part_bytes))) {
         error_set(&t->trouble, Q_CORRUPT, "a part of a manifest that contradicts the others");
-        blame(t, from, &t->trouble);
-        decline(t);
+        penalize_source(t, from, &t->trouble);
+        skip_member(t);
     } else {
         t->part_index = answer->index;
         t->part_term = answer->term;
         t->part_bytes = answer->bytes;
         buf_put_bytes(&t->manifest_bytes, answer->blob, answer->len);
         if (buf_check(&t->manifest_bytes, "a manifest", &t->trouble) != 0) {
-            decline(t);
+            skip_member(t);
         } else if (t->manifest_bytes.len == t->part_bytes) {
             take_manifest_bytes(t);
             return;
@@ -271,20 +281,22 @@ static void ask_answered(struct snapshot_receiver *t, uint64_t from, const struc
     ask_poll(t);
 }
 
-/* ---- the chunks that are missing, a few flights at a time ---- */
+/* ---- fetching the missing chunks, a few at a time ---- */
 
-/* Forgets what is on its way. */
+/* Abandons all fetches. */
 static void fetch_end(struct snapshot_receiver *t)
 {
-    for (struct snapshot_flight *f = t->flights; f < t->flights + SNAPSHOT_FLIGHTS; f++) {
-        f->state = FLIGHT_FREE;
+    assert(!t->busy);
+    for (struct snapshot_fetch *f = t->fetches; f < t->fetches + SNAPSHOT_FETCHES_MAX; f++) {
+        f->state = FETCH_FREE;
         buf_clear(&f->bytes);
     }
 }
 
 /* On the worker thread. */
 
-static void fill(struct snapshot_receiver *t, struct snapshot_flight *f)
+/* Assigns F the next missing chunk, if there is one. */
+static void assign_next_chunk(struct snapshot_receiver *t, struct snapshot_fetch *f)
 {
     f->filled = stage_missing(t->stage, t->cursor, &f->chunk);
     if (!f->filled) {
@@ -292,83 +304,85 @@ static void fill(struct snapshot_receiver *t, struct snapshot_flight *f)
         return;
     }
     t->cursor = f->chunk + 1;
-    t->rc = stage_base_sums(t->stage, f->chunk, f->base, &f->has_base, &t->error);
+    t->rv = stage_base_sums(t->stage, f->chunk, f->base, &f->has_base, &t->error);
 }
 
 static void fetch_on_thread(struct snapshot_receiver *t)
 {
-    t->rc = 0;
-    for (struct snapshot_flight *f = t->flights; f < t->flights + SNAPSHOT_FLIGHTS; f++) {
-        if (f->state == FLIGHT_PUTTING) {
+    t->rv = 0;
+    for (struct snapshot_fetch *f = t->fetches; f < t->fetches + SNAPSHOT_FETCHES_MAX; f++) {
+        if (f->state == FETCH_PUTTING) {
             f->filled = false;
-            f->rc = stage_put(t->stage, f->chunk, f->kind == SNAPSHOT_DELTA, f->bytes.data, f->bytes.len,
+            f->rv = stage_put(t->stage, f->chunk, f->kind == SNAPSHOT_DELTA, f->bytes.data, f->bytes.len,
                               &f->error);
         }
-        if ((f->state == FLIGHT_FILLING || (f->state == FLIGHT_PUTTING && f->rc == 0)) && t->rc == 0) {
-            fill(t, f);
+        if ((f->state == FETCH_FILLING || (f->state == FETCH_PUTTING && f->rv == 0)) && t->rv == 0) {
+            assign_next_chunk(t, f);
         }
     }
 }
 
 /* On the loop. */
 
-/* It has to be asked for once more, and whole: what is in its place may be what was wrong, or look like what
- * it should be. */
-static void again(struct snapshot_flight *f)
+/* Makes F request its chunk again, and whole. The local base may have caused the failure: its block sums can
+ * match those of the chunk although the bytes differ. */
+static void retry_whole(struct snapshot_fetch *f)
 {
-    f->state = FLIGHT_READY;
+    f->state = FETCH_READY;
     f->has_base = false;
     buf_clear(&f->bytes);
 }
 
-static void complete_fetch(struct snapshot_receiver *t, struct snapshot_flight *f)
+static void complete_fetch(struct snapshot_receiver *t, struct snapshot_fetch *f)
 {
-    bool put = f->state == FLIGHT_PUTTING;
+    bool put = f->state == FETCH_PUTTING;
 
-    if (put && f->rc == Q_CORRUPT) {
-        blame(t, f->to, &f->error);
-        again(f);
-    } else if (put && f->rc == Q_CONFLICT) {
-        again(f); /* no fault of the source */
-    } else if (put && f->rc != 0) {
-        f->state = FLIGHT_ANSWERED;
-        t->rc = f->rc;
+    assert(put || f->state == FETCH_FILLING);
+    if (put && f->rv == Q_CORRUPT) {
+        penalize_source(t, f->to, &f->error);
+        retry_whole(f);
+    } else if (put && f->rv == Q_CONFLICT) {
+        retry_whole(f); /* the delta does not fit the base, which is not the source's fault */
+    } else if (put && f->rv != 0) {
+        f->state = FETCH_ANSWERED;
+        t->rv = f->rv;
         t->error = f->error;
     } else {
-        f->state = f->filled ? FLIGHT_READY : FLIGHT_FREE;
+        f->state = f->filled ? FETCH_READY : FETCH_FREE;
         buf_clear(&f->bytes);
     }
 }
 
 static void fetch_done(struct snapshot_receiver *t)
 {
-    for (struct snapshot_flight *f = t->flights; f < t->flights + SNAPSHOT_FLIGHTS; f++) {
-        if (f->state == FLIGHT_PUTTING || f->state == FLIGHT_FILLING) {
+    for (struct snapshot_fetch *f = t->fetches; f < t->fetches + SNAPSHOT_FETCHES_MAX; f++) {
+        if (f->state == FETCH_PUTTING || f->state == FETCH_FILLING) {
             complete_fetch(t, f);
         }
     }
 }
 
-static unsigned count(struct snapshot_receiver *t, enum flight_state state)
+static unsigned count_fetches(struct snapshot_receiver *t, enum fetch_state state)
 {
     unsigned n = 0;
-    for (struct snapshot_flight *f = t->flights; f < t->flights + SNAPSHOT_FLIGHTS; f++) {
+    for (struct snapshot_fetch *f = t->fetches; f < t->fetches + SNAPSHOT_FETCHES_MAX; f++) {
         n += f->state == state;
     }
     return n;
 }
 
-/* Gives the thread the chunks that arrived, and free places for those to request next. */
-static void take_turn(struct snapshot_receiver *t)
+/* Hands the worker thread the chunks that have arrived, and the free slots to assign missing chunks to. */
+static void start_fetch_work(struct snapshot_receiver *t)
 {
     unsigned work = 0;
 
-    for (struct snapshot_flight *f = t->flights; f < t->flights + SNAPSHOT_FLIGHTS; f++) {
-        if (f->state == FLIGHT_ANSWERED) {
-            f->state = FLIGHT_PUTTING;
+    assert(t->state == SNAPSHOT_FETCHING);
+    for (struct snapshot_fetch *f = t->fetches; f < t->fetches + SNAPSHOT_FETCHES_MAX; f++) {
+        if (f->state == FETCH_ANSWERED) {
+            f->state = FETCH_PUTTING;
             work++;
-        } else if (f->state == FLIGHT_FREE && !t->all_asked) {
-            f->state = FLIGHT_FILLING;
+        } else if (f->state == FETCH_FREE && !t->all_asked) {
+            f->state = FETCH_FILLING;
             work++;
         }
     }
@@ -377,8 +391,8 @@ static void take_turn(struct snapshot_receiver *t)
     }
 }
 
-/* With the number that F has, as in send_question(). */
-static bool ask_chunk(struct snapshot_receiver *t, struct snapshot_flight *f, uint64_t to)
+/* F->number is that of the question to repeat, or 0 for a new question. */
+static bool ask_chunk(struct snapshot_receiver *t, struct snapshot_fetch *f, uint64_t to)
 {
     struct snapshot_question q = {.head.number = f->number,
                                   .kind = SNAPSHOT_CHUNK,
@@ -394,16 +408,16 @@ static bool ask_chunk(struct snapshot_receiver *t, struct snapshot_flight *f, ui
     return sent;
 }
 
-/* False: no node is left to ask. */
+/* Requests the chunk of each READY fetch. Returns false if no member is left to ask. */
 static bool ask_all(struct snapshot_receiver *t)
 {
     uint64_t ids[PEERS_MAX], now = env_now_ms(t->context->env);
     unsigned n = snapshot_receiver_members(t->context, ids);
     bool later = false;
 
-    for (struct snapshot_flight *f = t->flights; f < t->flights + SNAPSHOT_FLIGHTS; f++) {
+    for (struct snapshot_fetch *f = t->fetches; f < t->fetches + SNAPSHOT_FETCHES_MAX; f++) {
         struct snapshot_source *source;
-        if (f->state != FLIGHT_READY) {
+        if (f->state != FETCH_READY) {
             continue;
         }
         source = snapshot_sources_pick(&t->sources, ids, n, now, &later);
@@ -415,33 +429,36 @@ static bool ask_all(struct snapshot_receiver *t)
             source->heard_ms = source->flights == 0 ? now : source->heard_ms;
             source->flights++;
             f->to = source->id;
-            f->state = FLIGHT_ASKED;
+            f->state = FETCH_ASKED;
         } else {
-            source->wait_until_ms = now + SNAPSHOT_BUSY_MS; /* its queue is full, or it is gone */
+            source->wait_until_ms =
+                now + SNAPSHOT_BUSY_MS; /* its send queue is full, or it is disconnected */
             later = true;
         }
     }
-    return later || count(t, FLIGHT_READY) == 0 || count(t, FLIGHT_ASKED) + count(t, FLIGHT_ANSWERED) > 0;
+    return later || count_fetches(t, FETCH_READY) == 0 ||
+           count_fetches(t, FETCH_ASKED) + count_fetches(t, FETCH_ANSWERED) > 0;
 }
 
-static void take_back(struct snapshot_receiver *t, struct snapshot_source *source)
+/* Makes the fetches that wait for SOURCE ready to be requested again. */
+static void requeue_fetches(struct snapshot_receiver *t, struct snapshot_source *source)
 {
-    for (struct snapshot_flight *f = t->flights; f < t->flights + SNAPSHOT_FLIGHTS; f++) {
-        if (f->state == FLIGHT_ASKED && f->to == source->id) {
-            f->state = FLIGHT_READY;
+    for (struct snapshot_fetch *f = t->fetches; f < t->fetches + SNAPSHOT_FETCHES_MAX; f++) {
+        if (f->state == FETCH_ASKED && f->to == source->id) {
+            f->state = FETCH_READY;
         }
     }
     source->flights = 0;
 }
 
-static void give_up_the_silent(struct snapshot_receiver *t)
+static void drop_silent_sources(struct snapshot_receiver *t)
 {
     uint64_t now = env_now_ms(t->context->env);
 
     for (unsigned i = 0; i < t->sources.count; i++) {
         struct snapshot_source *source = &t->sources.of[i];
         if (source->flights > 0 && now - source->heard_ms >= SNAPSHOT_SILENT_MS) {
-            take_back(t, source);
+            requeue_fetches(t, source);
             source->has = SNAPSHOT_LACKS;
         }
     }
@@ -449,22 +466,23 @@ static void give_up_the_silent(struct snapshot_receiver *t)
 
 static void fetch_poll(struct snapshot_receiver *t)
 {
-    if (t->busy || env_now_ms(t->context->env) < t->again_ms) {
+    if (t->busy || env_now_ms(t->context->env) < t->retry_at_ms) {
         return;
     }
-    give_up_the_silent(t);
+    drop_silent_sources(t);
     if (!ask_all(t)) {
-        ask_begin(t); /* what is staged stays */
+        ask_begin(t); /* the staged chunks are kept */
         ask_poll(t);
-    } else if (t->all_asked && count(t, FLIGHT_FREE) == SNAPSHOT_FLIGHTS) {
+    } else if (t->all_asked && count_fetches(t, FETCH_FREE) == SNAPSHOT_FETCHES_MAX) {
         run_work(t, SNAPSHOT_VERIFYING);
     } else {
-        take_turn(t);
+        start_fetch_work(t);
     }
 }
 
-/* Made against checksums that it was never sent: it would be in vain for ever. */
-static bool is_unasked_delta(const struct snapshot_flight *f, const struct snapshot_answer *answer)
+/* True if ANSWER is a delta although the question had no block sums. Such a delta cannot be applied, and the
+ * chunk would be requested for ever. */
+static bool is_unasked_delta(const struct snapshot_fetch *f, const struct snapshot_answer *answer)
 {
     return answer->kind == SNAPSHOT_DELTA && !f->has_base;
 }
@@ -472,31 +490,31 @@ static bool is_unasked_delta(const struct snapshot_flight *f, const struct snaps
 static void fetch_answered(struct snapshot_receiver *t, uint64_t from, const struct snapshot_answer *answer)
 {
     struct snapshot_source *source = snapshot_sources_find(&t->sources, from);
-    struct snapshot_flight *f = NULL;
+    struct snapshot_fetch *f = NULL;
 
-    for (struct snapshot_flight *i = t->flights; i < t->flights + SNAPSHOT_FLIGHTS; i++) {
-        if (i->state == FLIGHT_ASKED && i->to == from && i->number == answer->head.number) {
+    for (struct snapshot_fetch *i = t->fetches; i < t->fetches + SNAPSHOT_FETCHES_MAX; i++) {
+        if (i->state == FETCH_ASKED && i->to == from && i->number == answer->head.number) {
             f = i;
         }
     }
     if (f == NULL || t->state != SNAPSHOT_FETCHING) {
-        return; /* too late */
+        return; /* a late answer */
     }
     source->flights--;
     source->heard_ms = env_now_ms(t->context->env);
     if (answer->error.code == Q_OK && (answer->kind == SNAPSHOT_MANIFEST || is_unasked_delta(f, answer))) {
         struct error e;
         error_set(&e, Q_CORRUPT, "an answer about chunk %" PRIu32 " that is none to the question", f->chunk);
-        f->state = FLIGHT_READY;
-        blame(t, from, &e);
+        f->state = FETCH_READY;
+        penalize_source(t, from, &e);
     } else if (answer->error.code == Q_OK) {
         source->has = SNAPSHOT_HAS;
         f->kind = answer->kind;
         buf_clear(&f->bytes);
         buf_put_bytes(&f->bytes, answer->blob, answer->len);
-        f->state = f->bytes.failed == Q_OK ? FLIGHT_ANSWERED : FLIGHT_READY;
+        f->state = f->bytes.failed == Q_OK ? FETCH_ANSWERED : FETCH_READY;
     } else {
-        f->state = FLIGHT_READY;
+        f->state = FETCH_READY;
         if (answer->error.code == Q_BUSY) {
             source->wait_until_ms = source->heard_ms + SNAPSHOT_BUSY_MS;
         } else {
@@ -506,7 +524,7 @@ static void fetch_answered(struct snapshot_receiver *t, uint64_t from, const str
     fetch_poll(t);
 }
 
-/* ---- one step after the other ---- */
+/* ---- the state machine ---- */
 
 /* On the worker thread. */
 
@@ -521,14 +539,16 @@ static void scan_on_thread(struct snapshot_receiver *t)
         t->stage = NULL;
         t->reopen = false;
     }
-    t->rc = t->stage == NULL ? stage_open(&config, &t->manifest, &t->stage, &t->error) : 0;
-    t->rc = t->rc == 0 ? stage_step(t->stage, STEP_CHUNKS, &t->step_done, &t->error) : t->rc;
+    t->rv = t->stage == NULL ? stage_open(&config, &t->manifest, &t->stage, &t->error) : 0;
+    if (t->rv == 0) {
+        t->rv = stage_step(t->stage, STEP_CHUNKS, &t->step_done, &t->error);
+    }
 }
 
 static void verify_on_thread(struct snapshot_receiver *t)
 {
-    t->rc = stage_verify(t->stage, STEP_CHUNKS, &t->step_done, &t->error);
-    if (t->rc == 0 && t->step_done && (t->rc = stage_finish(t->stage, &t->error)) == 0) {
+    t->rv = stage_verify(t->stage, STEP_CHUNKS, &t->step_done, &t->error);
+    if (t->rv == 0 && t->step_done && (t->rv = stage_finish(t->stage, &t->error)) == 0) {
         t->seen = t->stage->progress;
         stage_close(t->stage);
         t->stage = NULL;
@@ -539,7 +559,7 @@ static void clear_on_thread(struct snapshot_receiver *t)
 {
     stage_close(t->stage);
     t->stage = NULL;
-    t->rc = t->removes_stage ? stage_clear(t->context->env, t->context->config->dir, &t->error) : 0;
+    t->rv = t->removes_stage ? stage_clear(t->context->env, t->context->config->dir, &t->error) : 0;
 }
 
 static void on_thread(struct env_work *work)
@@ -561,10 +581,11 @@ static void on_thread(struct env_work *work)
 
 /* On the loop. */
 
-static void staged(struct snapshot_receiver *t)
+static void finish_staging(struct snapshot_receiver *t)
 {
+    assert(t->stage == NULL);
     t->state = SNAPSHOT_STAGED;
-    t->tell = true;
+    t->reports_staged = true;
     metric_add(&t->counters[C_STAGED], 1);
     metric_add(&t->counters[C_REUSED], t->staged.chunks_reused);
     metric_add(&t->counters[C_FETCHED], t->staged.chunks_fetched);
@@ -572,8 +593,9 @@ static void staged(struct snapshot_receiver *t)
 
 static void advance(struct snapshot_receiver *t)
 {
+    assert(t->rv == 0);
     if (t->state == SNAPSHOT_VERIFYING && t->step_done) {
-        staged(t);
+        finish_staging(t);
     } else if (t->state == SNAPSHOT_SCANNING && t->step_done) {
         fetch_end(t);
         snapshot_sources_renew(&t->sources);
@@ -588,24 +610,24 @@ static void advance(struct snapshot_receiver *t)
     }
 }
 
-static void snapshot_receiver_failed(struct snapshot_receiver *t)
+static void handle_failure(struct snapshot_receiver *t)
 {
-    if (t->rc == Q_NO_SPACE || t->rc == Q_NOMEM) {
-        t->again_ms = env_now_ms(t->context->env) + ROOM_MS;
+    if (t->rv == Q_NO_SPACE || t->rv == Q_NOMEM) {
+        t->retry_at_ms = env_now_ms(t->context->env) + NO_SPACE_RETRY_MS;
         log_trouble(t, &t->error);
-    } else if (t->rc == Q_MISMATCH) { /* this snapshot is of no use, from any member */
-        blame(t, t->source, &t->error);
+    } else if (t->rv == Q_MISMATCH) { /* the snapshot itself is invalid, whichever member sends it */
+        penalize_source(t, t->source, &t->error);
         snapshot_receiver_judge(t, false);
         ask_begin(t);
-    } else if (t->state == SNAPSHOT_VERIFYING && (t->rc == Q_CORRUPT || t->rc == Q_CONFLICT)) {
-        log_trouble(t, &t->error); /* the disk gave back something else: once more */
+    } else if (t->state == SNAPSHOT_VERIFYING && (t->rv == Q_CORRUPT || t->rv == Q_CONFLICT)) {
+        log_trouble(t, &t->error); /* a chunk did not read back as written: scan again */
         run_work(t, SNAPSHOT_SCANNING);
     } else {
         t->context->fatal(t->context, &t->error);
     }
 }
 
-static void snapshot_receiver_begin(struct snapshot_receiver *t)
+static void begin_transfer(struct snapshot_receiver *t)
 {
     fetch_end(t);
     ask_begin(t);
@@ -618,6 +640,7 @@ static void thread_done(struct env_work *work)
         CAST(struct snapshot_receiver, CONTAINER_OF(work, struct snapshot_receiver, work),
              SNAPSHOT_RECEIVER_MAGIC);
 
+    assert(t->busy);
     t->busy = false;
     t->staged = t->seen;
     if (t->state == SNAPSHOT_FETCHING) {
@@ -626,14 +649,14 @@ static void thread_done(struct env_work *work)
     if (context_ends(t->context)) {
         return;
     }
-    if (t->rc == Q_IO) {
+    if (t->rv == Q_IO) {
         t->context->fatal(t->context, &t->error);
     } else if (!t->needed) {
         snapshot_receiver_end(t, t->clear);
     } else if (t->restart || t->state == SNAPSHOT_IDLE) {
-        snapshot_receiver_begin(t);
-    } else if (t->rc != 0) {
-        snapshot_receiver_failed(t);
+        begin_transfer(t);
+    } else if (t->rv != 0) {
+        handle_failure(t);
     } else {
         advance(t);
     }
@@ -650,17 +673,17 @@ void snapshot_receiver_want(struct snapshot_receiver *t, uint64_t index)
     }
     if (t->state == SNAPSHOT_IDLE) {
         t->clear = false;
-        t->manifests = false;
+        t->had_manifest = false;
         t->bytes_wire = t->bytes_per_s = 0;
         if (!t->busy) {
-            snapshot_receiver_begin(t);
+            begin_transfer(t);
         }
     } else if (t->state == SNAPSHOT_STAGED && t->manifest.index >= t->at_least) {
-        t->tell = true;
+        t->reports_staged = true;
     } else if (t->state != SNAPSHOT_ASKING && t->manifest.index < t->at_least) {
         t->restart = true;
         if (!t->busy) {
-            snapshot_receiver_begin(t);
+            begin_transfer(t);
         }
     }
 }
@@ -669,7 +692,7 @@ void snapshot_receiver_end(struct snapshot_receiver *t, bool clear)
 {
     t->needed = false;
     t->at_least = 0;
-    t->tell = false;
+    t->reports_staged = false;
     t->clear = clear;
     if (t->busy || context_ends(t->context)) {
         return;
@@ -709,23 +732,24 @@ void snapshot_receiver_down(struct snapshot_receiver *t, uint64_t id)
 {
     if (t->state == SNAPSHOT_ASKING && t->asked == id) {
         error_set(&t->trouble, Q_NO_LEADER, "the connection to member %" PRIu64 " broke", id);
-        decline(t);
+        skip_member(t);
         ask_poll(t);
     } else if (t->state == SNAPSHOT_FETCHING) {
-        take_back(t, snapshot_sources_find(&t->sources, id));
+        requeue_fetches(t, snapshot_sources_find(&t->sources, id));
         fetch_poll(t);
     }
 }
 
-/* The same questions once more: what still waits there is not answered twice. */
+/* Repeats the pending questions with their numbers. The sender answers a question that it still has in its
+ * queue only once. */
 void snapshot_receiver_lost(struct snapshot_receiver *t, uint64_t id)
 {
     if (t->state == SNAPSHOT_ASKING && t->asked == id && t->asked_number != 0) {
         ask_manifest(t, id, t->asked_number);
     }
-    for (struct snapshot_flight *f = t->flights;
-         t->state == SNAPSHOT_FETCHING && f < t->flights + SNAPSHOT_FLIGHTS; f++) {
-        if (f->state == FLIGHT_ASKED && f->to == id && !ask_chunk(t, f, id)) {
+    for (struct snapshot_fetch *f = t->fetches;
+         t->state == SNAPSHOT_FETCHING && f < t->fetches + SNAPSHOT_FETCHES_MAX; f++) {
+        if (f->state == FETCH_ASKED && f->to == id && !ask_chunk(t, f, id)) {
             snapshot_receiver_down(t, id);
             return;
         }
@@ -756,7 +780,7 @@ static void log_progress(struct snapshot_receiver *t)
 {
     struct replica_snapshot_transfer p = snapshot_receiver_progress(t);
 
-    t->said_ms = env_now_ms(t->context->env);
+    t->last_log_ms = env_now_ms(t->context->env);
     context_log(t->context,
                 "ship_progress index=%" PRIu64 " chunks=%" PRIu32 " reused=%" PRIu32 " fetched=%" PRIu32
                 " wire=%" PRIu64 " bytes_per_s=%" PRIu64 " eta_ms=%" PRId64,
@@ -773,21 +797,21 @@ const struct manifest *snapshot_receiver_tick(struct snapshot_receiver *t)
         t->rate_since_ms = now;
         t->rate_bytes = 0;
     }
-    if (context_ends(t->context) || t->busy || !t->needed || now < t->again_ms) {
+    if (context_ends(t->context) || t->busy || !t->needed || now < t->retry_at_ms) {
         return NULL;
     }
-    if (t->state > SNAPSHOT_ASKING && t->state < SNAPSHOT_STAGED && now - t->said_ms >= SAY_MS) {
+    if (t->state > SNAPSHOT_ASKING && t->state < SNAPSHOT_STAGED && now - t->last_log_ms >= PROGRESS_LOG_MS) {
         log_progress(t);
     }
     if (t->state == SNAPSHOT_ASKING) {
         ask_poll(t);
     } else if (t->state == SNAPSHOT_FETCHING) {
         fetch_poll(t);
-    } else if (t->state == SNAPSHOT_STAGED && t->tell) {
-        t->tell = false;
+    } else if (t->state == SNAPSHOT_STAGED && t->reports_staged) {
+        t->reports_staged = false;
         return &t->manifest;
     } else if (t->state != SNAPSHOT_STAGED) {
-        run_work(t, t->state); /* there was no room */
+        run_work(t, t->state); /* a retry after lack of disk space or memory */
     }
     return NULL;
 }
@@ -830,21 +854,21 @@ struct replica_snapshot_transfer snapshot_receiver_progress(const struct snapsho
     return p;
 }
 
-/* Only of flights that the thread does not touch. */
-static bool has_chunk(const struct snapshot_flight *f)
+/* True if F has a chunk and belongs to the loop, so that its fields may be read. */
+static bool has_chunk(const struct snapshot_fetch *f)
 {
-    return f->state == FLIGHT_READY || f->state == FLIGHT_ASKED || f->state == FLIGHT_ANSWERED;
+    return f->state == FETCH_READY || f->state == FETCH_ASKED || f->state == FETCH_ANSWERED;
 }
 
 static const char *check_fetching(const struct snapshot_receiver *t)
 {
-    const struct snapshot_flight *end = t->flights + SNAPSHOT_FLIGHTS;
+    const struct snapshot_fetch *end = t->fetches + SNAPSHOT_FETCHES_MAX;
 
-    for (const struct snapshot_flight *f = t->flights; f < end; f++) {
-        if ((f->state == FLIGHT_FILLING || f->state == FLIGHT_PUTTING) && !t->busy) {
+    for (const struct snapshot_fetch *f = t->fetches; f < end; f++) {
+        if ((f->state == FETCH_FILLING || f->state == FETCH_PUTTING) && !t->busy) {
             return "snapshot receiver: the thread has chunks only while it works";
         }
-        for (const struct snapshot_flight *other = f + 1; has_chunk(f) && other < end; other++) {
+        for (const struct snapshot_fetch *other = f + 1; has_chunk(f) && other < end; other++) {
             if (has_chunk(other) && other->chunk == f->chunk) {
                 return "snapshot receiver: no chunk is fetched twice at once";
             }
@@ -853,8 +877,8 @@ static const char *check_fetching(const struct snapshot_receiver *t)
     for (unsigned i = 0; i < t->sources.count; i++) {
         unsigned asked = 0;
 
-        for (const struct snapshot_flight *f = t->flights; f < end; f++) {
-            asked += f->state == FLIGHT_ASKED && f->to == t->sources.of[i].id;
+        for (const struct snapshot_fetch *f = t->fetches; f < end; f++) {
+            asked += f->state == FETCH_ASKED && f->to == t->sources.of[i].id;
         }
         if (asked != t->sources.of[i].flights) {
             return "snapshot receiver: a source counts the questions that wait for it";
@@ -880,7 +904,7 @@ const char *snapshot_receiver_check_state(const struct snapshot_receiver *t)
     return t->state == SNAPSHOT_FETCHING ? check_fetching(t) : NULL;
 }
 
-int snapshot_receiver_new(struct context *context, struct snapshot_receiver **ret_target, struct error *e)
+int snapshot_receiver_new(struct context *context, struct snapshot_receiver **ret_receiver, struct error *e)
 {
     struct snapshot_receiver *t = calloc(1, sizeof *t);
 
@@ -892,12 +916,12 @@ int snapshot_receiver_new(struct context *context, struct snapshot_receiver **re
     t->work = (struct env_work){.run = on_thread, .done = thread_done, .thread = ENV_WORKER};
     buf_init(&t->question, SNAPSHOT_FRAME_MAX);
     buf_init(&t->manifest_bytes, SNAPSHOT_MANIFEST_MAX);
-    for (unsigned i = 0; i < SNAPSHOT_FLIGHTS; i++) {
-        buf_init(&t->flights[i].bytes, SNAPSHOT_BLOB_MAX);
+    for (unsigned i = 0; i < SNAPSHOT_FETCHES_MAX; i++) {
+        buf_init(&t->fetches[i].bytes, SNAPSHOT_BLOB_MAX);
     }
     env_random(context->env, &t->last.session, sizeof t->last.session);
     memcpy(t->counters, counter_table, sizeof counter_table);
-    *ret_target = t;
+    *ret_receiver = t;
     return 0;
 }
 
@@ -910,8 +934,8 @@ void snapshot_receiver_free(struct snapshot_receiver *t)
     manifest_close(&t->manifest);
     buf_close(&t->question);
     buf_close(&t->manifest_bytes);
-    for (unsigned i = 0; i < SNAPSHOT_FLIGHTS; i++) {
-        buf_close(&t->flights[i].bytes);
+    for (unsigned i = 0; i < SNAPSHOT_FETCHES_MAX; i++) {
+        buf_close(&t->fetches[i].bytes);
     }
     t->magic = 0;
     free(t);

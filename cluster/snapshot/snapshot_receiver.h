@@ -1,26 +1,29 @@
-/* snapshot_receiver: gets a snapshot from other members into the stage.
+/* snapshot_receiver: fetches a snapshot from other members into the stage (snapshots/stage.h).
  *
- *     IDLE --snapshot_receiver_want()--> ASKING: one member after the other, for the manifest of a snapshot
- *                                    |
- *                                  SCANNING: what is there already is found and taken
- *                                    |
- *                                  FETCHING: what is not comes, several chunks at a time
- *                                    |
- *                                  VERIFYING: all is read back, and made durable
- *                                    |
- *                                  STAGED
+ *     IDLE
+ *       |  snapshot_receiver_want()
+ *     ASKING      asks one member at a time for the manifest of a snapshot
+ *       |
+ *     SCANNING    finds and reuses the chunks that this node has already
+ *       |
+ *     FETCHING    fetches the missing chunks, several at a time
+ *       |
+ *     VERIFYING   reads all chunks back, and makes them durable
+ *       |
+ *     STAGED
  *
- * Chunks are asked from the member that sent the manifest, and from each other member that turns out to have
- * one. When no node that has them is left, another manifest is asked for; all that was staged stays and is
- * used again. A member that gives a chunk or a manifest that is wrong is named, and not asked again for
- * SNAPSHOT_WRONG_MS. A snapshot that is wrong itself (a chunk has the right name and a bad page) is given up,
- * and the node that gave its manifest is asked for none for SNAPSHOT_AVOID_MS.
+ * The receiver requests chunks from the member that sent the manifest, and from every other member that turns
+ * out to have them. When no such member is left, it requests another manifest, and reuses the staged chunks.
+ * A member that sends an invalid chunk or manifest is logged, and not asked for SNAPSHOT_WRONG_MS. If the
+ * snapshot itself is invalid (a chunk has the right name but a bad page), the receiver abandons it, and
+ * requests no manifest from its source for SNAPSHOT_AVOID_MS.
  *
- * A chunk in whose place there is something is asked for as a delta; one that does not make the chunk is
- * no fault of the source (delta.h), and the chunk is asked for whole. At most SNAPSHOT_FLIGHTS chunks are on
- * their way or wait for the disk, which bounds the memory. A full disk makes it wait.
+ * If this node has data at a chunk's offset, it requests the chunk as a delta. A delta that does not produce
+ * the chunk is not the source's fault (delta.h); the receiver then requests the whole chunk. At most
+ * SNAPSHOT_FETCHES_MAX chunks are in transit or wait for the disk, which bounds the memory. On a full disk
+ * the receiver waits.
  *
- * Threads: loop only; files are touched on the worker thread, a few chunks at a time. */
+ * Threads: loop only; the worker thread accesses the files, a few chunks at a time. */
 #ifndef QUORATE_CLUSTER_SNAPSHOT_SNAPSHOT_RECEIVER_H
 #define QUORATE_CLUSTER_SNAPSHOT_SNAPSHOT_RECEIVER_H
 
@@ -34,15 +37,15 @@
 #include "snapshots/stage.h"
 
 enum {
-    SNAPSHOT_FLIGHTS = 8,
-    SNAPSHOT_ASK_MS = 3000,     /* for an answer about a manifest; then the next member is asked */
-    SNAPSHOT_BUSY_MS = 200,     /* until a member that takes a snapshot is asked again */
-    SNAPSHOT_AGAIN_MS = 1000,   /* until all are asked again when none could help */
-    SNAPSHOT_SILENT_MS = 10000, /* a member from which no chunk came for so long is not asked for more */
+    SNAPSHOT_FETCHES_MAX = 8,
+    SNAPSHOT_ASK_MS = 3000,     /* timeout of a manifest question; then the next member is asked */
+    SNAPSHOT_BUSY_MS = 200,     /* delay before a busy member is asked again */
+    SNAPSHOT_AGAIN_MS = 1000,   /* delay before a new round, after all members have declined */
+    SNAPSHOT_SILENT_MS = 10000, /* a member that sends no chunk for this long is not asked for more */
     SNAPSHOT_WRONG_MS = 15000,
-    SNAPSHOT_AVOID_MS =
-        2 * SNAPSHOTS_SEND_MS,  /* then the snapshot that was wrong is not kept there any more */
-    SNAPSHOT_AVOID_DOUBLED = 4, /* times at most, if it is wrong again and again */
+    /* After this time, the source no longer keeps the invalid snapshot. */
+    SNAPSHOT_AVOID_MS = 2 * SNAPSHOTS_SEND_MS,
+    SNAPSHOT_AVOID_DOUBLED = 4, /* how often that time doubles at most, if the source stays wrong */
     SNAPSHOT_RECEIVER_COUNTERS = 5,
 };
 
@@ -55,116 +58,110 @@ enum snapshot_state {
     SNAPSHOT_STAGED,
 };
 
-/* One chunk from the moment that it is found missing until it is in the stage.
+/* The fetch of one chunk, from when the chunk is found missing until it is in the stage.
  *
  *     FREE --> FILLING --> READY --> ASKED --> ANSWERED --> PUTTING --> FREE
  *                            ^ ^       |                       |
- *                            | +-------+ not there, too late   |
- *                            +---------------------------------+ it is not what it should be
+ *                            | +-------+ refused, or timed out |
+ *                            +---------------------------------+ the chunk is invalid
  *
- * The worker thread touches those that are FILLING or PUTTING, the loop all others. */
-enum flight_state {
-    FLIGHT_FREE,
-    FLIGHT_FILLING,
-    FLIGHT_READY,
-    FLIGHT_ASKED,
-    FLIGHT_ANSWERED,
-    FLIGHT_PUTTING
-};
+ * FILLING finds the next missing chunk and computes the sums of its base; PUTTING writes the chunk. A fetch
+ * in these two states belongs to the worker thread, in all others to the loop. */
+enum fetch_state { FETCH_FREE, FETCH_FILLING, FETCH_READY, FETCH_ASKED, FETCH_ANSWERED, FETCH_PUTTING };
 
-struct snapshot_flight {
-    enum flight_state state;
+struct snapshot_fetch {
+    enum fetch_state state;
     uint32_t chunk;
-    bool filled; /* on the thread: CHUNK is another one that is missing */
+    bool filled; /* True if the worker thread has set CHUNK to the next missing chunk. */
     bool has_base;
     uint8_t base[DELTA_SUMS_BYTES];
-    uint64_t number, to;
+    uint64_t number, to;     /* the question's number, and the member that was asked */
     enum snapshot_kind kind; /* of the answer */
     struct buf bytes;        /* the answer */
-    int rc;                  /* of putting it */
+    int rv;                  /* result of stage_put() */
     struct error error;
 };
 
 struct snapshot_receiver {
     OBJECT_MAGIC;
-    /* To be read. */
+    /* Read-only for other modules. */
     enum snapshot_state state;
-    bool busy; /* wait for its end when the node stops */
+    bool busy; /* True while work runs on the worker thread. A stopping node must wait for it. */
     struct metric counters[SNAPSHOT_RECEIVER_COUNTERS];
     /* Private. */
     struct context *context;
     bool needed;
-    bool restart; /* what is staged is too old: another manifest is needed */
-    bool tell;    /* STAGED: say so at the next tick */
-    bool clear;   /* remove what is staged */
+    bool restart;        /* True if the current snapshot is too old, so that another manifest is needed. */
+    bool reports_staged; /* True if the next tick returns the staged manifest. */
+    bool clear;          /* True if the stage is to be removed when the running work ends. */
     uint64_t at_least;
-    struct rpc_head last; /* of a question */
+    struct rpc_head last; /* head of the last question */
     struct snapshot_sources sources;
     struct buf question;
 
     /* ASKING */
     struct buf manifest_bytes;
-    uint64_t asked, asked_number, ask_deadline_ms; /* 0: no source is being asked */
-    unsigned next;                                 /* in the list of members */
-    unsigned declined;                             /* in this round */
-    uint64_t part_index, part_term, part_bytes;    /* of the manifest that comes in parts; 0: none yet */
-    struct error trouble;                          /* why there is none yet */
+    uint64_t asked, asked_number, ask_deadline_ms; /* ASKED is the member being asked, or 0 */
+    unsigned next;                                 /* position in the list of members */
+    unsigned declined;                             /* members that have declined in this round */
+    uint64_t part_index, part_term, part_bytes;    /* of the manifest that is arriving in parts, or 0 */
+    struct error trouble;                          /* why there is no manifest yet */
 
     struct manifest manifest;
-    struct stage_progress staged; /* as of the last work on the thread */
-    uint64_t source;              /* of the manifest */
-    bool manifests;               /* there was one before */
+    struct stage_progress staged; /* the loop's copy of SEEN */
+    uint64_t source;              /* the member that sent the manifest */
+    bool had_manifest;            /* True if this transfer has had a manifest. */
 
-    /* On the thread. */
+    /* These belong to the worker thread while BUSY. */
     struct env_work work;
     struct stage *stage;
-    bool reopen;        /* STAGE is of another snapshot; the next one finds what it holds */
+    bool reopen;        /* True if STAGE is of an earlier manifest, and must be reopened. */
     uint32_t cursor;    /* where to look for the next missing chunk */
-    bool step_done;     /* the scan, or the verification, has reached the end */
-    bool all_asked;     /* while fetching: no missing chunk is left to ask for */
-    bool removes_stage; /* the work that drops a transfer does */
+    bool step_done;     /* True if the scan or the verification is complete. */
+    bool all_asked;     /* True if every missing chunk has been assigned to a fetch. */
+    bool removes_stage; /* True if the work that ends a transfer also removes the stage. */
     struct stage_progress seen;
-    int rc;
+    int rv;
     struct error error;
 
-    struct snapshot_flight flights[SNAPSHOT_FLIGHTS];
-    uint64_t again_ms;   /* for want of room: not before then */
-    struct error logged; /* why no snapshot comes, as the operator was told last */
-    uint64_t logged_ms, said_ms, rate_since_ms, rate_bytes, bytes_per_s, bytes_wire;
+    struct snapshot_fetch fetches[SNAPSHOT_FETCHES_MAX];
+    uint64_t retry_at_ms; /* earliest retry after lack of disk space or memory */
+    struct error logged;  /* the last logged reason why the transfer waits */
+    uint64_t logged_ms, last_log_ms, rate_since_ms, rate_bytes, bytes_per_s, bytes_wire;
 };
 
-int snapshot_receiver_new(struct context *context, struct snapshot_receiver **ret_target, struct error *e);
-/* Idle, or the world has crashed. NULL is fine. */
+int snapshot_receiver_new(struct context *context, struct snapshot_receiver **ret_receiver, struct error *e);
+/* The receiver must not be busy, unless the simulated node has crashed. Accepts NULL. */
 void snapshot_receiver_free(struct snapshot_receiver *t);
 
-/* A snapshot that holds INDEX is needed. Repeated, it changes nothing as long as the one that is on its way
- * does; if not, what is staged is used for a newer one. */
+/* Requests a snapshot that contains INDEX. Changes nothing if the snapshot being fetched contains it.
+ * Otherwise the receiver fetches a newer snapshot, and reuses the staged chunks. */
 void snapshot_receiver_want(struct snapshot_receiver *t, uint64_t index);
-/* None is needed any more; what is staged stays for the next time, unless CLEAR. */
+/* Ends the transfer. The staged chunks are kept for the next transfer, unless CLEAR. */
 void snapshot_receiver_end(struct snapshot_receiver *t, bool clear);
-/* The snapshot that was staged last was read as a database: is it what its manifest says? If not, the node
- * that gave the manifest is asked for none for SNAPSHOT_AVOID_MS, twice as long for each time in a row;
- * returns that time.
- */
+/* Reports whether the last staged snapshot, read as a database, matches its manifest. If not, the receiver
+ * requests no manifest from its source for SNAPSHOT_AVOID_MS, doubled for each consecutive failure. Returns
+ * that time, or 0 if RIGHT. */
 uint64_t snapshot_receiver_judge(struct snapshot_receiver *t, bool right);
+/* A member has connected, or member ID has disconnected. */
 void snapshot_receiver_up(struct snapshot_receiver *t);
 void snapshot_receiver_down(struct snapshot_receiver *t, uint64_t id);
-/* Answers of member ID may be lost: what it was asked, it is asked again. */
+/* Answers of member ID may have been lost: repeats the pending questions to it. */
 void snapshot_receiver_lost(struct snapshot_receiver *t, uint64_t id);
-/* An answer of member FROM. Q_CORRUPT: it is not understood. */
+/* Handles an answer of member FROM. Returns Q_CORRUPT if it is malformed. */
 int snapshot_receiver_received(struct snapshot_receiver *t, uint64_t from, const uint8_t *body, size_t n,
                                struct error *e);
-/* Call about every 50 ms. A snapshot that is complete and durable is returned, borrowed: once for each
- * snapshot_receiver_want() that it satisfies; else NULL. */
+/* Call about every 50 ms. Returns the manifest (borrowed) of a complete and durable snapshot, once for each
+ * snapshot_receiver_want() that it satisfies. Otherwise returns NULL. */
 const struct manifest *snapshot_receiver_tick(struct snapshot_receiver *t);
 
 struct replica_snapshot_transfer snapshot_receiver_progress(const struct snapshot_receiver *t);
-/* Between two events: the invariant that is broken, as a static text; NULL: all hold. */
+/* Call between two events. Returns a static text that names a broken invariant, or NULL if all hold. */
 const char *snapshot_receiver_check_state(const struct snapshot_receiver *t);
-/* The connected members that could give a snapshot, the leader first; returns how many. */
+/* Lists the connected members that could send a snapshot, the leader first. Returns their number. */
 unsigned snapshot_receiver_members(const struct context *c, uint64_t ret_ids[PEERS_MAX]);
-/* Before anything is fetched: Q_MISMATCH a snapshot of another cluster, or of an SQLite that this one is not.
- */
+/* Checks a manifest before any chunk is fetched. Returns Q_MISMATCH if the snapshot is from another cluster
+ * or an incompatible SQLite. */
 int snapshot_receiver_check(const struct context *c, const struct manifest *m, struct error *e);
 
 #endif

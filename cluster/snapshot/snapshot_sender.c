@@ -1,5 +1,6 @@
 #include "cluster/snapshot/snapshot_sender.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -53,15 +54,15 @@ void snapshot_sender_free(struct snapshot_sender *s)
     }
 }
 
-/* Answering. */
+/* ---- sending answers ---- */
 
-static void send(struct snapshot_sender *s, uint64_t to, const struct snapshot_answer *answer)
+static void send_answer(struct snapshot_sender *s, uint64_t to, const struct snapshot_answer *answer)
 {
     buf_clear(&s->body);
     snapshot_put_answer(&s->body, answer);
     if (s->body.failed != Q_OK ||
         !context_send(s->context, to, PEERS_BULK, FRAME_SNAPSHOT_ANSWER, s->body.data, s->body.len)) {
-        return; /* the asker's deadline deals with it */
+        return; /* the receiver times out and asks again */
     }
     pace_spend(&s->pace, s->body.len);
     s->progress.bytes_wire += s->body.len;
@@ -70,16 +71,16 @@ static void send(struct snapshot_sender *s, uint64_t to, const struct snapshot_a
     s->progress.chunks_fetched += answer->error.code == Q_OK && answer->kind != SNAPSHOT_MANIFEST;
 }
 
-static void snapshot_sender_refuse(struct snapshot_sender *s, uint64_t to, const struct snapshot_question *q,
-                                   const struct error *why)
+static void refuse_question(struct snapshot_sender *s, uint64_t to, const struct snapshot_question *q,
+                            const struct error *why)
 {
     struct snapshot_answer answer = {.head = q->head, .kind = q->kind, .error = *why};
 
     metric_add(&s->counters[C_REFUSED], 1);
-    send(s, to, &answer);
+    send_answer(s, to, &answer);
 }
 
-/* On the reader thread. */
+/* ---- reading, on the reader thread ---- */
 
 static int load_manifest(struct snapshot_sender *s, const struct snapshot_question *q, struct error *e)
 {
@@ -118,7 +119,9 @@ static int read_chunk(struct snapshot_sender *s, const struct snapshot_question 
     size_t n;
     int rv = chunk_store_read(s->context->env, s->context->config->dir, &q->name, &s->encoded, e);
 
-    rv = rv == 0 ? chunk_decode(s->encoded.data, s->encoded.len, &q->name, s->plain, &n, e) : rv;
+    if (rv == 0) {
+        rv = chunk_decode(s->encoded.data, s->encoded.len, &q->name, s->plain, &n, e);
+    }
     buf_clear(&s->delta);
     if (rv == 0 && as_delta) {
         rv = delta_encode(s->plain, n, &q->name, q->base, &s->delta, e);
@@ -133,7 +136,8 @@ static int read_chunk(struct snapshot_sender *s, const struct snapshot_question 
     return rv;
 }
 
-static bool is_named(struct snapshot_sender *s, const struct snapshot_question *q)
+/* True if the manifest of Q's snapshot lists Q's chunk. */
+static bool is_in_manifest(struct snapshot_sender *s, const struct snapshot_question *q)
 {
     struct error e;
 
@@ -141,12 +145,13 @@ static bool is_named(struct snapshot_sender *s, const struct snapshot_question *
            chunk_name_equal(&s->manifest.chunk[q->chunk], &q->name);
 }
 
-/* Snapshots are kept for others: one that cannot be read does no harm here. A chunk that is not here was lost
- * only if the snapshot has it: a receiver may ask for any chunk. */
+/* True if RV, the result of reading for Q, means that the kept snapshot is damaged. That does not harm this
+ * node, which keeps snapshots only for others. A missing chunk is damage only if the manifest lists it,
+ * because a receiver may ask for any chunk. */
 static bool is_damage(struct snapshot_sender *s, const struct snapshot_question *q, int rv)
 {
     if (rv == Q_NOT_FOUND && q->kind == SNAPSHOT_CHUNK) {
-        return is_named(s, q);
+        return is_in_manifest(s, q);
     }
     return rv != Q_INVALID && chunk_store_is_damage(rv);
 }
@@ -154,7 +159,7 @@ static bool is_damage(struct snapshot_sender *s, const struct snapshot_question 
 static void read_on_thread(struct env_work *work)
 {
     struct snapshot_sender *s = CONTAINER_OF(work, struct snapshot_sender, work);
-    const struct snapshot_question *q = &s->now.question;
+    const struct snapshot_question *q = &s->current.question;
     struct error *e = &s->answer.error;
     int rv = q->kind == SNAPSHOT_MANIFEST ? read_manifest(s, q, e) : read_chunk(s, q, e);
 
@@ -162,17 +167,18 @@ static void read_on_thread(struct env_work *work)
     s->damaged = is_damage(s, q, rv);
 }
 
-/* On the loop again. */
+/* ---- the queue of questions, on the loop ---- */
 
-static void next(struct snapshot_sender *s);
+static void serve_next(struct snapshot_sender *s);
 
 static void read_done(struct env_work *work)
 {
     struct snapshot_sender *s =
         CAST(struct snapshot_sender, CONTAINER_OF(work, struct snapshot_sender, work), SNAPSHOT_SENDER_MAGIC);
-    const struct snapshot_question *q = &s->now.question;
+    const struct snapshot_question *q = &s->current.question;
     struct error why = s->answer.error;
 
+    assert(s->busy);
     s->busy = false;
     if (context_ends(s->context)) {
         return;
@@ -180,65 +186,68 @@ static void read_done(struct env_work *work)
     if (why.code == Q_OK) {
         metric_add(&s->counters[s->answer.kind == SNAPSHOT_DELTA ? C_DELTAS : C_CHUNKS],
                    q->kind == SNAPSHOT_CHUNK);
-        send(s, s->now.from, &s->answer);
+        send_answer(s, s->current.from, &s->answer);
     } else {
         if (s->damaged &&
             (why.code != Q_NOT_FOUND || snapshots_find_exact(s->context->snapshots, q->index, q->term))) {
             snapshots_damaged(s->context->snapshots, q->index, q->term,
                               q->kind == SNAPSHOT_CHUNK ? &q->name : NULL, &why);
         }
-        snapshot_sender_refuse(s, s->now.from, q, &why);
+        refuse_question(s, s->current.from, q, &why);
     }
-    next(s);
+    serve_next(s);
 }
 
-static void next(struct snapshot_sender *s)
+/* Starts to read the answer to the oldest question, if the rate limit allows. */
+static void serve_next(struct snapshot_sender *s)
 {
     if (s->busy || context_ends(s->context) || s->count == 0 ||
         !pace_allows(&s->pace, env_now_us(s->context->env))) {
         return;
     }
-    s->now = s->queue[s->first];
+    s->current = s->queue[s->first];
     s->first = (s->first + 1) % SNAPSHOT_SENDER_WAITING;
     s->count--;
     s->busy = true;
-    s->answer = (struct snapshot_answer){.head = s->now.question.head, .error = {.code = Q_OK}};
+    s->answer = (struct snapshot_answer){.head = s->current.question.head, .error = {.code = Q_OK}};
     s->work = (struct env_work){.run = read_on_thread, .done = read_done, .thread = ENV_READER};
     env_run(s->context->env, &s->work);
 }
 
-/* Asked. */
+/* ---- receiving questions ---- */
 
-static bool is_question(const struct snapshot_waiting *w, uint64_t from, const struct snapshot_question *q)
+static bool is_same_question(const struct snapshot_waiting *w, uint64_t from,
+                             const struct snapshot_question *q)
 {
     return w->from == from && rpc_same(w->question.head, q->head);
 }
 
-static void wait_in_line(struct snapshot_sender *s, uint64_t from, const struct snapshot_question *q)
+static void enqueue_question(struct snapshot_sender *s, uint64_t from, const struct snapshot_question *q)
 {
     unsigned same = 0;
     struct error busy;
 
-    if (s->busy && is_question(&s->now, from, q)) {
+    assert(s->count <= SNAPSHOT_SENDER_WAITING);
+    if (s->busy && is_same_question(&s->current, from, q)) {
         return;
     }
     for (unsigned i = 0; i < s->count; i++) {
         const struct snapshot_waiting *w = &s->queue[(s->first + i) % SNAPSHOT_SENDER_WAITING];
-        if (is_question(w, from, q)) {
+        if (is_same_question(w, from, q)) {
             return;
         }
         same += w->from == from;
     }
     if (s->count == SNAPSHOT_SENDER_WAITING || same >= SNAPSHOT_SENDER_OF_ONE) {
         error_set(&busy, Q_BUSY, "too many questions about snapshots wait here");
-        snapshot_sender_refuse(s, from, q, &busy);
+        refuse_question(s, from, q, &busy);
         return;
     }
     s->queue[(s->first + s->count++) % SNAPSHOT_SENDER_WAITING] = (struct snapshot_waiting){from, *q};
-    next(s);
+    serve_next(s);
 }
 
-static void note_asked(struct snapshot_sender *s, uint64_t from, const struct snapshot_question *q)
+static void record_progress(struct snapshot_sender *s, uint64_t from, const struct snapshot_question *q)
 {
     const struct kept_snapshot *kept = snapshots_find_exact(s->context->snapshots, q->index, q->term);
     struct replica_snapshot_transfer *p = &s->progress;
@@ -256,8 +265,9 @@ static void note_asked(struct snapshot_sender *s, uint64_t from, const struct sn
     p->role = "source";
 }
 
-/* Q asks for any snapshot: it becomes one for what is kept, or one is taken. */
-static int snapshot_sender_choose(struct snapshot_sender *s, struct snapshot_question *q, struct error *e)
+/* Q asks for any snapshot. Sets its index and term to those of a kept snapshot. If there is none, requests
+ * one and returns Q_BUSY. */
+static int choose_snapshot(struct snapshot_sender *s, struct snapshot_question *q, struct error *e)
 {
     struct context *c = s->context;
     const struct kept_snapshot *snapshot = snapshots_find(c->snapshots, q->at_least);
@@ -267,9 +277,9 @@ static int snapshot_sender_choose(struct snapshot_sender *s, struct snapshot_que
         q->term = snapshot->term;
         return 0;
     }
-    if (!snapshots_taking(c->snapshots) &&
-        (fence_may_copy_at(c, q->at_least, e) != 0 || takes_check_room(c->takes, e) != 0)) {
-        return (int)e->code;
+    if (!snapshots_taking(c->snapshots)) {
+        TRY(fence_may_copy_at(c, q->at_least, e));
+        TRY(takes_check_room(c->takes, e));
     }
     snapshots_want(c->snapshots);
     return error_set(e, Q_BUSY, "a snapshot is being taken");
@@ -279,24 +289,24 @@ int snapshot_sender_received(struct snapshot_sender *s, uint64_t from, const uin
                              struct error *e)
 {
     struct snapshot_question q;
-    int rv = snapshot_get_question(body, n, &q, e);
     struct error why;
 
-    if (rv != 0 || context_ends(s->context)) {
-        return rv;
+    TRY(snapshot_get_question(body, n, &q, e));
+    if (context_ends(s->context)) {
+        return 0;
     }
-    rv = fence_may_give(s->context, from, &why);
+    int rv = fence_may_give(s->context, from, &why);
     if (rv == 0 && q.kind == SNAPSHOT_MANIFEST && q.index == 0) {
-        rv = snapshot_sender_choose(s, &q, &why);
+        rv = choose_snapshot(s, &q, &why);
     }
     if (rv == 0 && !snapshots_send(s->context->snapshots, q.index, q.term) && q.kind == SNAPSHOT_MANIFEST) {
         rv = error_set(&why, Q_NOT_FOUND, "the snapshot of index %" PRIu64 " is not kept any more", q.index);
     }
     if (rv != 0) {
-        snapshot_sender_refuse(s, from, &q, &why);
+        refuse_question(s, from, &q, &why);
     } else {
-        note_asked(s, from, &q);
-        wait_in_line(s, from, &q);
+        record_progress(s, from, &q);
+        enqueue_question(s, from, &q);
     }
     return 0;
 }
@@ -311,5 +321,5 @@ void snapshot_sender_tick(struct snapshot_sender *s)
         s->rate_bytes = 0;
     }
     s->progress.role = s->asked_ms != 0 && now - s->asked_ms < SNAPSHOT_SENDER_OPEN_MS ? "source" : "";
-    next(s);
+    serve_next(s);
 }

@@ -1,13 +1,13 @@
-/* snapshot_sender: gives snapshots of this node's database to members that ask for them. It does not know how
- * snapshots are taken (snapshots.h), nor what becomes of what it gives.
+/* snapshot_sender: sends snapshots of this node's database to the members that ask for them.
+ * cluster/disk/snapshots.h takes the snapshots.
  *
- * A question for a manifest that no kept snapshot answers starts a take, and hears Q_BUSY until it is there.
- * A chunk is read, verified by its name, and sent whole or, if the question brought the sums of another
- * version of it, as a delta where that is shorter. What turns out to be damaged, or cannot be read, is not
- * given but dropped: the next question for a manifest has a new snapshot taken.
+ * If no kept snapshot satisfies a question for a manifest, the sender requests a new snapshot, and answers
+ * Q_BUSY until it exists. A chunk is read and verified against its name. It is sent as a delta if the
+ * question has the block sums of a base and the delta is shorter, and otherwise whole. A snapshot that is
+ * damaged or unreadable is dropped, so that the next question for a manifest causes a new snapshot.
  *
- * Answers leave one after the other, as bulk, and not faster than the rate allows. A bounded number of
- * questions waits; one that waits already and comes again is answered once.
+ * Answers are sent one at a time, as bulk traffic, within the rate limit. The queue of questions is bounded.
+ * A question that is repeated while it is queued is answered once.
  *
  * Threads: loop only; files are read on the reader thread. */
 #ifndef QUORATE_CLUSTER_SNAPSHOT_SNAPSHOT_SENDER_H
@@ -21,9 +21,9 @@
 #include "cluster/snapshot/takes.h"
 
 enum {
-    SNAPSHOT_SENDER_WAITING = 64,   /* questions that wait */
-    SNAPSHOT_SENDER_OF_ONE = 16,    /* ... of one member */
-    SNAPSHOT_SENDER_OPEN_MS = 3000, /* after the last question a shipment counts as under way for so long */
+    SNAPSHOT_SENDER_WAITING = 64,   /* limit of queued questions */
+    SNAPSHOT_SENDER_OF_ONE = 16,    /* the same, per member */
+    SNAPSHOT_SENDER_OPEN_MS = 3000, /* a transfer counts as active for this long after its last question */
     SNAPSHOT_SENDER_COUNTERS = 4,
 };
 
@@ -34,9 +34,9 @@ struct snapshot_waiting {
 
 struct snapshot_sender {
     OBJECT_MAGIC;
-    /* To be read. */
-    bool busy;                                 /* wait for its end when the node stops */
-    struct replica_snapshot_transfer progress; /* its role is "" when no node has asked for a moment */
+    /* Read-only for other modules. */
+    bool busy;                                 /* True during a read. A stopping node must wait for it. */
+    struct replica_snapshot_transfer progress; /* its role is "" if no transfer is active */
     struct metric counters[SNAPSHOT_SENDER_COUNTERS];
     /* Private. */
     struct context *context;
@@ -44,12 +44,12 @@ struct snapshot_sender {
     unsigned first, count;
     struct pace pace;
 
-    /* What is on the thread. */
+    /* These belong to the reader thread while BUSY. */
     struct env_work work;
-    struct snapshot_waiting now;
+    struct snapshot_waiting current;
     struct snapshot_answer answer;
-    bool damaged;             /* what was to be read is not what was kept */
-    struct manifest manifest; /* the last one that was asked for */
+    bool damaged;             /* True if the read has found the snapshot damaged. */
+    struct manifest manifest; /* the manifest that was read last */
     struct buf manifest_bytes, encoded, delta;
     uint8_t plain[CHUNK_BYTES];
 
@@ -58,10 +58,10 @@ struct snapshot_sender {
 };
 
 int snapshot_sender_new(struct context *context, struct snapshot_sender **ret_sender, struct error *e);
-/* Idle, or the world has crashed. NULL is fine. */
+/* The sender must not be busy, unless the simulated node has crashed. Accepts NULL. */
 void snapshot_sender_free(struct snapshot_sender *s);
 
-/* A question of member FROM. Q_CORRUPT: it is not understood. */
+/* Handles a question of member FROM. Returns Q_CORRUPT if it is malformed. */
 int snapshot_sender_received(struct snapshot_sender *s, uint64_t from, const uint8_t *body, size_t n,
                              struct error *e);
 /* Call about every 50 ms. */

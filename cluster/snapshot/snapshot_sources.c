@@ -8,7 +8,8 @@ void snapshot_sources_renew(struct snapshot_sources *g)
     }
 }
 
-/* A free one, or that of a member that is gone: there are fewer others at once than places. */
+/* Returns the slot of member ID. A new member gets a free slot, or else the least recently used one. That
+ * slot belongs to a former member, because there are more slots than other members. */
 static struct snapshot_source *place_for(struct snapshot_sources *g, uint64_t id)
 {
     struct snapshot_source *place = g->of;

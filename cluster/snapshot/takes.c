@@ -6,9 +6,10 @@
 #include "raft_glue/applier.h"
 
 enum {
-    NO_ROOM_MS =
-        15000, /* what does not fit is not tried again and again: all that it writes goes once more */
-    FULL_KEEP_MS = 60000, /* a snapshot, after the last question for it, on a disk that is full */
+    /* Delay after a snapshot did not fit on the disk: each failed attempt writes chunks and removes them. */
+    NO_ROOM_MS = 15000,
+    /* On a full disk, the longest time for which a snapshot is kept after its last use. */
+    FULL_KEEP_MS = 60000,
 };
 
 int takes_check_room(const struct takes *t, struct error *e)
@@ -22,24 +23,21 @@ int takes_check_room(const struct takes *t, struct error *e)
 
 int takes_ask(struct takes *t, struct replica_take *take, struct error *e)
 {
-    int rv = fence_may_copy(t->context, e);
-
     take->at_least = applier_position(t->context->applier)->index;
-    if (rv == 0 && snapshots_find(t->context->snapshots, take->at_least) == NULL) {
-        rv = takes_check_room(t, e);
+    TRY(fence_may_copy(t->context, e));
+    if (snapshots_find(t->context->snapshots, take->at_least) == NULL) {
+        TRY(takes_check_room(t, e));
     }
-    if (rv == 0) {
-        list_push(&t->waiting, &take->link);
-    }
-    return rv;
+    list_push(&t->waiting, &take->link);
+    return 0;
 }
 
-static void takes_fail(struct takes *t, const struct error *why)
+static void fail_requests(struct takes *t, const struct error *why)
 {
-    struct list mine, *link;
+    struct list requests, *link;
 
-    list_take(&mine, &t->waiting); /* callbacks may ask again */
-    while ((link = list_pop(&mine)) != NULL) {
+    list_take(&requests, &t->waiting); /* callbacks may ask again */
+    while ((link = list_pop(&requests)) != NULL) {
         struct replica_take *take = CONTAINER_OF(link, struct replica_take, link);
         take->done(take, why);
     }
@@ -57,20 +55,20 @@ void takes_ended(void *ctx, const struct error *failed)
         t->no_room = *failed;
         t->no_room_until_ms = env_now_ms(t->context->env) + NO_ROOM_MS;
     }
-    takes_fail(t, failed);
+    fail_requests(t, failed);
 }
 
-/* What was asked for is there, or has to be taken yet. */
+/* Completes the requests that a kept snapshot satisfies, and requests a new snapshot for the others. */
 void takes_tick(struct takes *t)
 {
     struct snapshots *snapshots = t->context->snapshots;
-    struct list mine, *link;
+    struct list requests, *link;
 
     if (snapshots_taking(snapshots)) {
         return;
     }
-    list_take(&mine, &t->waiting);
-    while ((link = list_pop(&mine)) != NULL) {
+    list_take(&requests, &t->waiting);
+    while ((link = list_pop(&requests)) != NULL) {
         struct replica_take *take = CONTAINER_OF(link, struct replica_take, link);
         const struct kept_snapshot *snapshot = snapshots_find(snapshots, take->at_least);
         bool full = t->context->capacity->space->full;
@@ -94,5 +92,5 @@ void takes_stop(struct takes *t)
     struct error closed;
 
     context_check(t->context, &closed);
-    takes_fail(t, &closed);
+    fail_requests(t, &closed);
 }

@@ -1,5 +1,6 @@
-/* takes: snapshots of this node's database that were asked for: for backups, and for other members. One that
- * was taken since the last change does for all; else snapshots.h takes one.
+/* takes: queues requests for a snapshot of this node's database, for backups and for other members. A
+ * snapshot that was taken since the last change satisfies all requests. Otherwise cluster/disk/snapshots.h
+ * takes a new one.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_SNAPSHOT_TAKES_H
@@ -7,12 +8,11 @@
 
 #include "cluster/context/context.h"
 
-/* Takes a snapshot of this node's database as it is now or later, or finds one that was taken since the last
- * change. It can be had in DIR/manifests and DIR/chunks (snapshots/catalog.h, chunk_store.h) for KEEP_MS from
- * when it is there or was touched last. */
+/* A request for a snapshot that contains all changes applied so far. The snapshot stays in DIR/manifests and
+ * DIR/chunks (snapshots/catalog.h, chunk_store.h) for KEEP_MS after it is ready or was last touched. */
 struct replica_take {
     uint64_t keep_ms;
-    /* FAILED NULL: INDEX and TERM are there. Comes once, not inside replica_take(). */
+    /* Called once, never inside replica_take(). If FAILED is NULL, INDEX and TERM are set. */
     void (*done)(struct replica_take *, const struct error *failed);
     uint64_t index, term;
     /* Private. */
@@ -20,35 +20,35 @@ struct replica_take {
     struct list link;
 };
 
-/* A snapshot of the database on its way to this node, or from it. */
+/* The progress of a snapshot transfer to or from this node. */
 struct replica_snapshot_transfer {
     const char *role; /* "target", "source", or "" if there is none */
     /* Of a target: "asking", "scanning", "fetching", "verifying", "staged", "installing". */
     const char *state;
-    char waits[ERROR_TEXT_MAX]; /* "asking": why no member has given one so far; else "" */
+    char waits[ERROR_TEXT_MAX]; /* in "asking", why no member has sent a manifest yet; otherwise "" */
     uint64_t peer;              /* the other node */
     uint64_t index, term;
     uint64_t bytes_all, bytes_wire, bytes_per_s;
-    uint32_t chunks_all, chunks_reused, chunks_fetched; /* of a source: FETCHED are those that it sent */
+    uint32_t chunks_all, chunks_reused, chunks_fetched; /* for a source, FETCHED counts the chunks sent */
     uint64_t eta_ms;                                    /* UINT64_MAX: not known */
 };
 
-/* Memory of the owner, which sets the first part; the rest begins as zeros. */
+/* The owner allocates this struct, sets the first group of fields, and zeroes the rest. */
 struct takes {
     struct context *context;
 
-    struct list waiting;       /* struct replica_take; made by the owner, to be read */
-    struct error no_room;      /* why the last snapshot did not fit on the disk; */
-    uint64_t no_room_until_ms; /* none is taken before */
+    struct list waiting;       /* struct replica_take; the owner initializes it, and may read it */
+    struct error no_room;      /* why the last snapshot did not fit on the disk */
+    uint64_t no_room_until_ms; /* no snapshot is taken before this time */
 };
 
-/* As replica_take(). */
+/* Implements replica_take(). */
 int takes_ask(struct takes *t, struct replica_take *take, struct error *e);
-/* Whether one could be taken now: 0, or why the last one did not fit. */
+/* Returns 0 if a snapshot may be taken now, or Q_NO_SPACE if a recent one did not fit on the disk. */
 int takes_check_room(const struct takes *t, struct error *e);
-/* As the DONE of snapshots. */
+/* The callback done() of struct snapshots_config. */
 void takes_ended(void *ctx, const struct error *failed);
 void takes_tick(struct takes *t); /* about every 50 ms */
-void takes_stop(struct takes *t); /* tells all that wait */
+void takes_stop(struct takes *t); /* fails all waiting requests */
 
 #endif
