@@ -1,5 +1,6 @@
 #include "cluster/vacuum/rewrite.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -11,14 +12,15 @@
 #include "snapshots/stage.h"
 
 enum {
-    FILE_WAIT_MS = 10 * 60 * 1000, /* for other copies of the file, and for reads that keep it */
-    SWAP_AGAIN_MS = 1000,
-    LOOK_MS = 200,     /* between two looks at how much is written */
-    PATIENCE_MS = 100, /* with reads that are under way, while entries and other reads wait */
+    FILE_WAIT_MS =
+        10 * 60 * 1000, /* limit of the wait for other copies of the file, and for reads that hold it open */
+    SWAP_RETRY_MS = 1000,
+    MEASURE_MS = 200,    /* interval between two syncs of the new file, which also measure its size */
+    READS_WAIT_MS = 100, /* limit of the wait for running reads, while entries and new reads wait */
     STOPPING_MS = 2000,
-    CLOSE_ENTRIES = 64, /* behind by so few the new file may be put in place */
+    CLOSE_ENTRIES = 64, /* the swap may begin when the new file lags by at most this many entries */
     WRITE_TRIES = 5,
-    ROUNDS_MAX = 20, /* of checkpoints that do not bring it so close */
+    ROUNDS_MAX = 20, /* after this many checkpoints the swap begins whatever the lag */
 };
 
 enum { C_DONE, C_FAILED, C_BYTES, G_RUNNING, H_PAUSE };
@@ -40,13 +42,13 @@ void rewrite_sweep(const struct context *c)
     char path[REPLICA_DIR_MAX + 16];
 
     snprintf(path, sizeof path, "%s-vacuum", c->database);
-    stage_unlink_database(c->env, path, true,
-                          NULL); /* what stays is in the way of the next vacuum, which says so */
+    /* An error is ignored: the next vacuum reports a file that cannot be removed. */
+    stage_unlink_database(c->env, path, true, NULL);
 }
 
 /* ---- on the threads ---- */
 
-static int explain_room(const struct rewrite *w, struct error *e)
+static int explain_no_space(const struct rewrite *w, struct error *e)
 {
     return error_wrap(e,
                       "the disk of node %" PRIu64 " has no room in %.150s for the new database file (%" PRIu64
@@ -54,45 +56,54 @@ static int explain_room(const struct rewrite *w, struct error *e)
                       w->context->id, w->context->config->dir, w->spare);
 }
 
-static int write_new(struct rewrite *w, struct error *e)
+static int write_and_open(struct rewrite *w, struct error *e)
 {
     struct env *env = w->context->env;
     struct env_file *file;
     uint64_t free, index;
-    int rv = stage_unlink_database(env, w->path, true, e);
 
-    rv = rv == 0 ? env_space(env, w->context->config->dir, &free, e) : rv;
-    rv = rv == 0 ? env_open(env, w->path, ENV_CREATE | ENV_WRITE, &file, e) : rv;
-    if (rv == 0) {
-        env_close(env, file);
-        rv = store_vacuum(w->context->store, w->path, free > w->spare ? free - w->spare : 0, &index, e);
-    }
-    rv = rv == 0 ? store_open_beside(w->context->store, w->path, &w->fresh, e) : rv;
-    return rv == Q_NO_SPACE ? explain_room(w, e) : rv;
+    TRY(stage_unlink_database(env, w->path, true, e));
+    TRY(env_space(env, w->context->config->dir, &free, e));
+    TRY(env_open(env, w->path, ENV_CREATE | ENV_WRITE, &file, e));
+    env_close(env, file);
+    TRY(store_vacuum(w->context->store, w->path, free > w->spare ? free - w->spare : 0, &index, e));
+    return store_open_beside(w->context->store, w->path, &w->fresh, e);
+}
+
+static int write_new(struct rewrite *w, struct error *e)
+{
+    int rv = write_and_open(w, e);
+
+    return rv == Q_NO_SPACE ? explain_no_space(w, e) : rv;
 }
 
 static int check_rows(struct rewrite *w, struct error *e)
 {
-    int rv = store_check(w->fresh, &w->found, e);
-
-    if (rv == 0 && !w->found.ok) {
-        rv = error_set(e, Q_MISMATCH,
-                       "the rows of the new file differ from the digest: %.200s. `quorate verify` finds out "
-                       "why",
-                       w->found.differing);
+    TRY(store_check(w->fresh, &w->found, e));
+    if (!w->found.ok) {
+        return error_set(
+            e, Q_MISMATCH,
+            "the rows of the new file differ from the digest: %.200s. `quorate verify` finds out "
+            "why",
+            w->found.differing);
     }
-    return rv;
+    return 0;
 }
 
-static int rewrite_settle(struct rewrite *w, struct error *e)
+static int checkpoint_new(struct rewrite *w, struct error *e)
 {
     uint64_t index;
 
     return store_checkpoint(w->fresh, &index, e);
 }
 
-/* Both databases are at LAST, and all of the new one is in its file. No page may be left in its WAL: SQLite
- * would copy that at the close, and reports no failure there. Q_BUSY: a reader keeps such a page. */
+/* Checks that both databases are at LAST with the same digest. Returns Q_BUSY if a reader keeps a page in the
+ * WAL of the new database.
+ *
+ * That WAL is empty before the swap. Otherwise:
+ * 1. Closing the new database copies the remaining pages to its file.
+ * 2. A write fails, and SQLite does not report failures of a close.
+ * 3. The file replaces the database with some old pages in it, and committed writes are lost. */
 static int check_equal(struct rewrite *w, struct error *e)
 {
     struct store_snapshot new;
@@ -111,7 +122,7 @@ static int check_equal(struct rewrite *w, struct error *e)
     return 0;
 }
 
-/* The old database is closed. */
+/* Called by store_swap() while the old database is closed. */
 static int swap_files(void *ctx, struct error *e)
 {
     struct rewrite *w = ctx;
@@ -119,7 +130,8 @@ static int swap_files(void *ctx, struct error *e)
 
     store_close(w->fresh);
     w->fresh = NULL;
-    /* Not as ENV_DATABASE: SQLite, which has closed it, would wait while its blocks are freed. */
+    /* Keeps the old file open, so that the rename does not free its blocks. Not as ENV_DATABASE: SQLite,
+     * which has closed the file, would have to wait while the blocks are freed. */
     env_open(c->env, c->database, 0, &w->old, NULL);
     return stage_replace_database(c->env, c->config->dir, w->path, e);
 }
@@ -127,16 +139,16 @@ static int swap_files(void *ctx, struct error *e)
 static int swap(struct rewrite *w, struct error *e)
 {
     struct store_position at;
-    int rv = check_equal(w, e);
 
-    rv = rv == 0 ? store_swap(w->context->store, PATIENCE_MS, swap_files, w, e) : rv;
-    rv = rv == 0 ? context_keep_wal_name(w->context, e) : rv;
+    TRY(check_equal(w, e));
+    TRY(store_swap(w->context->store, READS_WAIT_MS, swap_files, w, e));
+    TRY(context_keep_wal_name(w->context, e));
     store_position(w->context->store, &at);
-    if (rv == 0 && at.index != w->last) {
-        rv = error_set(e, Q_CORRUPT, "the new database file is at index %" PRIu64 " and not at %" PRIu64,
-                       at.index, w->last);
+    if (at.index != w->last) {
+        return error_set(e, Q_CORRUPT, "the new database file is at index %" PRIu64 " and not at %" PRIu64,
+                         at.index, w->last);
     }
-    return rv;
+    return 0;
 }
 
 static int clean_files(struct rewrite *w, UNUSED struct error *e)
@@ -156,17 +168,18 @@ static int clean_files(struct rewrite *w, UNUSED struct error *e)
     return 0;
 }
 
-/* What is written goes to the disk bit by bit: all of it at once would keep the log's writes waiting. SQLite
- * loses its locks on the file, which no other connection knows yet. */
-static void look_on_thread(struct env_work *work)
+/* Measures and syncs the new file while it is written: one large sync at the end would delay the log's
+ * writes. Closing the descriptor drops SQLite's locks on the file, but no other connection uses the file
+ * yet. */
+static void measure_on_thread(struct env_work *work)
 {
-    struct rewrite *w = CONTAINER_OF(work, struct rewrite, look);
+    struct rewrite *w = CONTAINER_OF(work, struct rewrite, measure);
     struct env *env = w->context->env;
     struct env_file *file;
 
     if (env_open(env, w->path, 0, &file, NULL) == 0) {
         env_size(env, file, &w->written, NULL);
-        env_sync(env, file, NULL); /* what fails here fails again where it counts */
+        env_sync(env, file, NULL); /* a failure recurs in the sync that durability depends on */
         env_close(env, file);
     }
 }
@@ -176,7 +189,7 @@ static const struct {
     int (*run)(struct rewrite *w, struct error *e);
 } thread_steps[REWRITE_STEPS] = {
     [REWRITE_WRITING] = {ENV_SCAN, write_new},         [REWRITE_CHECKING] = {ENV_SCAN, check_rows},
-    [REWRITE_SETTLING] = {ENV_WORKER, rewrite_settle}, [REWRITE_SWAPPING] = {ENV_WORKER, swap},
+    [REWRITE_SETTLING] = {ENV_WORKER, checkpoint_new}, [REWRITE_SWAPPING] = {ENV_WORKER, swap},
     [REWRITE_CLEANING] = {ENV_SCAN, clean_files},
 };
 
@@ -191,8 +204,10 @@ static void on_thread(struct env_work *work)
 
 static void thread_done(struct env_work *work);
 
-static void go(struct rewrite *w, enum rewrite_step step)
+static void start_step(struct rewrite *w, enum rewrite_step step)
 {
+    assert(!w->on_thread);
+    assert(thread_steps[step].run != NULL);
     w->step = step;
     w->on_thread = true;
     w->error = (struct error){.code = Q_OK};
@@ -200,7 +215,7 @@ static void go(struct rewrite *w, enum rewrite_step step)
     env_run(w->context->env, &w->work);
 }
 
-static void resume(struct rewrite *w)
+static void resume_applying(struct rewrite *w)
 {
     applier_limit(w->context->applier, UINT64_MAX);
     if (!w->context->dead) {
@@ -208,7 +223,7 @@ static void resume(struct rewrite *w)
     }
 }
 
-/* The first failure counts. What is on a thread ends first: see rewrite_tick(). */
+/* Records the first failure. rewrite_tick() cleans up when no work runs on a thread any more. */
 static void rewrite_fail(void *ctx, const struct error *why)
 {
     struct rewrite *w = ctx;
@@ -218,10 +233,10 @@ static void rewrite_fail(void *ctx, const struct error *why)
     }
 }
 
-static void clean(struct rewrite *w)
+static void start_cleanup(struct rewrite *w)
 {
     if (w->step == REWRITE_STOPPING || w->step == REWRITE_SWAPPING) {
-        resume(w);
+        resume_applying(w);
     }
     applier_free(w->follower);
     w->follower = NULL;
@@ -229,7 +244,7 @@ static void clean(struct rewrite *w)
         w->lent = false;
         snapshots_return(w->context->snapshots, &w->loan);
     }
-    go(w, REWRITE_CLEANING);
+    start_step(w, REWRITE_CLEANING);
 }
 
 static void rewrite_finish(struct rewrite *w)
@@ -238,6 +253,9 @@ static void rewrite_finish(struct rewrite *w)
     uint64_t ms = env_now_ms(w->context->env) - w->since_ms;
     bool failed = w->why.code != Q_OK;
 
+    assert(w->step == REWRITE_CLEANING);
+    assert(w->follower == NULL);
+    assert(!w->lent);
     w->step = REWRITE_IDLE;
     metric_set(&w->metrics[G_RUNNING], 0);
     metric_add(&w->metrics[failed ? C_FAILED : C_DONE], 1);
@@ -268,7 +286,7 @@ static void follower_differs(void *ctx, uint64_t index)
     rewrite_fail(ctx, &why);
 }
 
-static void follow(struct rewrite *w)
+static void start_following(struct rewrite *w)
 {
     struct applier_config config = {
         .env = w->context->env,
@@ -282,6 +300,8 @@ static void follow(struct rewrite *w)
     };
     struct error e;
 
+    assert(w->step == REWRITE_CHECKING);
+    assert(w->follower == NULL);
     w->step = REWRITE_FOLLOWING;
     w->rounds = 0;
     w->wait_until_ms = env_now_ms(w->context->env) + FILE_WAIT_MS;
@@ -292,7 +312,7 @@ static void follow(struct rewrite *w)
     }
 }
 
-/* Entries that the new file lacks. */
+/* Returns the number of entries that the new file lacks. */
 static uint64_t lag(const struct rewrite *w)
 {
     uint64_t applicable = consensus_applicable(w->context->consensus);
@@ -301,15 +321,15 @@ static uint64_t lag(const struct rewrite *w)
     return applicable > at ? applicable - at : 0;
 }
 
-/* Something has the old file: try again, as entries go on. */
-static void try_later(struct rewrite *w, const struct error *why)
+/* Postpones the swap because the old file is in use. Both databases resume applying entries. */
+static void postpone_swap(struct rewrite *w, const struct error *why)
 {
     uint64_t now = env_now_ms(w->context->env);
 
-    resume(w);
+    resume_applying(w);
     applier_limit(w->follower, UINT64_MAX);
     w->step = REWRITE_FOLLOWING;
-    w->again_ms = now + SWAP_AGAIN_MS;
+    w->retry_at_ms = now + SWAP_RETRY_MS;
     if (now >= w->wait_until_ms) {
         rewrite_fail(w, why);
     }
@@ -319,9 +339,10 @@ static void stop_both(struct rewrite *w)
 {
     struct error e;
 
+    assert(w->step == REWRITE_FOLLOWING);
     if (*w->dumps > 0 || w->context->check->busy) {
         error_set(&e, Q_BUSY, "a dump or a check reads the whole database for too long");
-        try_later(w, &e);
+        postpone_swap(w, &e);
         return;
     }
     w->step = REWRITE_STOPPING;
@@ -333,10 +354,10 @@ static void stop_both(struct rewrite *w)
     rewrite_advanced(w);
 }
 
-static void swapped(struct rewrite *w)
+static void complete_swap(struct rewrite *w)
 {
     if (w->rc == Q_BUSY) {
-        try_later(w, &w->error);
+        postpone_swap(w, &w->error);
         return;
     }
     if (w->rc == 0) {
@@ -344,39 +365,40 @@ static void swapped(struct rewrite *w)
         w->context->fence->bad_pages = store_bad_pages(w->context->store);
     } else {
         rewrite_fail(w, &w->error);
-        if (w->fresh == NULL) { /* there is no database any more; a start finds one that is whole */
+        if (w->fresh == NULL) { /* no database is open any more; a restart finds a complete file */
             w->context->fatal(w->context, &w->error);
             return;
         }
     }
-    clean(w);
+    start_cleanup(w);
 }
 
 static void thread_done(struct env_work *work)
 {
     struct rewrite *w = CONTAINER_OF(work, struct rewrite, work);
 
+    assert(w->on_thread);
     w->on_thread = false;
     if (w->context->dead) {
-        return; /* the disk is not touched any more */
+        return; /* a failed node no longer touches the disk */
     }
     if (w->step == REWRITE_CLEANING) {
         rewrite_finish(w);
     } else if (w->step == REWRITE_SWAPPING) {
-        swapped(w);
+        complete_swap(w);
     } else if (w->why.code != Q_OK) {
-        return; /* it was called off: the next tick cleans up */
+        return; /* the rewrite was cancelled: the next tick cleans up */
     } else if (w->rc == Q_BUSY && w->step == REWRITE_WRITING && ++w->tries < WRITE_TRIES) {
-        go(w, REWRITE_WRITING); /* the schema was changed when it began */
+        start_step(w, REWRITE_WRITING); /* the schema changed as the copy began */
     } else if (w->rc != 0) {
         rewrite_fail(w, &w->error);
         if (w->rc == Q_CORRUPT || w->rc == Q_MISMATCH) {
-            w->context->check->wanted = true; /* which of the two files is wrong, a scan tells */
+            w->context->check->wanted = true; /* a scan finds out which of the two files is wrong */
         }
     } else if (w->step == REWRITE_WRITING) {
-        go(w, REWRITE_CHECKING);
+        start_step(w, REWRITE_CHECKING);
     } else if (w->step == REWRITE_CHECKING) {
-        follow(w);
+        start_following(w);
     } else if (w->step == REWRITE_SETTLING) {
         w->step = REWRITE_FOLLOWING;
         w->rounds++;
@@ -386,23 +408,24 @@ static void thread_done(struct env_work *work)
     }
 }
 
-static void look_done(struct env_work *work)
+static void measure_done(struct env_work *work)
 {
-    struct rewrite *w = CONTAINER_OF(work, struct rewrite, look);
+    struct rewrite *w = CONTAINER_OF(work, struct rewrite, measure);
 
-    w->looking = false;
+    assert(w->measuring);
+    w->measuring = false;
     if (w->step == REWRITE_WRITING) {
         w->report.after = w->written;
     }
 }
 
-static void rewrite_look(struct rewrite *w, uint64_t now)
+static void start_measure(struct rewrite *w, uint64_t now)
 {
-    if (w->step == REWRITE_WRITING && !w->looking && now >= w->look_ms) {
-        w->looking = true;
-        w->look_ms = now + LOOK_MS;
-        w->look = (struct env_work){.run = look_on_thread, .done = look_done, .thread = ENV_WORKER};
-        env_run(w->context->env, &w->look);
+    if (w->step == REWRITE_WRITING && !w->measuring && now >= w->measure_at_ms) {
+        w->measuring = true;
+        w->measure_at_ms = now + MEASURE_MS;
+        w->measure = (struct env_work){.run = measure_on_thread, .done = measure_done, .thread = ENV_WORKER};
+        env_run(w->context->env, &w->measure);
     }
 }
 
@@ -413,24 +436,26 @@ static void on_lent(struct file_loan *loan, const struct error *failed)
     if (failed != NULL) {
         w->error = *failed;
         if (failed->code == Q_NO_SPACE) {
-            explain_room(w, &w->error);
+            explain_no_space(w, &w->error);
         }
         rewrite_fail(w, &w->error);
         return;
     }
+    assert(w->step == REWRITE_WAITING);
+    assert(!w->lent);
     w->lent = true;
     w->report.before = loan->bytes;
-    go(w, REWRITE_WRITING);
+    start_step(w, REWRITE_WRITING);
 }
 
-static void on_ended(struct file_loan *loan)
+static void on_loan_ended(struct file_loan *loan)
 {
     struct rewrite *w = CONTAINER_OF(loan, struct rewrite, loan);
     struct error why;
 
     w->lent = false;
     if (w->step == REWRITE_SWAPPING && w->on_thread) {
-        return; /* what replaces the database comes after it, on the same thread */
+        return; /* an install runs on the same thread, and so after this swap */
     }
     error_set(&why, Q_CLOSED, "%s",
               w->context->stopping ? "this node is stopping" : "this node gets its database from the others");
@@ -440,8 +465,8 @@ static void on_ended(struct file_loan *loan)
     }
 }
 
-/* Other copies of the file come first. */
-static void ask_for_file(struct rewrite *w)
+/* Asks to borrow the database file. While another copy of it is being made, the next tick asks again. */
+static void borrow_file(struct rewrite *w)
 {
     struct error e;
     int rv = fence_may_copy(w->context, &e);
@@ -465,31 +490,31 @@ void rewrite_advanced(void *ctx)
 
     if (w->step == REWRITE_STOPPING && !w->on_thread && w->why.code == Q_OK &&
         is_at_last(w, w->context->applier) && is_at_last(w, w->follower)) {
-        go(w, REWRITE_SWAPPING);
+        start_step(w, REWRITE_SWAPPING);
     }
 }
 
-static void rewrite_go_on(struct rewrite *w, uint64_t now)
+static void continue_rewrite(struct rewrite *w, uint64_t now)
 {
     struct error e;
 
     if (w->step == REWRITE_WAITING && w->wait_until_ms != UINT64_MAX) {
-        ask_for_file(w);
+        borrow_file(w);
     } else if (w->step == REWRITE_FOLLOWING && applier_lacks_room(w->follower)) {
         error_set(&e, Q_NO_SPACE, "the disk is full");
-        explain_room(w, &e);
+        explain_no_space(w, &e);
         rewrite_fail(w, &e);
     } else if (w->step == REWRITE_FOLLOWING) {
         applier_poll(w->follower);
-        if (now >= w->again_ms && (lag(w) <= CLOSE_ENTRIES || w->rounds > 0)) {
-            go(w, REWRITE_SETTLING);
+        if (now >= w->retry_at_ms && (lag(w) <= CLOSE_ENTRIES || w->rounds > 0)) {
+            start_step(w, REWRITE_SETTLING);
         }
     } else if (w->step == REWRITE_STOPPING) {
         rewrite_advanced(w);
         if (w->step == REWRITE_STOPPING &&
             env_now_us(w->context->env) - w->stop_us >= STOPPING_MS * UINT64_C(1000)) {
             error_set(&e, Q_BUSY, "entries wait for too long to be applied");
-            try_later(w, &e);
+            postpone_swap(w, &e);
         }
     }
 }
@@ -498,14 +523,14 @@ void rewrite_tick(struct rewrite *w)
 {
     uint64_t now = env_now_ms(w->context->env);
 
-    rewrite_look(w, now);
+    start_measure(w, now);
     if (w->step == REWRITE_IDLE || w->on_thread) {
         return;
     }
     if (w->why.code == Q_OK) {
-        rewrite_go_on(w, now);
-    } else if (!w->looking && (w->follower == NULL || applier_idle(w->follower))) {
-        clean(w);
+        continue_rewrite(w, now);
+    } else if (!w->measuring && (w->follower == NULL || applier_idle(w->follower))) {
+        start_cleanup(w);
     }
 }
 
@@ -517,16 +542,18 @@ int rewrite_begin(struct rewrite *w, uint64_t run, struct error *e)
         return error_set(e, Q_BUSY, "node %" PRIu64 " rewrites its database file already", c->id);
     }
     TRY(context_check(c, e));
+    assert(!w->on_thread);
+    assert(w->follower == NULL);
     w->run = run;
     w->report = (struct vacuum_node){.state = VACUUM_RUNNING};
     w->why = (struct error){.code = Q_OK};
-    w->loan = (struct file_loan){.ready = on_lent, .ended = on_ended};
+    w->loan = (struct file_loan){.ready = on_lent, .ended = on_loan_ended};
     w->lent = false;
     w->since_ms = env_now_ms(c->env);
     w->wait_until_ms = w->since_ms + FILE_WAIT_MS;
-    w->again_ms = 0;
+    w->retry_at_ms = 0;
     w->tries = 0;
-    w->look_ms = w->since_ms + LOOK_MS;
+    w->measure_at_ms = w->since_ms + MEASURE_MS;
     snprintf(w->path, sizeof w->path, "%s-vacuum", c->database);
     w->spare = capacity_spare_bytes(c->capacity, true);
     w->step = REWRITE_WAITING;

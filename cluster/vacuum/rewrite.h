@@ -1,18 +1,16 @@
-/* rewrite: rewrites this node's database file without the pages that nothing uses any more, while the node
- * works:
+/* rewrite: rewrites this node's database file without its unused pages, while the node serves requests.
  *
- *     WAITING    until the database file may be kept as it is (snapshots.h): from here on no checkpoint
- *                writes
- *       |        to it, and no entry behind it leaves the log
+ *     WAITING    borrows the database file (cluster/disk/snapshots.h). From then on no checkpoint writes
+ *       |        to the file, and the log keeps all entries that the file lacks
  *     WRITING    VACUUM INTO a new file, as of one index
- *     CHECKING   the rows of the new file are those that its digest names
- *     FOLLOWING  entries that came meanwhile are applied to the new file as well, then a checkpoint of it
- *     STOPPING   both databases go up to the same entry, and no further
- *     SWAPPING   the new file takes the name of the old one; reads and entries wait
- *     CLEANING   what is left over is removed
+ *     CHECKING   checks the rows of the new file against its digest
+ *     FOLLOWING  applies the entries that arrived meanwhile to the new file too, and checkpoints it
+ *     STOPPING   both databases apply entries up to the same index, and no further
+ *     SWAPPING   renames the new file to the old name; reads and entries wait
+ *     CLEANING   removes leftover files
  *
- * Until the rename the old file alone, without its WAL, is a database behind which the log goes on; after it
- * the new one is. So a crash at any moment costs nothing but the work.
+ * Until the rename, the old file without its WAL is a database that the log continues. After the rename, the
+ * new file is. So a crash at any moment loses only the work of the rewrite.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_VACUUM_REWRITE_H
@@ -27,13 +25,13 @@ enum vacuum_state {
     VACUUM_PENDING,
     VACUUM_RUNNING,
     VACUUM_DONE,
-    VACUUM_FAILED,  /* its file is as it was */
-    VACUUM_SKIPPED, /* it was not asked: it does not answer, or runs an older release */
+    VACUUM_FAILED,  /* its file is unchanged */
+    VACUUM_SKIPPED, /* it was not asked, because it is unreachable or runs an older release */
     VACUUM_STATES
 };
 
-/* How far member ID is. BEFORE and AFTER are the bytes of its database file, AFTER of the new one as far as
- * it is written; WHY says what failed, or "". */
+/* The progress of member ID. BEFORE is the size of its old file in bytes, AFTER the size of the new file so
+ * far. WHY is the reason of a failure, or "". */
 struct vacuum_node {
     uint64_t id;
     enum vacuum_state state;
@@ -56,47 +54,47 @@ enum rewrite_step {
 
 enum { REWRITE_METRICS = 5 };
 
-/* Memory of the owner, which sets the first part; the rest begins as zeros. */
+/* The owner allocates this struct, sets the first group of fields, and zeroes the rest. */
 struct rewrite {
     struct context *context;
-    const unsigned *dumps; /* how many read the database */
+    const unsigned *dumps; /* number of dumps that are reading the database */
 
-    /* To be read. */
+    /* Read-only for other modules. */
     enum rewrite_step step;
-    uint64_t run; /* for which it works, or did last; 0: none since the start */
+    uint64_t run; /* id of the current or last vacuum run; 0 if there was none since the start */
     struct vacuum_node report;
 
     /* Private. */
     char path[REPLICA_DIR_MAX + 16]; /* of the new file */
     struct file_loan loan;
-    bool lent; /* the database file stays as it is */
+    bool lent; /* True while the database file is borrowed, and so does not change. */
     bool on_thread;
     struct env_work work;
-    struct env_work look; /* how much of the new file is there */
-    bool looking;
-    uint64_t look_ms, written;
-    struct store *fresh;      /* of the new file; NULL: it is not open */
+    struct env_work measure; /* measures and syncs the new file */
+    bool measuring;
+    uint64_t measure_at_ms, written;
+    struct store *fresh;      /* the new database; NULL if it is not open */
     struct applier *follower; /* applies entries to FRESH */
     struct store_check found;
-    struct env_file *old; /* open while it is replaced: its blocks are freed when it is closed */
+    struct env_file *old; /* the old file, open during the swap; closing it frees its blocks */
     uint64_t spare;       /* bytes of the disk that stay free */
     uint64_t last;        /* STOPPING: the entry at which both databases stop */
-    uint64_t since_ms, wait_until_ms, again_ms, stop_us, pause_us;
+    uint64_t since_ms, wait_until_ms, retry_at_ms, stop_us, pause_us;
     unsigned rounds, tries;
-    int rc; /* of the work on the thread */
+    int rc; /* result of the work on the thread */
     struct error error;
-    struct error why; /* of the failure that ends it */
+    struct error why; /* the failure that ends the rewrite; Q_OK if there is none */
     struct metric metrics[REWRITE_METRICS];
     struct histogram pause;
 };
 
-/* Before the database is opened: removes what a crash has left. */
+/* Removes the files of a rewrite that a crash interrupted. Call before the database is opened. */
 void rewrite_sweep(const struct context *c);
 void rewrite_init(struct rewrite *w);
-void rewrite_close(struct rewrite *w); /* idle, or the world has crashed */
-/* RUN is of which this is a part. Errors: Q_BUSY it does so already; Q_CLOSED. */
+void rewrite_close(struct rewrite *w); /* it must be idle, unless the simulated node has crashed */
+/* Starts a rewrite as part of the vacuum RUN. Errors: Q_BUSY if a rewrite is running; Q_CLOSED. */
 int rewrite_begin(struct rewrite *w, uint64_t run, struct error *e);
-void rewrite_advanced(void *rewrite); /* entries were applied, here or to the new file */
+void rewrite_advanced(void *rewrite); /* call when either database has applied entries */
 void rewrite_tick(struct rewrite *w); /* about every 50 ms */
 
 #endif

@@ -1,10 +1,11 @@
-/*     begin -> ask the leader for the turn -> a member: BEGIN, LOOK, LOOK ... -> the next one ... -> the end
+/*     begin -> ask the leader for the turn -> a member: BEGIN, POLL, POLL ... -> the next member ... -> end
  *
  * Followers come first, in the order of their ids. The leader grants the turn as a lease, which it keeps in
- * memory only. After a change of leader, the new one grants it to the first run that asks. That is nearly
+ * memory only. After a change of leader, the new leader grants it to the first run that asks. That is nearly
  * always the run that had it; if not, that run ends after the member that it is working on. */
 #include "cluster/vacuum/vacuum.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -13,20 +14,21 @@
 #include "cluster/membership/membership.h"
 
 enum {
-    ASK_MS = 500,       /* between two frames about the same */
-    TURN_MS = 5000,     /* how long a leader remembers which node has the turn */
-    LEADER_MS = 5000,   /* for a leader to be found, and for another to take over */
-    SILENCE_MS = 10000, /* of a member that is at work */
-    MEET_MS = 1000,     /* for a member that is connected to announce what it knows */
+    ASK_MS = 500,       /* interval at which a request is repeated */
+    TURN_MS = 5000,     /* duration of the lease */
+    LEADER_MS = 5000,   /* limit of the wait for a leader, and for a leadership transfer */
+    SILENCE_MS = 10000, /* a member that does not report for this long has failed */
+    ANNOUNCE_MS = 1000, /* time for a connected member to announce its command version */
     TRANSFERS_MAX = 3,
 };
 
-enum verb { VACUUM_ASK_TURN = 1, VACUUM_TURN, VACUUM_BEGIN, VACUUM_LOOK, VACUUM_REPORT, VACUUM_END_TURN };
+enum verb { VACUUM_ASK_TURN = 1, VACUUM_TURN, VACUUM_BEGIN, VACUUM_POLL, VACUUM_REPORT, VACUUM_END_TURN };
 
 /* ---- frames ---- */
 
-/* VERB about RUN, and N bytes of MORE. */
-static void send(struct vacuum *v, uint64_t to, enum verb verb, uint64_t run, const void *more, size_t n)
+/* Sends VERB and RUN, followed by the N bytes at MORE. A frame to this node is handled at once. */
+static void send_frame(struct vacuum *v, uint64_t to, enum verb verb, uint64_t run, const void *more,
+                       size_t n)
 {
     struct buf body;
     struct error e;
@@ -43,13 +45,13 @@ static void send(struct vacuum *v, uint64_t to, enum verb verb, uint64_t run, co
     buf_close(&body);
 }
 
-static void give_turn(struct vacuum *v, uint64_t from, uint64_t run)
+static void grant_turn(struct vacuum *v, uint64_t from, uint64_t run)
 {
     uint64_t now = env_now_ms(v->context->env);
     uint8_t holder[8];
 
     if (consensus_role(v->context->consensus) != CONSENSUS_LEADER) {
-        return; /* it will ask the one that leads */
+        return; /* the sender repeats its request to the current leader */
     }
     if (now >= v->turn.until_ms || v->turn.run == run) {
         v->turn.id = from;
@@ -57,14 +59,15 @@ static void give_turn(struct vacuum *v, uint64_t from, uint64_t run)
         v->turn.until_ms = now + TURN_MS;
     }
     put_le64(holder, v->turn.id);
-    send(v, from, VACUUM_TURN, run, holder, sizeof holder);
+    send_frame(v, from, VACUUM_TURN, run, holder, sizeof holder);
 }
 
-/* How this node is. BEGIN: it has to begin, unless it has done so for this run. */
-static void vacuum_report(struct vacuum *v, uint64_t to, uint64_t run, bool begin)
+/* Reports this node's progress to member TO. With BEGIN, first starts the rewrite, unless it was started for
+ * this run. */
+static void send_report(struct vacuum *v, uint64_t to, uint64_t run, bool begin)
 {
     const struct rewrite *own = v->rewrite;
-    struct vacuum_node node = {.state = VACUUM_PENDING}; /* it knows nothing of this run */
+    struct vacuum_node node = {.state = VACUUM_PENDING}; /* the answer if the run is unknown */
     struct error refused;
     struct buf body;
 
@@ -79,7 +82,7 @@ static void vacuum_report(struct vacuum *v, uint64_t to, uint64_t run, bool begi
     buf_put_u64(&body, node.before);
     buf_put_u64(&body, node.after);
     buf_put_blob(&body, node.why, strlen(node.why));
-    send(v, to, VACUUM_REPORT, run, body.data, body.len);
+    send_frame(v, to, VACUUM_REPORT, run, body.data, body.len);
     buf_close(&body);
 }
 
@@ -91,25 +94,27 @@ static void set_state(struct vacuum_node *node, enum vacuum_state state, const c
     snprintf(node->why, sizeof node->why, "%s", why);
 }
 
-/* The member at work is done, or given up. */
-static void vacuum_leave(struct vacuum *v, enum vacuum_state state, const char *why)
+/* Records the result of the current member, which has finished or is given up. */
+static void finish_member(struct vacuum *v, enum vacuum_state state, const char *why)
 {
-    set_state(v->now, state, why);
-    v->now = NULL;
+    assert(v->current != NULL);
+    set_state(v->current, state, why);
+    v->current = NULL;
 }
 
 static void vacuum_end(struct vacuum *v, const struct error *failed)
 {
     uint64_t leader = consensus_leader(v->context->consensus);
     const char *why = failed != NULL ? failed->text : "";
-    char failure[ERROR_TEXT_MAX] = ""; /* why the first file could not be rewritten that could not */
-    struct list mine, *link;
+    char failure[ERROR_TEXT_MAX] = ""; /* the reason of the first member that failed */
+    struct list waits, *link;
 
+    assert(v->view.running);
     v->view.running = false;
-    v->now = NULL;
+    v->current = NULL;
     snprintf(v->view.why, sizeof v->view.why, "%s", why);
     if (leader != 0 && v->has_turn && !v->context->dead) {
-        send(v, leader, VACUUM_END_TURN, v->view.run, NULL, 0);
+        send_frame(v, leader, VACUUM_END_TURN, v->view.run, NULL, 0);
     }
     for (unsigned i = 0; i < v->view.count; i++) {
         struct vacuum_node *node = &v->view.nodes[i];
@@ -120,20 +125,20 @@ static void vacuum_end(struct vacuum *v, const struct error *failed)
             snprintf(failure, sizeof failure, "%s", node->why);
         }
     }
-    list_take(&mine, &v->waiting); /* callbacks may begin another run */
-    while ((link = list_pop(&mine)) != NULL) {
+    list_take(&waits, &v->waiting); /* callbacks may begin another run */
+    while ((link = list_pop(&waits)) != NULL) {
         struct vacuum_wait *wait = CONTAINER_OF(link, struct vacuum_wait, link);
         wait->failure = failure[0] != '\0' ? failure : NULL;
         wait->done(wait, failed);
     }
 }
 
-static void take_turn(struct vacuum *v, uint64_t holder)
+static void receive_turn(struct vacuum *v, uint64_t holder)
 {
     struct error why;
 
     v->has_turn = holder == v->context->id;
-    if (!v->has_turn && v->now == NULL) { /* else the member at work ends first */
+    if (!v->has_turn && v->current == NULL) { /* otherwise the current member finishes first */
         error_set(&why, Q_BUSY,
                   "another vacuum is under way, which was begun at node %" PRIu64 ": wait for its end",
                   holder);
@@ -141,26 +146,26 @@ static void take_turn(struct vacuum *v, uint64_t holder)
     }
 }
 
-static void take_report(struct vacuum *v, uint64_t from, struct cursor *c)
+static void receive_report(struct vacuum *v, uint64_t from, struct cursor *c)
 {
     unsigned state = cursor_u8(c);
     uint64_t before = cursor_u64(c), after = cursor_u64(c);
     struct cursor why = cursor_blob(c);
     char text[ERROR_TEXT_MAX];
 
-    if (v->now == NULL || v->now->id != from || c->bad || state >= VACUUM_STATES) {
+    if (v->current == NULL || v->current->id != from || c->bad || state >= VACUUM_STATES) {
         return;
     }
     v->heard_ms = env_now_ms(v->context->env);
-    v->now->before = before;
-    v->now->after = after;
-    if (state == VACUUM_PENDING && v->seen) {
-        vacuum_leave(v, VACUUM_FAILED, "the node was restarted meanwhile: its file is as it was");
+    v->current->before = before;
+    v->current->after = after;
+    if (state == VACUUM_PENDING && v->has_begun) {
+        finish_member(v, VACUUM_FAILED, "the node was restarted meanwhile: its file is as it was");
     } else if (state == VACUUM_DONE || state == VACUUM_FAILED) {
         snprintf(text, sizeof text, "%.*s", (int)cursor_left(&why), (const char *)why.p);
-        vacuum_leave(v, (enum vacuum_state)state, text);
+        finish_member(v, (enum vacuum_state)state, text);
     }
-    v->seen = state != VACUUM_PENDING;
+    v->has_begun = state != VACUUM_PENDING;
 }
 
 int vacuum_received(struct vacuum *v, uint64_t from, const uint8_t *body, size_t n, struct error *e)
@@ -170,22 +175,23 @@ int vacuum_received(struct vacuum *v, uint64_t from, const uint8_t *body, size_t
     uint64_t run = cursor_u64(&c), holder = verb == VACUUM_TURN ? cursor_u64(&c) : 0;
     bool own = v->view.running && run == v->view.run;
 
-    c.bad = c.bad || verb < VACUUM_ASK_TURN || verb > VACUUM_END_TURN;
-    if (!c.bad && verb == VACUUM_ASK_TURN) {
-        give_turn(v, from, run);
-    } else if (!c.bad && verb == VACUUM_END_TURN) {
+    if (c.bad || verb < VACUUM_ASK_TURN || verb > VACUUM_END_TURN) {
+        c.bad = true;
+    } else if (verb == VACUUM_ASK_TURN) {
+        grant_turn(v, from, run);
+    } else if (verb == VACUUM_END_TURN) {
         v->turn.until_ms = run == v->turn.run ? 0 : v->turn.until_ms;
-    } else if (!c.bad && (verb == VACUUM_BEGIN || verb == VACUUM_LOOK)) {
-        vacuum_report(v, from, run, verb == VACUUM_BEGIN);
-    } else if (!c.bad && own && verb == VACUUM_TURN) {
-        take_turn(v, holder);
-    } else if (!c.bad && own) {
-        take_report(v, from, &c);
+    } else if (verb == VACUUM_BEGIN || verb == VACUUM_POLL) {
+        send_report(v, from, run, verb == VACUUM_BEGIN);
+    } else if (own && verb == VACUUM_TURN) {
+        receive_turn(v, holder);
+    } else if (own) {
+        receive_report(v, from, &c);
     }
     return c.bad ? error_set(e, Q_CORRUPT, "a frame of %zu bytes about vacuums is not understood", n) : 0;
 }
 
-/* Whether there is another voter that could lead. */
+/* True if another reachable voter could become the leader. */
 static bool can_transfer(const struct vacuum *v)
 {
     const struct context *c = v->context;
@@ -215,10 +221,11 @@ static void on_transferred(struct rpc_call *call, const struct rpc_reply *reply)
     log_transfer(v, &reply->error);
 }
 
-/* True: another member is about to lead, or may be. */
-static bool transfer(struct vacuum *v, uint64_t now)
+/* Asks the leader to transfer leadership. Returns true while a transfer may be under way, and false if the
+ * leader must rewrite its file as the leader. */
+static bool transfer_leadership(struct vacuum *v, uint64_t now)
 {
-    static const uint8_t to_the_best[8];
+    static const uint8_t any_voter[8];
     uint64_t leader = consensus_leader(v->context->consensus);
     struct error e = {.code = Q_OK};
 
@@ -235,79 +242,83 @@ static bool transfer(struct vacuum *v, uint64_t now)
         membership_hand_over(v->context->membership, 0, &e);
     } else {
         v->transferring =
-            rpc_send(v->context->rpc, leader, RPC_TRANSFER, 0, to_the_best, sizeof to_the_best, &v->transfer);
+            rpc_send(v->context->rpc, leader, RPC_TRANSFER, 0, any_voter, sizeof any_voter, &v->transfer);
         error_set(&e, v->transferring ? Q_OK : Q_NO_LEADER, "leader not found");
     }
     log_transfer(v, &e);
     return true;
 }
 
-static void vacuum_start(struct vacuum *v, struct vacuum_node *node, uint64_t now)
+static void start_member(struct vacuum *v, struct vacuum_node *node, uint64_t now)
 {
+    assert(v->current == NULL);
+    assert(node->state == VACUUM_PENDING);
     node->state = VACUUM_RUNNING;
-    v->now = node;
-    v->seen = false;
+    v->current = node;
+    v->has_begun = false;
     v->ask_ms = 0;
     v->since_ms = v->heard_ms = now;
 }
 
-/* A member that does not lead, the first in the order of ids; else the leader. */
-static void vacuum_choose(struct vacuum *v, uint64_t now)
+/* Starts the pending follower with the lowest id. If only the leader is left, transfers leadership first. If
+ * no member is left, ends the run. */
+static void start_next_member(struct vacuum *v, uint64_t now)
 {
     uint64_t leader = consensus_leader(v->context->consensus);
     struct vacuum_node *last = NULL;
 
-    if (leader == 0 && now - v->led_ms < LEADER_MS) {
-        return; /* the next leader decides which node is last */
+    if (leader == 0 && now - v->leader_seen_ms < LEADER_MS) {
+        return; /* the election decides which member is last */
     }
     for (unsigned i = 0; i < v->view.count; i++) {
         struct vacuum_node *node = &v->view.nodes[i];
         if (node->state == VACUUM_PENDING && node->id != leader) {
-            vacuum_start(v, node, now);
+            start_member(v, node, now);
             return;
         }
         last = node->state == VACUUM_PENDING ? node : last;
     }
     if (last == NULL) {
         vacuum_end(v, NULL);
-    } else if (!transfer(v, now)) {
-        vacuum_start(v, last, now);
+    } else if (!transfer_leadership(v, now)) {
+        start_member(v, last, now);
     }
 }
 
-/* Of the first release, as far as it is known by now. */
-static bool is_old(const struct vacuum *v, uint64_t id)
+/* True if member ID has announced no command version so far, and so seems to run the first release. */
+static bool is_first_release(const struct vacuum *v, uint64_t id)
 {
     return id != v->context->id && !command_version_has_announced(v->context->versions, id);
 }
 
-static void ask(struct vacuum *v, uint64_t now)
+static void poll_member(struct vacuum *v, uint64_t now)
 {
-    uint64_t id = v->now->id;
+    uint64_t id = v->current->id;
 
-    if (!v->seen && id != v->context->id && !peers_connected(v->context->peers, id)) {
-        vacuum_leave(v, VACUUM_SKIPPED, "it does not answer");
-    } else if (!v->seen && is_old(v, id)) {
-        if (now - v->since_ms >= MEET_MS) {
-            vacuum_leave(v, VACUUM_SKIPPED, "it runs an older release, which cannot do this");
+    if (!v->has_begun && id != v->context->id && !peers_connected(v->context->peers, id)) {
+        finish_member(v, VACUUM_SKIPPED, "it does not answer");
+    } else if (!v->has_begun && is_first_release(v, id)) {
+        if (now - v->since_ms >= ANNOUNCE_MS) {
+            finish_member(v, VACUUM_SKIPPED, "it runs an older release, which cannot do this");
         }
     } else if (now - v->heard_ms >= SILENCE_MS) {
-        vacuum_leave(v, VACUUM_FAILED, "it does not answer any more");
+        finish_member(v, VACUUM_FAILED, "it does not answer any more");
     } else {
-        send(v, id, v->seen ? VACUUM_LOOK : VACUUM_BEGIN, v->view.run, NULL, 0);
+        send_frame(v, id, v->has_begun ? VACUUM_POLL : VACUUM_BEGIN, v->view.run, NULL, 0);
     }
 }
 
-/* The leader, whose turn it is to give; one of the first release knows of none. */
+/* Asks the leader for the turn, or renews it. A leader of the first release does not know turns, so this node
+ * takes the turn without it. */
 static void ask_for_turn(struct vacuum *v, uint64_t now)
 {
     uint64_t leader = consensus_leader(v->context->consensus);
 
-    if (leader != 0 && is_old(v, leader) && peers_connected(v->context->peers, leader) &&
-        now - v->since_ms >= MEET_MS) {
+    if (leader != 0 && is_first_release(v, leader) && peers_connected(v->context->peers, leader) &&
+        now - v->since_ms >= ANNOUNCE_MS) {
         v->has_turn = true;
     } else if (leader != 0) {
-        send(v, leader, VACUUM_ASK_TURN, v->view.run, NULL, 0);
+        send_frame(v, leader, VACUUM_ASK_TURN, v->view.run, NULL, 0);
     }
 }
 
@@ -322,16 +333,16 @@ void vacuum_tick(struct vacuum *v)
     if (now >= v->ask_ms) {
         v->ask_ms = now + ASK_MS;
         ask_for_turn(v, now);
-        if (v->view.running && v->now != NULL) {
-            ask(v, now);
+        if (v->view.running && v->current != NULL) {
+            poll_member(v, now);
         }
     }
-    v->led_ms = consensus_leader(v->context->consensus) != 0 ? now : v->led_ms;
-    if (!v->view.running || v->now != NULL) {
+    v->leader_seen_ms = consensus_leader(v->context->consensus) != 0 ? now : v->leader_seen_ms;
+    if (!v->view.running || v->current != NULL) {
         return;
     }
     if (v->has_turn) {
-        vacuum_choose(v, now);
+        start_next_member(v, now);
     } else if (now - v->since_ms >= LEADER_MS) {
         error_set(&e, Q_NO_LEADER, "leader not found");
         vacuum_end(v, &e);
@@ -342,13 +353,14 @@ static void begin_vacuum(struct vacuum *v)
 {
     const struct members *members = v->context->members;
 
+    assert(!v->view.running);
     v->view = (struct vacuum_view){.running = true, .count = members_count(members)};
     env_random(v->context->env, &v->view.run, sizeof v->view.run);
-    v->view.run |= 1; /* 0 is none */
+    v->view.run |= 1; /* 0 means no run */
     for (unsigned i = 0; i < v->view.count; i++) {
         v->view.nodes[i].id = members_at(members, i)->id;
     }
-    v->now = NULL;
+    v->current = NULL;
     v->has_turn = false;
     v->transfers = 0;
     v->ask_ms = 0;
