@@ -1,5 +1,6 @@
 #include "snapshots/catalog.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -32,8 +33,10 @@ bool catalog_parse_name(const char *text, uint64_t *ret_index, uint64_t *ret_ter
 static int by_index(const void *a, const void *b)
 {
     const struct catalog_entry *x = a, *y = b;
-    return x->index != y->index ? (x->index > y->index) - (x->index < y->index)
-                                : (x->term > y->term) - (x->term < y->term);
+    if (x->index != y->index) {
+        return (x->index > y->index) - (x->index < y->index);
+    }
+    return (x->term > y->term) - (x->term < y->term);
 }
 
 static int reserve(struct catalog *c, struct error *e)
@@ -71,33 +74,31 @@ static int catalog_decode(const struct buf *bytes, uint64_t index, uint64_t term
                           struct error *e)
 {
     struct manifest m;
-    int rc = manifest_decode(bytes->data, bytes->len, &m, e);
-    if (rc == 0 && (m.index != index || m.term != term)) {
-        rc = error_set(e, Q_CORRUPT, "it is the manifest of index %" PRIu64 " and term %" PRIu64, m.index,
-                       m.term);
+    TRY(manifest_decode(bytes->data, bytes->len, &m, e));
+    if (m.index != index || m.term != term) {
         manifest_close(&m);
+        return error_set(e, Q_CORRUPT, "it is the manifest of index %" PRIu64 " and term %" PRIu64, m.index,
+                         m.term);
     }
-    if (rc == 0) {
-        *ret_m = m;
-    }
-    return rc;
+    *ret_m = m;
+    return 0;
 }
 
 int catalog_load(struct catalog *c, uint64_t index, uint64_t term, struct manifest *ret_m, struct error *e)
 {
     struct buf bytes;
     buf_init(&bytes, MANIFEST_BYTES_MAX);
-    int rc = read_bytes(c->env, c->dir, index, term, &bytes, e);
-    if (rc == 0 && (rc = catalog_decode(&bytes, index, term, ret_m, e)) != 0) {
+    int rv = read_bytes(c->env, c->dir, index, term, &bytes, e);
+    if (rv == 0 && (rv = catalog_decode(&bytes, index, term, ret_m, e)) != 0) {
         char name[CATALOG_FILE_MAX];
         file_name(index, term, name);
         error_wrap(e, "%.300s/%s", c->dir, name);
     }
     buf_close(&bytes);
-    return rc;
+    return rv;
 }
 
-static bool see(void *ctx, const char *name)
+static bool add_listed_name(void *ctx, const char *name)
 {
     struct catalog *c = ctx;
     struct catalog_entry entry = {0};
@@ -119,24 +120,25 @@ static void expect_manifest(const struct catalog *c, const struct catalog_entry 
     }
 }
 
-/* Whether RC, of loading a manifest, has nothing to do with that manifest. */
-static bool is_general(const struct catalog *c, int rc)
+/* True if RV, the result of loading a manifest, is a failure that is not specific to that manifest. */
+static bool is_general_failure(const struct catalog *c, int rv)
 {
-    return rc == Q_NOMEM || rc == Q_CLOSED || (rc == Q_IO && c->env->ops->lockless);
+    return rv == Q_NOMEM || rv == Q_CLOSED || (rv == Q_IO && c->env->ops->lockless);
 }
 
-/* Fills ENTRY. Errors: a general one; Q_NOT_FOUND: it is gone. */
+/* Fills ENTRY, or marks it as damaged. Errors: those of is_general_failure(); Q_NOT_FOUND if the file is
+ * gone. */
 static int read_entry(struct catalog *c, struct catalog_entry *entry, struct error *e)
 {
     struct manifest m;
     struct error why;
-    int rc = catalog_load(c, entry->index, entry->term, &m, &why);
-    if (is_general(c, rc)) {
+    int rv = catalog_load(c, entry->index, entry->term, &m, &why);
+    if (is_general_failure(c, rv)) {
         return error_copy(e, &why);
     }
-    if (rc != 0) {
+    if (rv != 0) {
         entry->damaged = true;
-        return rc == Q_NOT_FOUND ? rc : 0;
+        return rv == Q_NOT_FOUND ? rv : 0;
     }
     *entry = catalog_entry_of(&m);
     if (c->each != NULL) {
@@ -149,62 +151,87 @@ static int read_entry(struct catalog *c, struct catalog_entry *entry, struct err
 static int list_names(struct catalog *c, bool reads, struct error *e)
 {
     c->e = e;
-    int rc = dir_list(c->env, c->dir, reads, see, c, e);
+    int rv = dir_list(c->env, c->dir, reads, add_listed_name, c, e);
     c->e = NULL;
-    rc = rc != 0 ? rc : c->failed;
-    if (rc == 0 && c->count > 0) {
+    TRY(rv);
+    TRY(c->failed);
+    if (c->count > 0) {
         qsort(c->entry, c->count, sizeof *c->entry, by_index);
     }
-    return rc;
+    return 0;
 }
 
 static int read_all(struct catalog *c, bool reads, struct error *e)
 {
     unsigned expected = 0, kept = 0;
-    int rc = list_names(c, reads, e);
-    for (unsigned i = 0; rc == 0 && i < c->count; i++) {
+    int rv = list_names(c, reads, e);
+    for (unsigned i = 0; rv == 0 && i < c->count; i++) {
         for (; expected < c->count && expected < i + READ_AHEAD; expected++) {
             expect_manifest(c, &c->entry[expected]);
         }
-        rc = read_entry(c, &c->entry[i], e);
+        rv = read_entry(c, &c->entry[i], e);
         c->entry[kept] = c->entry[i];
-        kept += rc == 0;
-        rc = rc == Q_NOT_FOUND ? 0 : rc;
+        kept += rv == 0;
+        rv = rv == Q_NOT_FOUND ? 0 : rv;
     }
     c->count = kept;
-    return rc;
+    return rv;
+}
+
+static int read_all_undamaged(struct catalog *c, const char *dir, struct error *e)
+{
+    TRY(whole_file_path(dir, "manifests", c->dir, e));
+    TRY(read_all(c, true, e));
+    for (unsigned i = 0; i < c->count; i++) {
+        if (c->entry[i].damaged) {
+            return error_set(e, Q_CORRUPT, "the manifest of backup %" PRIu64 "-%" PRIu64 " is damaged",
+                             c->entry[i].index, c->entry[i].term);
+        }
+    }
+    return 0;
 }
 
 int catalog_each(struct env *env, const char *dir, void (*each)(void *ctx, const struct manifest *m),
                  void *ctx, struct error *e)
 {
     struct catalog c = {.env = env, .each = each, .ctx = ctx};
-    int rc = whole_file_path(dir, "manifests", c.dir, e);
-    rc = rc == 0 ? read_all(&c, true, e) : rc;
-    for (unsigned i = 0; rc == 0 && i < c.count; i++) {
-        if (c.entry[i].damaged) {
-            rc = error_set(e, Q_CORRUPT, "the manifest of backup %" PRIu64 "-%" PRIu64 " is damaged",
-                           c.entry[i].index, c.entry[i].term);
+    int rv = read_all_undamaged(&c, dir, e);
+    free(c.entry);
+    return rv;
+}
+
+static int load_newest(struct catalog *c, const char *dir, struct manifest *ret_m, struct error *e)
+{
+    TRY(whole_file_path(dir, "manifests", c->dir, e));
+    TRY(list_names(c, true, e));
+    for (unsigned i = c->count; i > 0; i--) {
+        struct error why;
+        int rv = catalog_load(c, c->entry[i - 1].index, c->entry[i - 1].term, ret_m, &why);
+        if (rv == 0) {
+            return 0;
+        }
+        if (is_general_failure(c, rv)) {
+            return error_copy(e, &why);
         }
     }
-    free(c.entry);
-    return rc;
+    return error_set(e, Q_NOT_FOUND, "%s holds no backups", dir);
 }
 
 int catalog_read_newest(struct env *env, const char *dir, struct manifest *ret_m, struct error *e)
 {
     struct catalog c = {.env = env};
-    bool found = false;
-    int rc = whole_file_path(dir, "manifests", c.dir, e);
-    rc = rc == 0 ? list_names(&c, true, e) : rc;
-    for (unsigned i = c.count; rc == 0 && !found && i > 0; i--) {
-        struct error why;
-        int loaded = catalog_load(&c, c.entry[i - 1].index, c.entry[i - 1].term, ret_m, &why);
-        found = loaded == 0;
-        rc = is_general(&c, loaded) ? error_copy(e, &why) : 0;
-    }
+    int rv = load_newest(&c, dir, ret_m, e);
     free(c.entry);
-    return rc == 0 && !found ? error_set(e, Q_NOT_FOUND, "%s holds no backups", dir) : rc;
+    return rv;
+}
+
+static int open_directory(struct catalog *c, const char *dir, bool reads, struct error *e)
+{
+    TRY(whole_file_path(dir, "manifests", c->dir, e));
+    if (!reads) {
+        TRY(dir_make(c->env, c->dir, e));
+    }
+    return read_all(c, reads, e);
 }
 
 int catalog_open(struct env *env, const char *dir, bool reads, struct catalog **ret_catalog, struct error *e)
@@ -214,10 +241,10 @@ int catalog_open(struct env *env, const char *dir, bool reads, struct catalog **
         return error_set(e, Q_NOMEM, "out of memory for a catalog");
     }
     c->env = env;
-    int rc = whole_file_path(dir, "manifests", c->dir, e);
-    if (rc != 0 || (!reads && (rc = dir_make(env, c->dir, e)) != 0) || (rc = read_all(c, reads, e)) != 0) {
+    int rv = open_directory(c, dir, reads, e);
+    if (rv != 0) {
         catalog_close(c);
-        return rc;
+        return rv;
     }
     *ret_catalog = c;
     return 0;
@@ -231,7 +258,7 @@ void catalog_close(struct catalog *c)
     }
 }
 
-/* A mark without an id fits more than one history, so each is compared with the newest id. */
+/* A mark without an id can fit more than one history, so each mark is compared with the newest id. */
 int catalog_check_one_history(const struct catalog *c, struct error *e)
 {
     const struct catalog_entry *known = NULL;
@@ -264,10 +291,12 @@ bool catalog_is_there(const struct catalog *c, uint64_t index, uint64_t term)
     char name[CATALOG_FILE_MAX], path[WHOLE_FILE_PATH_MAX];
     struct env_file *file = NULL;
     file_name(index, term, name);
-    int rc = whole_file_path(c->dir, name, path, NULL);
-    rc = rc == 0 ? env_open(c->env, path, 0, &file, NULL) : rc;
+    int rv = whole_file_path(c->dir, name, path, NULL);
+    if (rv == 0) {
+        rv = env_open(c->env, path, 0, &file, NULL);
+    }
     env_close(c->env, file);
-    return rc != Q_NOT_FOUND;
+    return rv != Q_NOT_FOUND;
 }
 
 int catalog_read(struct env *env, const char *dir, uint64_t index, uint64_t term, struct buf *ret_bytes,
@@ -277,11 +306,29 @@ int catalog_read(struct env *env, const char *dir, uint64_t index, uint64_t term
     struct buf own, *bytes = ret_bytes != NULL ? ret_bytes : &own;
     buf_init(&own, MANIFEST_BYTES_MAX);
     buf_clear(bytes);
-    int rc = whole_file_path(dir, "manifests", manifests, e);
-    rc = rc == 0 ? read_bytes(env, manifests, index, term, bytes, e) : rc;
-    rc = rc == 0 ? catalog_decode(bytes, index, term, ret_m, e) : rc;
+    int rv = whole_file_path(dir, "manifests", manifests, e);
+    if (rv == 0) {
+        rv = read_bytes(env, manifests, index, term, bytes, e);
+    }
+    if (rv == 0) {
+        rv = catalog_decode(bytes, index, term, ret_m, e);
+    }
     buf_close(&own);
-    return rc;
+    return rv;
+}
+
+/* BYTES is scratch memory. */
+static int save_as(struct catalog *c, const char *name, struct manifest *m, struct buf *bytes,
+                   struct error *e)
+{
+    TRY(reserve(c, e));
+    TRY(manifest_encode(m, bytes, e));
+    TRY(whole_file_write(c->env, c->dir, name, bytes->data, bytes->len, e));
+    const struct catalog_entry *old = catalog_find(c, m->index, m->term);
+    assert(c->count < c->room);
+    c->entry[old != NULL ? (size_t)(old - c->entry) : c->count++] = catalog_entry_of(m);
+    qsort(c->entry, c->count, sizeof *c->entry, by_index);
+    return env_sync_dir(c->env, c->dir, e);
 }
 
 int catalog_save(struct catalog *c, struct manifest *m, struct error *e)
@@ -290,27 +337,25 @@ int catalog_save(struct catalog *c, struct manifest *m, struct error *e)
     struct buf bytes;
     file_name(m->index, m->term, name);
     buf_init(&bytes, MANIFEST_BYTES_MAX);
-    int rc = reserve(c, e);
-    if (rc == 0 && (rc = manifest_encode(m, &bytes, e)) == 0 &&
-        (rc = whole_file_write(c->env, c->dir, name, bytes.data, bytes.len, e)) == 0) {
-        const struct catalog_entry *old = catalog_find(c, m->index, m->term);
-        c->entry[old != NULL ? (size_t)(old - c->entry) : c->count++] = catalog_entry_of(m);
-        qsort(c->entry, c->count, sizeof *c->entry, by_index);
-        rc = env_sync_dir(c->env, c->dir, e);
-    }
+    int rv = save_as(c, name, m, &bytes, e);
     buf_close(&bytes);
-    return rc == 0 ? 0 : error_wrap(e, "manifest %s", name);
+    return rv == 0 ? 0 : error_wrap(e, "manifest %s", name);
 }
 
 int catalog_remove(struct catalog *c, uint64_t index, uint64_t term, struct error *e)
 {
     char name[CATALOG_FILE_MAX], path[WHOLE_FILE_PATH_MAX];
     file_name(index, term, name);
-    int rc = whole_file_path(c->dir, name, path, e);
-    if (rc != 0 || ((rc = env_unlink(c->env, path, e)) != 0 && rc != Q_NOT_FOUND) ||
-        (rc = env_sync_dir(c->env, c->dir, e)) != 0) {
-        return rc;
+    TRY(whole_file_path(c->dir, name, path, e));
+    int rv = env_unlink(c->env, path, e);
+    if (rv != 0 && rv != Q_NOT_FOUND) {
+        return rv;
     }
+    /* The removal is durable before the caller removes chunks. Otherwise:
+     * 1. A sweep removes the chunks of this manifest.
+     * 2. The power fails, and the disk has kept only the removal of the chunks.
+     * 3. The catalog lists a backup that cannot be restored. */
+    TRY(env_sync_dir(c->env, c->dir, e));
     const struct catalog_entry *entry = catalog_find(c, index, term);
     if (entry != NULL) {
         struct catalog_entry *to = c->entry + (entry - c->entry);

@@ -1,5 +1,5 @@
-/* catalog: the manifests in a directory, as files DIR/manifests/<index>-<term>.manifest. It does not know
- * whether their chunks are there.
+/* catalog: lists, reads and writes the manifests of a directory, the files
+ * DIR/manifests/<index>-<term>.manifest. It does not check that their chunks exist.
  *
  * Threads: any thread, one at a time per object; calls block. One object per directory; catalog_read() needs
  * none. */
@@ -9,46 +9,47 @@
 #include "base/whole_file.h"
 #include "snapshots/chunks/history_mark.h"
 
-enum { CATALOG_FILE_MAX = 64 }; /* a file's name, with its end */
+enum { CATALOG_FILE_MAX = 64 }; /* size of a file name, including the terminating zero */
 
 struct catalog_entry {
-    uint64_t index, term; /* as the file is called */
-    bool damaged;         /* it is not what its name says, or cannot be read; the rest is 0 */
+    uint64_t index, term; /* from the file name */
+    bool damaged;         /* True if the file is invalid or unreadable. The fields below are then 0. */
     struct history_mark mark;
-    /* Unix time of its last write, by the leader's clock; of a backup without writes, MADE_MS. */
+    /* Unix time of the last write, by the leader's clock. For a backup without writes, MADE_MS. */
     uint64_t time_ms;
-    uint64_t made_ms; /* by the clock of NODE, which may be wrong: it says nothing of the content */
+    uint64_t made_ms; /* by the clock of NODE, which may be wrong; it does not date the content */
     uint64_t node, snapshot_bytes;
     uint32_t chunks;
     uint8_t digest[MANIFEST_DIGEST_BYTES], hash[CHUNK_NAME_BYTES];
 };
 
 struct catalog {
-    /* To be read: oldest first, by index, then term. Each save or remove changes it. */
+    /* Read-only for other modules. Sorted by index, then term. Each save or remove changes it. */
     struct catalog_entry *entry;
     unsigned count;
     /* Private. */
     struct env *env;
     char dir[WHOLE_FILE_PATH_MAX];
     size_t room;
-    struct error *e; /* of the open that is running: the first failure of a listed name */
+    struct error *e; /* while the directory is listed: receives the first failure to add a name */
     int failed;
-    void (*each)(void *ctx, const struct manifest *m); /* of catalog_each(); else NULL */
+    void (*each)(void *ctx, const struct manifest *m); /* the callback of catalog_each(), or NULL */
     void *ctx;
 };
 
-/* False: TEXT is not the name of a manifest's file. */
+/* Returns false if TEXT is not the file name of a manifest. */
 bool catalog_parse_name(const char *text, uint64_t *ret_index, uint64_t *ret_term);
-/* As M would be listed. */
+/* Returns the entry that a catalog would list for M. */
 struct catalog_entry catalog_entry_of(const struct manifest *m);
 
-/* Makes DIR/manifests if need be (DIR exists), removes what a crash left half written, and reads all
- * manifests once. A damaged one is listed as such, one that another process has removed meanwhile is not.
- * READS: only reads, while another process may write: nothing is made or removed. Errors: Q_NOT_FOUND READS,
- * and there is no DIR/manifests; Q_IO, Q_NOMEM, Q_NO_SPACE. */
+/* Creates DIR/manifests if necessary (DIR must exist), removes files that a crash left half written, and
+ * reads each manifest once. A damaged manifest is listed as damaged; one that another process removes
+ * meanwhile is not listed. With READS the catalog is read-only, and another process may write: nothing is
+ * created or removed. Errors: Q_NOT_FOUND if READS and DIR/manifests does not exist; Q_IO, Q_NOMEM,
+ * Q_NO_SPACE. */
 int catalog_open(struct env *env, const char *dir, bool reads, struct catalog **ret_catalog, struct error *e);
 void catalog_close(struct catalog *c); /* NULL is fine */
-/* Calls EACH for every manifest that DIR has now; M is borrowed. Errors: Q_CORRUPT one is damaged; as
+/* Calls EACH for every manifest in DIR; M is borrowed. Errors: Q_CORRUPT if a manifest is damaged; those of
  * catalog_open(). */
 int catalog_each(struct env *env, const char *dir, void (*each)(void *ctx, const struct manifest *m),
                  void *ctx, struct error *e);
@@ -56,27 +57,29 @@ int catalog_each(struct env *env, const char *dir, void (*each)(void *ctx, const
 /* NULL if there is none. Borrowed until the next save or remove. */
 const struct catalog_entry *catalog_find(const struct catalog *c, uint64_t index, uint64_t term);
 
-/* Errors: Q_MISMATCH the manifests are of more than one history, as older releases or copies can leave them.
- */
+/* Returns Q_MISMATCH if the manifests belong to more than one history. Older releases or copied files can
+ * cause that. */
 int catalog_check_one_history(const struct catalog *c, struct error *e);
 
 /* False if its file is known to be gone: another process may have removed it since it was listed. */
 bool catalog_is_there(const struct catalog *c, uint64_t index, uint64_t term);
 
-/* RET_M is the caller's to manifest_close(). Errors: Q_NOT_FOUND; Q_CORRUPT, Q_MISMATCH, Q_TOO_BIG as
- * manifest_decode(), with the file's path; Q_CORRUPT it is of another index or term; Q_IO, Q_NOMEM. */
+/* The caller closes RET_M with manifest_close(). Errors: Q_NOT_FOUND; Q_CORRUPT, Q_MISMATCH and Q_TOO_BIG as
+ * in manifest_decode(), with the file's path; Q_CORRUPT if the manifest has another index or term; Q_IO,
+ * Q_NOMEM. */
 int catalog_load(struct catalog *c, uint64_t index, uint64_t term, struct manifest *ret_m, struct error *e);
-/* The same without an object, beside one that another thread uses. RET_BYTES, if not NULL, is emptied and
- * gets the file's bytes. */
+/* Like catalog_load(), but without a catalog object, so another thread may use one meanwhile. RET_BYTES, if
+ * not NULL, is emptied and receives the file's bytes. */
 int catalog_read(struct env *env, const char *dir, uint64_t index, uint64_t term, struct buf *ret_bytes,
                  struct manifest *ret_m, struct error *e);
-/* The newest manifest of DIR that is not damaged; reads no older one. Errors: Q_NOT_FOUND there is none;
- * Q_IO, Q_NOMEM. */
+/* Reads the newest undamaged manifest of DIR, and no older one. Errors: Q_NOT_FOUND if there is none; Q_IO,
+ * Q_NOMEM. */
 int catalog_read_newest(struct env *env, const char *dir, struct manifest *ret_m, struct error *e);
-/* Durable when it returns; fills M's hash. Replaces one of the same index and term. Its chunks were made
- * durable before. Errors: as manifest_encode(); Q_NO_SPACE, Q_IO. */
+/* Saves M durably, and fills in its hash. Replaces a manifest of the same index and term. The chunks of M
+ * must be durable already. Errors: those of manifest_encode(); Q_NO_SPACE, Q_IO. */
 int catalog_save(struct catalog *c, struct manifest *m, struct error *e);
-/* Durable when it returns, so that its chunks may go then. Not there is fine. Q_IO. */
+/* Removes a manifest durably; afterwards its chunks may be removed. A missing file is no error. Errors:
+ * Q_IO. */
 int catalog_remove(struct catalog *c, uint64_t index, uint64_t term, struct error *e);
 
 #endif

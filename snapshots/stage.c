@@ -20,12 +20,12 @@ static bool stage_has(const struct stage *s, uint32_t i)
     return s->state[i] != MISSING;
 }
 
-static uint64_t place_of(uint32_t i)
+static uint64_t offset_of(uint32_t i)
 {
     return (uint64_t)i * CHUNK_BYTES;
 }
 
-static void marker(uint64_t index, uint64_t term, const char *end, char ret_name[NAME_MAX_BYTES])
+static void marker_name(uint64_t index, uint64_t term, const char *end, char ret_name[NAME_MAX_BYTES])
 {
     snprintf(ret_name, NAME_MAX_BYTES, "%" PRIu64 "-%" PRIu64 ".%s", index, term, end);
 }
@@ -35,7 +35,7 @@ static bool is_no_marker(UNUSED void *ctx, const char *name)
     return fnmatch("*.ready", name, 0) != 0 && fnmatch("*.done", name, 0) != 0;
 }
 
-/* Unlinks what KEEP does not want; durable. */
+/* Durably unlinks the files in STAGE for which KEEP returns false, or all files if KEEP is NULL. */
 static int clear(struct env *env, const char *stage, bool (*keep)(void *ctx, const char *name),
                  struct error *e)
 {
@@ -43,30 +43,43 @@ static int clear(struct env *env, const char *stage, bool (*keep)(void *ctx, con
     return env_sync_dir(env, stage, e);
 }
 
-/* The file that is there, or a new one. One that is longer than the snapshot cannot be made shorter. */
+/* Opens the existing staging file, or creates one. A file that is longer than the snapshot is replaced,
+ * because it cannot be truncated. */
 static int open_file(struct stage *s, struct error *e)
 {
     uint64_t size;
-    int rc = env_open(s->env, s->path, ENV_WRITE, &s->file, e);
-    if (rc == 0) {
-        if ((rc = env_size(s->env, s->file, &size, e)) != 0 || size <= s->manifest.snapshot_bytes) {
-            return rc;
+    int rv = env_open(s->env, s->path, ENV_WRITE, &s->file, e);
+    if (rv == 0) {
+        if ((rv = env_size(s->env, s->file, &size, e)) != 0 || size <= s->manifest.snapshot_bytes) {
+            return rv;
         }
         env_close(s->env, s->file);
         s->file = NULL;
-        rc = env_unlink(s->env, s->path, e);
+        rv = env_unlink(s->env, s->path, e);
     }
-    if (rc != 0 && rc != Q_NOT_FOUND) {
-        return rc;
+    if (rv != 0 && rv != Q_NOT_FOUND) {
+        return rv;
     }
-    rc = env_open(s->env, s->path, ENV_CREATE | ENV_WRITE, &s->file, e);
-    return rc != 0 ? rc : env_sync_dir(s->env, s->stage, e);
+    TRY(env_open(s->env, s->path, ENV_CREATE | ENV_WRITE, &s->file, e));
+    return env_sync_dir(s->env, s->stage, e);
+}
+
+static int prepare_directory(struct stage *s, const char *dir, const struct manifest *m, struct error *e)
+{
+    TRY(manifest_copy(m, &s->manifest, e));
+    TRY(whole_file_path(dir, "stage", s->stage, e));
+    TRY(whole_file_path(s->stage, database_name, s->path, e));
+    TRY(dir_make(s->env, s->stage, e));
+    /* The markers are durably gone before the staging file changes. Otherwise a crash could leave a .ready
+     * marker beside a file that mixes two snapshots. */
+    TRY(clear(s->env, s->stage, is_no_marker, e));
+    return open_file(s, e);
 }
 
 int stage_open(const struct stage_config *config, const struct manifest *m, struct stage **ret_stage,
                struct error *e)
 {
-    struct error of_own; /* a database that cannot be read has no chunks to reuse, that is all */
+    struct error ignored; /* an unreadable database only means that it has no chunks to reuse */
     struct stage *s = calloc(1, sizeof *s);
     if (s == NULL || (s->state = calloc(m->chunks, 1)) == NULL) {
         free(s);
@@ -76,17 +89,13 @@ int stage_open(const struct stage_config *config, const struct manifest *m, stru
     s->store = config->store;
     s->progress.chunks_all = m->chunks;
     buf_init(&s->encoded, CHUNK_ENCODED_MAX);
-    int rc = manifest_copy(m, &s->manifest, e);
-    rc = rc == 0 ? whole_file_path(config->dir, "stage", s->stage, e) : rc;
-    rc = rc == 0 ? whole_file_path(s->stage, database_name, s->path, e) : rc;
-    rc = rc == 0 ? dir_make(s->env, s->stage, e) : rc;
-    rc = rc == 0 ? clear(s->env, s->stage, is_no_marker, e) : rc;
-    rc = rc == 0 ? open_file(s, e) : rc;
-    if (rc != 0) {
+    int rv = prepare_directory(s, config->dir, m, e);
+    if (rv != 0) {
         stage_close(s);
-        return rc;
+        return rv;
     }
-    if (config->own_path != NULL && env_open(s->env, config->own_path, ENV_DATABASE, &s->own, &of_own) != 0) {
+    if (config->own_path != NULL &&
+        env_open(s->env, config->own_path, ENV_DATABASE, &s->own, &ignored) != 0) {
         s->own = NULL;
     }
     *ret_stage = s;
@@ -105,79 +114,82 @@ void stage_close(struct stage *s)
     }
 }
 
-/* ---- a chunk is there ---- */
+/* ---- staging a chunk ---- */
 
 static int check_pages(const struct stage *s, uint32_t chunk, size_t n, struct error *e)
 {
-    uint64_t bad = page_sum_find_bad(s->plain, n, place_of(chunk) / PAGE_BYTES + 1);
+    uint64_t bad = page_sum_find_bad(s->plain, n, offset_of(chunk) / PAGE_BYTES + 1);
 
     return bad == 0 ? 0
                     : error_set(e, Q_MISMATCH, "page %llu of the snapshot of index %llu fails its checksum",
                                 (unsigned long long)bad, (unsigned long long)s->manifest.index);
 }
 
-static void mark(struct stage *s, uint32_t chunk, bool came)
+static void mark(struct stage *s, uint32_t chunk, bool fetched)
 {
-    s->state[chunk] = came ? FETCHED : REUSED;
-    *(came ? &s->progress.chunks_fetched : &s->progress.chunks_reused) += 1;
+    assert(!stage_has(s, chunk));
+    s->state[chunk] = fetched ? FETCHED : REUSED;
+    *(fetched ? &s->progress.chunks_fetched : &s->progress.chunks_reused) += 1;
 }
 
-/* It is missing again; a scan may find it elsewhere. */
+/* Marks CHUNK as missing again. A scan may find it elsewhere. */
 static void unmark(struct stage *s, uint32_t chunk)
 {
+    assert(stage_has(s, chunk));
     *(s->state[chunk] == FETCHED ? &s->progress.chunks_fetched : &s->progress.chunks_reused) -= 1;
     s->state[chunk] = MISSING;
     s->scanned = chunk < s->scanned ? chunk : s->scanned;
     s->verified = 0;
 }
 
-/* After a failed one the page cache may show what the disk will never have, and the next one would say that
- * all is well: what was written since the last good one does not count. */
+/* After a failed sync, all chunks that were written since the last good sync count as missing. Otherwise:
+ * 1. The kernel marks the pages as clean, although the disk does not have them.
+ * 2. The verification reads them from the page cache, and the next sync succeeds.
+ * 3. The snapshot is installed, and after a restart the database lacks those pages. */
 static int sync_file(struct stage *s, struct error *e)
 {
-    int rc = env_sync(s->env, s->file, e);
-    for (unsigned i = 0; rc != 0 && i < s->unsynced_count; i++) {
+    int rv = env_sync(s->env, s->file, e);
+    for (unsigned i = 0; rv != 0 && i < s->unsynced_count; i++) {
         if (stage_has(s, s->unsynced[i])) {
             unmark(s, s->unsynced[i]);
         }
     }
     s->unsynced_count = 0;
-    return rc;
+    return rv;
 }
 
-/* PLAIN is the chunk, whose name is right. */
-static int accept(struct stage *s, uint32_t chunk, size_t n, bool came, struct error *e)
+/* Checks and writes the N bytes in S->plain, which hash to the name of CHUNK. */
+static int accept(struct stage *s, uint32_t chunk, size_t n, bool fetched, struct error *e)
 {
     if (n != manifest_chunk_bytes(&s->manifest, chunk)) {
         return error_set(e, Q_MISMATCH, "chunk %u of the snapshot of index %llu has %zu bytes", chunk,
                          (unsigned long long)s->manifest.index, n);
     }
-    int rc = check_pages(s, chunk, n, e);
-    if (rc == 0 && (rc = env_write(s->env, s->file, place_of(chunk), s->plain, n, e)) == 0) {
-        mark(s, chunk, came);
-        s->unsynced[s->unsynced_count++] = chunk;
-        rc = s->unsynced_count == STAGE_SYNC_CHUNKS ? sync_file(s, e) : 0;
-    }
-    return rc;
+    TRY(check_pages(s, chunk, n, e));
+    TRY(env_write(s->env, s->file, offset_of(chunk), s->plain, n, e));
+    mark(s, chunk, fetched);
+    assert(s->unsynced_count < STAGE_SYNC_CHUNKS);
+    s->unsynced[s->unsynced_count++] = chunk;
+    return s->unsynced_count == STAGE_SYNC_CHUNKS ? sync_file(s, e) : 0;
 }
 
-/* ---- what is there already ---- */
+/* ---- reusing local chunks ---- */
 
-/* Whether FILE holds the chunk in its place; it is in PLAIN then. A place that cannot be read does not. */
-static bool holds(struct stage *s, struct env_file *file, uint32_t chunk)
+/* True if FILE has the chunk at its offset. The chunk is then in S->plain. A read error counts as false. */
+static bool holds_chunk(struct stage *s, struct env_file *file, uint32_t chunk)
 {
     size_t n = manifest_chunk_bytes(&s->manifest, chunk), got;
     struct chunk_name name;
     struct error unreadable;
-    if (env_read(s->env, file, place_of(chunk), s->plain, n, &got, &unreadable) != 0 || got != n) {
+    if (env_read(s->env, file, offset_of(chunk), s->plain, n, &got, &unreadable) != 0 || got != n) {
         return false;
     }
     chunk_name_of(s->plain, n, &name);
     return chunk_name_equal(&name, &s->manifest.chunk[chunk]);
 }
 
-/* The store's chunk, into PLAIN. Q_NOT_FOUND: it has none. One that is damaged or lost goes: it is written
- * anew when it is taken or put again. */
+/* Reads CHUNK from the chunk store into S->plain. Returns Q_NOT_FOUND if the store has no usable copy. A
+ * damaged or lost chunk is removed from the store, so that the next take or put writes it again. */
 static int read_stored(struct stage *s, uint32_t chunk, size_t *ret_n, struct error *e)
 {
     const struct chunk_name *name = &s->manifest.chunk[chunk];
@@ -188,17 +200,17 @@ static int read_stored(struct stage *s, uint32_t chunk, size_t *ret_n, struct er
     for (; s->expected < s->manifest.chunks && s->expected < chunk + CHUNK_STORE_AHEAD; s->expected++) {
         chunk_store_expect(s->store, &s->manifest.chunk[s->expected]);
     }
-    int rc = chunk_store_get(s->store, name, &s->encoded, &why);
-    if (rc == Q_CLOSED || chunk_store_is_away(s->store, rc)) {
+    int rv = chunk_store_get(s->store, name, &s->encoded, &why);
+    if (rv == Q_CLOSED || chunk_store_is_away(s->store, rv)) {
         return error_copy(e, &why);
     }
-    if (rc == 0) {
-        rc = chunk_decode(s->encoded.data, s->encoded.len, name, s->plain, ret_n, &why);
+    if (rv == 0) {
+        rv = chunk_decode(s->encoded.data, s->encoded.len, name, s->plain, ret_n, &why);
     }
-    if (rc == Q_CORRUPT || rc == Q_NOT_FOUND || rc == Q_IO) {
+    if (rv == Q_CORRUPT || rv == Q_NOT_FOUND || rv == Q_IO) {
         chunk_store_remove(s->store, name, &why);
     }
-    return rc == 0 ? 0 : Q_NOT_FOUND;
+    return rv == 0 ? 0 : Q_NOT_FOUND;
 }
 
 static int scan(struct stage *s, uint32_t chunk, struct error *e)
@@ -207,25 +219,22 @@ static int scan(struct stage *s, uint32_t chunk, struct error *e)
     if (stage_has(s, chunk)) {
         return 0;
     }
-    bool staged = holds(s, s->file, chunk);
-    int rc = staged || (s->own != NULL && holds(s, s->own, chunk)) ? 0 : read_stored(s, chunk, &n, e);
-    if (rc != 0) {
-        return rc == Q_NOT_FOUND ? 0 : rc;
+    bool staged = holds_chunk(s, s->file, chunk);
+    int rv = staged || (s->own != NULL && holds_chunk(s, s->own, chunk)) ? 0 : read_stored(s, chunk, &n, e);
+    if (rv != 0) {
+        return rv == Q_NOT_FOUND ? 0 : rv;
     }
     return accept(s, chunk, n, false, e);
 }
 
 int stage_step(struct stage *s, unsigned chunks_max, bool *ret_scanned, struct error *e)
 {
-    int rc = 0;
-    for (unsigned i = 0; rc == 0 && i < chunks_max && s->scanned < s->manifest.chunks; i++) {
-        rc = scan(s, s->scanned, e);
-        s->scanned += rc == 0;
+    for (unsigned i = 0; i < chunks_max && s->scanned < s->manifest.chunks; i++) {
+        TRY(scan(s, s->scanned, e));
+        s->scanned++;
     }
-    if (rc == 0) {
-        *ret_scanned = s->scanned == s->manifest.chunks;
-    }
-    return rc;
+    *ret_scanned = s->scanned == s->manifest.chunks;
+    return 0;
 }
 
 bool stage_missing(const struct stage *s, uint32_t from, uint32_t *ret_chunk)
@@ -239,7 +248,7 @@ bool stage_missing(const struct stage *s, uint32_t from, uint32_t *ret_chunk)
     return false;
 }
 
-/* ---- what comes ---- */
+/* ---- receiving chunks ---- */
 
 static int check_chunk(const struct stage *s, uint32_t chunk, struct error *e)
 {
@@ -248,12 +257,12 @@ static int check_chunk(const struct stage *s, uint32_t chunk, struct error *e)
                                                   chunk, s->manifest.chunks);
 }
 
-/* Reads up to N bytes of the chunk's place in FILE; zeros where it ends or cannot be read. */
-static void read_place(struct stage *s, struct env_file *file, uint32_t chunk, uint8_t *p, size_t n)
+/* Reads N bytes at the offset of CHUNK in FILE. Bytes that are missing or unreadable become zeros. */
+static void read_at_chunk(struct stage *s, struct env_file *file, uint32_t chunk, uint8_t *p, size_t n)
 {
     struct error unreadable;
     size_t got = 0;
-    if (file == NULL || env_read(s->env, file, place_of(chunk), p, n, &got, &unreadable) != 0) {
+    if (file == NULL || env_read(s->env, file, offset_of(chunk), p, n, &got, &unreadable) != 0) {
         got = 0;
     }
     memset(p + got, 0, n - got);
@@ -264,12 +273,13 @@ static bool is_zero(const uint8_t *p, size_t n)
     return p[0] == 0 && memcmp(p, p + 1, n - 1) == 0;
 }
 
-/* BASE becomes what stands here: page by page what was staged, or else the own database's. The same as long
- * as neither is written to. False: nothing stands here. */
+/* Fills S->base with the local data at the offset of CHUNK. Each page comes from the staging file or, if it
+ * is zeros there, from the node's database. The result is the same until one of the files is written. Returns
+ * false if all pages are zeros. */
 static bool load_base(struct stage *s, uint32_t chunk, size_t n)
 {
-    read_place(s, s->file, chunk, s->base, n);
-    read_place(s, s->own, chunk, s->plain, n);
+    read_at_chunk(s, s->file, chunk, s->base, n);
+    read_at_chunk(s, s->own, chunk, s->plain, n);
     for (size_t at = 0; at < n; at += PAGE_BYTES) {
         if (is_zero(s->base + at, PAGE_BYTES)) {
             memcpy(s->base + at, s->plain + at, PAGE_BYTES);
@@ -291,28 +301,28 @@ int stage_base_sums(struct stage *s, uint32_t chunk, uint8_t ret_sums[DELTA_SUMS
 int stage_put(struct stage *s, uint32_t chunk, bool is_delta, const void *p, size_t n, struct error *e)
 {
     size_t plain;
-    int rc = check_chunk(s, chunk, e);
-    if (rc != 0 || stage_has(s, chunk)) {
-        return rc;
+    TRY(check_chunk(s, chunk, e));
+    if (stage_has(s, chunk)) {
+        return 0;
     }
     const struct chunk_name *name = &s->manifest.chunk[chunk];
     if (is_delta) {
         size_t base_n = manifest_chunk_bytes(&s->manifest, chunk);
         load_base(s, chunk, base_n);
-        rc = delta_apply(p, n, s->base, base_n, chunk, name, s->plain, &plain, e);
+        TRY(delta_apply(p, n, s->base, base_n, chunk, name, s->plain, &plain, e));
     } else {
-        rc = chunk_decode(p, n, name, s->plain, &plain, e);
+        TRY(chunk_decode(p, n, name, s->plain, &plain, e));
     }
-    rc = rc == 0 ? accept(s, chunk, plain, true, e) : rc;
-    s->progress.bytes_fetched += rc == 0 ? n : 0;
-    return rc;
+    TRY(accept(s, chunk, plain, true, e));
+    s->progress.bytes_fetched += n;
+    return 0;
 }
 
-/* ---- the end ---- */
+/* ---- verifying and finishing ---- */
 
 static int verify(struct stage *s, uint32_t chunk, struct error *e)
 {
-    if (holds(s, s->file, chunk)) {
+    if (holds_chunk(s, s->file, chunk)) {
         return 0;
     }
     unmark(s, chunk);
@@ -323,39 +333,41 @@ static int verify(struct stage *s, uint32_t chunk, struct error *e)
 int stage_verify(struct stage *s, unsigned chunks_max, bool *ret_verified, struct error *e)
 {
     unsigned missing = s->manifest.chunks - s->progress.chunks_fetched - s->progress.chunks_reused;
-    int rc = 0;
     if (missing > 0) {
         return error_set(e, Q_CONFLICT, "%u chunks of the snapshot are missing", missing);
     }
-    for (unsigned i = 0; rc == 0 && i < chunks_max && s->verified < s->manifest.chunks; i++) {
-        rc = verify(s, s->verified, e);
-        s->verified += rc == 0;
+    for (unsigned i = 0; i < chunks_max && s->verified < s->manifest.chunks; i++) {
+        TRY(verify(s, s->verified, e));
+        s->verified++;
     }
-    if (rc == 0) {
-        *ret_verified = s->verified == s->manifest.chunks;
-    }
-    return rc;
+    *ret_verified = s->verified == s->manifest.chunks;
+    return 0;
 }
 
 int stage_finish(struct stage *s, struct error *e)
 {
     char name[NAME_MAX_BYTES];
     bool verified;
-    int rc = stage_verify(s, s->manifest.chunks, &verified, e);
-    if (rc != 0 || (rc = sync_file(s, e)) != 0) {
-        return rc;
-    }
-    marker(s->manifest.index, s->manifest.term, "ready", name);
-    rc = whole_file_write(s->env, s->stage, name, NULL, 0, e);
-    return rc != 0 ? rc : env_sync_dir(s->env, s->stage, e);
+    TRY(stage_verify(s, s->manifest.chunks, &verified, e));
+    assert(verified);
+    /* The file is durable before it is marked as ready. Otherwise:
+     * 1. The file replaces the database, and the log is emptied.
+     * 2. The power fails before the file's pages reach the disk.
+     * 3. The node has neither its old state nor the snapshot. */
+    TRY(sync_file(s, e));
+    marker_name(s->manifest.index, s->manifest.term, "ready", name);
+    TRY(whole_file_write(s->env, s->stage, name, NULL, 0, e));
+    return env_sync_dir(s->env, s->stage, e);
 }
 
 int stage_clear(struct env *env, const char *dir, struct error *e)
 {
     char stage[WHOLE_FILE_PATH_MAX];
-    int rc = whole_file_path(dir, "stage", stage, e);
-    rc = rc == 0 ? clear(env, stage, NULL, e) : rc;
-    return rc == Q_NOT_FOUND ? 0 : rc;
+    int rv = whole_file_path(dir, "stage", stage, e);
+    if (rv == 0) {
+        rv = clear(env, stage, NULL, e);
+    }
+    return rv == Q_NOT_FOUND ? 0 : rv;
 }
 
 /* ---- the swap ---- */
@@ -364,19 +376,24 @@ int stage_unlink_database(struct env *env, const char *path, bool itself, struct
 {
     static const char *const ends[] = {"-wal", "-shm", "-journal", ""};
     char name[WHOLE_FILE_PATH_MAX + 16];
-    int rc = 0;
-    for (unsigned i = 0; rc == 0 && i < 3u + itself; i++) {
+    for (unsigned i = 0; i < 3u + itself; i++) {
         snprintf(name, sizeof name, "%s%s", path, ends[i]);
-        rc = env_unlink(env, name, e);
-        rc = rc == Q_NOT_FOUND ? 0 : rc;
+        int rv = env_unlink(env, name, e);
+        if (rv != 0 && rv != Q_NOT_FOUND) {
+            return rv;
+        }
     }
-    return rc;
+    return 0;
 }
 
 int stage_replace_database(struct env *env, const char *dir, const char *from, struct error *e)
 {
     char to[WHOLE_FILE_PATH_MAX];
     TRY(whole_file_path(dir, database_name, to, e));
+    /* The old WAL is durably gone before the rename. Otherwise:
+     * 1. The power fails, and the disk has kept the rename but not the unlink.
+     * 2. SQLite opens the new file, and recovers the old WAL into it.
+     * 3. The database mixes pages of two databases. */
     TRY(stage_unlink_database(env, to, false, e));
     TRY(env_sync_dir(env, dir, e));
     if (from != NULL) {
@@ -389,20 +406,20 @@ static int check_snapshot(struct env *env, const char *dir, uint64_t index, uint
 {
     char path[WHOLE_FILE_PATH_MAX];
     struct env_file *file;
-    int rc = whole_file_path(dir, database_name, path, e);
-    if (rc == 0 && (rc = env_open(env, path, 0, &file, e)) == 0) {
+    int rv = whole_file_path(dir, database_name, path, e);
+    if (rv == 0 && (rv = env_open(env, path, 0, &file, e)) == 0) {
         env_close(env, file);
     }
-    return rc == 0 ? 0 : error_wrap(e, "the snapshot of index %" PRIu64 ", term %" PRIu64, index, term);
+    return rv == 0 ? 0 : error_wrap(e, "the snapshot of index %" PRIu64 ", term %" PRIu64, index, term);
 }
 
-/* What the stage holds of the snapshot that is asked for. */
+/* The files that the stage has of the requested snapshot. */
 struct staged {
     char ready[NAME_MAX_BYTES], done[NAME_MAX_BYTES];
     bool is_ready, is_done, has_snapshot;
 };
 
-static void see(void *ctx, const char *name)
+static void note_staged_file(void *ctx, const char *name)
 {
     struct staged *s = ctx;
     s->is_ready |= strcmp(name, s->ready) == 0;
@@ -410,25 +427,27 @@ static void see(void *ctx, const char *name)
     s->has_snapshot |= strcmp(name, database_name) == 0;
 }
 
-/* An earlier attempt has renamed the snapshot if it is not in the stage any more. */
+/* If the snapshot is ready but no longer in the stage, an earlier attempt has renamed it. */
 int stage_swap(struct env *env, const char *dir, uint64_t index, uint64_t term, struct error *e)
 {
     char stage[WHOLE_FILE_PATH_MAX], snapshot[WHOLE_FILE_PATH_MAX];
     struct staged s = {.is_ready = false};
-    marker(index, term, "ready", s.ready);
-    marker(index, term, "done", s.done);
-    int rc = whole_file_path(dir, "stage", stage, e);
-    rc = rc == 0 ? whole_file_path(stage, database_name, snapshot, e) : rc;
-    rc = rc == 0 ? env_list_dir(env, stage, see, &s, e) : rc;
-    if (rc == 0 && !s.is_ready && !s.is_done) {
+    marker_name(index, term, "ready", s.ready);
+    marker_name(index, term, "done", s.done);
+    TRY(whole_file_path(dir, "stage", stage, e));
+    TRY(whole_file_path(stage, database_name, snapshot, e));
+    TRY(env_list_dir(env, stage, note_staged_file, &s, e));
+    if (!s.is_ready && !s.is_done) {
         return error_set(e, Q_NOT_FOUND, "%.300s holds no snapshot of index %" PRIu64 ", term %" PRIu64,
                          stage, index, term);
     }
-    rc = rc == 0 && !s.has_snapshot ? check_snapshot(env, dir, index, term, e) : rc;
-    if (rc != 0 || !s.is_ready) {
-        return rc;
+    if (!s.has_snapshot) {
+        TRY(check_snapshot(env, dir, index, term, e));
     }
-    rc = stage_replace_database(env, dir, s.has_snapshot ? snapshot : NULL, e);
-    rc = rc == 0 ? env_sync_dir(env, stage, e) : rc;
-    return rc == 0 ? dir_rename(env, stage, s.ready, s.done, e) : rc;
+    if (!s.is_ready) {
+        return 0;
+    }
+    TRY(stage_replace_database(env, dir, s.has_snapshot ? snapshot : NULL, e));
+    TRY(env_sync_dir(env, stage, e));
+    return dir_rename(env, stage, s.ready, s.done, e);
 }

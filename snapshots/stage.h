@@ -1,28 +1,30 @@
-/* stage: a snapshot that is put together beside the database, chunk by chunk, out of what is there and what
- * others send, until it can take the database's place. It does not know where chunks come from.
+/* stage: assembles a snapshot beside the database, from local chunks and from chunks that the caller fetches,
+ * and then replaces the database with it.
  *
- *     stage_open, stage_step ... until scanned      what is there is found and taken
- *     stage_missing, stage_put ...                  what is not is fetched
- *     stage_verify ... until verified               each chunk is read back
- *     stage_finish, stage_close                     complete and durable
- *     stage_swap                                    the switch, with the database closed
+ *     stage_open, stage_step ... until scanned      finds and reuses local chunks
+ *     stage_missing, stage_put ...                  adds the fetched chunks
+ *     stage_verify ... until verified               reads each chunk back
+ *     stage_finish, stage_close                     makes the snapshot durable and ready
+ *     stage_swap                                    replaces the database, which must be closed
  *
- * What the staging file DIR/stage/db.sqlite holds of a snapshot is found by hashing it: there is no journal
- * that could be wrong. So whatever ends an attempt, the next one goes on with what the disk kept, for the
- * same snapshot or a later one.
+ * The stage finds out which chunks the staging file DIR/stage/db.sqlite has by hashing it, so there is no
+ * journal that could be wrong. However an attempt ends, the next attempt continues with the chunks that the
+ * disk has kept, for the same snapshot or a later one.
  *
- * A chunk that it holds is written once more before it counts: if a sync failed in an earlier life, the page
- * cache shows bytes that no later sync would save.
+ * A chunk that is found in the staging file is written again before it counts. If a sync failed in an earlier
+ * process, the page cache shows bytes that no later sync would save.
  *
- * The names in DIR/stage say how far an installation is:
- *     db.sqlite               the snapshot; unfinished unless a name below says more
- *     <index>-<term>.ready    empty: the snapshot is complete and durable; a swap under way may have taken it
- *     <index>-<term>.done     empty: the snapshot of the last swap that is complete
+ * The files in DIR/stage record the progress of an install:
+ *     db.sqlite               the snapshot; incomplete unless a marker below exists
+ *     <index>-<term>.ready    empty: the snapshot is complete and durable; a swap may have renamed it
+ *     <index>-<term>.done     empty: the swap of this snapshot is complete
  *
- * The swap: what SQLite keeps beside the old database (-wal, -shm, -journal) is unlinked, and that is made
- * durable, as it would be laid over the new one; stage/db.sqlite is renamed to db.sqlite; that is made
- * durable; .ready becomes .done. At each point either the old file is complete (without its WAL: the caller
- * has passed the point from where only the new one counts) or the new one is, and doing it again ends well.
+ * The swap:
+ *   1. Unlink the old database's -wal, -shm and -journal files, and sync the directory.
+ *   2. Rename stage/db.sqlite to db.sqlite, and sync both directories.
+ *   3. Rename .ready to .done.
+ * At each point either the old or the new file is complete, and the swap can be repeated. The old file lacks
+ * its WAL then, so the caller must have committed to the new one.
  *
  * Threads: any thread, one at a time per object; calls block. One object per directory. */
 #ifndef QUORATE_SNAPSHOTS_STAGE_H
@@ -33,24 +35,24 @@
 #include "snapshots/chunks/delta.h"
 #include "snapshots/chunks/manifest.h"
 
-enum { STAGE_SYNC_CHUNKS = 64 }; /* written chunks before a sync, so that none takes long */
+enum { STAGE_SYNC_CHUNKS = 64 }; /* chunks written between two syncs, so that no sync takes long */
 
 struct stage_config {
     struct env *env;
-    const char *dir;           /* of the node; copied */
-    const char *own_path;      /* its database, whose chunks may be the same; copied. NULL: none */
-    struct chunk_store *store; /* kept; NULL: none */
+    const char *dir;           /* the node's data directory; copied */
+    const char *own_path;      /* the node's database, to reuse chunks from; copied; may be NULL */
+    struct chunk_store *store; /* kept; may be NULL */
 };
 
 struct stage_progress {
     uint32_t chunks_all;
-    uint32_t chunks_reused;  /* were in the staging file, the own database or the store */
-    uint32_t chunks_fetched; /* were put */
-    uint64_t bytes_fetched;  /* as they came */
+    uint32_t chunks_reused;  /* found in the staging file, the node's database or the store */
+    uint32_t chunks_fetched; /* added by stage_put() */
+    uint64_t bytes_fetched;  /* their size as received */
 };
 
 struct stage {
-    struct stage_progress progress; /* to be read */
+    struct stage_progress progress; /* read-only for other modules */
     /* Private. */
     struct env *env;
     struct manifest manifest;
@@ -58,55 +60,57 @@ struct stage {
     char stage[WHOLE_FILE_PATH_MAX], path[WHOLE_FILE_PATH_MAX]; /* the directory, and the file in it */
     struct env_file *file, *own;                                /* OWN may be NULL */
     uint8_t *state;                                             /* of each chunk */
-    uint32_t scanned, expected, verified;                       /* chunks before this one are */
-    uint32_t unsynced[STAGE_SYNC_CHUNKS];                       /* written since the last sync */
+    uint32_t scanned, expected, verified; /* the first chunk that is not scanned, prefetched, verified */
+    uint32_t unsynced[STAGE_SYNC_CHUNKS]; /* written since the last sync */
     unsigned unsynced_count;
     struct buf encoded;
     uint8_t plain[CHUNK_BYTES], base[CHUNK_BYTES];
 };
 
-/* Makes DIR/stage if need be. A snapshot that was ready is not any more. M is copied. An own database that is
- * not there or cannot be read is no error. Errors: Q_IO, Q_NO_SPACE, Q_NOMEM. */
+/* Creates DIR/stage if necessary. A snapshot that was ready is no longer ready. M is copied. A missing or
+ * unreadable database at OWN_PATH is no error. Errors: Q_IO, Q_NO_SPACE, Q_NOMEM. */
 int stage_open(const struct stage_config *config, const struct manifest *m, struct stage **ret_stage,
                struct error *e);
-void stage_close(struct stage *s); /* NULL is fine; what is staged stays */
+void stage_close(struct stage *s); /* accepts NULL; the staging file is kept */
 
-/* Looks at up to CHUNKS_MAX more places. *RET_SCANNED: there are no more. Every chunk that is reused is
- * verified by its name. Errors: Q_NO_SPACE, Q_IO, Q_NOMEM: the same may be tried again, and chunks that a
- * failed sync may have lost are missing again, here as in all that follows; Q_MISMATCH the snapshot has a bad
- * page or a chunk of a wrong length: this manifest is of no use. */
+/* Looks for local copies of up to CHUNKS_MAX more chunks, and verifies each against its name. *RET_SCANNED is
+ * true when the scan is complete. Errors: Q_NO_SPACE, Q_IO and Q_NOMEM may be retried; Q_MISMATCH if the
+ * snapshot has a bad page or a chunk of the wrong length, so that the manifest is unusable. In this and the
+ * following functions, chunks that a failed sync may have lost become missing again. */
 int stage_step(struct stage *s, unsigned chunks_max, bool *ret_scanned, struct error *e);
-/* The first missing chunk at or behind FROM; false when there is none. After the scan. */
+/* Finds the first missing chunk at or after FROM. Returns false if there is none. Call after the scan. */
 bool stage_missing(const struct stage *s, uint32_t from, uint32_t *ret_chunk);
-/* What a delta of CHUNK may be made against: sums of what stands in its place here. *RET_HAS_BASE: that is
- * anything at all; else ask for the whole chunk. Errors: Q_INVALID no such chunk; Q_IO. */
+/* Computes the block sums of the local data at the offset of CHUNK, as the base for a delta. If *RET_HAS_BASE
+ * is false there is no such data: request the whole chunk. Errors: Q_INVALID if there is no such chunk;
+ * Q_IO. */
 int stage_base_sums(struct stage *s, uint32_t chunk, uint8_t ret_sums[DELTA_SUMS_BYTES], bool *ret_has_base,
                     struct error *e);
-/* A chunk that came, encoded or as a delta. One that is there already is ignored. Errors, and nothing is
- * written: Q_CORRUPT it is not what the manifest says; Q_MISMATCH as stage_step(); Q_INVALID no such chunk;
- * Q_NO_SPACE, Q_IO; Q_CONFLICT the delta does not make the chunk out of what is here: ask for the whole one.
- */
+/* Stages a received chunk, encoded or as a delta. Ignores a chunk that is staged already. Errors, after which
+ * the chunk is not staged: Q_CORRUPT if it does not match the manifest; Q_MISMATCH as in stage_step();
+ * Q_INVALID if there is no such chunk; Q_NO_SPACE, Q_IO; Q_CONFLICT if the delta does not produce the chunk
+ * from the local base: request the whole chunk. */
 int stage_put(struct stage *s, uint32_t chunk, bool is_delta, const void *p, size_t n, struct error *e);
-/* Reads up to CHUNKS_MAX more chunks back, when none is missing. *RET_VERIFIED: there are no more. Errors:
- * Q_CONFLICT a chunk is missing; Q_CORRUPT a chunk reads back differently: it is missing again, and the next
- * call begins anew; Q_IO. After the first two stage_step() may find what is missing. */
+/* Reads back up to CHUNKS_MAX more chunks. *RET_VERIFIED is true when all are verified. Errors: Q_CONFLICT if
+ * a chunk is missing; Q_CORRUPT if a chunk reads back differently: it is missing again, and the verification
+ * restarts; Q_IO. After the first two, stage_step() may find the missing chunks. */
 int stage_verify(struct stage *s, unsigned chunks_max, bool *ret_verified, struct error *e);
-/* Verifies what is left to verify, and makes the snapshot durable and ready. Errors: as stage_verify();
- * Q_NO_SPACE; Q_IO: final if a sync failed. */
+/* Verifies the remaining chunks, and makes the snapshot durable and ready. Errors: those of stage_verify();
+ * Q_NO_SPACE; Q_IO, which is final if a sync failed. */
 int stage_finish(struct stage *s, struct error *e);
 
-/* The switch, with the database closed and not to be opened before it has returned 0; at any time again after
- * a crash, also when it is complete: then it does nothing. Errors: Q_NOT_FOUND neither is a snapshot of
- * (INDEX, TERM) ready nor was it put in place last, and nothing has changed; Q_IO. */
+/* Replaces the database with the staged snapshot. The database must stay closed until this returns 0. It may
+ * be repeated after a crash at any point, and does nothing if the swap is complete. Errors: Q_NOT_FOUND if
+ * the snapshot (INDEX, TERM) is neither ready nor the last one installed; nothing has changed then; Q_IO. */
 int stage_swap(struct env *env, const char *dir, uint64_t index, uint64_t term, struct error *e);
-/* Removes all that DIR/stage holds; not there is fine. Not between the commit of an installation and its end.
- * Q_IO. */
+/* Removes all files in DIR/stage, if it exists. Do not call it between the commit point of an install and its
+ * end. Errors: Q_IO. */
 int stage_clear(struct env *env, const char *dir, struct error *e);
-/* Puts the database FROM, which nothing has open, in the place of DIR/db.sqlite, durably; NULL: what is there
- * is the new one already. The old one is left without its WAL if the power goes in between: the caller must
- * be able to do without the old database, or without the content of its WAL. Q_IO. */
+/* Durably replaces DIR/db.sqlite with the database FROM, which must be closed. FROM is NULL if the rename was
+ * done already. A power failure may leave the old database without its WAL, so the caller must not need the
+ * content of that WAL. Errors: Q_IO. */
 int stage_replace_database(struct env *env, const char *dir, const char *from, struct error *e);
-/* Unlinks what SQLite keeps beside the database PATH, and with ITSELF the file. Not there is fine. Q_IO. */
+/* Unlinks the -wal, -shm and -journal files of the database PATH, and with ITSELF the database too. A missing
+ * file is no error. Errors: Q_IO. */
 int stage_unlink_database(struct env *env, const char *path, bool itself, struct error *e);
 
 #endif

@@ -30,10 +30,10 @@ int take_new(const struct take_config *config, struct take **ret_take, struct er
     t->config.manifest.chunk = names;
     t->chunks_all = (uint32_t)chunks;
     buf_init(&t->encoded, CHUNK_ENCODED_MAX);
-    int rc = env_open(config->env, config->path, ENV_DATABASE, &t->file, e);
-    if (rc != 0) {
+    int rv = env_open(config->env, config->path, ENV_DATABASE, &t->file, e);
+    if (rv != 0) {
         take_free(t);
-        return rc;
+        return rv;
     }
     *ret_take = t;
     return 0;
@@ -55,12 +55,11 @@ static int store_chunk(struct take *t, const struct chunk_name *name, size_t n, 
         return 0;
     }
     buf_clear(&t->encoded);
-    int rc = chunk_encode(t->plain, n, &t->encoded, e);
-    if (rc == 0 && (rc = chunk_store_put(t->config.store, name, t->encoded.data, t->encoded.len, e)) == 0) {
-        t->progress.chunks_new++;
-        t->progress.bytes_new += t->encoded.len;
-    }
-    return rc;
+    TRY(chunk_encode(t->plain, n, &t->encoded, e));
+    TRY(chunk_store_put(t->config.store, name, t->encoded.data, t->encoded.len, e));
+    t->progress.chunks_new++;
+    t->progress.bytes_new += t->encoded.len;
+    return 0;
 }
 
 static int take_chunk(struct take *t, struct error *e)
@@ -68,41 +67,40 @@ static int take_chunk(struct take *t, struct error *e)
     struct chunk_name *name = &t->config.manifest.chunk[t->config.manifest.chunks];
     uint64_t offset = t->progress.bytes_done, left = t->config.manifest.snapshot_bytes - offset;
     size_t n = left < CHUNK_BYTES ? (size_t)left : CHUNK_BYTES, got;
-    int rc = env_read(t->config.env, t->file, offset, t->plain, n, &got, e);
-    if (rc == 0 && got < n) {
-        rc = error_set(e, Q_CORRUPT, "%.300s ends before byte %llu", t->config.path,
-                       (unsigned long long)t->config.manifest.snapshot_bytes);
+    assert(offset < t->config.manifest.snapshot_bytes);
+    TRY(env_read(t->config.env, t->file, offset, t->plain, n, &got, e));
+    if (got < n) {
+        return error_set(e, Q_CORRUPT, "%.300s ends before byte %llu", t->config.path,
+                         (unsigned long long)t->config.manifest.snapshot_bytes);
     }
-    if (rc != 0 || (rc = page_sum_check(t->plain, n, offset, t->config.path, e)) != 0) {
-        return rc;
-    }
+    TRY(page_sum_check(t->plain, n, offset, t->config.path, e));
     chunk_name_of(t->plain, n, name);
-    if ((rc = store_chunk(t, name, n, e)) == 0) {
-        t->config.manifest.chunks++;
-        t->progress.bytes_done += n;
-    }
-    return rc;
+    TRY(store_chunk(t, name, n, e));
+    t->config.manifest.chunks++;
+    t->progress.bytes_done += n;
+    return 0;
 }
 
 int take_step(struct take *t, unsigned chunks_max, bool *ret_copied, struct error *e)
 {
-    int rc = 0;
-    for (unsigned i = 0; rc == 0 && i < chunks_max && t->config.manifest.chunks < t->chunks_all; i++) {
-        rc = take_chunk(t, e);
+    for (unsigned i = 0; i < chunks_max && t->config.manifest.chunks < t->chunks_all; i++) {
+        TRY(take_chunk(t, e));
     }
-    if (rc == 0) {
-        *ret_copied = t->config.manifest.chunks == t->chunks_all;
-        if (*ret_copied) {
-            env_close(t->config.env, t->file);
-            t->file = NULL;
-        }
+    *ret_copied = t->config.manifest.chunks == t->chunks_all;
+    if (*ret_copied) {
+        env_close(t->config.env, t->file);
+        t->file = NULL;
     }
-    return rc;
+    return 0;
 }
 
 int take_finish(struct take *t, struct catalog *catalog, struct error *e)
 {
     assert(t->config.manifest.chunks == t->chunks_all);
+    /* The chunks are durable before the manifest. Otherwise:
+     * 1. The manifest is saved, and the snapshot counts as complete.
+     * 2. The power fails before the names of its chunks reach the disk.
+     * 3. The catalog lists a snapshot that cannot be read. */
     TRY(chunk_store_sync(t->config.store, e));
     return catalog_save(catalog, &t->config.manifest, e);
 }

@@ -3,7 +3,8 @@
 #include <assert.h>
 #include <string.h>
 
-/* The calls that take no memory, so that a hash cannot fail: deprecated for providers' sake alone. */
+/* The SHA256_*() calls allocate no memory, so a hash cannot fail. OpenSSL deprecates them only in favour of
+ * providers. */
 #define OPENSSL_SUPPRESS_DEPRECATED
 #include <lz4.h>
 #include <openssl/crypto.h>
@@ -56,7 +57,7 @@ int chunk_encode(const void *plain, size_t n, struct buf *out, struct error *e)
     if (p == NULL) {
         return buf_check(out, "an encoded chunk", e);
     }
-    /* One byte less than it has: what LZ4 does not make shorter is stored as it is. */
+    /* The output limit is N - 1: a chunk that LZ4 does not shorten is stored uncompressed. */
     int packed = LZ4_compress_default(plain, (char *)p + CHUNK_HEADER_BYTES, (int)n, (int)n - 1);
     size_t stored = packed > 0 ? (size_t)packed : n;
     memset(p, 0, CHUNK_HEADER_BYTES);

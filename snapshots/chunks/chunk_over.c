@@ -11,7 +11,7 @@ static const char magic[4] = "QCO1";
 
 static_assert(PAGE_BYTES < UINT16_MAX, "lengths of pages are 16 bits");
 
-/* Bytes of the page at AT of a chunk of N bytes. */
+/* Returns the length of the page at offset AT in a chunk of N bytes. */
 static size_t page_at(size_t n, size_t at)
 {
     if (at >= n) {
@@ -30,7 +30,7 @@ bool chunk_over_base(const void *p, size_t len, struct chunk_name *ret_base_name
     return true;
 }
 
-/* False: the bytes are none that encode_page() could have written. */
+/* Returns false if the bytes are not a valid page. */
 static bool decode_page(struct cursor *c, const uint8_t *base, size_t base_n, uint8_t *ret_page, size_t n)
 {
     size_t stored = cursor_u16(c);

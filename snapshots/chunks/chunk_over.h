@@ -6,10 +6,10 @@
  *    u32      plain length, 1 to CHUNK_BYTES
  *   32 bytes  name of the base
  *    for each page of 4096 bytes (the last may be short):
- *    u16      length of what follows. 0: the page is the base's at this place
- *    bytes    as long as the page: the page as it is. Else one LZ4 block, with the base's page at this place
- *             as dictionary: so what moved within the page is found, too
- * It has no checksum of its own, as an encoded chunk has none (chunk.h).
+ *    u16      length of the following bytes. 0: the page equals the base's page at the same offset
+ *    bytes    if they have the page's length, the plain page. Otherwise one LZ4 block whose dictionary is the
+ *             base's page at the same offset, so that data that moved within the page is found too
+ * Like an encoded chunk (chunk.h), it has no checksum of its own.
  *
  * Threads: any thread. */
 #ifndef QUORATE_SNAPSHOTS_CHUNKS_CHUNK_OVER_H
@@ -22,7 +22,7 @@ enum {
     CHUNK_OVER_MAX = CHUNK_OVER_HEADER_BYTES + CHUNK_BYTES + 2 * CHUNK_PAGES
 };
 
-/* Whether the bytes begin as such a difference, and then what its base is. */
+/* True if the bytes begin with the header of a difference. RET_BASE_NAME is then the name of its base. */
 bool chunk_over_base(const void *p, size_t len, struct chunk_name *ret_base_name);
 /* RET_PLAIN has room for CHUNK_BYTES and does not overlap BASE. Nothing is hashed. Q_CORRUPT. */
 int chunk_over_decode(const void *p, size_t len, const uint8_t *base, size_t base_n, uint8_t *ret_plain,

@@ -1,14 +1,16 @@
 #include "snapshots/chunks/chunk_store.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "snapshots/chunks/chunk_over.h"
 
-/* Earlier releases made a base a difference itself only when it was damaged, removed, and put again. */
+/* Limit of a chain of differences. Earlier releases stored a base as a difference only if it was damaged,
+ * removed, and put again. */
 enum { DEPTH_MAX = 4 };
 
-static bool see(void *ctx, const char *text)
+static bool add_listed_name(void *ctx, const char *text)
 {
     struct chunk_store *s = ctx;
     struct chunk_name name;
@@ -23,11 +25,21 @@ int chunk_store_list(struct chunk_store *s, struct error *e)
     name_set_close(&s->names);
     s->e = e;
     s->failed = 0;
-    int rc = dir_list(s->env, s->dir, s->reads, see, s, e);
+    int rv = dir_list(s->env, s->dir, s->reads, add_listed_name, s, e);
     s->e = NULL;
-    rc = s->reads && rc == Q_NOT_FOUND ? 0 : rc;
-    s->listed = rc == 0 && s->failed == 0;
-    return rc != 0 ? rc : s->failed;
+    rv = s->reads && rv == Q_NOT_FOUND ? 0 : rv;
+    s->listed = rv == 0 && s->failed == 0;
+    TRY(rv);
+    return s->failed;
+}
+
+static int open_directory(struct chunk_store *s, const char *dir, struct error *e)
+{
+    TRY(whole_file_path(dir, "chunks", s->dir, e));
+    if (!s->reads) {
+        TRY(dir_make(s->env, s->dir, e));
+    }
+    return s->env->ops->lockless ? 0 : chunk_store_list(s, e);
 }
 
 int chunk_store_open(struct env *env, const char *dir, bool reads, struct chunk_store **ret_store,
@@ -40,12 +52,10 @@ int chunk_store_open(struct env *env, const char *dir, bool reads, struct chunk_
     s->env = env;
     s->reads = reads;
     s->unsynced = !reads;
-    int rc = whole_file_path(dir, "chunks", s->dir, e);
-    rc = rc == 0 && !reads ? dir_make(env, s->dir, e) : rc;
-    rc = rc == 0 && !env->ops->lockless ? chunk_store_list(s, e) : rc;
-    if (rc != 0) {
+    int rv = open_directory(s, dir, e);
+    if (rv != 0) {
         chunk_store_close(s);
-        return rc;
+        return rv;
     }
     *ret_store = s;
     return 0;
@@ -58,7 +68,7 @@ static void forget_waiting(struct chunk_store *s, unsigned i)
     }
 }
 
-/* Those from FROM on, as if they had never been put. */
+/* Removes the waiting chunks from position FROM on, as if they had never been put. Empties the list. */
 static void drop_waiting(struct chunk_store *s, unsigned from)
 {
     for (unsigned i = from; i < s->waiting_count; i++) {
@@ -70,22 +80,23 @@ static void drop_waiting(struct chunk_store *s, unsigned from)
     s->waiting_count = 0;
 }
 
-/* Makes those that wait durable. After a failure none of the rest was put. */
-static int chunk_store_settle(struct chunk_store *s, struct error *e)
+/* Syncs the waiting chunks and gives them their names. After a failure, the chunk that failed and all later
+ * ones count as never put. */
+static int sync_waiting(struct chunk_store *s, struct error *e)
 {
-    int rc = 0;
-    for (unsigned i = 0; rc == 0 && i < s->waiting_count; i++) {
+    int rv = 0;
+    for (unsigned i = 0; rv == 0 && i < s->waiting_count; i++) {
         char text[CHUNK_HEX];
         chunk_name_text(&s->waiting[i].name, text);
-        rc = whole_file_end(s->env, s->dir, text, s->waiting[i].file, e);
-        if (rc != 0) {
+        rv = whole_file_end(s->env, s->dir, text, s->waiting[i].file, e);
+        if (rv != 0) {
             error_wrap(e, "chunk %s", text);
             forget_waiting(s, i);
             drop_waiting(s, i + 1);
         }
     }
     s->waiting_count = 0;
-    return rc;
+    return rv;
 }
 
 void chunk_store_close(struct chunk_store *s)
@@ -102,13 +113,14 @@ bool chunk_store_has(const struct chunk_store *s, const struct chunk_name *name)
     return !s->listed || name_set_has(&s->names, name);
 }
 
-static int put_chunk_store(struct chunk_store *s, const struct chunk_name *name, const void *bytes, size_t n,
-                           struct error *e)
+static int write_chunk(struct chunk_store *s, const struct chunk_name *name, const void *bytes, size_t n,
+                       struct error *e)
 {
     char text[CHUNK_HEX];
+    assert(s->waiting_count < CHUNK_STORE_WAITING);
     s->waiting[s->waiting_count].name = *name;
     s->waiting[s->waiting_count].replaces = chunk_store_has(s, name);
-    /* First: what cannot be remembered is not written. */
+    /* The name is added first, so that no file is written that the set cannot record. */
     TRY(name_set_add(&s->names, name, e));
     chunk_name_text(name, text);
     struct env_file *file;
@@ -118,7 +130,7 @@ static int put_chunk_store(struct chunk_store *s, const struct chunk_name *name,
     }
     s->waiting[s->waiting_count++].file = file;
     s->unsynced = true;
-    return s->waiting_count == CHUNK_STORE_WAITING ? chunk_store_settle(s, e) : 0;
+    return s->waiting_count == CHUNK_STORE_WAITING ? sync_waiting(s, e) : 0;
 }
 
 int chunk_store_sync(struct chunk_store *s, struct error *e)
@@ -126,23 +138,21 @@ int chunk_store_sync(struct chunk_store *s, struct error *e)
     if (!s->unsynced) {
         return 0;
     }
-    int rc = chunk_store_settle(s, e);
-    if (rc == 0) {
-        rc = env_sync_dir(s->env, s->dir, e);
-    }
-    s->unsynced = rc != 0;
-    return rc;
+    TRY(sync_waiting(s, e));
+    TRY(env_sync_dir(s->env, s->dir, e));
+    s->unsynced = false;
+    return 0;
 }
 
-/* ---- chunks that are read ---- */
+/* ---- reading chunks ---- */
 
-/* The path of a chunk, which does not wait for its sync any more. */
+/* Returns the path of a chunk. First syncs the waiting chunks, so that their files have their final names. */
 static int path_of(struct chunk_store *s, const struct chunk_name *name, char ret_path[WHOLE_FILE_PATH_MAX],
                    struct error *e)
 {
     char text[CHUNK_HEX];
     chunk_name_text(name, text);
-    TRY(chunk_store_settle(s, e));
+    TRY(sync_waiting(s, e));
     return whole_file_path(s->dir, text, ret_path, e);
 }
 
@@ -161,11 +171,11 @@ static int read_file(struct env *env, const char *chunks, const struct chunk_nam
     char text[CHUNK_HEX], path[WHOLE_FILE_PATH_MAX];
     chunk_name_text(name, text);
     buf_clear(bytes);
-    int rc = whole_file_path(chunks, text, path, e);
-    if (rc == 0 && (rc = whole_file_read(env, path, bytes, e)) == Q_TOO_BIG) {
+    int rv = whole_file_path(chunks, text, path, e);
+    if (rv == 0 && (rv = whole_file_read(env, path, bytes, e)) == Q_TOO_BIG) {
         return error_set(e, Q_CORRUPT, "chunk %s: its file is longer than any chunk's", text);
     }
-    return rc == 0 ? 0 : error_wrap(e, "chunk %s", text);
+    return rv == 0 ? 0 : error_wrap(e, "chunk %s", text);
 }
 
 /* Memory for a chunk that is a difference, and for its base. */
@@ -195,28 +205,30 @@ static void pair_free(struct pair *p)
 static int read_chunk(struct env *env, const char *chunks, const struct chunk_name *name, unsigned depth,
                       struct buf *ret_encoded, struct error *e);
 
-/* BYTES, a difference to BASE, becomes the chunk itself, encoded. */
+/* Replaces BYTES, a difference to BASE, with the whole encoded chunk. */
 static int resolve(struct env *env, const char *chunks, const struct chunk_name *base, unsigned depth,
                    struct pair *p, struct buf *bytes, struct error *e)
 {
     if (depth == DEPTH_MAX) {
         return error_set(e, Q_CORRUPT, "it is a difference to one of %d more", DEPTH_MAX);
     }
-    int rc = read_chunk(env, chunks, base, depth + 1, &p->bytes, e);
-    if (rc == 0) {
+    int rv = read_chunk(env, chunks, base, depth + 1, &p->bytes, e);
+    if (rv == 0) {
         /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): pair_new() has set P, or it has failed */
-        rc = chunk_decode(p->bytes.data, p->bytes.len, base, p->base, &p->base_n, e);
+        rv = chunk_decode(p->bytes.data, p->bytes.len, base, p->base, &p->base_n, e);
     }
-    if (rc != 0) {
+    if (rv != 0) {
         error_wrap(e, "what it is stored as a difference to");
-        return rc == Q_NOT_FOUND ? error_set(e, Q_CORRUPT, "what it is stored as a difference to is gone")
-                                 : rc;
+        return rv == Q_NOT_FOUND ? error_set(e, Q_CORRUPT, "what it is stored as a difference to is gone")
+                                 : rv;
     }
-    rc = chunk_over_decode(bytes->data, bytes->len, p->base, p->base_n, p->plain, &p->n, e);
+    rv = chunk_over_decode(bytes->data, bytes->len, p->base, p->base_n, p->plain, &p->n, e);
     buf_clear(bytes);
-    return rc != 0 ? rc : chunk_encode(p->plain, p->n, bytes, e);
+    TRY(rv);
+    return chunk_encode(p->plain, p->n, bytes, e);
 }
 
+/* Reads the chunk NAME into BYTES again. True if it is no longer stored as a difference to BASE. */
 static bool has_left_base(struct env *env, const char *chunks, const struct chunk_name *name,
                           const struct chunk_name *base, struct buf *bytes)
 {
@@ -231,35 +243,36 @@ static int read_chunk(struct env *env, const char *chunks, const struct chunk_na
 {
     struct chunk_name base;
     struct pair *p = NULL;
-    int rc = read_file(env, chunks, name, ret_encoded, e);
-    if (rc != 0 || !chunk_over_base(ret_encoded->data, ret_encoded->len, &base)) {
-        return rc;
+    TRY(read_file(env, chunks, name, ret_encoded, e));
+    if (!chunk_over_base(ret_encoded->data, ret_encoded->len, &base)) {
+        return 0;
     }
-    if ((rc = pair_new(&p, e)) == 0) {
-        rc = resolve(env, chunks, &base, depth, p, ret_encoded, e);
+    int rv = pair_new(&p, e);
+    if (rv == 0) {
+        rv = resolve(env, chunks, &base, depth, p, ret_encoded, e);
         pair_free(p);
     }
-    /* Another process may have rewritten it since its file was read, and removed the base. */
-    if (rc == Q_CORRUPT && depth < DEPTH_MAX && has_left_base(env, chunks, name, &base, ret_encoded)) {
+    /* Another process may have rewritten the chunk since its file was read, and removed the base. */
+    if (rv == Q_CORRUPT && depth < DEPTH_MAX && has_left_base(env, chunks, name, &base, ret_encoded)) {
         return read_chunk(env, chunks, name, depth + 1, ret_encoded, e);
     }
-    if (rc != 0) {
+    if (rv != 0) {
         char text[CHUNK_HEX];
         chunk_name_text(name, text);
         error_wrap(e, "chunk %s", text);
     }
-    return rc;
+    return rv;
 }
 
 int chunk_store_get(struct chunk_store *s, const struct chunk_name *name, struct buf *ret_encoded,
                     struct error *e)
 {
-    int rc = read_chunk(s->env, s->dir, name, 0, ret_encoded, e);
-    if (rc != 0 && s->waiting_count > 0) { /* perhaps it is one of those that wait, or made of one */
-        rc = chunk_store_settle(s, e);
-        rc = rc == 0 ? read_chunk(s->env, s->dir, name, 0, ret_encoded, e) : rc;
+    int rv = read_chunk(s->env, s->dir, name, 0, ret_encoded, e);
+    if (rv != 0 && s->waiting_count > 0) { /* the chunk or its base may still wait for its sync */
+        TRY(sync_waiting(s, e));
+        return read_chunk(s->env, s->dir, name, 0, ret_encoded, e);
     }
-    return rc;
+    return rv;
 }
 
 void chunk_store_expect(const struct chunk_store *s, const struct chunk_name *name)
@@ -271,9 +284,9 @@ void chunk_store_expect(const struct chunk_store *s, const struct chunk_name *na
     }
 }
 
-bool chunk_store_is_away(const struct chunk_store *s, int rc)
+bool chunk_store_is_away(const struct chunk_store *s, int rv)
 {
-    return rc == Q_IO && s->env->ops->lockless;
+    return rv == Q_IO && s->env->ops->lockless;
 }
 
 int chunk_store_read(struct env *env, const char *dir, const struct chunk_name *name, struct buf *ret_encoded,
@@ -284,9 +297,9 @@ int chunk_store_read(struct env *env, const char *dir, const struct chunk_name *
     return read_chunk(env, chunks, name, 0, ret_encoded, e);
 }
 
-bool chunk_store_is_damage(int rc)
+bool chunk_store_is_damage(int rv)
 {
-    return rc != 0 && rc != Q_NOMEM && rc != Q_CLOSED;
+    return rv != 0 && rv != Q_NOMEM && rv != Q_CLOSED;
 }
 
 int chunk_store_base(struct chunk_store *s, const struct chunk_name *name, bool *ret_is_over,
@@ -295,16 +308,13 @@ int chunk_store_base(struct chunk_store *s, const struct chunk_name *name, bool 
     uint8_t header[CHUNK_OVER_HEADER_BYTES];
     struct env_file *file;
     size_t n;
-    int rc = open_chunk(s, name, &file, e);
-    if (rc != 0) {
-        return rc;
-    }
-    rc = env_read(s->env, file, 0, header, sizeof header, &n, e);
+    TRY(open_chunk(s, name, &file, e));
+    int rv = env_read(s->env, file, 0, header, sizeof header, &n, e);
     env_close(s->env, file);
-    if (rc == 0) {
+    if (rv == 0) {
         *ret_is_over = chunk_over_base(header, n, ret_base);
     }
-    return rc;
+    return rv;
 }
 
 bool chunk_store_is_broken(struct chunk_store *s, const struct chunk_name *name)
@@ -325,29 +335,33 @@ bool chunk_store_is_broken(struct chunk_store *s, const struct chunk_name *name)
 int chunk_store_put(struct chunk_store *s, const struct chunk_name *name, const void *encoded, size_t n,
                     struct error *e)
 {
-    return chunk_store_has(s, name) ? 0 : put_chunk_store(s, name, encoded, n, e);
+    return chunk_store_has(s, name) ? 0 : write_chunk(s, name, encoded, n, e);
+}
+
+static int rewrite_whole(struct chunk_store *s, const struct chunk_name *name, struct pair *p,
+                         struct error *e)
+{
+    TRY(chunk_store_get(s, name, &p->bytes, e));
+    TRY(chunk_decode(p->bytes.data, p->bytes.len, name, p->plain, &p->n, e));
+    return write_chunk(s, name, p->bytes.data, p->bytes.len, e);
 }
 
 int chunk_store_make_whole(struct chunk_store *s, const struct chunk_name *name, struct error *e)
 {
     struct pair *p = NULL;
-    int rc = pair_new(&p, e);
-    if (rc != 0) {
-        return rc;
-    }
-    rc = chunk_store_get(s, name, &p->bytes, e);
-    rc = rc == 0 ? chunk_decode(p->bytes.data, p->bytes.len, name, p->plain, &p->n, e) : rc;
-    rc = rc == 0 ? put_chunk_store(s, name, p->bytes.data, p->bytes.len, e) : rc;
+    TRY(pair_new(&p, e));
+    int rv = rewrite_whole(s, name, p, e);
     pair_free(p);
-    return rc;
+    return rv;
 }
 
 int chunk_store_remove(struct chunk_store *s, const struct chunk_name *name, struct error *e)
 {
     char path[WHOLE_FILE_PATH_MAX];
-    int rc = path_of(s, name, path, e);
-    if (rc != 0 || (!s->reads && (rc = env_unlink(s->env, path, e)) != 0 && rc != Q_NOT_FOUND)) {
-        return rc;
+    TRY(path_of(s, name, path, e));
+    int rv = s->reads ? 0 : env_unlink(s->env, path, e);
+    if (rv != 0 && rv != Q_NOT_FOUND) {
+        return rv;
     }
     name_set_remove(&s->names, name);
     s->unsynced = !s->reads;
@@ -358,11 +372,8 @@ int chunk_store_bytes(struct chunk_store *s, const struct chunk_name *name, uint
                       struct error *e)
 {
     struct env_file *file;
-    int rc = open_chunk(s, name, &file, e);
-    if (rc != 0) {
-        return rc;
-    }
-    rc = env_size(s->env, file, ret_bytes, e);
+    TRY(open_chunk(s, name, &file, e));
+    int rv = env_size(s->env, file, ret_bytes, e);
     env_close(s->env, file);
-    return rc;
+    return rv;
 }

@@ -1,10 +1,10 @@
-/* chunk_store: chunks as files DIR/chunks/<64 hexadecimal digits>, encoded (chunk.h). It also reads those
- * that earlier releases stored as the difference to another one (chunk_over.h). It knows which ones it has
- * from memory; it does not know which ones are needed.
+/* chunk_store: stores encoded chunks (chunk.h) as the files DIR/chunks/<64 hexadecimal digits>. It also reads
+ * chunks that earlier releases stored as a difference to another chunk (chunk_over.h). It keeps the set of
+ * names in memory. sweep.h decides which chunks are still needed.
  *
- * A chunk's content is durable before its name is there; its name is after chunk_store_sync(). So power loss
- * leaves of each chunk all or nothing. What the disk did to one later is found when it is decoded: the reader
- * removes it, and the next one that needs it puts it again.
+ * A chunk's content is durable before its file gets its name, and the name is durable after
+ * chunk_store_sync(). So after a power failure each chunk is either complete or absent. Later damage is
+ * detected when the chunk is decoded: the reader removes it, and the next writer that needs it puts it again.
  *
  * Threads: any thread, one at a time per object; calls block. One object per directory; chunk_store_read()
  * needs none. */
@@ -17,70 +17,75 @@
 enum { CHUNK_STORE_WAITING = 32, CHUNK_STORE_AHEAD = 32 };
 
 struct chunk_store {
-    /* To be read. */
+    /* Read-only for other modules. */
     struct name_set names;
-    bool listed; /* else NAMES is empty, and the store is taken to have every chunk */
+    bool listed; /* If false, NAMES is empty and the store is assumed to have every chunk. */
     /* Private. */
     struct env *env;
     char dir[WHOLE_FILE_PATH_MAX];
-    struct { /* files that are written and wait for their sync: the first one of them pays for all */
+    struct { /* written files that wait for their sync; after the first sync the others are cheap */
         struct chunk_name name;
         struct env_file *file;
-        bool replaces; /* an older file of the chunk, which stays if this one fails */
+        bool replaces; /* True if the chunk has an older file, which stays if this one fails. */
     } waiting[CHUNK_STORE_WAITING];
     unsigned waiting_count;
-    bool reads;      /* somebody else's files: they stay as they are */
-    bool unsynced;   /* names may have been made since the last sync, also by an earlier process */
-    struct error *e; /* of the open that is running: the first failure of a listed name */
+    bool reads;      /* True if the store is read-only. */
+    bool unsynced;   /* True if the directory may have unsynced changes, also from an earlier process. */
+    struct error *e; /* while the directory is listed: receives the first failure to add a name */
     int failed;
 };
 
-/* Makes DIR/chunks if need be (DIR exists), removes what a crash left half written, lists the names. READS:
- * only reads, while another process may write: nothing is made, removed or synced, and nothing may be put;
- * without DIR/chunks there are no chunks. An object store (env_ops.lockless) is not listed yet. Errors: Q_IO,
- * Q_NOMEM, Q_NO_SPACE, Q_TOO_BIG. */
+/* Creates DIR/chunks if necessary (DIR must exist), removes files that a crash left half written, and lists
+ * the names. With READS the store is read-only, and another process may write: nothing is created, removed or
+ * synced, no chunk may be put, and a missing DIR/chunks counts as empty. An object store (env_ops.lockless)
+ * is not listed until chunk_store_list(). Errors: Q_IO, Q_NOMEM, Q_NO_SPACE, Q_TOO_BIG. */
 int chunk_store_open(struct env *env, const char *dir, bool reads, struct chunk_store **ret_store,
                      struct error *e);
 void chunk_store_close(struct chunk_store *s); /* NULL is fine */
-/* Lists the names again; no chunk waits for chunk_store_sync(). Errors: as chunk_store_open(). */
+/* Lists the names again. No chunk may be waiting for chunk_store_sync(). Errors: those of
+ * chunk_store_open(). */
 int chunk_store_list(struct chunk_store *s, struct error *e);
 
 bool chunk_store_has(const struct chunk_store *s, const struct chunk_name *name);
-/* ENCODED was made by chunk_encode(), or has passed chunk_decode(). Does nothing if the name is there. Files
- * are synced some at a time: after a failure any of those that were put since the last chunk_store_sync() may
- * be missing, and the store says so. Errors: Q_NO_SPACE, Q_IO, Q_NOMEM. */
+/* ENCODED must come from chunk_encode(), or have passed chunk_decode(). Does nothing if the store has the
+ * name. Files are synced in groups: after a failure, any chunk that was put since the last chunk_store_sync()
+ * may be missing, which chunk_store_has() then reports. Errors: Q_NO_SPACE, Q_IO, Q_NOMEM. */
 int chunk_store_put(struct chunk_store *s, const struct chunk_name *name, const void *encoded, size_t n,
                     struct error *e);
-/* Stores a chunk that is a difference again, whole. Until the next chunk_store_sync(), and after a failure,
- * the old file may count, and needs its base. Errors: as chunk_store_get() and chunk_store_put(). */
+/* Rewrites a chunk that is stored as a difference as a whole chunk. Until the next chunk_store_sync(), and
+ * after a failure, the old file may remain, so its base must be kept. Errors: those of chunk_store_get() and
+ * chunk_store_put(). */
 int chunk_store_make_whole(struct chunk_store *s, const struct chunk_name *name, struct error *e);
-/* All that was put is durable. Q_NO_SPACE; Q_IO: final, as after any failed sync. */
+/* Makes all chunks that were put durable. Errors: Q_NO_SPACE; Q_IO, which is final like any failed sync. */
 int chunk_store_sync(struct chunk_store *s, struct error *e);
-/* RET_ENCODED is emptied first and gets the encoded chunk, whichever way it is stored. It is anything until
- * chunk_decode() has taken it. Errors: Q_NOT_FOUND; Q_CORRUPT its file is longer than any chunk's, or what it
- * is a difference to is damaged or gone; Q_IO, Q_NOMEM. */
+/* Empties RET_ENCODED and reads the encoded chunk into it, however the chunk is stored. The bytes are
+ * unverified until chunk_decode() accepts them. Errors: Q_NOT_FOUND; Q_CORRUPT if the file is too long for a
+ * chunk, or its base is damaged or missing; Q_IO, Q_NOMEM. */
 int chunk_store_get(struct chunk_store *s, const struct chunk_name *name, struct buf *ret_encoded,
                     struct error *e);
-/* The chunk is read soon, after those that were expected before it; CHUNK_STORE_AHEAD of them are enough. */
+/* Hints that the chunk will be read soon, after the chunks of earlier hints. It is enough to stay
+ * CHUNK_STORE_AHEAD chunks ahead. */
 void chunk_store_expect(const struct chunk_store *s, const struct chunk_name *name);
-/* Whether RC, of reading a chunk, says that an object store did not serve the request: that is no damage. */
-bool chunk_store_is_away(const struct chunk_store *s, int rc);
-/* As chunk_store_get(), from DIR without an object, beside one that another thread uses. */
+/* True if RV, the result of reading a chunk, means that an object store is unavailable. That is not
+ * damage. */
+bool chunk_store_is_away(const struct chunk_store *s, int rv);
+/* Like chunk_store_get(), but without a store object, so another thread may use one meanwhile. */
 int chunk_store_read(struct env *env, const char *dir, const struct chunk_name *name, struct buf *ret_encoded,
                      struct error *e);
-/* Whether RC, of reading a chunk or a manifest that is kept, says that it is damaged, lost or unreadable: the
- * snapshot is of no use then. Else memory was lacking, or the process ends. */
-bool chunk_store_is_damage(int rc);
-/* Not there is fine. What is removed may come back by a power loss before the next chunk_store_sync(). Of a
- * store that was opened to read only the name is forgotten. Q_IO. */
+/* True if RV, the result of reading a kept chunk or manifest, means that the file is damaged, lost or
+ * unreadable, so that the snapshot is unusable. False for success, lack of memory, and a stopping process. */
+bool chunk_store_is_damage(int rv);
+/* A missing chunk is no error. A power failure before the next chunk_store_sync() may undo the removal. A
+ * read-only store only forgets the name. Errors: Q_IO. */
 int chunk_store_remove(struct chunk_store *s, const struct chunk_name *name, struct error *e);
-/* What the chunk is stored as a difference to; *RET_IS_OVER false: nothing. Errors: Q_NOT_FOUND, Q_IO. */
+/* Sets *RET_IS_OVER if the chunk is stored as a difference, and then RET_BASE to the name of its base.
+ * Errors: Q_NOT_FOUND, Q_IO. */
 int chunk_store_base(struct chunk_store *s, const struct chunk_name *name, bool *ret_is_over,
                      struct chunk_name *ret_base, struct error *e);
-/* Whether it cannot be made any more, because something is gone of what it is stored as a difference to.
- * Opens its file, and those; one that cannot be read is not gone. */
+/* True if the chunk cannot be reconstructed, because it or a base in its chain of differences is missing.
+ * Opens those files; an unreadable file does not count as missing. */
 bool chunk_store_is_broken(struct chunk_store *s, const struct chunk_name *name);
-/* Bytes of the file. Q_NOT_FOUND, Q_IO. */
+/* Returns the size of the chunk's file. Errors: Q_NOT_FOUND, Q_IO. */
 int chunk_store_bytes(struct chunk_store *s, const struct chunk_name *name, uint64_t *ret_bytes,
                       struct error *e);
 

@@ -13,7 +13,8 @@ enum {
     PAGE_BLOCKS = PAGE_BYTES / DELTA_BLOCK_BYTES,
     CONTENT_BYTES = PAGE_BYTES - PAGE_SUM_BYTES,      /* of a page */
     SHORT_BYTES = DELTA_BLOCK_BYTES - PAGE_SUM_BYTES, /* of its last block */
-    WINDOWS = CONTENT_BYTES - DELTA_BLOCK_BYTES + 1,  /* where in a page a block may be */
+    WINDOWS =
+        CONTENT_BYTES - DELTA_BLOCK_BYTES + 1, /* number of offsets in a page at which a block may begin */
     COPY_BYTES = 3,
 };
 
@@ -31,7 +32,7 @@ static size_t copied_bytes(unsigned first, unsigned count)
 
 struct key {
     uint64_t base, factor;
-    uint64_t power; /* BASE to the number of bytes of a block */
+    uint64_t power; /* BASE to the power of DELTA_BLOCK_BYTES */
 };
 
 static struct key key_of(const struct chunk_name *name)
@@ -50,7 +51,8 @@ static uint16_t fold(const struct key *k, uint64_t h)
     return (uint16_t)(h * k->factor >> 48);
 }
 
-/* All blocks of a page side by side, as each step of one waits for the step before. */
+/* Computes the sums of all blocks of a page interleaved, because each step of one sum depends on the previous
+ * step. */
 static void sum_page(const struct key *k, const uint8_t *page, uint16_t ret_sums[PAGE_BLOCKS])
 {
     uint64_t h[PAGE_BLOCKS] = {0};
@@ -65,7 +67,7 @@ static void sum_page(const struct key *k, const uint8_t *page, uint16_t ret_sums
     }
 }
 
-/* The page at AT of N bytes, with zeros where they end. */
+/* Copies the page at offset AT of the N bytes at P, padded with zeros. */
 static void get_page(const uint8_t *p, size_t n, size_t at, uint8_t ret_page[PAGE_BYTES])
 {
     size_t there = at >= n ? 0 : n - at;
@@ -81,7 +83,7 @@ void delta_sums(const void *base, size_t n, const struct chunk_name *wanted,
 {
     struct key k = key_of(wanted);
     assert(n <= CHUNK_BYTES);
-    memset(ret_sums, 0, DELTA_SUMS_BYTES); /* that of zeros */
+    memset(ret_sums, 0, DELTA_SUMS_BYTES); /* the sum of a block of zeros is 0 */
     for (size_t page = 0; page * PAGE_BYTES < n; page++) {
         uint8_t bytes[PAGE_BYTES];
         uint16_t sums[PAGE_BLOCKS];
@@ -98,15 +100,15 @@ static uint64_t sum_of_sums(const uint8_t sums[DELTA_SUMS_BYTES])
     return XXH3_64bits(sums, DELTA_SUMS_BYTES);
 }
 
-/* ---- what is new ---- */
+/* ---- encoding ---- */
 
-/* A page, and where the blocks of the base's page are in it. */
+/* The state of the search for the blocks of a base page in a new page. */
 struct search {
     struct key key;
     const uint8_t *page;
     uint16_t base[PAGE_BLOCKS];
-    uint16_t window[WINDOWS]; /* the sum of the block that begins there */
-    uint16_t like[256];       /* which blocks have a sum with this lower half */
+    uint16_t window[WINDOWS]; /* for each offset, the sum of the block that begins there */
+    uint16_t like[256];       /* for each low byte of a sum, a bit mask of the base blocks that have it */
 };
 
 static void search_begin(struct search *s, const uint8_t *page)
@@ -138,8 +140,9 @@ static bool is_block(const struct search *s, size_t at, unsigned i)
     return at + SHORT_BYTES <= CONTENT_BYTES && fold(&s->key, h) == s->base[i];
 }
 
-/* How many blocks of the base are at AT, from block *RET_FIRST on; the most that there are. Zeros are no
- * witness for what stands before or behind them: they are in many places of a page. */
+/* Finds the longest run of base blocks at offset AT. Returns its length, and its first block in *RET_FIRST. A
+ * run that has moved needs two nonzero blocks: zeros occur in many places of a page, so they are no evidence
+ * of a match. */
 static unsigned search_at(const struct search *s, size_t at, unsigned *ret_first)
 {
     unsigned best = 0, last = PAGE_BLOCKS - 1;
@@ -162,7 +165,7 @@ static unsigned search_at(const struct search *s, size_t at, unsigned *ret_first
     return best;
 }
 
-/* What a delta is packed from. */
+/* The two sections of a delta: the copy instructions, and the new bytes. */
 struct parts {
     uint8_t copies[CHUNK_PAGES * (1 + PAGE_BLOCKS * COPY_BYTES)];
     size_t copies_len, fresh_len;
@@ -183,7 +186,7 @@ static void put_copy(struct parts *parts, size_t fresh, unsigned first, unsigned
     parts->copies_len += COPY_BYTES;
 }
 
-/* Of a page that is not as the base's. */
+/* Encodes a page that differs from the base's page. */
 static void encode_page(struct search *s, const uint8_t *page, struct parts *parts)
 {
     size_t at = 0, done = 0;
@@ -247,7 +250,7 @@ int delta_encode(const void *plain, size_t n, const struct chunk_name *name,
     return chunk_encode(body, 8 + parts.copies_len + parts.fresh_len, out, e);
 }
 
-/* ---- and back ---- */
+/* ---- applying ---- */
 
 static bool move_bytes(struct cursor *from, uint8_t *to, size_t n)
 {
@@ -258,7 +261,7 @@ static bool move_bytes(struct cursor *from, uint8_t *to, size_t n)
     return !from->bad;
 }
 
-/* False: COPIES and FRESH do not make a page. */
+/* Returns false if COPIES and FRESH do not describe a page. */
 static bool make_page(struct cursor *copies, struct cursor *fresh, const uint8_t *base, uint8_t *ret_page)
 {
     size_t at = 0;
@@ -285,7 +288,7 @@ static void set_page_sum(uint8_t *page, uint64_t number, bool zeros)
     }
 }
 
-/* False: BODY is not what makes so many pages. */
+/* Returns false if BODY does not describe exactly N bytes of pages. */
 static bool make_pages(struct cursor body, const uint8_t *base, size_t base_n, uint32_t chunk,
                        uint8_t *ret_plain, size_t n)
 {

@@ -16,8 +16,8 @@ struct history_mark history_mark_of(const struct manifest *m)
     return mark;
 }
 
-/* Whether MARK, which has no id, can be from the time before ID was drawn. In an upgrade the times tell
- * nothing: the leader changes, and its clock may be behind. */
+/* True if MARK, which has no id, can date from before ID was drawn. During an upgrade the times are no
+ * evidence: the leader changes, and the new leader's clock may be behind. */
 static bool precedes(const struct history_mark *mark, const struct history_id *id)
 {
     return mark->index < id->since && (!id->began || mark->time_ms <= id->before_ms) &&
@@ -42,8 +42,9 @@ bool history_mark_differs(const struct history_mark *a, const struct history_mar
     return a_has_id ? !precedes(b, &a->id) : b_has_id && !precedes(a, &b->id);
 }
 
-/* The owner has written after FOUND, and yet has not passed its index; or it lacks the writes of an index
- * that it has passed. The first also finds nodes that were all started from older copies of their disks. */
+/* True if OWNER has a later write than FOUND but no higher index, if it has reached the index of FOUND
+ * without any write, or if FOUND has no id and predates the owner's first write. The first case also detects
+ * nodes that were all started from older copies of their disks. */
 static bool contradicts(const struct history_mark *owner, const struct history_mark *found)
 {
     if (owner->index == 0 || found->time_ms == 0) {
@@ -67,7 +68,7 @@ int history_mark_refuse(const struct history_mark *owner, const struct history_m
 {
     bool has_written = history_id_is_drawn(&owner->id) || owner->time_ms != 0;
 
-    if (!history_mark_shares_cluster(owner, found)) { /* the directory that it proposes needs no new rights */
+    if (!history_mark_shares_cluster(owner, found)) { /* the suggested directory needs no new permissions */
         return error_set(
             e, Q_MISMATCH,
             "%.150s: it holds backups of another cluster: set backup-dir, or --to, to a new directory, "

@@ -97,15 +97,12 @@ int manifest_encode(struct manifest *m, struct buf *out, struct error *e)
     put_text(out, m->semantics, sizeof m->semantics);
     buf_put_u32(out, m->chunks);
     buf_put_bytes(out, m->chunk, (size_t)m->chunks * sizeof *m->chunk);
-    int rc = buf_check(out, "a manifest", e);
-    if (rc == 0) {
-        struct chunk_name hash;
-        chunk_name_of(out->data + begin, out->len - begin, &hash);
-        memcpy(m->hash, &hash, sizeof hash);
-        buf_put_bytes(out, m->hash, sizeof m->hash);
-        rc = buf_check(out, "a manifest", e);
-    }
-    return rc;
+    TRY(buf_check(out, "a manifest", e));
+    struct chunk_name hash;
+    chunk_name_of(out->data + begin, out->len - begin, &hash);
+    memcpy(m->hash, &hash, sizeof hash);
+    buf_put_bytes(out, m->hash, sizeof m->hash);
+    return buf_check(out, "a manifest", e);
 }
 
 static void get_bytes(struct cursor *c, void *to, size_t n)
@@ -116,7 +113,7 @@ static void get_bytes(struct cursor *c, void *to, size_t n)
     }
 }
 
-/* At most ROOM bytes. */
+/* Copies a blob of at most ROOM bytes, and returns its length. */
 static uint32_t get_blob(struct cursor *c, void *to, size_t room)
 {
     struct cursor blob = cursor_blob(c);
@@ -149,7 +146,7 @@ static void get_sqlite_and_history(struct cursor *c, struct manifest *m)
     memcpy(m->sqlite, text, n);
 }
 
-/* All but the chunks. */
+/* Reads all fields except the chunk names. */
 static void get_fields(struct cursor *c, struct manifest *m)
 {
     get_bytes(c, m->cluster_id, sizeof m->cluster_id);
@@ -217,17 +214,14 @@ int manifest_decode(const void *p, size_t n, struct manifest *ret_m, struct erro
     }
     n -= sizeof m.hash;
     struct cursor c = cursor_of(p, n);
-    int rc = check_hash(p, n, &m, e);
-    if (rc != 0 || (rc = check_magic(cursor_bytes(&c, sizeof magic), e)) != 0) {
-        return rc;
-    }
+    TRY(check_hash(p, n, &m, e));
+    TRY(check_magic(cursor_bytes(&c, sizeof magic), e));
     get_fields(&c, &m);
     if (c.bad) {
         return error_set(e, Q_CORRUPT, "a manifest that contradicts itself");
     }
-    if ((rc = check_sizes(&m, cursor_left(&c), e)) != 0 || (rc = take_chunks(&m, c.p, e)) != 0) {
-        return rc;
-    }
+    TRY(check_sizes(&m, cursor_left(&c), e));
+    TRY(take_chunks(&m, c.p, e));
     *ret_m = m;
     return 0;
 }

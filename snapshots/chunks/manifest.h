@@ -1,5 +1,5 @@
-/* manifest: what names a database snapshot: of which cluster and log index it is, and its chunks in order.
- * With a manifest whose hash is right, the chunks may come from any node. It does not know files.
+/* manifest: describes a snapshot: its cluster, its log index, and the names of its chunks in order. If the
+ * manifest's hash is right, the chunks may come from any node.
  *
  * Format, little-endian:
  *    8 bytes  "QRTMANI1"; the last character is the version
@@ -9,14 +9,14 @@
  *    u64      index of the configuration that was committed as of INDEX
  *    blob     that configuration, as the consensus core encodes it
  *   16 bytes  digest of the content
- *    u64 u64  node that took it, when by its own clock (Unix ms)
+ *    u64 u64  node that took the snapshot, and the time by that node's clock (Unix ms)
  *    u32      page size
  *    u64      length of the snapshot
  *    blob     the SQLite that wrote it: its version, and what was compiled in (storage/sql/build.h).
- *             If the history has an id, a line feed and that follow (storage/command/history_id.h): so the
- *             commands of older releases can still copy and prune
+ *             If the history has an id, a line feed and the id follow (storage/command/history_id.h). It is
+ *             stored here so that the commands of older releases can still copy and prune
  *    blob     name of the cluster
- *    blob     what must be the same on all members (as the cluster id is made of)
+ *    blob     the settings that must be equal on all members (the cluster id is derived from them)
  *    u32      number of chunks: the length over CHUNK_BYTES, rounded up
  *   32 bytes  for each chunk: SHA-256 of its plain bytes
  *   32 bytes  SHA-256 of all before it: the manifest's own hash, in every version
@@ -51,7 +51,7 @@ struct manifest {
     uint64_t node, made_ms;
     uint32_t page_bytes;
     uint64_t snapshot_bytes;
-    char sqlite[MANIFEST_SQLITE_MAX]; /* with their ends, as the other texts */
+    char sqlite[MANIFEST_SQLITE_MAX]; /* zero-terminated, like the other texts */
     char cluster_name[MANIFEST_NAME_MAX], semantics[MANIFEST_SEMANTICS_MAX];
     uint32_t chunks;
     struct chunk_name *chunk; /* freed by manifest_close() */
@@ -59,16 +59,16 @@ struct manifest {
 };
 
 uint64_t manifest_chunks_of(uint64_t bytes);
-/* Fills the hash and appends the bytes to OUT. CHUNKS fits snapshot_bytes. Errors: Q_TOO_BIG more than
- * MANIFEST_CHUNKS_MAX chunks, or what OUT refuses; Q_NOMEM. */
+/* Fills in M's hash, and appends the encoded manifest to OUT. M->chunks must match M->snapshot_bytes. Errors:
+ * Q_TOO_BIG if there are more than MANIFEST_CHUNKS_MAX chunks, or OUT is full; Q_NOMEM. */
 int manifest_encode(struct manifest *m, struct buf *out, struct error *e);
-/* No more memory is taken than N bytes can fill. RET_M is the caller's to manifest_close(). Errors: Q_CORRUPT
- * the hash is not that of the bytes, or they contradict each other; Q_MISMATCH an unknown version, or another
- * page size than PAGE_BYTES; Q_TOO_BIG a snapshot of more than MANIFEST_CHUNKS_MAX chunks; Q_NOMEM. */
+/* Allocates at most N bytes. The caller closes RET_M with manifest_close(). Errors: Q_CORRUPT if the hash is
+ * wrong or the fields contradict each other; Q_MISMATCH for an unknown version, or a page size other than
+ * PAGE_BYTES; Q_TOO_BIG for more than MANIFEST_CHUNKS_MAX chunks; Q_NOMEM. */
 int manifest_decode(const void *p, size_t n, struct manifest *ret_m, struct error *e);
-/* A copy with chunks of its own. Q_NOMEM. */
+/* Makes a copy with its own list of chunks. Errors: Q_NOMEM. */
 int manifest_copy(const struct manifest *m, struct manifest *ret_m, struct error *e);
-/* A zeroed struct may be closed; so may one that is closed. */
+/* Accepts a zeroed or already closed manifest. */
 void manifest_close(struct manifest *m);
 /* Plain bytes of chunk I, which is below m->chunks: all have CHUNK_BYTES but the last, which may be short. */
 size_t manifest_chunk_bytes(const struct manifest *m, uint32_t i);

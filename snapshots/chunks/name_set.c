@@ -1,5 +1,6 @@
 #include "snapshots/chunks/name_set.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -18,7 +19,7 @@ static size_t home_of(const struct name_set *s, const struct chunk_name *name)
     return (size_t)get_le64(name->sha256) & (s->slots - 1);
 }
 
-/* Where NAME is, or the free slot where it would be. There is always a free one. */
+/* Returns the slot that holds NAME, or the free slot where it belongs. The table always has a free slot. */
 static size_t name_set_find(const struct name_set *s, const struct chunk_name *name)
 {
     size_t at = home_of(s, name);
@@ -65,13 +66,11 @@ int name_set_add(struct name_set *s, const struct chunk_name *name, struct error
         return 0;
     }
     if (s->count + 1 > s->slots / 4 * 3) {
-        int rc = name_set_grow(s, e);
-        if (rc != 0) {
-            return rc;
-        }
+        TRY(name_set_grow(s, e));
     }
     s->slot[name_set_find(s, name)] = *name;
     s->count++;
+    assert(s->count < s->slots); /* name_set_find() needs a free slot to end at */
     return 0;
 }
 
@@ -88,7 +87,7 @@ int name_set_copy(const struct name_set *s, struct name_set *ret_copy, struct er
     return 0;
 }
 
-/* Those behind it that would not be found any more across the gap move up. */
+/* Later names move back into the gap if a search would otherwise stop before it reaches them. */
 void name_set_remove(struct name_set *s, const struct chunk_name *name)
 {
     if (!name_set_has(s, name)) {
@@ -103,6 +102,7 @@ void name_set_remove(struct name_set *s, const struct chunk_name *name)
         }
     }
     s->slot[gap] = none;
+    assert(s->count > 0);
     s->count--;
 }
 

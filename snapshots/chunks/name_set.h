@@ -1,5 +1,4 @@
-/* name_set: a set of chunk names in memory, 32 bytes and a little slack for each. It does not know what they
- * name. */
+/* name_set: a hash set of chunk names in memory. Each slot has 32 bytes. */
 #ifndef QUORATE_SNAPSHOTS_CHUNKS_NAME_SET_H
 #define QUORATE_SNAPSHOTS_CHUNKS_NAME_SET_H
 
@@ -13,9 +12,10 @@ struct name_set {
 /* A zeroed struct is an empty set, and may be closed. */
 void name_set_close(struct name_set *s);
 bool name_set_has(const struct name_set *s, const struct chunk_name *name);
-/* Adding one that is there does nothing. Errors: Q_NOMEM; Q_INVALID the name of zeros, which nothing has. */
+/* Does nothing if the set has NAME. Errors: Q_NOMEM; Q_INVALID if NAME is all zeros, which no chunk hashes
+ * to. */
 int name_set_add(struct name_set *s, const struct chunk_name *name, struct error *e);
-/* RET_COPY is the caller's to close. Q_NOMEM. */
+/* The caller closes RET_COPY. Errors: Q_NOMEM. */
 int name_set_copy(const struct name_set *s, struct name_set *ret_copy, struct error *e);
 void name_set_remove(struct name_set *s, const struct chunk_name *name);
 /* Calls EACH for every name, in no order. EACH does not change the set. */

@@ -1,10 +1,10 @@
-/* sweep: removes the chunks of a store that no kept manifest names, and that no kept chunk is stored as a
- * difference to. It does not know why a manifest is kept.
+/* sweep: removes the chunks of a store that no kept manifest names, and that are not the base of a kept
+ * chunk.
  *
- * Kept is all that anybody still needs: the manifests in the catalog, those of shipments, and the manifest
- * of a running take. A manifest that is not kept any more was durably removed before.
+ * The caller keeps every manifest that is still needed: those in the catalog, those being sent, and that of a
+ * running take. It must have removed all other manifests durably.
  *
- * Threads: as the store's; blocks. */
+ * Threads: the same as for the store; calls block. */
 #ifndef QUORATE_SNAPSHOTS_CHUNKS_SWEEP_H
 #define QUORATE_SNAPSHOTS_CHUNKS_SWEEP_H
 
@@ -12,18 +12,20 @@
 #include "snapshots/chunks/manifest.h"
 #include "snapshots/chunks/name_set.h"
 
-/* Memory of the caller, which sets the first part; the rest begins as zeros, and is freed by sweep_end(). */
+/* The caller allocates this struct, sets STORE and WHOLE, and zeroes the rest. sweep_end() frees its
+ * memory. */
 struct sweep {
     struct chunk_store *store;
-    bool whole; /* no chunk of STORE is a difference, as in a node's own: then none is read */
+    bool whole; /* True if STORE has no differences, like a node's own store. Then no chunk is read. */
     struct name_set kept;
-    struct buf doomed; /* names, one after the other: the store does not change while it is walked */
+    struct buf
+        unkept; /* names to remove, collected first because the set must not change while it is iterated */
 };
 
-/* The chunks of M stay. Errors: Q_IO, Q_NOMEM. */
+/* Keeps the chunks of M. Errors: Q_IO, Q_NOMEM. */
 int sweep_keep(struct sweep *w, const struct manifest *m, struct error *e);
-/* RC 0: removes all others, until one cannot be removed. Another RC is returned, and nothing is removed.
- * *RET_CHUNKS and *RET_BYTES: what was removed. Errors: Q_IO, Q_NOMEM. */
-int sweep_end(struct sweep *w, int rc, uint64_t *ret_chunks, uint64_t *ret_bytes, struct error *e);
+/* If RV is 0, removes all chunks that are not kept, and stops at the first failure. Otherwise removes nothing
+ * and returns RV. *RET_CHUNKS and *RET_BYTES count what was removed. Errors: Q_IO, Q_NOMEM. */
+int sweep_end(struct sweep *w, int rv, uint64_t *ret_chunks, uint64_t *ret_bytes, struct error *e);
 
 #endif
