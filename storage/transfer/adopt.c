@@ -56,16 +56,18 @@ static int check_modules(sqlite3 *db, struct error *e)
     sqlite3 *scratch = NULL;
     sqlite3_stmt *rows = NULL;
     int rc = sqlite3_open(":memory:", &scratch);
+    int rv = rc == SQLITE_OK ? authorizer_attach(&authorizer, scratch, true, e)
+                             : sql_error(scratch, rc, "looking at its virtual tables", e);
 
-    rc = rc == SQLITE_OK ? authorizer_attach(&authorizer, scratch, true, e)
-                         : sql_error(scratch, rc, "looking at its virtual tables", e);
-    rc = rc == 0 ? statement_new(db, virtual_sql, &rows, e) : rc;
-    while (statement_next(rows, virtual_sql, &rc, e)) {
-        rc = check_module(scratch, &authorizer, (const char *)sqlite3_column_text(rows, 0), e);
+    if (rv == 0) {
+        rv = statement_new(db, virtual_sql, &rows, e);
+    }
+    while (statement_next(rows, virtual_sql, &rv, e)) {
+        rv = check_module(scratch, &authorizer, (const char *)sqlite3_column_text(rows, 0), e);
     }
     sqlite3_finalize(rows);
     sqlite3_close(scratch);
-    return rc;
+    return rv;
 }
 
 static int check_source(sqlite3 *db, struct error *e)
@@ -77,7 +79,8 @@ static int check_source(sqlite3 *db, struct error *e)
         return error_set(e, Q_MISMATCH, "its text is %s, and a store's is UTF-8: dump it and load the dump",
                          value);
     }
-    return state_check_names(db, e) || check_modules(db, e) ? (int)e->code : 0;
+    TRY(state_check_names(db, e));
+    return check_modules(db, e);
 }
 
 /* Page after page, as they are. */
@@ -111,17 +114,22 @@ static int copy_rows(struct adopt *a, struct error *e)
 {
     char *pages = sqlite3_mprintf("%s-copied", a->to);
     sqlite3_vfs *vfs = sqlite3_vfs_find(a->vfs);
-    int rc = pages != NULL ? copy_pages(a, pages, a->vfs, e) : error_set(e, Q_NOMEM, "out of memory");
+    int rv = pages != NULL ? copy_pages(a, pages, a->vfs, e) : error_set(e, Q_NOMEM, "out of memory");
 
     close_made(a); /* the pages may say that there is a WAL: that matters when they are opened */
-    rc = rc == 0 ? open_made(a, pages, a->vfs, e) : rc;
-    rc = rc == 0 ? vacuum(a, e) : rc;
+    if (rv == 0) {
+        rv = open_made(a, pages, a->vfs, e);
+    }
+    if (rv == 0) {
+        rv = vacuum(a, e);
+    }
     close_made(a);
     if (pages != NULL && vfs != NULL) {
         vfs->xDelete(vfs, pages, 0);
     }
     sqlite3_free(pages);
-    return rc == 0 ? open_made(a, a->to, a->vfs, e) : rc;
+    TRY(rv);
+    return open_made(a, a->to, a->vfs, e);
 }
 
 static int adopt_copy(struct adopt *a, struct error *e)
@@ -141,15 +149,15 @@ static int adopt_copy(struct adopt *a, struct error *e)
     TRY(statement_ask(a->source, "PRAGMA page_size", NULL, &page_bytes, e));
     TRY(statement_ask(a->source, "PRAGMA auto_vacuum", NULL, &auto_vacuum, e));
     if (reserved == PAGE_SUM_BYTES && page_bytes == PAGE_BYTES && auto_vacuum == 0) {
-        rc = page_vfs_new(a->vfs, &a->writes, e);
-        rc = rc == 0 ? copy_pages(a, a->to, page_vfs_name(a->writes), e) : rc;
+        TRY(page_vfs_new(a->vfs, &a->writes, e));
+        TRY(copy_pages(a, a->to, page_vfs_name(a->writes), e));
     } else {
-        rc = copy_rows(a, e);
+        TRY(copy_rows(a, e));
     }
-    rc = rc == 0 ? statement_once(a->made, PAGE_NO_HOLES_SQL, e) : rc;
+    TRY(statement_once(a->made, PAGE_NO_HOLES_SQL, e));
     /* Indexes on expressions are built, and checked, with the functions that a store has. */
-    rc = rc == 0 ? determinism_attach_own(&a->authorizer, a->made, e) : rc;
-    return rc == 0 ? statement_run_each(a->made, indexes_sql, "REINDEX main.\"%w\";", e) : rc;
+    TRY(determinism_attach_own(&a->authorizer, a->made, e));
+    return statement_run_each(a->made, indexes_sql, "REINDEX main.\"%w\";", e);
 }
 
 static int check_copy(sqlite3 *db, bool foreign_keys, struct error *e)
@@ -160,34 +168,50 @@ static int check_copy(sqlite3 *db, bool foreign_keys, struct error *e)
     if (strcmp(value, "ok") != 0) {
         return error_set(e, Q_CORRUPT, "it is damaged: %s", value);
     }
-    if (foreign_keys && statement_ask_text(db, "PRAGMA foreign_key_check", NULL, value, VALUE_MAX, e)) {
-        return (int)e->code;
+    if (!foreign_keys) {
+        return 0;
     }
-    return foreign_keys && value[0] != '\0' ? error_set(e, Q_INVALID, "table %s breaks a foreign key", value)
-                                            : 0;
+    TRY(statement_ask_text(db, "PRAGMA foreign_key_check", NULL, value, VALUE_MAX, e));
+    return value[0] != '\0' ? error_set(e, Q_INVALID, "table %s breaks a foreign key", value) : 0;
 }
 
-/* Of a store's copy in which another program has written: whether the rows are still those that it knew. */
+/* If the file is a copy of a store that another program has written to, records in NOTES which pages and
+ * tables have changed. */
 static int note_pages(struct adopt *a, struct adopt_notes *notes, struct error *e)
 {
     struct connection_place place = {.name = a->from, .vfs = a->vfs};
     uint8_t found[DIGEST_BYTES];
     struct buf names = {.max = SIZE_MAX};
     int64_t store = 0;
-    int rc = a->writes == NULL ? 0 : statement_ask(a->source, STATE_EXISTS_SQL, NULL, &store, e);
 
-    rc = rc == 0 && store > 0 ? page_check_find(&place, &notes->pages, e) : rc;
-    if (rc != 0 || notes->pages.count == 0) {
-        return rc;
+    if (a->writes != NULL) {
+        TRY(statement_ask(a->source, STATE_EXISTS_SQL, NULL, &store, e));
     }
-    rc = state_check_content(a->made, found, &names, NULL, e);
-    if (rc == 0 && (rc = state_sum_check(a->made, NULL, e)) == Q_CORRUPT) {
+    if (store > 0) {
+        TRY(page_check_find(&place, &notes->pages, e));
+    }
+    if (notes->pages.count == 0) {
+        return 0;
+    }
+    int rv = state_check_content(a->made, found, &names, NULL, e);
+    if (rv == 0 && (rv = state_sum_check(a->made, NULL, e)) == Q_CORRUPT) {
         buf_printf(&names, "%squorate_state", names.len > 0 ? ", " : "");
     }
     sqlite3_snprintf(sizeof notes->differing, notes->differing, "%.*s", (int)names.len,
                      names.len > 0 ? (const char *)names.data : "");
     buf_close(&names);
-    return rc == Q_CORRUPT ? 0 : rc; /* the sums themselves may be what was changed */
+    return rv == Q_CORRUPT ? 0 : rv; /* the sums themselves may be what was changed */
+}
+
+/* The caller closes the connections of A, also after an error. */
+static int copy_and_check(struct adopt *a, bool foreign_keys, struct adopt_notes *notes, struct error *e)
+{
+    TRY(connection_open_alone(a->from, a->vfs, &a->source, e));
+    TRY(check_source(a->source, e));
+    TRY(adopt_copy(a, e));
+    TRY(check_copy(a->made, foreign_keys, e));
+    TRY(note_pages(a, notes, e));
+    return state_adopt(a->made, ADOPT_INDEX, ADOPT_TERM, e);
 }
 
 int store_adopt(const char *from, const char *to, const char *vfs, bool foreign_keys,
@@ -200,13 +224,8 @@ int store_adopt(const char *from, const char *to, const char *vfs, bool foreign_
     int rv = temp_vfs_new(vfs, to, &temps, e);
     if (rv == 0) {
         a.vfs = temps->name;
-        rv = connection_open_alone(from, a.vfs, &a.source, e);
+        rv = copy_and_check(&a, foreign_keys, &notes, e);
     }
-    rv = rv == 0 ? check_source(a.source, e) : rv;
-    rv = rv == 0 ? adopt_copy(&a, e) : rv;
-    rv = rv == 0 ? check_copy(a.made, foreign_keys, e) : rv;
-    rv = rv == 0 ? note_pages(&a, &notes, e) : rv;
-    rv = rv == 0 ? state_adopt(a.made, ADOPT_INDEX, ADOPT_TERM, e) : rv;
     sqlite3_close(a.source);
     sqlite3_close(a.made);
     if (rv == 0 && a.writes == NULL) {
@@ -226,20 +245,22 @@ int store_peek(const char *path, const char *vfs, bool wal, struct store_positio
     struct store_position at;
     struct buf digest = {.max = SIZE_MAX};
     sqlite3 *db = NULL;
-    int rc = wal ? connection_open_file(path, vfs, SQLITE_OPEN_READWRITE, "opening the database", &db, e)
+    int rv = wal ? connection_open_file(path, vfs, SQLITE_OPEN_READWRITE, "opening the database", &db, e)
                  : connection_open_alone(path, vfs, &db, e);
 
-    if (rc == 0 && wal) {
+    if (rv == 0 && wal) {
         connection_keep_wal(db);
         /* With an exclusive lock SQLite keeps the index of the WAL in memory, not in a file. */
-        rc = statement_once(db, "PRAGMA locking_mode = EXCLUSIVE; PRAGMA query_only = ON", e);
+        rv = statement_once(db, "PRAGMA locking_mode = EXCLUSIVE; PRAGMA query_only = ON", e);
     }
-    rc = rc == 0 ? state_read(db, &at, &digest, ret_sqlite, e) : rc;
-    if (rc == 0) {
+    if (rv == 0) {
+        rv = state_read(db, &at, &digest, ret_sqlite, e);
+    }
+    if (rv == 0) {
         digest_saved_value(digest.data, digest.len, at.digest);
         *ret_position = at;
     }
     buf_close(&digest);
     sqlite3_close(db);
-    return rc;
+    return rv;
 }

@@ -47,7 +47,7 @@ static void dump_put(struct dump *d, const void *p, size_t n)
     }
 }
 
-static void say(struct dump *d, const char *text)
+static void put_sql(struct dump *d, const char *text)
 {
     dump_put(d, text, strlen(text));
 }
@@ -72,12 +72,12 @@ static void put_hex(struct dump *d, const uint8_t *p, size_t n)
 {
     static const char digits[] = "0123456789ABCDEF";
 
-    say(d, "X'");
+    put_sql(d, "X'");
     for (size_t i = 0; i < n; i++) {
         char pair[2] = {digits[p[i] >> 4], digits[p[i] & 15]};
         dump_put(d, pair, 2);
     }
-    say(d, "'");
+    put_sql(d, "'");
 }
 
 /* Text that SQL's quotes, and the shell that reads it line by line, leave as it is. */
@@ -96,9 +96,9 @@ static void put_text(struct dump *d, const uint8_t *p, size_t n)
     if (is_plain(p, n)) {
         put_quoted(d, (const char *)p, n, '\'');
     } else {
-        say(d, "CAST(");
+        put_sql(d, "CAST(");
         put_hex(d, p, n);
-        say(d, " AS TEXT)");
+        put_sql(d, " AS TEXT)");
     }
 }
 
@@ -107,11 +107,11 @@ static void put_real(struct dump *d, double v)
     char text[64];
 
     if (isinf(v)) {
-        say(d, v > 0 ? "1e999" : "-1e999");
+        put_sql(d, v > 0 ? "1e999" : "-1e999");
     } else {
         sqlite3_snprintf(sizeof text, text, "%!.20g", v);
-        say(d, v == 0 && signbit(v) && text[0] != '-' ? "-" : "");
-        say(d, text);
+        put_sql(d, v == 0 && signbit(v) && text[0] != '-' ? "-" : "");
+        put_sql(d, text);
     }
 }
 
@@ -123,10 +123,10 @@ static int put_value(struct dump *d, sqlite3_stmt *row, int column)
     switch (type) {
     case SQLITE_INTEGER:
         sqlite3_snprintf(sizeof text, text, "%lld", sqlite3_column_int64(row, column));
-        say(d, text);
+        put_sql(d, text);
         return 0;
     case SQLITE_FLOAT: put_real(d, sqlite3_column_double(row, column)); return 0;
-    case SQLITE_NULL: say(d, "NULL"); return 0;
+    case SQLITE_NULL: put_sql(d, "NULL"); return 0;
     default: break;
     }
     /* Not column_blob(): it gives text of a UTF-16 database as it is stored. */
@@ -148,58 +148,56 @@ static int put_value(struct dump *d, sqlite3_stmt *row, int column)
 /* The rowid is written only where the next one in order would be another. */
 static int put_row(struct dump *d, const char *name, const struct schema_rows *rows, int64_t *last)
 {
-    int first = rows->rowid != NULL, rc = 0;
+    int first = rows->rowid != NULL, rv = 0;
     int64_t rowid = first ? sqlite3_column_int64(rows->select, 0) : 0;
     bool named = first && (rowid != *last + 1 || rows->columns == 0);
 
-    say(d, "INSERT INTO ");
+    put_sql(d, "INSERT INTO ");
     put_quoted(d, name, strlen(name), '"');
     if (named || rows->generated) {
-        say(d, "(");
-        say(d, named ? rows->rowid : "");
-        say(d, named && rows->columns > 0 ? "," : "");
-        say(d, rows->columns_sql);
-        say(d, ")");
+        put_sql(d, "(");
+        put_sql(d, named ? rows->rowid : "");
+        put_sql(d, named && rows->columns > 0 ? "," : "");
+        put_sql(d, rows->columns_sql);
+        put_sql(d, ")");
     }
-    say(d, " VALUES(");
-    for (int i = named ? 0 : first; rc == 0 && i < first + (int)rows->columns; i++) {
-        say(d, i > (named ? 0 : first) ? "," : "");
-        rc = put_value(d, rows->select, i);
+    put_sql(d, " VALUES(");
+    for (int i = named ? 0 : first; rv == 0 && i < first + (int)rows->columns; i++) {
+        put_sql(d, i > (named ? 0 : first) ? "," : "");
+        rv = put_value(d, rows->select, i);
     }
-    say(d, ");\n");
+    put_sql(d, ");\n");
     *last = rowid;
-    return rc;
+    return rv;
 }
 
 static int dump_rows(struct dump *d, const struct schema_object *table)
 {
     struct schema_rows rows;
     int64_t last = 0;
-    int rc = schema_rows_open(d->db, table, &rows, d->e);
+    int rv = 0;
 
-    if (rc != 0) {
-        return rc;
-    }
-    while (d->failed == 0 && statement_next(rows.select, "reading rows", &rc, d->e)) {
-        rc = put_row(d, table->name, &rows, &last);
+    TRY(schema_rows_open(d->db, table, &rows, d->e));
+    while (d->failed == 0 && statement_next(rows.select, "reading rows", &rv, d->e)) {
+        rv = put_row(d, table->name, &rows, &last);
     }
     schema_rows_close(&rows);
-    return rc;
+    return rv;
 }
 
 static void put_virtual(struct dump *d, const struct schema_object *o)
 {
     if (!d->schema_open) {
-        say(d, "PRAGMA writable_schema=ON;\n");
+        put_sql(d, "PRAGMA writable_schema=ON;\n");
         d->schema_open = true;
     }
-    say(d, "INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES('table',");
+    put_sql(d, "INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES('table',");
     put_quoted(d, o->name, strlen(o->name), '\'');
-    say(d, ",");
+    put_sql(d, ",");
     put_quoted(d, o->name, strlen(o->name), '\'');
-    say(d, ",0,");
+    put_sql(d, ",0,");
     put_quoted(d, o->sql, strlen(o->sql), '\'');
-    say(d, ");\n");
+    put_sql(d, ");\n");
 }
 
 static bool is_shadow_of(const struct schema_object *shadow, const char *table)
@@ -229,23 +227,25 @@ static int dump_settings(struct dump *d, const char *table)
 {
     char *sql = sqlite3_mprintf("SELECT k, v FROM \"%w_config\" WHERE k <> 'version'", table);
     sqlite3_stmt *rows = NULL;
-    int rc = sql != NULL ? statement_new(d->db, sql, &rows, d->e)
+    int rv = sql != NULL ? statement_new(d->db, sql, &rows, d->e)
                          : error_set(d->e, Q_NOMEM, "out of memory for a statement");
 
     sqlite3_free(sql);
-    while (statement_next(rows, "reading the settings of a table", &rc, d->e)) {
-        say(d, "INSERT INTO ");
+    while (statement_next(rows, "reading the settings of a table", &rv, d->e)) {
+        put_sql(d, "INSERT INTO ");
         put_quoted(d, table, strlen(table), '"');
-        say(d, "(");
+        put_sql(d, "(");
         put_quoted(d, table, strlen(table), '"');
-        say(d, ",rank) VALUES(");
-        rc = put_value(d, rows, 0);
-        say(d, ",");
-        rc = rc == 0 ? put_value(d, rows, 1) : rc;
-        say(d, ");\n");
+        put_sql(d, ",rank) VALUES(");
+        rv = put_value(d, rows, 0);
+        put_sql(d, ",");
+        if (rv == 0) {
+            rv = put_value(d, rows, 1);
+        }
+        put_sql(d, ");\n");
     }
     sqlite3_finalize(rows);
-    return rc;
+    return rv;
 }
 
 /* Tables without shadow tables, such as fts5vocab, show what others hold. */
@@ -260,8 +260,8 @@ static int dump_virtual(struct dump *d, const struct schema_list *l, const struc
             has_settings = has_settings || strcmp(end, "_config") == 0;
         }
     }
-    say(d, o->sql);
-    say(d, ";\n");
+    put_sql(d, o->sql);
+    put_sql(d, ";\n");
     if (has_settings && keeps_no_text(o->sql)) {
         return error_set(
             d->e, Q_INVALID,
@@ -300,23 +300,27 @@ static int dump_counters(struct dump *d, const char *tables)
     static const char sql[] = "SELECT name, seq, min(rowid) FROM main.sqlite_sequence WHERE name IN "
                               "(SELECT name FROM main.sqlite_schema) GROUP BY name ORDER BY 3";
     sqlite3_stmt *rows = NULL;
-    int rc = statement_new(d->db, sql, &rows, d->e);
+    int rv = statement_new(d->db, sql, &rows, d->e);
 
-    while (d->failed == 0 && statement_next(rows, "reading counters", &rc, d->e)) {
+    while (d->failed == 0 && statement_next(rows, "reading counters", &rv, d->e)) {
         const char *name = (const char *)sqlite3_column_text(rows, 0);
         if (name == NULL || (!wanted(tables, name) && !wanted(tables, "sqlite_sequence"))) {
             continue;
         }
-        say(d, "DELETE FROM sqlite_sequence WHERE name=");
-        rc = put_value(d, rows, 0);
-        say(d, ";\nINSERT INTO sqlite_sequence(name,seq) VALUES(");
-        rc = rc == 0 ? put_value(d, rows, 0) : rc;
-        say(d, ",");
-        rc = rc == 0 ? put_value(d, rows, 1) : rc;
-        say(d, ");\n");
+        put_sql(d, "DELETE FROM sqlite_sequence WHERE name=");
+        rv = put_value(d, rows, 0);
+        put_sql(d, ";\nINSERT INTO sqlite_sequence(name,seq) VALUES(");
+        if (rv == 0) {
+            rv = put_value(d, rows, 0);
+        }
+        put_sql(d, ",");
+        if (rv == 0) {
+            rv = put_value(d, rows, 1);
+        }
+        put_sql(d, ");\n");
     }
     sqlite3_finalize(rows);
-    return rc;
+    return rv;
 }
 
 static int dump_object(struct dump *d, const struct schema_list *l, const struct schema_object *o)
@@ -336,8 +340,8 @@ static int dump_object(struct dump *d, const struct schema_list *l, const struct
     case SCHEMA_SEQUENCE:
     case SCHEMA_OTHER: break;
     }
-    say(d, o->sql);
-    say(d, ";\n");
+    put_sql(d, o->sql);
+    put_sql(d, ";\n");
     return o->kind == SCHEMA_OTHER ? 0 : dump_rows(d, o);
 }
 
@@ -381,12 +385,12 @@ static int put_setting(struct dump *d, const char *name)
     int64_t value = 0;
 
     sqlite3_snprintf(sizeof sql, sql, "PRAGMA main.%s", name);
-    int rc = statement_ask(d->db, sql, NULL, &value, d->e);
-    if (rc == 0 && value != 0) {
+    TRY(statement_ask(d->db, sql, NULL, &value, d->e));
+    if (value != 0) {
         sqlite3_snprintf(sizeof line, line, "PRAGMA %s=%lld;\n", name, value);
-        say(d, line);
+        put_sql(d, line);
     }
-    return rc;
+    return 0;
 }
 
 /* As the shell of SQLite writes them: ANALYZE makes the table for them. */
@@ -404,56 +408,60 @@ static int dump_statistics(struct dump *d)
     if (rc != SQLITE_OK) {
         return sql_error(d->db, rc, "reading the schema", d->e);
     }
-    if (statement_new(d->db, sql, &rows, d->e)) {
-        return (int)d->e->code;
-    }
-    while (d->failed == 0 && statement_next(rows, "reading statistics", &rc, d->e)) {
-        say(d, first);
+    TRY(statement_new(d->db, sql, &rows, d->e));
+    int rv = 0;
+    while (d->failed == 0 && statement_next(rows, "reading statistics", &rv, d->e)) {
+        put_sql(d, first);
         first = "";
-        for (int i = 0; rc == 0 && i < 3; i++) {
-            say(d, i == 0 ? "INSERT INTO sqlite_stat1 VALUES(" : ",");
-            rc = put_value(d, rows, i);
+        for (int i = 0; rv == 0 && i < 3; i++) {
+            put_sql(d, i == 0 ? "INSERT INTO sqlite_stat1 VALUES(" : ",");
+            rv = put_value(d, rows, i);
         }
-        say(d, ");\n");
+        put_sql(d, ");\n");
     }
     sqlite3_finalize(rows);
-    return rc;
+    return rv;
+}
+
+static int dump_content(struct dump *d, const struct schema_list *l, const char *tables)
+{
+    bool whole = tables == NULL || tables[0] == '\0';
+
+    if (whole) {
+        TRY(put_setting(d, "user_version"));
+        TRY(put_setting(d, "application_id"));
+    }
+    for (size_t i = 0; d->failed == 0 && i < l->count; i++) {
+        if (l->object[i].kind == SCHEMA_SEQUENCE) {
+            TRY(dump_counters(d, tables));
+        } else if (belongs(l, tables, &l->object[i])) {
+            TRY(dump_object(d, l, &l->object[i]));
+        }
+    }
+    return whole ? dump_statistics(d) : 0;
 }
 
 int dump_sql(sqlite3 *db, const char *tables, const struct dump_out *out, bool for_store, struct error *e)
 {
     struct dump d = {.db = db, .out = out, .e = e, .for_store = for_store};
     struct schema_list l;
-    int rc = schema_list_read(db, &l, e);
 
-    if (rc != 0) {
-        return rc;
-    }
+    TRY(schema_list_read(db, &l, e));
     buf_init(&d.text, PIECE_BYTES);
-    rc = check_tables(&l, tables, e);
-    say(&d, "PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\n");
-    bool whole = tables == NULL || tables[0] == '\0';
-    if (rc == 0 && whole) {
-        rc = put_setting(&d, "user_version");
-        rc = rc == 0 ? put_setting(&d, "application_id") : rc;
+    int rv = check_tables(&l, tables, e);
+    put_sql(&d, "PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\n");
+    if (rv == 0) {
+        rv = dump_content(&d, &l, tables);
     }
-    for (size_t i = 0; rc == 0 && d.failed == 0 && i < l.count; i++) {
-        if (l.object[i].kind == SCHEMA_SEQUENCE) {
-            rc = dump_counters(&d, tables);
-        } else if (belongs(&l, tables, &l.object[i])) {
-            rc = dump_object(&d, &l, &l.object[i]);
-        }
-    }
-    rc = rc == 0 && whole ? dump_statistics(&d) : rc;
-    say(&d, d.schema_open ? "PRAGMA writable_schema=OFF;\n" : "");
-    say(&d, "COMMIT;\n");
-    if (rc == 0) {
+    put_sql(&d, d.schema_open ? "PRAGMA writable_schema=OFF;\n" : "");
+    put_sql(&d, "COMMIT;\n");
+    if (rv == 0) {
         dump_flush(&d);
-        rc = d.failed;
+        rv = d.failed;
     }
     buf_close(&d.text);
     schema_list_close(&l);
-    return rc;
+    return rv;
 }
 
 /* ---- files that no store has open ---- */
@@ -487,7 +495,8 @@ static int list_tables(sqlite3 *db, const char *path, struct buf *names, struct 
     if (rv == 0 && sqlite3_errcode(db) != SQLITE_OK && sqlite3_errcode(db) != SQLITE_DONE) {
         rv = dump_fail(db, path, e);
     }
-    return rv == 0 && names->len == 0 ? error_set(e, Q_INVALID, "%s has no tables", path) : rv;
+    TRY(rv);
+    return names->len == 0 ? error_set(e, Q_INVALID, "%s has no tables", path) : 0;
 }
 
 static int count_rows(sqlite3 *db, const char *path, const char *names, struct dump_file_facts *facts,
@@ -517,6 +526,21 @@ static int count_rows(sqlite3 *db, const char *path, const char *names, struct d
     return rv;
 }
 
+/* NAMES is an empty scratch buffer. */
+static int dump_tables(sqlite3 *db, const char *path, const char *tables, const struct dump_out *out,
+                       struct buf *names, struct dump_file_facts *facts, struct error *e)
+{
+    if (tables != NULL) {
+        buf_printf(names, "%s", tables);
+    } else {
+        TRY(list_tables(db, path, names, e));
+    }
+    buf_put_u8(names, 0);
+    TRY(buf_check(names, "the names of the tables", e));
+    TRY(count_rows(db, path, (const char *)names->data, facts, e));
+    return dump_sql(db, (const char *)names->data, out, true, e);
+}
+
 int dump_file(const char *path, const char *tables, const struct dump_out *out,
               struct dump_file_facts *ret_facts, struct error *e)
 {
@@ -528,15 +552,9 @@ int dump_file(const char *path, const char *tables, const struct dump_out *out,
     if (rv != 0 && rv != Q_NOMEM) {
         rv = error_set(e, Q_INVALID, "%s: unable to open database file", path);
     }
-    if (rv == 0 && tables != NULL) {
-        buf_printf(&names, "%s", tables);
-    } else if (rv == 0) {
-        rv = list_tables(db, path, &names, e);
+    if (rv == 0) {
+        rv = dump_tables(db, path, tables, out, &names, &facts, e);
     }
-    buf_put_u8(&names, 0);
-    rv = rv == 0 ? buf_check(&names, "the names of the tables", e) : rv;
-    rv = rv == 0 ? count_rows(db, path, (const char *)names.data, &facts, e) : rv;
-    rv = rv == 0 ? dump_sql(db, (const char *)names.data, out, true, e) : rv;
     buf_close(&names);
     sqlite3_close(db);
     if (rv == 0) {

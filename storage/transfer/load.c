@@ -30,14 +30,15 @@ static int forget_rows(struct sql *w, uint64_t from, uint64_t to, struct error *
 static int read_row(struct sql *w, int64_t number, struct buf *out, bool *ret_there, struct error *e)
 {
     sqlite3_stmt *row = NULL;
-    int rc = statement_with(w->db, "SELECT data FROM quorate_load WHERE number = ?1", &row, e, "i", number);
+    int rv = statement_with(w->db, "SELECT data FROM quorate_load WHERE number = ?1", &row, e, "i", number);
 
-    *ret_there = statement_next(row, "reading quorate_load", &rc, e);
+    *ret_there = statement_next(row, "reading quorate_load", &rv, e);
     if (*ret_there) {
         buf_put_bytes(out, sqlite3_column_blob(row, 0), (size_t)sqlite3_column_bytes(row, 0));
     }
     sqlite3_finalize(row);
-    return rc == 0 ? buf_check(out, "a piece of the load", e) : rc;
+    TRY(rv);
+    return buf_check(out, "a piece of the load", e);
 }
 
 /* ---- twins ----
@@ -156,43 +157,50 @@ static int run_twin(struct sql *w, const struct buf *sql, struct error *e)
     TRY(transaction_save(w->transaction, e));
     authorizer_make_own(w->authorizer, true);
     int rc = sqlite3_prepare_v2(w->db, (const char *)sql->data, (int)sql->len, &statement, NULL);
-    rc = rc == SQLITE_OK ? sqlite3_step(statement) : rc;
-    rc = rc == SQLITE_DONE ? 0 : sql_error(w->db, rc, "preparing a table of the load", e);
+    if (rc == SQLITE_OK) {
+        rc = sqlite3_step(statement);
+    }
+    int rv = rc == SQLITE_DONE ? 0 : sql_error(w->db, rc, "preparing a table of the load", e);
     sqlite3_finalize(statement);
     authorizer_make_own(w->authorizer, false);
     authorizer_reason(w->authorizer);
-    rc = rc == 0 ? digest_follow(w->digest, e) : rc;
-    return transaction_settle(w->transaction, rc, e);
+    if (rv == 0) {
+        rv = digest_follow(w->digest, e);
+    }
+    return transaction_settle(w->transaction, rv, e);
 }
 
-/* Makes the twin of the table or index that SQL, a checked statement of N bytes, would make. There is none,
- * and that is no error, of virtual tables and of what SQLite refuses: the end of the load will say so. */
+/* Creates the twin of the table or index that SQL, a checked statement of N bytes, would create. A virtual
+ * table, or a statement that SQLite refuses, gets no twin. That is no error here: the end of the load reports
+ * a refused statement. */
 static int make_twin(struct sql *w, const char *sql, size_t n, struct error *e)
 {
     struct buf twin = {.max = SIZE_MAX};
-    int rc = 0;
+    int rv = 0;
 
     if (put_twin(&twin, sql, n)) {
-        rc = buf_check(&twin, "a statement", e);
-        rc = rc == 0 ? run_twin(w, &twin, e) : rc;
+        rv = buf_check(&twin, "a statement", e);
+        if (rv == 0) {
+            rv = run_twin(w, &twin, e);
+        }
     }
     buf_close(&twin);
-    return rc;
+    return rv;
 }
 
 /* Whether table NAME has a twin, whose name is appended to TWIN, if not NULL. */
 static int find_twin(struct sql *w, struct cursor name, struct buf *twin, bool *ret_found, struct error *e)
 {
     sqlite3_stmt *row = NULL;
-    int rc = statement_with(w->db, find_sql, &row, e, "t", &name);
+    int rv = statement_with(w->db, find_sql, &row, e, "t", &name);
 
-    *ret_found = statement_next(row, "reading the schema", &rc, e);
+    *ret_found = statement_next(row, "reading the schema", &rv, e);
     if (*ret_found && twin != NULL) {
         buf_put_bytes(twin, sqlite3_column_text(row, 0), (size_t)sqlite3_column_bytes(row, 0));
-        rc = buf_check(twin, "a name", e);
+        rv = buf_check(twin, "a name", e);
     }
     sqlite3_finalize(row);
-    return rc;
+    return rv;
 }
 
 static int drop_twins(struct sql *w, struct error *e)
@@ -200,23 +208,23 @@ static int drop_twins(struct sql *w, struct error *e)
     return statement_run_each(w->db, twins_sql, "DROP TABLE main.\"%w\";", e);
 }
 
-/* Of what SQLite knows only by its place; the digest, by its name. */
+/* Swaps each table and index with its twin: for SQLite by root page, for the digest by name. */
 static int swap_places(struct sql *w, sqlite3_stmt *pairs, struct error *e)
 {
-    int rc = 0;
+    int rv = 0;
 
-    while (statement_next(pairs, "reading the schema", &rc, e)) {
+    while (statement_next(pairs, "reading the schema", &rv, e)) {
         if (strcmp((const char *)sqlite3_column_text(pairs, 0), "table") == 0) {
-            rc = digest_swap(w->digest, (const char *)sqlite3_column_text(pairs, 1),
+            rv = digest_swap(w->digest, (const char *)sqlite3_column_text(pairs, 1),
                              (const char *)sqlite3_column_text(pairs, 2), e);
         }
-        for (int i = 0; rc == 0 && i < 2; i++) {
-            rc = statement_run_with(w->db, place_sql, "writing the schema", e, "ii",
+        for (int i = 0; rv == 0 && i < 2; i++) {
+            rv = statement_run_with(w->db, place_sql, "writing the schema", e, "ii",
                                     (int64_t)sqlite3_column_int64(pairs, 3 + 2 * i),
                                     (int64_t)sqlite3_column_int64(pairs, 6 - 2 * i));
         }
     }
-    return rc;
+    return rv;
 }
 
 /* All tables that have a twin, and no rows yet, get those of the twin; the twins go. An index without a twin
@@ -224,21 +232,22 @@ static int swap_places(struct sql *w, sqlite3_stmt *pairs, struct error *e)
 static int swap_twins(struct sql *w, struct error *e)
 {
     sqlite3_stmt *pairs = NULL;
-    int rc = statement_once(w->db, "PRAGMA writable_schema = ON", e);
+    int rv = statement_once(w->db, "PRAGMA writable_schema = ON", e);
 
-    rc = rc == 0 ? statement_new(w->db, pairs_sql, &pairs, e) : rc;
-    rc = rc == 0 ? swap_places(w, pairs, e) : rc;
+    if (rv == 0) {
+        rv = statement_new(w->db, pairs_sql, &pairs, e);
+    }
+    if (rv == 0) {
+        rv = swap_places(w, pairs, e);
+    }
     sqlite3_finalize(pairs);
     /* Reads the schema again; also after a failure. */
-    int reset = statement_once(w->db, "PRAGMA writable_schema = RESET", rc == 0 ? e : NULL);
-    rc = rc == 0 ? reset : rc;
-    if (rc != 0) {
-        return rc;
-    }
-    return statement_run_each(w->db, lacking_sql, "REINDEX main.\"%w\";", e) || drop_twins(w, e) ||
-                   digest_follow(w->digest, e)
-               ? (int)e->code
-               : 0;
+    int reset = statement_once(w->db, "PRAGMA writable_schema = RESET", rv == 0 ? e : NULL);
+    TRY(rv);
+    TRY(reset);
+    TRY(statement_run_each(w->db, lacking_sql, "REINDEX main.\"%w\";", e));
+    TRY(drop_twins(w, e));
+    return digest_follow(w->digest, e);
 }
 
 /* ---- the stream ---- */
@@ -304,17 +313,19 @@ static int run_header(struct stream *s, struct cursor *c, struct error *e)
     return run_setting(s, "application_id", application_id, e);
 }
 
-/* The words of SQLite, or of the authorizer, which it cannot say. Keeps a failure of this node as it is. */
+/* Turns RC into Q_SQL, with the authorizer's reason or else SQLite's message. A failure of this node is
+ * returned unchanged. */
 static int failed_load(struct stream *s, int rc, const char *sql, size_t n, struct error *e)
 {
     const char *reason = authorizer_reason(s->w->authorizer);
     int shown = n < 80 ? (int)n : 80;
     int code = sql_error(s->w->db, rc, "statement", e);
 
-    return sql_error_is_nodes((enum error_code)code)
-               ? code
-               : error_set(e, Q_SQL, "%s, in: %.*s", reason != NULL ? reason : sqlite3_errmsg(s->w->db),
-                           shown, sql);
+    if (sql_error_is_nodes((enum error_code)code)) {
+        return code;
+    }
+    return error_set(e, Q_SQL, "%s, in: %.*s", reason != NULL ? reason : sqlite3_errmsg(s->w->db), shown,
+                     sql);
 }
 
 static bool is_create(const char *sql, size_t n)
@@ -322,7 +333,7 @@ static bool is_create(const char *sql, size_t n)
     return memchr(sql, 0, n) == NULL && token_first_is(sql, sql + n, "create");
 }
 
-/* The rules for clients hold: it is compiled, and run, without trust. */
+/* The statement is compiled and run untrusted, with the restrictions of a client. */
 static int run_schema(struct stream *s, struct cursor *c, struct error *e)
 {
     const char *sql = (const char *)c->p, *tail = sql;
@@ -332,21 +343,23 @@ static int run_schema(struct stream *s, struct cursor *c, struct error *e)
     if (!is_create(sql, n)) {
         return malformed(e);
     }
-    if (determinism_check(sql, n, e) ||
-        (command_version_has(s->w->command_version, ABILITY_TOKENIZER_CHECK) &&
-         extensions_check_tokenizers(sql, n, e))) {
-        return (int)e->code;
+    TRY(determinism_check(sql, n, e));
+    if (command_version_has(s->w->command_version, ABILITY_TOKENIZER_CHECK)) {
+        TRY(extensions_check_tokenizers(sql, n, e));
     }
     authorizer_trust(s->w->authorizer, false);
     int rc = sqlite3_prepare_v2(s->w->db, sql, (int)n, &statement, &tail);
-    rc = rc == SQLITE_OK ? sqlite3_step(statement) : rc;
-    rc = rc == SQLITE_DONE ? 0 : failed_load(s, rc, sql, n, e);
+    if (rc == SQLITE_OK) {
+        rc = sqlite3_step(statement);
+    }
+    int rv = rc == SQLITE_DONE ? 0 : failed_load(s, rc, sql, n, e);
     sqlite3_finalize(statement);
     authorizer_reason(s->w->authorizer);
     authorizer_trust(s->w->authorizer, true);
     c->p = c->end;
+    TRY(rv);
     struct token more;
-    return rc == 0 && token_next(&tail, sql + n, &more) ? malformed(e) : rc;
+    return token_next(&tail, sql + n, &more) ? malformed(e) : 0;
 }
 
 /* The head of a TABLE record; its columns follow. */
@@ -372,10 +385,12 @@ static int empty_table(struct stream *s, struct cursor name, struct error *e)
     buf_printf(&empty, "DELETE FROM main.");
     schema_put_name(&empty, (const char *)name.p, cursor_left(&name));
     buf_put_u8(&empty, 0);
-    int rc = buf_check(&empty, "a statement", e);
-    rc = rc == 0 ? statement_once(s->w->db, (const char *)empty.data, e) : rc;
+    int rv = buf_check(&empty, "a statement", e);
+    if (rv == 0) {
+        rv = statement_once(s->w->db, (const char *)empty.data, e);
+    }
     buf_close(&empty);
-    return rc;
+    return rv;
 }
 
 /* Rows of T go INTO a table. */
@@ -400,10 +415,12 @@ static int begin_rows(struct stream *s, const struct table *t, struct cursor int
     }
     buf_put_u8(&insert, ')');
     buf_put_u8(&insert, 0);
-    int rc = c->bad ? malformed(e) : buf_check(&insert, "a statement", e);
-    rc = rc == 0 ? statement_new(s->w->db, (const char *)insert.data, &s->insert, e) : rc;
+    int rv = c->bad ? malformed(e) : buf_check(&insert, "a statement", e);
+    if (rv == 0) {
+        rv = statement_new(s->w->db, (const char *)insert.data, &s->insert, e);
+    }
     buf_close(&insert);
-    return rc;
+    return rv;
 }
 
 static int run_table(struct stream *s, struct cursor *c, struct error *e)
@@ -418,10 +435,12 @@ static int run_table(struct stream *s, struct cursor *c, struct error *e)
         return malformed(e);
     }
     s->renumbers = s->adds && token_is(&name, "sqlite_sequence");
-    return digest_follow(s->w->digest, e) || find_twin(s->w, t.name, NULL, &s->twin, e) ||
-                   (!s->renumbers && empty_table(s, t.name, e)) || begin_rows(s, &t, t.name, c, e)
-               ? (int)e->code
-               : 0;
+    TRY(digest_follow(s->w->digest, e));
+    TRY(find_twin(s->w, t.name, NULL, &s->twin, e));
+    if (!s->renumbers) {
+        TRY(empty_table(s, t.name, e));
+    }
+    return begin_rows(s, &t, t.name, c, e);
 }
 
 static int run_row(struct stream *s, struct cursor *c, struct error *e)
@@ -438,26 +457,26 @@ static int run_row(struct stream *s, struct cursor *c, struct error *e)
     if (c->bad) {
         return malformed(e);
     }
-    rc = rc == SQLITE_OK ? statement_run(s->insert) : rc;
+    if (rc == SQLITE_OK) {
+        rc = statement_run(s->insert);
+    }
     return rc == SQLITE_OK ? 0 : sql_error(s->w->db, rc, "a row of the load", e);
 }
 
 static int run_record(struct stream *s, uint8_t kind, struct cursor *c, struct error *e)
 {
-    int rc = 0;
-
     if (s->ended || (kind != LOAD_HEADER && !s->begun)) {
         return malformed(e);
     }
     switch (kind) {
-    case LOAD_HEADER: rc = run_header(s, c, e); break;
-    case LOAD_SCHEMA: rc = run_schema(s, c, e); break;
-    case LOAD_TABLE: rc = run_table(s, c, e); break;
-    case LOAD_ROW: rc = run_row(s, c, e); break;
+    case LOAD_HEADER: TRY(run_header(s, c, e)); break;
+    case LOAD_SCHEMA: TRY(run_schema(s, c, e)); break;
+    case LOAD_TABLE: TRY(run_table(s, c, e)); break;
+    case LOAD_ROW: TRY(run_row(s, c, e)); break;
     case LOAD_END: s->ended = true; break;
     default: return malformed(e);
     }
-    return rc != 0 ? rc : cursor_left(c) > 0 ? malformed(e) : 0;
+    return cursor_left(c) > 0 ? malformed(e) : 0;
 }
 
 /* C is the body of a TABLE record. Without a twin, or if its INSERT is refused, the rows wait. */
@@ -471,13 +490,13 @@ static int stage_table(struct stream *s, struct cursor c, struct error *e)
     if (!read_table(&c, &t)) {
         return 0;
     }
-    int rc = find_twin(s->w, t.name, &twin, &s->twin, e);
-    if (rc == 0 && s->twin) {
-        rc = begin_rows(s, &t, cursor_of(twin.data, twin.len), &c, e);
-        rc = rc != 0 && !sql_error_is_nodes((enum error_code)rc) ? 0 : rc;
+    int rv = find_twin(s->w, t.name, &twin, &s->twin, e);
+    if (rv == 0 && s->twin) {
+        rv = begin_rows(s, &t, cursor_of(twin.data, twin.len), &c, e);
+        rv = rv != 0 && !sql_error_is_nodes((enum error_code)rv) ? 0 : rv;
     }
     buf_close(&twin);
-    return rc;
+    return rv;
 }
 
 /* Whether C has the values of a row and nothing else. */
@@ -492,7 +511,7 @@ static bool is_row(const struct stream *s, struct cursor c)
 static int stage_record(struct stream *s, uint8_t kind, struct cursor *c, struct error *e)
 {
     struct stage *stage = s->stage;
-    int rc = 0;
+    int rv = 0;
 
     if (kind == LOAD_ROW && s->insert != NULL && !stage->ended && is_row(s, *c)) {
         return run_row(s, c, e);
@@ -502,27 +521,29 @@ static int stage_record(struct stream *s, uint8_t kind, struct cursor *c, struct
     if (kind == LOAD_SCHEMA && !stage->ended) {
         const char *sql = (const char *)c->p;
         size_t n = cursor_left(c);
-        rc = is_create(sql, n) && determinism_check(sql, n, NULL) == 0 ? make_twin(s->w, sql, n, e) : 0;
+        rv = is_create(sql, n) && determinism_check(sql, n, NULL) == 0 ? make_twin(s->w, sql, n, e) : 0;
     } else if (kind == LOAD_TABLE && !stage->ended) {
         buf_clear(&stage->table);
         buf_put_bytes(&stage->table, c->p, cursor_left(c));
-        rc = stage_table(s, *c, e);
+        rv = stage_table(s, *c, e);
     }
     stage->ended = stage->ended || kind == LOAD_END;
-    return rc != 0 ? rc : buf_check(&stage->waits, "what waits for the end of the load", e);
+    TRY(rv);
+    return buf_check(&stage->waits, "what waits for the end of the load", e);
 }
 
-/* Does what whole records say. After an error nothing but close_stream(). */
+/* Appends N bytes to the stream, and processes the records that are complete. After an error, only
+ * close_stream() may be called. */
 static int put_bytes(struct stream *s, const void *p, size_t n, struct error *e)
 {
     size_t at = 0;
-    int rc = 0;
+    int rv = 0;
 
     buf_put_bytes(&s->bytes, p, n);
     if (buf_check(&s->bytes, "a record of the load", e)) {
         return s->bytes.failed == Q_NOMEM ? Q_NOMEM : malformed(e);
     }
-    while (rc == 0 && s->bytes.len - at >= RECORD_HEADER) {
+    while (rv == 0 && s->bytes.len - at >= RECORD_HEADER) {
         const uint8_t *record = s->bytes.data + at;
         size_t size = get_le32(record + 1);
         struct cursor body = cursor_of(record + RECORD_HEADER, size);
@@ -533,27 +554,27 @@ static int put_bytes(struct stream *s, const void *p, size_t n, struct error *e)
         if (s->bytes.len - at - RECORD_HEADER < size) {
             break;
         }
-        rc = s->stage != NULL ? stage_record(s, record[0], &body, e) : run_record(s, record[0], &body, e);
+        rv = s->stage != NULL ? stage_record(s, record[0], &body, e) : run_record(s, record[0], &body, e);
         at += RECORD_HEADER + size;
     }
     if (at > 0) {
         memmove(s->bytes.data, s->bytes.data + at, s->bytes.len - at);
     }
     s->bytes.len -= at;
-    return rc;
+    return rv;
 }
 
 /* The same with what SQL, which has the parameter LAST, selects from quorate_load. */
 static int put_pieces(struct stream *s, const char *sql, int64_t last, struct error *e)
 {
     sqlite3_stmt *rows = NULL;
-    int rc = statement_with(s->w->db, sql, &rows, e, "i", last);
+    int rv = statement_with(s->w->db, sql, &rows, e, "i", last);
 
-    while (statement_next(rows, "reading pieces", &rc, e)) {
-        rc = put_bytes(s, sqlite3_column_blob(rows, 0), (size_t)sqlite3_column_bytes(rows, 0), e);
+    while (statement_next(rows, "reading pieces", &rv, e)) {
+        rv = put_bytes(s, sqlite3_column_blob(rows, 0), (size_t)sqlite3_column_bytes(rows, 0), e);
     }
     sqlite3_finalize(rows);
-    return rc;
+    return rv;
 }
 
 /* ---- pieces ----
@@ -573,8 +594,8 @@ static int read_stage(struct sql *w, struct stage *s, bool *ret_there, struct er
     struct buf row = {.max = SIZE_MAX};
 
     *s = (struct stage){.table = {.max = SIZE_MAX}, .waits = {.max = SIZE_MAX}};
-    int rc = read_row(w, STATE_ROW, &row, ret_there, e);
-    if (rc == 0 && *ret_there) {
+    int rv = read_row(w, STATE_ROW, &row, ret_there, e);
+    if (rv == 0 && *ret_there) {
         struct cursor c = cursor_of(row.data, row.len);
 
         s->last = cursor_u64(&c);
@@ -584,11 +605,11 @@ static int read_stage(struct sql *w, struct stage *s, bool *ret_there, struct er
         s->ended = cursor_u8(&c) != 0;
         struct cursor table = cursor_blob(&c);
         buf_put_bytes(&s->table, table.p, cursor_left(&table));
-        rc = c.bad ? error_set(e, Q_CORRUPT, "the state of the load does not decode")
+        rv = c.bad ? error_set(e, Q_CORRUPT, "the state of the load does not decode")
                    : buf_check(&s->table, "the state of the load", e);
     }
     buf_close(&row);
-    return rc;
+    return rv;
 }
 
 static int write_stage(struct sql *w, const struct stage *s, struct error *e)
@@ -602,10 +623,12 @@ static int write_stage(struct sql *w, const struct stage *s, struct error *e)
     buf_put_u8(&row, s->ended);
     buf_put_blob(&row, s->table.data, s->table.len);
     struct cursor bytes = cursor_of(row.data, row.len);
-    int rc = buf_check(&row, "the state of the load", e);
-    rc = rc == 0 ? keep_row(w, STATE_ROW, &bytes, e) : rc;
+    int rv = buf_check(&row, "the state of the load", e);
+    if (rv == 0) {
+        rv = keep_row(w, STATE_ROW, &bytes, e);
+    }
     buf_close(&row);
-    return rc;
+    return rv;
 }
 
 /* What is LEFT of the stream is kept in place of the pieces up to NUMBER. */
@@ -613,10 +636,14 @@ static int keep_left(struct sql *w, struct stage *s, uint64_t number, struct cur
 {
     struct cursor waits = cursor_of(s->waits.data, s->waits.len);
 
-    if ((s->bytes > 0 && forget_rows(w, 1, s->last, e)) ||
-        (cursor_left(&left) > 0 && keep_row(w, (int64_t)number, &left, e)) ||
-        (cursor_left(&waits) > 0 && keep_row(w, KEPT_ROW - (int64_t)s->kept, &waits, e))) {
-        return (int)e->code;
+    if (s->bytes > 0) {
+        TRY(forget_rows(w, 1, s->last, e));
+    }
+    if (cursor_left(&left) > 0) {
+        TRY(keep_row(w, (int64_t)number, &left, e));
+    }
+    if (cursor_left(&waits) > 0) {
+        TRY(keep_row(w, KEPT_ROW - (int64_t)s->kept, &waits, e));
     }
     s->kept += cursor_left(&waits) > 0;
     buf_clear(&s->waits);
@@ -625,68 +652,86 @@ static int keep_left(struct sql *w, struct stage *s, uint64_t number, struct cur
     return 0;
 }
 
-/* Piece NUMBER follows the last one. It is read when a record becomes whole by it. */
-static int load_take(struct sql *w, struct stage *stage, uint64_t number, const struct cursor *piece,
-                     struct error *e)
+/* Feeds S the bytes that are left of earlier pieces, then piece NUMBER, and keeps what is left after that. */
+static int stream_piece(struct stream *s, uint64_t number, const struct cursor *piece, struct error *e)
 {
     static const char left_sql[] =
         "SELECT data FROM quorate_load WHERE number BETWEEN 1 AND ?1 ORDER BY number";
+    struct stage *stage = s->stage;
+
+    if (stage->table.len > 0) {
+        TRY(stage_table(s, cursor_of(stage->table.data, stage->table.len), e));
+    }
+    if (stage->bytes > 0) {
+        TRY(put_pieces(s, left_sql, (int64_t)stage->last, e));
+    }
+    TRY(put_bytes(s, piece->p, cursor_left(piece), e));
+    return keep_left(s->w, stage, number, cursor_of(s->bytes.data, s->bytes.len), e);
+}
+
+/* Piece NUMBER is the next one in order. It is processed if it completes a record, and otherwise kept. */
+static int load_take(struct sql *w, struct stage *stage, uint64_t number, const struct cursor *piece,
+                     struct error *e)
+{
     struct stream s = stream_of(w, stage);
-    int rc = 0;
 
     if (stage->bytes + cursor_left(piece) < stage->need) {
         stage->bytes += cursor_left(piece);
         stage->last = number;
         return keep_row(w, (int64_t)number, piece, e);
     }
-    if (stage->table.len > 0) {
-        rc = stage_table(&s, cursor_of(stage->table.data, stage->table.len), e);
-    }
-    rc = rc == 0 && stage->bytes > 0 ? put_pieces(&s, left_sql, (int64_t)stage->last, e) : rc;
-    rc = rc == 0 ? put_bytes(&s, piece->p, cursor_left(piece), e) : rc;
-    rc = rc == 0 ? keep_left(w, stage, number, cursor_of(s.bytes.data, s.bytes.len), e) : rc;
+    int rv = stream_piece(&s, number, piece, e);
     close_stream(&s);
     stage->last = number;
-    return rc;
+    return rv;
 }
 
-/* Those that came before their turn. */
+/* Processes the pieces that arrived early, and are next in order now. */
 static int take_next(struct sql *w, struct stage *s, struct error *e)
 {
     struct buf piece = {.max = SIZE_MAX};
     bool there = true;
-    int rc = 0;
+    int rv = 0;
 
-    while (rc == 0 && there) {
+    while (rv == 0 && there) {
         uint64_t number = s->last + 1;
 
         buf_clear(&piece);
-        rc = read_row(w, (int64_t)number, &piece, &there, e);
-        if (rc == 0 && there) {
+        rv = read_row(w, (int64_t)number, &piece, &there, e);
+        if (rv == 0 && there) {
             struct cursor bytes = cursor_of(piece.data, piece.len);
-            rc = forget_rows(w, number, number, e) || load_take(w, s, number, &bytes, e) ? (int)e->code : 0;
+            rv = forget_rows(w, number, number, e);
+            if (rv == 0) {
+                rv = load_take(w, s, number, &bytes, e);
+            }
         }
     }
     buf_close(&piece);
-    return rc;
+    return rv;
 }
 
-/* Again or for the first time. A load that began without a stage only keeps it. */
+static int take_in_order(struct sql *w, struct stage *s, uint64_t number, const struct cursor *piece,
+                         struct error *e)
+{
+    TRY(load_take(w, s, number, piece, e));
+    TRY(take_next(w, s, e));
+    return write_stage(w, s, e);
+}
+
+/* Accepts a piece, which may be a duplicate. A load that began without a stage only stores it. */
 static int put_piece(struct sql *w, uint64_t number, const struct cursor *piece, struct error *e)
 {
     struct stage s;
     bool there;
-    int rc = read_stage(w, &s, &there, e);
+    int rv = read_stage(w, &s, &there, e);
 
-    if (rc == 0 && (!there || number > s.last + 1)) {
-        rc = keep_row(w, (int64_t)number, piece, e);
-    } else if (rc == 0 && number > s.last) {
-        rc = load_take(w, &s, number, piece, e);
-        rc = rc == 0 ? take_next(w, &s, e) : rc;
-        rc = rc == 0 ? write_stage(w, &s, e) : rc;
+    if (rv == 0 && (!there || number > s.last + 1)) {
+        rv = keep_row(w, (int64_t)number, piece, e);
+    } else if (rv == 0 && number > s.last) {
+        rv = take_in_order(w, &s, number, piece, e);
     }
     close_stage(&s);
-    return rc;
+    return rv;
 }
 
 /* Q_CONFLICT unless PIECES are all that came, without a gap. RET_STAGED: it began with a stage. */
@@ -696,17 +741,21 @@ static int check_pieces(struct sql *w, uint64_t pieces, bool *ret_staged, struct
     static const char last_sql[] = "SELECT ifnull(max(number), 0) FROM quorate_load";
     struct stage s;
     int64_t count = 0, last = 0;
-    int rc = read_stage(w, &s, ret_staged, e);
+    int rv = read_stage(w, &s, ret_staged, e);
 
-    rc = rc == 0 ? statement_ask(w->db, count_sql, "counting pieces", &count, e) : rc;
-    rc = rc == 0 ? statement_ask(w->db, last_sql, "counting pieces", &last, e) : rc;
+    if (rv == 0) {
+        rv = statement_ask(w->db, count_sql, "counting pieces", &count, e);
+    }
+    if (rv == 0) {
+        rv = statement_ask(w->db, last_sql, "counting pieces", &last, e);
+    }
     bool all = *ret_staged ? s.last == pieces && last <= (int64_t)pieces
                            : (uint64_t)count == pieces && (uint64_t)last == pieces;
-    if (rc == 0 && !all) {
-        rc = error_set(e, Q_CONFLICT, "pieces of the load are missing");
+    if (rv == 0 && !all) {
+        rv = error_set(e, Q_CONFLICT, "pieces of the load are missing");
     }
     close_stage(&s);
-    return rc;
+    return rv;
 }
 
 /* ---- the old content ---- */
@@ -714,10 +763,9 @@ static int check_pieces(struct sql *w, uint64_t pieces, bool *ret_staged, struct
 /* The digest does not see the rows that a DROP takes: it must look before a table of that name comes back. */
 static int drop_pieces(struct sql *w, struct error *e)
 {
-    return drop_twins(w, e) || statement_once(w->db, "DROP TABLE IF EXISTS quorate_load", e) ||
-                   digest_follow(w->digest, e)
-               ? (int)e->code
-               : 0;
+    TRY(drop_twins(w, e));
+    TRY(statement_once(w->db, "DROP TABLE IF EXISTS quorate_load", e));
+    return digest_follow(w->digest, e);
 }
 
 static int make_table(struct sql *w, uint64_t load, bool finished, struct error *e)
@@ -729,8 +777,9 @@ static int make_table(struct sql *w, uint64_t load, bool finished, struct error 
 
     put_le64(row, load);
     row[8] = finished;
-    return drop_pieces(w, e) || statement_once(w->db, make_sql, e) || keep_row(w, 0, &bytes, e) ? (int)e->code
-                                                                                                : 0;
+    TRY(drop_pieces(w, e));
+    TRY(statement_once(w->db, make_sql, e));
+    return keep_row(w, 0, &bytes, e);
 }
 
 static int load_drop(struct sql *w, const struct schema_object *o, struct error *e)
@@ -738,10 +787,10 @@ static int load_drop(struct sql *w, const struct schema_object *o, struct error 
     char *sql = o->kind == SCHEMA_SEQUENCE
                     ? sqlite3_mprintf("DELETE FROM sqlite_sequence")
                     : sqlite3_mprintf("DROP %s IF EXISTS main.\"%w\"", o->type, o->name);
-    int rc = sql != NULL ? statement_once(w->db, sql, e) : error_set(e, Q_NOMEM, "out of memory");
+    int rv = sql != NULL ? statement_once(w->db, sql, e) : error_set(e, Q_NOMEM, "out of memory");
 
     sqlite3_free(sql);
-    return rc;
+    return rv;
 }
 
 /* Triggers and views first, and virtual tables before their shadows. */
@@ -760,18 +809,18 @@ static unsigned turn_of(const struct schema_object *o)
 static int drop_all(struct sql *w, struct error *e)
 {
     struct schema_list old;
-    int rc = schema_list_read(w->db, &old, e);
+    int rv = schema_list_read(w->db, &old, e);
 
-    for (unsigned turn = 0; rc == 0 && turn < 3; turn++) { /* indexes go with their tables */
-        for (size_t i = 0; rc == 0 && i < old.count; i++) {
-            rc = turn_of(&old.object[i]) == turn ? load_drop(w, &old.object[i], e) : 0;
+    for (unsigned turn = 0; rv == 0 && turn < 3; turn++) { /* indexes go with their tables */
+        for (size_t i = 0; rv == 0 && i < old.count; i++) {
+            rv = turn_of(&old.object[i]) == turn ? load_drop(w, &old.object[i], e) : 0;
         }
     }
-    if (rc == 0) {
-        rc = digest_follow(w->digest, e);
+    if (rv == 0) {
+        rv = digest_follow(w->digest, e);
     }
     schema_list_close(&old);
-    return rc;
+    return rv;
 }
 
 /* ---- steps ---- */
@@ -779,38 +828,67 @@ static int drop_all(struct sql *w, struct error *e)
 static int check_foreign_keys(struct sql *w, struct error *e)
 {
     sqlite3_stmt *rows = NULL;
-    int rc = statement_new(w->db, "PRAGMA main.foreign_key_check", &rows, e);
+    int rv = statement_new(w->db, "PRAGMA main.foreign_key_check", &rows, e);
 
-    if (statement_next(rows, "checking foreign keys", &rc, e)) {
-        rc = error_set(e, Q_INVALID, "table %s breaks a foreign key", sqlite3_column_text(rows, 0));
+    if (statement_next(rows, "checking foreign keys", &rv, e)) {
+        rv = error_set(e, Q_INVALID, "table %s breaks a foreign key", sqlite3_column_text(rows, 0));
     }
     sqlite3_finalize(rows);
-    return rc;
+    return rv;
 }
 
-/* Foreign keys are looked at when all is there; shadow tables and the schema may be written. */
-static int load_finish(struct sql *w, bool adds, bool staged, bool foreign_keys, struct error *e)
+/* Runs the records that waited for the end, then the pieces. */
+static int run_kept_records(struct sql *w, bool adds, struct error *e)
 {
-    /* What waited for the end, then the pieces. */
     static const char sql[] = "SELECT data FROM quorate_load WHERE number NOT IN (-1, 0) AND number <= ?1"
                               " ORDER BY number > 0, abs(number)";
     struct stream s = stream_of(w, NULL);
+
+    s.adds = adds;
+    int rv = put_pieces(&s, sql, INT64_MAX, e);
+    if (rv == 0 && (!s.ended || s.bytes.len > 0)) {
+        rv = malformed(e);
+    }
+    close_stream(&s);
+    return rv;
+}
+
+/* Foreign keys are checked at the end, when all rows are there. */
+static int install_content(struct sql *w, bool adds, bool staged, bool foreign_keys, struct error *e)
+{
+    if (!adds) {
+        TRY(drop_all(w, e));
+    }
+    TRY(run_kept_records(w, adds, e));
+    TRY(digest_follow(w->digest, e));
+    if (staged) {
+        TRY(swap_twins(w, e));
+    }
+    if (!foreign_keys) {
+        return 0;
+    }
+    return adds ? foreign_keys_check(w->db, e) : check_foreign_keys(w, e);
+}
+
+/* Defensive mode is off meanwhile, so that shadow tables and the schema may be written. */
+static int load_finish(struct sql *w, bool adds, bool staged, bool foreign_keys, struct error *e)
+{
     int defensive = 0, off;
 
     sqlite3_db_config(w->db, SQLITE_DBCONFIG_DEFENSIVE, -1, &defensive);
     sqlite3_db_config(w->db, SQLITE_DBCONFIG_DEFENSIVE, 0, &off);
-    s.adds = adds;
-    int rc = adds ? 0 : drop_all(w, e);
-    rc = rc == 0 ? put_pieces(&s, sql, INT64_MAX, e) : rc;
-    rc = rc == 0 && (!s.ended || s.bytes.len > 0) ? malformed(e) : rc;
-    close_stream(&s);
-    rc = rc == 0 ? digest_follow(w->digest, e) : rc;
-    rc = rc == 0 && staged ? swap_twins(w, e) : rc;
-    if (rc == 0 && foreign_keys) {
-        rc = adds ? foreign_keys_check(w->db, e) : check_foreign_keys(w, e);
-    }
+    int rv = install_content(w, adds, staged, foreign_keys, e);
     sqlite3_db_config(w->db, SQLITE_DBCONFIG_DEFENSIVE, defensive, &off);
-    return rc;
+    return rv;
+}
+
+static int begin_load(struct sql *w, uint64_t load, struct error *e)
+{
+    TRY(make_table(w, load, false, e));
+    if (!command_version_has(w->command_version, ABILITY_STAGED_LOAD)) {
+        return 0;
+    }
+    return write_stage(w, &(struct stage){.need = RECORD_HEADER}, e);
 }
 
 static int run_step(struct sql *w, const struct load_command *command, bool foreign_keys, bool *ret_changed,
@@ -818,20 +896,16 @@ static int run_step(struct sql *w, const struct load_command *command, bool fore
 {
     struct buf held = {.max = SIZE_MAX};
     bool there, staged;
-    int rc = read_row(w, 0, &held, &there, e);
+    int rv = read_row(w, 0, &held, &there, e);
     bool mine = held.len == 9 && get_le64(held.data) == command->load, open = mine && held.data[8] != 1;
 
     buf_close(&held);
-    if (rc != 0 && rc != Q_SQL) { /* which says that there is no such table */
-        return rc;
+    if (rv != 0 && rv != Q_SQL) { /* Q_SQL means that there is no such table */
+        return rv;
     }
     *ret_changed = command->step == LOAD_BEGIN ? !mine : open;
     if (command->step == LOAD_BEGIN) {
-        return !mine && (make_table(w, command->load, false, e) ||
-                         (command_version_has(w->command_version, ABILITY_STAGED_LOAD) &&
-                          write_stage(w, &(struct stage){.need = RECORD_HEADER}, e)))
-                   ? (int)e->code
-                   : 0;
+        return mine ? 0 : begin_load(w, command->load, e);
     }
     if (command->step == LOAD_ABORT) {
         return open ? drop_pieces(w, e) : 0;
@@ -845,11 +919,9 @@ static int run_step(struct sql *w, const struct load_command *command, bool fore
     if (command->step == LOAD_PIECE) {
         return put_piece(w, command->number, &command->bytes, e);
     }
-    return check_pieces(w, command->number, &staged, e) ||
-                   load_finish(w, command->step == LOAD_ADD, staged, foreign_keys, e) ||
-                   make_table(w, command->load, true, e)
-               ? (int)e->code
-               : 0;
+    TRY(check_pieces(w, command->number, &staged, e));
+    TRY(load_finish(w, command->step == LOAD_ADD, staged, foreign_keys, e));
+    return make_table(w, command->load, true, e);
 }
 
 int load_run(struct sql *w, const struct load_command *command, bool *ret_changed, struct error *e)
@@ -858,7 +930,7 @@ int load_run(struct sql *w, const struct load_command *command, bool *ret_change
 
     sqlite3_db_config(w->db, SQLITE_DBCONFIG_ENABLE_FKEY, -1, &foreign_keys);
     sqlite3_db_config(w->db, SQLITE_DBCONFIG_ENABLE_FKEY, 0, &off);
-    int rc = run_step(w, command, foreign_keys != 0, ret_changed, e);
+    int rv = run_step(w, command, foreign_keys != 0, ret_changed, e);
     sqlite3_db_config(w->db, SQLITE_DBCONFIG_ENABLE_FKEY, foreign_keys, &off);
-    return rc;
+    return rv;
 }

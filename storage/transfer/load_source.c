@@ -21,14 +21,14 @@ struct load_source {
     struct authorizer authorizer; /* of DB, if it has the functions of a store */
     struct schema_list list;
     enum phase phase;
-    size_t at;          /* in the list */
-    bool in_rows, told; /* the rows of a table are being read; it has been named */
+    size_t at;                      /* in the list */
+    bool in_rows, has_table_record; /* the rows of a table are being read; its TABLE record is written */
     struct schema_rows rows;
     struct load_source_progress progress;
 };
 
-/* What SQLite says of a file that is none, or whose pages contradict each other, is not this node's fault. */
-static int blame(int code, struct error *e)
+/* Turns errors that an invalid or corrupt file causes into Q_INVALID: they are not this node's fault. */
+static int blame_file(int code, struct error *e)
 {
     struct error why = *e;
 
@@ -52,7 +52,8 @@ static int load_source_check(struct load_source *s, struct error *e)
  * and this SQLite may lack a function. */
 static int check_as_store(struct load_source *s, struct error *e)
 {
-    return determinism_attach_own(&s->authorizer, s->db, e) ? (int)e->code : load_source_check(s, e);
+    TRY(determinism_attach_own(&s->authorizer, s->db, e));
+    return load_source_check(s, e);
 }
 
 /* A program that has the file open may have all of its content in FILE-wal, which does not come with it. */
@@ -82,11 +83,11 @@ static int open_file(struct load_source *s, const char *path, const char *vfs, a
      * this connection has no function that reaches out of the database. */
     sqlite3_db_config(s->db, SQLITE_DBCONFIG_TRUSTED_SCHEMA, 1, NULL);
     sqlite3_db_config(s->db, SQLITE_DBCONFIG_DEFENSIVE, 1, NULL);
-    int rc = load_source_check(s, e);
-    rc = rc == Q_INVALID || rc == Q_SQL ? check_as_store(s, e) : rc;
-    rc = rc == 0 ? state_check_names(s->db, e) : rc;
-    rc = rc == 0 ? schema_list_read(s->db, &s->list, e) : rc;
-    return rc == 0 ? check_whole(s, e) : rc;
+    int rv = load_source_check(s, e);
+    TRY(rv == Q_INVALID || rv == Q_SQL ? check_as_store(s, e) : rv);
+    TRY(state_check_names(s->db, e));
+    TRY(schema_list_read(s->db, &s->list, e));
+    return check_whole(s, e);
 }
 
 int load_source_open(const char *path, const char *vfs, atomic_bool *gives_up,
@@ -97,10 +98,10 @@ int load_source_open(const char *path, const char *vfs, atomic_bool *gives_up,
     if (s == NULL) {
         return error_set(e, Q_NOMEM, "out of memory for a file");
     }
-    int rc = open_file(s, path, vfs, gives_up, e);
-    if (rc != 0) {
+    int rv = open_file(s, path, vfs, gives_up, e);
+    if (rv != 0) {
         load_source_close(s);
-        return blame(rc, e);
+        return blame_file(rv, e);
     }
     for (size_t i = 0; i < s->list.count; i++) {
         s->progress.tables_all += s->list.object[i].kind == SCHEMA_TABLE;
@@ -150,15 +151,24 @@ static int put_header(struct load_source *s, struct buf *out, struct error *e)
     return 0;
 }
 
+/* The number that stands for the name of the rowid in a TABLE record. */
+static uint8_t rowid_code(const char *rowid)
+{
+    if (rowid == NULL) {
+        return 0;
+    }
+    if (strcmp(rowid, "rowid") == 0) {
+        return 1;
+    }
+    return strcmp(rowid, "_rowid_") == 0 ? 2 : 3;
+}
+
 static void put_table(const char *name, const struct schema_rows *rows, struct buf *out)
 {
     size_t at = begin_record(out, LOAD_TABLE);
 
     buf_put_blob(out, name, strlen(name));
-    buf_put_u8(out, rows->rowid == NULL                   ? 0
-                    : strcmp(rows->rowid, "rowid") == 0   ? 1
-                    : strcmp(rows->rowid, "_rowid_") == 0 ? 2
-                                                          : 3);
+    buf_put_u8(out, rowid_code(rows->rowid));
     buf_put_u16(out, (uint16_t)rows->columns);
     for (int i = rows->rowid != NULL; i < sqlite3_column_count(rows->select); i++) {
         const char *column = sqlite3_column_name(rows->select, i);
@@ -225,13 +235,13 @@ static int walk_rows(struct load_source *s, struct buf *out, struct error *e)
     if (!s->in_rows) {
         TRY(schema_rows_open(s->db, o, &s->rows, e));
         s->in_rows = true;
-        s->told = false;
+        s->has_table_record = false;
     }
     int rc = sqlite3_step(s->rows.select);
-    if ((rc == SQLITE_ROW || rc == SQLITE_DONE) && !s->told) {
+    if ((rc == SQLITE_ROW || rc == SQLITE_DONE) && !s->has_table_record) {
         /* Without rows it is emptied all the same: a shadow table is not empty when it is made. */
         put_table(o->name, &s->rows, out);
-        s->told = true;
+        s->has_table_record = true;
     }
     if (rc == SQLITE_ROW) {
         return put_row(s, out, e);
@@ -273,23 +283,25 @@ static int next(struct load_source *s, struct buf *out, struct error *e)
     return 0;
 }
 
+static int read_records(struct load_source *s, size_t most, struct buf *out, bool *ret_end, struct error *e)
+{
+    while (out->len < most && s->phase != PHASE_END) {
+        TRY(next(s, out, e));
+        TRY(buf_check(out, "a piece of the load", e));
+    }
+    if (s->phase == PHASE_END) {
+        end_record(out, begin_record(out, LOAD_END));
+        TRY(buf_check(out, "a piece of the load", e));
+    }
+    *ret_end = s->phase == PHASE_END;
+    return 0;
+}
+
 int load_source_read(struct load_source *s, size_t most, struct buf *out, bool *ret_end, struct error *e)
 {
-    int rc = 0;
+    int rv = read_records(s, most, out, ret_end, e);
 
-    while (rc == 0 && out->len < most && s->phase != PHASE_END) {
-        rc = next(s, out, e);
-        rc = rc == 0 ? buf_check(out, "a piece of the load", e) : rc;
-    }
-    bool end = rc == 0 && s->phase == PHASE_END;
-    if (end) {
-        end_record(out, begin_record(out, LOAD_END));
-        rc = buf_check(out, "a piece of the load", e);
-    }
-    if (rc == 0) {
-        *ret_end = end;
-    }
-    return rc == 0 ? 0 : blame(rc, e);
+    return rv == 0 ? 0 : blame_file(rv, e);
 }
 
 void load_source_progress(const struct load_source *s, struct load_source_progress *ret_progress)

@@ -133,7 +133,8 @@ static size_t measure_piece(const struct script_reader *r)
     return n == 0 && r->ended ? left : n;
 }
 
-/* As much again as waits: so a long statement is not measured more often than its length doubles. */
+/* Reads as many bytes as are buffered, so that a long statement is measured only once per doubling of its
+ * length. */
 static int read_more(struct script_reader *r, struct error *e)
 {
     static const char mark[] = "\xef\xbb\xbf";
@@ -146,9 +147,8 @@ static int read_more(struct script_reader *r, struct error *e)
     r->at = 0;
     r->text.max = r->piece.max = SIZE_MAX;
     uint8_t *to = buf_reserve(&r->text, wanted);
-    if (buf_check(&r->text, "a statement", e) || r->read(r->ctx, r->offset, to, wanted, &n, e)) {
-        return (int)e->code;
-    }
+    TRY(buf_check(&r->text, "a statement", e));
+    TRY(r->read(r->ctx, r->offset, to, wanted, &n, e));
     if (r->offset == 0 && n >= strlen(mark) && memcmp(to, mark, strlen(mark)) == 0) {
         r->at = strlen(mark);
     }
@@ -177,9 +177,10 @@ int script_reader_next(struct script_reader *r, struct cursor *ret_piece, struct
     r->lines += token_line_ends((const char *)last.p, (const char *)last.end);
     buf_clear(&r->piece);
     while ((n = measure_piece(r)) == 0 && !r->ended) {
-        if (r->text.len - r->at > DETERMINISM_LENGTH_MAX ? too_long(r, e) : read_more(r, e)) {
-            return (int)e->code;
+        if (r->text.len - r->at > DETERMINISM_LENGTH_MAX) {
+            return too_long(r, e);
         }
+        TRY(read_more(r, e));
     }
     if (n > DETERMINISM_LENGTH_MAX) {
         return too_long(r, e);

@@ -76,17 +76,17 @@ static int check_name(struct making *m, const struct token_statement *s, struct 
         "SELECT type, name FROM sqlite_schema WHERE name NOT LIKE 'sqlite\\_%' ESCAPE '\\'"
         " ORDER BY rowid DESC LIMIT 1";
     sqlite3_stmt *row = NULL;
-    int rc = statement_new(m->db, sql, &row, e);
+    int rv = statement_new(m->db, sql, &row, e);
 
-    if (statement_next(row, "reading the schema", &rc, e) && sqlite3_column_text(row, 1) != NULL &&
+    if (statement_next(row, "reading the schema", &rv, e) && sqlite3_column_text(row, 1) != NULL &&
         is_taken(m, (const char *)sqlite3_column_text(row, 1))) {
         m->is_dump = !token_is(&s->word[2], "if") && !token_is(&s->word[3], "if");
-        rc = m->is_dump ? error_set(e, Q_SQL, "%s %s already exists", sqlite3_column_text(row, 0),
+        rv = m->is_dump ? error_set(e, Q_SQL, "%s %s already exists", sqlite3_column_text(row, 0),
                                     sqlite3_column_text(row, 1))
                         : 0;
     }
     sqlite3_finalize(row);
-    return rc;
+    return rv;
 }
 
 /* After SQLite returned RC. What is missing here, or is refused, is for the cluster to judge. */
@@ -111,12 +111,15 @@ static int run_statement(struct making *m, const struct token_statement *s, stru
     authorizer_trust(&m->authorizer, token_is(&s->word[0], "pragma"));
     int rc = sqlite3_prepare_v2(m->db, s->from, (int)(s->to - s->from), &statement, NULL);
     m->is_dump = sqlite3_bind_parameter_count(statement) == 0;
-    rc = rc == SQLITE_OK && statement != NULL && m->is_dump ? statement_run(statement) : rc;
-    rc = rc == SQLITE_OK ? 0 : script_file_failed(m, rc, e);
+    if (rc == SQLITE_OK && statement != NULL && m->is_dump) {
+        rc = statement_run(statement);
+    }
+    int rv = rc == SQLITE_OK ? 0 : script_file_failed(m, rc, e);
     sqlite3_finalize(statement);
     authorizer_trust(&m->authorizer, true);
     m->has_trigger = m->has_trigger || token_is(&s->word[1], "trigger");
-    return rc == 0 && m->is_dump && token_is(&s->word[0], "create") ? check_name(m, s, e) : rc;
+    TRY(rv);
+    return m->is_dump && token_is(&s->word[0], "create") ? check_name(m, s, e) : 0;
 }
 
 /* LINES: before it. */
@@ -124,32 +127,35 @@ static int run_piece(struct making *m, struct cursor piece, uint64_t lines, stru
 {
     const char *begin = (const char *)piece.p, *at = begin;
     struct token_statement s;
-    int rc = 0;
+    int rv = 0;
 
     m->is_dump = command_check_text(&piece, NULL) == 0;
-    while (rc == 0 && m->is_dump && token_next_statement(&at, (const char *)piece.end, &s)) {
+    while (rv == 0 && m->is_dump && token_next_statement(&at, (const char *)piece.end, &s)) {
         if (!is_left_out(&s)) {
             m->is_dump = is_of_dump(m, &s);
-            rc = m->is_dump ? run_statement(m, &s, e) : 0;
+            rv = m->is_dump ? run_statement(m, &s, e) : 0;
         }
     }
-    if (rc == Q_SQL) {
+    if (rv == Q_SQL) {
         struct error why = *e;
         error_set(e, Q_SQL, "%s (line %" PRIu64 ")", why.text, 1 + lines + token_line_ends(begin, s.from));
     }
-    return rc;
+    return rv;
 }
 
 static int run_all(struct making *m, struct script_reader *script, struct error *e)
 {
     struct cursor piece = {.p = NULL};
-    int rc = statement_once(m->db, "PRAGMA journal_mode = MEMORY; PRAGMA synchronous = OFF; BEGIN", e);
 
-    while (rc == 0 && m->is_dump && (rc = script_reader_next(script, &piece, e)) == 0 &&
-           cursor_left(&piece) > 0) {
-        rc = run_piece(m, piece, script->lines, e);
+    TRY(statement_once(m->db, "PRAGMA journal_mode = MEMORY; PRAGMA synchronous = OFF; BEGIN", e));
+    while (m->is_dump) {
+        TRY(script_reader_next(script, &piece, e));
+        if (cursor_left(&piece) == 0) {
+            return statement_once(m->db, "COMMIT", e);
+        }
+        TRY(run_piece(m, piece, script->lines, e));
     }
-    return rc == 0 && m->is_dump ? statement_once(m->db, "COMMIT", e) : rc;
+    return 0;
 }
 
 int script_file_make(struct script_reader *script, const char *path, const char *vfs, const struct buf *taken,
@@ -157,18 +163,21 @@ int script_file_make(struct script_reader *script, const char *path, const char 
 {
     struct making m = {.taken = taken, .is_dump = true};
     struct vfs_layer *temps = NULL;
-    int rc = temp_vfs_new(vfs, path, &temps, e);
+    int rv = temp_vfs_new(vfs, path, &temps, e);
 
-    rc = rc == 0 ? connection_open_file(path, temps->name, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE,
-                                        "a file for the script", &m.db, e)
-                 : rc;
-    rc = rc == 0 ? determinism_attach_own(&m.authorizer, m.db, e) : rc;
-    if (rc == 0) {
+    if (rv == 0) {
+        rv = connection_open_file(path, temps->name, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE,
+                                  "a file for the script", &m.db, e);
+    }
+    if (rv == 0) {
+        rv = determinism_attach_own(&m.authorizer, m.db, e);
+    }
+    if (rv == 0) {
         connection_may_give_up(m.db, gives_up);
-        rc = run_all(&m, script, e);
+        rv = run_all(&m, script, e);
     }
     sqlite3_close(m.db);
     vfs_layer_free(temps);
     *ret_is_dump = m.is_dump;
-    return rc;
+    return rv;
 }

@@ -37,17 +37,18 @@ static int malformed(struct error *e)
 /* Reads parts until N bytes are there. */
 static int need(struct source *r, size_t n, struct error *e)
 {
-    int rc = 0;
-
     if (r->at > 0 && r->bytes.len - r->at < n) {
         r->bytes.len -= r->at;
         memmove(r->bytes.data, r->bytes.data + r->at, r->bytes.len);
         r->at = 0;
     }
-    while (rc == 0 && r->bytes.len - r->at < n) {
-        rc = r->parts < r->step->number ? parts_read(r->db, r->step, ++r->parts, &r->bytes, e) : malformed(e);
+    while (r->bytes.len - r->at < n) {
+        if (r->parts >= r->step->number) {
+            return malformed(e);
+        }
+        TRY(parts_read(r->db, r->step, ++r->parts, &r->bytes, e));
     }
-    return rc;
+    return 0;
 }
 
 static int next_blob(void *ctx, struct cursor *ret_blob, struct error *e)
@@ -57,9 +58,10 @@ static int next_blob(void *ctx, struct cursor *ret_blob, struct error *e)
     TRY(need(r, LENGTH_BYTES, e));
     size_t n = get_le32(r->bytes.data + r->at);
     r->at += LENGTH_BYTES;
-    if (n > DETERMINISM_LENGTH_MAX ? malformed(e) : need(r, n, e)) {
-        return (int)e->code;
+    if (n > DETERMINISM_LENGTH_MAX) {
+        return malformed(e);
     }
+    TRY(need(r, n, e));
     *ret_blob = cursor_of(r->bytes.data + r->at, n);
     r->at += n;
     return 0;
@@ -86,16 +88,18 @@ int script_parts_run(struct sql *w, const struct load_command *step, bool *ret_i
     const struct sql_script script = {.next = next_blob, .ctx = &r};
     struct buf kept = {.max = SIZE_MAX};
     struct command command;
-    int rc = command_version_has(w->command_version, ABILITY_SCRIPT_IN_PARTS) && step->number > 0
+    int rv = command_version_has(w->command_version, ABILITY_SCRIPT_IN_PARTS) && step->number > 0
                  ? need(&r, 1, e)
                  : 0;
 
-    *ret_is_script = rc == 0 && r.bytes.len > 0 && r.bytes.data[r.at++] == MARK;
+    *ret_is_script = rv == 0 && r.bytes.len > 0 && r.bytes.data[r.at++] == MARK;
     if (*ret_is_script) {
-        rc = read_command(&r, &kept, &command, e);
-        rc = rc == 0 ? sql_run_script(w, &command, &script, result, e) : rc;
+        rv = read_command(&r, &kept, &command, e);
+        if (rv == 0) {
+            rv = sql_run_script(w, &command, &script, result, e);
+        }
     }
     buf_close(&kept);
     buf_close(&r.bytes);
-    return rc;
+    return rv;
 }

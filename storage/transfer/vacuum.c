@@ -33,20 +33,21 @@ static const char move_sql[] =
 static int schema_order_read(sqlite3 *db, struct schema_order *order, struct error *e)
 {
     sqlite3_stmt *rows = NULL;
-    int rc = statement_ask(db, version_sql, NULL, &order->version, e);
 
-    rc = rc == 0 ? statement_new(db, "SELECT type, name, rowid FROM main.sqlite_schema", &rows, e) : rc;
-    while (statement_next(rows, "reading the schema", &rc, e)) {
+    TRY(statement_ask(db, version_sql, NULL, &order->version, e));
+    int rv = statement_new(db, "SELECT type, name, rowid FROM main.sqlite_schema", &rows, e);
+    while (statement_next(rows, "reading the schema", &rv, e)) {
         char *sql =
             sqlite3_mprintf("INSERT INTO temp.places VALUES (%Q, %Q, %lld);", sqlite3_column_text(rows, 0),
                             sqlite3_column_text(rows, 1), sqlite3_column_int64(rows, 2));
         buf_put_text(&order->places, sql != NULL ? sql : "");
-        rc = sql != NULL ? 0 : error_set(e, Q_NOMEM, "out of memory for the schema");
+        rv = sql != NULL ? 0 : error_set(e, Q_NOMEM, "out of memory for the schema");
         sqlite3_free(sql);
     }
     sqlite3_finalize(rows);
+    TRY(rv);
     buf_put_u8(&order->places, 0);
-    return rc == 0 ? buf_check(&order->places, "the schema", e) : rc;
+    return buf_check(&order->places, "the schema", e);
 }
 
 /* VACUUM leaves out sqlite_sequence when no table uses it any more. SQLite creates it with the first that
@@ -57,13 +58,15 @@ static int restore_sequence(sqlite3 *made, struct error *e)
         "SELECT count(*) FROM temp.places WHERE name = 'sqlite_sequence' AND NOT EXISTS "
         "(SELECT 1 FROM main.sqlite_schema WHERE name = 'sqlite_sequence')";
     int64_t count = 0;
-    int rc = statement_ask(made, lacks_sql, NULL, &count, e);
 
-    return rc != 0 || count == 0 ? rc
-                                 : statement_once(made,
-                                                  "CREATE TABLE main.quorate_made (id INTEGER PRIMARY KEY "
-                                                  "AUTOINCREMENT); DROP TABLE main.quorate_made",
-                                                  e);
+    TRY(statement_ask(made, lacks_sql, NULL, &count, e));
+    if (count == 0) {
+        return 0;
+    }
+    return statement_once(made,
+                          "CREATE TABLE main.quorate_made (id INTEGER PRIMARY KEY "
+                          "AUTOINCREMENT); DROP TABLE main.quorate_made",
+                          e);
 }
 
 /* MADE is open on the file that VACUUM INTO made, which no other connection uses yet. Errors: Q_BUSY the
@@ -79,29 +82,31 @@ static int schema_order_restore(sqlite3 *made, const struct schema_order *order,
     if (version != order->version + 1) { /* which VACUUM adds */
         return error_set(e, Q_BUSY, "the schema changed when the copy began: try again");
     }
-    return statement_once(made, make_sql, e) || statement_once(made, (const char *)order->places.data, e) ||
-                   restore_sequence(made, e) || statement_once(made, move_sql, e)
-               ? (int)e->code
-               : 0;
+    TRY(statement_once(made, make_sql, e));
+    TRY(statement_once(made, (const char *)order->places.data, e));
+    TRY(restore_sequence(made, e));
+    return statement_once(made, move_sql, e);
 }
 
-/* ---- */
+/* ---- the new file ---- */
 
-/* What is left without the pages that nothing uses has to fit. */
+/* Returns Q_NO_SPACE if the pages in use need more than ROOM bytes. */
 static int check_room(sqlite3 *db, uint64_t room, struct error *e)
 {
     static const char sql[] =
         "SELECT page_count - freelist_count FROM pragma_page_count, pragma_freelist_count";
     int64_t pages = 0;
-    int rc = statement_ask(db, sql, NULL, &pages, e);
+
+    TRY(statement_ask(db, sql, NULL, &pages, e));
     uint64_t bytes = (uint64_t)pages * PAGE_BYTES;
-    return rc != 0 || bytes <= room
-               ? rc
-               : error_set(e, Q_NO_SPACE, "%" PRIu64 " bytes are needed, and %" PRIu64 " of them are missing",
-                           bytes, bytes - room);
+    if (bytes > room) {
+        return error_set(e, Q_NO_SPACE, "%" PRIu64 " bytes are needed, and %" PRIu64 " of them are missing",
+                         bytes, bytes - room);
+    }
+    return 0;
 }
 
-/* What the system said of the new file, which no layer watches (vfs_layer.h), counts more than SQLite's. */
+/* Prefers errno to SQLite's code, because no VFS layer (vfs_layer.h) records failures of the new file. */
 static int explain(sqlite3 *db, int rc, const char *path, struct error *e)
 {
     int failure = (rc & 0xff) == SQLITE_IOERR ? sqlite3_system_errno(db) : 0;
@@ -120,10 +125,12 @@ static int write_file(sqlite3 *db, const char *path, struct error *e)
     TRY(statement_once(db, PAGE_NO_HOLES_SQL, e));
     TRY(statement_new(db, "VACUUM INTO ?1", &vacuum, e));
     int rc = sqlite3_bind_text(vacuum, 1, path, -1, SQLITE_STATIC);
-    rc = rc == SQLITE_OK ? statement_run(vacuum) : rc;
-    rc = rc == SQLITE_OK ? 0 : explain(db, rc, path, e);
+    if (rc == SQLITE_OK) {
+        rc = statement_run(vacuum);
+    }
+    int rv = rc == SQLITE_OK ? 0 : explain(db, rc, path, e);
     sqlite3_finalize(vacuum);
-    return rc;
+    return rv;
 }
 
 /* SQLite runs no other statement during VACUUM, so the applied index is read from the new file. */
@@ -134,12 +141,24 @@ static int vacuum_settle(const struct connection_place *made, const struct schem
     sqlite3 *db;
 
     TRY(connection_open(made, CONNECTION_CHECKPOINT, &db, e));
-    int rc = statement_once(db, PAGE_NO_HOLES_SQL, e);
-    rc = rc == 0 ? schema_order_restore(db, order, e) : rc;
-    rc = rc == 0 ? statement_ask(db, STATE_INDEX_SQL, "reading the applied index", &index, e) : rc;
+    int rv = statement_once(db, PAGE_NO_HOLES_SQL, e);
+    if (rv == 0) {
+        rv = schema_order_restore(db, order, e);
+    }
+    if (rv == 0) {
+        rv = statement_ask(db, STATE_INDEX_SQL, "reading the applied index", &index, e);
+    }
     *ret_index = (uint64_t)index;
     sqlite3_close(db);
-    return rc;
+    return rv;
+}
+
+static int copy_database(sqlite3 *db, const char *path, uint64_t room, struct schema_order *order,
+                         struct error *e)
+{
+    TRY(check_room(db, room, e));
+    TRY(schema_order_read(db, order, e));
+    return write_file(db, path, e);
 }
 
 int vacuum_into(const struct connection_place *place, const char *path, uint64_t room,
@@ -151,15 +170,15 @@ int vacuum_into(const struct connection_place *place, const char *path, uint64_t
     sqlite3 *db;
 
     TRY(connection_open(place, CONNECTION_CHECKPOINT, &db, e));
-    int rc = determinism_attach_own(&authorizer, db, e);
-    if (rc == 0) {
+    int rv = determinism_attach_own(&authorizer, db, e);
+    if (rv == 0) {
         connection_watch(db, stops, ctx);
-        rc = check_room(db, room, e);
-        rc = rc == 0 ? schema_order_read(db, &order, e) : rc;
-        rc = rc == 0 ? write_file(db, path, e) : rc;
+        rv = copy_database(db, path, room, &order, e);
     }
     sqlite3_close(db);
-    rc = rc == 0 ? vacuum_settle(&made, &order, ret_index, e) : rc;
+    if (rv == 0) {
+        rv = vacuum_settle(&made, &order, ret_index, e);
+    }
     buf_close(&order.places);
-    return rc;
+    return rv;
 }
