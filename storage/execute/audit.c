@@ -23,14 +23,14 @@ void audit_close(struct audit *a)
 int audit_refresh(struct audit *a, struct error *e)
 {
     uint64_t version = digest_table_version(a->w->digest, "quorate_audit_settings");
-    int rc = 0;
 
-    if (version != a->version) {
-        a->keep_ms = 0;
-        rc = version != 0 ? statement_ask(a->w->db, keep_sql, NULL, &a->keep_ms, e) : 0;
-        a->version = rc == 0 ? version : 0;
+    if (version == a->version) {
+        return 0;
     }
-    return rc;
+    a->keep_ms = 0;
+    int rv = version != 0 ? statement_ask(a->w->db, keep_sql, NULL, &a->keep_ms, e) : 0;
+    a->version = rv == 0 ? version : 0;
+    return rv;
 }
 
 bool audit_is_on(const struct audit *a)
@@ -38,7 +38,7 @@ bool audit_is_on(const struct audit *a)
     return a->keep_ms > 0;
 }
 
-/* ---- what was asked ---- */
+/* ---- requests ---- */
 
 static void put_key(struct buf *out, const char *verb, const struct kv_command *kv)
 {
@@ -46,23 +46,30 @@ static void put_key(struct buf *out, const char *verb, const struct kv_command *
     buf_put_bytes(out, kv->key.p, cursor_left(&kv->key));
 }
 
+static const char *describe_change(const struct member_change *change)
+{
+    if (change->kind == MEMBER_MOVE) {
+        return "moves to ";
+    }
+    if (change->state == MEMBER_LEAVING) {
+        return "leaves";
+    }
+    return change->state == MEMBER_REMOVED ? "is removed" : "belongs to the cluster at ";
+}
+
 static void put_members(struct buf *out, const struct command *command)
 {
     for (unsigned i = 0; i < command->changes; i++) {
         const struct member_change *change = &command->change[i];
 
-        buf_printf(out, "%smember %" PRIu64 ": %s", i > 0 ? "; " : "", change->id,
-                   change->kind == MEMBER_MOVE       ? "moves to "
-                   : change->state == MEMBER_LEAVING ? "leaves"
-                   : change->state == MEMBER_REMOVED ? "is removed"
-                                                     : "belongs to the cluster at ");
+        buf_printf(out, "%smember %" PRIu64 ": %s", i > 0 ? "; " : "", change->id, describe_change(change));
         if (change->state != MEMBER_LEAVING && change->state != MEMBER_REMOVED) {
             buf_put_bytes(out, change->address.p, cursor_left(&change->address));
         }
     }
 }
 
-/* Nothing, if the command only reads, or is a step of one that has a row of its own. */
+/* Describes the command. Appends nothing for a read, or for a step of a request that gets its own row. */
 static void put_what(struct buf *out, const struct command *command)
 {
     struct cursor next = command->statement;
@@ -160,7 +167,7 @@ static void hide_quoted(struct buf *result)
 
 /* ---- acts of the leader ---- */
 
-/* Nothing, unless the command ends the run of a rule, and its ANSWER has the two texts. */
+/* Appends nothing, unless the command ends the run of a retention rule and its ANSWER has the two texts. */
 static void put_run(const struct audit *a, const struct command *command, struct cursor answer,
                     struct buf *what, struct buf *result)
 {
@@ -189,7 +196,8 @@ static void put_run(const struct audit *a, const struct command *command, struct
 
 /* ---- rows ---- */
 
-/* At most MAX bytes of B, which end with a whole character. What is no UTF-8 has other bytes for it. */
+/* Returns at most MAX bytes of B, cut at a character boundary. In invalid UTF-8, each non-ASCII byte becomes
+ * a question mark. */
 static struct cursor text_of(struct buf *b, size_t max)
 {
     size_t n = b->len < max ? b->len : max;
@@ -202,7 +210,7 @@ static struct cursor text_of(struct buf *b, size_t max)
             b->data[i] = b->data[i] < 0x80 ? b->data[i] : '?';
         }
     }
-    return n > 0 ? cursor_of(b->data, n) : cursor_of("", 0); /* SQLite takes no address for NULL */
+    return n > 0 ? cursor_of(b->data, n) : cursor_of("", 0); /* SQLite would bind a null pointer as NULL */
 }
 
 static int write_row(struct audit *a, const struct cursor *sender, struct buf *what, struct buf *result,
@@ -215,8 +223,8 @@ static int write_row(struct audit *a, const struct cursor *sender, struct buf *w
     blank = blank != NULL ? memrchr(client.p, ' ', (size_t)(blank - client.p)) : NULL;
     request.p = blank != NULL ? blank + 1 : client.end;
     client.end = blank != NULL ? blank : client.end;
-    if (a->write == NULL && statement_new(a->w->db, write_sql, &a->write, e)) {
-        return (int)e->code;
+    if (a->write == NULL) {
+        TRY(statement_new(a->w->db, write_sql, &a->write, e));
     }
     return statement_write(a->write, "writing the audit", e, "iitttt", (int64_t)a->w->time_ms,
                            (int64_t)a->w->index, &client, &request, &statement, &answer);
@@ -226,7 +234,6 @@ int audit_write(struct audit *a, const void *bytes, size_t n, const struct curso
 {
     struct command command;
     struct buf what = {.max = SIZE_MAX}, result = {.max = SIZE_MAX};
-    int rc = 0;
 
     if (command_decode(bytes, n, &command, NULL) != 0) {
         return 0;
@@ -238,12 +245,14 @@ int audit_write(struct audit *a, const void *bytes, size_t n, const struct curso
         put_result(&result, *answer);
         hide_quoted(&result);
     }
-    if (buf_check(&what, "the audit", e) != 0 || buf_check(&result, "the audit", e) != 0) {
-        rc = (int)e->code;
-    } else if (what.len > 0) {
-        rc = write_row(a, &command.sender, &what, &result, e);
+    int rv = buf_check(&what, "the audit", e);
+    if (rv == 0) {
+        rv = buf_check(&result, "the audit", e);
+    }
+    if (rv == 0 && what.len > 0) {
+        rv = write_row(a, &command.sender, &what, &result, e);
     }
     buf_close(&what);
     buf_close(&result);
-    return rc;
+    return rv;
 }

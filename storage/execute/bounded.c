@@ -40,7 +40,7 @@ static const char *const once[] = {
     "DeferredSeek", "FinishSeek", "NullRow", "Rewind", "Next", "Insert", "Delete", "IdxInsert", "IdxDelete",
     "ResetCount", "FkCheck", "FkCounter", "FkIfZero"};
 
-/* What they give is no longer than what they are given, and as quickly. */
+/* Functions whose result is no longer than their arguments, and takes no longer than copying them. */
 static const char *const plain[] = {
     /* of time */
     "date", "time", "datetime", "julianday", "strftime", "unixepoch", "current_timestamp", "current_date",
@@ -57,7 +57,7 @@ static const char *const plain[] = {
     /* of the connection */
     "changes", "last_insert_rowid", "total_changes"};
 
-/* Longer, but not by much. */
+/* Functions whose result is longer than their arguments, but not by much. */
 static const char *const growing[] = {
     "json_set",   "json_insert", "json_replace", "json_remove", "json_patch",
     "json_array", "json_object", "hex",          "quote",
@@ -323,12 +323,14 @@ bool bounded_not_by_time(sqlite3_stmt *statement)
     return rc != SQLITE_DONE;
 }
 
-/* WHERE 0 is compiled to nothing at all, and must not speak for WHERE 1. */
+/* True if T is a literal that the shape leaves out. A zero stays: WHERE 0 compiles to no code at all, so its
+ * verdict must not apply to WHERE 1. */
 static bool is_value(const struct token *t)
 {
-    return t->kind == TOKEN_QUOTED
-               ? *t->p == '\''
-               : t->kind == TOKEN_WORD && *t->p >= '0' && *t->p <= '9' && strspn(t->p, "0xXeE_") < t->n;
+    if (t->kind == TOKEN_QUOTED) {
+        return *t->p == '\'';
+    }
+    return t->kind == TOKEN_WORD && *t->p >= '0' && *t->p <= '9' && strspn(t->p, "0xXeE_") < t->n;
 }
 
 static uint64_t shape_of(struct cursor string, uint64_t seed)

@@ -83,21 +83,21 @@ static int read_spelling(struct changes *c, struct changes_table *t, struct erro
 {
     static const char sql[] =
         "SELECT name FROM main.sqlite_schema WHERE type = 'table' AND name = ? COLLATE NOCASE";
-    int code = sqlite3_table_column_metadata(c->db, "main", t->name, NULL, NULL, NULL, NULL, NULL, NULL);
+    int rc = sqlite3_table_column_metadata(c->db, "main", t->name, NULL, NULL, NULL, NULL, NULL, NULL);
     sqlite3_stmt *row = NULL;
 
-    if (code != SQLITE_OK) { /* a table that was dropped costs no search */
-        return code == SQLITE_ERROR ? 0 : sql_error(c->db, code, "looking for a followed table", e);
+    if (rc != SQLITE_OK) { /* a table that was dropped costs no search */
+        return rc == SQLITE_ERROR ? 0 : sql_error(c->db, rc, "looking for a followed table", e);
     }
-    int rc = statement_with(c->db, sql, &row, e, "s", t->name);
-    if (statement_next(row, "reading the schema", &rc, e)) {
+    int rv = statement_with(c->db, sql, &row, e, "s", t->name);
+    if (statement_next(row, "reading the schema", &rv, e)) {
         const char *name = (const char *)sqlite3_column_text(row, 0);
 
         t->spelled = name != NULL ? strdup(name) : NULL;
-        rc = t->spelled != NULL ? 0 : out_of_memory(e);
+        rv = t->spelled != NULL ? 0 : out_of_memory(e);
     }
     sqlite3_finalize(row);
-    return rc;
+    return rv;
 }
 
 /* Finds the table of T as the schema is now. ret_made: digest_table_made(). */
@@ -113,9 +113,9 @@ static int look_up(struct changes *c, struct changes_table *t, uint64_t *ret_mad
     if (*ret_made != 0 || !c->checks || strncmp(t->name, OF_NAMESPACE, strlen(OF_NAMESPACE)) == 0) {
         return 0;
     }
-    int rc = read_spelling(c, t, e);
+    int rv = read_spelling(c, t, e);
     *ret_made = digest_table_made(c->digest, name_in_schema(t));
-    return rc;
+    return rv;
 }
 
 /* TO gets two digits for each byte, as from SQL's hex(), and a NUL. */
@@ -159,7 +159,7 @@ static int read_tables(struct changes *c, bool new_ones, struct error *e)
 {
     uint64_t version = digest_table_version(c->digest, FOLLOWED);
     sqlite3_stmt *rows;
-    int rc = 0;
+    int rv = 0;
 
     for (unsigned i = 0; i < c->tables; i++) {
         c->table[i].followed = false;
@@ -169,13 +169,13 @@ static int read_tables(struct changes *c, bool new_ones, struct error *e)
         return 0;
     }
     TRY(statement_new(c->db, "SELECT name FROM main." FOLLOWED " ORDER BY name", &rows, e));
-    while (statement_next(rows, "reading " FOLLOWED, &rc, e)) {
+    while (statement_next(rows, "reading " FOLLOWED, &rv, e)) {
         const char *name = (const char *)sqlite3_column_text(rows, 0);
         struct changes_table *t = name != NULL ? changes_find(c, name) : NULL;
 
         if (t == NULL) {
-            rc = name != NULL ? changes_add(c, name, &t, e) : out_of_memory(e);
-            if (rc != 0) {
+            rv = name != NULL ? changes_add(c, name, &t, e) : out_of_memory(e);
+            if (rv != 0) {
                 break;
             }
             /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): changes_add() has set T */
@@ -185,7 +185,7 @@ static int read_tables(struct changes *c, bool new_ones, struct error *e)
         t->followed = true;
     }
     sqlite3_finalize(rows);
-    return rc;
+    return rv;
 }
 
 static void drop_tables(struct changes *c)
@@ -209,15 +209,15 @@ static int refresh_tables(struct changes *c, struct error *e)
         return 0;
     }
     drop_tables(c);
-    int rc = read_tables(c, false, e);
-    if (rc != 0) {
+    int rv = read_tables(c, false, e);
+    if (rv != 0) {
         drop_tables(c);
     }
-    return rc;
+    return rv;
 }
 
-/* Followed names that belong to something without rowids: an error, or with ENDS they are followed no more.
- */
+/* Finds followed names that refer to a view or a table without rowids. With ENDS they are no longer followed;
+ * otherwise they are an error. */
 static int check_tables(struct changes *c, bool ends, struct error *e)
 {
     static const char sql[] = "SELECT s.name, quote(f.name), CASE WHEN s.type = 'view' THEN 'a view'"
@@ -226,21 +226,21 @@ static int check_tables(struct changes *c, bool ends, struct error *e)
                               " WHERE s.type IN ('table', 'view') ORDER BY s.name";
     struct buf deletes = {.max = SIZE_MAX};
     sqlite3_stmt *rows = NULL;
-    int rc = statement_new(c->db, sql, &rows, e);
+    int rv = statement_new(c->db, sql, &rows, e);
 
-    while (statement_next(rows, "reading the schema", &rc, e)) {
+    while (statement_next(rows, "reading the schema", &rv, e)) {
         const char *name = (const char *)sqlite3_column_text(rows, 0);
         const char *quoted = (const char *)sqlite3_column_text(rows, 1);
         const char *kind = (const char *)sqlite3_column_text(rows, 2);
 
         if (name == NULL || quoted == NULL || kind == NULL) {
-            rc = out_of_memory(e);
+            rv = out_of_memory(e);
         } else if (digest_table_rowid(c->digest, name) != NULL) {
             continue;
         } else if (ends) {
             buf_printf(&deletes, "DELETE FROM main." FOLLOWED " WHERE name = %s;", quoted);
         } else {
-            rc = error_set(
+            rv = error_set(
                 e, Q_SQL,
                 "the changes of %.100s are followed, so it cannot be %s: call changes.disable first", name,
                 kind);
@@ -248,10 +248,14 @@ static int check_tables(struct changes *c, bool ends, struct error *e)
     }
     sqlite3_finalize(rows);
     buf_put_u8(&deletes, 0);
-    rc = rc == 0 ? buf_check(&deletes, "the names of tables", e) : rc;
-    rc = rc == 0 ? statement_once(c->db, (const char *)deletes.data, e) : rc;
+    if (rv == 0) {
+        rv = buf_check(&deletes, "the names of tables", e);
+    }
+    if (rv == 0) {
+        rv = statement_once(c->db, (const char *)deletes.data, e);
+    }
     buf_close(&deletes);
-    return rc;
+    return rv;
 }
 
 /* ---- rows as JSON ---- */
@@ -265,19 +269,16 @@ static int compile_row(struct changes *c, struct changes_table *t, struct error 
     }
     close_row(t);
     const char *rowid = digest_table_rowid(c->digest, name_in_schema(t));
-    char *sql = rowid != NULL
-                    ? sqlite3_mprintf("SELECT %s, * FROM main.\"%w\" WHERE %s = ?", rowid, t->name, rowid)
-                    : NULL;
+    if (rowid == NULL) {
+        return error_set(e, Q_SQL, "the table %s has no rowids: it cannot be followed", t->name);
+    }
+    char *sql = sqlite3_mprintf("SELECT %s, * FROM main.\"%w\" WHERE %s = ?", rowid, t->name, rowid);
     if (sql == NULL) {
-        return rowid == NULL
-                   ? error_set(e, Q_SQL, "the table %s has no rowids: it cannot be followed", t->name)
-                   : out_of_memory(e);
+        return out_of_memory(e);
     }
-    int rc = statement_new(c->db, sql, &t->row, e);
+    int rv = statement_new(c->db, sql, &t->row, e);
     sqlite3_free(sql);
-    if (rc != 0) {
-        return rc;
-    }
+    TRY(rv);
     int columns = sqlite3_column_count(t->row);
     t->is_key = calloc((size_t)columns, sizeof *t->is_key);
     if (t->is_key == NULL) {
@@ -343,15 +344,14 @@ static int read_row(struct changes *c, struct changes_table *t, int64_t rowid, s
                     struct buf *row, bool *ret_found, struct error *e)
 {
     TRY(compile_row(c, t, e));
-    int rc = 0;
+    int rv = 0;
     sqlite3_bind_int64(t->row, 1, rowid);
-    *ret_found = statement_next(t->row, "reading a row that changed", &rc, e);
-    if (*ret_found) {
-        rc = put_object(c, t, true, key) && (row == NULL || put_object(c, t, false, row)) ? 0
-                                                                                          : out_of_memory(e);
+    *ret_found = statement_next(t->row, "reading a row that changed", &rv, e);
+    if (*ret_found && (!put_object(c, t, true, key) || (row != NULL && !put_object(c, t, false, row)))) {
+        rv = out_of_memory(e);
     }
     statement_end(t->row);
-    return rc;
+    return rv;
 }
 
 /* ---- what changes ---- */
@@ -364,17 +364,17 @@ static int note(struct changes *c, struct changes_table *t, int64_t rowid, bool 
     if (!array_grow(&c->note, c->count, &c->cap, sizeof *c->note)) {
         return out_of_memory(e);
     }
-    int rc = was_there ? read_row(c, t, rowid, &c->keys, NULL, &found, e) : 0;
-    rc = rc == 0 ? buf_check(&c->keys, "the keys of rows that change", e) : rc;
-    if (rc == Q_SQL || rc == Q_TOO_BIG) { /* the columns are changing under the statement; too many to keep */
+    int rv = was_there ? read_row(c, t, rowid, &c->keys, NULL, &found, e) : 0;
+    if (rv == 0) {
+        rv = buf_check(&c->keys, "the keys of rows that change", e);
+    }
+    if (rv == Q_SQL || rv == Q_TOO_BIG) { /* the columns are changing under the statement; too many to keep */
         c->keys.len = at;
         c->keys.failed = Q_OK;
         t->reset = true;
         return 0;
     }
-    if (rc != 0) {
-        return rc;
-    }
+    TRY(rv);
     c->note[c->count++] = (struct changes_note){
         .table = (unsigned)(t - c->table), .rowid = rowid, .key = at, .key_len = c->keys.len - at};
     return 0;
@@ -400,7 +400,10 @@ static bool read_changing(sqlite3 *db, int operation, int i, int type, struct cu
         return false;
     }
     size_t n = sqlite3_value_type(v) == type ? (size_t)sqlite3_value_bytes(v) : 0;
-    const void *p = n == 0 ? NULL : type == SQLITE_TEXT ? sqlite3_value_text(v) : sqlite3_value_blob(v);
+    const void *p = NULL;
+    if (n > 0) {
+        p = type == SQLITE_TEXT ? sqlite3_value_text(v) : sqlite3_value_blob(v);
+    }
     *ret_bytes = cursor_of(p, p != NULL ? n : 0);
     return n == 0 || p != NULL;
 }
@@ -475,20 +478,19 @@ void changes_undo(struct changes *c, unsigned depth)
 
 static int read_ends(struct changes *c, struct changes_table *t, struct error *e)
 {
-    int rc = 0;
+    int rv = 0;
 
     t->last = t->bytes = t->added = 0;
-    if (c->end == NULL &&
-        statement_new(c->db, "SELECT last, bytes FROM main.log_ends WHERE log = ?", &c->end, e)) {
-        return (int)e->code;
+    if (c->end == NULL) {
+        TRY(statement_new(c->db, "SELECT last, bytes FROM main.log_ends WHERE log = ?", &c->end, e));
     }
     sqlite3_bind_text(c->end, 1, t->log, -1, SQLITE_STATIC);
-    if (statement_next(c->end, "reading log_ends", &rc, e)) {
+    if (statement_next(c->end, "reading log_ends", &rv, e)) {
         t->last = sqlite3_column_int64(c->end, 0);
         t->bytes = sqlite3_column_int64(c->end, 1);
     }
     statement_end(c->end);
-    return rc;
+    return rv;
 }
 
 /* KEY may be NULL. */
@@ -498,9 +500,9 @@ static int append(struct changes *c, struct changes_table *t, const char *key, c
     static const char sql[] = "INSERT INTO main.log_records(log, position, at, bytes, key, body)"
                               " VALUES(?, ?, now_ms(), ?, nullif(?, ''), ?)";
 
-    if (buf_check(record, "a record of the change feed", e) ||
-        (c->append == NULL && statement_new(c->db, sql, &c->append, e))) {
-        return (int)e->code;
+    TRY(buf_check(record, "a record of the change feed", e));
+    if (c->append == NULL) {
+        TRY(statement_new(c->db, sql, &c->append, e));
     }
     const struct cursor body = cursor_of(record->data, record->len);
     t->bytes += (int64_t)record->len;
@@ -514,9 +516,10 @@ static int save_ends(struct changes *c, const struct changes_table *t, struct er
     static const char sql[] = "INSERT INTO main.log_ends(log, last, bytes) VALUES(?, ?, ?)"
                               " ON CONFLICT DO UPDATE SET last = excluded.last, bytes = excluded.bytes";
 
-    return c->save == NULL && statement_new(c->db, sql, &c->save, e)
-               ? (int)e->code
-               : statement_write(c->save, "writing the change feed", e, "sii", t->log, t->last, t->bytes);
+    if (c->save == NULL) {
+        TRY(statement_new(c->db, sql, &c->save, e));
+    }
+    return statement_write(c->save, "writing the change feed", e, "sii", t->log, t->last, t->bytes);
 }
 
 /* ---- records ---- */
@@ -530,33 +533,42 @@ static int put_delete(struct changes *c, struct changes_table *t, const struct c
     return append(c, t, NULL, record, e);
 }
 
-static int put_note(struct changes *c, const struct changes_note *n, struct buf *record, struct error *e)
+/* KEY and ROW are empty scratch buffers. */
+static int put_row_records(struct changes *c, const struct changes_note *n, struct buf *key, struct buf *row,
+                           struct buf *record, struct error *e)
 {
     struct changes_table *t = &c->table[n->table];
     const void *old = c->keys.data + n->key;
-    struct buf key = {.max = CHANGES_RECORD_MAX}, row = {.max = CHANGES_RECORD_MAX};
     bool found = false;
-    int rc = read_row(c, t, n->rowid, &key, &row, &found, e);
-    rc = rc == 0 && key.failed != Q_OK ? buf_check(&key, "the key of a row in a table that is followed", e)
-                                       : rc;
-    bool same = found && key.len == n->key_len && memcmp(key.data, old, key.len) == 0;
-    if (rc == 0 && n->key_len > 0 && !same) {
-        rc = put_delete(c, t, n, record, e);
+
+    TRY(read_row(c, t, n->rowid, key, row, &found, e));
+    TRY(buf_check(key, "the key of a row in a table that is followed", e));
+    bool same = found && key->len == n->key_len && memcmp(key->data, old, key->len) == 0;
+    if (n->key_len > 0 && !same) {
+        TRY(put_delete(c, t, n, record, e));
     }
-    if (rc == 0 && found) {
-        buf_clear(record);
-        buf_printf(record, "{\"op\":\"put\",\"key\":%.*s,", (int)key.len, (const char *)key.data);
-        if (row.failed == Q_TOO_BIG) {
-            buf_printf(record, "\"large\":true}");
-        } else {
-            buf_printf(record, "\"row\":%.*s}", (int)row.len, (const char *)row.data);
-            rc = buf_check(&row, "a row that changed", e);
-        }
-        rc = rc == 0 ? append(c, t, NULL, record, e) : rc;
+    if (!found) {
+        return 0;
     }
+    buf_clear(record);
+    buf_printf(record, "{\"op\":\"put\",\"key\":%.*s,", (int)key->len, (const char *)key->data);
+    if (row->failed == Q_TOO_BIG) {
+        buf_printf(record, "\"large\":true}");
+    } else {
+        buf_printf(record, "\"row\":%.*s}", (int)row->len, (const char *)row->data);
+        TRY(buf_check(row, "a row that changed", e));
+    }
+    return append(c, t, NULL, record, e);
+}
+
+static int put_note(struct changes *c, const struct changes_note *n, struct buf *record, struct error *e)
+{
+    struct buf key = {.max = CHANGES_RECORD_MAX}, row = {.max = CHANGES_RECORD_MAX};
+    int rv = put_row_records(c, n, &key, &row, record, e);
+
     buf_close(&key);
     buf_close(&row);
-    return rc;
+    return rv;
 }
 
 /* ROW has the version and the value; NULL: there is no such key. False: SQLite had no memory. */
@@ -599,55 +611,74 @@ static int put_key_note(struct changes *c, const struct changes_note *n, struct 
     const struct cursor key = cursor_of(c->keys.data + n->key, n->key_len);
     const struct cursor ns = cursor_of(key.p - n->ns_len, n->ns_len);
     char hex[2 * KV_KEY_MAX + 1];
-    int rc = 0;
+    int rv = 0;
 
-    if (c->value == NULL && statement_new(c->db, sql, &c->value, e)) {
-        return (int)e->code;
+    if (c->value == NULL) {
+        TRY(statement_new(c->db, sql, &c->value, e));
     }
     if (statement_bind(c->value, "tbi", &ns, &key, (int64_t)CHANGES_RECORD_MAX) != SQLITE_OK) {
-        rc = out_of_memory(e);
+        rv = out_of_memory(e);
     }
-    bool found = statement_next(c->value, "reading a key that changed", &rc, e);
-    if (rc == 0 && !write_key_record(&key, found ? c->value : NULL, record)) {
-        rc = out_of_memory(e);
+    bool found = statement_next(c->value, "reading a key that changed", &rv, e);
+    if (rv == 0 && !write_key_record(&key, found ? c->value : NULL, record)) {
+        rv = out_of_memory(e);
     }
     statement_end(c->value);
+    TRY(rv);
     to_hex(&key, hex);
-    return rc == 0 ? append(c, &c->table[n->table], hex, record, e) : rc;
+    return append(c, &c->table[n->table], hex, record, e);
+}
+
+static int write_resets(struct changes *c, struct buf *record, struct error *e)
+{
+    for (unsigned i = 0; i < c->tables; i++) {
+        struct changes_table *t = &c->table[i];
+        uint64_t made;
+        int rv = look_up(c, t, &made, e);
+
+        t->reset = t->reset || t->made != made;
+        t->added = -1; /* not read yet */
+        TRY(rv);
+        if (t->followed && t->reset) {
+            buf_clear(record);
+            buf_printf(record, "{\"op\":\"reset\"}");
+            TRY(read_ends(c, t, e));
+            TRY(append(c, t, NULL, record, e));
+        }
+    }
+    return 0;
+}
+
+static int write_notes(struct changes *c, struct buf *record, struct error *e)
+{
+    for (size_t i = 0; i < c->count; i++) {
+        const struct changes_note *n = &c->note[i];
+        struct changes_table *t = &c->table[n->table];
+
+        if (!t->followed || t->reset) {
+            continue;
+        }
+        if (t->added < 0) {
+            TRY(read_ends(c, t, e));
+        }
+        TRY(n->ns_len > 0 ? put_key_note(c, n, record, e) : put_note(c, n, record, e));
+    }
+    return 0;
 }
 
 static int write_records(struct changes *c, struct error *e)
 {
     struct buf record = {.max = 3 * (size_t)CHANGES_RECORD_MAX};
-    int rc = 0;
+    int rv = write_resets(c, &record, e);
 
-    for (unsigned i = 0; rc == 0 && i < c->tables; i++) {
-        struct changes_table *t = &c->table[i];
-        uint64_t made;
-
-        rc = look_up(c, t, &made, e);
-        t->reset = t->reset || t->made != made;
-        t->added = -1; /* not read yet */
-        if (rc == 0 && t->followed && t->reset) {
-            buf_clear(&record);
-            buf_printf(&record, "{\"op\":\"reset\"}");
-            rc = read_ends(c, t, e);
-            rc = rc == 0 ? append(c, t, NULL, &record, e) : rc;
-        }
+    if (rv == 0) {
+        rv = write_notes(c, &record, e);
     }
-    for (size_t i = 0; rc == 0 && i < c->count; i++) {
-        struct changes_table *t = &c->table[c->note[i].table];
-
-        if (t->followed && !t->reset) {
-            rc = t->added < 0 ? read_ends(c, t, e) : 0;
-            rc = rc == 0 ? (c->note[i].ns_len > 0 ? put_key_note : put_note)(c, &c->note[i], &record, e) : rc;
-        }
-    }
-    for (unsigned i = 0; rc == 0 && i < c->tables; i++) {
-        rc = c->table[i].added > 0 ? save_ends(c, &c->table[i], e) : 0;
+    for (unsigned i = 0; rv == 0 && i < c->tables; i++) {
+        rv = c->table[i].added > 0 ? save_ends(c, &c->table[i], e) : 0;
     }
     buf_close(&record);
-    return rc;
+    return rv;
 }
 
 /* ---- feeds of another history ---- */
@@ -677,13 +708,11 @@ static int jump_ahead(struct changes *c, struct error *e)
         " WHERE log IN " NEW_FEEDS;
     int64_t by;
 
-    return statement_once(c->db, add, e) ||
-                   statement_ask(c->db, "SELECT (1000000 + (random() & 0xffffffffff) % 99000000) * 1000000",
-                                 NULL, &by, e) ||
-                   statement_run_with(c->db, jump, "writing the change feed", e, "i", by) ||
-                   statement_once(c->db, clear, e)
-               ? (int)e->code
-               : 0;
+    TRY(statement_once(c->db, add, e));
+    TRY(statement_ask(c->db, "SELECT (1000000 + (random() & 0xffffffffff) % 99000000) * 1000000", NULL, &by,
+                      e));
+    TRY(statement_run_with(c->db, jump, "writing the change feed", e, "i", by));
+    return statement_once(c->db, clear, e);
 }
 
 /* Writes the records of a command that has replaced the tables of the feeds: a reset for each. */
@@ -698,10 +727,12 @@ static int reset_all(struct changes *c, struct error *e)
     return write_records(c, e);
 }
 
-/* The same, if the feeds may come from elsewhere. */
+/* Like reset_all(), for feeds that may come from another history. */
 static int adopt_feeds(struct changes *c, struct error *e)
 {
-    return check_tables(c, true, e) || jump_ahead(c, e) ? (int)e->code : reset_all(c, e);
+    TRY(check_tables(c, true, e));
+    TRY(jump_ahead(c, e));
+    return reset_all(c, e);
 }
 
 /* Whether the tables of the feeds are there. A dump may make them one at a time. */
@@ -745,8 +776,8 @@ void changes_use_version(struct changes *c, uint8_t command_version)
 
 int changes_has_namespace(struct changes *c, const struct cursor *ns, bool *ret_has, struct error *e)
 {
-    if (c->with_keys && refresh_tables(c, e)) {
-        return (int)e->code;
+    if (c->with_keys) {
+        TRY(refresh_tables(c, e));
     }
     *ret_has = c->with_keys && find_namespace(c, ns) != NULL;
     return 0;
@@ -783,9 +814,8 @@ int changes_end(struct changes *c, struct error *e)
     bool altered = digest_schema_version(c->digest) != c->schema;
     int64_t loaded = 0;
 
-    if (altered && c->jumps && digest_table_made(c->digest, FOLLOWED) != c->made && has_store(c) &&
-        statement_ask(c->db, HAS_USED_FEEDS, "reading log_ends", &loaded, e)) {
-        return (int)e->code;
+    if (altered && c->jumps && digest_table_made(c->digest, FOLLOWED) != c->made && has_store(c)) {
+        TRY(statement_ask(c->db, HAS_USED_FEEDS, "reading log_ends", &loaded, e));
     }
     if (loaded != 0) { /* by the SQL of a dump */
         return adopt_feeds(c, e);
@@ -794,8 +824,8 @@ int changes_end(struct changes *c, struct error *e)
         c->old = altered = true;
         TRY(read_tables(c, true, e));
     }
-    if (altered && c->checks && c->version != 0 && check_tables(c, false, e)) {
-        return (int)e->code;
+    if (altered && c->checks && c->version != 0) {
+        TRY(check_tables(c, false, e));
     }
     return c->tables > 0 ? write_records(c, e) : 0;
 }
@@ -808,31 +838,33 @@ static int read_limits(struct changes *c, struct changes_table *t, struct error 
         "SELECT 'REPLACE INTO main.log_limits VALUES(' || quote(log) || ',' || quote(age) || ','"
         " || quote(count) || ',' || quote(bytes) || ')' FROM main.log_limits WHERE log = ?";
     sqlite3_stmt *row = NULL;
-    int rc = statement_with(c->db, sql, &row, e, "s", t->log);
+    int rv = statement_with(c->db, sql, &row, e, "s", t->log);
 
     free(t->limits);
     t->limits = NULL;
-    if (statement_next(row, "reading log_limits", &rc, e)) {
+    if (statement_next(row, "reading log_limits", &rv, e)) {
         t->limits = strdup((const char *)sqlite3_column_text(row, 0));
-        rc = t->limits != NULL ? 0 : out_of_memory(e);
+        rv = t->limits != NULL ? 0 : out_of_memory(e);
     }
     sqlite3_finalize(row);
-    return rc;
+    return rv;
 }
 
 int changes_keep(struct changes *c, struct error *e)
 {
-    int rc = changes_begin(c, e);
+    int rv = changes_begin(c, e);
 
     changes_forget(c);
-    for (unsigned i = 0; rc == 0 && i < c->tables; i++) {
-        rc = read_ends(c, &c->table[i], e);
-        rc = rc == 0 ? read_limits(c, &c->table[i], e) : rc;
+    TRY(rv);
+    for (unsigned i = 0; i < c->tables; i++) {
+        TRY(read_ends(c, &c->table[i], e));
+        TRY(read_limits(c, &c->table[i], e));
     }
-    return rc;
+    return 0;
 }
 
-/* The log goes on behind all positions that it had here or there, without its records. */
+/* Empties the log of T. It continues after the highest position that it had in the old or the new
+ * database. */
 static int carry_over(struct changes *c, const struct changes_table *t, struct error *e)
 {
     char *sql = sqlite3_mprintf(
@@ -841,16 +873,16 @@ static int carry_over(struct changes *c, const struct changes_table *t, struct e
         " ON CONFLICT DO UPDATE SET last = max(last, excluded.last), first = max(last, excluded.last) + 1,"
         " bytes = 0; %s",
         t->name, t->log, t->log, t->last + 1, t->last, t->limits != NULL ? t->limits : "");
-    int rc = sql != NULL ? statement_once(c->db, sql, e) : out_of_memory(e);
+    int rv = sql != NULL ? statement_once(c->db, sql, e) : out_of_memory(e);
 
     sqlite3_free(sql);
-    return rc;
+    return rv;
 }
 
 int changes_carry_over(struct changes *c, struct error *e)
 {
     struct stores_procedure enable;
-    int rc = 0;
+    int rv = 0;
 
     if (c->tables == 0) {
         return c->jumps && has_store(c) ? adopt_feeds(c, e) : 0;
@@ -859,15 +891,15 @@ int changes_carry_over(struct changes *c, struct error *e)
         struct stores_text tables = stores_tables(&enable);
         char *sql = strndup(tables.p, tables.n);
 
-        rc = sql != NULL ? statement_once(c->db, sql, e) : out_of_memory(e);
+        rv = sql != NULL ? statement_once(c->db, sql, e) : out_of_memory(e);
         free(sql);
     }
-    for (unsigned i = 0; rc == 0 && i < c->tables; i++) {
-        rc = carry_over(c, &c->table[i], e);
+    for (unsigned i = 0; rv == 0 && i < c->tables; i++) {
+        rv = carry_over(c, &c->table[i], e);
     }
-    if (rc != 0) {
+    if (rv != 0) {
         c->old = true;
-        return rc;
+        return rv;
     }
     return c->jumps ? adopt_feeds(c, e) : reset_all(c, e);
 }
@@ -877,13 +909,16 @@ int changes_enter_history(struct changes *c, bool began, struct error *e)
     if (!has_store(c)) {
         return 0;
     }
-    int rc = changes_begin(c, e);
+    int rv = changes_begin(c, e);
     changes_forget(c);
-    if (rc != 0 || began) {
-        return rc != 0 ? rc : adopt_feeds(c, e);
+    TRY(rv);
+    if (began) {
+        return adopt_feeds(c, e);
     }
     for (unsigned i = 0; i < c->tables; i++) {
-        c->table[i].reset = c->table[i].spelled != NULL; /* older rules have not seen its changes */
+        c->table[i].reset =
+            c->table[i].spelled != NULL; /* older command versions did not record its changes */
     }
-    return check_tables(c, true, e) ? (int)e->code : changes_end(c, e);
+    TRY(check_tables(c, true, e));
+    return changes_end(c, e);
 }

@@ -38,10 +38,10 @@ static int no_memory(struct error *e)
 /* SQL comes from sqlite3_mprintf(), and is given. */
 static int compile_made(sqlite3 *db, char *sql, sqlite3_stmt **ret_statement, struct error *e)
 {
-    int rc = sql != NULL ? statement_new(db, sql, ret_statement, e) : no_memory(e);
+    int rv = sql != NULL ? statement_new(db, sql, ret_statement, e) : no_memory(e);
 
     sqlite3_free(sql);
-    return rc;
+    return rv;
 }
 
 static bool inserts_into(struct cursor sql, const char *table)
@@ -63,26 +63,26 @@ static int find_name(sqlite3 *db, struct id_table *t, struct error *e)
 {
     sqlite3_stmt *rows = NULL;
     bool has_trigger = false, is_filled = false;
-    int rc = statement_new(db,
+    int rv = statement_new(db,
                            "SELECT tbl_name, type = 'trigger', rootpage, sql FROM main.sqlite_schema"
                            " WHERE type IN ('table', 'trigger')",
                            &rows, e);
 
-    while (statement_next(rows, "reading the schema", &rc, e)) {
+    while (statement_next(rows, "reading the schema", &rv, e)) {
         const char *name = (const char *)sqlite3_column_text(rows, 0);
         bool is_it = name != NULL && sqlite3_stricmp(name, t->spelled) == 0;
         bool is_virtual = sqlite3_column_int64(rows, 2) == 0;
         struct cursor sql = statement_bytes(rows, 3);
 
         if (name == NULL) {
-            rc = no_memory(e);
+            rv = no_memory(e);
         } else if (sqlite3_column_int(rows, 1) != 0) {
             has_trigger = has_trigger || is_it;
             is_filled = is_filled || inserts_into(sql, t->spelled);
         } else if (is_it && t->name == NULL && !stores_has_name(name) &&
                    !(is_virtual && token_holds((const char *)sql.p, cursor_left(&sql), "content"))) {
             t->name = sqlite3_mprintf(is_virtual ? "%s_content" : "%s", name);
-            rc = t->name == NULL ? no_memory(e) : 0;
+            rv = t->name == NULL ? no_memory(e) : 0;
         }
     }
     sqlite3_finalize(rows);
@@ -90,21 +90,21 @@ static int find_name(sqlite3 *db, struct id_table *t, struct error *e)
         sqlite3_free(t->name);
         t->name = NULL;
     }
-    return rc;
+    return rv;
 }
 
 static int find_columns(sqlite3 *db, struct id_table *t, struct error *e)
 {
     enum { NAME = 1, KEY = 5, HIDDEN = 6 };
     sqlite3_stmt *rows = NULL;
-    int rc = compile_made(db, sqlite3_mprintf("PRAGMA main.table_xinfo(%Q)", t->spelled), &rows, e);
+    int rv = compile_made(db, sqlite3_mprintf("PRAGMA main.table_xinfo(%Q)", t->spelled), &rows, e);
 
     t->target.key = -1;
-    for (int place = 0; statement_next(rows, "reading the columns", &rc, e);) {
+    for (int place = 0; statement_next(rows, "reading the columns", &rv, e);) {
         const char *name = (const char *)sqlite3_column_text(rows, NAME);
 
         if (name == NULL) {
-            rc = no_memory(e);
+            rv = no_memory(e);
         } else if (sqlite3_column_int(rows, HIDDEN) == 0) {
             t->target.key = sqlite3_column_int(rows, KEY) != 0 ? place : t->target.key;
             buf_put_bytes(&t->columns, name, strlen(name) + 1);
@@ -113,7 +113,8 @@ static int find_columns(sqlite3 *db, struct id_table *t, struct error *e)
     }
     sqlite3_finalize(rows);
     t->target.columns = cursor_of(t->columns.data, t->columns.len);
-    return rc == 0 ? buf_check(&t->columns, "the columns of a table", e) : rc;
+    TRY(rv);
+    return buf_check(&t->columns, "the columns of a table", e);
 }
 
 /* A primary key that is not the rowid has an index. */
@@ -121,16 +122,16 @@ static int check_key_is_rowid(sqlite3 *db, struct id_table *t, struct error *e)
 {
     enum { ORIGIN = 3 };
     sqlite3_stmt *rows = NULL;
-    int rc = compile_made(db, sqlite3_mprintf("PRAGMA main.index_list(%Q)", t->spelled), &rows, e);
+    int rv = compile_made(db, sqlite3_mprintf("PRAGMA main.index_list(%Q)", t->spelled), &rows, e);
 
-    while (statement_next(rows, "reading the indexes", &rc, e)) {
+    while (statement_next(rows, "reading the indexes", &rv, e)) {
         const char *origin = (const char *)sqlite3_column_text(rows, ORIGIN);
 
-        rc = origin == NULL ? no_memory(e) : 0;
+        rv = origin == NULL ? no_memory(e) : 0;
         t->target.key = origin != NULL && strcmp(origin, "pk") == 0 ? -1 : t->target.key;
     }
     sqlite3_finalize(rows);
-    return rc;
+    return rv;
 }
 
 static int compile_highest(sqlite3 *db, struct id_table *t, struct error *e)
@@ -158,9 +159,9 @@ static int describe_table(const struct given_ids *ids, struct id_table *t, struc
     if (t->target.rowid == NULL) {
         return 0;
     }
-    return find_columns(ids->db, t, e) || check_key_is_rowid(ids->db, t, e) || compile_highest(ids->db, t, e)
-               ? (int)e->code
-               : 0;
+    TRY(find_columns(ids->db, t, e));
+    TRY(check_key_is_rowid(ids->db, t, e));
+    return compile_highest(ids->db, t, e);
 }
 
 void given_ids_close(struct given_ids *ids)
@@ -185,11 +186,11 @@ static int find_table(struct given_ids *ids, const struct token *name, struct id
         }
     }
     struct id_table *t = calloc(1, sizeof *t);
-    int rc = t != NULL && (t->spelled = strndup(name->p, name->n)) != NULL ? describe_table(ids, t, e)
+    int rv = t != NULL && (t->spelled = strndup(name->p, name->n)) != NULL ? describe_table(ids, t, e)
                                                                            : no_memory(e);
-    if (rc != 0) {
+    if (rv != 0) {
         free_table(t);
-        return rc;
+        return rv;
     }
     struct id_table **place = &ids->known[ids->replaced++ % GIVEN_IDS_TABLES];
     free_table(*place);
@@ -267,8 +268,8 @@ int given_ids_attach(struct given_ids *ids, sqlite3 *db, const struct digest *di
 {
     const struct sql_function function = {INSERT_ID_FUNCTION, 1, sql_row_id, ids, 0};
 
-    if (ids->db == NULL && function_list_add(db, &function, 1, SQLITE_UTF8 | SQLITE_DIRECTONLY, e)) {
-        return (int)e->code;
+    if (ids->db == NULL) {
+        TRY(function_list_add(db, &function, 1, SQLITE_UTF8 | SQLITE_DIRECTONLY, e));
     }
     ids->db = db;
     ids->digest = digest;
@@ -314,9 +315,9 @@ int given_ids_begin(struct given_ids *ids, struct command_sql *text, struct erro
     if (!has_ids || !insert_form_read(text->sql, &ids->form)) {
         return 0;
     }
-    int rc = find_table(ids, &ids->form.table, &table, e);
-    ids->table = rc == 0 && table->highest != NULL ? table : NULL;
-    return rc != 0 && sql_error_is_nodes((enum error_code)rc) ? rc : 0; /* the statement reports the others */
+    int rv = find_table(ids, &ids->form.table, &table, e);
+    ids->table = rv == 0 && table->highest != NULL ? table : NULL;
+    return rv != 0 && sql_error_is_nodes((enum error_code)rv) ? rv : 0; /* the statement reports the others */
 }
 
 bool given_ids_rewrite(const struct given_ids *ids, struct buf *out)

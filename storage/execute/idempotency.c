@@ -66,12 +66,12 @@ static int exists(struct idempotency *i, bool *ret_exists, struct error *e)
 
 static int idempotency_prepare(struct idempotency *i, struct error *e)
 {
-    int rc = 0;
-
-    for (unsigned k = 0; rc == 0 && k < STATEMENTS; k++) {
-        rc = i->statement[k] == NULL ? statement_new(i->w->db, sql[k], &i->statement[k], e) : 0;
+    for (unsigned k = 0; k < STATEMENTS; k++) {
+        if (i->statement[k] == NULL) {
+            TRY(statement_new(i->w->db, sql[k], &i->statement[k], e));
+        }
     }
-    return rc;
+    return 0;
 }
 
 /* The first or the last row. */
@@ -82,9 +82,9 @@ struct end {
 
 static int read_end(sqlite3_stmt *statement, struct end *ret_end, struct error *e)
 {
-    int rc = 0;
+    int rv = 0;
 
-    *ret_end = (struct end){.found = statement_next(statement, "idempotency keys", &rc, e)};
+    *ret_end = (struct end){.found = statement_next(statement, "idempotency keys", &rv, e)};
     if (ret_end->found) {
         ret_end->number = sqlite3_column_int64(statement, 0);
         ret_end->total = sqlite3_column_int64(statement, 1);
@@ -92,7 +92,7 @@ static int read_end(sqlite3_stmt *statement, struct end *ret_end, struct error *
         ret_end->clock = sqlite3_column_int64(statement, 3);
     }
     statement_end(statement);
-    return rc;
+    return rv;
 }
 
 static bool is_tick(const struct idempotency *i, const struct command_key *key)
@@ -160,21 +160,20 @@ int idempotency_find(struct idempotency *i, const struct command_key *key, struc
     bool there;
 
     *ret_found = *ret_changed = false;
-    if (exists(i, &there, e) || (there && idempotency_prepare(i, e))) {
-        return (int)e->code;
-    }
+    TRY(exists(i, &there, e));
     if (!there) {
         return 0;
     }
+    TRY(idempotency_prepare(i, e));
     sqlite3_stmt *find = i->statement[FIND];
-    int bound = statement_bind_blob(find, 1, &name),
-        rc = bound == SQLITE_OK ? 0 : idempotency_failed(i, bound, e);
-    if (statement_next(find, "idempotency keys", &rc, e) &&
-        (rc = read_end(i->statement[LAST], &last, e)) == 0) {
+    int bound = statement_bind_blob(find, 1, &name);
+    int rv = bound == SQLITE_OK ? 0 : idempotency_failed(i, bound, e);
+    if (statement_next(find, "idempotency keys", &rv, e) &&
+        (rv = read_end(i->statement[LAST], &last, e)) == 0) {
         put_found(i, key, &last, result, ret_found, ret_changed);
     }
     statement_end(find);
-    return rc;
+    return rv;
 }
 
 /* ---- what is kept ---- */
@@ -198,7 +197,8 @@ static void look_at_items(struct buf *answer, struct cursor c, struct outcome *o
     }
 }
 
-/* Whether something was done, which must not be done again, or a stream was told that it failed. */
+/* True if the answer must be kept: the command has had an effect that must not be repeated, or a stream has
+ * been told that it failed. */
 static bool is_final(const struct command *command, struct buf *answer)
 {
     struct cursor c = cursor_of(answer->data, answer->len);
@@ -232,9 +232,7 @@ static int sweep(struct idempotency *i, const struct end *last, struct error *e)
         if (!first.found || (fits && !is_over(i, last, first.made, first.clock))) {
             return 0;
         }
-        if (statement_write(i->statement[DROP], "idempotency keys", e, "i", (int64_t)first.number)) {
-            return (int)e->code;
-        }
+        TRY(statement_write(i->statement[DROP], "idempotency keys", e, "i", (int64_t)first.number));
     }
     return 0;
 }
@@ -244,15 +242,15 @@ static int count_tick(struct idempotency *i, const struct cursor *name, int64_t 
 {
     sqlite3_stmt *find = i->statement[FIND];
     int bound = statement_bind_blob(find, 1, name),
-        rc = bound == SQLITE_OK ? 0 : idempotency_failed(i, bound, e);
+        rv = bound == SQLITE_OK ? 0 : idempotency_failed(i, bound, e);
 
-    if (statement_next(find, "idempotency keys", &rc, e)) {
+    if (statement_next(find, "idempotency keys", &rv, e)) {
         int64_t least = (int64_t)sqlite3_column_int64(find, 2) + IDEMPOTENCY_STEP_MS;
 
         *clock = *clock > least ? *clock : least;
     }
     statement_end(find);
-    return rc;
+    return rv;
 }
 
 static int write_row(struct idempotency *i, const struct command_key *key, const struct buf *answer,
@@ -267,8 +265,8 @@ static int write_row(struct idempotency *i, const struct command_key *key, const
     TRY(read_end(i->statement[LAST], &last, e));
     TRY(sweep(i, &last, e));
     int64_t clock = (int64_t)clock_of(i, &last);
-    if (is_tick(i, key) && count_tick(i, &name, &clock, e)) {
-        return (int)e->code;
+    if (is_tick(i, key)) {
+        TRY(count_tick(i, &name, &clock, e));
     }
     int64_t total = (int64_t)last.total + ROW_BYTES + (kept ? (int64_t)answer->len : 0);
     return statement_write(i->statement[KEEP], "idempotency keys", e, kept ? "ibbiiiib" : "ibbiiii",
@@ -276,21 +274,31 @@ static int write_row(struct idempotency *i, const struct command_key *key, const
                            (int64_t)i->w->index, total, clock, &bytes);
 }
 
+/* Writes the row of KEY. The first key creates the table. */
+static int keep_answer(struct idempotency *i, const struct command_key *key, const struct buf *answer,
+                       struct error *e)
+{
+    bool there = false;
+
+    TRY(exists(i, &there, e));
+    if (!there) {
+        TRY(statement_once(i->w->db, make_sql, e));
+    }
+    TRY(idempotency_prepare(i, e));
+    TRY(write_row(i, key, answer, e));
+    return !there ? digest_follow(i->w->digest, e) : 0;
+}
+
 int idempotency_keep(struct idempotency *i, const struct command *command, const struct buf *result,
                      struct error *e)
 {
     struct buf answer = {.max = SIZE_MAX};
-    bool there = false;
 
     buf_put_bytes(&answer, result->data, result->len);
-    int rc = buf_check(&answer, "the answer", e);
-    if (rc == 0 && is_final(command, &answer)) {
-        rc = exists(i, &there, e);
-        rc = rc == 0 && !there ? statement_once(i->w->db, make_sql, e) : rc;
-        rc = rc == 0 ? idempotency_prepare(i, e) : rc;
-        rc = rc == 0 ? write_row(i, &command->key, &answer, e) : rc;
-        rc = rc == 0 && !there ? digest_follow(i->w->digest, e) : rc;
+    int rv = buf_check(&answer, "the answer", e);
+    if (rv == 0 && is_final(command, &answer)) {
+        rv = keep_answer(i, &command->key, &answer, e);
     }
     buf_close(&answer);
-    return rc;
+    return rv;
 }

@@ -40,18 +40,18 @@ int member_table_list(sqlite3 *db, struct member *ret_members, unsigned max, uns
     sqlite3_stmt *rows = NULL;
     unsigned count = 0;
     int64_t tables = 0;
-    int rc = statement_ask(db, exists_sql, "looking for quorate_members", &tables, e);
 
-    rc = rc == 0 && tables > 0 ? statement_new(db, list_sql, &rows, e) : rc;
-    while (rows != NULL && statement_next(rows, "reading quorate_members", &rc, e)) {
-        rc = count < max ? read_row(rows, &ret_members[count++], e)
+    TRY(statement_ask(db, exists_sql, "looking for quorate_members", &tables, e));
+    int rv = tables > 0 ? statement_new(db, list_sql, &rows, e) : 0;
+    while (rows != NULL && statement_next(rows, "reading quorate_members", &rv, e)) {
+        rv = count < max ? read_row(rows, &ret_members[count++], e)
                          : error_set(e, Q_TOO_BIG, "quorate_members has more than %u rows", max);
     }
     sqlite3_finalize(rows);
-    if (rc == 0) {
+    if (rv == 0) {
         *ret_count = count;
     }
-    return rc;
+    return rv;
 }
 
 /* The rows as they would be after a command, while it is decided. */
@@ -121,8 +121,8 @@ static int insert(struct draft *d, const struct member_change *change, struct er
         return error_set(e, Q_CONFLICT, "the cluster has had %d members, which is the limit",
                          STORE_MEMBERS_MAX);
     }
-    if (change->state != MEMBER_LEAVING && check_address(d, change, e)) {
-        return (int)e->code;
+    if (change->state != MEMBER_LEAVING) {
+        TRY(check_address(d, change, e));
     }
     struct member *m = &d->members[d->count];
     *m = (struct member){.id = change->id, .incarnation = change->incarnation, .state = change->state};
@@ -204,16 +204,15 @@ static int write_rows(struct sql *w, const struct draft *d, bool there, bool *re
         if (!d->touched[i]) {
             continue;
         }
-        if (!there && (statement_once(w->db, create_sql, e) || digest_follow(w->digest, e))) {
-            return (int)e->code;
+        if (!there) {
+            TRY(statement_once(w->db, create_sql, e));
+            TRY(digest_follow(w->digest, e));
         }
         there = true;
         const struct member *m = &d->members[i];
         const struct cursor address = cursor_of(m->address, strlen(m->address));
-        if (statement_run_with(w->db, write_sql, "writing quorate_members", e, "iitii", (int64_t)m->id,
-                               (int64_t)m->incarnation, &address, (int64_t)m->state, (int64_t)w->index)) {
-            return (int)e->code;
-        }
+        TRY(statement_run_with(w->db, write_sql, "writing quorate_members", e, "iitii", (int64_t)m->id,
+                               (int64_t)m->incarnation, &address, (int64_t)m->state, (int64_t)w->index));
         *ret_changed = true;
     }
     return digest_follow(w->digest, e);
@@ -242,9 +241,9 @@ static int run_member_table(struct sql *w, const struct command *command, struct
 int member_table_run(struct sql *w, const struct command *command, struct buf *result, struct error *e)
 {
     struct draft *d = calloc(1, sizeof *d);
-    int rc = d != NULL ? run_member_table(w, command, d, result, e)
+    int rv = d != NULL ? run_member_table(w, command, d, result, e)
                        : error_set(e, Q_NOMEM, "out of memory for the members");
 
     free(d);
-    return rc;
+    return rv;
 }

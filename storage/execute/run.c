@@ -85,8 +85,10 @@ int run_fail_sqlite(struct run *run, int rc, struct error *e)
     if (code == Q_TIMEOUT) {
         run->closed = s->ends != NULL && atomic_load(s->ends);
         reason = "query timeout";
+        run->code = SQLITE_INTERRUPT;
+    } else {
+        run->code = reason != NULL ? SQLITE_AUTH : rc;
     }
-    run->code = code == Q_TIMEOUT ? SQLITE_INTERRUPT : reason != NULL ? SQLITE_AUTH : rc;
     return run_fail(run, e, "%s", reason != NULL ? reason : sqlite3_errmsg(s->db));
 }
 

@@ -21,12 +21,13 @@ static int step_kept(struct run *run, sqlite3_stmt *statement, struct sql_bind *
 
     sqlite3_stmt_status(statement, SQLITE_STMTSTATUS_VM_STEP, 1); /* as if it was compiled for this run */
     sql_trust(s, false);
-    int rc = run_statement(run, statement, given, NULL, false, e);
+    int rv = run_statement(run, statement, given, NULL, false, e);
     budget_ended(s->budget, statement);
     statement_end(statement);
     authorizer_reason(s->authorizer);
     sql_trust(s, true);
-    return rc == 0 && wrote ? run_statement_follow(run, e) : rc;
+    TRY(rv);
+    return wrote ? run_statement_follow(run, e) : 0;
 }
 
 /* The first statement at TEXT, if it is a CALL: then P keeps it. */
@@ -55,7 +56,8 @@ static int compile_next(struct run *run, struct procedure *p, struct error *e)
     struct cursor text = cursor_of(p->next, (size_t)(p->body_end - p->next));
     unsigned before = p->statements;
 
-    /* Each call comes here at its end. By older rules, what follows the call has the body's lists_schema. */
+    /* Each call reaches this point after its last statement. Under older command versions, the statements
+     * after the call inherit the body's lists_schema. */
     if (sql_can(s, ABILITY_PROTECTED_STORES) && strspn(p->next, " \n") >= cursor_left(&text)) {
         run->lists_schema = false; /* it must not depend on what was kept */
         return 0;
@@ -65,27 +67,24 @@ static int compile_next(struct run *run, struct procedure *p, struct error *e)
         return run_fail_with(run, e);
     }
     run->lists_schema = own_tables_may_show(p->body, (size_t)(p->body_end - p->body));
-    int rc = keep_call(run, p, text, e);
-    while (rc == 0 && p->statements == before && cursor_left(&text) > 0) {
+    int rv = keep_call(run, p, text, e);
+    while (rv == 0 && p->statements == before && cursor_left(&text) > 0) {
         struct procedure_statement statement = {.compiled = NULL};
 
-        rc = run_statement_check_size(run, (const char *)text.p, p->body_end, e);
-        if (rc != 0) {
-            return rc;
-        }
+        TRY(run_statement_check_size(run, (const char *)text.p, p->body_end, e));
         sql_trust(s, false);
         int code = run_statement_compile(run, &text, NULL, &statement.compiled);
-        rc = code != SQLITE_OK ? run_fail_sqlite(run, code, e) : 0;
+        rv = code != SQLITE_OK ? run_fail_sqlite(run, code, e) : 0;
         sql_trust(s, true);
-        if (rc == RUN_FAILED && sql_can(s, ABILITY_BODY_CHECKS) && statement_error_is_at_call(run->why)) {
-            rc = run_fail(run, e, "invalid: in %s, CALL must begin a statement, and not one of a trigger",
+        if (rv == RUN_FAILED && sql_can(s, ABILITY_BODY_CHECKS) && statement_error_is_at_call(run->why)) {
+            rv = run_fail(run, e, "invalid: in %s, CALL must begin a statement, and not one of a trigger",
                           p->name);
         }
         if (statement.compiled != NULL) {
-            rc = procedures_keep(p, &statement, (const char *)text.p, e);
+            rv = procedures_keep(p, &statement, (const char *)text.p, e);
         }
     }
-    return rc;
+    return rv;
 }
 
 /* ---- procedures inside of each other ---- */
@@ -194,20 +193,19 @@ static int add_answer(struct run *run, const struct call_statement *call, size_t
     uint32_t columns =
         is_whole && result_next_item(&answer, &item) && item.item == RESULT_ROWS ? item.columns : 0;
     bool has_row = columns > 0 && result_next_row(&answer);
-    int rc = 0;
-
-    for (uint32_t i = 0; rc == 0 && call_statement_next_into(&into, &name); i++) {
+    for (uint32_t i = 0; call_statement_next_into(&into, &name); i++) {
         if (is_whole && i == columns) {
             return run_fail(run, e, "invalid: in %s, INTO has more names than %.*s has columns (%" PRIu32 ")",
                             run->called->name, (int)call->name_len, call->name, columns);
         }
         struct value v = has_row ? value_get(&answer) : (struct value){.type = VALUE_NULL};
-        rc = add_variable(all, name, &v, e);
+        TRY(add_variable(all, name, &v, e));
     }
-    return rc == 0 && all->values.len > VARIABLES_BYTES_MAX
-               ? run_fail(run, e, "invalid: the values of INTO in %s have more than %d MiB",
-                          run->called->name, VARIABLES_BYTES_MAX >> 20)
-               : rc;
+    if (all->values.len > VARIABLES_BYTES_MAX) {
+        return run_fail(run, e, "invalid: the values of INTO in %s have more than %d MiB", run->called->name,
+                        VARIABLES_BYTES_MAX >> 20);
+    }
+    return 0;
 }
 
 /* GIVEN has the values of ALL. */
@@ -222,9 +220,10 @@ static int step_call(struct run *run, const struct call_statement *call, struct 
         return run_call(run, call, given, e);
     }
     run->spill = NULL; /* the first row must stay in the result */
-    int rc = run_call(run, call, given, e);
+    int rv = run_call(run, call, given, e);
     run->spill = spill;
-    return rc == 0 ? add_answer(run, call, at, all, e) : rc;
+    TRY(rv);
+    return add_answer(run, call, at, all, e);
 }
 
 /* Runs the statements of P; only the last one's answer stays. */
@@ -232,32 +231,31 @@ static int step_procedure(struct run *run, struct procedure *p, uint64_t chosen,
                           struct error *e)
 {
     size_t at = run->result->len;
-    int rc = 0;
 
-    for (unsigned i = 0; rc == 0; i++) {
-        rc = i == p->statements ? compile_next(run, p, e) : 0;
-        if (rc != 0 || i == p->statements) {
+    for (unsigned i = 0;; i++) {
+        if (i == p->statements) {
+            TRY(compile_next(run, p, e));
+        }
+        if (i == p->statements) { /* the body has no further statement */
             break;
         }
         const struct procedure_statement *statement = &p->statement[i];
         if (!procedures_runs(statement, chosen)) {
             continue;
         }
-        rc = add_call_id(run, statement, all, e);
-        if (rc == 0) {
-            const struct command_sql values = {.parameters = all->count,
-                                               .parameter = cursor_of(all->values.data, all->values.len)};
-            struct sql_bind given = sql_bind_of(&values);
+        TRY(add_call_id(run, statement, all, e));
+        const struct command_sql values = {.parameters = all->count,
+                                           .parameter = cursor_of(all->values.data, all->values.len)};
+        struct sql_bind given = sql_bind_of(&values);
 
-            run_cut_result(run, at);
-            rc = statement->compiled != NULL ? step_kept(run, statement->compiled, &given, e)
-                                             : step_call(run, &statement->call, &given, all, e);
-        }
+        run_cut_result(run, at);
+        TRY(statement->compiled != NULL ? step_kept(run, statement->compiled, &given, e)
+                                        : step_call(run, &statement->call, &given, all, e));
     }
-    if (rc == 0 && run->result->len == at) {
+    if (run->result->len == at) {
         result_put_empty(run->result, run_elapsed_ns(run));
     }
-    return rc;
+    return 0;
 }
 
 /* ---- arguments ---- */
@@ -280,16 +278,16 @@ static int compile_arguments(struct run *run, const struct call_statement *call,
     if (text == NULL) {
         return error_set(e, Q_NOMEM, "out of memory");
     }
-    int rc =
+    int rv =
         sql_can(s, ABILITY_NESTED_CALLS) ? run_statement_check_size(run, text, text + strlen(text), e) : 0;
-    if (rc == 0) {
+    if (rv == 0) {
         sql_trust(s, false);
         int code = sqlite3_prepare_v2(s->db, text, -1, &a->select, NULL);
-        rc = code != SQLITE_OK ? run_fail_sqlite(run, code, e) : 0;
+        rv = code != SQLITE_OK ? run_fail_sqlite(run, code, e) : 0;
         sql_trust(s, true);
     }
     free(text);
-    return rc;
+    return rv;
 }
 
 static void put_argument(const struct arguments *a, int i, const struct value *v, struct buf *values)
@@ -306,14 +304,14 @@ static int read_arguments(struct run *run, const struct call_statement *call, st
 {
     struct sql *s = run->s;
     struct arguments a = {.select = NULL};
-    int rc = compile_arguments(run, call, &a, e);
+    int rv = compile_arguments(run, call, &a, e);
 
     if (a.select == NULL) {
-        return rc;
+        return rv;
     }
     sql_trust(s, false);
-    rc = run_statement_bind(run, given, a.select, e);
-    if (rc == 0) {
+    rv = run_statement_bind(run, given, a.select, e);
+    if (rv == 0) {
         int step = sql_step(s, a.select);
 
         *ret_count = step == SQLITE_ROW ? (uint32_t)sqlite3_column_count(a.select) : 0;
@@ -325,13 +323,13 @@ static int read_arguments(struct run *run, const struct call_statement *call, st
             }
             put_argument(&a, i, &v, values);
         }
-        rc = step == SQLITE_ROW || step == SQLITE_DONE ? buf_check(values, "the arguments of a call", e)
+        rv = step == SQLITE_ROW || step == SQLITE_DONE ? buf_check(values, "the arguments of a call", e)
                                                        : run_fail_sqlite(run, step, e);
         budget_ended(s->budget, a.select);
     }
     sqlite3_finalize(a.select);
     sql_trust(s, true);
-    return rc;
+    return rv;
 }
 
 /* Whether the arguments of CALL, statement I of run.called, fit the parameters of CALLEE. None is computed.
@@ -343,20 +341,25 @@ static int check_arguments(struct run *run, unsigned i, const struct call_statem
     struct buf given = {.max = SIZE_MAX}, values = {.max = SIZE_MAX};
     struct arguments a = {.select = NULL};
     struct procedure_arguments ignored;
-    int rc = compile_arguments(run, call, &a, e);
+    int rv = compile_arguments(run, call, &a, e);
     uint32_t count = (uint32_t)sqlite3_column_count(a.select);
 
     for (int k = 0; k < (int)count; k++) {
         put_argument(&a, k, &any, &given);
     }
-    rc = rc == 0 ? buf_check(&given, "the arguments of a call", e) : rc;
-    rc = rc == 0 ? procedures_check_parameters(run->called, i, a.select, e) : rc;
-    rc = rc == 0 ? procedures_arguments(callee, cursor_of(given.data, given.len), count, &values, &ignored, e)
-                 : rc;
+    if (rv == 0) {
+        rv = buf_check(&given, "the arguments of a call", e);
+    }
+    if (rv == 0) {
+        rv = procedures_check_parameters(run->called, i, a.select, e);
+    }
+    if (rv == 0) {
+        rv = procedures_arguments(callee, cursor_of(given.data, given.len), count, &values, &ignored, e);
+    }
     sqlite3_finalize(a.select);
     buf_close(&given);
     buf_close(&values);
-    return rc == Q_INVALID ? run_fail_with(run, e) : rc;
+    return rv == Q_INVALID ? run_fail_with(run, e) : rv;
 }
 
 /* ---- finding ---- */
@@ -383,19 +386,19 @@ static int make_store(struct run *run, const struct call_statement *call, struct
     const uint32_t all = RIGHT_ALL;
     run_rights_allow_own(run->s, stores_owns(names[0]));
     authorizer_guard(run->s->authorizer, run->rights != NULL ? &all : NULL);
-    int rc = run->run_text(run, cursor_of(sql, tables.n), &given, e);
+    int rv = run->run_text(run, cursor_of(sql, tables.n), &given, e);
     run_rights_guard_called(run);
     free(sql);
     /* An account that may only read is told that. Older entries keep their answer. */
-    if (rc == RUN_FAILED && !(run->may_only_read && sql_can(run->s, ABILITY_NAMED_RIGHTS))) {
+    if (rv == RUN_FAILED && !(run->may_only_read && sql_can(run->s, ABILITY_NAMED_RIGHTS))) {
         char text[300];
 
         snprintf(text, sizeof text, "conflict: the store of %.*s cannot be made: %s", (int)call->name_len,
                  call->name, run->why);
-        rc = run_fail(run, e, "%s", text);
+        rv = run_fail(run, e, "%s", text);
     }
     run_cut_result(run, at);
-    return rc;
+    return rv;
 }
 
 /* RUN_FAILED: there is none, its parameters are wrong, or run.called cannot call it. */
@@ -403,17 +406,16 @@ static int find_procedure(struct run *run, const struct call_statement *call,
                           struct procedure **ret_procedure, struct error *e)
 {
     struct procedures *all = run->s->procedures;
-    int rc = check_nesting(run, call, e);
 
-    if (rc != 0) {
-        return rc;
+    TRY(check_nesting(run, call, e));
+    int rv = procedures_find(all, call->name, call->name_len, ret_procedure, e);
+    if (rv == Q_NOT_FOUND) {
+        rv = make_store(run, call, e);
+        if (rv == 0) {
+            rv = procedures_find(all, call->name, call->name_len, ret_procedure, e);
+        }
     }
-    rc = procedures_find(all, call->name, call->name_len, ret_procedure, e);
-    if (rc == Q_NOT_FOUND) {
-        rc = make_store(run, call, e);
-        rc = rc == 0 ? procedures_find(all, call->name, call->name_len, ret_procedure, e) : rc;
-    }
-    return rc == Q_NOT_FOUND || rc == Q_SQL ? run_fail_with(run, e) : rc;
+    return rv == Q_NOT_FOUND || rv == Q_SQL ? run_fail_with(run, e) : rv;
 }
 
 /* ---- compiling without running ---- */
@@ -444,19 +446,21 @@ static int name_line(struct run *run, const struct procedure *p, struct error *e
 /* Compiles the statements of P, until one fails CHECK. */
 static int check_body(struct run *run, struct procedure *p, statement_check *check, struct error *e)
 {
-    int rc = 0;
+    int rv = 0;
 
     enter_procedure(run, p);
-    for (unsigned i = 0; rc == 0; i++) {
-        rc = i == p->statements ? compile_next(run, p, e) : 0;
-        rc = rc == RUN_FAILED && check == explain_statement ? name_line(run, p, e) : rc;
-        if (rc != 0 || i == p->statements) {
+    for (unsigned i = 0; rv == 0; i++) {
+        rv = i == p->statements ? compile_next(run, p, e) : 0;
+        if (rv == RUN_FAILED && check == explain_statement) {
+            rv = name_line(run, p, e);
+        }
+        if (rv != 0 || i == p->statements) {
             break;
         }
-        rc = check(run, i, e);
+        rv = check(run, i, e);
     }
     leave_procedure(run);
-    return rc;
+    return rv;
 }
 
 static int explain_procedure(struct run *run, struct procedure *p, struct error *e);
@@ -522,7 +526,7 @@ bool run_call_reads(struct sql *s, const struct call_statement *call, const stru
 
 /* ---- a call ---- */
 
-/* A rule that was added with these VALUES is tried, and that is taken back. */
+/* Tries the retention rule that was added with these VALUES, and undoes the trial. */
 static int try_rule(struct run *run, const struct buf *values, struct error *e)
 {
     const struct command_sql nothing = {.parameters = 0};
@@ -533,17 +537,20 @@ static int try_rule(struct run *run, const struct buf *values, struct error *e)
     if (sql == NULL) {
         return error_set(e, Q_NOMEM, "out of memory for a rule");
     }
-    int rc = transaction_save(run->t, e) != 0 ? (int)e->code
-                                              : run->run_text(run, cursor_of(sql, strlen(sql)), &given, e);
-    sqlite3_free(sql);
-    if (rc == 0) {
-        rc = run_check_foreign_keys(run, e);
+    int rv = transaction_save(run->t, e);
+    if (rv == 0) {
+        rv = run->run_text(run, cursor_of(sql, strlen(sql)), &given, e);
     }
-    if (rc > 0 || transaction_lost(run->t)) {
-        return rc;
+    sqlite3_free(sql);
+    if (rv == 0) {
+        rv = run_check_foreign_keys(run, e);
+    }
+    if (rv > 0 || transaction_lost(run->t)) {
+        return rv;
     }
     run_cut_result(run, at);
-    return transaction_undo(run->t, e) != 0 ? (int)e->code : rc;
+    TRY(transaction_undo(run->t, e));
+    return rv;
 }
 
 /* After P has failed. SQLite does not say which value is no integer for a LIMIT or a column. Its words stay:
@@ -558,50 +565,57 @@ static int name_fraction(struct run *run, const struct procedure *p, const char 
                     run->why, fraction, p->name);
 }
 
+/* ARGUMENTS and ALL are empty, and the caller frees them. */
+static int bind_and_run(struct run *run, const struct call_statement *call, struct procedure *p,
+                        struct sql_bind *given, struct buf *arguments, struct variables *all, struct error *e)
+{
+    struct procedure_arguments taken = {.count = 0};
+    struct cursor from = given->given.parameter;
+    uint32_t count = given->given.parameters;
+
+    if (call->arguments != NULL) {
+        count = 0;
+        TRY(read_arguments(run, call, given, arguments, &count, e));
+        from = cursor_of(arguments->data, arguments->len);
+    }
+    int rv = procedures_arguments(p, from, count, &all->values, &taken, e);
+    all->count = taken.count;
+    TRY(rv == Q_INVALID ? run_fail_with(run, e) : rv);
+    TRY(run_rights_check_values(run, p, cursor_of(all->values.data, all->values.len), e));
+    if (call->explains) {
+        return 0;
+    }
+    enter_procedure(run, p);
+    rv = step_procedure(run, p, taken.chosen, all, e);
+    if (rv == RUN_FAILED) {
+        rv = name_fraction(run, p, taken.fraction, e);
+    }
+    leave_procedure(run);
+    if (rv == 0 && run->t != NULL && stores_adds_rule(call->name, call->name_len)) {
+        rv = try_rule(run, &all->values, e);
+    }
+    return rv;
+}
+
 static int call_procedure(struct run *run, const struct call_statement *call, struct sql_bind *given,
                           struct error *e)
 {
     struct buf arguments = {.max = SIZE_MAX};
     struct variables all = {.values = {.max = SIZE_MAX}};
-    struct procedure_arguments taken = {.count = 0};
     struct procedure *p;
-    uint32_t count = given->given.parameters;
 
-    int rc = find_procedure(run, call, &p, e);
-    if (rc != 0) {
-        return rc;
-    }
+    TRY(find_procedure(run, call, &p, e));
     if (call->explains) {
-        rc = explain_procedure(run, p, e);
+        int rv = explain_procedure(run, p, e);
         result_put_empty(run->result, run_elapsed_ns(run));
-        if (rc != 0 || call->arguments == NULL) {
-            return rc;
+        if (rv != 0 || call->arguments == NULL) {
+            return rv;
         }
     }
-    if (call->arguments != NULL) {
-        count = 0;
-        rc = read_arguments(run, call, given, &arguments, &count, e);
-    }
-    if (rc == 0) {
-        struct cursor from =
-            call->arguments != NULL ? cursor_of(arguments.data, arguments.len) : given->given.parameter;
-        rc = procedures_arguments(p, from, count, &all.values, &taken, e);
-        all.count = taken.count;
-        rc = rc == Q_INVALID ? run_fail_with(run, e) : rc;
-    }
-    rc = rc == 0 ? run_rights_check_values(run, p, cursor_of(all.values.data, all.values.len), e) : rc;
-    if (rc == 0 && !call->explains) {
-        enter_procedure(run, p);
-        rc = step_procedure(run, p, taken.chosen, &all, e);
-        rc = rc == RUN_FAILED ? name_fraction(run, p, taken.fraction, e) : rc;
-        leave_procedure(run);
-        if (rc == 0 && run->t != NULL && stores_adds_rule(call->name, call->name_len)) {
-            rc = try_rule(run, &all.values, e);
-        }
-    }
+    int rv = bind_and_run(run, call, p, given, &arguments, &all, e);
     buf_close(&arguments);
     buf_close(&all.values);
-    return rc;
+    return rv;
 }
 
 /* Whether it is a procedure that writes tables of the store's own: for a reader those are reserved. */
@@ -627,28 +641,30 @@ static int call_keeping_counters(struct run *run, const struct call_statement *c
         return call_procedure(run, call, given, e);
     }
     struct command_counters before = determinism_counters(run->s->determinism);
-    int rc = call_procedure(run, call, given, e);
-    if (rc > 0 || transaction_lost(run->t)) {
-        return rc;
+    int rv = call_procedure(run, call, given, e);
+    if (rv > 0 || transaction_lost(run->t)) {
+        return rv;
     }
     int code = determinism_restore_counters(run->s->determinism, &before);
-    return code == SQLITE_OK ? rc : run_fail_sqlite(run, code, e);
+    return code == SQLITE_OK ? rv : run_fail_sqlite(run, code, e);
 }
 
 int run_call(struct run *run, const struct call_statement *call, struct sql_bind *given, struct error *e)
 {
     bool only_read = run->may_only_read, only_follow = run->may_only_follow, lists_schema = run->lists_schema;
-    int rc = run_rights_check_call(run, call, e);
+    int rv = run_rights_check_call(run, call, e);
 
     if (run->t != NULL && run->result->max > STORE_CALL_RESULT_MAX) {
         run->result->max = STORE_CALL_RESULT_MAX; /* until the command ends */
     }
-    if (rc == 0) {
-        rc = call_keeping_counters(run, call, given, e);
-        rc = rc == RUN_FAILED && run->t == NULL && writes_own(call) ? run_refuse_write(run, e) : rc;
+    if (rv == 0) {
+        rv = call_keeping_counters(run, call, given, e);
+        if (rv == RUN_FAILED && run->t == NULL && writes_own(call)) {
+            rv = run_refuse_write(run, e);
+        }
     }
     run->may_only_read = only_read;
     run->may_only_follow = only_follow;
     run->lists_schema = sql_can(run->s, ABILITY_PROTECTED_STORES) ? lists_schema : run->lists_schema;
-    return rc;
+    return rv;
 }

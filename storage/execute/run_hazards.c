@@ -8,12 +8,12 @@
 #include "storage/sqlite/statement.h"
 #include "storage/stores/store_tables.h"
 
-/* After a statement of the store's own, which ran in trust and returned RC. */
-static int end_trust(struct run *run, int rc, struct error *e)
+/* After a statement of the store's own, which ran in trust and returned RV. */
+static int end_trust(struct run *run, int rv, struct error *e)
 {
     sql_trust(run->s, false);
-    if (rc == 0 || sql_error_is_nodes((enum error_code)rc)) {
-        return rc;
+    if (rv == 0 || sql_error_is_nodes((enum error_code)rv)) {
+        return rv;
     }
     return run_fail_sqlite(run, sql_error_code(e->code), e);
 }
@@ -26,9 +26,9 @@ static int check_store(struct run *run, const struct token_statement *drop, stru
     struct token name;
 
     sql_trust(run->s, true);
-    int rc = end_trust(run, store_tables_find_dropped(run->s->db, drop, &name, e), e);
-    if (rc != 0 || name.n == 0) {
-        return rc;
+    TRY(end_trust(run, store_tables_find_dropped(run->s->db, drop, &name, e), e));
+    if (name.n == 0) {
+        return 0;
     }
     return run_fail(run_coded(run, SQLITE_AUTH), e,
                     "%.*s is reserved: it is part of a built-in store or of the history of imports; if you "
@@ -57,9 +57,9 @@ static int check_rebuild(struct run *run, const struct token_statement *drop, st
         name = t.kind != TOKEN_OTHER ? token_unquoted(t) : name;
     }
     sql_trust(run->s, true);
-    int rc = end_trust(run, foreign_keys_find_loss(run->s->db, cursor_of(name.p, name.n), child, e), e);
-    if (rc != 0 || child[0] == '\0') {
-        return rc;
+    TRY(end_trust(run, foreign_keys_find_loss(run->s->db, cursor_of(name.p, name.n), child, e), e));
+    if (child[0] == '\0') {
+        return 0;
     }
     return run_fail(run_coded(run, SQLITE_CONSTRAINT_FOREIGNKEY), e,
                     "table %.*s was copied, and dropping it would delete or change the rows of %s that refer "
@@ -114,16 +114,16 @@ static bool has_like(const char *sql, const char *end)
 static int find_like_in_schema(struct sql *s, bool *ret_found, struct error *e)
 {
     sqlite3_stmt *rows = NULL;
-    int rc =
+    int rv =
         statement_new(s->db, "SELECT sql FROM main.sqlite_schema WHERE type IN ('table', 'index')", &rows, e);
 
-    while (!*ret_found && statement_next(rows, "reading the schema", &rc, e)) {
+    while (!*ret_found && statement_next(rows, "reading the schema", &rv, e)) {
         const struct cursor sql = statement_bytes(rows, 0);
 
         *ret_found = has_like((const char *)sql.p, (const char *)sql.end);
     }
     sqlite3_finalize(rows);
-    return rc;
+    return rv;
 }
 
 /* An index that connections with different settings write has other entries than its table has rows. */
@@ -134,10 +134,7 @@ static int check_like(struct run *run, const char *sql, const char *end, struct 
 
     if (!found && s->schema_without_like != digest_schema_sum(s->digest)) {
         sql_trust(s, true);
-        int rc = end_trust(run, find_like_in_schema(s, &found, e), e);
-        if (rc != 0) {
-            return rc;
-        }
+        TRY(end_trust(run, find_like_in_schema(s, &found, e), e));
     }
     if (found) {
         return run_fail(run, e,
@@ -159,9 +156,8 @@ int run_hazards_check(struct run *run, sqlite3_stmt *statement, struct error *e)
     if (changes_schema && defines_rows(sql, end) && newer_dates_check_definition(sql, end, e)) {
         return run_fail_with(run, e);
     }
-    int rc = changes_schema && token_first_is(sql, end, "drop") ? check_drop(run, sql, end, e) : 0;
-    if (rc == 0 && (run->s->settings.in_force & STREAM_CASE_SENSITIVE_LIKE) != 0) {
-        rc = check_like(run, sql, end, e);
+    if (changes_schema && token_first_is(sql, end, "drop")) {
+        TRY(check_drop(run, sql, end, e));
     }
-    return rc;
+    return (run->s->settings.in_force & STREAM_CASE_SENSITIVE_LIKE) != 0 ? check_like(run, sql, end, e) : 0;
 }

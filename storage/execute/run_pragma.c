@@ -48,9 +48,9 @@ static int set_flag(struct run *run, const char *name, bool on, bool followed, s
     run->flagged = run->flagged || on;
     snprintf(sql, sizeof sql, "PRAGMA %s = %d", name, on);
     sql_trust(run->s, true);
-    int rc = run->flagged ? statement_once(run->s->db, sql, e) : 0;
+    int rv = run->flagged ? statement_once(run->s->db, sql, e) : 0;
     sql_trust(run->s, false);
-    return rc;
+    return rv;
 }
 
 static int optimize(struct run *run, int mask, struct error *e)
@@ -79,10 +79,10 @@ static int set_keys_default(struct run *run, enum foreign_keys_default keys, str
     const struct command_counters counters = determinism_counters(run->s->determinism);
     run->s->has_set_keys = true;
     sql_trust(run->s, true);
-    int rc = state_save_keys(run->s->db, keys, e);
-    int code = rc == 0 ? determinism_set_counters(run->s->determinism, &counters) : SQLITE_OK;
+    int rv = state_save_keys(run->s->db, keys, e);
+    int code = rv == 0 ? determinism_set_counters(run->s->determinism, &counters) : SQLITE_OK;
     sql_trust(run->s, false);
-    return code == SQLITE_OK ? rc : run_fail_sqlite(run, code, e);
+    return code == SQLITE_OK ? rv : run_fail_sqlite(run, code, e);
 }
 
 int run_pragma(struct run *run, const struct authorizer_pragma *pragma, bool followed, bool *ret_done,
@@ -122,9 +122,11 @@ int run_pragma_restore(struct run *run, struct error *e)
     if (run->unenforced) {
         sqlite3_db_config(run->s->db, SQLITE_DBCONFIG_ENABLE_FKEY, run->enforces, &now);
     }
-    if ((run->flagged && statement_once(run->s->db, AUTHORIZER_FLAGS_OFF, e)) ||
-        (run->t != NULL && !run->s->stays_open && stream_settings_use(&run->s->settings, 0, e))) {
-        return (int)e->code;
+    if (run->flagged) {
+        TRY(statement_once(run->s->db, AUTHORIZER_FLAGS_OFF, e));
+    }
+    if (run->t != NULL && !run->s->stays_open) {
+        TRY(stream_settings_use(&run->s->settings, 0, e));
     }
     return run->defers ? statement_once(run->s->db, "PRAGMA defer_foreign_keys = OFF", e) : 0;
 }

@@ -24,11 +24,13 @@ int run_statement_check_text(const struct run *run, const struct cursor *sql, bo
     const char *p = (const char *)sql->p;
     size_t n = cursor_left(sql);
 
-    return command_check_text(sql, e) || run_rights_check_names(run, p, n, e) ||
-                   (may_write && (determinism_check(p, n, e) || (sql_can(run->s, ABILITY_TOKENIZER_CHECK) &&
-                                                                 extensions_check_tokenizers(p, n, e))))
-               ? (int)e->code
-               : 0;
+    TRY(command_check_text(sql, e));
+    TRY(run_rights_check_names(run, p, n, e));
+    if (!may_write) {
+        return 0;
+    }
+    TRY(determinism_check(p, n, e));
+    return sql_can(run->s, ABILITY_TOKENIZER_CHECK) ? extensions_check_tokenizers(p, n, e) : 0;
 }
 
 int run_statement_check_size(struct run *run, const char *sql, const char *end, struct error *e)
@@ -36,9 +38,13 @@ int run_statement_check_size(struct run *run, const char *sql, const char *end, 
     if (expansion_check(run->s->db, sql, end, sql_can(run->s, ABILITY_DEPTH_LIMIT), e) == 0) {
         return 0;
     }
-    return e->code == Q_SQL              ? run_fail_with(run, e)
-           : sql_error_is_nodes(e->code) ? (int)e->code
-                                         : run_fail_sqlite(run, SQLITE_AUTH, e); /* its time is over */
+    if (e->code == Q_SQL) {
+        return run_fail_with(run, e);
+    }
+    if (sql_error_is_nodes(e->code)) {
+        return (int)e->code;
+    }
+    return run_fail_sqlite(run, SQLITE_AUTH, e); /* the statement has timed out */
 }
 
 static bool hide_tables(const struct run *run, const char **at, const char *end,
@@ -229,7 +235,9 @@ static int run_for_rows(struct run *run, sqlite3_stmt *statement, struct cursor 
         if (rc == SQLITE_RANGE) {
             return run_fail(run, e, "the rows do not have a value for each parameter");
         }
-        rc = rc == SQLITE_OK ? sql_step(run->s, statement) : rc;
+        if (rc == SQLITE_OK) {
+            rc = sql_step(run->s, statement);
+        }
         if (rc != SQLITE_DONE) {
             return run_fail_sqlite(run, rc, e);
         }
@@ -298,9 +306,8 @@ int run_statement(struct run *run, sqlite3_stmt *statement, struct sql_bind *giv
     if (s->budget != NULL && budget_exceeded(s->budget)) {
         return run_fail_budget(run, e);
     }
-    int rc = reads ? 0 : check_write(run, statement, e);
-    if (rc != 0) {
-        return rc;
+    if (!reads) {
+        TRY(check_write(run, statement, e));
     }
     struct cursor values;
     if (!reads && sql_can(s, ABILITY_PACKED_ROWS) && sqlite3_column_count(statement) == 0) {
@@ -311,16 +318,17 @@ int run_statement(struct run *run, sqlite3_stmt *statement, struct sql_bind *giv
             return run_for_rows(run, statement, values, many, e);
         }
     }
-    rc = run_statement_bind(run, given, statement, e);
-    rc = rc == 0 && pragma != NULL ? run_pragma(run, pragma, followed, &done, e) : rc;
-    if (rc != 0) {
-        return rc;
+    TRY(run_statement_bind(run, given, statement, e));
+    if (pragma != NULL) {
+        TRY(run_pragma(run, pragma, followed, &done, e));
     }
     bool columns = sqlite3_column_count(statement) > 0;
     bool rows = columns && !done && (run->called != NULL || !(reads && run->op == COMMAND_SQL_EXECUTE));
-    rc = done ? 0 : step(run, statement, rows, e);
-    if (rc != 0 || rows) {
-        return rc;
+    if (!done) {
+        TRY(step(run, statement, rows, e));
+    }
+    if (rows) {
+        return 0;
     }
     if (!reads || run->op == COMMAND_SQL_EXECUTE) {
         run_put_write(run);

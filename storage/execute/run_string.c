@@ -42,8 +42,8 @@ static int analyze_all(struct run *run, struct error *e)
     return run_statement_follow(run, e);
 }
 
-/* The first statement at SQL, if it is one that the rules of this release do in place of SQLite: then SQL
- * moves behind it, and ret_ran is set. Most statements begin with another word. */
+/* Runs the first statement at SQL if, under this command version, the store implements it instead of SQLite.
+ * SQL then moves past it, and *RET_RAN is set. */
 static int take_own(struct run *run, struct cursor *sql, struct sql_bind *given, bool *ret_ran,
                     struct error *e)
 {
@@ -72,10 +72,13 @@ static int take_own(struct run *run, struct cursor *sql, struct sql_bind *given,
         result_put_empty(run->result, run_elapsed_ns(run));
         return 0;
     }
-    return analyzes ? analyze_all(run, e)
-           : call_statement_read(&first, &call)
-               ? run_call(run, &call, given, e)
-               : run_fail(run, e, "invalid: write CALL NAME or CALL NAME(ARGUMENT, ...)");
+    if (analyzes) {
+        return analyze_all(run, e);
+    }
+    if (!call_statement_read(&first, &call)) {
+        return run_fail(run, e, "invalid: write CALL NAME or CALL NAME(ARGUMENT, ...)");
+    }
+    return run_call(run, &call, given, e);
 }
 
 /* Whether SQL, which is a whole string of a client, may be a kept statement. SQLite turns defer_foreign_keys
@@ -107,18 +110,18 @@ static bool find_key(const struct run *run, struct cursor sql, struct kept_key *
 static int compile_with_ids(struct run *run, sqlite3_stmt **ret_statement, struct error *e)
 {
     struct buf text = {.max = SIZE_MAX};
-    int rc = 0;
+    int rv = 0;
 
     if (given_ids_rewrite(run->s->ids, &text)) {
         buf_put_u8(&text, 0);
         int code = text.failed == Q_OK
                        ? sqlite3_prepare_v2(run->s->db, (const char *)text.data, -1, ret_statement, NULL)
                        : SQLITE_NOMEM;
-        rc = code != SQLITE_OK ? sql_error(run->s->db, code, "statement", e) : 0;
+        rv = code != SQLITE_OK ? sql_error(run->s->db, code, "statement", e) : 0;
         authorizer_reason(run->s->authorizer);
     }
     buf_close(&text);
-    return rc != 0 && sql_error_is_nodes((enum error_code)rc) ? rc : 0;
+    return rv != 0 && sql_error_is_nodes((enum error_code)rv) ? rv : 0;
 }
 
 /* Compiles the first statement at SQL, which is moved behind it. RET_STATEMENT stays NULL if there is none.
@@ -126,19 +129,19 @@ static int compile_with_ids(struct run *run, sqlite3_stmt **ret_statement, struc
 static int compile_first(struct run *run, struct cursor *sql, const struct sql_bind *given,
                          sqlite3_stmt **ret_statement, struct error *e)
 {
-    int rc = sql_can(run->s, ABILITY_EXPANSION_LIMIT)
+    int rv = sql_can(run->s, ABILITY_EXPANSION_LIMIT)
                  ? run_statement_check_size(run, (const char *)sql->p, (const char *)sql->end, e)
                  : 0;
 
     sql_trust(run->s, false);
-    if (rc == 0 && run->s->authorizer->gives_ids) {
-        rc = compile_with_ids(run, ret_statement, e);
+    if (rv == 0 && run->s->authorizer->gives_ids) {
+        rv = compile_with_ids(run, ret_statement, e);
     }
-    if (rc != 0 || *ret_statement != NULL) {
+    if (rv != 0 || *ret_statement != NULL) {
         sql->p = sql->end;
-        return rc;
+        return rv;
     }
-    rc = run_statement_compile(run, sql, &given->given, ret_statement);
+    int rc = run_statement_compile(run, sql, &given->given, ret_statement);
     return rc == SQLITE_OK ? 0 : run_fail_sqlite(run, rc, e);
 }
 
@@ -153,9 +156,9 @@ static int run_next(struct run *run, struct cursor *sql, struct sql_bind *given,
     s->authorizer->gives_ids = s->ids != NULL && given_ids_apply(s->ids) && !run->lists_schema;
     bool has_key = find_key(run, *sql, &key), wrote = false;
     sqlite3_stmt *kept = has_key ? kept_statements_find(s->kept, &key) : NULL, *statement = kept;
-    int rc = has_key ? 0 : take_own(run, sql, given, ret_ran, e);
+    int rv = has_key ? 0 : take_own(run, sql, given, ret_ran, e);
     if (*ret_ran) {
-        return rc;
+        return rv;
     }
     bool is_pragma = !has_key && s->transaction != NULL && sql_can(s, ABILITY_PRAGMAS) &&
                      token_first_is((const char *)sql->p, (const char *)sql->end, "pragma");
@@ -164,20 +167,20 @@ static int run_next(struct run *run, struct cursor *sql, struct sql_bind *given,
         sql_trust(s, false);
         sql->p = sql->end;
     } else {
-        rc = compile_first(run, sql, given, &statement, e);
+        rv = compile_first(run, sql, given, &statement, e);
     }
-    *ret_ran = rc != 0 || statement != NULL;
-    if (rc == 0 && statement != NULL) {
+    *ret_ran = rv != 0 || statement != NULL;
+    if (rv == 0 && statement != NULL) {
         bool followed = is_pragma && is_followed(run, (const char *)sql->p, (const char *)sql->end);
 
         run->statement++;
-        rc = run_statement(run, statement, given, is_pragma ? &pragma : NULL, followed, e);
+        rv = run_statement(run, statement, given, is_pragma ? &pragma : NULL, followed, e);
         wrote = !run_statement_reads(statement);
         budget_ended(s->budget, statement);
     }
     if (kept != NULL) {
         kept_statements_reset(kept);
-    } else if (has_key && rc == 0 && statement != NULL && cursor_left(sql) == 0 && !s->authorizer->planner) {
+    } else if (has_key && rv == 0 && statement != NULL && cursor_left(sql) == 0 && !s->authorizer->planner) {
         kept_statements_offer(s->kept, &key, statement);
     } else {
         sqlite3_finalize(statement);
@@ -189,7 +192,8 @@ static int run_next(struct run *run, struct cursor *sql, struct sql_bind *given,
     s->authorizer->gives_ids = false;
     authorizer_reason(s->authorizer); /* forgotten, so that it does not explain another failure */
     sql_trust(s, true);
-    return rc == 0 && wrote ? run_statement_follow(run, e) : rc;
+    TRY(rv);
+    return wrote ? run_statement_follow(run, e) : 0;
 }
 
 /* Whether the text has more than one statement, or a comment before its only one. */
@@ -234,15 +238,15 @@ int run_string_statements(struct run *run, struct cursor sql, struct sql_bind *g
     const char *begin = (const char *)sql.p, *last = begin;
     size_t at = run->result->len;
     bool ran = false;
-    int rc = 0;
+    int rv = 0;
 
     run->has_advice = false;
-    while (rc == 0 && cursor_left(&sql) > 0) {
+    while (rv == 0 && cursor_left(&sql) > 0) {
         bool another = false;
         size_t before = run->result->len;
 
         last = (const char *)sql.p;
-        rc = run_next(run, &sql, given, &another, e);
+        rv = run_next(run, &sql, given, &another, e);
         if (another && before > at && run->result->failed == Q_OK) {
             /* Only the last statement answers. */
             memmove(run->result->data + at, run->result->data + before, run->result->len - before);
@@ -250,11 +254,13 @@ int run_string_statements(struct run *run, struct cursor sql, struct sql_bind *g
         }
         ran = ran || another;
     }
-    if (rc == 0 && !ran) {
+    if (rv == 0 && !ran) {
         result_put_empty(run->result, run_elapsed_ns(run));
     }
-    rc = rc == RUN_FAILED ? add_advice(run, last, (const char *)sql.end, e) : rc;
-    return rc == RUN_FAILED ? name_line(run, begin, last, (const char *)sql.end, e) : rc;
+    if (rv == RUN_FAILED) {
+        rv = add_advice(run, last, (const char *)sql.end, e);
+    }
+    return rv == RUN_FAILED ? name_line(run, begin, last, (const char *)sql.end, e) : rv;
 }
 
 static int run_checked(struct run *run, const struct command_sql *text, uint64_t timeout_ms, struct error *e)
@@ -280,10 +286,10 @@ static int run_checked(struct run *run, const struct command_sql *text, uint64_t
     run->lists_schema = sql_can(s, ABILITY_HIDDEN_TABLES) && own_tables_may_show(sql, n);
     run->timeout_ns = timeout_ms * 1000000;
     s->deadline_ns = timeout_ms > 0 ? run->started_ns + run->timeout_ns : 0;
-    int rc = run_string_statements(run, cursor_of(sql, n), &given, e);
+    int rv = run_string_statements(run, cursor_of(sql, n), &given, e);
     s->deadline_ns = 0; /* the connection's next statement may be the store's own */
     free(sql);
-    return rc;
+    return rv;
 }
 
 int run_string(struct run *run, const struct command_sql *text, uint64_t timeout_ms, struct error *e)
@@ -294,27 +300,29 @@ int run_string(struct run *run, const struct command_sql *text, uint64_t timeout
     if (ids == NULL) {
         return run_checked(run, text, timeout_ms, e);
     }
-    int rc = given_ids_begin(ids, &own, e);
-    rc = rc == 0 ? run_checked(run, &own, timeout_ms, e) : rc;
+    int rv = given_ids_begin(ids, &own, e);
+    if (rv == 0) {
+        rv = run_checked(run, &own, timeout_ms, e);
+    }
     given_ids_end(ids);
-    return rc;
+    return rv;
 }
 
 int run_string_script(struct run *run, struct error *e)
 {
     struct command_sql text = {.parameters = 0};
     size_t at = run->result->len;
-    int rc;
+    int rv;
 
     run->last = false;
     do {
-        rc = run->script->next(run->script->ctx, &text.sql, e);
-        if (rc != 0) {
-            return sql_error_is_nodes((enum error_code)rc) ? rc : run_fail_with(run, e);
+        rv = run->script->next(run->script->ctx, &text.sql, e);
+        if (rv != 0) {
+            return sql_error_is_nodes((enum error_code)rv) ? rv : run_fail_with(run, e);
         }
         run_cut_result(run, at);
-        rc = cursor_left(&text.sql) > 0 ? run_string(run, &text, 0, e) : 0;
+        rv = cursor_left(&text.sql) > 0 ? run_string(run, &text, 0, e) : 0;
         run->lines += token_line_ends((const char *)text.sql.p, (const char *)text.sql.end);
-    } while (rc == 0 && cursor_left(&text.sql) > 0 && run->result->failed == Q_OK);
-    return rc;
+    } while (rv == 0 && cursor_left(&text.sql) > 0 && run->result->failed == Q_OK);
+    return rv;
 }

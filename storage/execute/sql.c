@@ -34,8 +34,8 @@ static int use_stream(struct run *run, const struct command_stream *stream, stru
     }
     unsigned flags =
         sql_can(s, ABILITY_MORE_FLAGS) ? stream->flags : stream->flags & ~(unsigned)STREAM_MORE_FLAGS;
-    if (run->t != NULL && stream_settings_use(&s->settings, flags, e)) {
-        return (int)e->code;
+    if (run->t != NULL) {
+        TRY(stream_settings_use(&s->settings, flags, e));
     }
     int rc = determinism_set_counters(s->determinism, &stream->counters);
     return rc == SQLITE_OK ? 0 : sql_error(s->db, rc, "setting the counters", e);
@@ -107,30 +107,30 @@ static void put_committed(struct run *run, const struct command *command, uint64
 /* At the end of a command. What ran without enforcement must leave no row without its parent. */
 static int check_all_foreign_keys(struct run *run, struct error *e)
 {
-    int rc = run->together ? run_check_foreign_keys(run, e) : 0;
-
-    if (rc == 0 && run->unenforced && run->enforces && run->t != NULL &&
-        foreign_keys_check(run->s->db, e) != 0) {
-        rc = e->code == Q_SQL ? run_fail_with(run, e) : (int)e->code;
+    if (run->together) {
+        TRY(run_check_foreign_keys(run, e));
     }
-    return rc;
+    if (run->unenforced && run->enforces && run->t != NULL && foreign_keys_check(run->s->db, e) != 0) {
+        return e->code == Q_SQL ? run_fail_with(run, e) : (int)e->code;
+    }
+    return 0;
 }
 
 /* If they fail, changes() becomes 0, as after SQLite's own commit of a statement. */
 static int check_deferred_keys(struct run *run, struct error *e)
 {
-    int rc = run_check_foreign_keys(run, e);
+    int rv = run_check_foreign_keys(run, e);
 
-    if (rc != RUN_FAILED || run->s->determinism == NULL || !sql_can(run->s, ABILITY_SETTLED_STATEMENTS)) {
-        return rc;
+    if (rv != RUN_FAILED || run->s->determinism == NULL || !sql_can(run->s, ABILITY_SETTLED_STATEMENTS)) {
+        return rv;
     }
     struct command_counters counters = counters_of(run->s);
     counters.changes = 0;
     int code = determinism_restore_counters(run->s->determinism, &counters);
-    return code == SQLITE_OK ? rc : run_fail_sqlite(run, code, e);
+    return code == SQLITE_OK ? rv : run_fail_sqlite(run, code, e);
 }
 
-/* One string as a unit: done or not done. ret_failed: not. */
+/* Runs one string atomically. *RET_FAILED is true if it has failed. */
 static int run_item(struct run *run, const struct command_sql *text, uint64_t timeout_ms, bool savepoint,
                     bool deferred, bool *ret_failed, struct error *e)
 {
@@ -142,34 +142,34 @@ static int run_item(struct run *run, const struct command_sql *text, uint64_t ti
     run->code = SQLITE_ERROR;
     run->writes = false;
     run->changes_of_many = 0;
-    if (savepoint && transaction_save(t, e)) {
-        return (int)e->code;
+    if (savepoint) {
+        TRY(transaction_save(t, e));
     }
-    int rc = run->script != NULL ? run_string_script(run, e) : run_string(run, text, timeout_ms, e);
+    int rv = run->script != NULL ? run_string_script(run, e) : run_string(run, text, timeout_ms, e);
     bool lost = t != NULL && transaction_lost(t);
-    if (rc == 0 && lost) { /* SQLite does not report each error of a statement that it runs itself */
-        rc = run_fail(run, e, "SQLite rolled the transaction back");
-    } else if (rc == 0 && !deferred) {
-        rc = check_deferred_keys(run, e);
+    if (rv == 0 && lost) { /* SQLite does not report each error of a statement that it runs itself */
+        rv = run_fail(run, e, "SQLite rolled the transaction back");
+    } else if (rv == 0 && !deferred) {
+        rv = check_deferred_keys(run, e);
     }
-    if (rc > 0) {
-        return rc;
+    if (rv > 0) {
+        return rv;
     }
-    *ret_failed = rc == RUN_FAILED;
-    if (rc == RUN_FAILED) {
+    *ret_failed = rv == RUN_FAILED;
+    if (rv == RUN_FAILED) {
         run_cut_result(run, at);
         result_put_statement_error(run->result, run_elapsed_ns(run), run->why);
     }
     if (run->streams) {
-        put_status(run, rc == RUN_FAILED, total);
+        put_status(run, rv == RUN_FAILED, total);
     }
     if (!savepoint || lost) {
         return 0;
     }
-    return rc == RUN_FAILED ? transaction_undo(t, e) : transaction_release(t, e);
+    return rv == RUN_FAILED ? transaction_undo(t, e) : transaction_release(t, e);
 }
 
-/* Runs the items; ret_keep: what they did stands. */
+/* Runs the strings of COMMAND. *RET_KEEP is true if their changes are to be kept. */
 static int run_items(struct run *run, const struct command *command, uint64_t timeout_ms, bool *ret_keep,
                      struct error *e)
 {
@@ -212,19 +212,19 @@ static int run_items(struct run *run, const struct command *command, uint64_t ti
         if (together && failed_one) {
             break;
         }
-        if (command->recorded.checked && end_record(run, record, &effect, e)) {
-            return (int)e->code;
+        if (command->recorded.checked) {
+            TRY(end_record(run, record, &effect, e));
         }
     }
     bool refused = false;
     if (!run->undone && (savepoints || !failed_one)) {
-        int rc = effect != command->recorded.effect
+        int rv = effect != command->recorded.effect
                      ? run_fail(run_coded(run, SQLITE_ABORT), e, COMMIT_DIFFERS)
                      : check_all_foreign_keys(run, e);
-        if (rc > 0) {
-            return rc;
+        if (rv > 0) {
+            return rv;
         }
-        refused = rc == RUN_FAILED;
+        refused = rv == RUN_FAILED;
     }
     if (commits && !failed_one) {
         run_cut_result(run, at);
@@ -241,14 +241,15 @@ static int run_items(struct run *run, const struct command *command, uint64_t ti
     return 0;
 }
 
-/* What the command changed goes into the change feed. ret_refused: it cannot, so nothing is to be done. */
-static int tell_changes(struct run *run, bool *ret_refused, struct error *e)
+/* Writes the command's changes to the change feed. *RET_REFUSED is true if the feed refuses them; the command
+ * must then be undone. */
+static int record_changes(struct run *run, bool *ret_refused, struct error *e)
 {
-    int rc =
+    int rv =
         run->s->changes != NULL && sql_can(run->s, ABILITY_CHANGE_FEED) ? changes_end(run->s->changes, e) : 0;
 
-    if (rc == 0 || sql_error_is_nodes((enum error_code)rc)) {
-        return rc;
+    if (rv == 0 || sql_error_is_nodes((enum error_code)rv)) {
+        return rv;
     }
     result_refuse(run->result, e->code, "%s", e->text);
     *ret_refused = true;
@@ -284,45 +285,50 @@ static int run_command(struct sql *s, const struct command *command, const struc
         budget_begin(s->budget);
         s->authorizer->statistics = false;
     }
-    if (t != NULL && s->changes != NULL && sql_can(s, ABILITY_CHANGE_FEED) && changes_begin(s->changes, e)) {
-        return (int)e->code;
+    if (t != NULL && s->changes != NULL && sql_can(s, ABILITY_CHANGE_FEED)) {
+        TRY(changes_begin(s->changes, e));
     }
-    if (t != NULL && transaction_save(t, e)) {
-        return (int)e->code;
+    if (t != NULL) {
+        TRY(transaction_save(t, e));
     }
     result_put_header(result, RESULT_SQL);
-    int rc = s->determinism == NULL || (command->flags & COMMAND_STREAM) != 0
+    int rv = s->determinism == NULL || (command->flags & COMMAND_STREAM) != 0
                  ? use_stream(&run, &command->stream, e)
                  : 0;
-    rc = rc == 0 ? run_items(&run, command, timeout_ms, &keep, e) : rc;
+    if (rv == 0) {
+        rv = run_items(&run, command, timeout_ms, &keep, e);
+    }
     free(run.why);
-    if (rc == 0 && run.closed) {
+    if (rv == 0 && run.closed) {
         result_refuse(result, Q_CLOSED, "this node is stopping");
     }
     struct error later; /* after an error, too: the entry may be tried again */
-    int restored = run_pragma_restore(&run, rc == 0 ? e : &later);
-    rc = rc == 0 ? restored : rc;
-    if (t != NULL && s->changes != NULL && (rc != 0 || !keep || transaction_lost(t))) {
+    int restored = run_pragma_restore(&run, rv == 0 ? e : &later);
+    if (rv == 0) {
+        rv = restored;
+    }
+    if (t != NULL && s->changes != NULL && (rv != 0 || !keep || transaction_lost(t))) {
         changes_forget(s->changes);
     }
-    if (rc != 0 || t == NULL || transaction_lost(t)) {
-        return rc;
+    if (rv != 0 || t == NULL || transaction_lost(t)) {
+        return rv;
     }
     if (!keep) {
         return transaction_undo(t, e);
     }
     bool refused = false;
-    rc = tell_changes(&run, &refused, e);
-    if (rc != 0 || transaction_lost(t)) { /* a try was stopped */
-        return rc;
+    rv = record_changes(&run, &refused, e);
+    if (rv != 0 || transaction_lost(t)) { /* a trial was stopped */
+        return rv;
     }
     if (refused) {
         return transaction_undo(t, e);
     }
     bool publishes = s->authorizer->statistics && sql_can(s, ABILITY_STATISTICS);
-    if ((publishes && statement_once(s->db, STATISTICS_PUBLISH_SQL, e)) || digest_settle(s->digest, e)) {
-        return (int)e->code;
+    if (publishes) {
+        TRY(statement_once(s->db, STATISTICS_PUBLISH_SQL, e));
     }
+    TRY(digest_settle(s->digest, e));
     /* The leader has checked the next COMMIT without the rows that a call has written through a trigger. */
     if (command->recorded.checked &&
         !(run.has_called && digest_clients_changed(s->digest, &run.before_calls))) {
@@ -338,10 +344,10 @@ static int run_guarded(struct sql *s, const struct command *command, const struc
     size_t result_max = result->max;
 
     authorizer_guard(s->authorizer, rights != NULL ? &rights->bits : NULL);
-    int rc = run_command(s, command, script, timeout_ms, result, e);
+    int rv = run_command(s, command, script, timeout_ms, result, e);
     result->max = result_max;
     authorizer_guard(s->authorizer, NULL);
-    return rc;
+    return rv;
 }
 
 int sql_run(struct sql *s, const struct command *command, uint64_t timeout_ms, struct buf *result,

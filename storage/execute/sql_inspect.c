@@ -130,8 +130,8 @@ struct search {
 
 static void add_tables_of_call(struct search *search, const struct token_statement *statement);
 
-/* Compiles the N bytes of statements at TEXT: the authorizer tells of their tables. Virtual ones keep their
- * rows elsewhere. */
+/* Compiles the N bytes of statements at TEXT, so that the authorizer reports their tables. A virtual table
+ * keeps its rows in other tables, and so counts as any table. */
 static void add_tables(struct search *search, const char *text, size_t n)
 {
     struct touched_tables *tables = search->tables;

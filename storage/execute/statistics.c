@@ -45,9 +45,10 @@ static int run_statistics(const struct work *w, sqlite3_stmt *statement, int64_t
     }
     budget_ended(w->budget, statement);
     sqlite3_finalize(statement);
-    return rc == SQLITE_DONE && budget_exceeded(w->budget) ? SQLITE_INTERRUPT
-           : rc == SQLITE_DONE                             ? SQLITE_OK
-                                                           : rc;
+    if (rc != SQLITE_DONE) {
+        return rc;
+    }
+    return budget_exceeded(w->budget) ? SQLITE_INTERRUPT : SQLITE_OK;
 }
 
 /* FORMAT has %w for the name of a table, and may have %lld behind it. */
@@ -85,7 +86,9 @@ static int optimize(const struct work *w, sqlite3_stmt *state, const char *table
     int64_t rows = 0;
     int rc = sqlite3_bind_text(state, 1, table, -1, SQLITE_STATIC);
 
-    rc = rc == SQLITE_OK ? sqlite3_step(state) : rc;
+    if (rc == SQLITE_OK) {
+        rc = sqlite3_step(state);
+    }
     int64_t each = sqlite3_column_int64(state, 0) + 1, had = sqlite3_column_int64(state, 2);
     bool lacks = sqlite3_column_int64(state, 1) > 0 || sqlite3_column_type(state, 2) == SQLITE_NULL;
     statement_end(state);
@@ -114,10 +117,12 @@ int statistics_run(sqlite3 *db, struct authorizer *authorizer, struct budget *bu
 
     authorizer_trust(w->authorizer, true);
     int rc = statement_names(w->db, tables_sql, &names);
-    rc = rc == SQLITE_OK ? run_for(w, analyzed_sql, NULL, 0, &analyzed) : rc;
-    rc = rc == SQLITE_OK
-             ? sqlite3_prepare_v2(w->db, analyzed > 0 ? state_sql : new_state_sql, -1, &state, NULL)
-             : rc;
+    if (rc == SQLITE_OK) {
+        rc = run_for(w, analyzed_sql, NULL, 0, &analyzed);
+    }
+    if (rc == SQLITE_OK) {
+        rc = sqlite3_prepare_v2(w->db, analyzed > 0 ? state_sql : new_state_sql, -1, &state, NULL);
+    }
     for (size_t at = 0; rc == SQLITE_OK && at < names.len && left >= 0;) {
         const char *name = (const char *)names.data + at;
 

@@ -34,13 +34,11 @@ static const char *const sql[] = {
 int transaction_init(struct transaction *t, sqlite3 *db, struct digest *digest, struct changes *changes,
                      struct error *e)
 {
-    int rc = 0;
-
     *t = (struct transaction){.db = db, .digest = digest, .changes = changes};
-    for (size_t i = 0; rc == 0 && i < sizeof sql / sizeof sql[0]; i++) {
-        rc = statement_new(db, sql[i], &t->statement[i], e);
+    for (size_t i = 0; i < sizeof sql / sizeof sql[0]; i++) {
+        TRY(statement_new(db, sql[i], &t->statement[i], e));
     }
-    return rc;
+    return 0;
 }
 
 void transaction_close(struct transaction *t)
@@ -113,12 +111,15 @@ int transaction_undo(struct transaction *t, struct error *e)
     return transaction_release(t, e);
 }
 
-int transaction_settle(struct transaction *t, int rc, struct error *e)
+int transaction_settle(struct transaction *t, int rv, struct error *e)
 {
-    if (rc == 0) {
+    if (rv == 0) {
         return transaction_release(t, e);
     }
-    return sql_error_is_nodes((enum error_code)rc) ? rc : transaction_lost(t) ? 0 : transaction_undo(t, e);
+    if (sql_error_is_nodes((enum error_code)rv)) {
+        return rv;
+    }
+    return transaction_lost(t) ? 0 : transaction_undo(t, e);
 }
 
 int transaction_commit(struct transaction *t, struct error *e)
@@ -132,7 +133,7 @@ int transaction_commit(struct transaction *t, struct error *e)
 
 int transaction_abandon(struct transaction *t, struct error *e)
 {
-    int rc = 0;
+    int rv = 0;
 
     /* After an error of the disk ROLLBACK may fail too; the transaction is gone then as well. Without memory
      * it is not, and another attempt may find some. */
@@ -140,7 +141,7 @@ int transaction_abandon(struct transaction *t, struct error *e)
         run_transaction(t, ROLLBACK, NULL);
     }
     if (sqlite3_get_autocommit(t->db) == 0) {
-        rc = error_set(e, Q_IO, "out of memory to take back a transaction");
+        rv = error_set(e, Q_IO, "out of memory to take back a transaction");
     }
     t->doomed = false;
     while (t->depth > 0) {
@@ -148,10 +149,10 @@ int transaction_abandon(struct transaction *t, struct error *e)
         digest_release(t->digest);
         t->depth--;
     }
-    if (rc == 0) {
+    if (rv == 0) {
         digest_forget_failure(t->digest);
     }
-    return rc;
+    return rv;
 }
 
 void transaction_doom(struct transaction *t)

@@ -36,9 +36,9 @@ int transaction_save(struct transaction *t, struct error *e);
 int transaction_release(struct transaction *t, struct error *e);
 /* Takes back what was done since the last save, and ends that savepoint. */
 int transaction_undo(struct transaction *t, struct error *e);
-/* One of both: RC and E are how it went, and what the client is to blame for is undone. A failure of this
+/* Releases the savepoint if RV is 0, and undoes it if RV and E are an error of the client. A failure of this
  * node is returned as it is. */
-int transaction_settle(struct transaction *t, int rc, struct error *e);
+int transaction_settle(struct transaction *t, int rv, struct error *e);
 int transaction_commit(struct transaction *t, struct error *e);
 /* Takes back everything. Also when it is lost, and when there is none. Q_IO: it could not, and nothing may be
  * done with this connection any more. */
