@@ -88,8 +88,8 @@ static const struct rules functions = {{"fts3_tokenizer", "load_extension", "sql
                                        {"fts5_source_id", "sqlite_compileoption_get",
                                         "sqlite_compileoption_used", "sqlite_offset", "sqlite_source_id"}};
 
-/* Of what a writer may read by the first rules: names that SQLite draws at random for columns of a view, and
- * collations of the program around the node. */
+/* Of what a writer may read under the first command version: names that SQLite draws at random for columns of
+ * a view, and collations of the program around the node. */
 static const char *const invented[] = {"pragma_collation_list", "pragma_table_info", "pragma_table_xinfo",
                                        NULL};
 
@@ -391,7 +391,7 @@ static int judge_rows(struct authorizer *a, const char *table, const char *insid
 static const struct {
     const char *name;
     uint32_t to_read, to_write; /* 0: no more. A table that no client may write has none */
-    bool is_addition;           /* by older rules it is a client's table */
+    bool is_addition;           /* True if older command versions treat it as a client's table. */
 } protected_tables[] = {
     {"quorate_answers", RIGHT_ALL, 0, false}, /* those of others */
     {"quorate_audit", RIGHT_AUDIT, 0, false},

@@ -46,8 +46,9 @@ bool authorizer_pragma_is_local(const char *name);
 /* Memory of the caller. Zeroed until attached. */
 struct authorizer {
     /* For others to set. */
-    bool permits; /* by the rules of this release (batch.h) a writer may use only what is known to be the same
-                     everywhere; by those of the first one, all that is not known to differ */
+    /* True if a writer may use only what is known to be the same on all nodes. Under the command version of
+     * the first release (batch.h), it may use all that is not known to differ. */
+    bool permits;
     bool sets_flags; /* COMMAND_VERSION_2: a request may turn on the PRAGMAs of AUTHORIZER_FLAGS_OFF, and call
                         the functions of FUNCTION_CLIENTS; REINDEX leaves out the store's own indexes */
     bool sets_keys;  /* ABILITY_KEYS_DEFAULT */

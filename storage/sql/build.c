@@ -59,12 +59,12 @@ int build_text(char ret_text[BUILD_TEXT_MAX], uint8_t command_version, struct er
     buf_printf(&text, "%d.%d", version / 1000000, version / 1000 % 1000);
     for (int i = 0; sqlite3_compileoption_get(i) != NULL; i++) {
         const char *option = sqlite3_compileoption_get(i);
-        bool is_told = false;
+        bool is_relevant = false;
 
         for (size_t j = 0; j < sizeof matters / sizeof matters[0]; j++) {
-            is_told = is_told || strncmp(option, matters[j], strlen(matters[j])) == 0;
+            is_relevant = is_relevant || strncmp(option, matters[j], strlen(matters[j])) == 0;
         }
-        if (is_told) {
+        if (is_relevant) {
             buf_printf(&text, " %s", option);
         }
     }
@@ -72,12 +72,12 @@ int build_text(char ret_text[BUILD_TEXT_MAX], uint8_t command_version, struct er
         buf_printf(&text, " %s", build_architecture);
     }
     buf_put_u8(&text, 0);
-    int rc = buf_check(&text, "the text about SQLite", e);
-    if (rc == 0) {
+    int rv = buf_check(&text, "the text about SQLite", e);
+    if (rv == 0) {
         memcpy(ret_text, text.data, text.len);
     }
     buf_close(&text);
-    return rc;
+    return rv;
 }
 
 const char *build_sqlite(void)
@@ -171,7 +171,8 @@ int build_check(const char *text, struct error *e)
     if (text[0] == '\0') {
         return 0;
     }
-    return build_text(mine, COMMAND_VERSION_MAX, e) ? (int)e->code : build_compare(text, mine, e);
+    TRY(build_text(mine, COMMAND_VERSION_MAX, e));
+    return build_compare(text, mine, e);
 }
 
 /* The program or library that FUNCTION is in; NULL: not known. A program that takes the address of a function

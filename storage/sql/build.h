@@ -4,8 +4,8 @@
  * compile-time options that add or take away functions, modules and syntax, or set limits, in SQLite's order,
  * then the processor's architecture ("ARCHITECTURE=x86_64"): SQLite reads and prints some decimals otherwise
  * on another one. Two builds with equal text give equal results; patch releases are trusted to. The first
- * release neither writes nor knows the architecture, so it is left out as long as its rules are in force
- * (batch.h). */
+ * release neither writes nor knows the architecture, so it is left out as long as its command version is
+ * in force (batch.h). */
 #ifndef QUORATE_STORAGE_SQL_BUILD_H
 #define QUORATE_STORAGE_SQL_BUILD_H
 
@@ -19,7 +19,7 @@ enum { BUILD_TEXT_MAX = 4096 };
 extern const char build_architecture[];
 /* Whether TEXT has such a word, of any architecture. */
 bool build_names_architecture(const char *text);
-/* The text as it is by RULES. Errors: Q_NOMEM; Q_TOO_BIG it has BUILD_TEXT_MAX bytes or more. */
+/* The text under COMMAND_VERSION. Errors: Q_NOMEM; Q_TOO_BIG it has BUILD_TEXT_MAX bytes or more. */
 int build_text(char ret_text[BUILD_TEXT_MAX], uint8_t command_version, struct error *e);
 /* Compares two such texts. Q_MISMATCH names the first word that only one of them has. An architecture is
  * compared if both have one. */

@@ -486,7 +486,7 @@ static int check_statement(sqlite3 *db, const struct token_statement *s, bool ma
     struct graph *g = r->g;
     struct buf texts = {.max = SIZE_MAX};
     uint64_t words_there = 0;
-    int rc = 0;
+    int rv = 0;
 
     add_part(g, &(struct token){.kind = TOKEN_OTHER, .p = ""}, NONE);
     if (!g->failed && !(makes_view ? add_view(r, s->from, s->to) : read_text(r, 0, s->from, s->to))) {
@@ -495,13 +495,15 @@ static int check_statement(sqlite3 *db, const struct token_statement *s, bool ma
     for (uint32_t i = 0; i < g->parts.count; i++) {
         words_there += part_at(g, i)->words;
     }
-    rc = g->tables.count > 0 ? add_views(db, r, &texts, e) : 0;
-    rc = rc == 0 && g->failed ? error_set(e, Q_NOMEM, "out of memory") : rc;
-    for (uint32_t i = makes_view ? 1 : 0; rc == 0 && i < (makes_view ? g->parts.count : 1); i++) {
-        rc = check_expansion(g, part_at(g, i), words_there, e);
+    rv = g->tables.count > 0 ? add_views(db, r, &texts, e) : 0;
+    if (rv == 0 && g->failed) {
+        rv = error_set(e, Q_NOMEM, "out of memory");
+    }
+    for (uint32_t i = makes_view ? 1 : 0; rv == 0 && i < (makes_view ? g->parts.count : 1); i++) {
+        rv = check_expansion(g, part_at(g, i), words_there, e);
     }
     buf_close(&texts);
-    return rc;
+    return rv;
 }
 
 int expansion_check(sqlite3 *db, const char *sql, const char *end, bool limits_depth, struct error *e)
@@ -515,8 +517,8 @@ int expansion_check(sqlite3 *db, const char *sql, const char *end, bool limits_d
     if (!token_next_statement(&sql, end, &s)) {
         return 0;
     }
-    if (s.to - s.from > LONG_WORDS && check_columns(s.from, s.to, e)) {
-        return (int)e->code;
+    if (s.to - s.from > LONG_WORDS) {
+        TRY(check_columns(s.from, s.to, e));
     }
     const char *from = s.from;
     bool makes_view = read_view(&from, s.to, &name);
@@ -528,10 +530,10 @@ int expansion_check(sqlite3 *db, const char *sql, const char *end, bool limits_d
         return error_set(e, Q_NOMEM, "out of memory");
     }
     r->g = &g;
-    int rc = check_statement(db, &s, makes_view, r, e);
+    int rv = check_statement(db, &s, makes_view, r, e);
     free(r);
     free(g.parts.items);
     free(g.tables.items);
     free(g.withs.items);
-    return rc;
+    return rv;
 }

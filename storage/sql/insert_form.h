@@ -7,7 +7,7 @@
  *     INSERT INTO t (a) SELECT ...            INSERT INTO t (a, rowid) SELECT *, F(NULL) FROM (SELECT ...)
  *
  * F is INSERT_ID_FUNCTION. Parameters keep their numbers. Every node does this for entries of the log, so a
- * change needs new rules (abilities.h). Any thread. */
+ * change needs a new command version (abilities.h). Any thread. */
 #ifndef QUORATE_STORAGE_SQL_INSERT_FORM_H
 #define QUORATE_STORAGE_SQL_INSERT_FORM_H
 

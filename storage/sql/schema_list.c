@@ -30,11 +30,16 @@ static char *copy_text(sqlite3_stmt *row, int column)
 
 static enum schema_kind kind_of(const char *type, const char *name, const char *table_type)
 {
-    return strcmp(type, "table") != 0             ? SCHEMA_OTHER
-           : strcmp(name, "sqlite_sequence") == 0 ? SCHEMA_SEQUENCE
-           : strcmp(table_type, "virtual") == 0   ? SCHEMA_VIRTUAL
-           : strcmp(table_type, "shadow") == 0    ? SCHEMA_SHADOW
-                                                  : SCHEMA_TABLE;
+    if (strcmp(type, "table") != 0) {
+        return SCHEMA_OTHER;
+    }
+    if (strcmp(name, "sqlite_sequence") == 0) {
+        return SCHEMA_SEQUENCE;
+    }
+    if (strcmp(table_type, "virtual") == 0) {
+        return SCHEMA_VIRTUAL;
+    }
+    return strcmp(table_type, "shadow") == 0 ? SCHEMA_SHADOW : SCHEMA_TABLE;
 }
 
 static void free_object(struct schema_object *o)
@@ -77,15 +82,15 @@ int schema_list_read(sqlite3 *db, struct schema_list *ret_list, struct error *e)
 {
     struct schema_list l = {.object = NULL};
     sqlite3_stmt *rows = NULL;
-    int rc = statement_new(db, list_sql, &rows, e);
+    int rv = statement_new(db, list_sql, &rows, e);
 
-    while (statement_next(rows, "reading the schema", &rc, e)) {
-        rc = schema_list_add(&l, rows, e);
+    while (statement_next(rows, "reading the schema", &rv, e)) {
+        rv = schema_list_add(&l, rows, e);
     }
     sqlite3_finalize(rows);
-    if (rc != 0) {
+    if (rv != 0) {
         schema_list_close(&l);
-        return rc;
+        return rv;
     }
     *ret_list = l;
     return 0;
@@ -133,9 +138,9 @@ static int read_columns(sqlite3 *db, const char *table, struct columns *c, struc
                         struct error *e)
 {
     sqlite3_stmt *rows = NULL;
-    int rc = statement_with(db, columns_sql, &rows, e, "s", table);
+    int rv = statement_with(db, columns_sql, &rows, e, "s", table);
 
-    while (statement_next(rows, "reading the columns", &rc, e)) {
+    while (statement_next(rows, "reading the columns", &rv, e)) {
         const char *name = (const char *)sqlite3_column_text(rows, 0);
         for (unsigned i = 0; name != NULL && i < 3; i++) {
             c->hides[i] = c->hides[i] || sqlite3_stricmp(name, rowid_names[i]) == 0;
@@ -150,18 +155,19 @@ static int read_columns(sqlite3 *db, const char *table, struct columns *c, struc
         }
     }
     sqlite3_finalize(rows);
-    return rc == 0 ? buf_check(&c->sql, "the names of columns", e) : rc;
+    TRY(rv);
+    return buf_check(&c->sql, "the names of columns", e);
 }
 
 /* Whether the one column of the primary key is the rowid: then it has no index. */
 static int find_alias(sqlite3 *db, const char *table, bool *ret_alias, struct error *e)
 {
     sqlite3_stmt *row = NULL;
-    int rc = statement_with(db, key_sql, &row, e, "s", table);
+    int rv = statement_with(db, key_sql, &row, e, "s", table);
 
-    *ret_alias = statement_next(row, "reading the indexes", &rc, e) && sqlite3_column_int(row, 0) == 0;
+    *ret_alias = statement_next(row, "reading the indexes", &rv, e) && sqlite3_column_int(row, 0) == 0;
     sqlite3_finalize(row);
-    return rc;
+    return rv;
 }
 
 static int find_rowid(sqlite3 *db, const struct schema_object *table, const struct columns *c,
@@ -172,8 +178,8 @@ static int find_rowid(sqlite3 *db, const struct schema_object *table, const stru
     if (!table->has_rowid) {
         return 0;
     }
-    if (c->keys == 1 && find_alias(db, table->name, &alias, e)) {
-        return (int)e->code;
+    if (c->keys == 1) {
+        TRY(find_alias(db, table->name, &alias, e));
     }
     for (unsigned i = 0; !alias && r->rowid == NULL && i < 3; i++) {
         r->rowid = c->hides[i] ? NULL : rowid_names[i];
@@ -189,9 +195,20 @@ static int open_select(sqlite3 *db, const char *table, struct schema_rows *r, st
     if (sql == NULL) {
         return out_of_memory(e);
     }
-    int rc = statement_new(db, sql, &r->select, e);
+    int rv = statement_new(db, sql, &r->select, e);
     sqlite3_free(sql);
-    return rc;
+    return rv;
+}
+
+/* Finds the columns and the name of the rowid. C->sql ends with a NUL. */
+static int describe_rows(sqlite3 *db, const struct schema_object *table, struct columns *c,
+                         struct schema_rows *r, struct error *e)
+{
+    TRY(read_columns(db, table->name, c, r, e));
+    buf_put_u8(&c->sql, 0);
+    TRY(buf_check(&c->sql, "the names of columns", e));
+    TRY(schema_check_width(db, table->name, (int)r->columns, e));
+    return find_rowid(db, table, c, r, e);
 }
 
 int schema_rows_open(sqlite3 *db, const struct schema_object *table, struct schema_rows *ret_rows,
@@ -199,16 +216,14 @@ int schema_rows_open(sqlite3 *db, const struct schema_object *table, struct sche
 {
     struct schema_rows r = {.rowid = NULL};
     struct columns c = {.sql = {.max = SIZE_MAX}};
-    int rc = read_columns(db, table->name, &c, &r, e);
-    buf_put_u8(&c.sql, 0);
-    rc = rc == 0 ? buf_check(&c.sql, "the names of columns", e) : rc;
-    rc = rc == 0 ? schema_check_width(db, table->name, (int)r.columns, e) : rc;
-    rc = rc == 0 ? find_rowid(db, table, &c, &r, e) : rc;
+    int rv = describe_rows(db, table, &c, &r, e);
     r.columns_sql = (char *)c.sql.data;
-    rc = rc == 0 ? open_select(db, table->name, &r, e) : rc;
-    if (rc != 0) {
+    if (rv == 0) {
+        rv = open_select(db, table->name, &r, e);
+    }
+    if (rv != 0) {
         schema_rows_close(&r);
-        return rc;
+        return rv;
     }
     *ret_rows = r;
     return 0;

@@ -69,8 +69,10 @@ static int by_name(const void *a, const void *b)
 {
     const struct cursor *x = &((const struct named *)a)->name, *y = &((const struct named *)b)->name;
 
-    return cursor_left(x) != cursor_left(y) ? (cursor_left(x) < cursor_left(y) ? -1 : 1)
-                                            : memcmp(x->p, y->p, cursor_left(x));
+    if (cursor_left(x) != cursor_left(y)) {
+        return cursor_left(x) < cursor_left(y) ? -1 : 1;
+    }
+    return memcmp(x->p, y->p, cursor_left(x));
 }
 
 static int by_name_and_place(const void *a, const void *b)
