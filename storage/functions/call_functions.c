@@ -2,7 +2,8 @@
 
 #include <assert.h>
 #include <math.h>
-/* The calls that take no memory, so that a hash cannot fail: deprecated for providers' sake alone. */
+/* The SHA256_*() calls allocate no memory, so a hash cannot fail. OpenSSL deprecates them only in favour of
+ * providers. */
 #define OPENSSL_SUPPRESS_DEPRECATED
 #include <openssl/sha.h>
 #include <stdio.h>
@@ -126,7 +127,7 @@ static void sql_assert(sqlite3_context *context, UNUSED int n, sqlite3_value **a
     sqlite3_free(why);
 }
 
-/* In the entry's transaction, so that what is taken back is drawn again, by every node. */
+/* The counter is saved in the entry's transaction, so after a rollback every node draws the same id again. */
 int call_functions_next_id(struct call_functions *f, int64_t *ret_id)
 {
     int step = sqlite3_step(f->last);
@@ -184,9 +185,9 @@ int call_functions_attach(struct call_functions *f, sqlite3 *db, struct authoriz
                           struct error *e)
 {
     *f = (struct call_functions){.magic = CALL_FUNCTIONS_MAGIC, .db = db, .authorizer = authorizer};
-    return statement_new(db, last_sql, &f->last, e) || statement_new(db, save_sql, &f->save, e)
-               ? (int)e->code
-               : add_functions(db, f, e);
+    TRY(statement_new(db, last_sql, &f->last, e));
+    TRY(statement_new(db, save_sql, &f->save, e));
+    return add_functions(db, f, e);
 }
 
 void call_functions_detach(struct call_functions *f)

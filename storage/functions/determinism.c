@@ -32,7 +32,8 @@ struct determinism {
     int64_t restored, restored_at; /* that 1 stands for RESTORED, while SQLite's total is RESTORED_AT */
     int64_t version;               /* of the schema that the query planner knows */
     bool reads_too;                /* determinism_allow_reads() */
-    int command_version;           /* that were set last; -1: none, and the store's own statements run */
+    int command_version; /* the version that was set last; -1 if none, while only the store's own statements
+                            run */
 };
 
 /* What a client can make SQLite do has the same bounds on every node. */
@@ -70,10 +71,11 @@ static int configure(sqlite3 *db, struct error *e)
             return sql_error(db, rc, "configuring the connection", e);
         }
     }
-    return math_functions_attach(db, e) == 0 ? time_zone_attach(db, e) : (int)e->code;
+    TRY(math_functions_attach(db, e));
+    return time_zone_attach(db, e);
 }
 
-/* ---- what SQLite would answer from the machine or from the connection's past ---- */
+/* ---- functions whose results would depend on the machine or on the connection's history ---- */
 
 static struct determinism *self(sqlite3_context *context)
 {
@@ -250,10 +252,10 @@ int determinism_new(const char *under, struct determinism **ret_determinism, str
         return error_set(e, Q_NOMEM, "out of memory");
     }
     d->magic = DETERMINISM_MAGIC;
-    int rc = vfs_layer_new_clock(under, &d->clock, e);
-    if (rc != Q_OK) {
+    int rv = vfs_layer_new_clock(under, &d->clock, e);
+    if (rv != Q_OK) {
         free(d);
-        return rc;
+        return rv;
     }
     *ret_determinism = d;
     return Q_OK;
@@ -271,8 +273,8 @@ int determinism_attach(struct determinism *d, sqlite3 *db, struct error *e)
     d->command_version = -1;
     d->db = db;
     authorizer_trust(&d->authorizer, true);
-    int rc = replace_functions(d, e);
-    return rc == Q_OK ? statement_ask(db, "PRAGMA main.schema_version", NULL, &d->version, e) : rc;
+    TRY(replace_functions(d, e));
+    return statement_ask(db, "PRAGMA main.schema_version", NULL, &d->version, e);
 }
 
 void determinism_detach(struct determinism *d)
@@ -401,8 +403,8 @@ int determinism_check(const char *sql, size_t n, struct error *e)
     return Q_OK;
 }
 
-/* SQLite does not ask the authorizer for the functions of a column's default: those that tell its build are
- * not to be had there. */
+/* SQLite does not ask the authorizer about the functions in a column's default. So the functions that reveal
+ * its build are replaced by functions that fail. */
 static int hide_build(sqlite3 *db, struct error *e)
 {
     static const char why[] = "not allowed: nodes may answer differently";
@@ -414,48 +416,57 @@ static int hide_build(sqlite3 *db, struct error *e)
     return function_list_add(db, hidden, 4, SQLITE_UTF8 | SQLITE_DIRECTONLY, e);
 }
 
-/* What an extension may have replaced, and what would take too long. */
+/* Restores the built-ins that an extension may have replaced, and replaces those that could take too long. */
 static int restore_functions(sqlite3 *db, struct error *e)
 {
-    return extensions_restore_collations(db, e) || math_functions_restore(db, e) ||
-                   text_functions_attach(db, e) || rank_attach(db, e)
-               ? (int)e->code
-               : 0;
+    TRY(extensions_restore_collations(db, e));
+    TRY(math_functions_restore(db, e));
+    TRY(text_functions_attach(db, e));
+    return rank_attach(db, e);
 }
 
-/* What COMMAND_VERSION_2 add, on the writer and on readers. RNG and RULES: NULL on a reader. */
+/* Adds the functions of COMMAND_VERSION_2, on the writer or a reader. On a reader, RNG and COMMAND_VERSION
+ * are NULL. */
 static int add_newer_functions(sqlite3 *db, const struct authorizer *a, struct rng *rng,
                                const int *command_version, struct error *e)
 {
-    return newer_functions_attach(db, e) || json_patch_attach(db, true, e) || django_dates_attach(db, a, e) ||
-                   django_functions_attach(db, rng, e) || regexp_attach(db, a, e) || unix_ms_attach(db, e) ||
-                   next_time_attach(db, command_version, e)
-               ? (int)e->code
-               : 0;
+    TRY(newer_functions_attach(db, e));
+    TRY(json_patch_attach(db, true, e));
+    TRY(django_dates_attach(db, a, e));
+    TRY(django_functions_attach(db, rng, e));
+    TRY(regexp_attach(db, a, e));
+    TRY(unix_ms_attach(db, e));
+    return next_time_attach(db, command_version, e);
+}
+
+static int begin_version_1(struct determinism *d, struct error *e)
+{
+    TRY(hide_build(d->db, e));
+    TRY(restore_functions(d->db, e));
+    TRY(extensions_hide(d->db, d->reads_too, e));
+    return call_functions_attach(&d->call_functions, d->db, &d->authorizer, e);
 }
 
 static int begin_version_2(struct determinism *d, struct error *e)
 {
     const struct sql_function changes = {"changes", 0, sql_changes, d, 0};
 
-    return add_newer_functions(d->db, &d->authorizer, &d->rng, &d->command_version, e) ||
-                   function_list_add(d->db, &changes, 1, SQLITE_UTF8 | SQLITE_INNOCUOUS, e) ||
-                   statement_new(d->db, "UPDATE quorate_state SET value = value WHERE key = 'format'",
-                                 &d->one_change, e)
-               ? (int)e->code
-               : 0;
+    TRY(add_newer_functions(d->db, &d->authorizer, &d->rng, &d->command_version, e));
+    TRY(function_list_add(d->db, &changes, 1, SQLITE_UTF8 | SQLITE_INNOCUOUS, e));
+    return statement_new(d->db, "UPDATE quorate_state SET value = value WHERE key = 'format'", &d->one_change,
+                         e);
 }
 
 static int add_newer_arguments(sqlite3 *db, struct error *e)
 {
-    return newer_dates_attach(db, e) == 0 ? newer_paths_attach(db, e) : (int)e->code;
+    TRY(newer_dates_attach(db, e));
+    return newer_paths_attach(db, e);
 }
 
 static int begin_version_3(struct determinism *d, struct error *e)
 {
-    return add_newer_arguments(d->db, e) == 0
-               ? statement_new(d->db, "DELETE FROM quorate_void", &d->some_changes, e)
-               : (int)e->code;
+    TRY(add_newer_arguments(d->db, e));
+    return statement_new(d->db, "DELETE FROM quorate_void", &d->some_changes, e);
 }
 
 void determinism_allow_reads(struct determinism *d)
@@ -475,18 +486,14 @@ int determinism_set_version(struct determinism *d, uint8_t command_version, stru
         return sql_error(d->db, rc, "configuring the connection", e);
     }
     if (trusted &&
-        (d->command_version < 0 || !command_version_has((unsigned)d->command_version, ABILITY_PROCEDURES)) &&
-        (hide_build(d->db, e) || restore_functions(d->db, e) || extensions_hide(d->db, d->reads_too, e) ||
-         call_functions_attach(&d->call_functions, d->db, &d->authorizer, e))) {
-        return (int)e->code;
+        (d->command_version < 0 || !command_version_has((unsigned)d->command_version, ABILITY_PROCEDURES))) {
+        TRY(begin_version_1(d, e));
     }
-    if (command_version_has(command_version, ABILITY_NEWER_FUNCTIONS) && d->one_change == NULL &&
-        begin_version_2(d, e)) {
-        return (int)e->code;
+    if (command_version_has(command_version, ABILITY_NEWER_FUNCTIONS) && d->one_change == NULL) {
+        TRY(begin_version_2(d, e));
     }
-    if (command_version_has(command_version, ABILITY_NEWER_ARGUMENTS) && d->some_changes == NULL &&
-        begin_version_3(d, e)) {
-        return (int)e->code;
+    if (command_version_has(command_version, ABILITY_NEWER_ARGUMENTS) && d->some_changes == NULL) {
+        TRY(begin_version_3(d, e));
     }
     d->authorizer.permits = command_version_has(command_version, ABILITY_PERMISSIONS);
     d->authorizer.sets_flags = command_version_has(command_version, ABILITY_FLAG_PRAGMAS);
@@ -512,19 +519,18 @@ struct authorizer *determinism_authorizer(struct determinism *d)
 
 int determinism_attach_reader(struct authorizer *a, sqlite3 *db, struct error *e)
 {
-    int rc = configure(db, e);
-
-    rc = rc == Q_OK ? restore_functions(db, e) : rc;
-    rc = rc == Q_OK ? add_newer_functions(db, a, NULL, NULL, e) : rc;
-    rc = rc == Q_OK ? add_newer_arguments(db, e) : rc;
-    rc = rc == Q_OK ? call_functions_attach_reader(db, e) : rc;
-    return rc == Q_OK ? authorizer_attach(a, db, false, e) : rc;
+    TRY(configure(db, e));
+    TRY(restore_functions(db, e));
+    TRY(add_newer_functions(db, a, NULL, NULL, e));
+    TRY(add_newer_arguments(db, e));
+    TRY(call_functions_attach_reader(db, e));
+    return authorizer_attach(a, db, false, e);
 }
 
 int determinism_attach_own(struct authorizer *a, sqlite3 *db, struct error *e)
 {
-    int rc = determinism_attach_reader(a, db, e);
+    int rv = determinism_attach_reader(a, db, e);
 
-    a->trusted = rc == 0;
-    return rc;
+    a->trusted = rv == 0;
+    return rv;
 }

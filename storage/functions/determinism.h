@@ -58,10 +58,11 @@ int determinism_set_counters(struct determinism *d, const struct command_counter
  * statements. SQL is N bytes of UTF-8. Q_DENIED; the text is for the client. */
 int determinism_check(const char *sql, size_t n, struct error *e);
 
-/* Before the first rules are set: the connection also runs reads, which may call functions of extensions. */
+/* Declares that the connection also runs reads, which may call functions of extensions. Call it before
+ * determinism_set_version(). */
 void determinism_allow_reads(struct determinism *d);
-/* Outside of a transaction: the entry that comes is executed by these rules (batch.h). By the first ones
- * functions and virtual tables that SQLite does not call harmless are refused in what the schema holds. */
+/* Sets the command version (batch.h) of the next entry. Call it outside of a transaction. Under the first
+ * version, the schema may use only functions and virtual tables that SQLite marks as innocuous. */
 int determinism_set_version(struct determinism *d, uint8_t command_version, struct error *e);
 
 /* As call_functions_next_id(). From COMMAND_VERSION_1 on. */

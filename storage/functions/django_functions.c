@@ -312,9 +312,7 @@ int django_functions_attach(sqlite3 *db, struct rng *rng, struct error *e)
     };
     const struct sql_function drawn = {"rand", 0, sql_rand, rng, 0};
 
-    return function_list_add(db, pure, sizeof pure / sizeof pure[0], FUNCTION_PURE, e) ||
-                   function_list_add(db, &drawn, 1, SQLITE_UTF8 | SQLITE_INNOCUOUS, e) ||
-                   add_aggregates(db, e)
-               ? (int)e->code
-               : 0;
+    TRY(function_list_add(db, pure, sizeof pure / sizeof pure[0], FUNCTION_PURE, e));
+    TRY(function_list_add(db, &drawn, 1, SQLITE_UTF8 | SQLITE_INNOCUOUS, e));
+    return add_aggregates(db, e);
 }

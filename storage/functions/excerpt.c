@@ -129,7 +129,9 @@ static int mark_token(void *context, int flags, UNUSED const char *token, UNUSED
 
 static void give(sqlite3_context *context, struct marker *m, int rc)
 {
-    rc = rc == SQLITE_OK ? sqlite3_str_errcode(m->out) : rc;
+    if (rc == SQLITE_OK) {
+        rc = sqlite3_str_errcode(m->out);
+    }
     int length = sqlite3_str_length(m->out);
     char *text = sqlite3_str_finish(m->out);
 
@@ -172,7 +174,9 @@ void excerpt_highlight(const Fts5ExtensionApi *api, Fts5Context *fts, sqlite3_co
         return;
     }
     m.out = sqlite3_str_new(sqlite3_context_db_handle(context));
-    rc = rc == SQLITE_OK ? list_places(api, fts, column, &m.places) : rc;
+    if (rc == SQLITE_OK) {
+        rc = list_places(api, fts, column, &m.places);
+    }
     if (rc == SQLITE_OK) {
         next_places(&m);
         rc = api->xTokenize(fts, m.text, bytes, &m, mark_token);
@@ -292,9 +296,15 @@ static int rate_column(const Fts5ExtensionApi *api, Fts5Context *fts, int column
     int *seen = sqlite3_malloc64(2 * ((size_t)phrases + 1) * sizeof *seen);
     int rc = seen == NULL ? SQLITE_NOMEM : api->xColumnText(fts, column, &s.text, &bytes);
 
-    rc = rc == SQLITE_OK ? api->xTokenize(fts, s.text, bytes, &s, find_sentence) : rc;
-    rc = rc == SQLITE_OK ? api->xColumnSize(fts, column, &tokens) : rc;
-    rc = rc == SQLITE_OK ? list_places(api, fts, column, &places) : rc;
+    if (rc == SQLITE_OK) {
+        rc = api->xTokenize(fts, s.text, bytes, &s, find_sentence);
+    }
+    if (rc == SQLITE_OK) {
+        rc = api->xColumnSize(fts, column, &tokens);
+    }
+    if (rc == SQLITE_OK) {
+        rc = list_places(api, fts, column, &places);
+    }
     if (rc == SQLITE_OK) {
         memset(seen, 0, 2 * ((size_t)phrases + 1) * sizeof *seen);
         struct window here = {.places = &places, .seen = seen},
@@ -312,8 +322,12 @@ static int show(const Fts5ExtensionApi *api, Fts5Context *fts, struct marker *m,
 {
     int bytes = 0, rc = api->xColumnText(fts, best->column, &m->text, &bytes);
 
-    rc = rc == SQLITE_OK && best->tokens == 0 ? api->xColumnSize(fts, best->column, &best->tokens) : rc;
-    rc = rc == SQLITE_OK ? list_places(api, fts, best->column, &m->places) : rc;
+    if (rc == SQLITE_OK && best->tokens == 0) {
+        rc = api->xColumnSize(fts, best->column, &best->tokens);
+    }
+    if (rc == SQLITE_OK) {
+        rc = list_places(api, fts, best->column, &m->places);
+    }
     if (rc != SQLITE_OK || m->text == NULL) {
         return rc;
     }
@@ -351,6 +365,8 @@ void excerpt_snippet(const Fts5ExtensionApi *api, Fts5Context *fts, sqlite3_cont
     for (int i = 0; rc == SQLITE_OK && i < api->xColumnCount(fts); i++) {
         rc = column < 0 || column == i ? rate_column(api, fts, i, wanted, &best) : SQLITE_OK;
     }
-    rc = rc == SQLITE_OK ? show(api, fts, &m, &best, wanted, text_of(arguments[3])) : rc;
+    if (rc == SQLITE_OK) {
+        rc = show(api, fts, &m, &best, wanted, text_of(arguments[3]));
+    }
     give(context, &m, rc);
 }

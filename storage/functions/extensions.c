@@ -84,7 +84,9 @@ static int hide_collations(sqlite3 *db)
     struct buf names = {.max = SIZE_MAX};
     int rc = sqlite3_collation_needed(db, NULL, NULL);
 
-    rc = rc == SQLITE_OK ? statement_names(db, foreign_sql, &names) : rc;
+    if (rc == SQLITE_OK) {
+        rc = statement_names(db, foreign_sql, &names);
+    }
     for (size_t at = 0; rc == SQLITE_OK && at < names.len;) {
         const char *name = (const char *)names.data + at;
 
@@ -111,8 +113,12 @@ static int hide_modules(sqlite3 *db)
 int extensions_hide(sqlite3 *db, bool for_reads, struct error *e)
 {
     int rc = hide_modules(db);
-    rc = rc == SQLITE_OK ? hide_functions(db, for_reads) : rc;
-    rc = rc == SQLITE_OK ? hide_collations(db) : rc;
+    if (rc == SQLITE_OK) {
+        rc = hide_functions(db, for_reads);
+    }
+    if (rc == SQLITE_OK) {
+        rc = hide_collations(db);
+    }
     return rc == SQLITE_OK ? 0 : sql_error(db, rc, "hiding the functions of extensions", e);
 }
 
@@ -120,36 +126,37 @@ static int load_file(sqlite3 *db, const char *name, size_t n, struct error *e)
 {
     char *file = strndup(name, n), *why = NULL;
     int rc = file != NULL ? sqlite3_load_extension(db, file, NULL, &why) : SQLITE_NOMEM;
+    int rv = 0;
 
     if (rc != SQLITE_OK) {
-        rc = why == NULL ? error_set(e, Q_NOMEM, "out of memory for an extension")
+        rv = why == NULL ? error_set(e, Q_NOMEM, "out of memory for an extension")
                          : error_set(e, Q_INVALID, "cannot load %.200s (option extensions): %s", file, why);
     }
     sqlite3_free(why);
     free(file);
-    return rc;
+    return rv;
 }
 
 int extensions_load(sqlite3 *db, const char *files, struct error *e)
 {
-    int rc = 0;
+    int rv = 0;
 
     if (files == NULL || files[0] == '\0') {
         return 0;
     }
     /* This does not enable SQL's load_extension(). */
     sqlite3_db_config(db, SQLITE_DBCONFIG_ENABLE_LOAD_EXTENSION, 1, NULL);
-    for (files += strspn(files, ", "); rc == 0 && *files != '\0'; files += strspn(files, ", ")) {
+    for (files += strspn(files, ", "); rv == 0 && *files != '\0'; files += strspn(files, ", ")) {
         size_t n = strcspn(files, ",");
 
         while (files[n - 1] == ' ') {
             n--;
         }
-        rc = load_file(db, files, n, e);
+        rv = load_file(db, files, n, e);
         files += n;
     }
     sqlite3_db_config(db, SQLITE_DBCONFIG_ENABLE_LOAD_EXTENSION, 0, NULL);
-    return rc;
+    return rv;
 }
 
 static bool ends_argument(char c)
@@ -206,8 +213,8 @@ int extensions_check_tokenizers(const char *sql, size_t n, struct error *e)
             continue;
         }
         for (; token_next(&at, s.to, &t); before = t) {
-            if (token_is(&before, "tokenize") && token_is_byte(&t, '=') && check_tokenizer(at, s.to, e)) {
-                return (int)e->code;
+            if (token_is(&before, "tokenize") && token_is_byte(&t, '=')) {
+                TRY(check_tokenizer(at, s.to, e));
             }
         }
     }
@@ -242,7 +249,8 @@ int extensions_restore_collations(sqlite3 *db, struct error *e)
 {
     int rc = sqlite3_create_collation_v2(db, "NOCASE", SQLITE_UTF8, NULL, compare_nocase, NULL);
 
-    rc = rc == SQLITE_OK ? sqlite3_create_collation_v2(db, "RTRIM", SQLITE_UTF8, NULL, compare_rtrim, NULL)
-                         : rc;
+    if (rc == SQLITE_OK) {
+        rc = sqlite3_create_collation_v2(db, "RTRIM", SQLITE_UTF8, NULL, compare_rtrim, NULL);
+    }
     return rc == SQLITE_OK ? 0 : sql_error(db, rc, "restoring the collations", e);
 }

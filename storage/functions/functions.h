@@ -40,8 +40,8 @@ int newer_paths_attach(sqlite3 *db, struct error *e);
 int newer_dates_check_definition(const char *sql, const char *end, struct error *e);
 /* unix_ms(): a time in ISO 8601 as ms since 1970. Numbers, also as text, and NULL stay as they are. */
 int unix_ms_attach(sqlite3 *db, struct error *e);
-/* next_time(): when a time of the day, or a line of a crontab, comes next. RULES, which is kept, has those
- * that are in force at each call; NULL: the newest. */
+/* next_time(): when a time of the day, or a line of a crontab, comes next. COMMAND_VERSION is kept, and is
+ * read at each call; NULL means the newest version. */
 int next_time_attach(sqlite3 *db, const int *command_version, struct error *e);
 
 /* What Django and SQLAlchemy register in their own process. A, which is kept, says at each call whether the

@@ -193,7 +193,9 @@ static void sql_json_patch(sqlite3_context *context, int n, sqlite3_value **argu
     for (int i = 0; rc == SQLITE_OK && i < n; i++) {
         rc = bind_json(p, i + 1, arguments[i]);
     }
-    rc = rc == SQLITE_OK ? sqlite3_step(p->patch) : rc;
+    if (rc == SQLITE_OK) {
+        rc = sqlite3_step(p->patch);
+    }
     if (rc == SQLITE_ROW) {
         sqlite3_result_value(context, sqlite3_column_value(p->patch, 0));
         if (sqlite3_column_type(p->patch, 0) != SQLITE_NULL) {

@@ -169,7 +169,6 @@ int like_attach(sqlite3 *db, struct error *e)
     if (!like_is_replaced()) {
         return 0;
     }
-    return function_list_add(db, replaced, sizeof replaced / sizeof replaced[0], FUNCTION_PURE, e) == 0
-               ? like_heed_case(db, false, e)
-               : (int)e->code;
+    TRY(function_list_add(db, replaced, sizeof replaced / sizeof replaced[0], FUNCTION_PURE, e));
+    return like_heed_case(db, false, e);
 }

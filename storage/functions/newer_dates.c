@@ -229,9 +229,8 @@ int newer_dates_check_definition(const char *sql, const char *end, struct error 
         } else if (sql > call_end && token_is_one_of(&t, "date julianday time datetime unixepoch strftime")) {
             call_end = sql;
             skip_parentheses(&call_end, end);
-        } else if (sql < call_end && t.kind == TOKEN_QUOTED && *t.p == '\'' &&
-                   check_argument(&t, token_is(&function, "strftime"), e)) {
-            return (int)e->code;
+        } else if (sql < call_end && t.kind == TOKEN_QUOTED && *t.p == '\'') {
+            TRY(check_argument(&t, token_is(&function, "strftime"), e));
         }
     }
     return 0;

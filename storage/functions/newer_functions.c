@@ -29,11 +29,21 @@ static bool is_null(sqlite3_value *value)
 
 /* ---- unistr, unistr_quote, unhex ---- */
 
+/* Returns the number of hexadecimal digits in an escape that has KIND after its backslash. */
+static unsigned escape_digits(char kind)
+{
+    switch (kind) {
+    case 'U': return 8;
+    case '+': return 6;
+    default: return 4;
+    }
+}
+
 /* \XXXX, \uXXXX, \+XXXXXX or \UXXXXXXXX, of which P is behind the backslash. Returns its end; NULL: it is
  * none. */
 static const char *put_escape(struct buf *b, const char *p)
 {
-    unsigned digits = *p == 'U' ? 8 : *p == '+' ? 6 : 4;
+    unsigned digits = escape_digits(*p);
     uint32_t code;
 
     if (*p == '\\') {

@@ -110,18 +110,18 @@ static void sql_type(sqlite3_context *context, int n, sqlite3_value **arguments)
 /* SQLite has one function for the first three names, which tells them apart by their data. */
 int newer_paths_attach(sqlite3 *db, struct error *e)
 {
-    int rc = 0;
+    int rv = 0;
 
-    for (size_t i = 0; rc == 0 && i < sizeof names / sizeof names[0]; i++) {
+    for (size_t i = 0; rv == 0 && i < sizeof names / sizeof names[0]; i++) {
         const struct known_function *f = builtin_find(db, names[i], 2);
         bool is_type = strcmp(names[i], "json_type") == 0;
 
         if (f != NULL) {
             *(is_type ? &type : &extract) = f;
-            rc = function_list_add(
+            rv = function_list_add(
                 db, &(struct sql_function){names[i], 2, is_type ? sql_type : sql_extract, f->data, 0}, 1,
                 FUNCTION_PURE, e);
         }
     }
-    return rc;
+    return rv;
 }

@@ -88,8 +88,13 @@ static void take_blanks(struct parser *p)
 static int take_digits(struct parser *p)
 {
     size_t n = strspn(p->at, "0123456789");
-    int number = n == 1 ? p->at[0] - '0' : n == 2 ? (p->at[0] - '0') * 10 + (p->at[1] - '0') : -1;
+    int number = -1;
 
+    if (n == 1) {
+        number = p->at[0] - '0';
+    } else if (n == 2) {
+        number = (p->at[0] - '0') * 10 + (p->at[1] - '0');
+    }
     p->at += n;
     return number;
 }
@@ -114,7 +119,13 @@ static uint64_t take_range(struct parser *p, const struct field *f)
 {
     bool all = TAKE(p, "*");
     int first = all ? f->least : take_value(p, f);
-    int last = all || *p->at == '/' ? f->most : TAKE(p, "-") ? take_value(p, f) : first;
+    int last = first;
+
+    if (all || *p->at == '/') {
+        last = f->most;
+    } else if (TAKE(p, "-")) {
+        last = take_value(p, f);
+    }
     int step = TAKE(p, "/") ? take_digits(p) : 1;
     int step_max = f->most + (p->is_revised && (f == &fields[MINUTE] || f == &fields[HOUR]));
     uint64_t values = 0;
@@ -203,7 +214,12 @@ static void take_time_of_day(struct parser *p, struct schedule *s)
 static void take_offset(struct parser *p, struct schedule *s)
 {
     take_blanks(p);
-    int sign = TAKE(p, "+") ? 1 : TAKE(p, "-") ? -1 : 0;
+    int sign = 0;
+    if (TAKE(p, "+")) {
+        sign = 1;
+    } else if (TAKE(p, "-")) {
+        sign = -1;
+    }
     if (sign != 0) {
         int hours = take_digits(p);
 

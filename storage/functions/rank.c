@@ -36,7 +36,9 @@ static int weigh_phrases(const Fts5ExtensionApi *api, Fts5Context *fts, struct q
     sqlite3_int64 rows = 0, tokens = 0;
     int rc = api->xRowCount(fts, &rows);
 
-    rc = rc == SQLITE_OK ? api->xColumnTotalSize(fts, -1, &tokens) : rc;
+    if (rc == SQLITE_OK) {
+        rc = api->xColumnTotalSize(fts, -1, &tokens);
+    }
     q->average_size = (double)tokens / (double)rows;
     for (int i = 0; rc == SQLITE_OK && i < q->phrases; i++) {
         sqlite3_int64 with = 0;
@@ -104,8 +106,12 @@ static void bm25(const Fts5ExtensionApi *api, Fts5Context *fts, sqlite3_context 
     double score = 0;
     int tokens = 0, rc = get_query(api, fts, &q);
 
-    rc = rc == SQLITE_OK ? count_phrases(api, fts, q, n, weights) : rc;
-    rc = rc == SQLITE_OK ? api->xColumnSize(fts, -1, &tokens) : rc;
+    if (rc == SQLITE_OK) {
+        rc = count_phrases(api, fts, q, n, weights);
+    }
+    if (rc == SQLITE_OK) {
+        rc = api->xColumnSize(fts, -1, &tokens);
+    }
     if (rc != SQLITE_OK) {
         sqlite3_result_error_code(context, rc);
         return;
@@ -134,7 +140,9 @@ int rank_attach(sqlite3 *db, struct error *e)
     sqlite3_bind_pointer(statement, 1, (void *)&api, "fts5_api_ptr", NULL);
     int rc = sqlite3_step(statement);
     sqlite3_finalize(statement);
-    rc = rc != SQLITE_ROW ? rc : api != NULL ? SQLITE_OK : SQLITE_ERROR;
+    if (rc == SQLITE_ROW) {
+        rc = api != NULL ? SQLITE_OK : SQLITE_ERROR;
+    }
     for (size_t i = 0; rc == SQLITE_OK && i < sizeof replaced / sizeof replaced[0]; i++) {
         rc = api->xCreateFunction(api, replaced[i].name, NULL, replaced[i].call, NULL);
     }

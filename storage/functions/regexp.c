@@ -78,10 +78,13 @@ static int compile(struct regexp *r, const struct buf *translated, struct error 
                                 &code, &at, settings);
         pcre2_compile_context_free(settings);
     }
-    return r->code != NULL ? 0
-           : code == PCRE2_ERROR_HEAP_FAILED
-               ? error_set(e, Q_NOMEM, "out of memory")
-               : error_set(e, Q_INVALID, "invalid regular expression: PCRE2 error %d", code);
+    if (r->code != NULL) {
+        return 0;
+    }
+    if (code == PCRE2_ERROR_HEAP_FAILED) {
+        return error_set(e, Q_NOMEM, "out of memory");
+    }
+    return error_set(e, Q_INVALID, "invalid regular expression: PCRE2 error %d", code);
 }
 
 /* NULL: the result is an error. */
@@ -108,10 +111,10 @@ static struct regexp *regexp_new(sqlite3_context *context, const char *pattern, 
 /* False: the statement must end. */
 static bool regexp_report(struct work *w)
 {
-    bool goes_on = budget_spend(w->steps - w->reported) && !authorizer_ends(w->authorizer);
+    bool may_continue = budget_spend(w->steps - w->reported) && !authorizer_ends(w->authorizer);
 
     w->reported = w->steps;
-    return goes_on;
+    return may_continue;
 }
 
 /* The most bytes that the last item can have looked at; one that fails does not say how far it got. */

@@ -85,7 +85,14 @@ static uint32_t take_character(struct translation *t)
     if (t->at == t->end) {
         return regexp_dialect_fail(t, "unexpected end");
     }
-    uint32_t c = *at < 0x80 ? *at : *at & 0xffU >> (*at < 0xe0 ? 3 : *at < 0xf0 ? 4 : 5);
+    uint32_t c = *at;
+    if (c >= 0xf0) {
+        c &= 0x07;
+    } else if (c >= 0xe0) {
+        c &= 0x0f;
+    } else if (c >= 0x80) {
+        c &= 0x1f;
+    }
     while ((*++at & 0xc0) == 0x80) {
         c = c << 6 | (*at & 0x3fU);
     }
@@ -151,7 +158,13 @@ static uint32_t take_escaped(struct translation *t)
     uint32_t code;
 
     if (is_in(c, "xuU")) {
-        unsigned digits = c == 'x' ? 2 : c == 'u' ? 4 : 8;
+        unsigned digits = 8;
+
+        if (c == 'x') {
+            digits = 2;
+        } else if (c == 'u') {
+            digits = 4;
+        }
 
         if (!utf8_read_hex(t->at + 1, digits, &code) || code > 0x10ffff) {
             return regexp_dialect_fail(t, "bad escape");
@@ -177,7 +190,12 @@ static void read_class_item(struct translation *t)
     enum { OTHER_CASES_MAX = 200 }; /* PCRE2 adds them to the class */
     bool escaped = regexp_dialect_take(t, "\\");
     const char *category = escaped ? take_category(t) : NULL;
-    uint32_t from = category != NULL ? 0 : escaped ? take_escaped(t) : take_character(t), to = from;
+    uint32_t from = 0;
+
+    if (category == NULL) {
+        from = escaped ? take_escaped(t) : take_character(t);
+    }
+    uint32_t to = from;
 
     if (t->at[0] == '-' && t->at[1] != ']' && regexp_dialect_take(t, "-")) {
         to = regexp_dialect_take(t, "\\") ? take_escaped(t) : take_character(t);

@@ -285,8 +285,11 @@ static size_t trimmed_bytes(const struct trimmed *t, struct bytes text, int side
 
     for (size_t i = 0; i < t->lengths; i++) {
         size_t n = t->length[i];
-        const struct slot *slot =
-            n <= text.n ? slot_of(t, side == LEFT ? text.p : text.p + text.n - n, n) : NULL;
+        const struct slot *slot = NULL;
+
+        if (n <= text.n) {
+            slot = slot_of(t, side == LEFT ? text.p : text.p + text.n - n, n);
+        }
 
         if (slot != NULL && slot->at > 0 && (at == 0 || slot->at < at)) {
             at = slot->at;
@@ -328,8 +331,7 @@ int text_functions_attach(sqlite3 *db, struct error *e)
         {"trim", 2, sql_trim, &both, 0},      {"upper", 1, change_case, "a", 0},
     };
 
-    return function_list_add(db, replaced, sizeof replaced / sizeof replaced[0], FUNCTION_PURE, e) ||
-                   json_patch_attach(db, false, e) || like_attach(db, e)
-               ? (int)e->code
-               : 0;
+    TRY(function_list_add(db, replaced, sizeof replaced / sizeof replaced[0], FUNCTION_PURE, e));
+    TRY(json_patch_attach(db, false, e));
+    return like_attach(db, e);
 }

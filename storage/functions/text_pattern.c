@@ -41,6 +41,24 @@ struct text_pattern {
     struct range *range;
 };
 
+/* Returns the bits of the code point in BYTE, the first byte of a sequence of several. */
+static uint32_t lead_bits(uint32_t byte)
+{
+    if (byte < 0xe0) {
+        return byte & 0x1f;
+    }
+    if (byte < 0xf0) {
+        return byte & 0x0f;
+    }
+    if (byte < 0xf8) {
+        return byte & 0x07;
+    }
+    if (byte < 0xfc) {
+        return byte & 0x03;
+    }
+    return byte == 0xfd;
+}
+
 uint32_t text_next(const uint8_t **at)
 {
     uint32_t c = *(*at)++;
@@ -48,7 +66,7 @@ uint32_t text_next(const uint8_t **at)
     if (c < 0xc0) {
         return c;
     }
-    c = c < 0xe0 ? c & 0x1f : c < 0xf0 ? c & 0x0f : c < 0xf8 ? c & 0x07 : c < 0xfc ? c & 0x03 : c == 0xfd;
+    c = lead_bits(c);
     while ((**at & 0xc0) == 0x80) {
         c = (c << 6) + (*(*at)++ & 0x3f);
     }

@@ -56,7 +56,9 @@ static int probe(sqlite3 *db, struct error *e)
     bool asked = false;
 
     zone = ZONE_PROBE;
-    rc = rc == SQLITE_OK ? sqlite3_step(statement) : rc;
+    if (rc == SQLITE_OK) {
+        rc = sqlite3_step(statement);
+    }
     if (rc == SQLITE_ROW) {
         asked = sqlite3_column_int(statement, 0) == PROBE_SECONDS;
     }

@@ -219,6 +219,7 @@ int zone_file_local_offset(const struct zone_file *z, int64_t local)
 {
     int before = zone_file_offset(z, local - CALENDAR_DAY_S),
         after = zone_file_offset(z, local + CALENDAR_DAY_S);
+    int larger = before < after ? after : before;
 
-    return zone_file_offset(z, local - (before < after ? after : before)) == before ? before : after;
+    return zone_file_offset(z, local - larger) == before ? before : after;
 }
