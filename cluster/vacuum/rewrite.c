@@ -471,7 +471,9 @@ static void borrow_file(struct rewrite *w)
     struct error e;
     int rv = fence_may_copy(w->context, &e);
 
-    rv = rv == 0 ? snapshots_lend(w->context->snapshots, &w->loan, &e) : rv;
+    if (rv == 0) {
+        rv = snapshots_lend(w->context->snapshots, &w->loan, &e);
+    }
     if (rv == 0) {
         w->wait_until_ms = UINT64_MAX;
     } else if (rv != Q_BUSY || env_now_ms(w->context->env) >= w->wait_until_ms) {

@@ -47,7 +47,7 @@ struct changes {
     unsigned tables;
     uint64_t version; /* of log_changes, when TABLE was read; 0: none is followed */
     bool old;         /* TABLE is to be read again */
-    bool with_keys;   /* the rules have ABILITY_KEY_CHANGES */
+    bool with_keys;   /* True if the command version has ABILITY_KEY_CHANGES. */
     bool checks;      /* ABILITY_FOLLOWED_TABLES */
     bool jumps;       /* ABILITY_HISTORY */
     int64_t schema;   /* its version when the command began */
@@ -65,7 +65,7 @@ void changes_init(struct changes *c, sqlite3 *db, struct digest *digest);
 /* A zeroed struct may be closed. */
 void changes_close(struct changes *c);
 
-/* Commands are executed by these RULES (batch.h) from now on. */
+/* Later commands are executed under COMMAND_VERSION (batch.h). */
 void changes_use_version(struct changes *c, uint8_t command_version);
 /* Whether writes in the namespace NS are recorded. Not during a command. Errors: this node's. */
 int changes_has_namespace(struct changes *c, const struct cursor *ns, bool *ret_has, struct error *e);
@@ -86,7 +86,8 @@ void changes_forget(struct changes *c);
 int changes_keep(struct changes *c, struct error *e);
 int changes_carry_over(struct changes *c, struct error *e);
 /* The history gets its id; not during a command. BEGAN: as in struct history_id. If it did not, positions
- * stay, and only feeds that older rules have left broken are repaired. Errors: as changes_end(). */
+ * stay, and only feeds that older command versions have left broken are repaired. Errors: as changes_end().
+ */
 int changes_enter_history(struct changes *c, bool began, struct error *e);
 
 #endif

@@ -17,7 +17,7 @@ enum { KEPT_SETS = 32, KEPT_WAYS = 4, KEPT_SEEN = 1024, KEPT_SQL_MAX = 8192 };
 /* What compiling depends on, besides the text. */
 struct kept_conditions {
     uint64_t schema_version, schema_sum;
-    uint64_t settings; /* of the stream, the rules, and the rights */
+    uint64_t settings; /* of the stream, the command version, and the rights */
 };
 
 struct kept_key {

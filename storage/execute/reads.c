@@ -50,11 +50,10 @@ bool reading_is_long(const struct reading *r, uint64_t now_ns)
 
 static bool may_run(const struct reading *r)
 {
-    enum reads_state waits_from = r->stopped                  ? READS_CLEARING
-                                  : r->kind == READING_LOOKUP ? READS_CLOSED
-                                                              : READS_PAUSED;
-
-    return r->owner->state < waits_from;
+    if (r->stopped) {
+        return r->owner->state < READS_CLEARING;
+    }
+    return r->owner->state < (r->kind == READING_LOOKUP ? READS_CLOSED : READS_PAUSED);
 }
 
 /* With the lock. Scans that follow each other without a gap would keep the WAL for ever. */

@@ -17,7 +17,7 @@
  * A statement reads if SQLite says that it cannot change the database, or if it begins with EXPLAIN. In a
  * QUERY, and on a reader, a statement that writes fails.
  *
- * On the writer, if the rules have the ability (abilities.h):
+ * On the writer, if the command version has the ability (abilities.h):
  *     PRAGMA foreign_keys = OFF    lasts to the end of the command or to ON; then all rows are
  *                                  checked: if one has no parent, nothing of the command is done
  *     PRAGMA of one node           is not run: WRITE in an EXECUTE, else an ERROR
@@ -27,8 +27,8 @@
  *                                  it, too, if the procedure only reads
  *     ROLLBACK at the very end     of a COMMAND_TRANSACTION: EMPTY; nothing of the command is done
  *
- * By later rules, PRAGMA legacy_alter_table and recursive_triggers can be on until the end of the
- * command; a CALL takes arguments as NAME => VALUE, and leaves last_insert_rowid() and changes() as they
+ * Under later command versions, PRAGMA legacy_alter_table and recursive_triggers can be on until the end of
+ * the command; a CALL takes arguments as NAME => VALUE, and leaves last_insert_rowid() and changes() as they
  * were.
  *
  * A command of a stream (COMMAND_STREAM) runs with its settings, and each string has a RESULT_STATUS behind

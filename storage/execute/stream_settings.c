@@ -41,10 +41,11 @@ int stream_settings_use_for_read(struct stream_settings *s, unsigned flags, stru
     if (stream_settings_fit_read(s, flags)) {
         return 0;
     }
-    s->like_failed = like_heed_case(s->db, (flags & STREAM_CASE_SENSITIVE_LIKE) != 0, e) != 0;
+    int rv = like_heed_case(s->db, (flags & STREAM_CASE_SENSITIVE_LIKE) != 0, e);
+    s->like_failed = rv != 0;
     s->in_force =
         (s->in_force & ~(unsigned)STREAM_CASE_SENSITIVE_LIKE) | (flags & STREAM_CASE_SENSITIVE_LIKE);
-    return s->like_failed ? (int)e->code : 0;
+    return rv;
 }
 
 int stream_settings_use(struct stream_settings *s, unsigned flags, struct error *e)
@@ -58,9 +59,10 @@ int stream_settings_use(struct stream_settings *s, unsigned flags, struct error 
 
         if (((flags ^ s->in_force) & pragmas[i].flag) != 0) {
             snprintf(sql, sizeof sql, "PRAGMA %s = %d", pragmas[i].name, (flags & pragmas[i].flag) != 0);
-            if (statement_once(s->db, sql, e)) {
+            int rv = statement_once(s->db, sql, e);
+            if (rv != 0) {
                 s->in_force |= flags; /* some may be on: a call with 0 turns them off */
-                return (int)e->code;
+                return rv;
             }
         }
     }

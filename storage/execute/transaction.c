@@ -66,9 +66,10 @@ int transaction_begin(struct transaction *t, struct error *e)
 {
     assert(t->depth == 0);
     TRY(run_transaction(t, BEGIN, e));
-    if (digest_savepoint(t->digest, e)) {
+    int rv = digest_savepoint(t->digest, e);
+    if (rv != 0) {
         run_transaction(t, ROLLBACK, NULL);
-        return (int)e->code;
+        return rv;
     }
     t->depth = 1;
     return 0;

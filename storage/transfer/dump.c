@@ -162,8 +162,9 @@ static int put_row(struct dump *d, const char *name, const struct schema_rows *r
         put_sql(d, ")");
     }
     put_sql(d, " VALUES(");
-    for (int i = named ? 0 : first; rv == 0 && i < first + (int)rows->columns; i++) {
-        put_sql(d, i > (named ? 0 : first) ? "," : "");
+    int from = named ? 0 : first;
+    for (int i = from; rv == 0 && i < first + (int)rows->columns; i++) {
+        put_sql(d, i > from ? "," : "");
         rv = put_value(d, rows->select, i);
     }
     put_sql(d, ");\n");

@@ -22,8 +22,8 @@
  *     END     the last one: nothing
  *
  * Tables come before their rows, indexes, views and triggers behind all rows. Rows of a virtual table are
- * those of its shadow tables. A client's rules hold for the statements: no quorate_ names, the modules that
- * there are. With foreign_keys on, what breaks them is refused at the end.
+ * those of its shadow tables. The statements have a client's restrictions: no quorate_ names, and only the
+ * known modules. With foreign_keys on, what breaks them is refused at the end.
  *
  *     quorate_load (number INTEGER PRIMARY KEY, data BLOB)
  *         0            u64 load, u8 1 when it is finished, and then there are no pieces

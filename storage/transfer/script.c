@@ -101,9 +101,10 @@ static int keep_counters(struct buf *script, struct script_dump *dump, struct er
         return 0;
     }
     buf_put_bytes(&changed, from, (size_t)(end - from));
-    if (buf_check(&changed, "a script", e) != 0) {
+    int rv = buf_check(&changed, "a script", e);
+    if (rv != 0) {
         buf_close(&changed);
-        return (int)e->code;
+        return rv;
     }
     buf_close(script);
     *script = changed;
