@@ -127,11 +127,16 @@ static int run_list(const struct args *a, struct env *env, struct error *e)
     struct backup_place *place = NULL;
     int rv = place_open(a, env, a->words[0], BACKUP_READ, &place, e);
 
-    rv = rv == 0 ? restore_source_open(place, BACKUP_READ, &source, e) : rv;
+    if (rv == 0) {
+        rv = restore_source_open(place, BACKUP_READ, &source, e);
+    }
     if (rv == 0 && args_flag(a, "json")) {
         list_json(&source);
-    } else if (rv == 0 && (rv = list_table(&source, e)) == 0) {
-        list_moments(&source);
+    } else if (rv == 0) {
+        rv = list_table(&source, e);
+        if (rv == 0) {
+            list_moments(&source);
+        }
     }
     restore_source_close(&source);
     backup_place_close(place);
@@ -247,13 +252,17 @@ static int run_verify(const struct args *a, struct env *env, struct error *e)
     struct backup_place *place = NULL;
     int rv = place_open(a, env, a->words[0], use, &place, e);
 
-    rv = rv == 0 ? restore_source_open(place, use, &source, e) : rv;
+    if (rv == 0) {
+        rv = restore_source_open(place, use, &source, e);
+    }
     if (rv == 0) {
         progress_begin(&f.progress, "chunks", "verified");
         rv = backup_verify(source.backup, &v, e);
         progress_end(&f.progress);
     }
-    rv = rv == 0 ? verify_log(place, source.backup->catalog, &f, e) : rv;
+    if (rv == 0) {
+        rv = verify_log(place, source.backup->catalog, &f, e);
+    }
     if (rv == 0) {
         tell_verified(&f, &v);
     }
@@ -264,7 +273,10 @@ static int run_verify(const struct args *a, struct env *env, struct error *e)
     backup_place_close(place);
     json_decref(f.damages);
     json_decref(f.each);
-    return rv == 0 && (v.damaged_backups > 0 || f.told > 0) ? OUTCOME_SILENT : rv;
+    if (rv == 0 && (v.damaged_backups > 0 || f.told > 0)) {
+        return OUTCOME_SILENT;
+    }
+    return rv;
 }
 
 static int run_prune(const struct args *a, struct env *env, struct error *e)
@@ -283,8 +295,12 @@ static int run_prune(const struct args *a, struct env *env, struct error *e)
         prune.before_ms = now > age ? now - age : 1;
     }
     int rv = place_open(a, env, a->words[0], BACKUP_WRITE, &place, e);
-    rv = rv == 0 ? backup_open(place->env, place->dir, BACKUP_WRITE, &backup, e) : rv;
-    rv = rv == 0 ? pruning_run(backup, &prune, e) : rv;
+    if (rv == 0) {
+        rv = backup_open(place->env, place->dir, BACKUP_WRITE, &backup, e);
+    }
+    if (rv == 0) {
+        rv = pruning_run(backup, &prune, e);
+    }
     backup_close(backup);
     backup_place_close(place);
     if (rv != 0) {

@@ -235,11 +235,14 @@ static int read_manifest(struct copy *c, uint64_t index, uint64_t term, struct e
         return rv;
     }
     rv = client_refusal(&response, e);
-    rv = rv == 0 ? manifest_decode(response.body.data, response.body.len, &c->manifest, e) : rv;
+    if (rv == 0) {
+        rv = manifest_decode(response.body.data, response.body.len, &c->manifest, e);
+    }
     client_response_close(&response);
-    return rv == 0 && (c->manifest.index != index || c->manifest.term != term)
-               ? error_set(e, Q_CORRUPT, "the node sent the manifest of another snapshot")
-               : rv;
+    if (rv == 0 && (c->manifest.index != index || c->manifest.term != term)) {
+        return error_set(e, Q_CORRUPT, "the node sent the manifest of another snapshot");
+    }
+    return rv;
 }
 
 /* Has the node take a snapshot of all that it has applied, and reads its manifest. */
@@ -254,7 +257,10 @@ static int take_snapshot(struct copy *c, struct error *e)
         left = end_ms - now;
         clock_pause(ASK_AGAIN_MS);
     }
-    return rv == 0 ? read_manifest(c, index, term, e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    return read_manifest(c, index, term, e);
 }
 
 /* ---- the chunks ---- */
@@ -421,7 +427,9 @@ static int fetch_chunks(struct copy *c, struct error *e)
     c->answered_ms = clock_ms();
     c->failed.code = Q_OK;
     c->wire = NULL;
-    rv = rv == 0 ? wire_new(&config, &c->wire, e) : rv;
+    if (rv == 0) {
+        rv = wire_new(&config, &c->wire, e);
+    }
     progress_begin(&c->progress, "chunks", "copied");
     for (uint32_t i = 0; backup_missing(c->backup, i, &i); i++) {
         c->progress.facts.bytes_total += manifest_chunk_bytes(&c->manifest, i);
@@ -429,7 +437,9 @@ static int fetch_chunks(struct copy *c, struct error *e)
     pace_init(&c->pace, c->config->rate, clock_us());
     while (rv == 0 && c->failed.code == Q_OK && !is_done(c)) {
         rv = send_some(c, e);
-        rv = rv == 0 ? wire_poll(c->wire, TURN_MS, e) : rv;
+        if (rv == 0) {
+            rv = wire_poll(c->wire, TURN_MS, e);
+        }
         progress_show(&c->progress, clock_us());
     }
     progress_end(&c->progress);
@@ -469,11 +479,14 @@ static int open_directory(struct copy *c, struct error *e)
     enum backup_use use = config->purges ? BACKUP_WRITE : BACKUP_CREATE;
     int rv = place_open_for(config->args, config->env, config->dir, &c->position, use, &c->place, e);
 
-    rv = rv == 0 ? open_backup(c, use, e) : rv;
-    return rv == Q_NOT_FOUND && c->place != NULL && c->place->has_others
-               ? error_append(e, "; those in %s are of another history, and stay until you delete them",
-                              config->dir)
-               : rv;
+    if (rv == 0) {
+        rv = open_backup(c, use, e);
+    }
+    if (rv == Q_NOT_FOUND && c->place != NULL && c->place->has_others) {
+        return error_append(e, "; those in %s are of another history, and stay until you delete them",
+                            config->dir);
+    }
+    return rv;
 }
 
 /* A prune keeps the backup with the highest index, which must not be an old one. */
@@ -513,11 +526,13 @@ static int copy_snapshot(struct copy *c, struct error *e)
     int rv = choose_node(c, e);
 
     manifest_close(&c->manifest);
-    rv = rv == 0 ? take_snapshot(c, e) : rv;
-    rv = rv == 0 ? backup_place_check(c->place, &c->manifest, c->index, e) : rv;
-    rv = rv == 0 && c->config->purges ? check_not_ahead(c, e) : rv;
     if (rv != 0) {
         return rv;
+    }
+    TRY(take_snapshot(c, e));
+    TRY(backup_place_check(c->place, &c->manifest, c->index, e));
+    if (c->config->purges) {
+        TRY(check_not_ahead(c, e));
     }
     rv = backup_begin(c->backup, &c->manifest, e);
     if (rv != 0) {
@@ -526,7 +541,9 @@ static int copy_snapshot(struct copy *c, struct error *e)
     }
     do {
         rv = fetch_chunks(c, e);
-        rv = rv == 0 ? backup_commit(c->backup, e) : rv;
+        if (rv == 0) {
+            rv = backup_commit(c->backup, e);
+        }
     } while (rv == Q_NO_SPACE && backup_make_room(c->backup));
     c->totals = c->backup->totals;
     return rv;
@@ -568,17 +585,21 @@ static void put_made(const struct copy *c, uint64_t started_us, struct backup_ma
 
 /* The history of the cluster decides the folder. That is opened next: no node takes a snapshot for one that
  * is in use. */
+static int copy_and_prune(struct copy *c, struct error *e)
+{
+    TRY(read_from(c->config->from, &c->only, e));
+    TRY(backup_place_check_name(c->config->dir, e));
+    TRY(try_often(c, choose_node, e));
+    TRY(open_directory(c, e));
+    TRY(try_often(c, copy_snapshot, e));
+    return remove_older(c, e);
+}
+
 int backup_copy_run(const struct backup_copy *config, struct backup_made *ret_made, struct error *e)
 {
     struct copy c = {.config = config, .lacks_key = place_lacks_key(config->args)};
     uint64_t started_us = clock_us();
-    int rv = read_from(config->from, &c.only, e);
-
-    rv = rv == 0 ? backup_place_check_name(config->dir, e) : rv;
-    rv = rv == 0 ? try_often(&c, choose_node, e) : rv;
-    rv = rv == 0 ? open_directory(&c, e) : rv;
-    rv = rv == 0 ? try_often(&c, copy_snapshot, e) : rv;
-    rv = rv == 0 ? remove_older(&c, e) : rv;
+    int rv = copy_and_prune(&c, e);
     if (rv == 0) {
         put_made(&c, started_us, ret_made);
     }

@@ -67,10 +67,22 @@ static const uint8_t *find_text(struct cursor text, const char *wanted)
     return NULL;
 }
 
+/* The length of the UTF-8 sequence that begins with this byte. */
+static size_t sequence_bytes(uint8_t first)
+{
+    if (first < 0x80) {
+        return 1;
+    }
+    if (first < 0xe0) {
+        return 2;
+    }
+    return first < 0xf0 ? 3 : 4;
+}
+
 /* The bytes of the character at P; 0: it is not UTF-8. */
 static size_t character_bytes(const uint8_t *p, const uint8_t *end)
 {
-    size_t n = *p < 0x80 ? 1 : *p < 0xe0 ? 2 : *p < 0xf0 ? 3 : 4;
+    size_t n = sequence_bytes(*p);
 
     return n <= (size_t)(end - p) && (n == 1 || utf8_valid(p, n)) ? n : 0;
 }
@@ -276,12 +288,19 @@ static int run_backup_log(const struct args *a, struct env *env, struct error *e
     }
     buf_init(&l.line, SIZE_MAX / 2);
     int rv = place_open(a, env, a->words[0], BACKUP_READ, &place, e);
-    rv = rv == 0 ? restore_source_open(place, BACKUP_READ, &source, e) : rv;
-    rv = rv == 0 ? list_source(&l, &source, e) : rv;
+    if (rv == 0) {
+        rv = restore_source_open(place, BACKUP_READ, &source, e);
+    }
+    if (rv == 0) {
+        rv = list_source(&l, &source, e);
+    }
     restore_source_close(&source);
     backup_place_close(place);
     buf_close(&l.line);
-    return rv == 0 && l.damaged ? OUTCOME_SILENT : rv;
+    if (rv == 0 && l.damaged) {
+        return OUTCOME_SILENT;
+    }
+    return rv;
 }
 
 const struct command backup_log_commands[] = {

@@ -35,7 +35,9 @@ static int write_key_file(struct env *env, const char *path, const char *text, s
                  : error_errno(e, errno, "cannot write %.300s", path);
     close(fd);
     snprintf(parent, sizeof parent, "%s", path);
-    rv = rv == 0 ? env_sync_dir(env, dirname(parent), e) : rv;
+    if (rv == 0) {
+        rv = env_sync_dir(env, dirname(parent), e);
+    }
     if (rv != 0) {
         unlink(path);
     }
@@ -49,8 +51,12 @@ static int key_new(const struct args *a, struct env *env, struct error *e)
     struct master_key *key = NULL;
     int rv = master_key_generate(env, text, e);
 
-    rv = rv == 0 ? master_key_parse(text, strlen(text), "the new key", &key, e) : rv;
-    rv = rv == 0 && path != NULL ? write_key_file(env, path, text, e) : rv;
+    if (rv == 0) {
+        rv = master_key_parse(text, strlen(text), "the new key", &key, e);
+    }
+    if (rv == 0 && path != NULL) {
+        rv = write_key_file(env, path, text, e);
+    }
     if (rv == 0 && path != NULL) {
         key_id_text(&key->id, id);
         answer_tell(a, json_pack("{s:s}", "id", id),
@@ -68,9 +74,11 @@ static int key_new(const struct args *a, struct env *env, struct error *e)
 
 static const char *state_name(enum keyring_state state)
 {
-    return state == KEYRING_ENCRYPTING  ? "encrypting"
-           : state == KEYRING_ENCRYPTED ? "encrypted"
-                                        : "decrypting";
+    switch (state) {
+    case KEYRING_ENCRYPTING: return "encrypting";
+    case KEYRING_ENCRYPTED: return "encrypted";
+    default: return "decrypting";
+    }
 }
 
 static json_t *new_report(const char *kind)
@@ -160,9 +168,11 @@ static int show_backup_keys(const struct args *a, const struct backup_keys *keys
     struct keyring_summary summary;
 
     for (unsigned i = 0; i < keys->count; i++) {
-        if (backup_keys_inspect(keys, keys->entry[i].number, &summary, e) != 0) {
+        int rv = backup_keys_inspect(keys, keys->entry[i].number, &summary, e);
+
+        if (rv != 0) {
             json_decref(report);
-            return (int)e->code;
+            return rv;
         }
         report_keyring(report, &summary);
     }
@@ -201,6 +211,16 @@ static const char *given_or_set(const struct args *a, const char *option, const 
     return args_given(a, option) ? args_text(a, option) : args_variable(variable);
 }
 
+/* The caller closes the place and KEYS, also after an error. */
+static int list_backup_keys(const struct backup_place_config *config, struct backup_keys *keys,
+                            struct backup_place **ret_place, struct error *e)
+{
+    TRY(place_note_folders(config, e));
+    TRY(backup_place_open(config, BACKUP_READ, ret_place, e));
+    TRY(backup_keys_init(keys, (*ret_place)->env, (*ret_place)->dir, e));
+    return backup_keys_list(keys, e);
+}
+
 /* Calls USE with the keyrings of backups in the directory that A names; there may be none. */
 static int with_backup_keys(const struct args *a, struct env *env,
                             int (*use)(const struct args *a, const struct backup_place *place,
@@ -214,12 +234,11 @@ static int with_backup_keys(const struct args *a, struct env *env,
         .dir = a->words[0],
         .credentials_file = given_or_set(a, "backup-credentials", "QUORATE_BACKUP_CREDENTIALS"),
         .as_stored = true};
-    int rv = place_note_folders(&config, e);
+    int rv = list_backup_keys(&config, keys, &place, e);
 
-    rv = rv == 0 ? backup_place_open(&config, BACKUP_READ, &place, e) : rv;
-    rv = rv == 0 ? backup_keys_init(keys, place->env, place->dir, e) : rv;
-    rv = rv == 0 ? backup_keys_list(keys, e) : rv;
-    rv = rv == 0 ? use(a, place, keys, e) : rv;
+    if (rv == 0) {
+        rv = use(a, place, keys, e);
+    }
     backup_keys_close(keys);
     free(keys);
     backup_place_close(place);
@@ -236,9 +255,14 @@ static int show_directory(const struct args *a, const struct backup_place *place
         return show_other_directory(a, place, e);
     }
     int rv = master_key_read(&source, &key, e);
-    rv = rv == 0 && key != NULL ? backup_keys_open(keys, &(struct master_keys){{key}}, e) : rv;
+    if (rv == 0 && key != NULL) {
+        rv = backup_keys_open(keys, &(struct master_keys){{key}}, e);
+    }
     master_key_free(key);
-    return rv == 0 ? show_backup_keys(a, keys, e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    return show_backup_keys(a, keys, e);
 }
 
 static int key_show(const struct args *a, struct env *env, struct error *e)
@@ -267,11 +291,18 @@ static int change_backup_keys(const struct args *a, const struct backup_place *p
                          place->dir);
     }
     int rv = master_key_read(&(struct master_key_source){.file = old_key_file(a)}, &old, e);
-    rv = rv == 0 ? master_key_read(&(struct master_key_source){.file = args_text(a, "to")}, &fresh, e) : rv;
-    rv = rv == 0 ? backup_keys_change(keys, old, fresh, args_flag(a, "keep-old"), e) : rv;
+    if (rv == 0) {
+        rv = master_key_read(&(struct master_key_source){.file = args_text(a, "to")}, &fresh, e);
+    }
+    if (rv == 0) {
+        rv = backup_keys_change(keys, old, fresh, args_flag(a, "keep-old"), e);
+    }
     master_key_free(old);
     master_key_free(fresh);
-    return rv == 0 ? show_backup_keys(a, keys, e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    return show_backup_keys(a, keys, e);
 }
 
 static int key_change(const struct args *a, struct env *env, struct error *e)

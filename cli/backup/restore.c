@@ -40,19 +40,17 @@ static void on_entry(void *ctx, const char *name)
 static int make_empty_dir(struct restore *r, struct error *e)
 {
     char found[64] = "";
-    int rv = dir_make(r->env, r->dir, e);
 
-    rv = rv == 0 ? restoring_check(r->env, r->dir, e) : rv;
-    rv = rv == 0 ? env_list_dir(r->env, r->dir, on_entry, found, e) : rv;
-    if (rv == 0 && found[0] != 0) {
-        rv = error_set(e, Q_CONFLICT,
-                       "%s is not empty (%s is there): a node is restored into a directory of its own",
-                       r->dir, found);
+    TRY(dir_make(r->env, r->dir, e));
+    TRY(restoring_check(r->env, r->dir, e));
+    TRY(env_list_dir(r->env, r->dir, on_entry, found, e));
+    if (found[0] != 0) {
+        return error_set(e, Q_CONFLICT,
+                         "%s is not empty (%s is there): a node is restored into a directory of its own",
+                         r->dir, found);
     }
-    if (rv == 0) {
-        rv = restoring_begin(r->env, r->dir, e);
-        r->made = rv != Q_CONFLICT; /* else another restore has begun since */
-    }
+    int rv = restoring_begin(r->env, r->dir, e);
+    r->made = rv != Q_CONFLICT; /* else another restore has begun since */
     return rv;
 }
 
@@ -229,10 +227,14 @@ static int copy_content(const struct restore *r, struct env *from_env, const cha
     size_t n = READ_BYTES;
     int rv = env_open(from_env, r->from, ENV_DATABASE, &source, e);
 
-    rv = rv == 0 ? env_open(r->files.env, to, ENV_CREATE | ENV_WRITE, &target, e) : rv;
+    if (rv == 0) {
+        rv = env_open(r->files.env, to, ENV_CREATE | ENV_WRITE, &target, e);
+    }
     for (uint64_t at = 0; rv == 0 && n == READ_BYTES; at += n) {
         rv = env_read(from_env, source, at, p, READ_BYTES, &n, e);
-        rv = rv == 0 && n > 0 ? env_write(r->files.env, target, at, p, n, e) : rv;
+        if (rv == 0 && n > 0) {
+            rv = env_write(r->files.env, target, at, p, n, e);
+        }
     }
     env_close(r->files.env, target);
     env_close(from_env, source);
@@ -249,12 +251,16 @@ static int copy_encrypted(const struct restore *r, char ret_copy[WHOLE_FILE_PATH
     int rv = whole_file_path(r->dir, RESTORE_DATABASE_NAME "-source", ret_copy, e);
 
     snprintf(path, sizeof path, "%s", r->from);
-    rv = rv == 0 ? r->open_dir(r->ctx, dirname(path), CRYPT_DIR_AS_IT_IS, &of_node, e) : rv;
+    if (rv == 0) {
+        rv = r->open_dir(r->ctx, dirname(path), CRYPT_DIR_AS_IT_IS, &of_node, e);
+    }
     if (rv == 0 && of_node.ring == NULL) {
         rv = error_set(e, Q_INVALID, "%s is encrypted, and needs the file keys of its node beside it",
                        r->from);
     }
-    rv = rv == 0 ? copy_content(r, of_node.env, ret_copy, e) : rv;
+    if (rv == 0) {
+        rv = copy_content(r, of_node.env, ret_copy, e);
+    }
     crypt_dir_close(&of_node);
     return rv;
 }
@@ -263,32 +269,44 @@ static int adopt_file(const struct restore *r, struct adopt_notes *ret_notes, st
 {
     char to[WHOLE_FILE_PATH_MAX], copy[WHOLE_FILE_PATH_MAX];
     bool copies = r->open_dir != NULL && restore_is_encrypted(r->from);
-    int rv = whole_file_path(r->dir, RESTORE_DATABASE_NAME, to, e);
 
-    rv = rv == 0 && copies ? copy_encrypted(r, copy, e) : rv;
-    if (rv == 0) {
-        rv = store_adopt(copies ? copy : r->from, to, r->files.vfs, r->foreign_keys, ret_notes, e);
+    TRY(whole_file_path(r->dir, RESTORE_DATABASE_NAME, to, e));
+    if (copies) {
+        TRY(copy_encrypted(r, copy, e));
     }
-    return rv == 0 && copies ? env_unlink(r->files.env, copy, e) : rv;
+    TRY(store_adopt(copies ? copy : r->from, to, r->files.vfs, r->foreign_keys, ret_notes, e));
+    if (copies) {
+        return env_unlink(r->files.env, copy, e);
+    }
+    return 0;
+}
+
+static int adopt_unchanged_file(struct restore *r, struct found_config *config, struct error *e)
+{
+    struct adopt_notes notes = {.differing = ""};
+    struct stat before, after;
+
+    if (stat(r->from, &before) != 0) {
+        return error_errno(e, errno, "cannot read %s", r->from);
+    }
+    TRY(input_check_alone(r->from, e));
+    TRY(hash_file(r, config->origin, e));
+    TRY(prepare_dir(r, config, e));
+    TRY(adopt_file(r, &notes, e));
+    if (notes.pages.count > 0) {
+        note_pages(r, &notes);
+    }
+    TRY(input_check_alone(r->from, e));
+    if (stat(r->from, &after) != 0 || !same_file(&before, &after)) {
+        return error_set(e, Q_CONFLICT, "%s was written meanwhile: end what uses it", r->from);
+    }
+    return 0;
 }
 
 static int from_file(struct restore *r, struct found_config *config, struct error *e)
 {
-    struct adopt_notes notes = {.differing = ""};
-    struct stat before, after;
-    int rv = stat(r->from, &before) == 0 ? input_check_alone(r->from, e)
-                                         : error_errno(e, errno, "cannot read %s", r->from);
+    int rv = adopt_unchanged_file(r, config, e);
 
-    rv = rv == 0 ? hash_file(r, config->origin, e) : rv;
-    rv = rv == 0 ? prepare_dir(r, config, e) : rv;
-    rv = rv == 0 ? adopt_file(r, &notes, e) : rv;
-    if (rv == 0 && notes.pages.count > 0) {
-        note_pages(r, &notes);
-    }
-    rv = rv == 0 ? input_check_alone(r->from, e) : rv;
-    if (rv == 0 && (stat(r->from, &after) != 0 || !same_file(&before, &after))) {
-        rv = error_set(e, Q_CONFLICT, "%s was written meanwhile: end what uses it", r->from);
-    }
     snprintf(r->name, sizeof r->name, "quorate");
     return rv;
 }
@@ -328,7 +346,9 @@ static int make_node(struct restore *r, struct error *e)
     if (r->cluster_name != NULL) {
         snprintf(r->name, sizeof r->name, "%s", r->cluster_name);
     }
-    rv = rv == 0 ? seed_make(&config, &at, e) : rv;
+    if (rv == 0) {
+        rv = seed_make(&config, &at, e);
+    }
     if (rv != 0) {
         return rv;
     }

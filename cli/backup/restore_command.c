@@ -109,14 +109,14 @@ static int check_options(const struct args *a, struct error *e)
                          "--dir is missing (a node of a new cluster), or --file (an SQLite file), or --table "
                          "(into the running cluster)");
     }
-    int rv = check_only_one(a, results, e);
-    rv = rv == 0 ? check_only_one(a, moments, e) : rv;
-    rv = rv == 0 ? args_check_one(a, "key-file", e) : rv;
-    if (rv == 0 && args_given(a, "as") && args_check_one(a, "table", e) != 0) {
+    TRY(check_only_one(a, results, e));
+    TRY(check_only_one(a, moments, e));
+    TRY(args_check_one(a, "key-file", e));
+    if (args_given(a, "as") && args_check_one(a, "table", e) != 0) {
         return error_set(e, Q_INVALID, "--as names one table, and --table names several");
     }
-    rv = rv == 0 ? check_belong(a, of_table, "table", e) : rv;
-    return rv == 0 ? check_belong(a, of_dir, "dir", e) : rv;
+    TRY(check_belong(a, of_table, "table", e));
+    return check_belong(a, of_dir, "dir", e);
 }
 
 /* INDEX or INDEX-TERM. */
@@ -159,8 +159,8 @@ static int open_source(struct job *job, struct error *e)
     }
     job->of_backups = S_ISDIR(st.st_mode);
     if (job->of_backups) {
-        int rv = place_open(a, job->env, job->from, BACKUP_READ, &job->place, e);
-        return rv == 0 ? restore_database_open(&job->database, job->place, e) : rv;
+        TRY(place_open(a, job->env, job->from, BACKUP_READ, &job->place, e));
+        return restore_database_open(&job->database, job->place, e);
     }
     if (args_given(a, "file") || *first_given(a, moments) != NULL) {
         error_set(e, Q_INVALID, "%s is a file, and --%s needs a directory of backups", job->from,
@@ -244,11 +244,11 @@ static int to_file(struct job *job, struct error *e)
     uint64_t bytes = 0;
     int rv = restore_file_check(path, e);
 
-    rv = rv == 0 ? open_source(job, e) : rv == Q_INVALID ? OUTCOME_USAGE : rv;
-    rv = rv == 0 ? restore_file(&job->database, job->env, path, &bytes, e) : rv;
     if (rv != 0) {
-        return rv;
+        return rv == Q_INVALID ? OUTCOME_USAGE : rv;
     }
+    TRY(open_source(job, e));
+    TRY(restore_file(&job->database, job->env, path, &bytes, e));
     note_decrypted(job, path, "");
     if (args_flag(job->args, "json")) {
         return tell_json(job, json_pack("{s:s,s:I}", "file", path, "bytes", (json_int_t)bytes));
@@ -269,8 +269,12 @@ static int copy_table(struct job *job, struct restore_table *table, struct error
         return restore_table_run(table, job->from, e);
     }
     int rv = scratch_make(NULL, dir, e);
-    rv = rv == 0 ? whole_file_path(dir, RESTORE_DATABASE_NAME, path, e) : rv;
-    rv = rv == 0 ? restore_database_make(&job->database, job->env, NULL, dir, e) : rv;
+    if (rv == 0) {
+        rv = whole_file_path(dir, RESTORE_DATABASE_NAME, path, e);
+    }
+    if (rv == 0) {
+        rv = restore_database_make(&job->database, job->env, NULL, dir, e);
+    }
     if (rv == Q_NO_SPACE) {
         error_append(e, "; set TMPDIR to a directory with room for the whole database");
     } else if (rv == 0 && (rv = restore_table_run(table, path, e)) == Q_NOT_FOUND) {
@@ -297,8 +301,12 @@ static int to_table(struct job *job, struct error *e)
     }
     table.tables = names;
     int rv = open_source(job, e);
-    rv = rv == 0 ? restore_table_check(&table, e) : rv;
-    rv = rv == 0 ? copy_table(job, &table, e) : rv;
+    if (rv == 0) {
+        rv = restore_table_check(&table, e);
+    }
+    if (rv == 0) {
+        rv = copy_table(job, &table, e);
+    }
     if (rv == 0 && args_flag(a, "json")) {
         json_t *object = memory_or_end(json_object());
 
@@ -395,7 +403,9 @@ static int to_node(struct job *job, struct error *e)
     int rv = take_members(a, members, &r, e) == 0 ? open_source(job, e) : OUTCOME_USAGE;
 
     r.database = job->of_backups ? &job->database : NULL;
-    rv = rv == 0 ? restore_run(&r, e) : rv;
+    if (rv == 0) {
+        rv = restore_run(&r, e);
+    }
     if (rv == 0 && !r.encrypted) {
         note_decrypted(job, r.dir, ": --key-file encrypts a node's directory");
     }
@@ -423,9 +433,15 @@ static int restore_command_run(const struct args *a, struct env *env, struct err
     if (check_options(a, e) != 0 || take_target(&job, e) != 0) {
         return OUTCOME_USAGE;
     }
-    int rv = args_given(a, "file")    ? to_file(&job, e)
-             : args_given(a, "table") ? to_table(&job, e)
-                                      : to_node(&job, e);
+    int rv;
+
+    if (args_given(a, "file")) {
+        rv = to_file(&job, e);
+    } else if (args_given(a, "table")) {
+        rv = to_table(&job, e);
+    } else {
+        rv = to_node(&job, e);
+    }
     restore_database_close(&job.database);
     backup_place_close(job.place);
     return rv;

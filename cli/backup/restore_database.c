@@ -77,11 +77,18 @@ static int assemble(struct restore_database *d, struct env *env, const char *dir
                       (uint64_t)stage->progress.chunks_reused * CHUNK_BYTES, m->snapshot_bytes);
     }
     progress_end(&d->progress);
-    rv = rv == 0 ? check_complete(d, stage, e) : rv;
-    rv = rv == 0 ? stage_finish(stage, e) : rv;
+    if (rv == 0) {
+        rv = check_complete(d, stage, e);
+    }
+    if (rv == 0) {
+        rv = stage_finish(stage, e);
+    }
     stage_close(stage);
-    rv = rv == 0 ? stage_swap(env, dir, m->index, m->term, e) : rv;
-    return rv == 0 ? stage_clear(env, dir, e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    TRY(stage_swap(env, dir, m->index, m->term, e));
+    return stage_clear(env, dir, e);
 }
 
 static int put_backup(struct restore_database *d, struct env *env, const char *dir, struct error *e)
@@ -191,8 +198,12 @@ static int apply_entries(struct replaying *r, struct error *e)
                         entry.type == ARCHIVE_COMMANDS ? entry.len : 0, e);
         show_progress(r);
     }
-    rv = rv == 0 ? replay_finish(r->replay, e) : rv;
-    rv = rv == 0 ? confirm_end(r, e) : rv;
+    if (rv == 0) {
+        rv = replay_finish(r->replay, e);
+    }
+    if (rv == 0) {
+        rv = confirm_end(r, e);
+    }
     return rv == 0 ? 0 : explain_replay(r, e);
 }
 
@@ -207,6 +218,19 @@ static void take_position(struct restore_database *d, struct store *store)
     memcpy(d->at.digest, at.digest, sizeof d->at.digest);
 }
 
+/* The caller closes the store, and the reader and the replay of R, also after an error. */
+static int replay_archive(struct replaying *r, const struct archive_reader_config *from,
+                          const struct found_config *config, struct store **ret_store, struct error *e)
+{
+    uint64_t durable;
+
+    TRY(archive_reader_open(from, &r->reader, e));
+    TRY(seed_open_store(config, false, ret_store, e));
+    TRY(replay_new(*ret_store, !r->database->ignores_digests, &r->replay, e));
+    TRY(apply_entries(r, e));
+    return store_checkpoint(*ret_store, &durable, e);
+}
+
 /* By the options of the cluster that wrote the log, whatever those of a new one are. */
 static int apply_archive(struct restore_database *d, const char *vfs, const char *dir, struct error *e)
 {
@@ -215,15 +239,10 @@ static int apply_archive(struct restore_database *d, const char *vfs, const char
     struct found_config config = {.dir = dir, .vfs = vfs, .result_max = RESTORE_RESULT_MAX};
     struct replaying r = {.database = d, .index = d->at.index, .time_ms = d->at.time_ms};
     struct store *store = NULL;
-    uint64_t durable;
 
     cluster_semantics_read(d->manifest.semantics, &config.foreign_keys, &config.instructions_max);
     progress_begin(&d->progress, "entries", "applied");
-    int rv = archive_reader_open(&from, &r.reader, e);
-    rv = rv == 0 ? seed_open_store(&config, false, &store, e) : rv;
-    rv = rv == 0 ? replay_new(store, !d->ignores_digests, &r.replay, e) : rv;
-    rv = rv == 0 ? apply_entries(&r, e) : rv;
-    rv = rv == 0 ? store_checkpoint(store, &durable, e) : rv;
+    int rv = replay_archive(&r, &from, &config, &store, e);
     if (rv == 0) {
         take_position(d, store);
     }

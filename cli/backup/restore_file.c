@@ -74,19 +74,32 @@ static int rename_to_new(const char *from, const char *to, struct error *e)
     return errno == EEXIST ? refuse_existing(to, e) : error_errno(e, errno, "cannot create %s", to);
 }
 
+/* Builds the file in a scratch directory below PARENT, and moves it to PATH. The caller removes the
+ * directory. */
+static int build_file(struct restore_database *d, struct env *env, const char *parent, const char *path,
+                      uint64_t *ret_bytes, struct error *e)
+{
+    char dir[PATH_MAX], made[WHOLE_FILE_PATH_MAX];
+
+    TRY(restore_file_check(path, e));
+    TRY(scratch_make(parent, dir, e));
+    TRY(whole_file_path(dir, RESTORE_DATABASE_NAME, made, e));
+    TRY(restore_database_make(d, env, NULL, dir, e));
+    TRY(finish_file(made, ret_bytes, e));
+    return rename_to_new(made, path, e);
+}
+
 int restore_file(struct restore_database *d, struct env *env, const char *path, uint64_t *ret_bytes,
                  struct error *e)
 {
-    char copy[PATH_MAX], dir[PATH_MAX], made[WHOLE_FILE_PATH_MAX];
+    char copy[PATH_MAX];
 
     snprintf(copy, sizeof copy, "%s", path);
     const char *parent = dirname(copy);
-    int rv = restore_file_check(path, e);
-    rv = rv == 0 ? scratch_make(parent, dir, e) : rv;
-    rv = rv == 0 ? whole_file_path(dir, RESTORE_DATABASE_NAME, made, e) : rv;
-    rv = rv == 0 ? restore_database_make(d, env, NULL, dir, e) : rv;
-    rv = rv == 0 ? finish_file(made, ret_bytes, e) : rv;
-    rv = rv == 0 ? rename_to_new(made, path, e) : rv;
+    int rv = build_file(d, env, parent, path, ret_bytes, e);
     scratch_remove();
-    return rv == 0 ? env_sync_dir(env, parent, e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    return env_sync_dir(env, parent, e);
 }

@@ -13,7 +13,9 @@ int restore_source_open(const struct backup_place *place, enum backup_use use,
     struct restore_source s = {.env = place->env, .dir = place->dir};
     int rv = backup_open(s.env, s.dir, use, &s.backup, e);
 
-    rv = rv == 0 ? archive_list_read(s.env, s.dir, &s.log, e) : rv;
+    if (rv == 0) {
+        rv = archive_list_read(s.env, s.dir, &s.log, e);
+    }
     if (rv != 0) {
         restore_source_close(&s);
         return rv;
@@ -318,8 +320,8 @@ static int find_time(const struct restore_source *s, uint64_t at_ms, struct rest
     }
     const struct catalog_entry *backup = backup_up_to(s, found.index);
     point->index = found.index;
-    if (backup != NULL && check_nothing_later(s, &found, backup, e) != 0) {
-        return (int)e->code;
+    if (backup != NULL) {
+        TRY(check_nothing_later(s, &found, backup, e));
     }
     return backup == NULL || found.is_followed ? 0 : judge_end(s, &found, backup, &point->fit, e);
 }
@@ -385,7 +387,9 @@ int restore_point_find(const struct restore_source *s, const struct restore_targ
     } else {
         point.index = target->before != 0 ? target->before - 1 : newest_index(s);
     }
-    rv = rv == 0 ? choose_backup(s, &point, e) : rv;
+    if (rv == 0) {
+        rv = choose_backup(s, &point, e);
+    }
     if (rv == 0) {
         *ret_point = point;
     } else if (target->at_ms != 0) {

@@ -99,9 +99,13 @@ static int execute(struct client *client, const struct buf *body, enum client_po
 
     TRY(buf_check(body, "a request", e));
     TRY(client_call(client, &request, &response, e));
-    int rv = response.reason == REASON_ALREADY_DONE ? 0
-             : client_refusal(&response, e) != 0    ? (int)e->code
-                                                    : sql_result_check(&response.body, e);
+    int rv = 0;
+    if (response.reason != REASON_ALREADY_DONE) {
+        rv = client_refusal(&response, e);
+        if (rv == 0) {
+            rv = sql_result_check(&response.body, e);
+        }
+    }
     if (rv == Q_IO && response.status == 200) { /* the end of the transaction has failed */
         const struct error whole = *e;
         rv = statement_error_of(e, whole.text);
@@ -280,7 +284,8 @@ static int check_table(const struct restore_table *r, const struct cluster_schem
 {
     const char *name = r->as != NULL ? r->as : table;
 
-    return check_names(table, name, e) || check_free(schema, name, r->replace, e) ? (int)e->code : 0;
+    TRY(check_names(table, name, e));
+    return check_free(schema, name, r->replace, e);
 }
 
 /* Only the file tells whether a name with a comma is a list. */
@@ -293,7 +298,10 @@ int restore_table_check(const struct restore_table *r, struct error *e)
         rv = strchr(r->tables[i], ',') == NULL ? check_table(r, &schema, r->tables[i], e) : 0;
     }
     json_decref(schema.objects);
-    return rv == 0 ? check_release(r->client, e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    return check_release(r->client, e);
 }
 
 /* The run that gives the cluster a table of this name; NULL: none. */
@@ -314,7 +322,9 @@ static int drop_table(struct client *client, const char *name, struct error *e)
     struct buf body = new_request();
     int rv = insert_statement(&body, e, "DROP TABLE IF EXISTS %w", name);
 
-    rv = rv == 0 ? execute(client, &body, CLIENT_REPEATABLE, LONG_WRITE_MS, e) : rv;
+    if (rv == 0) {
+        rv = execute(client, &body, CLIENT_REPEATABLE, LONG_WRITE_MS, e);
+    }
     buf_close(&body);
     return rv;
 }
@@ -348,7 +358,10 @@ static int drop_leftovers(struct runs *all, struct error *e)
             progress_note("table %s is from another restore: drop it if that one has ended", name);
         }
     }
-    return rv == 0 && dropped ? read_schema(all->r->client, &all->cluster, e) : rv; /* without its indexes */
+    if (rv == 0 && dropped) {
+        return read_schema(all->r->client, &all->cluster, e); /* without its indexes */
+    }
+    return rv;
 }
 
 /* "c1,c2,c3", or with PLACES "?,?,?"; a NUL is behind it. */
@@ -374,9 +387,15 @@ static int put_insert(const struct run *run, struct buf *sql, struct error *e)
 {
     const struct schema_rows *rows = &run->source.rows;
     struct buf columns = staging_columns(run, false), places = staging_columns(run, true);
-    const char *rowid = rows->rowid == NULL ? "" : run->renames ? rows->rowid : "rowid";
-    int rv = buf_check(&columns, "a statement", e) || buf_check(&places, "a statement", e) ? (int)e->code : 0;
+    const char *rowid = "";
+    int rv = buf_check(&columns, "a statement", e);
 
+    if (rows->rowid != NULL) {
+        rowid = run->renames ? rows->rowid : "rowid";
+    }
+    if (rv == 0) {
+        rv = buf_check(&places, "a statement", e);
+    }
     if (rv == 0) {
         insert_format(sql, "INSERT OR ABORT INTO %w(%s%s%s) VALUES (%s%s)", run->staging, rowid,
                       rows->rowid != NULL ? "," : "", run->renames ? rows->columns_sql : (char *)columns.data,
@@ -434,7 +453,9 @@ static int put_definition(struct run *run, const struct schema_object *o, const 
     run->definition.table = body == &run->first ? run->staging : run->name;
     table_definition_put(&sql, o, &run->definition);
     int rv = buf_check(&sql, "a statement", e);
-    rv = rv == 0 ? insert_statement(body, e, "%s", sql.data) : rv;
+    if (rv == 0) {
+        rv = insert_statement(body, e, "%s", sql.data);
+    }
     buf_close(&sql);
     return rv;
 }
@@ -448,7 +469,9 @@ static int put_staging(struct run *run, struct error *e)
     struct buf columns = staging_columns(run, false);
     int rv = buf_check(&columns, "the names of columns", e);
 
-    rv = rv == 0 ? insert_statement(&run->first, e, "CREATE TABLE %w(%s)", run->staging, columns.data) : rv;
+    if (rv == 0) {
+        rv = insert_statement(&run->first, e, "CREATE TABLE %w(%s)", run->staging, columns.data);
+    }
     buf_close(&columns);
     return rv;
 }
@@ -456,63 +479,55 @@ static int put_staging(struct run *run, struct error *e)
 /* With legacy_alter_table, SQLite does not refuse the views and triggers that name the missing table. */
 static int put_rename(const struct run *run, struct buf *body, struct error *e)
 {
-    return insert_statement(body, e, "PRAGMA legacy_alter_table = ON") ||
-                   insert_statement(body, e, "ALTER TABLE %w RENAME TO %w", run->staging, run->name)
-               ? (int)e->code
-               : 0;
+    TRY(insert_statement(body, e, "PRAGMA legacy_alter_table = ON"));
+    return insert_statement(body, e, "ALTER TABLE %w RENAME TO %w", run->staging, run->name);
 }
 
 static int put_rows(const struct run *run, struct buf *body, struct error *e)
 {
     const struct table_source *s = &run->source;
     const char *name = run->name, *rowid = s->rows.rowid;
-    int rv = 0;
 
-    for (size_t at = 0; rv == 0 && at < s->settings.len; at += strlen((char *)s->settings.data + at) + 1) {
-        rv = insert_statement(body, e, "INSERT INTO %w(%w, rank) VALUES (%s)", name, name,
-                              s->settings.data + at);
+    for (size_t at = 0; at < s->settings.len; at += strlen((char *)s->settings.data + at) + 1) {
+        TRY(insert_statement(body, e, "INSERT INTO %w(%w, rank) VALUES (%s)", name, name,
+                             s->settings.data + at));
     }
-    if (rv != 0 || s->content == TABLE_IS_VIEW) {
-        return rv;
+    if (s->content == TABLE_IS_VIEW) {
+        return 0;
     }
     if (s->content == TABLE_IS_INDEX) {
         return insert_statement(body, e, "INSERT INTO %w(%w) VALUES ('rebuild')", name, name);
     }
-    return insert_statement(body, e, "INSERT OR ABORT INTO %w(%s%s%s) SELECT %s* FROM %w ORDER BY rowid",
-                            name, rowid != NULL ? rowid : "", rowid != NULL ? "," : "", s->rows.columns_sql,
-                            rowid != NULL ? "rowid," : "", run->staging) ||
-                   insert_statement(body, e, "DROP TABLE %w", run->staging)
-               ? (int)e->code
-               : 0;
+    TRY(insert_statement(body, e, "INSERT OR ABORT INTO %w(%s%s%s) SELECT %s* FROM %w ORDER BY rowid", name,
+                         rowid != NULL ? rowid : "", rowid != NULL ? "," : "", s->rows.columns_sql,
+                         rowid != NULL ? "rowid," : "", run->staging));
+    return insert_statement(body, e, "DROP TABLE %w", run->staging);
 }
 
 /* The counter of the old table is kept. */
 static int put_drop(const struct run *run, struct buf *body, struct error *e)
 {
-    int rv = 0;
-
     if (run->source.autoincrement && find_object(&run->all->cluster, "sqlite_sequence", false) != NULL) {
-        rv = insert_statement(body, e,
-                              "UPDATE sqlite_sequence SET name = " PARKED " WHERE name = %Q COLLATE NOCASE",
-                              run->name);
+        TRY(insert_statement(body, e,
+                             "UPDATE sqlite_sequence SET name = " PARKED " WHERE name = %Q COLLATE NOCASE",
+                             run->name));
     }
-    return rv == 0 ? insert_statement(body, e, "DROP TABLE IF EXISTS %w", run->name) : rv;
+    return insert_statement(body, e, "DROP TABLE IF EXISTS %w", run->name);
 }
 
 /* The larger of the two counters stays: AUTOINCREMENT never gives an id twice. */
 static int put_counter(const struct run *run, struct buf *body, struct error *e)
 {
-    return (run->source.has_counter &&
-            insert_statement(body, e, "INSERT INTO sqlite_sequence VALUES (" PARKED ", %d)",
-                             run->source.counter)) ||
-                   insert_statement(body, e, "DELETE FROM sqlite_sequence WHERE name = %Q", run->name) ||
-                   insert_statement(body, e,
-                                    "INSERT INTO sqlite_sequence SELECT %Q, seq FROM sqlite_sequence WHERE "
-                                    "name = " PARKED " ORDER BY seq DESC LIMIT 1",
-                                    run->name) ||
-                   insert_statement(body, e, "DELETE FROM sqlite_sequence WHERE name = " PARKED)
-               ? (int)e->code
-               : 0;
+    if (run->source.has_counter) {
+        TRY(insert_statement(body, e, "INSERT INTO sqlite_sequence VALUES (" PARKED ", %d)",
+                             run->source.counter));
+    }
+    TRY(insert_statement(body, e, "DELETE FROM sqlite_sequence WHERE name = %Q", run->name));
+    TRY(insert_statement(body, e,
+                         "INSERT INTO sqlite_sequence SELECT %Q, seq FROM sqlite_sequence WHERE "
+                         "name = " PARKED " ORDER BY seq DESC LIMIT 1",
+                         run->name));
+    return insert_statement(body, e, "DELETE FROM sqlite_sequence WHERE name = " PARKED);
 }
 
 /* The objects of the replaced table go with it. */
@@ -577,13 +592,20 @@ static int put_table(struct run *run, struct error *e)
 {
     struct buf *last = &run->all->last;
 
-    return put_staging(run, e) || (run->all->r->replace && put_drop(run, last, e)) ||
-                   (run->renames ? put_rename(run, last, e)
-                                 : put_definition(run, run->source.table, run->name, last, e) ||
-                                       put_rows(run, last, e)) ||
-                   (run->source.autoincrement && put_counter(run, last, e)) || put_dependents(run, e)
-               ? (int)e->code
-               : 0;
+    TRY(put_staging(run, e));
+    if (run->all->r->replace) {
+        TRY(put_drop(run, last, e));
+    }
+    if (run->renames) {
+        TRY(put_rename(run, last, e));
+    } else {
+        TRY(put_definition(run, run->source.table, run->name, last, e));
+        TRY(put_rows(run, last, e));
+    }
+    if (run->source.autoincrement) {
+        TRY(put_counter(run, last, e));
+    }
+    return put_dependents(run, e);
 }
 
 /* With foreign_keys off, DROP TABLE cascades to no other table, rows may come before their parents, and the
@@ -627,6 +649,21 @@ static void choose_rebuilds(const struct runs *all)
     }
 }
 
+/* Puts the last transaction into BODY, and behind it the statements that rebuild full text indexes. */
+static int put_last_request(const struct runs *all, struct buf *body, struct error *e)
+{
+    const json_t *rebuilt = all->r->rebuilt;
+
+    TRY(buf_check(&all->last, "a request", e));
+    buf_put_bytes(body, all->last.data, all->last.len);
+    TRY(buf_check(body, "a request", e));
+    for (size_t i = 0; i < json_array_size(rebuilt); i++) {
+        const char *name = json_string_value(json_array_get(rebuilt, i));
+        TRY(insert_statement(body, e, "INSERT INTO %w(%w) VALUES ('rebuild')", name, name));
+    }
+    return 0;
+}
+
 /* An index that does not fit the restored table, or whose view lacks another table, does not keep the table
  * from coming back. */
 static int execute_last(struct runs *all, struct error *e)
@@ -636,16 +673,12 @@ static int execute_last(struct runs *all, struct error *e)
 
     for (;;) {
         struct buf body = {.max = SIZE_MAX};
-        int rv = buf_check(&all->last, "a request", e);
+        int rv = put_last_request(all, &body, e);
 
-        buf_put_bytes(&body, all->last.data, all->last.len);
-        rv = rv == 0 ? buf_check(&body, "a request", e) : rv;
-        for (size_t i = 0; rv == 0 && i < json_array_size(rebuilt); i++) {
-            const char *name = json_string_value(json_array_get(rebuilt, i));
-            rv = insert_statement(&body, e, "INSERT INTO %w(%w) VALUES ('rebuild')", name, name);
-        }
         all->last_was_sent = rv == 0;
-        rv = rv == 0 ? execute(all->r->client, &body, CLIENT_KEYED, LONG_WRITE_MS, e) : rv;
+        if (rv == 0) {
+            rv = execute(all->r->client, &body, CLIENT_KEYED, LONG_WRITE_MS, e);
+        }
         buf_close(&body);
         if (rv != Q_SQL || e->number <= before || e->number - before > json_array_size(rebuilt)) {
             return rv;
@@ -741,10 +774,11 @@ static int stage(struct run *run, struct error *e)
                       run->source.rows_all, run->renames ? "the indexes" : "the table");
     }
     run->has_staging = run->source.content == TABLE_HAS_ROWS;
-    return run->has_staging && (execute(run->all->r->client, &run->first, CLIENT_KEYED, BATCH_MS, e) ||
-                                fill_staging(run, e))
-               ? (int)e->code
-               : 0;
+    if (!run->has_staging) {
+        return 0;
+    }
+    TRY(execute(run->all->r->client, &run->first, CLIENT_KEYED, BATCH_MS, e));
+    return fill_staging(run, e);
 }
 
 static int copy_tables(struct runs *all, struct error *e)
@@ -857,14 +891,19 @@ static int add_run(struct runs *all, const char *path, const char *table, struct
 
     run->all = all;
     run->first = new_request();
-    int rv = table_source_open(&run->source, path, table, e) || choose_names(run, e) ? (int)e->code : 0;
+    int rv = table_source_open(&run->source, path, table, e);
+    if (rv == 0) {
+        rv = choose_names(run, e);
+    }
     while (rv == 0 && *end != NULL && strcmp((*end)->source.table->name, run->source.table->name) != 0) {
         end = &(*end)->next;
     }
     if (rv == 0 && *end == NULL && all->first != NULL && all->r->as != NULL) {
         rv = error_set(e, Q_INVALID, "--as names one table, and --table names several");
     }
-    rv = rv == 0 ? check_table(all->r, &all->cluster, table, e) : rv;
+    if (rv == 0) {
+        rv = check_table(all->r, &all->cluster, table, e);
+    }
     if (rv == 0 && *end == NULL) {
         *end = run;
     } else {
@@ -885,7 +924,9 @@ static int add_runs(struct runs *all, const char *path, const char *tables, stru
         const char *table = strsep(&rest, ",");
 
         rv = check_table(all->r, &all->cluster, table, e);
-        rv = rv == 0 ? add_run(all, path, table, e) : rv;
+        if (rv == 0) {
+            rv = add_run(all, path, table, e);
+        }
     }
     free(list);
     return rv;
@@ -920,18 +961,16 @@ static void report(const struct runs *all)
 static int restore_all(struct runs *all, const char *path, struct error *e)
 {
     const struct restore_table *r = all->r;
-    int rv = read_schema(r->client, &all->cluster, e);
 
-    for (unsigned i = 0; rv == 0 && i < r->count; i++) {
-        rv = add_runs(all, path, r->tables[i], e);
+    TRY(read_schema(r->client, &all->cluster, e));
+    for (unsigned i = 0; i < r->count; i++) {
+        TRY(add_runs(all, path, r->tables[i], e));
     }
-    rv = rv == 0 ? drop_leftovers(all, e) : rv;
-    for (struct run *run = all->first; rv == 0 && run != NULL; run = run->next) {
-        rv = choose_method(run, e);
+    TRY(drop_leftovers(all, e));
+    for (struct run *run = all->first; run != NULL; run = run->next) {
+        TRY(choose_method(run, e));
     }
-    if (rv != 0 || put_transactions(all, e) != 0) {
-        return (int)e->code;
-    }
+    TRY(put_transactions(all, e));
     choose_rebuilds(all);
     return copy_tables(all, e);
 }

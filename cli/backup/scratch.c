@@ -111,7 +111,10 @@ static const char *temporary_dir(void)
 {
     const char *set = args_variable("TMPDIR");
 
-    return set != NULL ? set : access("/var/tmp", W_OK) == 0 ? "/var/tmp" : "/tmp"; /* often in memory */
+    if (set != NULL) {
+        return set;
+    }
+    return access("/var/tmp", W_OK) == 0 ? "/var/tmp" : "/tmp"; /* often in memory */
 }
 
 int scratch_make(const char *parent, char ret_dir[PATH_MAX], struct error *e)

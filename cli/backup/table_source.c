@@ -122,7 +122,10 @@ static int read_full_text(struct table_source *s, struct error *e)
         put_string(&s->settings, statement_bytes(rows, 0));
     }
     sqlite3_finalize(rows);
-    return rv == 0 ? buf_check(&s->settings, "the settings of a table", e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    return buf_check(&s->settings, "the settings of a table", e);
 }
 
 static int read_virtual(struct table_source *s, struct error *e)
@@ -154,7 +157,10 @@ static int open_rows(struct table_source *s, struct error *e)
 
     s->rows_all = statement_next(row, "counting rows", &rv, e) ? (uint64_t)sqlite3_column_int64(row, 0) : 0;
     sqlite3_finalize(row);
-    return rv == 0 ? schema_rows_open(s->db, s->table, &s->rows, e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    return schema_rows_open(s->db, s->table, &s->rows, e);
 }
 
 static int read_parents(struct table_source *s, struct error *e)
@@ -166,7 +172,10 @@ static int read_parents(struct table_source *s, struct error *e)
         put_string(&s->parents, statement_bytes(rows, PARENT_COLUMN));
     }
     sqlite3_finalize(rows);
-    return rv == 0 ? buf_check(&s->parents, "the foreign keys of a table", e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    return buf_check(&s->parents, "the foreign keys of a table", e);
 }
 
 int table_source_open(struct table_source *s, const char *path, const char *name, struct error *e)
@@ -180,13 +189,18 @@ int table_source_open(struct table_source *s, const char *path, const char *name
     if (sqlite3_exec(s->db, "SELECT 1 FROM sqlite_schema LIMIT 1", NULL, NULL, NULL) != SQLITE_OK) {
         return error_set(e, Q_INVALID, "cannot read %s as an SQLite file: %s", path, sqlite3_errmsg(s->db));
     }
-    int rv = schema_list_read(s->db, &s->list, e);
-    rv = rv == 0 ? find_table(s, name, e) : rv;
-    if (rv == 0) {
-        rv = s->table->kind == SCHEMA_VIRTUAL ? read_virtual(s, e) : read_counter(s, e);
+    TRY(schema_list_read(s->db, &s->list, e));
+    TRY(find_table(s, name, e));
+    if (s->table->kind == SCHEMA_VIRTUAL) {
+        TRY(read_virtual(s, e));
+    } else {
+        TRY(read_counter(s, e));
     }
-    rv = rv == 0 ? read_parents(s, e) : rv;
-    return rv == 0 && s->content == TABLE_HAS_ROWS ? open_rows(s, e) : rv;
+    TRY(read_parents(s, e));
+    if (s->content == TABLE_HAS_ROWS) {
+        return open_rows(s, e);
+    }
+    return 0;
 }
 
 void table_source_close(struct table_source *s)
