@@ -103,7 +103,9 @@ static int put_code_with_scope(struct reader *r, const bson_iter_t *at, struct e
     buf_put_text(&r->text, "{\"$code\":");
     int rv = put_string(r, code, n, e);
     buf_put_text(&r->text, ",\"$scope\":");
-    rv = rv == 0 ? put_document(r, scope, scope_len, false, e) : rv;
+    if (rv == 0) {
+        rv = put_document(r, scope, scope_len, false, e);
+    }
     buf_put_u8(&r->text, '}');
     return rv;
 }
@@ -155,13 +157,16 @@ static int put_document(struct reader *r, const uint8_t *p, uint32_t n, bool is_
             rv = put_string(r, bson_iter_key(&at), strlen(bson_iter_key(&at)), e);
             buf_put_u8(&r->text, ':');
         }
-        rv = rv == 0 ? put_value(r, &at, e) : rv;
+        if (rv == 0) {
+            rv = put_value(r, &at, e);
+        }
     }
     buf_put_u8(&r->text, is_array ? ']' : '}');
     r->depth--;
-    return rv == 0 && at.err_off != 0
-               ? error_set(e, Q_INVALID, "a field has an unknown type or a wrong length: the file is damaged")
-               : rv;
+    if (rv == 0 && at.err_off != 0) {
+        return error_set(e, Q_INVALID, "a field has an unknown type or a wrong length: the file is damaged");
+    }
+    return rv;
 }
 
 /* ---- the file ---- */
@@ -178,10 +183,13 @@ static int read_bytes(struct reader *r, size_t n, struct error *e)
     }
     r->document.len += gzfread(to, 1, n, r->gzip);
     gzerror(r->gzip, &code);
-    return code == Z_OK      ? 0
-           : code == Z_ERRNO ? error_errno(e, errno, "reading it")
-                             : error_set(e, Q_INVALID, "the compressed data is %s",
-                                         code == Z_BUF_ERROR ? "cut off" : "damaged");
+    if (code == Z_OK) {
+        return 0;
+    }
+    if (code == Z_ERRNO) {
+        return error_errno(e, errno, "reading it");
+    }
+    return error_set(e, Q_INVALID, "the compressed data is %s", code == Z_BUF_ERROR ? "cut off" : "damaged");
 }
 
 /* Sets r->text to the next document; it is empty at the end. */
@@ -190,9 +198,9 @@ static int read_document(struct reader *r, struct error *e)
     buf_clear(&r->document);
     buf_clear(&r->text);
     r->depth = 0;
-    int rv = read_bytes(r, LENGTH_BYTES, e);
-    if (rv != 0 || r->document.len == 0) {
-        return rv;
+    TRY(read_bytes(r, LENGTH_BYTES, e));
+    if (r->document.len == 0) {
+        return 0;
     }
     uint32_t n = r->document.len == LENGTH_BYTES ? get_le32(r->document.data) : DOCUMENT_LEAST;
     r->is_archive = n == archive_magic;
@@ -200,12 +208,12 @@ static int read_document(struct reader *r, struct error *e)
         return error_set(e, Q_INVALID, "its length is %" PRIu32 " bytes: the file is damaged, or is not BSON",
                          n);
     }
-    rv = read_bytes(r, n - LENGTH_BYTES, e);
-    if (rv == 0 && r->document.len < n) {
+    TRY(read_bytes(r, n - LENGTH_BYTES, e));
+    if (r->document.len < n) {
         return error_set(e, Q_INVALID, "the file is cut off after %zu of its bytes", r->document.len);
     }
-    rv = rv == 0 ? put_document(r, r->document.data, n, false, e) : rv;
-    return rv == 0 ? buf_check(&r->text, "its JSON", e) : rv;
+    TRY(put_document(r, r->document.data, n, false, e));
+    return buf_check(&r->text, "its JSON", e);
 }
 
 /* Whether the file begins with a document, of any size. */

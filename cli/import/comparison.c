@@ -66,6 +66,18 @@ static int compare_times(const struct target *t, const struct target_difference 
                      show(d->cluster_time, 0, shown[2]));
 }
 
+/* The side whose row stays, for the report. ORDER is above 0 if the file wins. NULL: no side is chosen. */
+static const char *winner_name(const struct comparison *c, int order)
+{
+    if (c->rule == CONFLICT_FAIL) {
+        return NULL;
+    }
+    if (order == 0) {
+        return "neither";
+    }
+    return order > 0 ? "file" : "cluster";
+}
+
 /* Of a key that both sides have. RET_REPLACES: the file wins. */
 static int comparison_judge(const struct run *r, const json_t *row, json_t *key, bool *ret_replaces,
                             struct error *e)
@@ -78,11 +90,9 @@ static int comparison_judge(const struct run *r, const json_t *row, json_t *key,
     c->counts->rows[d.differs ? DIFFERENT : EQUAL]++;
     if (d.differs) {
         rv = c->rule == CONFLICT_NEWER ? compare_times(r->target, &d, key, &order, e) : 0;
-        const char *winner = c->rule == CONFLICT_FAIL ? NULL
-                             : order > 0              ? "file"
-                             : order < 0              ? "cluster"
-                                                      : "neither";
-        rv = rv == 0 ? differences_add(c->report, c->counts, DIFFERENT, key, d.columns, winner, e) : rv;
+        if (rv == 0) {
+            rv = differences_add(c->report, c->counts, DIFFERENT, key, d.columns, winner_name(c, order), e);
+        }
     }
     *ret_replaces = d.differs && order > 0;
     c->counts->replaced += *ret_replaces;
@@ -115,11 +125,13 @@ static int on_compared(void *ctx, const json_t *row, struct error *e)
     } else if (rv == 0) {
         rv = comparison_judge(r, row, key, &replaces, e);
     }
-    fprintf(c->decisions, "%c%s\n",
-            guard == NULL ? DECISION_ADD
-            : replaces    ? DECISION_REPLACE
-                          : DECISION_NONE,
-            replaces ? guard : "");
+    if (guard == NULL) {
+        fprintf(c->decisions, "%c\n", DECISION_ADD);
+    } else if (replaces) {
+        fprintf(c->decisions, "%c%s\n", DECISION_REPLACE, guard);
+    } else {
+        fprintf(c->decisions, "%c\n", DECISION_NONE);
+    }
     json_decref(key);
     return rv;
 }
@@ -131,11 +143,14 @@ static int compare_rows(struct run *r, struct error *e)
     r->sent = r->rows.count;
     r->answered = 0;
     int rv = value_rows_finish(&r->rows, &r->before, &r->behind, &body, e);
-    rv = rv == 0 ? import_select(r->target->im, &body, on_compared, r, e) : rv;
+    if (rv == 0) {
+        rv = import_select(r->target->im, &body, on_compared, r, e);
+    }
     buf_close(&body);
-    return rv == 0 && r->answered < r->sent
-               ? error_set(e, Q_CORRUPT, "the answer compares %u of %u rows", r->answered, r->sent)
-               : rv;
+    if (rv == 0 && r->answered < r->sent) {
+        return error_set(e, Q_CORRUPT, "the answer compares %u of %u rows", r->answered, r->sent);
+    }
+    return rv;
 }
 
 static int survey(struct run *r, struct records *from, struct error *e)
@@ -157,8 +172,11 @@ static int survey(struct run *r, struct records *from, struct error *e)
         }
     }
     progress_end(&progress);
-    rv = rv == 0 ? digest_set_init(&r->keys, count, e) : rv;
-    return rv == 0 ? records_return(from, &begin, e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    TRY(digest_set_init(&r->keys, count, e));
+    return records_return(from, &begin, e);
 }
 
 static int compare_records(struct run *r, struct records *from, struct error *e)
@@ -182,7 +200,10 @@ static int compare_records(struct run *r, struct records *from, struct error *e)
         }
     }
     progress_end(&progress);
-    return rv == 0 && r->rows.count > 0 ? compare_rows(r, e) : rv;
+    if (rv == 0 && r->rows.count > 0) {
+        return compare_rows(r, e);
+    }
+    return rv;
 }
 
 static int on_key(void *ctx, const json_t *row, struct error *e)
@@ -208,7 +229,9 @@ static int compare_keys(struct run *r, struct error *e)
     buf_put_u8(&r->all_keys, 0);
     done_or_end(r->all_keys.failed == Q_OK);
     int rv = insert_statement(&body, e, "%s", (const char *)r->all_keys.data);
-    rv = rv == 0 ? import_select(r->target->im, &body, on_key, r, e) : rv;
+    if (rv == 0) {
+        rv = import_select(r->target->im, &body, on_key, r, e);
+    }
     buf_close(&body);
     return rv;
 }
@@ -227,7 +250,9 @@ int comparison_run(const struct comparison *c, struct records *from, struct erro
         c->target->put_selects(c->target, &r.before, &r.behind, &r.all_keys);
         rv = compare_records(&r, from, e);
     }
-    rv = rv == 0 && !c->target->is_new ? compare_keys(&r, e) : rv;
+    if (rv == 0 && !c->target->is_new) {
+        rv = compare_keys(&r, e);
+    }
     digest_set_close(&r.keys);
     value_rows_close(&r.rows);
     buf_close(&r.before);

@@ -113,8 +113,8 @@ static int dump_to_file(const struct args *a, const struct transfer_config *conf
     uint64_t bytes;
 
     bool is_file = stat(path, &st) != 0 || S_ISREG(st.st_mode);
-    if (is_file && !args_flag(a, "replace") && check_replaceable(path, e) != 0) {
-        return (int)e->code;
+    if (is_file && !args_flag(a, "replace")) {
+        TRY(check_replaceable(path, e));
     }
     int rv = transfer_get_file(config, path, &bytes, e);
     if (rv == 0 && is_file) {
@@ -228,7 +228,9 @@ static int count_tables(const struct args *a, int64_t *ret_count, struct error *
     json_t *root = NULL;
     int rv = command_client(a, &client, e);
 
-    rv = rv == 0 ? answer_fetch(client, &request, &root, e) : rv;
+    if (rv == 0) {
+        rv = answer_fetch(client, &request, &root, e);
+    }
     client_free(client);
     if (rv == 0) {
         const json_t *first = json_array_get(json_object_get(root, "results"), 0);
@@ -390,7 +392,9 @@ static int post(const struct args *a, FILE *from, uint64_t bytes, int64_t timeou
     }
     buf_init(&answer, ANSWER_LONGEST);
     int rv = config_of(a, target, &endpoints, &config, e);
-    rv = rv == 0 ? transfer_send(&config, from, bytes, &answer, e) : rv;
+    if (rv == 0) {
+        rv = transfer_send(&config, from, bytes, &answer, e);
+    }
     if (rv == 0 && (rv = sql_result_check(&answer, e)) == Q_IO) { /* the node refuses all of it */
         const struct error whole = *e;
         rv = statement_error_of(e, whole.text);
@@ -409,9 +413,11 @@ static int check_sql(const char *name, const char *head, struct error *e)
     const char *end = strrchr(name, '.');
     bool csv = end != NULL && (strcasecmp(end, ".csv") == 0 || strcasecmp(end, ".tsv") == 0);
 
-    return json || csv ? error_set(e, Q_INVALID, "%s is %s, not SQL: use quorate import %s --table TABLE",
-                                   name, json ? "JSON" : "CSV", name)
-                       : 0;
+    if (json || csv) {
+        return error_set(e, Q_INVALID, "%s is %s, not SQL: use quorate import %s --table TABLE", name,
+                         json ? "JSON" : "CSV", name);
+    }
+    return 0;
 }
 
 /* *FROM becomes the text of the SQL in it, if that has another encoding than UTF-8, or a byte-order mark. */
@@ -450,18 +456,17 @@ static int run_load(const struct args *a, struct error *e)
     if (command_endpoints(a, &checked, e) != 0) {
         return OUTCOME_USAGE;
     }
-    int rv = open_source(a->words[0], &from, &bytes, e);
-    if (rv != 0) {
-        return rv;
-    }
-    rv = copy_decode(a->words[0], &from, &bytes, e);
+    TRY(open_source(a->words[0], &from, &bytes, e));
+    int rv = copy_decode(a->words[0], &from, &bytes, e);
     peek(from, head, sizeof head);
     if (rv == 0 && memcmp(head, sqlite_head, sizeof head) == 0) {
         rv = check_content(a, &before, e);
     } else if (rv == 0 && (rv = check_sql(a->words[0], head, e)) == 0) {
         command_warn_unused(a, "replace", "with SQL, which runs beside the tables that are there");
     }
-    rv = rv == 0 ? post(a, from, bytes, args_given(a, "timeout") ? args_number(a, "timeout") : 0, e) : rv;
+    if (rv == 0) {
+        rv = post(a, from, bytes, args_given(a, "timeout") ? args_number(a, "timeout") : 0, e);
+    }
     fclose(from);
     if (rv == 0) {
         print_load(a, bytes, before);
@@ -523,7 +528,9 @@ int import_sqlite(const struct args *a, const char *path, const char *tables,
         rv = error_errno(e, errno, "writing a temporary file");
     }
     *ret_bytes = (uint64_t)ftello(out.ctx);
-    rv = rv == 0 ? post(a, out.ctx, *ret_bytes, args_number(a, "timeout"), e) : rv;
+    if (rv == 0) {
+        rv = post(a, out.ctx, *ret_bytes, args_number(a, "timeout"), e);
+    }
     fclose(out.ctx);
     return rv;
 }

@@ -44,15 +44,12 @@ int destination_read(struct destination *t, const struct records *from, struct e
 {
     struct fields *f = &t->fields;
     json_t *results;
-    int rv = import_statement(t->im, &results, e, "PRAGMA table_info(%w)", t->im->table);
 
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(import_statement(t->im, &results, e, "PRAGMA table_info(%w)", t->im->table));
     fields_close(f);
     fields_init(f);
     t->rowid = -1;
-    rv = take_columns(t, results, e);
+    int rv = take_columns(t, results, e);
     json_decref(results);
     t->existing = f->column_count;
     if (rv == 0 && t->existing == 0 && (t->key != NULL || from->columns.count < FIELDS_COLUMNS_MAX)) {
@@ -64,7 +61,10 @@ int destination_read(struct destination *t, const struct records *from, struct e
         rv = error_set(e, Q_CONFLICT, "the table %s is there already and has no column %s", t->im->table,
                        t->key);
     }
-    return rv == 0 ? fields_reserve(f, reserved, t->key, e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    return fields_reserve(f, reserved, t->key, e);
 }
 
 int destination_survey(struct destination *t, struct records *from,
@@ -82,14 +82,27 @@ int destination_survey(struct destination *t, struct records *from,
     progress_begin(&progress, "records", "checked");
     while (rv == 0 && count < t->im->limit && (rv = records_next(from, &record, &end, e)) == 0 && !end) {
         rv = check != NULL ? check(ctx, &record, e) : 0;
-        rv = rv == 0 ? fields_match(&t->fields, record.names, record.types, record.count, e) : rv;
+        if (rv == 0) {
+            rv = fields_match(&t->fields, record.names, record.types, record.count, e);
+        }
         if (++count % SURVEY_SHOWN == 0) {
             progress_step(&progress, count, (uint64_t)from->before.at, t->im->bytes_total);
         }
     }
     progress_end(&progress);
     *ret_records = count;
-    return rv == 0 ? records_return(from, &begin, e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    return records_return(from, &begin, e);
+}
+
+static const char *first_column_type(const struct destination *t)
+{
+    if (t->key != NULL) {
+        return "PRIMARY KEY";
+    }
+    return t->line == 0 ? "INTEGER PRIMARY KEY AUTOINCREMENT" : t->fields.types[0];
 }
 
 /* Without a type a key keeps what it is. */
@@ -99,9 +112,7 @@ static int create_destination(struct destination *t, const struct records *from,
     struct buf sql = {.max = SIZE_MAX};
 
     insert_format(&sql, "CREATE TABLE IF NOT EXISTS %w (%w %s", t->im->table, f->columns[0],
-                  t->key != NULL ? "PRIMARY KEY"
-                  : t->line == 0 ? "INTEGER PRIMARY KEY AUTOINCREMENT"
-                                 : f->types[0]);
+                  first_column_type(t));
     for (unsigned i = 1; i < f->column_count; i++) {
         insert_format(&sql, COLUMN_FORMAT, COLUMN_OF(f->columns[i], f->types[i]));
     }
@@ -109,10 +120,14 @@ static int create_destination(struct destination *t, const struct records *from,
     done_or_end(sql.failed == Q_OK);
     int rv = import_statement(t->im, NULL, e, "%s)", (const char *)sql.data);
     buf_close(&sql);
-    rv = rv == 0 ? destination_read(t, from, e) : rv;
-    return rv == 0 && t->existing == 0
-               ? error_set(e, Q_CONFLICT, "table %s was dropped meanwhile", t->im->table)
-               : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    TRY(destination_read(t, from, e));
+    if (t->existing == 0) {
+        return error_set(e, Q_CONFLICT, "table %s was dropped meanwhile", t->im->table);
+    }
+    return 0;
 }
 
 static int add_columns(struct destination *t, unsigned from, unsigned to, struct error *e)
@@ -125,7 +140,9 @@ static int add_columns(struct destination *t, unsigned from, unsigned to, struct
         rv = insert_statement(&body, e, "ALTER TABLE %w ADD COLUMN %w %s", t->im->table, f->columns[i],
                               f->types[i]);
     }
-    rv = rv == 0 ? import_ask(t->im, &body, NULL, NULL, e) : rv;
+    if (rv == 0) {
+        rv = import_ask(t->im, &body, NULL, NULL, e);
+    }
     buf_close(&body);
     /* It was sent twice because the first answer was lost, or another import has made some of them. */
     if (rv == Q_SQL && e->reason == REASON_EXISTS) {
@@ -142,10 +159,11 @@ int destination_create(struct destination *t, const struct records *from, struct
     if (t->existing == 0) {
         return create_destination(t, from, e);
     }
-    int rv =
-        t->existing < t->fields.column_count ? add_columns(t, t->existing, t->fields.column_count, e) : 0;
-    t->existing = rv == 0 ? t->fields.column_count : t->existing;
-    return rv;
+    if (t->existing < t->fields.column_count) {
+        TRY(add_columns(t, t->existing, t->fields.column_count, e));
+    }
+    t->existing = t->fields.column_count;
+    return 0;
 }
 
 /* ---- the schema ---- */
@@ -306,9 +324,15 @@ static bool put_refitted(struct buf *to, struct buf *kept, struct destination *t
     insert_format(kept, "%w", f->columns[0]);
     for (unsigned i = 1; i < t->existing; i++) {
         const char *type = type_in_file(t, from, i);
-        bool changes = type == NULL ? !has_rows && !is_used(schema, f->columns[i])
-                       : has_rows   ? f->holds_text[i] && type[0] == 0
-                                    : strcmp(type, f->types[i]) != 0;
+        bool changes;
+
+        if (type == NULL) {
+            changes = !has_rows && !is_used(schema, f->columns[i]);
+        } else if (has_rows) {
+            changes = f->holds_text[i] && type[0] == 0;
+        } else {
+            changes = strcmp(type, f->types[i]) != 0;
+        }
         const char *at =
             changes ? find_definition(sql, &len, COLUMN_FORMAT, COLUMN_OF(f->columns[i], f->types[i])) : NULL;
 
@@ -345,9 +369,19 @@ static int rebuild(const struct destination *t, const char *create_sql, const ch
     for (size_t i = 1; rv == 0 && (row = import_result_row(schema, i)) != NULL; i++) {
         rv = import_integer_at(row, 1) != 0 ? insert_statement(&body, e, "%s", import_text_at(row, 2)) : 0;
     }
-    rv = rv == 0 ? import_ask(t->im, &body, NULL, NULL, e) : rv;
+    if (rv == 0) {
+        rv = import_ask(t->im, &body, NULL, NULL, e);
+    }
     buf_close(&body);
     return rv == 0 ? 0 : error_wrap(e, "changing the columns of table %s", table);
+}
+
+static int refit_table(struct destination *t, const struct records *from, const char *create_sql,
+                       const char *kept, const json_t *schema, struct error *e)
+{
+    TRY(destination_check_unreferenced(t, e));
+    TRY(rebuild(t, create_sql, kept, schema, e));
+    return destination_read(t, from, e);
 }
 
 int destination_refit(struct destination *t, const struct records *from, struct error *e)
@@ -360,11 +394,11 @@ int destination_refit(struct destination *t, const struct records *from, struct 
         return 0;
     }
     int rv = destination_look(t, &facts, e);
-    rv = rv == 0 ? read_schema(t, &schema, e) : rv;
+    if (rv == 0) {
+        rv = read_schema(t, &schema, e);
+    }
     if (rv == 0 && put_refitted(&sql, &kept, t, from, schema, facts.has_rows)) {
-        rv = destination_check_unreferenced(t, e);
-        rv = rv == 0 ? rebuild(t, (const char *)sql.data, (const char *)kept.data, schema, e) : rv;
-        rv = rv == 0 ? destination_read(t, from, e) : rv;
+        rv = refit_table(t, from, (const char *)sql.data, (const char *)kept.data, schema, e);
     }
     json_decref(schema);
     buf_close(&sql);

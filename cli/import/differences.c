@@ -117,11 +117,15 @@ int differences_print(struct differences *d, const struct difference_counts *cou
     if (d->list != NULL && fseeko(d->list, 0, SEEK_SET) != 0) {
         return error_errno(e, errno, "writing a temporary file");
     }
-    fputs(!d->json ? "" : d->is_dry_run ? "{\"differences\":[" : "{", stdout);
+    if (d->json) {
+        fputs(d->is_dry_run ? "{\"differences\":[" : "{", stdout);
+    }
     if (d->list != NULL && !input_copy(d->list, stdout, NULL) && ferror(d->list)) {
         return error_errno(e, errno, "reading a temporary file");
     }
-    fputs(!d->json ? "" : d->is_dry_run ? "],\"counts\":[" : "\"counts\":[", stdout);
+    if (d->json) {
+        fputs(d->is_dry_run ? "],\"counts\":[" : "\"counts\":[", stdout);
+    }
     for (const struct difference_counts *c = counts; c < counts + count; c++) {
         fputs(d->json && c > counts ? "," : "", stdout);
         (d->json ? print_counts_as_json : print_counts)(c);
@@ -131,10 +135,14 @@ int differences_print(struct differences *d, const struct difference_counts *cou
     }
     fputs(d->json ? "]" : "", stdout);
     if (is_written || (d->is_dry_run && d->has_rule)) {
-        printf(d->json      ? ",\"added\":%" PRIu64 ",\"replaced\":%" PRIu64 ",\"kept\":%" PRIu64
-               : is_written ? "added %" PRIu64 ", replaced %" PRIu64 ", kept %" PRIu64 "\n"
-                            : "would add %" PRIu64 ", replace %" PRIu64 ", keep %" PRIu64 "\n",
-               added, replaced, kept);
+        if (d->json) {
+            printf(",\"added\":%" PRIu64 ",\"replaced\":%" PRIu64 ",\"kept\":%" PRIu64, added, replaced,
+                   kept);
+        } else if (is_written) {
+            printf("added %" PRIu64 ", replaced %" PRIu64 ", kept %" PRIu64 "\n", added, replaced, kept);
+        } else {
+            printf("would add %" PRIu64 ", replace %" PRIu64 ", keep %" PRIu64 "\n", added, replaced, kept);
+        }
     }
     fputs(d->json ? "}\n" : "", stdout);
     return 0;

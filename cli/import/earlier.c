@@ -40,7 +40,9 @@ int earlier_prepare(const struct history *h, struct error *e)
             "DELETE FROM sqlite_sequence WHERE name = %Q COLLATE NOCASE AND NOT EXISTS (SELECT 1 FROM %w)",
             table, table);
     }
-    rv = rv == 0 ? import_ask(h->table->im, &body, NULL, NULL, e) : rv;
+    if (rv == 0) {
+        rv = import_ask(h->table->im, &body, NULL, NULL, e);
+    }
     buf_close(&body);
     return rv;
 }

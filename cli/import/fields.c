@@ -173,13 +173,20 @@ static int fields_take(struct fields *f, const char *name, const char *type, con
             break;
         }
     }
-    column = other >= 0 ? other : fields_column(f, name) < 0 ? column : -1; /* once apart, always apart */
+    if (other >= 0) {
+        column = other;
+    } else if (fields_column(f, name) >= 0) {
+        column = -1; /* once apart, always apart */
+    }
     if (!is_free(f, column)) {
         column = (int)f->column_count;
         rv = fields_add_column(f, numbered, type, e);
     }
     free(numbered);
-    return rv == 0 ? set_column(f, name, column, e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    return set_column(f, name, column, e);
 }
 
 int fields_match(struct fields *f, const char *const *names, const char *const *types, unsigned count,

@@ -34,29 +34,25 @@ int history_put_before(const struct history *h, const struct fingerprint *to, st
 {
     const char *table = h->table->im->table;
     char digest[FINGERPRINT_TEXT];
-    int rv = 0;
 
     fingerprint_digest(to, digest);
     if (h->continues) { /* the shorter file may come again, too */
-        rv = insert_statement(
+        TRY(insert_statement(
             body, e,
             "REPLACE INTO _import_files SELECT tbl, (SELECT max(n) + 1 FROM _imports WHERE tbl = %Q), "
             "digest, time, owner, path, content, options, types, sample, 0, located, last_row FROM "
             "_import_files WHERE tbl = %Q AND n = %d; INSERT INTO _imports SELECT tbl, (SELECT max(n) "
             "+ 1 FROM _imports WHERE tbl = %Q), records, digest, time FROM _imports WHERE tbl = %Q AND "
             "n = %d",
-            table, table, h->number, table, table, h->number);
+            table, table, h->number, table, table, h->number));
     }
-    rv = rv == 0 ? insert_statement(body, e, "DELETE FROM _imports WHERE tbl = %Q AND n = %d AND digest = %Q",
-                                    table, h->number, h->digest)
-                 : rv;
+    TRY(insert_statement(body, e, "DELETE FROM _imports WHERE tbl = %Q AND n = %d AND digest = %Q", table,
+                         h->number, h->digest));
     /* n can be neither NULL nor taken. */
-    return rv == 0 ? insert_statement(body, e,
-                                      "INSERT INTO _imports VALUES (%Q, CASE WHEN changes() = %d THEN %d "
-                                      "END, %d, %Q, datetime())",
-                                      table, (int64_t)(h->digest[0] != 0), h->number, (int64_t)to->records,
-                                      digest)
-                   : rv;
+    return insert_statement(body, e,
+                            "INSERT INTO _imports VALUES (%Q, CASE WHEN changes() = %d THEN %d "
+                            "END, %d, %Q, datetime())",
+                            table, (int64_t)(h->digest[0] != 0), h->number, (int64_t)to->records, digest);
 }
 
 int history_put_behind(const struct history *h, const struct fingerprint *to, unsigned rows,
@@ -65,26 +61,24 @@ int history_put_behind(const struct history *h, const struct fingerprint *to, un
     const struct import *im = h->table->im;
     char digest[FINGERPRINT_TEXT], sample[FINGERPRINT_SAMPLE_TEXT];
     bool located = stays_located(h, rows, ids);
-    int rv = 0;
 
     if (located && ids->given == 0) {
-        rv = insert_statement(
+        TRY(insert_statement(
             body, e,
             "REPLACE INTO _import_rows VALUES (%Q, %d, last_insert_rowid() - %d + 1, last_insert_rowid())",
-            im->table, h->number, (int64_t)rows);
+            im->table, h->number, (int64_t)rows));
     }
-    for (unsigned i = 0; rv == 0 && located && i < ids->ranges; i++) {
-        rv = insert_statement(body, e, "REPLACE INTO _import_rows VALUES (%Q, %d, %d, %d)", im->table,
-                              h->number, ids->range[i].first, ids->range[i].last);
+    for (unsigned i = 0; located && i < ids->ranges; i++) {
+        TRY(insert_statement(body, e, "REPLACE INTO _import_rows VALUES (%Q, %d, %d, %d)", im->table,
+                             h->number, ids->range[i].first, ids->range[i].last));
     }
     fingerprint_digest(to, digest);
     fingerprint_sample_write(&to->sample, sample);
-    return rv == 0 ? insert_statement(body, e,
-                                      "REPLACE INTO _import_files VALUES (%Q, %d, %Q, datetime(), %d, %Q, "
-                                      "%Q, %Q, %d, %Q, 0, %d, NULL)",
-                                      im->table, h->number, digest, h->number, im->path, h->content,
-                                      im->options, (int64_t)to->types, sample, (int64_t)located)
-                   : rv;
+    return insert_statement(body, e,
+                            "REPLACE INTO _import_files VALUES (%Q, %d, %Q, datetime(), %d, %Q, "
+                            "%Q, %Q, %d, %Q, 0, %d, NULL)",
+                            im->table, h->number, digest, h->number, im->path, h->content, im->options,
+                            (int64_t)to->types, sample, (int64_t)located);
 }
 
 bool history_has_moved(const struct history *h, const struct error *e)

@@ -72,7 +72,9 @@ static int write_range(struct import *im, const struct loader_job *job, struct r
     json_t *results = NULL;
     int rv = row_batch_put(&job->batch, range, parts_of(job), &body, e);
 
-    rv = rv == 0 ? import_ask(im, &body, &results, NULL, e) : rv;
+    if (rv == 0) {
+        rv = import_ask(im, &body, &results, NULL, e);
+    }
     if (rv == 0) {
         im->replaced += job->compares ? loader_replaced_by(results) : 0;
         loader_count(im->loader, range.end - range.first, job->bytes * (range.end - range.first) / job->rows);
@@ -87,7 +89,8 @@ static int look_for_refused_rows(struct import *im, const struct loader_job *job
 {
     for (struct row_range rest = {.end = job->rows, .apart = true}; rest.first < rest.end;) {
         int rv = write_range(im, job, rest, e);
-        uint64_t bad = rv == Q_SQL ? rest.first + (e->number - 1) / (job->compares ? 2 : 1) : rest.end;
+        unsigned statements_per_row = job->compares ? 2 : 1;
+        uint64_t bad = rv == Q_SQL ? rest.first + (e->number - 1) / statements_per_row : rest.end;
 
         if (bad >= rest.end) {
             return rv;
@@ -100,9 +103,8 @@ static int look_for_refused_rows(struct import *im, const struct loader_job *job
         progress_note("left out: %s", e->text);
         im->skipped++;
         im->rows--;
-        if (bad > rest.first &&
-            write_range(im, job, (struct row_range){.first = rest.first, .end = (unsigned)bad}, e) != 0) {
-            return (int)e->code;
+        if (bad > rest.first) {
+            TRY(write_range(im, job, (struct row_range){.first = rest.first, .end = (unsigned)bad}, e));
         }
         rest.first = (unsigned)bad + 1;
     }
@@ -134,14 +136,12 @@ static int turn(struct import *im, uint64_t timeout_ms, struct error *e)
 /* Holds back what would come too early for the rate. Rows do not wait for company then. */
 static int keep_pace(struct import *im, struct error *e)
 {
-    int rv = 0;
-
-    while (rv == 0 && im->rate != 0 &&
+    while (im->rate != 0 &&
            (double)(im->rows + im->entries) > (double)im->rate * (double)(clock_us() - im->begin_us) / 1e6) {
-        rv = import_flush(im, e);
-        rv = rv == 0 ? turn(im, PACE_MS, e) : rv;
+        TRY(import_flush(im, e));
+        TRY(turn(im, PACE_MS, e));
     }
-    return rv;
+    return 0;
 }
 
 /* Ends the target of a write. A node must not go on for longer than the import does. */
@@ -218,8 +218,8 @@ int import_row(struct import *im, const struct insert *like, const struct insert
 {
     struct row_batch *b = &im->batch;
 
-    if (b->values + like->columns > INSERT_PARAMETERS_MAX && import_flush(im, e) != 0) {
-        return (int)e->code;
+    if (b->values + like->columns > INSERT_PARAMETERS_MAX) {
+        TRY(import_flush(im, e));
     }
     row_batch_add(b, like, values, line);
     b->input_bytes += input_bytes;
@@ -242,11 +242,8 @@ int import_put(struct import *im, const void *key, size_t key_len, const void *v
                const struct import_put *put, struct error *e)
 {
     struct loader_job *job;
-    int rv = take_job(im, &job, e);
 
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(take_job(im, &job, e));
     job->method = "PUT";
     job->type = "application/octet-stream";
     job->sql = false;
@@ -262,14 +259,11 @@ int import_put(struct import *im, const void *key, size_t key_len, const void *v
     }
     end_target(im, job, put->ttl_ms != 0 ? '&' : '?');
     buf_put_bytes(&job->body, value, len);
-    rv = buf_check(&job->target, "a key", e);
-    rv = rv == 0 ? buf_check(&job->body, "a value", e) : rv;
-    if (rv == 0) {
-        loader_submit(im->loader, job);
-        im->entries++;
-        rv = keep_pace(im, e);
-    }
-    return rv;
+    TRY(buf_check(&job->target, "a key", e));
+    TRY(buf_check(&job->body, "a value", e));
+    loader_submit(im->loader, job);
+    im->entries++;
+    return keep_pace(im, e);
 }
 
 int import_drain(struct import *im, struct error *e)
@@ -318,17 +312,16 @@ int import_ask(struct import *im, const struct buf *body, json_t **ret_results, 
         .headers = {insert_is_packed(body) ? "Content-Type: " COMMAND_MEDIA_TYPE : NULL},
         .policy = CLIENT_REPEATABLE};
     struct client_response response;
-    int rv = client_call(im->client, &request, &response, e);
 
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(client_call(im->client, &request, &response, e));
     if (ret_attempts != NULL) {
         *ret_attempts = response.attempts;
     }
     json_t *root = answer_read(&response);
-    rv = client_refusal(&response, e);
-    rv = rv == 0 ? check_answer(root, e) : rv;
+    int rv = client_refusal(&response, e);
+    if (rv == 0) {
+        rv = check_answer(root, e);
+    }
     if (rv == 0 && ret_results != NULL) {
         *ret_results = json_incref(json_object_get(root, "results"));
     }
@@ -346,7 +339,9 @@ int import_statement(struct import *im, json_t **ret_results, struct error *e, c
     va_start(args, format);
     int rv = insert_statement_of(&body, e, format, args);
     va_end(args);
-    rv = rv == 0 ? import_ask(im, &body, ret_results, NULL, e) : rv;
+    if (rv == 0) {
+        rv = import_ask(im, &body, ret_results, NULL, e);
+    }
     buf_close(&body);
     return rv;
 }

@@ -113,8 +113,8 @@ static int import_check(const struct args *a, struct request *r, struct error *e
 {
     TRY(read_path(a, r, e));
     TRY(records_options_read(a, &r->reading, e));
-    if (args_given(a, "on-conflict") && merge_read_rule(args_text(a, "on-conflict"), &r->merging, e) != 0) {
-        return (int)e->code;
+    if (args_given(a, "on-conflict")) {
+        TRY(merge_read_rule(args_text(a, "on-conflict"), &r->merging, e));
     }
     if (r->source.kind == SOURCE_TEXT && (r->format == FORMAT_UNKNOWN || r->format == FORMAT_JSON) &&
         FIRST_GIVEN(a, "table", "key", "rows", "plain-json") == NULL &&
@@ -167,17 +167,19 @@ static int check_merge(const struct args *a, const struct request *r, struct err
         return error_set(e, Q_INVALID, "--%s is not for %s", FIRST_GIVEN(a, "dry-run", "on-conflict"),
                          r->format == FORMAT_SQL ? "SQL, which runs as it is" : "package lists");
     }
-    return wrong == NULL
-               ? 0
-               : error_set(e, Q_INVALID,
-                           "--%s is not for %s, which compares all rows by their keys (see --on-conflict)",
-                           wrong, is_database(r) ? "the import of a whole database" : "a merge");
+    if (wrong != NULL) {
+        return error_set(e, Q_INVALID,
+                         "--%s is not for %s, which compares all rows by their keys (see --on-conflict)",
+                         wrong, is_database(r) ? "the import of a whole database" : "a merge");
+    }
+    return 0;
 }
 
 static int check_format(const struct args *a, const struct request *r, struct error *e)
 {
-    if (records_options_check(a, r->format, r->path, e) != 0 || (r->merges && check_merge(a, r, e) != 0)) {
-        return (int)e->code;
+    TRY(records_options_check(a, r->format, r->path, e));
+    if (r->merges) {
+        TRY(check_merge(a, r, e));
     }
     if (r->source.kind != SOURCE_TEXT && args_given(a, "rows")) {
         return error_set(e, Q_INVALID, "--rows is for JSON: each document of BSON is a row");
@@ -329,7 +331,10 @@ static int write_records(struct import *im, const struct args *a, struct request
     }
     if (records == NULL) {
         im->client->patient = !args_given(a, "timeout");
-        return rv == 0 ? merge_run(im, &r->source, a, &r->merging, &r->differs, e) : rv;
+        if (rv != 0) {
+            return rv;
+        }
+        return merge_run(im, &r->source, a, &r->merging, &r->differs, e);
     }
     im->skipped = records->skipped;
     if (rv == 0) {
@@ -338,6 +343,15 @@ static int write_records(struct import *im, const struct args *a, struct request
     progress_end(&im->progress);
     print_totals(im, args_flag(a, "json"), rv != 0);
     return rv;
+}
+
+/* Fills NODES, to which CONFIG points. The caller frees the client of IM, also after an error. */
+static int start_loader(struct import *im, const struct args *a, const struct loader_config *config,
+                        struct endpoints *nodes, struct error *e)
+{
+    TRY(command_client(a, &im->client, e));
+    TRY(find_nodes(im->client, nodes, e));
+    return loader_new(config, &im->loader, e);
 }
 
 static int import_load(struct import *im, const struct args *a, struct request *r, struct records *records,
@@ -351,11 +365,11 @@ static int import_load(struct import *im, const struct args *a, struct request *
                                          .jobs = connections * DEPTH * JOBS_PER_PLACE,
                                          .timeout_ms = (uint64_t)args_number(a, "timeout"),
                                          .attempt_ms = ATTEMPT_MS};
-    int rv = command_client(a, &im->client, e);
+    int rv = start_loader(im, a, &config, &nodes, e);
 
-    rv = rv == 0 ? find_nodes(im->client, &nodes, e) : rv;
-    rv = rv == 0 ? loader_new(&config, &im->loader, e) : rv;
-    rv = rv == 0 ? write_records(im, a, r, records, e) : rv;
+    if (rv == 0) {
+        rv = write_records(im, a, r, records, e);
+    }
     loader_free(im->loader);
     client_free(im->client);
     row_batch_close(&im->batch);
@@ -464,8 +478,12 @@ static int run_source(const struct args *a, struct request *r, struct error *e)
     }
     describe_file(&im, a, r->path, &noted);
     int rv = source_open(&r->source, r->source.kind == SOURCE_KEYS ? im.ns : im.table, e);
-    rv = rv == 0 && !r->merges ? source_read(&r->source, 0, false, &records, e) : rv;
-    rv = rv == 0 ? import_load(&im, a, r, records, e) : rv;
+    if (rv == 0 && !r->merges) {
+        rv = source_read(&r->source, 0, false, &records, e);
+    }
+    if (rv == 0) {
+        rv = import_load(&im, a, r, records, e);
+    }
     source_close(&r->source);
     buf_close(&noted);
     return rv;
@@ -502,13 +520,13 @@ static int import_run(const struct args *a, struct error *e)
         return OUTCOME_USAGE;
     }
     bool is_text = r.source.kind == SOURCE_TEXT || r.source.kind == SOURCE_TINYDB;
-    int rv = is_text ? text_input_open(r.path, args_text(a, "encoding"), &input, e) : 0;
-    if (rv != 0) {
-        return rv;
+    if (is_text) {
+        TRY(text_input_open(r.path, args_text(a, "encoding"), &input, e));
     }
     r.source.path = r.path;
     r.source.format = r.format;
     r.format = r.format != FORMAT_UNKNOWN ? r.format : input.suggested;
+    int rv;
     if (check_format(a, &r, e) != 0) {
         rv = OUTCOME_USAGE;
     } else {
@@ -519,7 +537,10 @@ static int import_run(const struct args *a, struct error *e)
         note_views(a, r.path);
     }
     text_input_close(&input);
-    return rv == 0 && r.differs && args_flag(a, "dry-run") ? OUTCOME_DIFFERS : rv;
+    if (rv == 0 && r.differs && args_flag(a, "dry-run")) {
+        return OUTCOME_DIFFERS;
+    }
+    return rv;
 }
 
 const struct command import_commands[] = {

@@ -199,7 +199,9 @@ static int read_batch(struct once *x, const struct history_position *from, struc
     while (rv == 0 && b->end.print.records < x->im->limit &&
            (b->rows == 0 || !insert_is_full(&x->insert, most, BATCH_BYTES))) {
         rv = records_next(x->from, &record, &b->is_last, e);
-        rv = rv == 0 && !b->is_last ? make_row(x, &record, e) : rv;
+        if (rv == 0 && !b->is_last) {
+            rv = make_row(x, &record, e);
+        }
         if (rv != 0 || b->is_last) {
             break;
         }
@@ -271,7 +273,10 @@ static int begin_history(struct once *x, bool *ret_by_line, struct error *e)
     x->done = x->begin;
     int rv = resume_find(&x->history, &x->done, ret_by_line, e);
     x->im->replace = false; /* what the history has of this file from now on is this import's */
-    return rv == 0 ? match_file(x, e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    return match_file(x, e);
 }
 
 /* Another import has written at the same time, perhaps of this file. */
@@ -302,7 +307,9 @@ static int import_once_settle(struct once *x, const struct sending *s, bool *ret
          * it. */
         rv = history_is_at(&x->history, &b->end.print, ret_written, e);
         *ret_written = *ret_written && (!x->im->append || s->attempts > 1);
-        rv = rv == 0 && !*ret_written ? give_way(x, e) : rv;
+        if (rv == 0 && !*ret_written) {
+            rv = give_way(x, e);
+        }
     } else if (s->packed && (code == Q_INVALID || code == Q_SQL)) {
         /* Older nodes know no packed rows. And in one statement a row may come before its parent. */
         bool unknown = code == Q_INVALID || s->failed.reason == REASON_MISSING_PARAMETER;
@@ -353,7 +360,10 @@ static int write_batches(struct once *x, struct error *e)
     }
     x->im->read = x->done.print.records;
     buf_close(&s.body);
-    return rv == 0 ? history_finish(&x->history, false, e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    return history_finish(&x->history, false, e);
 }
 
 /* Reads the table and the file, and writes nothing. */
@@ -364,34 +374,37 @@ static int survey(struct once *x, struct error *e)
     x->begin.place = x->from->place;
     x->begin.place.at = ftello(x->from->from);
     x->history.records = x->from->rows < x->im->limit ? x->from->rows : x->im->limit;
-    rv = rv == 0 ? destination_read(&x->table, x->from, e) : rv;
-    return rv != 0 ? rv
-           : x->from->columns.count > 0
-               ? match_file(x, e)
-               : destination_survey(&x->table, x->from, NULL, NULL, &x->history.records, e);
+    if (rv != 0) {
+        return rv;
+    }
+    TRY(destination_read(&x->table, x->from, e));
+    if (x->from->columns.count > 0) {
+        return match_file(x, e);
+    }
+    return destination_survey(&x->table, x->from, NULL, NULL, &x->history.records, e);
 }
 
 static int import_once_run(struct once *x, struct error *e)
 {
     bool by_line = false;
-    int rv = survey(x, e);
 
-    if (rv != 0 || (x->history.records == 0 && x->from->columns.count == 0)) {
-        return rv != 0 ? rv : import_nothing(x->im, e);
+    TRY(survey(x, e));
+    if (x->history.records == 0 && x->from->columns.count == 0) {
+        return import_nothing(x->im, e);
     }
     /* Only a table of import's own gets columns, and only when rows come: they may have been dropped. */
     if (x->table.existing == 0 || (x->table.line < 0 && x->from->columns.count > 0)) {
-        rv = fit_table(x, e);
-        rv = rv == 0 ? match_file(x, e) : rv;
+        TRY(fit_table(x, e));
+        TRY(match_file(x, e));
     } else if (x->im->replace) {
-        rv = check_columns(x, e);
+        TRY(check_columns(x, e));
     }
-    rv = rv == 0 ? begin_history(x, &by_line, e) : rv;
-    if (rv == 0 && by_line) {
-        rv = records_return(x->from, &x->begin.place, e);
-        return rv == 0 ? import_by_line(x->im, x->from, e) : rv;
+    TRY(begin_history(x, &by_line, e));
+    if (by_line) {
+        TRY(records_return(x->from, &x->begin.place, e));
+        return import_by_line(x->im, x->from, e);
     }
-    return rv == 0 ? write_batches(x, e) : rv;
+    return write_batches(x, e);
 }
 
 int import_once(struct import *im, struct records *from, struct error *e)

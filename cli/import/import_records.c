@@ -70,43 +70,56 @@ static int create_with_schema(struct rows *r, struct error *e)
         rv = fields_add_column(f, columns->names[i], "", e);
     }
     r->table.existing = f->column_count;
-    return rv == 0 ? fields_reserve(f, fields_find_column(f, r->key), r->key, e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    return fields_reserve(f, fields_find_column(f, r->key), r->key, e);
 }
 
 /* Options that make numbers of texts change nothing in a column that an earlier import has made TEXT. */
 static int refit(struct rows *r, struct error *e)
 {
     const struct import *im = r->im;
-    int rv = im->replace ? destination_refit(&r->table, r->from, e) : 0;
 
-    rv = rv == 0 ? match(r, &r->from->columns, e) : rv;
-    const char *column =
-        rv == 0 && im->options[0] != 0 ? destination_text_for_numbers(&r->table, r->from) : NULL;
+    if (im->replace) {
+        TRY(destination_refit(&r->table, r->from, e));
+    }
+    TRY(match(r, &r->from->columns, e));
+    const char *column = im->options[0] != 0 ? destination_text_for_numbers(&r->table, r->from) : NULL;
     if (column != NULL) {
         progress_note("column %s of table %s is TEXT, so its numbers become texts%s", column, im->table,
                       im->replace ? "" : "; if import has created the table, --replace changes that");
     }
-    return rv;
+    return 0;
 }
 
 /* Creates the table with the columns that were collected, or those of them that it lacks. */
-static int begin_table(struct rows *r, struct error *e)
+static int create_table(struct rows *r, struct error *e)
 {
     struct destination *t = &r->table;
-    int rv = r->from->schema != NULL ? create_with_schema(r, e) : t->existing > 0 ? refit(r, e) : 0;
+    json_t *results;
 
-    rv = rv == 0 ? destination_create(t, r->from, e) : rv;
-    if (rv == 0) {
-        json_t *results;
-
-        rv = import_statement(r->im, &results, e, "SELECT EXISTS (SELECT 1 FROM %w)", r->im->table);
-        if (rv == 0) {
-            r->im->table_has_rows = import_integer_at(import_result_row(results, 0), 0) != 0;
-            json_decref(results);
-        }
+    if (r->from->schema != NULL) {
+        TRY(create_with_schema(r, e));
+    } else if (t->existing > 0) {
+        TRY(refit(r, e));
     }
+    TRY(destination_create(t, r->from, e));
+    TRY(import_statement(r->im, &results, e, "SELECT EXISTS (SELECT 1 FROM %w)", r->im->table));
+    r->im->table_has_rows = import_integer_at(import_result_row(results, 0), 0) != 0;
+    json_decref(results);
+    return 0;
+}
+
+static int begin_table(struct rows *r, struct error *e)
+{
+    int rv = create_table(r, e);
+
     r->begun = true;
-    return rv == 0 ? check_key(r, e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    return check_key(r, e);
 }
 
 /* ---- rows ---- */
@@ -168,19 +181,17 @@ static int take_row(struct rows *r, const struct insert_value *key, size_t bytes
 {
     const struct fields *f = &r->table.fields;
     struct import *im = r->im;
-    int rv = 0;
 
     if (!r->begun) {
-        rv = r->from->schema == NULL ? match(r, &r->now, e) : 0;
-        rv = rv == 0 ? begin_table(r, e) : rv;
+        if (r->from->schema == NULL) {
+            TRY(match(r, &r->now, e));
+        }
+        TRY(begin_table(r, e));
     }
-    rv = rv == 0 ? match(r, &r->now, e) : rv;
-    rv = rv == 0 ? destination_create(&r->table, r->from, e) : rv;
-    if (rv == 0 && key != NULL && im->table_has_rows) {
-        rv = former_keys_of_table(&r->former_rows, im, im->table, f->columns[f->reserved], &r->now, &key, e);
-    }
-    if (rv != 0) {
-        return rv;
+    TRY(match(r, &r->now, e));
+    TRY(destination_create(&r->table, r->from, e));
+    if (key != NULL && im->table_has_rows) {
+        TRY(former_keys_of_table(&r->former_rows, im, im->table, f->columns[f->reserved], &r->now, &key, e));
     }
     set_values(r, key);
     const struct insert like = choose_values(r);
@@ -243,7 +254,11 @@ static int take_record(struct rows *r, struct error *e)
 {
     const struct import *im = r->im;
     const struct insert_value *key;
-    size_t n = r->now.bytes, entry_bytes = im->ns == NULL ? 0 : im->table == NULL ? n : n / 2;
+    size_t n = r->now.bytes, entry_bytes = 0;
+
+    if (im->ns != NULL) {
+        entry_bytes = im->table == NULL ? n : n / 2;
+    }
     TRY(key_of(r, &key, e));
     TRY(await_same_key(r, key, e));
     if (im->table != NULL) {
@@ -290,44 +305,53 @@ static int check_records(struct rows *r, struct error *e)
     struct records_place begin = r->from->place;
     struct record record;
     bool end = false;
-    int rv = 0;
 
     begin.at = ftello(r->from->from);
     if (begin.at < 0 || r->from->columns.count > 0) {
         return 0;
     }
-    for (uint64_t i = 0;
-         rv == 0 && i < r->im->limit && (rv = records_next(r->from, &record, &end, e)) == 0 && !end; i++) {
-        rv = check_record(r, &record, e);
+    for (uint64_t i = 0; i < r->im->limit; i++) {
+        TRY(records_next(r->from, &record, &end, e));
+        if (end) {
+            break;
+        }
+        TRY(check_record(r, &record, e));
     }
-    return rv == 0 ? records_return(r->from, &begin, e) : rv;
+    return records_return(r->from, &begin, e);
 }
 
 static int take_records(struct rows *r, struct error *e)
 {
     struct import *im = r->im;
     bool end = false;
-    int rv = r->from->schema != NULL ? 0 : im->table != NULL ? survey(r, e) : check_records(r, e);
 
-    if (rv == 0 && r->by_line) {
+    if (r->from->schema == NULL) {
+        TRY(im->table != NULL ? survey(r, e) : check_records(r, e));
+    }
+    if (r->by_line) {
         progress_note(
             "warning: release 0.1 has filled table %s without a key, so each line of this file replaces the "
             "row with its number in " IMPORT_LINE_COLUMN " (--append adds all rows instead, from then on)",
             im->table);
     }
-    while (rv == 0 && im->read < im->limit && (rv = records_next(r->from, &r->now, &end, e)) == 0 && !end) {
+    while (im->read < im->limit) {
+        TRY(records_next(r->from, &r->now, &end, e));
+        if (end) {
+            break;
+        }
         im->read++;
-        rv = take_record(r, e);
+        TRY(take_record(r, e));
     }
-    if (rv == 0 && im->table != NULL && !r->begun) {
-        rv =
-            r->from->schema == NULL && r->from->columns.count > 0 ? begin_table(r, e) : import_nothing(im, e);
+    if (im->table != NULL && !r->begun) {
+        if (r->from->schema == NULL && r->from->columns.count > 0) {
+            TRY(begin_table(r, e));
+        } else {
+            TRY(import_nothing(im, e));
+        }
     }
-    rv = rv == 0 ? import_drain(im, e) : rv;
-    if (rv == 0) {
-        note_kept(r);
-    }
-    return rv;
+    TRY(import_drain(im, e));
+    note_kept(r);
+    return 0;
 }
 
 static int import_keyed(struct import *im, struct records *from, const char *key, bool by_line,

@@ -88,14 +88,13 @@ static void loader_judge(const struct loader_job *job, const struct reply *reply
         judge_sql(job, reply, ret_again, ret_replaced, e);
     } else if (reply->status < 200 || reply->status > 299) {
         json_t *root = json_loadb(reply->body, reply->len, 0, NULL);
-        bool unknown = json_object_get(root, "outcome") != NULL;
+        enum error_code code = *ret_again ? Q_NO_LEADER : Q_INVALID;
 
+        if (json_object_get(root, "outcome") != NULL) {
+            code = Q_UNKNOWN;
+        }
         json_decref(root);
-        error_set(e,
-                  unknown      ? Q_UNKNOWN
-                  : *ret_again ? Q_NO_LEADER
-                               : Q_INVALID,
-                  "status %d: %.*s", reply->status, n, n > 0 ? reply->body : "");
+        error_set(e, code, "status %d: %.*s", reply->status, n, n > 0 ? reply->body : "");
     }
 }
 
@@ -218,6 +217,15 @@ static bool may_send(struct loader *l)
     return true;
 }
 
+/* NULL: the job has no condition. */
+static const char *condition_header(const struct loader_job *job)
+{
+    if (job->if_absent) {
+        return "If-None-Match: *";
+    }
+    return job->condition[0] != 0 ? job->condition : NULL;
+}
+
 static int send_waiting(struct loader *l, struct error *e)
 {
     unsigned connection;
@@ -229,10 +237,7 @@ static int send_waiting(struct loader *l, struct error *e)
         job->attempts++;
         l->totals.retried += job->attempts > 1;
         rv = wire_send(l->wire, connection, job->method, (const char *)job->target.data,
-                       job->if_absent           ? "If-None-Match: *"
-                       : job->condition[0] != 0 ? job->condition
-                                                : NULL,
-                       job->type, job->body.data, job->body.len, job, e);
+                       condition_header(job), job->type, job->body.data, job->body.len, job, e);
         if (rv != 0) {
             list_push(&l->waiting, &job->link);
         } else {
@@ -253,10 +258,11 @@ int loader_new(const struct loader_config *config, struct loader **ret_loader, s
                                .timeout_ms = config->attempt_ms,
                                .done = on_done,
                                .ctx = l};
+    int rv = wire_new(&wire, &l->wire, e);
 
-    if (wire_new(&wire, &l->wire, e) != 0) {
+    if (rv != 0) {
         free(l);
-        return (int)e->code;
+        return rv;
     }
     l->config = *config;
     list_init(&l->unused);
@@ -312,17 +318,10 @@ void loader_submit(struct loader *l, struct loader_job *job)
 
 int loader_run(struct loader *l, uint64_t timeout_ms, struct error *e)
 {
-    int rv = send_waiting(l, e);
-
-    if (rv == 0) {
-        uint64_t turn = !l->failing || timeout_ms < TURN_MS ? timeout_ms : TURN_MS;
-        rv = wire_poll(l->wire, turn, e);
-    }
-    if (rv == 0 && l->failed.code != Q_OK) {
-        *e = l->failed;
-        rv = (int)e->code;
-    }
-    return rv;
+    TRY(send_waiting(l, e));
+    uint64_t turn = !l->failing || timeout_ms < TURN_MS ? timeout_ms : TURN_MS;
+    TRY(wire_poll(l->wire, turn, e));
+    return l->failed.code != Q_OK ? error_copy(e, &l->failed) : 0;
 }
 
 const struct loader_job *loader_refused(struct loader *l)

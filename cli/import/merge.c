@@ -112,24 +112,29 @@ static int compare_part(struct merge *m, unsigned part, struct error *e)
     const struct source *s = m->source;
     struct import *im = m->im;
     const char *name = source_name(s, part), *key = args_given(m->a, "key") ? args_text(m->a, "key") : s->key;
-    const char *table = name == NULL ? im->table : im->ns == NULL ? name : NULL;
+    const char *table = im->table;
     struct target *target;
     bool has_table = true;
-    int rv = s->kind == SOURCE_SQLITE ? target_has_table(im, table, &has_table, e) : 0;
 
-    if (rv == 0 && !has_table) {
+    if (name != NULL) {
+        table = im->ns == NULL ? name : NULL;
+    }
+    if (s->kind == SOURCE_SQLITE) {
+        TRY(target_has_table(im, table, &has_table, e));
+    }
+    if (!has_table) {
         return count_new_table(m, part, e);
     }
-    if (rv == 0 && table != NULL) {
-        rv = target_open_table(im, table, key, m->options->time, &target, e);
-        rv = rv == 0 ? compare(m, part, target, e) : rv;
+    if (table != NULL) {
+        TRY(target_open_table(im, table, key, m->options->time, &target, e));
+        TRY(compare(m, part, target, e));
     }
-    if (rv == 0 && im->ns != NULL) {
+    if (im->ns != NULL) {
         target = target_open_namespace(im, name, key, s->kind == SOURCE_KEYS ? SQLITE_RECORDS_TTL_AT : -1,
                                        m->options->time);
-        rv = compare(m, part, target, e);
+        TRY(compare(m, part, target, e));
     }
-    return rv;
+    return 0;
 }
 
 /* ---- writing ---- */
@@ -159,7 +164,9 @@ static int write_step(struct merge *m, const struct step *step, const struct dif
         }
     }
     free(decision);
-    rv = rv == 0 ? t->flush(t, e) : rv;
+    if (rv == 0) {
+        rv = t->flush(t, e);
+    }
     return rv == 0 ? 0 : name_target(t, e);
 }
 
@@ -222,16 +229,19 @@ static int run_merge(struct merge *m, struct error *e)
     }
     uint64_t different = total(m, DIFFERENT);
     bool writes = !m->report.is_dry_run && (m->options->rule != CONFLICT_FAIL || different == 0);
-    rv = writes ? write_all(m, e) : 0;
+    if (writes) {
+        TRY(write_all(m, e));
+    }
     /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): merge_run() frees the steps and the counts */
-    rv = rv == 0 ? differences_print(&m->report, m->counts, m->count, writes, e) : rv;
-    return rv != 0 || writes || m->report.is_dry_run
-               ? rv
-               : error_set(e, Q_CONFLICT,
-                           "%" PRIu64
-                           " key%s other values in the cluster; nothing was changed: --dry-run lists them, "
-                           "and --on-conflict keep, replace or newer=COLUMN decides",
-                           different, different == 1 ? " has" : "s have");
+    TRY(differences_print(&m->report, m->counts, m->count, writes, e));
+    if (writes || m->report.is_dry_run) {
+        return 0;
+    }
+    return error_set(e, Q_CONFLICT,
+                     "%" PRIu64
+                     " key%s other values in the cluster; nothing was changed: --dry-run lists them, "
+                     "and --on-conflict keep, replace or newer=COLUMN decides",
+                     different, different == 1 ? " has" : "s have");
 }
 
 int merge_run(struct import *im, struct source *source, const struct args *a,

@@ -75,25 +75,22 @@ static int put_going(const struct history *h, const struct earlier_list *all, co
 {
     const struct import *im = h->table->im;
     int64_t first = 0, n = one->number;
-    int rv = 0;
 
     if (!one->located && !locate_by_counts(h, all, one, &first)) {
         return unlocated(h, e);
     }
-    for (int64_t left = first > 0 ? (int64_t)one->records : 0; rv == 0 && left > 0; left -= DELETED_AT_ONCE) {
-        rv = insert_statement(body, e, "REPLACE INTO _import_rows VALUES (%Q, %d, %d, %d)", im->table, n,
-                              first, first + (left < DELETED_AT_ONCE ? left : DELETED_AT_ONCE) - 1);
+    for (int64_t left = first > 0 ? (int64_t)one->records : 0; left > 0; left -= DELETED_AT_ONCE) {
+        TRY(insert_statement(body, e, "REPLACE INTO _import_rows VALUES (%Q, %d, %d, %d)", im->table, n,
+                             first, first + (left < DELETED_AT_ONCE ? left : DELETED_AT_ONCE) - 1));
         first += DELETED_AT_ONCE;
     }
-    return rv == 0 ? insert_statement(
-                         body, e,
-                         "DELETE FROM _imports WHERE tbl = %Q AND n <> %d AND n IN (SELECT n FROM "
-                         "_import_files WHERE tbl = %Q AND owner = %d); UPDATE _imports SET digest = '' "
-                         "WHERE tbl = %Q AND n = %d; REPLACE INTO _import_files VALUES (%Q, %d, '', %Q, "
-                         "%d, %Q, %Q, %Q, 0, '', 1, 1, NULL)",
-                         im->table, n, im->table, n, im->table, n, im->table, n, one->time, n, im->path,
-                         h->content, one->options)
-                   : rv;
+    return insert_statement(body, e,
+                            "DELETE FROM _imports WHERE tbl = %Q AND n <> %d AND n IN (SELECT n FROM "
+                            "_import_files WHERE tbl = %Q AND owner = %d); UPDATE _imports SET digest = '' "
+                            "WHERE tbl = %Q AND n = %d; REPLACE INTO _import_files VALUES (%Q, %d, '', %Q, "
+                            "%d, %Q, %Q, %Q, 0, '', 1, 1, NULL)",
+                            im->table, n, im->table, n, im->table, n, im->table, n, one->time, n, im->path,
+                            h->content, one->options);
 }
 
 /* The rows of a file that a longer one has continued are that one's. */
@@ -104,12 +101,13 @@ static int mark_owners(const struct history *h, const struct earlier_list *all, 
             one->goes && one->owner != one->number ? entry_numbered(all, one->owner) : one;
 
         if (owner != one && (owner == NULL || !(owner->goes || earlier_has_path(h, owner)))) {
-            return owner == NULL
-                       ? unlocated(h, e)
-                       : error_set(e, Q_CONFLICT,
-                                   "the rows of this file are the first of %.200s, which was imported into "
-                                   "table %s later; nothing was changed: give --replace for that file",
-                                   owner->path[0] != 0 ? owner->path : "a longer file", h->table->im->table);
+            if (owner == NULL) {
+                return unlocated(h, e);
+            }
+            return error_set(e, Q_CONFLICT,
+                             "the rows of this file are the first of %.200s, which was imported into "
+                             "table %s later; nothing was changed: give --replace for that file",
+                             owner->path[0] != 0 ? owner->path : "a longer file", h->table->im->table);
         }
         owner->goes = owner->goes || one->goes;
         one->goes = one->goes && owner == one;
@@ -125,19 +123,17 @@ static int check_apart(const struct history *h, const struct earlier_list *all, 
     const json_t *row;
     json_t *results;
     bool keeps;
-    int rv = earlier_keeps_rowids(h, one, &keeps, e);
 
-    if (rv != 0 || !keeps) {
-        return rv != 0 ? rv : unlocated(h, e);
+    TRY(earlier_keeps_rowids(h, one, &keeps, e));
+    if (!keeps) {
+        return unlocated(h, e);
     }
-    rv = import_statement(
+    TRY(import_statement(
         h->table->im, &results, e,
         "SELECT DISTINCT b.n FROM _import_rows AS a, _import_rows AS b WHERE a.tbl = %Q AND a.n = "
         "%d AND b.tbl = %Q AND b.n > a.n AND a.first <= b.last AND b.first <= a.last",
-        table, one->number, table);
-    if (rv != 0) {
-        return rv;
-    }
+        table, one->number, table));
+    int rv = 0;
     for (size_t i = 0; rv == 0 && (row = import_result_row(results, i)) != NULL; i++) {
         const struct earlier *other = entry_numbered(all, import_integer_at(row, 0));
         rv = other != NULL && !other->goes ? unlocated(h, e) : 0;
@@ -167,7 +163,9 @@ static int delete_some(const struct history *h, int64_t number, const json_t *ra
             "BETWEEN %d AND %d",
             im->table, number, first, im->table, h->facts.rowid, first, last);
     }
-    rv = rv == 0 ? import_ask(im, &body, &results, NULL, e) : rv;
+    if (rv == 0) {
+        rv = import_ask(im, &body, &results, NULL, e);
+    }
     for (size_t i = 0; i < json_array_size(results); i++) {
         im->replaced +=
             (uint64_t)json_integer_value(json_object_get(json_array_get(results, i), "rows_affected"));
@@ -198,6 +196,25 @@ static int delete_rows(const struct history *h, const struct earlier *one, struc
     return rv;
 }
 
+/* Checks that the marked entries can be deleted, and appends to BODY the statements that note it. */
+static int plan_deletion(struct history *h, const struct earlier_list *all, struct buf *body,
+                         bool *ret_other_options, struct error *e)
+{
+    if (h->facts.rowid == NULL) {
+        return unlocated(h, e);
+    }
+    TRY(destination_check_unreferenced(h->table, e));
+    TRY(mark_owners(h, all, e));
+    for (const struct earlier *one = all->entry; one < all->entry + all->count; one++) {
+        if (one->goes) {
+            *ret_other_options = *ret_other_options || earlier_has_other_options(h, one) || !one->described;
+            TRY(check_apart(h, all, one, e));
+            TRY(put_going(h, all, one, body, e));
+        }
+    }
+    return 0;
+}
+
 /* Nothing is changed before all is known to be possible. The entries stay to the end, so that the command can
  * be repeated. */
 static int delete_going(struct history *h, const struct earlier_list *all, bool *ret_other_options,
@@ -205,17 +222,11 @@ static int delete_going(struct history *h, const struct earlier_list *all, bool 
 {
     struct buf body = {.max = INSERT_BODY_MAX};
     const struct earlier *end = all->entry + all->count;
-    int rv = h->facts.rowid == NULL ? unlocated(h, e) : destination_check_unreferenced(h->table, e);
+    int rv = plan_deletion(h, all, &body, ret_other_options, e);
 
-    rv = rv == 0 ? mark_owners(h, all, e) : rv;
-    for (const struct earlier *one = all->entry; rv == 0 && one < end; one++) {
-        if (one->goes) {
-            *ret_other_options = *ret_other_options || earlier_has_other_options(h, one) || !one->described;
-            rv = check_apart(h, all, one, e);
-            rv = rv == 0 ? put_going(h, all, one, &body, e) : rv;
-        }
+    if (rv == 0) {
+        rv = import_ask(h->table->im, &body, NULL, NULL, e);
     }
-    rv = rv == 0 ? import_ask(h->table->im, &body, NULL, NULL, e) : rv;
     for (const struct earlier *one = all->entry; rv == 0 && one < end; one++) {
         rv = one->goes ? delete_rows(h, one, e) : 0;
     }
@@ -237,21 +248,23 @@ int replace_rows(struct history *h, const struct earlier_list *all, struct earli
 {
     struct import *im = h->table->im;
     bool other_options = false;
-    int rv = 0;
 
     if (mark_going(h, all, longest)) {
-        rv = delete_going(h, all, &other_options, e);
-        rv = rv == 0 ? destination_look(h->table, &h->facts, e) : rv;
+        TRY(delete_going(h, all, &other_options, e));
+        TRY(destination_look(h->table, &h->facts, e));
     } else if (has_undescribed(all)) {
-        rv = unlocated(h, e);
+        return unlocated(h, e);
     } else if (h->facts.has_rows) {
         progress_note("table %s has no rows of this file to replace: all its rows are added", im->table);
     }
-    rv = rv == 0 && (other_options || !h->facts.has_rows) ? destination_refit(h->table, h->from, e) : rv;
-    for (const struct earlier *one = all->entry; rv == 0 && one < all->entry + all->count; one++) {
-        rv = one->goes ? import_statement(im, NULL, e, "DELETE FROM _imports WHERE tbl = %Q AND n = %d",
-                                          im->table, one->number)
-                       : 0;
+    if (other_options || !h->facts.has_rows) {
+        TRY(destination_refit(h->table, h->from, e));
     }
-    return rv == 0 ? earlier_prepare(h, e) : rv;
+    for (const struct earlier *one = all->entry; one < all->entry + all->count; one++) {
+        if (one->goes) {
+            TRY(import_statement(im, NULL, e, "DELETE FROM _imports WHERE tbl = %Q AND n = %d", im->table,
+                                 one->number));
+        }
+    }
+    return earlier_prepare(h, e);
 }

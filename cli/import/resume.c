@@ -17,12 +17,13 @@ static int refuse_conflict(const struct history *h, const struct earlier *one, s
                          "table %s has %" PRIu64 " rows of an earlier state of this file (%.80s%s%s UTC); %s",
                          table, one->records, one->path, one->path[0] != 0 ? ", " : "", one->time, advice);
     }
+    const char *options = "not noted";
+    if (one->described) {
+        options = one->options[0] != 0 ? one->options : "none";
+    }
     return error_set(e, Q_CONFLICT,
                      "table %s %s %" PRIu64 " rows of this file, read with other options (%.80s, %s UTC); %s",
-                     table, one->described || one->begins ? "has" : "may have", one->records,
-                     !one->described        ? "not noted"
-                     : one->options[0] != 0 ? one->options
-                                            : "none",
+                     table, one->described || one->begins ? "has" : "may have", one->records, options,
                      one->time, advice);
 }
 
@@ -73,10 +74,12 @@ static int resume_choose(struct history *h, struct earlier_list *all, struct his
     struct import *im = h->table->im;
     struct history_position behind = *at;
     struct earlier *longest = NULL;
-    int rv = all->count > 0 && !im->append ? earlier_compare(h, all, &behind, &longest, e) : 0;
 
-    if (rv != 0 || im->replace) {
-        return rv != 0 ? rv : replace_rows(h, all, longest, e);
+    if (all->count > 0 && !im->append) {
+        TRY(earlier_compare(h, all, &behind, &longest, e));
+    }
+    if (im->replace) {
+        return replace_rows(h, all, longest, e);
     }
     const struct earlier *conflict = im->append ? NULL : earlier_find_conflict(h, all, longest);
     if (conflict != NULL) {
@@ -92,15 +95,22 @@ static int resume_choose(struct history *h, struct earlier_list *all, struct his
     return 0;
 }
 
+static int read_history(struct history *h, struct earlier_list *all, struct error *e)
+{
+    if (h->content[0] == 0) {
+        TRY(fingerprint_content(h->from->from, h->content, e));
+    }
+
+    /* The rows are looked at before the entries: an import at the same time writes both at once. */
+    TRY(destination_look(h->table, &h->facts, e));
+    TRY(earlier_prepare(h, e));
+    return earlier_read(h, all, e);
+}
+
 int resume_find(struct history *h, struct history_position *at, bool *ret_by_line, struct error *e)
 {
     struct earlier_list all = {.results = NULL};
-    int rv = h->content[0] == 0 ? fingerprint_content(h->from->from, h->content, e) : 0;
-
-    /* The rows are looked at before the entries: an import at the same time writes both at once. */
-    rv = rv == 0 ? destination_look(h->table, &h->facts, e) : rv;
-    rv = rv == 0 ? earlier_prepare(h, e) : rv;
-    rv = rv == 0 ? earlier_read(h, &all, e) : rv;
+    int rv = read_history(h, &all, e);
     *ret_by_line = h->continues = h->stopped = h->has_written = false;
     h->number = all.last + 1;
     h->digest[0] = 0;

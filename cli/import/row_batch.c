@@ -115,7 +115,9 @@ static int put_rows(const struct row_batch *b, struct row_range range, size_t on
         buf_put_bytes(&in.values, b->rows.data + head.values_at, head.values_len);
         in.count++;
     }
-    rv = rv == 0 && in.count > 0 ? insert_finish(&in, parts, to, e) : rv;
+    if (rv == 0 && in.count > 0) {
+        rv = insert_finish(&in, parts, to, e);
+    }
     insert_close(&in);
     return rv;
 }

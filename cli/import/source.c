@@ -114,8 +114,9 @@ static void add_unescaped(struct buf *names, const char *stem)
     for (const char *p = stem; *p != 0; p++) {
         bool is_escape = *p == '%' && isxdigit((unsigned char)p[1]) && isxdigit((unsigned char)p[2]);
         uint8_t byte = is_escape ? (uint8_t)strtoul((char[]){p[1], p[2], 0}, NULL, 16) : 0;
+        uint8_t unescaped = *p == '+' ? ' ' : (uint8_t)*p;
 
-        buf_put_u8(names, byte != 0 ? byte : *p == '+' ? ' ' : (uint8_t)*p);
+        buf_put_u8(names, byte != 0 ? byte : unescaped);
         p += byte != 0 ? 2 : 0;
     }
     add_name(names, "", 0);
@@ -146,11 +147,12 @@ static int list_collections(struct source *s, struct error *e)
     for (size_t at = 0; at < s->stems.len; at += strlen((const char *)s->stems.data + at) + 1) {
         add_unescaped(&s->names, (const char *)s->stems.data + at);
     }
-    return rv == 0 && s->stems.len == 0
-               ? error_set(e, Q_INVALID,
-                           "%s is a directory without .bson files: give a file, or a folder of mongodump",
-                           s->path)
-               : rv;
+    if (rv == 0 && s->stems.len == 0) {
+        return error_set(e, Q_INVALID,
+                         "%s is a directory without .bson files: give a file, or a folder of mongodump",
+                         s->path);
+    }
+    return rv;
 }
 
 /* The documents of FROM, which can be read only once if it is a pipe. */
@@ -197,7 +199,10 @@ static int open_bson(struct source *s, const char *path, struct error *e)
     } else if (json != NULL) {
         fclose(json);
     }
-    return rv == 0 ? 0 : error_wrap(e, "%s", is_stdin ? "standard input" : path);
+    if (rv != 0) {
+        return error_wrap(e, "%s", is_stdin ? "standard input" : path);
+    }
+    return 0;
 }
 
 /* NAME is in s->names. */
@@ -393,7 +398,10 @@ int source_open(struct source *s, const char *chosen, struct error *e)
         }
         break;
     }
-    return rv == 0 ? source_choose(s, chosen, e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    return source_choose(s, chosen, e);
 }
 
 void source_close(struct source *s)

@@ -47,7 +47,10 @@ static int sqlite_records_list(const char *path, const char *format, const char 
         buf_put_u8(names, 0);
     }
     file_rows_free(rows);
-    return rv == 0 ? buf_check(names, "the names", e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    return buf_check(names, "the names", e);
 }
 
 int sqlite_records_list_tables(const char *path, struct buf *names, struct error *e)
@@ -181,10 +184,11 @@ int sqlite_records_of_table(const char *path, const char *table, struct records 
                             struct error *e)
 {
     struct buf labels = {.max = SIZE_MAX}, sql = {.max = SIZE_MAX};
+    int rv = sqlite_records_list(path, "SELECT name FROM pragma_table_info(%Q)", table, &labels, e);
 
-    if (sqlite_records_list(path, "SELECT name FROM pragma_table_info(%Q)", table, &labels, e) != 0) {
+    if (rv != 0) {
         buf_close(&labels);
-        return (int)e->code;
+        return rv;
     }
     for (size_t at = 0; at < labels.len; at += strlen((const char *)labels.data + at) + 1) {
         insert_format(&sql, at == 0 ? "SELECT %w" : ", %w", (const char *)labels.data + at);
@@ -204,10 +208,12 @@ int sqlite_records_of_namespace(const char *path, const char *ns, struct records
     struct timespec now;
     bool expires = labels.len > sizeof "quorate_kv";
 
-    if (rv != 0 || labels.len == 0) {
+    if (rv == 0 && labels.len == 0) {
+        rv = error_set(e, Q_INVALID, "it has no keys: --namespace needs a file of quorate dump");
+    }
+    if (rv != 0) {
         buf_close(&labels);
-        return rv != 0 ? rv
-                       : error_set(e, Q_INVALID, "it has no keys: --namespace needs a file of quorate dump");
+        return rv;
     }
     buf_clear(&labels);
     buf_put_bytes(&labels, fields, sizeof fields);

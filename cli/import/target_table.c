@@ -138,20 +138,27 @@ static int read_table(struct table *x, const char *key, struct error *e)
         if (rv == 0) {
             fields_set_default(&x->cluster.fields, import_text_at(row, 3));
         }
-        rv = rv == 0 && key == NULL && import_integer_at(row, 2) > 0 ? add_key(x, import_text_at(row, 0), e)
-                                                                     : rv;
+        if (rv == 0 && key == NULL && import_integer_at(row, 2) > 0) {
+            rv = add_key(x, import_text_at(row, 0), e);
+        }
     }
     json_decref(results);
     x->cluster.existing = x->cluster.fields.column_count;
-    if (rv == 0 && key != NULL) {
-        rv = add_named_keys(x, key, e);
-        return rv == 0 && !t->is_new ? check_unique(x, e) : rv;
+    if (rv != 0) {
+        return rv;
     }
-    return rv != 0 || t->key_count > 0 ? rv
-           : t->is_new
-               ? error_set(e, Q_INVALID, "it does not exist yet: give --key, which becomes its primary key")
-               : error_set(e, Q_INVALID,
-                           "it has no primary key: give --key, or name only other tables with --table");
+    if (key != NULL) {
+        TRY(add_named_keys(x, key, e));
+        return t->is_new ? 0 : check_unique(x, e);
+    }
+    if (t->key_count > 0) {
+        return 0;
+    }
+    if (t->is_new) {
+        return error_set(e, Q_INVALID, "it does not exist yet: give --key, which becomes its primary key");
+    }
+    return error_set(e, Q_INVALID,
+                     "it has no primary key: give --key, or name only other tables with --table");
 }
 
 /* ---- records ---- */
@@ -488,21 +495,30 @@ static int send_rows(struct table *x, const struct buf *body, unsigned count, si
         x->target.unmet += count - (uint64_t)written;
     }
     json_decref(results);
-    return rv == 0 ? import_wrote(x->target.im, count, bytes, e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    return import_wrote(x->target.im, count, bytes, e);
 }
 
-/* A new row may have a unique value that a replaced one gives up. */
+/* Replaced rows come first: a new row may have a unique value that a replaced one gives up. */
+static int send_pending_rows(struct table *x, struct buf *update, struct error *e)
+{
+    unsigned count = x->replaced.count;
+    size_t bytes = x->replaced.bytes;
+
+    TRY(finish_rows(x, &x->replaced, update, e));
+    TRY(send_rows(x, update, count, bytes, e));
+    TRY(finish_added(x, e));
+    return send_rows(x, &x->inserts, x->inserts_rows, x->inserts_bytes, e);
+}
+
 static int target_table_flush(struct target *t, struct error *e)
 {
     struct table *x = (struct table *)t;
     struct buf update = {.max = INSERT_BODY_MAX};
-    unsigned count = x->replaced.count;
-    size_t bytes = x->replaced.bytes;
-    int rv = finish_rows(x, &x->replaced, &update, e);
+    int rv = send_pending_rows(x, &update, e);
 
-    rv = rv == 0 ? send_rows(x, &update, count, bytes, e) : rv;
-    rv = rv == 0 ? finish_added(x, e) : rv;
-    rv = rv == 0 ? send_rows(x, &x->inserts, x->inserts_rows, x->inserts_bytes, e) : rv;
     buf_close(&update);
     buf_clear(&x->inserts);
     x->inserts_rows = 0;
@@ -544,7 +560,10 @@ static int write_row(struct target *t, const struct record *record, const char *
     const struct value_rows *rows = guard != NULL ? &x->replaced : &x->added;
     unsigned count = rows->count + (guard != NULL ? 0 : x->inserts_rows);
     bool is_full = value_rows_is_full(rows) || count >= VALUE_ROWS_MAX || x->inserts.len >= INSERTS_BYTES;
-    return rv == 0 && (is_full || count == t->im->rate) ? target_table_flush(t, e) : rv;
+    if (rv == 0 && (is_full || count == t->im->rate)) {
+        return target_table_flush(t, e);
+    }
+    return rv;
 }
 
 /* ---- from outside ---- */

@@ -43,9 +43,9 @@ void value_rows_put_integer(struct value_rows *r, int64_t integer)
  * the +, the CAST would give its affinity to the other rows. */
 void value_rows_put_text(struct value_rows *r, const char *p, size_t n)
 {
-    json_t *text = n > 0 && (memmem(p, n, "x'", 2) != NULL || memmem(p, n, "X'", 2) != NULL)
-                       ? NULL
-                       : json_stringn(n > 0 ? p : "", n);
+    bool looks_like_blob = n > 0 && (memmem(p, n, "x'", 2) != NULL || memmem(p, n, "X'", 2) != NULL);
+    const char *bytes = n > 0 ? p : "";
+    json_t *text = looks_like_blob ? NULL : json_stringn(bytes, n);
 
     if (text != NULL) {
         put_value_rows(r, "?", text);
@@ -104,5 +104,8 @@ int value_rows_finish(struct value_rows *r, const struct buf *before, const stru
     buf_put_u8(body, ']');
     buf_close(&sql);
     value_rows_close(r);
-    return rv == 0 ? buf_check(body, "a request", e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    return buf_check(body, "a request", e);
 }
