@@ -337,7 +337,13 @@ static CURLcode perform(struct client *c, const struct client_request *request, 
     bool patient = is_patient(c, request),
          moves = request->policy == CLIENT_REPEATABLE && has_choice(c, request);
 
-    c->silence.patience_ms = moves ? brief_ms : patient ? timeout_ms : 0;
+    if (moves) {
+        c->silence.patience_ms = brief_ms;
+    } else if (patient) {
+        c->silence.patience_ms = timeout_ms;
+    } else {
+        c->silence.patience_ms = 0;
+    }
     c->silence.stall_ms = patient ? c->timeout_ms : timeout_ms / 2;
     if (patient) {
         curl_easy_setopt(c->curl, CURLOPT_TIMEOUT_MS, (long)PATIENT_MS);
@@ -526,7 +532,9 @@ static int attempt(struct client *c, const struct client_request *request, const
     snprintf(response->endpoint, sizeof response->endpoint, "%s", endpoint);
     client_prepare(c->curl, request, url, headers, timeout_ms, response);
     CURLcode code = perform(c, request, timeout_ms);
-    code = code == CURLE_OK ? follow(c, request, endpoint, timeout_ms, response) : code;
+    if (code == CURLE_OK) {
+        code = follow(c, request, endpoint, timeout_ms, response);
+    }
     if (code == CURLE_OK) {
         c->answered = true;
         read_head(c->curl, response, ret_retry_after_ms);
@@ -569,15 +577,24 @@ static int client_give_up(const struct client *c, const struct client_request *r
 {
     static const char unknown[] = "; the outcome is unknown: it may or may not have been done";
     bool maybe = round->maybe && !only_reads(request), said = round->reason.code != Q_OK;
-    struct error last = round->missing.code != Q_OK ? round->missing : said ? round->reason : *e;
+    struct error last = *e;
 
+    if (round->missing.code != Q_OK) {
+        last = round->missing;
+    } else if (said) {
+        last = round->reason;
+    }
     if (is_cancelled(c)) {
         return error_set(e, maybe ? Q_UNKNOWN : Q_CLOSED, "cancelled%s", maybe ? unknown : "");
     }
     if (request->policy != CLIENT_REPEATABLE && maybe) {
         return error_set(e, Q_UNKNOWN, "%s%s", last.text, unknown);
     }
-    last.code = maybe ? Q_UNKNOWN : last.code == Q_UNKNOWN ? Q_TIMEOUT : last.code;
+    if (maybe) {
+        last.code = Q_UNKNOWN;
+    } else if (last.code == Q_UNKNOWN) {
+        last.code = Q_TIMEOUT;
+    }
     if (clock_ms() + LATE_MS >= round->deadline_ms) {
         return error_set(e, last.code,
                          said ? "not done within %.1f s: %s%s"
@@ -585,10 +602,11 @@ static int client_give_up(const struct client *c, const struct client_request *r
                          (double)timeout_ms / 1000, last.text, maybe ? unknown : "");
     }
     /* There was no point in waiting longer. */
-    return round->vacant > 0 && has_choice(c, request)
-               ? error_set(e, last.code, "none of %u endpoints answers (last: %s)%s", c->endpoints.count,
-                           last.text, maybe ? unknown : "")
-               : error_set(e, last.code, "%s%s", last.text, maybe ? unknown : "");
+    if (round->vacant > 0 && has_choice(c, request)) {
+        return error_set(e, last.code, "none of %u endpoints answers (last: %s)%s", c->endpoints.count,
+                         last.text, maybe ? unknown : "");
+    }
+    return error_set(e, last.code, "%s%s", last.text, maybe ? unknown : "");
 }
 
 /* Chooses the next endpoint and waits if all have been tried. False: no time is left. */
@@ -679,7 +697,13 @@ static bool nobody_there(struct client *c, const struct client_request *request,
     if (!c->hasty || c->answered || (refused && round->maybe)) {
         return false;
     }
-    round->vacant = refused ? round->vacant + SIGNS : closed ? round->vacant + 1 : 0;
+    if (refused) {
+        round->vacant += SIGNS;
+    } else if (closed) {
+        round->vacant++;
+    } else {
+        round->vacant = 0;
+    }
     return round->vacant >= SIGNS * count;
 }
 
@@ -706,8 +730,9 @@ static int ask_command_version(struct client *c, const struct client_request *re
     client_response_close(&response);
     if (rv != 0) {
         e->code = Q_NO_LEADER; /* REQUEST has not left */
+        return Q_NO_LEADER;
     }
-    return rv != 0 ? Q_NO_LEADER : 0;
+    return 0;
 }
 
 /* Learns whether the cluster uses the rules that have idempotency keys, or will for its next write, as a new
@@ -736,11 +761,18 @@ static int client_settle(struct client *c, const struct client_request *request,
         return rv;
     }
     ret_request->policy = c->knows_keys || request->repeats ? CLIENT_REPEATABLE : CLIENT_ONCE;
-    ret_request->key = request->key != NULL ? request->key : c->knows_keys ? key : NULL;
-    return rv != 0 || c->knows_keys || request->key == NULL
-               ? rv
-               : error_set(e, Q_NO_LEADER,
-                           "%s has had no leader yet, or not all members support idempotency keys", endpoint);
+    if (request->key != NULL) {
+        ret_request->key = request->key;
+    } else if (c->knows_keys) {
+        ret_request->key = key;
+    } else {
+        ret_request->key = NULL;
+    }
+    if (rv == 0 && !c->knows_keys && request->key != NULL) {
+        return error_set(e, Q_NO_LEADER,
+                         "%s has had no leader yet, or not all members support idempotency keys", endpoint);
+    }
+    return rv;
 }
 
 void client_draw_key(char key[CLIENT_KEY_MAX])
@@ -773,7 +805,9 @@ static int call(struct client *c, const struct client_request *asked, struct cli
         rv = client_settle(c, asked, endpoint, left, key, request, &last);
         left = clock_ms() - now > ATTEMPT_LEAST_MS ? time_left(&round, clock_ms()) : left;
         c->resent = false;
-        rv = rv == 0 ? attempt(c, request, endpoint, left, &response, &retry_after, &last) : rv;
+        if (rv == 0) {
+            rv = attempt(c, request, endpoint, left, &response, &retry_after, &last);
+        }
         response.attempts++;
         if (rv == 0 && (rv = check_body(&response, e)) != 0) {
             client_response_close(&response);
@@ -824,7 +858,9 @@ int client_call(struct client *c, const struct client_request *request, struct c
         whole.body = text;
         whole.len = strlen(text);
     }
-    rv = rv == 0 ? call(c, &whole, ret_response, e) : rv;
+    if (rv == 0) {
+        rv = call(c, &whole, ret_response, e);
+    }
     c->reason = rv == 0 ? ret_response->reason : 0;
     free(text);
     json_decref(request->json);

@@ -257,11 +257,13 @@ bool account_list_differs(const struct account_list *lists, unsigned count, unsi
     if (digest[0] == '\0' || strcmp(digest, other->digest) == 0) {
         return false;
     }
-    snprintf(ret_why, max,
-             strcmp(digest, "none") == 0          ? "has no accounts, and node %" PRIu64 " has some"
-             : strcmp(other->digest, "none") == 0 ? "has accounts, and node %" PRIu64 " has none"
-                                                  : "has other accounts than node %" PRIu64,
-             other->id);
+    if (strcmp(digest, "none") == 0) {
+        snprintf(ret_why, max, "has no accounts, and node %" PRIu64 " has some", other->id);
+    } else if (strcmp(other->digest, "none") == 0) {
+        snprintf(ret_why, max, "has accounts, and node %" PRIu64 " has none", other->id);
+    } else {
+        snprintf(ret_why, max, "has other accounts than node %" PRIu64, other->id);
+    }
     return true;
 }
 

@@ -35,9 +35,10 @@ static int set_header(const char *scheme, const char *p, size_t n, bool encoded,
         buf_put_bytes(&text, p, n);
     }
     buf_put_u8(&text, 0);
-    if (buf_check(&text, "the credentials", e) != 0) {
+    int rv = buf_check(&text, "the credentials", e);
+    if (rv != 0) {
         buf_close(&text);
-        return (int)e->code;
+        return rv;
     }
     free(header);
     header = (char *)buf_detach(&text, &n);
@@ -135,7 +136,10 @@ static int ask_terminal(int fd, const char *prompt, char to[CREDENTIALS_TEXT_MAX
     int rv = read_line(fd, "the terminal", to, e);
     tcsetattr(fd, TCSAFLUSH, &shown);
     dprintf(fd, "\n");
-    return rv == 0 && strchr(to, INTERRUPT) != NULL ? error_set(e, Q_CLOSED, "cancelled") : rv;
+    if (rv == 0 && strchr(to, INTERRUPT) != NULL) {
+        return error_set(e, Q_CLOSED, "cancelled");
+    }
+    return rv;
 }
 
 int credentials_ask(const char *prompt, bool twice, char ret_text[CREDENTIALS_TEXT_MAX], struct error *e)
@@ -154,7 +158,9 @@ int credentials_ask(const char *prompt, bool twice, char ret_text[CREDENTIALS_TE
     if (rv == 0 && twice) {
         snprintf(second, sizeof second, "%s again", prompt);
         rv = ask_terminal(fd, second, again, e);
-        rv = rv == 0 && strcmp(again, ret_text) != 0 ? error_set(e, Q_INVALID, "the passwords differ") : rv;
+        if (rv == 0 && strcmp(again, ret_text) != 0) {
+            rv = error_set(e, Q_INVALID, "the passwords differ");
+        }
         explicit_bzero(again, sizeof again);
     }
     close(fd);
@@ -187,7 +193,9 @@ static int take_user(const struct args *a, const char *name, struct error *e)
                            is_other ? " (QUORATE_PASSWORD is that of QUORATE_USER)" : " or QUORATE_PASSWORD");
         }
     }
-    rv = rv == 0 ? credentials_use(name, password, e) : rv;
+    if (rv == 0) {
+        rv = credentials_use(name, password, e);
+    }
     explicit_bzero(password, sizeof password);
     return rv;
 }
@@ -198,7 +206,8 @@ int credentials_take(const struct args *a, struct error *e)
     char token[CREDENTIALS_TEXT_MAX] = "";
 
     if (token_file != NULL) {
-        return read_file(token_file, token, e) == 0 ? set_token(token, token_file, e) : (int)e->code;
+        TRY(read_file(token_file, token, e));
+        return set_token(token, token_file, e);
     }
     if (user != NULL) {
         return take_user(a, user, e);

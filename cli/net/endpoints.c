@@ -59,8 +59,8 @@ static int add_one(struct endpoints *list, const char *url, size_t n, struct err
         if (len >= (int)sizeof one || memchr(one, '@', (size_t)len) != NULL) {
             return error_set(e, Q_INVALID, "an endpoint with a name and a password is wrong or too long");
         }
-        return credentials_take_url(user, (size_t)(at - user), e) == 0 ? add_one(list, one, (size_t)len, e)
-                                                                       : (int)e->code;
+        TRY(credentials_take_url(user, (size_t)(at - user), e));
+        return add_one(list, one, (size_t)len, e);
     }
     while (n > 0 && url[n - 1] == '/') {
         n--;
@@ -112,7 +112,10 @@ void endpoint_split(const char *url, char ret_host[ENDPOINT_MAX], char ret_port[
         n -= 2;
     }
     snprintf(ret_host, ENDPOINT_MAX, "%.*s", (int)n, address);
-    snprintf(ret_port, 8, "%s", port != NULL ? port : endpoint_is_https(url) ? "443" : "80");
+    if (port == NULL) {
+        port = endpoint_is_https(url) ? "443" : "80";
+    }
+    snprintf(ret_port, 8, "%s", port);
 }
 
 void percent_put(struct buf *b, const void *p, size_t n)

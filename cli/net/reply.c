@@ -63,7 +63,8 @@ static int parse_head(const char *p, size_t n, struct reply *reply, struct error
 
 int reply_parse(const char *p, size_t n, bool *ret_whole, struct reply *ret_reply, struct error *e)
 {
-    const char *blank = n > 0 ? memmem(p, n < REPLY_HEAD_MAX ? n : REPLY_HEAD_MAX, "\r\n\r\n", 4) : NULL;
+    size_t searched = n < REPLY_HEAD_MAX ? n : REPLY_HEAD_MAX;
+    const char *blank = n > 0 ? memmem(p, searched, "\r\n\r\n", 4) : NULL;
     struct reply reply = {0};
 
     *ret_whole = false;

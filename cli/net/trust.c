@@ -34,7 +34,9 @@ static int make_context(struct error *e)
         if (rv == 0 && files[i] != NULL) {
             rv = input_read_file(files[i], &text[i], e);
             buf_put_u8(&text[i], 0);
-            rv = rv == 0 ? buf_check(&text[i], files[i], e) : rv;
+            if (rv == 0) {
+                rv = buf_check(&text[i], files[i], e);
+            }
         }
     }
     if (rv == 0) {

@@ -325,9 +325,12 @@ static void receive(struct wire *w, struct connection *c)
         if (n < 0 && p != NULL && errno == EAGAIN) {
             return; /* epoll tells again */
         }
-        if (n <= 0) {
-            n < 0 ? fail(w, c, ": receiving: %s", strerror(p != NULL ? errno : ENOMEM))
-                  : fail(w, c, "%s closed the connection", tls ? ":" : "");
+        if (n < 0) {
+            fail(w, c, ": receiving: %s", strerror(p != NULL ? errno : ENOMEM));
+            return;
+        }
+        if (n == 0) {
+            fail(w, c, "%s closed the connection", tls ? ":" : "");
             return;
         }
         if (tls) {
