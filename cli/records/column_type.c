@@ -190,8 +190,16 @@ static unsigned learn_number(struct column_type *c, struct column_cell x, const 
     c->numbers++;
     traits |= n->is_padded ? BIT(PADDED) : 0;
     traits |= n->sign == '-' ? BIT(NEGATIVE) : 0;
-    traits |= n->sign != '+' ? BIT(NO_PLUS) : n->whole >= PHONE_DIGITS ? BIT(PLUS) | BIT(PHONE) : BIT(PLUS);
-    traits |= is_doubtful(n) ? BIT(DOUBTFUL) : n->is_integer ? 0 : BIT(FRACTION);
+    if (n->sign == '+') {
+        traits |= n->whole >= PHONE_DIGITS ? BIT(PLUS) | BIT(PHONE) : BIT(PLUS);
+    } else {
+        traits |= BIT(NO_PLUS);
+    }
+    if (is_doubtful(n)) {
+        traits |= BIT(DOUBTFUL);
+    } else if (!n->is_integer) {
+        traits |= BIT(FRACTION);
+    }
     if (n->is_integer) {
         return traits;
     }
@@ -202,7 +210,11 @@ static unsigned learn_number(struct column_type *c, struct column_cell x, const 
     if (n->has_point) {
         bool thousands =
             c->decimal == 0 && n->decimals == 3 && n->whole <= 3 && fabs(n->real) >= 1 && n->exponent == 0;
-        traits |= thousands ? BIT(THOUSANDS) : c->decimal == ',' ? BIT(NO_POINT) : BIT(NO_COMMA);
+        if (thousands) {
+            traits |= BIT(THOUSANDS);
+        } else {
+            traits |= c->decimal == ',' ? BIT(NO_POINT) : BIT(NO_COMMA);
+        }
         traits |= c->decimals != 0 && c->decimals != n->decimals ? BIT(DECIMALS_VARY) : 0;
         traits |= learn_version(c, x, n);
         c->decimals = n->decimals;
@@ -303,32 +315,57 @@ static enum trait reason_for_text(const struct column_type *c)
         return MARKED; /* Infinity alone is a word */
     }
     if (column_type_has(c, FRACTION)) {
-        return c->decimal != 0                                                  ? NO_REASON
-               : column_type_has(c, VERSION) && !column_type_has(c, NO_VERSION) ? VERSION
-               : is_called(c, versions)                                         ? FRACTION
-                                                                                : NO_REASON;
+        if (c->decimal != 0) {
+            return NO_REASON;
+        }
+        if (column_type_has(c, VERSION) && !column_type_has(c, NO_VERSION)) {
+            return VERSION;
+        }
+        if (is_called(c, versions)) {
+            return FRACTION;
+        }
+        return NO_REASON;
     }
-    return column_type_has(c, DOUBTFUL)                      ? DOUBTFUL
-           : column_type_has(c, NEGATIVE)                    ? NO_REASON
-           : column_type_has(c, PHONE)                       ? PHONE
-           : column_type_has(c, PLUS) && is_called(c, codes) ? PLUS
-                                                             : NO_REASON;
+    if (column_type_has(c, DOUBTFUL)) {
+        return DOUBTFUL;
+    }
+    if (column_type_has(c, NEGATIVE)) {
+        return NO_REASON;
+    }
+    if (column_type_has(c, PHONE)) {
+        return PHONE;
+    }
+    if (column_type_has(c, PLUS) && is_called(c, codes)) {
+        return PLUS;
+    }
+    return NO_REASON;
 }
 
 void column_type_decide(struct column_type *c, const char *name)
 {
     c->name = name;
     c->reason = reason_for_text(c);
-    c->kind = c->given != COLUMN_UNKNOWN ? c->given
-              : c->reason != NO_REASON   ? (column_type_has(c, NO_BLOB) ? COLUMN_TEXT : COLUMN_BLOB)
-              : c->numbers > 0           ? (column_type_has(c, REAL) ? COLUMN_REAL : COLUMN_INTEGER)
-                                         : COLUMN_UNKNOWN;
+    if (c->given != COLUMN_UNKNOWN) {
+        c->kind = c->given;
+    } else if (c->reason != NO_REASON) {
+        c->kind = column_type_has(c, NO_BLOB) ? COLUMN_TEXT : COLUMN_BLOB;
+    } else if (c->numbers > 0) {
+        c->kind = column_type_has(c, REAL) ? COLUMN_REAL : COLUMN_INTEGER;
+    } else {
+        c->kind = COLUMN_UNKNOWN;
+    }
 }
 
 const char *column_type_declared(const struct column_type *c)
 {
     /* Numbers get no type: a later file may have codes, which must keep their zeros. */
-    return c->kind == COLUMN_TEXT ? "TEXT" : c->kind == COLUMN_BLOB ? "BLOB" : "";
+    if (c->kind == COLUMN_TEXT) {
+        return "TEXT";
+    }
+    if (c->kind == COLUMN_BLOB) {
+        return "BLOB";
+    }
+    return "";
 }
 
 bool column_type_has_figures(const struct column_type *c)

@@ -210,11 +210,10 @@ static int read_field(struct csv *c, int *ch, struct error *e)
     }
     if (c->count > CSV_FIELDS_MAX) {
         c->count--;
-        rv = rv == 0 && f->len > 0
-                 ? error_set(e, Q_TOO_BIG,
-                             "line %" PRIu64 " has more than the %d fields that a table can have",
-                             c->first_line, CSV_FIELDS_MAX)
-                 : rv;
+        if (rv == 0 && f->len > 0) {
+            rv = error_set(e, Q_TOO_BIG, "line %" PRIu64 " has more than the %d fields that a table can have",
+                           c->first_line, CSV_FIELDS_MAX);
+        }
     }
     return rv;
 }

@@ -211,18 +211,16 @@ static unsigned find_names(const struct sample *s)
 int csv_layout_find(struct csv *c, const struct records_csv_options *options, struct csv_layout *ret_layout,
                     struct error *e)
 {
-    int separator = options->separator, rv = read_separator_line(c, &separator, e);
+    int separator = options->separator;
     struct sample s;
 
-    while (rv == 0 && (int64_t)c->line < options->header && csv_skip_line(c)) {
+    TRY(read_separator_line(c, &separator, e));
+    while ((int64_t)c->line < options->header && csv_skip_line(c)) {
     }
-    if (rv == 0 && separator == 0) {
-        rv = choose_separator(c, options->likely_separator, &separator, e);
+    if (separator == 0) {
+        TRY(choose_separator(c, options->likely_separator, &separator, e));
     }
-    rv = rv == 0 ? take_sample(c, separator, &s, e) : rv;
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(take_sample(c, separator, &s, e));
     if (options->header > 0 && (s.count == 0 || s.rows[0].follows_empty)) {
         return error_set(e, Q_INVALID, "line %" PRId64 " has no column names: it is %s", options->header,
                          s.count == 0 ? "behind the end of the text" : "empty");

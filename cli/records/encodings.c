@@ -59,9 +59,13 @@ static wchar_t small_letter(wchar_t c)
         (c >= L'А' && c <= L'Я')) {
         return c + 32;
     }
-    return c == L'Ÿ'                                                               ? L'ÿ'
-           : (even_are_capitals && c % 2 == 0) || (odd_are_capitals && c % 2 == 1) ? c + 1
-                                                                                   : c;
+    if (c == L'Ÿ') {
+        return L'ÿ';
+    }
+    if ((even_are_capitals && c % 2 == 0) || (odd_are_capitals && c % 2 == 1)) {
+        return c + 1;
+    }
+    return c;
 }
 
 static bool is_ascii_letter(wchar_t c)

@@ -360,7 +360,10 @@ static int add_statement(struct buf *to, struct buf *sql, const struct buf *para
         (insert_is_packed(to) ? add_packed : add_json)(to, sql, parameters);
     }
     buf_close(sql);
-    return rv == 0 ? buf_check(to, "a request", e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    return buf_check(to, "a request", e);
 }
 
 int insert_finish(struct insert *in, unsigned parts, struct buf *to, struct error *e)
@@ -371,9 +374,10 @@ int insert_finish(struct insert *in, unsigned parts, struct buf *to, struct erro
 
     if (rv == 0) {
         put_rows(&places, packed ? NULL : &json, in);
-        rv = buf_check(&places, "the statement", e) || buf_check(&json, "the values of a request", e)
-                 ? (int)e->code
-                 : 0;
+        rv = buf_check(&places, "the statement", e);
+    }
+    if (rv == 0) {
+        rv = buf_check(&json, "the values of a request", e);
     }
     for (unsigned part = INSERT_COMPARISON; rv == 0 && part <= INSERT_ROWS; part *= 2) {
         struct buf sql = {.max = INSERT_BODY_MAX};

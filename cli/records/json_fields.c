@@ -215,8 +215,11 @@ static int read_value(struct json_fields *f, const char *p, size_t n, struct err
         n = f->plain.len;
     }
     bool loses_type = *p == '{' || *p == 't' || *p == 'f';
-    f->forms[f->count] =
-        *p == '[' ? RECORD_FORM_ARRAY : found.form << CHAR_BIT | (loses_type ? (uint8_t)*p : 0U);
+    if (*p == '[') {
+        f->forms[f->count] = RECORD_FORM_ARRAY;
+    } else {
+        f->forms[f->count] = found.form << CHAR_BIT | (loses_type ? (uint8_t)*p : 0U);
+    }
     if (*p == '"') {
         rv = put_string(f, &f->texts, p, n, e);
     } else if (*p == 'n' || *p == 't' || *p == 'f') {
@@ -246,7 +249,9 @@ static int add_field(struct json_fields *f, const char *name, size_t name_len, c
     }
     buf_put_u8(&f->labels, 0);
     f->label_at[f->count] = at;
-    rv = rv == 0 ? read_value(f, value, len, e) : rv;
+    if (rv == 0) {
+        rv = read_value(f, value, len, e);
+    }
     f->count++;
     return rv;
 }
@@ -334,14 +339,18 @@ static int read_fields(struct json_fields *f, const char *text, size_t n, const 
     buf_clear(&f->labels);
     buf_clear(&f->texts);
     int rv = read_object(f, &record, e);
-    rv = rv == 0 && id != NULL ? add_id(f, id, e) : rv;
-    rv = rv == 0 ? add_fields(f, id != NULL, e) : rv;
+    if (rv == 0 && id != NULL) {
+        rv = add_id(f, id, e);
+    }
+    if (rv == 0) {
+        rv = add_fields(f, id != NULL, e);
+    }
     buf_put_u8(&f->texts, 0);
-    rv = rv == 0 ? buf_check(&f->texts, "an object", e) : rv;
-    rv = rv == 0 ? buf_check(&f->labels, "an object", e) : rv;
     if (rv != 0) {
         return rv;
     }
+    TRY(buf_check(&f->texts, "an object", e));
+    TRY(buf_check(&f->labels, "an object", e));
     set_pointers(f);
     if (f->unwrapped && !f->options.is_bson && is_first(f, NOTE_MONGO)) {
         progress_note("the file is an export of MongoDB: $oid and $date become text, $numberLong and the "
@@ -358,7 +367,10 @@ static int read_fields(struct json_fields *f, const char *text, size_t n, const 
     }
     record.count = f->count;
     *ret_record = record;
-    return rv == 0 ? check_names(f, e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    return check_names(f, e);
 }
 
 int json_fields_read(struct json_fields *f, const char *text, size_t n, const struct buf *id, uint64_t line,

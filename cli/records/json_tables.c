@@ -153,10 +153,10 @@ static int choose_json_tables(const struct survey *v, bool whole, const struct t
     char word[QUOTING_WORD_MAX];
 
     if (!whole) {
-        return o->rows == NULL && (!is_tinydb || v->is_closed)
-                   ? 0 /* the reader of objects names the fault */
-                   : error_set(
-                         e, Q_INVALID,
+        if (o->rows == NULL && (!is_tinydb || v->is_closed)) {
+            return 0; /* the reader of objects names the fault */
+        }
+        return error_set(e, Q_INVALID,
                          "the file is not one whole JSON object%s: it is damaged or cut off in line %" PRIu64,
                          o->rows != NULL ? ", which --rows needs" : "", v->stream.line);
     }
@@ -209,5 +209,8 @@ int json_tables_choose(struct records *r, const struct records_json_options *opt
     buf_close(&v.name);
     int rv = ferror(r->from) ? records_read_error(v.stream.line, e) : choose_json_tables(&v, whole, &t, e);
     *ret_closer = t->closer;
-    return rv == 0 ? records_return(r, &t->place, e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    return records_return(r, &t->place, e);
 }

@@ -182,8 +182,11 @@ static bool put_binary(struct buf *to, struct match *m)
     bool is_uuid, found = read_binary(m, &bytes, &is_uuid);
 
     if (found && is_uuid) {
+        buf_put_u8(to, '"');
         for (unsigned i = 0; i < UUID_BYTES; i++) {
-            buf_put_text(to, i == 0 ? "\"" : i >= 4 && i <= 10 && i % 2 == 0 ? "-" : "");
+            if (i >= 4 && i <= 10 && i % 2 == 0) {
+                buf_put_u8(to, '-');
+            }
             put_hex(to, bytes.data[i]);
         }
         buf_put_u8(to, '"');
@@ -215,9 +218,13 @@ static bool put_value(struct buf *to, struct match *m)
     if (matches(m, "{'$date':{'$numberLong':'0'}}") || matches(m, "{'$date':0}")) {
         return put_date(to, m);
     }
-    return matches(m, "{'$numberDouble':'0'}")    ? put_number(to, m->part[0], true)
-           : matches(m, "{'$numberDecimal':'0'}") ? put_decimal(to, m->part[0])
-                                                  : put_binary(to, m);
+    if (matches(m, "{'$numberDouble':'0'}")) {
+        return put_number(to, m->part[0], true);
+    }
+    if (matches(m, "{'$numberDecimal':'0'}")) {
+        return put_decimal(to, m->part[0]);
+    }
+    return put_binary(to, m);
 }
 
 /* A letter for the type of a value that has become a text. $uuid is a $binary. */

@@ -34,7 +34,13 @@ static bool at_digit(const struct reader *r)
 
 static char take_sign(struct reader *r)
 {
-    return (char)(numeral_take(r, "+") ? '+' : numeral_take(r, "-") || numeral_take(r, "\u2212") ? '-' : 0);
+    if (numeral_take(r, "+")) {
+        return '+';
+    }
+    if (numeral_take(r, "-") || numeral_take(r, "\u2212")) {
+        return '-';
+    }
+    return 0;
 }
 
 /* Returns how many there are. */

@@ -181,9 +181,9 @@ static int check_row(struct table *t, struct error *e)
     const struct csv *c = &t->csv;
     unsigned filled = c->count > t->width ? last_filled(t) : 0;
     char shown[QUOTING_EXCERPT_MAX];
-    int rv = check_text(t, e);
 
-    if (rv == 0 && filled > t->width && t->header_line > 0) {
+    TRY(check_text(t, e));
+    if (filled > t->width && t->header_line > 0) {
         return error_set(e, Q_INVALID,
                          "line %" PRIu64 " has %u fields and the header in line %" PRIu64
                          " has %u: \"%s\" has no column%s",
@@ -191,11 +191,14 @@ static int check_row(struct table *t, struct error *e)
                          quoting_excerpt(csv_text(c, filled - 1), c->fields[filled - 1].len, shown),
                          t->records.rows == 0 ? " (--header N names the line with the column names)" : "");
     }
-    if (rv == 0 && filled > t->width) {
+    if (filled > t->width) {
         return error_set(e, Q_INVALID, "line %" PRIu64 " has %u fields and most lines have %u", c->first_line,
                          filled, t->width);
     }
-    return rv == 0 && t->options.type_count > 0 ? check_types(t, e) : rv;
+    if (t->options.type_count > 0) {
+        return check_types(t, e);
+    }
+    return 0;
 }
 
 /* A row whose quotes or fields are wrong ends with its line. What seemed to be a row of several lines may
@@ -230,7 +233,9 @@ static int next_row(struct table *t, bool *ret_end, bool *ret_bad, struct error 
             continue;
         }
         bool is_whole = rv == 0 && c->count <= t->width;
-        rv = rv == 0 ? check_row(t, e) : rv;
+        if (rv == 0) {
+            rv = check_row(t, e);
+        }
         if (rv != Q_INVALID && rv != Q_TOO_BIG) {
             return rv;
         }
@@ -239,17 +244,26 @@ static int next_row(struct table *t, bool *ret_end, bool *ret_bad, struct error 
     }
 }
 
+static json_t *value_as_json(const struct insert_value *v)
+{
+    if (v->type == INSERT_NULL) {
+        return json_null();
+    }
+    if (v->type == INSERT_INTEGER) {
+        return json_integer(v->integer);
+    }
+    if (v->type == INSERT_REAL && isfinite(v->real)) {
+        return json_real(v->real);
+    }
+    return json_stringn(v->text, v->len);
+}
+
 static char *row_as_json(const struct table *t)
 {
     json_t *object = json_object();
 
     for (unsigned i = 0; i < t->width; i++) {
-        const struct insert_value *v = &t->values[i];
-        json_object_set_new(object, t->names[i],
-                            v->type == INSERT_NULL                        ? json_null()
-                            : v->type == INSERT_INTEGER                   ? json_integer(v->integer)
-                            : v->type == INSERT_REAL && isfinite(v->real) ? json_real(v->real)
-                                                                          : json_stringn(v->text, v->len));
+        json_object_set_new(object, t->names[i], value_as_json(&t->values[i]));
     }
     char *text = json_text(object);
     json_decref(object);
@@ -347,7 +361,9 @@ static int read_names(struct table *t, struct error *e)
         return rv;
     }
     rv = csv_next(&t->csv, &end, e);
-    rv = rv == 0 ? check_text(t, e) : rv;
+    if (rv == 0) {
+        rv = check_text(t, e);
+    }
     t->header_line = t->csv.first_line;
     t->named = rv == 0 ? last_filled(t) : 0;
     for (unsigned i = 0; rv == 0 && i < t->csv.count; i++) {
@@ -548,7 +564,10 @@ static int likely_decimal(const struct table *t)
     for (unsigned i = 0; i < t->width && decimal == 0; i++) {
         decimal = column_type_decimal(t->columns[i].type);
     }
-    return decimal != 0 ? decimal : t->csv.separator == ';' ? ',' : '.';
+    if (decimal != 0) {
+        return decimal;
+    }
+    return t->csv.separator == ';' ? ',' : '.';
 }
 
 static void tell_of_columns(const struct table *t, const char *again)
@@ -634,21 +653,18 @@ static int open_table(struct table *t, struct error *e)
     int rv = records_keep(&t->records, e);
 
     t->csv.from = t->records.from;
-    rv = rv == 0 ? csv_layout_find(&t->csv, &t->options, &t->layout, e) : rv;
-    rv = rv == 0 ? read_names(t, e) : rv;
-    rv = rv == 0 ? begin_types(t, e) : rv;
-    struct csv_place begin = csv_place(&t->csv);
-    rv = rv == 0 ? scan(t, e) : rv;
     if (rv != 0) {
         return rv;
     }
+    TRY(csv_layout_find(&t->csv, &t->options, &t->layout, e));
+    TRY(read_names(t, e));
+    TRY(begin_types(t, e));
+    struct csv_place begin = csv_place(&t->csv);
+    TRY(scan(t, e));
     end_types(t);
-    rv = check_header(t, e);
-    if (rv == 0) {
-        records_csv_tell(t);
-        rv = records_return(&t->records, &(struct records_place){.at = begin.at, .line = begin.line}, e);
-    }
-    return rv;
+    TRY(check_header(t, e));
+    records_csv_tell(t);
+    return records_return(&t->records, &(struct records_place){.at = begin.at, .line = begin.line}, e);
 }
 
 int records_csv_new(FILE *from, const struct records_csv_options *options, struct records **ret_records,
@@ -661,9 +677,10 @@ int records_csv_new(FILE *from, const struct records_csv_options *options, struc
     t->options = *options;
     csv_init(&t->csv, from, ',', options->quote == 0 ? '"' : options->quote);
     t->csv.escape = options->escape;
-    if (open_table(t, e) != 0) {
+    int rv = open_table(t, e);
+    if (rv != 0) {
         records_free(&t->records);
-        return (int)e->code;
+        return rv;
     }
     *ret_records = &t->records;
     return 0;

@@ -87,22 +87,28 @@ static int objects_next(struct records *r, struct record *ret_record, bool *ret_
 
     *ret_end = c == EOF && !ferror(r->from) && (!r->place.in_array || !feof(r->from));
     if (c == EOF) {
-        return *ret_end ? 0
-               : ferror(r->from)
-                   ? records_read_error(line, e)
-                   : error_set(e, Q_INVALID, "the array has no end: the file may be cut off in line %" PRIu64,
-                               line);
+        if (*ret_end) {
+            return 0;
+        }
+        if (ferror(r->from)) {
+            return records_read_error(line, e);
+        }
+        return error_set(e, Q_INVALID, "the array has no end: the file may be cut off in line %" PRIu64,
+                         line);
     }
     if (has_id) {
         rv = json_stream_name(&s, &j->id)
                  ? records_check_text(r, (const char *)j->id.data, j->id.len, line, e)
                  : error_set(e, Q_INVALID, "line %" PRIu64 " has an object without a name", line);
     }
-    rv = rv == 0 ? read_text(j, &s, line, e) : rv;
+    if (rv == 0) {
+        rv = read_text(j, &s, line, e);
+    }
     r->place.line = s.line;
-    rv = rv == 0 ? json_fields_read(j->fields, (const char *)j->text.data, j->text.len,
-                                    has_id ? &j->id : NULL, line, ret_record, e)
-                 : rv;
+    if (rv == 0) {
+        rv = json_fields_read(j->fields, (const char *)j->text.data, j->text.len, has_id ? &j->id : NULL,
+                              line, ret_record, e);
+    }
     if (rv == 0) {
         r->place.records++;
         ret_record->bytes = (size_t)s.bytes;
@@ -154,7 +160,9 @@ int records_json_open(FILE *from, const struct records_json_options *options, st
     j->records.place.line = s.line;
     if (options->rows != NULL || (c == '{' && !has_second_value(j))) {
         rv = records_keep(&j->records, e);
-        rv = rv == 0 ? json_tables_choose(&j->records, options, &j->closer, e) : rv;
+        if (rv == 0) {
+            rv = json_tables_choose(&j->records, options, &j->closer, e);
+        }
     }
     if (rv != 0) {
         records_free(&j->records);

@@ -63,9 +63,13 @@ static enum import_format format_of_text(const char *text)
             return FORMAT_SQL;
         }
     }
-    return strncmp(text, "/*", 2) == 0         ? FORMAT_SQL
-           : strncmp(text, "Package:", 8) == 0 ? FORMAT_DEB822
-                                               : FORMAT_CSV;
+    if (strncmp(text, "/*", 2) == 0) {
+        return FORMAT_SQL;
+    }
+    if (strncmp(text, "Package:", 8) == 0) {
+        return FORMAT_DEB822;
+    }
+    return FORMAT_CSV;
 }
 
 /* Web applications call such files .xls. */
@@ -104,9 +108,13 @@ static void suggest(const char *path, const char *head, size_t n, struct text_in
     }
     text[len] = 0;
     input->markup = markup_of(text);
-    input->suggested = n >= 16 && memcmp(head, "SQLite format 3", 16) == 0 ? FORMAT_SQLITE
-                       : named != FORMAT_UNKNOWN && named != FORMAT_SQLITE ? named
-                                                                           : format_of_text(text);
+    if (n >= 16 && memcmp(head, "SQLite format 3", 16) == 0) {
+        input->suggested = FORMAT_SQLITE;
+    } else if (named != FORMAT_UNKNOWN && named != FORMAT_SQLITE) {
+        input->suggested = named;
+    } else {
+        input->suggested = format_of_text(text);
+    }
 }
 
 static int refuse_binary(const char *path, const char *head, size_t n, struct error *e)
@@ -174,9 +182,13 @@ static const char *find_encoding(const unsigned char *p, size_t n, size_t *ret_m
         odd += p[i + 1] == 0;
     }
     /* Texts of any language have many line ends, separators and digits. */
-    return n >= 4 && odd > n / 8 && even == 0   ? "UTF-16LE"
-           : n >= 4 && even > n / 8 && odd == 0 ? "UTF-16BE"
-                                                : NULL;
+    if (n >= 4 && odd > n / 8 && even == 0) {
+        return "UTF-16LE";
+    }
+    if (n >= 4 && even > n / 8 && odd == 0) {
+        return "UTF-16BE";
+    }
+    return NULL;
 }
 
 static ssize_t refill(struct decoder *d)
@@ -286,13 +298,21 @@ int text_input_open(const char *path, const char *encoding, struct text_input *r
     size_t mark;
 
     d->fd = is_stdin ? fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0) : open(path, O_RDONLY | O_CLOEXEC);
-    int rv = d->fd < 0 || fstat(d->fd, &st) != 0 ? error_errno(e, errno, "%s", path)
-             : S_ISDIR(st.st_mode)               ? error_set(e, Q_INVALID, "%s is a directory", path)
-                                                 : 0;
+    int rv;
+
+    if (d->fd < 0 || fstat(d->fd, &st) != 0) {
+        rv = error_errno(e, errno, "%s", path);
+    } else if (S_ISDIR(st.st_mode)) {
+        rv = error_set(e, Q_INVALID, "%s is a directory", path);
+    } else {
+        rv = 0;
+    }
     while (rv == 0 && d->in_len < MAGIC_MAX && !d->ended) {
         rv = refill(d) < 0 ? error_errno(e, errno, "%s", path) : 0;
     }
-    rv = rv == 0 ? refuse_binary(path, d->in, d->in_len, e) : rv;
+    if (rv == 0) {
+        rv = refuse_binary(path, d->in, d->in_len, e);
+    }
     if (rv != 0) {
         decoder_close(d);
         return rv;
@@ -305,7 +325,11 @@ int text_input_open(const char *path, const char *encoding, struct text_input *r
         found = encoding = NULL;
     }
     /* The mark is stronger than the option: it is never text. */
-    encoding = mark > 0 || encoding == NULL ? found : is_utf8(encoding) ? NULL : encoding;
+    if (mark > 0 || encoding == NULL) {
+        encoding = found;
+    } else if (is_utf8(encoding)) {
+        encoding = NULL;
+    }
     if (encoding != NULL && found == NULL && encodings_is_mostly_utf8(d->in, d->in_len)) {
         progress_note("%s looks like UTF-8: read as %s, its letters become others (leave out --encoding)",
                       path, encoding);
