@@ -65,8 +65,13 @@ static bool goes_on(struct bench_client *c, const struct reply *reply)
         copy_number(reply, "\"id\":", c->message);
         copy_number(reply, "\"lease\":", c->lease);
     }
-    bool none = c->step == TAKE && c->lease[0] == '\0';
-    c->step = none ? TAKE : c->step == PUT ? TAKE : c->step == TAKE ? ACK : PUT;
+    if (c->step == PUT) {
+        c->step = TAKE;
+    } else if (c->step != TAKE) {
+        c->step = PUT;
+    } else if (c->lease[0] != '\0') { /* without a lease the queue was empty: TAKE is repeated */
+        c->step = ACK;
+    }
     return c->step != PUT;
 }
 
@@ -301,7 +306,9 @@ static int create_table(const struct bench_plan *plan, struct error *e)
     request.len = (size_t)snprintf(
         body, sizeof body, "[\"CREATE TABLE IF NOT EXISTS \\\"%s\\\" (id INTEGER PRIMARY KEY, value TEXT)\"]",
         plan->ns);
-    rv = rv == 0 ? client_ask(client, &request, &response, e) : rv;
+    if (rv == 0) {
+        rv = client_ask(client, &request, &response, e);
+    }
     client_free(client);
     if (rv == 0) {
         rv = sql_result_check(&response.body, e);
@@ -329,6 +336,21 @@ static int bench_prepare(struct bench *b, struct error *e)
     return plan->kind == BENCH_QUEUE ? 0 : create_table(plan, e);
 }
 
+static int run_phases(struct bench *b, const struct wire_config *config, struct error *e)
+{
+    TRY(bench_prepare(b, e));
+    TRY(wire_new(config, &b->wire, e));
+    for (unsigned i = 0; i < b->plan->clients; i++) {
+        start_next(b, i);
+    }
+    if (b->phase == FILLING) {
+        TRY(run_until(b, UINT64_MAX, e));
+    }
+    b->phase = WARMING;
+    TRY(run_until(b, clock_us() + b->plan->warmup_ms * 1000, e));
+    return measure(b, e);
+}
+
 int bench_run(const struct bench_plan *plan, struct bench_result *ret_result, struct error *e)
 {
     bool fills = !plan->filled &&
@@ -343,23 +365,10 @@ int bench_run(const struct bench_plan *plan, struct bench_result *ret_result, st
                                  .timeout_ms = plan->timeout_ms,
                                  .done = on_done,
                                  .ctx = &b};
-    int rv;
 
     memset(ret_result, 0, sizeof *ret_result);
     rng_init(&b.rng, clock_us());
-    rv = bench_prepare(&b, e);
-    rv = rv == 0 ? wire_new(&config, &b.wire, e) : rv;
-    for (unsigned i = 0; rv == 0 && i < plan->clients; i++) {
-        start_next(&b, i);
-    }
-    if (rv == 0 && b.phase == FILLING) {
-        rv = run_until(&b, UINT64_MAX, e);
-    }
-    if (rv == 0) {
-        b.phase = WARMING;
-        rv = run_until(&b, clock_us() + plan->warmup_ms * 1000, e);
-    }
-    rv = rv == 0 ? measure(&b, e) : rv;
+    int rv = run_phases(&b, &config, e);
     b.phase = ENDED;
     wire_free(b.wire);
     free(b.clients);
@@ -443,7 +452,9 @@ static int use_dir(const char *dir, struct bench_plan *plan, struct endpoints *e
     struct local_cluster c;
     int rv = local_cluster_load(dir, &c, e);
 
-    rv = rv == 0 ? local_access_take(&c, e) : rv;
+    if (rv == 0) {
+        rv = local_access_take(&c, e);
+    }
     local_cluster_endpoints(&c, NULL, endpoints);
     for (unsigned i = 0; rv == 0 && i < c.count; i++) {
         pid_t pid;
@@ -463,12 +474,16 @@ static int lead(struct endpoints *endpoints, struct error *e)
     struct client *client = NULL;
     int rv = client_new(endpoints, CLUSTER_VIEW_PROBE_MS, &client, e);
 
-    rv = rv == 0 ? cluster_view_fetch(client, CLUSTER_VIEW_PROBE_MS, &view, e) : rv;
+    if (rv == 0) {
+        rv = cluster_view_fetch(client, CLUSTER_VIEW_PROBE_MS, &view, e);
+    }
     client_free(client);
     if (rv == 0 && cluster_view_leader_url(&view)[0] == 0) {
         rv = error_set(e, Q_NO_LEADER, "the cluster has no leader (quorate status shows which nodes answer)");
     }
-    rv = rv == 0 ? endpoints_add(&sorted, cluster_view_leader_url(&view), e) : rv;
+    if (rv == 0) {
+        rv = endpoints_add(&sorted, cluster_view_leader_url(&view), e);
+    }
     cluster_view_close(&view);
     for (unsigned i = 0; rv == 0 && i < endpoints->count; i++) {
         rv = endpoints_add(&sorted, endpoints->url[i], e);
@@ -483,7 +498,6 @@ static int make_plan(const struct args *a, struct bench_plan *plan, struct endpo
                      struct error *e)
 {
     const char *to = args_text(a, "to"), *ns = args_text(a, "namespace");
-    int rv = 0;
 
     *plan = (struct bench_plan){.endpoints = endpoints,
                                 .spread = strcmp(to, "all") == 0,
@@ -499,26 +513,38 @@ static int make_plan(const struct args *a, struct bench_plan *plan, struct endpo
                                 .ns = ns,
                                 .level = args_text(a, "level")};
     if (strspn(ns, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-") != strlen(ns)) {
-        rv = error_set(e, Q_INVALID, "--namespace: a name has only letters, digits, _, . and -");
+        return error_set(e, Q_INVALID, "--namespace: a name has only letters, digits, _, . and -");
     }
-    if (rv == 0 && plan->connections > 0 &&
+    if (plan->connections > 0 &&
         (plan->connections > plan->clients || plan->clients > WIRE_DEPTH_MAX * plan->connections)) {
-        rv = error_set(e, Q_INVALID, "--connections: %u clients share %u to %u connections", plan->clients,
-                       (plan->clients + WIRE_DEPTH_MAX - 1) / WIRE_DEPTH_MAX, plan->clients);
+        return error_set(e, Q_INVALID, "--connections: %u clients share %u to %u connections", plan->clients,
+                         (plan->clients + WIRE_DEPTH_MAX - 1) / WIRE_DEPTH_MAX, plan->clients);
     }
-    if (rv == 0 && strcmp(to, "leader") != 0 && !plan->spread) {
-        rv = error_set(e, Q_INVALID, "--to: \"%s\" is neither leader nor all", to);
+    if (strcmp(to, "leader") != 0 && !plan->spread) {
+        return error_set(e, Q_INVALID, "--to: \"%s\" is neither leader nor all", to);
     }
-    rv = rv == 0 ? parse_mix(args_text(a, "mix"), plan, e) : rv;
-    rv = rv == 0 && args_given(a, "pids") ? parse_pids(args_text(a, "pids"), plan, e) : rv;
-    return rv != 0                ? rv
-           : args_given(a, "dir") ? use_dir(args_text(a, "dir"), plan, endpoints, e)
-                                  : command_endpoints(a, endpoints, e);
+    TRY(parse_mix(args_text(a, "mix"), plan, e));
+    if (args_given(a, "pids")) {
+        TRY(parse_pids(args_text(a, "pids"), plan, e));
+    }
+    if (args_given(a, "dir")) {
+        return use_dir(args_text(a, "dir"), plan, endpoints, e);
+    }
+    return command_endpoints(a, endpoints, e);
 }
 
 static double quantile_ms(const struct bench_result *r, double q)
 {
     return (double)latencies_quantile(&r->latency, q) / 1000;
+}
+
+static const char *operations_name(const struct bench_plan *plan)
+{
+    switch (plan->kind) {
+    case BENCH_INSERTS: return "inserts";
+    case BENCH_UPDATES: return "updates";
+    default: return "messages put, taken and acknowledged";
+    }
 }
 
 static void print_result(const struct bench_plan *plan, const struct bench_result *r, bool json)
@@ -546,9 +572,7 @@ static void print_result(const struct bench_plan *plan, const struct bench_resul
     if (plan->kind == BENCH_KEYS) {
         printf("%" PRIu64 " puts, %" PRIu64 " gets", r->puts, gets);
     } else {
-        printf("%s", plan->kind == BENCH_INSERTS   ? "inserts"
-                     : plan->kind == BENCH_UPDATES ? "updates"
-                                                   : "messages put, taken and acknowledged");
+        printf("%s", operations_name(plan));
     }
     printf(") in %.2f s, %u clients\n", seconds, plan->clients);
     printf("rate         %.0f ops/s\n", rate);
@@ -575,7 +599,9 @@ static int bench_command_run(const struct args *a, struct error *e)
     }
     struct bench_result *result = memory_or_end(calloc(1, sizeof *result));
     rv = plan.spread ? 0 : lead(&endpoints, e);
-    rv = rv == 0 ? bench_run(&plan, result, e) : rv;
+    if (rv == 0) {
+        rv = bench_run(&plan, result, e);
+    }
     if (rv == 0) {
         print_result(&plan, result, args_flag(a, "json"));
     }
