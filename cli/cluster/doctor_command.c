@@ -168,10 +168,13 @@ static const char *cure_silence(int reason)
         return "correct the URL: --endpoint, QUORATE_ENDPOINT, or http-advertise on that node";
     case REASON_NO_ANSWER: return "start the machine, or open its HTTP port to this one";
     case Q_DENIED:
-        return credentials_header() != NULL ? "log in with an account that may read the status: --user NAME"
-               : trust_shows_certificate()
-                   ? certificate
-                   : "give the option that the reason names; sudo removes variables such as QUORATE_USER";
+        if (credentials_header() != NULL) {
+            return "log in with an account that may read the status: --user NAME";
+        }
+        if (trust_shows_certificate()) {
+            return certificate;
+        }
+        return "give the option that the reason names; sudo removes variables such as QUORATE_USER";
     default: return NULL;
     }
 }
@@ -1090,22 +1093,31 @@ static int open_client(struct doctor *d, const json_t *machine, struct error *e)
     return command_client(&a, &d->client, e);
 }
 
+static int ask_cluster(struct doctor *d, const char *config, json_t *machine, struct error *e)
+{
+    TRY(read_ignored(d, e));
+    if (config != NULL) {
+        TRY(ini_read(config, on_pair, machine, e));
+    }
+    TRY(open_client(d, machine, e));
+    return ask_all(d, e);
+}
+
 static int examine(struct doctor *d, struct error *e)
 {
     const char *config = args_text(d->args, "config");
     json_t *machine = config != NULL ? json_pack("{s:s}", "http", "127.0.0.1:4001") : NULL; /* the default */
-    int rv = read_ignored(d, e);
-
-    rv = rv == 0 && config != NULL ? ini_read(config, on_pair, machine, e) : rv;
-    rv = rv == 0 ? open_client(d, machine, e) : rv;
-    rv = rv == 0 ? ask_all(d, e) : rv;
+    int rv = ask_cluster(d, config, machine, e);
     if (rv == 0 && machine != NULL) {
         ask_peers(d, machine);
         doctor_machine_look(machine, d);
         doctor_config_look(config, d);
     }
     json_decref(machine);
-    return rv == 0 || rv == Q_DENIED ? rv : OUTCOME_USAGE;
+    if (rv == 0 || rv == Q_DENIED) {
+        return rv;
+    }
+    return OUTCOME_USAGE;
 }
 
 static int doctor_run(const struct args *a, struct error *e)

@@ -71,10 +71,16 @@ static int rotate_node(struct rotation *r, const struct node_view *node, struct 
     }
     progress_note("node %" PRIu64 " rewrites its files", node->id);
     int rv = answer_probe(r->client, node->url, "POST", "/v1/key/rotate", 0, &status, e);
-    rv = rv == 0 ? wait_for_node(r->client, node->url, &status, e) : rv;
-    add_result(r, node, json_object_get(status, "quorate"), rv == 0 ? "done" : "failed",
-               rv == 0 ? "" : e->text);
-    *(rv == 0 ? &r->done : &r->failed) += 1;
+    if (rv == 0) {
+        rv = wait_for_node(r->client, node->url, &status, e);
+    }
+    if (rv == 0) {
+        add_result(r, node, json_object_get(status, "quorate"), "done", "");
+        r->done++;
+    } else {
+        add_result(r, node, json_object_get(status, "quorate"), "failed", e->text);
+        r->failed++;
+    }
     json_decref(status);
     return rv == Q_DENIED ? rv : 0;
 }
@@ -129,14 +135,19 @@ static int key_rotate_run(const struct args *a, struct client *client, struct er
     struct cluster_view view;
     int rv = cluster_view_fetch(client, (uint64_t)args_number(a, "timeout"), &view, e);
 
-    rv = rv == 0 ? rotate_nodes(&r, &view, (uint64_t)args_number(a, "node"), e) : rv;
+    if (rv == 0) {
+        rv = rotate_nodes(&r, &view, (uint64_t)args_number(a, "node"), e);
+    }
     if (rv == 0) {
         rv = args_flag(a, "json") ? answer_print(json_pack("{s:O}", "nodes", r.nodes))
                                   : print_results(r.nodes, e);
     }
     json_decref(r.nodes);
     cluster_view_close(&view);
-    return rv == 0 && r.failed > 0 ? OUTCOME_SILENT : rv;
+    if (rv == 0 && r.failed > 0) {
+        return OUTCOME_SILENT;
+    }
+    return rv;
 }
 
 const struct command key_rotate_commands[] = {

@@ -62,7 +62,11 @@ static int print_roster(const json_t *roster, struct error *e)
         table_addf(&t, "%s%s", answer_text(m, "state"), answer_flag(m, "settled") ? "" : " (under way)");
         table_add(&t, answer_flag(m, "leader") ? "yes" : "");
         table_addf(&t, counted ? "%" PRIu64 : "-", answer_number(m, "lag"));
-        table_add(&t, removed ? "-" : answer_flag(m, "reachable") ? "yes" : "no");
+        if (removed) {
+            table_add(&t, "-");
+        } else {
+            table_add(&t, answer_flag(m, "reachable") ? "yes" : "no");
+        }
         table_add(&t, answer_text(m, "address"));
         table_add(&t, answer_text(m, "api_address"));
     }
@@ -79,12 +83,12 @@ static int print_roster(const json_t *roster, struct error *e)
 static int member_command_list(const struct args *a, struct client *client, struct error *e)
 {
     json_t *roster;
-    int rv = roster_fetch(client, args_flag(a, "all"), (uint64_t)args_number(a, "timeout"), &roster, e);
 
-    if (rv != 0 || args_flag(a, "json")) {
-        return rv != 0 ? rv : answer_print(roster);
+    TRY(roster_fetch(client, args_flag(a, "all"), (uint64_t)args_number(a, "timeout"), &roster, e));
+    if (args_flag(a, "json")) {
+        return answer_print(roster);
     }
-    rv = print_roster(roster, e);
+    int rv = print_roster(roster, e);
     json_decref(roster);
     return rv;
 }
@@ -153,7 +157,13 @@ static enum outlook member_look(const struct member_request *w, const json_t *r,
     if (answer_flag(r, "removed") && w->gone != 0 && answer_number(r, "node") == w->gone) {
         return w->settled == 0 ? IS_DONE : OUT_OF_SIGHT;
     }
-    return is_done(w, r, index) ? IS_DONE : lacks_a_third(w, r, index) ? LACKS_A_THIRD : UNDER_WAY;
+    if (is_done(w, r, index)) {
+        return IS_DONE;
+    }
+    if (lacks_a_third(w, r, index)) {
+        return LACKS_A_THIRD;
+    }
+    return UNDER_WAY;
 }
 
 /* How far member ID is, in one line. */

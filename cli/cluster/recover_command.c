@@ -394,29 +394,26 @@ static int recover(struct run *r, struct recovery *which, struct error *e)
 
 static int recover_look(struct run *r, struct error *e)
 {
-    int rv = check_same_cluster(r, e);
-
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(check_same_cluster(r, e));
     recover_choose(r);
     if (r->best != NULL) {
         ask_voters(r);
     }
     if (!args_flag(r->args, "json")) {
-        rv = print_directories(r, e);
+        int rv = print_directories(r, e);
+
         print_notes(r);
+        if (rv != 0) {
+            return rv;
+        }
     }
-    if (rv == 0 && r->best == NULL) {
+    if (r->best == NULL) {
         return r->count == 1 ? error_set(e, Q_CONFLICT, "%.200s: %.250s", r->at[0].dir, r->at[0].problem)
                              : error_set(e, Q_CONFLICT, "none of these directories can be recovered");
     }
-    if (rv != 0) {
-        return rv;
-    }
-    rv = check_majority(r, e);
-    rv = rv == 0 ? check_others(r, e) : rv;
-    return rv == 0 ? check_room(r, e) : rv;
+    TRY(check_majority(r, e));
+    TRY(check_others(r, e));
+    return check_room(r, e);
 }
 
 static int work(struct run *r, struct error *e)
@@ -446,22 +443,20 @@ static int work(struct run *r, struct error *e)
         }
         return rv;
     }
-    rv = confirm(r->args, e);
-    return rv == 0 ? recover(r, r->best, e) : rv;
+    TRY(confirm(r->args, e));
+    return recover(r, r->best, e);
 }
 
 static int open_directories(struct run *r, struct env *env, struct error *e)
 {
-    int rv = 0;
-
-    for (unsigned i = 0; rv == 0 && i < r->args->word_count; i++) {
+    for (unsigned i = 0; i < r->args->word_count; i++) {
         const char *dir = r->args->words[i];
 
-        rv = node_directory_open(r->args, env, dir, CRYPT_DIR_AS_IT_IS, &r->files[i], e);
-        rv = rv == 0 ? recovery_open(r->files[i].env, dir, r->files[i].vfs, &r->at[i], e) : rv;
-        r->count += rv == 0;
+        TRY(node_directory_open(r->args, env, dir, CRYPT_DIR_AS_IT_IS, &r->files[i], e));
+        TRY(recovery_open(r->files[i].env, dir, r->files[i].vfs, &r->at[i], e));
+        r->count++;
     }
-    return rv;
+    return 0;
 }
 
 static int recover_run(const struct args *a, struct env *env, struct error *e)
@@ -470,7 +465,9 @@ static int recover_run(const struct args *a, struct env *env, struct error *e)
 
     r->args = a;
     int rv = open_directories(r, env, e);
-    rv = rv == 0 ? work(r, e) : rv;
+    if (rv == 0) {
+        rv = work(r, e);
+    }
     for (unsigned i = 0; i < DIRS_MAX; i++) {
         recovery_close(&r->at[i]);
         crypt_dir_close(&r->files[i]);

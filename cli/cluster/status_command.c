@@ -44,6 +44,18 @@ static void print_snapshot_transfer(const struct node_view *n)
     puts("");
 }
 
+/* What is wrong with the files that a key rotation would rewrite. */
+static const char *describe_stale_files(const json_t *disk)
+{
+    if (!answer_flag(disk, "encrypts")) {
+        return "still encrypted";
+    }
+    if (strcmp(answer_text(disk, "state"), "partly") == 0) {
+        return "not encrypted";
+    }
+    return "encrypted with an old data key";
+}
+
 /* While a master key or a data key is changed: how far the node is. */
 static void print_key_changes(const struct node_view *n)
 {
@@ -59,10 +71,7 @@ static void print_key_changes(const struct node_view *n)
         printf("node %" PRIu64 " rotates its data key; files to go: %" PRIu64 "\n", n->id, stale);
     } else if (stale > 0) {
         printf("node %" PRIu64 " has files that are %s (%" PRIu64 "): run quorate key rotate\n", n->id,
-               !answer_flag(disk, "encrypts")                      ? "still encrypted"
-               : strcmp(answer_text(disk, "state"), "partly") == 0 ? "not encrypted"
-                                                                   : "encrypted with an old data key",
-               stale);
+               describe_stale_files(disk), stale);
     }
     if (answer_text(disk, "error")[0] != '\0') {
         printf("node %" PRIu64 " could not rotate its data key: %s\n", n->id, answer_text(disk, "error"));
@@ -143,6 +152,14 @@ static void add_or_dash(struct table *t, const char *text)
     table_add(t, text[0] != 0 ? text : "-");
 }
 
+static const char *quarantine_suffix(const struct node_view *n)
+{
+    if (answer_flag(n->own, "fenced")) {
+        return " (fenced)";
+    }
+    return answer_flag(n->own, "disputed") ? " (disputed)" : "";
+}
+
 static void add_row(struct table *t, const struct node_view *n)
 {
     static const char *const numbers[] = {"term", "commit", "applied"};
@@ -153,10 +170,7 @@ static void add_row(struct table *t, const struct node_view *n)
         table_addf(t, "%s (%" PRIu64 " lost)", answer_text(n->own, "state"), lost);
     } else if (n->answered) {
         table_addf(t, "%s%s%s%s", answer_text(n->own, "state"),
-                   strcmp(n->role, "standby") == 0 ? " (standby)" : "",
-                   answer_flag(n->own, "fenced")     ? " (fenced)"
-                   : answer_flag(n->own, "disputed") ? " (disputed)"
-                                                     : "",
+                   strcmp(n->role, "standby") == 0 ? " (standby)" : "", quarantine_suffix(n),
                    answer_flag(json_object_get(n->own, "disk"), "full") ? " (disk full)" : "");
     }
     for (unsigned i = 0; i < 3 && n->answered; i++) {
@@ -319,7 +333,9 @@ static int status_look(const struct args *a, struct client *client, bool clear, 
         rv = print_table(&view, e);
     }
     output_flush(stdout);
-    rv = rv == 0 ? check_leader(&view, e) : rv;
+    if (rv == 0) {
+        rv = check_leader(&view, e);
+    }
     cluster_view_close(&view);
     return rv;
 }

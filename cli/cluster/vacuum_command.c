@@ -149,8 +149,12 @@ static int vacuum_run(const struct args *a, struct client *client, struct error 
     const char *url = NULL;
     int rv = cluster_view_await(client, &view, e);
 
-    rv = rv == 0 ? vacuum_begin(client, &view, &url, &state, e) : rv;
-    rv = rv == 0 ? wait_for_end(client, url, args_flag(a, "quiet"), &state, e) : rv;
+    if (rv == 0) {
+        rv = vacuum_begin(client, &view, &url, &state, e);
+    }
+    if (rv == 0) {
+        rv = wait_for_end(client, url, args_flag(a, "quiet"), &state, e);
+    }
     if (rv == 0 && answer_text(state, "error")[0] != '\0') {
         rv = error_set(e, Q_BUSY, "%s", answer_text(state, "error"));
     } else if (rv == 0 && args_flag(a, "json")) {
@@ -158,7 +162,9 @@ static int vacuum_run(const struct args *a, struct client *client, struct error 
     } else if (rv == 0) {
         rv = print_table(state, e);
     }
-    rv = rv == 0 && !all_done(state) ? OUTCOME_SILENT : rv;
+    if (rv == 0 && !all_done(state)) {
+        rv = OUTCOME_SILENT;
+    }
     json_decref(state);
     cluster_view_close(&view);
     return rv;

@@ -156,7 +156,10 @@ static int verify_all(struct client *client, const struct cluster_view *view, bo
     for (unsigned i = 0; i < view->count; i++) {
         json_decref(all[i].body);
     }
-    return rv == 0 && wrong > 0 ? OUTCOME_SILENT : rv;
+    if (rv == 0 && wrong > 0) {
+        return OUTCOME_SILENT;
+    }
+    return rv;
 }
 
 /* The operator decides what the members cannot. */
@@ -182,12 +185,17 @@ static int decide(struct client *client, const struct cluster_view *view, const 
 
 static int verify_run(const struct args *a, struct client *client, struct error *e)
 {
-    const char *content = args_given(a, "discard") ? "discard" : args_given(a, "keep") ? "keep" : NULL;
+    const char *content = NULL;
     struct cluster_view view;
 
     if (args_given(a, "discard") && args_given(a, "keep")) {
         error_set(e, Q_INVALID, "either --discard or --keep: one node at a time");
         return OUTCOME_USAGE;
+    }
+    if (args_given(a, "discard")) {
+        content = "discard";
+    } else if (args_given(a, "keep")) {
+        content = "keep";
     }
     int rv = cluster_view_fetch(client, client->timeout_ms, &view, e); /* a slow node is no failure */
     if (rv == 0) {
