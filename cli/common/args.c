@@ -70,11 +70,21 @@ static int args_find(const struct args *a, const char *name, size_t n)
 
 static int parse_number(const struct args_option *o, const char *value, int64_t *ret_number, struct error *e)
 {
-    const struct unit *unit = o->kind == ARGS_SIZE ? sizes : o->kind == ARGS_TIME ? times : plain;
+    const struct unit *unit = plain;
+    const char *noun = "a number", *hint = "";
     char *end, *whole_end;
     double v = strtod(value, &end);
     int64_t number;
 
+    if (o->kind == ARGS_SIZE) {
+        unit = sizes;
+        noun = "a size";
+        hint = " bytes (K, M and G are understood)";
+    } else if (o->kind == ARGS_TIME) {
+        unit = times;
+        noun = "a time";
+        hint = " milliseconds (write 250ms, 10s or 2m)";
+    }
     /* Whole numbers are read as such: a double does not hold all of them. */
     errno = 0;
     number = strtoll(value, &whole_end, 10);
@@ -89,14 +99,7 @@ static int parse_number(const struct args_option *o, const char *value, int64_t 
     }
     if (end == value || unit->name == NULL || isnan(v) || number < o->min || number > o->max) {
         return error_set(e, Q_INVALID, "--%s: \"%s\" is not %s from %" PRId64 " to %" PRId64 "%s", o->name,
-                         value,
-                         o->kind == ARGS_SIZE   ? "a size"
-                         : o->kind == ARGS_TIME ? "a time"
-                                                : "a number",
-                         o->min, o->max,
-                         o->kind == ARGS_SIZE   ? " bytes (K, M and G are understood)"
-                         : o->kind == ARGS_TIME ? " milliseconds (write 250ms, 10s or 2m)"
-                                                : "");
+                         value, noun, o->min, o->max, hint);
     }
     *ret_number = number;
     return 0;
@@ -200,7 +203,8 @@ static int args_take(struct args *a, int i, const char *attached, int left, char
                      struct error *e)
 {
     const struct args_option *o = a->option[i];
-    const char *value = attached != NULL ? attached : left > 1 ? argv[1] : NULL;
+    const char *next_word = left > 1 ? argv[1] : NULL;
+    const char *value = attached != NULL ? attached : next_word;
     const char *text = value;
     bool is_again = a->given[i];
 
@@ -212,9 +216,11 @@ static int args_take(struct args *a, int i, const char *attached, int left, char
         return error_set(e, Q_INVALID, "--%s needs a value (%s)", o->name, o->value);
     }
     *ret_taken = attached != NULL ? 1 : 2;
-    int rv = is_again ? take_again(a, (unsigned)i, value, &text, e) : 0;
-    if (rv != 0 || text == NULL) {
-        return rv;
+    if (is_again) {
+        TRY(take_again(a, (unsigned)i, value, &text, e));
+    }
+    if (text == NULL) {
+        return 0;
     }
     a->values[a->value_count++] = (struct args_value){.text = value, .option = (unsigned)i};
     return assign(a, (unsigned)i, text, e);
@@ -227,8 +233,10 @@ static int take_option(struct args *a, int left, char **argv, int *ret_taken, st
     size_t n = strcspn(name, "=");
     int i = args_find(a, name, n);
 
-    return i >= 0 ? args_take(a, i, name[n] == '=' ? name + n + 1 : NULL, left, argv, ret_taken, e)
-                  : unknown_option(a, name, n, e);
+    if (i < 0) {
+        return unknown_option(a, name, n, e);
+    }
+    return args_take(a, i, name[n] == '=' ? name + n + 1 : NULL, left, argv, ret_taken, e);
 }
 
 /* The same for one letter. */

@@ -25,7 +25,10 @@ int input_read_file(const char *path, struct buf *to, struct error *e)
     if (!is_stdin) {
         fclose(file);
     }
-    return failed != 0 ? error_errno(e, failed, "reading %s", is_stdin ? "standard input" : path) : 0;
+    if (failed != 0) {
+        return error_errno(e, failed, "reading %s", is_stdin ? "standard input" : path);
+    }
+    return 0;
 }
 
 bool input_line(const char *path, char *to, size_t max)

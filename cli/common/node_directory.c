@@ -9,7 +9,9 @@ static int open_with(const struct master_key_source *source, struct crypt_dir_co
     int rv = master_key_read(source, &key, e);
 
     config.masters.key[0] = key;
-    rv = rv == 0 ? crypt_dir_open(&config, ret_dir, e) : rv;
+    if (rv == 0) {
+        rv = crypt_dir_open(&config, ret_dir, e);
+    }
     if (rv == Q_DENIED && source->file == NULL && key == NULL) {
         error_append(e, "; give the key with --key-file");
     }

@@ -62,7 +62,7 @@ static void format_eta(const struct progress_facts *f, const char *separator, ch
 void progress_format(const struct progress_facts *f, bool bar, char line[PROGRESS_LINE_MAX])
 {
     const char *between = bar ? "  " : ", ", *unit = f->unit != NULL ? f->unit : "rows";
-    const char *done = bar ? "" : f->done != NULL ? f->done : "acknowledged";
+    const char *done = f->done != NULL ? f->done : "acknowledged";
     uint64_t rate = f->elapsed_us > 0 ? (uint64_t)((double)f->rows * 1e6 / (double)f->elapsed_us) : 0;
     char percent[PART_MAX] = "", eta[PART_MAX], retried[PART_MAX] = "",
          picture[] = "[..............................] ";
@@ -78,7 +78,8 @@ void progress_format(const struct progress_facts *f, bool bar, char line[PROGRES
         snprintf(retried, sizeof retried, "%s%" PRIu64 " retried", between, f->retried);
     }
     snprintf(line, PROGRESS_LINE_MAX, "%s%" PRIu64 " %s%s%s%s%" PRIu64 " %s/s%s%.1f MB%s%s", percent, f->rows,
-             unit, bar ? "" : " ", done, between, rate, unit, between, (double)f->bytes / 1e6, eta, retried);
+             unit, bar ? "" : " ", bar ? "" : done, between, rate, unit, between, (double)f->bytes / 1e6, eta,
+             retried);
 }
 
 void progress_init(struct progress *p, FILE *to, bool bar, uint64_t every_ms, uint64_t now_us)

@@ -101,15 +101,19 @@ static size_t width_of(const char *text)
 
 static void print_cell(const char *cell, size_t width, bool right, bool last, FILE *to)
 {
-    size_t own = width_of(cell), dots = own <= width ? 0 : width < 3 ? width : 3, n = 0;
+    size_t own = width_of(cell), dots = 0, n = 0;
     int pad = own < width ? (int)(width - own) : 0;
+    int pad_before = right ? pad : 0, pad_after = right ? 0 : pad;
 
+    if (own > width) {
+        dots = width < 3 ? width : 3;
+    }
     for (size_t shown = 0;
          cell[n] != '\0' && (shown += ((unsigned char)cell[n] & 0xc0) != 0x80) <= width - dots;) {
         n++;
     }
-    fprintf(to, "%*s%.*s%.*s%*s%s", right ? pad : 0, "", (int)n, cell, (int)dots, "...",
-            last ? 0 : (right ? 0 : pad) + TABLE_GAP, "", last ? "\n" : "");
+    fprintf(to, "%*s%.*s%.*s%*s%s", pad_before, "", (int)n, cell, (int)dots, "...",
+            last ? 0 : pad_after + TABLE_GAP, "", last ? "\n" : "");
 }
 
 static void print_rule(const size_t *width, unsigned columns, FILE *to)
@@ -150,10 +154,11 @@ static const char *next_cell(const struct table *t, struct place *p)
 
 static int check_cells(const struct table *t, struct error *e)
 {
-    return t->file != NULL && (fflush(t->file) != 0 || ferror(t->file))
-               ? error_errno(e, errno != 0 ? errno : EIO,
-                             "keeping the table in a temporary file (TMPDIR names another directory)")
-               : buf_check(&t->text, "the table", e);
+    if (t->file != NULL && (fflush(t->file) != 0 || ferror(t->file))) {
+        return error_errno(e, errno != 0 ? errno : EIO,
+                           "keeping the table in a temporary file (TMPDIR names another directory)");
+    }
+    return buf_check(&t->text, "the table", e);
 }
 
 int table_print(const struct table *t, FILE *to, struct error *e)
