@@ -73,7 +73,9 @@ static int send_file(const struct args *a, struct transfer_config *config, FILE 
     }
     buf_init(&answer, ANSWER_MAX);
     int rv = transfer_send(config, from, S_ISREG(st.st_mode) ? (uint64_t)st.st_size : UINT64_MAX, &answer, e);
-    rv = rv == 0 ? print_put(a, &answer, e) : rv;
+    if (rv == 0) {
+        rv = print_put(a, &answer, e);
+    }
     buf_close(&answer);
     return rv;
 }
@@ -242,7 +244,9 @@ static int blob_list(const struct args *a, struct client *client, struct error *
         percent_add(&target, "&prefix=", a->word_count > 0 ? a->words[0] : "");
         buf_put_bytes(&target, next.data, next.len);
         rv = answer_fetch(client, &request, &root, e);
-        rv = rv == 0 ? print_page(a, root, &table, &count, &next, e) : rv;
+        if (rv == 0) {
+            rv = print_page(a, root, &table, &count, &next, e);
+        }
         json_decref(root);
     } while (rv == 0 && next.len > 0 && count < limit);
     if (rv == 0 && args_flag(a, "json")) {

@@ -131,21 +131,38 @@ static int give_to(const char *command, const json_t *changes, struct error *e)
     if (status == -1) {
         return error_errno(e, errno, "running %s", command);
     }
-    return status == 0         ? 0
-           : WIFEXITED(status) ? error_set(e, Q_IO, "%s: exit status %d", command, WEXITSTATUS(status))
-                               : error_set(e, Q_IO, "%s: ended by signal %d", command, WTERMSIG(status));
+    if (status == 0) {
+        return 0;
+    }
+    if (WIFEXITED(status)) {
+        return error_set(e, Q_IO, "%s: exit status %d", command, WEXITSTATUS(status));
+    }
+    return error_set(e, Q_IO, "%s: ended by signal %d", command, WTERMSIG(status));
+}
+
+/* The parameter of the commit procedure that names what is followed. */
+static const char *source_parameter(const struct follow *f)
+{
+    switch (f->kind) {
+    case TABLE: return "table";
+    case KEYS: return "ns";
+    default: return "log";
+    }
 }
 
 /* Saves the position before FROM. A group that is ahead of it stays there. */
 static int commit(struct follow *f, struct error *e)
 {
-    const char *source = f->kind == TABLE ? "table" : f->kind == KEYS ? "ns" : "log";
+    const char *source = source_parameter(f);
     int rv = call(
         f, f->kind == LOG ? "/v1/call/log.commit" : "/v1/call/changes.commit",
         json_pack("{s:s, s:s, s:I}", source, f->name, "group", f->group, "position", (json_int_t)f->from - 1),
         e);
 
-    return rv != 0 && f->kind == LOG && error_reason(e) == Q_CONFLICT ? 0 : rv;
+    if (rv != 0 && f->kind == LOG && error_reason(e) == Q_CONFLICT) {
+        return 0;
+    }
+    return rv;
 }
 
 /* Then they count as read. So do the changes of keys with another prefix, which could be trimmed else. */
@@ -239,7 +256,9 @@ static int follow(const struct args *a, struct client *client, struct error *e)
         json_t *root = NULL;
 
         rv = read_changes(&f, &root, e);
-        rv = rv == 0 ? hand_over(&f, root, e) : rv;
+        if (rv == 0) {
+            rv = hand_over(&f, root, e);
+        }
         more = goes_on(&f, root);
         json_decref(root);
     }

@@ -90,13 +90,17 @@ static int get(const struct args *a, struct client *client, struct error *e)
     percent_add(&target, "?level=", args_given(a, "ttl") ? NULL : args_text(a, "level"));
     buf_put_u8(&target, 0);
     int rv = buf_check(&target, "the key", e);
-    rv = rv == 0 ? read_key(a, client, (const char *)target.data, &response, e) : rv;
+    if (rv == 0) {
+        rv = read_key(a, client, (const char *)target.data, &response, e);
+    }
     if (rv == 0) {
         rv = response.status == NOT_MODIFIED ? Q_NOT_FOUND : client_refusal(&response, e);
         if (rv == Q_NOT_FOUND) {
             error_set(e, Q_NOT_FOUND, "no such key: %s in namespace %s", a->words[1], a->words[0]);
         }
-        rv = rv == 0 ? print_value(a, &response, e) : rv;
+        if (rv == 0) {
+            rv = print_value(a, &response, e);
+        }
         client_response_close(&response);
     }
     buf_close(&target);
@@ -132,13 +136,12 @@ static int read_value(const struct args *a, unsigned at, struct buf *to, struct 
                              : "VALUE is missing: give it as a word, as - for standard input, or with "
                                "--file");
     }
-    int rv = 0;
     if (word != NULL && strcmp(word, "-") != 0) {
         buf_put_text(to, word);
     } else {
-        rv = input_read_file(word != NULL ? word : path, to, e);
+        TRY(input_read_file(word != NULL ? word : path, to, e));
     }
-    return rv == 0 ? buf_check(to, "the value", e) : rv;
+    return buf_check(to, "the value", e);
 }
 
 static int print_version(const struct args *a, const struct client_response *response, struct error *e)
@@ -185,13 +188,15 @@ static int write_key(const struct args *a, struct client *client, const struct b
     percent_add(&target, "/v1/kv/", a->words[0]);
     percent_add(&target, "/", adds ? NULL : a->words[1]);
     percent_add(&target, "?ttl=", deletes ? NULL : args_text(a, "ttl"));
+    const char *body = NULL;
+    if (!deletes) {
+        body = value->len > 0 ? (const char *)value->data : "";
+    }
     const struct client_request request = {
         .method = a->how,
         .path = &target,
         .named = "the key",
-        .body = deletes          ? NULL
-                : value->len > 0 ? (const char *)value->data
-                                 : "",
+        .body = body,
         .len = deletes ? 0 : value->len,
         .headers = {strcmp(a->how, "PATCH") == 0 ? "Content-Type: application/merge-patch+json"
                                                  : "Content-Type: application/octet-stream",
@@ -200,27 +205,34 @@ static int write_key(const struct args *a, struct client *client, const struct b
         .key = args_text(a, "idempotency-key"),
         .repeats = plain,
     };
-    int rv = client_call(client, &request, &response, e);
-    if (rv == 0) {
-        if (plain && response.status == CONDITION_FAILED) {
-            printf("there is no key %s in namespace %s\n", a->words[1], a->words[0]);
-        } else {
-            rv = client_refusal(&response, e);
-            rv = rv == 0 ? print_version(a, &response, e) : rv;
+    TRY(client_call(client, &request, &response, e));
+    int rv = 0;
+    if (plain && response.status == CONDITION_FAILED) {
+        printf("there is no key %s in namespace %s\n", a->words[1], a->words[0]);
+    } else {
+        rv = client_refusal(&response, e);
+        if (rv == 0) {
+            rv = print_version(a, &response, e);
         }
-        client_response_close(&response);
     }
+    client_response_close(&response);
     return rv;
 }
 
 static int write_value(const struct args *a, struct client *client, struct error *e)
 {
-    bool deletes = strcmp(a->how, "DELETE") == 0;
     struct buf value;
 
+    if (strcmp(a->how, "DELETE") == 0) {
+        return write_key(a, client, NULL, e);
+    }
     buf_init(&value, VALUE_MAX);
-    int rv = deletes ? 0 : read_value(a, strcmp(a->how, "POST") == 0 ? 1 : 2, &value, e);
-    rv = rv == Q_INVALID ? OUTCOME_USAGE : rv == 0 ? write_key(a, client, deletes ? NULL : &value, e) : rv;
+    int rv = read_value(a, strcmp(a->how, "POST") == 0 ? 1 : 2, &value, e);
+    if (rv == 0) {
+        rv = write_key(a, client, &value, e);
+    } else if (rv == Q_INVALID) {
+        rv = OUTCOME_USAGE;
+    }
     buf_close(&value);
     return rv;
 }

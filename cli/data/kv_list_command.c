@@ -132,9 +132,10 @@ static int take_page(struct listing *l, FILE *page, const json_t *root, struct e
     }
     l->more = rv == 0 && answer_flag(root, "more") && items.count > 0;
     json_elements_close(&items);
-    return l->more && !take_cursor(l, root)
-               ? error_set(e, Q_CORRUPT, "the answer does not say where the next page begins")
-               : rv;
+    if (l->more && !take_cursor(l, root)) {
+        return error_set(e, Q_CORRUPT, "the answer does not say where the next page begins");
+    }
+    return rv;
 }
 
 static int fetch_page(struct listing *l, struct client *client, struct error *e)
@@ -153,12 +154,9 @@ static int fetch_page(struct listing *l, struct client *client, struct error *e)
     buf_put_bytes(&target, l->cursor.data, l->cursor.len);
     const struct client_request request = {
         .method = "GET", .path = &target, .named = "the request", .policy = CLIENT_REPEATABLE, .large = true};
-    int rv = client_ask(client, &request, &response, e);
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(client_ask(client, &request, &response, e));
     json_t *root = json_outline(client_response_file(&response), "keys", e);
-    rv = root != NULL ? take_page(l, response.file, root, e) : (int)e->code;
+    int rv = root != NULL ? take_page(l, response.file, root, e) : (int)e->code;
     json_decref(root);
     client_response_close(&response);
     return rv;
@@ -263,15 +261,12 @@ static int submit_delete(struct loader *loader, const char *ns, const json_t *it
 {
     struct loader_job *job;
     struct buf key;
-    int rv = 0;
 
-    while (rv == 0 && (job = loader_take(loader)) == NULL) {
-        rv = loader_run(loader, WAIT_MS, e);
-    }
-    if (rv != 0) {
-        return rv;
+    while ((job = loader_take(loader)) == NULL) {
+        TRY(loader_run(loader, WAIT_MS, e));
     }
     buf_init(&key, TARGET_MAX);
+    int rv = 0;
     if (!key_of(item, &key)) {
         rv = error_set(e, Q_CORRUPT, "the answer lists a key without a name");
     }
@@ -283,11 +278,25 @@ static int submit_delete(struct loader *loader, const char *ns, const json_t *it
     percent_put(&job->target, key.data, key.len);
     buf_put_u8(&job->target, 0);
     buf_close(&key);
-    rv = rv == 0 ? buf_check(&job->target, "a key", e) : rv;
+    if (rv == 0) {
+        rv = buf_check(&job->target, "a key", e);
+    }
     if (rv == 0) {
         loader_submit(loader, job);
     }
     return rv;
+}
+
+/* Returns when all KEYS are deleted. */
+static int delete_keys(struct loader *loader, const char *ns, const json_t *keys, struct error *e)
+{
+    for (size_t i = 0; i < json_array_size(keys); i++) {
+        TRY(submit_delete(loader, ns, json_array_get(keys, i), e));
+    }
+    while (!loader_is_done(loader)) {
+        TRY(loader_run(loader, WAIT_MS, e));
+    }
+    return 0;
 }
 
 /* Page by page; each is gone before the next is asked for. */
@@ -304,17 +313,12 @@ static int clear_all(struct client *client, struct loader *loader, const char *n
     buf_put_u8(&target, 0);
     int rv = buf_check(&target, "the prefix", e);
     while (rv == 0 && more) {
-        json_t *root = NULL, *item;
-        size_t i;
+        json_t *root = NULL;
 
         rv = fetch_list(client, (const char *)target.data, "keys", &root, e);
         more = answer_flag(root, "more");
-        json_array_foreach(json_object_get(root, "keys"), i, item)
-        {
-            rv = rv == 0 ? submit_delete(loader, ns, item, e) : rv;
-        }
-        while (rv == 0 && !loader_is_done(loader)) {
-            rv = loader_run(loader, WAIT_MS, e);
+        if (rv == 0) {
+            rv = delete_keys(loader, ns, json_object_get(root, "keys"), e);
         }
         json_decref(root);
     }

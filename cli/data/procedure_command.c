@@ -74,9 +74,9 @@ static int show_procedure(const struct args *a, struct client *client, struct er
     if (args_given(a, "version")) {
         snprintf(query, sizeof query, "?version=%" PRId64, args_number(a, "version"));
     }
-    int rv = fetch_procedure(a, client, query, &root, e);
-    if (rv != 0 || args_flag(a, "json")) {
-        return rv != 0 ? rv : answer_print(root);
+    TRY(fetch_procedure(a, client, query, &root, e));
+    if (args_flag(a, "json")) {
+        return answer_print(root);
     }
     const char *body = answer_text(json_array_get(json_object_get(root, "procedures"), 0), "body");
     printf("%s%s", body, *body == '\0' || body[strlen(body) - 1] == '\n' ? "" : "\n");
@@ -109,16 +109,14 @@ static int change(const struct args *a, struct client *client, struct client_req
     request.named = "the name";
     request.headers[0] = condition[0] != '\0' && request.json == NULL ? condition : NULL; /* JSON has it */
     request.policy = condition[0] != '\0' ? CLIENT_KEYED : CLIENT_REPEATABLE;
-    int rv = client_call(client, &request, &response, e);
-    if (rv != 0) {
-        return rv;
-    }
-    rv = response.status == METHOD_NOT_ALLOWED
-             ? error_set(
-                   e, Q_MISMATCH,
-                   "%s knows only procedure put NAME FILE, without --at, --cron and --dry-run: upgrade it",
-                   response.endpoint)
-             : client_refusal(&response, e);
+    TRY(client_call(client, &request, &response, e));
+    int rv =
+        response.status == METHOD_NOT_ALLOWED
+            ? error_set(
+                  e, Q_MISMATCH,
+                  "%s knows only procedure put NAME FILE, without --at, --cron and --dry-run: upgrade it",
+                  response.endpoint)
+            : client_refusal(&response, e);
     *ret_root = rv == 0 ? answer_read(&response) : NULL;
     if (rv == 0 && *ret_root == NULL) {
         rv = error_set(e, Q_CORRUPT, "%s: the answer is not JSON", response.endpoint);
@@ -171,16 +169,16 @@ static int read_sql(const char *path, struct buf *text, struct error *e)
 {
     const char *what = strcmp(path, "-") == 0 ? "standard input" : path;
     size_t skip;
-    int rv = input_read_file(path, text, e);
-
-    rv = rv == 0 ? buf_check(text, what, e) : rv;
-    rv = rv == 0 ? text_file_mark(text->data, text->len, what, &skip, e) : rv;
-    if (rv == 0 && text->len > 0 && memchr(text->data, '\0', text->len) != NULL) {
+    TRY(input_read_file(path, text, e));
+    TRY(buf_check(text, what, e));
+    TRY(text_file_mark(text->data, text->len, what, &skip, e));
+    if (text->len > 0 && memchr(text->data, '\0', text->len) != NULL) {
         return error_set(e, Q_INVALID, "%s has zero bytes: if it is text in UTF-16, make it UTF-8", what);
     }
-    return rv == 0 && !utf8_valid(text->data, text->len)
-               ? error_set(e, Q_INVALID, "%s is not UTF-8: convert it (iconv -t UTF-8)", what)
-               : rv;
+    if (!utf8_valid(text->data, text->len)) {
+        return error_set(e, Q_INVALID, "%s is not UTF-8: convert it (iconv -t UTF-8)", what);
+    }
+    return 0;
 }
 
 /* The request that release 0.2 knows, too. */
@@ -236,9 +234,8 @@ static int add_procedure(const struct args *a, json_t *array, const char *name, 
 {
     struct buf text = {.max = BODY_MAX};
     int rv = read_sql(path, &text, e);
-    json_t *one = rv == 0 ? json_pack("{s:s%, s:s%}", "name", name, n, "body",
-                                      text.len > 0 ? (const char *)text.data : "", text.len)
-                          : NULL;
+    const char *body = text.len > 0 ? (const char *)text.data : "";
+    json_t *one = rv == 0 ? json_pack("{s:s%, s:s%}", "name", name, n, "body", body, text.len) : NULL;
     bool good = json_array_append_new(array, one) == 0 && set_text(one, "etag", args_text(a, "if-etag"));
 
     buf_close(&text);
@@ -248,7 +245,10 @@ static int add_procedure(const struct args *a, json_t *array, const char *name, 
     if (good && (args_flag(a, "if-exists") || args_flag(a, "if-absent"))) {
         good = json_object_set_new(one, "exists", json_boolean(args_flag(a, "if-exists"))) == 0;
     }
-    return rv != 0 || good ? rv : error_set(e, Q_INVALID, "%s: the name or an option is not UTF-8", path);
+    if (rv == 0 && !good) {
+        return error_set(e, Q_INVALID, "%s: the name or an option is not UTF-8", path);
+    }
+    return rv;
 }
 
 static int check_files(const struct args *a, struct error *e)
@@ -303,11 +303,15 @@ static int put_procedures(const struct args *a, struct client *client, struct er
 {
     bool named = has_name(a) && !args_given(a, "at") && !args_given(a, "cron") && !args_flag(a, "dry-run");
     json_t *root = NULL, *row;
-    int rv = named ? put_named(a, client, &root, e) : put_together(a, client, &root, e);
     size_t i;
 
-    if (rv != 0 || args_flag(a, "json")) {
-        return rv != 0 ? rv : answer_print(root);
+    if (named) {
+        TRY(put_named(a, client, &root, e));
+    } else {
+        TRY(put_together(a, client, &root, e));
+    }
+    if (args_flag(a, "json")) {
+        return answer_print(root);
     }
     json_array_foreach(json_object_get(root, "procedures"), i, row)
     {

@@ -41,10 +41,11 @@ static int check_members(struct cluster_view *view, struct error *e)
         view->nodes[count++] = *node;
     }
     view->count = count;
-    int rv = text.len == 0 && text.failed == Q_OK && count > 0
-                 ? 0
-                 : error_set(e, Q_BUSY, "%.*sall members must take part", (int)text.len,
-                             text.len > 0 ? (const char *)text.data : "");
+    int rv = 0;
+    if (text.len > 0 || text.failed != Q_OK || count == 0) {
+        rv = error_set(e, Q_BUSY, "%.*sall members must take part", (int)text.len,
+                       text.len > 0 ? (const char *)text.data : "");
+    }
     buf_close(&text);
     return rv;
 }
@@ -102,13 +103,17 @@ static int vacuum_nodes(struct client *client, const struct node_view *node, str
 
     json_decref(state);
     state = NULL;
-    rv = rv == 0 ? ask_node(client, node->url, "POST", "/v1/vacuum", NULL, e) : rv;
-    rv = rv == 0 ? ask_until(client, node->url, "GET", "/v1/vacuum", "running", false, UINT64_MAX, &state, e)
-                 : rv;
-    if (rv != 0) {
+    if (rv == 0) {
+        rv = ask_node(client, node->url, "POST", "/v1/vacuum", NULL, e);
+    }
+    if (rv == 0) {
+        rv = ask_until(client, node->url, "GET", "/v1/vacuum", "running", false, UINT64_MAX, &state, e);
+    }
+    if (rv == 0) {
+        rv = check_vacuum(state, e);
+    } else {
         error_wrap(e, "node %" PRIu64, node->id);
     }
-    rv = rv == 0 ? check_vacuum(state, e) : rv;
     json_decref(state);
     return rv;
 }
@@ -183,7 +188,9 @@ static int add_directory(struct directories *d, const char *dir, bool purges, st
         place = NULL;
         rv = open_backups(d, dir, NULL, &place, &backup, e);
     }
-    rv = rv == 0 ? archive_list_read(place->env, place->dir, &log, e) : rv;
+    if (rv == 0) {
+        rv = archive_list_read(place->env, place->dir, &log, e);
+    }
     if (rv == 0) {
         json_t *names = older_backups(backup->catalog, only_others ? 0 : d->index);
         bool older_log = !only_others && log.ranges > 0 && log.range[0].first <= d->index;
@@ -439,9 +446,10 @@ int purge_check(const struct args *a, struct client *client, struct error *e)
     if (!args_given(a, "backups") && !args_given(a, "purge-backups")) {
         return 0;
     }
-    if (cluster_view_fetch(client, CLUSTER_VIEW_PROBE_MS, &view, e) != 0) {
+    int rv = cluster_view_fetch(client, CLUSTER_VIEW_PROBE_MS, &view, e);
+    if (rv != 0) {
         cluster_view_close(&view);
-        return (int)e->code;
+        return rv;
     }
     struct directories d = {.args = a, .env = local_files_open(e), .owner = owner_of(&view)};
     cluster_view_close(&view);
@@ -449,8 +457,10 @@ int purge_check(const struct args *a, struct client *client, struct error *e)
         return (int)e->code;
     }
     d.all = json_array();
-    int rv = add_directories(&d, "backups", e);
-    rv = rv == 0 ? add_directories(&d, "purge-backups", e) : rv;
+    rv = add_directories(&d, "backups", e);
+    if (rv == 0) {
+        rv = add_directories(&d, "purge-backups", e);
+    }
     json_decref(d.all);
     local_files_close();
     return rv;
@@ -462,8 +472,12 @@ int purge_run(const struct args *a, struct client *client, json_t *forgotten, st
     struct cluster_view view;
     int rv = cluster_view_fetch(client, PROBE_MS, &view, e);
 
-    rv = rv == 0 ? check_members(&view, e) : rv;
-    rv = rv == 0 ? purge_nodes(client, &view, index, (uint64_t)args_number(a, "timeout"), e) : rv;
+    if (rv == 0) {
+        rv = check_members(&view, e);
+    }
+    if (rv == 0) {
+        rv = purge_nodes(client, &view, index, (uint64_t)args_number(a, "timeout"), e);
+    }
     json_object_set_new(forgotten, "purged", json_boolean(rv == 0));
     if (rv != 0) {
         error_wrap(e, "not purged, repeat the command");
@@ -473,11 +487,11 @@ int purge_run(const struct args *a, struct client *client, json_t *forgotten, st
     }
     if (rv == 0) {
         json_object_set_new(forgotten, "audit", audit_search(client, a->words[0]));
+        if (!args_flag(a, "json")) {
+            audit_search_print(json_object_get(forgotten, "audit"));
+        }
+        rv = handle_backups(a, client, &view, forgotten, e);
     }
-    if (rv == 0 && !args_flag(a, "json")) {
-        audit_search_print(json_object_get(forgotten, "audit"));
-    }
-    rv = rv == 0 ? handle_backups(a, client, &view, forgotten, e) : rv;
     cluster_view_close(&view);
     return rv;
 }

@@ -35,10 +35,14 @@ static int add_change(json_t *changes, const char *action, const char *text, str
     if (has_argument && (colon == NULL || colon == text)) {
         return error_set(e, Q_INVALID, "--%s %s: write COLUMN:%s", action, text, rounds ? "DIGITS" : "TEXT");
     }
-    json_t *change = !has_argument ? json_pack("[s,s]", action, text)
-                                   : json_pack("[s,s#,o]", action, text, (int)(colon - text),
-                                               rounds ? json_integer(strtol(colon + 1, NULL, 10))
-                                                      : json_string(colon + 1));
+    json_t *change;
+    if (has_argument) {
+        json_t *argument = rounds ? json_integer(strtol(colon + 1, NULL, 10)) : json_string(colon + 1);
+
+        change = json_pack("[s,s#,o]", action, text, (int)(colon - text), argument);
+    } else {
+        change = json_pack("[s,s]", action, text);
+    }
     for (size_t i = 0; change != NULL && i < json_array_size(changes); i++) {
         const json_t *other = json_array_get(changes, i);
         const char *column = json_string_value(json_array_get(other, 1));
@@ -79,7 +83,10 @@ static int read_rule(const struct args *a, json_t **ret_rule, struct error *e)
                           args_text(a, "subject"), "changes", deletes ? NULL : changes, "every",
                           args_text(a, "every"), "confirm", args_flag(a, "confirm") ? json_true() : NULL);
     json_decref(changes);
-    return rv == 0 && *ret_rule == NULL ? error_set(e, Q_INVALID, "the rule is not UTF-8") : rv;
+    if (rv == 0 && *ret_rule == NULL) {
+        return error_set(e, Q_INVALID, "the rule is not UTF-8");
+    }
+    return rv;
 }
 
 /* What the rule would do now, with examples. ADDED, the answer of rule.add or NULL, becomes part of JSON. */
@@ -88,13 +95,13 @@ static int show_rule(const struct args *a, struct client *client, const char *na
 {
     json_t *root, *rows, *row;
     size_t i;
-    int rv = answer_manage(client, "GET", "/v1/rules/", name, NULL, &root, e);
 
-    if (rv == 0 && added != NULL) {
+    TRY(answer_manage(client, "GET", "/v1/rules/", name, NULL, &root, e));
+    if (added != NULL) {
         json_object_set(root, "rule", added);
     }
-    if (rv != 0 || args_flag(a, "json")) {
-        return rv != 0 ? rv : answer_print_member(a, root, "rows", NULL, "", e);
+    if (args_flag(a, "json")) {
+        return answer_print_member(a, root, "rows", NULL, "", e);
     }
     rows = json_object_get(root, "rows");
     row = json_array_get(rows, 0);
@@ -109,7 +116,7 @@ static int show_rule(const struct args *a, struct client *client, const char *na
         json_object_del(row, "rows");
         json_object_del(row, "of");
     }
-    rv = answer_print_rows(rows, NULL, "NULL", e);
+    int rv = answer_print_rows(rows, NULL, "NULL", e);
     json_decref(root);
     return rv;
 }
@@ -302,11 +309,13 @@ static int rule_forget(const struct args *a, struct client *client, struct error
     json_t *root = NULL;
     struct error later;
 
-    if (purges ? args_flag(a, "dry-run") : args_given(a, "backups") || args_given(a, "purge-backups")) {
+    if (purges && args_flag(a, "dry-run")) {
+        error_set(e, Q_INVALID, "--purge has no --dry-run");
+        return OUTCOME_USAGE;
+    }
+    if (!purges && (args_given(a, "backups") || args_given(a, "purge-backups"))) {
         error_set(e, Q_INVALID, "%s",
-                  purges                     ? "--purge has no --dry-run"
-                  : args_given(a, "backups") ? "--backups needs --purge"
-                                             : "--purge-backups needs --purge");
+                  args_given(a, "backups") ? "--backups needs --purge" : "--purge-backups needs --purge");
         return OUTCOME_USAGE;
     }
     if (args_flag(a, "plain") && !args_given(a, "backups") && !args_given(a, "purge-backups")) {
@@ -314,7 +323,9 @@ static int rule_forget(const struct args *a, struct client *client, struct error
         return OUTCOME_USAGE;
     }
     int rv = purges ? purge_check(a, client, e) : 0;
-    rv = rv == 0 ? ask_to_forget(a, client, &root, e) : rv;
+    if (rv == 0) {
+        rv = ask_to_forget(a, client, &root, e);
+    }
     if (has_rules(root) && !args_flag(a, "json")) {
         print_forgotten(a, root);
     }
@@ -327,7 +338,9 @@ static int rule_forget(const struct args *a, struct client *client, struct error
         if (rv != 0 && failed != 0) {
             error_wrap(e, "%s", later.text);
         }
-        rv = rv == 0 ? failed : rv;
+        if (rv == 0) {
+            rv = failed;
+        }
     } else if (rv == 0) {
         rv = check_found(a, root, e);
     }
