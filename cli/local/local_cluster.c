@@ -148,12 +148,9 @@ static int make_certificates(const struct local_cluster *c, struct error *e)
         .common_name = "localhost", .names = names, .name_count = sizeof names / sizeof names[0]};
     struct setup_files files = {.dir = c->dir};
 
-    return setup_put_ca(&files, e) != 0 ||
-                   setup_put_certificate(&files, "http.pem", "http.key", SETUP_OWNER, &subject,
-                                         CERTIFICATE_DAYS, e) != 0 ||
-                   setup_put_accounts(&files, e) != 0
-               ? (int)e->code
-               : 0;
+    TRY(setup_put_ca(&files, e));
+    TRY(setup_put_certificate(&files, "http.pem", "http.key", SETUP_OWNER, &subject, CERTIFICATE_DAYS, e));
+    return setup_put_accounts(&files, e);
 }
 
 static void put_path(const struct local_cluster *c, const char *name, char path[LOCAL_FILE_MAX])
@@ -251,11 +248,14 @@ int local_cluster_create(const char *dir, const struct local_plan *plan, struct 
     c->tls = plan->tls;
     c->flags = json_incref(plan->flags);
     /* The certificates before the secret: they may be there from an attempt that failed. */
-    return plan_nodes(c, plan, e) != 0 || set_paths(c, e) != 0 || check_unused(c, e) != 0 ||
-                   (c->tls && make_certificates(c, e) != 0) ||
-                   setup_put_random(&files, "secret", SECRET_BYTES, e) != 0 || save(c, e) != 0
-               ? (int)e->code
-               : 0;
+    TRY(plan_nodes(c, plan, e));
+    TRY(set_paths(c, e));
+    TRY(check_unused(c, e));
+    if (c->tls) {
+        TRY(make_certificates(c, e));
+    }
+    TRY(setup_put_random(&files, "secret", SECRET_BYTES, e));
+    return save(c, e);
 }
 
 void local_cluster_undo_create(const struct local_cluster *c)
@@ -343,7 +343,10 @@ int local_cluster_load(const char *dir, struct local_cluster *ret_cluster, struc
     rv = root != NULL ? read_settings(c, root, e)
                       : error_set(e, Q_CORRUPT, "%s, line %d: %s", path, where.line, where.text);
     json_decref(root);
-    return rv == 0 ? set_paths(c, e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    return set_paths(c, e);
 }
 
 void local_cluster_close(struct local_cluster *c)
@@ -380,20 +383,18 @@ static int choose_ports(const struct local_cluster *c, struct local_node *n, str
 int local_cluster_add(struct local_cluster *c, unsigned id, struct local_node **ret_node, struct error *e)
 {
     struct local_node *n = &c->nodes[c->count];
-    int rv;
 
     if (c->count == LOCAL_NODES_MAX) {
         return error_set(e, Q_TOO_BIG, "a cluster on one machine has at most %d nodes in its life",
                          LOCAL_NODES_MAX);
     }
     *n = (struct local_node){.id = id, .joined = true};
-    rv = choose_ports(c, n, e);
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(choose_ports(c, n, e));
     c->count++;
-    rv = set_paths(c, e);
-    rv = rv == 0 ? save(c, e) : rv;
+    int rv = set_paths(c, e);
+    if (rv == 0) {
+        rv = save(c, e);
+    }
     if (rv != 0) {
         c->count--;
         return rv;
@@ -565,7 +566,9 @@ static int spawn(const struct local_cluster *c, const struct local_node *node, p
         argv[n++] = at;
     }
     argv[n] = NULL;
-    rv = rv == 0 ? process_spawn(argv, node->log, ret_pid, e) : rv;
+    if (rv == 0) {
+        rv = process_spawn(argv, node->log, ret_pid, e);
+    }
     buf_close(&line);
     return rv;
 }
@@ -587,9 +590,13 @@ int local_node_start(const struct local_cluster *c, struct local_node *node, str
     }
     TRY(local_node_check_ports(node, e));
     rv = write_program(c, node, e);
-    rv = rv == 0 ? spawn(c, node, &pid, e) : rv;
+    if (rv == 0) {
+        rv = spawn(c, node, &pid, e);
+    }
     node->started = rv == 0;
-    rv = rv == 0 ? local_write_file(node->pid_file, e, "%d\n", (int)pid) : rv;
+    if (rv == 0) {
+        rv = local_write_file(node->pid_file, e, "%d\n", (int)pid);
+    }
     return rv != 0 ? error_wrap(e, "node %u", node->id) : 0;
 }
 
@@ -675,10 +682,11 @@ int local_node_ready(const struct local_cluster *c, const struct local_node *nod
         why_not_ready(node, &refused, ret_why);
     }
     client_free(client);
-    return !node_words_in(refused.text, WORDS_REMOVED)
-               ? rv
-               : error_set(e, Q_CONFLICT, "node %u was removed from the cluster, and %s can be deleted",
-                           node->id, node->dir);
+    if (!node_words_in(refused.text, WORDS_REMOVED)) {
+        return rv;
+    }
+    return error_set(e, Q_CONFLICT, "node %u was removed from the cluster, and %s can be deleted", node->id,
+                     node->dir);
 }
 
 /* ---- how commands reach it ---- */

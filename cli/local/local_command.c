@@ -73,27 +73,39 @@ static int local_load(const struct args *a, struct local_cluster *ret_cluster, s
         realpath(program, real) != NULL && access(real, X_OK) == 0) {
         snprintf(ret_cluster->program, sizeof ret_cluster->program, "%s", real);
     }
-    return rv == 0 ? local_access_take(ret_cluster, e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    return local_access_take(ret_cluster, e);
+}
+
+/* The caller closes C, also after an error. */
+static int load_and_run(const struct command *command, const struct args *a, struct local_cluster *c,
+                        struct error *e)
+{
+    const struct local_node *node = NULL;
+    long long id = 0;
+    char *end = NULL;
+
+    if (a->word_count > 0) { /* the number of a node */
+        id = strtoll(a->words[0], &end, 10);
+        if (end == a->words[0] || *end != 0) {
+            return error_set(e, Q_INVALID, "invalid node number \"%s\": must be a number from 1",
+                             a->words[0]);
+        }
+    }
+    TRY(local_load(a, c, e));
+    if (end != NULL) {
+        TRY(local_cluster_node(c, id, &node, e));
+    }
+    return command->local(a, c, node, e);
 }
 
 int local_run(const struct command *command, const struct args *a, struct error *e)
 {
-    const struct local_node *node = NULL;
     struct local_cluster c = {0};
-    long long id = 0;
-    char *end = NULL;
-    int rv = 0;
+    int rv = load_and_run(command, a, &c, e);
 
-    if (a->word_count > 0) { /* the number of a node */
-        id = strtoll(a->words[0], &end, 10);
-        rv =
-            end != a->words[0] && *end == 0
-                ? 0
-                : error_set(e, Q_INVALID, "invalid node number \"%s\": must be a number from 1", a->words[0]);
-    }
-    rv = rv == 0 ? local_load(a, &c, e) : rv;
-    rv = rv == 0 && end != NULL ? local_cluster_node(&c, id, &node, e) : rv;
-    rv = rv == 0 ? command->local(a, &c, node, e) : rv;
     local_cluster_close(&c);
     return rv == Q_INVALID ? OUTCOME_USAGE : rv;
 }
@@ -172,8 +184,8 @@ static int wait_ready(struct local_cluster *c, uint64_t limit_ms, struct error *
 static int start_node(struct local_cluster *c, const struct local_node *node, uint64_t limit_ms,
                       struct error *e)
 {
-    return local_node_start(c, &c->nodes[node - c->nodes], e) == 0 ? wait_ready(c, limit_ms, e)
-                                                                   : (int)e->code;
+    TRY(local_node_start(c, &c->nodes[node - c->nodes], e));
+    return wait_ready(c, limit_ms, e);
 }
 
 /* ---- start ---- */
@@ -209,7 +221,9 @@ static int local_create(const struct args *a, struct local_cluster *ret_cluster,
                  : 0;
         plan.nodes = 1;
     }
-    rv = rv == 0 ? local_cluster_create(args_text(a, "dir"), &plan, ret_cluster, e) : rv;
+    if (rv == 0) {
+        rv = local_cluster_create(args_text(a, "dir"), &plan, ret_cluster, e);
+    }
     json_decref(plan.flags);
     return rv;
 }
@@ -312,6 +326,13 @@ static int start_all(struct local_cluster *c, uint64_t limit_ms, struct error *e
     return rv;
 }
 
+static int start_and_announce(const struct args *a, struct local_cluster *c, bool existed, struct error *e)
+{
+    TRY(existed ? check_existing(a, c, e) : local_access_take(c, e));
+    TRY(start_all(c, (uint64_t)args_number(a, "timeout"), e));
+    return announce(a, c, e);
+}
+
 static int local_start(const struct args *a, struct error *e)
 {
     const char *dir = args_text(a, "dir");
@@ -328,10 +349,9 @@ static int local_start(const struct args *a, struct error *e)
     bool exists = access(settings, F_OK) == 0;
     int rv = exists ? local_load(a, &c, e) : local_create(a, &c, e);
     bool created = !exists && rv == 0;
-    rv = rv == 0 && exists ? check_existing(a, &c, e) : rv;
-    rv = created ? local_access_take(&c, e) : rv;
-    rv = rv == 0 ? start_all(&c, (uint64_t)args_number(a, "timeout"), e) : rv;
-    rv = rv == 0 ? announce(a, &c, e) : rv;
+    if (rv == 0) {
+        rv = start_and_announce(a, &c, exists, e);
+    }
     if (rv != 0 && created) {
         local_cluster_undo_create(&c);
     }
@@ -351,8 +371,10 @@ static int stop(const struct args *a, struct local_cluster *c, const struct loca
     }
     local_access_forget(c);
     json_t *root = json_pack("{s:i}", "stopped", (int)stopped);
-    return stopped == 0 ? answer_tell(a, root, "nothing was running")
-                        : answer_tell(a, root, "%u node%s stopped", stopped, stopped == 1 ? "" : "s");
+    if (stopped == 0) {
+        return answer_tell(a, root, "nothing was running");
+    }
+    return answer_tell(a, root, "%u node%s stopped", stopped, stopped == 1 ? "" : "s");
 }
 
 static int status(const struct args *a, struct local_cluster *c, const struct local_node *node UNUSED,
@@ -366,10 +388,17 @@ static int status(const struct args *a, struct local_cluster *c, const struct lo
     for (unsigned i = 0; i < c->count; i++) {
         const struct local_node *n = &c->nodes[i];
         pid_t pid = 0;
-        const char *state = n->removed                                     ? "removed"
-                            : local_node_find(c, n, &pid, NULL, NULL) != 0 ? "stopped"
-                            : process_is_stopped(pid)                      ? "paused"
-                                                                           : "running";
+        const char *state;
+
+        if (n->removed) {
+            state = "removed";
+        } else if (local_node_find(c, n, &pid, NULL, NULL) != 0) {
+            state = "stopped";
+        } else if (process_is_stopped(pid)) {
+            state = "paused";
+        } else {
+            state = "running";
+        }
         table_addf(&t, "%u", n->id);
         table_addf(&t, pid != 0 ? "%d" : "-", (int)pid);
         table_add(&t, state);
@@ -390,9 +419,15 @@ static int status(const struct args *a, struct local_cluster *c, const struct lo
 static int signal_node(const struct args *a, struct local_cluster *c, const struct local_node *node,
                        struct error *e)
 {
-    int signal_number = strcmp(a->how, "killed") == 0   ? SIGKILL
-                        : strcmp(a->how, "paused") == 0 ? SIGSTOP
-                                                        : SIGCONT;
+    int signal_number;
+
+    if (strcmp(a->how, "killed") == 0) {
+        signal_number = SIGKILL;
+    } else if (strcmp(a->how, "paused") == 0) {
+        signal_number = SIGSTOP;
+    } else {
+        signal_number = SIGCONT;
+    }
     pid_t pid;
     int fd, rv = local_node_find(c, node, &pid, &fd, e);
 
@@ -401,10 +436,11 @@ static int signal_node(const struct args *a, struct local_cluster *c, const stru
     }
     rv = signal_number == SIGKILL ? kill_node(node, fd, e) : process_signal(fd, signal_number, e);
     close(fd);
-    return rv == 0
-               ? answer_tell(a, json_pack("{s:i,s:i,s:s}", "node", node->id, "pid", (int)pid, "done", a->how),
-                             "node %u (process %d) %s", node->id, (int)pid, a->how)
-               : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    return answer_tell(a, json_pack("{s:i,s:i,s:s}", "node", node->id, "pid", (int)pid, "done", a->how),
+                       "node %u (process %d) %s", node->id, (int)pid, a->how);
 }
 
 static int restart(const struct args *a, struct local_cluster *c, const struct local_node *node,
@@ -446,7 +482,9 @@ static int next_id(const struct local_cluster *c, unsigned *ret_id, struct error
 
     local_cluster_endpoints(c, NULL, &all);
     rv = client_new(&all, ASK_MS, &client, e);
-    rv = rv == 0 ? roster_fetch(client, true, ASK_MS, &roster, e) : rv;
+    if (rv == 0) {
+        rv = roster_fetch(client, true, ASK_MS, &roster, e);
+    }
     client_free(client);
     if (rv != 0) {
         return error_wrap(e, "no node of the cluster gives its list of members");
@@ -554,18 +592,20 @@ static int local_add(const struct args *a, struct local_cluster *c, const struct
     if (local_flags_are_temporary(c->flags)) {
         return error_set(e, Q_INVALID, "cannot add a node in %s: a temporary node is a single node", c->dir);
     }
-    if ((args_given(a, "replace") && local_cluster_node(c, args_number(a, "replace"), &old, e) != 0) ||
-        next_id(c, &id, e) != 0 || local_cluster_add(c, id, &node, e) != 0) {
-        return (int)e->code;
+    if (args_given(a, "replace")) {
+        TRY(local_cluster_node(c, args_number(a, "replace"), &old, e));
     }
+    TRY(next_id(c, &id, e));
+    TRY(local_cluster_add(c, id, &node, e));
     node->replaces = old != NULL ? old->id : 0;
     if (start_node(c, node, (uint64_t)args_number(a, "wait"), e) != 0) {
         clean_up(c, node, e);
         return (int)e->code;
     }
-    if (old != NULL && (wait_replaced(c, node, (uint64_t)args_number(a, "wait"), e) != 0 ||
-                        stop_node(c, old, NULL, e) != 0 || local_cluster_mark_removed(c, old->id, e) != 0)) {
-        return (int)e->code;
+    if (old != NULL) {
+        TRY(wait_replaced(c, node, (uint64_t)args_number(a, "wait"), e));
+        TRY(stop_node(c, old, NULL, e));
+        TRY(local_cluster_mark_removed(c, old->id, e));
     }
     return answer_tell(
         a, json_pack("{s:i,s:i,s:i}", "node", node->id, "http", node->http_port, "peers", node->peer_port),
@@ -592,7 +632,9 @@ static int ask_to_remove(const struct args *a, const struct local_cluster *c, co
     local_cluster_endpoints(c, node, &all);
     snprintf(target, sizeof target, "/v1/cluster/members/%u?wait&timeout=%" PRIu64 "ms", node->id, wait_ms);
     rv = client_new(&all, request.timeout_ms, &client, e);
-    rv = rv == 0 ? client_ask(client, &request, &response, e) : rv;
+    if (rv == 0) {
+        rv = client_ask(client, &request, &response, e);
+    }
     client_free(client);
     if (rv != 0) {
         return rv == Q_NOT_FOUND ? 0 : rv; /* it was no member any more */
@@ -608,11 +650,11 @@ static int ask_to_remove(const struct args *a, const struct local_cluster *c, co
 static int remove_node(const struct args *a, struct local_cluster *c, const struct local_node *node,
                        struct error *e)
 {
-    return ask_to_remove(a, c, node, e) != 0 || stop_node(c, node, NULL, e) != 0 ||
-                   local_cluster_mark_removed(c, node->id, e) != 0
-               ? (int)e->code
-               : answer_tell(a, json_pack("{s:i,s:b}", "node", node->id, "removed", true),
-                             "node %u is removed; %s can be deleted", node->id, node->dir);
+    TRY(ask_to_remove(a, c, node, e));
+    TRY(stop_node(c, node, NULL, e));
+    TRY(local_cluster_mark_removed(c, node->id, e));
+    return answer_tell(a, json_pack("{s:i,s:b}", "node", node->id, "removed", true),
+                       "node %u is removed; %s can be deleted", node->id, node->dir);
 }
 
 const struct command local_commands[] = {
