@@ -22,7 +22,9 @@ static int run_hash(const struct args *a, struct error *e)
     if (rv == 0 && password[0] == '\0') {
         rv = error_set(e, Q_INVALID, "the password is empty");
     }
-    rv = rv == 0 ? account_hash(password, hash, e) : rv;
+    if (rv == 0) {
+        rv = account_hash(password, hash, e);
+    }
     explicit_bzero(password, sizeof password);
     if (rv == 0) {
         printf(args_flag(a, "json") ? "{\"password\":\"%s\"}\n" : "%s\n", hash);

@@ -291,7 +291,9 @@ static int setup_copy(struct setup *s, const char *from, const char *to, mode_t 
     struct buf text;
     int rv = setup_files_get(&s->files, from, &text, e);
 
-    rv = rv == 0 ? setup_files_put(&s->files, to, mode, true, &text, e) : rv;
+    if (rv == 0) {
+        rv = setup_files_put(&s->files, to, mode, true, &text, e);
+    }
     buf_wipe(&text);
     return rv;
 }
@@ -356,13 +358,14 @@ static void put_changed(const struct setup *s, const struct setup_node *node, co
 
 static int put_new(const struct setup *s, const struct setup_node *node, struct buf *text, struct error *e)
 {
-    const char *any = s->trial ? node->host : node->host[0] == '[' ? "[::]" : "0.0.0.0";
+    const char *any = node->host[0] == '[' ? "[::]" : "0.0.0.0";
     char real[PATH_MAX], etc[PATH_MAX + NAME_BYTES + 2] = ETC;
 
     if (s->trial && realpath(s->files.dir, real) == NULL) {
         return error_set(e, Q_IO, "cannot find %s", s->files.dir);
     }
     if (s->trial) {
+        any = node->host;
         snprintf(etc, sizeof etc, "%s/%s", real, node->name);
     }
     buf_put_text(text,
@@ -449,9 +452,13 @@ static int put_configuration(struct setup *s, const struct setup_node *node, con
         buf_close(&old);
     } else if (!setup_files_has(&s->files, name)) {
         rv = put_new(s, node, &text, e);
-        rv = rv == 0 && node->joins ? inherit(s, &text, e) : rv;
+        if (rv == 0 && node->joins) {
+            rv = inherit(s, &text, e);
+        }
     }
-    rv = rv == 0 ? setup_files_put(&s->files, name, SETUP_GROUP, replaces, &text, e) : rv;
+    if (rv == 0) {
+        rv = setup_files_put(&s->files, name, SETUP_GROUP, replaces, &text, e);
+    }
     buf_close(&text);
     return rv;
 }
@@ -533,17 +540,21 @@ static int check_backup_key_is_new(const struct setup *s, struct error *e)
 static int check_keys(const struct setup *s, struct error *e)
 {
     bool encrypts = args_flag(s->args, "encrypt");
-    int rv = 0;
 
-    for (size_t i = 0; rv == 0 && i < KEY_FILES; i++) {
+    for (size_t i = 0; i < KEY_FILES; i++) {
         bool is_needed = encrypts;
 
         for (const struct setup_node *node = s->node; node < s->node + s->count; node++) {
             is_needed |= node->added && !node_has_file(s, node, key_files[i]);
         }
-        rv = is_needed ? check_not_lost(s, key_files[i], e) : 0;
+        if (is_needed) {
+            TRY(check_not_lost(s, key_files[i], e));
+        }
     }
-    return rv == 0 && encrypts ? check_backup_key_is_new(s, e) : rv;
+    if (encrypts) {
+        return check_backup_key_is_new(s, e);
+    }
+    return 0;
 }
 
 /* Unlike the secret, a key of a machine is never overwritten: it may be the only copy. */
@@ -596,7 +607,9 @@ static int configure_keys(struct setup *s, struct setup_node *node, struct error
         put_key_options(node, &o, keys, &text);
         options_close(&o);
     }
-    rv = rv == 0 && text.len > before ? setup_files_put(&s->files, name, SETUP_GROUP, true, &text, e) : rv;
+    if (rv == 0 && text.len > before) {
+        rv = setup_files_put(&s->files, name, SETUP_GROUP, true, &text, e);
+    }
     buf_wipe(&text);
     return rv;
 }
@@ -605,16 +618,17 @@ static int configure_keys(struct setup *s, struct setup_node *node, struct error
 static int put_keys(struct setup *s, struct error *e)
 {
     bool encrypts = args_flag(s->args, "encrypt");
-    int rv = 0;
 
-    for (size_t i = 0; rv == 0 && encrypts && i < KEY_FILES; i++) {
-        rv = setup_put_random(&s->files, key_files[i], CRYPT_KEY_BYTES, e);
+    for (size_t i = 0; encrypts && i < KEY_FILES; i++) {
+        TRY(setup_put_random(&s->files, key_files[i], CRYPT_KEY_BYTES, e));
     }
-    for (unsigned i = 0; rv == 0 && i < s->count; i++) {
-        rv = copy_keys(s, &s->node[i], e);
-        rv = rv == 0 && encrypts ? configure_keys(s, &s->node[i], e) : rv;
+    for (unsigned i = 0; i < s->count; i++) {
+        TRY(copy_keys(s, &s->node[i], e));
+        if (encrypts) {
+            TRY(configure_keys(s, &s->node[i], e));
+        }
     }
-    return rv;
+    return 0;
 }
 
 /* ---- the files of a machine ---- */
@@ -624,19 +638,18 @@ static int put_node(struct setup *s, const struct setup_node *node, struct error
     static const char *const shared[] = {"secret", "accounts.json", "ca.pem"};
     size_t count = sizeof shared / sizeof shared[0] - (s->certified ? 0 : 1);
     char name[NAME_BYTES + 32], key_name[NAME_BYTES + 32];
-    int rv = 0;
 
-    for (size_t i = 0; rv == 0 && i < count; i++) {
+    for (size_t i = 0; i < count; i++) {
         snprintf(name, sizeof name, "%s/%s", node->name, shared[i]);
-        rv = setup_copy(s, shared[i], name, SETUP_GROUP, e);
+        TRY(setup_copy(s, shared[i], name, SETUP_GROUP, e));
     }
     snprintf(name, sizeof name, "%s/http.pem", node->name);
     snprintf(key_name, sizeof key_name, "%s/http.key", node->name);
-    if (rv == 0 && (node->renewed || !setup_files_has(&s->files, name))) {
-        rv = put_node_certificate(s, node, name, key_name, e);
+    if (node->renewed || !setup_files_has(&s->files, name)) {
+        TRY(put_node_certificate(s, node, name, key_name, e));
     }
     snprintf(name, sizeof name, "%s/quorated.ini", node->name);
-    return rv == 0 ? put_configuration(s, node, name, e) : rv;
+    return put_configuration(s, node, name, e);
 }
 
 static int delete_node(struct setup *s, const struct setup_node *node, struct error *e)
@@ -663,8 +676,12 @@ static int put_admin(struct setup *s, struct error *e)
         buf_printf(&urls, "%shttps://%s:%u", i > 0 ? "," : "", s->node[i].host, s->node[i].http_port);
     }
     buf_put_u8(&urls, 0);
-    rv = rv == 0 ? buf_check(&urls, "the list of endpoints", e) : rv;
-    rv = rv == 0 ? setup_put_env(&s->files, "admin/env", (const char *)urls.data, "admin/ca.pem", e) : rv;
+    if (rv == 0) {
+        rv = buf_check(&urls, "the list of endpoints", e);
+    }
+    if (rv == 0) {
+        rv = setup_put_env(&s->files, "admin/env", (const char *)urls.data, "admin/ca.pem", e);
+    }
     buf_close(&urls);
     return rv;
 }
@@ -717,7 +734,12 @@ static void put_writable_path(const char *dir, struct buf *line)
 
     buf_printf(line, "ReadWritePaths=%s", quote);
     for (const char *p = dir; *p != '\0'; p++) {
-        buf_printf(line, "%s%c", *p == '%' ? "%" : *p == '"' || *p == '\\' ? "\\" : "", *p);
+        if (*p == '%') {
+            buf_put_u8(line, '%');
+        } else if (*p == '"' || *p == '\\') {
+            buf_put_u8(line, '\\');
+        }
+        buf_put_u8(line, (uint8_t)*p);
     }
     buf_printf(line, "%s%c", quote, '\0');
     done_or_end(line->failed == Q_OK);
@@ -875,10 +897,13 @@ static void print_installation(const struct setup *s, const struct setup_node *n
         print_backup_rights(s, node);
     }
     print_ssh(node);
-    printf("chgrp quorate " ETC "/*%s'\n", only_certificates ? ""
-                                           : node->replaces != 0 || node->moved
-                                               ? " && systemctl enable quorated && systemctl restart quorated"
-                                               : " && systemctl enable --now quorated");
+    const char *start = "";
+    if (!only_certificates) {
+        start = node->replaces != 0 || node->moved
+                    ? " && systemctl enable quorated && systemctl restart quorated"
+                    : " && systemctl enable --now quorated";
+    }
+    printf("chgrp quorate " ETC "/*%s'\n", start);
 }
 
 static void print_account(const struct setup *s, const char *name)
@@ -1190,41 +1215,50 @@ static int set_up(struct setup *s, struct error *e)
     bool joins = s->count > 0;
 
     s->trial = args_flag(s->args, "trial") || setup_files_has(&s->files, "trial");
-    rv = rv == 0 ? check_request(s, joins, e) : rv;
-    rv = rv == 0 ? read_moment(s, e) : rv;
-    if (rv != 0 || args_given(s->args, "restore")) {
+    if (rv != 0) {
         return rv;
     }
-    s->certified = know_ca(s);
-    for (unsigned i = 1; rv == 0 && i < s->args->word_count; i++) {
-        rv = take_word(s, s->args->words[i], joins, e);
+    TRY(check_request(s, joins, e));
+    TRY(read_moment(s, e));
+    if (args_given(s->args, "restore")) {
+        return 0;
     }
-    if (rv == 0 && (s->count == 0 || ((replaces || removes) && s->args->word_count == 1))) {
+    s->certified = know_ca(s);
+    for (unsigned i = 1; i < s->args->word_count; i++) {
+        TRY(take_word(s, s->args->words[i], joins, e));
+    }
+    if (s->count == 0 || ((replaces || removes) && s->args->word_count == 1)) {
         return error_set(e, Q_INVALID, "name the nodes: quorate setup DIR db1 db2 db3");
     }
     for (unsigned i = 0; renews && s->args->word_count == 1 && i < s->count; i++) {
         s->node[i].renewed = true;
     }
-    rv = rv == 0 ? check_keys(s, e) : rv;
-    for (unsigned i = s->count; rv == 0 && i < s->count + s->removed; i++) {
-        rv = delete_node(s, &s->node[i], e);
+    TRY(check_keys(s, e));
+    for (unsigned i = s->count; i < s->count + s->removed; i++) {
+        TRY(delete_node(s, &s->node[i], e));
     }
-    rv = rv == 0 && s->trial ? mark_trial(s, e) : rv;
+    if (s->trial) {
+        TRY(mark_trial(s, e));
+    }
     /* First, so that a run which ends early is known to have begun. One that replaces or moves a node is
      * repeated as a whole, with the same id. */
-    rv = rv == 0 && !replaces && !renews ? write_nodes(s, e) : rv;
-    rv = rv == 0 ? setup_put_random(&s->files, "secret", SECRET_BYTES, e) : rv;
-    rv = rv == 0 ? setup_put_ca(&s->files, e) : rv;
-    rv = rv == 0 ? setup_put_accounts(&s->files, e) : rv;
-    if (rv == 0 && args_given(s->args, "account")) {
-        rv = setup_add_account(&s->files, args_text(s->args, "account"), args_text(s->args, "perms"), e);
+    if (!replaces && !renews) {
+        TRY(write_nodes(s, e));
     }
-    for (unsigned i = 0; rv == 0 && i < s->count; i++) {
-        rv = put_node(s, &s->node[i], e);
+    TRY(setup_put_random(&s->files, "secret", SECRET_BYTES, e));
+    TRY(setup_put_ca(&s->files, e));
+    TRY(setup_put_accounts(&s->files, e));
+    if (args_given(s->args, "account")) {
+        TRY(setup_add_account(&s->files, args_text(s->args, "account"), args_text(s->args, "perms"), e));
     }
-    rv = rv == 0 ? put_keys(s, e) : rv;
-    rv = rv == 0 && (replaces || renews) ? write_nodes(s, e) : rv;
-    return rv == 0 ? put_admin(s, e) : rv;
+    for (unsigned i = 0; i < s->count; i++) {
+        TRY(put_node(s, &s->node[i], e));
+    }
+    TRY(put_keys(s, e));
+    if (replaces || renews) {
+        TRY(write_nodes(s, e));
+    }
+    return put_admin(s, e);
 }
 
 static int setup_run(const struct args *a, struct error *e)

@@ -22,19 +22,24 @@ static void put_path(const struct setup_files *f, const char *name, char ret_pat
     snprintf(ret_path, PATH_MAX, "%s/%s", f->dir, name);
 }
 
+static int make_directory(const char *path, struct error *e)
+{
+    return mkdir(path, 0700) == 0 || errno == EEXIST ? 0 : error_errno(e, errno, "cannot make %s", path);
+}
+
 /* The directory of the file PATH, and the one above it. */
 static int make_folders(const struct setup_files *f, char *path, struct error *e)
 {
     char *last = strrchr(path, '/');
-    int rc =
-        mkdir(f->dir, 0700) == 0 || errno == EEXIST ? 0 : error_errno(e, errno, "cannot make %s", f->dir);
+    int rv = 0;
 
-    if (rc == 0 && last > path + strlen(f->dir)) {
+    TRY(make_directory(f->dir, e));
+    if (last > path + strlen(f->dir)) {
         *last = '\0';
-        rc = mkdir(path, 0700) == 0 || errno == EEXIST ? 0 : error_errno(e, errno, "cannot make %s", path);
+        rv = make_directory(path, e);
         *last = '/';
     }
-    return rc;
+    return rv;
 }
 
 static bool is_same(const struct setup_files *f, const char *name, const struct buf *text)
@@ -94,9 +99,10 @@ int setup_files_get(const struct setup_files *f, const char *name, struct buf *r
         fclose(file);
     }
     buf_put_u8(ret_text, 0);
-    if (failed != 0 || buf_check(ret_text, path, e) != 0) {
-        return failed != 0 ? error_errno(e, failed, "cannot read %s", path) : (int)e->code;
+    if (failed != 0) {
+        return error_errno(e, failed, "cannot read %s", path);
     }
+    TRY(buf_check(ret_text, path, e));
     ret_text->len--;
     return 0;
 }
@@ -151,8 +157,12 @@ static int put_pair(struct setup_files *f, const char *name, const char *key_nam
     buf_init(&key, SETUP_TEXT_MAX);
     rv = tls_make_certificate(subject, &certificate, &key, e);
     /* The key first: a certificate without a key is of no use, and would be kept. */
-    rv = rv == 0 ? setup_files_put(f, key_name, key_mode, true, &key, e) : rv;
-    rv = rv == 0 ? setup_files_put(f, name, SETUP_GROUP, replaces, &certificate, e) : rv;
+    if (rv == 0) {
+        rv = setup_files_put(f, key_name, key_mode, true, &key, e);
+    }
+    if (rv == 0) {
+        rv = setup_files_put(f, name, SETUP_GROUP, replaces, &certificate, e);
+    }
     buf_wipe(&key);
     buf_close(&certificate);
     return rv;
@@ -175,7 +185,9 @@ int setup_put_certificate(struct setup_files *f, const char *name, const char *k
     struct buf ca, ca_key;
     int rv = setup_files_get(f, "ca.pem", &ca, e), rv_key = setup_files_get(f, "ca.key", &ca_key, e);
 
-    rv = rv == 0 ? rv_key : rv;
+    if (rv == 0) {
+        rv = rv_key;
+    }
     if (rv == 0) {
         subject->ca = (const char *)ca.data;
         subject->ca_key = (const char *)ca_key.data;
@@ -248,7 +260,9 @@ static int check_accounts(const struct buf *text, const char *absent, struct err
     struct accounts *accounts = NULL;
     int rv = buf_check(text, "accounts.json", e);
 
-    rv = rv == 0 ? accounts_parse((const char *)text->data, text->len, "accounts.json", &accounts, e) : rv;
+    if (rv == 0) {
+        rv = accounts_parse((const char *)text->data, text->len, "accounts.json", &accounts, e);
+    }
     if (rv == 0 && absent != NULL && accounts_find(accounts, absent, strlen(absent)) != NULL) {
         rv = error_set(e, Q_CONFLICT, "accounts.json has the account \"%s\" already", absent);
     }
@@ -256,9 +270,24 @@ static int check_accounts(const struct buf *text, const char *absent, struct err
     return rv;
 }
 
+/* OLD is the text of accounts.json, and TEXT receives the new one. FILE is the name of the password file. */
+static int write_account(struct setup_files *f, const char *name, const char *perms, const char *file,
+                         const struct buf *old, struct buf *text, struct error *e)
+{
+    char hash[ACCOUNT_HASH_MAX];
+
+    TRY(check_accounts(old, name, e));
+    put_with_account(text, (const char *)old->data, name, "none yet", perms);
+    TRY(check_accounts(text, NULL, e)); /* before a password is written */
+    TRY(setup_put_random(f, file, PASSWORD_BYTES, e));
+    TRY(hash_password_file(f, file, hash, e));
+    put_with_account(text, (const char *)old->data, name, hash, perms);
+    return setup_files_put(f, "accounts.json", SETUP_GROUP, true, text, e);
+}
+
 int setup_add_account(struct setup_files *f, const char *name, const char *perms, struct error *e)
 {
-    char file[NAME_MAX], hash[ACCOUNT_HASH_MAX];
+    char file[NAME_MAX];
     struct buf old, text;
 
     if (name[0] == '\0' || strpbrk(name, "\"\\:/* ") != NULL || strpbrk(perms, "\"\\") != NULL ||
@@ -269,16 +298,8 @@ int setup_add_account(struct setup_files *f, const char *name, const char *perms
     }
     buf_init(&text, SETUP_TEXT_MAX);
     int rv = setup_files_get(f, "accounts.json", &old, e);
-    rv = rv == 0 ? check_accounts(&old, name, e) : rv;
-    if (rv == 0) { /* before a password is written */
-        put_with_account(&text, (const char *)old.data, name, "none yet", perms);
-        rv = check_accounts(&text, NULL, e);
-    }
-    rv = rv == 0 ? setup_put_random(f, file, PASSWORD_BYTES, e) : rv;
-    rv = rv == 0 ? hash_password_file(f, file, hash, e) : rv;
     if (rv == 0) {
-        put_with_account(&text, (const char *)old.data, name, hash, perms);
-        rv = setup_files_put(f, "accounts.json", SETUP_GROUP, true, &text, e);
+        rv = write_account(f, name, perms, file, &old, &text, e);
     }
     buf_close(&old);
     buf_close(&text);
