@@ -294,7 +294,13 @@ static char *prompt(EditLine *line)
     if (is_within_statement(shell)) {
         return more;
     }
-    return phase == SQL_FAILED ? failed : phase == SQL_OPEN || shell->script.held > 0 ? open : first;
+    if (phase == SQL_FAILED) {
+        return failed;
+    }
+    if (phase == SQL_OPEN || shell->script.held > 0) {
+        return open;
+    }
+    return first;
 }
 
 /* Ctrl-C is a key while a line is typed, and a signal while a statement runs. */

@@ -57,7 +57,9 @@ static int run_statements(struct sql_session *s, const struct args *a, unsigned 
         buf_printf(&text, "%s\n;", a->words[i]);
     }
     rv = buf_check(&text, "the statements", e);
-    rv = rv == 0 ? sql_session_run(s, (const char *)text.data, text.len, e) : rv;
+    if (rv == 0) {
+        rv = sql_session_run(s, (const char *)text.data, text.len, e);
+    }
     buf_close(&text);
     if (rv == (int)Q_SQL && are_one_statement(a, first, i)) {
         error_append(e, " (put the whole statement into quotes: quorate sql \"SELECT ...\")");
@@ -99,9 +101,11 @@ static int set_format(struct sql_session *s, const struct args *a, struct error 
     s->format.times = args_flag(a, "timer");
     s->format.all_or_none = s->transaction;
     s->format.has_null_text = null_text != NULL;
-    if ((null_text != NULL && sql_dots_set_text(s->format.null_text, "--nullvalue", null_text, e) != 0) ||
-        (separator != NULL && sql_dots_set_text(s->format.separator, "--separator", separator, e) != 0)) {
-        return (int)e->code;
+    if (null_text != NULL) {
+        TRY(sql_dots_set_text(s->format.null_text, "--nullvalue", null_text, e));
+    }
+    if (separator != NULL) {
+        TRY(sql_dots_set_text(s->format.separator, "--separator", separator, e));
     }
     return sql_mode_parse(mode, &s->format.mode, e);
 }
@@ -134,7 +138,9 @@ static int run_all(struct sql_session *s, const struct args *a, struct error *e)
     for (unsigned i = 0; rv == 0 && !s->left && (path = args_value(a, "file", i)) != NULL; i++) {
         rv = sql_dots_run_path(s, path, e);
     }
-    rv = rv == 0 ? run_words(s, a, e) : rv;
+    if (rv == 0) {
+        rv = run_words(s, a, e);
+    }
     if (rv == 0 && (args_flag(a, "interactive") || (!given && isatty(STDIN_FILENO)))) {
         sql_session_shell(s);
         return 0;
@@ -148,9 +154,10 @@ static int say_rolled_back(const struct sql_stream *stream, int rv, struct error
     if (rv == 0) {
         return statement_error_of(e, "the transaction was rolled back: COMMIT is missing");
     }
-    return stream->told_outcome || e->code == Q_UNKNOWN
-               ? rv
-               : error_append(e, " (the transaction was rolled back)");
+    if (stream->told_outcome || e->code == Q_UNKNOWN) {
+        return rv;
+    }
+    return error_append(e, " (the transaction was rolled back)");
 }
 
 static int sql_command_run(const struct args *a, struct client *client, struct error *e)
@@ -172,13 +179,18 @@ static int sql_command_run(const struct args *a, struct client *client, struct e
     struct error closing;
 
     int rv = set_format(&s, a, e) != 0 || set_parameters(&s, a, e) != 0 ? OUTCOME_USAGE : run_all(&s, a, e);
-    rv = sql_stream_close(&stream) ? say_rolled_back(&stream, rv, e) : rv;
+    if (sql_stream_close(&stream)) {
+        rv = say_rolled_back(&stream, rv, e);
+    }
     parameters_close(&s.parameters);
     if (sql_session_output(&s, stdout, &closing) != 0 && rv == 0) {
         *e = closing;
         rv = (int)closing.code;
     }
-    return rv == 0 && s.left_out ? OUTCOME_SILENT : rv;
+    if (rv == 0 && s.left_out) {
+        return OUTCOME_SILENT;
+    }
+    return rv;
 }
 
 const struct command sql_commands[] = {

@@ -42,7 +42,12 @@ static void put_pattern(struct buf *sql, const char *text)
 {
     buf_printf(sql, "'");
     for (const char *p = text; *p != 0; p++) {
-        buf_printf(sql, "%s%c", *p == '\'' ? "'" : *p == '_' || *p == '\\' ? "\\" : "", *p);
+        if (*p == '\'') {
+            buf_put_u8(sql, '\'');
+        } else if (*p == '_' || *p == '\\') {
+            buf_put_u8(sql, '\\');
+        }
+        buf_put_u8(sql, (uint8_t)*p);
     }
     buf_printf(sql, "' ESCAPE '\\'");
 }
@@ -65,7 +70,9 @@ static int run_schema(struct sql_session *s, const char *columns, const char *wh
     }
     buf_printf(&sql, " ORDER BY %s", order);
     int rv = buf_check(&sql, "the name", e);
-    rv = rv == 0 ? sql_session_run(s, (const char *)sql.data, sql.len, e) : rv;
+    if (rv == 0) {
+        rv = sql_session_run(s, (const char *)sql.data, sql.len, e);
+    }
     buf_close(&sql);
     return rv;
 }
@@ -185,7 +192,9 @@ static int dot_dump(struct sql_session *s, const struct words *w, struct error *
     buf_put_u8(&tables, 0);
     int rv = buf_check(&tables, "the names of the tables", e);
     const char *words[] = {"dump", "-", "--sql", "--tables", (const char *)tables.data};
-    rv = rv == 0 ? run_tool(s, words, w->count > 0 ? 5 : 3, e) : rv;
+    if (rv == 0) {
+        rv = run_tool(s, words, w->count > 0 ? 5 : 3, e);
+    }
     buf_close(&tables);
     return rv;
 }
@@ -262,10 +271,10 @@ static int dot_mode(struct sql_session *s, const struct words *w, struct error *
 static int dot_headers(struct sql_session *s, const struct words *w, struct error *e)
 {
     bool on = true;
-    int rv = read_switch(w, ".headers", &on, e);
 
-    s->format.header = rv != 0 ? s->format.header : on ? SQL_HEADER_ON : SQL_HEADER_OFF;
-    return rv;
+    TRY(read_switch(w, ".headers", &on, e));
+    s->format.header = on ? SQL_HEADER_ON : SQL_HEADER_OFF;
+    return 0;
 }
 
 int sql_dots_set_text(char to[SQL_FORMAT_TEXT_MAX], const char *name, const char *text, struct error *e)
@@ -614,8 +623,12 @@ static int run_text(struct sql_session *s, const char *p, size_t n, struct error
 
     buf_put_bytes(&text, p, n);
     int rv = buf_check(&text, "the statements", e);
-    rv = rv == 0 ? script_keep_counters(&text, e) : rv;
-    rv = rv == 0 ? sql_session_run(s, (const char *)text.data, text.len, e) : rv;
+    if (rv == 0) {
+        rv = script_keep_counters(&text, e);
+    }
+    if (rv == 0) {
+        rv = sql_session_run(s, (const char *)text.data, text.len, e);
+    }
     buf_close(&text);
     return rv;
 }
@@ -714,16 +727,16 @@ int sql_script_take(struct sql_session *s, struct sql_script *script, const char
                     struct error *e)
 {
     struct buf *text = &script->text;
-    int rv;
 
     if (sql_dots_begin(row) && is_between_statements(script)) {
         return script->typed ? sql_dots_run(s, row, n, e) : run_command_of_file(s, script, row, n, e);
     }
     buf_put_bytes(text, row, n);
-    rv = buf_check(text, "the input", e);
-    return rv == 0 && (script->typed || (!s->transaction && memchr(row, ';', n) != NULL))
-               ? run_whole(s, script, e)
-               : rv;
+    TRY(buf_check(text, "the input", e));
+    if (script->typed || (!s->transaction && memchr(row, ';', n) != NULL)) {
+        return run_whole(s, script, e);
+    }
+    return 0;
 }
 
 int sql_dots_run_file(struct sql_session *s, FILE *from, struct error *e)

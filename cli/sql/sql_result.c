@@ -70,7 +70,13 @@ static void sql_result_put(const struct rows *r, const char *p, size_t n)
 
 static const char *separator_of(const struct sql_format *f)
 {
-    return f->separator[0] != 0 ? f->separator : f->mode == SQL_MODE_LIST ? "|" : ",";
+    if (f->separator[0] != 0) {
+        return f->separator;
+    }
+    if (f->mode == SQL_MODE_LIST) {
+        return "|";
+    }
+    return ",";
 }
 
 /* ---- CSV ---- */
@@ -207,10 +213,16 @@ static void add_cells(struct rows *r)
 
 static const char *null_text_of(const struct sql_format *f)
 {
-    return f->mode == SQL_MODE_JSON    ? "null"
-           : f->has_null_text          ? f->null_text
-           : f->mode == SQL_MODE_TABLE ? "NULL"
-                                       : "";
+    if (f->mode == SQL_MODE_JSON) {
+        return "null";
+    }
+    if (f->has_null_text) {
+        return f->null_text;
+    }
+    if (f->mode == SQL_MODE_TABLE) {
+        return "NULL";
+    }
+    return "";
 }
 
 static void read_cells(const struct rows *r, const json_t *row)
@@ -231,7 +243,11 @@ static void begin_rows(struct rows *r)
     table_init(&r->table, (unsigned)r->count);
     r->table.headless = !r->header;
     /* Without the byte-order mark some take UTF-8 for another encoding. */
-    fputs(mode == SQL_MODE_SPREADSHEET ? "\xef\xbb\xbf" : mode == SQL_MODE_JSON ? "[" : "", r->to);
+    if (mode == SQL_MODE_SPREADSHEET) {
+        fputs("\xef\xbb\xbf", r->to);
+    } else if (mode == SQL_MODE_JSON) {
+        fputs("[", r->to);
+    }
     read_cells(r, r->columns);
     if (r->header && mode == SQL_MODE_TABLE) {
         add_cells(r);
@@ -338,15 +354,14 @@ static int print_rows(FILE *body, const json_t *result, const struct sql_format 
                      .to = to};
 
     r.count = json_array_size(r.columns);
-    int rv = check_columns(&r, e);
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(check_columns(&r, e));
     r.cell = memory_or_end(calloc(r.count, sizeof *r.cell));
     begin_rows(&r);
-    rv = put_rows(&r, body, json_object_get(result, "values"), e);
+    int rv = put_rows(&r, body, json_object_get(result, "values"), e);
     fputs(rv == 0 && format->mode == SQL_MODE_JSON ? "]\n" : "", to);
-    rv = rv == 0 && format->mode == SQL_MODE_TABLE ? table_print(&r.table, to, e) : rv;
+    if (rv == 0 && format->mode == SQL_MODE_TABLE) {
+        rv = table_print(&r.table, to, e);
+    }
     table_close(&r.table);
     free(r.cell);
     return rv;

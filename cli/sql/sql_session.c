@@ -296,7 +296,13 @@ static bool only_reads(const struct token_statement *s)
 static enum shape next_shape(enum shape shape, enum sql_kind kind)
 {
     if (kind == SQL_OTHER) {
-        return shape == SHAPE_EMPTY ? SHAPE_LIST : shape == SHAPE_ENDED ? SHAPE_OTHER : shape;
+        if (shape == SHAPE_EMPTY) {
+            return SHAPE_LIST;
+        }
+        if (shape == SHAPE_ENDED) {
+            return SHAPE_OTHER;
+        }
+        return shape;
     }
     if (kind == SQL_COMMIT || kind == SQL_ROLLBACK) {
         return shape == SHAPE_BEGUN ? SHAPE_ENDED : SHAPE_OTHER;
@@ -462,6 +468,14 @@ static void put_target(const struct sql_session *s, const struct nature *nature,
              s->json ? "" : "&exact&packed", exports ? "&export" : "");
 }
 
+static enum client_policy request_policy(const struct sql_session *s, const struct nature *nature)
+{
+    if (nature->reads) {
+        return CLIENT_REPEATABLE;
+    }
+    return nature->explains && s->key == NULL ? CLIENT_ONCE : CLIENT_KEYED;
+}
+
 /* BODY is that of /db/request. */
 static int run_request(struct sql_session *s, const struct nature *nature, const char *body, struct error *e)
 {
@@ -478,9 +492,7 @@ static int run_request(struct sql_session *s, const struct nature *nature, const
         .target = target,
         .body = body,
         .len = strlen(body),
-        .policy = nature->reads                        ? CLIENT_REPEATABLE
-                  : nature->explains && s->key == NULL ? CLIENT_ONCE
-                                                       : CLIENT_KEYED,
+        .policy = request_policy(s, nature),
         .key = s->key != NULL && !nature->reads ? key : NULL,
         .reads = nature->reads,
         .large = true,
@@ -498,7 +510,9 @@ static int run_request(struct sql_session *s, const struct nature *nature, const
         return rv;
     }
     rv = client_refusal(&response, e);
-    rv = rv == 0 ? print_answer(s, nature, client_response_file(&response), e) : rv;
+    if (rv == 0) {
+        rv = print_answer(s, nature, client_response_file(&response), e);
+    }
     if (rv == 0 && nature->vacuums && !s->dry) {
         name_left_out(s, response.endpoint);
     }
@@ -547,7 +561,9 @@ static int run_in_stream(struct sql_session *s, struct nature *nature, const cha
     uint32_t count = 0, ran = 0;
     int rv = sql_json_parse(body, strlen(body), COMMAND_SQL_REQUEST, 0, &bytes, &count, e);
 
-    rv = rv == 0 ? command_decode(bytes.data, bytes.len, &command, e) : rv;
+    if (rv == 0) {
+        rv = command_decode(bytes.data, bytes.len, &command, e);
+    }
     for (bool done = rv == 0; done && ran < count; ran++) {
         struct command_sql one = command_statement(&command.statement);
         struct token_statement words = first_words((const char *)one.sql.p, cursor_left(&one.sql));
@@ -556,7 +572,9 @@ static int run_in_stream(struct sql_session *s, struct nature *nature, const cha
     }
     nature->changes.len = ran;
     nature->whole = nature->dropped = false;
-    rv = rv == 0 ? print_items(s, nature, &items, e) : rv;
+    if (rv == 0) {
+        rv = print_items(s, nature, &items, e);
+    }
     buf_close(&items);
     buf_close(&bytes);
     s->altered = s->altered || nature->alters;
