@@ -76,13 +76,13 @@ int command_endpoints(const struct args *a, struct endpoints *ret_endpoints, str
 int command_client(const struct args *a, struct client **ret_client, struct error *e)
 {
     struct endpoints list;
-    int rv = command_endpoints(a, &list, e);
 
-    rv = rv == 0 ? client_new(&list, (uint64_t)args_number(a, "timeout"), ret_client, e) : rv;
-    if (rv == 0 && !args_given(a, "timeout")) {
+    TRY(command_endpoints(a, &list, e));
+    TRY(client_new(&list, (uint64_t)args_number(a, "timeout"), ret_client, e));
+    if (!args_given(a, "timeout")) {
         (*ret_client)->hasty = (*ret_client)->patient = true;
     }
-    return rv;
+    return 0;
 }
 
 int command_check_level(const char *level, struct error *e)
@@ -159,7 +159,10 @@ int command_check_options(const struct args *a, struct error *e)
     int rv = args_knows(a, "level") ? command_check_level(args_text(a, "level"), e) : 0;
 
     warn_of_unused(a);
-    return rv == 0 && key != NULL ? check_key(key, e) : rv;
+    if (rv == 0 && key != NULL) {
+        return check_key(key, e);
+    }
+    return rv;
 }
 
 int command_condition(const struct args *a, const char *option, char line[COMMAND_CONDITION_MAX],

@@ -245,7 +245,10 @@ static int take_access(const struct command *c, const struct args *a, struct err
         return 0;
     }
     int rv = trust_take(a, e);
-    return rv == 0 || strncmp(c->name, "local ", strlen("local ")) == 0 ? credentials_take(a, e) : rv;
+    if (rv != 0 && strncmp(c->name, "local ", strlen("local ")) != 0) {
+        return rv;
+    }
+    return credentials_take(a, e);
 }
 
 static int parse_and_run(const struct command *c, struct args *a, int argc, char **argv, struct error *e)
@@ -285,9 +288,13 @@ static int run(const struct command *c, int argc, char **argv)
     if (outcome != OUTCOME_SILENT) {
         complain(e.text);
     }
-    return outcome == OUTCOME_USAGE ? EXIT_MISUSED
-           : tells_reason           ? EXIT_REASONS + error_reason(&e)
-                                    : EXIT_FAILURE;
+    if (outcome == OUTCOME_USAGE) {
+        return EXIT_MISUSED;
+    }
+    if (tells_reason) {
+        return EXIT_REASONS + error_reason(&e);
+    }
+    return EXIT_FAILURE;
 }
 
 /* Moves the options that stand before the command, or between its two words, behind it. Returns how many
