@@ -138,16 +138,16 @@ static struct env_file *file_new(const char *path)
 
 static int open_database(struct env_file *f, unsigned flags, struct env_file **ret_file, struct error *e)
 {
-    int rc;
+    int rv;
 
     assert(flags == ENV_DATABASE);
     do {
         errno = 0;
-        rc = database_file_open(f->path, &f->database, e);
-    } while (rc != 0 && env_disk_wait(f->disk, errno));
-    if (rc != 0) {
+        rv = database_file_open(f->path, &f->database, e);
+    } while (rv != 0 && env_disk_wait(f->disk, errno));
+    if (rv != 0) {
         env_disk_close(f);
-        return rc;
+        return rv;
     }
     *ret_file = f;
     return 0;
@@ -158,7 +158,7 @@ int env_disk_open(struct env *env, const char *path, unsigned flags, struct env_
 {
     struct env_file *f = file_new(path);
     int how = flags & ENV_WRITE ? O_RDWR : O_RDONLY;
-    int rc;
+    int rv;
 
     if (f == NULL) {
         return error_set(e, Q_NOMEM, "cannot open %s: out of memory", path);
@@ -176,10 +176,10 @@ int env_disk_open(struct env *env, const char *path, unsigned flags, struct env_
     f->durable = (flags & ENV_DURABLE) != 0;
     f->fd = open_retry(f->disk, path, how);
     if (f->fd < 0) {
-        rc = errno == EEXIST ? error_set(e, Q_CONFLICT, "cannot make %s: it exists", path)
+        rv = errno == EEXIST ? error_set(e, Q_CONFLICT, "cannot make %s: it exists", path)
                              : error_errno(e, errno, "cannot open %s", path);
         env_disk_close(f);
-        return rc;
+        return rv;
     }
     if (flags & ENV_DIRECT) {
         f->direct_fd = open_direct(f->disk, path, how, f->fd);
@@ -258,9 +258,9 @@ int env_disk_write_error(const struct env_file *f, uint64_t offset, size_t n, in
 int env_disk_write(struct env_file *f, uint64_t offset, const void *p, size_t n, struct error *e)
 {
     size_t put = 0;
-    int rv = env_disk_check(f->disk, "write to", f->path, e);
 
-    while (rv == 0 && put < n) {
+    TRY(env_disk_check(f->disk, "write to", f->path, e));
+    while (put < n) {
         ssize_t r = pwrite(f->fd, (const char *)p + put, n - put, (off_t)(offset + put));
 
         if (r < 0 && errno == EINTR) {
@@ -271,7 +271,7 @@ int env_disk_write(struct env_file *f, uint64_t offset, const void *p, size_t n,
         }
         put += (size_t)r;
     }
-    return rv;
+    return 0;
 }
 
 int env_disk_write_fd(const struct env_file *f, const void *data, size_t len, uint64_t offset)
@@ -284,24 +284,21 @@ int env_disk_write_fd(const struct env_file *f, const void *data, size_t len, ui
 
 int env_disk_sync(struct env_file *f, struct error *e)
 {
-    int rv = env_disk_check(f->disk, "sync", f->path, e);
-
+    TRY(env_disk_check(f->disk, "sync", f->path, e));
     /* Also writes the metadata that is needed to read the data back, such as a new size. */
-    return rv != 0 || fdatasync(f->fd) == 0 ? rv : error_errno(e, errno, "cannot sync %s", f->path);
+    return fdatasync(f->fd) == 0 ? 0 : error_errno(e, errno, "cannot sync %s", f->path);
 }
 
 int env_disk_rename(struct env *env, const char *from, const char *to, struct error *e)
 {
-    int rv = env_disk_check(disk_of(env), "rename", from, e);
-
-    return rv != 0 || rename(from, to) == 0 ? rv : error_errno(e, errno, "cannot rename %s to %s", from, to);
+    TRY(env_disk_check(disk_of(env), "rename", from, e));
+    return rename(from, to) == 0 ? 0 : error_errno(e, errno, "cannot rename %s to %s", from, to);
 }
 
 int env_disk_unlink(struct env *env, const char *path, struct error *e)
 {
-    int rv = env_disk_check(disk_of(env), "unlink", path, e);
-
-    return rv != 0 || unlink(path) == 0 ? rv : error_errno(e, errno, "cannot unlink %s", path);
+    TRY(env_disk_check(disk_of(env), "unlink", path, e));
+    return unlink(path) == 0 ? 0 : error_errno(e, errno, "cannot unlink %s", path);
 }
 
 int env_disk_make_dir(struct env *env, const char *path, struct error *e)
@@ -325,20 +322,14 @@ int env_disk_make_dir(struct env *env, const char *path, struct error *e)
 
 int env_disk_sync_dir(struct env *env, const char *path, struct error *e)
 {
-    int fd, rc = env_disk_check(disk_of(env), "sync directory", path, e);
-
-    if (rc != 0) {
-        return rc;
-    }
-    fd = open_retry(disk_of(env), path, O_RDONLY | O_DIRECTORY);
+    TRY(env_disk_check(disk_of(env), "sync directory", path, e));
+    int fd = open_retry(disk_of(env), path, O_RDONLY | O_DIRECTORY);
     if (fd < 0) {
         return error_errno(e, errno, "cannot open directory %s", path);
     }
-    if (fsync(fd) != 0) {
-        rc = error_errno(e, errno, "cannot sync directory %s", path);
-    }
+    int rv = fsync(fd) == 0 ? 0 : error_errno(e, errno, "cannot sync directory %s", path);
     close(fd);
-    return rc;
+    return rv;
 }
 
 int env_disk_list_dir(struct env *env, const char *path, void (*each)(void *ctx, const char *name), void *ctx,
@@ -347,14 +338,14 @@ int env_disk_list_dir(struct env *env, const char *path, void (*each)(void *ctx,
     int fd = open_retry(disk_of(env), path, O_RDONLY | O_DIRECTORY);
     DIR *dir = fd >= 0 ? fdopendir(fd) : NULL;
     struct dirent *entry;
-    int rc = 0;
+    int rv = 0;
 
     if (dir == NULL) {
-        rc = error_errno(e, errno, "cannot open directory %s", path);
+        rv = error_errno(e, errno, "cannot open directory %s", path);
         if (fd >= 0) {
             close(fd);
         }
-        return rc;
+        return rv;
     }
     while (errno = 0, (entry = readdir(dir)) != NULL) {
         if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0) {
@@ -362,16 +353,16 @@ int env_disk_list_dir(struct env *env, const char *path, void (*each)(void *ctx,
         }
     }
     if (errno != 0) {
-        rc = error_errno(e, errno, "cannot list directory %s", path);
+        rv = error_errno(e, errno, "cannot list directory %s", path);
     }
     closedir(dir);
-    return rc;
+    return rv;
 }
 
 int env_disk_lock(struct env *env, const char *path, struct env_file **ret_file, struct error *e)
 {
     struct env_file *f = file_new(path);
-    int rc;
+    int rv;
 
     if (f == NULL) {
         return error_set(e, Q_NOMEM, "cannot lock %s: out of memory", path);
@@ -379,7 +370,7 @@ int env_disk_lock(struct env *env, const char *path, struct env_file **ret_file,
     f->disk = disk_of(env);
     f->fd = open_retry(f->disk, path, O_RDWR | O_CREAT);
     if (f->fd < 0) {
-        rc = errno == EACCES
+        rv = errno == EACCES
                  ? error_errno(e, errno, "cannot open %s as user %u, to whom the directory must belong", path,
                                (unsigned)getuid())
                  : error_errno(e, errno, "cannot open %s", path);
@@ -388,7 +379,7 @@ int env_disk_lock(struct env *env, const char *path, struct env_file **ret_file,
     /* Of the open file and not of the process: a second lock in this process conflicts too, and closing some
      * other descriptor of the file does not drop it. */
     if (flock(f->fd, LOCK_EX | LOCK_NB) != 0) {
-        rc = errno == EWOULDBLOCK
+        rv = errno == EWOULDBLOCK
                  ? error_set(
                        e, Q_CONFLICT,
                        "%s is in use by another process, or by another node of this one: stop that first",
@@ -403,7 +394,7 @@ int env_disk_lock(struct env *env, const char *path, struct env_file **ret_file,
 
 fail:
     env_disk_close(f);
-    return rc;
+    return rv;
 }
 
 int env_disk_space(UNUSED struct env *env, const char *path, uint64_t *ret_free, struct error *e)

@@ -67,7 +67,7 @@ static int listen_on(const struct addrinfo *a, const char *text, int *ret_fd, st
     const int on = 1;
     int fd =
         descriptor_above(socket(a->ai_family, a->ai_socktype | SOCK_CLOEXEC | SOCK_NONBLOCK, a->ai_protocol));
-    int rc;
+    int rv;
 
     if (fd < 0) {
         return error_errno(e, errno, "cannot make a socket for %s", text);
@@ -75,10 +75,10 @@ static int listen_on(const struct addrinfo *a, const char *text, int *ret_fd, st
     /* After a restart the connections of the last run may still be dying. */
     (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
     if (bind(fd, a->ai_addr, a->ai_addrlen) != 0 || listen(fd, LISTENER_BACKLOG) != 0) {
-        rc = errno == EADDRINUSE ? error_set(e, Q_CONFLICT, "cannot listen on %s: it is in use", text)
+        rv = errno == EADDRINUSE ? error_set(e, Q_CONFLICT, "cannot listen on %s: it is in use", text)
                                  : error_errno(e, errno, "cannot listen on %s", text);
         close(fd);
-        return rc;
+        return rv;
     }
     *ret_fd = fd;
     return 0;
@@ -92,22 +92,21 @@ static int open_socket(const char *text, int *ret_fd, struct error *e)
     struct addrinfo *found = NULL;
     struct address address;
     char port[8];
-    int rc = address_parse(text, &address, e);
 
-    if (rc != 0) {
+    if (address_parse(text, &address, e) != 0) {
         return error_wrap(e, "cannot listen");
     }
     snprintf(port, sizeof port, "%u", address.port);
-    rc = getaddrinfo(address.host, port, &hints, &found);
+    int rc = getaddrinfo(address.host, port, &hints, &found);
     if (rc != 0) {
         return error_set(e, Q_NOT_FOUND, "cannot find the address of %s: %s", text, gai_strerror(rc));
     }
-    rc = Q_NOT_FOUND;
-    for (struct addrinfo *i = found; i != NULL && rc != 0; i = i->ai_next) {
-        rc = listen_on(i, text, ret_fd, e);
+    int rv = Q_NOT_FOUND;
+    for (struct addrinfo *i = found; i != NULL && rv != 0; i = i->ai_next) {
+        rv = listen_on(i, text, ret_fd, e);
     }
     freeaddrinfo(found);
-    return rc;
+    return rv;
 }
 
 int env_listener_check(const char *const *addresses, unsigned count, struct error *e)
@@ -133,22 +132,21 @@ int env_listener_new(struct env_net *net, const char *address,
                      struct env_listener **ret_listener, struct error *e)
 {
     struct env_listener *l = calloc(1, sizeof *l);
-    int rc;
 
     if (l == NULL) {
         return error_set(e, Q_NOMEM, "cannot listen on %s: out of memory", address);
     }
-    rc = open_socket(address, &l->fd, e);
-    if (rc != 0) {
+    int rv = open_socket(address, &l->fd, e);
+    if (rv != 0) {
         free(l);
-        return rc;
+        return rv;
     }
-    rc = uv_poll_init(net->loop, &l->readable, l->fd);
+    int rc = uv_poll_init(net->loop, &l->readable, l->fd);
     if (rc != 0) {
-        rc = error_errno(e, -rc, "cannot listen on %s", address);
+        rv = error_errno(e, -rc, "cannot listen on %s", address);
         close(l->fd);
         free(l);
-        return rc;
+        return rv;
     }
     uv_timer_init(net->loop, &l->pause);
     l->magic = LISTENER_MAGIC;

@@ -99,12 +99,12 @@ static void on_found(struct loop_queue_item *arrival)
 int env_names_new(uv_loop_t *loop, struct env_names **ret_names, struct error *e)
 {
     struct env_names *n = calloc(1, sizeof *n);
-    int rc = n != NULL ? loop_queue_open(&n->arrived, loop, e)
+    int rv = n != NULL ? loop_queue_open(&n->arrived, loop, e)
                        : error_set(e, Q_NOMEM, "out of memory for looking up names");
 
-    if (rc != 0) {
+    if (rv != 0) {
         free(n);
-        return rc;
+        return rv;
     }
     atomic_init(&n->uses, 1);
     list_init(&n->names);

@@ -613,7 +613,9 @@ static void connect_next(struct env_conn *c)
     const struct sockaddr_storage *to = &c->addresses[c->address_next++];
     int rc = open_socket(c, to->ss_family);
 
-    rc = rc == 0 ? uv_tcp_connect(&c->connect, &c->tcp, (const struct sockaddr *)to, on_connect) : rc;
+    if (rc == 0) {
+        rc = uv_tcp_connect(&c->connect, &c->tcp, (const struct sockaddr *)to, on_connect);
+    }
 
     /* An address that never answers leaves time for the others. */
     uv_timer_start(&c->timeout, on_timeout, c->net->connect_timeout_ms / c->address_count, 0);
@@ -652,17 +654,12 @@ static int begin_resolve(struct env_conn *c, struct error *e)
 
 static int begin_connect(struct env_conn *c, const char *text, struct error *e)
 {
-    int rc;
-
     if (c->net->shut) {
         return error_set(e, Q_CLOSED, "cannot connect to %s: stopping", c->peer);
     }
-    rc = address_parse(text, &c->to, e);
-    if (rc == 0 && c->to.port == 0) {
-        rc = error_set(e, Q_INVALID, "cannot connect to port 0 of %s", c->to.host);
-    }
-    if (rc != 0) {
-        return rc;
+    TRY(address_parse(text, &c->to, e));
+    if (c->to.port == 0) {
+        return error_set(e, Q_INVALID, "cannot connect to port 0 of %s", c->to.host);
     }
     if (!address_numeric(&c->to, &c->addresses[0])) {
         return begin_resolve(c, e);

@@ -54,7 +54,10 @@ static bool env_thread_take(struct thread *l, bool brief, struct list *taken, un
     pthread_mutex_lock(&l->lock);
     wait_for_work(l, brief);
     unsigned share = (unsigned)(THREAD_BRIEF_MS / (l->waiting > 0 ? l->waiting : 1));
-    *ret_brief_ms = !brief ? 0 : share > THREAD_BRIEF_LEAST_MS ? share : THREAD_BRIEF_LEAST_MS;
+    if (share < THREAD_BRIEF_LEAST_MS) {
+        share = THREAD_BRIEF_LEAST_MS;
+    }
+    *ret_brief_ms = brief ? share : 0;
     if (l->config.pool == 0) {
         list_take(taken, &l->queue);
         l->waiting = 0;
@@ -245,8 +248,6 @@ static int start_threads(struct thread *l)
 
 int thread_init(struct thread *l, const struct thread_config *config, struct error *e)
 {
-    int rc;
-
     assert(config->pool <= THREAD_POOL_MAX);
     *l = (struct thread){.magic = THREAD_MAGIC, .config = *config, .stuck = UINT64_MAX};
     list_init(&l->queue);
@@ -257,18 +258,18 @@ int thread_init(struct thread *l, const struct thread_config *config, struct err
     pthread_cond_init(&l->work, NULL);
     thread_cond_init(&l->brief_work);
 
-    rc = start_threads(l);
+    int rc = start_threads(l), rv = 0;
     if (rc != 0) {
-        rc = error_errno(e, rc, "cannot start a thread for %s", config->name);
+        rv = error_errno(e, rc, "cannot start a thread for %s", config->name);
     } else if ((rc = uv_async_init(config->loop, &l->wake, on_wake)) != 0) {
-        rc = error_errno(e, -rc, "cannot make a wake-up for %s", config->name);
+        rv = error_errno(e, -rc, "cannot make a wake-up for %s", config->name);
     }
-    if (rc != 0) {
+    if (rv != 0) {
         join(l);
         destroy(l);
     }
     l->wake.data = l;
-    return rc;
+    return rv;
 }
 
 static void queue_item(struct thread *l, struct list *item)

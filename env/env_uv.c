@@ -201,7 +201,11 @@ static void advance(struct env_write *write, int64_t result)
     if (result == 0 && left(write) > 0) {
         result = -EIO;
     }
-    write->impl[result < 0 ? ERRNO : PUT] += (uint64_t)(result < 0 ? -result : result);
+    if (result < 0) {
+        write->impl[ERRNO] = (uint64_t)-result;
+    } else {
+        write->impl[PUT] += (uint64_t)result;
+    }
 }
 
 static void complete(struct env_write *write)
@@ -401,16 +405,13 @@ static int net_listen(struct env *env, const char *address, void (*accepted)(voi
                       void *owner, struct env_listener **ret_listener, struct error *e)
 {
     struct env_uv *u = usable(env);
-    int rc;
 
     if (u->state != ENV_UV_RUNNING) {
         return error_set(e, Q_CLOSED, "cannot listen on %s: stopping", address);
     }
-    rc = env_listener_new(&u->net, address, accepted, owner, ret_listener, e);
-    if (rc == 0) {
-        list_push(&u->listeners, &(*ret_listener)->link);
-    }
-    return rc;
+    TRY(env_listener_new(&u->net, address, accepted, owner, ret_listener, e));
+    list_push(&u->listeners, &(*ret_listener)->link);
+    return 0;
 }
 
 static const struct env_ops ops = {
@@ -534,9 +535,8 @@ static int start_threads(struct env_uv *u, unsigned readers, struct error *e)
         [WRITER] = "quorate-writer",         [ENV_REQUEST] = "quorate-request",
         [ENV_TRANSACTION] = "quorate-begin", [ENV_ARCHIVE] = "quorate-archive",
     };
-    int rv = 0;
 
-    for (unsigned i = 0; rv == 0 && i < THREADS; i++) {
+    for (unsigned i = 0; i < THREADS; i++) {
         const struct thread_config config = {
             .loop = u->loop,
             .name = names[i],
@@ -550,15 +550,13 @@ static int start_threads(struct env_uv *u, unsigned readers, struct error *e)
         };
 
         if ((i != NET_TLS_THREAD || u->net.encrypts) && (i != WRITER || u->ring_readable.data == NULL)) {
-            rv = thread_init(&u->threads[i], &config, e);
+            TRY(thread_init(&u->threads[i], &config, e));
         }
     }
-    if (rv == 0) {
-        uv_prepare_init(u->loop, &u->before_wait);
-        uv_prepare_start(&u->before_wait, on_before_wait);
-        u->before_wait.data = u;
-    }
-    return rv;
+    uv_prepare_init(u->loop, &u->before_wait);
+    uv_prepare_start(&u->before_wait, on_before_wait);
+    u->before_wait.data = u;
+    return 0;
 }
 
 /* ---- start and end */
@@ -655,6 +653,13 @@ static void wait_for_backup(struct env_uv *u)
     }
 }
 
+static int open_parts(struct env_uv *u, unsigned readers, struct error *e)
+{
+    TRY(env_net_open(&u->net, e));
+    TRY(env_disk_open_vfs(&u->disk, e));
+    return start_threads(u, readers, e);
+}
+
 int env_uv_new(const struct env_uv_config *config, struct env_uv **ret, struct error *e)
 {
     struct env_uv *u;
@@ -698,13 +703,11 @@ int env_uv_new(const struct env_uv_config *config, struct env_uv **ret, struct e
     rc = config->no_io_uring ? -ECANCELED : open_ring(u);
     snprintf(u->disk.writes_by, sizeof u->disk.writes_by, rc == 0 ? "io_uring" : "thread (io_uring: %s)",
              config->no_io_uring ? "switched off" : strerror(-rc));
-    rc = env_net_open(&u->net, e);
-    rc = rc == 0 ? env_disk_open_vfs(&u->disk, e) : rc;
-    rc = rc == 0 ? start_threads(u, config->readers, e) : rc;
-    if (rc != 0) {
+    int rv = open_parts(u, config->readers, e);
+    if (rv != 0) {
         u->state = ENV_UV_DRAINING;
         proceed(u);
-        return rc;
+        return rv;
     }
     *ret = u;
     return 0;

@@ -81,22 +81,27 @@ static void on_step(struct env_work *work)
     }
 }
 
-int net_tls_open(struct net_tls *t, struct env *env, struct error *e)
+/* CERTIFICATE and KEY are empty buffers, which the caller releases. */
+static int make_context(struct net_tls *t, struct buf *certificate, struct buf *key, struct error *e)
 {
     const struct tls_subject subject = {.common_name = "Quorate node", .expires = NO_EXPIRY};
     struct tls_config config = {.verify = TLS_VERIFY_NOTHING, .only_13 = true, .keep_buffers = true};
-    struct buf certificate = {0}, key = {0};
-    int rv = tls_make_certificate(&subject, &certificate, &key, e);
 
-    buf_put_u8(&certificate, 0);
-    buf_put_u8(&key, 0);
-    rv = rv == 0 ? buf_check(&certificate, "a certificate", e) : rv;
-    rv = rv == 0 ? buf_check(&key, "a key", e) : rv;
-    if (rv == 0) {
-        config.certificate = (const char *)certificate.data;
-        config.key = (const char *)key.data;
-        rv = tls_context_new(&config, &t->context, e);
-    }
+    TRY(tls_make_certificate(&subject, certificate, key, e));
+    buf_put_u8(certificate, 0);
+    buf_put_u8(key, 0);
+    TRY(buf_check(certificate, "a certificate", e));
+    TRY(buf_check(key, "a key", e));
+    config.certificate = (const char *)certificate->data;
+    config.key = (const char *)key->data;
+    return tls_context_new(&config, &t->context, e);
+}
+
+int net_tls_open(struct net_tls *t, struct env *env, struct error *e)
+{
+    struct buf certificate = {0}, key = {0};
+    int rv = make_context(t, &certificate, &key, e);
+
     t->env = env;
     buf_close(&certificate);
     buf_wipe(&key);

@@ -57,7 +57,10 @@ int text_file_read(const char *path, const char *what, enum text_file_rule rule,
         rv = error_errno(e, errno, "%s%s", what[0] != '\0' ? what : "cannot read ", path);
     }
     close(fd);
-    return rv == 0 ? buf_check(ret_text, path, e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    return buf_check(ret_text, path, e);
 }
 
 int text_file_rest(FILE *from, struct buf *to)

@@ -321,23 +321,19 @@ static int take_key(struct tls_context *c, const char *pem, struct error *e)
 
 static int set_certificates(struct tls_context *c, const struct tls_config *config, struct error *e)
 {
-    int rv = 0;
-
     if (config->certificate != NULL) {
-        rv = each_certificate(config->certificate, "the certificate", c, take_own, e);
-        if (rv == 0) {
-            rv = take_key(c, config->key != NULL ? config->key : "", e);
-        }
+        TRY(each_certificate(config->certificate, "the certificate", c, take_own, e));
+        TRY(take_key(c, config->key != NULL ? config->key : "", e));
     }
     /* As in curl: each certificate among the CAs is trusted, also one that another CA has issued. */
     X509_STORE_set_flags(SSL_CTX_get_cert_store(c->ssl), X509_V_FLAG_PARTIAL_CHAIN);
-    if (rv == 0 && config->ca != NULL) {
-        rv = each_certificate(config->ca, "the CA certificate", c, take_ca, e);
-    } else if (rv == 0 && config->verify != TLS_VERIFY_NOTHING &&
-               SSL_CTX_set_default_verify_paths(c->ssl) != 1) {
-        rv = (int)explain("the CA certificates of the system", e);
+    if (config->ca != NULL) {
+        return each_certificate(config->ca, "the CA certificate", c, take_ca, e);
     }
-    return rv;
+    if (config->verify != TLS_VERIFY_NOTHING && SSL_CTX_set_default_verify_paths(c->ssl) != 1) {
+        return (int)explain("the CA certificates of the system", e);
+    }
+    return 0;
 }
 
 static void set_verify(struct tls_context *c, enum tls_verify verify)
@@ -391,7 +387,9 @@ int tls_context_new(const struct tls_config *config, struct tls_context **ret_co
     c->magic = CONTEXT_MAGIC;
     atomic_init(&c->owners, 1);
     rv = set_protocol(c, config, e);
-    rv = rv == 0 ? set_certificates(c, config, e) : rv;
+    if (rv == 0) {
+        rv = set_certificates(c, config, e);
+    }
     if (rv != 0) {
         tls_context_release(c);
         return rv;
@@ -679,8 +677,11 @@ int tls_write(struct tls_session *s, const void *p, size_t n, struct buf *out, s
     tls_begin(s, NULL, out);
     renew_key(s, n);
     result = tls_finish(s, SSL_write_ex(s->ssl, p, n, &written), e);
-    if (result == TLS_OK || result == TLS_FAILED) {
-        return result == TLS_OK ? 0 : e != NULL ? (int)e->code : Q_INVALID;
+    if (result == TLS_OK) {
+        return 0;
+    }
+    if (result == TLS_FAILED) {
+        return e != NULL ? (int)e->code : Q_INVALID;
     }
     return error_set(e, Q_CLOSED, "the TLS connection cannot be written to now");
 }

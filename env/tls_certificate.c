@@ -86,7 +86,6 @@ static bool add_extensions(X509 *x, X509 *issuer, bool is_ca)
 static int fill(X509 *x, X509 *issuer, EVP_PKEY *key, const struct tls_subject *subject, struct error *e)
 {
     const char *name = subject->common_name != NULL ? subject->common_name : "quorate";
-    int rv;
 
     if (X509_set_version(x, X509_VERSION_3) != 1 || !set_serial(x) || X509_set_pubkey(x, key) != 1 ||
         ASN1_TIME_set(X509_getm_notBefore(x), (time_t)subject->begins) == NULL ||
@@ -97,13 +96,13 @@ static int fill(X509 *x, X509 *issuer, EVP_PKEY *key, const struct tls_subject *
                                    -1, -1, 0) != 1) {
         return error_set(e, Q_INVALID, "\"%.100s\" cannot be the common name of a certificate", name);
     }
-    rv = set_names(x, subject, e);
-    if (rv == 0 && (X509_set_issuer_name(x, X509_get_subject_name(issuer)) != 1 ||
-                    !add_extensions(x, issuer, subject->is_ca))) {
-        rv = error_set(e, Q_INVALID, "the CA certificate cannot sign: %s",
-                       ERR_reason_error_string(ERR_peek_last_error()));
+    TRY(set_names(x, subject, e));
+    if (X509_set_issuer_name(x, X509_get_subject_name(issuer)) != 1 ||
+        !add_extensions(x, issuer, subject->is_ca)) {
+        return error_set(e, Q_INVALID, "the CA certificate cannot sign: %s",
+                         ERR_reason_error_string(ERR_peek_last_error()));
     }
-    return rv;
+    return 0;
 }
 
 static char no_passphrase[] = "";

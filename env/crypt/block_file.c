@@ -58,16 +58,13 @@ static int read_header(struct block_file *f, uint64_t *ret_stored, struct error 
     uint8_t bytes[BLOCK_HEADER_BYTES] = {0};
     struct block_header_reading found;
     size_t n = 0;
-    int rv = f->ops->size(f->raw, ret_stored, e);
 
-    if (rv != 0 || *ret_stored == 0) {
-        return rv;
+    TRY(f->ops->size(f->raw, ret_stored, e));
+    if (*ret_stored == 0) {
+        return 0;
     }
-    rv = f->ops->read(f->raw, 0, bytes, least(*ret_stored, sizeof bytes), &n, e);
-    rv = rv == 0 ? block_header_read(f->ring, bytes, n, &found, e) : rv;
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(f->ops->read(f->raw, 0, bytes, least(*ret_stored, sizeof bytes), &n, e));
+    TRY(block_header_read(f->ring, bytes, n, &found, e));
     f->plain = found.identity.kind == FILE_PLAIN && keyring_state(f->ring) != KEYRING_ENCRYPTED;
     if (found.identity.kind != FILE_ENCRYPTED || found.identity.header.shape == FILE_SEALED) {
         explicit_bzero(&found, sizeof found);
@@ -85,15 +82,23 @@ static int identify(struct block_file *f, uint64_t *ret_stored, struct error *e)
     return is_known(f) ? 0 : read_header(f, ret_stored, e);
 }
 
-static int write_header(struct block_file *f, struct error *e)
+static int write_new_header(struct block_file *f, struct file_key *ret_key, struct error *e)
 {
     uint8_t bytes[BLOCK_HEADER_BYTES];
-    struct file_key key;
-    int rv = block_header_make(f->env, f->ring, f->shape, bytes, &key, e);
 
-    rv = rv == 0 ? f->ops->write(f->raw, 0, bytes, sizeof bytes, e) : rv;
-    rv = rv == 0 && f->shape != FILE_LOOSE ? f->ops->sync(f->raw, e) : rv;
-    rv = rv == 0 ? take_key(f, &key, BLOCK_HEADER_BYTES, e) : rv;
+    TRY(block_header_make(f->env, f->ring, f->shape, bytes, ret_key, e));
+    TRY(f->ops->write(f->raw, 0, bytes, sizeof bytes, e));
+    return f->shape == FILE_LOOSE ? 0 : f->ops->sync(f->raw, e);
+}
+
+static int write_header(struct block_file *f, struct error *e)
+{
+    struct file_key key;
+    int rv = write_new_header(f, &key, e);
+
+    if (rv == 0) {
+        rv = take_key(f, &key, BLOCK_HEADER_BYTES, e);
+    }
     explicit_bzero(&key, sizeof key);
     return rv;
 }
@@ -102,10 +107,10 @@ static int write_header(struct block_file *f, struct error *e)
 static int prepare_write(struct block_file *f, struct error *e)
 {
     uint64_t stored = 0;
-    int rv = identify(f, &stored, e);
 
-    if (rv != 0 || is_known(f)) {
-        return rv;
+    TRY(identify(f, &stored, e));
+    if (is_known(f)) {
+        return 0;
     }
     f->plain = stored == 0 && keyring_state(f->ring) == KEYRING_DECRYPTING;
     return f->plain ? 0 : write_header(f, e);
@@ -238,12 +243,10 @@ static int read_encrypted(struct block_file *f, uint64_t offset, uint8_t *p, siz
 
     for (bool more = n > 0; more;) {
         struct span s;
-        int rv = begin_span(f, offset + done, n - done, &s, e);
-        uint64_t wanted = s.end;
 
-        if (rv != 0 || (rv = read_span(f, &s, p + done, e)) != 0) {
-            return rv;
-        }
+        TRY(begin_span(f, offset + done, n - done, &s, e));
+        uint64_t wanted = s.end;
+        TRY(read_span(f, &s, p + done, e));
         done = (size_t)(s.end - offset);
         more = s.end == wanted && done < n;
     }
@@ -324,49 +327,50 @@ static int end_loose_span(struct block_file *f, struct span *s, struct error *e)
 static int write_span(struct block_file *f, struct span *s, const uint8_t *p, const struct edges *edges,
                       struct error *e)
 {
-    int rv = f->shape == FILE_LOOSE ? end_loose_span(f, s, e) : 0;
-
-    for (uint64_t at = s->offset; rv == 0 && at < s->end;) {
+    if (f->shape == FILE_LOOSE) {
+        TRY(end_loose_span(f, s, e));
+    }
+    for (uint64_t at = s->offset; at < s->end;) {
         struct part part = part_at(f, s, at);
         const uint8_t *after = at + part.n == edges->end ? edges->after : NULL;
 
-        rv = encrypt_part(f, &part, p + (at - s->offset), edges->before, after, e);
+        TRY(encrypt_part(f, &part, p + (at - s->offset), edges->before, after, e));
         at += part.n;
     }
-    return rv == 0 ? f->ops->write(f->raw, f->header_bytes + s->from, f->buffer, (size_t)(s->to - s->from), e)
-                   : rv;
+    return f->ops->write(f->raw, f->header_bytes + s->from, f->buffer, (size_t)(s->to - s->from), e);
 }
 
 int block_file_write(struct block_file *f, uint64_t offset, const void *p, size_t n, struct error *e)
 {
     struct edges edges;
-    int rv = n > 0 ? prepare_write(f, e) : 0;
 
-    if (rv != 0 || n == 0) {
-        return rv;
+    if (n == 0) {
+        return 0;
     }
+    TRY(prepare_write(f, e));
     if (f->plain) {
         return f->ops->write(f->raw, offset, p, n, e);
     }
-    rv = read_edges(f, offset, offset + n, &edges, e);
-    for (size_t done = 0; rv == 0 && done < n;) {
+    TRY(read_edges(f, offset, offset + n, &edges, e));
+    for (size_t done = 0; done < n;) {
         struct span s;
 
-        rv = begin_span(f, offset + done, n - done, &s, e);
-        rv = rv == 0 ? write_span(f, &s, (const uint8_t *)p + done, &edges, e) : rv;
+        TRY(begin_span(f, offset + done, n - done, &s, e));
+        TRY(write_span(f, &s, (const uint8_t *)p + done, &edges, e));
         done = (size_t)(s.end - offset);
     }
-    return rv;
+    return 0;
 }
 
 int block_file_encrypt(struct block_file *f, uint64_t offset, const void *p, size_t n, void **ret_bytes,
                        uint64_t *ret_offset, struct error *e)
 {
     void *bytes = NULL;
-    int rv = prepare_write(f, e);
+    int rv = 0;
 
     assert(offset % ENV_BLOCK == 0 && n % ENV_BLOCK == 0);
-    if (rv == 0 && !f->plain && posix_memalign(&bytes, ENV_BLOCK, n) != 0) {
+    TRY(prepare_write(f, e));
+    if (!f->plain && posix_memalign(&bytes, ENV_BLOCK, n) != 0) {
         return error_set(e, Q_NOMEM, "out of memory for %zu encrypted bytes", n);
     }
     for (size_t at = 0; rv == 0 && bytes != NULL && at < n; at += ENV_BLOCK) {

@@ -107,7 +107,10 @@ static int open_keyring(struct crypt_dir *d, const struct master_keys *masters, 
             "keys, are %s: put a copy of one back; nothing was changed",
             d->dir, rv == Q_NOT_FOUND ? "missing" : "damaged");
     }
-    return rv == 0 ? check_files_fit(d, e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    return check_files_fit(d, e);
 }
 
 /* A full disk does not keep a node from starting with a keyring that it can read. */
@@ -116,13 +119,17 @@ static int update_keyring(const struct crypt_dir *d, const struct crypt_dir_conf
     enum keyring_state state = keyring_state(d->ring);
     int rv = keyring_repair(d->ring, e);
 
-    rv = rv == 0 || rv == Q_NO_SPACE ? keyring_set_masters(d->ring, &config->masters, e) : rv;
-    rv = rv == Q_NO_SPACE ? 0 : rv;
-    if (rv == 0 && (config->use == CRYPT_DIR_DECRYPT) != (state == KEYRING_DECRYPTING)) {
-        rv = keyring_set_state(d->ring, state == KEYRING_DECRYPTING ? KEYRING_ENCRYPTING : KEYRING_DECRYPTING,
-                               e);
+    if (rv == 0 || rv == Q_NO_SPACE) {
+        rv = keyring_set_masters(d->ring, &config->masters, e);
     }
-    return rv;
+    if (rv != 0 && rv != Q_NO_SPACE) {
+        return rv;
+    }
+    if ((config->use == CRYPT_DIR_DECRYPT) == (state == KEYRING_DECRYPTING)) {
+        return 0;
+    }
+    return keyring_set_state(d->ring, state == KEYRING_DECRYPTING ? KEYRING_ENCRYPTING : KEYRING_DECRYPTING,
+                             e);
 }
 
 static bool creates_keyring(const struct crypt_dir_config *config)
@@ -159,12 +166,18 @@ static int open_locked(struct crypt_dir *d, const struct crypt_dir_config *confi
 {
     char path[WHOLE_FILE_PATH_MAX];
     struct env_file *lock = NULL;
-    int rv = whole_file_path(d->dir, "lock", path, e);
 
-    rv = rv == 0 && config->use == CRYPT_DIR_ENCRYPT ? dir_make(d->below, d->dir, e) : rv;
-    rv = rv == 0 && config->use != CRYPT_DIR_NEW ? env_lock(d->below, path, &lock, e) : rv;
-    rv = rv == 0 ? find_keyring(d, config, e) : rv;
-    rv = rv == 0 && d->ring != NULL ? add_layers(d, e) : rv;
+    TRY(whole_file_path(d->dir, "lock", path, e));
+    if (config->use == CRYPT_DIR_ENCRYPT) {
+        TRY(dir_make(d->below, d->dir, e));
+    }
+    if (config->use != CRYPT_DIR_NEW) {
+        TRY(env_lock(d->below, path, &lock, e));
+    }
+    int rv = find_keyring(d, config, e);
+    if (rv == 0 && d->ring != NULL) {
+        rv = add_layers(d, e);
+    }
     if (rv == 0 && d->ring != NULL && lock != NULL) {
         return crypt_env_keep_lock(d->env, path, lock, e);
     }

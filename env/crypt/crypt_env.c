@@ -183,11 +183,13 @@ static int crypt_env_open(struct env *env, const char *path, unsigned flags, str
     struct crypt_env *c = crypt_env_of(env);
     char stored[WHOLE_FILE_PATH_MAX];
     struct env_file *below;
-    int rv = stored_path(c, path, stored, e);
 
+    TRY(stored_path(c, path, stored, e));
     pthread_rwlock_rdlock(&c->names);
-    rv = rv == 0 ? env_open(c->layer.below, stored, flags, &below, e) : rv;
-    rv = rv == 0 ? wrap_file(c, path, flags, below, ret_file, e) : rv;
+    int rv = env_open(c->layer.below, stored, flags, &below, e);
+    if (rv == 0) {
+        rv = wrap_file(c, path, flags, below, ret_file, e);
+    }
     pthread_rwlock_unlock(&c->names);
     return rv;
 }
@@ -238,7 +240,9 @@ static int crypt_env_write(struct env_file *file, uint64_t offset, const void *p
 
     pthread_mutex_lock(&h->lock);
     int rv = check_not_broken(h, e);
-    rv = rv == 0 ? crypt_file_write(&h->file, offset, p, n, e) : rv;
+    if (rv == 0) {
+        rv = crypt_file_write(&h->file, offset, p, n, e);
+    }
     note_change(h, offset, n);
     pthread_mutex_unlock(&h->lock);
     return rv;
@@ -306,9 +310,10 @@ static int encrypt_write(struct handle *h, struct submitted *s, struct error *e)
     pthread_mutex_lock(&h->lock);
     s->write = (struct env_write){.file = h->file.below, .len = write->len, .done = on_submitted_done};
     int rv = check_not_broken(h, e);
-    rv = rv == 0 ? block_file_encrypt(&h->file.blocks, write->offset, write->data, write->len, &s->bytes,
-                                      &s->write.offset, e)
-                 : rv;
+    if (rv == 0) {
+        rv = block_file_encrypt(&h->file.blocks, write->offset, write->data, write->len, &s->bytes,
+                                &s->write.offset, e);
+    }
     pthread_mutex_unlock(&h->lock);
     s->write.data = s->bytes != NULL ? s->bytes : write->data;
     return rv;
@@ -345,10 +350,14 @@ static int crypt_env_rename(struct env *env, const char *from, const char *to, s
     bool counts = !node_files_is_chunk(to);
     int rv = stored_path(c, from, stored_from, e);
 
-    rv = rv == 0 ? stored_path(c, to, stored_to, e) : rv;
+    if (rv == 0) {
+        rv = stored_path(c, to, stored_to, e);
+    }
     pthread_rwlock_rdlock(&c->names);
     atomic_fetch_add(&c->renames_begun, counts);
-    rv = rv == 0 ? env_rename(c->layer.below, stored_from, stored_to, e) : rv;
+    if (rv == 0) {
+        rv = env_rename(c->layer.below, stored_from, stored_to, e);
+    }
     if (rv == 0) {
         move_handles(c, to, NULL);
         move_handles(c, from, to);
@@ -372,10 +381,10 @@ static int crypt_env_unlink(struct env *env, const char *path, struct error *e)
 {
     struct crypt_env *c = crypt_env_of(env);
     char stored[WHOLE_FILE_PATH_MAX];
-    int rv = stored_path(c, path, stored, e);
 
+    TRY(stored_path(c, path, stored, e));
     pthread_rwlock_rdlock(&c->names);
-    rv = rv == 0 ? env_unlink(c->layer.below, stored, e) : rv;
+    int rv = env_unlink(c->layer.below, stored, e);
     if (rv == 0) {
         move_handles(c, path, NULL);
     }
@@ -414,8 +423,8 @@ static int crypt_env_list_dir(struct env *env, const char *path, void (*each)(vo
         !node_files_is_chunk(inside)) {
         return env_list_dir(c->layer.below, path, each, ctx, e);
     }
-    int rv = env_list_dir(c->layer.below, path, reveal_name, &r, e);
-    return rv != 0 ? rv : r.rv;
+    TRY(env_list_dir(c->layer.below, path, reveal_name, &r, e));
+    return r.rv;
 }
 
 /* ---- the lock of the directory ---- */
@@ -510,15 +519,13 @@ static int replace_file(struct crypt_env *c, const struct crypt_replacement *r, 
                         struct error *e)
 {
     struct env *below = c->layer.below;
-    int rv = r->catch_up(r->ctx, u->changed_from, u->changed_to, e);
 
-    for (unsigned i = 0; rv == 0 && i < u->count; i++) {
-        rv = env_open(below, r->copy, u->handle[i]->file.flags & ~(unsigned)ENV_CREATE, &u->copy[i], e);
+    TRY(r->catch_up(r->ctx, u->changed_from, u->changed_to, e));
+    for (unsigned i = 0; i < u->count; i++) {
+        TRY(env_open(below, r->copy, u->handle[i]->file.flags & ~(unsigned)ENV_CREATE, &u->copy[i], e));
     }
-    if (rv != 0 || (rv = env_rename(below, r->copy, r->path, e)) != 0) {
-        return rv;
-    }
-    rv = env_sync_dir(below, r->dir, e);
+    TRY(env_rename(below, r->copy, r->path, e));
+    int rv = env_sync_dir(below, r->dir, e);
     for (unsigned i = 0; i < u->count; i++) {
         crypt_file_switch(&u->handle[i]->file, u->copy[i]);
         u->copy[i] = NULL;

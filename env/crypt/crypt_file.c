@@ -101,15 +101,12 @@ static int identify_sealed(struct crypt_file *f, struct error *e)
     if (f->kind != CRYPT_UNKNOWN) {
         return 0;
     }
-    int rv = raw_read(f, 0, bytes, sizeof bytes, &n, e);
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(raw_read(f, 0, bytes, sizeof bytes, &n, e));
     if (!file_header_has_magic(bytes, n) && keyring_state(f->ring) != KEYRING_ENCRYPTED) {
         f->kind = CRYPT_PLAIN;
         return 0;
     }
-    rv = open_sealed(f, bytes, n, &why);
+    int rv = open_sealed(f, bytes, n, &why);
     if (rv != 0 && rv != Q_CORRUPT) {
         return error_copy(e, &why);
     }
@@ -119,16 +116,15 @@ static int identify_sealed(struct crypt_file *f, struct error *e)
 
 int crypt_file_size(struct crypt_file *f, uint64_t *ret_size, struct error *e)
 {
-    int rv = identify_sealed(f, e);
-
-    if (rv == 0 && f->kind == CRYPT_SEALED) {
+    TRY(identify_sealed(f, e));
+    if (f->kind == CRYPT_SEALED) {
         *ret_size = sealed_file_size(f->sealed);
         return 0;
     }
-    if (rv == 0 && f->kind == CRYPT_BLOCKS) {
+    if (f->kind == CRYPT_BLOCKS) {
         return block_file_size(&f->blocks, ret_size, e);
     }
-    return rv == 0 ? raw_size(f, ret_size, e) : rv;
+    return raw_size(f, ret_size, e);
 }
 
 static int read_unreadable(struct crypt_file *f, uint64_t offset, void *p, size_t n, size_t *ret_n,
@@ -136,7 +132,8 @@ static int read_unreadable(struct crypt_file *f, uint64_t offset, void *p, size_
 {
     uint64_t size = 0;
     TRY(crypt_file_size(f, &size, e));
-    *ret_n = offset >= size ? 0 : size - offset < n ? (size_t)(size - offset) : n;
+    uint64_t left = offset < size ? size - offset : 0;
+    *ret_n = left < n ? (size_t)left : n;
     memset(p, UNREADABLE_BYTE, *ret_n);
     return 0;
 }
@@ -144,15 +141,15 @@ static int read_unreadable(struct crypt_file *f, uint64_t offset, void *p, size_
 int crypt_file_read(struct crypt_file *f, uint64_t offset, void *p, size_t n, size_t *ret_n, struct error *e)
 {
     struct error why;
-    int rv = identify_sealed(f, e);
 
-    if (rv != 0 || f->kind == CRYPT_PLAIN) {
-        return rv == 0 ? raw_read(f, offset, p, n, ret_n, e) : rv;
+    TRY(identify_sealed(f, e));
+    if (f->kind == CRYPT_PLAIN) {
+        return raw_read(f, offset, p, n, ret_n, e);
     }
     if (f->kind == CRYPT_BLOCKS) {
         return block_file_read(&f->blocks, offset, p, n, ret_n, e);
     }
-    rv = f->kind == CRYPT_SEALED ? sealed_file_read(f->sealed, offset, p, n, ret_n, &why) : Q_CORRUPT;
+    int rv = f->kind == CRYPT_SEALED ? sealed_file_read(f->sealed, offset, p, n, ret_n, &why) : Q_CORRUPT;
     if (rv == Q_CORRUPT) {
         return read_unreadable(f, offset, p, n, ret_n, e);
     }

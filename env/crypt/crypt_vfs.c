@@ -34,7 +34,10 @@ static int keep_code(struct crypt_vfs_file *f, int rc)
 /* SQLite's code for what block_file has returned. */
 static int code_for(const struct crypt_vfs_file *f, int rv)
 {
-    return rv == 0 ? SQLITE_OK : rv == Q_IO ? f->rc : SQLITE_IOERR_NOMEM;
+    if (rv == 0) {
+        return SQLITE_OK;
+    }
+    return rv == Q_IO ? f->rc : SQLITE_IOERR_NOMEM;
 }
 
 static int raw_size(void *raw, uint64_t *ret_size, UNUSED struct error *e)
@@ -55,10 +58,10 @@ static int raw_read(void *raw, uint64_t offset, void *p, size_t n, size_t *ret_n
     uint64_t size;
 
     if (rc == SQLITE_IOERR_SHORT_READ) {
-        if (raw_size(raw, &size, e) != 0) {
-            return Q_IO;
+        TRY(raw_size(raw, &size, e));
+        if (size < offset + n) {
+            n = size > offset ? (size_t)(size - offset) : 0;
         }
-        n = size >= offset + n ? n : size > offset ? (size_t)(size - offset) : 0;
         rc = n > 0 ? b->pMethods->xRead(b, p, (int)n, (sqlite3_int64)offset) : SQLITE_OK;
     }
     *ret_n = rc == SQLITE_OK ? n : 0;
@@ -117,8 +120,10 @@ static int crypt_vfs_truncate(sqlite3_file *file, sqlite3_int64 size)
     uint64_t stored = 0;
     int rv = block_file_truncation(&f->blocks, (uint64_t)size, &stored, NULL);
 
-    return rv == 0 ? f->file.below->pMethods->xTruncate(f->file.below, (sqlite3_int64)stored)
-                   : code_for(f, rv);
+    if (rv != 0) {
+        return code_for(f, rv);
+    }
+    return f->file.below->pMethods->xTruncate(f->file.below, (sqlite3_int64)stored);
 }
 
 static int crypt_vfs_size(sqlite3_file *file, sqlite3_int64 *ret_size)

@@ -17,21 +17,25 @@ enum {
 /* Not the name that whole_file.h uses for the same file. */
 static const char fresh_end[] = ".new.new";
 
+static int copy_piece(struct file_copy *c, uint64_t offset, uint8_t *buffer, size_t wanted, struct error *e)
+{
+    size_t n = 0;
+
+    if (c->gives_up != NULL && atomic_load(c->gives_up)) {
+        return error_set(e, Q_CLOSED, "this node is stopping");
+    }
+    TRY(env_read(c->env, c->source, offset, buffer, wanted, &n, e));
+    TRY(env_write(c->env, c->target, offset, buffer, n, e));
+    return env_sync(c->env, c->target, e);
+}
+
 static int copy_range(struct file_copy *c, uint64_t from, uint64_t to, size_t piece, struct error *e)
 {
     uint8_t *p = malloc(piece);
     int rv = p != NULL ? 0 : error_set(e, Q_NOMEM, "out of memory to copy %s", c->path);
 
     for (uint64_t at = from; rv == 0 && at < to; at += piece) {
-        size_t n = 0;
-
-        if (c->gives_up != NULL && atomic_load(c->gives_up)) {
-            rv = error_set(e, Q_CLOSED, "this node is stopping");
-        }
-        rv = rv == 0 ? env_read(c->env, c->source, at, p, to - at < piece ? (size_t)(to - at) : piece, &n, e)
-                     : rv;
-        rv = rv == 0 ? env_write(c->env, c->target, at, p, n, e) : rv;
-        rv = rv == 0 ? env_sync(c->env, c->target, e) : rv;
+        rv = copy_piece(c, at, p, to - at < piece ? (size_t)(to - at) : piece, e);
     }
     free(p);
     return rv;
@@ -40,13 +44,13 @@ static int copy_range(struct file_copy *c, uint64_t from, uint64_t to, size_t pi
 static int check_space(const struct file_copy *c, uint64_t size, struct error *e)
 {
     uint64_t free_bytes = 0;
-    int rv = env_space(c->env, c->path, &free_bytes, e);
 
-    return rv != 0 || size <= free_bytes / 2
-               ? rv
-               : error_set(e, Q_NO_SPACE,
-                           "a copy of %s needs %" PRIu64 " free bytes, and the disk has %" PRIu64, c->path,
-                           2 * size, free_bytes);
+    TRY(env_space(c->env, c->path, &free_bytes, e));
+    if (size <= free_bytes / 2) {
+        return 0;
+    }
+    return error_set(e, Q_NO_SPACE, "a copy of %s needs %" PRIu64 " free bytes, and the disk has %" PRIu64,
+                     c->path, 2 * size, free_bytes);
 }
 
 int file_copy_write(struct file_copy *c, const char *path, struct error *e)
@@ -57,17 +61,14 @@ int file_copy_write(struct file_copy *c, const char *path, struct error *e)
     if ((size_t)snprintf(c->fresh, sizeof c->fresh, "%s%s", path, fresh_end) >= sizeof c->fresh) {
         return error_set(e, Q_TOO_BIG, "the path %.100s... is too long", path);
     }
-    int rv = env_open(c->env, path, 0, &c->source, e);
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(env_open(c->env, path, 0, &c->source, e));
     crypt_env_watch(c->env, c->source);
     env_unlink(c->env, c->fresh, NULL);
-    rv = env_size(c->env, c->source, &size, e);
-    rv = rv == 0 ? check_space(c, size, e) : rv;
-    rv = rv == 0 ? env_open(c->env, c->fresh, ENV_CREATE | ENV_WRITE, &c->target, e) : rv;
-    if (rv != 0 || size == 0) {
-        return rv == 0 ? env_sync(c->env, c->target, e) : rv;
+    TRY(env_size(c->env, c->source, &size, e));
+    TRY(check_space(c, size, e));
+    TRY(env_open(c->env, c->fresh, ENV_CREATE | ENV_WRITE, &c->target, e));
+    if (size == 0) {
+        return env_sync(c->env, c->target, e);
     }
     /* A sealed file takes one write. */
     return copy_range(c, 0, size, node_files_find(path)->shape == FILE_SEALED ? (size_t)size : PIECE_BYTES,

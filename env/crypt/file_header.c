@@ -43,7 +43,9 @@ static int derive_file_key(const uint8_t *header, const struct data_key *key, st
     int rv = crypt_derive(key->bytes, header + AT_SALT, "quorate file 1", derived,
                           cipher_bytes + CRYPT_KEY_BYTES, e);
 
-    rv = rv == 0 ? crypt_hmac(derived + cipher_bytes, header, AT_CHECK, ret_check, e) : rv;
+    if (rv == 0) {
+        rv = crypt_hmac(derived + cipher_bytes, header, AT_CHECK, ret_check, e);
+    }
     if (rv == 0) {
         memset(ret_key, 0, sizeof *ret_key);
         memcpy(ret_key->bytes, derived, cipher_bytes);

@@ -13,14 +13,14 @@ int file_identify(struct env *env, struct keyring *ring, const char *path, struc
     struct block_header_reading found;
     struct env_file *file;
     size_t n = 0;
-    int rv = env_open(env, path, of_sqlite ? ENV_DATABASE : 0, &file, e);
 
-    if (rv != 0) {
-        return rv;
-    }
-    rv = env_read(env, file, 0, bytes, known->shape == FILE_SEALED ? FILE_HEADER_BYTES : sizeof bytes, &n, e);
+    TRY(env_open(env, path, of_sqlite ? ENV_DATABASE : 0, &file, e));
+    int rv =
+        env_read(env, file, 0, bytes, known->shape == FILE_SEALED ? FILE_HEADER_BYTES : sizeof bytes, &n, e);
     env_close(env, file);
-    rv = rv == 0 ? block_header_read(ring, bytes, n, &found, e) : rv;
+    if (rv == 0) {
+        rv = block_header_read(ring, bytes, n, &found, e);
+    }
     if (rv == 0) {
         *ret_identity = found.identity;
     }

@@ -62,15 +62,16 @@ static int remove_keyring(struct key_rotation *r, struct error *e)
 static int settle_keyring(struct key_rotation *r, struct error *e)
 {
     const struct file_survey *s = &r->survey;
-    int rv = 0;
 
     if (s->keys.state == KEYRING_DECRYPTING) {
         return s->stale == 0 ? remove_keyring(r, e) : 0;
     }
-    for (unsigned i = 0; rv == 0 && i + 1 < s->keys.keys; i++) {
-        rv = s->named[i] ? 0 : keyring_drop_key(r->ring, s->keys.key[i].number, e);
+    for (unsigned i = 0; i + 1 < s->keys.keys; i++) {
+        if (!s->named[i]) {
+            TRY(keyring_drop_key(r->ring, s->keys.key[i].number, e));
+        }
     }
-    return rv == 0 && s->plain == 0 ? keyring_set_state(r->ring, KEYRING_ENCRYPTED, e) : rv;
+    return s->plain == 0 ? keyring_set_state(r->ring, KEYRING_ENCRYPTED, e) : 0;
 }
 
 /* A file that is renamed during the survey may escape it; chunks do not move. In a directory that has only
@@ -83,13 +84,15 @@ static int survey_files(struct key_rotation *r, struct error *e)
     file_survey_reset(&r->survey);
     r->survey.syncs = keys.keys > 1 || keys.state != KEYRING_ENCRYPTED;
     r->settled = false;
-    int rv = r->survey.syncs ? file_survey_add(&r->survey, true, e) : 0;
-    uint64_t renames = crypt_env_renames(r->env);
-    rv = rv == 0 ? file_survey_add(&r->survey, false, e) : rv;
-    if (rv != 0 || crypt_env_has_renamed(r->env, renames) || atomic_load(&r->stopped)) {
-        return rv == 0 ? Q_BUSY : rv;
+    if (r->survey.syncs) {
+        TRY(file_survey_add(&r->survey, true, e));
     }
-    rv = settle_keyring(r, e);
+    uint64_t renames = crypt_env_renames(r->env);
+    TRY(file_survey_add(&r->survey, false, e));
+    if (crypt_env_has_renamed(r->env, renames) || atomic_load(&r->stopped)) {
+        return Q_BUSY;
+    }
+    int rv = settle_keyring(r, e);
     r->settled = rv == 0 && r->survey.stale == 0;
     return rv;
 }
@@ -137,7 +140,9 @@ static int copy_now(struct key_rotation *r, const char *path, struct error *e)
 {
     int rv = file_copy_write(&r->copy, path, e);
 
-    rv = rv == 0 ? file_copy_finish(&r->copy, e) : rv;
+    if (rv == 0) {
+        rv = file_copy_finish(&r->copy, e);
+    }
     file_copy_close(&r->copy);
     return rv;
 }
@@ -154,7 +159,9 @@ static int renew_at_start(struct key_rotation *r, struct error *e)
         file_identify(d->below, r->ring, meta, &file, NULL) == 0 && file.kind == FILE_PLAIN) {
         rv = copy_now(r, meta, e);
     }
-    rv = rv == 0 || rv == Q_NO_SPACE ? survey_files(r, e) : rv;
+    if (rv == 0 || rv == Q_NO_SPACE) {
+        rv = survey_files(r, e);
+    }
     for (const char *path; rv == 0 && (path = next_to_copy(r)) != NULL;) {
         rv = copy_now(r, path, e);
     }
@@ -291,7 +298,9 @@ static void survey_on_thread(struct env_work *work)
         r->settled = false;
         r->rv = keyring_add_key(r->ring, &r->error);
     }
-    r->rv = r->rv == 0 ? survey_files(r, &r->error) : r->rv;
+    if (r->rv == 0) {
+        r->rv = survey_files(r, &r->error);
+    }
     r->survey_ms = env_now_ms(r->env) - began_ms;
 }
 

@@ -150,17 +150,15 @@ int keyring_check_masters(const struct keyring_summary *s, const struct master_k
 static int seal_for(struct keyring *ring, const struct master_keys *masters, struct error *e)
 {
     struct keyring_content *next = &ring->next;
-    int rv = 0;
 
     next->summary.masters = 0;
     env_random(ring->env, next->ring_key, sizeof next->ring_key);
-    for (unsigned i = 0; rv == 0 && i < KEYRING_MASTERS_MAX; i++) {
+    for (unsigned i = 0; i < KEYRING_MASTERS_MAX; i++) {
         if (masters->key[i] != NULL && !has_master(&next->summary, masters->key[i])) {
-            rv = keyring_format_add_master(ring->env, next, masters->key[i], e);
+            TRY(keyring_format_add_master(ring->env, next, masters->key[i], e));
         }
     }
-    return rv == 0 && next->summary.masters == 0 ? error_set(e, Q_INVALID, "a keyring needs a master key")
-                                                 : rv;
+    return next->summary.masters == 0 ? error_set(e, Q_INVALID, "a keyring needs a master key") : 0;
 }
 
 static bool have_same_masters(const struct keyring_summary *a, const struct keyring_summary *b)
@@ -187,7 +185,10 @@ static int write_copies(struct keyring *ring, struct error *e)
         rv = whole_file_write(ring->env, ring->dir, ring->name[i], bytes.data, bytes.len, e);
     }
     buf_close(&bytes);
-    return rv == 0 ? env_sync_dir(ring->env, ring->dir, e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    return env_sync_dir(ring->env, ring->dir, e);
 }
 
 /* After a failure the files may have NEXT. The change after it then overwrites them. */
@@ -293,18 +294,24 @@ int keyring_drop_key(struct keyring *ring, uint32_t number, struct error *e)
     return end_change(ring, 0, true, e);
 }
 
-int keyring_remove(struct keyring *ring, struct error *e)
+static int remove_copies(struct keyring *ring, struct error *e)
 {
     char file[WHOLE_FILE_PATH_MAX];
-    int rv = 0;
 
-    pthread_mutex_lock(&ring->change_lock);
-    for (unsigned i = COPIES; rv == 0 && i > 0; i--) {
-        rv = whole_file_path(ring->dir, ring->name[i - 1], file, e);
-        rv = rv == 0 ? env_unlink(ring->env, file, e) : rv;
-        rv = rv == Q_NOT_FOUND ? 0 : rv;
+    for (unsigned i = COPIES; i > 0; i--) {
+        TRY(whole_file_path(ring->dir, ring->name[i - 1], file, e));
+        int rv = env_unlink(ring->env, file, e);
+        if (rv != 0 && rv != Q_NOT_FOUND) {
+            return rv;
+        }
     }
-    rv = rv == 0 ? env_sync_dir(ring->env, ring->dir, e) : rv;
+    return env_sync_dir(ring->env, ring->dir, e);
+}
+
+int keyring_remove(struct keyring *ring, struct error *e)
+{
+    pthread_mutex_lock(&ring->change_lock);
+    int rv = remove_copies(ring, e);
     pthread_mutex_unlock(&ring->change_lock);
     return rv;
 }
@@ -365,8 +372,12 @@ int keyring_open(const struct keyring_path *path, const struct master_keys *mast
         return Q_NOMEM;
     }
     int rv = read_newest(path, &copy, e);
-    rv = rv == 0 ? keyring_check_masters(&copy.summary, masters, path->dir, e) : rv;
-    rv = rv == 0 ? unseal(ring, &copy, masters, e) : rv;
+    if (rv == 0) {
+        rv = keyring_check_masters(&copy.summary, masters, path->dir, e);
+    }
+    if (rv == 0) {
+        rv = unseal(ring, &copy, masters, e);
+    }
     buf_close(&copy.bytes);
     if (rv != 0) {
         keyring_close(ring);
@@ -382,8 +393,11 @@ int keyring_create(const struct keyring_path *path, const struct master_keys *ma
     struct keyring_summary there;
     int rv = keyring_inspect(path, &there, e);
 
+    if (rv == 0) {
+        return error_set(e, Q_CONFLICT, "%.300s has a keyring already", path->dir);
+    }
     if (rv != Q_NOT_FOUND) {
-        return rv == 0 ? error_set(e, Q_CONFLICT, "%.300s has a keyring already", path->dir) : rv;
+        return rv;
     }
     struct keyring *ring = keyring_new(path, e);
     if (ring == NULL) {

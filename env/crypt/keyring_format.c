@@ -22,13 +22,14 @@ static int check_frame(const uint8_t *p, size_t n, struct error *e)
     if (n < sizeof keyring_magic + sizeof hash || memcmp(p, keyring_magic, sizeof keyring_magic - 1) != 0) {
         return error_set(e, Q_CORRUPT, "it is not a keyring");
     }
-    int rv = crypt_sha256(p, n - sizeof hash, hash, e);
-    if (rv == 0 && memcmp(hash, p + n - sizeof hash, sizeof hash) != 0) {
+    TRY(crypt_sha256(p, n - sizeof hash, hash, e));
+    if (memcmp(hash, p + n - sizeof hash, sizeof hash) != 0) {
         return error_set(e, Q_CORRUPT, "the keyring fails its checksum");
     }
-    return rv == 0 && memcmp(p, keyring_magic, sizeof keyring_magic) != 0
-               ? error_set(e, Q_MISMATCH, "the keyring was written by a newer release of Quorate")
-               : rv;
+    if (memcmp(p, keyring_magic, sizeof keyring_magic) != 0) {
+        return error_set(e, Q_MISMATCH, "the keyring was written by a newer release of Quorate");
+    }
+    return 0;
 }
 
 static bool parse_fields(struct cursor *c, struct keyring_summary *s, struct sealed_parts *parts)
@@ -83,7 +84,9 @@ static int master_cipher(const struct master_key *master, struct gcm **ret_gcm, 
     uint8_t key[CRYPT_KEY_BYTES];
     int rv = crypt_derive(master->bytes, NULL, "quorate keyring 1", key, sizeof key, e);
 
-    rv = rv == 0 ? gcm_new(key, ret_gcm, e) : rv;
+    if (rv == 0) {
+        rv = gcm_new(key, ret_gcm, e);
+    }
     explicit_bzero(key, sizeof key);
     return rv;
 }
@@ -101,7 +104,9 @@ static int open_ring_key(struct keyring_content *content, const struct master_ke
     }
     struct gcm_message message = {.nonce = slot, .len = CRYPT_KEY_BYTES};
     int rv = master_cipher(master, &gcm, e);
-    rv = rv == 0 ? gcm_open(gcm, &message, slot + GCM_NONCE_BYTES, content->ring_key, e) : rv;
+    if (rv == 0) {
+        rv = gcm_open(gcm, &message, slot + GCM_NONCE_BYTES, content->ring_key, e);
+    }
     gcm_free(gcm);
     return rv;
 }
@@ -111,11 +116,8 @@ int keyring_format_decode(const void *p, size_t n, const struct master_key *mast
 {
     struct sealed_parts parts;
     struct gcm *gcm = NULL;
-    int rv = parse_keyring(p, n, &ret_content->summary, &parts, e);
 
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(parse_keyring(p, n, &ret_content->summary, &parts, e));
     for (unsigned i = 0; i < ret_content->summary.masters; i++) {
         memcpy(ret_content->slot[i], parts.slot[i], KEYRING_SLOT_BYTES);
     }
@@ -123,9 +125,11 @@ int keyring_format_decode(const void *p, size_t n, const struct master_key *mast
                                   .context = p,
                                   .context_len = (size_t)(parts.secrets - (const uint8_t *)p),
                                   .len = secret_bytes(&ret_content->summary)};
-    rv = open_ring_key(ret_content, master, e);
-    rv = rv == 0 ? gcm_new(ret_content->ring_key, &gcm, e) : rv;
-    rv = rv == 0 ? gcm_open(gcm, &message, parts.secrets + GCM_NONCE_BYTES, ret_content->secret, e) : rv;
+    TRY(open_ring_key(ret_content, master, e));
+    int rv = gcm_new(ret_content->ring_key, &gcm, e);
+    if (rv == 0) {
+        rv = gcm_open(gcm, &message, parts.secrets + GCM_NONCE_BYTES, ret_content->secret, e);
+    }
     gcm_free(gcm);
     return rv;
 }
@@ -164,11 +168,16 @@ int keyring_format_encode(struct env *env, const struct keyring_content *content
         .nonce = nonce, .context = ret_bytes->data, .context_len = ret_bytes->len, .len = len};
     env_random(env, nonce, GCM_NONCE_BYTES);
     int rv = gcm_new(content->ring_key, &gcm, e);
-    rv = rv == 0 ? gcm_seal(gcm, &message, content->secret, nonce + GCM_NONCE_BYTES, e) : rv;
-    rv = rv == 0 ? crypt_sha256(ret_bytes->data, ret_bytes->len + sealed_len, nonce + sealed_len, e) : rv;
-    ret_bytes->len += rv == 0 ? sealed_len + CRYPT_HASH_BYTES : 0;
+    if (rv == 0) {
+        rv = gcm_seal(gcm, &message, content->secret, nonce + GCM_NONCE_BYTES, e);
+    }
     gcm_free(gcm);
-    return rv;
+    if (rv != 0) {
+        return rv;
+    }
+    TRY(crypt_sha256(ret_bytes->data, ret_bytes->len + sealed_len, nonce + sealed_len, e));
+    ret_bytes->len += sealed_len + CRYPT_HASH_BYTES;
+    return 0;
 }
 
 int keyring_format_add_master(struct env *env, struct keyring_content *content,
@@ -180,7 +189,9 @@ int keyring_format_add_master(struct env *env, struct keyring_content *content,
 
     env_random(env, slot, GCM_NONCE_BYTES);
     int rv = master_cipher(master, &gcm, e);
-    rv = rv == 0 ? gcm_seal(gcm, &message, content->ring_key, slot + GCM_NONCE_BYTES, e) : rv;
+    if (rv == 0) {
+        rv = gcm_seal(gcm, &message, content->ring_key, slot + GCM_NONCE_BYTES, e);
+    }
     if (rv == 0) {
         content->summary.master[content->summary.masters++] = master->id;
     }

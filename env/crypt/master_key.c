@@ -62,11 +62,8 @@ int master_key_parse(const void *text, size_t n, const char *origin, struct mast
 {
     const char *p = text;
     size_t from = 0;
-    int rv = text_file_mark(p, n, origin, &from, e);
 
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(text_file_mark(p, n, origin, &from, e));
     while (from < n && is_white_space(p[from])) {
         from++;
     }
@@ -82,8 +79,10 @@ int master_key_parse(const void *text, size_t n, const char *origin, struct mast
         return error_set(e, Q_NOMEM, "out of memory for a key");
     }
     snprintf(key->origin, sizeof key->origin, "%s", origin);
-    rv = decode_key(n > from ? p + from : "", n - from, key, e);
-    rv = rv == 0 ? crypt_derive(key->bytes, NULL, "quorate key id 1", key->id.bytes, KEY_ID_BYTES, e) : rv;
+    int rv = decode_key(n > from ? p + from : "", n - from, key, e);
+    if (rv == 0) {
+        rv = crypt_derive(key->bytes, NULL, "quorate key id 1", key->id.bytes, KEY_ID_BYTES, e);
+    }
     if (rv != 0) {
         master_key_free(key);
         return rv;

@@ -112,11 +112,27 @@ static int visit_file(const struct node_files_walk *w, const char *path, bool in
     return w->each(w->ctx, path, renewal == RENEW_DATABASE && !in_use ? RENEW_COPY : renewal, in_use, e);
 }
 
+static int visit_names(const struct node_files_walk *w, const char *dir, const struct buf *names, bool is_top,
+                       bool in_use, struct error *e)
+{
+    char path[WHOLE_FILE_PATH_MAX];
+
+    TRY(buf_check(names, "the names of a node's files", e));
+    for (size_t at = 0; at < names->len; at += strlen((const char *)names->data + at) + 1) {
+        const char *name = (const char *)names->data + at;
+
+        if (!is_top || node_files_find(name)->renewal != RENEW_NEVER) {
+            TRY(whole_file_path(dir, name, path, e));
+            TRY(visit_file(w, path, in_use, e));
+        }
+    }
+    return 0;
+}
+
 /* At the top only names count: the node's directory may itself be called `spool`. */
 static int walk_directory(const struct node_files_walk *w, const char *dir, bool is_top, bool in_use,
                           struct error *e)
 {
-    char path[WHOLE_FILE_PATH_MAX];
     struct buf names = {.max = NAMES_MAX};
     int rv = env_list_dir(w->env, dir, collect_name, &names, e);
 
@@ -124,41 +140,40 @@ static int walk_directory(const struct node_files_walk *w, const char *dir, bool
         buf_close(&names);
         return 0;
     }
-    rv = rv == 0 ? buf_check(&names, "the names of a node's files", e) : rv;
-    for (size_t at = 0; rv == 0 && at < names.len; at += strlen((const char *)names.data + at) + 1) {
-        const char *name = (const char *)names.data + at;
-
-        if (!is_top || node_files_find(name)->renewal != RENEW_NEVER) {
-            rv = whole_file_path(dir, name, path, e);
-            rv = rv == 0 ? visit_file(w, path, in_use, e) : rv;
-        }
+    if (rv == 0) {
+        rv = visit_names(w, dir, &names, is_top, in_use, e);
     }
     buf_close(&names);
-    return rv == 0 && w->syncs ? env_sync_dir(w->env, dir, e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    return w->syncs ? env_sync_dir(w->env, dir, e) : 0;
 }
 
 static int walk_node(const struct node_files_walk *w, const char *dir, bool in_use, struct error *e)
 {
     char path[WHOLE_FILE_PATH_MAX];
-    int rv = w->chunks ? 0 : walk_directory(w, dir, true, in_use, e);
 
-    for (size_t i = 0; rv == 0 && i < sizeof directories / sizeof directories[0]; i++) {
+    if (!w->chunks) {
+        TRY(walk_directory(w, dir, true, in_use, e));
+    }
+    for (size_t i = 0; i < sizeof directories / sizeof directories[0]; i++) {
         if (w->chunks == (directories[i] == chunks)) {
-            rv = whole_file_path(dir, directories[i], path, e);
-            rv = rv == 0 ? walk_directory(w, path, false, in_use, e) : rv;
+            TRY(whole_file_path(dir, directories[i], path, e));
+            TRY(walk_directory(w, path, false, in_use, e));
         }
     }
-    return rv;
+    return 0;
 }
 
 int node_files_walk(const struct node_files_walk *walk, const char *dir, struct error *e)
 {
     char path[WHOLE_FILE_PATH_MAX];
-    int rv = walk_node(walk, dir, true, e);
 
-    for (size_t i = 0; rv == 0 && i < sizeof recoveries / sizeof recoveries[0]; i++) {
-        rv = whole_file_path(dir, recoveries[i], path, e);
-        rv = rv == 0 ? walk_node(walk, path, false, e) : rv;
+    TRY(walk_node(walk, dir, true, e));
+    for (size_t i = 0; i < sizeof recoveries / sizeof recoveries[0]; i++) {
+        TRY(whole_file_path(dir, recoveries[i], path, e));
+        TRY(walk_node(walk, path, false, e));
     }
-    return rv;
+    return 0;
 }

@@ -89,7 +89,9 @@ static int read_pieces(struct sealed_file *s, uint64_t offset, uint8_t *to, size
         if (i % room == 0) {
             rv = fetch_pieces(s, first + i, count - i < room ? count - i : room, stored, e);
         }
-        rv = rv == 0 ? open_piece(s, first + i, stored + i % room * STORED_PIECE_BYTES, plain, e) : rv;
+        if (rv == 0) {
+            rv = open_piece(s, first + i, stored + i % room * STORED_PIECE_BYTES, plain, e);
+        }
         if (rv == 0) {
             memcpy(to, plain + skip, part);
             to += part;
@@ -143,7 +145,9 @@ int sealed_file_write(struct sealed_file *s, uint64_t offset, const void *p, siz
         rv = gcm_seal(s->gcm, &message, plain + i * SEALED_PIECE_BYTES,
                       stored + FILE_HEADER_BYTES + i * STORED_PIECE_BYTES, e);
     }
-    rv = rv == 0 ? env_write(s->below, s->file, 0, stored, bytes, e) : rv;
+    if (rv == 0) {
+        rv = env_write(s->below, s->file, 0, stored, bytes, e);
+    }
     free(stored);
     if (rv == 0) {
         s->state = SEALED_COMPLETE;
@@ -164,7 +168,9 @@ static int make_header(struct sealed_file *s, const struct data_key *key, struct
     struct file_key file_key;
     int rv = file_header_make(s->below, FILE_SEALED, key, s->header, &file_key, e);
 
-    rv = rv == 0 ? gcm_new(file_key.bytes, &s->gcm, e) : rv;
+    if (rv == 0) {
+        rv = gcm_new(file_key.bytes, &s->gcm, e);
+    }
     explicit_bzero(&file_key, sizeof file_key);
     return rv;
 }
@@ -174,15 +180,17 @@ static int check_header(struct sealed_file *s, const struct data_key *key, struc
     struct file_header header;
     struct file_key file_key;
     size_t n = 0;
-    int rv = env_read(s->below, s->file, 0, s->header, sizeof s->header, &n, e);
 
-    rv = rv == 0 ? file_header_decode(s->header, n, &header, e) : rv;
-    if (rv == 0 && header.shape != FILE_SEALED) {
-        rv = error_set(e, Q_CORRUPT, "the encrypted file has shape %d instead of %d", header.shape,
-                       FILE_SEALED);
+    TRY(env_read(s->below, s->file, 0, s->header, sizeof s->header, &n, e));
+    TRY(file_header_decode(s->header, n, &header, e));
+    if (header.shape != FILE_SEALED) {
+        return error_set(e, Q_CORRUPT, "the encrypted file has shape %d instead of %d", header.shape,
+                         FILE_SEALED);
     }
-    rv = rv == 0 ? file_header_open(s->header, key, &file_key, e) : rv;
-    rv = rv == 0 ? gcm_new(file_key.bytes, &s->gcm, e) : rv;
+    int rv = file_header_open(s->header, key, &file_key, e);
+    if (rv == 0) {
+        rv = gcm_new(file_key.bytes, &s->gcm, e);
+    }
     explicit_bzero(&file_key, sizeof file_key);
     return rv;
 }
@@ -221,7 +229,9 @@ static int sealed_file_new(struct env *below, struct env_file *file, const struc
     s->file = file;
     memcpy(s->label, label, label_len + 1);
     int rv = creates ? make_header(s, key, e) : check_header(s, key, e);
-    rv = rv == 0 && !creates ? check_size(s, e) : rv;
+    if (rv == 0 && !creates) {
+        rv = check_size(s, e);
+    }
     if (rv != 0) {
         sealed_file_free(s);
         return rv;
