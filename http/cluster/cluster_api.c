@@ -315,32 +315,42 @@ static int read_body(const struct http_request *r, const struct fields *to, stru
     }
     json_object_foreach(root, key, value)
     {
-        rv = rv == 0 ? read_field(key, value, to, e) : rv;
+        if (rv == 0) {
+            rv = read_field(key, value, to, e);
+        }
     }
     json_decref(root);
     return rv;
+}
+
+/* The field of the body that holds a member's id. NULL if the verb has none. */
+static const char *id_field_of(const struct replica_change *change)
+{
+    switch (change->verb) {
+    case REPLICA_ADD: return "id";
+    case REPLICA_REPLACE: return "with";
+    default: return NULL;
+    }
 }
 
 static int read_change(const struct http_request *r, struct replica_change *change, struct error *e)
 {
     bool adds = change->verb == REPLICA_ADD, needs_address = adds || change->verb == REPLICA_MOVE;
     struct fields to = {
-        .number = adds                              ? "id"
-                  : change->verb == REPLICA_REPLACE ? "with"
-                                                    : NULL,
+        .number = id_field_of(change),
         .id = adds ? &change->id : &change->with,
         .address = needs_address ? change->address : NULL,
     };
-    int rv = read_body(r, &to, e);
 
-    if (rv == 0 && ((adds && change->id == 0) || (needs_address && change->address[0] == '\0'))) {
-        rv = error_set(e, Q_INVALID, "the body must be {%s\"address\":\"host:port\"}",
-                       adds ? "\"id\":N," : "");
+    TRY(read_body(r, &to, e));
+    if ((adds && change->id == 0) || (needs_address && change->address[0] == '\0')) {
+        return error_set(e, Q_INVALID, "the body must be {%s\"address\":\"host:port\"}",
+                         adds ? "\"id\":N," : "");
     }
-    if (rv == 0 && change->with == change->id) {
-        rv = error_set(e, Q_INVALID, "member %" PRIu64 " cannot take its own place", change->id);
+    if (change->with == change->id) {
+        return error_set(e, Q_INVALID, "member %" PRIu64 " cannot take its own place", change->id);
     }
-    return rv;
+    return 0;
 }
 
 void cluster_api_change(void *ctx, struct http_request *r)

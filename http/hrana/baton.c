@@ -125,7 +125,9 @@ int baton_read(struct baton *b, struct cursor text, struct error *e)
                  ? buf_check(&bytes, "the baton", e)
                  : baton_refuse(e);
 
-    rv = rv == 0 ? baton_decode(b, bytes.data, bytes.len, e) : rv;
+    if (rv == 0) {
+        rv = baton_decode(b, bytes.data, bytes.len, e);
+    }
     buf_close(&bytes);
     return rv;
 }

@@ -80,7 +80,9 @@ static int render_any_size(void *x, struct error *e)
         rv = render(h, e);
         overflow_end(&h->overflow, &h->body);
     }
-    rv = rv == 0 ? buf_check(&h->body, "the answer", e) : rv;
+    if (rv == 0) {
+        rv = buf_check(&h->body, "the answer", e);
+    }
     buf_close(&h->kept_outcomes);
     if (rv != 0 && file->code != Q_OK) {
         return error_set(e, file->code == Q_NO_SPACE ? Q_NO_SPACE : Q_IO,
@@ -139,7 +141,11 @@ static void find_first_failure(struct cursor outcomes, struct error *ret_why)
 /* Q_CORRUPT comes from a node that is fenced: another one can answer. */
 static int status_of(enum error_code code)
 {
-    return code == Q_CONFLICT ? 409 : code == Q_CORRUPT ? 503 : refusal_status(code);
+    switch (code) {
+    case Q_CONFLICT: return 409;
+    case Q_CORRUPT: return 503;
+    default: return refusal_status(code);
+    }
 }
 
 static void on_done(struct stream_request *request, const struct stream_answer *answer)

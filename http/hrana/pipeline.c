@@ -201,19 +201,17 @@ static int put_statement(struct parser *p, struct cursor view, struct cursor con
         return invalid(p, "want_rows must be true or false");
     }
     uint32_t count = count_arguments(positional, named);
-    int rv = read_sql(p, sql, sql_id, &sql);
 
-    if (rv == 0) {
-        steps_add(&p->pipeline->steps, drops_rows ? STEP_DROPS_ROWS : 0, condition, sql, count);
-    }
-    for (uint32_t i = 0; rv == 0 && i < count; i++) {
+    TRY(read_sql(p, sql, sql_id, &sql));
+    steps_add(&p->pipeline->steps, drops_rows ? STEP_DROPS_ROWS : 0, condition, sql, count);
+    for (uint32_t i = 0; i < count; i++) {
         bool is_named = !json_view_next(&positional, &one) && json_view_next(&named, &one);
 
         if (put_argument(p, one, is_named) != 0) {
-            rv = error_wrap(p->e, "argument %u", i + 1);
+            return error_wrap(p->e, "argument %u", i + 1);
         }
     }
-    return rv == 0 ? check_steps(p) : rv;
+    return check_steps(p);
 }
 
 /* ---- batches ---- */
@@ -337,12 +335,12 @@ static int store_sql(struct parser *p, const struct members *m)
     if (!json_view_text(m->sql, &p->text, &sql)) {
         return invalid(p, "sql must be a string");
     }
-    int rv = read_sql_id(p, m->sql_id, &id);
-    switch (rv == 0 ? baton_store_sql(&p->pipeline->baton, id, sql) : Q_OK) {
+    TRY(read_sql_id(p, m->sql_id, &id));
+    switch (baton_store_sql(&p->pipeline->baton, id, sql)) {
     case Q_CONFLICT: p->request.refusal = PIPELINE_SQL_EXISTS; return 0;
     case Q_TOO_BIG: p->request.refusal = PIPELINE_SQL_STORE_FULL; return 0;
     case Q_NOMEM: return error_set(p->e, Q_NOMEM, "out of memory for stored SQL");
-    default: return rv;
+    default: return 0;
     }
 }
 
@@ -426,11 +424,10 @@ static int read_body(struct parser *p, struct cursor view)
     }
     p->pipeline->has_baton = json_view_exists(baton);
     if (p->pipeline->has_baton) {
-        int rv = json_view_text(baton, &p->text, &baton) ? baton_read(&p->pipeline->baton, baton, p->e)
-                                                         : invalid(p, "baton must be a string or null");
-        if (rv != 0) {
-            return rv;
+        if (!json_view_text(baton, &p->text, &baton)) {
+            return invalid(p, "baton must be a string or null");
         }
+        TRY(baton_read(&p->pipeline->baton, baton, p->e));
     }
     if (p->pipeline->is_cursor) {
         return add_request(p, PIPELINE_BATCH, &m);
@@ -464,7 +461,9 @@ int pipeline_parse(struct pipeline *pipeline, const void *body, size_t n, struct
                                                             : invalid(&p, "the body is not JSON");
 
     for (size_t i = 0; i < sizeof buffers / sizeof buffers[0]; i++) {
-        rv = buffers[i]->failed != Q_OK ? buf_check(buffers[i], "the pipeline", e) : rv;
+        if (buffers[i]->failed != Q_OK) {
+            rv = buf_check(buffers[i], "the pipeline", e);
+        }
         buf_close(buffers[i]);
     }
     return rv;

@@ -189,7 +189,11 @@ static uint64_t put_rows(struct writer *w, struct rows *rows, bool as_lines)
             w->outcomes.bad = w->outcomes.bad || c->bad;
             break;
         }
-        buf_put_text(w->out, as_lines ? "{\"type\":\"row\",\"row\":[" : count > 0 ? ",[" : "[");
+        if (as_lines) {
+            buf_put_text(w->out, "{\"type\":\"row\",\"row\":[");
+        } else {
+            buf_put_text(w->out, count > 0 ? ",[" : "[");
+        }
         for (uint32_t i = 0; i < rows->item.columns; i++) {
             struct value v = value_get(c);
 

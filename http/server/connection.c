@@ -113,16 +113,23 @@ static void on_shutdown(uv_shutdown_t *shutdown, int status)
 
 /* ---- answers ---- */
 
+static unsigned metric_of_status(int status)
+{
+    if (status < 300) {
+        return CONNECTIONS_2XX;
+    }
+    if (status < 400) {
+        return CONNECTIONS_3XX;
+    }
+    return status < 500 ? CONNECTIONS_4XX : CONNECTIONS_5XX;
+}
+
 /* R has its status and headers, and is about to be sent. */
 static void count_answer(struct connections *all, struct http_request *r)
 {
-    unsigned class = r->status < 300   ? CONNECTIONS_2XX
-                     : r->status < 400 ? CONNECTIONS_3XX
-                     : r->status < 500 ? CONNECTIONS_4XX
-                                       : CONNECTIONS_5XX;
     uint64_t now = uv_now(all->config.loop);
 
-    metric_add(&all->metrics[class], 1);
+    metric_add(&all->metrics[metric_of_status(r->status)], 1);
     histogram_add(&all->seconds, (uv_hrtime() - r->whole_ns) / 1000);
     if (all->config.prepare != NULL) {
         all->config.prepare(all->config.ctx, r);
@@ -350,11 +357,13 @@ static bool on_part(void *ctx, enum parser_part part, const char *p, size_t n)
     struct connection *c = ctx;
     int status = http_request_add(c->incoming, part, p, n);
 
-    return status == 0     ? true
-           : status == 400 ? connection_refuse(c, status, "control characters in a header")
-           : status == 414 ? connection_refuse(c, status, "request target too long")
-           : status == 431 ? connection_refuse(c, status, "request header too large")
-                           : connection_refuse(c, status, no_room);
+    switch (status) {
+    case 0: return true;
+    case 400: return connection_refuse(c, status, "control characters in a header");
+    case 414: return connection_refuse(c, status, "request target too long");
+    case 431: return connection_refuse(c, status, "request header too large");
+    default: return connection_refuse(c, status, no_room);
+    }
 }
 
 static int open_sink(struct connection *c, const char **ret_why)
@@ -407,8 +416,13 @@ static bool begin_body(struct connection *c, int status, const char *why)
             return connection_refuse(c, refused, why);
         }
     }
-    status = status == 0 && c->incoming->sink == NULL ? http_request_check_body(c->incoming, &why) : status;
-    return status == 0 ? true : status == 503 ? refuse_body(c) : connection_refuse(c, status, why);
+    if (status == 0 && c->incoming->sink == NULL) {
+        status = http_request_check_body(c->incoming, &why);
+    }
+    if (status == 0) {
+        return true;
+    }
+    return status == 503 ? refuse_body(c) : connection_refuse(c, status, why);
 }
 
 static bool on_head(void *ctx, const struct parser_head *head)
@@ -449,11 +463,14 @@ static int outgrow(struct connection *c, const char **ret_why)
     struct http_request *r = c->incoming;
     int status = open_sink(c, ret_why);
 
-    if (status == 0 && r->sink == NULL) {
+    if (status != 0) {
+        return status;
+    }
+    if (r->sink == NULL) {
         *ret_why = http_request_too_large(r, UINT64_MAX);
         return 413;
     }
-    return status != 0 ? status : r->sink->put(r->sink, r->body.data, r->body.len, ret_why);
+    return r->sink->put(r->sink, r->body.data, r->body.len, ret_why);
 }
 
 static bool on_body(void *ctx, const char *p, size_t n)
@@ -848,7 +865,10 @@ static void linger(struct connection *c)
 
 static uint64_t earlier(uint64_t a, uint64_t b)
 {
-    return a == 0 ? b : b == 0 || a < b ? a : b;
+    if (a == 0) {
+        return b;
+    }
+    return b == 0 || a < b ? a : b;
 }
 
 /* Sets the deadlines that hold in the present state, and the timer to the first of them. */

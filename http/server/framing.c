@@ -29,7 +29,10 @@ static enum framing_state end_request_line(struct framing *f, uint8_t c)
 /* C follows the size of a chunk or one of its extensions. */
 static enum framing_state end_extension(struct framing *f, uint8_t c)
 {
-    return c == ';' ? FRAMING_EXTENSION : end_line(f, c, f->left > 0 ? FRAMING_DATA : FRAMING_FIELD);
+    if (c == ';') {
+        return FRAMING_EXTENSION;
+    }
+    return end_line(f, c, f->left > 0 ? FRAMING_DATA : FRAMING_FIELD);
 }
 
 /* The parser refuses a size without digits, or with too many. */
@@ -45,6 +48,31 @@ static enum framing_state in_size(struct framing *f, uint8_t c)
     return FRAMING_SIZE;
 }
 
+static enum framing_state in_extension_name(struct framing *f, uint8_t c)
+{
+    if (framing_is_token(c)) {
+        return FRAMING_EXTENSION_NAME;
+    }
+    return c == '=' ? FRAMING_EXTENSION_VALUE : end_extension(f, c);
+}
+
+static enum framing_state in_extension_value(struct framing *f, uint8_t c)
+{
+    if (framing_is_token(c)) {
+        return FRAMING_EXTENSION_VALUE;
+    }
+    return c == '"' ? FRAMING_QUOTED : end_extension(f, c);
+}
+
+static enum framing_state in_quotes(uint8_t c)
+{
+    switch (c) {
+    case '"': return FRAMING_EXTENSION_END;
+    case '\\': return FRAMING_ESCAPED;
+    default: return is_text(c) ? FRAMING_QUOTED : FRAMING_BAD;
+    }
+}
+
 /* C is behind what take_run() has taken. */
 static enum framing_state state_behind(struct framing *f, uint8_t c)
 {
@@ -56,15 +84,9 @@ static enum framing_state state_behind(struct framing *f, uint8_t c)
     case FRAMING_LINE_FEED: return c == '\n' ? f->next_line : FRAMING_BAD;
     case FRAMING_SIZE: return in_size(f, c);
     case FRAMING_EXTENSION: return framing_is_token(c) ? FRAMING_EXTENSION_NAME : FRAMING_BAD;
-    case FRAMING_EXTENSION_NAME:
-        return framing_is_token(c) ? f->state : c == '=' ? FRAMING_EXTENSION_VALUE : end_extension(f, c);
-    case FRAMING_EXTENSION_VALUE:
-        return framing_is_token(c) ? f->state : c == '"' ? FRAMING_QUOTED : end_extension(f, c);
-    case FRAMING_QUOTED:
-        return c == '"'     ? FRAMING_EXTENSION_END
-               : c == '\\'  ? FRAMING_ESCAPED
-               : is_text(c) ? FRAMING_QUOTED
-                            : FRAMING_BAD;
+    case FRAMING_EXTENSION_NAME: return in_extension_name(f, c);
+    case FRAMING_EXTENSION_VALUE: return in_extension_value(f, c);
+    case FRAMING_QUOTED: return in_quotes(c);
     case FRAMING_ESCAPED: return is_text(c) ? FRAMING_QUOTED : FRAMING_BAD;
     case FRAMING_EXTENSION_END: return end_extension(f, c);
     case FRAMING_DATA: return end_line(f, c, FRAMING_SIZE);

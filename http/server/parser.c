@@ -201,12 +201,18 @@ static enum parser_result feed(struct parser *p, const char *bytes, size_t n, si
         llhttp_resume(&p->library);
         return PARSER_DONE;
     }
-    return code == HPE_OK                  ? PARSER_MORE
-           : p->stopped                    ? PARSER_STOPPED
-           : code == HPE_INVALID_METHOD    ? PARSER_BAD_METHOD
-           : code == HPE_INVALID_VERSION   ? PARSER_BAD_VERSION
-           : code == HPE_PAUSED_H2_UPGRADE ? PARSER_BAD_VERSION
-                                           : PARSER_BAD;
+    if (code == HPE_OK) {
+        return PARSER_MORE;
+    }
+    if (p->stopped) {
+        return PARSER_STOPPED;
+    }
+    switch (code) {
+    case HPE_INVALID_METHOD: return PARSER_BAD_METHOD;
+    case HPE_INVALID_VERSION:
+    case HPE_PAUSED_H2_UPGRADE: return PARSER_BAD_VERSION;
+    default: return PARSER_BAD;
+    }
 }
 #else
 /* http-parser's limit for a head, 80 KiB, is one for the whole process; a server has its own. So the library
@@ -216,9 +222,10 @@ enum { FEED_MAX = 32 * 1024 };
 static enum parser_result feed(struct parser *p, const char *bytes, size_t n, size_t *ret_used)
 {
     enum http_errno code;
+    size_t most = n < FEED_MAX ? n : FEED_MAX;
 
     /* A pause has left the last byte of the head, which is checked already. */
-    n = p->paused ? 1 : framing_take(&p->framing, (const uint8_t *)bytes, n < FEED_MAX ? n : FEED_MAX);
+    n = p->paused ? 1 : framing_take(&p->framing, (const uint8_t *)bytes, most);
     p->paused = false;
     *ret_used = 0;
     if (n == 0) {
@@ -235,12 +242,18 @@ static enum parser_result feed(struct parser *p, const char *bytes, size_t n, si
         http_parser_pause(&p->library, 0);
         return PARSER_DONE;
     }
-    return code == HPE_OK                ? PARSER_MORE
-           : p->stopped                  ? PARSER_STOPPED
-           : code == HPE_INVALID_METHOD  ? PARSER_BAD_METHOD
-           : code == HPE_INVALID_VERSION ? PARSER_BAD_VERSION
-           : code == HPE_HEADER_OVERFLOW ? PARSER_TOO_LONG
-                                         : PARSER_BAD;
+    if (code == HPE_OK) {
+        return PARSER_MORE;
+    }
+    if (p->stopped) {
+        return PARSER_STOPPED;
+    }
+    switch (code) {
+    case HPE_INVALID_METHOD: return PARSER_BAD_METHOD;
+    case HPE_INVALID_VERSION: return PARSER_BAD_VERSION;
+    case HPE_HEADER_OVERFLOW: return PARSER_TOO_LONG;
+    default: return PARSER_BAD;
+    }
 }
 #endif
 

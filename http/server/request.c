@@ -207,8 +207,10 @@ int http_request_add(struct http_request *r, enum parser_part part, const char *
         r->in_value = true;
     }
     buf_put_bytes(to, p, n);
-    return r->header_count >= HTTP_REQUEST_HEADERS_MAX ? 431
-                                                       : head_check(r, part == PARSER_TARGET ? 414 : 431);
+    if (r->header_count >= HTTP_REQUEST_HEADERS_MAX) {
+        return 431;
+    }
+    return head_check(r, part == PARSER_TARGET ? 414 : 431);
 }
 
 uint64_t http_body_announced(const struct http_request *r)
@@ -408,7 +410,11 @@ int http_request_finish_head(struct http_request *r, const char *method, unsigne
          "only Expect: 100-continue is understood"},
     };
 
-    r->announced = length != NULL ? strtoull(length, NULL, 10) : coding != NULL ? UINT64_MAX : 0;
+    if (length != NULL) {
+        r->announced = strtoull(length, NULL, 10);
+    } else {
+        r->announced = coding != NULL ? UINT64_MAX : 0;
+    }
     r->expects = expect != NULL;
     for (unsigned i = 0; i < sizeof checks / sizeof checks[0]; i++) {
         if (checks[i].wrong) {

@@ -175,13 +175,12 @@ static int resolve(uv_loop_t *loop, const char *text, struct sockaddr_storage *r
     uv_getaddrinfo_t lookup;
     struct address address;
     char port[8];
-    int rc = address_parse(text, &address, e);
 
-    if (rc != 0) {
+    if (address_parse(text, &address, e) != 0) {
         return error_wrap(e, "HTTP");
     }
     snprintf(port, sizeof port, "%u", address.port);
-    rc = uv_getaddrinfo(loop, &lookup, NULL, address.host, port, &hints);
+    int rc = uv_getaddrinfo(loop, &lookup, NULL, address.host, port, &hints);
     if (rc != 0) {
         return error_set(e, Q_INVALID, "HTTP address %s: %s", text, uv_strerror(rc));
     }
@@ -202,11 +201,11 @@ static int listen_on(struct http_server *s, const struct sockaddr_storage *addre
         return error_set(e, Q_IO, "HTTP address %s: %s", s->all.config.address, uv_strerror(rc));
     }
     if (config->tls != NULL) {
-        rc = tls_streams_new(config->loop, s->all.memory, config->tls,
-                             config->connections_max / SERVER_HANDSHAKES + 1, &s->all.tls, e);
-        s->handles += rc == 0;
+        TRY(tls_streams_new(config->loop, s->all.memory, config->tls,
+                            config->connections_max / SERVER_HANDSHAKES + 1, &s->all.tls, e));
+        s->handles++;
     }
-    return rc;
+    return 0;
 }
 
 int http_server_open(const struct http_server_config *config, struct http_server **ret_server,
@@ -214,11 +213,8 @@ int http_server_open(const struct http_server_config *config, struct http_server
 {
     struct sockaddr_storage address;
     struct http_server *s;
-    int rc = resolve(config->loop, config->address, &address, e);
 
-    if (rc != 0) {
-        return rc;
-    }
+    TRY(resolve(config->loop, config->address, &address, e));
     s = calloc(1, sizeof *s);
     if (s == NULL || (s->all.memory = http_memory_new(config->memory_max)) == NULL) {
         free(s);
@@ -234,10 +230,10 @@ int http_server_open(const struct http_server_config *config, struct http_server
     uv_timer_init(config->loop, &s->look);
     s->handles = 3;
     s->listener.data = s->grace.data = s->look.data = s;
-    rc = listen_on(s, &address, e);
-    if (rc != 0) {
+    int rv = listen_on(s, &address, e);
+    if (rv != 0) {
         http_server_close(s, 0, NULL);
-        return rc;
+        return rv;
     }
     s->all.config.address = NULL; /* was borrowed, as was the context */
     s->all.config.tls = NULL;

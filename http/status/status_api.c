@@ -57,11 +57,21 @@ static const char *raft_address(const struct replica_status *status, uint64_t id
 /* rqlite's words for the states of a node. */
 static const char *rqlite_state(const char *state)
 {
-    return strcmp(state, "leader") == 0       ? "Leader"
-           : strcmp(state, "follower") == 0   ? "Follower"
-           : strcmp(state, "candidate") == 0  ? "Candidate"
-           : strcmp(state, "recovering") == 0 ? "Unknown"
-                                              : "Shutdown";
+    static const struct {
+        const char *ours, *rqlite;
+    } names[] = {
+        {"leader", "Leader"},
+        {"follower", "Follower"},
+        {"candidate", "Candidate"},
+        {"recovering", "Unknown"},
+    };
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        if (strcmp(state, names[i].ours) == 0) {
+            return names[i].rqlite;
+        }
+    }
+    return "Shutdown";
 }
 
 static void put_members(struct json *j, const struct replica_status *status)
@@ -408,10 +418,8 @@ static void status_api_respond(struct http_request *r, struct buf *body)
         part = json_object_getn(part, key, n); /* NULL for what is no object, too */
         key += n + (key[n] == '.');
     }
-    text =
-        part != NULL
-            ? json_dumps(part, JSON_ENCODE_ANY | (params_flag(r, "pretty") ? JSON_INDENT(4) : JSON_COMPACT))
-            : strdup("{}");
+    size_t layout = params_flag(r, "pretty") ? JSON_INDENT(4) : JSON_COMPACT;
+    text = part != NULL ? json_dumps(part, JSON_ENCODE_ANY | layout) : strdup("{}");
     buf_clear(body);
     buf_printf(body, "%s", text != NULL ? text : "{}");
     free(text);

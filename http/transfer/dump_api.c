@@ -145,7 +145,9 @@ static int read_chunk(struct backup *b, size_t *ret_n, struct error *e)
 
     buf_init(&encoded, CHUNK_ENCODED_MAX);
     rv = chunk_store_read(b->env, b->dir, name, &encoded, e);
-    rv = rv == 0 ? chunk_decode(encoded.data, encoded.len, name, b->plain, ret_n, e) : rv;
+    if (rv == 0) {
+        rv = chunk_decode(encoded.data, encoded.len, name, b->plain, ret_n, e);
+    }
     b->damaged = chunk_store_is_damage(rv);
     buf_close(&encoded);
     if (rv != 0) {
@@ -161,15 +163,17 @@ static int read_chunk(struct backup *b, size_t *ret_n, struct error *e)
 
 static int read_file(struct backup *b, size_t *ret_n, struct error *e)
 {
-    int rv = b->file != NULL ? 0 : env_open(b->env, b->path, 0, &b->file, e);
-
-    rv = rv == 0 ? env_read(b->env, b->file, b->offset, b->plain, PIECE_BYTES, ret_n, e) : rv;
-    if (rv == 0 && b->lent) {
-        rv = page_sum_check(b->plain, *ret_n, b->offset, b->path, e);
-        b->bad_page = rv != 0;
+    if (b->file == NULL) {
+        TRY(env_open(b->env, b->path, 0, &b->file, e));
     }
-    if (rv != 0) {
-        return rv;
+    TRY(env_read(b->env, b->file, b->offset, b->plain, PIECE_BYTES, ret_n, e));
+    if (b->lent) {
+        int rv = page_sum_check(b->plain, *ret_n, b->offset, b->path, e);
+
+        b->bad_page = rv != 0;
+        if (rv != 0) {
+            return rv;
+        }
     }
     if (b->offset == 0 && (b->options.vacuum || b->options.format == FORMAT_DELETE) &&
         b->options.format != FORMAT_SQL && *ret_n >= PAGE_BYTES) {
@@ -203,18 +207,17 @@ static int make_piece(void *x, struct error *e)
 {
     struct backup *b = x;
     size_t n;
-    int rv = 0;
 
-    while (rv == 0 && b->piece.len == 0 && !b->last) {
-        rv = is_file(b) ? read_file(b, &n, e) : read_chunk(b, &n, e);
-        if (rv == 0 && b->options.compress) {
+    while (b->piece.len == 0 && !b->last) {
+        TRY(is_file(b) ? read_file(b, &n, e) : read_chunk(b, &n, e));
+        if (b->options.compress) {
             put_compressed(b, n);
-        } else if (rv == 0) {
+        } else {
             buf_put_bytes(&b->piece, b->plain, n);
         }
-        rv = rv == 0 ? buf_check(&b->piece, "a piece of the backup", e) : rv;
+        TRY(buf_check(&b->piece, "a piece of the backup", e));
     }
-    return rv;
+    return 0;
 }
 
 /* CHUNK NULL: of the manifest. */

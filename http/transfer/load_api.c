@@ -290,8 +290,8 @@ static int read_spool(void *ctx, uint64_t offset, void *p, size_t n, size_t *ret
     uint64_t free_bytes = UINT64_MAX;
     struct env_file *file;
 
-    if (r->phase == PHASE_CHECK && offset > 0 && env_space(env, r->spool->path, &free_bytes, e)) {
-        return (int)e->code;
+    if (r->phase == PHASE_CHECK && offset > 0) {
+        TRY(env_space(env, r->spool->path, &free_bytes, e));
     }
     if (free_bytes < r->spool->spare) {
         return error_set(e, Q_NO_SPACE,
@@ -311,7 +311,9 @@ static int open_script(void *x, struct error *e)
     bool is_dump = false;
     int rv = buf_check(&r->taken, "the names of the tables", e);
 
-    rv = rv == 0 ? script_file_make(&r->reader, r->made, vfs, &r->taken, &r->stopped, &is_dump, e) : rv;
+    if (rv == 0) {
+        rv = script_file_make(&r->reader, r->made, vfs, &r->taken, &r->stopped, &is_dump, e);
+    }
     script_reader_reset(&r->reader);
     if (rv == 0 && is_dump) {
         r->kind = KIND_DUMP;
@@ -602,13 +604,16 @@ static void script_was_read(void *x, const struct error *failed)
 /* NULL, or why the script cannot go in pieces. */
 static const char *needs_one_request(const struct load *r)
 {
-    return !command_version_has(r->command_version, ABILITY_SCRIPT_IN_PARTS)
-               ? "until all members have connected and run this "
-                 "release (see rules_wait_for_member in /status)"
-           : http_header(r->x.http, "Idempotency-Key") != NULL ? "with an Idempotency-Key"
-           : deferred_find(r->x.api, on_close, NULL) != NULL
-               ? "while another file is being loaded at this node"
-               : NULL;
+    if (!command_version_has(r->command_version, ABILITY_SCRIPT_IN_PARTS)) {
+        return "until all members have connected and run this release (see rules_wait_for_member in /status)";
+    }
+    if (http_header(r->x.http, "Idempotency-Key") != NULL) {
+        return "with an Idempotency-Key";
+    }
+    if (deferred_find(r->x.api, on_close, NULL) != NULL) {
+        return "while another file is being loaded at this node";
+    }
+    return NULL;
 }
 
 static void head_was_read(void *x, const struct error *failed)

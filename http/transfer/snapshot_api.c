@@ -333,7 +333,9 @@ static int read_chunk(void *x, struct error *e)
     size_t n = 0;
     int rv = plain != NULL ? 0 : error_set(e, Q_NOMEM, "out of memory for a chunk");
 
-    rv = rv == 0 ? chunk_store_read(l->x.api->config.env, l->dir, &l->chunk, &l->body, e) : rv;
+    if (rv == 0) {
+        rv = chunk_store_read(l->x.api->config.env, l->dir, &l->chunk, &l->body, e);
+    }
     if (rv == 0) {
         rv = chunk_decode(l->body.data, l->body.len, &l->chunk, plain, &n, e);
     }

@@ -31,16 +31,19 @@ static int write_out(void *x, struct error *e)
     struct spool *s = x;
     struct env *env = s->x.api->config.env;
     uint64_t free_bytes;
-    int rv = s->file != NULL ? 0 : env_open(env, s->path, ENV_CREATE | ENV_WRITE, &s->file, e);
 
-    rv = rv == 0 ? env_space(env, s->path, &free_bytes, e) : rv;
-    if (rv == 0 && free_bytes - (free_bytes == UINT64_MAX ? 0 : s->writing.len) < s->spare) {
-        rv = error_set(e, Q_NO_SPACE, "%s: %" PRIu64 " bytes are free", no_room, free_bytes);
+    if (s->file == NULL) {
+        TRY(env_open(env, s->path, ENV_CREATE | ENV_WRITE, &s->file, e));
     }
-    rv = rv == 0 && s->writing.len > 0 ? env_write(env, s->file, s->bytes, s->writing.data, s->writing.len, e)
-                                       : rv;
-    s->bytes += rv == 0 ? s->writing.len : 0;
-    return rv;
+    TRY(env_space(env, s->path, &free_bytes, e));
+    if (free_bytes - (free_bytes == UINT64_MAX ? 0 : s->writing.len) < s->spare) {
+        return error_set(e, Q_NO_SPACE, "%s: %" PRIu64 " bytes are free", no_room, free_bytes);
+    }
+    if (s->writing.len > 0) {
+        TRY(env_write(env, s->file, s->bytes, s->writing.data, s->writing.len, e));
+    }
+    s->bytes += s->writing.len;
+    return 0;
 }
 
 static void spool_flush(struct spool *s);
