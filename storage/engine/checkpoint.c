@@ -1,5 +1,6 @@
 #include "storage/engine/checkpoint.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "storage/integrity/state.h"
@@ -10,40 +11,45 @@
 #include "storage/sqlite/wal_sums.h"
 
 enum {
-    SETTLE_FRAMES = 15, /* SQLite's own VFS writes at most 128 KiB - 1 at once, and calls more a full disk */
+    SETTLE_FRAMES = 15, /* SQLite's VFS writes at most 128 KiB - 1 at once; more is a "full disk" */
     SETTLE_BYTES = SETTLE_FRAMES * (WAL_FRAME_HEADER_BYTES + PAGE_BYTES),
     TRIM_BYTES = 2 * 1024 * 1024, /* a file system frees them in about a millisecond */
 };
 
 struct checkpoint {
-    struct vfs_layer *vfs; /* a clock of vfs_layer.h, for what it remembers of failures */
+    struct vfs_layer *vfs; /* a clock layer (vfs_layer.h), used because it records failures */
     sqlite3 *db;
     sqlite3_stmt *index;
 
-    bool ran;
-    int copied;        /* by the last run: so many of the pages in the WAL are in the file */
+    bool has_run;
+    int copied;        /* pages of the WAL that were in the file after the last run */
     uint64_t finished; /* the index at the last checkpoint_finish(), or when the database was opened */
 };
+
+static int open_connection(struct checkpoint *c, const struct connection_place *place, struct error *e)
+{
+    struct connection_place own = *place;
+
+    TRY(vfs_layer_new_clock(place->vfs, &c->vfs, e));
+    own.vfs = c->vfs->name;
+    TRY(connection_open(&own, CONNECTION_CHECKPOINT, &c->db, e));
+    TRY(statement_new(c->db, STATE_INDEX_SQL, &c->index, e));
+    page_vfs_sync_often(c->db);
+    return 0;
+}
 
 int checkpoint_new(const struct connection_place *place, struct checkpoint **ret_checkpoint, struct error *e)
 {
     struct checkpoint *c = calloc(1, sizeof *c);
-    struct connection_place own = *place;
 
     if (c == NULL) {
         return error_set(e, Q_NOMEM, "out of memory");
     }
-    if (vfs_layer_new_clock(place->vfs, &c->vfs, e)) {
+    int rv = open_connection(c, place, e);
+    if (rv != 0) {
         checkpoint_free(c);
-        return (int)e->code;
+        return rv;
     }
-    own.vfs = c->vfs->name;
-    if (connection_open(&own, CONNECTION_CHECKPOINT, &c->db, e) ||
-        statement_new(c->db, STATE_INDEX_SQL, &c->index, e)) {
-        checkpoint_free(c);
-        return (int)e->code;
-    }
-    page_vfs_sync_often(c->db);
     *ret_checkpoint = c;
     return 0;
 }
@@ -65,27 +71,28 @@ void checkpoint_keep_wal(struct checkpoint *c)
 
 static int read_index(struct checkpoint *c, uint64_t *ret_index, struct error *e)
 {
-    int rc = state_index(c->index, ret_index, e);
+    int rv = state_index(c->index, ret_index, e);
 
     statement_end(c->index);
-    return rc;
+    return rv;
 }
 
-/* One checkpoint; BUSY is none of its errors: then some pages, or the start of a new WAL, are left to do. */
+/* Runs one SQLite checkpoint. SQLITE_BUSY is not an error: it means that some pages, or the restart of the
+ * WAL, are left to do. */
 static int checkpoint_copy(struct checkpoint *c, int mode, int *ret_pages, int *ret_copied, struct error *e)
 {
     int rc = sqlite3_wal_checkpoint_v2(c->db, "main", mode, ret_pages, ret_copied);
 
     if ((rc == SQLITE_OK || (rc & 0xff) == SQLITE_BUSY) && *ret_copied >= 0) {
-        c->ran = true;
-        /* After a RESTART that is not busy the next commit starts the WAL anew. */
+        c->has_run = true;
+        /* After a RESTART that was not busy, the next commit restarts the WAL. */
         c->copied = mode == SQLITE_CHECKPOINT_RESTART && rc == SQLITE_OK ? 0 : *ret_copied;
     }
     return rc == SQLITE_OK || (rc & 0xff) == SQLITE_BUSY ? 0 : sql_error(c->db, rc, "checkpoint", e);
 }
 
-/* A file that this connection has open: SQLITE_FCNTL_FILE_POINTER the database, _JOURNAL_POINTER the WAL.
- * NULL: there is none. */
+/* Returns an open file of this connection, or NULL. WHICH is SQLITE_FCNTL_FILE_POINTER for the database, and
+ * SQLITE_FCNTL_JOURNAL_POINTER for the WAL. */
 static sqlite3_file *file_of(struct checkpoint *c, int which)
 {
     sqlite3_file *file = NULL;
@@ -115,6 +122,7 @@ int checkpoint_trim_wal(struct checkpoint *c, uint64_t keep_bytes, uint64_t wal_
     sqlite3_int64 size = 0, least = (sqlite3_int64)(used > keep_bytes ? used : keep_bytes);
     int rc = wal != NULL ? wal->pMethods->xFileSize(wal, &size) : SQLITE_OK;
 
+    assert(wal_pages > 0);
     *ret_more = size - TRIM_BYTES > least;
     if (rc == SQLITE_OK && size > least) {
         rc = wal->pMethods->xTruncate(wal, *ret_more ? size - TRIM_BYTES : least);
@@ -122,7 +130,7 @@ int checkpoint_trim_wal(struct checkpoint *c, uint64_t keep_bytes, uint64_t wal_
     return rc == SQLITE_OK ? 0 : sql_error(c->db, rc, "shortening the WAL", e);
 }
 
-/* Writes the WAL once more, byte by byte what it is: its header, then whole frames (wal_sums.h). */
+/* Rewrites the WAL with the same bytes: first its header, then whole frames (wal_sums.h). */
 static int rewrite(sqlite3_file *wal)
 {
     sqlite3_int64 size = 0, at = 0;
@@ -134,21 +142,26 @@ static int rewrite(sqlite3_file *wal)
 
         n = size - at < n ? (int)(size - at) : n;
         rc = wal->pMethods->xRead(wal, bytes, n, at);
-        rc = rc == SQLITE_OK ? wal->pMethods->xWrite(wal, bytes, n, at) : rc;
+        if (rc == SQLITE_OK) {
+            rc = wal->pMethods->xWrite(wal, bytes, n, at);
+        }
         at += n;
     }
     free(bytes);
-    return rc == SQLITE_OK && size > 0 ? wal->pMethods->xSync(wal, SQLITE_SYNC_NORMAL) : rc;
+    if (rc != SQLITE_OK || size <= 0) {
+        return rc;
+    }
+    return wal->pMethods->xSync(wal, SQLITE_SYNC_NORMAL);
 }
 
 int checkpoint_settle(struct checkpoint *c, struct error *e)
 {
     uint64_t index = 0;
 
-    if (read_index(c, &index, e)) { /* opens the WAL */
-        return (int)e->code;
-    }
-    /* All of it may be copied: what SQLite knows of it is kept while another program has the file open. */
+    assert(!c->has_run);
+    TRY(read_index(c, &index, e)); /* opens the WAL */
+    /* The whole WAL may be copied already: SQLite keeps its WAL index while another program has the file
+     * open. */
     c->finished = index;
     sqlite3_file *wal = file_of(c, SQLITE_FCNTL_JOURNAL_POINTER);
     int rc = wal != NULL ? rewrite(wal) : SQLITE_OK;
@@ -159,24 +172,22 @@ uint64_t checkpoint_left(const struct checkpoint *c, uint64_t index, uint64_t wa
 {
     bool copied_all = index == c->finished;
 
-    if (copied_all || !c->ran) {
+    if (copied_all || !c->has_run) {
         return copied_all ? 0 : CHECKPOINT_LEFT_UNKNOWN;
     }
-    /* With fewer pages than were copied it is a new WAL. */
+    /* A WAL with fewer pages than were copied has been restarted. */
     uint64_t copied = (uint64_t)c->copied;
     return wal_pages >= copied ? wal_pages - copied : wal_pages;
 }
 
-/* A step during which the writer commits does not sync the file. Its sync would otherwise be part of the time
- * for which the writer is stopped. */
+/* SQLite does not sync the file if the writer commits during the step. The step syncs it, because that work
+ * would otherwise be done while the writer is stopped. */
 int checkpoint_step(struct checkpoint *c, struct error *e)
 {
     int pages, copied;
 
-    return checkpoint_copy(c, SQLITE_CHECKPOINT_PASSIVE, &pages, &copied, e) ||
-                   sync_file(c, SQLITE_FCNTL_FILE_POINTER, e)
-               ? (int)e->code
-               : 0;
+    TRY(checkpoint_copy(c, SQLITE_CHECKPOINT_PASSIVE, &pages, &copied, e));
+    return sync_file(c, SQLITE_FCNTL_FILE_POINTER, e);
 }
 
 static int file_bytes(struct checkpoint *c, uint64_t *ret_bytes, struct error *e)
@@ -197,14 +208,15 @@ int checkpoint_finish(struct checkpoint *c, struct checkpoint_end *ret_end, stru
     TRY(read_index(c, &end.index, e));
     TRY(checkpoint_copy(c, SQLITE_CHECKPOINT_PASSIVE, &pages, &copied, e));
     sqlite3_busy_timeout(c->db, 0);
-    int rc = checkpoint_copy(c, SQLITE_CHECKPOINT_RESTART, &pages, &copied, e);
+    int rv = checkpoint_copy(c, SQLITE_CHECKPOINT_RESTART, &pages, &copied, e);
     sqlite3_busy_timeout(c->db, CONNECTION_BUSY_MS);
     end.whole = copied >= 0 && copied == pages;
-    end.anew = end.whole && c->copied == 0;
+    end.restarts_wal = end.whole && c->copied == 0;
     c->finished = end.index;
-    rc = rc == 0 ? file_bytes(c, &end.bytes, e) : rc;
-    if (rc == 0) {
-        *ret_end = end;
+    if (rv != 0) {
+        return rv;
     }
-    return rc;
+    TRY(file_bytes(c, &end.bytes, e));
+    *ret_end = end;
+    return 0;
 }

@@ -1,15 +1,15 @@
-/* checkpoint: copies the WAL back into the database file, on a connection of its own, and says up to which
- * applied index the database is durable.
+/* checkpoint: copies the WAL into the database file, on a connection of its own, and reports the applied
+ * index up to which the database is durable.
  *
- * With synchronous=NORMAL nothing is durable until a checkpoint: it syncs the WAL, copies its pages into the
- * file and syncs that. Passive steps copy while the writer goes on, so each leaves a remainder. When the
- * remainder is small, the caller stops the writer for the rest: the last pages, their sync, and the start of
- * a new WAL, which would otherwise grow without end under a writer that never pauses.
+ * With synchronous=NORMAL nothing is durable until a checkpoint, which syncs the WAL, copies its pages into
+ * the file and syncs the file. Passive steps copy while the writer runs, so each leaves a remainder. When the
+ * remainder is small, the caller stops the writer for the rest: the last pages, their sync, and the restart
+ * of the WAL. Without that stop, the WAL would grow without limit under a writer that never pauses.
  *
- * SQLite before 3.51.3 loses commits when the writer starts the WAL anew just after a checkpoint has read the
+ * SQLite before 3.51.3 loses commits when the writer restarts the WAL just after a checkpoint has read the
  * WAL's header (https://www.sqlite.org/wal.html#walresetbug). The writer can do so only when every page of
- * the WAL is in the file. So a step may run beside the writer only if the WAL holds pages that are not copied
- * yet: checkpoint_left() tells, and these pages stay there until the step copies them. */
+ * the WAL is in the file. So a step may run concurrently with the writer only if the WAL holds pages that are
+ * not copied yet. checkpoint_left() reports such pages, and they stay there until the step copies them. */
 #ifndef QUORATE_STORAGE_ENGINE_CHECKPOINT_H
 #define QUORATE_STORAGE_ENGINE_CHECKPOINT_H
 
@@ -21,49 +21,52 @@
 struct checkpoint;
 
 enum {
-    CHECKPOINT_STEPS_MAX = 8,        /* beside the writer */
+    CHECKPOINT_STEPS_MAX = 8,        /* steps while the writer runs */
     CHECKPOINT_REMAINDER_PAGES = 64, /* small enough to stop the writer for */
 };
 
 /* Errors: SQLite's; Q_NOMEM. */
 int checkpoint_new(const struct connection_place *place, struct checkpoint **ret_checkpoint, struct error *e);
-/* Blocking, before anything is written: writes the WAL that an earlier process left once more, and syncs it.
- * If a sync failed then, the page cache shows bytes that no later sync would save (Rebello et al., "Can
- * Applications Recover from fsync Failures?", ATC'20); a checkpoint of those would outlive the WAL that it
- * came from, and after a power loss an older beginning of that WAL would be laid over newer pages. Errors:
- * SQLite's; Q_NOMEM. */
+/* Rewrites and syncs the WAL that an earlier process left. Blocking; call it before anything is written.
+ * Otherwise (Rebello et al., "Can Applications Recover from fsync Failures?", ATC'20):
+ * 1. A sync of the WAL fails in the earlier process. The page cache still shows the bytes, but no later sync
+ *    saves them.
+ * 2. This process checkpoints those frames into the database file.
+ * 3. After a power loss only an older prefix of the WAL is left, and recovery lays it over newer pages.
+ * Errors: SQLite's; Q_NOMEM. */
 int checkpoint_settle(struct checkpoint *c, struct error *e);
-/* NULL is fine. */
+/* Accepts NULL. */
 void checkpoint_free(struct checkpoint *c);
-/* From now on the end of this connection leaves database file and WAL as they are. */
+/* After this call, closing the connection leaves the database file and the WAL unchanged. */
 void checkpoint_keep_wal(struct checkpoint *c);
 
 /* Syncs the WAL as far as it is written, and copies nothing. Errors: as store_checkpoint(). */
 int checkpoint_sync_wal(struct checkpoint *c, struct error *e);
 
-/* Cuts some megabytes off the WAL's file, but leaves KEEP_BYTES, and the WAL_PAGES that are in use, which
- * must be more than 0: an old WAL that is cut short would take back what a checkpoint has copied. The writer
- * is stopped during the call. *RET_MORE: there is more to cut. Errors: as store_checkpoint(). */
+/* Truncates the WAL file by a few megabytes, but keeps KEEP_BYTES and the WAL_PAGES that are in use.
+ * WAL_PAGES must be above 0: recovery from a truncated old WAL would undo what a checkpoint has copied. The
+ * writer is stopped during the call. *RET_MORE is true if more can be truncated. Errors: as
+ * store_checkpoint(). */
 int checkpoint_trim_wal(struct checkpoint *c, uint64_t keep_bytes, uint64_t wal_pages, bool *ret_more,
                         struct error *e);
 
-/* Pages in the WAL that are not in the file yet, or CHECKPOINT_LEFT_UNKNOWN, which is more than 0. It may say
- * fewer than there are, never more than 0 where there are none. INDEX is applied, and WAL_PAGES are in the
- * WAL since the last commit. The writer is stopped during the call. */
+/* Returns the number of WAL pages that are not in the file yet, or CHECKPOINT_LEFT_UNKNOWN, which is above 0.
+ * The number may be too low, but is never above 0 if no page is left. INDEX is the applied index, and
+ * WAL_PAGES is the WAL's size at the last commit. The writer is stopped during the call. */
 uint64_t checkpoint_left(const struct checkpoint *c, uint64_t index, uint64_t wal_pages);
 #define CHECKPOINT_LEFT_UNKNOWN UINT64_MAX
-/* Copies and syncs what the WAL holds, while the writer goes on. checkpoint_left() was more than 0, and no
- * step has run since. Errors: as store_checkpoint(). */
+/* Copies and syncs the WAL's pages while the writer runs. checkpoint_left() must have returned more than 0
+ * since the last step. Errors: as store_checkpoint(). */
 int checkpoint_step(struct checkpoint *c, struct error *e);
 
 struct checkpoint_end {
-    uint64_t index; /* applied */
-    bool whole;     /* the file alone holds it: no reader kept a page in the WAL */
-    bool anew;      /* the next commit starts the WAL anew */
-    uint64_t bytes; /* of the file */
+    uint64_t index;    /* applied */
+    bool whole;        /* true if the file alone holds INDEX: no reader kept a page in the WAL */
+    bool restarts_wal; /* true if the next commit restarts the WAL */
+    uint64_t bytes;    /* of the file */
 };
-/* The rest, while the writer is stopped. It waits for no reader: unless the file is whole, INDEX is durable
- * only after checkpoint_sync_wal(). Errors: as store_checkpoint(). */
+/* Copies the remaining pages while the writer is stopped. Waits for no reader: unless WHOLE is true, INDEX is
+ * durable only after checkpoint_sync_wal(). Errors: as store_checkpoint(). */
 int checkpoint_finish(struct checkpoint *c, struct checkpoint_end *ret_end, struct error *e);
 
 #endif

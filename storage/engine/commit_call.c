@@ -10,16 +10,17 @@
 #define OTHER_WAYS                                                                                           \
     "call the procedure before BEGIN or after COMMIT, or send it with the other statements in one batch"
 
-/* Whether it is called for its answer. A message that is taken unseen would be lost to all for its lease. */
-static bool answers(const struct stores_procedure *p)
+/* True if clients call P for its answer. A message that is taken but never seen would be unavailable to all
+ * clients during its lease. */
+static bool is_called_for_answer(const struct stores_procedure *p)
 {
     static const char *const names[] = {"kv.get_and_touch", "log.take", "queue.take", "task.claim"};
-    bool is = p->reads || stores_asks(p->name.p, p->name.n);
+    bool found = p->reads || stores_asks(p->name.p, p->name.n);
 
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        is = is || (strlen(names[i]) == p->name.n && memcmp(names[i], p->name.p, p->name.n) == 0);
+        found = found || (strlen(names[i]) == p->name.n && memcmp(names[i], p->name.p, p->name.n) == 0);
     }
-    return is;
+    return found;
 }
 
 int commit_call_check(struct cursor sql, uint8_t command_version, struct error *e)
@@ -43,7 +44,7 @@ int commit_call_check(struct cursor sql, uint8_t command_version, struct error *
                          "CALL does not work in an open transaction, except for the procedures of the "
                          "stores: " OTHER_WAYS);
     }
-    if (answers(&procedure)) {
+    if (is_called_for_answer(&procedure)) {
         return error_set(
             e, Q_SQL, "CALL does not work in an open transaction for %.*s, which returns rows: " OTHER_WAYS,
             (int)procedure.name.n, procedure.name.p);

@@ -12,7 +12,7 @@ int gate_init(struct gate *g)
     if (rc != 0) {
         return rc;
     }
-    /* By default, threads that share it can overtake for ever one that wants it alone. */
+    /* By default, readers can starve a thread that waits for exclusive access. */
     rc = pthread_rwlockattr_setkind_np(&attributes, PTHREAD_RWLOCK_PREFER_WRITER_NONRECURSIVE_NP);
     if (rc == 0) {
         rc = pthread_rwlock_init(&g->lock, &attributes);
@@ -38,10 +38,10 @@ void gate_alone(struct gate *g)
     assert(rc == 0);
 }
 
-/* It polls: pthread_rwlock_timedwrlock() waits by the wall clock. */
-bool gate_alone_within(struct gate *g, unsigned patience_ms)
+/* Polls, because pthread_rwlock_timedwrlock() uses the wall clock. */
+bool gate_alone_within(struct gate *g, unsigned wait_ms)
 {
-    const struct timed_wait until = timed_wait_begin(patience_ms);
+    const struct timed_wait until = timed_wait_begin(wait_ms);
     const struct timespec pause = {.tv_nsec = 200000};
 
     if (until.never) {

@@ -1,4 +1,4 @@
-/* gate: a read-write lock that prefers the thread that wants it alone. */
+/* gate: a read-write lock that prefers threads that wait for exclusive access. */
 #ifndef QUORATE_STORAGE_ENGINE_GATE_H
 #define QUORATE_STORAGE_ENGINE_GATE_H
 
@@ -12,12 +12,12 @@ struct gate {
 /* Returns 0 or an errno value. */
 int gate_init(struct gate *g);
 void gate_close(struct gate *g);
-/* Neither nests, not even in itself. */
+/* A thread that holds the gate, in either mode, must not take it again. */
 void gate_share(struct gate *g);
 void gate_alone(struct gate *g);
-/* False: it was not free within PATIENCE_MS (TIMED_WAIT_NO_LIMIT: no limit). With a limit, others go first.
- */
-bool gate_alone_within(struct gate *g, unsigned patience_ms);
+/* Returns false if the gate was not free within WAIT_MS, which may be TIMED_WAIT_NO_LIMIT. With a limit,
+ * other threads go first. */
+bool gate_alone_within(struct gate *g, unsigned wait_ms);
 void gate_leave(struct gate *g);
 
 #endif

@@ -29,17 +29,17 @@ void head_free(struct head *h)
     }
 }
 
-bool head_enter(struct head *h, bool anew)
+bool head_enter(struct head *h, bool reset)
 {
     struct private_connection *c;
     struct error ignored;
 
     private_lease_enter(&h->lease);
-    if (anew) {
+    if (reset) {
         h->commits = 0;
         private_lease_give_up(&h->lease, true);
     }
-    if (anew && private_lease_borrow(&h->lease, 0, &c, &ignored) == 0) {
+    if (reset && private_lease_borrow(&h->lease, 0, &c, &ignored) == 0) {
         private_lease_keep(&h->lease, c);
     }
     return h->lease.connection != NULL;
@@ -63,16 +63,16 @@ enum open_transaction_check head_check(struct head *h, struct open_transaction *
     enum open_transaction_check check = transaction_save(&c->transaction, &ignored) == 0
                                             ? open_transaction_check(t, rights, c)
                                             : CHECK_FAILED;
-    /* OR ROLLBACK and an interrupted write take the earlier COMMITs with them. */
-    bool is_sound = check != CHECK_FAILED, stays = is_sound && check != CHECK_NEEDS_TURN;
-    while (stays && c->transaction.depth > 1) {
-        stays = !transaction_lost(&c->transaction);
-        if (stays &&
+    /* OR ROLLBACK and an interrupted write also roll back the earlier COMMITs. */
+    bool is_sound = check != CHECK_FAILED, keeps_snapshot = is_sound && check != CHECK_NEEDS_TURN;
+    while (keeps_snapshot && c->transaction.depth > 1) {
+        keeps_snapshot = !transaction_lost(&c->transaction);
+        if (keeps_snapshot &&
             (check == CHECK_PASSED ? transaction_release : transaction_undo)(&c->transaction, &ignored)) {
-            stays = is_sound = false;
+            keeps_snapshot = is_sound = false;
         }
     }
-    if (!stays) {
+    if (!keeps_snapshot) {
         private_lease_give_up(&h->lease, is_sound);
     }
     h->commits += check == CHECK_PASSED;

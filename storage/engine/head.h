@@ -1,6 +1,6 @@
-/* head: the database as it will be when the COMMITs that are on their way are applied. It is a private
- * connection that answers no client. A concurrent transaction runs its trail there; if all answers are the
- * same, its writes stay, and its COMMIT goes into the log behind the others.
+/* head: the database as it will be once the pending COMMITs are applied. It is a private connection that
+ * answers no client. A concurrent transaction replays its trail there; if all answers are the same, its
+ * writes stay, and its COMMIT goes into the log after the others.
  *
  * Threads: one at a time. */
 #ifndef QUORATE_STORAGE_ENGINE_HEAD_H
@@ -10,17 +10,19 @@
 
 struct head;
 
-/* Touches no file. NULL: there is no memory. */
+/* Touches no file. Returns NULL if there is no memory. */
 struct head *head_new(struct private_pool *pool);
-/* Blocks for a moment. NULL is fine. */
+/* Blocks for a moment. Accepts NULL. */
 void head_free(struct head *h);
 
-/* Blocking, around some checks. ANEW: no COMMIT is on its way, so it begins at the applied state. False: it
- * has no snapshot; if ANEW, for an error of this node. */
-bool head_enter(struct head *h, bool anew);
+/* Call these two around a series of checks. Blocking. If RESET is true, no COMMIT is pending, and the head
+ * restarts from the applied state. Returns false if the head has no snapshot; with RESET, that means a
+ * failure of this node. */
+bool head_enter(struct head *h, bool reset);
 void head_leave(struct head *h);
 
-/* As open_transaction_check(). CHECK_LATER: the head is full or lost, and must begin anew. */
+/* As open_transaction_check(). Returns CHECK_LATER if the head is full or has lost its snapshot, and must be
+ * reset. */
 enum open_transaction_check head_check(struct head *h, struct open_transaction *t,
                                        const struct rights *rights);
 

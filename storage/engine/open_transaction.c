@@ -15,10 +15,10 @@ enum {
     MS = 1000000,
     SAVEPOINTS_MAX = 10000,
     RESULT_LEAST = 4096,       /* bytes: room for an error */
-    CALL_INSTRUCTIONS = 20000, /* that a call is expected to take */
-    CHEAP_NS = 20 * MS,    /* statements that took no longer run again for a checkpoint, a lock or the head */
-    BRIEF_NS = 25 * MS,    /* that a concurrent transaction may keep the thread which all of them share */
-    LONG_READ_NS = 2 * MS, /* the tables of such a read are noted, so that it need not run again */
+    CALL_INSTRUCTIONS = 20000, /* expected cost of a call */
+    CHEAP_NS = 20 * MS,        /* up to this cost, a trail is replayed for a checkpoint, a lock or the head */
+    BRIEF_NS = 25 * MS,        /* time that a concurrent transaction may occupy the shared thread */
+    LONG_READ_NS = 2 * MS,     /* the tables of a longer read are recorded, so that a replay can skip it */
     CONCURRENT_BYTES_MAX = 4 * 1024 * 1024,  /* of its changed pages and its kept statements */
     CONCURRENT_ALL_BYTES = 32 * 1024 * 1024, /* the same, shared by all that are open */
     ANSWERS_BYTES_MAX = 8 * 1024 * 1024,     /* of a trail that has all answers */
@@ -32,31 +32,31 @@ struct open_transaction {
     struct trail trail;
     struct row_ids_holder ids;
 
-    uint64_t index, base; /* on which the trail ran last */
+    uint64_t index, base; /* of the snapshot on which the trail last ran */
     uint64_t needs;       /* open_transaction_need() */
     uint32_t numbers;     /* statements that have run */
     uint64_t elapsed_ns;  /* of all of them */
     uint64_t memory;
     bool is_concurrent;
     bool may_hold, is_long, has_violations; /* as of the end of its last run */
-    bool has_written;                       /* also if that was taken back */
+    bool has_written;                       /* even if the write was rolled back */
     bool is_interrupted;                    /* SQLite may have rolled its connection back */
     bool is_behind;                         /* a newer snapshot gave another answer */
     bool was_checked;
     struct cursor conflict;
 
-    struct store_use use; /* by all its statements, also those that failed or were taken back */
+    struct store_use use; /* by all its statements, including failed and rolled-back ones */
     bool writes_use_stores;
-    bool base_covers;   /* all that its checked answers depend on */
-    bool use_is_old;    /* its snapshot is a later one, in which USE has changed */
-    uint64_t use_index; /* of the last snapshot that has all that they have seen */
+    bool base_covers;   /* the base covers everything that its checked answers depend on */
+    bool use_is_old;    /* a table in USE has changed between USE_INDEX and its snapshot */
+    uint64_t use_index; /* last snapshot that matches what its statements have seen */
 
-    /* Of one open_transaction_run(). */
+    /* Valid during one open_transaction_run(). */
     struct stream_run *run;
     uint64_t time_ms, began_ns, statement_ns;
 };
 
-/* ---- life ---- */
+/* ---- lifetime ---- */
 
 static struct row_ids *ids_of(const struct open_transaction *t)
 {
@@ -157,8 +157,8 @@ void open_transaction_take_turn(struct open_transaction *t)
     t->is_concurrent = false;
 }
 
-/* Whether something that T has used, and that the base does not cover, may be another on C. The header
- * changes only with the turn. A trail that has the answers shows a difference itself. */
+/* True if something that T has used, and that the base does not cover, may differ on C. The database header
+ * changes only with the turn. If the trail has all answers, its replay detects a difference anyway. */
 static bool has_use_changed(const struct open_transaction *t, const struct private_connection *c)
 {
     const struct store_use *use = &t->use;
@@ -170,7 +170,7 @@ static bool has_use_changed(const struct open_transaction *t, const struct priva
              touched_since(&t->limits.shared->touched, &use->tables, t->use_index)));
 }
 
-/* Runs the trail on C, and takes its costs if the answers are the same. */
+/* Replays the trail on C, and adopts the new costs if the answers are the same. */
 static int replay_on(struct open_transaction *t, struct private_connection *c, struct trail_replay *replay,
                      struct error *e)
 {
@@ -182,19 +182,20 @@ static int replay_on(struct open_transaction *t, struct private_connection *c, s
     if (has_moved && !replay->compares) {
         return 0;
     }
-    int rc = private_run_replay(&t->limits, c, &t->trail, replay, e);
-    if (rc == 0 && replay->is_same) {
+    TRY(private_run_replay(&t->limits, c, &t->trail, replay, e));
+    if (replay->is_same) {
         trail_adopt(&t->trail);
         t->base = c->base;
-    } else if (rc == 0 && replay->compares) {
+    } else if (replay->compares) {
         struct cursor statement = trail_statement(&t->trail, replay->differs);
 
         t->conflict = command_statement(&statement).sql;
     }
-    return rc;
+    return 0;
 }
 
-/* T stays where it is if the newest snapshot gives other answers. If it has none, it is stopped then. */
+/* Moves T to the newest snapshot. If that gives other answers, T keeps its snapshot, or is stopped if it has
+ * none. */
 static int move_to_newest(struct open_transaction *t, struct error *e)
 {
     struct trail_replay replay = {.has_savepoints = true, .read_at = t->was_checked ? 0 : t->index};
@@ -202,16 +203,16 @@ static int move_to_newest(struct open_transaction *t, struct error *e)
 
     TRY(private_lease_borrow(&t->lease, t->config.command_version, &c, e));
     begin_brief_time(t);
-    int rc = replay_on(t, c, &replay, e);
-    if (rc != 0 || !replay.is_same) {
-        private_pool_give_back(t->lease.pool, c, rc == 0);
+    int rv = replay_on(t, c, &replay, e);
+    if (rv != 0 || !replay.is_same) {
+        private_pool_give_back(t->lease.pool, c, rv == 0);
         t->is_behind = !t->limits.is_late;
-        if (rc == 0 && t->is_behind && t->lease.connection == NULL) {
+        if (rv == 0 && t->is_behind && t->lease.connection == NULL) {
             bool is_reader = !t->has_written && t->is_concurrent;
 
             open_transaction_stop(t, t->config.concurrent && !is_reader ? STREAM_CONFLICT : STREAM_CHANGED);
         }
-        return rc;
+        return rv;
     }
     private_lease_keep(&t->lease, c);
     t->is_interrupted = false;
@@ -230,6 +231,7 @@ static int restart(struct open_transaction *t, struct error *e)
 {
     struct trail_replay replay = {.has_savepoints = true};
 
+    assert(t->is_interrupted);
     t->is_interrupted = false;
     TRY(private_connection_restart(t->lease.connection, e));
     TRY(private_run_replay(&t->limits, t->lease.connection, &t->trail, &replay, e));
@@ -239,17 +241,20 @@ static int restart(struct open_transaction *t, struct error *e)
     return 0;
 }
 
-/* Afterwards T is stopped, is late, or has a snapshot with all that it has done. */
+/* On success T is stopped, is late, or has a snapshot that contains all its changes. */
 static int need_snapshot(struct open_transaction *t, struct error *e)
 {
     bool should_move = t->index < t->needs && t->trail.has_answers && t->base_covers &&
                        t->trail.unchecked == 0 && t->elapsed_ns <= CHEAP_NS && !t->is_behind;
 
-    if ((t->lease.connection == NULL || should_move) && move_to_newest(t, e)) {
-        return (int)e->code;
+    if (t->lease.connection == NULL || should_move) {
+        TRY(move_to_newest(t, e));
     }
-    t->needs = t->limits.is_late ? t->needs : 0;
-    return t->lease.connection != NULL && t->is_interrupted && !t->limits.is_late ? restart(t, e) : 0;
+    if (t->limits.is_late) {
+        return 0;
+    }
+    t->needs = 0;
+    return t->lease.connection != NULL && t->is_interrupted ? restart(t, e) : 0;
 }
 
 /* ---- statements ---- */
@@ -276,7 +281,7 @@ static struct trail_item new_item(struct open_transaction *t, const struct step 
     };
 }
 
-/* The part of ALL bytes that each open transaction may take, but at most MOST. */
+/* Returns the share of ALL bytes that each open transaction may take, but at most MOST. */
 static uint64_t share_of(const struct open_transaction *t, uint64_t all, uint64_t most)
 {
     uint64_t share = all / (atomic_load(&t->lease.pool->leases) + 1);
@@ -298,16 +303,16 @@ static int add_to_trail(struct open_transaction *t, const struct trail_item *ite
         open_transaction_stop(t, STREAM_TOO_MUCH_MEMORY);
         return 0;
     }
-    int rc = trail_add(&t->trail, item, statement, e);
+    int rv = trail_add(&t->trail, item, statement, e);
     if (trail_memory(&t->trail) > share_of(t, ANSWERS_ALL_BYTES, ANSWERS_BYTES_MAX)) {
-        t->trail.has_answers = false; /* it can go on only as long as the base stays */
+        t->trail.has_answers = false; /* it can now continue only while the base does not change */
     }
-    return rc;
+    return rv;
 }
 
-/* What a later run of ITEM, which has read, need not compare. */
-static int look_at_read(struct open_transaction *t, struct trail_item *item, const struct step *step,
-                        const struct store_use *use, const struct outcome *outcome, struct error *e)
+/* Records in ITEM, which is a read, what a replay may skip or need not compare. */
+static int classify_read(struct open_transaction *t, struct trail_item *item, const struct step *step,
+                         const struct store_use *use, const struct outcome *outcome, struct error *e)
 {
     bool is_long = outcome->elapsed_ns > LONG_READ_NS;
     struct read_tables read;
@@ -324,7 +329,8 @@ static int look_at_read(struct open_transaction *t, struct trail_item *item, con
     return 0;
 }
 
-/* Whether a bulk load can leave a write out of its COMMIT: Django tries an UPDATE before each INSERT. */
+/* True if a bulk load can leave this write out of its COMMIT, because it changed no row. Django tries an
+ * UPDATE before each INSERT. */
 static bool is_needless(const struct open_transaction *t, const struct trail_item *item,
                         const struct step *step, const struct stream_result *result)
 {
@@ -334,9 +340,26 @@ static bool is_needless(const struct open_transaction *t, const struct trail_ite
                           "update delete");
 }
 
-/* ITEM has run with RESULT. It names the ids that it has reserved, so that it gets them again. */
-static int remember(struct open_transaction *t, struct trail_item *item, const struct step *step,
-                    const struct store_use *use, const struct stream_result *result, struct error *e)
+/* Stores in ITEM what a replay and the COMMIT need: its cost if it is kept, and the hash of its answer. */
+static int describe_item(struct open_transaction *t, struct trail_item *item, const struct step *step,
+                         const struct store_use *use, const struct stream_result *result, struct error *e)
+{
+    struct private_connection *c = t->lease.connection;
+
+    if (item->kept) {
+        TRY(private_run_cost(c, item, result, &item->cost, e));
+    }
+    if (!t->trail.has_answers) {
+        return 0;
+    }
+    TRY(private_run_hash(&t->limits, c, result, item->answer, e));
+    return item->kind == TRAIL_READ ? classify_read(t, item, step, use, &result->outcome, e) : 0;
+}
+
+/* Adds ITEM, which has run with RESULT, to the trail. The recorded statement names the ids that it has
+ * reserved, so that it gets the same ones again. */
+static int record_item(struct open_transaction *t, struct trail_item *item, const struct step *step,
+                       const struct store_use *use, const struct stream_result *result, struct error *e)
 {
     struct private_connection *c = t->lease.connection;
     int64_t first_id = item->kind == TRAIL_WRITE ? c->ids.reserved : 0;
@@ -348,12 +371,7 @@ static int remember(struct open_transaction *t, struct trail_item *item, const s
     if (!item->kept && !t->trail.has_answers) {
         return 0;
     }
-    if ((item->kept && private_run_cost(c, item, result, &item->cost, e)) ||
-        (t->trail.has_answers &&
-         (private_run_hash(&t->limits, c, result, item->answer, e) ||
-          (item->kind == TRAIL_READ && look_at_read(t, item, step, use, &result->outcome, e))))) {
-        return (int)e->code;
-    }
+    TRY(describe_item(t, item, step, use, result, e));
     t->writes_use_stores = t->writes_use_stores || (item->kept && use->stores);
     t->base_covers = t->base_covers && (item->is_unchecked || !(use->stores || use->schema || use->header));
     if (first_id == 0) {
@@ -361,10 +379,12 @@ static int remember(struct open_transaction *t, struct trail_item *item, const s
     }
     row_ids_extend(ids_of(t), &t->ids, c->ids.next - 1);
     given_ids_put_statement(&with_ids, step->bytes, GIVEN_IDS_EXACT, first_id);
-    int rc = buf_check(&with_ids, "the transaction", e);
-    rc = rc == 0 ? add_to_trail(t, item, cursor_of(with_ids.data, with_ids.len), e) : rc;
+    int rv = buf_check(&with_ids, "the transaction", e);
+    if (rv == 0) {
+        rv = add_to_trail(t, item, cursor_of(with_ids.data, with_ids.len), e);
+    }
     buf_close(&with_ids);
-    return rc;
+    return rv;
 }
 
 static int64_t reserve_ids(void *ctx, const char *table, int64_t highest, uint32_t count)
@@ -379,29 +399,30 @@ static int run_write(struct open_transaction *t, struct trail_item *item, const 
 {
     struct private_connection *c = t->lease.connection;
 
+    assert(t->config.writes);
     item->kind = TRAIL_WRITE;
     c->ids.reserve = t->config.concurrent ? reserve_ids : NULL;
     c->ids.ctx = t;
     c->ids.reserved = 0;
-    int rc = private_run_once(&t->limits, c, item, step->bytes, instructions_left(t), ret_result, e);
+    int rv = private_run_once(&t->limits, c, item, step->bytes, instructions_left(t), ret_result, e);
     c->ids.reserve = NULL;
-    if (rc == 0 && budget_exceeded(&c->budget)) {
+    if (rv == 0 && budget_exceeded(&c->budget)) {
         open_transaction_stop(t, STREAM_TOO_MANY_INSTRUCTIONS);
     }
     t->has_written = true;
     t->memory = private_connection_memory(c);
     t->has_violations = private_connection_has_violations(c);
-    return rc;
+    return rv;
 }
 
-/* Whether it has failed only because it was run as a read. */
+/* True if the statement has failed only because it was run as a read. */
 static bool needs_to_write(const struct outcome *outcome)
 {
     return outcome->end == OUTCOME_FAILED &&
            (outcome->code == SQLITE_READONLY || outcome->code == SQLITE_AUTH);
 }
 
-/* Whether it would keep the other COMMITs from the head, or take too much of the memory of all. */
+/* True if T would keep other COMMITs waiting for the head, or take more than its share of memory. */
 static bool is_large(struct open_transaction *t, const struct step *next)
 {
     uint64_t share = share_of(t, CONCURRENT_ALL_BYTES, CONCURRENT_BYTES_MAX);
@@ -441,16 +462,16 @@ static int run_statement(struct open_transaction *t, const struct step *step,
         return 0;
     }
     store_use_add(&t->use, &use);
-    if (!writes && private_run_once(&t->limits, c, &item, step->bytes, 0, &result, e)) {
-        return (int)e->code;
+    if (!writes) {
+        TRY(private_run_once(&t->limits, c, &item, step->bytes, 0, &result, e));
     }
     writes = writes || (may_write && step->kind == STEP_OTHER && needs_to_write(&result.outcome));
     if (writes && write_needs_turn(t, step)) {
         *ret_end = OPEN_NEEDS_TURN;
         return 0;
     }
-    if (writes && run_write(t, &item, step, &result, e)) {
-        return (int)e->code;
+    if (writes) {
+        TRY(run_write(t, &item, step, &result, e));
     }
     if (t->limits.is_late) {
         t->is_interrupted = writes || transaction_lost(&c->transaction);
@@ -458,14 +479,14 @@ static int run_statement(struct open_transaction *t, const struct step *step,
     }
     bool lost = transaction_lost(&c->transaction);
     t->elapsed_ns += store_now_ns(t->limits.config) - t->statement_ns;
-    if (!lost && !is_stopped(t) && remember(t, &item, step, &use, &result, e)) {
-        return (int)e->code;
+    if (!lost && !is_stopped(t)) {
+        TRY(record_item(t, &item, step, &use, &result, e));
     }
     if (is_stopped(t)) {
         return 0;
     }
     if (lost && (result.outcome.code & OUTCOME_PRIMARY) == SQLITE_CONSTRAINT) {
-        stream_run_end_transaction(t->run); /* OR ROLLBACK, RAISE(ROLLBACK): the client's own SQL says so */
+        stream_run_end_transaction(t->run); /* the client asked: OR ROLLBACK, RAISE(ROLLBACK) */
     } else if (lost) {
         stream_fail(&t->run->stream, STREAM_LOST);
     }
@@ -488,17 +509,17 @@ static int add_call(struct open_transaction *t, const struct step *step, struct 
     struct trail_item item = new_item(t, step, TRAIL_CALL);
     item.kept = t->has_written = true;
     item.cost.instructions = CALL_INSTRUCTIONS;
-    int rc = add_to_trail(t, &item, step->bytes, e);
-    if (rc == 0 && !is_stopped(t)) {
+    TRY(add_to_trail(t, &item, step->bytes, e));
+    if (!is_stopped(t)) {
         stream_run_succeed(t->run);
     }
-    return rc;
+    return 0;
 }
 
 /* ---- savepoints and the end ---- */
 
-/* Whether the savepoints of the trail are also those of a connection. */
-static bool is_in_step(const struct open_transaction *t)
+/* True if T has a connection with the same savepoints as its trail. */
+static bool has_savepoints_in_sync(const struct open_transaction *t)
 {
     return t->lease.connection != NULL && !t->is_interrupted;
 }
@@ -510,47 +531,52 @@ static int add_savepoint(struct open_transaction *t, const struct step *step, st
                         "a transaction has at most %d savepoints at once: RELEASE some", SAVEPOINTS_MAX);
         return 0;
     }
-    if (trail_save(&t->trail, step_savepoint_of(step->statement.sql).hash, e) ||
-        (is_in_step(t) && transaction_save(&t->lease.connection->transaction, e))) {
-        return (int)e->code;
+    TRY(trail_save(&t->trail, step_savepoint_of(step->statement.sql).hash, e));
+    if (has_savepoints_in_sync(t)) {
+        TRY(transaction_save(&t->lease.connection->transaction, e));
     }
     stream_run_succeed(t->run);
     return 0;
 }
 
-static int open_transaction_release(struct open_transaction *t, size_t left, struct error *e)
+/* Releases the innermost savepoints, until LEFT remain. */
+static int release_savepoints(struct open_transaction *t, size_t left, struct error *e)
 {
+    assert(left <= t->trail.savepoints);
     while (t->trail.savepoints > left) {
         trail_release(&t->trail);
-        if (is_in_step(t) && transaction_release(&t->lease.connection->transaction, e)) {
-            return (int)e->code;
+        if (has_savepoints_in_sync(t)) {
+            TRY(transaction_release(&t->lease.connection->transaction, e));
         }
     }
     return 0;
 }
 
-/* The savepoint itself stays. */
+/* Rolls back to the savepoint at DEPTH, which stays open. */
 static int roll_back_to(struct open_transaction *t, size_t depth, struct error *e)
 {
-    TRY(open_transaction_release(t, depth, e));
+    TRY(release_savepoints(t, depth, e));
     trail_undo(&t->trail);
-    t->has_violations = true; /* not known */
-    return is_in_step(t) && (transaction_undo(&t->lease.connection->transaction, e) ||
-                             transaction_save(&t->lease.connection->transaction, e))
-               ? (int)e->code
-               : 0;
+    t->has_violations = true; /* unknown, so assume that there are some */
+    if (!has_savepoints_in_sync(t)) {
+        return 0;
+    }
+    TRY(transaction_undo(&t->lease.connection->transaction, e));
+    return transaction_save(&t->lease.connection->transaction, e);
 }
 
-/* The head has only the tables of clients as they will be, and all COMMITs wait while one is checked. */
+/* True if the COMMIT can be checked on the head. The head predicts only the clients' tables, and all other
+ * COMMITs wait during a check. */
 static bool fits_head(const struct open_transaction *t)
 {
     return t->trail.has_answers && t->base_covers && t->elapsed_ns <= CHEAP_NS &&
            t->memory <= CONCURRENT_BYTES_MAX && t->trail.kept_bytes <= t->config.entry_bytes;
 }
 
-/* A long trail runs once without the turn, so that one with a conflict holds up no other transaction. */
+/* A long trail is first replayed without the turn, so that a transaction with a conflict delays no other. */
 static int ask_for_turn(struct open_transaction *t, enum open_transaction_end *ret_end, struct error *e)
 {
+    assert(t->is_concurrent);
     if (t->elapsed_ns > CHEAP_NS && !t->is_long) {
         t->limits.is_late = true;
         return 0;
@@ -560,7 +586,7 @@ static int ask_for_turn(struct open_transaction *t, enum open_transaction_end *r
     return t->elapsed_ns > CHEAP_NS ? move_to_newest(t, e) : 0;
 }
 
-/* A deferred foreign key fails the COMMIT, and the transaction stays open. */
+/* If a deferred foreign key is violated, the COMMIT fails, and the transaction stays open. */
 static int commit(struct open_transaction *t, enum open_transaction_end *ret_end, struct error *e)
 {
     if (t->trail.kept == 0) {
@@ -572,13 +598,13 @@ static int commit(struct open_transaction *t, enum open_transaction_end *ret_end
     if (t->is_concurrent && !fits_head(t)) {
         return ask_for_turn(t, ret_end, e);
     }
-    int rc = need_snapshot(t, e);
-    if (rc != 0 || is_stopped(t) || t->limits.is_late) {
-        return rc;
+    TRY(need_snapshot(t, e));
+    if (is_stopped(t) || t->limits.is_late) {
+        return 0;
     }
     if (!command_version_has(t->lease.connection->command_version, ABILITY_CHECKED_COMMIT) &&
         t->writes_use_stores && touched_since(&t->limits.shared->touched, &t->use.tables, t->use_index)) {
-        open_transaction_stop(t, STREAM_CHANGED); /* its entry would not notice */
+        open_transaction_stop(t, STREAM_CHANGED); /* its entry would not detect the change */
     } else if (private_connection_has_violations(t->lease.connection)) {
         stream_run_fail(t->run, SQLITE_CONSTRAINT_FOREIGNKEY, FOREIGN_KEYS_FAILED);
     } else {
@@ -599,15 +625,15 @@ static int end_savepoint(struct open_transaction *t, const struct step *step,
     if (step->kind == STEP_RELEASE && depth == 1 && t->config.by_savepoint) {
         return commit(t, ret_end, e);
     }
-    TRY(step->kind == STEP_RELEASE ? open_transaction_release(t, depth - 1, e) : roll_back_to(t, depth, e));
+    TRY(step->kind == STEP_RELEASE ? release_savepoints(t, depth - 1, e) : roll_back_to(t, depth, e));
     stream_run_succeed(t->run);
     return 0;
 }
 
 /* ---- requests ---- */
 
-/* It ends the step unless the transaction is stopped or late, or RET_END says what the step needs. Errors:
- * this node's. */
+/* Completes the step, unless the transaction is stopped or late, or *RET_END names what the step needs.
+ * Errors: failures of this node. */
 static int run_step(struct open_transaction *t, const struct step *step, enum open_transaction_end *ret_end,
                     struct error *e)
 {
@@ -622,9 +648,9 @@ static int run_step(struct open_transaction *t, const struct step *step, enum op
     case STEP_ROLLBACK_TO: return end_savepoint(t, step, ret_end, e);
     default: break;
     }
-    int rc = need_snapshot(t, e);
-    if (rc != 0 || is_stopped(t) || t->limits.is_late) {
-        return rc;
+    TRY(need_snapshot(t, e));
+    if (is_stopped(t) || t->limits.is_late) {
+        return 0;
     }
     t->statement_ns = store_now_ns(t->limits.config);
     return step->kind == STEP_CALL ? add_call(t, step, e) : run_statement(t, step, ret_end, e);
@@ -642,19 +668,19 @@ static enum open_transaction_end run_steps(struct open_transaction *t, uint64_t 
         uint64_t written;
 
         write_quota_begin(disk_bytes, is_stopped, t);
-        int rc = run_step(t, &step, &end, &e);
+        int rv = run_step(t, &step, &end, &e);
         if (write_quota_end(&written)) {
             open_transaction_stop(t, STREAM_NO_ROOM);
         }
-        if (rc != 0) {
+        if (rv != 0) {
             private_lease_give_up(&t->lease, false);
         }
-        if (rc != 0 && !is_stopped(t)) {
+        if (rv != 0 && !is_stopped(t)) {
             stream_fail(&run->stream, STREAM_LOST);
             stream_run_refuse(run, &e);
         }
         if (end == OPEN_GOES_ON && cursor_left(&run->left) > 0) {
-            private_run_is_over(&t->limits); /* a statement of few instructions never looks at the clock */
+            private_run_is_over(&t->limits); /* a short statement never checks the clock itself */
         }
         end = t->limits.is_late ? OPEN_IS_LONG : end;
     }
@@ -664,7 +690,8 @@ static enum open_transaction_end run_steps(struct open_transaction *t, uint64_t 
     return end != OPEN_IS_DONE && run->stream.phase != STREAM_OPEN ? OPEN_ENDED : end;
 }
 
-/* One that only reads could not move to a later snapshot. */
+/* Decides whether T yields its snapshot to a checkpoint. A transaction that only reads cannot move to a later
+ * snapshot. */
 static enum lease_habit habit_of(const struct open_transaction *t)
 {
     bool can_move = t->is_concurrent ? t->has_written && t->trail.has_answers : t->config.writes;
@@ -703,7 +730,8 @@ enum open_transaction_end open_transaction_run(struct open_transaction *t, struc
     return end;
 }
 
-/* Its snapshot stays until the transaction is freed or checked, so it must be small. */
+/* True if the COMMIT needs no thread. The snapshot then stays until the transaction is freed or checked, so
+ * it must be small. */
 static bool commits_at_once(const struct open_transaction *t)
 {
     return command_version_has(t->config.command_version, ABILITY_CHECKED_COMMIT) && !t->has_violations &&
@@ -771,10 +799,10 @@ enum open_transaction_check open_transaction_check(struct open_transaction *t, c
     t->limits.rights = rights;
     t->limits.until_ns = store_now_ns(t->limits.config) + 2 * (uint64_t)BRIEF_NS;
     private_connection_watch_ids(head, on_new_id, t);
-    int rc = replay_on(t, head, &replay, &ignored);
+    int rv = replay_on(t, head, &replay, &ignored);
     private_connection_watch_ids(head, NULL, NULL);
     private_run_close(&t->limits);
-    if (rc != 0 || is_stopped(t)) {
+    if (rv != 0 || is_stopped(t)) {
         return CHECK_FAILED;
     }
     if (t->limits.is_late) {

@@ -4,7 +4,7 @@
 
 #include "storage/sqlite/statement.h"
 
-/* Its statement needs no schema, which would take long to read while the writer is stopped. */
+/* The pin's statement needs no schema, which would take long to read while the writer is stopped. */
 static int open_pin(struct pin *pin, const struct connection_place *place, struct error *e)
 {
     TRY(connection_open_file(place->name, place->vfs, SQLITE_OPEN_READONLY, place->name, &pin->db, e));
@@ -40,12 +40,12 @@ void pin_free(struct pin *pin)
 
 int pin_take(struct pin *pin, struct error *e)
 {
-    int rc = 0;
+    int rv = 0;
 
-    if (statement_next(pin->read, "taking a snapshot", &rc, e)) { /* it stays at its row */
-        rc = wal_index_take(&pin->wal_index, pin->db, e);
+    if (statement_next(pin->read, "taking a snapshot", &rv, e)) { /* the statement stays open */
+        rv = wal_index_take(&pin->wal_index, pin->db, e);
     }
-    return rc;
+    return rv;
 }
 
 void pin_end(struct pin *pin)

@@ -1,9 +1,9 @@
 /* pin: a read-only connection that holds one snapshot for the private connections (private_connection.h) that
- * see it, so that no checkpoint changes what they read.
+ * use it, so that no checkpoint changes what they read.
  *
  *     new ── take ── end ── take ── ...
  *
- * Threads: one at a time; between take and end, many may read the first part. */
+ * Threads: one at a time; between take and end, many may read the public fields. */
 #ifndef QUORATE_STORAGE_ENGINE_PIN_H
 #define QUORATE_STORAGE_ENGINE_PIN_H
 
@@ -15,11 +15,11 @@
 struct pin {
     struct wal_index wal_index;
 
-    /* For its owner to use. */
-    uint64_t index;                 /* that was applied */
-    uint8_t command_version;        /* in force then */
-    enum foreign_keys_default keys; /* as well */
-    uint64_t changes;               /* of the store then (store_types.h) */
+    /* Set and used by the owner. */
+    uint64_t index;                 /* applied index of the snapshot */
+    uint8_t command_version;        /* at that index */
+    enum foreign_keys_default keys; /* at that index */
+    uint64_t changes;               /* the store's count of changes then (store_types.h) */
     uint64_t ids_clock;             /* row_ids_clock() then */
     unsigned users;
     struct list link;
@@ -29,9 +29,9 @@ struct pin {
     sqlite3_stmt *read;
 };
 
-/* Errors, here and below: this node's. Only free is left after one. */
+/* Errors, here and below, are failures of this node. After an error only pin_free() may be called. */
 int pin_new(const struct connection_place *place, struct pin **ret_pin, struct error *e);
-/* At any point. NULL is fine. */
+/* May be called in any state. Accepts NULL. */
 void pin_free(struct pin *pin);
 
 /* Takes the newest snapshot. The writer is stopped during the call, which takes microseconds. */

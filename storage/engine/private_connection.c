@@ -60,20 +60,16 @@ void private_connection_free(struct private_connection *c)
     free(c);
 }
 
-/* The counter of next_id() moves on with the queues, so the COMMIT would draw other numbers than the client
- * saw.
- */
+/* Refuses next_id(): its counter also advances with the queues, so the COMMIT would get other numbers than
+ * the client saw. */
 static int replace_functions(const struct private_connection *c, struct error *e)
 {
     static const struct sql_function next_id = {"next_id", 0, function_refuse,
                                                 "next_id() does not work in an open transaction", 0};
     const struct store_config *config = c->config;
 
-    return function_list_add(c->db, &next_id, 1, SQLITE_UTF8 | SQLITE_INNOCUOUS, e) ||
-                   (config->hash != NULL &&
-                    call_functions_add_pseudonym(c->db, config->hash, config->hash_ctx, e))
-               ? (int)e->code
-               : 0;
+    TRY(function_list_add(c->db, &next_id, 1, SQLITE_UTF8 | SQLITE_INNOCUOUS, e));
+    return config->hash != NULL ? call_functions_add_pseudonym(c->db, config->hash, config->hash_ctx, e) : 0;
 }
 
 static int open_connection(struct private_connection *c, struct error *e)
@@ -111,7 +107,7 @@ static int open_connection(struct private_connection *c, struct error *e)
     return 0;
 }
 
-/* A connection is used again, and the rules may have been raised since. */
+/* Connections are reused, and the command version may have been raised since the last use. */
 static int use_version(struct private_connection *c, struct error *e)
 {
     if (c->writes.command_version == c->command_version) {
@@ -120,10 +116,11 @@ static int use_version(struct private_connection *c, struct error *e)
     c->writes.command_version = c->command_version;
     c->writes.ids = command_version_has(c->command_version, ABILITY_GIVEN_IDS) ? &c->ids : NULL;
     procedures_use_version(&c->procedures, c->command_version);
-    return determinism_set_version(c->determinism, c->command_version, e) ||
-                   (c->writes.ids != NULL && given_ids_attach(&c->ids, c->db, c->digest, e))
-               ? (int)e->code
-               : digest_use_version(c->digest, c->command_version, NULL, e);
+    TRY(determinism_set_version(c->determinism, c->command_version, e));
+    if (c->writes.ids != NULL) {
+        TRY(given_ids_attach(&c->ids, c->db, c->digest, e));
+    }
+    return digest_use_version(c->digest, c->command_version, NULL, e);
 }
 
 /* The first read also makes SQLite notice a new schema, which a PRAGMA would not. */
@@ -131,11 +128,14 @@ static int begin_transaction(struct private_connection *c, struct error *e)
 {
     int64_t index = 0, base = 0;
 
-    if ((c->db == NULL && open_connection(c, e)) || use_version(c, e) ||
-        determinism_refresh(c->determinism, 0, e) || statement_integer(c->read_index, &index, e) ||
-        statement_integer(c->read_base, &base, e)) {
-        return (int)e->code;
+    assert(c->transaction.depth == 0);
+    if (c->db == NULL) {
+        TRY(open_connection(c, e));
     }
+    TRY(use_version(c, e));
+    TRY(determinism_refresh(c->determinism, 0, e));
+    TRY(statement_integer(c->read_index, &index, e));
+    TRY(statement_integer(c->read_base, &base, e));
     if ((uint64_t)index != c->index) {
         return error_set(
             e, Q_MISMATCH,
@@ -146,34 +146,38 @@ static int begin_transaction(struct private_connection *c, struct error *e)
     c->kept.suspended = false;
     stream_settings_use_default(&c->writes.settings, c->pin->keys);
     c->reads.settings.keys = c->pin->keys;
-    return digest_follow(c->digest, e) ? (int)e->code : transaction_begin(&c->transaction, e);
+    TRY(digest_follow(c->digest, e));
+    return transaction_begin(&c->transaction, e);
 }
 
 int private_connection_begin(struct private_connection *c, uint8_t command_version, struct error *e)
 {
     command_version = command_version > c->pin->command_version ? command_version : c->pin->command_version;
-    /* Older rules have no transactions, and raising them would undo replace_functions(). */
+    /* Older command versions have no transactions, and raising the version later would undo
+     * replace_functions(). */
     c->command_version =
         command_version_has(command_version, ABILITY_STREAMS) ? command_version : (uint8_t)ABILITY_STREAMS;
     c->index = c->pin->index;
-    return private_vfs_show(c->vfs, &c->pin->wal_index, e) ? (int)e->code : begin_transaction(c, e);
+    TRY(private_vfs_show(c->vfs, &c->pin->wal_index, e));
+    return begin_transaction(c, e);
 }
 
 int private_connection_end(struct private_connection *c, struct error *e)
 {
     private_connection_watch(c, NULL, NULL);
-    int rc = transaction_abandon(&c->transaction, e);
+    int rv = transaction_abandon(&c->transaction, e);
 
     if (digest_take_settings(c->digest)) {
         c->writes.authorizer->planner = true;
     }
     stream_settings_rolled_back(&c->writes.settings);
-    return rc;
+    return rv;
 }
 
 int private_connection_restart(struct private_connection *c, struct error *e)
 {
-    return private_connection_end(c, e) ? (int)e->code : begin_transaction(c, e);
+    TRY(private_connection_end(c, e));
+    return begin_transaction(c, e);
 }
 
 void private_connection_watch(struct private_connection *c, bool (*ends)(void *ctx), void *ctx)
@@ -199,8 +203,9 @@ int private_connection_run(struct private_connection *c, const struct command *c
     struct authorizer *authorizer = c->writes.authorizer;
     bool reads = command->op == COMMAND_SQL_QUERY;
 
-    if (reads && stream_settings_use_for_read(&c->writes.settings, command->stream.flags, e)) {
-        return (int)e->code;
+    assert(c->transaction.depth > 0);
+    if (reads) {
+        TRY(stream_settings_use_for_read(&c->writes.settings, command->stream.flags, e));
     }
     determinism_begin(c->determinism, record->time_ms, seed, record->number);
     if (!reads) {
@@ -208,14 +213,17 @@ int private_connection_run(struct private_connection *c, const struct command *c
     }
     authorizer_as_reader(authorizer, reads);
     private_vfs_watch(c->vfs, reads ? interrupt_if_over : NULL, c);
-    int rc = sql_run(reads ? &c->reads : &c->writes, command, 0, result, e);
+    int rv = sql_run(reads ? &c->reads : &c->writes, command, 0, result, e);
     private_vfs_watch(c->vfs, NULL, NULL);
     authorizer_as_reader(authorizer, false);
     authorizer_trust(authorizer, true);
     if (!reads && authorizer_ends(authorizer)) {
-        authorizer->planner = true; /* FTS5 may have taken a setting, and not yet written it */
+        authorizer->planner = true; /* FTS5 may have adopted a setting, and not yet written it */
     }
-    return rc == 0 ? result_finish(result, e) : rc;
+    if (rv != 0) {
+        return rv;
+    }
+    return result_finish(result, e);
 }
 
 int private_connection_effect(struct private_connection *c, unsigned flags,

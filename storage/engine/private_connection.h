@@ -1,9 +1,9 @@
 /* private_connection: a connection on which a client's statements run as they would on the writer, and are
- * always taken back. It sees one snapshot (private_vfs.h), which a pin holds (pin.h).
+ * always rolled back. It sees one snapshot (private_vfs.h), which a pin holds (pin.h).
  *
  *     new ── begin ── statements, savepoints ── end ── begin ── ...
  *
- * After an error, which is always this node's, only free is left.
+ * Every error is a failure of this node; after one, only private_connection_free() may be called.
  *
  * Threads: one at a time. */
 #ifndef QUORATE_STORAGE_ENGINE_PRIVATE_CONNECTION_H
@@ -17,13 +17,13 @@
 enum { PRIVATE_HASH_BYTES = 16 };
 
 struct private_connection {
-    /* For others to use. */
+    /* Public. */
     struct list link;
     struct transaction transaction;
     struct budget budget;
     uint64_t index, base;    /* of the snapshot (state.h) */
-    struct pin *pin;         /* to be set before it begins */
-    uint8_t command_version; /* by which its statements run */
+    struct pin *pin;         /* set by the caller before private_connection_begin() */
+    uint8_t command_version; /* under which its statements run */
     struct given_ids ids;
 
     /* Private. */
@@ -45,18 +45,19 @@ struct private_connection {
 /* CONFIG and PLACE are kept. */
 int private_connection_new(const struct store_config *config, const struct connection_place *place,
                            struct private_connection **ret_connection, struct error *e);
-/* At any point. NULL is fine. */
+/* May be called in any state. Accepts NULL. */
 void private_connection_free(struct private_connection *c);
 
-/* On the snapshot of its pin, for statements that run by RULES, or by those in force if they are higher.
- * Errors: also Q_MISMATCH: with this SQLite it does not see what its pin sees. */
+/* Begins a transaction on the snapshot of the pin. Statements run under COMMAND_VERSION, or under the pin's
+ * version if that is higher. Errors: also Q_MISMATCH if, with this SQLite, the connection does not see the
+ * pin's snapshot. */
 int private_connection_begin(struct private_connection *c, uint8_t command_version, struct error *e);
-/* Takes everything back, and begins again on the same snapshot. */
+/* Rolls back, and begins again on the same snapshot. */
 int private_connection_restart(struct private_connection *c, struct error *e);
-/* Takes everything back. It needs its pin no longer. */
+/* Rolls back. The connection then no longer needs its pin. */
 int private_connection_end(struct private_connection *c, struct error *e);
 
-/* ENDS stops the statements when it says so. NULL: no longer. */
+/* Statements are stopped when ENDS returns true. NULL removes the callback. */
 void private_connection_watch(struct private_connection *c, bool (*ends)(void *ctx), void *ctx);
 /* As sql_run(), with the time and the random values of RECORD and SEED. A COMMAND_SQL_QUERY may use all that
  * a reader may. */
@@ -64,10 +65,10 @@ int private_connection_run(struct private_connection *c, const struct command *c
                            const struct command_record *record, const uint8_t seed[COMMAND_SEED_BYTES],
                            struct buf *result, struct error *e);
 
-/* As sql_effect(), of the write that it ran last. */
+/* As sql_effect(), for the last write. */
 int private_connection_effect(struct private_connection *c, unsigned flags,
                               const struct result_status *status, uint64_t *ret_effect, struct error *e);
-/* As store_names_find(), with the schema that it has now. */
+/* As store_names_find(), with the connection's current schema. */
 int private_connection_find_use(struct private_connection *c, struct cursor sql, bool writes,
                                 struct store_use *ret_use, struct error *e);
 
@@ -77,15 +78,15 @@ int private_connection_find_tables(struct private_connection *c, struct cursor s
 /* As digest_watch_ids(). */
 void private_connection_watch_ids(struct private_connection *c,
                                   void (*used)(void *ctx, const char *table, int64_t id), void *ctx);
-/* The first bytes of the SHA-256 of two parts. Errors: Q_NOMEM. */
+/* Computes the first bytes of the SHA-256 of HEAD followed by REST. Errors: Q_NOMEM. */
 int private_connection_hash(struct private_connection *c, struct cursor head, struct cursor rest,
                             uint8_t ret_hash[PRIVATE_HASH_BYTES], struct error *e);
 
-/* Frees the pages that it has only read. */
+/* Frees the cached pages that the connection has not changed. */
 void private_connection_shrink(struct private_connection *c);
-/* Bytes of the pages that it has read or changed. */
+/* Returns the bytes of the pages that the connection has read or changed. */
 uint64_t private_connection_memory(const struct private_connection *c);
-/* Whether deferred foreign keys would fail a COMMIT. */
+/* True if deferred foreign keys would fail a COMMIT. */
 bool private_connection_has_violations(const struct private_connection *c);
 
 #endif

@@ -1,5 +1,7 @@
 #include "storage/engine/private_pool.h"
 
+#include <assert.h>
+
 #include "base/object.h"
 #include "storage/execute/row_ids.h"
 
@@ -15,12 +17,13 @@ void private_pool_init(struct private_pool *pool)
 
 void private_pool_close(struct private_pool *pool)
 {
+    assert(pool->spares == 0);
     pthread_mutex_destroy(&pool->lock);
 }
 
-/* Rolls CONNECTION back, which needs no lock. NULL: it is freed. */
-static struct private_connection *clean(const struct private_pool *pool,
-                                        struct private_connection *connection, bool sound)
+/* Rolls CONNECTION back, which needs no lock. Returns NULL if it had to be freed. */
+static struct private_connection *reset_connection(const struct private_pool *pool,
+                                                   struct private_connection *connection, bool sound)
 {
     struct error ignored;
 
@@ -35,10 +38,11 @@ static struct private_connection *clean(const struct private_pool *pool,
     return connection;
 }
 
-/* ---- with the lock ---- */
+/* ---- the caller holds the lock ---- */
 
 static void leave_pin(struct private_pool *pool, struct pin *pin)
 {
+    assert(pin->users > 0);
     if (--pin->users == 0) {
         pool->newest = pool->newest != pin ? pool->newest : NULL;
         pin_end(pin);
@@ -57,6 +61,7 @@ static void add_spare(struct private_pool *pool, struct private_connection *conn
 
 static struct private_connection *take_spare(struct private_pool *pool, struct list *link)
 {
+    assert(pool->spares > 0);
     list_remove(link);
     pool->spares--;
     pool->unused = pool->spares < pool->unused ? pool->spares : pool->unused;
@@ -71,7 +76,7 @@ static void free_spares(struct private_pool *pool, unsigned count)
     pool->unused = pool->spares;
 }
 
-/* KEPT of them stay. */
+/* Frees all spare pins but KEPT. */
 static void free_spare_pins(struct private_pool *pool, unsigned kept)
 {
     LIST_EACH_SAFE (&pool->spare_pins, link) {
@@ -84,33 +89,35 @@ static void free_spare_pins(struct private_pool *pool, unsigned kept)
     }
 }
 
-/* NULL: it has none. */
-static struct private_connection *take_from(struct private_lease *lease)
+/* Detaches and returns the lease's connection, or NULL if it has none. */
+static struct private_connection *detach_connection(struct private_lease *lease)
 {
     struct private_connection *connection = lease->connection;
 
     if (connection != NULL) {
         lease->connection = NULL;
         list_remove(&lease->link);
+        assert(atomic_load(&lease->pool->leases) > 0);
         atomic_fetch_sub(&lease->pool->leases, 1);
     }
     return connection;
 }
 
-static void take_back(struct private_lease *lease)
+static void reclaim_connection(struct private_lease *lease)
 {
-    struct private_connection *connection = take_from(lease);
+    assert(!lease->running);
+    struct private_connection *connection = detach_connection(lease);
     struct pin *pin = connection->pin;
 
-    add_spare(lease->pool, clean(lease->pool, connection, true));
+    add_spare(lease->pool, reset_connection(lease->pool, connection, true));
     leave_pin(lease->pool, pin);
 }
 
 /* ---- checkpoints ---- */
 
-bool private_pool_make_way(struct private_pool *pool, bool insists)
+bool private_pool_make_way(struct private_pool *pool, bool force)
 {
-    bool clear = true;
+    bool is_clear = true;
 
     pthread_mutex_lock(&pool->lock);
     LIST_EACH_SAFE (&pool->connected, link) {
@@ -120,16 +127,16 @@ bool private_pool_make_way(struct private_pool *pool, bool insists)
         if (lease->running) {
             continue; /* it counts as a read */
         }
-        if (insists || habit == LEASE_YIELDS) {
-            take_back(lease);
+        if (force || habit == LEASE_YIELDS) {
+            reclaim_connection(lease);
         } else {
-            clear = false;
+            is_clear = false;
             atomic_store(&pool->was_in_the_way,
                          habit == LEASE_KEEPS_BRIEFLY || atomic_load(&pool->was_in_the_way));
         }
     }
     pthread_mutex_unlock(&pool->lock);
-    return clear;
+    return is_clear;
 }
 
 void private_pool_trim(struct private_pool *pool)
@@ -161,6 +168,7 @@ void private_lease_init(struct private_lease *lease, struct private_pool *pool)
 static void set_running(struct private_lease *lease, bool running)
 {
     pthread_mutex_lock(&lease->pool->lock);
+    assert(lease->running != running);
     lease->running = running;
     pthread_mutex_unlock(&lease->pool->lock);
 }
@@ -188,9 +196,13 @@ static int take_pin(struct private_pool *pool, struct pin **ret_pin, struct erro
     struct list *spare = list_pop(&pool->spare_pins);
     pthread_mutex_unlock(&pool->lock);
     struct pin *pin = spare != NULL ? CONTAINER_OF(spare, struct pin, link) : NULL;
-    if ((pin == NULL && pin_new(pool->place, &pin, e)) || pin_take(pin, e)) {
+    if (pin == NULL) {
+        TRY(pin_new(pool->place, &pin, e));
+    }
+    int rv = pin_take(pin, e);
+    if (rv != 0) {
         pin_free(pin);
-        return (int)e->code;
+        return rv;
     }
     pin->index = pool->position->index;
     pin->command_version = pool->position->command_version;
@@ -204,7 +216,8 @@ static int take_pin(struct private_pool *pool, struct pin **ret_pin, struct erro
     return 0;
 }
 
-/* A commit that has not changed the count yet was not reported either. */
+/* Returns the newest pin if nothing was committed since it was taken, or else NULL. A commit that has not
+ * increased the count of changes yet has not been reported to a client either. */
 static struct pin *share_pin(struct private_pool *pool)
 {
     pthread_mutex_lock(&pool->lock);
@@ -218,7 +231,8 @@ static struct pin *share_pin(struct private_pool *pool)
     return pin;
 }
 
-/* A checkpoint takes the gate first and then waits for reads, so no read may wait for the gate. */
+/* A checkpoint takes the gate and then waits for reads. So the lease stops counting as a read while it waits
+ * for the gate. */
 static int pin_newest(struct private_lease *lease, struct pin **ret_pin, struct error *e)
 {
     if ((*ret_pin = share_pin(lease->pool)) != NULL) {
@@ -227,9 +241,9 @@ static int pin_newest(struct private_lease *lease, struct pin **ret_pin, struct 
     private_lease_leave(lease);
     gate_alone(lease->pool->writing);
     private_lease_enter(lease);
-    int rc = take_pin(lease->pool, ret_pin, e);
+    int rv = take_pin(lease->pool, ret_pin, e);
     gate_leave(lease->pool->writing);
-    return rc;
+    return rv;
 }
 
 int private_lease_borrow(struct private_lease *lease, uint8_t command_version,
@@ -238,6 +252,7 @@ int private_lease_borrow(struct private_lease *lease, uint8_t command_version,
     struct private_pool *pool = lease->pool;
     struct pin *pin = NULL;
 
+    assert(lease->running);
     TRY(pin_newest(lease, &pin, e));
     pthread_mutex_lock(&pool->lock);
     struct private_connection *connection = pool->spares > 0 ? take_spare(pool, pool->spare.prev) : NULL;
@@ -260,7 +275,7 @@ void private_pool_give_back(struct private_pool *pool, struct private_connection
 {
     struct pin *pin = connection->pin;
 
-    connection = clean(pool, connection, sound);
+    connection = reset_connection(pool, connection, sound);
     pthread_mutex_lock(&pool->lock);
     add_spare(pool, connection);
     leave_pin(pool, pin);
@@ -273,13 +288,14 @@ void private_lease_give_up(struct private_lease *lease, bool sound)
         return;
     }
     pthread_mutex_lock(&lease->pool->lock);
-    struct private_connection *connection = take_from(lease);
+    struct private_connection *connection = detach_connection(lease);
     pthread_mutex_unlock(&lease->pool->lock);
     private_pool_give_back(lease->pool, connection, sound);
 }
 
 void private_lease_keep(struct private_lease *lease, struct private_connection *connection)
 {
+    assert(lease->running);
     private_lease_give_up(lease, true);
     pthread_mutex_lock(&lease->pool->lock);
     lease->connection = connection;
@@ -288,12 +304,12 @@ void private_lease_keep(struct private_lease *lease, struct private_connection *
     pthread_mutex_unlock(&lease->pool->lock);
 }
 
-/* It is no read, so only the lock keeps the database open. */
+/* This is not a read, so only the pool's lock keeps the database open. */
 void private_lease_close(struct private_lease *lease)
 {
     pthread_mutex_lock(&lease->pool->lock);
     if (lease->connection != NULL) {
-        take_back(lease);
+        reclaim_connection(lease);
     }
     pthread_mutex_unlock(&lease->pool->lock);
 }

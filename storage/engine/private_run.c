@@ -24,9 +24,9 @@ bool private_run_is_over(struct private_run *r)
     return r->is_late || private_run_is_stopped(r);
 }
 
-/* Pages count for the whole transaction; what else SQLite takes is known only for the process, and so counts
- * only while one statement runs. */
-static bool ends(void *ctx)
+/* Cached pages count for the whole transaction. SQLite's other memory is known only for the whole process, so
+ * it counts only while one statement runs. */
+static bool must_stop(void *ctx)
 {
     struct private_run *r = ctx;
 
@@ -59,25 +59,27 @@ int private_run_once(struct private_run *r, struct private_connection *c, const 
     r->connection = c;
     budget_limit(&c->budget, instructions);
     r->memory_before = sqlite3_memory_used();
-    private_connection_watch(c, ends, r);
-    int rc = private_connection_run(c, &command, &item->record, r->seed, &r->result, e);
+    private_connection_watch(c, must_stop, r);
+    int rv = private_connection_run(c, &command, &item->record, r->seed, &r->result, e);
     private_connection_watch(c, NULL, NULL);
-    if (r->is_late && (rc == 0 || !sql_error_is_nodes((enum error_code)rc))) {
+    if (r->is_late && (rv == 0 || !sql_error_is_nodes((enum error_code)rv))) {
         *ret_result = (struct stream_result){.outcome.end = OUTCOME_SKIPPED};
         return 0;
     }
-    if (rc != 0) {
-        return rc;
+    if (rv != 0) {
+        return rv;
     }
-    rc = result_open(r->result.data, r->result.len, RESULT_SQL, &body, e);
-    if (rc == Q_TOO_BIG) {
+    rv = result_open(r->result.data, r->result.len, RESULT_SQL, &body, e);
+    if (rv == Q_TOO_BIG) {
         *ret_result = (struct stream_result){.outcome = {.end = OUTCOME_FAILED,
                                                          .code = SQLITE_TOOBIG,
                                                          .text = cursor_of(too_large, sizeof too_large - 1)}};
         return 0;
     }
-    return rc != 0 || stream_result_next(&body, ret_result) ? rc
-                                                            : error_set(e, Q_SQL, "the statement is empty");
+    if (rv != 0) {
+        return rv;
+    }
+    return stream_result_next(&body, ret_result) ? 0 : error_set(e, Q_SQL, "the statement is empty");
 }
 
 int private_run_cost(struct private_connection *c, const struct trail_item *item,
@@ -89,25 +91,25 @@ int private_run_cost(struct private_connection *c, const struct trail_item *item
     return private_connection_effect(c, item->record.stream.flags, &result->status, &ret_cost->effect, e);
 }
 
-/* The seed is its key, so that no client can choose two answers with the same hash. total_changes() is left
- * out: it counts the rows that FTS5 writes for itself. */
+/* The hash is keyed with the seed, so that no client can choose two answers with the same hash.
+ * total_changes() is left out, because it counts the rows that FTS5 writes for itself. */
 int private_run_hash(const struct private_run *r, struct private_connection *c,
                      const struct stream_result *result, uint8_t ret_hash[PRIVATE_HASH_BYTES],
                      struct error *e)
 {
     const struct outcome *o = &result->outcome;
     bool is_done = o->end == OUTCOME_DONE;
-    struct cursor told = is_done ? o->items : o->text;
+    struct cursor answer = is_done ? o->items : o->text;
     uint8_t head[COMMAND_SEED_BYTES + 4 + 8 + 8];
 
     memcpy(head, r->seed, COMMAND_SEED_BYTES);
     put_le32(head + COMMAND_SEED_BYTES, is_done ? 0 : o->code);
     put_le64(head + COMMAND_SEED_BYTES + 4, is_done ? o->rows_affected : UINT64_MAX);
     put_le64(head + COMMAND_SEED_BYTES + 12, is_done ? (uint64_t)result->status.counters.last_rowid : 0);
-    if (is_done && cursor_left(&told) > 0) {
-        cursor_bytes(&told, ITEM_HEAD_BYTES);
+    if (is_done && cursor_left(&answer) > 0) {
+        cursor_bytes(&answer, ITEM_HEAD_BYTES);
     }
-    return private_connection_hash(c, cursor_of(head, sizeof head), told, ret_hash, e);
+    return private_connection_hash(c, cursor_of(head, sizeof head), answer, ret_hash, e);
 }
 
 /* ---- the trail ---- */
@@ -118,7 +120,7 @@ static bool is_unchanged(const struct private_run *r, const struct trail_item *i
            !touched_since(&r->shared->rewritten, item->tables, index);
 }
 
-/* RET_SAME stays true if the statement ends as it did. */
+/* Runs item I again. *RET_SAME is true if the statement ends as it did before. */
 static int replay_item(struct private_run *r, struct private_connection *c, struct trail *trail, uint32_t i,
                        bool compares, bool *ret_same, struct error *e)
 {
@@ -130,29 +132,30 @@ static int replay_item(struct private_run *r, struct private_connection *c, stru
 
     c->ids.checks = compares;
     c->ids.is_taken = false;
-    int rc = private_run_once(r, c, item, trail_statement(trail, i), most, &result, e);
+    int rv = private_run_once(r, c, item, trail_statement(trail, i), most, &result, e);
     c->ids.checks = false;
-    *ret_same = rc == 0 && !r->is_late && !private_run_is_stopped(r) && !c->ids.is_taken &&
+    *ret_same = rv == 0 && !r->is_late && !private_run_is_stopped(r) && !c->ids.is_taken &&
                 !transaction_lost(&c->transaction) && (!item->kept || result.outcome.end == OUTCOME_DONE);
     if (*ret_same && compares) {
-        rc = private_run_hash(r, c, &result, answer, e);
-        *ret_same = rc == 0 && memcmp(answer, item->answer, sizeof answer) == 0;
+        rv = private_run_hash(r, c, &result, answer, e);
+        *ret_same = rv == 0 && memcmp(answer, item->answer, sizeof answer) == 0;
     }
-    return *ret_same && item->kept ? private_run_cost(c, item, &result, &item->replayed, e) : rc;
+    if (!*ret_same || !item->kept) {
+        return rv;
+    }
+    return private_run_cost(c, item, &result, &item->replayed, e);
 }
 
 static int repeat(int (*change)(struct transaction *, struct error *), struct private_connection *c,
                   size_t times, struct error *e)
 {
-    int rc = 0;
-
-    for (; rc == 0 && times > 0; times--) {
-        rc = change(&c->transaction, e);
+    for (; times > 0; times--) {
+        TRY(change(&c->transaction, e));
     }
-    return rc;
+    return 0;
 }
 
-/* Makes the open savepoints that come before item I. *MADE counts them. */
+/* Creates the open savepoints that come before item I. *MADE counts the savepoints created so far. */
 static int save_open(struct private_connection *c, const struct trail *trail, uint32_t i, size_t *made,
                      struct error *e)
 {
@@ -164,29 +167,47 @@ static int save_open(struct private_connection *c, const struct trail *trail, ui
     return repeat(transaction_save, c, *made - before, e);
 }
 
+/* Replays item I, if RUNS, inside the rolled-back savepoints that surrounded it. */
+static int replay_in_savepoints(struct private_run *r, struct private_connection *c, struct trail *trail,
+                                uint32_t i, bool runs, struct trail_replay *replay, struct error *e)
+{
+    const struct trail_item *item = &trail->item[i];
+
+    if (replay->compares) {
+        TRY(repeat(transaction_save, c, item->saves, e));
+    }
+    if (runs) {
+        TRY(replay_item(r, c, trail, i, replay->compares, &replay->is_same, e));
+    }
+    return replay->compares && replay->is_same ? repeat(transaction_undo, c, item->undoes, e) : 0;
+}
+
 int private_run_replay(struct private_run *r, struct private_connection *c, struct trail *trail,
                        struct trail_replay *replay, struct error *e)
 {
     size_t made = replay->has_savepoints ? 0 : trail->savepoints;
     uint64_t read_at = replay->read_at, effect = 0;
     bool compares = replay->compares;
-    int rc = 0;
+    int rv = 0;
 
     replay->is_same = true;
-    for (uint32_t i = 0; rc == 0 && replay->is_same && i < trail->count; i++) {
+    for (uint32_t i = 0; rv == 0 && replay->is_same && i < trail->count; i++) {
         const struct trail_item *item = &trail->item[i];
         bool runs = item->kind != TRAIL_CALL &&
                     (item->kept || (compares && !item->is_unchecked && !is_unchanged(r, item, read_at)));
 
         replay->differs = i;
         read_at = item->kind == TRAIL_WRITE ? 0 : read_at;
-        rc = save_open(c, trail, i, &made, e);
-        rc = rc == 0 && compares ? repeat(transaction_save, c, item->saves, e) : rc;
-        rc = rc == 0 && runs ? replay_item(r, c, trail, i, compares, &replay->is_same, e) : rc;
-        rc = rc == 0 && compares && replay->is_same ? repeat(transaction_undo, c, item->undoes, e) : rc;
+        rv = save_open(c, trail, i, &made, e);
+        if (rv == 0) {
+            rv = replay_in_savepoints(r, c, trail, i, runs, replay, e);
+        }
         replay->is_same = replay->is_same && (i + 1 == trail->count || !private_run_is_over(r));
         effect += item->kept ? item->replayed.effect : 0;
     }
-    replay->is_same = rc == 0 && replay->is_same && (compares || effect == trail->cost.effect);
-    return replay->is_same ? save_open(c, trail, trail->count, &made, e) : rc;
+    replay->is_same = rv == 0 && replay->is_same && (compares || effect == trail->cost.effect);
+    if (!replay->is_same) {
+        return rv;
+    }
+    return save_open(c, trail, trail->count, &made, e);
 }

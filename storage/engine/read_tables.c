@@ -13,14 +13,15 @@ static void add_unknown(struct read_tables *read)
     read->tables.any = read->of_clients = true;
 }
 
-/* No entry says that it has changed the schema's own table, the statistics or the state. */
+/* Adds the table with root page ROOT. Entries do not report changes of sqlite_schema, the statistics or
+ * quorate_state, so those count as any table. */
 static int add_root(sqlite3 *db, int64_t root, struct read_tables *read, struct error *e)
 {
     sqlite3_stmt *row = NULL;
-    int rc =
+    int rv =
         statement_with(db, "SELECT tbl_name FROM main.sqlite_schema WHERE rootpage = ?1", &row, e, "i", root);
     const char *name =
-        statement_next(row, "reading the schema", &rc, e) ? (const char *)sqlite3_column_text(row, 0) : NULL;
+        statement_next(row, "reading the schema", &rv, e) ? (const char *)sqlite3_column_text(row, 0) : NULL;
 
     if (name == NULL || strncmp(name, "sqlite_stat", 11) == 0) {
         add_unknown(read);
@@ -30,7 +31,7 @@ static int add_root(sqlite3 *db, int64_t root, struct read_tables *read, struct 
         read->of_clients = read->of_clients || !stores_has_name(name);
     }
     sqlite3_finalize(row);
-    return rc;
+    return rv;
 }
 
 int read_tables_find(sqlite3 *db, struct cursor sql, struct read_tables *ret_read, struct error *e)
@@ -44,22 +45,22 @@ int read_tables_find(sqlite3 *db, struct cursor sql, struct read_tables *ret_rea
         return 0;
     }
     char *explain = sqlite3_mprintf("EXPLAIN %.*s", (int)cursor_left(&sql), sql.p);
-    int rc = explain != NULL ? statement_new(db, explain, &program, e)
+    int rv = explain != NULL ? statement_new(db, explain, &program, e)
                              : error_set(e, Q_NOMEM, "out of memory for a statement");
-    while (statement_next(program, "reading the program of a statement", &rc, e)) {
+    while (statement_next(program, "reading the program of a statement", &rv, e)) {
         const char *opcode = (const char *)sqlite3_column_text(program, OPCODE);
 
         if (opcode == NULL || strcmp(opcode, "VOpen") == 0) {
             add_unknown(ret_read);
         } else if (strcmp(opcode, "OpenRead") == 0 || strcmp(opcode, "ReopenIdx") == 0) {
-            rc = add_root(db, sqlite3_column_int64(program, ROOT_PAGE), ret_read, e);
+            rv = add_root(db, sqlite3_column_int64(program, ROOT_PAGE), ret_read, e);
         }
     }
     sqlite3_finalize(program);
     sqlite3_free(explain);
-    if (rc != 0 && !sql_error_is_nodes((enum error_code)rc)) {
+    if (rv != 0 && !sql_error_is_nodes((enum error_code)rv)) {
         add_unknown(ret_read);
         return 0;
     }
-    return rc;
+    return rv;
 }

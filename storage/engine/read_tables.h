@@ -12,11 +12,11 @@
 #include "storage/command/touched.h"
 
 struct read_tables {
-    struct touched_tables tables; /* all, if it reads a virtual table, or is no SELECT */
-    bool of_clients;              /* one of them is not of the stores */
+    struct touched_tables tables; /* all tables if it reads a virtual table, or is not a SELECT */
+    bool of_clients;              /* true if one of them is not a table of the stores */
 };
 
-/* SQL has run as a read on DB. The authorizer must trust the caller. Errors: this node's. */
+/* SQL has run as a read on DB. The authorizer must trust the caller. Errors: failures of this node. */
 int read_tables_find(sqlite3 *db, struct cursor sql, struct read_tables *ret_read, struct error *e);
 
 #endif

@@ -34,43 +34,43 @@
 
 enum {
     STORE_MAGIC = 0x51535452,
-    CALLER_PATIENCE_MS = 5,
-    /* With a patience, a thread that waits is woken after so many reads of the others, or when its patience
-     * ends: to wake a thread takes longer than to read a key. */
-    TURNS = 16,
-    RUNS_MAX = 4,       /* of one long query that is stopped again and again */
-    STOP_LONG_MS = 200, /* for long queries to notice that they are stopped; the writer goes on */
-    STOP_SHORT_MS = 10, /* the same for short ones, at the end of a checkpoint; it takes microseconds */
+    CALLER_WAIT_MS = 5,
+    /* In a pool with a wait limit, a waiting thread is woken after this many reads by other threads, or when
+     * its limit expires: waking a thread takes longer than reading a key. */
+    READS_PER_WAKEUP = 16,
+    RUNS_MAX = 4,       /* runs of one long query that is stopped again and again */
+    STOP_LONG_MS = 200, /* time for long queries to stop; the writer continues */
+    STOP_SHORT_MS = 10, /* time for short ones, at the end of a checkpoint; they need microseconds */
 };
 
 /* A read-only connection. A command runs on one snapshot of the database, which is held by the statement that
  * reads the applied index: it stays open, at its one row, until the command has run, and SQLite's other
  * statements share the snapshot of the first. So the index is that of the answer.
  *
- * The connection keeps its snapshot for its next read, which takes it if nothing was committed since: to
- * begin one costs as much as to read a key. A kept snapshot holds up checkpoints as any reader does, so they
- * end all first. */
+ * The connection keeps its snapshot for its next read, which reuses it if nothing was committed since: taking
+ * a snapshot costs as much as reading a key. A kept snapshot blocks checkpoints as any reader does, so a
+ * checkpoint first ends all kept snapshots. */
 struct reader {
     sqlite3 *db;
     sqlite3_stmt *index;
     struct authorizer authorizer;
     struct sql sql;
-    struct procedures procedures; /* SQL's */
+    struct procedures procedures; /* used by SQL */
     struct kv kv;
     struct reader *next_free;
     /* The snapshot that INDEX holds, after a read and until the next one. */
-    bool holds;
+    bool has_snapshot;
     uint64_t held_index, held_changes;
 };
 
 struct readers {
-    unsigned patience_ms; /* of a thread that finds none free; TIMED_WAIT_NO_LIMIT: it waits */
+    unsigned wait_ms; /* limit of the wait for a free reader, or TIMED_WAIT_NO_LIMIT */
     unsigned count;
     pthread_mutex_t lock; /* guards what follows */
     bool keeps_none;
-    unsigned turns; /* reads so far */
+    unsigned reads_done; /* reads so far */
     pthread_cond_t freed;
-    struct reader *free_ones;
+    struct reader *free_list;
     struct reader reader[];
 };
 
@@ -82,15 +82,15 @@ struct store {
     struct page_vfs *pages;     /* on TEMPS */
     struct connection_place place;
 
-    /* All of them, or none: then WHY says why there is no database. */
+    /* Either all of these are open, or none is; WHY then explains why there is no database. */
     struct writer *writer;
     struct checkpoint *checkpoint;
     struct readers *readers;
-    pthread_mutex_t caller_readers_lock;      /* while the next are made */
+    pthread_mutex_t caller_readers_lock;      /* held while CALLER_READERS is opened */
     _Atomic(struct readers *) caller_readers; /* of store_read_on_caller_thread(); NULL until it is called */
     const char *why;
 
-    struct gate writing; /* shared by an entry; alone: the end of a checkpoint, a swap. Before READS */
+    struct gate writing; /* shared by an entry, exclusive for a checkpoint's end or a swap; before READS */
     struct reads reads;  /* closed for a swap */
     struct private_pool transactions;
     struct row_ids row_ids;
@@ -108,7 +108,7 @@ struct store {
     struct histogram checkpoint_times;
 };
 
-static void set_position(struct store *s)
+static void publish_position(struct store *s)
 {
     atomic_fetch_add(&s->shared.changes, 1);
     pthread_mutex_lock(&s->position_lock);
@@ -164,8 +164,16 @@ static int check_config(const struct store_config *config, struct error *e)
     return 0;
 }
 
-/* Memory, locks and names; nothing that can be refused by a disk. */
-static int make(const struct store_config *config, struct store **ret_store, struct error *e)
+static int init_place(struct store *s, struct error *e)
+{
+    TRY(temp_vfs_new(s->vfs, s->path, &s->temps, e));
+    TRY(page_vfs_new(s->temps->name, &s->pages, e));
+    s->place = (struct connection_place){s->path, page_vfs_name(s->pages), PAGE_SUM_BYTES};
+    return 0;
+}
+
+/* Allocates memory, locks and names. Touches no file. */
+static int new_store(const struct store_config *config, struct store **ret_store, struct error *e)
 {
     struct store *s = calloc(1, sizeof *s);
 
@@ -203,11 +211,11 @@ static int make(const struct store_config *config, struct store **ret_store, str
     }
     s->config.path = s->path;
     s->config.vfs = s->vfs;
-    if (temp_vfs_new(s->vfs, s->path, &s->temps, e) || page_vfs_new(s->temps->name, &s->pages, e)) {
+    int rv = init_place(s, e);
+    if (rv != 0) {
         store_close(s);
-        return (int)e->code;
+        return rv;
     }
-    s->place = (struct connection_place){s->path, page_vfs_name(s->pages), PAGE_SUM_BYTES};
     *ret_store = s;
     return 0;
 }
@@ -242,21 +250,22 @@ bool store_is_malformed(const struct store *s)
 static void end_snapshot(struct reader *reader)
 {
     statement_end(reader->index);
-    reader->holds = false;
+    reader->has_snapshot = false;
 }
 
 static int open_reader(struct store *s, struct reader *r, struct error *e)
 {
     const struct store_config *config = &s->config;
 
-    if (connection_open(&s->place, CONNECTION_READ, &r->db, e) ||
-        extensions_load(r->db, config->extensions, e) ||
-        determinism_attach_reader(&r->authorizer, r->db, e) ||
-        (config->hash != NULL && call_functions_add_pseudonym(r->db, config->hash, config->hash_ctx, e)) ||
-        stream_settings_attach_reader(r->db, &r->sql.counters, e) ||
-        statement_new(r->db, STATE_INDEX_SQL, &r->index, e) || kv_init(&r->kv, r->db, false, e)) {
-        return (int)e->code;
+    TRY(connection_open(&s->place, CONNECTION_READ, &r->db, e));
+    TRY(extensions_load(r->db, config->extensions, e));
+    TRY(determinism_attach_reader(&r->authorizer, r->db, e));
+    if (config->hash != NULL) {
+        TRY(call_functions_add_pseudonym(r->db, config->hash, config->hash_ctx, e));
     }
+    TRY(stream_settings_attach_reader(r->db, &r->sql.counters, e));
+    TRY(statement_new(r->db, STATE_INDEX_SQL, &r->index, e));
+    TRY(kv_init(&r->kv, r->db, false, e));
     r->sql = (struct sql){
         .db = r->db,
         .authorizer = &r->authorizer,
@@ -279,7 +288,7 @@ static void close_reader(struct reader *r)
     assert(rc == SQLITE_OK);
 }
 
-/* None may be running. NULL is fine. */
+/* No reader may be in use. Accepts NULL. */
 static void close_readers(struct readers *r)
 {
     if (r == NULL) {
@@ -294,7 +303,7 @@ static void close_readers(struct readers *r)
 }
 
 /* The database has the store's tables already. */
-static int open_readers(struct store *s, unsigned count, unsigned patience_ms, struct readers **ret_readers,
+static int open_readers(struct store *s, unsigned count, unsigned wait_ms, struct readers **ret_readers,
                         struct error *e)
 {
     struct readers *r = calloc(1, sizeof *r + count * sizeof r->reader[0]);
@@ -302,7 +311,7 @@ static int open_readers(struct store *s, unsigned count, unsigned patience_ms, s
     if (r == NULL) {
         return error_set(e, Q_NOMEM, "out of memory");
     }
-    r->patience_ms = patience_ms;
+    r->wait_ms = wait_ms;
     pthread_mutex_init(&r->lock, NULL);
     timed_wait_cond_init(&r->freed);
     for (; r->count < count; r->count++) {
@@ -313,53 +322,53 @@ static int open_readers(struct store *s, unsigned count, unsigned patience_ms, s
             close_readers(r);
             return (int)e->code;
         }
-        reader->next_free = r->free_ones;
-        r->free_ones = reader;
+        reader->next_free = r->free_list;
+        r->free_list = reader;
     }
     *ret_readers = r;
     return 0;
 }
 
-/* With the lock. False: there was none within their patience. */
+/* The caller holds the lock. Returns false if no reader became free within the wait limit. */
 static bool wait_for_free(struct readers *r)
 {
-    const struct timed_wait until = timed_wait_begin(r->patience_ms);
+    const struct timed_wait until = timed_wait_begin(r->wait_ms);
 
-    while (r->free_ones == NULL && timed_wait_on(&until, &r->freed, &r->lock)) {
+    while (r->free_list == NULL && timed_wait_on(&until, &r->freed, &r->lock)) {
     }
-    return r->free_ones != NULL;
+    return r->free_list != NULL;
 }
 
-/* NULL: there was none within their patience. */
-static struct reader *store_take(struct readers *r)
+/* Returns NULL if no reader became free within the wait limit. */
+static struct reader *take_reader(struct readers *r)
 {
     struct reader *reader = NULL;
 
     pthread_mutex_lock(&r->lock);
-    if (r->free_ones != NULL || wait_for_free(r)) {
-        reader = r->free_ones;
-        r->free_ones = reader->next_free;
+    if (r->free_list != NULL || wait_for_free(r)) {
+        reader = r->free_list;
+        r->free_list = reader->next_free;
     }
     pthread_mutex_unlock(&r->lock);
     return reader;
 }
 
-static void give_back(struct readers *r, struct reader *reader)
+static void return_reader(struct readers *r, struct reader *reader)
 {
     pthread_mutex_lock(&r->lock);
-    if (r->keeps_none && reader->holds) {
+    if (r->keeps_none && reader->has_snapshot) {
         end_snapshot(reader);
     }
-    reader->next_free = r->free_ones;
-    r->free_ones = reader;
-    bool wakes = r->patience_ms == TIMED_WAIT_NO_LIMIT || ++r->turns % TURNS == 0;
+    reader->next_free = r->free_list;
+    r->free_list = reader;
+    bool wakes = r->wait_ms == TIMED_WAIT_NO_LIMIT || ++r->reads_done % READS_PER_WAKEUP == 0;
     pthread_mutex_unlock(&r->lock);
     if (wakes) {
         pthread_cond_signal(&r->freed);
     }
 }
 
-/* False: ends the snapshots that are kept, and keeps none until it is true again. NULL is fine. */
+/* If KEEPS is false, ends the kept snapshots, and keeps none until a call with true. Accepts NULL. */
 static void keep_snapshots(struct readers *r, bool keeps)
 {
     if (r == NULL) {
@@ -367,7 +376,7 @@ static void keep_snapshots(struct readers *r, bool keeps)
     }
     pthread_mutex_lock(&r->lock);
     r->keeps_none = !keeps;
-    for (struct reader *reader = r->free_ones; reader != NULL && r->keeps_none; reader = reader->next_free) {
+    for (struct reader *reader = r->free_list; reader != NULL && r->keeps_none; reader = reader->next_free) {
         end_snapshot(reader);
     }
     pthread_mutex_unlock(&r->lock);
@@ -401,13 +410,12 @@ static int open_checkpoint(struct store *s, struct error *e)
     struct store_recount ignored;
 
     writer_position(s->writer, &at, &ignored);
-    return page_check_wal(&plain, at.index, e) || checkpoint_new(&s->place, &s->checkpoint, e) ||
-                   checkpoint_settle(s->checkpoint, e)
-               ? (int)e->code
-               : 0;
+    TRY(page_check_wal(&plain, at.index, e));
+    TRY(checkpoint_new(&s->place, &s->checkpoint, e));
+    return checkpoint_settle(s->checkpoint, e);
 }
 
-/* SQLite goes on without the statistics that it cannot read, and would choose other plans than the other
+/* SQLite ignores statistics that it cannot read, and would then choose other query plans than the other
  * nodes. */
 static int check_no_bad_page(struct store *s, uint64_t bad_before, struct error *e)
 {
@@ -416,59 +424,90 @@ static int check_no_bad_page(struct store *s, uint64_t bad_before, struct error 
                : error_set(e, Q_CORRUPT, "a page of %s fails its checksum", s->path);
 }
 
-static int open_once(struct store *s, struct error *e)
+static int open_writer_and_readers(struct store *s, struct error *e)
 {
     uint64_t bad = store_bad_pages(s);
 
-    if (writer_new(&s->config, &s->place, &s->shared, &s->writer, e) == 0 && open_checkpoint(s, e) == 0 &&
-        open_readers(s, s->config.readers, TIMED_WAIT_NO_LIMIT, &s->readers, e) == 0 &&
-        check_no_bad_page(s, bad, e) == 0) {
-        set_position(s);
-        s->transactions.has_database = true;
-        return 0;
-    }
-    if (s->writer != NULL) {
-        writer_keep_wal(s->writer); /* a sync that failed must not be tried again */
-    }
-    close_connections(s);
-    return (int)e->code;
+    TRY(writer_new(&s->config, &s->place, &s->shared, &s->writer, e));
+    TRY(open_checkpoint(s, e));
+    TRY(open_readers(s, s->config.readers, TIMED_WAIT_NO_LIMIT, &s->readers, e));
+    return check_no_bad_page(s, bad, e);
 }
 
-/* A release of older rules may have left blank pages, which would be taken for damage. Each file is opened
- * here before it gets newer rules, so no later one has any. The store is open, and closed after an error. */
+/* Opens all connections. After an error none is open. */
+static int open_once(struct store *s, struct error *e)
+{
+    assert(!s->transactions.has_database);
+    int rv = open_writer_and_readers(s, e);
+
+    if (rv != 0) {
+        if (s->writer != NULL) {
+            writer_keep_wal(s->writer); /* a sync that failed must not be tried again */
+        }
+        close_connections(s);
+        return rv;
+    }
+    publish_position(s);
+    s->transactions.has_database = true;
+    return 0;
+}
+
+/* A release with an older command version may have left blank pages, which would look like corruption. Every
+ * file is opened here before its command version is raised, so a file with a newer version has none. The
+ * connections are open at the call, and closed after an error. */
 static int fill_blank_pages(struct store *s, struct error *e)
 {
     const struct connection_place plain = plain_place(s);
     bool found = false;
-    int rc = command_version_has(s->position.command_version, ABILITY_STATE_SUM)
-                 ? 0
-                 : page_check_find_blank(&plain, &found, e);
 
-    if (rc == 0 && !found) {
+    if (command_version_has(s->position.command_version, ABILITY_STATE_SUM)) {
+        return 0;
+    }
+    int rv = page_check_find_blank(&plain, &found, e);
+    if (rv == 0 && !found) {
         return 0;
     }
     close_connections(s); /* copies the WAL, which fills the holes of an interrupted checkpoint */
-    rc = rc == 0 ? page_check_find_blank(&plain, &found, e) : rc;
-    rc = rc == 0 && found ? page_check(&plain, &s->config, e) : rc;
-    return rc == 0 ? open_once(s, e) : rc;
+    if (rv != 0) {
+        return rv;
+    }
+    TRY(page_check_find_blank(&plain, &found, e));
+    if (found) {
+        TRY(page_check(&plain, &s->config, e));
+    }
+    return open_once(s, e);
 }
 
-/* Pages that another SQLite program wrote have no checksum, and may be as good as any. */
+/* Checks the file if it is in doubt, converts it if needed, and opens it. */
+static int check_and_open(struct store *s, const struct connection_place *plain, struct error *e)
+{
+    if (s->config.doubted) {
+        TRY(page_check(plain, &s->config, e));
+        s->config.doubted = false;
+    }
+    TRY(convert_if_needed(plain, s->config.say, s->config.say_ctx, e));
+    return open_once(s, e);
+}
+
+/* Pages that another SQLite program wrote have no checksum, but may be intact. So after a bad checksum,
+ * page_check() examines the file, and it is opened again. */
 static int open_file(struct store *s, struct error *e)
 {
     const struct connection_place plain = plain_place(s);
     uint64_t bad = store_bad_pages(s);
-    int rc = s->config.doubted ? page_check(&plain, &s->config, e) : 0;
+    int rv = check_and_open(s, &plain, e);
 
-    s->config.doubted = s->config.doubted && rc != 0;
-    rc = rc == 0 ? convert_if_needed(&plain, s->config.say, s->config.say_ctx, e) : rc;
-    rc = rc == 0 ? open_once(s, e) : rc;
-    if (rc == Q_CORRUPT && store_bad_pages(s) > bad) {
-        rc = page_check(&plain, &s->config, e);
-        rc = rc == 0 ? open_once(s, e) : rc;
+    if (rv == Q_CORRUPT && store_bad_pages(s) > bad) {
+        rv = page_check(&plain, &s->config, e);
+        if (rv == 0) {
+            rv = open_once(s, e);
+        }
     }
-    page_vfs_take_malformed(s->pages); /* that was said of the file before */
-    return rc == 0 ? fill_blank_pages(s, e) : rc;
+    page_vfs_take_malformed(s->pages); /* drops a report about the file's earlier state */
+    if (rv != 0) {
+        return rv;
+    }
+    return fill_blank_pages(s, e);
 }
 
 static int open_connections(struct store *s, struct error *e)
@@ -481,14 +520,14 @@ int store_open(const struct store_config *config, struct store **ret_store, stru
     struct store *s = NULL;
 
     TRY(check_config(config, e));
-    TRY(make(config, &s, e));
+    TRY(new_store(config, &s, e));
     assert(s != NULL);
     if (open_connections(s, e)) {
         store_close(s);
         return (int)e->code;
     }
     s->config.keys_by_client = config->keys_by_client && s->position.time_ms == 0;
-    set_position(s);
+    publish_position(s);
     *ret_store = s;
     return 0;
 }
@@ -496,7 +535,7 @@ int store_open(const struct store_config *config, struct store **ret_store, stru
 int store_open_absent(const struct store_config *config, struct store **ret_store, struct error *e)
 {
     TRY(check_config(config, e));
-    return make(config, ret_store, e);
+    return new_store(config, ret_store, e);
 }
 
 void store_close(struct store *s)
@@ -521,7 +560,7 @@ void store_close(struct store *s)
     free(s);
 }
 
-/* Inside the gate, or a run of a read. */
+/* The caller holds the gate, or is between reading_enter() and reading_leave(). */
 static int check_present(const struct store *s, struct error *e)
 {
     return s->writer != NULL ? 0 : error_set(e, Q_CORRUPT, "%s %s", s->path, s->why);
@@ -540,25 +579,34 @@ static void end_write(struct store *s)
     gate_leave(&s->writing);
 }
 
+static int apply_some(struct store *s, struct store_entry *entries, unsigned count, struct buf *results,
+                      unsigned *ret_applied, struct error *e)
+{
+    uint64_t began_ns = store_now_ns(&s->config);
+
+    TRY(check_present(s, e));
+    TRY(writer_apply_some(s->writer, entries, count, results, ret_applied, e));
+    assert(*ret_applied > 0);
+    assert(*ret_applied <= count);
+    uint64_t each_ns = (store_now_ns(&s->config) - began_ns) / *ret_applied;
+    for (const struct store_entry *at = entries; at < entries + *ret_applied; at++) {
+        slow_tell_write(&s->slow, each_ns, at->index, cursor_of(at->p, at->n),
+                        cursor_of(at->results_len > 0 ? results->data + at->results : NULL, at->results_len));
+    }
+    /* The position is published before the gate is released. A checkpoint reads it with the gate held, and
+     * must not pair an old index with a WAL that has newer commits. */
+    publish_position(s);
+    return 0;
+}
+
 int store_apply_some(struct store *s, struct store_entry *entries, unsigned count, struct buf *results,
                      unsigned *ret_applied, struct error *e)
 {
     assert(count > 0);
     begin_write(s);
-    uint64_t began_ns = store_now_ns(&s->config);
-    int rc = check_present(s, e);
-    rc = rc == 0 ? writer_apply_some(s->writer, entries, count, results, ret_applied, e) : rc;
-    if (rc == 0) {
-        uint64_t each_ns = (store_now_ns(&s->config) - began_ns) / *ret_applied;
-        for (const struct store_entry *at = entries; at < entries + *ret_applied; at++) {
-            slow_tell_write(
-                &s->slow, each_ns, at->index, cursor_of(at->p, at->n),
-                cursor_of(at->results_len > 0 ? results->data + at->results : NULL, at->results_len));
-        }
-        set_position(s);
-    }
+    int rv = apply_some(s, entries, count, results, ret_applied, e);
     end_write(s);
-    return rc;
+    return rv;
 }
 
 int store_apply(struct store *s, uint64_t index, uint64_t term, const void *p, size_t n, struct buf *results,
@@ -574,10 +622,12 @@ int store_try(struct store *s, const struct trial_limits *limits, const void *co
               struct trial *ret_trial, struct error *e)
 {
     begin_write(s);
-    int rc = check_present(s, e);
-    rc = rc == 0 ? writer_try(s->writer, limits, command, n, ret_trial, e) : rc;
+    int rv = check_present(s, e);
+    if (rv == 0) {
+        rv = writer_try(s->writer, limits, command, n, ret_trial, e);
+    }
     end_write(s);
-    return rc;
+    return rv;
 }
 
 struct row_ids *store_row_ids(struct store *s)
@@ -610,16 +660,17 @@ uint64_t store_schema_version(const struct store *s)
 /* Takes a snapshot, unless the kept one is still what the database holds. */
 static int begin_snapshot(const struct store *s, struct reader *reader, struct error *e)
 {
-    /* Before the snapshot: what is committed after this counts as a change. */
+    /* Read before the snapshot is taken, so that any later commit counts as a change. */
     uint64_t changes = atomic_load(&s->shared.changes);
 
-    if (reader->holds && reader->held_changes == changes) {
+    if (reader->has_snapshot && reader->held_changes == changes) {
         return 0;
     }
     end_snapshot(reader);
     reader->held_changes = changes;
-    reader->holds = state_index(reader->index, &reader->held_index, e) == 0;
-    return reader->holds ? 0 : (int)e->code;
+    TRY(state_index(reader->index, &reader->held_index, e));
+    reader->has_snapshot = true;
+    return 0;
 }
 
 /* SQLite replaces no function while a statement holds a snapshot. */
@@ -633,32 +684,41 @@ static int use_settings(const struct store *s, struct reader *reader, unsigned f
     end_snapshot(reader);
     stream_settings_use_default(settings, store_foreign_keys(s));
     authorizer_trust(&reader->authorizer, true);
-    int rc = stream_settings_use_for_read(settings, flags, e);
+    int rv = stream_settings_use_for_read(settings, flags, e);
     authorizer_trust(&reader->authorizer, false);
-    return rc;
+    return rv;
 }
 
-static int store_run(const struct store *s, struct reader *reader, const struct command *command,
-                     uint64_t timeout_ms, struct buf *result, uint64_t *ret_index, struct error *e)
+static int run_on_snapshot(const struct store *s, struct reader *reader, const struct command *command,
+                           uint64_t timeout_ms, struct buf *result, struct error *e)
 {
-    int rc = use_settings(s, reader, command->stream.flags, e);
-
-    rc = rc == 0 ? begin_snapshot(s, reader, e) : rc;
-    *ret_index = reader->held_index;
-    if (rc == 0 && command_is_sql(command->op)) {
-        rc = sql_run(&reader->sql, command, timeout_ms, result, e);
-    } else if (rc == 0 && command_reads(command->op)) {
-        rc = kv_run(&reader->kv, command, result, e);
-    } else if (rc == 0) {
-        result_refuse(result, Q_INVALID, SQL_WRITE_REFUSED);
+    TRY(use_settings(s, reader, command->stream.flags, e));
+    TRY(begin_snapshot(s, reader, e));
+    if (command_is_sql(command->op)) {
+        return sql_run(&reader->sql, command, timeout_ms, result, e);
     }
-    if (rc != 0) {
-        end_snapshot(reader);
+    if (command_reads(command->op)) {
+        return kv_run(&reader->kv, command, result, e);
     }
-    return rc == 0 ? result_finish(result, e) : rc;
+    result_refuse(result, Q_INVALID, SQL_WRITE_REFUSED);
+    return 0;
 }
 
-/* In a run of a read. NULL after an error. */
+static int run_on_reader(const struct store *s, struct reader *reader, const struct command *command,
+                         uint64_t timeout_ms, struct buf *result, uint64_t *ret_index, struct error *e)
+{
+    int rv = run_on_snapshot(s, reader, command, timeout_ms, result, e);
+
+    *ret_index = reader->held_index;
+    if (rv != 0) {
+        end_snapshot(reader);
+        return rv;
+    }
+    return result_finish(result, e);
+}
+
+/* Opens these readers on first use. Called between reading_enter() and reading_leave(). Returns NULL after an
+ * error. */
 static struct readers *caller_readers(struct store *s, struct error *e)
 {
     struct readers *readers = atomic_load(&s->caller_readers);
@@ -666,7 +726,7 @@ static struct readers *caller_readers(struct store *s, struct error *e)
     if (readers == NULL) {
         pthread_mutex_lock(&s->caller_readers_lock);
         readers = atomic_load(&s->caller_readers);
-        if (readers == NULL && open_readers(s, STORE_CALLER_READERS, CALLER_PATIENCE_MS, &readers, e) == 0) {
+        if (readers == NULL && open_readers(s, STORE_CALLER_READERS, CALLER_WAIT_MS, &readers, e) == 0) {
             atomic_store(&s->caller_readers, readers);
         }
         pthread_mutex_unlock(&s->caller_readers_lock);
@@ -688,34 +748,35 @@ struct query {
 /* Between reading_enter() and reading_leave(). */
 static int run_query(struct store *s, struct query *q, struct error *e)
 {
-    struct readers *readers = check_present(s, e)   ? NULL
-                              : q->on_caller_thread ? caller_readers(s, e)
-                                                    : s->readers;
+    TRY(check_present(s, e));
+    struct readers *readers = q->on_caller_thread ? caller_readers(s, e) : s->readers;
 
     if (readers == NULL) {
         return (int)e->code;
     }
-    struct reader *reader = store_take(readers);
+    struct reader *reader = take_reader(readers);
     if (reader == NULL) {
         return error_set(e, Q_BUSY, "all connections are in use");
     }
     struct sql *sql = &reader->sql;
+    assert(sql->reading == NULL);
     bool brief = q->brief_ms > 0 && s->config.elapsed_ns != NULL;
     sql->brief_until_ns = brief ? store_now_ns(&s->config) + q->brief_ms * UINT64_C(1000000) : 0;
     sql->may_overrun = q->may_overrun;
     sql->reading = &q->reading;
-    int rc = store_run(s, reader, q->command, q->timeout_ms, &q->answer, &q->index, e);
-    if (sql->is_long) { /* what was interrupted looks like any failure; so does what ran beside it */
-        rc = error_set(e, Q_BUSY, "the read takes longer than %u ms", q->brief_ms);
+    int rv = run_on_reader(s, reader, q->command, q->timeout_ms, &q->answer, &q->index, e);
+    if (sql->is_long) { /* the interrupted statement looks like any failure, as do the others */
+        rv = error_set(e, Q_BUSY, "the read takes longer than %u ms", q->brief_ms);
     }
     sql->brief_until_ns = 0;
     sql->is_long = false;
     sql->reading = NULL;
-    give_back(readers, reader);
-    return rc;
+    return_reader(readers, reader);
+    return rv;
 }
 
-/* Whether Q, which was stopped, may run again. WAL_BEFORE: bytes of the WAL when its run began. */
+/* Fails if Q, which was stopped, may not run again. WAL_BEFORE is the WAL's size in bytes when its run
+ * began. */
 static int check_rerun(const struct store *s, const struct query *q, uint64_t wal_before, unsigned runs,
                        struct error *e)
 {
@@ -732,12 +793,13 @@ static int check_rerun(const struct store *s, const struct query *q, uint64_t wa
             "at once, or raise the limit",
             max);
     }
-    return runs < RUNS_MAX
-               ? 0
-               : error_set(e, Q_SQL,
-                           "this read was ended because it was in the way of a snapshot, a vacuum or "
-                           "a checkpoint %u times: read less at once, or try again",
-                           runs);
+    if (runs < RUNS_MAX) {
+        return 0;
+    }
+    return error_set(e, Q_SQL,
+                     "this read was ended because it was in the way of a snapshot, a vacuum or "
+                     "a checkpoint %u times: read less at once, or try again",
+                     runs);
 }
 
 /* Runs Q until a run is not stopped. */
@@ -749,15 +811,17 @@ static int run_to_end(struct store *s, struct query *q, struct error *e)
         buf_clear(&q->answer);
         reading_enter(&q->reading);
         uint64_t wal_before = store_wal_bytes(s);
-        int rc = run_query(s, q, e);
-        rc = q->reading.stopped ? check_rerun(s, q, wal_before, runs, e) : rc;
+        int rv = run_query(s, q, e);
+        if (q->reading.stopped) {
+            rv = check_rerun(s, q, wal_before, runs, e);
+        }
         reading_leave(&q->reading);
-        if (rc == 0 && q->index < index_before) {
+        if (rv == 0 && q->index < index_before) {
             return error_set(e, Q_TIMEOUT,
                              "the database was replaced by an older one during the read: try again");
         }
-        if (rc != 0 || !q->reading.stopped) {
-            return rc;
+        if (rv != 0 || !q->reading.stopped) {
+            return rv;
         }
     }
 }
@@ -767,18 +831,18 @@ static int answer_query(struct store *s, struct query *q, struct buf *result, ui
 {
     buf_init(&q->answer, s->config.result_max);
     reading_init(&q->reading, &s->reads, READING_QUERY);
-    int rc = run_to_end(s, q, e);
-    if (rc == 0) {
+    int rv = run_to_end(s, q, e);
+    if (rv == 0) {
         buf_put_bytes(result, q->answer.data, q->answer.len);
-        rc = buf_check(result, "the result", e);
+        rv = buf_check(result, "the result", e);
     }
-    if (rc == 0) {
+    if (rv == 0) {
         *ret_index = q->index;
         slow_tell_read(&s->slow, store_now_ns(&s->config) - q->reading.began_ns, q->index, q->command,
                        cursor_of(q->answer.data, q->answer.len));
     }
     buf_close(&q->answer);
-    return rc;
+    return rv;
 }
 
 int store_read(struct store *s, const struct command *command, uint64_t timeout_ms, unsigned brief_ms,
@@ -806,7 +870,8 @@ int store_read_on_caller_thread(struct store *s, const struct command *command, 
     return answer_query(s, &q, result, ret_index, e);
 }
 
-/* A reader without a snapshot, for READING of KIND; NULL: there is no database. end_read() it. */
+/* Starts READING and returns a reader without a snapshot, or NULL if there is no database. The caller ends
+ * with end_read(). */
 static struct reader *begin_read(struct store *s, struct reading *reading, enum reading_kind kind,
                                  struct error *e)
 {
@@ -816,14 +881,14 @@ static struct reader *begin_read(struct store *s, struct reading *reading, enum 
         reading_leave(reading);
         return NULL;
     }
-    struct reader *reader = store_take(s->readers);
+    struct reader *reader = take_reader(s->readers);
     end_snapshot(reader);
     return reader;
 }
 
 static void end_read(struct store *s, struct reading *reading, struct reader *reader)
 {
-    give_back(s->readers, reader);
+    return_reader(s->readers, reader);
     reading_leave(reading);
 }
 
@@ -835,22 +900,23 @@ static void end_own_read(struct store *s, struct reading *reading, struct reader
     end_read(s, reading, reader);
 }
 
-static int scan_stops(void *ctx)
+static int scan_must_stop(void *ctx)
 {
     struct reading *reading = ctx;
 
     return atomic_load(&reading->owner->shared->gives_up) || reading_stops(reading);
 }
 
-/* Returns RC, with the reason if the scan was stopped. */
-static int explain_scan(const struct reading *reading, int rc, struct error *e)
+/* Returns RV. If the scan failed because it was stopped, the error gives that reason. */
+static int explain_scan(const struct reading *reading, int rv, struct error *e)
 {
-    return rc != 0 && reading->stopped
+    return rv != 0 && reading->stopped
                ? error_set(e, Q_TIMEOUT, "this node has replaced its database by a snapshot: try again")
-               : rc;
+               : rv;
 }
 
-/* For statements of the store's own, on the snapshot of RET_INDEX. NULL after an error. end_own_read() it. */
+/* As begin_read(), for the store's own statements, on a snapshot whose index is *RET_INDEX. Returns NULL
+ * after an error. The caller ends with end_own_read(). */
 static struct reader *begin_own_read(struct store *s, struct reading *reading, enum reading_kind kind,
                                      uint64_t *ret_index, struct error *e)
 {
@@ -861,7 +927,7 @@ static struct reader *begin_own_read(struct store *s, struct reading *reading, e
     }
     authorizer_trust(&reader->authorizer, true);
     if (kind == READING_SCAN) {
-        connection_watch(reader->db, scan_stops, reading);
+        connection_watch(reader->db, scan_must_stop, reading);
         sqlite3_db_release_memory(reader->db); /* the cache would hide what the disk has */
     }
     if (state_index(reader->index, ret_index, e)) {
@@ -873,13 +939,13 @@ static struct reader *begin_own_read(struct store *s, struct reading *reading, e
 
 static int check_pages(struct store *s, sqlite3 *db, struct reading *reading, bool malformed, struct error *e)
 {
-    int rc = page_scan_all(db, s->place.vfs, scan_stops, reading, e);
-
-    if (rc == 0 && malformed) {
-        rc = page_scan_structure(db, e);
-        page_vfs_take_malformed(s->pages); /* a virtual table may have made SQLite say it again */
+    TRY(page_scan_all(db, s->place.vfs, scan_must_stop, reading, e));
+    if (!malformed) {
+        return 0;
     }
-    return rc;
+    int rv = page_scan_structure(db, e);
+    page_vfs_take_malformed(s->pages); /* a virtual table may have made SQLite report it again */
+    return rv;
 }
 
 int store_check(struct store *s, struct store_check *ret_check, struct error *e)
@@ -894,10 +960,12 @@ int store_check(struct store *s, struct store_check *ret_check, struct error *e)
     if (reader == NULL) {
         return (int)e->code;
     }
-    int rc = state_check_content(reader->db, found.digest, &names, &difference, e);
-    rc = rc == 0 ? check_pages(s, reader->db, &reading, malformed, e) : rc;
+    int rv = state_check_content(reader->db, found.digest, &names, &difference, e);
+    if (rv == 0) {
+        rv = check_pages(s, reader->db, &reading, malformed, e);
+    }
     end_own_read(s, &reading, reader);
-    if (rc == 0) {
+    if (rv == 0) {
         found.ok = names.len == 0;
         found.recount = found.ok ? found.recount : difference.recount;
         snprintf(found.differing, sizeof found.differing, "%.*s", (int)names.len,
@@ -905,7 +973,7 @@ int store_check(struct store *s, struct store_check *ret_check, struct error *e)
         *ret_check = found;
     }
     buf_close(&names);
-    return explain_scan(&reading, rc, e);
+    return explain_scan(&reading, rv, e);
 }
 
 int store_dump(struct store *s, const char *tables, const struct dump_out *out, uint64_t *ret_index,
@@ -917,9 +985,9 @@ int store_dump(struct store *s, const char *tables, const struct dump_out *out, 
     if (reader == NULL) {
         return (int)e->code;
     }
-    int rc = dump_sql(reader->db, tables, out, false, e);
+    int rv = dump_sql(reader->db, tables, out, false, e);
     end_own_read(s, &reading, reader);
-    return explain_scan(&reading, rc, e);
+    return explain_scan(&reading, rv, e);
 }
 
 int store_vacuum(struct store *s, const char *path, uint64_t room, uint64_t *ret_index, struct error *e)
@@ -927,10 +995,12 @@ int store_vacuum(struct store *s, const char *path, uint64_t room, uint64_t *ret
     struct reading reading;
     reading_init(&reading, &s->reads, READING_SCAN);
     reading_enter(&reading);
-    int rc = check_present(s, e);
-    rc = rc == 0 ? vacuum_into(&s->place, path, room, scan_stops, &reading, ret_index, e) : rc;
+    int rv = check_present(s, e);
+    if (rv == 0) {
+        rv = vacuum_into(&s->place, path, room, scan_must_stop, &reading, ret_index, e);
+    }
     reading_leave(&reading);
-    return explain_scan(&reading, rc, e);
+    return explain_scan(&reading, rv, e);
 }
 
 void store_give_up(struct store *s)
@@ -953,9 +1023,9 @@ int store_members(struct store *s, struct member *ret_members, unsigned max, uns
     if (reader == NULL) {
         return (int)e->code;
     }
-    int rc = member_table_list(reader->db, ret_members, max, ret_count, e);
+    int rv = member_table_list(reader->db, ret_members, max, ret_count, e);
     end_own_read(s, &reading, reader);
-    return rc;
+    return rv;
 }
 
 bool store_audits(const struct store *s)
@@ -1006,25 +1076,26 @@ bool store_touched(const struct store *s, const struct touched_tables *tables, u
 
 /* ---- checkpoints ---- */
 
-/* Copies most of the WAL beside the writer. *RET_ALONE: the rest is small and no read is in its way, so the
- * writer is stopped, with S->WRITING, and reads are paused. INSISTS: long queries are stopped. */
-static int copy_most(struct store *s, bool insists, bool *ret_alone, struct error *e)
+/* Copies most of the WAL while the writer runs. *RET_EXCLUSIVE is true if the rest is small and no read
+ * blocks it; the caller then holds S->WRITING exclusively, and reads are paused. If FORCE is true, long
+ * queries are stopped. */
+static int copy_most(struct store *s, bool force, bool *ret_exclusive, struct error *e)
 {
     struct store_position position;
     uint64_t before = 0;
 
     for (unsigned steps = 0;; steps++) {
-        bool blocked = insists ? !reads_stop_long(&s->reads, STOP_LONG_MS) : reads_any_long(&s->reads);
+        bool blocked = force ? !reads_stop_long(&s->reads, STOP_LONG_MS) : reads_any_long(&s->reads);
 
-        blocked = !private_pool_make_way(&s->transactions, insists) || blocked;
+        blocked = !private_pool_make_way(&s->transactions, force) || blocked;
         gate_alone(&s->writing);
         store_position(s, &position);
         uint64_t left = checkpoint_left(s->checkpoint, position.index, store_wal_bytes(s) / PAGE_BYTES);
         bool last = left <= CHECKPOINT_REMAINDER_PAGES || (steps > 0 && (blocked || left >= before)) ||
                     steps == CHECKPOINT_STEPS_MAX;
-        *ret_alone = last && !blocked && (insists || !reads_any_long(&s->reads)) &&
-                     reads_pause(&s->reads, READS_PAUSED, STOP_SHORT_MS);
-        if (!*ret_alone) {
+        *ret_exclusive = last && !blocked && (force || !reads_any_long(&s->reads)) &&
+                         reads_pause(&s->reads, READS_PAUSED, STOP_SHORT_MS);
+        if (!*ret_exclusive) {
             gate_leave(&s->writing);
         }
         if (last) {
@@ -1035,26 +1106,25 @@ static int copy_most(struct store *s, bool insists, bool *ret_alone, struct erro
     }
 }
 
-/* RET_POSITION: of the same moment. Worker thread: the swap, which closes the connections, is on it too. */
-static int copy_back(struct store *s, bool insists, struct checkpoint_end *ret_end,
+/* Runs a checkpoint. *RET_POSITION is the position at its end. The connections stay open meanwhile, because
+ * store_swap() runs on the same worker thread. */
+static int copy_back(struct store *s, bool force, struct checkpoint_end *ret_end,
                      struct store_position *ret_position, struct error *e)
 {
     uint64_t began_ns = store_now_ns(&s->config);
-    bool alone = false;
-    int rc = check_present(s, e);
+    bool is_exclusive = false;
 
-    if (rc != 0) {
-        return rc;
-    }
+    assert(!s->held);
+    TRY(check_present(s, e));
     keep_snapshots(s->readers, false);
     keep_snapshots(atomic_load(&s->caller_readers), false);
     private_pool_trim(&s->transactions);
-    rc = copy_most(s, insists, &alone, e);
+    int rv = copy_most(s, force, &is_exclusive, e);
     store_position(s, ret_position);
-    if (alone) {
-        private_pool_make_way(&s->transactions, insists); /* those that have run since */
-        rc = checkpoint_finish(s->checkpoint, ret_end, e);
-        if (rc == 0 && ret_end->anew) {
+    if (is_exclusive) {
+        private_pool_make_way(&s->transactions, force); /* for the leases that have run since */
+        rv = checkpoint_finish(s->checkpoint, ret_end, e);
+        if (rv == 0 && ret_end->restarts_wal) {
             atomic_store(&s->shared.wal_bytes, 0);
         }
         gate_leave(&s->writing);
@@ -1064,12 +1134,18 @@ static int copy_back(struct store *s, bool insists, struct checkpoint_end *ret_e
     reads_resume(&s->reads);
     keep_snapshots(s->readers, true);
     keep_snapshots(atomic_load(&s->caller_readers), true);
-    /* The WAL holds the pages that a reader keeps from being copied: it must be durable. */
-    rc = rc == 0 && !ret_end->whole ? checkpoint_sync_wal(s->checkpoint, e) : rc;
-    if (rc == 0) {
-        histogram_add(&s->checkpoint_times, (store_now_ns(&s->config) - began_ns) / 1000);
+    if (rv != 0) {
+        return rv;
     }
-    return rc;
+    /* If a reader kept pages from being copied, the WAL is synced before the index is reported. Otherwise:
+     * 1. The checkpoint reports index 100, whose pages are only in the unsynced WAL.
+     * 2. The node deletes its log up to entry 100.
+     * 3. The power fails. The database is back at index 90, and entries 91 to 100 are gone. */
+    if (!ret_end->whole) {
+        TRY(checkpoint_sync_wal(s->checkpoint, e));
+    }
+    histogram_add(&s->checkpoint_times, (store_now_ns(&s->config) - began_ns) / 1000);
+    return 0;
 }
 
 void store_metrics(struct store *s, struct metrics *metrics)
@@ -1108,24 +1184,24 @@ int store_sync_wal(struct store *s, struct error *e)
 int store_trim_wal(struct store *s, uint64_t keep_bytes, struct error *e)
 {
     bool more = s->checkpoint != NULL;
-    int rc = 0;
+    int rv = 0;
 
-    while (more && rc == 0) {
+    while (more && rv == 0) {
         gate_alone(&s->writing);
         uint64_t pages = store_wal_bytes(s) / PAGE_BYTES;
         more = pages > 0;
-        rc = more ? checkpoint_trim_wal(s->checkpoint, keep_bytes, pages, &more, e) : 0;
+        rv = more ? checkpoint_trim_wal(s->checkpoint, keep_bytes, pages, &more, e) : 0;
         gate_leave(&s->writing);
     }
-    return rc;
+    return rv;
 }
 
-int store_hold(struct store *s, bool insists, struct store_snapshot *ret_snapshot, struct error *e)
+int store_hold(struct store *s, bool force, struct store_snapshot *ret_snapshot, struct error *e)
 {
     struct store_snapshot snapshot = {.path = s->path};
     struct checkpoint_end end;
     assert(!s->held);
-    TRY(copy_back(s, insists, &end, &snapshot.position, e));
+    TRY(copy_back(s, force, &end, &snapshot.position, e));
     TRY(build_text(snapshot.sqlite, snapshot.position.command_version, e));
     if (!end.whole) {
         return error_set(e, Q_BUSY, "a reader of an older snapshot keeps the file from holding index %llu",
@@ -1155,7 +1231,9 @@ int store_open_beside(const struct store *s, const char *path, struct store **re
     return store_open(&config, ret_store, e);
 }
 
-static int swap_alone(struct store *s, int (*swap)(void *ctx, struct error *e), void *ctx, struct error *e)
+/* The caller holds S->WRITING exclusively, and no read runs. */
+static int swap_exclusively(struct store *s, int (*swap)(void *ctx, struct error *e), void *ctx,
+                            struct error *e)
 {
     if (s->writer != NULL) {
         writer_keep_wal(s->writer);
@@ -1164,52 +1242,55 @@ static int swap_alone(struct store *s, int (*swap)(void *ctx, struct error *e), 
     close_connections(s);
     s->held = false;
     s->shared.wal_bytes = 0;
-    int rc = swap(ctx, e);
-    rc = rc == 0 ? open_connections(s, e) : rc;
-    if (rc != 0) {
+    int rv = swap(ctx, e);
+    if (rv == 0) {
+        rv = open_connections(s, e);
+    }
+    if (rv != 0) {
         s->why = "was being replaced when that failed";
     }
-    return rc;
+    return rv;
 }
 
-int store_swap(struct store *s, unsigned patience_ms, int (*swap)(void *ctx, struct error *e), void *ctx,
+int store_swap(struct store *s, unsigned wait_ms, int (*swap)(void *ctx, struct error *e), void *ctx,
                struct error *e)
 {
-    if (!gate_alone_within(&s->writing, patience_ms)) {
-        return error_set(e, Q_BUSY, "a write lasted longer than %u ms", patience_ms);
+    if (!gate_alone_within(&s->writing, wait_ms)) {
+        return error_set(e, Q_BUSY, "a write lasted longer than %u ms", wait_ms);
     }
-    bool closed = (patience_ms == TIMED_WAIT_NO_LIMIT || reads_stop_long(&s->reads, patience_ms)) &&
-                  reads_pause(&s->reads, READS_CLOSED, patience_ms);
-    int rc = closed ? swap_alone(s, swap, ctx, e)
-                    : error_set(e, Q_BUSY, "a read lasted longer than %u ms", patience_ms);
+    bool closed = (wait_ms == TIMED_WAIT_NO_LIMIT || reads_stop_long(&s->reads, wait_ms)) &&
+                  reads_pause(&s->reads, READS_CLOSED, wait_ms);
+    int rv = closed ? swap_exclusively(s, swap, ctx, e)
+                    : error_set(e, Q_BUSY, "a read lasted longer than %u ms", wait_ms);
     reads_resume(&s->reads);
     gate_leave(&s->writing);
-    return rc;
+    return rv;
 }
 
 int store_leave_cluster(struct store *s, struct error *e)
 {
     TRY(writer_leave_cluster(s->writer, e));
-    set_position(s);
+    publish_position(s);
     return 0;
 }
 
 int store_count_anew(struct store *s, struct store_recount *ret_recount, struct error *e)
 {
-    TRY(writer_change_alone(s->writer, NULL, e));
-    set_position(s);
+    TRY(writer_change_outside_entry(s->writer, NULL, e));
+    publish_position(s);
     store_last_recount(s, ret_recount);
     return 0;
 }
 
 int store_verify(struct store *s, struct error *e)
 {
-    return check_present(s, e) ? Q_CORRUPT : writer_verify(s->writer, e);
+    TRY(check_present(s, e));
+    return writer_verify(s->writer, e);
 }
 
 int store_forget_keys(struct store *s, struct error *e)
 {
     TRY(writer_forget_keys(s->writer, e));
-    set_position(s);
+    publish_position(s);
     return 0;
 }

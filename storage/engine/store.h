@@ -2,15 +2,16 @@
  *
  * One writer applies entries in index order, each as one transaction in which every command has a savepoint
  * of its own; the applied index and the content digest are in the same transaction. Readers are separate
- * read-only connections. The tables it keeps for itself are named quorate_*: clients may read them but not
- * write them.
+ * read-only connections. The store's own tables are named quorate_*: clients may read them but not write
+ * them.
  *
- * No struct error is NULL. Errors are those of this node, its disk, memory or database, and what is named.
+ * The struct error argument is never NULL. Any function may fail because of this node's disk, memory or
+ * database; the comments name only further errors.
  *
- * Threads: store_apply(), store_try() and store_verify() on the apply thread, one at a time; what reads on
- * any thread where waiting for a free reader does no harm, many at a time; store_checkpoint(),
- * store_sync_wal(), store_trim_wal(), store_hold() and store_swap() on the worker thread, one at a time;
- * store_release() and what takes no struct error anywhere. */
+ * Threads: store_apply(), store_try() and store_verify() on the apply thread, one at a time; functions that
+ * read on any thread that may wait for a free reader, many at a time; store_checkpoint(), store_sync_wal(),
+ * store_trim_wal(), store_hold() and store_swap() on the worker thread, one at a time; store_release() and
+ * functions without a struct error on any thread. */
 #ifndef QUORATE_STORAGE_ENGINE_STORE_H
 #define QUORATE_STORAGE_ENGINE_STORE_H
 
@@ -27,18 +28,18 @@ struct store;
 
 enum { STORE_READERS_MAX = 19, STORE_CALLER_READERS = 4, STORE_RESULT_MIN = 64 * 1024 };
 
-/* Opens or creates; restores applied index and digest; recovers SQLite's own journal; converts a file whose
- * pages have no room for checksums (convert.h), which takes a while and is said first. Blocking. Errors:
- * Q_MISMATCH a newer format, a database that is not a store's, or another SQLite than the one that is
- * recorded and matters; Q_INVALID the configuration. */
+/* Opens or creates the database, recovers SQLite's journal, and restores the applied index and the digest. A
+ * file whose pages have no room for checksums is converted (convert.h); that takes a while and is logged
+ * first. Blocking. Errors: Q_MISMATCH the database has a newer format, is not a store's, or records an
+ * incompatible SQLite; Q_INVALID the configuration is invalid. */
 int store_open(const struct store_config *config, struct store **ret_store, struct error *e);
-/* The database at PATH with the configuration of S, to apply entries to it. */
+/* Opens the database at PATH with the configuration of S, so that entries can be applied to it. */
 int store_open_beside(const struct store *s, const char *path, struct store **ret_store, struct error *e);
 /* As store_open(), for a database that is missing or cannot be trusted. Touches no file; the position is 0.
  * Until store_swap() installs a database, each read, apply, check and copy gives Q_CORRUPT ("has no database
  * yet"), and no command counts as read-only. */
 int store_open_absent(const struct store_config *config, struct store **ret_store, struct error *e);
-/* Nothing may be running. Copies the WAL back, so that the next start finds one file. NULL is fine. */
+/* No other call may be running. Checkpoints the WAL, so that the next start finds one file. Accepts NULL. */
 void store_close(struct store *s);
 
 void store_position(struct store *s, struct store_position *ret_position);
@@ -55,9 +56,9 @@ void store_position(struct store *s, struct store_position *ret_position);
 int store_apply(struct store *s, uint64_t index, uint64_t term, const void *p, size_t n, struct buf *results,
                 struct error *e);
 
-/* Applies the first of COUNT entries, and with it as many of the next as can share its transaction, which
- * saves most of its cost. *ret_applied: how many; the outcome is the same as with one call for each. Errors:
- * as store_apply(), about the first. */
+/* Applies the first of COUNT entries, and as many of the following ones as can share its transaction, which
+ * saves most of their cost. *RET_APPLIED is the number applied. The outcome is the same as with one call for
+ * each entry. Errors: as store_apply(), for the first entry. */
 int store_apply_some(struct store *s, struct store_entry *entries, unsigned count, struct buf *results,
                      unsigned *ret_applied, struct error *e);
 
@@ -68,9 +69,9 @@ int store_try(struct store *s, const struct trial_limits *limits, const void *co
               struct trial *ret_trial, struct error *e);
 /* Changes with each change of the schema; earlier verdicts of TRIAL_BOUNDED are then void. */
 uint64_t store_schema_version(const struct store *s);
-/* The default that the next entry will have; never KEYS_AS_OPTION. Any thread. */
+/* Returns the foreign key default for the next entry; never KEYS_AS_OPTION. Any thread. */
 enum foreign_keys_default store_foreign_keys(const struct store *s);
-/* Whether the database was new when it was opened, and the configuration has KEYS_BY_CLIENT. */
+/* True if the database was new when it was opened, and the configuration has KEYS_BY_CLIENT. */
 bool store_begins_keys_by_client(const struct store *s);
 
 /* For open_transaction_new(). */
@@ -80,91 +81,95 @@ struct row_ids *store_row_ids(struct store *s);
 /* As slow_list_copy(), with times of config.elapsed_ns. */
 unsigned store_slow_statements(struct store *s, struct slow_statement ret_statements[SLOW_LIST_MAX]);
 
-/* From the next entry on: whether deletes write as little as they can, and leave what they delete in the file
- * until something else is written there. */
+/* If SAVES is true, deletes write as little as they can from the next entry on: deleted content stays in the
+ * file until it is overwritten. */
 void store_save_room(struct store *s, bool saves);
 
-/* Runs a command that only reads, on a reader connection that sees at least what is applied now; appends its
- * result (not a blob: just the result). Waits for a free reader. A command that would write gets an error
- * item or result. TIMEOUT_MS stops each statement that runs longer (error item "query timeout"), 0 for none.
- * BRIEF_MS: if the whole command takes longer, Q_BUSY, and nothing is in RESULT: it is to be run again
- * without this limit, which is 0. ret_index: the applied index that the answer reflects. A read that is in
- * the way of a checkpoint, a hold or a swap begins again, with the same limits. Q_SQL: it was ended instead,
- * since it made the WAL reach its limit, or was in the way too often. */
+/* Runs a read-only command on a reader connection that sees at least what is applied now, and appends its
+ * result (not wrapped in a blob). Waits for a free reader. A command that would write gets an error item or
+ * an error result. *RET_INDEX is the applied index that the answer reflects.
+ *
+ * A statement that runs longer than TIMEOUT_MS is stopped (error item "query timeout"). If the whole command
+ * takes longer than BRIEF_MS, the call returns Q_BUSY and adds nothing to RESULT; the caller then runs it
+ * again without that limit. For both, 0 means no limit.
+ *
+ * A read that blocks a checkpoint, a hold or a swap is restarted with the same limits. It fails with Q_SQL
+ * instead if it made the WAL reach its limit, or was restarted too often. */
 int store_read(struct store *s, const struct command *command, uint64_t timeout_ms, unsigned brief_ms,
                struct buf *result, uint64_t *ret_index, struct error *e);
-/* The same, but a step that cannot be interrupted may pass BRIEF_MS. That saves compiling each statement
- * twice. */
+/* As store_read(), but a step that cannot be interrupted may exceed BRIEF_MS. That saves compiling each
+ * statement twice. */
 int store_try_read(struct store *s, const struct command *command, uint64_t timeout_ms, unsigned brief_ms,
                    struct buf *result, uint64_t *ret_index, struct error *e);
 
-/* A read on the thread of a program that has the store inside, and on connections of its own: no other read
- * waits for it. Q_BUSY also if none is free soon. */
+/* As store_read(), on a thread of the program that embeds the store. It uses separate connections, so no
+ * other read waits for it. Also returns Q_BUSY if none of them becomes free soon. */
 int store_read_on_caller_thread(struct store *s, const struct command *command, unsigned brief_ms,
                                 struct buf *result, uint64_t *ret_index, struct error *e);
 
-/* Whether every statement of an SQL command only reads, as SQLite's compiler sees it. One that does not
- * compile counts as writing: this node may lag behind the one that made its table, and the log gives the
- * right answer. */
+/* True if every statement of an SQL command only reads, according to SQLite's compiler. A statement that does
+ * not compile counts as a write: this node may not yet have applied the entry that created its table, and
+ * running it through the log gives the right answer. */
 bool store_is_read_only(struct store *s, const struct command *command);
 
-/* Which tables a command that reads needs. It waits for a free reader. */
+/* Finds the tables that a read-only command needs. Waits for a free reader. */
 void store_read_tables(struct store *s, const struct command *command, struct touched_tables *ret_tables);
-/* Whether an entry behind INDEX may have changed one of TABLES, among those that are applied. */
+/* True if an applied entry after INDEX may have changed one of TABLES. */
 bool store_touched(const struct store *s, const struct touched_tables *tables, uint64_t index);
 
 /* Makes the database durable up to some applied index at or above the one at the call, by copying the WAL
- * back in steps that do not block the writer for long; ret_index says which. Unless a long read runs
+ * back in steps that do not block the writer for long; *RET_INDEX is that index. Unless a long read runs
  * (reads.h), the database file alone, without its WAL, then holds that index, and the WAL starts anew. If the
- * WAL is full, long queries are stopped for that. Q_NO_SPACE: the file could not grow; it may be tried
- * again. Any other error: the caller stops the process, because a failed fsync must not be tried again. */
+ * WAL is full, long queries are stopped. Q_NO_SPACE: the file could not grow; it may be tried again. Any
+ * other error: the caller stops the process, because a failed fsync must not be tried again. */
 int store_checkpoint(struct store *s, uint64_t *ret_index, struct error *e);
 
-/* Whether a concurrent transaction was in the way of a checkpoint since the last call. */
+/* True if a concurrent transaction has blocked a checkpoint since the last call. */
 bool store_take_blocked_briefly(struct store *s);
 
-/* Registers the durations of checkpoints, by config.elapsed_ns. S must outlive METRICS. */
+/* Registers the durations of checkpoints, measured with config.elapsed_ns. S must outlive METRICS. */
 void store_metrics(struct store *s, struct metrics *metrics);
 
-/* Syncs the WAL as far as it is written. Nothing needs it to be durable; but a checkpoint then has less to
- * sync at once. Errors: as store_checkpoint(). */
+/* Syncs the WAL as far as it is written. Durability does not depend on this call, but a checkpoint then has
+ * less to sync at once. Errors: as store_checkpoint(). */
 int store_sync_wal(struct store *s, struct error *e);
 
-/* Cuts what the WAL's file has beyond KEEP_BYTES and does not use, in steps between which entries are
- * applied: SQLite would cut it inside a commit, which then lasts up to a second. Does nothing while
+/* Truncates the unused part of the WAL file beyond KEEP_BYTES, in steps between which entries are applied.
+ * SQLite would truncate it inside a commit, which then lasts up to a second. Does nothing while
  * store_wal_bytes() is 0. Errors: as store_checkpoint(). */
 int store_trim_wal(struct store *s, uint64_t keep_bytes, struct error *e);
 
-/* What the database file alone is, byte for byte, while it is held. */
+/* Describes the database file, without its WAL, while it is held. */
 struct store_snapshot {
     struct store_position position;
     const char *path;            /* borrowed, as long as the store lives */
     uint64_t bytes;              /* of the file */
-    char sqlite[BUILD_TEXT_MAX]; /* which SQLite can open it (build.h) */
+    char sqlite[BUILD_TEXT_MAX]; /* the SQLite builds that can open it (build.h) */
 };
-/* A checkpoint after which the file stands still: until store_release() it is, without its WAL, the database
- * at one position, durable, and may be read as a file. The writer goes on meanwhile, in the WAL, which grows;
- * store_checkpoint() copies nothing and says the held index. Not held already. INSISTS: long queries are
- * stopped. Q_BUSY: a long read is in the way, try again; others as store_checkpoint().
- */
-int store_hold(struct store *s, bool insists, struct store_snapshot *ret_snapshot, struct error *e);
-/* Lets checkpoints go on. Not held is fine. */
+/* Runs a checkpoint and then holds the file: until store_release() the file does not change, is durable,
+ * contains the database at one position without its WAL, and may be read as a file. The writer continues in
+ * the WAL, which grows; store_checkpoint() copies nothing and returns the held index. The file must not be
+ * held already. If FORCE is true, long queries are stopped. Errors: Q_BUSY a long read blocks the checkpoint,
+ * try again; others as store_checkpoint(). */
+int store_hold(struct store *s, bool force, struct store_snapshot *ret_snapshot, struct error *e);
+/* Ends the hold, so that checkpoints copy again. Does nothing if the file is not held. */
 void store_release(struct store *s);
 
-/* Puts another database in the place of this one, in the same struct store: stops the queries that are
- * running and lets no new read begin, closes every connection without copying the WAL back (it would be
- * copied over the new file), calls SWAP, which may do with the files what it likes, and opens what it finds
- * as store_open() would. No entry may be applied meanwhile. A hold ends. After success position and answers
- * are those of the new database, which may be of a lower index. After an error, SWAP's or that of opening,
- * there is no database: every call is Q_CORRUPT, and the caller stops the process or swaps again. Q_BUSY:
- * nothing was done, as a read, or a trial, lasts longer than PATIENCE_MS. With TIMED_WAIT_NO_LIMIT,
- * store_check(), store_dump() and store_vacuum() end with Q_TIMEOUT instead. */
-int store_swap(struct store *s, unsigned patience_ms, int (*swap)(void *ctx, struct error *e), void *ctx,
+/* Replaces the database, in the same struct store. It stops the running queries and blocks new reads, closes
+ * every connection without a checkpoint (the WAL would be copied over the new file), calls SWAP, which may
+ * change the files in any way, and then opens the files as store_open() would. No entry may be applied
+ * meanwhile. A hold ends.
+ *
+ * After success, position and answers are those of the new database, whose index may be lower. After an error
+ * of SWAP or of opening there is no database: every call returns Q_CORRUPT, and the caller stops the process
+ * or swaps again. Q_BUSY: nothing was done, because a read or a trial lasted longer than WAIT_MS. With
+ * TIMED_WAIT_NO_LIMIT, store_check(), store_dump() and store_vacuum() are stopped with Q_TIMEOUT instead. */
+int store_swap(struct store *s, unsigned wait_ms, int (*swap)(void *ctx, struct error *e), void *ctx,
                struct error *e);
 
 /* Bytes of the WAL that a start would have to read, as of the last commit or checkpoint. */
 uint64_t store_wal_bytes(const struct store *s);
-/* From BYTES on the WAL is full; at first it never is. */
+/* Sets the size at which the WAL counts as full. Initially there is no limit. */
 void store_limit_wal(struct store *s, uint64_t bytes);
 bool store_wal_is_full(const struct store *s);
 
@@ -172,48 +177,51 @@ bool store_wal_is_full(const struct store *s);
  * Q_TOO_BIG there are more than MAX. */
 int store_members(struct store *s, struct member *ret_members, unsigned max, unsigned *ret_count,
                   struct error *e);
-/* Grows with each entry that changed a row, and when the database is replaced; 0: there is none yet. */
+/* Increases when an entry changes a row of quorate_members, and when the database is replaced. It is 0 while
+ * there is no database yet. */
 uint64_t store_members_version(const struct store *s);
-/* Forgets the members of the cluster and ends its history, at the index that is applied: a new cluster begins
- * with this content. Nothing else may run. */
+/* Deletes the cluster's members and ends its history at the applied index, so that a new cluster can start
+ * with this content. No other call may be running. */
 int store_leave_cluster(struct store *s, struct error *e);
-/* In the same way: the database names no default of foreign keys any more, so the option counts. */
+/* Deletes the database's foreign key default, so that the option applies. No other call may be running. */
 int store_forget_keys(struct store *s, struct error *e);
 
 /* How often a page of the file or the WAL failed its checksum since the store was opened. */
 uint64_t store_bad_pages(const struct store *s);
-/* SQLite has called the database malformed since the last store_check(), which finds out whether it is. */
+/* True if SQLite has reported the database as malformed since the last store_check(), which verifies such a
+ * report. */
 bool store_is_malformed(const struct store *s);
 
-/* As long as the next two last, a reader is taken and the WAL grows. */
+/* store_check() and store_dump() each occupy a reader, and the WAL grows while they run. */
 
 /* Recomputes the digest from a full scan at one snapshot, and compares it with the one that is kept there:
  * finds a row that changed without a statement. Verifies all other pages, too. Q_CORRUPT: the database is
  * damaged. */
 int store_check(struct store *s, struct store_check *ret_check, struct error *e);
-/* The content as SQL, at one snapshot, whose index is RET_INDEX. Errors: those of dump_sql(). */
+/* Writes the content of one snapshot as SQL; *RET_INDEX is its index. Errors: those of dump_sql(). */
 struct dump_out;
 int store_dump(struct store *s, const char *tables, const struct dump_out *out, uint64_t *ret_index,
                struct error *e);
 
-/* The content as an SQLite file of ROOM bytes at most (vacuum.h), which store_open_beside() opens. As long as
- * it lasts the WAL grows. Errors: those of vacuum_into(). */
+/* Writes the content as an SQLite file of at most ROOM bytes (vacuum.h), which store_open_beside() opens. The
+ * WAL grows meanwhile. Errors: those of vacuum_into(). */
 int store_vacuum(struct store *s, const char *path, uint64_t room, uint64_t *ret_index, struct error *e);
 
-/* The process is about to end: store_check(), store_dump() and store_vacuum() end soon with Q_TIMEOUT, also
- * those that begin later. */
+/* For shutdown: makes running and future calls of store_check(), store_dump() and store_vacuum() end soon
+ * with Q_TIMEOUT. */
 void store_give_up(struct store *s);
-/* Statements that read are stopped, as at their timeout, those under way and those to come. */
+/* Stops running and future read statements, as their timeout would. */
 void store_end_reads(struct store *s);
 
 void store_last_recount(struct store *s, struct store_recount *ret_recount);
-/* The same without an entry, for all tables: the digest becomes that of the content. Nothing else may run. */
+/* Recounts all tables outside of an entry: the digest becomes that of the content. No other call may be
+ * running. */
 int store_count_anew(struct store *s, struct store_recount *ret_recount, struct error *e);
 
 /* Recomputes the digest from a full scan; Q_CORRUPT if it differs from the one that is kept, naming the
  * table. */
 int store_verify(struct store *s, struct error *e);
-/* Whether writes have a row in the audit (audit.h). */
+/* True if writes get a row in the audit table (audit.h). */
 bool store_audits(const struct store *s);
 
 #endif

@@ -11,7 +11,7 @@
 /* A view, a virtual table, or a table with triggers. */
 struct store_name {
     char *name;
-    bool by_trigger; /* only a statement that writes gets to USE */
+    bool by_trigger; /* true if only a statement that writes reaches USE */
     struct store_use use;
 };
 
@@ -35,7 +35,8 @@ static bool is_same(const struct store_use *a, const struct store_use *b)
            a->tables.any == b->tables.any && a->tables.count == b->tables.count;
 }
 
-/* All such names have an underscore. */
+/* Adds WORD to USE if it names a table of the stores, the schema or a header field. All such names have an
+ * underscore. */
 static void add_own_name(const struct token *word, struct store_use *use)
 {
     char name[STORES_NAME_MAX];
@@ -92,7 +93,7 @@ void store_names_close(struct store_names *names)
     *names = (struct store_names){.known = false};
 }
 
-/* NULL: there is no memory. */
+/* Returns NULL if there is no memory. */
 static struct store_name *find_or_add(struct store_names *names, const char *name, bool by_trigger)
 {
     for (size_t i = 0; i < names->count; i++) {
@@ -110,12 +111,12 @@ static struct store_name *find_or_add(struct store_names *names, const char *nam
     return &names->name[names->count++];
 }
 
-/* One pass over the OBJECTS of the schema. RET_GREW is set if a name has come to lead to more. */
+/* Makes one pass over the OBJECTS of the schema. Sets *RET_GREW if the use of some name has grown. */
 static int add_objects(struct store_names *names, sqlite3_stmt *objects, bool *ret_grew, struct error *e)
 {
-    int rc = 0;
+    int rv = 0;
 
-    while (statement_next(objects, "reading the schema", &rc, e)) {
+    while (statement_next(objects, "reading the schema", &rv, e)) {
         const char *name = (const char *)sqlite3_column_text(objects, 0);
         bool by_trigger = sqlite3_column_int(objects, 1) != 0;
 
@@ -134,7 +135,7 @@ static int add_objects(struct store_names *names, sqlite3_stmt *objects, bool *r
         store_use_add(&n->use, &use);
         *ret_grew = *ret_grew || !is_same(&before, &n->use);
     }
-    return rc;
+    return rv;
 }
 
 int store_names_update(struct store_names *names, sqlite3 *db, uint64_t schema, struct error *e)
@@ -145,15 +146,15 @@ int store_names_update(struct store_names *names, sqlite3 *db, uint64_t schema, 
         return 0;
     }
     store_names_close(names);
-    int rc = statement_new(
+    int rv = statement_new(
         db, "SELECT tbl_name, type = 'trigger', sql FROM main.sqlite_schema WHERE ifnull(rootpage, 0) = 0",
         &objects, e);
-    for (bool grew = true; rc == 0 && grew; sqlite3_reset(objects)) {
+    for (bool grew = true; rv == 0 && grew; sqlite3_reset(objects)) {
         grew = false;
-        rc = add_objects(names, objects, &grew, e);
+        rv = add_objects(names, objects, &grew, e);
     }
     sqlite3_finalize(objects);
-    names->known = rc == 0;
+    names->known = rv == 0;
     names->schema = schema;
-    return rc;
+    return rv;
 }

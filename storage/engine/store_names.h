@@ -1,9 +1,9 @@
-/* store_names: finds the tables of the stores that a statement may use. They change while a transaction is
- * open, because their writes do not wait for the turn.
+/* store_names: finds the tables of the stores that a statement may use. These tables change while a
+ * transaction is open, because their writes do not wait for the turn.
  *
- * It looks for names in the text, and in that of the views, virtual tables and triggers that the text leads
- * to. So it may find a table that is not used. SQLite's authorizer would miss some: it is not asked about a
- * table that is copied whole, joined with USING, or the content of a full-text table. */
+ * It looks for names in the statement's text, and in the text of the views, virtual tables and triggers that
+ * the statement reaches. So it may find a table that is not used. SQLite's authorizer would miss some: it is
+ * not asked about a table that is copied whole, joined with USING, or the content of a full-text table. */
 #ifndef QUORATE_STORAGE_ENGINE_STORE_NAMES_H
 #define QUORATE_STORAGE_ENGINE_STORE_NAMES_H
 
@@ -12,7 +12,7 @@
 #include "base/buf.h"
 #include "storage/command/touched.h"
 
-/* What statements may use, and the base (state.h) does not cover. */
+/* The objects that statements may use and that the base (state.h) does not cover. */
 struct store_use {
     bool stores;                  /* a table of the stores */
     bool schema;                  /* the schema, which grows when a store is first used */
@@ -32,9 +32,10 @@ struct store_names {
 };
 
 void store_names_close(struct store_names *names);
-/* Reads the schema of DB, unless the last call had the same hash of the SCHEMA. Errors: SQLite's; Q_NOMEM. */
+/* Reads the schema of DB, unless SCHEMA, its hash, is the same as in the last call. Errors: SQLite's;
+ * Q_NOMEM. */
 int store_names_update(struct store_names *names, sqlite3 *db, uint64_t schema, struct error *e);
-/* What the statement SQL may use. WRITES: it may fire triggers. */
+/* Returns what the statement SQL may use. WRITES is true if it may fire triggers. */
 struct store_use store_names_find(const struct store_names *names, struct cursor sql, bool writes);
 
 #endif

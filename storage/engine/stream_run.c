@@ -8,7 +8,7 @@
 #include "storage/functions/functions.h"
 #include "storage/sqlite/sql_error.h"
 
-enum { SPARE_SHARE = 16 }; /* of the outcomes' bytes stay free of rows, so that errors have room */
+enum { SPARE_SHARE = 16 }; /* this fraction of the outcomes' bytes is reserved for errors */
 
 void stream_run_init(struct stream_run *run, const struct stream *stream, struct cursor steps,
                      const struct rights *rights, enum foreign_keys_default keys, size_t max)
@@ -40,14 +40,15 @@ bool stream_run_may_write(const struct stream_run *run)
 bool stream_run_may_call(const struct stream_run *run, struct cursor steps, uint32_t count)
 {
     /* Other settings would change what a procedure does. */
-    bool may = run->rights != NULL && cursor_left(&run->rights->calls) > 0 &&
-               (run->stream.settings.flags & ~(STREAM_FOREIGN_KEYS_ON | STREAM_EXPECTS_FOREIGN_KEYS)) == 0;
+    bool allowed =
+        run->rights != NULL && cursor_left(&run->rights->calls) > 0 &&
+        (run->stream.settings.flags & ~(STREAM_FOREIGN_KEYS_ON | STREAM_EXPECTS_FOREIGN_KEYS)) == 0;
     struct step step;
 
-    for (uint32_t i = 0; may && i < count && steps_next(&steps, &step); i++) {
-        may = statement_rights_suffice(run->rights, statement_rights_needed(step.statement.sql));
+    for (uint32_t i = 0; allowed && i < count && steps_next(&steps, &step); i++) {
+        allowed = statement_rights_suffice(run->rights, statement_rights_needed(step.statement.sql));
     }
-    return may;
+    return allowed;
 }
 
 struct command_stream stream_run_settings(const struct stream_run *run, const struct step *step)
@@ -58,9 +59,9 @@ struct command_stream stream_run_settings(const struct stream_run *run, const st
     return settings;
 }
 
-static bool is_concurrent(const struct stream_run *run, enum stream_begins said)
+static bool is_concurrent(const struct stream_run *run, enum stream_begins requested)
 {
-    enum stream_begins begins = said != STREAM_BEGINS_AS_CLUSTER ? said : run->stream.begins;
+    enum stream_begins begins = requested != STREAM_BEGINS_AS_CLUSTER ? requested : run->stream.begins;
 
     return begins == STREAM_BEGINS_AS_CLUSTER ? run->is_concurrent : begins == STREAM_BEGINS_CONCURRENT;
 }
@@ -94,7 +95,7 @@ void stream_run_rewind(struct stream_run *run, const struct stream_run_mark *mar
 
 /* ---- a transaction that has not begun ---- */
 
-/* What such a stream keeps in place of the number of its transaction. */
+/* Such a stream stores this value in place of its transaction's number. */
 static uint64_t savepoint_number(const struct step *step)
 {
     return step_savepoint_of(step->statement.sql).hash | 1;
@@ -105,7 +106,7 @@ static bool has_not_begun(const struct stream *stream)
     return stream->phase == STREAM_FAILED && stream->failure == STREAM_NOT_BEGUN;
 }
 
-/* Whether STEP, of this KIND, names the savepoint that was to open the transaction. */
+/* True if STEP, of this KIND, names the savepoint that was to open the transaction. */
 static bool names_opening(const struct stream *stream, const struct step *step, enum step_kind kind)
 {
     return step->kind == kind && has_not_begun(stream) && stream->transaction == savepoint_number(step);
@@ -124,7 +125,7 @@ bool stream_run_begins_again(const struct stream *stream, const struct step *ste
             names_opening(stream, step, STEP_SAVEPOINT));
 }
 
-/* ---- ending a step ---- */
+/* ---- completing a step ---- */
 
 void stream_run_put(struct stream_run *run, const struct outcome *outcome)
 {
@@ -181,7 +182,7 @@ void stream_run_refuse(struct stream_run *run, const struct error *why)
     stream_run_fail(run, sql_error_code(why->code), "%s", why->text);
 }
 
-/* ITEMS is given. */
+/* Takes ownership of ITEMS. */
 static void succeed_with(struct stream_run *run, struct buf *items)
 {
     run->outcomes.failed = items->failed != Q_OK ? items->failed : run->outcomes.failed;
@@ -213,7 +214,7 @@ bool stream_result_next(struct cursor *body, struct stream_result *ret_result)
     return false;
 }
 
-/* The ROWS item that ITEMS hold, without its rows. */
+/* Copies the ROWS item in ITEMS to COLUMNS, without its rows. */
 static void keep_columns(struct cursor items, struct buf *columns)
 {
     const uint8_t *from = items.p;
@@ -277,7 +278,7 @@ static void put_column(struct buf *items, const char *name)
     buf_put_blob(items, "", 0);
 }
 
-/* It has no columns that are known before it runs. */
+/* Describes a step whose columns are not known before it runs. */
 static void describe(struct stream_run *run, const struct step *step)
 {
     const struct cursor *sql = &step->statement.sql;
@@ -339,31 +340,32 @@ static void change_begins(struct stream_run *run, enum stream_begins begins)
     }
 }
 
-/* Whether SETTING would change the stream just before its end. A client that opens a stream for each
- * statement would go on as if the setting held. One that only takes back its own setting loses nothing. */
-static bool is_in_vain(const struct stream_run *run, const struct step_setting *setting)
+/* True if SETTING would change the stream just before the stream ends. A client that opens a stream for each
+ * statement would continue as if the setting held. A client that only restores the initial value loses
+ * nothing. */
+static bool would_have_no_effect(const struct stream_run *run, const struct step_setting *setting)
 {
-    bool at_first =
+    bool initial =
         setting->flag == STREAM_FOREIGN_KEYS_ON &&
         foreign_keys_default_enforces(run->keys, run->stream.settings.flags & STREAM_EXPECTS_FOREIGN_KEYS);
 
     return run->number >= run->unused_from && run->stream.phase == STREAM_AUTOCOMMIT &&
-           setting->flag != STREAM_DEFER_FOREIGN_KEYS && setting->on != at_first &&
+           setting->flag != STREAM_DEFER_FOREIGN_KEYS && setting->on != initial &&
            setting->on != is_on(run, setting->flag);
 }
 
-static void refuse_in_vain(struct stream_run *run, const struct step_setting *setting)
+static void refuse_without_effect(struct stream_run *run, const struct step_setting *setting)
 {
-    const char *cure = "send it in one request with the statements that need it";
+    const char *advice = "send it in one request with the statements that need it";
 
     if (setting->flag == STREAM_FOREIGN_KEYS_ON) {
-        cure = setting->on ? "turn them on for all clients with PRAGMA " FOREIGN_KEYS_DEFAULT_PRAGMA " = on"
-                           : "send the whole migration with migrate() or executeMultiple(); with "
-                             "drizzle-kit, run generate and migrate, not push";
+        advice = setting->on ? "turn them on for all clients with PRAGMA " FOREIGN_KEYS_DEFAULT_PRAGMA " = on"
+                             : "send the whole migration with migrate() or executeMultiple(); with "
+                               "drizzle-kit, run generate and migrate, not push";
     }
     stream_run_fail(run, SQLITE_ERROR,
                     "PRAGMA %s = %s would have no effect, because its connection ends with this request: %s",
-                    setting->name, setting->on ? "ON" : "OFF", cure);
+                    setting->name, setting->on ? "ON" : "OFF", advice);
 }
 
 /* As in SQLite, foreign_keys does not change inside a transaction. */
@@ -385,8 +387,8 @@ static void change_setting(struct stream_run *run, const struct step_setting *se
                         setting->name, sqlite3_libversion());
         return;
     }
-    if (is_in_vain(run, setting)) {
-        refuse_in_vain(run, setting);
+    if (would_have_no_effect(run, setting)) {
+        refuse_without_effect(run, setting);
         return;
     }
     if (setting->flag != STREAM_FOREIGN_KEYS_ON) {
@@ -398,8 +400,9 @@ static void change_setting(struct stream_run *run, const struct step_setting *se
     stream_run_succeed(run);
 }
 
-/* ROLLBACK ends it, and so does COMMIT, which fails. So does the RELEASE of a SAVEPOINT that has failed. */
-static void run_failed(struct stream_run *run, const struct step *step)
+/* Runs a step of a failed transaction. ROLLBACK ends the transaction. So does COMMIT, which fails, and so
+ * does the RELEASE of the SAVEPOINT that failed to open it. */
+static void run_in_failed_transaction(struct stream_run *run, const struct step *step)
 {
     const char *why = stream_failure_text(run->stream.failure);
     int code = stream_failure_code(run->stream.failure);
@@ -416,7 +419,8 @@ static void run_failed(struct stream_run *run, const struct step *step)
     }
 }
 
-/* With SQLite's words. False: there is nothing wrong with it. */
+/* Refuses a transaction control statement that is invalid in the stream's phase, with SQLite's message.
+ * Returns false if the step is valid. */
 static bool refuse_control(struct stream_run *run, const struct step *step)
 {
     bool open = run->stream.phase == STREAM_OPEN;
@@ -442,7 +446,8 @@ void stream_run_lack_savepoint(struct stream_run *run, const struct step *step)
                     (const char *)name.p);
 }
 
-/* SQLite would refuse the control of a transaction before it comes to the error. */
+/* Reports the syntax error here, because SQLite would refuse the transaction control statement before it
+ * reaches the error. */
 static void refuse_syntax(struct stream_run *run, struct cursor near)
 {
     if (cursor_left(&near) == 0) {
@@ -453,8 +458,8 @@ static void refuse_syntax(struct stream_run *run, struct cursor near)
     }
 }
 
-/* False: it needs the database. */
-static bool run_here(struct stream_run *run, const struct step *step)
+/* Runs STEP if it needs no database, and returns false otherwise. */
+static bool run_without_database(struct stream_run *run, const struct step *step)
 {
     bool autocommit = run->stream.phase == STREAM_AUTOCOMMIT;
     struct step_setting setting;
@@ -466,7 +471,7 @@ static bool run_here(struct stream_run *run, const struct step *step)
         stream_run_end_transaction(run);
         return false;
     } else if (run->stream.phase == STREAM_FAILED) {
-        run_failed(run, step);
+        run_in_failed_transaction(run, step);
     } else if (step->kind == STEP_OTHER && step_is_wrong_control(step->statement.sql, &near)) {
         refuse_syntax(run, near);
     } else if (step->kind == STEP_SEVERAL) {
@@ -487,7 +492,7 @@ static bool run_here(struct stream_run *run, const struct step *step)
 bool stream_run_next(struct stream_run *run, struct step *ret_step)
 {
     for (struct cursor left = run->left; stream_run_check(run, NULL) == 0 && steps_next(&left, ret_step);) {
-        if (!run_here(run, ret_step)) {
+        if (!run_without_database(run, ret_step)) {
             return true;
         }
     }

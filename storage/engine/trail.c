@@ -7,6 +7,7 @@
 
 static void shorten(struct trail *t, uint32_t count)
 {
+    assert(count <= t->count);
     while (t->count > count) {
         free(t->item[--t->count].tables);
         t->statements.len = t->item[t->count].at;
@@ -33,12 +34,15 @@ struct cursor trail_statement(const struct trail *t, uint32_t i)
     return cursor_of(t->statements.data + t->item[i].at, end - t->item[i].at);
 }
 
-/* SIGN: 1, or all bits for -1. */
+/* Adds item I to the totals of the kept statements if SIGN is 1, and subtracts it if SIGN is UINT64_MAX
+ * (-1). */
 static void count_kept(struct trail *t, uint32_t i, uint64_t sign)
 {
     const struct trail_cost *cost = &t->item[i].cost;
     const struct cursor statement = trail_statement(t, i);
 
+    assert(t->item[i].kept);
+    assert(sign == 1 || t->kept > 0);
     t->kept += (uint32_t)sign;
     t->kept_bytes += sign * (cursor_left(&statement) + COMMAND_RECORD_BYTES);
     t->cost.instructions += sign * cost->instructions;

@@ -31,21 +31,21 @@ enum { WRITER_MAGIC = 0x51575254 };
 struct writer {
     OBJECT_MAGIC;
     struct store_shared *shared;
-    int64_t told_schema; /* version of the schema that SHARED->touched was told of */
-    int64_t wal_frames;  /* in use, as of the last commit; 0: none since it was opened */
+    int64_t published_schema; /* schema version last published in SHARED->touched */
+    int64_t wal_frames;       /* in use, as of the last commit; 0: none since it was opened */
     bool saving_room;
-    bool tries; /* what runs is a trial */
+    bool is_in_trial; /* true while a trial runs */
     uint8_t command_version_max;
     struct determinism *determinism;
-    struct authorizer *authorizer; /* its */
+    struct authorizer *authorizer; /* owned by DETERMINISM */
     sqlite3 *db;
     struct digest *digest;
     struct transaction transaction;
     struct changes changes;
     struct budget budget;
-    uint64_t instructions_max; /* of a command, if its entry does not say less */
+    uint64_t instructions_max; /* limit of a command, unless its entry sets a lower one */
     struct sql sql;
-    struct procedures procedures; /* SQL's */
+    struct procedures procedures; /* used by SQL */
     struct kept_statements kept;
     struct given_ids ids;
     struct kv kv;
@@ -54,18 +54,18 @@ struct writer {
     sqlite3_stmt *save, *read_base, *save_base;
     struct store_position state;
     struct state_sum state_sum;
-    struct buf result;    /* of one command */
-    struct buf sums;      /* what digest_save() gives */
-    struct buf refused;   /* of one entry: see apply_command() */
-    struct buf recounted; /* of one entry: tables whose kept sum was wrong */
-    bool recounts, asked; /* tables were counted anew; by a command */
+    struct buf result;         /* of one command */
+    struct buf sums;           /* output of digest_save() */
+    struct buf refused;        /* of one entry: see apply_command() */
+    struct buf recounted;      /* of one entry: tables whose kept sum was wrong */
+    bool has_recounted, asked; /* tables were recounted; a command asked for that */
     struct store_recount last_recount;
 };
 
 enum {
     STATEMENTS_KEPT_BYTES = 4 * 1024 * 1024,
     RESULT_KEPT_BYTES = 1024 * 1024, /* memory of one result that is kept for the next */
-    SHARED_BUDGET_MAX = 20,          /* of an entry that shares a transaction: some 10 ms a command */
+    SHARED_BUDGET_MAX = 20,          /* largest budget that shares a transaction: about 10 ms a command */
 };
 
 static int on_commit(void *ctx, UNUSED sqlite3 *db, UNUSED const char *schema, int pages)
@@ -80,16 +80,17 @@ static void on_new_id(void *ctx, const char *table, int64_t id)
 {
     const struct writer *w = ctx;
 
-    if (!w->tries) {
+    if (!w->is_in_trial) {
         row_ids_note(w->shared->row_ids, table, id, NULL);
     }
 }
 
-/* One statement for all, because every entry pays for it. */
+/* One statement saves all four values, because it runs for every entry. */
 static const char save_sql[] =
     "REPLACE INTO quorate_state VALUES ('index', ?1), ('term', ?2), ('time_ms', ?3), ('digest', ?4)";
 
-/* The hook of the digest comes before the first statement that is kept: SQLite compiles for it. */
+/* The digest installs its hook before the first kept statement is compiled, because the hook changes the code
+ * that SQLite generates. */
 static int open_writer(struct writer *w, const struct store_config *config, const struct connection_place *at,
                        struct error *e)
 {
@@ -104,19 +105,19 @@ static int open_writer(struct writer *w, const struct store_config *config, cons
     /* Some builds of SQLite leave deleted content in the file. */
     TRY(statement_once(w->db, "PRAGMA secure_delete = ON", e));
     sqlite3_wal_hook(w->db, on_commit, w);
-    if (state_open(w->db, config->adopt_sqlite, &w->state, &w->sums, e) ||
-        /* The digest reads generated columns, which may call the functions of these rules. */
-        (command_version_has(w->state.command_version, ABILITY_NEWER_FUNCTIONS) &&
-         determinism_set_version(w->determinism, w->state.command_version, e)) ||
-        digest_new(w->db, w->sums.len > 0 ? w->sums.data : NULL, w->sums.len, &w->digest, e) ||
-        digest_use_version(w->digest, w->state.command_version, NULL, e) ||
-        transaction_init(&w->transaction, w->db, w->digest, &w->changes, e) ||
-        budget_attach(&w->budget, w->db, w->instructions_max, e) || kv_init(&w->kv, w->db, true, e) ||
-        statement_new(w->db, save_sql, &w->save, e) ||
-        statement_new(w->db, STATE_BASE_SQL, &w->read_base, e) ||
-        statement_new(w->db, "REPLACE INTO quorate_state VALUES ('base', ?1)", &w->save_base, e)) {
-        return (int)e->code;
+    TRY(state_open(w->db, config->adopt_sqlite, &w->state, &w->sums, e));
+    /* The digest reads generated columns, which may call the functions of this command version. */
+    if (command_version_has(w->state.command_version, ABILITY_NEWER_FUNCTIONS)) {
+        TRY(determinism_set_version(w->determinism, w->state.command_version, e));
     }
+    TRY(digest_new(w->db, w->sums.len > 0 ? w->sums.data : NULL, w->sums.len, &w->digest, e));
+    TRY(digest_use_version(w->digest, w->state.command_version, NULL, e));
+    TRY(transaction_init(&w->transaction, w->db, w->digest, &w->changes, e));
+    TRY(budget_attach(&w->budget, w->db, w->instructions_max, e));
+    TRY(kv_init(&w->kv, w->db, true, e));
+    TRY(statement_new(w->db, save_sql, &w->save, e));
+    TRY(statement_new(w->db, STATE_BASE_SQL, &w->read_base, e));
+    TRY(statement_new(w->db, "REPLACE INTO quorate_state VALUES ('base', ?1)", &w->save_base, e));
     if (w->state.command_version > w->command_version_max) {
         return error_set(e, Q_MISMATCH, "its rules are %u, this node knows up to %u",
                          w->state.command_version, w->command_version_max);
@@ -143,8 +144,9 @@ static int open_writer(struct writer *w, const struct store_config *config, cons
     return audit_refresh(&w->audit, e);
 }
 
-/* The upper half tells databases apart. What a CALL does depends on its procedure, too. */
-static void tell_schema(struct writer *w, uint64_t database)
+/* The upper 32 bits distinguish databases. The lower ones also cover the procedures, because the effect of a
+ * CALL depends on them. */
+static void publish_schema_version(struct writer *w, uint64_t database)
 {
     uint64_t procedures = digest_table_version(w->digest, PROCEDURES_TABLE);
 
@@ -161,11 +163,11 @@ static void on_changed_table(void *ctx, const char *table, bool differs)
     }
 }
 
-/* Which tables the last entry has changed. */
-static void tell_touched(struct writer *w)
+/* Publishes the tables that the last entry has changed. */
+static void publish_touched_tables(struct writer *w)
 {
-    if (digest_schema_version(w->digest) != w->told_schema) {
-        w->told_schema = digest_schema_version(w->digest);
+    if (digest_schema_version(w->digest) != w->published_schema) {
+        w->published_schema = digest_schema_version(w->digest);
         touched_set(&w->shared->touched, NULL, w->state.index);
     }
     digest_tell_changed(w->digest, on_changed_table, w);
@@ -197,8 +199,8 @@ int writer_new(const struct store_config *config, const struct connection_place 
     }
     atomic_store(&w->shared->audits, audit_is_on(&w->audit));
     atomic_fetch_add(&w->shared->members_version, 1);
-    tell_schema(w, (atomic_load(&w->shared->schema_version) >> 32) + 1);
-    tell_touched(w);
+    publish_schema_version(w, (atomic_load(&w->shared->schema_version) >> 32) + 1);
+    publish_touched_tables(w);
     touched_set_all(&w->shared->touched, w->state.index);
     *ret_writer = w;
     return 0;
@@ -254,9 +256,10 @@ int writer_verify(struct writer *w, struct error *e)
     return state_sum_check(w->db, NULL, e);
 }
 
-/* Before an entry of these RULES: the schema is to be read again if the last one wrote settings of FTS5, as
- * its transaction may have been lost, or had older rules, which leave them in the connection. */
-static void doubt_settings(struct writer *w, uint8_t command_version)
+/* Called before an entry. Requests a reload of the schema if the previous entry wrote FTS5 settings, because
+ * its transaction may have been lost, or had an older command version, which leaves such settings in the
+ * connection. */
+static void reload_schema_if_needed(struct writer *w, uint8_t command_version)
 {
     if ((digest_take_settings(w->digest) || command_version != w->sql.command_version) &&
         command_version_has(command_version, ABILITY_SETTLED_STATEMENTS)) {
@@ -271,31 +274,52 @@ static void use_keys_of(struct writer *w, const struct store_position *state)
     w->sql.has_set_keys = false;
 }
 
-/* Before the transaction of entries, or of a try, that are executed by RULES. SAVES: as in BATCH_SAVES.
- * Errors: this node's. */
-static int writer_prepare(struct writer *w, uint8_t command_version, bool saves, struct error *e)
+static int configure_connection(struct writer *w, uint8_t command_version, bool saves, struct error *e)
 {
     saves |= atomic_load(&w->shared->saves_room);
-    int rc = 0;
 
-    doubt_settings(w, command_version);
+    reload_schema_if_needed(w, command_version);
     w->sql.command_version = command_version;
     procedures_use_version(&w->procedures, command_version);
     changes_use_version(&w->changes, command_version);
     if (saves != w->saving_room) {
         w->saving_room = saves;
-        rc = statement_once(w->db, saves ? "PRAGMA secure_delete = FAST" : "PRAGMA secure_delete = ON", e);
+        TRY(statement_once(w->db, saves ? "PRAGMA secure_delete = FAST" : "PRAGMA secure_delete = ON", e));
     }
-    rc = rc == 0 ? stream_settings_use(&w->sql.settings, 0, e) : rc; /* which a failure may have left */
-    rc = rc == 0 ? determinism_set_version(w->determinism, command_version, e) : rc;
-    rc = rc == 0 ? determinism_refresh(w->determinism, digest_schema_version(w->digest), e) : rc;
-    w->kept.suspended = false;
-    w->sql.ids = command_version_has(command_version, ABILITY_GIVEN_IDS) ? &w->ids : NULL;
-    rc = rc == 0 && w->sql.ids != NULL ? given_ids_attach(&w->ids, w->db, w->digest, e) : rc;
-    return rc;
+    TRY(stream_settings_use(&w->sql.settings, 0, e)); /* a failure may have left other settings */
+    TRY(determinism_set_version(w->determinism, command_version, e));
+    return determinism_refresh(w->determinism, digest_schema_version(w->digest), e);
 }
 
-/* ---- one command, in the transaction, which may be lost at the return ---- */
+/* Prepares the connection for a transaction of entries, or for a trial, under COMMAND_VERSION. SAVES is as in
+ * BATCH_SAVES. Errors: failures of this node. */
+static int prepare_transaction(struct writer *w, uint8_t command_version, bool saves, struct error *e)
+{
+    assert(w->transaction.depth == 0);
+    assert(command_version >= w->state.command_version);
+    int rv = configure_connection(w, command_version, saves, e);
+
+    w->kept.suspended = false;
+    w->sql.ids = command_version_has(command_version, ABILITY_GIVEN_IDS) ? &w->ids : NULL;
+    if (rv != 0 || w->sql.ids == NULL) {
+        return rv;
+    }
+    return given_ids_attach(&w->ids, w->db, w->digest, e);
+}
+
+/* ---- one command; the transaction is open, and may be lost when a function returns ---- */
+
+static int write_step(struct writer *w, const struct load_command *step, bool *ret_changed, struct error *e)
+{
+    if (step->step == LOAD_PART) {
+        TRY(parts_keep(w->db, step, e));
+    } else if (step->step == LOAD_DROP || step->step == LOAD_RUN) {
+        TRY(parts_drop(w->db, step, e));
+    } else {
+        TRY(load_run(&w->sql, step, ret_changed, e));
+    }
+    return digest_settle(w->digest, e);
+}
 
 /* One step of a load, or of a command that comes in parts. RESULT may be NULL. */
 static int run_step(struct writer *w, const struct load_command *step, struct buf *result, bool *ret_changed,
@@ -303,72 +327,76 @@ static int run_step(struct writer *w, const struct load_command *step, struct bu
 {
     *ret_changed = true;
     TRY(transaction_save(&w->transaction, e));
-    int rc = step->step == LOAD_PART                             ? parts_keep(w->db, step, e)
-             : step->step == LOAD_DROP || step->step == LOAD_RUN ? parts_drop(w->db, step, e)
-                                                                 : load_run(&w->sql, step, ret_changed, e);
-    rc = rc == 0 ? digest_settle(w->digest, e) : rc;
-    if (result != NULL && rc == 0) {
+    int rv = write_step(w, step, ret_changed, e);
+    if (result != NULL && rv == 0) {
         result_put_header(result, RESULT_LOAD);
         buf_put_u8(result, *ret_changed);
-    } else if (result != NULL && !sql_error_is_nodes((enum error_code)rc)) {
+    } else if (result != NULL && !sql_error_is_nodes((enum error_code)rv)) {
         result_put_error(result, e);
     }
-    *ret_changed = *ret_changed && rc == 0;
-    return transaction_settle(&w->transaction, rc, e);
+    *ret_changed = *ret_changed && rv == 0;
+    return transaction_settle(&w->transaction, rv, e);
 }
 
-static int writer_run(struct writer *w, const struct command *command, struct error *e);
+static int dispatch_command(struct writer *w, const struct command *command, struct error *e);
 
-/* Runs the command that BYTES hold. What only its sender is to blame for is its result. */
-static int run_whole(struct writer *w, const struct buf *bytes, struct error *e)
+/* Runs the command that was assembled from parts in BYTES. An error of its sender becomes its result. */
+static int run_assembled(struct writer *w, const struct buf *bytes, struct error *e)
 {
     struct command whole;
-    int rc = command_decode(bytes->data, bytes->len, &whole, e);
+    int rv = command_decode(bytes->data, bytes->len, &whole, e);
 
-    if (rc == Q_MISMATCH) {
-        return rc;
+    if (rv == Q_MISMATCH) {
+        return rv;
     }
-    if (rc == 0 && !command_version_has(w->sql.command_version, ABILITY_ANY_TEXT)) {
-        rc = command_check_texts(&whole, e);
+    if (rv == 0 && !command_version_has(w->sql.command_version, ABILITY_ANY_TEXT)) {
+        rv = command_check_texts(&whole, e);
     }
-    if (rc == 0 && (whole.op == COMMAND_MEMBER || whole.op == COMMAND_LOAD || whole.op == COMMAND_RECOUNT)) {
-        rc = error_set(e, Q_INVALID, "this command does not come in parts");
+    if (rv == 0 && (whole.op == COMMAND_MEMBER || whole.op == COMMAND_LOAD || whole.op == COMMAND_RECOUNT)) {
+        rv = error_set(e, Q_INVALID, "this command does not come in parts");
     }
-    if (rc != 0) {
+    if (rv != 0) {
         result_put_error(&w->result, e);
         return 0;
     }
-    return writer_run(w, &whole, e);
+    return dispatch_command(w, &whole, e);
 }
 
-/* Its parts go when it has run: SQL functions tell of the changes that the command itself makes. */
+/* The parts are deleted only after the command has run, so that SQL functions such as changes() report only
+ * the command's own changes. */
 static int run_parts(struct writer *w, const struct load_command *step, struct error *e)
 {
     struct buf bytes = {.max = SIZE_MAX};
     bool is_script, ignored;
-    int rc = script_parts_run(&w->sql, step, &is_script, &w->result, e);
+    int rv = script_parts_run(&w->sql, step, &is_script, &w->result, e);
 
-    rc = rc == 0 && !is_script ? parts_collect(w->db, step, &bytes, e) : rc;
-    if (rc != 0 && !sql_error_is_nodes((enum error_code)rc)) {
-        result_put_error(&w->result, e);
-        rc = 0;
-    } else {
-        rc = rc == 0 && !is_script ? run_whole(w, &bytes, e) : rc;
-        if (rc == 0 && !transaction_lost(&w->transaction)) {
-            rc = run_step(w, step, NULL, &ignored, e);
+    if (rv == 0 && !is_script) {
+        rv = parts_collect(w->db, step, &bytes, e);
+    }
+    if (rv == 0) {
+        if (!is_script) {
+            rv = run_assembled(w, &bytes, e);
         }
+        if (rv == 0 && !transaction_lost(&w->transaction)) {
+            rv = run_step(w, step, NULL, &ignored, e);
+        }
+    } else if (!sql_error_is_nodes((enum error_code)rv)) {
+        result_put_error(&w->result, e);
+        rv = 0;
     }
     buf_close(&bytes);
-    return rc;
+    return rv;
 }
 
-/* The tables that were followed are followed in the new content, too, if it lets them. */
-static int follow_on(struct writer *w, struct error *e)
+/* After a load, the tables that had a change feed keep it, if the new content allows that. */
+static int carry_over_feeds(struct writer *w, struct error *e)
 {
     TRY(transaction_save(&w->transaction, e));
-    int rc = changes_carry_over(&w->changes, e);
-    rc = rc == 0 ? digest_settle(w->digest, e) : rc;
-    return transaction_settle(&w->transaction, rc, e);
+    int rv = changes_carry_over(&w->changes, e);
+    if (rv == 0) {
+        rv = digest_settle(w->digest, e);
+    }
+    return transaction_settle(&w->transaction, rv, e);
 }
 
 static int run_load(struct writer *w, const struct load_command *step, struct error *e)
@@ -380,12 +408,12 @@ static int run_load(struct writer *w, const struct load_command *step, struct er
     if (step->step == LOAD_RUN) {
         return run_parts(w, step, e);
     }
-    if (replaces && changes_keep(&w->changes, e)) {
-        return (int)e->code;
+    if (replaces) {
+        TRY(changes_keep(&w->changes, e));
     }
     TRY(run_step(w, step, &w->result, &changed, e));
     if (replaces && changed && !transaction_lost(&w->transaction)) {
-        return follow_on(w, e);
+        return carry_over_feeds(w, e);
     }
     return 0;
 }
@@ -393,12 +421,12 @@ static int run_load(struct writer *w, const struct load_command *step, struct er
 static int recount(struct writer *w, const struct recount_command *command, struct error *e)
 {
     size_t before = w->recounted.len;
-    int rc = digest_recount(w->digest, command->table, command->count, &w->recounted, e);
+    int rv = digest_recount(w->digest, command->table, command->count, &w->recounted, e);
 
-    w->recounts = w->asked = true;
+    w->has_recounted = w->asked = true;
     result_put_header(&w->result, RESULT_RECOUNT);
     buf_put_u8(&w->result, w->recounted.len > before);
-    return rc;
+    return rv;
 }
 
 static int run_sql(struct writer *w, const struct command *command, struct error *e)
@@ -410,11 +438,11 @@ static int run_sql(struct writer *w, const struct command *command, struct error
         result_refuse(&w->result, Q_MISMATCH, STREAM_NEEDS_RELEASE);
         return 0;
     }
-    if ((command->flags & COMMAND_RECORDED) != 0 && statement_integer(w->read_base, &base, e)) {
-        return (int)e->code;
+    if ((command->flags & COMMAND_RECORDED) != 0) {
+        TRY(statement_integer(w->read_base, &base, e));
     }
-    /* A trial lacks the COMMITs that are on their way. */
-    if (command->recorded.checked ? (uint64_t)base != command->recorded.follows && !w->tries
+    /* A trial does not see the COMMITs that are proposed but not yet applied. */
+    if (command->recorded.checked ? (uint64_t)base != command->recorded.follows && !w->is_in_trial
                                   : (uint64_t)base > command->recorded.follows) {
         result_refuse(&w->result, Q_CONFLICT, "%s", stream_failure_text(STREAM_CHANGED));
         return 0;
@@ -429,7 +457,7 @@ static int run_sql(struct writer *w, const struct command *command, struct error
     return sql_run(&w->sql, command, 0, &w->result, e);
 }
 
-/* In a namespace that is followed, a write whose record cannot be made is refused. */
+/* In a namespace with a change feed, a write is refused if its change cannot be recorded. */
 static int write_key(struct writer *w, const struct command *command, struct error *e)
 {
     bool followed = false;
@@ -438,19 +466,26 @@ static int write_key(struct writer *w, const struct command *command, struct err
     if (!followed) {
         return kv_run(&w->kv, command, &w->result, e);
     }
-    int rc = changes_begin(&w->changes, e) || transaction_save(&w->transaction, e) ? (int)e->code : 0;
-    if (rc != 0) {
-        changes_forget(&w->changes);
-        return rc;
+    int rv = changes_begin(&w->changes, e);
+    if (rv == 0) {
+        rv = transaction_save(&w->transaction, e);
     }
-    rc = kv_run(&w->kv, command, &w->result, e);
+    if (rv != 0) {
+        changes_forget(&w->changes);
+        return rv;
+    }
+    rv = kv_run(&w->kv, command, &w->result, e);
     changes_forget(&w->changes);
-    rc = rc == 0 ? changes_end(&w->changes, e) : rc;
-    rc = rc == 0 ? digest_settle(w->digest, e) : rc;
-    if (rc != 0 && !sql_error_is_nodes((enum error_code)rc)) {
+    if (rv == 0) {
+        rv = changes_end(&w->changes, e);
+    }
+    if (rv == 0) {
+        rv = digest_settle(w->digest, e);
+    }
+    if (rv != 0 && !sql_error_is_nodes((enum error_code)rv)) {
         result_refuse(&w->result, e->code, "%s", e->text);
     }
-    return transaction_settle(&w->transaction, rc, e);
+    return transaction_settle(&w->transaction, rv, e);
 }
 
 static int run_op(struct writer *w, const struct command *command, struct error *e)
@@ -474,9 +509,9 @@ static int run_op(struct writer *w, const struct command *command, struct error 
     return 0;
 }
 
-/* With an idempotency key. The answer is kept in the transaction of the write: what crosses its own retry is
- * done once. */
-static int run_once(struct writer *w, const struct command *command, struct error *e)
+/* Runs a command that has an idempotency key. Its result is saved in the same transaction as its write, so
+ * the write happens once even if both the request and its retry reach the log. */
+static int run_idempotent(struct writer *w, const struct command *command, struct error *e)
 {
     bool found = false, changed = false;
 
@@ -484,56 +519,58 @@ static int run_once(struct writer *w, const struct command *command, struct erro
         result_refuse(&w->result, Q_INVALID, SQL_WRITE_REFUSED);
         return 0;
     }
-    int rc = idempotency_find(&w->idempotency, &command->key, &w->result, &found, &changed, e);
-    if (rc == 0 && changed && !sql_permits(&w->sql, command)) {
+    TRY(idempotency_find(&w->idempotency, &command->key, &w->result, &found, &changed, e));
+    if (changed && !sql_permits(&w->sql, command)) {
         result_refuse(&w->result, Q_DENIED,
                       "this request was done already, and this account may not see its answer");
     }
-    if (rc != 0 || found) {
-        return rc;
+    if (found) {
+        return 0;
     }
-    rc = run_op(w, command, e);
-    if (rc != 0 || transaction_lost(&w->transaction) || w->result.failed != Q_OK) {
-        return rc;
+    TRY(run_op(w, command, e));
+    if (transaction_lost(&w->transaction) || w->result.failed != Q_OK) {
+        return 0;
     }
     return idempotency_keep(&w->idempotency, command, &w->result, e);
 }
 
-static int writer_run(struct writer *w, const struct command *command, struct error *e)
+static int dispatch_command(struct writer *w, const struct command *command, struct error *e)
 {
-    return (command->flags & COMMAND_KEYED) != 0 ? run_once(w, command, e) : run_op(w, command, e);
+    return (command->flags & COMMAND_KEYED) != 0 ? run_idempotent(w, command, e) : run_op(w, command, e);
 }
 
-/* Runs the command that BYTES hold: w->result is what it answers, also if its sender is to blame. Errors:
- * this node's. */
+/* Runs the command in BYTES, and leaves its result in w->result, also after an error of its sender. Errors:
+ * failures of this node. */
 static int run_command(struct writer *w, const struct cursor *bytes, struct error *e)
 {
     struct command command;
-    int rc = command_decode(bytes->p, cursor_left(bytes), &command, e);
+    int rv = command_decode(bytes->p, cursor_left(bytes), &command, e);
 
-    if (rc == Q_MISMATCH) {
-        return rc; /* newer nodes know what it means, so this one must not go on without it */
+    if (rv == Q_MISMATCH) {
+        return rv; /* newer nodes run it, so this node must not skip it */
     }
-    if (rc == 0 && command.statements > COMMAND_STATEMENTS_ENTRY_MAX) {
-        rc = error_set(e, Q_CORRUPT, "the command's bytes do not follow its format"); /* as it ever was */
+    if (rv == 0 && command.statements > COMMAND_STATEMENTS_ENTRY_MAX) {
+        rv = error_set(e, Q_CORRUPT, "the command's bytes do not follow its format"); /* as in all releases */
     }
-    if (rc == 0 && !command_version_has(w->sql.command_version, ABILITY_ANY_TEXT)) {
-        rc = command_check_texts(&command, e);
+    if (rv == 0 && !command_version_has(w->sql.command_version, ABILITY_ANY_TEXT)) {
+        rv = command_check_texts(&command, e);
     }
-    if (rc != 0) {
+    if (rv != 0) {
         result_put_error(&w->result, e);
         return 0;
     }
     bool has_sql = command.op != COMMAND_KV_PUT && command.op != COMMAND_KV_DELETE;
-    if (has_sql && determinism_count_anew(w->determinism, e)) {
-        return (int)e->code;
+    if (has_sql) {
+        TRY(determinism_count_anew(w->determinism, e));
     }
-    rc = writer_run(w, &command, e);
-    rc = rc == 0 ? result_finish(&w->result, e) : rc;
-    if (rc == 0 || sql_error_is_nodes((enum error_code)rc)) {
-        return rc;
+    rv = dispatch_command(w, &command, e);
+    if (rv == 0) {
+        rv = result_finish(&w->result, e);
     }
-    /* Its statements passed, but what they left cannot be saved: a full text table contradicts itself. */
+    if (rv == 0 || sql_error_is_nodes((enum error_code)rv)) {
+        return rv;
+    }
+    /* The statements succeeded, but their changes cannot be saved: a full-text table is inconsistent. */
     buf_clear(&w->result);
     result_put_error(&w->result, e);
     transaction_doom(&w->transaction);
@@ -544,11 +581,11 @@ static int run_command(struct writer *w, const struct cursor *bytes, struct erro
 
 /* An entry that is being applied. */
 struct entry {
-    struct batch batch;          /* commands 0: an entry that carries none */
+    struct batch batch;          /* has 0 commands if the entry carries none */
     struct cursor refused;       /* what is left of w->refused in this attempt */
-    struct store_position state; /* after it, but for its digest */
+    struct store_position state; /* after the entry, except for the digest */
     struct buf *results;
-    bool keeps_feeds; /* a client's trigger on their tables has rolled back an earlier attempt */
+    bool keeps_feeds; /* a client's trigger on a feed table rolled back an earlier attempt */
     bool is_base;     /* in this attempt, its index is the base (state.h) */
 };
 
@@ -564,7 +601,7 @@ static bool was_refused(struct entry *entry, uint32_t position, struct cursor *r
     return true;
 }
 
-/* The command that begins the audit has a row, and so does the one that ends it. */
+/* The commands that turn the audit on and off both get an audit row. */
 static int audit(struct writer *w, const struct cursor *bytes, const struct cursor *result, struct error *e)
 {
     bool on = audit_is_on(&w->audit);
@@ -579,9 +616,9 @@ static uint8_t op_of(struct cursor command)
     return cursor_u8(&command);
 }
 
-/* Runs a command of ENTRY, which becomes the base if that changes what clients own. A recount changes the
- * sums on some nodes only, so it always counts. A COMMIT leaves its link, even if it changes nothing: the
- * next one names it. */
+/* Runs a command of ENTRY. If the command changes clients' tables, ENTRY becomes the base (state.h). A
+ * recount changes the sums only on some nodes, so it always moves the base. A COMMIT stores its link as the
+ * base even if it changes nothing, because the next COMMIT names that link. */
 static int run_keeping_base(struct writer *w, struct entry *entry, const struct cursor *bytes,
                             struct error *e)
 {
@@ -613,6 +650,8 @@ static int apply_command(struct writer *w, struct entry *entry, uint32_t positio
 {
     struct cursor refused;
 
+    assert(w->transaction.depth > 0);
+    assert(position < entry->batch.commands);
     if (was_refused(entry, position, &refused)) {
         buf_put_blob(entry->results, refused.p, cursor_left(&refused));
         return audit(w, bytes, &refused, e);
@@ -622,16 +661,17 @@ static int apply_command(struct writer *w, struct entry *entry, uint32_t positio
     determinism_begin(w->determinism, entry->state.time_ms, entry->batch.seed, position);
     TRY(run_keeping_base(w, entry, bytes, e));
     if (budget_exceeded(&w->budget) && w->budget.max < w->instructions_max) {
-        /* It took more than its entry allows: what it is about has changed since the leader tried it. */
+        /* The command exceeded its entry's budget: its data has changed since the leader tried it. */
         buf_clear(&w->result);
         result_refuse(&w->result, Q_BUSY,
                       "other writes came before this one and made it larger: nothing was done, try again");
         transaction_doom(&w->transaction);
     }
     if (transaction_lost(&w->transaction)) {
-        /* It is remembered: u32 position, blob result. The entry starts again without it, and it gets this
-         * result. So its neighbours are not lost, and every replica does the same. Each attempt finds at most
-         * one more, behind all those before it. */
+        /* The command is recorded as u32 position, blob result. The entry restarts without it, and the
+         * command gets this result. So the other commands of the entry are not lost, and every replica does
+         * the same. Each attempt records at most one more command, at a later position than all earlier
+         * ones. */
         buf_put_u32(&w->refused, position);
         buf_put_blob(&w->refused, w->result.data, w->result.len);
         return buf_check(&w->refused, "the results", e);
@@ -648,27 +688,24 @@ static int apply_command(struct writer *w, struct entry *entry, uint32_t positio
 
 static int save_state(struct writer *w, const struct store_position *state, struct error *e)
 {
-    if (digest_follow_rows(w->digest, e)) { /* a change of the schema has called digest_follow() */
-        return (int)e->code;
-    }
+    TRY(digest_follow_rows(w->digest, e)); /* a change of the schema has called digest_follow() */
     buf_clear(&w->sums);
     digest_save(w->digest, &w->sums);
-    if (command_version_has(state->command_version, ABILITY_STATE_SUM) &&
-        state_sum_append(&w->state_sum, w->db, state, determinism_ids_drawn(w->determinism), &w->sums, e)) {
-        return (int)e->code;
+    if (command_version_has(state->command_version, ABILITY_STATE_SUM)) {
+        TRY(state_sum_append(&w->state_sum, w->db, state, determinism_ids_drawn(w->determinism), &w->sums,
+                             e));
     }
+    TRY(buf_check(&w->sums, "the digest", e));
     const struct cursor sums = cursor_of(w->sums.data, w->sums.len);
-    return buf_check(&w->sums, "the digest", e)
-               ? (int)e->code
-               : statement_write(w->save, "writing quorate_state", e, "iiib", (int64_t)state->index,
-                                 (int64_t)state->term, (int64_t)state->time_ms, &sums);
+    return statement_write(w->save, "writing quorate_state", e, "iiib", (int64_t)state->index,
+                           (int64_t)state->term, (int64_t)state->time_ms, &sums);
 }
 
 static void note_recount(struct writer *w, uint64_t index)
 {
     struct store_recount *last = &w->last_recount;
 
-    if (w->recounts) {
+    if (w->has_recounted) {
         last->index = index;
         last->asked = w->asked;
         last->wrong = w->recounted.len > 0;
@@ -677,7 +714,8 @@ static void note_recount(struct writer *w, uint64_t index)
     }
 }
 
-/* The statement that has set the default may have been taken back. */
+/* Reads the foreign key default from the table, because the statement that set it may have been rolled
+ * back. */
 static int read_keys(struct writer *w, struct entry *entry, struct error *e)
 {
     struct store_position saved;
@@ -694,6 +732,8 @@ static int run_commands(struct writer *w, struct entry *entry, struct error *e)
     struct cursor commands = entry->batch.command;
     uint64_t max = entry->batch.budget > 0 ? UINT64_C(1) << entry->batch.budget % BATCH_SAVES : UINT64_MAX;
 
+    assert(w->transaction.depth > 0);
+    assert(entry->state.index > w->state.index);
     entry->refused = cursor_of(w->refused.data, w->refused.len);
     entry->is_base = false;
     budget_limit(&w->budget, max < w->instructions_max ? max : w->instructions_max);
@@ -710,28 +750,29 @@ static int run_commands(struct writer *w, struct entry *entry, struct error *e)
     if (transaction_lost(&w->transaction)) {
         return 0;
     }
-    return w->sql.has_set_keys && read_keys(w, entry, e)
-               ? (int)e->code
-               : buf_check(entry->results, "the results of a batch", e);
+    if (w->sql.has_set_keys) {
+        TRY(read_keys(w, entry, e));
+    }
+    return buf_check(entry->results, "the results of a batch", e);
 }
 
-/* The transaction of entries that are executed by RULES. */
-static int begin_writer(struct writer *w, uint8_t command_version, bool saves, struct error *e)
+/* Begins the transaction for entries that run under COMMAND_VERSION. */
+static int begin_entries(struct writer *w, uint8_t command_version, bool saves, struct error *e)
 {
-    w->recounts = w->asked = false;
+    w->has_recounted = w->asked = false;
     buf_clear(&w->recounted);
-    TRY(writer_prepare(w, command_version, saves, e));
+    TRY(prepare_transaction(w, command_version, saves, e));
     TRY(transaction_begin(&w->transaction, e));
     if (command_version > w->state.command_version) {
-        w->recounts = !command_version_has(w->state.command_version, ABILITY_EXACT_DIGEST);
+        w->has_recounted = !command_version_has(w->state.command_version, ABILITY_EXACT_DIGEST);
         w->state_sum.known = false;
         TRY(state_save_command_version(w->db, command_version, e));
-        TRY(digest_use_version(w->digest, command_version, w->recounts ? &w->recounted : NULL, e));
+        TRY(digest_use_version(w->digest, command_version, w->has_recounted ? &w->recounted : NULL, e));
     }
     return audit_refresh(&w->audit, e);
 }
 
-/* Whether ENTRY is the one that gives the history its id. */
+/* True if ENTRY gives the history its id. */
 static bool draws_history(const struct entry *entry)
 {
     return entry->state.history.since == entry->state.index;
@@ -741,50 +782,62 @@ static bool draws_history(const struct entry *entry)
 static int record_history(struct writer *w, struct entry *entry, struct error *e)
 {
     w->state_sum.known = false;
-    int rc = state_save_history(w->db, &entry->state.history, e);
-
-    if (rc != 0 || entry->keeps_feeds) {
-        return rc;
+    TRY(state_save_history(w->db, &entry->state.history, e));
+    if (entry->keeps_feeds) {
+        return 0;
     }
     determinism_begin(w->determinism, entry->state.time_ms, entry->batch.seed, UINT32_MAX);
     TRY(determinism_count_anew(w->determinism, e));
     TRY(transaction_save(&w->transaction, e));
-    rc = changes_enter_history(&w->changes, entry->state.history.began, e);
-    rc = rc == 0 ? digest_settle(w->digest, e) : rc;
+    int rv = changes_enter_history(&w->changes, entry->state.history.began, e);
+    if (rv == 0) {
+        rv = digest_settle(w->digest, e);
+    }
     entry->keeps_feeds = transaction_lost(&w->transaction);
-    return transaction_settle(&w->transaction, rc, e);
+    return transaction_settle(&w->transaction, rv, e);
 }
 
-/* One attempt at the whole entry. ret_done: it is committed; else the transaction was lost on the way. */
-static int attempt(struct writer *w, struct entry *entry, bool *ret_done, struct error *e)
+/* Makes one attempt at the whole entry. *RET_DONE is true if it is committed, and false if the transaction
+ * was lost. */
+static int attempt_entry(struct writer *w, struct entry *entry, bool *ret_done, struct error *e)
 {
-    if (begin_writer(w, entry->state.command_version, entry->batch.budget >= BATCH_SAVES, e) ||
-        (entry->state.keys != w->state.keys && state_save_keys(w->db, entry->state.keys, e)) ||
-        (draws_history(entry) && record_history(w, entry, e)) || run_commands(w, entry, e)) {
-        return (int)e->code;
+    TRY(begin_entries(w, entry->state.command_version, entry->batch.budget >= BATCH_SAVES, e));
+    if (entry->state.keys != w->state.keys) {
+        TRY(state_save_keys(w->db, entry->state.keys, e));
     }
+    if (draws_history(entry)) {
+        TRY(record_history(w, entry, e));
+    }
+    TRY(run_commands(w, entry, e));
     if (transaction_lost(&w->transaction)) {
         *ret_done = false;
         return 0;
     }
     TRY(buf_check(&w->recounted, "the names of tables", e));
+
+    /* The index is saved in the same transaction as the rows. Otherwise:
+     * 1. The rows of entry 7 are committed, and the node crashes before it saves index 7.
+     * 2. It restarts at index 6, and applies entry 7 a second time.
+     * 3. Its content now differs from that of the other nodes. */
     TRY(save_state(w, &entry->state, e));
     TRY(transaction_commit(&w->transaction, e));
     *ret_done = true;
     return 0;
 }
 
-/* What was committed last leaves the database in STATE. */
-static void tell_all(struct writer *w, const struct store_position *state)
+/* Adopts STATE, the position after the last commit, and publishes its effects to the readers. */
+static void publish_commit(struct writer *w, const struct store_position *state)
 {
+    assert(w->transaction.depth == 0);
+    assert(state->index > w->state.index);
     w->state = *state;
     note_recount(w, state->index);
     atomic_store(&w->shared->audits, audit_is_on(&w->audit));
-    tell_schema(w, atomic_load(&w->shared->schema_version) >> 32);
-    tell_touched(w);
+    publish_schema_version(w, atomic_load(&w->shared->schema_version) >> 32);
+    publish_touched_tables(w);
 }
 
-/* Takes back a transaction that may have written quorate_state. */
+/* Rolls back a transaction that may have written quorate_state. */
 static int abandon_state(struct writer *w, struct error *e)
 {
     w->state_sum.known = false;
@@ -795,57 +848,68 @@ static int run_entry(struct writer *w, struct entry *entry, struct error *e)
 {
     size_t at = entry->results->len;
     bool done = false;
-    int rc = 0;
+    int rv = 0;
 
     buf_clear(&w->refused);
-    while (rc == 0 && !done) {
+    while (rv == 0 && !done) {
         entry->results->len = at;
-        rc = attempt(w, entry, &done, e);
-        if (!done) {
-            rc = abandon_state(w, e) != 0 ? (int)e->code : rc;
+        rv = attempt_entry(w, entry, &done, e);
+        if (!done && abandon_state(w, e) != 0) {
+            rv = (int)e->code;
         }
     }
-    if (rc == 0) {
-        tell_all(w, &entry->state);
+    if (rv == 0) {
+        publish_commit(w, &entry->state);
     } else {
         entry->results->len = at;
     }
-    return rc;
+    return rv;
 }
 
-int writer_change_alone(struct writer *w, const char *sql, struct error *e)
+static int commit_own_change(struct writer *w, const char *sql, struct error *e)
 {
+    TRY(transaction_begin(&w->transaction, e));
+    if (sql != NULL) {
+        TRY(statement_once(w->db, sql, e));
+        TRY(digest_follow(w->digest, e));
+    } else {
+        TRY(digest_recount(w->digest, NULL, 0, &w->recounted, e));
+    }
+    TRY(buf_check(&w->recounted, "the names of tables", e));
+    TRY(save_state(w, &w->state, e));
+    return transaction_commit(&w->transaction, e);
+}
+
+int writer_change_outside_entry(struct writer *w, const char *sql, struct error *e)
+{
+    assert(w->transaction.depth == 0);
     buf_clear(&w->recounted);
     w->state_sum.known = false;
-    if (transaction_begin(&w->transaction, e) ||
-        (sql != NULL ? statement_once(w->db, sql, e) || digest_follow(w->digest, e)
-                     : digest_recount(w->digest, NULL, 0, &w->recounted, e)) ||
-        buf_check(&w->recounted, "the names of tables", e) || save_state(w, &w->state, e) ||
-        transaction_commit(&w->transaction, e)) {
+    int rv = commit_own_change(w, sql, e);
+    if (rv != 0) {
         abandon_state(w, NULL);
-        return (int)e->code;
+        return rv;
     }
-    w->recounts = sql == NULL;
+    w->has_recounted = sql == NULL;
     note_recount(w, w->state.index);
     return 0;
 }
 
 int writer_leave_cluster(struct writer *w, struct error *e)
 {
-    TRY(writer_change_alone(w, "DROP TABLE IF EXISTS " MEMBER_TABLE ";" STATE_END_HISTORY_SQL, e));
+    TRY(writer_change_outside_entry(w, "DROP TABLE IF EXISTS " MEMBER_TABLE ";" STATE_END_HISTORY_SQL, e));
     w->state.history = (struct history_id){.began = true};
     return 0;
 }
 
 int writer_forget_keys(struct writer *w, struct error *e)
 {
-    int rc = writer_change_alone(w, STATE_FORGET_KEYS_SQL, e);
-
-    w->state.keys = rc == 0 ? KEYS_AS_OPTION : w->state.keys;
-    return rc;
+    TRY(writer_change_outside_entry(w, STATE_FORGET_KEYS_SQL, e));
+    w->state.keys = KEYS_AS_OPTION;
+    return 0;
 }
 
-/* What FROM holds, to be applied behind BEFORE. */
+/* Decodes FROM into ENTRY, which is applied after position BEFORE. */
 static int read_entry(const struct writer *w, const struct store_position *before,
                       const struct store_entry *from, struct entry *entry, struct error *e)
 {
@@ -875,11 +939,12 @@ static int read_entry(const struct writer *w, const struct store_position *befor
         .keys = before->keys,
     };
     if (batch->keys_by_client &&
-        !command_version_has(before->command_version, ABILITY_STREAMS)) { /* no stream has had them off */
+        !command_version_has(before->command_version,
+                             ABILITY_STREAMS)) { /* no stream has turned them off yet */
         entry->state.keys = KEYS_BY_CLIENT;
     }
-    bool never_falls = !command_version_has(entry->state.command_version, ABILITY_FALLING_TIME);
-    if (from->n == 0 || (never_falls && batch->time_ms < before->time_ms)) {
+    bool is_time_monotonic = !command_version_has(entry->state.command_version, ABILITY_FALLING_TIME);
+    if (from->n == 0 || (is_time_monotonic && batch->time_ms < before->time_ms)) {
         entry->state.time_ms = before->time_ms;
     }
     if (!history_id_is_drawn(&before->history) && from->n > 0 &&
@@ -898,9 +963,9 @@ static void note_applied(const struct writer *w, const struct store_position *st
     digest_value(w->digest, entry->after.digest);
 }
 
-/* Whether an entry may share a transaction with the one before it: its commands take little, and only write
- * keys or rows. RET_SQL: whether there is SQL, which may read quorate_state. */
-static bool shares(const struct writer *w, const struct entry *entry, bool *ret_sql)
+/* True if ENTRY may share a transaction with the previous entry: its commands are cheap, and only write keys
+ * or rows. *RET_SQL is true if it contains SQL, which may read quorate_state. */
+static bool can_share_transaction(const struct writer *w, const struct entry *entry, bool *ret_sql)
 {
     struct cursor commands = entry->batch.command;
 
@@ -920,35 +985,45 @@ static bool shares(const struct writer *w, const struct entry *entry, bool *ret_
     return !*ret_sql || (entry->batch.budget > 0 && entry->batch.budget <= SHARED_BUDGET_MAX);
 }
 
-/* Runs the first of ENTRIES that share the transaction which it opens, into STATE. Returns how many; the last
- * one may have changed how the next is to be executed. */
+/* Runs ENTRY in the shared transaction, which the first entry begins. STATE is the position before ENTRY. */
+static int run_shared_entry(struct writer *w, struct entry *entry, const struct store_position *state,
+                            bool is_first, bool has_sql, struct error *e)
+{
+    if (is_first) {
+        TRY(begin_entries(w, state->command_version, false, e));
+    } else if (has_sql) {
+        TRY(save_state(w, state, e));
+    }
+    return run_commands(w, entry, e);
+}
+
+/* Begins a transaction, runs the leading ENTRIES that can share it, and advances STATE. Stops after an entry
+ * that may have changed how the next one must be executed. Returns their number, or 0 after any failure. */
 static unsigned run_together(struct writer *w, struct store_entry *entries, unsigned count,
                              struct store_position *state, struct buf *results, struct error *e)
 {
     struct entry entry = {.results = results};
     int64_t schema = digest_schema_version(w->digest);
-    bool sql = false, stale = false;
+    bool sql = false, is_stale = false;
     unsigned n = 0;
 
-    while (n < count && !stale && read_entry(w, state, &entries[n], &entry, e) == 0 &&
-           shares(w, &entry, &sql)) {
+    while (n < count && !is_stale && read_entry(w, state, &entries[n], &entry, e) == 0 &&
+           can_share_transaction(w, &entry, &sql)) {
         size_t at = results->len;
 
-        if ((n == 0 && begin_writer(w, state->command_version, false, e)) ||
-            (n > 0 && sql && save_state(w, state, e)) || run_commands(w, &entry, e) ||
-            transaction_lost(&w->transaction)) {
+        if (run_shared_entry(w, &entry, state, n == 0, sql, e) != 0 || transaction_lost(&w->transaction)) {
             return 0;
         }
         *state = entry.state;
         note_applied(w, state, at, &entries[n++], results);
-        doubt_settings(w, state->command_version);
-        stale = w->authorizer->planner || digest_schema_version(w->digest) != schema;
+        reload_schema_if_needed(w, state->command_version);
+        is_stale = w->authorizer->planner || digest_schema_version(w->digest) != schema;
     }
     return n;
 }
 
-/* RET_APPLIED: how many were applied in one transaction. If anything goes wrong: none, and each is to be
- * applied alone. Errors: only Q_IO, as what a disk has failed to do is not tried again. */
+/* Applies several entries in one transaction; *RET_APPLIED is their number. After any failure it is 0, and
+ * the caller applies each entry alone. Errors: only Q_IO, because a failed disk operation is not retried. */
 static int apply_together(struct writer *w, struct store_entry *entries, unsigned count, struct buf *results,
                           unsigned *ret_applied, struct error *e)
 {
@@ -959,7 +1034,7 @@ static int apply_together(struct writer *w, struct store_entry *entries, unsigne
     e->code = Q_OK;
     unsigned n = run_together(w, entries, count, &state, results, e);
     if (n > 0 && save_state(w, &state, e) == 0 && transaction_commit(&w->transaction, e) == 0) {
-        tell_all(w, &state);
+        publish_commit(w, &state);
         *ret_applied = n;
         return 0;
     }
@@ -979,6 +1054,8 @@ int writer_apply_some(struct writer *w, struct store_entry *entries, unsigned co
     size_t at = results->len;
 
     assert(w->magic == WRITER_MAGIC);
+    assert(w->transaction.depth == 0);
+    assert(!w->is_in_trial);
     *ret_applied = 0;
     if (count > 1 && apply_together(w, entries, count, results, ret_applied, e)) {
         return error_wrap(e, "entries from %llu", (unsigned long long)entries->index);
@@ -994,41 +1071,42 @@ int writer_apply_some(struct writer *w, struct store_entry *entries, unsigned co
     return 0;
 }
 
-/* ---- trials: what a write would take, found out by running it and taking it back ---- */
+/* ---- trials: measure the cost of a write by running it and rolling it back ---- */
 
-/* So much may stay in the WAL of a disk with room: writing over it costs less than cutting it. */
-enum { LEFT_BYTES = 4 * 1024 * 1024 };
+/* A trial may leave this many bytes in the WAL if the disk has room: overwriting them costs less than
+ * truncating. */
+enum { TRIAL_WAL_KEPT_BYTES = 4 * 1024 * 1024 };
 
-/* A command while it is tried. */
+/* Watches the limits of a command during its trial. */
 struct watch {
     struct writer *w;
     const struct trial_limits *limits;
     uint64_t began_ns;
     int64_t memory_before;
-    enum { GOES_ON, TOO_LONG, TOO_MUCH_MEMORY, TOLD_TO_END } end;
+    enum { RUNNING, TOO_LONG, TOO_MUCH_MEMORY, CANCELLED } end;
 };
 
-static bool ends(void *ctx)
+static bool trial_must_stop(void *ctx)
 {
     struct watch *watch = ctx;
     const struct trial_limits *limits = watch->limits;
 
-    if (watch->end != GOES_ON) {
+    if (watch->end != RUNNING) {
         return true;
     }
     if (limits->ends != NULL && atomic_load(limits->ends)) {
-        watch->end = TOLD_TO_END;
+        watch->end = CANCELLED;
     } else if (sqlite3_memory_used() - watch->memory_before > (int64_t)limits->memory) {
         watch->end = TOO_MUCH_MEMORY;
     } else if (store_now_ns(watch->w->sql.config) - watch->began_ns > limits->elapsed_ns) {
         watch->end = TOO_LONG;
     }
-    return watch->end != GOES_ON;
+    return watch->end != RUNNING;
 }
 
-/* Why it must not go into the log, if so. RC and E: what running it returned; OVER: it passed its quota of
- * bytes. */
-static int writer_judge(const struct watch *watch, int rc, bool over, struct trial *trial, struct error *e)
+/* Refuses the command in TRIAL if it must not go into the log. RV and E are the outcome of running it. OVER
+ * is true if it exceeded its quota of bytes. */
+static int judge_trial(const struct watch *watch, int rv, bool over, struct trial *trial, struct error *e)
 {
     const struct trial_limits *limits = watch->limits;
     struct error *why = &trial->why;
@@ -1042,7 +1120,7 @@ static int writer_judge(const struct watch *watch, int rc, bool over, struct tri
                   "this write needs more than %" PRIu64
                   " bytes of memory (option write-memory-max): nothing was done",
                   limits->memory);
-    } else if (watch->end == TOLD_TO_END) {
+    } else if (watch->end == CANCELLED) {
         error_set(why, Q_TIMEOUT, "nobody waits for this write any more: nothing was done");
     } else if (over) {
         error_set(why, Q_NO_SPACE,
@@ -1050,9 +1128,9 @@ static int writer_judge(const struct watch *watch, int rc, bool over, struct tri
                   " bytes that writes may take on the disk now (options space-min-bytes and write-disk-max, "
                   "docs/run/repair.md): nothing was done",
                   limits->bytes);
-    } else if (rc == Q_CORRUPT || rc == Q_IO) {
-        return rc;
-    } else if (rc != 0) {
+    } else if (rv == Q_CORRUPT || rv == Q_IO) {
+        return rv;
+    } else if (rv != 0) {
         error_set(why, e->code, "%s: nothing was done", e->text);
     } else if (budget_exceeded(&watch->w->budget)) {
         error_set(
@@ -1079,7 +1157,8 @@ static int run_trial(struct writer *w, const struct trial_limits *limits, const 
     return rc == SQLITE_OK ? 0 : sql_error(w->db, rc, "writing what it changed", e);
 }
 
-/* What was written and is taken back stays in the WAL's file otherwise, until that begins anew. */
+/* Truncates the WAL after the last commit. Rolled-back frames would otherwise stay in the file until the WAL
+ * restarts. */
 static void shorten_wal(struct writer *w)
 {
     sqlite3_file *wal = NULL;
@@ -1092,7 +1171,8 @@ static void shorten_wal(struct writer *w)
     }
 }
 
-/* With the foreign keys and triggers that its stream has turned on. */
+/* Finds out whether COMMAND is bounded (bounded.h), with the foreign keys and triggers that its stream has
+ * turned on. */
 static int find_bounded(struct writer *w, const struct command *command, bool *ret_bounded, struct error *e)
 {
     TRY(stream_settings_use(&w->sql.settings, command->stream.flags, e));
@@ -1100,7 +1180,7 @@ static int find_bounded(struct writer *w, const struct command *command, bool *r
     authorizer_trust(w->authorizer, false);
     *ret_bounded = bounded_command(w->db, command, sequence);
     authorizer_trust(w->authorizer, true);
-    authorizer_reason(w->authorizer); /* forgotten, so that it does not explain another failure */
+    authorizer_reason(w->authorizer); /* clears the reason, so that it does not explain another failure */
     return stream_settings_use(&w->sql.settings, 0, e);
 }
 
@@ -1113,6 +1193,8 @@ int writer_try(struct writer *w, const struct trial_limits *limits, const void *
     struct cursor bytes = cursor_of(p, n);
     struct command command;
 
+    assert(w->transaction.depth == 0);
+    assert(!w->is_in_trial);
     *ret_trial = (struct trial){.end = TRIAL_BOUNDED};
     if (command_decode(p, n, &command, e) != 0 ||
         (!command_is_sql(command.op) && (command.op != COMMAND_LOAD || command.load.step != LOAD_RUN))) {
@@ -1121,16 +1203,17 @@ int writer_try(struct writer *w, const struct trial_limits *limits, const void *
     w->sql.index = w->state.index + 1;
     w->sql.time_ms = limits->time_ms;
     use_keys_of(w, &w->state);
-    if (writer_prepare(w, w->state.command_version,
-                       limits->saves && command_version_has(w->state.command_version, ABILITY_BUDGET), e)) {
-        return writer_judge(&watch, (int)e->code, false, ret_trial, e);
+    if (prepare_transaction(w, w->state.command_version,
+                            limits->saves && command_version_has(w->state.command_version, ABILITY_BUDGET),
+                            e)) {
+        return judge_trial(&watch, (int)e->code, false, ret_trial, e);
     }
-    authorizer_watch(w->authorizer, ends, &watch);
+    authorizer_watch(w->authorizer, trial_must_stop, &watch);
     bool bounded = false;
     if (!limits->always && command.op != COMMAND_LOAD && (command.flags & COMMAND_RECORDED) == 0 &&
         find_bounded(w, &command, &bounded, e)) {
         authorizer_watch(w->authorizer, NULL, NULL);
-        return writer_judge(&watch, (int)e->code, false, ret_trial, e);
+        return judge_trial(&watch, (int)e->code, false, ret_trial, e);
     }
     if (bounded) {
         authorizer_watch(w->authorizer, NULL, NULL);
@@ -1138,16 +1221,16 @@ int writer_try(struct writer *w, const struct trial_limits *limits, const void *
     }
     ret_trial->end = TRIAL_PASSED;
     budget_limit(&w->budget, w->instructions_max);
-    budget_watch(&w->budget, w->db, ends, &watch);
-    write_quota_begin(limits->bytes, ends, &watch);
-    w->tries = true;
-    int rc = run_trial(w, limits, &bytes, e);
-    w->tries = false;
+    budget_watch(&w->budget, w->db, trial_must_stop, &watch);
+    write_quota_begin(limits->bytes, trial_must_stop, &watch);
+    w->is_in_trial = true;
+    int rv = run_trial(w, limits, &bytes, e);
+    w->is_in_trial = false;
     bool over = write_quota_end(&ret_trial->bytes);
     ret_trial->rolls_back = transaction_lost(&w->transaction);
     ret_trial->instructions = budget_spent(&w->budget);
     authorizer_watch(w->authorizer, NULL, NULL);
-    budget_watch(&w->budget, w->db, NULL, NULL); /* taking it back is not stopped */
+    budget_watch(&w->budget, w->db, NULL, NULL); /* the rollback is not interrupted */
     if (limits->results != NULL) {
         ret_trial->result = limits->results->len;
         ret_trial->result_len = w->result.len;
@@ -1158,13 +1241,14 @@ int writer_try(struct writer *w, const struct trial_limits *limits, const void *
         *e = left;
         return (int)e->code;
     }
-    /* By all rules, the other nodes know nothing of it. FTS5 takes a setting before it writes it. */
-    if (digest_take_settings(w->digest) || watch.end != GOES_ON || over) {
+    /* Under every command version the schema is reloaded, because the other nodes know nothing of a trial.
+     * FTS5 adopts a setting before it writes it. */
+    if (digest_take_settings(w->digest) || watch.end != RUNNING || over) {
         w->authorizer->planner = true;
     }
-    if (ret_trial->bytes > (limits->exact ? 0 : LEFT_BYTES)) {
+    if (ret_trial->bytes > (limits->exact ? 0 : TRIAL_WAL_KEPT_BYTES)) {
         shorten_wal(w);
     }
     ret_trial->elapsed_ns = store_now_ns(config) - watch.began_ns;
-    return writer_judge(&watch, rc, over, ret_trial, e);
+    return judge_trial(&watch, rv, over, ret_trial, e);
 }
