@@ -6,10 +6,10 @@
 
 static_assert((BUDGET_STEPS & (BUDGET_STEPS - 1)) == 0, "divides 2^32");
 
-/* Of the step that runs on this thread: SQLite tells an SQL function nothing of its statement. */
+/* The budget of the step that runs on this thread. SQLite does not give an SQL function its statement. */
 static _Thread_local struct budget *stepping;
 
-/* Of the handler that was called below the step at FRAME. The stack grows downwards. */
+/* Returns the stack distance from the step at FRAME to the progress handler. The stack grows downwards. */
 static size_t depth_below(const char *frame)
 {
     return (size_t)(frame - (const char *)__builtin_frame_address(0));
@@ -30,7 +30,7 @@ static int on_progress(void *context)
         b->depth = depth; /* measuring */
         return 0;
     }
-    /* A nested statement stands another step and another virtual machine deeper: about twice as deep. */
+    /* A nested statement adds another step and another virtual machine to the stack: about twice as deep. */
     if (depth > b->depth + b->depth / 2) {
         return 0;
     }
@@ -39,7 +39,7 @@ static int on_progress(void *context)
     return b->exceeded;
 }
 
-/* Always called, never inlined: the stack between this and the handler is SQLite's alone. */
+/* Never inlined, so that the stack between this function and the handler holds only SQLite's frames. */
 __attribute__((noinline)) int budget_step(struct budget *b, sqlite3_stmt *statement)
 {
     b->frame = __builtin_frame_address(0);
@@ -72,9 +72,9 @@ static int measure(struct budget *b, sqlite3 *db, struct error *e)
                       &statement, e));
     int rc = budget_step(b, statement);
     assert(rc != SQLITE_ROW || b->depth > 0);
-    rc = rc == SQLITE_ROW ? 0 : sql_error(db, rc, "measuring the depth of a statement", e);
+    int rv = rc == SQLITE_ROW ? 0 : sql_error(db, rc, "measuring the depth of a statement", e);
     sqlite3_finalize(statement);
-    return rc;
+    return rv;
 }
 
 int budget_attach(struct budget *b, sqlite3 *db, uint64_t max, struct error *e)

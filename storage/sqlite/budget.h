@@ -2,18 +2,19 @@
  * ends (WITH RECURSIVE without a limit, a cross join of large tables) fails, in the same place on every
  * replica, instead of keeping each of them busy for ever, also after a restart.
  *
- * What counts: the instructions of the client's own statements, triggers and foreign key actions included.
- * They are decided by the statement, its plan (determinism_refresh()) and the content. What does not:
+ * It counts the instructions of the client's own statements, triggers and foreign key actions included. They
+ * are decided by the statement, its plan (determinism_refresh()) and the content. It does not count
  * statements that SQLite runs for itself inside of them (FTS5 and R-tree read and write their shadow tables,
  * CREATE TABLE reads the schema), because those depend on what this connection happens to remember since the
- * node's start; and compiling. Each of them ends by itself. Nothing that is counted depends on the page
- * cache, on the file, or on whether a statement was compiled before: a client's statement is compiled for
- * each run, so its counter starts at 0.
+ * node's start, nor does it count compiling. Each of them ends by itself. Nothing that is counted depends on
+ * the page cache, on the file, or on whether a statement was compiled before: a client's statement is
+ * compiled for each run, so its counter starts at 0.
  *
- * SQLite tells a progress handler every BUDGET_STEPS instructions of a statement, but not of which statement.
- * A nested one stands deeper on the stack by a whole virtual machine, which is how the two are told apart;
- * how deep the outer one stands is measured once, by a statement that is known. Instructions that do not fill
- * BUDGET_STEPS are added when the statement has ended, so many small statements count like one large one.
+ * SQLite calls a progress handler every BUDGET_STEPS instructions of a statement, but does not identify the
+ * statement. A nested statement is deeper on the C stack by a whole virtual machine, which distinguishes the
+ * two. The depth of an outer statement is measured once, with a known statement. Instructions that do not
+ * fill BUDGET_STEPS are added when the statement has ended, so many small statements count like one large
+ * one.
  *
  * It bounds instructions, not seconds: one instruction is some 20 ns, but a function call with a value of
  * many megabytes is one instruction too, unless it calls budget_spend(). */
@@ -29,16 +30,16 @@
 
 enum {
     BUDGET_STEPS = 4096,     /* a power of two: SQLite's own counter has 32 bits */
-    BUDGET_WATCH_STEPS = 16, /* as well. One of them can take as much memory as a value may have */
+    BUDGET_WATCH_STEPS = 16, /* also a power of two; one instruction can allocate a value of maximum size */
 };
 
 /* Memory of the caller; private. */
 struct budget {
     uint64_t max;      /* instructions of one command */
     uint64_t spent;    /* by its statements that have ended, and by functions */
-    uint64_t whole;    /* multiples of BUDGET_STEPS of the one that is running */
-    const char *frame; /* where the running step stands on the stack; NULL: none is running */
-    size_t depth;      /* of the handler below it, for a statement of ours */
+    uint64_t whole;    /* by the running statement, in multiples of STEPS */
+    const char *frame; /* stack address of the running step; NULL if none is running */
+    size_t depth;      /* distance from FRAME to the handler, for an outer statement */
     bool exceeded;
     uint64_t steps; /* between two calls of the handler */
     bool (*ends)(void *ctx);
@@ -51,21 +52,21 @@ int budget_attach(struct budget *b, sqlite3 *db, uint64_t max, struct error *e);
 
 /* From now on a command may take MAX instructions; at least BUDGET_STEPS. */
 void budget_limit(struct budget *b, uint64_t max);
-/* While a write is only tried: ENDS is asked every BUDGET_WATCH_STEPS instructions of any statement, those
- * inside of others too, and stops it with SQLITE_INTERRUPT when it says so. NULL: no longer. */
+/* For a trial: ENDS is called every BUDGET_WATCH_STEPS instructions of any statement, nested ones too. If it
+ * returns true, the statement stops with SQLITE_INTERRUPT. NULL removes the callback. */
 void budget_watch(struct budget *b, sqlite3 *db, bool (*ends)(void *ctx), void *ctx);
-/* A command begins: it has the whole budget. */
+/* Starts a command with the whole budget. */
 void budget_begin(struct budget *b);
-/* What it has spent so far. */
+/* Returns the instructions that the command has spent so far. */
 uint64_t budget_spent(const struct budget *b);
-/* sqlite3_step() of a client's statement. SQLITE_INTERRUPT: more than the budget. */
+/* sqlite3_step() for a client's statement. Returns SQLITE_INTERRUPT if the budget is exceeded. */
 int budget_step(struct budget *b, sqlite3_stmt *statement);
-/* For an SQL function: its work counts as INSTRUCTIONS of the budget_step() that has called it, if one has.
- * False: more than the budget; the function fails with SQLITE_INTERRUPT. */
+/* For an SQL function: charges INSTRUCTIONS to the budget_step() that has called it, if any. Returns false if
+ * the budget is exceeded; the function then fails with SQLITE_INTERRUPT. */
 bool budget_spend(uint64_t instructions);
-/* The statement has ended, in whatever way; before it is finalized. B NULL is fine. */
+/* Call when the statement has ended in any way, before it is finalized. B may be NULL. */
 void budget_ended(struct budget *b, sqlite3_stmt *statement);
-/* Whether the command has spent more than it may: none of its statements may run any more. */
+/* True if the command has exceeded its budget, so that none of its statements may run any more. */
 bool budget_exceeded(const struct budget *b);
 
 #endif

@@ -7,21 +7,21 @@
 #include "base/buf.h"
 #include "storage/sqlite/statement.h"
 
-enum { PROGRESS_STEPS = 200 }; /* of SQLite's virtual machine between two looks at whether to give up */
+enum { PROGRESS_STEPS = 200 }; /* SQLite instructions between two calls of the progress handler */
 
-/* Page size and encoding count only for a database that is being made. The size of pages must be the same
- * everywhere, as what is sent between nodes are pages. */
+/* Page size and encoding apply only to a new database. The page size must be the same on all nodes, because
+ * nodes send pages to each other. */
 static const char write_settings[] = "PRAGMA page_size = 4096; PRAGMA encoding = 'UTF-8';"
                                      "PRAGMA cell_size_check = ON; PRAGMA cache_size = -32000;"
                                      "PRAGMA recursive_triggers = OFF";
 static const char read_settings[] =
     "PRAGMA cell_size_check = ON; PRAGMA cache_size = -8000; PRAGMA query_only = ON";
-/* Pages that are freed would take memory if they were overwritten. */
+/* secure_delete is off, because overwriting freed pages would keep them in memory. */
 static const char private_settings[] = "PRAGMA cell_size_check = ON; PRAGMA cache_size = -8000;"
                                        "PRAGMA cache_spill = OFF; PRAGMA secure_delete = OFF;"
                                        "PRAGMA recursive_triggers = OFF";
 
-/* A checkpoint of its own would stop the writer for as long as it lasts. */
+/* Automatic checkpoints are off, because each would stop the writer for its whole duration. */
 static int use_wal(sqlite3 *db, struct error *e)
 {
     char mode[10];
@@ -31,8 +31,10 @@ static int use_wal(sqlite3 *db, struct error *e)
         return error_set(e, Q_IO, "the file system cannot hold a WAL");
     }
     int rc = sqlite3_wal_autocheckpoint(db, 0);
-    return rc == SQLITE_OK ? statement_once(db, "PRAGMA synchronous = NORMAL", e)
-                           : sql_error(db, rc, "wal_autocheckpoint", e);
+    if (rc != SQLITE_OK) {
+        return sql_error(db, rc, "wal_autocheckpoint", e);
+    }
+    return statement_once(db, "PRAGMA synchronous = NORMAL", e);
 }
 
 int connection_reserve(sqlite3 *db, int bytes, struct error *e)
@@ -48,7 +50,8 @@ static int configure(sqlite3 *db, const struct connection_place *place, enum con
     switch (use) {
     case CONNECTION_WRITE:
         TRY(statement_once(db, write_settings, e));
-        return connection_reserve(db, place->reserved, e) ? (int)e->code : use_wal(db, e);
+        TRY(connection_reserve(db, place->reserved, e));
+        return use_wal(db, e);
     case CONNECTION_READ: return statement_once(db, read_settings, e);
     case CONNECTION_PRIVATE: connection_keep_wal(db); return statement_once(db, private_settings, e);
     case CONNECTION_CHECKPOINT:
@@ -64,26 +67,32 @@ int connection_open_file(const char *path, const char *vfs, int flags, const cha
     int rc = sqlite3_open_v2(path, &db, flags | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_EXRESCODE, vfs);
 
     if (rc != SQLITE_OK) {
-        rc = sql_error(db, rc, what, e);
+        int rv = sql_error(db, rc, what, e);
         sqlite3_close(db);
-        return rc;
+        return rv;
     }
     *ret_db = db;
     return 0;
 }
 
+static int open_flags(enum connection_use use)
+{
+    if (use == CONNECTION_WRITE) {
+        return SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE;
+    }
+    return use == CONNECTION_READ ? SQLITE_OPEN_READONLY : SQLITE_OPEN_READWRITE;
+}
+
 int connection_open(const struct connection_place *place, enum connection_use use, sqlite3 **ret_db,
                     struct error *e)
 {
-    int flags = use == CONNECTION_WRITE  ? SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE
-                : use == CONNECTION_READ ? SQLITE_OPEN_READONLY
-                                         : SQLITE_OPEN_READWRITE;
+    int flags = open_flags(use);
     sqlite3 *db = NULL;
 
     TRY(connection_open_file(place->name, place->vfs, flags, place->name, &db, e));
     sqlite3_busy_timeout(db, CONNECTION_BUSY_MS);
-    /* An extension that the program around the node loads for all connections may have set some, and one of
-     * them can refuse each commit. */
+    /* The host program may load an extension into every connection. Such an extension may have set hooks, and
+     * a commit hook can refuse every commit. */
     sqlite3_commit_hook(db, NULL, NULL);
     sqlite3_rollback_hook(db, NULL, NULL);
     sqlite3_update_hook(db, NULL, NULL);
@@ -95,10 +104,25 @@ int connection_open(const struct connection_place *place, enum connection_use us
     return 0;
 }
 
-int connection_open_alone(const char *path, const char *vfs, sqlite3 **ret_db, struct error *e)
+static int open_uri(const char *uri, const char *vfs, sqlite3 **ret_db, struct error *e)
 {
     int flags = SQLITE_OPEN_READONLY | SQLITE_OPEN_URI | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_EXRESCODE;
     sqlite3 *db = NULL;
+    int rc = sqlite3_open_v2(uri, &db, flags, vfs);
+
+    if (rc != SQLITE_OK) {
+        bool absent = db != NULL && sqlite3_system_errno(db) == ENOENT;
+        int rv =
+            absent ? error_set(e, Q_NOT_FOUND, "there is no such file") : sql_error(db, rc, "opening it", e);
+        sqlite3_close(db);
+        return rv;
+    }
+    *ret_db = db;
+    return 0;
+}
+
+int connection_open_alone(const char *path, const char *vfs, sqlite3 **ret_db, struct error *e)
+{
     struct buf uri = {.max = SIZE_MAX};
 
     buf_printf(&uri, "file:");
@@ -107,17 +131,12 @@ int connection_open_alone(const char *path, const char *vfs, sqlite3 **ret_db, s
     }
     buf_printf(&uri, "?immutable=1");
     buf_put_u8(&uri, 0);
-    int rc = buf_check(&uri, "the path", e);
-    if (rc == 0 && (rc = sqlite3_open_v2((const char *)uri.data, &db, flags, vfs)) != SQLITE_OK) {
-        bool absent = db != NULL && sqlite3_system_errno(db) == ENOENT;
-        rc = absent ? error_set(e, Q_NOT_FOUND, "there is no such file") : sql_error(db, rc, "opening it", e);
-        sqlite3_close(db);
+    int rv = buf_check(&uri, "the path", e);
+    if (rv == 0) {
+        rv = open_uri((const char *)uri.data, vfs, ret_db, e);
     }
     buf_close(&uri);
-    if (rc == 0) {
-        *ret_db = db;
-    }
-    return rc;
+    return rv;
 }
 
 static int on_progress(void *gives_up)

@@ -12,11 +12,11 @@
 struct connection_place {
     const char *name; /* path */
     const char *vfs;  /* of SQLite; NULL for its default */
-    int reserved;     /* bytes at the end of each page of a database that is made */
+    int reserved;     /* bytes at the end of each page of a new database */
 };
 
 enum connection_use {
-    CONNECTION_WRITE, /* makes the database if need be; WAL, synchronous=NORMAL, no checkpoints by itself */
+    CONNECTION_WRITE, /* creates a missing database; WAL, synchronous=NORMAL, no autocheckpoint */
     CONNECTION_READ,  /* cannot write */
     CONNECTION_CHECKPOINT,
     CONNECTION_PRIVATE, /* keeps all that it changes in memory, and never commits */
@@ -24,23 +24,26 @@ enum connection_use {
 
 enum { CONNECTION_BUSY_MS = 10000 }; /* how long to wait for another process that holds SQLite's locks */
 
-/* Opens PATH as FLAGS say; nothing is set up. sqlite3_close() it. Errors: SQLite's, about WHAT. */
+/* Opens PATH with FLAGS, and configures nothing. The caller calls sqlite3_close(). Errors: SQLite's, prefixed
+ * with WHAT. */
 int connection_open_file(const char *path, const char *vfs, int flags, const char *what, sqlite3 **ret_db,
                          struct error *e);
-/* One thread may use it at a time. sqlite3_close() it. Errors: SQLite's (sql_error.h). */
+/* Opens and configures a connection, for one thread at a time. The caller calls sqlite3_close(). Errors:
+ * SQLite's (sql_error.h). */
 int connection_open(const struct connection_place *place, enum connection_use use, sqlite3 **ret_db,
                     struct error *e);
-/* A foreign file, only to be read: it is all there is, no WAL, no journal and no lock, whatever its
- * header says. Nothing is made beside it. VFS as above. Errors: Q_NOT_FOUND; SQLite's. */
+/* Opens a file as immutable: without WAL, journal or lock, whatever its header says. No other file is
+ * created. VFS is as above. Errors: Q_NOT_FOUND; SQLite's. */
 int connection_open_alone(const char *path, const char *vfs, sqlite3 **ret_db, struct error *e);
-/* From now on what DB makes (a new database, VACUUM, VACUUM INTO) keeps BYTES free at the end of each page.
- * Errors: SQLite's. */
+/* Reserves BYTES at the end of each page in the files that DB creates from now on (a new database, VACUUM,
+ * VACUUM INTO). Errors: SQLite's. */
 int connection_reserve(sqlite3 *db, int bytes, struct error *e);
-/* Its statements call STOPS as they run, and end with SQLITE_INTERRUPT when that is not 0. */
+/* DB's statements call STOPS while they run, and end with SQLITE_INTERRUPT when it returns nonzero. */
 void connection_watch(sqlite3 *db, int (*stops)(void *ctx), void *ctx);
-/* The same, once *GIVES_UP, which is kept, is true. */
+/* DB's statements end with SQLITE_INTERRUPT once *GIVES_UP is true. The pointer is kept. */
 void connection_may_give_up(sqlite3 *db, atomic_bool *gives_up);
-/* Its end then leaves database file and WAL as they are, even if it is the last connection. */
+/* After this call, closing DB leaves the database file and the WAL unchanged, even if it is the last
+ * connection. */
 void connection_keep_wal(sqlite3 *db);
 
 #endif

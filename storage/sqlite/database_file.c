@@ -8,11 +8,11 @@
 #include <sqlite3.h>
 
 struct database_file {
-    const char *path;   /* as SQLite wants it, which keeps it */
-    sqlite3_file *file; /* behind this struct */
+    const char *path;   /* from sqlite3_create_filename(); the VFS keeps the pointer */
+    sqlite3_file *file; /* allocated directly after this struct */
 };
 
-/* Why SQLite's last call failed. */
+/* Sets E to the cause of the VFS's last failure. */
 static int database_file_failed(const struct database_file *d, const char *what, struct error *e)
 {
     sqlite3_vfs *vfs = sqlite3_vfs_find(NULL);
@@ -33,9 +33,9 @@ int database_file_open(const char *path, struct database_file **ret_database, st
     d->file = (sqlite3_file *)(d + 1);
     int rc = vfs->xOpen(vfs, d->path, d->file, SQLITE_OPEN_MAIN_DB | SQLITE_OPEN_READONLY, NULL);
     if (rc != SQLITE_OK) {
-        rc = database_file_failed(d, "open", e);
+        int rv = database_file_failed(d, "open", e);
         database_file_close(d);
-        return rc;
+        return rv;
     }
     *ret_database = d;
     return 0;
@@ -77,9 +77,8 @@ int database_file_read(struct database_file *d, uint64_t offset, void *p, size_t
     if (rc != SQLITE_IOERR_SHORT_READ) {
         return database_file_failed(d, "read", e);
     }
-    if ((rc = database_file_size(d, &size, e)) == 0) {
-        *ret_n = size > offset ? (size_t)(size - offset) : 0;
-        *ret_n = *ret_n < n ? *ret_n : n;
-    }
-    return rc;
+    TRY(database_file_size(d, &size, e));
+    *ret_n = size > offset ? (size_t)(size - offset) : 0;
+    *ret_n = *ret_n < n ? *ret_n : n;
+    return 0;
 }

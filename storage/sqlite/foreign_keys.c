@@ -37,37 +37,42 @@ static int check_table(sqlite3 *db, const char *name, struct error *e)
     }
     int rc = sqlite3_prepare_v2(db, sql, -1, &rows, NULL);
     sqlite3_free(sql);
-    rc = rc == SQLITE_OK ? sqlite3_step(rows) : rc;
-    rc = rc == SQLITE_ROW                                   ? foreign_keys_refuse(rows, e)
-         : rc == SQLITE_DONE || (rc & 0xff) == SQLITE_ERROR ? 0
-                                                            : sql_error(db, rc, "checking foreign keys", e);
+    if (rc == SQLITE_OK) {
+        rc = sqlite3_step(rows);
+    }
+    int rv = 0;
+    if (rc == SQLITE_ROW) {
+        rv = foreign_keys_refuse(rows, e);
+    } else if (rc != SQLITE_DONE && (rc & 0xff) != SQLITE_ERROR) {
+        rv = sql_error(db, rc, "checking foreign keys", e);
+    }
     sqlite3_finalize(rows);
-    return rc;
+    return rv;
 }
 
 int foreign_keys_check(sqlite3 *db, struct error *e)
 {
     sqlite3_stmt *children = NULL;
-    int rc = statement_new(db, children_sql, &children, e);
+    int rv = statement_new(db, children_sql, &children, e);
 
-    while (statement_next(children, "listing foreign keys", &rc, e)) {
+    while (statement_next(children, "listing foreign keys", &rv, e)) {
         const char *name = (const char *)sqlite3_column_text(children, 0);
-        rc = name != NULL ? check_table(db, name, e) : out_of_memory(e);
+        rv = name != NULL ? check_table(db, name, e) : out_of_memory(e);
     }
     sqlite3_finalize(children);
-    return rc;
+    return rv;
 }
 
 /* ---- rebuilds ---- */
 
-/* SQL comes from sqlite3_mprintf(), and is given. */
-static int ask_made(sqlite3 *db, char *sql, int64_t *ret_answer, struct error *e)
+/* As statement_ask(), and frees SQL, which comes from sqlite3_mprintf() and may be NULL. */
+static int ask_and_free(sqlite3 *db, char *sql, int64_t *ret_answer, struct error *e)
 {
-    int rc =
+    int rv =
         sql != NULL ? statement_ask(db, sql, "looking at foreign keys", ret_answer, e) : out_of_memory(e);
 
     sqlite3_free(sql);
-    return rc;
+    return rv;
 }
 
 static int has_copy(sqlite3 *db, struct cursor table, int64_t *ret_has, struct error *e)
@@ -82,20 +87,21 @@ static int has_copy(sqlite3 *db, struct cursor table, int64_t *ret_has, struct e
                                      "WHERE \"table\" = ?1 COLLATE NOCASE"
                                      " AND \"from\" NOT IN (SELECT name FROM pragma_table_info(?1)))";
     sqlite3_stmt *newest = NULL;
-    int rc = statement_with(db, newest_sql, &newest, e, "t", &table);
+    int rv = statement_with(db, newest_sql, &newest, e, "t", &table);
 
-    if (statement_next(newest, "reading the schema", &rc, e)) {
+    if (statement_next(newest, "reading the schema", &rv, e)) {
         const char *name = (const char *)sqlite3_column_text(newest, 0);
 
-        rc = name == NULL ? out_of_memory(e)
-                          : ask_made(db,
-                                     sqlite3_mprintf("SELECT count(*) > 0 AND count(*) = (SELECT count(*) "
-                                                     "FROM main.\"%w\") FROM main.\"%.*w\"",
-                                                     name, (int)cursor_left(&table), table.p),
-                                     ret_has, e);
+        rv = name == NULL
+                 ? out_of_memory(e)
+                 : ask_and_free(db,
+                                sqlite3_mprintf("SELECT count(*) > 0 AND count(*) = (SELECT count(*) "
+                                                "FROM main.\"%w\") FROM main.\"%.*w\"",
+                                                name, (int)cursor_left(&table), table.p),
+                                ret_has, e);
     }
     sqlite3_finalize(newest);
-    return rc;
+    return rv;
 }
 
 int foreign_keys_find_loss(sqlite3 *db, struct cursor table, char ret_child[FOREIGN_KEYS_NAME_MAX],
@@ -107,26 +113,29 @@ int foreign_keys_find_loss(sqlite3 *db, struct cursor table, char ret_child[FORE
         " AND k.on_delete IN ('CASCADE', 'SET NULL', 'SET DEFAULT') ORDER BY m.rowid";
     sqlite3_stmt *children = NULL;
     int64_t is_copied = 0, refers = 0;
-    int rc = statement_with(db, acting_sql, &children, e, "t", &table);
+    int rv = statement_with(db, acting_sql, &children, e, "t", &table);
 
     ret_child[0] = '\0';
-    while (refers == 0 && statement_next(children, "listing foreign keys", &rc, e)) {
+    while (refers == 0 && statement_next(children, "listing foreign keys", &rv, e)) {
         const char *name = (const char *)sqlite3_column_text(children, 0),
                    *column = (const char *)sqlite3_column_text(children, 1);
 
-        rc = name == NULL || column == NULL
+        rv = name == NULL || column == NULL
                  ? out_of_memory(e)
-                 : ask_made(db,
-                            sqlite3_mprintf("SELECT EXISTS (SELECT 1 FROM main.\"%w\" WHERE \"%w\" NOT NULL)",
-                                            name, column),
-                            &refers, e);
-        rc = rc == 0 && refers != 0 ? has_copy(db, table, &is_copied, e) : rc;
-        if (rc == 0 && is_copied != 0) {
+                 : ask_and_free(
+                       db,
+                       sqlite3_mprintf("SELECT EXISTS (SELECT 1 FROM main.\"%w\" WHERE \"%w\" NOT NULL)",
+                                       name, column),
+                       &refers, e);
+        if (rv == 0 && refers != 0) {
+            rv = has_copy(db, table, &is_copied, e);
+        }
+        if (rv == 0 && is_copied != 0) {
             sqlite3_snprintf(FOREIGN_KEYS_NAME_MAX, ret_child, "%s", name);
         }
     }
     sqlite3_finalize(children);
-    return rc;
+    return rv;
 }
 
 bool foreign_keys_are_unresolved(sqlite3 *db)

@@ -8,12 +8,12 @@
 
 enum {
     FRAME_BYTES = WAL_FRAME_HEADER_BYTES + PAGE_BYTES,
-    PAGES_AFTER = 4, /* in the header: the size of the database after this transaction; 0: it goes on */
+    PAGES_AFTER = 4, /* header offset of the database size after a commit; 0 in other frames */
 };
 
 bool frame_buffer_add(struct frame_buffer *b, const void *p, size_t n, uint64_t offset)
 {
-    static const uint8_t goes_on[4];
+    static const uint8_t not_a_commit[4];
     bool header = !b->in_frame && n == WAL_FRAME_HEADER_BYTES && offset == b->end;
     bool page = b->in_frame && n == PAGE_BYTES && offset == b->end;
 
@@ -27,7 +27,7 @@ bool frame_buffer_add(struct frame_buffer *b, const void *p, size_t n, uint64_t 
     }
     b->at = b->used == 0 ? offset : b->at;
     if (header) {
-        b->commits = memcmp((const uint8_t *)p + PAGES_AFTER, goes_on, sizeof goes_on) != 0;
+        b->commits = memcmp((const uint8_t *)p + PAGES_AFTER, not_a_commit, sizeof not_a_commit) != 0;
         b->in_frame = true;
     }
     memcpy(b->bytes + b->used, p, n);

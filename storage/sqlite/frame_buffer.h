@@ -2,8 +2,9 @@
  * one write instead of two for each page.
  *
  * SQLite reads a frame of its own transaction, or publishes the transaction, only after it has written the
- * last frame. The owner writes what is held as soon as frame_buffer_due() says so, and before it does
- * anything else with the file: a header or page that SQLite writes once more, at a lower offset, is not. */
+ * last frame. The owner writes the buffered bytes as soon as frame_buffer_due() returns true, and before it
+ * does anything else with the file. A header or page that SQLite rewrites at a lower offset is not
+ * buffered. */
 #ifndef QUORATE_STORAGE_SQLITE_FRAME_BUFFER_H
 #define QUORATE_STORAGE_SQLITE_FRAME_BUFFER_H
 
@@ -13,7 +14,8 @@
 
 enum { FRAME_BUFFER_FRAMES = 31 /* SQLite's own VFS writes at most 128 KiB - 1 at once */ };
 
-/* All zeros: empty. Fields are private but for what is held: USED bytes, for offset AT of the file. */
+/* A zeroed struct is empty. The owner may use BYTES, USED and AT: USED bytes are buffered for offset AT of
+ * the file. The other fields are private. */
 struct frame_buffer {
     uint8_t *bytes;
     size_t used;
@@ -23,9 +25,10 @@ struct frame_buffer {
     bool commits;  /* the last header ends a transaction */
 };
 
-/* SQLite writes N bytes at OFFSET. False: they are not held, and the owner writes what is, then these. */
+/* Offers the N bytes that SQLite writes at OFFSET. Returns false if they are not buffered: the owner then
+ * writes the buffer, and then these bytes. */
 bool frame_buffer_add(struct frame_buffer *b, const void *p, size_t n, uint64_t offset);
-/* What is held is to be written now: it ends a transaction, or there is no room for more. */
+/* True if the buffer must be written now: it ends a transaction, or is full. */
 bool frame_buffer_due(const struct frame_buffer *b);
 void frame_buffer_free(struct frame_buffer *b);
 

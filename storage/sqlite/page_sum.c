@@ -44,7 +44,7 @@ uint64_t page_sum_find_bad(const uint8_t *p, size_t n, uint64_t first)
 bool page_sum_one_bit(uint8_t *page, uint64_t number)
 {
     uint64_t kept = get_le64(page + SUM_AT), differs = kept ^ XXH3_64bits_withSeed(page, SUM_AT, number);
-    bool found = (differs & (differs - 1)) == 0; /* of the checksum itself */
+    bool found = (differs & (differs - 1)) == 0; /* a bit of the checksum itself */
 
     for (size_t bit = 0; bit < (size_t)SUM_AT * 8 && !found && kept != 0; bit++) {
         uint8_t mask = (uint8_t)(1 << bit % 8);

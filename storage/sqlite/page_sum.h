@@ -1,9 +1,9 @@
 /* page_sum: the checksum that each page of a database file carries, in the bytes that SQLite reserves at its
- * end: XXH3-64 of the rest, seeded with the page's number, little-endian. So a page is known to be damaged,
- * and so is a whole one that lies in another's place.
+ * end: XXH3-64 of the rest, seeded with the page's number, little-endian. So it detects a damaged page, and
+ * also an intact page at the wrong offset.
  *
- * A blank page, which has only zeros, fails like any other: zeros that are content have their checksum.
- * SQLite's lock page, which no content is ever in, is not looked at.
+ * A blank page, which has only zeros, fails like any other: a page whose content is zeros still has its
+ * checksum. SQLite's lock page, which never has content, is not checked.
  *
  * Threads: any thread. */
 #ifndef QUORATE_STORAGE_SQLITE_PAGE_SUM_H
@@ -30,11 +30,11 @@ bool page_sum_ok(const uint8_t *page, uint64_t number);
 bool page_sum_is_blank(const uint8_t *page);
 /* Verifies the whole pages in the N bytes at P, which are from OFFSET of the file PATH. Errors: Q_CORRUPT. */
 int page_sum_check(const uint8_t *p, size_t n, uint64_t offset, const char *path, struct error *e);
-/* For a snapshot that any release may have taken: the number of the first damaged page in the N bytes at P,
- * or 0. P begins with page FIRST. Blank pages pass; the store judges them when it opens the file
+/* For a snapshot that any release may have taken: returns the number of the first damaged page in the N bytes
+ * at P, or 0. P begins with page FIRST. Blank pages pass; the store checks them when it opens the file
  * (page_check.h). */
 uint64_t page_sum_find_bad(const uint8_t *p, size_t n, uint64_t first);
-/* Whether PAGE, which fails its checksum, would pass it if one of its bits were another. Takes some 10 ms. */
+/* True if PAGE, which fails its checksum, would pass with one bit flipped. Takes about 10 ms. */
 bool page_sum_one_bit(uint8_t *page, uint64_t number);
 void page_sum_set(uint8_t *page, uint64_t number);
 

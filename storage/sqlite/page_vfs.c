@@ -1,5 +1,6 @@
 #include "storage/sqlite/page_vfs.h"
 
+#include <assert.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -26,7 +27,7 @@ struct page_vfs {
     atomic_uint wal_users; /* open files */
     _Atomic uint64_t bad_pages;
     atomic_bool malformed;
-    pthread_mutex_t lock; /* of what follows */
+    pthread_mutex_t lock; /* guards LAST_BAD */
     char last_bad[PAGE_VFS_TEXT_MAX];
 };
 
@@ -44,7 +45,7 @@ static struct page_file *self(sqlite3_file *f)
     return (struct page_file *)(void *)f;
 }
 
-static int bad(struct page_file *f, const char *what, uint64_t number)
+static int report_bad_page(struct page_file *f, const char *what, uint64_t number)
 {
     struct page_vfs *v = f->vfs;
 
@@ -56,8 +57,8 @@ static int bad(struct page_file *f, const char *what, uint64_t number)
     return SQLITE_IOERR_DATA;
 }
 
-/* One page, verified. SQLite reads only pages of the database, so a file that ends before one is truncated.
- */
+/* Reads and verifies one page. SQLite reads only pages that belong to the database, so a file that ends
+ * before such a page has been truncated. */
 static int read_page(struct page_file *f, uint8_t *page, sqlite3_int64 offset)
 {
     sqlite3_file *b = f->file.below;
@@ -69,7 +70,7 @@ static int read_page(struct page_file *f, uint8_t *page, sqlite3_int64 offset)
         return rc;
     }
     memset(page, 0, PAGE_BYTES);
-    return bad(f, "page", number);
+    return report_bad_page(f, "page", number);
 }
 
 static int read_pieces(struct page_file *f, uint8_t *p, int n, sqlite3_int64 offset)
@@ -91,8 +92,8 @@ static int read_pieces(struct page_file *f, uint8_t *p, int n, sqlite3_int64 off
     return rc;
 }
 
-/* Before anything else is done with the file. */
-static int write_held(struct page_file *f)
+/* Writes the buffered frames. Call before any other operation on the file. */
+static int flush_frames(struct page_file *f)
 {
     sqlite3_file *b = f->file.below;
     int n = (int)f->frames.used;
@@ -111,15 +112,17 @@ static int write_held(struct page_file *f)
 static int read_wal(struct page_file *f, void *p, int n, sqlite3_int64 offset)
 {
     sqlite3_file *b = f->file.below;
-    int rc = write_held(f);
+    int rc = flush_frames(f);
     uint64_t frame;
 
-    rc = rc == SQLITE_OK ? b->pMethods->xRead(b, p, n, offset) : rc;
+    if (rc == SQLITE_OK) {
+        rc = b->pMethods->xRead(b, p, n, offset);
+    }
     bool is_cut_off = rc == SQLITE_IOERR_SHORT_READ && n == PAGE_BYTES;
     if ((rc == SQLITE_OK || is_cut_off) &&
         !wal_sums_read(&f->vfs->wal, (uint64_t)offset, p, (size_t)n, &frame)) {
         memset(p, 0, (size_t)n);
-        rc = bad(f, "frame", frame);
+        rc = report_bad_page(f, "frame", frame);
     }
     return rc;
 }
@@ -142,11 +145,19 @@ static int write_frames(struct page_file *f, const void *p, int n, sqlite3_int64
 {
     sqlite3_file *b = f->file.below;
 
+    assert(f->is_wal);
     if (frame_buffer_add(&f->frames, p, (size_t)n, (uint64_t)offset)) {
-        return frame_buffer_due(&f->frames) ? write_held(f) : SQLITE_OK;
+        /* A commit frame is written before this call returns. Otherwise:
+         * 1. SQLite publishes the transaction in the WAL index while its frames are only in this buffer.
+         * 2. A reader or a checkpoint on another connection reads those frames from the file.
+         * 3. It finds older bytes there, or none, instead of the committed pages. */
+        return frame_buffer_due(&f->frames) ? flush_frames(f) : SQLITE_OK;
     }
-    int rc = write_held(f);
-    return rc == SQLITE_OK ? b->pMethods->xWrite(b, p, n, offset) : rc;
+    int rc = flush_frames(f);
+    if (rc != SQLITE_OK) {
+        return rc;
+    }
+    return b->pMethods->xWrite(b, p, n, offset);
 }
 
 static int write_wal(struct page_file *f, const void *p, int n, sqlite3_int64 offset)
@@ -190,28 +201,37 @@ static int page_write(sqlite3_file *file, const void *p, int n, sqlite3_int64 of
 static int page_truncate(sqlite3_file *file, sqlite3_int64 size)
 {
     struct page_file *f = self(file);
-    int rc = write_held(f);
+    int rc = flush_frames(f);
 
     if (f->is_wal) {
         wal_sums_cut(&f->vfs->wal, (uint64_t)size);
     }
-    return rc == SQLITE_OK ? f->file.below->pMethods->xTruncate(f->file.below, size) : rc;
+    if (rc != SQLITE_OK) {
+        return rc;
+    }
+    return f->file.below->pMethods->xTruncate(f->file.below, size);
 }
 
 static int page_sync(sqlite3_file *file, int flags)
 {
     struct page_file *f = self(file);
-    int rc = write_held(f);
+    int rc = flush_frames(f);
 
-    return rc == SQLITE_OK ? f->file.below->pMethods->xSync(f->file.below, flags) : rc;
+    if (rc != SQLITE_OK) {
+        return rc;
+    }
+    return f->file.below->pMethods->xSync(f->file.below, flags);
 }
 
 static int page_file_size(sqlite3_file *file, sqlite3_int64 *ret_size)
 {
     struct page_file *f = self(file);
-    int rc = write_held(f);
+    int rc = flush_frames(f);
 
-    return rc == SQLITE_OK ? f->file.below->pMethods->xFileSize(f->file.below, ret_size) : rc;
+    if (rc != SQLITE_OK) {
+        return rc;
+    }
+    return f->file.below->pMethods->xFileSize(f->file.below, ret_size);
 }
 
 static int page_close(sqlite3_file *file)
@@ -219,9 +239,9 @@ static int page_close(sqlite3_file *file)
     struct page_file *f = self(file);
 
     if (f->is_wal && atomic_fetch_sub(&f->vfs->wal_users, 1) == 1) {
-        wal_sums_cut(&f->vfs->wal, 0); /* the next to open it recovers it */
+        wal_sums_cut(&f->vfs->wal, 0); /* the next connection that opens the WAL recovers it */
     }
-    frame_buffer_free(&f->frames); /* what is held belongs to a transaction that was rolled back */
+    frame_buffer_free(&f->frames); /* buffered frames belong to a rolled-back transaction */
     return f->file.below->pMethods->xClose(f->file.below);
 }
 

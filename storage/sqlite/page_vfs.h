@@ -1,11 +1,11 @@
-/* page_vfs: an SQLite VFS for one database that knows a page that is damaged. On its way to the file each
- * page gets its checksum (page_sum.h), and each page that is read, from the file or from the WAL
- * (wal_sums.h), is verified: SQLite is given no byte of a wrong one, but SQLITE_IOERR_DATA. The frames of a
- * transaction reach the WAL in one write (frame_buffer.h).
+/* page_vfs: an SQLite VFS for one database that detects damaged pages. On its way to the file each page gets
+ * its checksum (page_sum.h), and each page that is read, from the file or from the WAL (wal_sums.h), is
+ * verified: for a damaged page SQLite gets no bytes, but SQLITE_IOERR_DATA. The frames of a transaction reach
+ * the WAL in one write (frame_buffer.h).
  *
  * The database has pages of PAGE_BYTES with PAGE_SUM_BYTES reserved at the end of each. The header, which
- * SQLite reads by itself before it knows whether the WAL has a newer one, passes; then the page that it is in
- * is read, and that is verified. Other files (journals, temporary ones) are those of the VFS below.
+ * SQLite reads by itself before it knows whether the WAL has a newer one, is not verified; SQLite then reads
+ * the whole first page, which is. Other files (journals, temporary ones) are those of the VFS below.
  *
  * Threads: any number of connections, each used by one thread at a time. */
 #ifndef QUORATE_STORAGE_SQLITE_PAGE_VFS_H
@@ -23,7 +23,7 @@ enum { PAGE_VFS_TEXT_MAX = 400 };
 
 /* UNDER and errors: as vfs_layer_new(). */
 int page_vfs_new(const char *under, struct page_vfs **ret_vfs, struct error *e);
-/* Unregisters it; no connection may use it any more. NULL is fine. */
+/* Unregisters it; no connection may use it any more. Accepts NULL. */
 void page_vfs_free(struct page_vfs *v);
 
 /* For sqlite3_open_v2(); lives as long as V. */
@@ -31,19 +31,19 @@ const char *page_vfs_name(const struct page_vfs *v);
 /* How often a page was found bad. Any thread. */
 uint64_t page_vfs_bad_pages(const struct page_vfs *v);
 
-/* SQLite has called the database of DB malformed, though no page failed its checksum: a write may have been
- * lost. Without effect if DB is not on a page_vfs. */
+/* Records that SQLite has reported the database of DB as malformed, though no page failed its checksum: a
+ * write may have been lost. Has no effect if DB is not on a page_vfs. */
 void page_vfs_note_malformed(sqlite3 *db);
-/* Whether that was noted; page_vfs_take_malformed() also forgets it. Any thread. */
+/* True if that was recorded; page_vfs_take_malformed() also clears the record. Any thread. */
 bool page_vfs_is_malformed(const struct page_vfs *v);
 bool page_vfs_take_malformed(struct page_vfs *v);
 
-/* The last page that was found bad in the database of DB, as a sentence; false if there was none, or DB is
- * not on a page_vfs. */
+/* Describes the last damaged page that was found in the database of DB. Returns false if there was none, or
+ * if DB is not on a page_vfs. */
 bool page_vfs_last_bad(sqlite3 *db, char ret_text[PAGE_VFS_TEXT_MAX]);
 
-/* What DB writes to its database file is synced after each megabyte: the log's writes on the same disk would
- * wait behind one large sync. Without effect if DB is not on a page_vfs. */
+/* Makes DB sync its database file after each megabyte written, because the log's writes on the same disk
+ * would wait for one large sync. Has no effect if DB is not on a page_vfs. */
 void page_vfs_sync_often(sqlite3 *db);
 
 #endif

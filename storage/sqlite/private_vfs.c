@@ -41,7 +41,7 @@ static int do_nothing(UNUSED sqlite3_file *f, UNUSED int flags)
     return SQLITE_OK;
 }
 
-/* With more than a shared lock SQLite would take itself for the last connection. */
+/* With more than a shared lock, SQLite would believe that this is the last connection. */
 static int pretend_lock(UNUSED sqlite3_file *f, int level)
 {
     return level > SQLITE_LOCK_SHARED ? SQLITE_BUSY : SQLITE_OK;

@@ -1,8 +1,8 @@
 /* private_vfs: lets one SQLite connection change a database in WAL mode in its own memory, beside the real
  * writer.
  *
- * The connection gets a copy of the WAL index, so it sees one snapshot, and its locks are pretended, so it
- * waits for no connection and holds up none. Every write to the database or the WAL is refused: the
+ * The connection gets a copy of the WAL index, so it sees one snapshot, and its locks are simulated, so it
+ * neither waits for another connection nor blocks one. Every write to the database or the WAL is refused: the
  * connection must not spill its cache, and can only roll back. Nothing here keeps a checkpoint from changing
  * what it reads: another connection, the pin, must hold the same snapshot.
  *
@@ -19,14 +19,14 @@ struct private_vfs;
 
 /* UNDER and errors: as vfs_layer_new(). */
 int private_vfs_new(const char *under, struct private_vfs **ret_vfs, struct error *e);
-/* Its connection is closed. NULL is fine. */
+/* Its connection must be closed already. Accepts NULL. */
 void private_vfs_free(struct private_vfs *v);
 const char *private_vfs_name(const struct private_vfs *v);
 
-/* Lets the connection see SNAPSHOT, which is copied. Before it is opened, and between its transactions.
- * Errors: Q_NOMEM. */
+/* Makes the connection see SNAPSHOT, which is copied. Call before the connection is opened, and between its
+ * transactions. Errors: Q_NOMEM. */
 int private_vfs_show(struct private_vfs *v, const struct wal_index *snapshot, struct error *e);
-/* LOOK is called once in PRIVATE_VFS_LOOK_READS reads of the files. NULL: no longer. */
+/* LOOK is called once every PRIVATE_VFS_LOOK_READS file reads. NULL removes the callback. */
 void private_vfs_watch(struct private_vfs *v, void (*look)(void *ctx), void *ctx);
 
 #endif

@@ -7,8 +7,8 @@
 
 static enum error_code code_of(int rc)
 {
-    /* FTS5 and R-tree find contradictions that a client put there (an external content table,
-     * 'integrity-check'): the same on every node, and what one node's disk did shows in the digest. */
+    /* FTS5 and R-tree report inconsistencies that a client has caused (an external content table,
+     * 'integrity-check'). These are the same on every node; damage on one node's disk shows in the digest. */
     if (rc == SQLITE_CORRUPT_VTAB) {
         return Q_SQL;
     }
@@ -37,7 +37,8 @@ static enum error_code code_of(int rc)
     return Q_SQL;
 }
 
-/* SQLite also says "full" of a table that has run out of row ids: the same on every node. */
+/* SQLite also returns SQLITE_FULL for a table that has run out of row ids, which is the same on every
+ * node. */
 static enum error_code refine(int rc, bool watched, const struct file_failure *failure)
 {
     bool failed = watched && failure->rc != SQLITE_OK;
@@ -52,9 +53,10 @@ static enum error_code refine(int rc, bool watched, const struct file_failure *f
 
 int sql_error(sqlite3 *db, int rc, const char *what, struct error *e)
 {
-    /* A call on one of its files leaves nothing in the connection, and a lack of memory what was there. */
-    bool has_words = db != NULL && (sqlite3_errcode(db) & 0xff) == (rc & 0xff);
-    const char *words = has_words ? sqlite3_errmsg(db) : sqlite3_errstr(rc);
+    /* The connection's message may belong to an earlier error: a direct call on one of its files does not set
+     * it, and neither does a lack of memory. */
+    bool has_message = db != NULL && (sqlite3_errcode(db) & 0xff) == (rc & 0xff);
+    const char *message = has_message ? sqlite3_errmsg(db) : sqlite3_errstr(rc);
     struct file_failure failure = {.rc = SQLITE_OK};
     bool watched = db != NULL && vfs_layer_take_failure(db, &failure);
     enum error_code code = refine(rc, watched, &failure);
@@ -69,11 +71,11 @@ int sql_error(sqlite3 *db, int rc, const char *what, struct error *e)
         page_vfs_note_malformed(db);
     }
     if (sql_error_is_nodes(code) && failure.rc != SQLITE_OK) {
-        error_set(e, code, "%s: %s: %s", what, words, failure.text);
+        error_set(e, code, "%s: %s: %s", what, message, failure.text);
         error_because(e, REASON_ERRNO, (uint64_t)failure.errno_value);
         return (int)code;
     }
-    return error_set(e, code, "%s: %s", what, words);
+    return error_set(e, code, "%s: %s", what, message);
 }
 
 bool sql_error_is_nodes(enum error_code code)

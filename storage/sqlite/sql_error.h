@@ -8,21 +8,25 @@
 
 #include "base/error.h"
 
-/* Sets E to the code that RC stands for and to "WHAT: SQLite's own words", and returns the code. If the files
- * of DB are watched and have failed since the last call (vfs_layer.h), the text goes on with operation,
- * offset, file and the system's words, and what only lacked room is Q_NO_SPACE; SQLITE_FULL without such a
- * failure is the statement's. A page that fails its checksum (page_vfs.h) is Q_CORRUPT and named. DB may be
- * NULL: then the words are those of RC alone. RC may be an extended code; it is not SQLITE_OK, SQLITE_ROW or
- * SQLITE_DONE. Q_SQL: the statement is at fault. The others are this node's: Q_NOMEM, Q_NO_SPACE, Q_CORRUPT,
- * Q_IO, Q_BUSY (another process holds a lock), Q_TIMEOUT (interrupted); or a limit or the authorizer:
- * Q_TOO_BIG, Q_DENIED. */
+/* Translates RC, sets E to that code and to "WHAT: SQLite's message", and returns the code. RC may be an
+ * extended code; it is not SQLITE_OK, SQLITE_ROW or SQLITE_DONE. If DB is NULL, the message is the generic
+ * one for RC.
+ *
+ * If the VFS of DB has recorded a file failure since the last call (vfs_layer.h), the text continues with
+ * operation, offset, file and the system's message, and a mere lack of disk space is Q_NO_SPACE. On such a
+ * VFS, SQLITE_FULL without a file failure is the statement's error. A page that fails its checksum
+ * (page_vfs.h) is Q_CORRUPT, and the text names it.
+ *
+ * Q_SQL means that the statement is at fault. Q_NOMEM, Q_NO_SPACE, Q_CORRUPT, Q_IO and Q_BUSY (another
+ * process holds a lock) are failures of this node. Q_TIMEOUT means an interrupt, Q_TOO_BIG a limit, and
+ * Q_DENIED the authorizer. */
 int sql_error(sqlite3 *db, int rc, const char *what, struct error *e);
 
-/* Whether such a code is this node's failure: another node, or this one later, may well succeed with the same
- * statement. The others are the statement's own, the same everywhere. */
+/* True if CODE is a failure of this node: the same statement may succeed on another node, or on this one
+ * later. Other codes are the statement's own, and the same on every node. */
 bool sql_error_is_nodes(enum error_code code);
 
-/* The other way: SQLite's code for what the product has refused with CODE. */
+/* The reverse mapping: returns SQLite's code for an error of the product with CODE. */
 int sql_error_code(enum error_code code);
 
 #endif

@@ -9,7 +9,7 @@ void sql_text_of_real(double real, char ret_text[SQL_TEXT_NUMBER_MAX])
     sqlite3_snprintf(SQL_TEXT_NUMBER_MAX, ret_text, "%!.15g", real);
 }
 
-/* SQLite would give the argument of %z to its own allocator. */
+/* SQLite would free the argument of %z with its own allocator. */
 static bool frees_argument(const char *format)
 {
     while ((format = strchr(format, '%')) != NULL) {

@@ -9,9 +9,10 @@ enum { SQL_TEXT_NUMBER_MAX = 32 }; /* bytes of any number, with its zero */
 
 /* As CAST(REAL AS TEXT). */
 void sql_text_of_real(double real, char ret_text[SQL_TEXT_NUMBER_MAX]);
-/* SQLite's printf(). Returned: free(). NULL: out of memory, or FORMAT has %z. */
+/* SQLite's printf(). The caller frees the result with free(). Returns NULL if there is no memory, or if
+ * FORMAT has %z. */
 char *sql_text_format(const char *format, va_list values);
-/* What a result code means. Static. Any thread. */
+/* Returns the static description of a result code. Any thread. */
 const char *sql_text_of_code(int code);
 
 #endif

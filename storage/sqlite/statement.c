@@ -32,12 +32,12 @@ void statement_end(sqlite3_stmt *statement)
     sqlite3_clear_bindings(statement);
 }
 
-bool statement_next(sqlite3_stmt *rows, const char *what, int *rc, struct error *e)
+bool statement_next(sqlite3_stmt *rows, const char *what, int *rv, struct error *e)
 {
-    int step = *rc == 0 ? sqlite3_step(rows) : SQLITE_DONE;
+    int step = *rv == 0 ? sqlite3_step(rows) : SQLITE_DONE;
 
     if (step != SQLITE_ROW && step != SQLITE_DONE) {
-        *rc = sql_error(sqlite3_db_handle(rows), step, what, e);
+        *rv = sql_error(sqlite3_db_handle(rows), step, what, e);
     }
     return step == SQLITE_ROW;
 }
@@ -51,15 +51,15 @@ struct cursor statement_bytes(sqlite3_stmt *row, int i)
 
 int statement_integer(sqlite3_stmt *statement, int64_t *ret_integer, struct error *e)
 {
-    int step = sqlite3_step(statement), rc = 0;
+    int step = sqlite3_step(statement), rv = 0;
 
     if (step == SQLITE_ROW) {
         *ret_integer = sqlite3_column_int64(statement, 0);
     } else {
-        rc = sql_error(sqlite3_db_handle(statement), step, sqlite3_sql(statement), e);
+        rv = sql_error(sqlite3_db_handle(statement), step, sqlite3_sql(statement), e);
     }
     statement_end(statement);
-    return rc;
+    return rv;
 }
 
 int statement_once(sqlite3 *db, const char *sql, struct error *e)
@@ -69,7 +69,7 @@ int statement_once(sqlite3 *db, const char *sql, struct error *e)
     return rc == SQLITE_OK ? 0 : sql_error(db, rc, sql, e);
 }
 
-/* SQLite takes a NULL pointer for NULL, whatever the length. */
+/* SQLite binds a NULL pointer as SQL NULL, whatever the length. */
 static const void *not_null(const struct cursor *bytes)
 {
     return bytes->p != NULL ? (const void *)bytes->p : "";
@@ -118,7 +118,9 @@ static int write_all(sqlite3_stmt *statement, const char *what, struct error *e,
 {
     int rc = bind_all(statement, format, values);
 
-    rc = rc == SQLITE_OK ? statement_run(statement) : rc;
+    if (rc == SQLITE_OK) {
+        rc = statement_run(statement);
+    }
     return rc == SQLITE_OK ? 0 : sql_error(sqlite3_db_handle(statement), rc, what, e);
 }
 
@@ -127,9 +129,9 @@ int statement_write(sqlite3_stmt *statement, const char *what, struct error *e, 
     va_list values;
 
     va_start(values, format);
-    int rc = write_all(statement, what, e, format, values);
+    int rv = write_all(statement, what, e, format, values);
     va_end(values);
-    return rc;
+    return rv;
 }
 
 int statement_with(sqlite3 *db, const char *sql, sqlite3_stmt **ret_statement, struct error *e,
@@ -152,48 +154,54 @@ int statement_run_with(sqlite3 *db, const char *sql, const char *what, struct er
 
     TRY(statement_new(db, sql, &statement, e));
     va_start(values, format);
-    int rc = write_all(statement, what, e, format, values);
+    int rv = write_all(statement, what, e, format, values);
     va_end(values);
     sqlite3_finalize(statement);
-    return rc;
+    return rv;
 }
 
 static int ask_statement(sqlite3 *db, const char *sql, const char *what, sqlite3_stmt **ret_row,
                          bool *ret_found, struct error *e)
 {
-    int rc = statement_new(db, sql, ret_row, e);
+    int rv = statement_new(db, sql, ret_row, e);
 
-    *ret_found = statement_next(*ret_row, what != NULL ? what : sql, &rc, e);
-    return rc;
+    *ret_found = statement_next(*ret_row, what != NULL ? what : sql, &rv, e);
+    return rv;
 }
 
 int statement_ask(sqlite3 *db, const char *sql, const char *what, int64_t *ret_integer, struct error *e)
 {
     sqlite3_stmt *row = NULL;
     bool found;
-    int rc = ask_statement(db, sql, what, &row, &found, e);
+    int rv = ask_statement(db, sql, what, &row, &found, e);
 
     if (found) {
         *ret_integer = sqlite3_column_int64(row, 0);
     }
     sqlite3_finalize(row);
-    return rc != 0 || found ? rc : error_set(e, Q_CORRUPT, "%s: no answer", sql);
+    if (rv == 0 && !found) {
+        return error_set(e, Q_CORRUPT, "%s: no answer", sql);
+    }
+    return rv;
 }
 
 int statement_ask_long(sqlite3 *db, const char *sql, const char *what, struct buf *text, struct error *e)
 {
     sqlite3_stmt *row = NULL;
     bool found;
-    int rc = ask_statement(db, sql, what, &row, &found, e);
+    int rv = ask_statement(db, sql, what, &row, &found, e);
 
     if (found && sqlite3_column_type(row, 0) != SQLITE_NULL) {
         const unsigned char *p = sqlite3_column_text(row, 0);
         buf_put_bytes(text, p, (size_t)sqlite3_column_bytes(row, 0));
-        rc = p != NULL ? 0 : error_set(e, Q_NOMEM, "out of memory for an answer");
+        rv = p != NULL ? 0 : error_set(e, Q_NOMEM, "out of memory for an answer");
     }
     buf_put_u8(text, 0);
     sqlite3_finalize(row);
-    return rc == 0 ? buf_check(text, "an answer", e) : rc;
+    if (rv != 0) {
+        return rv;
+    }
+    return buf_check(text, "an answer", e);
 }
 
 int statement_names(sqlite3 *db, const char *sql, struct buf *names)
@@ -208,25 +216,32 @@ int statement_names(sqlite3 *db, const char *sql, struct buf *names)
         buf_put_bytes(names, name, name != NULL ? strlen(name) + 1 : 0);
     }
     sqlite3_finalize(rows);
-    return rc != SQLITE_DONE ? rc : names->failed != Q_OK ? SQLITE_NOMEM : SQLITE_OK;
+    if (rc != SQLITE_DONE) {
+        return rc;
+    }
+    return names->failed != Q_OK ? SQLITE_NOMEM : SQLITE_OK;
 }
 
 int statement_run_each(sqlite3 *db, const char *names_sql, const char *format, struct error *e)
 {
     sqlite3_str *all = sqlite3_str_new(db);
     sqlite3_stmt *names = NULL;
-    int rc = statement_new(db, names_sql, &names, e);
+    int rv = statement_new(db, names_sql, &names, e);
 
-    while (statement_next(names, "reading the schema", &rc, e)) {
+    while (statement_next(names, "reading the schema", &rv, e)) {
         sqlite3_str_appendf(all, format, sqlite3_column_text(names, 0));
     }
     sqlite3_finalize(names);
     bool failed = sqlite3_str_errcode(all) != SQLITE_OK;
     char *sql = sqlite3_str_finish(all);
-    rc = rc == 0 && failed ? error_set(e, Q_NOMEM, "out of memory for the schema") : rc;
-    rc = rc == 0 && sql != NULL ? statement_once(db, sql, e) : rc;
+    if (rv == 0 && failed) {
+        rv = error_set(e, Q_NOMEM, "out of memory for the schema");
+    }
+    if (rv == 0 && sql != NULL) {
+        rv = statement_once(db, sql, e);
+    }
     sqlite3_free(sql);
-    return rc;
+    return rv;
 }
 
 int statement_ask_text(sqlite3 *db, const char *sql, const char *what, char *ret_text, int size,
@@ -234,10 +249,10 @@ int statement_ask_text(sqlite3 *db, const char *sql, const char *what, char *ret
 {
     sqlite3_stmt *row = NULL;
     bool found;
-    int rc = ask_statement(db, sql, what, &row, &found, e);
+    int rv = ask_statement(db, sql, what, &row, &found, e);
     const char *text = found ? (const char *)sqlite3_column_text(row, 0) : NULL;
 
     sqlite3_snprintf(size, ret_text, "%s", text != NULL ? text : "");
     sqlite3_finalize(row);
-    return rc;
+    return rv;
 }

@@ -93,7 +93,7 @@ int temp_vfs_new(const char *under, const char *path, struct vfs_layer **ret_vfs
     TRY(vfs_layer_new(sizeof(struct temp_vfs) + room, under, "temp", vfs_open, sizeof(struct temp_file),
                       &methods, ret_vfs, e));
     struct temp_vfs *v = (struct temp_vfs *)(void *)*ret_vfs;
-    /* Where this fails, opening the database does as well, and says why. */
+    /* If this fails, opening the database fails as well, and reports the cause. */
     /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): vfs_layer_new() fails without BELOW */
     if ((below->xFullPathname(below, path, (int)room, v->path) & 0xff) != SQLITE_OK) {
         snprintf(v->path, room, "%s", path);

@@ -1,7 +1,6 @@
 /* temp_vfs: an SQLite VFS that keeps SQLite's temporary files beside the database. Without it they go to
  * $SQLITE_TMPDIR, /var/tmp, /tmp or the working directory: places that a container may not have, and whose
- * free room the node does not watch. SQLite spills there what a statement may have to take back, sorts and
- * materialized views.
+ * free space the node does not watch. SQLite spills there statement journals, sorts and materialized views.
  *
  * A temporary file is opened as PATH-temp-NUMBER with mode 0600, and SQLite's own VFS removes that name at
  * once. A name that is there after a power loss is removed when this VFS is made.
@@ -12,7 +11,8 @@
 
 #include "storage/sqlite/vfs_layer.h"
 
-/* PATH: of the database; made absolute now. vfs_layer_free() it. UNDER and errors: as vfs_layer_new(). */
+/* PATH is that of the database, and is made absolute now. The caller calls vfs_layer_free(). UNDER and
+ * errors: as vfs_layer_new(). */
 int temp_vfs_new(const char *under, const char *path, struct vfs_layer **ret_vfs, struct error *e);
 
 #endif

@@ -10,7 +10,7 @@
 
 enum { TAKE_FAILURE = 0x51464c57 /* an opcode for sqlite3_file_control() that no other VFS has */ };
 
-/* ---- what is passed on ---- */
+/* ---- forwarded methods ---- */
 
 static sqlite3_vfs *under(sqlite3_vfs *vfs)
 {
@@ -57,10 +57,15 @@ static int file_close(sqlite3_file *f)
     return below(f)->pMethods->xClose(below(f));
 }
 
-/* RC is what an operation on F returned. A failed sync says nothing of room: what it should have kept may be
- * lost. A file below that collects what is written (frame_buffer.h) may write it, and fail, in a call of
- * another kind. */
-static int note(const sqlite3_file *f, int rc, bool takes_room, const char *what)
+static int errno_of(sqlite3_vfs *vfs)
+{
+    return vfs->xGetLastError != NULL ? vfs->xGetLastError(vfs, 0, NULL) : 0;
+}
+
+/* Records RC, the result of an operation on F, if it is a failure, and returns it. A failed sync is not
+ * treated as a mere lack of space, because the data that it should have saved may be lost. A file below that
+ * buffers writes (frame_buffer.h) may write, and fail, in a call of another kind. */
+static int record_failure(const sqlite3_file *f, int rc, bool needs_space, const char *what)
 {
     const struct vfs_layer_file *file = (const struct vfs_layer_file *)(const void *)f;
     struct file_failure *failure = file->layer->failure;
@@ -70,25 +75,25 @@ static int note(const sqlite3_file *f, int rc, bool takes_room, const char *what
     if (rc == SQLITE_OK || failure == NULL) {
         return rc;
     }
-    int code = full ? ENOSPC : u->xGetLastError != NULL ? u->xGetLastError(u, 0, NULL) : 0;
+    int code = full ? ENOSPC : errno_of(u);
     failure->rc = rc;
     failure->errno_value = code;
     failure->no_space =
-        full || ((takes_room || rc == SQLITE_IOERR_WRITE) && (code == ENOSPC || code == EDQUOT));
+        full || ((needs_space || rc == SQLITE_IOERR_WRITE) && (code == ENOSPC || code == EDQUOT));
     snprintf(failure->text, sizeof failure->text, "%s%s: %s", what,
              file->name != NULL ? file->name : "a temporary file",
              code != 0 ? strerror(code) : sqlite3_errstr(rc));
     return rc;
 }
 
-static int note_place(const sqlite3_file *f, int rc, bool takes_room, const char *verb, int n,
-                      sqlite3_int64 offset)
+static int record_failure_at(const sqlite3_file *f, int rc, bool needs_space, const char *verb, int n,
+                             sqlite3_int64 offset)
 {
     char what[80];
 
     if (rc != SQLITE_OK) {
         snprintf(what, sizeof what, "%s of %d bytes at offset %lld of ", verb, n, (long long)offset);
-        note(f, rc, takes_room, what);
+        record_failure(f, rc, needs_space, what);
     }
     return rc;
 }
@@ -97,27 +102,27 @@ static int file_read(sqlite3_file *f, void *p, int n, sqlite3_int64 offset)
 {
     int rc = below(f)->pMethods->xRead(below(f), p, n, offset);
 
-    return rc == SQLITE_IOERR_SHORT_READ ? rc : note_place(f, rc, false, "read", n, offset);
+    return rc == SQLITE_IOERR_SHORT_READ ? rc : record_failure_at(f, rc, false, "read", n, offset);
 }
 
 static int file_write(sqlite3_file *f, const void *p, int n, sqlite3_int64 offset)
 {
-    return note_place(f, below(f)->pMethods->xWrite(below(f), p, n, offset), true, "write", n, offset);
+    return record_failure_at(f, below(f)->pMethods->xWrite(below(f), p, n, offset), true, "write", n, offset);
 }
 
 static int file_truncate(sqlite3_file *f, sqlite3_int64 size)
 {
-    return note(f, below(f)->pMethods->xTruncate(below(f), size), true, "truncation of ");
+    return record_failure(f, below(f)->pMethods->xTruncate(below(f), size), true, "truncation of ");
 }
 
 static int file_sync(sqlite3_file *f, int flags)
 {
-    return note(f, below(f)->pMethods->xSync(below(f), flags), false, "sync of ");
+    return record_failure(f, below(f)->pMethods->xSync(below(f), flags), false, "sync of ");
 }
 
 static int file_file_size(sqlite3_file *f, sqlite3_int64 *ret_size)
 {
-    return note(f, below(f)->pMethods->xFileSize(below(f), ret_size), false, "size of ");
+    return record_failure(f, below(f)->pMethods->xFileSize(below(f), ret_size), false, "size of ");
 }
 
 static int file_lock(sqlite3_file *f, int level)
@@ -168,7 +173,7 @@ static int file_shm_map(sqlite3_file *f, int page, int page_bytes, int extend, v
     int rc = below(f)->pMethods->xShmMap(below(f), page, page_bytes, extend, ret_p);
     bool failed = (rc & 0xff) == SQLITE_IOERR || (rc & 0xff) == SQLITE_CANTOPEN;
 
-    return failed ? note(f, rc, true, "shared memory of ") : rc;
+    return failed ? record_failure(f, rc, true, "shared memory of ") : rc;
 }
 
 static int file_shm_lock(sqlite3_file *f, int offset, int n, int flags)
@@ -188,7 +193,7 @@ static int file_shm_unmap(sqlite3_file *f, int delete_flag)
 
 /* ---- files ---- */
 
-/* The methods of a file with shared memory: OWN's, and those that pass on for the rest. */
+/* Returns the methods of a file with shared memory: those of OWN, and forwarding ones for the rest. */
 static sqlite3_io_methods methods(const sqlite3_io_methods *own)
 {
 #define PICK(method, passing) .method = own->method != NULL ? own->method : (passing)
@@ -214,7 +219,7 @@ static sqlite3_io_methods methods(const sqlite3_io_methods *own)
 #undef PICK
 }
 
-static void take_rights_of_others(const char *path)
+static void restrict_to_owner(const char *path)
 {
     struct stat st;
 
@@ -223,9 +228,9 @@ static void take_rights_of_others(const char *path)
     }
 }
 
-/* A database that only its user may read. SQLite itself makes a file that all users of the machine may read
- * (mode 0644), and gives the files beside it (WAL, shared memory) the same mode. Does nothing where VFS is
- * not SQLite's own of a Unix system. Errors are left to SQLite, which opens the same file next. */
+/* Makes the database accessible only to its owner. SQLite itself creates a file that all users may read (mode
+ * 0644), and gives its WAL and shared memory files the same mode. Does nothing unless VFS is one of SQLite's
+ * own Unix VFSs. Errors are left to SQLite, which opens the same file next. */
 static void make_private(const sqlite3_vfs *vfs, const char *path)
 {
     static const char *const beside[] = {"", "-wal", "-shm", "-journal"};
@@ -243,7 +248,7 @@ static void make_private(const sqlite3_vfs *vfs, const char *path)
     }
     for (unsigned i = 0; i < sizeof beside / sizeof beside[0]; i++) {
         if ((size_t)snprintf(name, sizeof name, "%s%s", path, beside[i]) < sizeof name) {
-            take_rights_of_others(name);
+            restrict_to_owner(name);
         }
     }
 }
@@ -271,7 +276,7 @@ int vfs_layer_open(struct vfs_layer *l, const char *name, struct vfs_layer_file 
         bool shared_memory = b->pMethods->iVersion >= 2 && b->pMethods->xShmMap != NULL;
         file->base.pMethods = shared_memory ? &l->with_shared_memory : &l->without;
     }
-    return note(&file->base, rc, (flags & SQLITE_OPEN_CREATE) != 0, "opening of ");
+    return record_failure(&file->base, rc, (flags & SQLITE_OPEN_CREATE) != 0, "opening of ");
 }
 
 int vfs_layer_new(size_t bytes, const char *name, const char *kind, vfs_layer_opens *open, size_t file_bytes,
@@ -280,13 +285,15 @@ int vfs_layer_new(size_t bytes, const char *name, const char *kind, vfs_layer_op
     sqlite3_vfs *u = sqlite3_vfs_find(name);
     struct vfs_layer *l = calloc(1, bytes);
 
-    if (l == NULL || u == NULL) {
+    if (u == NULL) {
         free(l);
-        return u != NULL ? error_set(e, Q_NOMEM, "out of memory")
-                         : error_set(e, Q_NOT_FOUND, "there is no SQLite VFS named %s",
-                                     name != NULL ? name : "(default)");
+        return error_set(e, Q_NOT_FOUND, "there is no SQLite VFS named %s",
+                         name != NULL ? name : "(default)");
     }
-    /* The address is unique among the objects that live. */
+    if (l == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory");
+    }
+    /* The address is unique among the live objects. */
     snprintf(l->name, sizeof l->name, "quorate-%s-%p", kind, (void *)l);
     l->under = u;
     l->file_bytes = file_bytes;
@@ -299,7 +306,7 @@ int vfs_layer_new(size_t bytes, const char *name, const char *kind, vfs_layer_op
         .xDelete = vfs_delete,
         .xAccess = vfs_access,
         .xFullPathname = vfs_full_pathname,
-        /* These are never called: no connection loads extensions, and randomness is the default VFS's. */
+        /* These go directly to the VFS below. SQLite takes its randomness from the default VFS. */
         .xDlOpen = u->xDlOpen,
         .xDlError = u->xDlError,
         .xDlSym = u->xDlSym,

@@ -1,5 +1,6 @@
 #include "storage/sqlite/wal_index.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "base/buf.h"
@@ -11,7 +12,7 @@ enum {
     HEADER_BYTES = 136, /* at the beginning of the first region, in place of some frames */
     HEADER_FRAMES = HEADER_BYTES / 4,
     LAST_FRAME_AT = 16,
-    SALTS_AT = 32, /* they change when the WAL begins anew */
+    SALTS_AT = 32, /* the salts change when the WAL restarts */
     SALTS_BYTES = 8,
 };
 
@@ -37,9 +38,13 @@ static int copy_region(struct wal_index *index, struct source from, size_t i, si
                  ? from.file->pMethods->xShmMap(from.file, (int)i, WAL_INDEX_REGION_BYTES, 0, &region)
                  : SQLITE_OK;
 
-    if (rc != SQLITE_OK || region == NULL) {
-        return rc != SQLITE_OK ? rc : SQLITE_IOERR_SHMMAP;
+    if (rc != SQLITE_OK) {
+        return rc;
     }
+    if (region == NULL) {
+        return SQLITE_IOERR_SHMMAP;
+    }
+    assert(i <= index->regions);
     if (i == index->regions) {
         if (!array_grow((void *)&index->region, index->regions, &index->cap, sizeof *index->region) ||
             (index->region[i] = calloc(1, WAL_INDEX_REGION_BYTES)) == NULL) {

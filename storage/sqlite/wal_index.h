@@ -15,18 +15,18 @@ enum { WAL_INDEX_REGION_BYTES = 32768 };
 
 /* Memory of the caller; zeros at first. */
 struct wal_index {
-    uint8_t **region; /* to be read. SQLite keeps their addresses, so none is freed before the end */
+    uint8_t **region; /* read-only; SQLite keeps their addresses, so none is freed before close */
     size_t regions;
 
     /* Private. */
     size_t cap;
-    size_t full; /* regions that cannot change before the WAL begins anew */
+    size_t full; /* regions that cannot change until the WAL restarts */
 };
 
 void wal_index_close(struct wal_index *index);
 
-/* Copies that of PIN, which has just begun to read; no connection may commit or begin the WAL anew since
- * then. Errors: SQLite's; Q_NOMEM. */
+/* Copies the WAL index of PIN, which has just begun to read. No connection may have committed or restarted
+ * the WAL since then. Errors: SQLite's; Q_NOMEM. */
 int wal_index_take(struct wal_index *index, sqlite3 *pin, struct error *e);
 /* Errors: Q_NOMEM. */
 int wal_index_copy(struct wal_index *index, const struct wal_index *from, struct error *e);

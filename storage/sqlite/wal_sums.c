@@ -32,7 +32,7 @@ static uint64_t page_at(uint64_t frame)
     return WAL_HEADER_BYTES + frame * FRAME_BYTES + WAL_FRAME_HEADER_BYTES;
 }
 
-static struct span touched(uint64_t offset, size_t n)
+static struct span touched_frames(uint64_t offset, size_t n)
 {
     uint64_t to = offset + n;
     struct span s = {0, 0};
@@ -63,8 +63,9 @@ static bool reserve(struct wal_sums *w, uint64_t frames)
     return w->n >= frames;
 }
 
-/* One at a time; SQLite writes the page of a frame with one call. */
-static bool set(struct wal_sums *w, uint64_t frame, uint64_t sum)
+/* Sets the sum of one frame; SQLite writes the page of a frame with one call. Returns false if there is no
+ * memory. */
+static bool set_sum(struct wal_sums *w, uint64_t frame, uint64_t sum)
 {
     pthread_mutex_lock(&w->lock);
     bool room = reserve(w, frame + 1);
@@ -77,18 +78,18 @@ static bool set(struct wal_sums *w, uint64_t frame, uint64_t sum)
 
 bool wal_sums_written(struct wal_sums *w, uint64_t offset, const uint8_t *p, size_t n)
 {
-    struct span s = touched(offset, n);
+    struct span s = touched_frames(offset, n);
     bool room = true;
 
     for (uint64_t i = s.first; i < s.end && room; i++) {
-        room = set(w, i, covers(offset, n, i) ? sum_of(offset, p, i) : 0);
+        room = set_sum(w, i, covers(offset, n, i) ? sum_of(offset, p, i) : 0);
     }
     return room;
 }
 
 void wal_sums_doubt(struct wal_sums *w, uint64_t offset, size_t n)
 {
-    struct span s = touched(offset, n);
+    struct span s = touched_frames(offset, n);
 
     pthread_mutex_lock(&w->lock);
     for (uint64_t i = s.first; i < s.end && i < w->n; i++) {
@@ -108,7 +109,7 @@ void wal_sums_cut(struct wal_sums *w, uint64_t size)
 
 bool wal_sums_read(struct wal_sums *w, uint64_t offset, const uint8_t *p, size_t n, uint64_t *ret_frame)
 {
-    struct span s = touched(offset, n);
+    struct span s = touched_frames(offset, n);
 
     for (uint64_t i = s.first; i < s.end; i++) {
         bool whole_frame = offset <= page_at(i) - WAL_FRAME_HEADER_BYTES;
@@ -125,7 +126,7 @@ bool wal_sums_read(struct wal_sums *w, uint64_t offset, const uint8_t *p, size_t
             return false;
         }
         if (want == 0) {
-            set(w, i, sum); /* without room it stays unknown */
+            set_sum(w, i, sum); /* without memory the sum stays unknown */
         }
     }
     return true;

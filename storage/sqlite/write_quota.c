@@ -1,7 +1,9 @@
 #include "storage/sqlite/write_quota.h"
 
+#include <assert.h>
+
 static _Thread_local struct {
-    bool on, passed;
+    bool is_on, is_exceeded;
     uint64_t max, written;
     bool (*ends)(void *ctx);
     void *ctx;
@@ -9,8 +11,9 @@ static _Thread_local struct {
 
 void write_quota_begin(uint64_t max, bool (*ends)(void *ctx), void *ctx)
 {
-    quota.on = true;
-    quota.passed = false;
+    assert(!quota.is_on);
+    quota.is_on = true;
+    quota.is_exceeded = false;
     quota.max = max;
     quota.written = 0;
     quota.ends = ends;
@@ -19,14 +22,14 @@ void write_quota_begin(uint64_t max, bool (*ends)(void *ctx), void *ctx)
 
 bool write_quota_take(uint64_t n)
 {
-    if (!quota.on) {
+    if (!quota.is_on) {
         return true;
     }
     if (quota.ends(quota.ctx)) {
         return false;
     }
     if (n > quota.max - quota.written) {
-        quota.passed = true;
+        quota.is_exceeded = true;
         return false;
     }
     quota.written += n;
@@ -35,7 +38,8 @@ bool write_quota_take(uint64_t n)
 
 bool write_quota_end(uint64_t *ret_bytes)
 {
-    quota.on = false;
+    assert(quota.is_on);
+    quota.is_on = false;
     *ret_bytes = quota.written;
-    return quota.passed;
+    return quota.is_exceeded;
 }

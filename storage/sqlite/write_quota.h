@@ -1,6 +1,6 @@
-/* write_quota: how many bytes SQLite may write to the WAL and to temporary files while a write is only tried,
- * so that it cannot fill the disk. A write to a file is also where a single long instruction of SQLite can be
- * stopped, such as that of DROP TABLE.
+/* write_quota: how many bytes SQLite may write to the WAL and to temporary files during a trial or an open
+ * transaction, so that a statement cannot fill the disk. A write to a file is also where a single long
+ * instruction of SQLite can be stopped, such as that of DROP TABLE.
  *
  * Threads: each has a quota of its own, and none at first. */
 #ifndef QUORATE_STORAGE_SQLITE_WRITE_QUOTA_H
@@ -9,11 +9,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* What this thread writes is counted from now on, and ends at MAX bytes, or when ENDS says so. */
+/* Starts counting this thread's writes. They are refused beyond MAX bytes, or when ENDS returns true. */
 void write_quota_begin(uint64_t max, bool (*ends)(void *ctx), void *ctx);
-/* Before N bytes are written: false if they may not be. Nothing is counted outside of a quota. */
+/* Call before writing N bytes. Returns false if the write is refused. Nothing is counted outside of a
+ * quota. */
 bool write_quota_take(uint64_t n);
-/* Whether MAX was passed, and what was written. */
+/* Ends the quota. Returns true if MAX was exceeded; *RET_BYTES is the number of bytes written. */
 bool write_quota_end(uint64_t *ret_bytes);
 
 #endif
