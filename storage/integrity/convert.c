@@ -16,7 +16,7 @@ enum {
     LINE_MAX_BYTES = 600,
 };
 
-static const char first_words[16] = "SQLite format 3";
+static const char file_magic[16] = "SQLite format 3";
 
 static int exists(const struct connection_place *plain, bool *ret_exists, struct error *e)
 {
@@ -31,35 +31,39 @@ static int exists(const struct connection_place *plain, bool *ret_exists, struct
     return rc == SQLITE_OK ? 0 : sql_error(NULL, rc, plain->name, e);
 }
 
-/* From the file itself, whatever the WAL has. ret_n: as much as there is. */
+/* Reads from the file itself, ignoring the WAL. Bytes beyond its end read as zeros. */
 static int read_file(sqlite3 *db, uint8_t *p, int n, sqlite3_int64 offset, struct error *e)
 {
     sqlite3_file *file = NULL;
     int rc = sqlite3_file_control(db, "main", SQLITE_FCNTL_FILE_POINTER, &file);
 
     memset(p, 0, (size_t)n);
-    rc = rc == SQLITE_OK ? file->pMethods->xRead(file, p, n, offset) : rc;
+    if (rc == SQLITE_OK) {
+        rc = file->pMethods->xRead(file, p, n, offset);
+    }
     return rc == SQLITE_OK || rc == SQLITE_IOERR_SHORT_READ ? 0 : sql_error(db, rc, "reading the file", e);
 }
 
-/* Whether the file, as far as one can see without its WAL, is a database without the room. No statement is
- * run: it would open the WAL, and the end of the connection would copy that back without checksums. */
+/* Finds out whether the file, without its WAL, is a database with no room for checksums. It runs no
+ * statement: that would open the WAL, and closing the connection would then checkpoint it without
+ * checksums. */
 static int looks_old(const struct connection_place *plain, bool *ret_old, struct error *e)
 {
     uint8_t header[HEADER_BYTES] = {0};
     sqlite3 *db = NULL;
     int rc = sqlite3_open_v2(plain->name, &db, SQLITE_OPEN_READONLY | SQLITE_OPEN_EXRESCODE, plain->vfs);
 
-    rc = rc == SQLITE_OK ? read_file(db, header, sizeof header, 0, e) : sql_error(db, rc, plain->name, e);
+    int rv = rc == SQLITE_OK ? read_file(db, header, sizeof header, 0, e) : sql_error(db, rc, plain->name, e);
     sqlite3_close(db);
-    if (rc == 0) {
+    if (rv == 0) {
         *ret_old =
-            memcmp(header, first_words, sizeof first_words) == 0 && header[RESERVED_AT] != PAGE_SUM_BYTES;
+            memcmp(header, file_magic, sizeof file_magic) == 0 && header[RESERVED_AT] != PAGE_SUM_BYTES;
     }
-    return rc;
+    return rv;
 }
 
-/* A file whose pages have checksums, but whose header says otherwise, is damaged: a bit is enough. */
+/* A file is damaged if its pages have checksums but its header reserves no room for them. One flipped bit can
+ * cause that. */
 static int check_not_damaged(sqlite3 *db, const char *name, struct error *e)
 {
     uint8_t first[PAGE_BYTES], second[PAGE_BYTES];
@@ -73,7 +77,7 @@ static int check_not_damaged(sqlite3 *db, const char *name, struct error *e)
     return has_sums ? error_set(e, Q_CORRUPT, "page 1 of %s fails its checksum", name) : 0;
 }
 
-/* ret_empty: no tables at all. */
+/* *RET_EMPTY is true if there are no tables at all. */
 static int check_is_store(sqlite3 *db, bool *ret_empty, struct error *e)
 {
     int64_t all, own;
@@ -97,20 +101,20 @@ static int compare(sqlite3 *db, struct error *e)
     struct buf names;
 
     buf_init(&names, SIZE_MAX);
-    int rc = state_check_content(db, found, &names, NULL, e);
-    if (rc == 0 && names.len > 0) {
-        rc = error_set(e, Q_CORRUPT, "converted, its rows differ from its digest: %.*s", (int)names.len,
+    int rv = state_check_content(db, found, &names, NULL, e);
+    if (rv == 0 && names.len > 0) {
+        rv = error_set(e, Q_CORRUPT, "converted, its rows differ from its digest: %.*s", (int)names.len,
                        (const char *)names.data);
     }
     buf_close(&names);
-    return rc;
+    return rv;
 }
 
 struct conversion {
-    struct connection_place place; /* of the old one; its VFS has the clock */
+    struct connection_place place; /* of the old database; its VFS has the clock */
     struct connection_place new_place;
     struct determinism *determinism;
-    struct authorizer authorizer; /* of the new one's connection */
+    struct authorizer authorizer; /* of the new database's connection */
     sqlite3 *old, *new;
 };
 
@@ -124,11 +128,13 @@ static int remove_new(struct conversion *c, struct error *e)
 
 static int write_new(struct conversion *c, struct error *e)
 {
-    int rc = connection_reserve(c->old, PAGE_SUM_BYTES, e);
+    int rv = connection_reserve(c->old, PAGE_SUM_BYTES, e);
 
-    sqlite3_limit(c->old, SQLITE_LIMIT_ATTACHED, 1); /* the new one, meanwhile */
-    return rc == 0 ? statement_run_with(c->old, "VACUUM INTO ?1", "converting it", e, "s", c->new_place.name)
-                   : rc;
+    sqlite3_limit(c->old, SQLITE_LIMIT_ATTACHED, 1); /* VACUUM INTO attaches the new database */
+    if (rv != 0) {
+        return rv;
+    }
+    return statement_run_with(c->old, "VACUUM INTO ?1", "converting it", e, "s", c->new_place.name);
 }
 
 static int open_new(struct conversion *c, struct error *e)
@@ -169,7 +175,7 @@ static int convert(struct conversion *c, void (*say)(void *ctx, const char *line
     bool empty = false;
 
     TRY(check_is_store(c->old, &empty, e));
-    if (reserved(c->old) == PAGE_SUM_BYTES) { /* in the WAL, by an earlier process */
+    if (reserved(c->old) == PAGE_SUM_BYTES) { /* an earlier process has converted it, in the WAL */
         return remove_new(c, e);
     }
     TRY(check_not_damaged(c->old, c->place.name, e));
@@ -179,20 +185,20 @@ static int convert(struct conversion *c, void (*say)(void *ctx, const char *line
     if (say != NULL) {
         say(ctx, line);
     }
-    int rc = rewrite(c, empty, e);
+    int rv = rewrite(c, empty, e);
     sqlite3_close(c->new);
     c->new = NULL;
-    if (remove_new(c, rc == 0 ? e : NULL) != 0 && rc == 0) {
-        rc = (int)e->code;
+    if (remove_new(c, rv == 0 ? e : NULL) != 0 && rv == 0) {
+        rv = (int)e->code;
     }
     snprintf(line, sizeof line, "converted database=%s", c->place.name);
-    if (rc == 0 && say != NULL) {
+    if (rv == 0 && say != NULL) {
         say(ctx, line);
     }
-    return rc;
+    return rv;
 }
 
-/* The writer's kind of connection: indexes on expressions are built anew, too. */
+/* Opens the same kind of connection as the writer, because indexes on expressions are rebuilt too. */
 static int open_old(struct conversion *c, struct error *e)
 {
     TRY(connection_open(&c->place, CONNECTION_WRITE, &c->old, e));
@@ -206,27 +212,30 @@ int convert_if_needed(const struct connection_place *plain, void (*say)(void *ct
                       void *ctx, struct error *e)
 {
     struct conversion c = {.place = *plain, .new_place = *plain};
-    bool there = false, old = false;
+    bool is_present = false, old = false;
     char *name;
 
-    if (exists(plain, &there, e) || (there && looks_old(plain, &old, e))) {
-        return (int)e->code;
+    TRY(exists(plain, &is_present, e));
+    if (is_present) {
+        TRY(looks_old(plain, &old, e));
     }
     if (!old) {
         return 0;
     }
     name = sqlite3_mprintf("%s-converted", plain->name);
-    int rc = name != NULL ? determinism_new(plain->vfs, &c.determinism, e)
+    int rv = name != NULL ? determinism_new(plain->vfs, &c.determinism, e)
                           : error_set(e, Q_NOMEM, "out of memory");
-    if (rc == 0) {
+    if (rv == 0) {
         c.place.vfs = determinism_vfs(c.determinism);
         c.new_place.name = name;
-        rc = open_old(&c, e);
-        rc = rc == 0 ? convert(&c, say, ctx, e) : rc;
+        rv = open_old(&c, e);
+    }
+    if (rv == 0) {
+        rv = convert(&c, say, ctx, e);
     }
     determinism_detach(c.determinism);
     sqlite3_close(c.old);
     determinism_free(c.determinism);
     sqlite3_free(name);
-    return rc;
+    return rv;
 }

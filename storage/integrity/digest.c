@@ -18,18 +18,18 @@ enum {
 
 enum change_kind { CHANGE_SUM, CHANGE_ADDED, CHANGE_REMOVED };
 
-/* What was, and only of what changed: the sum of a table the first time that it is touched under a savepoint,
- * and each table added or removed. Nothing is noted while no savepoint is open. */
+/* An undo record: the old sum of a table when it is first changed under a savepoint, or a table that was
+ * added or removed. Nothing is recorded while no savepoint is open. */
 struct change {
     enum change_kind kind;
     struct digest_table *table; /* CHANGE_REMOVED owns it */
-    digest_sum sum;             /* CHANGE_SUM: what it was */
+    digest_sum sum;             /* CHANGE_SUM: the old sum */
     bool stale;
 };
 
 /* An open savepoint. */
 struct mark {
-    size_t changes; /* that there were when it was opened */
+    size_t changes; /* number of undo records when it was opened */
     uint64_t serial;
     digest_sum schema;
     uint64_t clients_schema, clients_rows;
@@ -39,15 +39,15 @@ struct mark {
 struct digest {
     OBJECT_MAGIC;
     bool hooked, blind;
-    bool settings;     /* of FTS5 were written, and digest_settle() has not dealt with that */
-    bool had_settings; /* it has, since digest_take_settings() */
+    bool settings;     /* FTS5 settings were written, and digest_settle() has not handled that yet */
+    bool had_settings; /* digest_settle() has handled some since digest_take_settings() */
     uint8_t command_version;
     sqlite3 *db;
     struct digest_table **table; /* sorted by name */
     size_t count, cap;
     digest_sum schema;       /* of the schema's rows */
     uint64_t clients_schema; /* the same without those of the stores */
-    int64_t version;         /* PRAGMA schema_version when it was so */
+    int64_t version;         /* PRAGMA schema_version that the sums reflect */
     uint64_t clients_rows;   /* digest_clients_rows() */
     struct change *change;
     size_t changes, change_cap;
@@ -59,16 +59,16 @@ struct digest {
     sqlite3_stmt *settle, *settled; /* made when first needed */
     struct digest_rows rows;
     struct digest_table *last; /* the table that the hook found last */
-    struct digest_table *full; /* a row of it got the largest rowid; NULL: of none */
-    struct error failed;       /* of the hook, which cannot return one; stays to the transaction's end */
-    uint64_t made;             /* tables, so far */
+    struct digest_table *full; /* a table in which a row got the largest rowid, or NULL */
+    struct error failed;       /* the hook's error, which it cannot return; kept until the transaction ends */
+    uint64_t made;             /* number of tables added so far */
     void (*watcher)(void *ctx, const char *table, int operation, int64_t before, int64_t after);
     void *watcher_ctx;
     void (*id_watcher)(void *ctx, const char *table, int64_t id);
     void *id_watcher_ctx;
 };
 
-/* ---- the tables, and how they go back to a savepoint ---- */
+/* ---- the tables, and their rollback to a savepoint ---- */
 
 static int by_name(const void *name, const void *table)
 {
@@ -93,29 +93,28 @@ static int digest_grow(void *array, size_t count, size_t *cap, size_t size, stru
     return array_grow(array, count, cap, size) ? Q_OK : error_set(e, Q_NOMEM, "out of memory");
 }
 
-static int remember(struct digest *d, enum change_kind kind, struct digest_table *t, struct error *e)
+static int record_undo(struct digest *d, enum change_kind kind, struct digest_table *t, struct error *e)
 {
-    int rc = d->marks > 0 ? digest_grow(&d->change, d->changes, &d->change_cap, sizeof *d->change, e) : Q_OK;
-
-    if (rc == Q_OK && d->marks > 0) {
+    if (d->marks > 0) {
+        TRY(digest_grow(&d->change, d->changes, &d->change_cap, sizeof *d->change, e));
         d->change[d->changes++] = (struct change){kind, t, t->sum, t->stale};
     }
-    return rc;
+    return Q_OK;
 }
 
-/* Before T's sum changes. */
-static int touch(struct digest *d, struct digest_table *t, struct error *e)
+/* Call before T's sum changes, so that a rollback can restore it. */
+static int save_old_sum(struct digest *d, struct digest_table *t, struct error *e)
 {
-    if (t->touched == d->serial) { /* remembered, or no savepoint is open and never was one for T */
+    if (t->touched == d->serial) { /* recorded already, or T was never changed under a savepoint */
         return Q_OK;
     }
-    int rc = remember(d, CHANGE_SUM, t, e);
-    t->touched = rc == Q_OK ? d->serial : t->touched;
-    return rc;
+    TRY(record_undo(d, CHANGE_SUM, t, e));
+    t->touched = d->serial;
+    return Q_OK;
 }
 
-/* Room in the array is never given back, so putting in again what was taken out cannot fail. */
-static void put_in(struct digest *d, struct digest_table *t)
+/* The array never shrinks, so reinserting a removed table cannot fail. */
+static void insert_table(struct digest *d, struct digest_table *t)
 {
     size_t place = d->count++;
 
@@ -126,7 +125,7 @@ static void put_in(struct digest *d, struct digest_table *t)
     d->table[place] = t;
 }
 
-static void take_out(struct digest *d, struct digest_table *t)
+static void remove_table(struct digest *d, struct digest_table *t)
 {
     struct digest_table **place = place_of(d, t->name), **end = d->table + d->count--;
 
@@ -134,50 +133,41 @@ static void take_out(struct digest *d, struct digest_table *t)
     memmove(place, place + 1, (size_t)((char *)end - (char *)(place + 1)));
 }
 
-/* T is given if that succeeds; no table has its name. */
+/* Takes ownership of T on success. No other table has its name. */
 static int digest_add(struct digest *d, struct digest_table *t, struct error *e)
 {
-    int rc = digest_grow(&d->table, d->count, &d->cap, sizeof(struct digest_table *), e);
-
-    rc = rc == Q_OK ? remember(d, CHANGE_ADDED, t, e) : rc;
-    if (rc == Q_OK) {
-        put_in(d, t);
-    }
-    return rc;
+    TRY(digest_grow(&d->table, d->count, &d->cap, sizeof(struct digest_table *), e));
+    TRY(record_undo(d, CHANGE_ADDED, t, e));
+    insert_table(d, t);
+    return Q_OK;
 }
 
-/* T may be freed at once. After an error it stays. */
+/* Removes T, and frees it unless a savepoint is open. After an error T stays. */
 static int digest_drop(struct digest *d, struct digest_table *t, struct error *e)
 {
-    int rc = remember(d, CHANGE_REMOVED, t, e);
-
-    if (rc == Q_OK) {
-        take_out(d, t);
-    }
-    if (rc == Q_OK && d->marks == 0) {
+    TRY(record_undo(d, CHANGE_REMOVED, t, e));
+    remove_table(d, t);
+    if (d->marks == 0) {
         digest_table_free(t);
     }
-    return rc;
+    return Q_OK;
 }
 
 int digest_savepoint(struct digest *d, struct error *e)
 {
     assert(d->rows.pending == NULL); /* the statement before was followed, or rolled back */
-    int rc = digest_grow(&d->mark, d->marks, &d->mark_cap, sizeof *d->mark, e);
-
-    if (rc == Q_OK) {
-        d->serial = ++d->last_serial;
-        d->mark[d->marks++] = (struct mark){.changes = d->changes,
-                                            .serial = d->serial,
-                                            .schema = d->schema,
-                                            .clients_schema = d->clients_schema,
-                                            .clients_rows = d->clients_rows,
-                                            .version = d->version};
-    }
-    return rc;
+    TRY(digest_grow(&d->mark, d->marks, &d->mark_cap, sizeof *d->mark, e));
+    d->serial = ++d->last_serial;
+    d->mark[d->marks++] = (struct mark){.changes = d->changes,
+                                        .serial = d->serial,
+                                        .schema = d->schema,
+                                        .clients_schema = d->clients_schema,
+                                        .clients_rows = d->clients_rows,
+                                        .version = d->version};
+    return Q_OK;
 }
 
-/* Nothing is taken back any more. */
+/* Discards the undo records, when no rollback can need them any more. */
 static void forget_changes(struct digest *d)
 {
     for (size_t i = 0; i < d->changes; i++) {
@@ -203,6 +193,7 @@ void digest_rollback(struct digest *d)
 {
     assert(d->marks > 0);
     const struct mark *mark = &d->mark[d->marks - 1];
+    assert(d->changes >= mark->changes);
     d->rows.pending = NULL; /* the statement was undone */
     d->full = d->last = NULL;
     while (d->changes > mark->changes) {
@@ -215,23 +206,24 @@ void digest_rollback(struct digest *d)
             c->table->touched = 0;
             break;
         case CHANGE_ADDED:
-            take_out(d, c->table);
+            remove_table(d, c->table);
             digest_table_free(c->table);
             break;
-        case CHANGE_REMOVED: put_in(d, c->table); break;
+        case CHANGE_REMOVED: insert_table(d, c->table); break;
         }
     }
     d->schema = mark->schema;
     d->clients_schema = mark->clients_schema;
     d->clients_rows = mark->clients_rows;
     d->version = mark->version;
-    d->settings |= d->had_settings; /* the change of the schema may be undone, and not the settings */
+    d->settings |= d->had_settings; /* the rollback may undo the schema change, but not the settings */
 }
 
 /* ---- rows that change ---- */
 
-/* The store's own bookkeeping holds the digest itself, and statistics are no content. */
-static bool counts(const char *name)
+/* True if the table is part of the digest. quorate_state holds the digest itself, and statistics are not
+ * content. */
+static bool is_counted(const char *name)
 {
     return sqlite3_stricmp(name, "quorate_state") != 0 && sqlite3_strnicmp(name, "sqlite_stat", 11) != 0;
 }
@@ -258,21 +250,23 @@ static void on_change(void *context, UNUSED sqlite3 *db, int operation, const ch
     if (t == NULL || strcmp(t->name, name) != 0) {
         t = digest_find(d, name);
     }
-    /* A table that is not known is not counted, or is created by this very statement: digest_follow() will
-     * scan it. */
+    /* An unknown table is either not part of the digest, or is being created by this statement;
+     * digest_follow() will then scan it. */
     t = strcmp(schema, "main") == 0 ? t : NULL;
-    int rc = digest_rows_goes_on(&d->rows, t, operation) ? Q_OK : digest_rows_settle(&d->rows, &e);
-    if (rc == Q_OK && t != NULL) {
+    int rv = digest_rows_continues_group(&d->rows, t, operation) ? Q_OK : digest_rows_settle(&d->rows, &e);
+    if (rv == Q_OK && t != NULL) {
         d->last = t;
         d->full = operation != SQLITE_DELETE && after == INT64_MAX ? t : d->full;
         d->settings |= t->shadow == DIGEST_SHADOW_SETTINGS;
         if (!t->of_store && t->shadow != DIGEST_SHADOW_INDEX) {
             note_clients_row(d, t, operation == SQLITE_INSERT || before != after, after);
         }
-        rc = touch(d, t, &e);
-        rc = rc == Q_OK ? digest_rows_change(&d->rows, t, operation, before, after, &e) : rc;
+        rv = save_old_sum(d, t, &e);
+        if (rv == Q_OK) {
+            rv = digest_rows_change(&d->rows, t, operation, before, after, &e);
+        }
     }
-    if (rc != Q_OK && d->failed.code == Q_OK) {
+    if (rv != Q_OK && d->failed.code == Q_OK) {
         d->failed = e;
     }
 }
@@ -287,22 +281,24 @@ static int refuse_full(const struct digest_table *t, struct error *e)
 
 static int scan(struct digest *d, struct digest_table *t, struct error *e)
 {
-    int rc = touch(d, t, e);
+    int rv = save_old_sum(d, t, e);
 
     t->scanned = true;
     t->stale = t->stale && !d->blind;
-    return rc == Q_OK && !d->blind ? digest_table_scan(t, d->db, &d->rows.row, e) : rc;
+    if (rv != Q_OK || d->blind) {
+        return rv;
+    }
+    return digest_table_scan(t, d->db, &d->rows.row, e);
 }
 
-/* After a client's statement. */
+/* Scans a table that a client's statement has changed, and refuses the largest rowid. */
 static int scan_changed(struct digest *d, struct digest_table *t, struct error *e)
 {
-    int rc = scan(d, t, e);
-
-    return rc == Q_OK && t->full ? refuse_full(t, e) : rc;
+    TRY(scan(d, t, e));
+    return t->full ? refuse_full(t, e) : Q_OK;
 }
 
-/* The sums that digest_save() wrote; NULL bytes: none, scan. */
+/* The sums that digest_save() wrote. If TABLES is NULL there are none, and the tables are scanned. */
 struct saved {
     const uint8_t *tables;
     uint32_t count;
@@ -334,18 +330,19 @@ static int find_saved(const struct saved *saved, struct digest_table *t, struct 
 
 static int check_names(struct digest *d, const struct digest_table *t, struct error *e)
 {
-    bool drawn;
-    int rc = digest_table_drawn(t, d->db, &drawn, e);
+    bool is_random;
 
-    if (rc == Q_OK && drawn) {
+    TRY(digest_table_has_random_names(t, d->db, &is_random, e));
+    if (is_random) {
         return error_set(e, Q_INVALID,
                          "table %s would get column names that SQLite chooses at random: name its columns",
                          t->name);
     }
-    return rc;
+    return Q_OK;
 }
 
-/* One row of the schema that is a table with rows of its own: keeps the table that is known, or adds it. */
+/* Handles a schema row of a table that has rows of its own: keeps the table if it is known and unchanged, and
+ * adds it otherwise. */
 static int follow_table(struct digest *d, const char *name, digest_sum schema, const struct saved *saved,
                         struct error *e)
 {
@@ -355,9 +352,10 @@ static int follow_table(struct digest *d, const char *name, digest_sum schema, c
         t->seen = true;
         return Q_OK;
     }
-    if ((t != NULL && digest_drop(d, t, e)) || digest_table_new(d->db, name, schema, &t, e)) {
-        return (int)e->code;
+    if (t != NULL) {
+        TRY(digest_drop(d, t, e));
     }
+    TRY(digest_table_new(d->db, name, schema, &t, e));
     if (digest_add(d, t, e)) {
         digest_table_free(t);
         return (int)e->code;
@@ -366,17 +364,17 @@ static int follow_table(struct digest *d, const char *name, digest_sum schema, c
     t->made = ++d->made;
     t->of_store = stores_has_name(name);
     digest_table_use_version(t, d->command_version);
-    int rc = saved->tables != NULL ? find_saved(saved, t, e) : scan_changed(d, t, e);
-    return rc == Q_OK && d->hooked && !d->blind ? check_names(d, t, e) : rc;
+    TRY(saved->tables != NULL ? find_saved(saved, t, e) : scan_changed(d, t, e));
+    return d->hooked && !d->blind ? check_names(d, t, e) : Q_OK;
 }
 
 static int read_schema(struct digest *d, sqlite3_stmt *rows, const struct saved *saved, struct error *e)
 {
     digest_sum sum = 0;
     uint64_t clients = 0;
-    int rc = Q_OK;
+    int rv = Q_OK;
 
-    while (statement_next(rows, "reading the schema", &rc, e)) {
+    while (statement_next(rows, "reading the schema", &rv, e)) {
         const char *type = (const char *)sqlite3_column_text(rows, 0);
         const char *name = (const char *)sqlite3_column_text(rows, 1);
         const char *table = (const char *)sqlite3_column_text(rows, 2);
@@ -385,21 +383,21 @@ static int read_schema(struct digest *d, sqlite3_stmt *rows, const struct saved 
         if (type == NULL || name == NULL || table == NULL) {
             return error_set(e, Q_CORRUPT, "a row of the schema has no type or name");
         }
-        if (!counts(table)) {
+        if (!is_counted(table)) {
             continue;
         }
         digest_sum hash = digest_schema_hash(type, name, table, sql);
         sum += hash;
         clients += stores_has_name(table) ? 0 : (uint64_t)hash;
         if (strcmp(type, "table") == 0 && sqlite3_column_int64(rows, 4) > 0) {
-            rc = follow_table(d, name, hash, saved, e);
+            rv = follow_table(d, name, hash, saved, e);
         }
     }
-    if (rc == Q_OK) {
+    if (rv == Q_OK) {
         d->schema = sum;
         d->clients_schema = clients;
     }
-    return rc;
+    return rv;
 }
 
 /* Compares the schema with what it was; scans what is new or changed. */
@@ -416,18 +414,18 @@ static int follow_schema(struct digest *d, int64_t version, const struct saved *
     for (size_t i = 0; i < d->count; i++) {
         d->table[i]->seen = false;
     }
-    rc = read_schema(d, rows, saved, e);
+    int rv = read_schema(d, rows, saved, e);
     sqlite3_finalize(rows);
-    for (size_t i = d->count; rc == Q_OK && i-- > 0;) {
+    for (size_t i = d->count; rv == Q_OK && i-- > 0;) {
         struct digest_table *t = d->table[i];
         if (!t->seen) {
-            rc = digest_drop(d, t, e);
+            rv = digest_drop(d, t, e);
         }
     }
-    if (rc == Q_OK) {
+    if (rv == Q_OK) {
         d->version = version;
     }
-    return rc;
+    return rv;
 }
 
 static int decode_saved(const void *p, size_t n, struct saved *ret_saved, struct error *e)
@@ -446,12 +444,20 @@ static int decode_saved(const void *p, size_t n, struct saved *ret_saved, struct
     return Q_OK;
 }
 
-/* Without a hook; all tables known. */
-static int make(sqlite3 *db, const struct saved *saved, bool blind, struct digest **ret_digest,
-                struct error *e)
+static int load_tables(struct digest *d, const struct saved *saved, struct error *e)
+{
+    int64_t version;
+
+    TRY(statement_new(d->db, "PRAGMA main.schema_version", &d->version_of, e));
+    TRY(statement_integer(d->version_of, &version, e));
+    return follow_schema(d, version, saved, e);
+}
+
+/* Creates a digest that knows all tables, without installing the hook. */
+static int new_unhooked(sqlite3 *db, const struct saved *saved, bool blind, struct digest **ret_digest,
+                        struct error *e)
 {
     struct digest *d = calloc(1, sizeof *d);
-    int64_t version;
 
     if (d == NULL) {
         return error_set(e, Q_NOMEM, "out of memory");
@@ -460,12 +466,10 @@ static int make(sqlite3 *db, const struct saved *saved, bool blind, struct diges
     d->db = db;
     d->rows.db = db;
     d->blind = blind;
-    int rc = statement_new(db, "PRAGMA main.schema_version", &d->version_of, e);
-    rc = rc == Q_OK ? statement_integer(d->version_of, &version, e) : rc;
-    rc = rc == Q_OK ? follow_schema(d, version, saved, e) : rc;
-    if (rc != Q_OK) {
+    int rv = load_tables(d, saved, e);
+    if (rv != Q_OK) {
         digest_free(d);
-        return rc;
+        return rv;
     }
     *ret_digest = d;
     return Q_OK;
@@ -473,6 +477,7 @@ static int make(sqlite3 *db, const struct saved *saved, bool blind, struct diges
 
 static struct digest *hook(struct digest *d)
 {
+    assert(!d->hooked);
     sqlite3_preupdate_hook(d->db, on_change, d);
     d->hooked = true;
     return d;
@@ -482,12 +487,11 @@ int digest_new(sqlite3 *db, const void *saved_bytes, size_t n, struct digest **r
 {
     struct saved saved = {.tables = NULL};
     struct digest *d;
-    int rc = saved_bytes != NULL ? decode_saved(saved_bytes, n, &saved, e) : Q_OK;
 
-    rc = rc == Q_OK ? make(db, &saved, false, &d, e) : rc;
-    if (rc != Q_OK) {
-        return rc;
+    if (saved_bytes != NULL) {
+        TRY(decode_saved(saved_bytes, n, &saved, e));
     }
+    TRY(new_unhooked(db, &saved, false, &d, e));
     if (saved.tables != NULL && (d->count != saved.count || d->schema != get_sum(saved.schema))) {
         digest_free(d);
         return error_set(e, Q_CORRUPT, "the saved digest is of another schema");
@@ -499,12 +503,10 @@ int digest_new(sqlite3 *db, const void *saved_bytes, size_t n, struct digest **r
 int digest_new_blind(sqlite3 *db, struct digest **ret_digest, struct error *e)
 {
     struct digest *d;
-    int rc = make(db, &(struct saved){.tables = NULL}, true, &d, e);
 
-    if (rc == Q_OK) {
-        *ret_digest = hook(d);
-    }
-    return rc;
+    TRY(new_unhooked(db, &(struct saved){.tables = NULL}, true, &d, e));
+    *ret_digest = hook(d);
+    return Q_OK;
 }
 
 void digest_free(struct digest *d)
@@ -531,12 +533,16 @@ void digest_free(struct digest *d)
 
 int digest_settle(struct digest *d, struct error *e)
 {
-    if ((d->settle == NULL && statement_new(d->db, "SAVEPOINT quorate_settle", &d->settle, e)) ||
-        (d->settled == NULL && statement_new(d->db, "RELEASE quorate_settle", &d->settled, e))) {
-        return (int)e->code;
+    if (d->settle == NULL) {
+        TRY(statement_new(d->db, "SAVEPOINT quorate_settle", &d->settle, e));
+    }
+    if (d->settled == NULL) {
+        TRY(statement_new(d->db, "RELEASE quorate_settle", &d->settled, e));
     }
     int rc = statement_run(d->settle);
-    rc = rc == SQLITE_OK ? statement_run(d->settled) : rc;
+    if (rc == SQLITE_OK) {
+        rc = statement_run(d->settled);
+    }
     if (rc == SQLITE_OK && d->settings &&
         (d->blind || command_version_has(d->command_version, ABILITY_SETTLED_STATEMENTS))) {
         rc = sqlite3_exec(d->db, "CREATE VIEW quorate_settings AS SELECT 1; DROP VIEW quorate_settings", NULL,
@@ -573,8 +579,9 @@ int digest_effect(struct digest *d, bool whole, uint64_t *ret_effect, struct err
         if (!whole && (t->scanned || t->shadow == DIGEST_SHADOW_INDEX)) {
             continue;
         }
-        if (t->scanned && d->blind && (touch(d, t, e) || digest_table_scan(t, d->db, &d->rows.row, e))) {
-            return (int)e->code;
+        if (t->scanned && d->blind) {
+            TRY(save_old_sum(d, t, e));
+            TRY(digest_table_scan(t, d->db, &d->rows.row, e));
         }
         effect += t->scanned ? t->sum : t->sum - t->before;
     }
@@ -590,8 +597,8 @@ int digest_swap(struct digest *d, const char *a, const char *b, struct error *e)
     if (first == NULL || second == NULL || first->seed != second->seed) {
         return error_set(e, Q_CORRUPT, "the digest does not know tables %s and %s as a pair", a, b);
     }
-    TRY(touch(d, first, e));
-    TRY(touch(d, second, e));
+    TRY(save_old_sum(d, first, e));
+    TRY(save_old_sum(d, second, e));
     digest_sum sum = first->sum;
     first->sum = second->sum;
     second->sum = sum;
@@ -651,28 +658,26 @@ static void put_name(struct buf *names, const char *name)
 static int recount_table(struct digest *d, struct digest_table *t, struct buf *wrong, struct error *e)
 {
     digest_sum was = t->sum;
-    int rc = scan(d, t, e);
 
-    if (rc == Q_OK && t->sum != was) {
+    TRY(scan(d, t, e));
+    if (t->sum != was) {
         put_name(wrong, t->name);
     }
-    return rc;
+    return Q_OK;
 }
 
 int digest_use_version(struct digest *d, uint8_t command_version, struct buf *wrong, struct error *e)
 {
-    int rc = Q_OK;
-
     d->command_version = command_version;
-    for (size_t i = 0; rc == Q_OK && i < d->count; i++) {
+    for (size_t i = 0; i < d->count; i++) {
         struct digest_table *t = d->table[i];
 
         digest_table_use_version(t, command_version);
         if (wrong != NULL && t->source == DIGEST_BY_GROUP) {
-            rc = recount_table(d, t, wrong, e);
+            TRY(recount_table(d, t, wrong, e));
         }
     }
-    return rc;
+    return Q_OK;
 }
 
 static bool is_among(uint64_t seed, const uint64_t *tables, unsigned count)
@@ -689,62 +694,62 @@ int digest_recount(struct digest *d, const uint64_t *tables, unsigned count, str
                    struct error *e)
 {
     digest_sum schema = d->schema;
-    int rc = follow_schema(d, d->version, &(struct saved){.tables = NULL}, e);
 
-    if (rc == Q_OK && d->schema != schema) {
+    TRY(follow_schema(d, d->version, &(struct saved){.tables = NULL}, e));
+    if (d->schema != schema) {
         put_name(wrong, "sqlite_schema");
     }
-    for (size_t i = 0; rc == Q_OK && i < d->count; i++) {
+    for (size_t i = 0; i < d->count; i++) {
         if (is_among(d->table[i]->seed, tables, count)) {
-            rc = recount_table(d, d->table[i], wrong, e);
+            TRY(recount_table(d, d->table[i], wrong, e));
         }
     }
-    return rc;
+    return Q_OK;
 }
 
 static int scan_stale(struct digest *d, struct error *e)
 {
-    int rc = Q_OK;
-
-    for (size_t i = 0; rc == Q_OK && d->rows.any_stale && i < d->count; i++) {
+    for (size_t i = 0; d->rows.any_stale && i < d->count; i++) {
         if (d->table[i]->stale) {
-            rc = scan_changed(d, d->table[i], e);
+            TRY(scan_changed(d, d->table[i], e));
         }
     }
-    d->rows.any_stale = d->rows.any_stale && rc != Q_OK;
-    return rc;
+    d->rows.any_stale = false;
+    return Q_OK;
 }
 
 /* Brings what the hook has seen into the sums. */
 static int settle_rows(struct digest *d, struct error *e)
 {
-    int rc = digest_rows_settle(&d->rows, e);
+    int rv = digest_rows_settle(&d->rows, e);
 
     if (d->failed.code != Q_OK) {
         return error_copy(e, &d->failed);
     }
-    return rc == Q_OK && d->full != NULL ? refuse_full(d->full, e) : rc;
+    if (rv != Q_OK) {
+        return rv;
+    }
+    return d->full != NULL ? refuse_full(d->full, e) : Q_OK;
 }
 
 int digest_follow_rows(struct digest *d, struct error *e)
 {
-    int rc = settle_rows(d, e);
-
-    return rc == Q_OK ? scan_stale(d, e) : rc;
+    TRY(settle_rows(d, e));
+    return scan_stale(d, e);
 }
 
 int digest_follow(struct digest *d, struct error *e)
 {
     int64_t version;
-    int rc = settle_rows(d, e);
 
-    rc = rc == Q_OK ? statement_integer(d->version_of, &version, e) : rc;
-    if (rc == Q_OK && version != d->version) {
-        rc = follow_schema(d, version, &(struct saved){.tables = NULL}, e);
+    TRY(settle_rows(d, e));
+    TRY(statement_integer(d->version_of, &version, e));
+    if (version != d->version) {
+        TRY(follow_schema(d, version, &(struct saved){.tables = NULL}, e));
     }
-    rc = rc == Q_OK ? scan_stale(d, e) : rc;
-    struct digest_table *sequence = rc == Q_OK ? digest_find(d, "sqlite_sequence") : NULL;
-    return sequence != NULL ? scan_changed(d, sequence, e) : rc;
+    TRY(scan_stale(d, e));
+    struct digest_table *sequence = digest_find(d, "sqlite_sequence");
+    return sequence != NULL ? scan_changed(d, sequence, e) : Q_OK;
 }
 
 static void compare(const struct digest *fresh, const struct saved *saved, struct buf *ret_names,
@@ -776,17 +781,16 @@ static void compare(const struct digest *fresh, const struct saved *saved, struc
 int digest_check(sqlite3 *db, const void *saved_bytes, size_t n, uint8_t ret_found[DIGEST_BYTES],
                  struct buf *names, struct digest_difference *ret_difference, struct error *e)
 {
-    struct digest_difference mine;
+    struct digest_difference unused;
     struct saved saved = {.tables = NULL};
     struct digest *fresh;
-    int rc = saved_bytes != NULL ? decode_saved(saved_bytes, n, &saved, e) : Q_OK;
 
-    rc = rc == Q_OK ? make(db, &(struct saved){.tables = NULL}, false, &fresh, e) : rc;
-    if (rc != Q_OK) {
-        return rc;
-    }
     if (saved_bytes != NULL) {
-        compare(fresh, &saved, names, ret_difference != NULL ? ret_difference : &mine);
+        TRY(decode_saved(saved_bytes, n, &saved, e));
+    }
+    TRY(new_unhooked(db, &(struct saved){.tables = NULL}, false, &fresh, e));
+    if (saved_bytes != NULL) {
+        compare(fresh, &saved, names, ret_difference != NULL ? ret_difference : &unused);
     }
     digest_value(fresh, ret_found);
     digest_free(fresh);
@@ -799,15 +803,17 @@ int digest_verify(const struct digest *d, sqlite3 *db, struct error *e)
     struct buf saved = {.max = SIZE_MAX}, names = {.max = SIZE_MAX};
 
     digest_save(d, &saved);
-    int rc = buf_check(&saved, "the digest", e);
-    rc = rc == Q_OK ? digest_check(db, saved.data, saved.len, found, &names, NULL, e) : rc;
-    if (rc == Q_OK && names.len > 0) {
-        rc = error_set(e, Q_CORRUPT, "not the content that the digest names: %.*s", (int)names.len,
+    int rv = buf_check(&saved, "the digest", e);
+    if (rv == Q_OK) {
+        rv = digest_check(db, saved.data, saved.len, found, &names, NULL, e);
+    }
+    if (rv == Q_OK && names.len > 0) {
+        rv = error_set(e, Q_CORRUPT, "not the content that the digest names: %.*s", (int)names.len,
                        (const char *)names.data);
     }
     buf_close(&saved);
     buf_close(&names);
-    return rc;
+    return rv;
 }
 
 int64_t digest_schema_version(const struct digest *d)
@@ -862,9 +868,9 @@ void digest_tell_changed(struct digest *d, void (*changed)(void *ctx, const char
     for (size_t i = 0; i < d->count; i++) {
         struct digest_table *t = d->table[i];
 
-        if (t->told != t->sum || t->written) {
-            changed(ctx, digest_table_shown(t), t->told != t->sum);
-            t->told = t->sum;
+        if (t->reported_sum != t->sum || t->written) {
+            changed(ctx, digest_table_shown(t), t->reported_sum != t->sum);
+            t->reported_sum = t->sum;
             t->written = false;
         }
     }

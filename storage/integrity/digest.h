@@ -1,6 +1,6 @@
-/* digest: names the content of the database: the sum, modulo 2^128, of XXH3-128 of every row of every table,
- * and of the schema. Equal content gives an equal digest whatever the history; it is kept up to date by
- * SQLite's preupdate hook at a few per cent of the writer's time.
+/* digest: a checksum of the content of the database: the sum, modulo 2^128, of XXH3-128 of every row of every
+ * table, and of the schema. Equal content gives an equal digest whatever the history; it is kept up to date
+ * by SQLite's preupdate hook at a few per cent of the writer's time.
  *
  * The hash of a row covers the table's name, the rowid (0 where SQL cannot see one: WITHOUT ROWID tables, and
  * sqlite_sequence) and the values of its stored columns with their types; a REAL that holds a whole number
@@ -10,7 +10,7 @@
  * included; quorate_state, where the store keeps the digest itself, sqlite_stat* and virtual tables (which
  * hold no rows of their own) excluded.
  *
- * What SQLite does past the hook, and what is done about it:
+ * Changes that the hook does not show, and how the digest handles them:
  * - ROLLBACK TO, and the undoing of a statement that fails after some of its rows (a constraint, RAISE): the
  *   sums are saved and restored with each savepoint, so the caller gives each statement that may fail a
  *   savepoint.
@@ -20,7 +20,7 @@
  *   there is one.
  * - A row from before an ALTER TABLE ADD COLUMN shows NULL where SELECT shows the default, and tables with
  *   virtual generated columns show values under the wrong column: such rows are read back by their key.
- * - Of some tables WITHOUT ROWID it shows large integers rounded (digest_table.h: DIGEST_BY_GROUP).
+ * - For some tables WITHOUT ROWID the hook shows large integers rounded (digest_table.h: DIGEST_BY_GROUP).
  * - FTS5 keeps changes in memory and writes them to its shadow tables at the next SAVEPOINT or at COMMIT
  *   (SQLite 3.40 at RELEASE too): digest_settle() makes it write before the digest is read.
  *
@@ -39,60 +39,61 @@
 
 struct digest;
 
-/* What digest_check() found beside the names. */
+/* Details about the differences that digest_check() found. */
 struct digest_difference {
-    struct recount_command recount; /* counts anew what differs */
-    bool miscounted; /* all of it are tables that COMMAND_VERSION_0 may have counted wrongly: under these it
-                        proves nothing */
+    struct recount_command recount; /* recounts the tables that differ */
+    bool miscounted; /* true if only tables differ that COMMAND_VERSION_0 may have miscounted; under that
+                        version the difference proves nothing */
 };
 
-/* Hooks into DB, which no statement that writes may have been compiled for before. Starts from the content of
- * DB as it is, by a full scan, unless SAVED (the N bytes that digest_save() gave when the content was what it
- * is now) is given. It compiles statements of its own that only read, which the authorizer of determinism.h
- * lets pass. Errors: Q_CORRUPT if SAVED does not decode or names other tables than DB has; SQLite's. */
+/* Installs the hook in DB; no statement that writes may have been compiled for DB before. Computes the sums
+ * by a full scan, unless SAVED is given: the N bytes that digest_save() wrote for the current content. It
+ * compiles read-only statements of its own, which the authorizer of determinism.h allows. Errors: Q_CORRUPT
+ * if SAVED does not decode or names other tables than DB has; SQLite's. */
 int digest_new(sqlite3 *db, const void *saved, size_t n, struct digest **ret_digest, struct error *e);
-/* The same for a connection that never commits: it follows the schema and the rows that change, but scans no
- * table. So its sums mean nothing, but digest_effect() does. */
+/* As digest_new(), for a connection that never commits. It follows the schema and the rows that change, but
+ * scans no table. So its sums are meaningless, but digest_effect() is valid. */
 int digest_new_blind(sqlite3 *db, struct digest **ret_digest, struct error *e);
-/* Rows are counted as RULES (batch.h) have it from now on, also if what is open is rolled back; at first as
- * COMMAND_VERSION_0. Older rules never come back. WRONG: tables that older rules may have counted wrongly are
- * scanned, and it gets the names of those that were, as in digest_check(); NULL: none is. Errors: as
- * digest_recount(). */
+/* From now on rows are counted as COMMAND_VERSION (batch.h) defines, even if the open transaction is rolled
+ * back. The initial version is COMMAND_VERSION_0, and a lower version never returns. If WRONG is not NULL,
+ * the tables that older versions may have miscounted are scanned, and WRONG gets the names of those that were
+ * wrong, as in digest_check(). Errors: as digest_recount(). */
 int digest_use_version(struct digest *d, uint8_t command_version, struct buf *wrong, struct error *e);
-/* The sums become those of the rows that are there, of tables whose names have a hash in TABLES (XXH3-64), or
- * of all if COUNT is 0, and of the schema. WRONG gets the names of those that change, as in digest_check().
+/* Recomputes the sum of the schema, and the sums of the tables whose names have a hash (XXH3-64) in TABLES,
+ * or of all tables if COUNT is 0. WRONG gets the names of those whose sum changes, as in digest_check().
  * Errors: SQLite's; Q_NOMEM. */
 int digest_recount(struct digest *d, const uint64_t *tables, unsigned count, struct buf *wrong,
                    struct error *e);
-/* Unhooks and finalizes its statements; before sqlite3_close(). NULL is fine. */
+/* Unhooks and finalizes its statements; before sqlite3_close(). Accepts NULL. */
 void digest_free(struct digest *d);
 
-/* Makes virtual tables write what they hold in memory, which SQLite else makes them do some time later, and
- * follows it. Call after the last statement of each command, while it is known whose doing it is, and before
- * digest_value(), digest_save() and COMMIT. The authorizer must trust the caller. Errors: as digest_follow();
- * Q_SQL too, if a client has led such a table to contradict itself.
+/* Makes virtual tables write what they hold in memory, which SQLite would otherwise do later, and adds that
+ * to the digest. Call after the last statement of each command, so that an error is charged to that command,
+ * and before digest_value(), digest_save() and COMMIT. The authorizer must trust the caller. Errors: as
+ * digest_follow(); Q_SQL too, if a client has made such a table inconsistent.
  *
  * FTS5 also keeps its settings in memory, even if they are rolled back or another connection changes them.
  * With ABILITY_SETTLED_STATEMENTS this changes the version of the schema if a setting was written: SQLite
- * then connects virtual tables anew after each rollback, and on all other connections. */
+ * then reconnects virtual tables after each rollback, and on all other connections. */
 int digest_settle(struct digest *d, struct error *e);
-/* Whether a setting of FTS5 was written since the last call, even if it was taken back. Between entries. */
+/* True if a setting of FTS5 was written since the last call, even if it was rolled back. Call between
+ * entries. */
 bool digest_take_settings(struct digest *d);
-/* The effect of a statement is a hash of the rows that it has taken out of tables and put in. Effects add up.
- * Call the first function before the statement, and the second after digest_settle(). Only the WHOLE effect
- * has the indexes of virtual tables, which differ between versions of SQLite, and the tables that must be
- * scanned: new ones, altered ones and those of DIGEST_BY_SCAN. Errors: SQLite's; Q_NOMEM. */
+/* The effect of a statement is a hash of the rows that it has deleted and inserted. Effects add up. Call the
+ * first function before the statement, and the second after digest_settle(). Only the WHOLE effect has the
+ * indexes of virtual tables, which differ between versions of SQLite, and the tables that must be scanned:
+ * new ones, altered ones and those of DIGEST_BY_SCAN. Errors: SQLite's; Q_NOMEM. */
 void digest_begin_effect(struct digest *d);
 int digest_effect(struct digest *d, bool whole, uint64_t *ret_effect, struct error *e);
-/* The tables A and B, of which one has the name of the other behind DIGEST_TWIN_PREFIX (digest_table.h) and
- * the same columns, have changed their rows without a statement. Errors: Q_CORRUPT they are no such tables;
- * Q_NOMEM. */
+/* Records that tables A and B have exchanged their rows without a statement. They have the same columns, and
+ * one name is DIGEST_TWIN_PREFIX (digest_table.h) followed by the other. Errors: Q_CORRUPT they are not such
+ * a pair; Q_NOMEM. */
 int digest_swap(struct digest *d, const char *a, const char *b, struct error *e);
 /* The digest of the whole content, little-endian. */
 void digest_value(const struct digest *d, uint8_t ret_value[DIGEST_BYTES]);
 /* The sums of all tables as bytes, to be kept beside the content: 24 bytes and 40 a table. */
 void digest_save(const struct digest *d, struct buf *out);
-/* The digest that SAVED, the N bytes of digest_save(), names. False: they are damaged. */
+/* Computes the digest from SAVED, the N bytes of digest_save(). Returns false if they are damaged. */
 bool digest_saved_value(const void *saved, size_t n, uint8_t ret_value[DIGEST_BYTES]);
 
 /* Call right after SAVEPOINT, RELEASE and ROLLBACK TO, in the same order as the database sees them; nests.
@@ -109,25 +110,25 @@ void digest_rollback(struct digest *d);
  * is to be done. Errors: Q_INVALID the statement must be rolled back, and the text is for the client (the
  * largest rowid); any other is this node's failure: Q_NOMEM, Q_IO, Q_CORRUPT, ... */
 int digest_follow(struct digest *d, struct error *e);
-/* The same after statements that changed nothing but rows, of tables without AUTOINCREMENT: runs none itself.
- */
+/* As digest_follow(), after statements that changed only rows, of tables without AUTOINCREMENT. It skips
+ * those two statements. */
 int digest_follow_rows(struct digest *d, struct error *e);
 
-/* The whole transaction was taken back: what the digest could not follow in it does not count any more. */
+/* Call after a rollback of the whole transaction: clears an error that the hook has recorded in it. */
 void digest_forget_failure(struct digest *d);
 /* PRAGMA schema_version as of the last digest_follow(). */
 int64_t digest_schema_version(const struct digest *d);
 /* A number that changes with the text of the schema. */
 uint64_t digest_schema_sum(const struct digest *d);
-/* A number that changes with the rows of this table; 0: there is none. */
+/* A number that changes with the rows of this table; 0 if there is no such table. */
 uint64_t digest_table_version(const struct digest *d, const char *name);
-/* A number that changes with the rows and the schema of clients: of all but the stores (stores_has_name()).
- */
+/* A number that changes with the rows and the schema of clients' tables, which are all but those of the
+ * stores (stores_has_name()). */
 uint64_t digest_clients_version(const struct digest *d);
-/* How many of their rows were written and not taken back, besides the indexes of virtual tables. It also
- * counts a change from 2 to 2.0, which leaves the digest as it is. */
+/* The number of rows of clients' tables that were written and not rolled back, without the indexes of virtual
+ * tables. It also counts a change from 2 to 2.0, which leaves the digest as it is. */
 uint64_t digest_clients_rows(const struct digest *d);
-/* Both numbers: they are equal at two moments if nothing of clients has changed in between. */
+/* Both numbers. They are equal at two moments if no client's table has changed in between. */
 struct clients_mark {
     uint64_t version, rows;
 };
@@ -139,28 +140,30 @@ static inline bool digest_clients_changed(const struct digest *d, const struct c
 {
     return digest_clients_rows(d) != since->rows || digest_clients_version(d) != since->version;
 }
-/* Another number each time that a table of this name is made, or its columns change; 0: there is none. */
+/* A number that changes each time a table of this name is created or its columns change; 0 if there is no
+ * such table. */
 uint64_t digest_table_made(const struct digest *d, const char *name);
-/* SQL's name for the table's rowid; NULL: it has none. */
+/* Returns the SQL name of the table's rowid, or NULL if it has none. */
 const char *digest_table_rowid(const struct digest *d, const char *name);
-/* Calls CHANGED for each table whose sum DIFFERS from that at the last call, at first for all; and for each
- * other table of clients that was written since. */
+/* Calls CHANGED with DIFFERS true for each table whose sum has changed since the last call (at first, from
+ * 0), and with DIFFERS false for each other table of clients that was written since. */
 void digest_tell_changed(struct digest *d, void (*changed)(void *ctx, const char *table, bool differs),
                          void *ctx);
-/* USED is called when a row of a client's table gets this rowid. NULL: no longer. */
+/* USED is called when a row of a client's table gets a new rowid. NULL removes the callback. */
 void digest_watch_ids(struct digest *d, void (*used)(void *ctx, const char *table, int64_t id), void *ctx);
 /* CHANGED is called before each change of a row of the main database, with the arguments of SQLite's
- * preupdate hook. NULL: no longer. */
+ * preupdate hook. NULL removes the callback. */
 void digest_watch(struct digest *d,
                   void (*changed)(void *ctx, const char *table, int operation, int64_t before, int64_t after),
                   void *ctx);
-/* Recomputes everything by a full scan of DB and compares it with SAVED, the N bytes that digest_save() gave;
- * NULL: with nothing. NAMES gets the names of what differs, with ", " between them: tables, and
- * sqlite_schema; RET_DIFFERENCE, if not NULL, more about them. Inside one read transaction of the caller's,
- * or no connection may write. Errors: as digest_new(). */
+/* Computes RET_FOUND by a full scan of DB. Unless SAVED is NULL, compares the sums with SAVED, the N bytes
+ * from digest_save(). NAMES gets the names of the tables that differ, including sqlite_schema, separated by
+ * ", "; RET_DIFFERENCE, if not NULL, gets details. The caller holds one read transaction, or no connection
+ * writes. Errors: as digest_new(). */
 int digest_check(sqlite3 *db, const void *saved, size_t n, uint8_t ret_found[DIGEST_BYTES], struct buf *names,
                  struct digest_difference *ret_difference, struct error *e);
-/* The same with the sums of D, of whose content DB is: Q_CORRUPT names what differs. */
+/* As digest_check(), with the sums of D, which must describe the content of DB. Q_CORRUPT names the tables
+ * that differ. */
 int digest_verify(const struct digest *d, sqlite3 *db, struct error *e);
 
 #endif

@@ -1,5 +1,6 @@
 #include "storage/integrity/digest_table.h"
 
+#include <assert.h>
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,7 +17,8 @@ enum {
     COLUMN_STORED = 3,
 };
 
-/* Columns have a limit in SQLite (SQLITE_MAX_COLUMN: 2,000, at most 32,767), so a row's bytes have, too. */
+/* SQLite limits the number of columns (SQLITE_MAX_COLUMN: 2,000, at most 32,767), which bounds the bytes of a
+ * row. */
 #define ROW_BYTES_MAX ((size_t)32767 * (LONG_VALUE + 16))
 
 static digest_sum sum_of(XXH128_hash_t h)
@@ -27,8 +29,8 @@ static digest_sum sum_of(XXH128_hash_t h)
 digest_sum digest_schema_hash(const char *type, const char *name, const char *tbl_name, const char *sql)
 {
     const char *const texts[] = {type, name, tbl_name, sql};
-    XXH128_hash_t hashes[4] = {
-        {0, 0}, {0, 0}, {0, 0}, {0, 0}}; /* each text apart, so that none runs into the next */
+    /* Each text is hashed separately, so that the boundaries between the texts count. */
+    XXH128_hash_t hashes[4] = {{0, 0}, {0, 0}, {0, 0}, {0, 0}};
 
     for (size_t i = 0; i < 4; i++) {
         if (texts[i] != NULL) {
@@ -45,7 +47,7 @@ static void begin_row(struct buf *row, const struct digest_table *t, sqlite3_int
     buf_put_u64(row, t->rowid != NULL ? (uint64_t)rowid : 0);
 }
 
-/* One reservation a value: this runs for every value that is written. */
+/* Reserves only once per value, because this runs for every value that is written. */
 static void put_number(struct buf *b, int type, uint64_t number)
 {
     uint8_t *p = buf_reserve(b, 1 + sizeof number);
@@ -129,8 +131,8 @@ static bool is_column(const struct digest_table *t, const char *name)
     return false;
 }
 
-/* SQL's name for the rowid of T: one of three, if no column has taken it, else *ret_hidden. NULL also for a
- * table WITHOUT ROWID. */
+/* Sets T->rowid to the first of the rowid's three SQL names that no column uses. It stays NULL for a table
+ * WITHOUT ROWID, and if columns use all three; *RET_HIDDEN is true in the second case. */
 static int find_rowid(struct digest_table *t, sqlite3 *db, bool *ret_hidden, struct error *e)
 {
     static const char *const candidates[] = {"rowid", "_rowid_", "oid"};
@@ -151,7 +153,7 @@ static int find_rowid(struct digest_table *t, sqlite3 *db, bool *ret_hidden, str
     return Q_OK;
 }
 
-/* Whether a column of this declared type may have REAL affinity (sqlite.org/datatype3.html, 3.1). */
+/* True if a column of this declared type may have REAL affinity (sqlite.org/datatype3.html, 3.1). */
 static bool may_be_real(const char *type)
 {
     static const char *const words[] = {"%REAL%", "%FLOA%", "%DOUB%"};
@@ -191,14 +193,14 @@ static int read_columns(struct digest_table *t, sqlite3 *db, sqlite3_stmt *info,
             sqlite3_str_appendf(list, ", \"%w\"", name);
         }
     }
-    if (rc == SQLITE_NOMEM) { /* SQLite's own words would be about something else */
+    if (rc == SQLITE_NOMEM) { /* SQLite's message would be about another error */
         return error_set(e, Q_NOMEM, "out of memory");
     }
     return rc == SQLITE_DONE ? Q_OK : sql_error(db, rc, "PRAGMA table_xinfo", e);
 }
 
-/* Whether the hook takes the affinity of a REAL column for another one, and of which key columns. The rows of
- * a table WITHOUT ROWID are stored as its key, then the other columns. */
+/* Finds out whether the hook applies the affinity of a REAL column to another column, and which key columns
+ * that affects. A table WITHOUT ROWID stores its key first, then the other columns. */
 static void find_misread(struct digest_table *t)
 {
     int place = 0;
@@ -216,17 +218,17 @@ static void find_misread(struct digest_table *t)
     }
 }
 
-/* The parameter for the lowest integer that a rounded column of the key may stand for; the highest is the
- * next. Before them are those of all columns. */
+/* Returns the parameter for the lowest integer that a rounded key column may stand for; the next parameter is
+ * for the highest. The parameters of all key columns come first. */
 static int low_of(const struct digest_table *t, int key)
 {
     return t->keys + 2 * key - 1;
 }
 
 /* The condition that finds a row by its primary key, in the key's order. Compared byte by byte, whatever the
- * column's collation: a key that is unique in its own collation is so in this one. GROUP: for
- * DIGEST_BY_GROUP. Of a column that is rounded ?N is what the hook shows, between two more parameters: all
- * integers that it may stand for. */
+ * column's collation: a key that is unique in its own collation is so in this one. GROUP is true for
+ * DIGEST_BY_GROUP. For a rounded column, ?N is then the value that the hook shows, and two more parameters
+ * bound the integers that it may stand for. */
 static void put_key(const struct digest_table *t, bool group, sqlite3_str *condition)
 {
     for (int key = 1; key <= t->keys; key++) {
@@ -263,20 +265,31 @@ void digest_table_use_version(struct digest_table *t, uint8_t command_version)
     }
 }
 
+static enum digest_source choose_source(const struct digest_table *t, bool has_virtual_columns)
+{
+    if (t->sequence) {
+        return DIGEST_BY_SCAN;
+    }
+    if (!has_virtual_columns) {
+        return DIGEST_BY_HOOK;
+    }
+    return t->rowid != NULL ? DIGEST_BY_KEY : DIGEST_BY_SCAN;
+}
+
 static int describe(struct digest_table *t, sqlite3 *db, struct error *e)
 {
     sqlite3_stmt *info = NULL;
     sqlite3_str *list = sqlite3_str_new(db), *condition = sqlite3_str_new(db), *group = sqlite3_str_new(db);
     char *sql = sqlite3_mprintf("PRAGMA main.table_xinfo(%Q)", t->name);
     int rc = sql != NULL ? sqlite3_prepare_v2(db, sql, -1, &info, NULL) : SQLITE_NOMEM;
-    int result =
+    int rv =
         rc == SQLITE_OK ? read_columns(t, db, info, list, e) : sql_error(db, rc, "PRAGMA table_xinfo", e);
     bool hidden = false, virtual_columns = false, failed;
 
-    if (result == Q_OK && !t->sequence) {
-        result = find_rowid(t, db, &hidden, e);
+    if (rv == Q_OK && !t->sequence) {
+        rv = find_rowid(t, db, &hidden, e);
     }
-    if (result == Q_OK) {
+    if (rv == Q_OK) {
         for (int i = 0; i < t->columns; i++) {
             virtual_columns = virtual_columns || !t->column[i].stored;
         }
@@ -287,10 +300,7 @@ static int describe(struct digest_table *t, sqlite3 *db, struct error *e)
             put_key(t, false, condition);
             put_key(t, true, group);
         }
-        t->source = t->sequence        ? DIGEST_BY_SCAN
-                    : !virtual_columns ? DIGEST_BY_HOOK
-                    : t->rowid != NULL ? DIGEST_BY_KEY
-                                       : DIGEST_BY_SCAN;
+        t->source = choose_source(t, virtual_columns);
     }
     sqlite3_finalize(info);
     sqlite3_free(sql);
@@ -299,7 +309,7 @@ static int describe(struct digest_table *t, sqlite3 *db, struct error *e)
     t->columns_sql = sqlite3_str_finish(list);
     t->key_sql = sqlite3_str_finish(condition);
     t->group_sql = sqlite3_str_finish(group);
-    return result == Q_OK && failed ? error_set(e, Q_NOMEM, "out of memory") : result;
+    return rv == Q_OK && failed ? error_set(e, Q_NOMEM, "out of memory") : rv;
 }
 
 static enum digest_shadow find_shadow(const struct digest_table *t)
@@ -346,8 +356,8 @@ int digest_table_new(sqlite3 *db, const char *name, digest_sum schema, struct di
     t->schema = schema;
     t->seed = XXH3_64bits(digest_table_shown(t), strlen(digest_table_shown(t)));
     t->sequence = sqlite3_stricmp(name, "sqlite_sequence") == 0;
-    int rc = describe(t, db, e);
-    if (rc != Q_OK) {
+    int rv = describe(t, db, e);
+    if (rv != Q_OK) {
         digest_table_free(t);
         return error_wrap(e, "table %s", name);
     }
@@ -394,28 +404,28 @@ static int compile(struct digest_table *t, sqlite3 *db, const char *condition, u
     return rc == SQLITE_OK ? Q_OK : sql_error(db, rc, t->name, e);
 }
 
-/* What there is of the rows that a statement gives. */
+/* A summary of the rows that a statement returns. */
 struct rows {
     digest_sum sum;
     bool any, full;
 };
 
-/* Reads all rows of STATEMENT, and resets it. Their values are used here and now by the connection's own
- * thread, so that they are unprotected does no harm. */
+/* Reads all rows of STATEMENT, and resets it. The values are unprotected, which is safe because the
+ * connection's own thread uses them at once. */
 static int read_rows(struct digest_table *t, sqlite3_stmt *statement, struct buf *row, struct rows *ret_rows,
                      struct error *e)
 {
     struct rows rows = {.sum = 0};
-    int rc = Q_OK;
+    int rv = Q_OK;
 
-    while (statement_next(statement, t->name, &rc, e)) {
+    while (statement_next(statement, t->name, &rv, e)) {
         begin_row(row, t, sqlite3_column_int64(statement, 0));
         for (int i = 0, value = 1; i < t->columns; i++) {
             if (t->column[i].stored) {
                 put_value(row, sqlite3_column_value(statement, value++));
             }
         }
-        rc = buf_check(row, "a row to hash", e);
+        rv = buf_check(row, "a row to hash", e);
         rows.sum += hash_row(row, t);
         rows.any = true;
         rows.full = rows.full || (t->rowid != NULL && sqlite3_column_int64(statement, 0) == INT64_MAX) ||
@@ -423,29 +433,31 @@ static int read_rows(struct digest_table *t, sqlite3_stmt *statement, struct buf
     }
     statement_end(statement);
     *ret_rows = rows;
-    return rc;
+    return rv;
 }
 
 int digest_table_scan(struct digest_table *t, sqlite3 *db, struct buf *row, struct error *e)
 {
     struct rows rows;
-    int rc = t->scan != NULL ? Q_OK
+    int rv = t->scan != NULL ? Q_OK
                              : compile(t, db, NULL, t->sequence ? SQLITE_PREPARE_PERSISTENT : 0, &t->scan, e);
 
-    rc = rc == Q_OK ? read_rows(t, t->scan, row, &rows, e) : rc;
+    if (rv == Q_OK) {
+        rv = read_rows(t, t->scan, row, &rows, e);
+    }
     if (!t->sequence) {
         sqlite3_finalize(t->scan);
         t->scan = NULL;
     }
-    if (rc == Q_OK) {
+    if (rv == Q_OK) {
         t->sum = rows.sum;
         t->full = rows.full;
         t->stale = false;
     }
-    return rc;
+    return rv;
 }
 
-int digest_table_drawn(const struct digest_table *t, sqlite3 *db, bool *ret_drawn, struct error *e)
+int digest_table_has_random_names(const struct digest_table *t, sqlite3 *db, bool *ret_has, struct error *e)
 {
     sqlite3_stmt *names = NULL;
     char *sql = sqlite3_mprintf(
@@ -455,16 +467,18 @@ int digest_table_drawn(const struct digest_table *t, sqlite3 *db, bool *ret_draw
         t->name);
     int rc = sql != NULL ? sqlite3_prepare_v2(db, sql, -1, &names, NULL) : SQLITE_NOMEM;
 
-    rc = rc == SQLITE_OK ? sqlite3_step(names) : rc;
+    if (rc == SQLITE_OK) {
+        rc = sqlite3_step(names);
+    }
+    int rv = Q_OK;
     if (rc == SQLITE_ROW || rc == SQLITE_DONE) {
-        *ret_drawn = rc == SQLITE_ROW;
-        rc = Q_OK;
+        *ret_has = rc == SQLITE_ROW;
     } else {
-        rc = sql_error(db, rc, "PRAGMA table_xinfo", e);
+        rv = sql_error(db, rc, "PRAGMA table_xinfo", e);
     }
     sqlite3_finalize(names);
     sqlite3_free(sql);
-    return rc;
+    return rv;
 }
 
 /* ---- rows that change ---- */
@@ -486,49 +500,47 @@ int digest_rows_settle(struct digest_rows *r, struct error *e)
         return Q_OK;
     }
     r->pending = NULL;
-    int rc = read_rows(t, t->by_key, &r->row, &rows, e);
-    if (rc == Q_OK && !rows.any && t->source == DIGEST_BY_GROUP) {
+    int rv = read_rows(t, t->by_key, &r->row, &rows, e);
+    if (rv == Q_OK && !rows.any && t->source == DIGEST_BY_GROUP) {
         return Q_OK; /* the last of its group was deleted */
     }
-    if (rc == Q_SQL || (rc == Q_OK && !rows.any)) {
+    if (rv == Q_SQL || (rv == Q_OK && !rows.any)) {
         make_stale(r, t); /* its layout is changing under the statement */
         return Q_OK;
     }
-    t->sum += rc == Q_OK ? rows.sum : 0;
-    return rc;
+    t->sum += rv == Q_OK ? rows.sum : 0;
+    return rv;
 }
 
 typedef int (*preupdate_value)(sqlite3 *db, int column, sqlite3_value **ret_value);
 
-/* Hashes the row as the hook shows it. ret_ambiguous: it ends in NULLs that may stand for columns the row
- * lacks. */
+/* Hashes the row as the hook shows it. *RET_AMBIGUOUS is true if it ends in NULLs that may stand for columns
+ * that the stored row lacks. */
 static int hash_shown(struct digest_rows *r, const struct digest_table *t, preupdate_value get,
                       sqlite3_int64 rowid, bool *ret_ambiguous, digest_sum *ret_hash, struct error *e)
 {
     bool ambiguous = false;
-    int rc;
 
     begin_row(&r->row, t, rowid);
     for (int i = 0; i < t->columns; i++) {
         const struct digest_column *column = &t->column[i];
         sqlite3_value *value;
 
-        rc = get(r->db, i, &value);
+        int rc = get(r->db, i, &value);
         if (rc != SQLITE_OK) {
             return sql_error(NULL, rc, "preupdate hook", e);
         }
         put_value(&r->row, value);
         ambiguous = sqlite3_value_type(value) == SQLITE_NULL && (ambiguous || column->has_default);
     }
-    rc = buf_check(&r->row, "a row to hash", e);
-    if (rc == Q_OK) {
-        *ret_ambiguous = ambiguous;
-        *ret_hash = hash_row(&r->row, t);
-    }
-    return rc;
+    TRY(buf_check(&r->row, "a row to hash", e));
+    *ret_ambiguous = ambiguous;
+    *ret_hash = hash_row(&r->row, t);
+    return Q_OK;
 }
 
-/* The integers that round to REAL are no farther away: 2^62 has a step of 1,024. */
+/* Binds a range that contains all integers that round to SHOWN. Doubles near 2^62 are 1,024 apart, so 2,048
+ * is enough. */
 static int bind_range(sqlite3_stmt *statement, int low, sqlite3_value *shown)
 {
     double real = sqlite3_value_double(shown), reach = fabs(real) >= 0x1p53 ? 2048 : 0;
@@ -549,15 +561,17 @@ static int bind_key(struct digest_rows *r, struct digest_table *t, preupdate_val
 {
     const char *condition = t->source == DIGEST_BY_GROUP ? t->group_sql : t->key_sql;
 
-    if (t->by_key == NULL && compile(t, r->db, condition, SQLITE_PREPARE_PERSISTENT, &t->by_key, e)) {
-        return (int)e->code;
+    if (t->by_key == NULL) {
+        TRY(compile(t, r->db, condition, SQLITE_PREPARE_PERSISTENT, &t->by_key, e));
     }
     int rc = t->rowid != NULL ? sqlite3_bind_int64(t->by_key, 1, rowid) : SQLITE_OK;
     for (int i = 0; t->rowid == NULL && i < t->columns && rc == SQLITE_OK; i++) {
         sqlite3_value *value;
         if (t->column[i].key > 0) {
             rc = get(r->db, i, &value);
-            rc = rc == SQLITE_OK ? sqlite3_bind_value(t->by_key, t->column[i].key, value) : rc;
+            if (rc == SQLITE_OK) {
+                rc = sqlite3_bind_value(t->by_key, t->column[i].key, value);
+            }
             if (rc == SQLITE_OK && t->column[i].rounded && t->source == DIGEST_BY_GROUP) {
                 rc = bind_range(t->by_key, low_of(t, t->column[i].key), value);
             }
@@ -566,57 +580,59 @@ static int bind_key(struct digest_rows *r, struct digest_table *t, preupdate_val
     return rc == SQLITE_OK ? Q_OK : sql_error(NULL, rc, "preupdate hook", e);
 }
 
-/* The row before the change, still in its table. */
+/* Subtracts the old row, which is still in its table. */
 static int subtract_old(struct digest_rows *r, struct digest_table *t, sqlite3_int64 rowid, struct error *e)
 {
     bool read_back = t->source == DIGEST_BY_KEY;
     struct rows old = {.any = true};
-    int rc = Q_OK;
+    int rv = Q_OK;
 
     if (!read_back) {
-        rc = hash_shown(r, t, sqlite3_preupdate_old, rowid, &read_back, &old.sum, e);
+        rv = hash_shown(r, t, sqlite3_preupdate_old, rowid, &read_back, &old.sum, e);
     }
-    if (rc == Q_OK && read_back) {
-        rc = t->key_sql != NULL ? bind_key(r, t, sqlite3_preupdate_old, rowid, e) : Q_SQL;
-        rc = rc == Q_OK ? read_rows(t, t->by_key, &r->row, &old, e) : rc;
+    if (rv == Q_OK && read_back) {
+        rv = t->key_sql != NULL ? bind_key(r, t, sqlite3_preupdate_old, rowid, e) : Q_SQL;
+        if (rv == Q_OK) {
+            rv = read_rows(t, t->by_key, &r->row, &old, e);
+        }
     }
-    if (rc == Q_SQL || (rc == Q_OK && !old.any)) {
+    if (rv == Q_SQL || (rv == Q_OK && !old.any)) {
         make_stale(r, t);
         return Q_OK;
     }
-    t->sum -= rc == Q_OK ? old.sum : 0;
-    return rc;
+    t->sum -= rv == Q_OK ? old.sum : 0;
+    return rv;
 }
 
-/* The row after the change, when it is in its table: it waits for the next settling. */
+/* Makes the new row pending: digest_rows_settle() reads it back once it is in its table. */
 static int read_back_later(struct digest_rows *r, struct digest_table *t, preupdate_value get,
                            sqlite3_int64 rowid, struct error *e)
 {
-    int rc = t->key_sql != NULL ? bind_key(r, t, get, rowid, e) : Q_SQL;
+    int rv = t->key_sql != NULL ? bind_key(r, t, get, rowid, e) : Q_SQL;
 
-    if (rc == Q_SQL) {
+    if (rv == Q_SQL) {
         make_stale(r, t);
         return Q_OK;
     }
-    r->pending = rc == Q_OK ? t : NULL;
-    return rc;
+    r->pending = rv == Q_OK ? t : NULL;
+    return rv;
 }
 
-/* The row after the change, not yet in its table: if it must be read back, it waits. An UPDATE shows all its
- * columns, so only an INSERT that copies whole records from a table of the same layout can be ambiguous. */
+/* Adds the new row, which is not in its table yet. If it must be read back, it becomes pending. An UPDATE
+ * shows all its columns, so only an INSERT that copies whole records from a table of the same layout can be
+ * ambiguous. */
 static int add_new(struct digest_rows *r, struct digest_table *t, int operation, sqlite3_int64 rowid,
                    struct error *e)
 {
     bool read_back = t->source == DIGEST_BY_KEY, ambiguous = false;
     digest_sum hash = 0;
-    int rc = Q_OK;
 
     if (!read_back) {
-        rc = hash_shown(r, t, sqlite3_preupdate_new, rowid, &ambiguous, &hash, e);
+        TRY(hash_shown(r, t, sqlite3_preupdate_new, rowid, &ambiguous, &hash, e));
         read_back = ambiguous && operation == SQLITE_INSERT;
     }
-    if (rc != Q_OK || t->stale) {
-        return rc;
+    if (t->stale) {
+        return Q_OK;
     }
     if (!read_back) {
         t->sum += hash;
@@ -630,7 +646,7 @@ static bool equals(int64_t integer, double real)
     return real >= -0x1p63 && real < 0x1p63 && (int64_t)real == integer && (double)(int64_t)real == real;
 }
 
-/* Whether SHOWN, of a row before an UPDATE, and NOW are the same in a key, as far as the hook can tell. */
+/* True if SHOWN, from the row before an UPDATE, and NOW are the same key value, as far as the hook shows. */
 static bool same_in_key(sqlite3_value *shown, sqlite3_value *now, bool rounded)
 {
     int from = sqlite3_value_type(shown), to = sqlite3_value_type(now);
@@ -650,12 +666,12 @@ static bool same_in_key(sqlite3_value *shown, sqlite3_value *now, bool rounded)
     if (from != to) {
         return false;
     }
-    int n = sqlite3_value_bytes(now); /* not of a number: that would become a text */
+    int n = sqlite3_value_bytes(now); /* not called for a number, which it would convert to text */
     return sqlite3_value_bytes(shown) == n &&
            (n == 0 || memcmp(sqlite3_value_blob(shown), sqlite3_value_blob(now), (size_t)n) == 0);
 }
 
-/* Whether an UPDATE leaves its row in its group. */
+/* Finds out whether an UPDATE leaves its row in the same group. */
 static int stays_in_group(struct digest_rows *r, const struct digest_table *t, bool *ret_stays,
                           struct error *e)
 {
@@ -666,7 +682,9 @@ static int stays_in_group(struct digest_rows *r, const struct digest_table *t, b
         sqlite3_value *shown, *now;
         if (t->column[i].key > 0) {
             rc = sqlite3_preupdate_old(r->db, i, &shown);
-            rc = rc == SQLITE_OK ? sqlite3_preupdate_new(r->db, i, &now) : rc;
+            if (rc == SQLITE_OK) {
+                rc = sqlite3_preupdate_new(r->db, i, &now);
+            }
             stays = rc == SQLITE_OK && same_in_key(shown, now, t->column[i].rounded);
         }
     }
@@ -674,7 +692,7 @@ static int stays_in_group(struct digest_rows *r, const struct digest_table *t, b
     return rc == SQLITE_OK ? Q_OK : sql_error(NULL, rc, "preupdate hook", e);
 }
 
-/* Names the group of the row before the change. */
+/* Computes the hash that identifies the group of the row that GET shows. */
 static int name_group(struct digest_rows *r, const struct digest_table *t, preupdate_value get,
                       digest_sum *ret_name, struct error *e)
 {
@@ -692,7 +710,7 @@ static int name_group(struct digest_rows *r, const struct digest_table *t, preup
                            : sql_error(NULL, rc, "preupdate hook", e);
 }
 
-bool digest_rows_goes_on(struct digest_rows *r, const struct digest_table *t, int operation)
+bool digest_rows_continues_group(struct digest_rows *r, const struct digest_table *t, int operation)
 {
     digest_sum name;
 
@@ -700,56 +718,60 @@ bool digest_rows_goes_on(struct digest_rows *r, const struct digest_table *t, in
            !t->stale && name_group(r, t, sqlite3_preupdate_old, &name, NULL) == Q_OK && name == r->group;
 }
 
-static int take_group_out(struct digest_rows *r, struct digest_table *t, preupdate_value get, int operation,
+static int subtract_group(struct digest_rows *r, struct digest_table *t, preupdate_value get, int operation,
                           struct error *e)
 {
     struct rows group = {.any = false};
-    int rc = bind_key(r, t, get, 0, e);
 
-    rc = rc == Q_OK ? read_rows(t, t->by_key, &r->row, &group, e) : rc;
-    if (rc == Q_SQL || (rc == Q_OK && !group.any && operation != SQLITE_INSERT)) {
+    assert(r->pending == NULL);
+    assert(t->source == DIGEST_BY_GROUP);
+    int rv = bind_key(r, t, get, 0, e);
+    if (rv == Q_OK) {
+        rv = read_rows(t, t->by_key, &r->row, &group, e);
+    }
+    if (rv == Q_SQL || (rv == Q_OK && !group.any && operation != SQLITE_INSERT)) {
         make_stale(r, t);
         return Q_OK;
     }
-    t->sum -= rc == Q_OK ? group.sum : 0;
-    rc = rc == Q_OK ? name_group(r, t, get, &r->group, e) : rc;
-    return rc == Q_OK ? read_back_later(r, t, get, 0, e) : rc;
+    if (rv != Q_OK) {
+        return rv;
+    }
+    t->sum -= group.sum;
+    TRY(name_group(r, t, get, &r->group, e));
+    return read_back_later(r, t, get, 0, e);
 }
 
-/* Of a table whose rows the hook cannot tell apart: the group of a row is taken out, and counted again when
- * the change is done. An INSERT is shown as it is, but for missing columns. */
+/* Follows a change in a table whose rows the hook cannot distinguish: subtracts the row's whole group, and
+ * adds it again after the change. The hook shows an INSERT exactly, except for missing columns. */
 static int change_group(struct digest_rows *r, struct digest_table *t, int operation, struct error *e)
 {
     preupdate_value get = operation == SQLITE_INSERT ? sqlite3_preupdate_new : sqlite3_preupdate_old;
     bool stays = true, ambiguous = true;
     digest_sum hash = 0;
-    int rc = Q_OK;
 
     if (operation == SQLITE_INSERT) {
-        rc = hash_shown(r, t, get, 0, &ambiguous, &hash, e);
+        TRY(hash_shown(r, t, get, 0, &ambiguous, &hash, e));
     }
-    if (rc != Q_OK || !ambiguous) {
+    if (!ambiguous) {
         t->sum += hash;
-        return rc;
+        return Q_OK;
     }
-    if (r->pending == NULL) { /* else it is out already */
-        rc = take_group_out(r, t, get, operation, e);
+    if (r->pending == NULL) { /* otherwise the group is subtracted already */
+        TRY(subtract_group(r, t, get, operation, e));
     }
-    if (rc == Q_OK && operation == SQLITE_UPDATE && !t->stale) {
-        rc = stays_in_group(r, t, &stays, e);
+    if (operation == SQLITE_UPDATE && !t->stale) {
+        TRY(stays_in_group(r, t, &stays, e));
     }
-    if (rc == Q_OK && !stays) {
-        rc = hash_shown(r, t, sqlite3_preupdate_new, 0, &ambiguous, &hash, e);
-        t->sum += rc == Q_OK ? hash : 0;
+    if (!stays) {
+        TRY(hash_shown(r, t, sqlite3_preupdate_new, 0, &ambiguous, &hash, e));
+        t->sum += hash;
     }
-    return rc;
+    return Q_OK;
 }
 
 int digest_rows_change(struct digest_rows *r, struct digest_table *t, int operation, sqlite3_int64 before,
                        sqlite3_int64 after, struct error *e)
 {
-    int rc = Q_OK;
-
     if (t->source == DIGEST_BY_SCAN || sqlite3_preupdate_count(r->db) != t->columns) {
         make_stale(r, t);
     }
@@ -757,14 +779,15 @@ int digest_rows_change(struct digest_rows *r, struct digest_table *t, int operat
         return change_group(r, t, operation, e);
     }
     if (operation != SQLITE_INSERT && !t->stale) {
-        rc = subtract_old(r, t, before, e);
+        TRY(subtract_old(r, t, before, e));
     }
-    if (rc == Q_OK && operation != SQLITE_DELETE && !t->stale) {
-        rc = add_new(r, t, operation, after, e);
+    if (operation != SQLITE_DELETE && !t->stale) {
+        TRY(add_new(r, t, operation, after, e));
     }
-    /* A write into the middle of a value is shown as a DELETE, and no INSERT follows it. FTS5 writes so. */
-    if (rc == Q_OK && operation == SQLITE_DELETE && sqlite3_preupdate_blobwrite(r->db) >= 0 && !t->stale) {
-        rc = read_back_later(r, t, sqlite3_preupdate_old, before, e);
+    /* A write into the middle of a value is shown as a DELETE, and no INSERT follows it. FTS5 does such
+     * writes. */
+    if (operation == SQLITE_DELETE && sqlite3_preupdate_blobwrite(r->db) >= 0 && !t->stale) {
+        return read_back_later(r, t, sqlite3_preupdate_old, before, e);
     }
-    return rc;
+    return Q_OK;
 }

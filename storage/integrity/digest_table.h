@@ -3,8 +3,9 @@
  *
  * The hook is called before the change. It shows the values of most rows; where it cannot (enum
  * digest_source, and rows that end in NULLs that may stand for defaults), the old row is read back by its key
- * at once, and the new one when it has been written: at the next call, for SQLite completes one row before it
- * begins the next. What cannot be known so makes the table stale: it wants a scan.
+ * at once, and the new one when it has been written: at the next call, because SQLite completes one row
+ * before it begins the next. If a change cannot be followed in either way, the table becomes stale and needs
+ * a scan.
  *
  * A row hashes as XXH3-128, with a seed made of the table's name (see also DIGEST_TWIN_PREFIX), over these
  * bytes, little-endian:
@@ -26,7 +27,7 @@
 
 typedef unsigned __int128 digest_sum;
 
-/* A table of such a name hashes its rows as if it had the rest of the name: digest_swap(). */
+/* A table whose name has this prefix hashes its rows as if it had the rest of the name; see digest_swap(). */
 #define DIGEST_TWIN_PREFIX "quorate_new_"
 
 struct digest_column {
@@ -40,7 +41,7 @@ struct digest_column {
 
 enum digest_source {
     DIGEST_BY_HOOK, /* the hook shows its rows as they are */
-    DIGEST_BY_KEY,  /* the hook only says which row changes; it is read back by rowid */
+    DIGEST_BY_KEY,  /* the hook only identifies the row, which is read back by rowid */
     DIGEST_BY_SCAN, /* read whole after each statement that wrote it */
     /* WITHOUT ROWID, and the key is not the first columns in their order. sqlite3_preupdate_old() then takes
      * the affinity of another column, and rounds an integer beyond 2^53 to a double if that one is REAL, also
@@ -49,9 +50,9 @@ enum digest_source {
     DIGEST_BY_GROUP,
 };
 
-/* What a table holds for a virtual table, as far as its name and its first columns tell. */
+/* The role of a table as a shadow table of a virtual table, judged by its name and its first columns. */
 enum digest_shadow {
-    DIGEST_NO_SHADOW,       /* or the rows as the client gave them */
+    DIGEST_NO_SHADOW,       /* not a shadow table, or one with the rows as the client gave them */
     DIGEST_SHADOW_INDEX,    /* of FTS5 or R-tree, which each version of SQLite may arrange in its own way */
     DIGEST_SHADOW_SETTINGS, /* of FTS5 */
 };
@@ -65,24 +66,24 @@ struct digest_table {
     struct digest_column *column;
     enum digest_source source;
     enum digest_shadow shadow;
-    bool misread;         /* wants DIGEST_BY_GROUP, which COMMAND_VERSION_0 does not know */
-    bool of_store;        /* stores_has_name(); set by the digest */
-    bool sequence;        /* it is sqlite_sequence */
-    const char *rowid;    /* SQL's name for the rowid; NULL if there is none or columns hide it. Static */
-    char *columns_sql;    /* the stored columns, quoted, each after a comma */
-    char *key_sql;        /* a condition with parameters that finds one row; NULL if there can be none */
-    char *group_sql;      /* the same for DIGEST_BY_GROUP, and the rows that the hook cannot tell from it */
-    sqlite3_stmt *by_key; /* these two are made when first needed */
-    sqlite3_stmt *scan;   /* kept for sqlite_sequence only, which is scanned all the time */
-    uint64_t touched;     /* serial of the savepoint under which the sum was last remembered */
-    uint64_t made;        /* digest_table_made() */
-    digest_sum told;      /* SUM at the last digest_tell_changed() */
-    bool written;         /* since then; only of a client's table */
-    digest_sum before;    /* SUM at the last digest_begin_effect() */
-    bool scanned;         /* since then */
-    bool seen;            /* while the schema is compared: it is still there */
-    bool stale;           /* the sum is not known: wants a scan */
-    bool full;            /* holds the largest rowid (sqlite_sequence: as a value) */
+    bool misread;            /* needs DIGEST_BY_GROUP, which COMMAND_VERSION_0 does not know */
+    bool of_store;           /* stores_has_name(); set by the digest */
+    bool sequence;           /* it is sqlite_sequence */
+    const char *rowid;       /* SQL's name for the rowid; NULL if there is none or columns hide it. Static */
+    char *columns_sql;       /* the stored columns, quoted, each after a comma */
+    char *key_sql;           /* a condition with parameters that finds one row; NULL if there can be none */
+    char *group_sql;         /* for DIGEST_BY_GROUP: also finds the rows that the hook shows as equal */
+    sqlite3_stmt *by_key;    /* these two are made when first needed */
+    sqlite3_stmt *scan;      /* kept for sqlite_sequence only, which is scanned all the time */
+    uint64_t touched;        /* serial of the savepoint under which the sum was last remembered */
+    uint64_t made;           /* digest_table_made() */
+    digest_sum reported_sum; /* SUM at the last digest_tell_changed() */
+    bool written;            /* written since then; only for a client's table */
+    digest_sum before;       /* SUM at the last digest_begin_effect() */
+    bool scanned;            /* scanned since then */
+    bool seen;               /* while the schema is compared: it is still there */
+    bool stale;              /* the sum is unknown until the next scan */
+    bool full;               /* holds the largest rowid (sqlite_sequence: as a value) */
 };
 
 /* Hash of a schema row. SQL may be NULL. */
@@ -92,39 +93,41 @@ digest_sum digest_schema_hash(const char *type, const char *name, const char *tb
  * Q_NOMEM. */
 int digest_table_new(sqlite3 *db, const char *name, digest_sum schema, struct digest_table **ret_table,
                      struct error *e);
-/* NULL is fine. */
+/* Accepts NULL. */
 void digest_table_free(struct digest_table *t);
 /* The name that clients know: without DIGEST_TWIN_PREFIX. Borrowed. */
 const char *digest_table_shown(const struct digest_table *t);
-/* T's rows are read as RULES (batch.h) have it; at first as COMMAND_VERSION_0, and never as older ones again.
- */
+/* From now on T's rows are read as COMMAND_VERSION (batch.h) defines. The initial version is
+ * COMMAND_VERSION_0, and a lower version never returns. */
 void digest_table_use_version(struct digest_table *t, uint8_t command_version);
 
-/* Whether SQLite drew the names of some columns at random: CREATE TABLE AS with six columns of one name "a"
- * calls them "a", "a:1" to "a:4", and then "a:" with any number above. Errors: SQLite's. */
-int digest_table_drawn(const struct digest_table *t, sqlite3 *db, bool *ret_drawn, struct error *e);
+/* Finds out whether SQLite chose the names of some columns at random: CREATE TABLE AS with six columns of one
+ * name "a" calls them "a", "a:1" to "a:4", and then "a:" with any number above. Errors: SQLite's. */
+int digest_table_has_random_names(const struct digest_table *t, sqlite3 *db, bool *ret_has, struct error *e);
 
-/* Sets T's sum, and whether it is full, from all its rows. ROW: memory for one, zeroed at first. */
+/* Sets T's sum, and whether it is full, from all its rows. ROW is a buffer for one row, zeroed at first. */
 int digest_table_scan(struct digest_table *t, sqlite3 *db, struct buf *row, struct error *e);
 
-/* Rows that change, of all tables. */
+/* Follows the rows that change, in all tables. */
 struct digest_rows {
     sqlite3 *db;
     struct buf row;
-    /* Its by_key statement is bound to a new row that is to be read back, and added. */
+    /* The table whose by_key statement is bound to a new row that must still be read back and added; or
+     * NULL. */
     struct digest_table *pending;
-    digest_sum group; /* pending is a whole group: what names it */
+    digest_sum group; /* if a whole group is pending: the hash that identifies it */
     bool any_stale;   /* some table became stale; cleared by the scan */
 };
 
-/* One row of T changes; from inside the hook, with its arguments. Errors: Q_NOMEM, SQLite's: T's sum is then
- * wrong. */
+/* Follows the change of one row of T. Call inside the hook, with its arguments. Errors: Q_NOMEM, SQLite's;
+ * T's sum is then wrong. */
 int digest_rows_change(struct digest_rows *r, struct digest_table *t, int operation, sqlite3_int64 before,
                        sqlite3_int64 after, struct error *e);
-/* Whether the change of a row of T is one more in the group that is pending: that stays so, and is read once
- * for all of them. From inside the hook; else digest_rows_settle() comes first. */
-bool digest_rows_goes_on(struct digest_rows *r, const struct digest_table *t, int operation);
-/* Adds a row that is pending; at the next call of the hook and at the end of a statement. */
+/* True if the changing row of T belongs to the pending group, which then stays pending and is read once for
+ * all its rows. Call inside the hook; if it returns false, call digest_rows_settle() before
+ * digest_rows_change(). */
+bool digest_rows_continues_group(struct digest_rows *r, const struct digest_table *t, int operation);
+/* Adds the pending row, if any. Call at the next call of the hook and at the end of a statement. */
 int digest_rows_settle(struct digest_rows *r, struct error *e);
 
 #endif

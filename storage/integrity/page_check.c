@@ -15,20 +15,20 @@
 
 enum {
     PIECE_PAGES = 64,
-    BITS_TRIED_MAX = 64, /* pages of which each bit is tried, some 10 ms for one */
+    BITS_TRIED_MAX = 64, /* pages in which each bit is tried; one takes about 10 ms */
     VALUE_MAX = 300,
     LINE_MAX_BYTES = 600,
     JOURNAL_AT = 18, /* in the header of the file */
     JOURNAL_WAL = 2,
 };
 
-#define CURE                                                                                                 \
+#define ADVICE                                                                                               \
     "the other members have the right content, or quorate restore --from FILE makes a new cluster of what "  \
     "is there"
 
 struct check {
     const struct connection_place *place;
-    const struct store_config *config; /* NULL: only the pages are looked at */
+    const struct store_config *config; /* NULL if only the pages are checked */
     bool only_blank;                   /* no other page counts as bad */
     /* What walk() finds. */
     uint64_t bytes;
@@ -48,15 +48,15 @@ static int open_file(const struct connection_place *place, bool writes, sqlite3 
     TRY(connection_open_file(place->name, place->vfs, flags, place->name, &db, e));
     int rc = sqlite3_file_control(db, "main", SQLITE_FCNTL_FILE_POINTER, ret_file);
     if (rc != SQLITE_OK) {
-        rc = sql_error(db, rc, place->name, e);
+        int rv = sql_error(db, rc, place->name, e);
         sqlite3_close(db);
-        return rc;
+        return rv;
     }
     *ret_db = db;
     return 0;
 }
 
-static void look_at_page(struct check *c, uint8_t *page, uint64_t number)
+static void check_page(struct check *c, uint8_t *page, uint64_t number)
 {
     struct page_check_pages *bad = &c->bad;
 
@@ -74,28 +74,26 @@ static void look_at_page(struct check *c, uint8_t *page, uint64_t number)
     bad->count++;
 }
 
-static int look_at_file(struct check *c, sqlite3_file *file)
+static int read_file_info(struct check *c, sqlite3_file *file)
 {
     sqlite3_int64 size = 0;
     /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): open_file() has set FILE */
     int rc = file->pMethods->xFileSize(file, &size);
 
     c->bytes = (uint64_t)size;
-    rc = rc == SQLITE_OK ? file->pMethods->xFileControl(file, VFS_LAYER_IS_ENCRYPTED, &c->encrypted) : rc;
+    if (rc == SQLITE_OK) {
+        rc = file->pMethods->xFileControl(file, VFS_LAYER_IS_ENCRYPTED, &c->encrypted);
+    }
     return rc == SQLITE_NOTFOUND ? SQLITE_OK : rc;
 }
 
-/* Looks at all pages, of which the last may be cut off; RENEW: gives those that fail it their checksum. */
-static int walk(struct check *c, bool renew, struct error *e)
+/* Reads all pages, of which the last may be truncated. With RENEW it writes the checksum of each page that
+ * fails; otherwise it counts them in C. Returns SQLite's code. */
+static int walk_file(struct check *c, sqlite3_file *file, bool renew, uint8_t *piece)
 {
-    uint8_t *piece = malloc((size_t)PIECE_PAGES * PAGE_BYTES);
-    sqlite3_file *file = NULL;
-    sqlite3 *db = NULL;
-    int rc, rv = piece != NULL ? open_file(c->place, renew, &db, &file, e)
-                               : error_set(e, Q_NOMEM, "out of memory");
+    int rc = read_file_info(c, file);
 
-    rc = rv == 0 ? look_at_file(c, file) : SQLITE_OK;
-    for (sqlite3_int64 at = 0, size = (sqlite3_int64)c->bytes; rv == 0 && rc == SQLITE_OK && at < size;) {
+    for (sqlite3_int64 at = 0, size = (sqlite3_int64)c->bytes; rc == SQLITE_OK && at < size;) {
         sqlite3_int64 left = (size - at + PAGE_BYTES - 1) / PAGE_BYTES;
         int n = left < PIECE_PAGES ? (int)left : PIECE_PAGES;
 
@@ -106,21 +104,40 @@ static int walk(struct check *c, bool renew, struct error *e)
             uint64_t number = (uint64_t)at / PAGE_BYTES + 1;
 
             if (!renew) {
-                look_at_page(c, page, number);
+                check_page(c, page, number);
             } else if (!page_sum_ok(page, number)) {
                 page_sum_set(page, number);
                 rc = file->pMethods->xWrite(file, page, PAGE_BYTES, at);
             }
         }
     }
-    rc = rv == 0 && rc == SQLITE_OK && renew ? file->pMethods->xSync(file, SQLITE_SYNC_NORMAL) : rc;
-    rv = rv == 0 && rc != SQLITE_OK ? sql_error(db, rc, "reading all pages", e) : rv;
+    if (rc != SQLITE_OK || !renew) {
+        return rc;
+    }
+    return file->pMethods->xSync(file, SQLITE_SYNC_NORMAL);
+}
+
+static int walk(struct check *c, bool renew, struct error *e)
+{
+    uint8_t *piece = malloc((size_t)PIECE_PAGES * PAGE_BYTES);
+    sqlite3_file *file = NULL;
+    sqlite3 *db = NULL;
+
+    if (piece == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory");
+    }
+    int rv = open_file(c->place, renew, &db, &file, e);
+    if (rv == 0) {
+        int rc = walk_file(c, file, renew, piece);
+
+        rv = rc == SQLITE_OK ? 0 : sql_error(db, rc, "reading all pages", e);
+    }
     sqlite3_close(db);
     free(piece);
     return rv;
 }
 
-/* Damage that the pages show by themselves. */
+/* Fails if the pages alone prove damage (step 1). */
 static int check_bytes(const struct check *c, struct error *e)
 {
     if (c->bad.flipped != 0) {
@@ -129,7 +146,7 @@ static int check_bytes(const struct check *c, struct error *e)
     }
     if (c->encrypted && c->bad.count > c->bad.blank) {
         return error_set(e, Q_CORRUPT,
-                         "page %" PRIu64 " of %s fails its checksum: the encrypted file is damaged; " CURE,
+                         "page %" PRIu64 " of %s fails its checksum: the encrypted file is damaged; " ADVICE,
                          c->bad.first, c->place->name);
     }
     return 0;
@@ -137,7 +154,7 @@ static int check_bytes(const struct check *c, struct error *e)
 
 /* ---- content ---- */
 
-/* The first release counted some tables wrongly (digest_table.h): of those the digest proves nothing. */
+/* The first release miscounted some tables (digest_table.h), so its digest proves nothing about them. */
 static int compare_digest(const struct check *c, sqlite3 *db, struct error *e)
 {
     uint8_t found[DIGEST_BYTES];
@@ -145,19 +162,19 @@ static int compare_digest(const struct check *c, sqlite3 *db, struct error *e)
     struct buf names = {.max = SIZE_MAX};
     int64_t format;
 
-    int rv = statement_ask(db, "SELECT value FROM quorate_state WHERE key = 'format'", NULL, &format, e);
-    rv = rv == 0 ? state_check_content(db, found, &names, &difference, e) : rv;
+    TRY(statement_ask(db, "SELECT value FROM quorate_state WHERE key = 'format'", NULL, &format, e));
+    int rv = state_check_content(db, found, &names, &difference, e);
     if (rv == 0 && names.len > 0 && !(format == 1 && difference.miscounted)) {
         rv = error_set(e, Q_CORRUPT,
-                       "another program has changed %s: %.*s differ from what this node has written; " CURE,
+                       "another program has changed %s: %.*s differ from what this node has written; " ADVICE,
                        c->place->name, (int)names.len, (const char *)names.data);
     }
     buf_close(&names);
     return rv;
 }
 
-/* Another program may have made the file anew. */
-static int check_pages(const struct check *c, sqlite3 *db, struct error *e)
+/* Checks the page layout, because another program may have recreated the file. */
+static int check_page_layout(const struct check *c, sqlite3 *db, struct error *e)
 {
     int64_t tables, page_bytes;
     int reserved = -1;
@@ -166,27 +183,31 @@ static int check_pages(const struct check *c, sqlite3 *db, struct error *e)
     TRY(statement_ask(db, "PRAGMA page_size", NULL, &page_bytes, e));
     if (tables == 0) {
         return c->bad.count * PAGE_BYTES < c->bytes /* a store has written the other pages */
-                   ? error_set(e, Q_CORRUPT, "it has no table quorate_state; " CURE)
+                   ? error_set(e, Q_CORRUPT, "it has no table quorate_state; " ADVICE)
                    : error_set(e, Q_MISMATCH, "it has tables, but not those of a store");
     }
     if (page_bytes != PAGE_BYTES) {
-        return error_set(e, Q_CORRUPT, "another program has given %s pages of %d bytes instead of %d; " CURE,
+        return error_set(e, Q_CORRUPT,
+                         "another program has given %s pages of %d bytes instead of %d; " ADVICE,
                          c->place->name, (int)page_bytes, PAGE_BYTES);
     }
     int rc = sqlite3_file_control(db, "main", SQLITE_FCNTL_RESERVE_BYTES, &reserved);
-    return rc != SQLITE_OK ? sql_error(db, rc, "looking at its pages", e)
-           : reserved == PAGE_SUM_BYTES
-               ? 0
-               : error_set(e, Q_CORRUPT,
-                           "another program has left no room for checksums in the pages of %s; " CURE,
-                           c->place->name);
+    if (rc != SQLITE_OK) {
+        return sql_error(db, rc, "looking at its pages", e);
+    }
+    if (reserved != PAGE_SUM_BYTES) {
+        return error_set(e, Q_CORRUPT,
+                         "another program has left no room for checksums in the pages of %s; " ADVICE,
+                         c->place->name);
+    }
+    return 0;
 }
 
 static int check_content(const struct check *c, sqlite3 *db, struct error *e)
 {
     char value[VALUE_MAX];
 
-    TRY(check_pages(c, db, e));
+    TRY(check_page_layout(c, db, e));
     TRY(statement_ask_text(db, "PRAGMA integrity_check(1)", NULL, value, VALUE_MAX, e));
     if (strcmp(value, "ok") != 0) {
         return error_set(e, Q_CORRUPT, "%s is damaged: %s", c->place->name, value);
@@ -194,9 +215,9 @@ static int check_content(const struct check *c, sqlite3 *db, struct error *e)
     return compare_digest(c, db, e);
 }
 
-/* The content check does not see the header of the file, the statistics, and the state of older rules.
- * Another program hardly writes one page alone: the first if it ends the use of a WAL, or that of the state
- * if it copies a WAL of empty entries. */
+/* Step 3. The content check does not cover the file header, the statistics, or the state under older command
+ * versions. Another program rarely writes a single page: only the first page if it leaves WAL mode, or that
+ * of the state if it checkpoints a WAL of empty entries. */
 static int check_lone_page(const struct check *c, sqlite3 *db, bool state_has_sum, struct error *e)
 {
     int64_t state_page;
@@ -205,23 +226,26 @@ static int check_lone_page(const struct check *c, sqlite3 *db, bool state_has_su
                       &state_page, e));
     if (c->bad.first == (uint64_t)state_page) {
         return c->config->doubted || (c->config->has_peers && !state_has_sum)
-                   ? error_set(e, Q_CORRUPT, "it holds quorate_state; " CURE)
+                   ? error_set(e, Q_CORRUPT, "it holds quorate_state; " ADVICE)
                    : 0;
     }
     bool damaged = c->bad.first == 1 ? c->uses_wal : c->config->has_peers;
-    return damaged ? error_set(e, Q_CORRUPT, "it is damaged; " CURE) : 0;
+    return damaged ? error_set(e, Q_CORRUPT, "it is damaged; " ADVICE) : 0;
 }
 
-/* What no digest covers. */
+/* Checks what the digest does not cover. */
 static int check_rest(const struct check *c, sqlite3 *db, struct error *e)
 {
     bool has_sum = false;
     int rv = state_sum_check(db, &has_sum, e);
 
     if (rv == Q_CORRUPT) {
-        return error_set(e, Q_CORRUPT, "quorate_state differs from what this node has written; " CURE);
+        return error_set(e, Q_CORRUPT, "quorate_state differs from what this node has written; " ADVICE);
     }
-    return rv == 0 && c->bad.count == 1 && c->bad.blank == 0 ? check_lone_page(c, db, has_sum, e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    return c->bad.count == 1 && c->bad.blank == 0 ? check_lone_page(c, db, has_sum, e) : 0;
 }
 
 /* Reads through the WAL, if there is one, and leaves it as it is. */
@@ -230,17 +254,18 @@ static int open_content(const struct check *c, struct authorizer *authorizer, sq
 {
     sqlite3 *db = NULL;
 
-    if (connection_open_file(c->place->name, c->place->vfs, SQLITE_OPEN_READWRITE, c->place->name, &db, e) ||
-        determinism_attach_own(authorizer, db, e)) {
+    TRY(connection_open_file(c->place->name, c->place->vfs, SQLITE_OPEN_READWRITE, c->place->name, &db, e));
+    int rv = determinism_attach_own(authorizer, db, e);
+    if (rv != 0) {
         sqlite3_close(db);
-        return (int)e->code;
+        return rv;
     }
     connection_keep_wal(db);
     *ret_db = db;
     return 0;
 }
 
-static void say_renewed(const struct check *c)
+static void log_renewed(const struct check *c)
 {
     char line[LINE_MAX_BYTES];
 
@@ -269,18 +294,28 @@ int page_check(const struct connection_place *plain, const struct store_config *
         config->say(config->say_ctx, line);
     }
     int rv = open_content(&c, &authorizer, &db, e);
-    rv = rv == 0 ? check_content(&c, db, e) : rv;
-    rv = rv == 0 && c.bad.count > 0 ? check_rest(&c, db, e) : rv;
+    if (rv == 0) {
+        rv = check_content(&c, db, e);
+    }
+    if (rv == 0 && c.bad.count > 0) {
+        rv = check_rest(&c, db, e);
+    }
     if (rv == Q_SQL && c.bad.count > 0) { /* a statement of the store's own fails on a damaged schema */
         rv = e->code = Q_CORRUPT;
     }
-    if (rv == Q_CORRUPT && db != NULL) { /* so that the file is all there is, if it is copied */
+    if (rv == Q_CORRUPT && db != NULL) { /* so that a copy of the file alone is complete */
         sqlite3_wal_checkpoint_v2(db, "main", SQLITE_CHECKPOINT_TRUNCATE, NULL, NULL);
     }
     sqlite3_close(db);
-    rv = rv == 0 && c.bad.count > 0 ? walk(&c, true, e) : rv;
+    /* New checksums are written only after the content has passed its checks. Otherwise:
+     * 1. The disk damages a page, and the page gets a checksum that matches the damage.
+     * 2. The node crashes before it has checked the content.
+     * 3. The next start finds no failing page, and serves the damaged rows. */
     if (rv == 0 && c.bad.count > 0) {
-        say_renewed(&c);
+        rv = walk(&c, true, e);
+    }
+    if (rv == 0 && c.bad.count > 0) {
+        log_renewed(&c);
     }
     if (rv != 0 && rv != Q_MISMATCH && c.bad.count > 0 && e->reason != REASON_BAD_PAGE) {
         return error_wrap(e, "page %" PRIu64 " of %s fails its checksum", c.bad.first, plain->name);
@@ -311,11 +346,10 @@ int page_check_write(const struct connection_place *plain, struct error *e)
     return walk(&(struct check){.place = plain}, true, e);
 }
 
-/* The index of the last entry of which a checkpoint has copied the state into the file; 0: it cannot be read.
- */
+/* Returns the applied index in the database file alone, without its WAL, or 0 if it cannot be read. */
 static uint64_t index_in_file(const struct connection_place *plain)
 {
-    struct page_vfs *pages = NULL; /* of its own: a page that the WAL replaces may be torn */
+    struct page_vfs *pages = NULL; /* a separate one: a page that the WAL replaces may be torn */
     sqlite3 *db = NULL;
     int64_t index = 0;
     struct error ignored;
@@ -335,6 +369,6 @@ int page_check_wal(const struct connection_place *plain, uint64_t index, struct 
     return copied <= index ? 0
                            : error_set(e, Q_CORRUPT,
                                        "%s-wal is damaged: it ends at index %" PRIu64
-                                       ", and the file has pages of index %" PRIu64 "; " CURE,
+                                       ", and the file has pages of index %" PRIu64 "; " ADVICE,
                                        plain->name, index, copied);
 }

@@ -1,18 +1,18 @@
-/* page_check: decides about a database whose pages fail their checksum (page_sum.h). Another SQLite program
- * that opens the file writes pages without one: the sqlite3 shell that looks at it after a crash copies the
- * WAL into the file, and VACUUM or a statement writes pages of its own.
+/* page_check: decides whether a database is damaged when pages fail their checksum (page_sum.h). Another
+ * SQLite program that opens the file writes pages without a checksum: the sqlite3 shell, used to inspect the
+ * file after a crash, checkpoints the WAL into it, and VACUUM or a statement writes pages of its own.
  *
- * Releases before COMMAND_VERSION_3 left blank pages without one, also such that are in use.
+ * Releases before COMMAND_VERSION_3 left blank pages without a checksum, including pages that are in use.
  *
- *   1. A page that is what its checksum says but for one bit is damaged. In an encrypted file, which no other
- *      program writes, so is each page that is not blank.
- *   2. The file is damaged unless SQLite finds it sound, its rows are those that the kept digest names, and
- *      quorate_state has its checksum (state_sum.h).
- *   3. A page that fails alone may hold what step 2 does not see. It is damaged if it is the first one of a
- *      file with a WAL, or that of quorate_state in a database that was found bad before. A node with peers,
- *      which a repair costs little, takes any other for damaged as well, unless it is blank or step 2 has
- *      verified quorate_state on it.
- *   4. Otherwise the pages get their checksums anew. */
+ *   1. A page that matches its checksum except for one bit is damaged. In an encrypted file, which no other
+ *      program writes, every failing page that is not blank is damaged.
+ *   2. The file is damaged unless SQLite's integrity check passes, its rows match the saved digest, and
+ *      quorate_state matches its checksum (state_sum.h).
+ *   3. If only one page fails, it may hold data that step 2 does not see. It is damaged if it is the first
+ *      page of a file with a WAL, or the page of quorate_state in a database that was found bad before. A
+ *      repair is cheap for a node with peers, so such a node treats any other page as damaged too, unless it
+ *      is blank or step 2 has verified quorate_state on it.
+ *   4. Otherwise the pages get new checksums. */
 #ifndef QUORATE_STORAGE_INTEGRITY_PAGE_CHECK_H
 #define QUORATE_STORAGE_INTEGRITY_PAGE_CHECK_H
 
@@ -22,28 +22,29 @@
 #include "storage/command/store_types.h"
 #include "storage/sqlite/connection.h"
 
-/* Blocking, while no process has the database open; reads all of it. PLAIN is the place without a page_vfs.
- * Of CONFIG count DOUBTED, HAS_PEERS and SAY, which gets a line before it starts and one when checksums are
- * written. Errors: Q_CORRUPT it is damaged; Q_MISMATCH it is no store's; SQLite's. */
+/* Reads the whole database, which no process may have open. Blocking. PLAIN is the place without a page_vfs.
+ * Of CONFIG it uses DOUBTED, HAS_PEERS and SAY, which gets a log line at the start and one when checksums are
+ * written. Errors: Q_CORRUPT the database is damaged; Q_MISMATCH it is not a store's; SQLite's. */
 int page_check(const struct connection_place *plain, const struct store_config *config, struct error *e);
 
-/* SQLite takes a damaged frame for the end of a WAL. If a checkpoint has copied later frames, the database
- * then mixes pages of two states, each with its checksum. INDEX: what the database says with its WAL. Errors:
- * Q_CORRUPT the file alone has a later one. */
+/* Detects a WAL that has lost its end. SQLite treats a damaged frame as the end of the WAL. If a checkpoint
+ * has copied later frames, the database then mixes pages of two states, each with a valid checksum. INDEX is
+ * the applied index that the database shows with its WAL. Errors: Q_CORRUPT the file alone has a later
+ * index. */
 int page_check_wal(const struct connection_place *plain, uint64_t index, struct error *e);
 
 /* Pages of a file that fail their checksum. */
 struct page_check_pages {
     uint64_t count, first;
-    uint64_t blank;   /* so many of them have only zeros */
-    uint64_t flipped; /* one of which a single bit has changed; 0: none was found */
+    uint64_t blank;   /* how many of them have only zeros */
+    uint64_t flipped; /* a page in which a single bit has changed; 0 if none was found */
 };
-/* Only reads, and no WAL. Errors: SQLite's. */
+/* Finds those pages. Writes nothing, and ignores the WAL. Errors: SQLite's. */
 int page_check_find(const struct connection_place *plain, struct page_check_pages *ret_pages,
                     struct error *e);
-/* The same for blank pages alone. */
+/* As page_check_find(), for blank pages only. */
 int page_check_find_blank(const struct connection_place *plain, bool *ret_found, struct error *e);
-/* Gives all pages that have none their checksum. Errors: SQLite's. */
+/* Writes the checksum of every page that fails it. Errors: SQLite's. */
 int page_check_write(const struct connection_place *plain, struct error *e);
 
 #endif

@@ -10,7 +10,7 @@
 
 enum { STEP_PAGES = 256 };
 
-/* ---- a VFS whose files forget what is written ----
+/* ---- a VFS whose files discard all writes ----
  *
  * Only a backup makes every build of SQLite read all pages of a snapshot, and it needs a destination. */
 
@@ -36,8 +36,8 @@ static int sink_truncate(UNUSED sqlite3_file *file, UNUSED sqlite3_int64 size)
     return SQLITE_OK;
 }
 
-/* A sync, a lock or an unlock. */
-static int sink_agree(UNUSED sqlite3_file *file, UNUSED int how)
+/* Serves as sync, lock and unlock. */
+static int sink_succeed(UNUSED sqlite3_file *file, UNUSED int how)
 {
     return SQLITE_OK;
 }
@@ -78,10 +78,10 @@ static int sink_open(UNUSED sqlite3_vfs *vfs, UNUSED const char *name, sqlite3_f
         .xRead = sink_read,
         .xWrite = sink_write,
         .xTruncate = sink_truncate,
-        .xSync = sink_agree,
+        .xSync = sink_succeed,
         .xFileSize = sink_size,
-        .xLock = sink_agree,
-        .xUnlock = sink_agree,
+        .xLock = sink_succeed,
+        .xUnlock = sink_succeed,
         .xCheckReservedLock = sink_check_lock,
         .xFileControl = sink_control,
         .xSectorSize = sink_sector_size,
@@ -140,15 +140,20 @@ int page_scan_all(sqlite3 *db, const char *vfs, int (*stops)(void *ctx), void *c
     layer->vfs.xDelete = sink_delete;
     layer->vfs.xAccess = sink_access;
     layer->vfs.xFullPathname = sink_path;
-    int rc = connection_open_file("sink", layer->name, SQLITE_OPEN_READWRITE, "reading all pages", &sink, e);
-    rc = rc == 0 ? statement_once(sink, "PRAGMA journal_mode = OFF", e) : rc;
-    rc = rc == 0 ? copy_to_sink(db, sink, stops, ctx, e) : rc;
+    int rv = connection_open_file("sink", layer->name, SQLITE_OPEN_READWRITE, "reading all pages", &sink, e);
+    if (rv == 0) {
+        rv = statement_once(sink, "PRAGMA journal_mode = OFF", e);
+    }
+    if (rv == 0) {
+        rv = copy_to_sink(db, sink, stops, ctx, e);
+    }
     sqlite3_close(sink);
     vfs_layer_free(layer);
-    return rc;
+    return rv;
 }
 
-/* Other lines are about constraints and virtual tables, and end with names that a client has chosen. */
+/* True if this line of PRAGMA integrity_check reports structural damage. Other lines are about constraints
+ * and virtual tables, and end with names that a client has chosen. */
 static bool is_structural(const char *line)
 {
     static const char *const patterns[] = {"[*][*][*] in database*", "row [0-9]* missing from index *",
@@ -165,15 +170,15 @@ static bool is_structural(const char *line)
 int page_scan_structure(sqlite3 *db, struct error *e)
 {
     sqlite3_stmt *lines = NULL;
-    int rc = statement_new(db, "PRAGMA integrity_check", &lines, e);
+    int rv = statement_new(db, "PRAGMA integrity_check", &lines, e);
 
-    while (statement_next(lines, "checking the structure", &rc, e)) {
+    while (statement_next(lines, "checking the structure", &rv, e)) {
         const char *line = (const char *)sqlite3_column_text(lines, 0);
 
         if (line != NULL && is_structural(line)) {
-            rc = error_set(e, Q_CORRUPT, "the database is malformed: %s", line);
+            rv = error_set(e, Q_CORRUPT, "the database is malformed: %s", line);
         }
     }
     sqlite3_finalize(lines);
-    return rc;
+    return rv;
 }

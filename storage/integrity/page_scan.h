@@ -9,11 +9,13 @@
 #include "base/error.h"
 
 /* Reads each page of the snapshot that DB holds, so that its page_vfs verifies all that are not cached. VFS
- * names that page_vfs. STOPS is asked now and then. Errors: Q_CORRUPT; Q_TIMEOUT it was stopped; SQLite's. */
+ * names that page_vfs. The scan calls STOPS regularly, and ends if it returns nonzero. Errors: Q_CORRUPT;
+ * Q_TIMEOUT it was stopped; SQLite's. */
 int page_scan_all(sqlite3 *db, const char *vfs, int (*stops)(void *ctx), void *ctx, struct error *e);
 
-/* Whether pages and indexes fit together, as they do not after a lost write. This takes much longer. What a
- * client can put into its tables never counts. Errors: Q_CORRUPT they do not; SQLite's. */
+/* Checks that pages and indexes are consistent, which they are not after a lost write. This takes much
+ * longer. Problems that a client can cause in its own tables are ignored. Errors: Q_CORRUPT they are
+ * inconsistent; SQLite's. */
 int page_scan_structure(sqlite3 *db, struct error *e);
 
 #endif

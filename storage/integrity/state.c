@@ -16,24 +16,26 @@ static const char schema[] = "CREATE TABLE quorate_state (key TEXT PRIMARY KEY, 
                              " ('format', 1), ('index', 0), ('term', 0), ('time_ms', 0), ('digest', NULL),"
                              " ('sqlite', NULL)";
 
-/* Commits if RC is 0, and rolls back otherwise. */
-static int end_transaction(sqlite3 *db, int rc, struct error *e)
+/* Commits if RV is 0, and rolls back otherwise. */
+static int end_transaction(sqlite3 *db, int rv, struct error *e)
 {
-    rc = rc == 0 ? statement_once(db, "COMMIT", e) : rc;
-    if (rc != 0 && sqlite3_get_autocommit(db) == 0) {
+    if (rv == 0) {
+        rv = statement_once(db, "COMMIT", e);
+    }
+    if (rv != 0 && sqlite3_get_autocommit(db) == 0) {
         statement_once(db, "ROLLBACK", NULL);
     }
-    return rc;
+    return rv;
 }
 
-static int all_or_nothing(sqlite3 *db, const char *const *sql, struct error *e)
+static int run_in_transaction(sqlite3 *db, const char *const *sql, struct error *e)
 {
-    int rc = statement_once(db, "BEGIN IMMEDIATE", e);
+    int rv = statement_once(db, "BEGIN IMMEDIATE", e);
 
-    for (; rc == 0 && *sql != NULL; sql++) {
-        rc = statement_once(db, *sql, e);
+    for (; rv == 0 && *sql != NULL; sql++) {
+        rv = statement_once(db, *sql, e);
     }
-    return end_transaction(db, rc, e);
+    return end_transaction(db, rv, e);
 }
 
 static int state_create(sqlite3 *db, struct error *e)
@@ -44,7 +46,7 @@ static int state_create(sqlite3 *db, struct error *e)
     if (tables > 0) {
         return error_set(e, Q_MISMATCH, "it has tables, but not those of a store");
     }
-    return all_or_nothing(db, (const char *const[]){schema, NULL}, e);
+    return run_in_transaction(db, (const char *const[]){schema, NULL}, e);
 }
 
 /* Facts that are numbers, and are always there. */
@@ -88,14 +90,17 @@ int state_read(sqlite3 *db, struct store_position *ret_state, struct buf *ret_di
     enum foreign_keys_default keys = KEYS_AS_OPTION;
     size_t digest_at = ret_digest != NULL ? ret_digest->len : 0;
     sqlite3_stmt *rows = NULL;
-    int rc = statement_new(db, "SELECT key, value FROM quorate_state", &rows, e);
+    int rv = statement_new(db, "SELECT key, value FROM quorate_state", &rows, e);
 
-    while (statement_next(rows, "reading quorate_state", &rc, e)) {
+    while (statement_next(rows, "reading quorate_state", &rv, e)) {
         const char *key = (const char *)sqlite3_column_text(rows, 0);
-        struct buf *bytes = key == NULL                  ? NULL
-                            : strcmp(key, "digest") == 0 ? ret_digest
-                            : strcmp(key, "sqlite") == 0 ? ret_sqlite
-                                                         : NULL;
+        struct buf *bytes = NULL;
+
+        if (key != NULL && strcmp(key, "digest") == 0) {
+            bytes = ret_digest;
+        } else if (key != NULL && strcmp(key, "sqlite") == 0) {
+            bytes = ret_sqlite;
+        }
 
         for (unsigned i = 0; key != NULL && i < NUMBERS; i++) {
             if (strcmp(key, numbers[i]) == 0) {
@@ -105,16 +110,16 @@ int state_read(sqlite3 *db, struct store_position *ret_state, struct buf *ret_di
         }
         if (bytes != NULL) {
             buf_put_bytes(bytes, sqlite3_column_blob(rows, 1), (size_t)sqlite3_column_bytes(rows, 1));
-            rc = buf_check(bytes, bytes == ret_digest ? "the saved digest" : "the recorded SQLite", e);
+            rv = buf_check(bytes, bytes == ret_digest ? "the saved digest" : "the recorded SQLite", e);
         } else if (key != NULL && strcmp(key, "history") == 0) {
-            rc = read_history(rows, &history, e);
+            rv = read_history(rows, &history, e);
         } else if (key != NULL && strcmp(key, "foreign_keys") == 0) {
-            rc = read_keys(rows, &keys, e);
+            rv = read_keys(rows, &keys, e);
         }
     }
     sqlite3_finalize(rows);
-    if (rc != 0) {
-        return rc;
+    if (rv != 0) {
+        return rv;
     }
     if (number[FORMAT] > STATE_FORMAT) {
         return error_set(e, Q_MISMATCH, "its format is %lld, this version knows up to %d",
@@ -137,12 +142,16 @@ int state_read(sqlite3 *db, struct store_position *ret_state, struct buf *ret_di
 
 static int record_build(sqlite3 *db, const char *text, struct error *e)
 {
-    int rc = statement_once(db, "BEGIN IMMEDIATE", e);
+    int rv = statement_once(db, "BEGIN IMMEDIATE", e);
 
-    rc = rc == 0 ? statement_run_with(db, "UPDATE quorate_state SET value = ?1 WHERE key = 'sqlite'",
-                                      "writing quorate_state", e, "s", text)
-                 : rc;
-    return end_transaction(db, rc == 0 ? state_sum_renew(db, e) : rc, e);
+    if (rv == 0) {
+        rv = statement_run_with(db, "UPDATE quorate_state SET value = ?1 WHERE key = 'sqlite'",
+                                "writing quorate_state", e, "s", text);
+    }
+    if (rv == 0) {
+        rv = state_sum_renew(db, e);
+    }
+    return end_transaction(db, rv, e);
 }
 
 static int check_build(sqlite3 *db, bool adopt, const char *recorded, uint8_t command_version,
@@ -150,38 +159,47 @@ static int check_build(sqlite3 *db, bool adopt, const char *recorded, uint8_t co
 {
     char mine[BUILD_TEXT_MAX];
     bool known = false;
-    int rc = build_text(mine, command_version, e);
 
-    if (rc == 0 && recorded[0] != '\0' && !adopt) {
-        rc = build_compare(recorded, mine, e);
+    TRY(build_text(mine, command_version, e));
+    if (recorded[0] != '\0' && !adopt) {
+        TRY(build_compare(recorded, mine, e));
         known = strstr(recorded, build_architecture) != NULL || strstr(mine, build_architecture) == NULL;
     }
-    return rc != 0 || known ? rc : record_build(db, mine, e);
+    return known ? 0 : record_build(db, mine, e);
+}
+
+/* RECORDED is an empty buffer for the recorded SQLite build. */
+static int read_and_check(sqlite3 *db, bool adopt, struct store_position *ret_state, struct buf *ret_digest,
+                          struct buf *recorded, struct error *e)
+{
+    TRY(state_read(db, ret_state, ret_digest, recorded, e));
+    buf_put_u8(recorded, 0);
+    TRY(buf_check(recorded, "the recorded SQLite", e));
+    adopt = adopt || ret_state->index == 0; /* no SQL has run */
+    return check_build(db, adopt, (const char *)recorded->data, ret_state->command_version, e);
 }
 
 int state_open(sqlite3 *db, bool adopt, struct store_position *ret_state, struct buf *ret_digest,
                struct error *e)
 {
     struct buf recorded = {.max = BUILD_TEXT_MAX};
-    int64_t mine;
-    int rc = statement_ask(db, STATE_EXISTS_SQL, NULL, &mine, e);
+    int64_t exists;
 
-    rc = rc == 0 && mine == 0 ? state_create(db, e) : rc;
-    rc = rc == 0 ? state_read(db, ret_state, ret_digest, &recorded, e) : rc;
-    buf_put_u8(&recorded, 0);
-    rc = rc == 0 ? buf_check(&recorded, "the recorded SQLite", e) : rc;
-    adopt = adopt || (rc == 0 && ret_state->index == 0); /* no SQL has run */
-    rc = rc == 0 ? check_build(db, adopt, (const char *)recorded.data, ret_state->command_version, e) : rc;
+    TRY(statement_ask(db, STATE_EXISTS_SQL, NULL, &exists, e));
+    if (exists == 0) {
+        TRY(state_create(db, e));
+    }
+    int rv = read_and_check(db, adopt, ret_state, ret_digest, &recorded, e);
     buf_close(&recorded);
-    return rc;
+    return rv;
 }
 
 int state_index(sqlite3_stmt *index, uint64_t *ret_index, struct error *e)
 {
-    int rc = 0;
+    int rv = 0;
 
-    if (!statement_next(index, "reading the applied index", &rc, e)) {
-        return rc != 0 ? rc : error_set(e, Q_CORRUPT, "quorate_state has no index");
+    if (!statement_next(index, "reading the applied index", &rv, e)) {
+        return rv != 0 ? rv : error_set(e, Q_CORRUPT, "quorate_state has no index");
     }
     *ret_index = (uint64_t)sqlite3_column_int64(index, 0);
     return 0;
@@ -191,22 +209,22 @@ int state_check_content(sqlite3 *db, uint8_t ret_found[DIGEST_BYTES], struct buf
                         struct digest_difference *ret_difference, struct error *e)
 {
     sqlite3_stmt *saved = NULL;
-    int rc = statement_new(db,
+    int rv = statement_new(db,
                            "SELECT value, (SELECT value FROM quorate_state WHERE key = 'format')"
                            " FROM quorate_state WHERE key = 'digest'",
                            &saved, e);
 
-    if (rc == 0 && statement_next(saved, "reading the digest", &rc, e)) {
+    if (rv == 0 && statement_next(saved, "reading the digest", &rv, e)) {
         const void *sums = sqlite3_column_blob(saved, 0);
         size_t n =
             state_sum_digest_bytes(sqlite3_column_int64(saved, 1), (size_t)sqlite3_column_bytes(saved, 0));
 
-        rc = digest_check(db, sums, n, ret_found, names, ret_difference, e);
-    } else if (rc == 0) {
-        rc = error_set(e, Q_CORRUPT, "quorate_state has no digest");
+        rv = digest_check(db, sums, n, ret_found, names, ret_difference, e);
+    } else if (rv == 0) {
+        rv = error_set(e, Q_CORRUPT, "quorate_state has no digest");
     }
     sqlite3_finalize(saved);
-    return rc;
+    return rv;
 }
 
 int state_check_names(sqlite3 *db, struct error *e)
@@ -214,15 +232,15 @@ int state_check_names(sqlite3 *db, struct error *e)
     static const char sql[] = "SELECT name FROM sqlite_schema WHERE name LIKE 'quorate\\_%' ESCAPE '\\' AND"
                               " NOT EXISTS (SELECT 1 FROM sqlite_schema WHERE name = 'quorate_state')";
     sqlite3_stmt *names = NULL;
-    int rc = statement_new(db, sql, &names, e);
+    int rv = statement_new(db, sql, &names, e);
 
-    if (statement_next(names, "reading the schema", &rc, e)) {
-        rc = error_set(e, Q_MISMATCH,
+    if (statement_next(names, "reading the schema", &rv, e)) {
+        rv = error_set(e, Q_MISMATCH,
                        "it has something named %s, but is not a store's database: give that another name",
                        sqlite3_column_text(names, 0));
     }
     sqlite3_finalize(names);
-    return rc;
+    return rv;
 }
 
 int state_adopt(sqlite3 *db, uint64_t index, uint64_t term, struct error *e)
@@ -231,9 +249,9 @@ int state_adopt(sqlite3 *db, uint64_t index, uint64_t term, struct error *e)
     int64_t mine;
     char raise[400];
 
-    if (statement_ask(db, STATE_EXISTS_SQL, NULL, &mine, e) ||
-        (mine > 0 && state_read(db, &state, NULL, NULL, e))) {
-        return (int)e->code;
+    TRY(statement_ask(db, STATE_EXISTS_SQL, NULL, &mine, e));
+    if (mine > 0) {
+        TRY(state_read(db, &state, NULL, NULL, e));
     }
     snprintf(raise, sizeof raise,
              "DROP TABLE IF EXISTS quorate_members;"
@@ -241,7 +259,7 @@ int state_adopt(sqlite3 *db, uint64_t index, uint64_t term, struct error *e)
              " WHERE key IN ('index', 'term');"
              "UPDATE quorate_state SET value = NULL WHERE key IN ('digest', 'sqlite')",
              (unsigned long long)index, (unsigned long long)term);
-    return all_or_nothing(
+    return run_in_transaction(
         db, (const char *const[]){mine == 0 ? schema : raise, mine == 0 ? raise : NULL, NULL}, e);
 }
 

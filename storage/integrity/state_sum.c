@@ -33,7 +33,7 @@ static bool is_key(const struct cursor *key, const char *name)
     return cursor_left(key) == strlen(name) && memcmp(key->p, name, strlen(name)) == 0;
 }
 
-/* A known key whose own type or whose value's type is another counts as an unknown one. */
+/* A known key counts as an unknown one if the key or its value has an unexpected type. */
 static void take_row(struct rows *r, sqlite3_stmt *row)
 {
     bool is_text = sqlite3_column_type(row, 0) == SQLITE_TEXT;
@@ -63,16 +63,19 @@ static void take_row(struct rows *r, sqlite3_stmt *row)
 static int read_rows(sqlite3 *db, struct rows *r, struct error *e)
 {
     sqlite3_stmt *rows = NULL;
-    int rc = statement_new(db, "SELECT key, value FROM quorate_state", &rows, e);
+    int rv = statement_new(db, "SELECT key, value FROM quorate_state", &rows, e);
 
     *r = (struct rows){.digest = {.max = SIZE_MAX}};
-    while (statement_next(rows, "reading quorate_state", &rc, e)) {
+    while (statement_next(rows, "reading quorate_state", &rv, e)) {
         take_row(r, rows);
-        rc =
+        rv =
             sqlite3_errcode(db) == SQLITE_NOMEM ? sql_error(db, SQLITE_NOMEM, "reading quorate_state", e) : 0;
     }
     sqlite3_finalize(rows);
-    return rc == 0 ? buf_check(&r->digest, "the saved digest", e) : rc;
+    if (rv != 0) {
+        return rv;
+    }
+    return buf_check(&r->digest, "the saved digest", e);
 }
 
 /* ---- the writer ---- */
@@ -82,43 +85,51 @@ void state_sum_close(struct state_sum *s)
     sqlite3_finalize(s->read_next_id);
 }
 
-static int learn_rows(struct state_sum *s, sqlite3 *db, struct error *e)
+static int cache_rows(struct state_sum *s, sqlite3 *db, struct error *e)
 {
     struct rows r;
-    int rc = read_rows(db, &r, e);
+    int rv = read_rows(db, &r, e);
 
     s->others = r.others;
     s->base = r.number[BASE];
     s->next_id = r.number[NEXT_ID];
     buf_close(&r.digest);
-    return rc;
+    return rv;
 }
 
-/* The last id that was drawn may have been taken back. */
-static int learn_next_id(struct state_sum *s, sqlite3 *db, struct error *e)
+/* Reads next_id from the table, because the last id that was generated may have been rolled back. */
+static int cache_next_id(struct state_sum *s, sqlite3 *db, struct error *e)
 {
     static const char sql[] = "SELECT value FROM quorate_state WHERE key = 'next_id'";
-    int rc = s->read_next_id == NULL ? statement_new(db, sql, &s->read_next_id, e) : 0;
+    int rv = 0;
 
-    if (rc == 0) {
-        bool found = statement_next(s->read_next_id, "reading quorate_state", &rc, e);
-
-        s->next_id = found ? (uint64_t)sqlite3_column_int64(s->read_next_id, 0) : 0;
-        sqlite3_reset(s->read_next_id);
+    if (s->read_next_id == NULL) {
+        TRY(statement_new(db, sql, &s->read_next_id, e));
     }
-    return rc;
+    bool found = statement_next(s->read_next_id, "reading quorate_state", &rv, e);
+    s->next_id = found ? (uint64_t)sqlite3_column_int64(s->read_next_id, 0) : 0;
+    sqlite3_reset(s->read_next_id);
+    return rv;
+}
+
+static int refresh_cache(struct state_sum *s, sqlite3 *db, uint64_t ids_drawn, struct error *e)
+{
+    if (!s->known) {
+        return cache_rows(s, db, e);
+    }
+    return ids_drawn != s->ids_drawn ? cache_next_id(s, db, e) : 0;
 }
 
 int state_sum_append(struct state_sum *s, sqlite3 *db, const struct store_position *state, uint64_t ids_drawn,
                      struct buf *digest, struct error *e)
 {
-    int rc = !s->known ? learn_rows(s, db, e) : ids_drawn != s->ids_drawn ? learn_next_id(s, db, e) : 0;
+    int rv = refresh_cache(s, db, ids_drawn, e);
     const uint64_t number[NUMBERS] = {state->index, state->term, state->time_ms, s->base, s->next_id};
 
-    s->known = rc == 0;
+    s->known = rv == 0;
     s->ids_drawn = ids_drawn;
     buf_put_u64(digest, sum_of(s->others, number));
-    return rc;
+    return rv;
 }
 
 /* ---- any connection ---- */
@@ -134,32 +145,32 @@ size_t state_sum_digest_bytes(int64_t format, size_t n)
 int state_sum_check(sqlite3 *db, bool *ret_has_sum, struct error *e)
 {
     struct rows r;
-    int rc = read_rows(db, &r, e);
+    int rv = read_rows(db, &r, e);
     size_t n = state_sum_digest_bytes(r.format, r.digest.len);
 
-    if (rc == 0 && n < r.digest.len && get_le64(r.digest.data + n) != sum_of(r.others, r.number)) {
-        rc = error_set(e, Q_CORRUPT, "quorate_state fails its checksum");
+    if (rv == 0 && n < r.digest.len && get_le64(r.digest.data + n) != sum_of(r.others, r.number)) {
+        rv = error_set(e, Q_CORRUPT, "quorate_state fails its checksum");
     }
-    if (rc == 0 && ret_has_sum != NULL) {
+    if (rv == 0 && ret_has_sum != NULL) {
         *ret_has_sum = n < r.digest.len;
     }
     buf_close(&r.digest);
-    return rc;
+    return rv;
 }
 
 int state_sum_renew(sqlite3 *db, struct error *e)
 {
     struct rows r;
-    int rc = read_rows(db, &r, e);
+    int rv = read_rows(db, &r, e);
     size_t n = state_sum_digest_bytes(r.format, r.digest.len);
 
-    if (rc == 0 && n < r.digest.len) {
+    if (rv == 0 && n < r.digest.len) {
         const struct cursor value = cursor_of(r.digest.data, r.digest.len);
 
         put_le64(r.digest.data + n, sum_of(r.others, r.number));
-        rc = statement_run_with(db, "UPDATE quorate_state SET value = ?1 WHERE key = 'digest'",
+        rv = statement_run_with(db, "UPDATE quorate_state SET value = ?1 WHERE key = 'digest'",
                                 "writing quorate_state", e, "b", &value);
     }
     buf_close(&r.digest);
-    return rc;
+    return rv;
 }
