@@ -1,14 +1,15 @@
-/* abilities: the rules of log entries, and what each adds. Code asks for an ability by name, and compares no
- * number of rules with a constant. Without an ability, a command does what it did in the release before. */
+/* abilities: the command versions of log entries, and what each version adds. Code asks for an ability by
+ * name, and never compares a version with a constant. Without an ability, a command does what it did in the
+ * previous release. */
 #ifndef QUORATE_STORAGE_COMMAND_ABILITIES_H
 #define QUORATE_STORAGE_COMMAND_ABILITIES_H
 
 #include <stdbool.h>
 
-/* A release that changes what a command does to the database adds a value here and keeps the code for those
- * below it: nodes of both releases work side by side during an upgrade, and must stay identical. A leader
- * uses the highest that all members know (cluster/context/command_version.h); once used, an older one never
- * returns. */
+/* A release that changes what a command does to the database adds a value here and keeps the code for the
+ * lower ones: nodes of both releases run together during an upgrade, and must stay identical. A leader uses
+ * the highest version that all members know (cluster/context/command_version.h); once used, an older one
+ * never returns. */
 enum command_version {
     COMMAND_VERSION_0, /* the first release */
     COMMAND_VERSION_1, /* the second */
@@ -17,7 +18,7 @@ enum command_version {
     COMMAND_VERSION_MAX = COMMAND_VERSION_3,
 };
 
-/* The value of each is the first rules that have it. It never changes after a release. */
+/* The value of each ability is the first command version that has it. It never changes after a release. */
 enum ability {
     ABILITY_ANY_TEXT = COMMAND_VERSION_1,          /* text that is not UTF-8 fails only its statement */
     ABILITY_ARCHITECTURE = COMMAND_VERSION_1,      /* the description of SQLite's build names the CPU */
@@ -31,7 +32,7 @@ enum ability {
     ABILITY_IDEMPOTENCY_KEYS = COMMAND_VERSION_1,  /* a command with a key is done once */
     ABILITY_OWN_STATEMENTS = COMMAND_VERSION_1,    /* CALL, ANALYZE of all tables, ROLLBACK at the end */
     ABILITY_PARTS = COMMAND_VERSION_1,             /* a command larger than an entry (parts.h) */
-    ABILITY_PERMISSIONS = COMMAND_VERSION_1,       /* a command says what its sender may do */
+    ABILITY_PERMISSIONS = COMMAND_VERSION_1,       /* a command carries its sender's permissions */
     ABILITY_PRAGMAS = COMMAND_VERSION_1,           /* foreign_keys, optimize and others work in a write */
     ABILITY_PROCEDURES = COMMAND_VERSION_1,        /* procedures, jobs, their functions, a trusted schema */
     ABILITY_QUALIFIED_COLUMNS = COMMAND_VERSION_1, /* COMMAND_QUALIFY */
@@ -40,9 +41,9 @@ enum ability {
     ABILITY_STATISTICS = COMMAND_VERSION_1,        /* readers learn the results of ANALYZE */
     ABILITY_TOKENIZER_CHECK = COMMAND_VERSION_1,   /* only tokenizers that are equal on all nodes */
 
-    ABILITY_BODY_CHECKS = COMMAND_VERSION_2,          /* of a procedure: no unlisted parameter */
+    ABILITY_BODY_CHECKS = COMMAND_VERSION_2,          /* a procedure may use no unlisted parameter */
     ABILITY_CALL_KEEPS_COUNTERS = COMMAND_VERSION_2,  /* last_insert_rowid() and changes() stay */
-    ABILITY_CORRECTED_STORES = COMMAND_VERSION_2,     /* the stores' procedures, and not rules_1/ */
+    ABILITY_CORRECTED_STORES = COMMAND_VERSION_2,     /* newer store procedures than rules_1/ */
     ABILITY_DEPLOYMENTS = COMMAND_VERSION_2,          /* procedures have versions, and jobs a time of day */
     ABILITY_DEPTH_LIMIT = COMMAND_VERSION_2,          /* a statement that is nested too deeply fails */
     ABILITY_FIRST_STATEMENT_LINE = COMMAND_VERSION_2, /* a script's first statement names its line, too */
@@ -75,7 +76,7 @@ enum ability {
     ABILITY_MORE_FLAGS = COMMAND_VERSION_3,         /* STREAM_MORE_FLAGS */
     ABILITY_NEWER_ARGUMENTS = COMMAND_VERSION_3,    /* 'subsec' and JSON paths of a later SQLite */
     ABILITY_PROTECTED_STORES = COMMAND_VERSION_3,   /* schema tools do not see the stores' tables */
-    ABILITY_REVISED_STORES = COMMAND_VERSION_3,     /* the stores' procedures, and not rules_2/ */
+    ABILITY_REVISED_STORES = COMMAND_VERSION_3,     /* newer store procedures than rules_2/ */
     ABILITY_SETTLED_STATEMENTS = COMMAND_VERSION_3, /* no state of a connection outlives its statement */
     ABILITY_STATE_SUM = COMMAND_VERSION_3,          /* quorate_state has a checksum of its own */
 };

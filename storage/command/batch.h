@@ -2,8 +2,8 @@
  *
  * Format, version 1, little-endian:
  *     u8  version         1; a reader refuses any other with Q_MISMATCH
- *     u8  rules           by which the commands are executed (abilities.h); a reader refuses an unknown
- *                         one with Q_MISMATCH
+ *     u8  command_version under which the commands run (abilities.h); a reader refuses an unknown one
+ *                         with Q_MISMATCH
  *     u8  budget          0, or with ABILITY_BUDGET: a command may take 2^budget instructions (budget.h);
  *                         one that needs more is not done, and its result is a Q_BUSY error. With
  *                         BATCH_SAVES added, the pages that it frees are not overwritten
@@ -12,8 +12,9 @@
  *     u32 commands        1 to BATCH_COMMANDS_MAX
  *     u64 term            of the entry; must equal what the log says
  *     u64 index           of the entry; must equal what the log says
- *     u64 time_ms         the leader's clock, Unix time, at which the commands run. It may fall from entry to
- *                         entry. By rules 0 it does not: the writer takes the larger of this and the last one
+ *     u64 time_ms         the leader's clock, Unix time, at which the commands run. It may decrease from
+ *                         entry to entry, except under COMMAND_VERSION_0: there the writer takes the larger
+ *                         of this and the previous one
  *     16 bytes seed       for random() and randomblob() of all its commands
  *     u64 durable_index   all members had the log up to here durable: compaction may not pass it
  *     u64 digest_index    0, or the index at which the leader's database had the digest that follows
@@ -33,7 +34,7 @@ enum {
     BATCH_SEED_BYTES = 16,
     BATCH_BUDGET_LEAST = 17, /* some milliseconds */
     BATCH_BUDGET_MAX = 62,
-    BATCH_SAVES = 128, /* of a budget: no disk needs room for the pages that are freed */
+    BATCH_SAVES = 128, /* added to a budget: freed pages are not overwritten, which saves disk space */
     DIGEST_BYTES = 16,
 };
 
@@ -49,7 +50,7 @@ struct batch {
     struct cursor command; /* the first of them; borrowed. Walk with cursor_blob() */
 };
 
-/* Appends the header; then one buf_put_blob() a command. */
+/* Appends the header. The caller then appends each command with buf_put_blob(). */
 void batch_put_header(struct buf *b, const struct batch *batch);
 /* Checks the header and that the commands' lengths fill the bytes exactly. Commands themselves are not
  * decoded. Errors: Q_MISMATCH, Q_CORRUPT. */

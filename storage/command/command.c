@@ -59,7 +59,7 @@ enum {
 
 static const struct kind {
     enum command_op op;
-    unsigned flags; /* that it may have */
+    unsigned flags; /* the flags that it may have */
     bool reads;
 } kinds[] = {
     {COMMAND_SQL_EXECUTE, SQL_FLAGS | WRITE_FLAGS | COMMAND_DRY, false},
@@ -74,7 +74,7 @@ static const struct kind {
     {COMMAND_RECOUNT, 0, false},
 };
 
-/* NULL: it is unknown. */
+/* Returns NULL if OP is unknown. */
 static const struct kind *kind_of(unsigned op)
 {
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
@@ -90,13 +90,13 @@ bool command_reads(enum command_op op)
     return kind_of(op) != NULL && kind_of(op)->reads;
 }
 
-/* Whether the command that fills B may have FLAG. */
+/* True if the command that fills B may have FLAG. */
 static bool can_have(const struct buf *b, enum command_flags flag)
 {
     return b->len > FLAGS_AT && kind_of(b->data[1]) != NULL && (kind_of(b->data[1])->flags & flag) != 0;
 }
 
-/* Of the command that fills B. */
+/* Sets FLAG in the command that fills B. */
 static void add_flag(struct buf *b, enum command_flags flag)
 {
     if (b->failed == Q_OK) {
@@ -239,8 +239,11 @@ static int get_kv(struct cursor *c, enum command_op op, struct kv_command *kv, s
     }
     TRY(check_namespace(&kv->ns, e));
     TRY(check_key(list ? "prefix" : "key", &kv->key, list ? 0 : 1, e));
-    if ((!command_reads(op) && get_condition(c, kv, e)) || (list && get_list(c, kv, e))) {
-        return (int)e->code;
+    if (!command_reads(op)) {
+        TRY(get_condition(c, kv, e));
+    }
+    if (list) {
+        TRY(get_list(c, kv, e));
     }
     if (op == COMMAND_KV_PUT) {
         kv->value = cursor_blob(c);
@@ -320,7 +323,7 @@ static int get_body(struct cursor *c, struct command *command, struct error *e)
     }
 }
 
-/* The key that C ends with, which is taken off. */
+/* Removes the idempotency key from the end of C, and decodes it. */
 static int get_key(struct cursor *c, struct command_key *key, struct error *e)
 {
     struct cursor at = *c;
@@ -349,7 +352,7 @@ static int get_sender(struct cursor *c, struct cursor *ret_sender, struct error 
     return 0;
 }
 
-/* The rights that C ends with, which are taken off. */
+/* Removes the permissions from the end of C, and decodes them. */
 static int get_rights(struct cursor *c, struct rights *ret_rights, struct error *e)
 {
     size_t left = cursor_left(c),
@@ -364,7 +367,7 @@ static int get_rights(struct cursor *c, struct rights *ret_rights, struct error 
     return 0;
 }
 
-/* The last N bytes of C, which are taken off; bad if there are fewer. */
+/* Removes and returns the last N bytes of C. C becomes bad if it has fewer. */
 static struct cursor take_end(struct cursor *c, size_t n)
 {
     if (c->bad || n > cursor_left(c)) {
@@ -423,6 +426,27 @@ static int get_recorded(struct cursor *c, struct command *command, struct error 
     return 0;
 }
 
+/* Removes the optional parts from the end of C, the last one first. */
+static int get_trailers(struct cursor *c, struct command *command, struct error *e)
+{
+    if ((command->flags & COMMAND_SENT) != 0) {
+        TRY(get_sender(c, &command->sender, e));
+    }
+    if ((command->flags & COMMAND_KEYED) != 0) {
+        TRY(get_key(c, &command->key, e));
+    }
+    if ((command->flags & COMMAND_RIGHTS) != 0) {
+        TRY(get_rights(c, &command->rights, e));
+    }
+    if ((command->flags & COMMAND_STREAM) != 0) {
+        TRY(get_stream(c, &command->stream, e));
+    }
+    if ((command->flags & COMMIT_FLAGS) != 0) {
+        TRY(get_recorded(c, command, e));
+    }
+    return 0;
+}
+
 int command_decode(const void *p, size_t n, struct command *ret_command, struct error *e)
 {
     struct error mine;
@@ -449,13 +473,8 @@ int command_decode(const void *p, size_t n, struct command *ret_command, struct 
         return error_set(e, Q_MISMATCH, "unknown flags 0x%x of command %u", command.flags & ~kind->flags, op);
     }
     command.op = kind->op;
-    if (((command.flags & COMMAND_SENT) != 0 && get_sender(&c, &command.sender, e)) ||
-        ((command.flags & COMMAND_KEYED) != 0 && get_key(&c, &command.key, e)) ||
-        ((command.flags & COMMAND_RIGHTS) != 0 && get_rights(&c, &command.rights, e)) ||
-        ((command.flags & COMMAND_STREAM) != 0 && get_stream(&c, &command.stream, e)) ||
-        ((command.flags & COMMIT_FLAGS) != 0 && get_recorded(&c, &command, e)) || get_body(&c, &command, e)) {
-        return (int)e->code;
-    }
+    TRY(get_trailers(&c, &command, e));
+    TRY(get_body(&c, &command, e));
     *ret_command = command;
     return 0;
 }
@@ -485,13 +504,12 @@ struct command_sql command_statement(struct cursor *statement)
 int command_check_texts(const struct command *command, struct error *e)
 {
     struct cursor next = command->statement;
-    int rc = 0;
 
-    for (uint32_t i = 0; i < command->statements && rc == 0; i++) {
+    for (uint32_t i = 0; i < command->statements; i++) {
         struct cursor sql = command_statement(&next).sql;
-        rc = command_check_text(&sql, e);
+        TRY(command_check_text(&sql, e));
     }
-    return rc;
+    return 0;
 }
 
 struct value command_parameter(struct cursor *parameter, struct cursor *ret_name)
@@ -683,8 +701,8 @@ static void put_hash(uint8_t to[COMMAND_HASH_BYTES], const void *p, size_t n)
     put_le64(to + 8, hash.high64);
 }
 
-/* The first half is that of the request, the second one that of what its sender may do, if B says it: the
- * same request may come again after that has changed. */
+/* The first half hashes the request. If B carries permissions, the second half hashes those, because the same
+ * request may be repeated after they have changed. */
 static void put_request_hash(uint8_t to[COMMAND_HASH_BYTES], struct buf *b)
 {
     unsigned flags = get_le16(b->data + FLAGS_AT);

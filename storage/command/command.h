@@ -1,4 +1,4 @@
-/* command: what is asked of the database, as bytes: one SQL request or one KV operation of a client, or a
+/* command: a request to the database, as bytes: one SQL request or one KV operation of a client, or a
  * change of the list of members, which no client may send. It travels in log entries and between nodes.
  *
  * Format, version 1, little-endian:
@@ -20,7 +20,7 @@
  *     put:    u8 enum kv_condition, u64 version (of KV_IF_VERSION, else 0), blob value
  *     delete: u8 enum kv_condition, u64 version
  *     get:    nothing
- *     list:   u8 1 if a cursor follows else 0, blob after (a key: list what sorts behind it), u32 limit (1 to
+ *     list:   u8 1 if a cursor follows else 0, blob after (a key: list the keys after it), u32 limit (1 to
  *             KV_LIST_MAX), u8 1 to include values
  *   for COMMAND_MEMBER: storage/command/member_change.h
  *   for COMMAND_LOAD: one step of a load (load.h), or of a command that comes in parts (parts.h):
@@ -34,16 +34,25 @@
  *             blob        1 to LOAD_PART_BYTES bytes of the command
  *     RUN:    u64 parts   as many as there are
  *     DROP: nothing
- *   for COMMAND_RECOUNT (COMMAND_VERSION_1): u32 tables, 0 to RECOUNT_TABLES_MAX, and XXH3-64 of the name of
- * each as u64; none: all tables then with COMMAND_RECORDED (COMMAND_VERSION_2): how its statements ran in
- * their open transaction: for each statement  u32 number, u64 time_ms, the settings text                what
- * the command answers if it is done; it means nothing here u32                 its length 16 bytes seed u64
- * follows         with COMMAND_CHECKED the base (state.h) on which its statements ran last; else the index
- * that the transaction has read u64 effect          only with COMMAND_CHECKED (COMMAND_VERSION_3): the sum of
- * digest_effect() of its statements or with COMMAND_STREAM (COMMAND_VERSION_2): the settings: u8  flags enum
- * stream_flags; unknown ones mean nothing u64 last_rowid, u64 changes u64 total_changes   in 62 bits; the two
- * highest are STREAM_MORE_FLAGS, which older rules ignore then with COMMAND_RIGHTS (COMMAND_VERSION_1): what
- * its sender may do (rights.h): text                the names of procedures, at most RIGHTS_CALLS_MAX bytes
+ *   for COMMAND_RECOUNT (COMMAND_VERSION_1):
+ *     u32 tables          0 to RECOUNT_TABLES_MAX; 0 means all tables; for each:
+ *       u64               XXH3-64 of its name
+ *   then with COMMAND_RECORDED (COMMAND_VERSION_2): how its statements ran in their open transaction:
+ *     for each statement  u32 number, u64 time_ms, the settings
+ *     text                the command's answer if it succeeds; opaque here
+ *     u32                 its length
+ *     16 bytes seed
+ *     u64 follows         with COMMAND_CHECKED the base (state.h) on which its statements last ran;
+ *                         otherwise the index that the transaction has read
+ *     u64 effect          only with COMMAND_CHECKED (COMMAND_VERSION_3): the sum of digest_effect() of its
+ *                         statements
+ *   or with COMMAND_STREAM (COMMAND_VERSION_2): the settings:
+ *     u8  flags           enum stream_flags; unknown ones are ignored
+ *     u64 last_rowid, u64 changes
+ *     u64 total_changes   in 62 bits; the two highest are STREAM_MORE_FLAGS, which older command versions
+ *                         ignore
+ *   then with COMMAND_RIGHTS (COMMAND_VERSION_1): its sender's permissions (rights.h):
+ *     text                the names of procedures, at most RIGHTS_CALLS_MAX bytes
  *     u16                 its length
  *     u32                 the permissions; unknown ones permit nothing
  *   then with COMMAND_KEYED: the idempotency key (idempotency.h):
@@ -52,7 +61,7 @@
  *     16 bytes request    XXH3-128 of the command without the key
  *   then with COMMAND_SENT (COMMAND_VERSION_1): its sender, for the audit (audit.h):
  *     text                client, method and path with blanks between them, at most COMMAND_SENDER_MAX;
- *                         client: its address, behind the name of its account and @ if it has one
+ *                         client: its address, after the name of its account and @ if it has one
  *     u16                 its length
  * Nothing may follow. */
 #ifndef QUORATE_STORAGE_COMMAND_COMMAND_H
@@ -62,36 +71,36 @@
 #include "storage/command/rights.h"
 
 enum command_op {
-    COMMAND_SQL_EXECUTE = 1, /* statements that write; a statement that reads runs, its rows are dropped, but
+    COMMAND_SQL_EXECUTE = 1, /* statements that write; one that reads runs, but its rows are dropped, except
                                 for RETURNING (rqlite's /db/execute) */
     COMMAND_SQL_QUERY = 2,   /* statements that read; a statement that writes is refused */
-    COMMAND_SQL_REQUEST = 3, /* any mix; each statement answers as what it is */
+    COMMAND_SQL_REQUEST = 3, /* any mix; each statement answers according to its kind */
     COMMAND_KV_PUT = 10,
     COMMAND_KV_GET = 11,
     COMMAND_KV_DELETE = 12,
     COMMAND_KV_LIST = 13,
     COMMAND_MEMBER = 20,
     COMMAND_LOAD = 21,
-    COMMAND_RECOUNT = 22, /* the kept digest becomes that of the rows that are there; no client may send it */
+    COMMAND_RECOUNT = 22, /* recomputes the digest from the rows; no client may send it */
 };
 
 enum command_flags {
     COMMAND_TRANSACTION = 1, /* SQL: all statements or none; results stop at the first that fails */
-    COMMAND_QUALIFY = 2,     /* but for COMMAND_SQL_EXECUTE: columns are called "table.column". Only while
-                                COMMAND_VERSION_1 are in force: the first release refuses it */
-    COMMAND_KEYED = 4,       /* writes of clients: it has an idempotency key. As well */
-    COMMAND_SENT = 8,        /* writes of clients: it names its sender. As well */
-    COMMAND_DRY = 16,        /* SQL: the leader tries it and answers; it never gets into the log. As well */
-    COMMAND_RIGHTS = 32,     /* SQL: it says what its sender may do. Without it everything. As well */
-    /* SQL, only while COMMAND_VERSION_2 are in force. Each item of the result has a RESULT_STATUS behind it.
-     */
+
+    /* These need COMMAND_VERSION_1; the first release refuses them. */
+    COMMAND_QUALIFY = 2, /* SQL, except COMMAND_SQL_EXECUTE: columns are named "table.column" */
+    COMMAND_KEYED = 4,   /* a client's write that has an idempotency key */
+    COMMAND_SENT = 8,    /* a client's write that names its sender */
+    COMMAND_DRY = 16,    /* SQL: the leader tries it and answers; it never goes into the log */
+    COMMAND_RIGHTS = 32, /* SQL: it carries its sender's permissions; without it, all are granted */
+
+    /* For SQL, from COMMAND_VERSION_2 on. A RESULT_STATUS follows the result of each statement. */
     COMMAND_STREAM = 64,    /* it runs with the settings of a stream (storage/command/stream.h) */
     COMMAND_RECORDED = 128, /* with COMMAND_TRANSACTION: it is the COMMIT of an open transaction (sql.h) */
-    COMMAND_CHECKED =
-        256, /* with COMMAND_RECORDED, from COMMAND_VERSION_3 on: it says what effect it must have */
+    COMMAND_CHECKED = 256,  /* with COMMAND_RECORDED, from COMMAND_VERSION_3 on: it states its effect */
 };
 
-/* PRAGMAs that a stream has set. Without one of the first two, the cluster's default counts. */
+/* PRAGMAs that a stream has set. Without one of the first two, the cluster's default applies. */
 enum stream_flags {
     STREAM_FOREIGN_KEYS_ON = 1,
     STREAM_FOREIGN_KEYS_OFF = 2,
@@ -99,10 +108,10 @@ enum stream_flags {
     STREAM_LEGACY_ALTER_TABLE = 8,
     STREAM_RECURSIVE_TRIGGERS = 16,
     STREAM_QUERY_ONLY = 32,
-    STREAM_DESCRIBES = 64,    /* no PRAGMA: this statement is only compiled */
-    STREAM_USES_STORES = 128, /* no PRAGMA, only in a record: this statement may use tables of the stores */
+    STREAM_DESCRIBES = 64,    /* not a PRAGMA: this statement is only compiled */
+    STREAM_USES_STORES = 128, /* not a PRAGMA, only in a record: the statement may use the stores */
     STREAM_CASE_SENSITIVE_LIKE = 256,
-    STREAM_EXPECTS_FOREIGN_KEYS = 512, /* no PRAGMA: its client has them on with a file, as libSQL does */
+    STREAM_EXPECTS_FOREIGN_KEYS = 512, /* not a PRAGMA: the client enforces them by default, as libSQL does */
     STREAM_MORE_FLAGS = STREAM_CASE_SENSITIVE_LIKE | STREAM_EXPECTS_FOREIGN_KEYS,
 };
 
@@ -161,7 +170,7 @@ enum load_step {
     LOAD_PIECE = 2,
     LOAD_FINISH = 3,
     LOAD_ABORT = 4,
-    LOAD_ADD = 5, /* only while COMMAND_VERSION_2 are in force */
+    LOAD_ADD = 5, /* from COMMAND_VERSION_2 on */
     /* Not known to the first release. */
     LOAD_PART = 16,
     LOAD_RUN = 17,
@@ -184,7 +193,7 @@ struct command_key {
     bool only_rows;
 };
 
-/* What the SQL functions of these names answer. */
+/* The values of the SQL functions last_insert_rowid(), changes() and total_changes(). */
 struct command_counters {
     int64_t last_rowid, changes, total_changes;
 };
@@ -229,7 +238,7 @@ struct command {
     struct cursor sender;             /* COMMAND_SENT; else empty */
     unsigned changes;                 /* COMMAND_MEMBER: how many */
     struct member_change change[MEMBER_CHANGES_MAX];
-    /* Not in the bytes. May be set for a reader: takes the rows of a large result (result_spill.h). */
+    /* Not encoded. May be set for a read: receives the rows of a large result (result_spill.h). */
     struct result_spill *spill;
 };
 
@@ -245,32 +254,32 @@ static inline bool command_is_sql(enum command_op op)
     return op >= COMMAND_SQL_EXECUTE && op <= COMMAND_SQL_REQUEST;
 }
 
-/* Whether the op may run on a reader, without the log. COMMAND_SQL_REQUEST says false: what its statements
- * are is known only to SQLite (see store_is_read_only()). */
+/* True if OP may run on a reader, without the log. False for COMMAND_SQL_REQUEST, because only SQLite knows
+ * whether its statements write (see store_is_read_only()). */
 bool command_reads(enum command_op op);
 
-/* Checks everything that the format says but the text of SQL (command_check_text()), walking all statements
- * and parameters, so that what follows cannot fail. Errors: Q_MISMATCH unknown version, op or flag; Q_CORRUPT
- * bytes that end early, follow, or break a bound; Q_INVALID a namespace, key, limit, id or address out of its
- * bounds (the text names it and the limit). */
+/* Checks the whole format except the text of SQL (command_check_text()). It walks all statements and
+ * parameters, so that later walks cannot fail. Errors: Q_MISMATCH unknown version, op or flag; Q_CORRUPT the
+ * bytes end early, continue after the end, or exceed a bound; Q_INVALID a namespace, key, limit, id or
+ * address out of its bounds (the text names it and the limit). */
 int command_decode(const void *p, size_t n, struct command *ret_command, struct error *e);
-/* Errors: Q_INVALID: the text of a statement is not UTF-8 or holds a NUL. By the rules of this release
- * (batch.h) that statement fails alone, like any other that SQLite refuses; by the first ones the whole
- * command. */
+/* Errors: Q_INVALID: the text of a statement is not UTF-8 or holds a NUL. With ABILITY_ANY_TEXT only that
+ * statement fails, like any other that SQLite refuses; without it the whole command fails. */
 int command_check_text(const struct cursor *sql, struct error *e);
 int command_check_texts(const struct command *command, struct error *e);
-/* Moves C behind one statement. False: it does not follow the format. */
+/* Moves C past one statement. Returns false if it does not follow the format. */
 bool command_check_statement(struct cursor *c);
-/* The next statement / parameter; moves the cursor on. Only on what command_decode() accepted. */
+/* Return the next statement or parameter, and advance the cursor. Only for bytes that command_decode() has
+ * accepted. */
 struct command_sql command_statement(struct cursor *statement);
 struct value command_parameter(struct cursor *parameter, struct cursor *ret_name);
-/* Whether the only parameter of STATEMENT is a blob with this NAME. RET_ROWS: that blob. */
+/* True if the only parameter of STATEMENT is a blob with this NAME. RET_ROWS: that blob. */
 bool command_has_rows(const struct command_sql *statement, const char *name, struct cursor *ret_rows);
 
 /* Encoders append to B; failures are B's sticky ones (buf_check).
  * SQL: command_put_sql(), then for each statement command_put_statement() followed by its parameters. */
 void command_put_sql(struct buf *b, enum command_op op, unsigned flags, uint32_t statements);
-/* Says later how many statements the command has that command_put_sql() began at byte AT. */
+/* Sets the number of statements of the command that command_put_sql() began at byte AT. */
 void command_set_statements(struct buf *b, size_t at, uint32_t statements);
 void command_put_statement(struct buf *b, const void *sql, size_t n, uint32_t parameters);
 void command_put_parameter(struct buf *b, const void *name, size_t name_len, const struct value *value);
@@ -281,29 +290,29 @@ void command_put_kv_delete(struct buf *b, struct cursor ns, struct cursor key, e
 void command_put_kv_get(struct buf *b, struct cursor ns, struct cursor key);
 void command_put_kv_list(struct buf *b, struct cursor ns, struct cursor prefix, const struct cursor *after,
                          uint32_t limit, bool with_values);
-/* Gives the SQL command that fills B the settings of a stream, or makes it the COMMIT of an open transaction;
- * before all that follows. */
+/* Give the SQL command that fills B the settings of a stream, or make it the COMMIT of an open transaction.
+ * Call them before adding rights, key and sender. */
 void command_add_stream(struct buf *b, const struct command_stream *stream);
 void command_add_recorded(struct buf *b, const struct command_recorded *recorded);
-/* Says what the sender of the command that fills B may do, in place of what it says; before key and sender.
- * Nothing for a command that is not SQL: what it needs is known from its kind. */
+/* Sets or replaces the sender's permissions in the command that fills B. Call before adding key and sender.
+ * Does nothing for a command that is not SQL, because its op determines the permission that it needs. */
 void command_set_rights(struct buf *b, const struct rights *rights);
-/* Makes an SQL command one that is only tried. False: this one cannot be. */
+/* Turns an SQL command into a dry run. Returns false if its op does not allow that. */
 bool command_make_dry(struct buf *b);
-/* Whether the command that fills B is one that may have an idempotency key. */
+/* True if the command that fills B is one that may have an idempotency key. */
 bool command_takes_key(const struct buf *b);
-/* Gives the command that fills B, a client's write without a key, the idempotency KEY of N bytes. Keys of
- * another SCOPE are others, also if they have the same bytes. */
+/* Gives the command that fills B, a client's write without a key, the idempotency KEY of N bytes. Keys with
+ * the same bytes in different SCOPEs are different keys. */
 void command_add_key(struct buf *b, const char *scope, const char *key, size_t n, bool only_rows);
-/* Names the sender of the command that fills B, which has no sender yet; after command_add_key(). It is cut.
- */
+/* Adds the sender to the command that fills B, which has none yet. Call after command_add_key(). The text is
+ * truncated to COMMAND_SENDER_MAX. */
 void command_add_sender(struct buf *b, const void *text, size_t n);
 void command_put_key(struct buf *b, const struct command_key *key);
 void command_put_load(struct buf *b, const struct load_command *load);
 void command_put_recount(struct buf *b, const struct recount_command *recount);
 void command_put_member(struct buf *b, const struct member_change *changes, unsigned count);
 
-/* The base behind a COMMIT with this SEED that FOLLOWS another one. It is higher than each index. */
+/* Returns the base after a COMMIT with SEED that follows the base FOLLOWS. It is higher than any index. */
 uint64_t command_link(const uint8_t seed[COMMAND_SEED_BYTES], uint64_t follows);
 
 /* Parts of the format above. The getters leave a bad cursor at an early end. */

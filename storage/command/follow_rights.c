@@ -42,7 +42,7 @@ int follow_rights_put(struct buf *calls, const char *permission, struct error *e
     return 0;
 }
 
-/* What the next entry of this KIND names behind its colon. CALLS moves behind the entry. */
+/* Finds the next entry of KIND, and gets the name after its colon. CALLS moves past the entry. */
 static bool next_named(struct cursor *calls, enum follow_kind kind, struct cursor *ret_named)
 {
     while (cursor_left(calls) > 0) {
@@ -58,13 +58,13 @@ static bool next_named(struct cursor *calls, enum follow_kind kind, struct curso
     return false;
 }
 
-/* As SQLite compares the names of tables. */
+/* True if TABLE begins with the N bytes at P, compared as SQLite compares table names. */
 static bool begins_as(struct cursor table, const void *p, size_t n)
 {
     return n == 0 || (cursor_left(&table) >= n && sqlite3_strnicmp((const char *)table.p, p, (int)n) == 0);
 }
 
-/* The database's own tables have the keys, which need a permission of their own. */
+/* The store's own tables are never covered: they hold the keys, which need a permission of their own. */
 static bool covers_table(struct cursor named, struct cursor table)
 {
     static const char own[] = "quorate_";

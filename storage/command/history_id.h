@@ -1,11 +1,11 @@
-/* history_id: the identity of one line of log entries. A history begins when a cluster starts empty, is
- * restored or recovers. The id of the cluster cannot tell these apart, because it is made of names and
+/* history_id: identifies one unbroken sequence of log entries. A history begins when a cluster starts empty,
+ * is restored or recovers. The id of the cluster cannot tell these apart, because it is made of names and
  * addresses.
  *
- * The first batch with ABILITY_HISTORY draws the identity. Until then a history has none: before the first
- * write, and while older rules are in force.
+ * The first batch with ABILITY_HISTORY sets the id from its random seed. A history has no id before the first
+ * write, or under older command versions.
  *
- * Format, as text: the id in 32 hex digits, then SINCE, BEFORE_MS, BEFORE_RULES and BEGAN in decimal, with
+ * Format, as text: the id in 32 hex digits, then SINCE, BEFORE_MS, BEFORE_VERSION and BEGAN in decimal, with
  * one blank between each two.
  *
  * Threads: any thread. */
@@ -18,12 +18,13 @@ enum { HISTORY_ID_BYTES = 16, HISTORY_ID_TEXT_MAX = 96 };
 
 struct history_id {
     uint8_t bytes[HISTORY_ID_BYTES];
-    uint64_t since;         /* index of the entry that drew the id; 0: it has no id yet */
+    uint64_t since;         /* index of the entry that set the id; 0 if there is no id yet */
     uint64_t before_ms;     /* time of the last batch before that entry; 0: there was none */
-    uint8_t before_version; /* in force before that entry */
-    /* The cluster was restored, recovered or started empty. False: it ran by the rules 1 or 2, and got its id
-     * in an upgrade. A new cluster runs by rules 0 until all members have met, so one that comes straight
-     * from rules 0 counts as begun. Without an id, only a restore or recovery is known. */
+    uint8_t before_version; /* command version before that entry */
+    /* True if the cluster was restored, recovered or started empty. False if it ran under command version 1
+     * or 2, and got its id in an upgrade. A new cluster runs under version 0 until all members have
+     * connected, so a history that comes straight from version 0 counts as begun. Without an id, only a
+     * restore or a recovery sets this. */
     bool began;
 };
 
@@ -32,13 +33,13 @@ static inline bool history_id_is_drawn(const struct history_id *h)
     return h->since != 0;
 }
 
-/* Gives H the id that BATCH draws. The id does not reveal the seed. Errors: Q_NOMEM. */
+/* Gives H the id that is derived from BATCH's seed. The id does not reveal the seed. Errors: Q_NOMEM. */
 int history_id_draw(struct history_id *h, const struct batch *batch, uint64_t before_ms,
                     uint8_t before_version, struct error *e);
 
-/* H has an id. */
+/* H must have an id. */
 void history_id_format(const struct history_id *h, char ret_text[HISTORY_ID_TEXT_MAX]);
-/* False: TEXT is not what history_id_format() writes. */
+/* Returns false if TEXT is not what history_id_format() writes. */
 bool history_id_parse(const char *text, struct history_id *ret_history);
 
 #endif

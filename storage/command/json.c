@@ -26,8 +26,9 @@ static void new_line(struct json *j)
     }
 }
 
-/* What stands before a value or key: nothing after a key, else a comma after a neighbour, and the line. */
-static void before(struct json *j)
+/* Writes the separator before a value or key: nothing after a key; otherwise a comma after an earlier
+ * element, and a line break if pretty. */
+static void put_separator(struct json *j)
 {
     if (!j->after_key) {
         if (!j->empty) {
@@ -42,7 +43,7 @@ static void before(struct json *j)
 
 static void begin_json(struct json *j, char c)
 {
-    before(j);
+    put_separator(j);
     buf_put_u8(j->out, (uint8_t)c);
     j->depth++;
     j->empty = true;
@@ -80,7 +81,7 @@ void js_end_array(struct json *j)
 
 void js_raw(struct json *j, const void *p, size_t n)
 {
-    before(j);
+    put_separator(j);
     buf_put_bytes(j->out, p, n);
 }
 
@@ -114,7 +115,7 @@ void js_unsigned(struct json *j, uint64_t v)
 }
 
 /* The fewest significant digits that read back as V, as "d.ddde[+-]xx". Every decimal of up to 15 digits
- * survives a double, so the search begins there, but for the denormals, which have fewer. */
+ * survives a double, so the search begins there, except for denormals, which have fewer. */
 static void shortest(double v, char *text, size_t max)
 {
     int digits = fabs(v) < DBL_MIN ? 1 : 15;
@@ -124,7 +125,7 @@ static void shortest(double v, char *text, size_t max)
 }
 
 /* The significant digits of V and the power of ten of the first one. Returns how many there are. */
-static int take_apart(double v, char digits[24], int *ret_exponent)
+static int split_real(double v, char digits[24], int *ret_exponent)
 {
     char text[40];
     int n = 0;
@@ -145,10 +146,10 @@ static int take_apart(double v, char digits[24], int *ret_exponent)
 static void put_real(struct json *j, double v)
 {
     char digits[24] = "", out[64];
-    int exponent, n = take_apart(v, digits, &exponent);
+    int exponent, n = split_real(v, digits, &exponent);
     const char *sign = signbit(v) ? "-" : "", *zeros = "000000000000000000000";
 
-    /* Beyond int64 the exponent comes early: some readers take digits alone for an integer, and fail. */
+    /* Values beyond int64 always get an exponent: some readers parse plain digits as an integer, and fail. */
     if (exponent < -6 || exponent >= 21 || fabs(v) >= 0x1p63) {
         snprintf(out, sizeof out, "%s%c%s%.*se%c%d", sign, digits[0], n > 1 ? "." : "", n - 1, digits + 1,
                  exponent < 0 ? '-' : '+', abs(exponent));
@@ -175,9 +176,9 @@ void js_real(struct json *j, double v)
 }
 
 /* How many of the N bytes at P (at least one) make one UTF-8 character; 0 if the first byte begins none. */
-static size_t character(const uint8_t *p, size_t n)
+static size_t character_length(const uint8_t *p, size_t n)
 {
-    size_t len = p[0] < 0x80 ? 1 : p[0] < 0xe0 ? 2 : p[0] < 0xf0 ? 3 : 4;
+    size_t len = 1 + (size_t)(p[0] >= 0x80) + (size_t)(p[0] >= 0xe0) + (size_t)(p[0] >= 0xf0);
     return len <= n && utf8_valid(p, len) ? len : 0;
 }
 
@@ -186,10 +187,10 @@ static bool is_plain(uint8_t c)
     return c >= ' ' && c < 0x80 && c != '"' && c != '\\' && c != '<' && c != '>' && c != '&';
 }
 
-/* One character that does not stand for itself; returns how many bytes it takes. */
+/* Writes one character that may need an escape, and returns its length in the input. */
 static size_t put_special(struct buf *out, const uint8_t *p, size_t n)
 {
-    size_t len = character(p, n);
+    size_t len = character_length(p, n);
     switch (p[0]) {
     case '"': buf_put_bytes(out, "\\\"", 2); return 1;
     case '\\': buf_put_bytes(out, "\\\\", 2); return 1;
@@ -216,7 +217,7 @@ void js_text(struct json *j, const void *bytes, size_t n)
     const uint8_t *p = bytes;
     size_t plain;
 
-    before(j);
+    put_separator(j);
     buf_put_u8(j->out, '"');
     for (size_t at = 0; at < n; at += plain) {
         plain = 0;
@@ -253,7 +254,7 @@ void js_key(struct json *j, const char *key)
 
 void js_base64(struct json *j, const void *p, size_t n)
 {
-    before(j);
+    put_separator(j);
     buf_put_u8(j->out, '"');
     base64_put(j->out, p, n);
     buf_put_u8(j->out, '"');
@@ -298,7 +299,7 @@ void js_put_bool(struct json *j, const char *key, bool v)
 void js_put_hex(struct json *j, const char *key, const uint8_t *p, size_t n)
 {
     js_key(j, key);
-    before(j);
+    put_separator(j);
     buf_put_u8(j->out, '"');
     for (size_t i = 0; i < n; i++) {
         buf_printf(j->out, "%02x", p[i]);
@@ -316,7 +317,7 @@ static const uint8_t *skip_space(const uint8_t *p, const uint8_t *end)
     return p;
 }
 
-/* This and the next three return the end of what begins at P; NULL: it is something else. */
+/* This function and the next three return the end of the token that begins at P, or NULL if it is invalid. */
 static const uint8_t *digits_end(const uint8_t *p, const uint8_t *end)
 {
     const uint8_t *first = p;
@@ -375,9 +376,17 @@ static const uint8_t *word_end(const uint8_t *p, const uint8_t *end)
     return NULL;
 }
 
+static const uint8_t *scalar_end(const uint8_t *p, const uint8_t *end)
+{
+    if (*p == '"') {
+        return string_end(p, end);
+    }
+    return *p == '-' || isdigit(*p) ? number_end(p, end) : word_end(p, end);
+}
+
 static const uint8_t *copy_value(struct buf *out, const uint8_t *p, const uint8_t *end, unsigned depth);
 
-/* A member of an object, up to its value. */
+/* Copies the key of an object's member, and its colon. */
 static const uint8_t *copy_key(struct buf *out, const uint8_t *p, const uint8_t *end)
 {
     p = p < end && *p == '"' ? copy_value(out, p, end, 0) : NULL;
@@ -394,7 +403,7 @@ static const uint8_t *copy_value(struct buf *out, const uint8_t *p, const uint8_
         return NULL;
     }
     if (*p != '{' && *p != '[') {
-        p = *p == '"' ? string_end(p, end) : *p == '-' || isdigit(*p) ? number_end(p, end) : word_end(p, end);
+        p = scalar_end(p, end);
         buf_put_bytes(out, first, p != NULL ? (size_t)(p - first) : 0);
         return p;
     }

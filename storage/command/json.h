@@ -1,4 +1,4 @@
-/* json: writes JSON into a buffer as it goes, so that no reply exists twice in memory. Its prefix is js_,
+/* json: writes JSON into a buffer incrementally, so that no reply exists twice in memory. Its prefix is js_,
  * because json_ is jansson's. The order of the calls must make a document.
  *
  * The forms are those of Go's encoding/json, which the clients of /db/... were written against: no spaces, or
@@ -36,7 +36,7 @@ void js_text(struct json *j, const void *p, size_t n);
 /* Standard base64, padded, as a string. */
 void js_base64(struct json *j, const void *p, size_t n);
 
-/* A key and its value at once; of an object or array the beginning. */
+/* Write a key and its value; for an object or an array, only its opening. */
 void js_put_object(struct json *j, const char *key);
 void js_put_array(struct json *j, const char *key);
 void js_put_string(struct json *j, const char *key, const char *text);
@@ -46,9 +46,9 @@ void js_put_bool(struct json *j, const char *key, bool v);
 /* Two digits for each of the N bytes at P, as a string. */
 void js_put_hex(struct json *j, const char *key, const uint8_t *p, size_t n);
 
-/* Appends the JSON value that TEXT begins with, without white space and else as it is: no number, key or
- * string changes. Returns the length that it has in TEXT; 0: there is none, and what was appended is of no
- * use. Strings may hold bytes that are not UTF-8. */
+/* Appends the JSON value that TEXT begins with, without white space and otherwise unchanged. Returns its
+ * length in TEXT, or 0 if there is no valid value; the appended bytes are then useless. Strings may hold
+ * bytes that are not UTF-8. */
 size_t js_copy(struct buf *out, const void *text, size_t n);
 
 #endif

@@ -75,7 +75,8 @@ bool outcome_is_plain_error(const struct outcome *outcome)
     return outcome->end == OUTCOME_FAILED && outcome->code == SQLITE_ERROR;
 }
 
-/* NULL: it has none here. Other extended codes tell of files and locks, and are no matter for clients. */
+/* Returns NULL if CODE is not listed. The other extended codes are about files and locks, and do not concern
+ * clients. */
 static const char *find_name(uint32_t code)
 {
 #define CODE(name)                                                                                           \

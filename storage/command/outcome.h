@@ -1,4 +1,4 @@
-/* outcome: what became of each step of a request (steps.h).
+/* outcome: the outcome of each step of a request (steps.h).
  *
  * Format, little-endian; for each step, in order:
  *     u8  end             enum outcome_end
@@ -20,7 +20,7 @@ struct outcome {
     bool autocommit;
 
     /* DONE. */
-    bool writes; /* it is no read */
+    bool writes; /* true unless it only reads */
     uint64_t elapsed_ns, rows_affected;
     int64_t last_rowid;  /* last_insert_rowid() after it */
     struct cursor items; /* for result_next_item(); empty: it has no columns */
@@ -31,12 +31,12 @@ struct outcome {
 };
 
 void outcome_put(struct buf *b, const struct outcome *outcome);
-/* False at the end, or if C is bad then. */
+/* Returns false at the end, or if the bytes are invalid; C is then bad. */
 bool outcome_next(struct cursor *c, struct outcome *ret_outcome);
 
-/* The failure of OUTCOME as an error: Q_SQL, with the reason of its words, or else of its code. */
+/* Returns the failure of OUTCOME as Q_SQL. The reason comes from its message, or else from its code. */
 int outcome_error(const struct outcome *outcome, struct error *e);
-/* Whether it has failed with SQLITE_ERROR, as a statement does that names no table of the database. */
+/* True if it has failed with SQLITE_ERROR, as a statement does that names a missing table. */
 bool outcome_is_plain_error(const struct outcome *outcome);
 
 /* SQLite's name for CODE, such as "SQLITE_CONSTRAINT_UNIQUE"; that of its primary code if it has none, and

@@ -25,36 +25,40 @@ static int missing(struct error *e)
 
 int parts_keep(sqlite3 *db, const struct load_command *step, struct error *e)
 {
-    if (step->number == 1 && (statement_once(db, make_sql, e) || statement_once(db, forget_sql, e))) {
-        return (int)e->code;
+    if (step->number == 1) {
+        TRY(statement_once(db, make_sql, e));
+        TRY(statement_once(db, forget_sql, e));
     }
-    int rc = statement_run_with(db, keep_sql, "writing quorate_parts", e, "ib", place_of(step, step->number),
+    int rv = statement_run_with(db, keep_sql, "writing quorate_parts", e, "ib", place_of(step, step->number),
                                 &step->bytes);
-    return rc == Q_SQL ? error_set(e, Q_CONFLICT, "the first part of the command is missing") : rc;
+    return rv == Q_SQL ? error_set(e, Q_CONFLICT, "the first part of the command is missing") : rv;
 }
 
 int parts_drop(sqlite3 *db, const struct load_command *step, struct error *e)
 {
-    int rc = statement_run_with(db, drop_sql, "emptying quorate_parts", e, "ii", place_of(step, 0),
+    int rv = statement_run_with(db, drop_sql, "emptying quorate_parts", e, "ii", place_of(step, 0),
                                 place_of(step, LOAD_PARTS_MAX));
 
-    return rc == Q_SQL ? 0 : rc; /* there is no such table */
+    return rv == Q_SQL ? 0 : rv; /* there is no such table */
 }
 
 int parts_read(sqlite3 *db, const struct load_command *step, uint64_t number, struct buf *to, struct error *e)
 {
     sqlite3_stmt *row = NULL;
-    int rc = statement_with(db, read_sql, &row, e, "i", place_of(step, number));
-    bool there = statement_next(row, "reading quorate_parts", &rc, e);
+    int rv = statement_with(db, read_sql, &row, e, "i", place_of(step, number));
+    bool found = statement_next(row, "reading quorate_parts", &rv, e);
 
-    if (there) {
+    if (found) {
         buf_put_bytes(to, sqlite3_column_blob(row, 0), (size_t)sqlite3_column_bytes(row, 0));
     }
     sqlite3_finalize(row);
-    if (rc == Q_SQL || (rc == 0 && !there)) { /* Q_SQL: there is no such table */
+    if (rv == Q_SQL || (rv == 0 && !found)) { /* Q_SQL: there is no such table */
         return missing(e);
     }
-    return rc == 0 ? buf_check(to, "a command in parts", e) : rc;
+    if (rv != 0) {
+        return rv;
+    }
+    return buf_check(to, "a command in parts", e);
 }
 
 int parts_collect(sqlite3 *db, const struct load_command *step, struct buf *ret_command, struct error *e)
@@ -62,16 +66,19 @@ int parts_collect(sqlite3 *db, const struct load_command *step, struct buf *ret_
     sqlite3_stmt *rows = NULL;
     uint64_t count = 0;
     bool whole = true;
-    int rc = statement_with(db, all_sql, &rows, e, "ii", place_of(step, 0), place_of(step, LOAD_PARTS_MAX));
+    int rv = statement_with(db, all_sql, &rows, e, "ii", place_of(step, 0), place_of(step, LOAD_PARTS_MAX));
 
-    rc = rc == Q_SQL ? missing(e) : rc;
-    while (whole && ret_command->failed == Q_OK && statement_next(rows, "reading quorate_parts", &rc, e)) {
+    if (rv == Q_SQL) {
+        rv = missing(e);
+    }
+    while (whole && ret_command->failed == Q_OK && statement_next(rows, "reading quorate_parts", &rv, e)) {
         whole = sqlite3_column_int64(rows, 0) == place_of(step, ++count);
         buf_put_bytes(ret_command, sqlite3_column_blob(rows, 1), (size_t)sqlite3_column_bytes(rows, 1));
     }
     sqlite3_finalize(rows);
-    if (rc != 0 || buf_check(ret_command, "a command in parts", e) != 0) {
-        return (int)e->code;
+    if (rv != 0) {
+        return rv;
     }
+    TRY(buf_check(ret_command, "a command in parts", e));
     return whole && count == step->number ? 0 : missing(e);
 }

@@ -1,15 +1,15 @@
 /* parts: a command that is too large for one entry of the log. It comes in parts, which wait in a table, and
- * a last step runs it as if it stood there.
+ * a last step runs it in its own entry.
  *
  *     PART   keeps a part; in any order, also twice
- *     RUN    puts the parts together, runs the command, and answers with its result; then the parts go, so
+ *     RUN    puts the parts together, runs the command, and answers with its result; then deletes them, so
  *            that it never runs twice
- *     DROP   throws the parts away
+ *     DROP   deletes the parts
  *
  * With ABILITY_SCRIPT_IN_PARTS the parts may hold a script, which is never whole in memory (script_parts.h).
  *
- * Any number of commands may be on their way at once. The parts of a sender that died go when a first part
- * comes an hour later, or when the clock of a leader is an hour behind theirs.
+ * Any number of commands may be in progress at once. The parts of a sender that died are deleted when a first
+ * part arrives an hour later, or when the clock of a leader is an hour behind theirs.
  *
  *     quorate_parts (place INTEGER PRIMARY KEY, made INTEGER, data BLOB): PLACE is the low 42 bits of the
  *         command's number, then 20 bits of the part's; MADE is the time of its entry in seconds
@@ -22,15 +22,15 @@
 
 #include "storage/command/command.h"
 
-/* Keeps the part of the step PART. Errors: as the next. */
+/* Stores the part of a PART step. Errors: as parts_collect(). */
 int parts_keep(sqlite3 *db, const struct load_command *step, struct error *e);
-/* Appends the command that the step RUN is about to RET_COMMAND. Q_CONFLICT: parts are missing; others: this
- * node's. */
+/* Appends the whole command of a RUN step to RET_COMMAND. Errors: Q_CONFLICT parts are missing; others are
+ * failures of this node. */
 int parts_collect(sqlite3 *db, const struct load_command *step, struct buf *ret_command, struct error *e);
-/* Appends one of these parts to TO. Errors: the same. */
+/* Appends part NUMBER of that command to TO. Errors: as parts_collect(). */
 int parts_read(sqlite3 *db, const struct load_command *step, uint64_t number, struct buf *to,
                struct error *e);
-/* Throws the parts away that STEP is about. Errors: this node's. */
+/* Deletes the parts of STEP's command. Errors: failures of this node. */
 int parts_drop(sqlite3 *db, const struct load_command *step, struct error *e);
 
 #endif

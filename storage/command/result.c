@@ -291,7 +291,7 @@ unsigned result_skip_rows(struct cursor *c, const struct result_sql *item)
     unsigned rows = 0;
 
     while (item->item == RESULT_ROWS && !c->bad && cursor_left(c) > 0 && *c->p == RESULT_SPILLED) {
-        cursor_u8(c); /* they come before all others */
+        cursor_u8(c); /* spilled rows come before all others */
         cursor_u64(c);
         cursor_u64(c);
     }

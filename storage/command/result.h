@@ -1,5 +1,5 @@
-/* result: what a command answered, as bytes. Every replica makes the same bytes for the same entry, but for
- * the elapsed times, which tell how long this node took.
+/* result: the answer of a command, as bytes. Every replica produces the same bytes for the same entry, except
+ * for the elapsed times, which each node measures itself.
  *
  * Format, version 1, little-endian:
  *     u8  version         1; a reader refuses any other with Q_MISMATCH
@@ -7,17 +7,17 @@
  *   RESULT_ERROR:         the command failed as a whole
  *     u16 code            enum error_code
  *     blob text
- *   RESULT_SQL:           one item a statement that ran (an empty statement has none)
+ *   RESULT_SQL:           one item for each statement that ran (an empty statement has none)
  *     until the end of the bytes:
  *       u8  item          enum result_item
  *       u64 elapsed_ns
  *       WRITE:  u64 last_insert_id, u64 rows_affected
- *       ERROR:  blob text             SQLite's own words
+ *       ERROR:  blob text             SQLite's message
  *       EMPTY:  nothing               a query of comments only
  *       ROWS:   u32 columns; each: blob name, blob declared type (empty if none)
  *               then rows: u8 1 and COLUMNS values (command.h), until u8 0
- *       STATUS: only for streams (command.h), behind the items of each statement:
- *               u32 SQLite's extended code, 0 if it succeeded; u8 1 if it is no read; u64 rows_affected;
+ *       STATUS: only for streams (command.h), after the items of each statement:
+ *               u32 SQLite's extended code, 0 if it succeeded; u8 0 if it only reads; u64 rows_affected;
  *               u64 last_rowid, u64 changes, u64 total_changes after it; blob the answer of a COMMIT
  *   RESULT_KV_PUT, RESULT_KV_DELETE:
  *     u8  done            1; 0 if the condition did not hold
@@ -28,9 +28,9 @@
  *   RESULT_KV_LIST:
  *     until the byte 0: u8 1, blob key, u64 version, u8 1 for a value + 2 if the key expires, blob value, and
  *                       if it expires u64 Unix time in ms
- *     u8  more            1 if keys follow behind the last one listed
+ *     u8  more            1 if keys follow the last one listed
  *   RESULT_MEMBER, RESULT_LOAD, RESULT_RECOUNT:
- *     u8  changed         0: it was so already
+ *     u8  changed         0 if nothing had to change
  *   RESULT_REPLAY:        of a command whose idempotency key was used before (idempotency.h)
  *     u8  replay          enum replay
  *     u64 index           of the log entry that did it
@@ -75,14 +75,14 @@ enum result_item {
 
 /* Starts a RESULT_REPLAY. */
 void result_put_replay(struct buf *b, enum replay replay, uint64_t index);
-/* Starts a result; then puts of the kind, in the format's order. */
+/* Starts a result. The caller then appends the fields of its kind, in the format's order. */
 void result_put_header(struct buf *b, enum result_kind kind);
-/* A whole RESULT_ERROR. */
+/* Appends a whole RESULT_ERROR. */
 void result_put_error(struct buf *b, const struct error *why);
-/* The same in place of what B holds. */
+/* Replaces the content of B by a RESULT_ERROR. */
 void result_refuse(struct buf *b, enum error_code code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-/* A result that passed the maximum of B becomes a RESULT_ERROR that says so. Errors: Q_NOMEM. */
+/* Replaces a result that exceeded the maximum of B by a RESULT_ERROR that reports it. Errors: Q_NOMEM. */
 int result_finish(struct buf *b, struct error *e);
 void result_put_write(struct buf *b, uint64_t elapsed_ns, int64_t last_insert_id, uint64_t rows_affected);
 void result_put_statement_error(struct buf *b, uint64_t elapsed_ns, const char *text);
@@ -95,7 +95,8 @@ struct result_status {
     struct cursor answer;
 };
 void result_put_status(struct buf *b, uint64_t elapsed_ns, const struct result_status *status);
-/* ROWS has its elapsed time known only at the end: remember where result_put_rows() began, and set it. */
+/* The elapsed time of ROWS is known only at the end: pass the offset that result_put_rows() returns to
+ * result_set_elapsed(). */
 size_t result_put_rows(struct buf *b, uint32_t columns);
 void result_set_elapsed(struct buf *b, size_t at, uint64_t elapsed_ns);
 
@@ -110,8 +111,8 @@ void result_put_key(struct buf *b, const struct result_key *key);
 /* Reading. result_decode() checks version and kind and leaves C at the body; for RESULT_ERROR it also fills
  * ret_error. The readers below set the cursor's bad flag on bytes that do not follow the format. */
 int result_decode(struct cursor *c, enum result_kind *ret_kind, struct error *ret_error, struct error *e);
-/* The same of N bytes that must be of KIND: a RESULT_ERROR is the error that it holds; Q_CORRUPT: another
- * kind. */
+/* As result_decode(), for N bytes that must be of KIND. A RESULT_ERROR is returned as the error that it
+ * holds; another kind is Q_CORRUPT. */
 int result_open(const void *p, size_t n, enum result_kind kind, struct cursor *ret_body, struct error *e);
 
 struct result_sql {
@@ -125,24 +126,24 @@ struct result_sql {
     struct result_status status;
 };
 
-/* What follows the kind of a RESULT_REPLAY. C is left at the first result. Errors: Q_CORRUPT. */
+/* Decodes the body of a RESULT_REPLAY, and leaves C at the first request's result. Errors: Q_CORRUPT. */
 int result_get_replay(struct cursor *c, enum replay *ret_replay, uint64_t *ret_index, struct error *e);
-/* RESULT is that of a command with an idempotency key. If that was used before (RESULT_REPLAY), RESULT
- * becomes the first request's and RET_INDEX its index; RET_WHY is Q_CONFLICT if there is none. False: it is
- * no replay. */
+/* RESULT belongs to a command with an idempotency key. Returns true if the key was used before
+ * (RESULT_REPLAY): RESULT then becomes the first request's result and *RET_INDEX its index. If that result is
+ * not available, RET_WHY is set to Q_CONFLICT. */
 bool result_open_replay(struct cursor *result, enum replay *ret_replay, uint64_t *ret_index,
                         struct error *ret_why);
 
-/* The next item of a RESULT_SQL; false at the end (or bad). After ROWS, call result_next_row() until it says
- * false, each time followed by COLUMNS calls of value_get(). */
+/* The next item of a RESULT_SQL; false at the end (or bad). After ROWS, call result_next_row() until it
+ * returns false, each time followed by COLUMNS calls of value_get(). */
 bool result_next_item(struct cursor *c, struct result_sql *ret_item);
 bool result_next_row(struct cursor *c);
-/* In place of that: moves C behind the rows of ITEM, if it has any. Returns how many there are, without
- * those in a spill. */
+/* Moves C past the rows of ITEM, if it has any, instead of reading them. Returns their number, without those
+ * in a spill. */
 unsigned result_skip_rows(struct cursor *c, const struct result_sql *item);
 /* The next key of a RESULT_KV_LIST; false at the end (or bad). */
 bool result_next_key(struct cursor *c, struct result_key *ret_key);
-/* When the key of a RESULT_KV_GET expires, in Unix ms, behind its value; 0: never. */
+/* Reads the expiry time that follows the value of a RESULT_KV_GET, in Unix ms; 0 means never. */
 uint64_t result_until_ms(struct cursor *c);
 
 #endif

@@ -19,8 +19,8 @@ static void restore_limit(const struct result_spill *s, struct buf *result)
     }
 }
 
-/* False: the rows stay, and so do all further ones of this item. */
-static bool give(struct result_spill *s, struct buf *result)
+/* Returns false if the rows stay in the result; so do all further rows of this item. */
+static bool spill_rows(struct result_spill *s, struct buf *result)
 {
     size_t n = result->len - s->rows_at;
     uint64_t at;
@@ -42,7 +42,7 @@ static bool give(struct result_spill *s, struct buf *result)
 
 bool result_spill_row(struct result_spill *s, struct buf *result)
 {
-    return s != NULL && result->len - s->rows_at >= RESULT_PIECE_BYTES && give(s, result) && s->renews;
+    return s != NULL && result->len - s->rows_at >= RESULT_PIECE_BYTES && spill_rows(s, result) && s->renews;
 }
 
 void result_spill_end(struct result_spill *s, struct buf *result)
@@ -51,7 +51,7 @@ void result_spill_end(struct result_spill *s, struct buf *result)
         return;
     }
     if (result->len >= RESULT_PIECE_BYTES) { /* many small items add up, too */
-        give(s, result);
+        spill_rows(s, result);
     }
     if (result->failed == Q_OK) {
         restore_limit(s, result);

@@ -1,6 +1,6 @@
 /* result_spill: keeps the rows of a large read out of memory. While a reader makes a result (result.h), it
- * gives each RESULT_PIECE_BYTES of whole rows or keys to a spill, and leaves a reference in their place. Such
- * a result never leaves its node, and is read with the same spill.
+ * moves every RESULT_PIECE_BYTES of whole rows or keys to a spill, and leaves a reference in their place.
+ * Such a result never leaves its node, and is read with the same spill.
  *
  * Threads: one at a time. All functions take NULL for "no spill". */
 #ifndef QUORATE_STORAGE_COMMAND_RESULT_SPILL_H
@@ -13,29 +13,30 @@ enum {
     RESULT_ROW_MAX = 256 * 1024 * 1024, /* bytes of one row, where there is a spill */
 };
 
-/* Its owner embeds it and fills the first part; the rest begins as zeros. */
+/* The owner embeds this struct and sets the public fields; the rest starts zeroed. */
 struct result_spill {
-    /* Keeps N bytes. False: it cannot; they stay in the result, whose own limit holds then. */
+    /* Stores N bytes. Returns false if it cannot; they then stay in the result, whose own limit applies. */
     bool (*put)(struct result_spill *, const void *p, size_t n, uint64_t *ret_at);
-    /* The bytes of a put, borrowed until the next call. False: they cannot be read. */
+    /* Gets the bytes of a put, borrowed until the next call. Returns false if they cannot be read. */
     bool (*get)(struct result_spill *, uint64_t at, size_t n, struct cursor *ret_bytes);
-    bool renews; /* set by PUT: the time limit of the statement begins again */
+    bool renews; /* set by PUT to restart the statement's time limit */
 
     /* Private. */
-    size_t rows_at, max; /* of the result: where its rows begin that are not given yet; its own limit */
+    size_t rows_at, max; /* offset of the result's unspilled rows; the result's own limit */
     struct cursor piece;
 };
 
-/* Making a result: begin() before the first row of an item, row() behind each, end() behind the last, also
- * after a failure. row() returns whether the time limit begins again. */
+/* To write a result, call begin() before the first row of an item, row() after each row, and end() after the
+ * last, also after a failure. row() returns true if the time limit restarts. */
 void result_spill_begin(struct result_spill *s, struct buf *result);
 bool result_spill_row(struct result_spill *s, struct buf *result);
 void result_spill_end(struct result_spill *s, struct buf *result);
 
-/* Reading a result: the cursor for the next result_next_row() or result_next_key(), and for the values behind
- * it. That is RESULT, or one in a piece. RESULT is bad if a piece is, or cannot be read. */
+/* To read a result: returns the cursor for the next result_next_row() or result_next_key(), and for the
+ * values that follow. That is RESULT, or a cursor in a spilled piece. RESULT becomes bad if a piece is bad or
+ * cannot be read. */
 struct cursor *result_spill_next(struct result_spill *s, struct cursor *result);
-/* Before the same rows are read again, if they were not read to their end. */
+/* Call before reading the same rows again, if they were not read to their end. */
 void result_spill_rewind(struct result_spill *s);
 
 #endif

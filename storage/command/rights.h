@@ -39,8 +39,8 @@ enum { RIGHTS_CALLS_MAX = 4096 }; /* bytes */
 
 struct rights {
     uint32_t bits; /* of enum right */
-    /* Names of procedures that may be called, each with a NUL behind it. One that ends in * stands for all
-     * that begin so. Borrowed. */
+    /* Names of procedures that may be called, each followed by a NUL. A name that ends in * stands for all
+     * names with that prefix. Borrowed. */
     struct cursor calls;
 };
 
@@ -50,9 +50,9 @@ struct right_row {
 
 /* Row I has the bit 1 << I. */
 const struct right_row *rights_table(void);
-/* Whether R has all of NEEDED. */
+/* True if R has all of NEEDED. */
 bool rights_have(const struct rights *r, uint32_t needed);
-/* Whether the procedure NAME, N bytes, is among the CALLS. */
+/* True if the procedure NAME, N bytes, is among the CALLS. */
 bool rights_name_call(const struct rights *r, const char *name, size_t n);
 
 #endif

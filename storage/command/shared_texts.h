@@ -1,4 +1,4 @@
-/* shared_texts: writes statements into a buffer so that a text which comes again refers to its earlier copy
+/* shared_texts: writes statements into a buffer so that a repeated text refers to its earlier copy
  * (command.h). command_statement() reads them. */
 #ifndef QUORATE_STORAGE_COMMAND_SHARED_TEXTS_H
 #define QUORATE_STORAGE_COMMAND_SHARED_TEXTS_H
@@ -7,7 +7,7 @@
 
 enum { SHARED_TEXTS_KEPT = 128 };
 
-/* Of one buffer, which may be shortened at any time. Zeros at first. */
+/* The texts of one buffer, which may be truncated at any time. Zeroed at first. */
 struct shared_texts {
     uint32_t at[SHARED_TEXTS_KEPT]; /* where a text begins, by its hash */
 };

@@ -1,5 +1,6 @@
 #include "storage/command/statement_error.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -7,10 +8,10 @@ enum { DIGITS_MAX = 19 };
 
 #define NEAR_CALL "near \"CALL\""
 
-/* The first row that fits counts. */
+/* The first row that matches applies. */
 static const struct {
     const char *begins;
-    const char *has; /* somewhere behind that; NULL: anything; "": nothing */
+    const char *has; /* must occur later; NULL matches anything, "" only the end */
     int reason;
 } rows[] = {
     /* assert() */
@@ -51,7 +52,7 @@ static const struct {
     {"the transaction was rolled back", NULL, REASON_ROLLED_BACK},
 };
 
-/* 0: the last word is no number. */
+/* Returns 0 if the last word is not a number. */
 static uint64_t last_number(const char *text)
 {
     const char *blank = strrchr(text, ' '), *word = blank != NULL ? blank + 1 : text;
@@ -60,7 +61,7 @@ static uint64_t last_number(const char *text)
     return word[digits] == '\0' && digits <= DIGITS_MAX ? strtoull(word, NULL, 10) : 0;
 }
 
-static bool fits(const char *begins, const char *has, struct cursor words)
+static bool matches(const char *begins, const char *has, struct cursor words)
 {
     size_t n = cursor_left(&words), length = strlen(begins);
 
@@ -77,7 +78,7 @@ int statement_error(struct error *e, struct cursor words)
 
     error_set(e, Q_SQL, "%.*s", (int)n, n > 0 ? (const char *)words.p : "");
     for (size_t i = 0; e != NULL && e->reason == 0 && i < sizeof rows / sizeof rows[0]; i++) {
-        if (fits(rows[i].begins, rows[i].has, words)) {
+        if (matches(rows[i].begins, rows[i].has, words)) {
             bool has_number = rows[i].reason == REASON_CONDITION_FAILED || rows[i].reason == REASON_GONE;
 
             error_because(e, rows[i].reason, has_number && n < ERROR_TEXT_MAX ? last_number(e->text) : 0);
@@ -99,7 +100,7 @@ bool statement_error_is_at_call(const char *words)
 bool statement_error_is_of_dropped_table(const struct error *e)
 {
     return e->reason == Q_NOT_FOUND &&
-           fits("not_found: the table ", " was dropped or renamed: ", cursor_of(e->text, strlen(e->text)));
+           matches("not_found: the table ", " was dropped or renamed: ", cursor_of(e->text, strlen(e->text)));
 }
 
 bool statement_error_is_missing(const struct error *e)

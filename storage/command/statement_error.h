@@ -1,8 +1,8 @@
 /* statement_error: the error of a statement that failed, with its reason.
  *
- * A result has only the words of such an error (result.h): results are stored, and members of earlier
- * releases send them. SQLite itself tells a missing table from wrong syntax only by words. So this module
- * reads them, and no other does (docs/internals/decisions/0025-reasons.md). */
+ * A result has only the message of such an error (result.h): results are stored, and members of earlier
+ * releases send them. SQLite itself distinguishes a missing table from wrong syntax only by its message. So
+ * this module parses messages, and no other does (docs/internals/decisions/0025-reasons.md). */
 #ifndef QUORATE_STORAGE_COMMAND_STATEMENT_ERROR_H
 #define QUORATE_STORAGE_COMMAND_STATEMENT_ERROR_H
 
@@ -13,11 +13,11 @@
  * Q_CONFLICT, and so on. Returns Q_SQL. */
 int statement_error(struct error *e, struct cursor words);
 int statement_error_of(struct error *e, const char *words);
-/* Whether SQLite has stopped at the keyword CALL, in any case. Results of log entries depend on this. */
+/* True if SQLite has stopped at the keyword CALL, in any case. Results of log entries depend on this. */
 bool statement_error_is_at_call(const char *words);
-/* Whether the statement names something that the database does not have. */
+/* True if the statement names something that the database does not have. */
 bool statement_error_is_missing(const struct error *e);
-/* Whether a procedure of changes.sql has failed because the followed table is gone. */
+/* True if a procedure of changes.sql has failed because the followed table is gone. */
 bool statement_error_is_of_dropped_table(const struct error *e);
 
 #endif

@@ -30,7 +30,7 @@ static bool may_hide_statement(const struct token_statement *s)
     return false;
 }
 
-/* Whether T, which ends at BEHIND, is part of a value, of a parameter, or of NAME =>. Other words are not
+/* True if T, which ends at BEHIND, is part of a value, of a parameter, or of NAME =>. Other words are not
  * listed as forbidden, because SQLite finds words where token_next() does not, as in ?1from. */
 static bool is_plain(const struct token *t, const char *behind, const char *end)
 {

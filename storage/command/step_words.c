@@ -68,7 +68,7 @@ bool step_setting_of(struct cursor sql, struct step_setting *ret_setting)
     return token_next_statement(&at, (const char *)sql.end, &s) && read_setting(&s, ret_setting);
 }
 
-/* A statement of transaction control while it is read. */
+/* The parser's state in a transaction control statement. */
 struct control_words {
     const char *at, *end;
     struct token next; /* N 0: the statement has ended */
@@ -124,7 +124,8 @@ static bool accept_savepoint(struct control_words *c)
     return accept_name(c) && (!token_is(&c->name, "savepoint") || c->next.n == 0 || accept_name(c));
 }
 
-/* STEP_OTHER: it is none, or it is wrong at the next token of RET_CONTROL. */
+/* Returns STEP_OTHER if S is not transaction control, or has a syntax error at the next token of
+ * RET_CONTROL. */
 static enum step_kind read_control(const struct token_statement *s, struct control_words *ret_control)
 {
     struct control_words c = {.at = s->from, .end = s->to, .name.p = ""};
@@ -146,7 +147,10 @@ static enum step_kind read_control(const struct token_statement *s, struct contr
         kind = STEP_COMMIT;
     } else if (accept_word(&c, "rollback")) {
         accept_transaction(&c);
-        kind = !accept_word(&c, "to") ? STEP_ROLLBACK : accept_savepoint(&c) ? STEP_ROLLBACK_TO : STEP_OTHER;
+        kind = STEP_ROLLBACK;
+        if (accept_word(&c, "to")) {
+            kind = accept_savepoint(&c) ? STEP_ROLLBACK_TO : STEP_OTHER;
+        }
     } else if (accept_word(&c, "savepoint")) {
         kind = accept_name(&c) ? STEP_SAVEPOINT : STEP_OTHER;
     } else if (accept_word(&c, "release")) {

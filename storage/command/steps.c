@@ -60,14 +60,14 @@ bool steps_next(struct cursor *steps, struct step *ret_step)
     return true;
 }
 
-/* Whether CONDITION says that STEP is done, and then has the N operations of REST. */
+/* True if CONDITION is CONDITION_DONE of STEP, followed by the N operations of REST. */
 static bool is_after(struct cursor condition, uint32_t step, const uint8_t *rest, size_t n)
 {
     return cursor_left(&condition) == NUMBERED_BYTES + n && cursor_u8(&condition) == CONDITION_DONE &&
            cursor_u32(&condition) == step && memcmp(condition.p, rest, n) == 0;
 }
 
-/* Whether it runs if, and only if, step BEFORE of a transaction has succeeded. */
+/* True if it runs if, and only if, step BEFORE of a transaction has succeeded. */
 static bool is_chained(const struct step *step, uint32_t before)
 {
     static const uint8_t and_in_transaction[] = {CONDITION_AUTOCOMMIT, CONDITION_NOT, CONDITION_AND};
@@ -77,15 +77,15 @@ static bool is_chained(const struct step *step, uint32_t before)
             is_after(step->condition, before, and_in_transaction, sizeof and_in_transaction));
 }
 
-uint32_t steps_batch(struct cursor behind, uint32_t number)
+uint32_t steps_batch(struct cursor rest, uint32_t number)
 {
     static const uint8_t negated[] = {CONDITION_NOT};
     bool explains = false, writes = false, calls = false;
     struct step step;
 
-    for (uint32_t last = number; steps_next(&behind, &step) && is_chained(&step, last); last++) {
+    for (uint32_t last = number; steps_next(&rest, &step) && is_chained(&step, last); last++) {
         if (step.kind == STEP_COMMIT) {
-            bool undoes = steps_next(&behind, &step) && step.kind == STEP_ROLLBACK &&
+            bool undoes = steps_next(&rest, &step) && step.kind == STEP_ROLLBACK &&
                           step.options < STEP_DESCRIBES &&
                           is_after(step.condition, last + 1, negated, sizeof negated);
             return undoes && (!explains || !writes || calls) ? last - number : 0;
@@ -145,7 +145,7 @@ static int count_steps(struct cursor steps, uint32_t *ret_count, struct error *e
     return 0;
 }
 
-/* Whether steps_add_close() has made it. */
+/* True if STEP comes from steps_add_close(). */
 static bool closes(const struct step *step)
 {
     return step->kind == STEP_ROLLBACK && cursor_left(&step->condition) == sizeof in_transaction &&
@@ -158,9 +158,9 @@ int steps_check(struct cursor steps, struct steps_summary *ret_summary, struct e
     struct step step;
     uint32_t settings_from = 0;
     bool ends = false;
-    int rc = count_steps(steps, &summary.count, e);
 
-    for (uint32_t i = 0; rc == 0 && steps_next(&steps, &step); i++) {
+    TRY(count_steps(steps, &summary.count, e));
+    for (uint32_t i = 0; steps_next(&steps, &step); i++) {
         bool begins = step.kind == STEP_BEGIN || step.kind == STEP_BEGIN_READONLY;
 
         summary.opens =
@@ -174,10 +174,8 @@ int steps_check(struct cursor steps, struct steps_summary *ret_summary, struct e
             summary.writes_after_end = ends;
         }
     }
-    if (rc == 0) {
-        *ret_summary = summary;
-    }
-    return rc;
+    *ret_summary = summary;
+    return 0;
 }
 
 /* The stack is the bits of a number, so that no condition can overflow it. */

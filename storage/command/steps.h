@@ -4,7 +4,7 @@
  * Format, little-endian; for each step, until the end of the bytes:
  *     u8  kind            enum step_kind (step_words.h)
  *     u8  options         enum step_options
- *     blob condition      empty: always. Else operations in postfix order: u8 enum condition_op, and behind
+ *     blob condition      empty: always. Else operations in postfix order: u8 enum condition_op, and after
  *                         CONDITION_DONE and CONDITION_FAILED u32 step
  *     a statement         its SQL and parameters, as in a command (command.h) */
 #ifndef QUORATE_STORAGE_COMMAND_STEPS_H
@@ -32,14 +32,14 @@ enum condition_op {
     CONDITION_OR,
 };
 
-/* ---- Making them. Failures are the sticky ones of the buffers. Any thread. ---- */
+/* ---- writing steps; failures are the buffers' sticky ones; any thread ---- */
 
 struct steps {
     struct buf bytes;
     uint32_t count;
 };
 
-/* STEP counts only for CONDITION_DONE and CONDITION_FAILED. */
+/* STEP is used only for CONDITION_DONE and CONDITION_FAILED. */
 void condition_put(struct buf *condition, enum condition_op op, uint32_t step);
 
 /* Adds one statement; its PARAMETERS follow, with command_put_parameter() into BYTES. */
@@ -50,7 +50,7 @@ void steps_add_script(struct steps *steps, unsigned options, struct cursor sql);
 /* Adds a step that rolls a transaction back if there is one. */
 void steps_add_close(struct steps *steps);
 
-/* ---- Reading them ---- */
+/* ---- reading steps ---- */
 
 struct step {
     enum step_kind kind;
@@ -62,11 +62,11 @@ struct step {
 
 struct steps_summary {
     uint32_t count;
-    bool opens;             /* a step may begin a transaction that is no batch */
+    bool opens;             /* a step may begin a transaction that is not a batch */
     bool commits;           /* a step may commit one */
     uint32_t writes_before; /* no step of this number or a higher one may write */
-    uint32_t unused_from;   /* from this step on only settings, and then the stream closes; or UINT32_MAX */
-    bool writes_after_end;  /* one that may write follows one that may end a transaction */
+    uint32_t unused_from;   /* from here on only settings precede the stream's close; or UINT32_MAX */
+    bool writes_after_end;  /* a step that may write follows one that may end a transaction */
 };
 
 static inline bool step_may_write(const struct step *step)
@@ -76,19 +76,18 @@ static inline bool step_may_write(const struct step *step)
 
 /* Errors: Q_CORRUPT; Q_TOO_BIG more than STEPS_MAX. */
 int steps_check(struct cursor steps, struct steps_summary *ret_summary, struct error *e);
-/* The next one of what steps_check() accepted; false at the end. */
+/* Gets the next step of bytes that steps_check() has accepted. Returns false at the end. */
 bool steps_next(struct cursor *steps, struct step *ret_step);
 
 /* A batch is a whole transaction that needs no turn, because no client decides anything in it: BEGIN,
- * statements and COMMIT, each only if the one before it succeeded, and a ROLLBACK if the COMMIT did not.
- * Writes with an EXPLAIN are none, unless a CALL needs it: the answer of a batch is kept, and that of EXPLAIN
- * differs between nodes. Returns how many statements the batch has whose BEGIN is step NUMBER, which BEHIND
- * follows; 0: it is none.
- */
-uint32_t steps_batch(struct cursor behind, uint32_t number);
+ * statements and COMMIT, each only if the one before it succeeded, and a ROLLBACK if the COMMIT did not. A
+ * transaction with writes and an EXPLAIN is not a batch, unless a CALL requires one: the answer of a batch is
+ * stored, and that of EXPLAIN differs between nodes. Step NUMBER is a BEGIN, and REST are the steps after it.
+ * Returns the number of statements in its batch, or 0 if it begins none. */
+uint32_t steps_batch(struct cursor rest, uint32_t number);
 
-/* Step NUMBER, the first of STEPS, opens a transaction. Returns whether the client may go on with it although
- * that step fails: a later write has no condition, or the step cannot fail in SQLite and the next one does
+/* Step NUMBER, the first of STEPS, opens a transaction. Returns true if the client may continue with it even
+ * if that step fails: a later write has no condition, or the step cannot fail in SQLite and the next one does
  * not ask for its outcome. */
 bool steps_trust_begin(struct cursor steps, uint32_t number);
 

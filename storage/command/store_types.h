@@ -1,5 +1,5 @@
-/* store_types: what a store is told, and what it tells of itself, its entries and trials; its writer and its
- * readers share these. */
+/* store_types: the configuration of a store, and the types that describe its state, its entries and its
+ * trials. The writer and the readers share them. */
 #ifndef QUORATE_STORAGE_COMMAND_STORE_TYPES_H
 #define QUORATE_STORAGE_COMMAND_STORE_TYPES_H
 
@@ -13,19 +13,19 @@
 
 enum { KEYED_HASH_BYTES = 32 };
 
-/* Of N bytes, with a key that the database does not have. False: no memory. Any thread. */
+/* Hashes N bytes with a key that is not in the database. Returns false if there is no memory. Any thread. */
 typedef bool (*keyed_hash)(void *ctx, const void *p, size_t n, uint8_t ret_hash[KEYED_HASH_BYTES]);
 
 /* 22 s of a 2.x GHz core for a recursion, measured; an UPDATE of ten million rows takes a fifth of it. */
 #define STORE_INSTRUCTIONS_DEFAULT UINT64_C(1000000000)
 #define STORE_INSTRUCTIONS_MIN     UINT64_C(100000)
 
-/* Bytes of the result of a write that calls a procedure: what a call took or drew must reach its client, also
- * through another node. */
+/* Bytes of the result of a write that calls a procedure: the messages that a call took and the values that it
+ * generated must reach its client, also through another node. */
 enum { STORE_CALL_RESULT_MAX = 23 * 1024 * 1024 };
 
-/* What decides results (result_max, foreign_keys, instructions_max) must be the same on every member. Strings
- * are copied. */
+/* The settings that affect results (result_max, foreign_keys, instructions_max) must be the same on every
+ * member. Strings are copied. */
 struct store_config {
     const char *path;    /* of the database file */
     const char *vfs;     /* name of a registered SQLite VFS to build on; NULL for SQLite's default */
@@ -47,31 +47,30 @@ struct store_config {
     void *ctx;
     keyed_hash hash; /* of pseudonym(); any thread; NULL: it fails */
     void *hash_ctx;
-    void (*say)(void *ctx, const char *line); /* for the operator, `event key=value ...`, while the store is
-                                                 being opened, and from any thread of slow statements
-                                                 (slow.h); may be NULL */
+    void (*say)(void *ctx, const char *line); /* logs `event key=value ...` while the store is opened, and for
+                                                 slow statements (slow.h) from any thread; may be NULL */
     void *say_ctx;
 };
 
-/* By the clock of CONFIG; 0: it has none. */
+/* Returns the time of CONFIG's clock, or 0 if it has none. */
 static inline uint64_t store_now_ns(const struct store_config *config)
 {
     return config->elapsed_ns != NULL ? config->elapsed_ns(config->ctx) : 0;
 }
 
-/* What the parts of a store tell each other, from any thread. */
+/* State that the parts of a store share, from any thread. */
 struct store_shared {
     atomic_bool gives_up;             /* store_give_up() */
     atomic_bool ends;                 /* store_end_reads() */
     atomic_bool saves_room;           /* store_save_room() */
-    atomic_bool audits;               /* whether the audit is on */
+    atomic_bool audits;               /* true if the audit is on */
     _Atomic uint64_t wal_bytes;       /* of the WAL, as of the last commit or checkpoint */
     _Atomic uint64_t members_version; /* grows with each new writer and each change of quorate_members */
-    _Atomic uint64_t schema_version;  /* another one with each new writer and each change of the schema */
-    _Atomic uint64_t changes;         /* another number after each commit, before it is reported */
+    _Atomic uint64_t schema_version;  /* changes with each new writer and each change of the schema */
+    _Atomic uint64_t changes;         /* changes after each commit, before it is reported */
     _Atomic enum foreign_keys_default keys; /* store_foreign_keys() */
     struct touched touched;                 /* the tables that each entry changes */
-    struct touched rewritten; /* those of clients that it writes without a change of the digest */
+    struct touched rewritten; /* clients' tables that it writes without a change of the digest */
     struct row_ids *row_ids;  /* storage/execute/row_ids.h */
 };
 
@@ -79,7 +78,7 @@ struct store_shared {
  * an index that is not here yet; a checkpoint does not. */
 struct store_position {
     uint64_t index, term, time_ms;
-    uint8_t command_version; /* in force (batch.h) */
+    uint8_t command_version; /* current at that index (batch.h) */
     uint8_t digest[DIGEST_BYTES];
     struct history_id history;
     enum foreign_keys_default keys;
@@ -97,36 +96,36 @@ enum { STORE_CHECK_NAMES_MAX = 256 };
 struct store_check {
     uint64_t index; /* of the snapshot that was read */
     bool ok;
-    uint8_t digest[DIGEST_BYTES];          /* of what was found there */
-    char differing[STORE_CHECK_NAMES_MAX]; /* not OK: the tables, with ", " between them; cut short */
-    struct recount_command recount;        /* not OK: counts them anew */
+    uint8_t digest[DIGEST_BYTES];          /* of the content that was scanned */
+    char differing[STORE_CHECK_NAMES_MAX]; /* unless OK: the tables, separated by ", "; truncated */
+    struct recount_command recount;        /* unless OK: the command that recounts them */
 };
-/* The last time that an entry replaced kept sums by what a scan of the rows gives: COMMAND_RECOUNT, or the
- * first entry of newer rules. */
+/* The last recount, in which an entry replaced the kept sums by those of a scan: COMMAND_RECOUNT, or the
+ * first entry of a newer command version. */
 struct store_recount {
     uint64_t index;                     /* of that entry; 0: none since the store was opened */
     bool asked;                         /* by COMMAND_RECOUNT */
     bool wrong;                         /* the kept digest was not that of the content */
-    char tables[STORE_CHECK_NAMES_MAX]; /* of which; as in struct store_check */
+    char tables[STORE_CHECK_NAMES_MAX]; /* the tables that were wrong; as in struct store_check */
 };
 
-/* What a write may take when the leader tries it, before it is in the log, and what became of that. */
+/* The limits of a trial, in which the leader runs a write before it goes into the log. */
 struct trial_limits {
-    uint64_t time_ms;        /* what the write takes for the time, Unix ms */
+    uint64_t time_ms;        /* the time that the write sees, Unix ms */
     uint64_t elapsed_ns;     /* how long it may run */
     uint64_t memory;         /* bytes that SQLite may need besides what it has */
     uint64_t bytes;          /* to the WAL and to temporary files */
     bool always;             /* run it also if it is bounded */
     bool exact;              /* count also what would only be written at the commit */
-    bool saves;              /* run it with BATCH_SAVES, if the rules know that */
-    struct buf *results;     /* gets what the command answers; may be NULL */
+    bool saves;              /* run it with BATCH_SAVES, if the command version has that */
+    struct buf *results;     /* gets the command's result; may be NULL */
     const atomic_bool *ends; /* stops it at any time; kept until the return */
 };
 
 enum trial_end {
-    TRIAL_BOUNDED, /* it surely takes little (bounded.h) and was not run */
-    TRIAL_PASSED,  /* it ran, with whatever result, and is taken back */
-    TRIAL_REFUSED, /* it passed a limit, which WHY names: it must not go into the log */
+    TRIAL_BOUNDED, /* it is known to be cheap (bounded.h) and was not run */
+    TRIAL_PASSED,  /* it ran, with any result, and was rolled back */
+    TRIAL_REFUSED, /* it exceeded a limit, which WHY names: it must not go into the log */
 };
 
 struct trial {
@@ -134,9 +133,9 @@ struct trial {
     struct error why; /* Q_SQL: the statement is to blame; else this node, or a client that has left */
     uint64_t instructions, bytes, elapsed_ns;
     size_t result, result_len; /* PASSED: in the results */
-    bool too_long;             /* REFUSED: it ran for as long as it might */
-    bool rolls_back; /* it ended the whole transaction, as ON CONFLICT ROLLBACK does: in an entry with others
-                        it would make them run again */
+    bool too_long;             /* REFUSED: it reached its time limit */
+    bool rolls_back; /* it ended the whole transaction, as ON CONFLICT ROLLBACK does; in an entry with other
+                        commands it would make those run again */
 };
 
 #endif

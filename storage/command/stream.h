@@ -1,6 +1,6 @@
-/* stream: what SQLite would remember of a client's connection: its settings, its counters, and whether a
- * transaction is open. The client keeps it and sends it with each request, so a stream works at every node
- * and never expires. Only an open transaction has a part at the leader.
+/* stream: the state that SQLite would keep for a client's connection: its settings, its counters, and whether
+ * a transaction is open. The client keeps it and sends it with each request, so a stream works at every node
+ * and never expires. Only an open transaction has state at the leader.
  *
  *     AUTOCOMMIT -- BEGIN, SAVEPOINT --> OPEN -- COMMIT, ROLLBACK, OR ROLLBACK --> AUTOCOMMIT
  *                                         `-- the server ends it --> FAILED -- ROLLBACK, COMMIT --^
@@ -27,7 +27,7 @@ enum stream_phase { STREAM_AUTOCOMMIT, STREAM_OPEN, STREAM_FAILED, STREAM_PHASES
 /* Why the server ended a transaction. */
 enum stream_failure {
     STREAM_LOST,         /* its state is gone, or a request of it had no answer */
-    STREAM_OTHER_LEADER, /* the node that had it leads no longer */
+    STREAM_OTHER_LEADER, /* the node that had it is no longer the leader */
     STREAM_TURN_OVER,
     STREAM_TIME_OVER,
     STREAM_TOO_LARGE,
@@ -53,7 +53,7 @@ enum stream_begins {
 /* A new stream is zeros but for its ID, which is random. */
 struct stream {
     uint8_t id[STREAM_ID_BYTES];
-    uint64_t request; /* how many were answered. Equal requests with the same number are done once */
+    uint64_t request; /* requests answered so far; equal requests with the same number run once */
     enum stream_phase phase;
     enum stream_failure failure; /* FAILED */
     uint64_t term;               /* OPEN: in which the leader began the transaction */
@@ -63,15 +63,15 @@ struct stream {
 };
 
 void stream_put(struct buf *b, const struct stream *stream);
-/* False: the bytes do not follow the format. */
+/* Returns false if the bytes do not follow the format. */
 bool stream_get(struct cursor *c, struct stream *ret_stream);
 
 void stream_fail(struct stream *stream, enum stream_failure failure);
-/* For a client that goes on after a request without an answer, and does not repeat it: the stream gets the
+/* For a client that continues after a request without an answer, and does not repeat it: the stream gets the
  * next number, and its open transaction is FAILED. */
 void stream_skip_request(struct stream *stream);
 
-/* The cause and its cure, for a message. Static. */
+/* Returns a static message with the cause and its remedy. */
 const char *stream_failure_text(enum stream_failure failure);
 /* SQLite's code for it. */
 int stream_failure_code(enum stream_failure failure);

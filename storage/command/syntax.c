@@ -16,7 +16,7 @@ static int deny_pragmas(UNUSED void *ctx, int action, UNUSED const char *a, UNUS
     return action == SQLITE_PRAGMA ? SQLITE_DENY : SQLITE_OK;
 }
 
-/* Other errors are about what is in the database, and there is nothing in this one. */
+/* Other errors are about the schema, which is empty in this database. */
 static bool is_about_grammar(const char *why)
 {
     struct error e;

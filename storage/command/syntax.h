@@ -1,4 +1,4 @@
-/* syntax: whether a text is SQL, whatever tables there are. Any thread. */
+/* syntax: checks that a text is valid SQL, regardless of the schema. Any thread. */
 #ifndef QUORATE_STORAGE_COMMAND_SYNTAX_H
 #define QUORATE_STORAGE_COMMAND_SYNTAX_H
 
@@ -7,7 +7,7 @@
 #include "base/error.h"
 
 /* Checks the N bytes of SQL, which may be several statements. Q_SQL: SQLite's grammar does not allow it, with
- * SQLite's words; Q_INVALID not UTF-8, or a NUL; Q_NOMEM. */
+ * SQLite's message; Q_INVALID not UTF-8, or a NUL; Q_NOMEM. */
 int syntax_check(const char *sql, size_t n, struct error *e);
 
 #endif

@@ -25,8 +25,8 @@ static bool starts(const char *p, const char *end, const char *two)
     return end - p >= 2 && p[0] == two[0] && p[1] == two[1];
 }
 
-/* Where what begins at P with a quote ends. A quote that is written twice to stand for itself ends one token
- * and begins the next: for finding words that is as good. */
+/* Returns the end of the quoted token at P. A doubled quote ends one token and begins the next, which is good
+ * enough for finding words. */
 static const char *end_of_quoted(const char *p, const char *end)
 {
     const char *close = memchr(p + 1, *p == '[' ? ']' : *p, (size_t)(end - p) - 1);
@@ -165,8 +165,8 @@ static bool makes_trigger(const struct token_statement *s)
            token_is(&s->word[at + (token_is_one_of(&s->word[at + 1], "temp temporary") ? 2 : 1)], "trigger");
 }
 
-/* Where a trigger's statement ends is as sqlite3_complete() has it: at END with a semicolon before it, and
- * one after it. CASE ... END has none before. */
+/* A CREATE TRIGGER ends as in sqlite3_complete(): at an END between two semicolons. The END of a CASE has no
+ * semicolon before it. */
 bool token_next_statement(const char **sql, const char *end, struct token_statement *ret_statement)
 {
     struct token_statement s = {.words = 0};
@@ -207,7 +207,7 @@ static bool is_byte_of(const struct token *t, const char *bytes)
     return t->kind == TOKEN_OTHER && t->n == 1 && strchr(bytes, *t->p) != NULL;
 }
 
-/* Of "x" between BEFORE and what begins at AT. */
+/* True if a "x" between the token BEFORE and the text at AT is probably a name, not a string. */
 static bool is_likely_name(const struct token *before, const char *at, const char *end)
 {
     struct token next = {.kind = TOKEN_OTHER, .p = "", .n = 0};
@@ -220,24 +220,33 @@ static bool is_likely_name(const struct token *before, const char *at, const cha
              token_is_one_of(&next, "between glob in is isnull like not notnull")));
 }
 
+/* True if T, which is between the token BEFORE and the text at AT, is a value. With ONLY_NAMES, "x" is always
+ * a name. */
+static bool is_value(const struct token *t, const struct token *before, bool only_names, const char *at,
+                     const char *end)
+{
+    if (t->kind == TOKEN_WORD) {
+        return *t->p >= '0' && *t->p <= '9' && !token_is_byte(before, '?');
+    }
+    return t->kind == TOKEN_QUOTED &&
+           (*t->p == '\'' || (*t->p == '"' && !only_names && !is_likely_name(before, at, end)));
+}
+
 void token_hide_values(const char *sql, size_t n, char *ret_sql, size_t size)
 {
-    const char *at = sql, *end = sql + n, *behind = sql;
+    const char *at = sql, *end = sql + n, *previous_end = sql;
     struct token t, before = {.kind = TOKEN_OTHER, .p = ";", .n = 1};
     bool value = false, names = false; /* NAMES: no values come before one of the words below */
     size_t len = 0;
 
     while (token_next(&at, end, &t)) {
-        bool apart = t.p > behind, goes_on = value && !apart; /* 'it''s', or 1.5 */
+        bool apart = t.p > previous_end, continues_value = value && !apart; /* 'it''s', or 1.5 */
 
         names = token_is_byte(&before, ';')
                     ? token_is_one_of(&t, "alter create drop insert replace")
                     : names && !token_is_one_of(&t, "as begin check default select set values where with");
-        value = t.kind == TOKEN_WORD
-                    ? *t.p >= '0' && *t.p <= '9' && !token_is_byte(&before, '?')
-                    : t.kind == TOKEN_QUOTED &&
-                          (*t.p == '\'' || (*t.p == '"' && !names && !is_likely_name(&before, at, end)));
-        if (goes_on && (value || token_is_byte(&t, '.'))) {
+        value = is_value(&t, &before, names, at, end);
+        if (continues_value && (value || token_is_byte(&t, '.'))) {
             value = true;
         } else {
             size_t bytes = value ? 1 : t.n;
@@ -254,7 +263,7 @@ void token_hide_values(const char *sql, size_t n, char *ret_sql, size_t size)
             len += bytes;
         }
         before = t;
-        behind = at;
+        previous_end = at;
     }
     ret_sql[len] = '\0';
 }
@@ -296,7 +305,7 @@ static void number_parameter(struct parameters *p, const struct token *t, const 
     }
 }
 
-/* Where a parameter's name ends that goes on at P as in Tcl: $a::b(c). */
+/* Returns the end of a parameter's name that continues at P in Tcl's syntax: $a::b(c). */
 static const char *end_of_parameter(const char *p, const char *end)
 {
     while (starts(p, end, "::")) {

@@ -18,52 +18,53 @@ struct token {
     size_t n;
 };
 
-/* The next token of the bytes from *SQL to END, which moves on; white space and comments are left out. False
- * at the end. A doubled quote ends a token and begins the next: "a""b" is two. */
+/* Gets the next token between *SQL and END, and advances *SQL. Skips white space and comments. Returns false
+ * at the end. A doubled quote ends a token and begins the next: "a""b" is two tokens. */
 bool token_next(const char **sql, const char *end, struct token *ret_token);
 /* T without its quotes, as a word. */
 struct token token_unquoted(struct token t);
-/* Whether it is this word, without quotes, in any case. */
+/* True if it is this word, without quotes, in any case. */
 bool token_is(const struct token *t, const char *word);
-/* Whether it is one of WORDS, which are in lower case and have blanks between them. */
+/* True if it is one of WORDS, which are in lower case and have blanks between them. */
 bool token_is_one_of(const struct token *t, const char *words);
-/* Whether it is this name, with or without quotes, in any case. */
+/* True if it is this name, with or without quotes, in any case. */
 bool token_names(const struct token *t, const char *name);
-/* Whether it is a name, with or without quotes, that begins with PREFIX, in any case. */
+/* True if it is a name, with or without quotes, that begins with PREFIX, in any case. */
 bool token_begins(const struct token *t, const char *prefix);
-/* Whether it is this one byte, outside of names and strings. */
+/* True if it is this one byte, outside of names and strings. */
 bool token_is_byte(const struct token *t, char byte);
 
-/* Whether the first token from SQL to END is one of WORDS. */
+/* True if the first token from SQL to END is one of WORDS. */
 bool token_first_is(const char *sql, const char *end, const char *words);
-/* Whether the N bytes of SQL hold TEXT, which is in lower case, in any case, wherever. Most statements do not
- * hold what is looked for, and need no tokens. */
+/* True if the N bytes of SQL contain TEXT anywhere, in any case; TEXT is in lower case. This spares most
+ * statements from being tokenized. */
 bool token_holds(const char *sql, size_t n, const char *text);
 
 /* How many lines end between SQL and END. */
 size_t token_line_ends(const char *sql, const char *end);
 
-/* Tokens that are kept of the beginning of a statement. */
+/* The number of tokens that are kept from the beginning of a statement. */
 enum { TOKEN_STATEMENT_WORDS = 6 };
 
 struct token_statement {
-    const char *from, *to; /* its first token; behind its semicolon, or the end of the text */
+    const char *from, *to; /* its first token; just after its semicolon, or the end of the text */
     struct token word[TOKEN_STATEMENT_WORDS];
     unsigned words; /* how many tokens it has, the semicolon not counted; word[] holds the first of them */
     bool ended;     /* there is a semicolon */
 };
 
-/* The next statement that is not empty of the bytes from *SQL to END, which moves behind it. A trigger's body
- * belongs to its CREATE TRIGGER. False at the end. */
+/* Gets the next non-empty statement between *SQL and END, and moves *SQL past it. A trigger's body belongs to
+ * its CREATE TRIGGER. Returns false at the end. */
 bool token_next_statement(const char **sql, const char *end, struct token_statement *ret_statement);
 
-/* Writes the N bytes of SQL with ? in place of each value, without comments, and terminated; what is longer
- * than SIZE ends with "...". SQLite takes "x" for a text where no column has this name: it is written only
- * where a name is likely. */
+/* Writes the N bytes of SQL with ? in place of each value, without comments, and terminated; a text longer
+ * than SIZE is truncated and ends with "...". SQLite treats "x" as a string if no column has that name, so it
+ * is kept only where a name is likely. */
 void token_hide_values(const char *sql, size_t n, char *ret_sql, size_t size);
 
-/* How many values the N bytes of SQL take by position: for each statement the number of its last parameter,
- * in all. Names are told apart among the first TOKEN_NAMES_MAX of a statement; later ones count each time. */
+/* Returns how many values the N bytes of SQL take by position: the sum of each statement's highest parameter
+ * number. Repeated names are recognized among the first TOKEN_NAMES_MAX of a statement; later names count
+ * each time. */
 enum { TOKEN_NAMES_MAX = 1000 };
 size_t token_parameters(const char *sql, size_t n);
 

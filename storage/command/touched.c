@@ -5,8 +5,7 @@
 
 enum { SCHEMA_SLOT = 0 };
 
-/* In any case of letters: of a table whose columns are not read, SQLite tells the name as the client wrote
- * it. */
+/* Ignores case: for a table whose columns are not read, SQLite reports the name as the client wrote it. */
 static uint16_t slot_of(const char *name)
 {
     uint32_t hash = 0;

@@ -1,5 +1,5 @@
 /* touched: which tables a command reads, and when an entry last changed one of them, so that a read that
- * waits is run again only then. It errs on one side: a table may seem changed that is not.
+ * waits is run again only then. It may report an unchanged table as changed, but never the reverse.
  *
  * Tables are known by a slot, a part of the hash of their name; several may share one. The schema has a slot,
  * too, which every command reads. */
@@ -13,7 +13,7 @@ enum { TOUCHED_SLOTS = 1024, TOUCHED_TABLES_MAX = 30 };
 
 /* The tables that a command reads. */
 struct touched_tables {
-    bool any; /* or it is unknown: all */
+    bool any; /* true if they are unknown or too many: all tables count */
     uint16_t count, slot[TOUCHED_TABLES_MAX];
 };
 
@@ -26,11 +26,12 @@ void touched_init_tables(struct touched_tables *t);
 void touched_add_table(struct touched_tables *t, const char *name);
 void touched_add_tables(struct touched_tables *t, const struct touched_tables *more);
 
-/* Entry INDEX has changed this table; NULL: the schema. Before it is reported that INDEX is applied. */
+/* Records that entry INDEX has changed table NAME, or the schema if NAME is NULL. Call before INDEX is
+ * reported as applied. */
 void touched_set(struct touched *t, const char *name, uint64_t index);
-/* The content is another one. */
+/* Records that the whole content was replaced at INDEX. */
 void touched_set_all(struct touched *t, uint64_t index);
-/* Whether an entry behind INDEX may have changed one of TABLES. Any thread. */
+/* True if an entry after INDEX may have changed one of TABLES. Any thread. */
 bool touched_since(const struct touched *t, const struct touched_tables *tables, uint64_t index);
 
 #endif

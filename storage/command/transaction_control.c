@@ -4,7 +4,7 @@
 
 #include "storage/command/command.h"
 
-enum { FLAGS_AT = 2 }; /* command.h: behind version and op */
+enum { FLAGS_AT = 2 }; /* command.h: after version and op */
 
 /* The statements of a command, whatever string they are in. */
 struct walk {
@@ -33,10 +33,13 @@ enum control transaction_control_of(const struct token_statement *s)
         return CONTROL_SAVEPOINT;
     }
     at += named && at < s->words; /* SQLite allows a name, and ignores it */
-    return at != s->words ? CONTROL_NONE
-           : begin        ? CONTROL_BEGIN
-           : rollback     ? CONTROL_ROLLBACK
-                          : CONTROL_COMMIT;
+    if (at != s->words) {
+        return CONTROL_NONE;
+    }
+    if (begin) {
+        return CONTROL_BEGIN;
+    }
+    return rollback ? CONTROL_ROLLBACK : CONTROL_COMMIT;
 }
 
 static struct walk walk_all(struct buf *command, const struct command *c)
@@ -63,7 +66,7 @@ static bool walk_next(struct walk *w, struct token_statement *ret_statement)
     return true;
 }
 
-/* Line ends stay, so that SQLite's words about the rest stay true. */
+/* Line ends stay, so that the line numbers in later error messages stay right. */
 static void blank(char *from, const char *to)
 {
     for (; from < to; from++) {
@@ -76,7 +79,8 @@ static void leave_out(const struct walk *w, const struct token_statement *s)
     blank((char *)w->data + ((const uint8_t *)s->from - w->data), s->to);
 }
 
-/* Most requests hold no such statement: it is the first one, or a semicolon stands before it. */
+/* A quick test, because most requests have no control statement. One would be the first statement, or follow
+ * a semicolon. */
 static bool may_hold_control(const struct cursor *text)
 {
     const char *at = (const char *)text->p, *end = (const char *)text->end;
@@ -92,8 +96,8 @@ static bool may_hold_control(const struct cursor *text)
     return semicolon != NULL && ++semicolon < end && token_next(&semicolon, end, &first);
 }
 
-/* Leaves out BEGIN and COMMIT in what is all or nothing in any case, if they are pairs and nothing else is
- * there. */
+/* Blanks out BEGIN and COMMIT in a text that is atomic anyway, if they form pairs and there is no other
+ * control statement. */
 static void leave_out_pairs(struct walk w)
 {
     struct walk again = w;
@@ -126,7 +130,8 @@ static int transaction_control_refuse(const struct token *word, struct error *e)
                      (int)word->n, word->p);
 }
 
-/* What is left is one BEGIN and one COMMIT or ROLLBACK around all of the request, or is refused. */
+/* The remaining control statements must be one BEGIN and one COMMIT or ROLLBACK around the whole request;
+ * anything else is refused. */
 static int settle_transaction_control(struct buf *command, const struct command *c, struct error *e)
 {
     bool together = (c->flags & COMMAND_TRANSACTION) != 0, outside = false;
@@ -197,13 +202,13 @@ static bool is_foreign_keys(const struct token_statement *s)
     return token_is(&s->word[0], "pragma") && token_is(&s->word[1], "foreign_keys");
 }
 
-/* Any other value is left to the store, which knows better. */
+/* Any other value is left for the store to interpret. */
 static bool is_on(const struct token_statement *s)
 {
     return token_is_one_of(&s->word[3], "on yes true 1");
 }
 
-/* Returns the OFF that nothing follows, if there is one. */
+/* Returns the PRAGMA foreign_keys = OFF that no statement follows, if there is one. */
 static struct token_statement clean(char *sql, size_t n, bool turns_off, bool *was_off)
 {
     const char *at = sql, *end = sql + n;

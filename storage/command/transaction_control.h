@@ -3,8 +3,8 @@
  *
  *     BEGIN ... COMMIT            around the whole request: it becomes COMMAND_TRANSACTION. Only PRAGMAs may
  *                                 stand outside
- *     BEGIN ... ROLLBACK          the same, and ROLLBACK stays the last statement: it undoes the request
- * (sql.h)
+ *     BEGIN ... ROLLBACK          the same, and ROLLBACK stays the last statement: it undoes the
+ *                                 request (sql.h)
  *     "...; BEGIN; ...; COMMIT"   within one string, which is all or nothing in any case: both are left out
  *     anything else               the request is refused as a whole, so that nothing of it is done
  *
@@ -15,12 +15,12 @@
 #include "base/buf.h"
 #include "storage/command/token.h"
 
-/* COMMAND: an SQL command as its encoders made it (command.h); any other is left alone. Errors: Q_SQL: it
- * must not be sent, and why. */
+/* Rewrites COMMAND as described above. It is an SQL command from the encoders of command.h; any other
+ * is left alone. Errors: Q_SQL it must not be sent, with the reason. */
 int transaction_control_settle(struct buf *command, struct error *e);
 
 enum control {
-    CONTROL_NONE, /* also a BEGIN, COMMIT or ROLLBACK that SQLite would not parse, so that SQLite says so */
+    CONTROL_NONE, /* also an invalid BEGIN, COMMIT or ROLLBACK, so that SQLite reports the error */
     CONTROL_BEGIN,
     CONTROL_COMMIT,
     CONTROL_ROLLBACK,  /* of the whole transaction */
@@ -29,9 +29,10 @@ enum control {
 
 enum control transaction_control_of(const struct token_statement *s);
 
-/* For a text of many statements as dumps are: leaves out of the N bytes of SQL what begins or ends a
- * transaction, since the script is one in any case. TURNS_OFF: PRAGMA foreign_keys = OFF stays, for the store
- * knows what it means (sql.h), and so does ON behind it; otherwise PRAGMA foreign_keys is left out. */
+/* For a script such as a dump: blanks out the statements in the N bytes of SQL that begin or end a
+ * transaction, because the script runs as one transaction anyway. With TURNS_OFF, PRAGMA foreign_keys = OFF
+ * stays, because the store handles it (sql.h), and so does a later ON. Otherwise PRAGMA foreign_keys is
+ * blanked out. */
 void script_clean(char *sql, size_t n, bool turns_off);
 /* The same with TURNS_OFF for one piece of a script. *WAS_OFF is false before the first one. */
 void script_clean_piece(char *sql, size_t n, bool *was_off);

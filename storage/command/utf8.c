@@ -69,7 +69,7 @@ bool utf8_read_hex(const char *p, unsigned digits, uint32_t *ret_code)
 void utf8_put(struct buf *b, uint32_t code)
 {
     static const uint8_t lead[] = {0, 0xc0, 0xe0, 0xf0};
-    unsigned more = code < 0x80 ? 0 : code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
+    unsigned more = (unsigned)(code >= 0x80) + (unsigned)(code >= 0x800) + (unsigned)(code >= 0x10000);
 
     buf_put_u8(b, (uint8_t)(lead[more] | (code & 0x1fffff) >> 6 * more));
     while (more-- > 0) {

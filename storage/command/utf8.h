@@ -1,5 +1,5 @@
-/* utf8: whether bytes are well-formed UTF-8 (Unicode 15, table 3-7: no overlong forms, no surrogates, nothing
- * above U+10FFFF), and the UTF-8 of escaped characters. */
+/* utf8: checks that bytes are well-formed UTF-8 (Unicode 15, table 3-7: no overlong forms, no surrogates,
+ * nothing above U+10FFFF), and encodes escaped characters. */
 #ifndef QUORATE_STORAGE_COMMAND_UTF8_H
 #define QUORATE_STORAGE_COMMAND_UTF8_H
 
@@ -8,7 +8,7 @@
 bool utf8_valid(const void *p, size_t n);
 
 /* Reads the number of an escape such as \u00e9: DIGITS hexadecimal digits, at most 8, of a text that ends
- * with a NUL. False: there are fewer. */
+ * with a NUL. Returns false if there are fewer. */
 bool utf8_read_hex(const char *p, unsigned digits, uint32_t *ret_code);
 /* Appends the character CODE, in 1 to 4 bytes. It need not be a valid one. */
 void utf8_put(struct buf *b, uint32_t code);

@@ -13,15 +13,15 @@ bool vacuum_statement_is(struct cursor sql)
            !token_next_statement(&at, end, &second);
 }
 
-/* Whether VACUUM is one of several statements, which may be done in pieces: they are no transaction, have no
- * idempotency key, and no PRAGMA, which counts until the end of its request, is cut off from what follows it.
- */
-static bool stands_among(const struct command *command)
+/* True if VACUUM is one of several statements that may run in pieces: they are not a transaction, have no
+ * idempotency key, and the VACUUM does not separate a PRAGMA, which lasts until the end of its request, from
+ * later statements. */
+static bool is_among_separable(const struct command *command)
 {
     struct cursor next = command->statement;
     bool found = false, sets = false, cut = false;
 
-    /* This runs on the event loop, and there are up to hundreds of thousands. */
+    /* This runs on the event loop, and there may be hundreds of thousands of statements. */
     for (uint32_t i = 0; i < command->statements && !found; i++) {
         found = vacuum_statement_is(command_statement(&next).sql);
     }
@@ -54,5 +54,5 @@ bool vacuum_statement_works(const struct command *command)
         return false;
     }
     return command->statements == 1 ? vacuum_statement_is(command_statement(&only).sql)
-                                    : stands_among(command);
+                                    : is_among_separable(command);
 }
