@@ -314,7 +314,7 @@ int meta_open(struct env *env, const char *dir, struct meta **ret_meta, struct e
 
 int meta_read(struct env *env, const char *dir, struct meta_state *ret_state, struct error *e)
 {
-    struct meta *m;
+    struct meta *m = NULL;
     TRY(open_file(env, dir, true, &m, e));
     *ret_state = m->state;
     meta_close(m);
