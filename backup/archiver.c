@@ -9,7 +9,7 @@
 #include "backup/backup_turn.h"
 #include "base/log_line.h"
 #include "base/object.h"
-#include "cluster/replica/replica_backups.h"
+#include "cluster/replica/committed_log.h"
 #include "env/path_advice.h"
 #include "storage/command/batch.h"
 
@@ -483,7 +483,7 @@ static void on_archiver_tick(void *owner)
     struct replica_status status;
 
     replica_status(a->config.replica, &status);
-    a->turn = backups_is_turn(&status);
+    a->turn = backups_is_turn(a->config.replica, &status);
     a->position = status.position;
     notice_upgrade(a, &status);
     notice_hanging(a);

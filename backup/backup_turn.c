@@ -1,24 +1,26 @@
 #include "backup/backup_turn.h"
 
-#include "cluster/replica/replica_backups.h"
+#include "backup/backup_roles.h"
+#include "cluster/replica/committed_log.h"
 
 enum { BEHIND_SECONDS = 3 }; /* longer than an election or a start takes */
 
 /* The member with the lowest rank makes the backups. */
 enum rank { CHOSEN_LEADER, FOLLOWER, LEADER, STANDBY, UNABLE };
 
-static enum rank rank_of(const struct replica_status *status, const struct replica_member *m)
+static enum rank rank_of(const struct replica_status *status, const struct replica_member *m,
+                         enum backup_role role)
 {
-    if (m->backup_role == BACKUP_ROLE_NONE || !m->reachable || m->disk_full) {
+    if (role == BACKUP_ROLE_NONE || !m->reachable || m->disk_full) {
         return UNABLE;
     }
     if (m->id == status->leader) {
-        return m->backup_role == BACKUP_ROLE_LEADER ? CHOSEN_LEADER : LEADER;
+        return role == BACKUP_ROLE_LEADER ? CHOSEN_LEADER : LEADER;
     }
     return m->voter ? FOLLOWER : STANDBY;
 }
 
-bool backups_is_turn(const struct replica_status *status)
+bool backups_is_turn(const struct replica *r, const struct replica_status *status)
 {
     enum rank lowest = UNABLE;
     uint64_t chosen = 0;
@@ -27,7 +29,7 @@ bool backups_is_turn(const struct replica_status *status)
         return false;
     }
     for (const struct replica_member *m = status->members; m < status->members + status->count; m++) {
-        enum rank rank = rank_of(status, m);
+        enum rank rank = rank_of(status, m, backup_roles_of(r, m->id));
 
         if (rank < lowest || (rank == lowest && m->id < chosen)) {
             lowest = rank;
@@ -50,5 +52,5 @@ void backup_turn_tick(struct backup_turn *t, struct replica *r, const struct rep
 
     t->seconds_behind = is_behind(t, status, committed.last) ? t->seconds_behind + 1 : 0;
     t->leader_commit = committed.leader_commit;
-    replica_pass_backups(r, fails || status->fenced || t->seconds_behind >= BEHIND_SECONDS);
+    backup_roles_pass(r, fails || status->fenced || t->seconds_behind >= BEHIND_SECONDS);
 }

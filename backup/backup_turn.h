@@ -12,10 +12,10 @@
 #ifndef QUORATE_BACKUP_BACKUP_TURN_H
 #define QUORATE_BACKUP_BACKUP_TURN_H
 
-#include "cluster/replica/replica.h"
+#include "cluster/replica/replica_status.h"
 
-/* Whether it is the turn of the node that says STATUS of itself. */
-bool backups_is_turn(const struct replica_status *status);
+/* True if it is the turn of this node. STATUS is that of R. */
+bool backups_is_turn(const struct replica *r, const struct replica_status *status);
 
 /* Begins as zeros. */
 struct backup_turn {

@@ -11,7 +11,8 @@
 #include "base/log_line.h"
 #include "base/object.h"
 #include "base/whole_file.h"
-#include "cluster/replica/replica_backups.h"
+#include "cluster/replica/committed_log.h"
+#include "cluster/replica/replica_snapshots.h"
 #include "env/path_advice.h"
 
 enum {
@@ -588,7 +589,7 @@ static void on_tick(void *owner)
     env_timer_start(b->config.env, b->timer, env_now_us(b->config.env) + TICK_MS * UINT64_C(1000));
     look_for_hanging(b, now);
     replica_status(b->config.replica, &status);
-    bool turn = backups_is_turn(&status);
+    bool turn = backups_is_turn(b->config.replica, &status);
     if (b->fails && !turn && status.ready) {
         clear_failure(b); /* it is the task of another node now */
     }
@@ -691,7 +692,7 @@ void backups_put_status(const struct backups *b, struct json *j)
     replica_status(b->config.replica, &status);
     js_put_object(j, "backup");
     js_put_string(j, "dir", b->config.dir);
-    js_put_bool(j, "turn", backups_is_turn(&status));
+    js_put_bool(j, "turn", backups_is_turn(b->config.replica, &status));
     js_put_bool(j, "running", b->running);
     js_put_unsigned(j, "every_ms", b->config.every_ms);
     js_put_unsigned(j, "log_every_ms", b->config.log_every_ms);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/whole_file.h"
+#include "cluster/replica/replica_snapshots.h"
 #include "http/access/login.h"
 #include "http/access/origin.h"
 #include "http/api/admission.h"

@@ -9,6 +9,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+#include "cluster/replica/replica_status.h"
 #include "library/submission.h"
 
 /* The first member of what both sides use. */

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
+#include "cluster/streams/stream_request_body.h"
 #include "library/descriptions.h"
 #include "library/repeat.h"
 #include "node/public_error.h"

@@ -8,6 +8,7 @@
 
 #include "library/stream_call.h"
 #include "node/quorate.h"
+#include "storage/command/step_words.h"
 
 /* A connection stays in memory, also after quorate_db_close(), until the last release. */
 struct quorate_db *db_hold(struct quorate_db *db);

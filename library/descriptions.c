@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "storage/command/steps.h"
+
 enum { DESCRIPTION_BYTES_MAX = 16 * 1024 };
 
 struct description {

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "backup/backup_place.h"
+#include "cluster/replica/replica_snapshots.h"
 #include "library/export.h"
 #include "library/library.h"
 #include "node/caller_files.h"

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 
 #include "backup/own_folders.h"
+#include "cluster/replica/replica_dump.h"
 #include "library/export.h"
 #include "library/library.h"
 #include "node/caller_files.h"

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster/membership/changes.h"
 #include "cluster/vacuum/vacuum.h"
 #include "env/address.h"
 #include "node/node.h"

@@ -2,6 +2,8 @@
 
 #include <stdlib.h>
 
+#include "storage/command/outcome.h"
+#include "storage/command/steps.h"
 #include "storage/command/token.h"
 
 enum { STEPS_BYTES_MAX = 65 * 1024 * 1024 }; /* a value of 64 MiB, and what stands around it */

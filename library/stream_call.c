@@ -3,7 +3,9 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
+#include "cluster/streams/streams_part.h"
 #include "storage/command/result_spill.h"
+#include "storage/command/steps.h"
 
 struct stream_call {
     struct call call;

@@ -6,6 +6,7 @@
 
 #include "library/call.h"
 #include "node/caller_files.h"
+#include "storage/command/stream.h"
 
 struct stream_call_order {
     const struct steps *steps; /* copied */

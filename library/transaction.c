@@ -4,8 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster/streams/stream_request_body.h"
 #include "library/library.h"
 #include "library/stream_call.h"
+#include "storage/command/steps.h"
 #include "storage/command/token.h"
 
 enum { ROLLBACK_MS = 1000, CODE_BUSY = 5 /* SQLITE_BUSY */ };

@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "cluster/replica/replica_status.h"
+
 enum { STATUS_AGE_MS = 1000 };
 
 struct caller_file {

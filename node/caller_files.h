@@ -9,6 +9,7 @@
 #include <sys/types.h>
 
 #include "base/list.h"
+#include "base/whole_file.h"
 #include "cluster/disk/spill_file.h"
 #include "cluster/replica/replica.h"
 #include "storage/engine/gate.h"

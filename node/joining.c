@@ -12,6 +12,7 @@
 #include "base/whole_file.h"
 #include "cluster/directory/cluster_info.h"
 #include "raft_glue/log/meta.h"
+#include "storage/command/abilities.h"
 
 enum {
     JOINING_MAGIC = 0x4a4f494e,

@@ -6,6 +6,7 @@
 
 #include "base/metrics.h"
 #include "cluster/replica/replica.h"
+#include "cluster/replica/replica_status.h"
 
 struct json;
 

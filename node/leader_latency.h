@@ -9,6 +9,7 @@
 #ifndef QUORATE_NODE_LEADER_LATENCY_H
 #define QUORATE_NODE_LEADER_LATENCY_H
 
+#include "cluster/replica/peer_call.h"
 #include "cluster/replica/replica.h"
 #include "node/metric_history.h"
 

@@ -38,6 +38,7 @@
 #include "node/credentials_watch.h"
 #include "node/encryption.h"
 #include "node/events.h"
+#include "node/feature_list.h"
 #include "node/joining.h"
 #include "node/last_start.h"
 #include "node/leader_latency.h"
@@ -480,15 +481,12 @@ static int open_replica(struct quorate *node, struct error *e)
     config.fatal = on_fatal;
     config.report = node_report;
     config.ctx = node;
-    rv = replica_open(&config, &node->replica, e);
-    if (rv == 0) {
-        node->settings.replica.id = replica_id(node->replica);
-        rv = check_certified_id(node, e);
-    }
-    if (rv == 0) {
-        say_unless_replaced(node);
-    }
-    return rv == 0 && settings->joins > 0 ? incarnation_forget(config.env, config.dir, e) : rv;
+    TRY(replica_open(&config, &node->replica, e));
+    node->settings.replica.id = replica_id(node->replica);
+    TRY(feature_list_attach(node->replica, settings->backup_role, e));
+    TRY(check_certified_id(node, e));
+    say_unless_replaced(node);
+    return settings->joins > 0 ? incarnation_forget(config.env, config.dir, e) : 0;
 }
 
 /* The figures of the start: read before the loop waits, so that no timer wakes a node that is not ready. */

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "cluster/replica/replica.h"
+#include "cluster/replica/replica_status.h"
 #include "env/descriptors.h"
 #include "node/version.h"
 #include "storage/sql/build.h"

@@ -14,7 +14,7 @@ void context_log(const struct context *c, const char *format, ...)
     c->config->log(c->config->ctx, line);
 }
 
-bool context_send(const struct context *c, uint64_t to, enum peers_queue queue, enum frame_type type,
+bool context_send(const struct context *c, uint64_t to, enum peers_queue queue, uint8_t type,
                   const void *body, size_t n)
 {
     return !c->dead && peers_send(c->peers, to, queue, (uint8_t)type, body, n);

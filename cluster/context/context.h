@@ -9,6 +9,7 @@
 #include "cluster/transport/peers.h"
 #include "raft_glue/member/consensus.h"
 
+/* Types 11 and 16 belong to parts of the replica (struct replica_part_type). */
 enum frame_type {
     FRAME_CONSENSUS = 1,
     FRAME_QUESTION = 2,
@@ -20,9 +21,7 @@ enum frame_type {
     FRAME_SNAPSHOT_QUESTION = 8,
     FRAME_SNAPSHOT_ANSWER = 9,
     FRAME_COMMAND_VERSION = 10,
-    FRAME_VACUUM = 11,
     FRAME_SQLITE = 12,
-    FRAME_BACKUPS = 16,
 };
 
 struct context {
@@ -34,6 +33,7 @@ struct context {
     struct cluster_info info;       /* of the cluster */
     char database[REPLICA_DIR_MAX]; /* path of its file */
     struct peers *peers;            /* NULL before the node listens, and at the end of a stop */
+    unsigned dumps;                 /* number of dumps that are reading the database */
     bool stopping;                  /* no new work is begun */
     bool dead; /* after a fatal error: nothing is sent, and nothing written to the disk */
     /* The disk or the database failed: DEAD from now on. */
@@ -58,16 +58,18 @@ struct context {
     struct capacity *capacity;
     struct snapshots *snapshots;
     struct takes *takes;
-    struct vacuum *vacuum;
     struct installer *installer;
     struct compactor *compactor;
     struct drain *drain;
     struct trials *trials;
     struct turn *turn;
     struct handover *handover;
-    struct transactions *transactions;
     struct repair *repair;
     struct membership *membership;
+
+    /* The features in cluster/ set these for their own modules. The replica does not use them. */
+    struct transactions *transactions;
+    struct vacuum *vacuum;
 };
 
 /* No new work is begun any more. */
@@ -78,7 +80,7 @@ static inline bool context_ends(const struct context *c)
 /* A line for the operator: `event key=value ...`. */
 void context_log(const struct context *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* As peers_send(), as long as this node may send at all. */
-bool context_send(const struct context *c, uint64_t to, enum peers_queue queue, enum frame_type type,
+bool context_send(const struct context *c, uint64_t to, enum peers_queue queue, uint8_t type,
                   const void *body, size_t n);
 /* After the database was opened, and before anything is written. SQLite makes the name of a WAL durable only
  * on the connection that made the file, and that one may have looked at the database and ended. Without its

@@ -10,13 +10,6 @@ struct join_answer;
 
 enum { REPLICA_DIR_MAX = 4096 };
 
-/* Whether a node makes backups. The numbers are sent to other nodes. */
-enum backup_role {
-    BACKUP_ROLE_NONE = 0,
-    BACKUP_ROLE_FOLLOWER = 1, /* preferably while it follows */
-    BACKUP_ROLE_LEADER = 2,   /* also whenever it leads */
-};
-
 struct replica_config {
     struct env *env;
     const char *dir;                    /* of this node alone; made if need be; copied, as are all strings */
@@ -39,9 +32,8 @@ struct replica_config {
     const struct peers_secrets *secrets; /* copied */
     const char *vfs;
     const char *extensions; /* kept; as in struct store_config */
-    enum backup_role backup_role;
-    bool first_release;    /* behave as the first release does (COMMAND_VERSION_0): for tests of upgrades */
-    unsigned sqlite_later; /* tell the members that SQLite is so many versions later: for such tests, too */
+    bool first_release;     /* behave as the first release does (COMMAND_VERSION_0): for tests of upgrades */
+    unsigned sqlite_later;  /* tell the members that SQLite is so many versions later: for such tests, too */
     unsigned versions_held_back; /* so many of the newest rules are not used yet (command_version.h) */
     bool adopt_sqlite;           /* take what another SQLite has written, here and in snapshots: an upgrade */
     bool foreign_keys;           /* the same on all members */

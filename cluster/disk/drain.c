@@ -58,7 +58,9 @@ void drain_done(struct drain *d, const struct env_work *work)
     if (d->running == work) {
         d->running = NULL;
         env_timer_stop(d->context->env, d->timer);
-        d->ended(d->context);
+        if (d->ended != NULL) {
+            d->ended(d->context);
+        }
     }
 }
 

@@ -15,7 +15,7 @@ enum { DRAIN_WAIT_MS = 100, DRAIN_HOLD_MS = 250 };
 /* The owner provides the memory and sets the first part; the rest starts zeroed. */
 struct drain {
     struct context *context;
-    void (*ended)(struct context *); /* called when new transactions may continue */
+    void (*ended)(struct context *); /* called when new transactions may continue; may be NULL */
 
     /* Private. */
     struct env_timer *timer;

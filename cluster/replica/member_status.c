@@ -1,5 +1,7 @@
 #include "cluster/replica/member_status.h"
 
+#include "cluster/membership/changes.h"
+
 const struct replica_member *member_status_find(const struct replica_status *status, uint64_t id)
 {
     for (unsigned i = 0; i < status->count; i++) {

@@ -2,7 +2,7 @@
 #ifndef QUORATE_CLUSTER_REPLICA_MEMBER_STATUS_H
 #define QUORATE_CLUSTER_REPLICA_MEMBER_STATUS_H
 
-#include "cluster/replica/replica.h"
+#include "cluster/replica/replica_status.h"
 
 /* Returns NULL if STATUS has no member ID. */
 const struct replica_member *member_status_find(const struct replica_status *status, uint64_t id);

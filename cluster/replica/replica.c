@@ -1,11 +1,11 @@
 #include "cluster/replica/replica.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <string.h>
 
 #include "cluster/context/api_address.h"
 #include "cluster/replica/replica_impl.h"
-#include "storage/transfer/dump.h"
 
 enum {
     FOLLOWER_PACE_US = 10 * 1000, /* applier_pace() */
@@ -33,7 +33,68 @@ void replica_on_fatal(void *ctx, const struct error *why)
     }
 }
 
-/* The parts, tied together. */
+/* ---- the parts of features ---- */
+
+static struct replica_part *part_of(struct list *link)
+{
+    return CONTAINER_OF(link, struct replica_part, link);
+}
+
+/* Returns NULL if no part receives frames of this type. */
+static struct replica_part *receiver_of(const struct replica *r, uint8_t frame_type)
+{
+    LIST_EACH (&r->parts, link) {
+        if (part_of(link)->type->received != NULL && part_of(link)->type->frame_type == frame_type) {
+            return part_of(link);
+        }
+    }
+    return NULL;
+}
+
+void replica_attach(struct replica *r, struct replica_part *part)
+{
+    assert(r->context.peers == NULL);
+    assert(receiver_of(r, part->type->frame_type) == NULL);
+    list_push(&r->parts, &part->link);
+}
+
+struct replica_part *replica_part(const struct replica *r, const struct replica_part_type *type)
+{
+    struct list *link = r->parts.next;
+
+    while (link != &r->parts && part_of(link)->type != type) {
+        link = link->next;
+    }
+    assert(link != &r->parts);
+    return part_of(link);
+}
+
+static bool parts_are_idle(const struct replica *r)
+{
+    LIST_EACH (&r->parts, link) {
+        if (part_of(link)->type->is_idle != NULL && !part_of(link)->type->is_idle(part_of(link))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void replica_send(struct replica *r, uint64_t to, uint8_t frame_type, const void *body, size_t n)
+{
+    context_send(&r->context, to, PEERS_URGENT, frame_type, body, n);
+}
+
+const struct replica_config *replica_config(const struct replica *r)
+{
+    return &r->config;
+}
+
+struct context *replica_context(struct replica *r)
+{
+    return &r->context;
+}
+
+/* ---- events ---- */
 
 uint8_t replica_next_command_version(const struct replica *r)
 {
@@ -124,11 +185,10 @@ void replica_on_advanced(void *ctx)
     requests_advanced(&r->requests);
     reach_waits(r, false);
     membership_applied(&r->membership);
-    transactions_wake(&r->context);
+    EACH_PART(r, applied);
     turn_poll(&r->turn);
     trials_poll(r->context.trials);
     batcher_poll(r->context.batcher);
-    rewrite_advanced(&r->rewrite);
     compactor_poll(&r->compactor, at->index, applier_floor(r->context.applier));
     wal_flush_poll(&r->wal_flush, at->index);
 }
@@ -171,9 +231,14 @@ bool replica_is_compacting(const struct replica *r)
 uint64_t replica_spare_bytes(void *ctx)
 {
     const struct replica *r = replica_of(ctx);
+    bool is_copied = r->context.dumps > 0 || !list_empty(&r->takes.waiting);
 
-    return capacity_spare_bytes(&r->capacity, r->dumps > 0 || r->rewrite.step != REWRITE_IDLE ||
-                                                  !list_empty(&r->takes.waiting));
+    LIST_EACH (&r->parts, link) {
+        const struct replica_part *part = part_of(link);
+
+        is_copied = is_copied || (part->type->copies_database != NULL && part->type->copies_database(part));
+    }
+    return capacity_spare_bytes(&r->capacity, is_copied);
 }
 
 /* As a leader: voters besides this node. */
@@ -232,10 +297,6 @@ static void replica_on_received(void *ctx, uint64_t from, uint8_t type, const ui
         rv = rpc_received(r->context.rpc, from, type, body, n, &e);
     } else if (type == FRAME_SPACE) {
         rv = capacity_received(&r->capacity, from, body, n, &e);
-    } else if (type == FRAME_BACKUPS) {
-        rv = backup_roles_received(&r->backup_roles, from, body, n, &e);
-    } else if (type == FRAME_VACUUM && !r->config.first_release) {
-        rv = vacuum_received(&r->vacuum, from, body, n, &e);
     } else if (type == FRAME_COMMAND_VERSION && !r->config.first_release) {
         rv = command_version_received(&r->versions, from, body, n, &e);
     } else if (type == FRAME_SQLITE && !r->config.first_release) {
@@ -248,6 +309,8 @@ static void replica_on_received(void *ctx, uint64_t from, uint8_t type, const ui
         rv = snapshot_receiver_received(r->installer.receiver, from, body, n, &e);
     } else if (type == FRAME_DIGEST) {
         rv = divergence_received(&r->divergence, from, body, n, &e);
+    } else if (receiver_of(r, type) != NULL) {
+        rv = receiver_of(r, type)->type->received(receiver_of(r, type), from, body, n, &e);
     } else {
         rv = error_set(&e, Q_MISMATCH, "frame type %u is not known", type);
     }
@@ -287,7 +350,7 @@ static void replica_on_up(void *ctx, uint64_t id)
         sqlite_versions_up(&r->sqlite_versions, id);
     }
     capacity_up(&r->capacity, id);
-    backup_roles_announce(&r->backup_roles, &r->context, id);
+    EACH_PART(r, connected, id);
     repair_up(&r->repair);
     snapshot_receiver_up(r->installer.receiver);
 }
@@ -309,7 +372,7 @@ static void replica_on_reconnected(void *ctx, uint64_t id)
     command_version_forget(&r->versions, id);
     sqlite_versions_down(&r->sqlite_versions, id);
     replica_update_writes(r);
-    backup_roles_forget(&r->backup_roles, id);
+    EACH_PART(r, reconnected, id);
     rpc_lost(r->context.rpc, id);
     snapshot_receiver_lost(r->installer.receiver, id);
 }
@@ -420,16 +483,16 @@ static void continue_stop(struct replica *r)
     }
     if (late) {
         store_end_reads(r->context.store);
-        streams_give_up(&r->streams);
+        EACH_PART(r, abort);
         requests_give_up(&r->requests);
         batcher_stop(r->context.batcher);
     }
-    bool answered = requests_idle(&r->requests) && streams_idle(&r->streams);
+    bool answered = requests_idle(&r->requests) && parts_are_idle(r);
     if ((answered && !leads) || late) {
         applier_stop(r->context.applier);
         if (applier_idle(r->context.applier) && trials_idle(r->context.trials) && answered &&
-            rpc_idle(r->context.rpc) && !r->space.busy && !r->check.busy && r->dumps == 0 &&
-            r->rewrite.step == REWRITE_IDLE && membership_idle(&r->membership) && snapshots_are_idle(r)) {
+            rpc_idle(r->context.rpc) && !r->space.busy && !r->check.busy && r->context.dumps == 0 &&
+            membership_idle(&r->membership) && snapshots_are_idle(r)) {
             r->peers_closing = true;
             env_timer_stop(r->config.env, r->tick);
             if (r->context.peers != NULL) {
@@ -447,7 +510,7 @@ static void refuse_new_work(struct replica *r)
     changes_stop(&r->membership.changes);
     takes_stop(&r->takes);
     snapshots_cancel(r->context.snapshots, false);
-    vacuum_stop(&r->vacuum);
+    EACH_PART(r, stop);
     store_give_up(r->context.store);
 }
 
@@ -457,7 +520,7 @@ void replica_abandon(struct replica *r)
     refuse_new_work(r);
     store_end_reads(r->context.store);
     applier_stop(r->context.applier);
-    streams_give_up(&r->streams);
+    EACH_PART(r, abort);
     requests_give_up(&r->requests);
     requests_tell(&r->requests);
     rpc_tell(r->context.rpc);
@@ -518,10 +581,9 @@ void replica_on_tick(void *owner)
     rpc_tick(r->context.rpc, consensus_leader(r->context.consensus));
     capacity_tick(&r->capacity);
     requests_tick(&r->requests);
-    streams_tick(&r->streams);
+    EACH_PART(r, tick);
     turn_poll(&r->turn);
     trials_tick(r->context.trials);
-    jobs_tick(&r->jobs);
     key_clock_tick(&r->key_clock, &r->context);
     membership_tick(&r->membership);
     sqlite_versions_tick(&r->sqlite_versions);
@@ -539,8 +601,6 @@ void replica_on_tick(void *owner)
     takes_tick(&r->takes);
     snapshots_tick(r->context.snapshots);
     snapshot_sender_tick(r->snapshot_sender);
-    rewrite_tick(&r->rewrite);
-    vacuum_tick(&r->vacuum);
     reach_waits(r, false);
     if (r->context.stopping) {
         continue_stop(r);
@@ -587,26 +647,6 @@ void replica_submit(struct replica *r, struct replica_request *request)
     requests_submit(&r->requests, request);
 }
 
-void replica_submit_stream(struct replica *r, struct stream_request *request)
-{
-    streams_submit(&r->streams, request);
-}
-
-int replica_vacuum(struct replica *r, struct vacuum_wait *wait, struct error *e)
-{
-    return vacuum_ask(r, wait, e);
-}
-
-void replica_forget_vacuum(struct vacuum_wait *wait)
-{
-    list_remove(&wait->link);
-}
-
-const struct vacuum_view *replica_vacuum_view(const struct replica *r)
-{
-    return &r->vacuum.view;
-}
-
 void replica_read_tables(struct replica *r, const uint8_t *command, size_t n,
                          struct touched_tables *ret_tables)
 {
@@ -648,120 +688,6 @@ void replica_change_member(struct replica *r, struct replica_change *change)
     changes_ask(&r->membership.changes, change);
 }
 
-enum { REPORT_MAX = 1024 * 1024 };
-
-static void on_reply(struct rpc_call *rpc, const struct rpc_reply *reply)
-{
-    struct peer_call *call = CONTAINER_OF(rpc, struct peer_call, rpc);
-
-    call->elapsed_us = env_now_us(call->owner->config.env) - call->started_us;
-    if (reply->error.code == Q_OK && call->report != NULL) {
-        buf_put_bytes(call->report, reply->result, reply->len);
-    }
-    call->done(call, reply->error.code != Q_OK ? &reply->error : NULL);
-}
-
-/* Q_CLOSED: this node stops. */
-static int start(struct replica *r, struct peer_call *call)
-{
-    call->owner = r;
-    call->started_us = env_now_us(r->config.env);
-    call->rpc = (struct rpc_call){.timeout_ms = call->timeout_ms, .done = on_reply};
-    return context_check(&r->context, &call->ended);
-}
-
-/* Without having been sent; RV not 0: ENDED says why. */
-static void replica_end(struct peer_call *call, int rv)
-{
-    rpc_end(call->owner->context.rpc, &call->rpc, rv != 0 ? &call->ended : NULL);
-}
-
-/* ---- Does it answer? ---- */
-
-static void replica_report(const struct replica *r, uint64_t after, struct buf *to)
-{
-    if (r->config.report != NULL) {
-        r->config.report(r->config.ctx, after, to);
-    }
-}
-
-void replica_contact(struct replica *r, uint64_t id, struct peer_call *call)
-{
-    uint8_t body[9] = {1};
-    int rv = start(r, call);
-
-    put_le64(body + 1, call->report_after);
-    if (rv == 0 && id != r->config.id) {
-        if (rpc_send(r->context.rpc, id, RPC_PING, 0, body, call->report != NULL ? sizeof body : 0,
-                     &call->rpc)) {
-            return;
-        }
-        rv = error_set(&call->ended, Q_NO_LEADER, "not connected");
-    } else if (rv == 0 && call->report != NULL) {
-        replica_report(r, call->report_after, call->report);
-    }
-    replica_end(call, rv);
-}
-
-static void serve_ping(void *ctx, struct rpc_request *request)
-{
-    struct rpc_reply reply = {.result = NULL};
-    struct buf b;
-
-    buf_init(&b, REPORT_MAX);
-    if (request->len > 0) {
-        replica_report(replica_of(ctx), request->len == 9 ? get_le64(request->body + 1) : UINT64_MAX, &b);
-    }
-    if (b.failed == Q_OK) {
-        reply.result = b.data;
-        reply.len = b.len;
-    }
-    rpc_reply(request, &reply);
-    buf_close(&b);
-}
-
-/* ---- Transfer your leadership. ---- */
-
-void replica_transfer(struct replica *r, uint64_t to, struct peer_call *call)
-{
-    uint64_t leader = consensus_leader(r->context.consensus);
-    uint8_t body[8];
-    int rv = start(r, call);
-
-    put_le64(body, to);
-    if (rv == 0 && consensus_removed(r->context.consensus)) {
-        rv = members_refuse_removed(r->config.id, &call->ended);
-    } else if (rv == 0 && leader == r->config.id) {
-        rv = membership_hand_over(&r->membership, to, &call->ended);
-    } else if (rv == 0) {
-        if (leader != 0 && rpc_send(r->context.rpc, leader, RPC_TRANSFER, 0, body, sizeof body, &call->rpc)) {
-            return;
-        }
-        rv = error_set(&call->ended, Q_NO_LEADER, "leader not found");
-    }
-    replica_end(call, rv);
-}
-
-static void serve_transfer(void *ctx, struct rpc_request *request)
-{
-    struct rpc_reply reply = {.result = NULL};
-
-    if (request->len != 8) {
-        error_set(&reply.error, Q_CORRUPT, "malformed request of %zu bytes for a transfer", request->len);
-    } else {
-        membership_hand_over(&replica_of(ctx)->membership, get_le64(request->body), &reply.error);
-    }
-    rpc_reply(request, &reply);
-}
-
-void peer_call_serve(struct replica *r)
-{
-    rpc_handle(r->context.rpc, RPC_PING,
-               &(struct rpc_handler){.size = sizeof(struct rpc_request), .serve = serve_ping, .ctx = r});
-    rpc_handle(r->context.rpc, RPC_TRANSFER,
-               &(struct rpc_handler){.size = sizeof(struct rpc_request), .serve = serve_transfer, .ctx = r});
-}
-
 /* ---- reads that do not go through requests: on threads of the program that has the node inside ---- */
 
 void replica_permit_reads(struct replica *r)
@@ -798,154 +724,7 @@ int replica_read_on_caller_thread(struct replica *r, struct cursor command, uint
     return rv;
 }
 
-/* ---- dumps ---- */
-
-/* How much of the disk a dump may take: some is for writes. */
-static int find_room(const struct replica_dump *dump, uint64_t *ret_room, struct error *e)
-{
-    uint64_t free;
-    TRY(env_space(dump->owner->config.env, dump->owner->dir, &free, e));
-    *ret_room = free > dump->spare ? free - dump->spare : 0;
-    return 0;
-}
-
-static int replica_refuse(const struct replica_dump *dump, struct error *e)
-{
-    return error_set(e, Q_NO_SPACE,
-                     "the disk of node %" PRIu64 " has no room for a dump of the database: %" PRIu64
-                     " bytes of it stay free for writes",
-                     dump->owner->config.id, dump->spare);
-}
-
-static int replica_put(void *ctx, const void *p, size_t n, struct error *e)
-{
-    struct replica_dump *dump = ctx;
-    uint64_t room;
-    int rv = find_room(dump, &room, e);
-
-    rv = rv == 0 && room < n ? replica_refuse(dump, e) : rv;
-    rv = rv == 0 ? env_write(dump->owner->config.env, dump->file, dump->bytes, p, n, e) : rv;
-    dump->bytes += rv == 0 ? n : 0;
-    return rv;
-}
-
-static int write_sql(struct replica_dump *dump, struct error *e)
-{
-    struct dump_out out = {.put = replica_put, .ctx = dump};
-
-    return store_dump(dump->owner->context.store, dump->tables, &out, &dump->index, e);
-}
-
-static int write_file(struct replica_dump *dump, struct error *e)
-{
-    uint64_t room;
-    int rv = find_room(dump, &room, e);
-
-    rv = rv == 0 ? store_vacuum(dump->owner->context.store, dump->path, room, &dump->index, e) : rv;
-    rv = rv == Q_NO_SPACE ? replica_refuse(dump, e) : rv;
-    return rv == 0 ? env_size(dump->owner->config.env, dump->file, &dump->bytes, e) : rv;
-}
-
-static void on_thread(struct env_work *work)
-{
-    struct replica_dump *dump = CONTAINER_OF(work, struct replica_dump, work);
-    struct env *env = dump->owner->config.env;
-
-    if (env_open(env, dump->path, ENV_CREATE | ENV_WRITE, &dump->file, &dump->error) != 0) {
-        return;
-    }
-    int rv = dump->vacuum ? write_file(dump, &dump->error) : write_sql(dump, &dump->error);
-    env_close(env, dump->file);
-    if (rv != 0) {
-        env_unlink(env, dump->path, NULL);
-    }
-}
-
-static void on_done(struct env_work *work)
-{
-    struct replica_dump *dump = CONTAINER_OF(work, struct replica_dump, work);
-    struct replica *r = replica_of(dump->owner);
-    bool failed = dump->error.code != Q_OK;
-
-    r->dumps--;
-    replica_log(r, "dumped index=%" PRIu64 " bytes=%" PRIu64 "%s%s%s", dump->index, dump->bytes,
-                failed ? " error=\"" : "", failed ? dump->error.text : "", failed ? "\"" : "");
-    if (dump->error.code == Q_CORRUPT) {
-        fence_page_bad(r, &dump->error);
-    }
-    dump->done(dump, failed ? &dump->error : NULL);
-}
-
-int replica_dump(struct replica *r, struct replica_dump *dump, struct error *e)
-{
-    TRY(context_check(&r->context, e));
-    if (consensus_removed(r->context.consensus)) { /* what it has is old */
-        return members_refuse_removed(r->config.id, e);
-    }
-    if (r->fence.raised) {
-        return error_set(e, Q_CONFLICT, "this node's database is known to be wrong");
-    }
-    if (r->divergence.suspect) {
-        return error_set(e, Q_CONFLICT, "this node's content is not the leader's: ask another node");
-    }
-    r->dumps++;
-    dump->owner = r;
-    dump->index = dump->bytes = 0;
-    dump->spare = replica_spare_bytes(r);
-    dump->error = (struct error){.code = Q_OK};
-    dump->work = (struct env_work){.run = on_thread, .done = on_done, .thread = ENV_SCAN};
-    env_run(r->config.env, &dump->work);
-    return 0;
-}
-
-/* ---- snapshots ---- */
-
-int replica_lend_file(struct replica *r, struct file_loan *loan, struct error *e)
-{
-    TRY(fence_may_copy(&r->context, e));
-    return snapshots_lend(r->context.snapshots, loan, e);
-}
-
-void replica_return_file(struct replica *r, struct file_loan *loan)
-{
-    snapshots_return(r->context.snapshots, loan);
-    if (loan->damage.code != Q_OK) {
-        fence_page_bad(r, &loan->damage);
-    }
-}
-
-int replica_take(struct replica *r, struct replica_take *take, struct error *e)
-{
-    return takes_ask(&r->takes, take, e);
-}
-
-void replica_forget_take(struct replica_take *take)
-{
-    list_remove(&take->link);
-}
-
-bool replica_touch_snapshot(struct replica *r, uint64_t index, uint64_t term)
-{
-    return snapshots_keep(r->context.snapshots, index, term, 0);
-}
-
 enum log_wipe replica_wipe_log(struct replica *r, uint64_t index)
 {
     return consensus_wipe(r->context.consensus, index);
-}
-
-bool replica_drop_snapshots(struct replica *r)
-{
-    return snapshots_drop(r->context.snapshots);
-}
-
-void replica_snapshot_damaged(struct replica *r, uint64_t index, uint64_t term,
-                              const struct chunk_name *chunk, const struct error *why)
-{
-    snapshots_damaged(r->context.snapshots, index, term, chunk, why);
-}
-
-const char *replica_snapshot_dir(const struct replica *r)
-{
-    return r->dir;
 }

@@ -7,7 +7,6 @@
 #include <stdatomic.h>
 
 #include "base/object.h"
-#include "cluster/context/backup_roles.h"
 #include "cluster/context/command_version.h"
 #include "cluster/context/context.h"
 #include "cluster/context/handover.h"
@@ -17,17 +16,17 @@
 #include "cluster/disk/drain.h"
 #include "cluster/disk/space.h"
 #include "cluster/disk/wal_flush.h"
+#include "cluster/integrity/content_check.h"
 #include "cluster/integrity/fence.h"
 #include "cluster/integrity/repair.h"
 #include "cluster/membership/membership.h"
 #include "cluster/replica/confirmations.h"
 #include "cluster/replica/replica.h"
-#include "cluster/requests/jobs.h"
+#include "cluster/replica/replica_status.h"
 #include "cluster/requests/key_clock.h"
 #include "cluster/requests/requests.h"
 #include "cluster/snapshot/installer.h"
 #include "cluster/snapshot/snapshot_sender.h"
-#include "cluster/streams/streams.h"
 #include "raft_glue/applier.h"
 
 enum { REPLICA_MAGIC = 0x51c0de06, REPLICA_TICK_MS = 50 };
@@ -46,19 +45,17 @@ struct replica {
     struct requests requests;
     struct turn turn;
     struct drain drain;
-    struct streams streams;
-    struct jobs jobs;
+    struct list parts; /* struct replica_part */
     struct key_clock key_clock;
     struct membership membership;
     struct member_versions versions;
     uint8_t logged_version; /* in force, as the operator's log said last */
     struct sqlite_versions sqlite_versions;
     struct confirmations confirmations;
-    struct backup_roles backup_roles;
-    struct archive_limit {
+    struct log_limit {
         uint64_t wanted, needed;
         bool gave_way; /* to the full disk */
-    } archive_limit;   /* replica_keep_log() */
+    } log_limit;       /* replica_keep_log() */
     struct repair repair;
     struct compactor compactor;
     struct wal_flush wal_flush;
@@ -87,9 +84,6 @@ struct replica {
         struct histogram delays;
         uint64_t due_us; /* when the next tick is due; 0: there was none */
     } clock;
-    unsigned dumps; /* of the database, under way */
-    struct rewrite rewrite;
-    struct vacuum vacuum;
     atomic_bool readable;         /* by other threads than the loop's */
     uint64_t peer_state_saved_ms; /* when what is known of the members was last saved */
     struct handover handover;
@@ -105,6 +99,15 @@ static inline struct replica *replica_of(void *ctx)
 {
     return (struct replica *)CAST(struct context, ctx, REPLICA_MAGIC);
 }
+
+/* Calls function EVENT of each part that has one. */
+#define EACH_PART(r, event, ...)                                                                             \
+    LIST_EACH (&(r)->parts, part_link) {                                                                     \
+        struct replica_part *part = CONTAINER_OF(part_link, struct replica_part, link);                      \
+        if (part->type->event != NULL) {                                                                     \
+            part->type->event(part, ##__VA_ARGS__);                                                          \
+        }                                                                                                    \
+    }
 
 /* A line for the operator. */
 #define replica_log(r, ...) context_log(&(r)->context, __VA_ARGS__)

@@ -412,7 +412,6 @@ static int open_store(struct replica *r, struct error *e)
     if (build_notice(notice)) {
         replica_log(r, "%s", notice);
     }
-    rewrite_sweep(&r->context);
     TRY(sqlite_versions_open(&r->sqlite_versions, e));
     int rv = store_open(&config, &r->context.store, e);
     if (rv == Q_CORRUPT && config.has_peers) {
@@ -513,13 +512,13 @@ static uint64_t keep_last(void *ctx)
     return coming != 0 ? coming : consensus_first(r->context.consensus) - 1;
 }
 
-/* The archive never keeps a disk full, and delays a purge only until it has read the entries. */
-static uint64_t keep_for_archive(const struct replica *r)
+/* replica_keep_log() never keeps a disk full, and delays a purge only until the entries were read. */
+static uint64_t keep_for_reader(const struct replica *r)
 {
     if (r->space.full) {
         return UINT64_MAX;
     }
-    return r->compactor.makes_room ? r->archive_limit.needed : r->archive_limit.wanted;
+    return r->compactor.makes_room ? r->log_limit.needed : r->log_limit.wanted;
 }
 
 static uint64_t keep_limit(void *ctx)
@@ -528,7 +527,7 @@ static uint64_t keep_limit(void *ctx)
     uint64_t limit = snapshots_log_limit(r->context.snapshots);
     uint64_t floor = applier_floor(r->context.applier);
 
-    limit = keep_for_archive(r) < limit ? keep_for_archive(r) : limit;
+    limit = keep_for_reader(r) < limit ? keep_for_reader(r) : limit;
     /* A member that is away has to come back by its log: only so is it a witness. */
     return r->divergence.disputed && floor < limit ? floor : limit;
 }
@@ -566,12 +565,10 @@ static int make_parts(struct replica *r, struct error *e)
         .fatal = fence_apply_failed,
         .ctx = r,
     };
-    r->requests = (struct requests){.context = &r->context,
-                                    .may_answer = fence_may_answer,
-                                    .leader_reads = fence_leader_reads,
-                                    .vacuum = vacuum_ask};
+    r->requests = (struct requests){
+        .context = &r->context, .may_answer = fence_may_answer, .leader_reads = fence_leader_reads};
 
-    r->archive_limit = (struct archive_limit){.wanted = UINT64_MAX, .needed = UINT64_MAX};
+    r->log_limit = (struct log_limit){.wanted = UINT64_MAX, .needed = UINT64_MAX};
     r->compactor = (struct compactor){
         .context = &r->context,
         .log_bytes = r->config.compact_bytes,
@@ -615,10 +612,6 @@ static int make_parts(struct replica *r, struct error *e)
     rv = rv == 0 ? drain_open(&r->drain, e) : rv;
     rv = rv == 0 ? requests_open(&r->requests, e) : rv;
     if (rv == 0) {
-        r->streams = (struct streams){.context = &r->context};
-        streams_init(&r->streams);
-        r->jobs = (struct jobs){.context = &r->context};
-        jobs_init(&r->jobs);
         forwarded_serve(&r->context);
         peer_call_serve(r);
         repair_init(&r->repair);
@@ -646,10 +639,9 @@ int replica_open(const struct replica_config *config, struct replica **ret_repli
     r->context.handover = &r->handover;
     r->turn.context = &r->context;
     r->context.drain = &r->drain;
-    r->drain = (struct drain){.context = &r->context, .ended = transactions_wake};
+    r->drain = (struct drain){.context = &r->context};
     r->context.membership = &r->membership;
     r->context.takes = &r->takes;
-    r->context.vacuum = &r->vacuum;
     r->context.installer = &r->installer;
     r->context.compactor = &r->compactor;
     r->context.repair = &r->repair;
@@ -667,16 +659,13 @@ int replica_open(const struct replica_config *config, struct replica **ret_repli
     r->context.capacity = &r->capacity;
     r->check = (struct content_check){.context = &r->context, .page_bad = fence_page_bad};
     r->fence = (struct fence){.context = &r->context, .transfer = transfer};
-    r->rewrite = (struct rewrite){.context = &r->context, .dumps = &r->dumps};
-    rewrite_init(&r->rewrite);
-    r->vacuum = (struct vacuum){.context = &r->context, .rewrite = &r->rewrite};
-    list_init(&r->vacuum.waiting);
     r->installer = (struct installer){.context = &r->context, .advanced = replica_on_advanced};
     r->takes = (struct takes){.context = &r->context};
     list_init(&r->takes.waiting);
     r->space = (struct space){.context = &r->context, .changed = replica_on_space_changed};
     r->membership = (struct membership){.context = &r->context, .changed = replica_update_writes};
     list_init(&r->waits);
+    list_init(&r->parts);
     int rv = replica_copy_config(r, config, e);
     rv = rv == 0 ? replica_check_begun(r, e) : rv;
     rv = rv == 0 ? dir_make(r->config.env, r->dir, e) : rv;
@@ -739,8 +728,6 @@ void replica_free(struct replica *r)
     snapshots_free(r->context.snapshots);
     buf_close(&r->repair.body);
     requests_close(&r->requests);
-    rewrite_close(&r->rewrite);
-    jobs_close(&r->jobs);
     confirmations_close(&r->confirmations);
     rpc_free(r->context.rpc);
     applier_free(r->context.applier);
@@ -749,7 +736,11 @@ void replica_free(struct replica *r)
     turn_close(&r->turn);
     drain_close(&r->drain);
     consensus_free(r->context.consensus);
-    streams_close(&r->streams);
+    LIST_EACH_SAFE (&r->parts, link) {
+        struct replica_part *part = CONTAINER_OF(link, struct replica_part, link);
+
+        part->type->free(part);
+    }
     store_close(r->context.store);
     buf_close(&r->check.command);
     members_free(r->context.members);

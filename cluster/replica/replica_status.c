@@ -241,7 +241,6 @@ static void member_status(struct replica *r, const struct member *member, struct
         .reachable = self || peers_connected(r->context.peers, member->id),
         .match = consensus_match(r->context.consensus, member->id),
         .disk_full = capacity_member_is_full(&r->capacity, member->id),
-        .backup_role = self ? r->config.backup_role : backup_roles_of(&r->backup_roles, member->id),
         .last_heard_ms = heard ? env_now_ms(r->config.env) - heard : 0,
     };
     memcpy(to->address, member->address, sizeof to->address);
@@ -268,6 +267,7 @@ void replica_role(struct replica *r, struct replica_role *ret_role)
 {
     *ret_role = (struct replica_role){
         .leads = consensus_role(r->context.consensus) == CONSENSUS_LEADER,
+        .accepts_writes = !r->context.stopping && consensus_leads(r->context.consensus),
         .fenced = r->fence.raised,
         .removed = consensus_removed(r->context.consensus),
         .audits = store_audits(r->context.store),
@@ -371,12 +371,6 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
     }
 }
 
-unsigned replica_conflicts(struct replica *r, const struct conflict **ret_conflicts)
-{
-    *ret_conflicts = r->streams.transactions.conflicts.statement;
-    return r->streams.transactions.conflicts.count;
-}
-
 unsigned replica_slow_statements(struct replica *r, struct slow_statement ret_statements[SLOW_LIST_MAX])
 {
     unsigned n = store_slow_statements(r->context.store, ret_statements);
@@ -422,9 +416,7 @@ void replica_metrics(struct replica *r, struct metrics *metrics)
     batcher_metrics(r->context.batcher, metrics);
     trials_metrics(r->context.trials, metrics);
     metrics_register(metrics, r->turn.counters, TURN_COUNTERS);
-    metrics_register(metrics, r->streams.transactions.counters, TRANSACTIONS_COUNTERS);
-    r->streams.transactions.conflicts.metrics = metrics;
-    jobs_metrics(&r->jobs, metrics);
+    EACH_PART(r, register_metrics, metrics);
     applier_metrics(r->context.applier, metrics);
     store_metrics(r->context.store, metrics);
     metrics_register(metrics, r->divergence.counters, DIVERGENCE_COUNTERS);
@@ -436,7 +428,6 @@ void replica_metrics(struct replica *r, struct metrics *metrics)
     metrics_register(metrics, &r->sqlite_versions.gauge, 1);
     metrics_register(metrics, &r->clock.behind, 1);
     metrics_register(metrics, &r->clock.delay, 1);
-    metrics_register(metrics, r->rewrite.metrics, REWRITE_METRICS);
     metrics_register(metrics, r->context.snapshots->counters, SNAPSHOTS_COUNTERS);
     metrics_register(metrics, r->snapshot_sender->counters, SNAPSHOT_SENDER_COUNTERS);
     metrics_register(metrics, r->installer.receiver->counters, SNAPSHOT_RECEIVER_COUNTERS);

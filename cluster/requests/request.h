@@ -146,7 +146,7 @@ struct vacuum_wait {
 struct request_sender {
     struct context *context;
     void (*submit)(void *ctx, struct replica_request *request);
-    int (*vacuum)(void *ctx, struct vacuum_wait *wait, struct error *e); /* as replica_vacuum() */
+    int (*vacuum)(void *ctx, struct vacuum_wait *wait, struct error *e); /* runs VACUUM; may be NULL */
 };
 
 #endif

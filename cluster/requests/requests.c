@@ -1075,7 +1075,7 @@ int requests_open(struct requests *rs, struct error *e)
     list_init(&rs->answered);
     list_init(&rs->large);
     list_init(&rs->splits);
-    rs->sender = (struct request_sender){.context = rs->context, .submit = submit_part, .vacuum = rs->vacuum};
+    rs->sender = (struct request_sender){.context = rs->context, .submit = submit_part};
     memcpy(rs->counters, counter_table, sizeof counter_table);
     rs->soon = env_timer_new(rs->context->env, on_soon, rs);
     return rs->soon != NULL ? 0 : error_set(e, Q_NOMEM, "out of memory for requests");

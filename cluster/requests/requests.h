@@ -35,10 +35,9 @@ enum { REQUESTS_WHOLE_MAX = 8 * 1024 * 1024, REQUESTS_COUNTERS = 13 };
 /* The owner provides the memory and sets the first part; the rest starts zeroed. */
 struct requests {
     struct context *context;
-    /* Functions of fence.h and vacuum.h. They are callbacks because those modules depend on this one. */
+    /* Functions of fence.h. They are callbacks because that module depends on this one. */
     bool (*may_answer)(void *ctx, struct error *why);
     bool (*leader_reads)(void *ctx);
-    int (*vacuum)(void *ctx, struct vacuum_wait *wait, struct error *e);
 
     /* Private. */
     struct list under_way;   /* struct replica_request, as in the next two lists */

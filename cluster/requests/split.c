@@ -269,7 +269,7 @@ int split_send(struct list *splits, const struct request_sender *by, struct repl
     s->timeout_ms = whole->timeout_ms;
     s->part_bytes = part_bytes < SPLIT_BYTES ? part_bytes : SPLIT_BYTES;
     s->progress_ms = env_now_ms(by->context->env);
-    s->vacuums = vacuum_statement_works(&whole->decoded);
+    s->vacuums = by->vacuum != NULL && vacuum_statement_works(&whole->decoded);
     s->wait.done = on_vacuumed;
     list_init(&s->wait.link);
     buf_init(&s->command, SIZE_MAX);

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "cluster/requests/rule_metrics.h"
+#include "storage/command/metric_label.h"
 #include "storage/command/token.h"
 
 static const struct metric series = {.kind = METRIC_COUNTER,
@@ -38,7 +38,7 @@ static unsigned add_statement(struct conflicts *c, const char sql[CONFLICT_SQL_M
     memcpy(c->statement[at].sql, sql, CONFLICT_SQL_MAX);
     c->statement[at].count = 0;
     buf_clear(&c->labels[at]);
-    rule_metrics_put_label(&c->labels[at], "statement", cursor_of(sql, strlen(sql)));
+    metric_label_put(&c->labels[at], "statement", cursor_of(sql, strlen(sql)));
     buf_put_u8(&c->labels[at], 0);
     c->series[at].labels = (const char *)c->labels[at].data;
     register_all(c);

@@ -340,7 +340,7 @@ static void stop_both(struct rewrite *w)
     struct error e;
 
     assert(w->step == REWRITE_FOLLOWING);
-    if (*w->dumps > 0 || w->context->check->busy) {
+    if (w->context->dumps > 0 || w->context->check->busy) {
         error_set(&e, Q_BUSY, "a dump or a check reads the whole database for too long");
         postpone_swap(w, &e);
         return;

@@ -57,7 +57,6 @@ enum { REWRITE_METRICS = 5 };
 /* The owner allocates this struct, sets the first group of fields, and zeroes the rest. */
 struct rewrite {
     struct context *context;
-    const unsigned *dumps; /* number of dumps that are reading the database */
 
     /* Read-only for other modules. */
     enum rewrite_step step;

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster/replica/replica_status.h"
 #include "http/api/waiting.h"
 #include "storage/command/utf8.h"
 

@@ -8,6 +8,7 @@
 #include <xxhash.h>
 
 #include "base/spelling.h"
+#include "cluster/replica/replica_status.h"
 #include "cluster/requests/origin.h"
 #include "env/address.h"
 #include "http/api/admission.h"

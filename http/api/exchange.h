@@ -13,6 +13,7 @@
 #ifndef QUORATE_HTTP_API_EXCHANGE_H
 #define QUORATE_HTTP_API_EXCHANGE_H
 
+#include "cluster/requests/request.h"
 #include "http/api/api.h"
 #include "http/api/etag.h"
 #include "http/api/overflow.h"

@@ -5,6 +5,8 @@
 #include <xxhash.h>
 
 #include "base/object.h"
+#include "cluster/replica/replica_snapshots.h"
+#include "cluster/replica/replica_status.h"
 
 enum {
     STATUS_AGE_MS = 1000,

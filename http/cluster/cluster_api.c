@@ -12,7 +12,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster/membership/changes.h"
 #include "cluster/replica/member_status.h"
+#include "cluster/replica/peer_call.h"
 #include "env/address.h"
 #include "http/api/deferred.h"
 #include "http/api/exchange.h"

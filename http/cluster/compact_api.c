@@ -1,5 +1,6 @@
 /* compact_api: the node's WAL is copied into its database, and log entries go that no member lacks, now and
  * not when they have become many. For a purge, the files of the log are wiped, too. */
+#include "cluster/replica/replica_status.h"
 #include "http/api/deferred.h"
 #include "http/api/params.h"
 #include "http/api/refusal.h"

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cluster/replica/member_status.h"
+#include "cluster/replica/peer_call.h"
 #include "http/api/deferred.h"
 #include "http/api/params.h"
 #include "http/api/refusal.h"

@@ -2,6 +2,7 @@
  * running, bytes_after is what the new file has so far. */
 
 #include "cluster/vacuum/vacuum.h"
+#include "cluster/vacuum/vacuum_part.h"
 #include "http/api/deferred.h"
 #include "http/api/exchange.h"
 #include "http/api/params.h"

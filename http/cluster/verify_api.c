@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "cluster/integrity/content_check.h"
 #include "http/api/deferred.h"
 #include "http/api/refusal.h"
 #include "http/api/routes.h"

@@ -3,11 +3,11 @@
 #ifndef QUORATE_HTTP_DATA_PROCEDURE_API_H
 #define QUORATE_HTTP_DATA_PROCEDURE_API_H
 
-#include "cluster/requests/job_times.h"
 #include "http/server/http.h"
 #include "storage/command/json.h"
 #include "storage/command/result.h"
 #include "storage/stores/procedures.h"
+#include "stores/job_times.h"
 
 /* Of the procedure p: its ETag without the quotes, and its version, which is NULL after a change in SQL. The
  * version needs the additions of storage/stores/job.sql, as do the jobs. */

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "cluster/replica/member_status.h"
+#include "cluster/streams/streams_part.h"
 #include "http/access/login.h"
 #include "http/api/api.h"
 #include "http/api/params.h"

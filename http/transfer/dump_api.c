@@ -14,6 +14,9 @@
 #include <string.h>
 #include <zlib.h>
 
+#include "cluster/disk/snapshots.h"
+#include "cluster/replica/replica_dump.h"
+#include "cluster/replica/replica_snapshots.h"
 #include "http/api/deferred.h"
 #include "http/api/exchange.h"
 #include "http/api/params.h"

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/whole_file.h"
+#include "cluster/replica/replica_status.h"
 #include "http/access/accounts.h"
 #include "http/api/exchange.h"
 #include "http/api/params.h"

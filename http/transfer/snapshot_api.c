@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster/replica/replica_snapshots.h"
 #include "http/api/deferred.h"
 #include "http/api/exchange.h"
 #include "http/api/params.h"

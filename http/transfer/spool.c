@@ -4,6 +4,8 @@
 #include <stdio.h>
 
 #include "cluster/disk/spill_file.h"
+#include "cluster/replica/replica_snapshots.h"
+#include "cluster/replica/replica_status.h"
 
 static const char no_room[] =
     "the disk of this node has no room for the body of the request: free space on it";

@@ -354,9 +354,10 @@ static int make(const struct options *o, struct settings *s, struct error *e)
     int64_t max_rules = options_number(o, OPTION_max_rules);
     s->replica.versions_held_back =
         max_rules < COMMAND_VERSION_MAX ? (unsigned)(COMMAND_VERSION_MAX - max_rules) : 0;
-    s->replica.backup_role = options_number(o, OPTION_backup_every) == 0    ? BACKUP_ROLE_NONE
-                             : options_number(o, OPTION_backup_leader) != 0 ? BACKUP_ROLE_LEADER
-                                                                            : BACKUP_ROLE_FOLLOWER;
+    if (options_number(o, OPTION_backup_every) != 0) {
+        s->backup_role =
+            options_number(o, OPTION_backup_leader) != 0 ? BACKUP_ROLE_LEADER : BACKUP_ROLE_FOLLOWER;
+    }
     s->replica.foreign_keys = options_number(o, OPTION_foreign_keys) != 0;
     s->replica.keys_by_client = o->source[OPTION_foreign_keys] == FROM_DEFAULT;
     s->replica.extensions = options_text(o, OPTION_extensions);

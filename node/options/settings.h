@@ -3,6 +3,7 @@
 #ifndef QUORATE_NODE_OPTIONS_SETTINGS_H
 #define QUORATE_NODE_OPTIONS_SETTINGS_H
 
+#include "backup/backup_roles.h"
 #include "cluster/replica/replica.h"
 #include "node/options/options.h"
 #include "node/options/secret.h"
@@ -18,6 +19,7 @@ struct settings {
     uint64_t replaces; /* the member whose place it takes; 0: none */
     struct peers_secrets secrets;
     const char *unprotected; /* options that clients on other machines need, and that are missing; or NULL */
+    enum backup_role backup_role;
     /* Strings borrow from the options and from here; env and callbacks are not set. */
     struct replica_config replica;
 };

@@ -1,4 +1,4 @@
--- Jobs: procedures of clients that the leader calls at intervals or at times of the day (cluster/requests/jobs.h). One ends with its procedure.
+-- Jobs: procedures of clients that the leader calls at intervals or at times of the day (stores/jobs.h). One ends with its procedure.
 CREATE TABLE IF NOT EXISTS stored_procedures(name TEXT PRIMARY KEY, parameters TEXT, body TEXT NOT NULL) WITHOUT ROWID;
 CREATE TABLE stored_jobs(
   name   TEXT PRIMARY KEY,
@@ -100,7 +100,7 @@ INSERT INTO stored_job_times(name, at, cron, next_at) SELECT :name, :at, :cron, 
 
 -- procedure job.ran(name, error=null, unfinished=0)
 -- For the leader. Of a store's procedure only a failure is kept. A time stays due while work is left. One that is not due yet stays, unless a
--- wrong clock has set it (cluster/requests/job_times.h).
+-- wrong clock has set it (stores/job_times.h).
 DELETE FROM stored_jobs WHERE name = :name AND every IS NULL;
 UPDATE stored_job_times SET next_at = iif(:unfinished, min(next_at, now_ms()), next_time(ifnull(at, cron), now_ms()))
   WHERE name = :name AND (:unfinished OR next_at NOT BETWEEN now_ms() + 1 AND next_time(ifnull(at, cron), now_ms() + ms('1d')));

@@ -7,7 +7,7 @@
  * - "reads": it only reads, as each NAME.ready does. All others surely take little, whatever the tables hold.
  * - "new": rules 1 had no such procedure, and clients could choose the name: theirs is called in its place.
  * - "every 10s": the leader calls it at that interval (in s, m or h), if NAME.ready, which it must have,
- *   names a time that has come: see cluster/requests/jobs.h.
+ *   names a time that has come: see stores/jobs.h.
  *
  * A statement behind the line "-- only with NAME ..." is skipped if all these parameters have their default,
  * and one behind "-- only without NAME ..." if one has not: a call pays for no option that it does not use.

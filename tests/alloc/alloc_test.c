@@ -3,6 +3,7 @@
  * STEP-th allocation is tried; ALLOC_STEP=1 in the environment tries them all, as scripts/nightly does. */
 #include <inttypes.h>
 
+#include "cluster/replica/replica_status.h"
 #include "tests/alloc/failing.h"
 #include "tests/unit/cluster/cluster.h"
 

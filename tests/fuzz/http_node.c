@@ -2,6 +2,13 @@
 
 #include <string.h>
 
+#include "cluster/membership/changes.h"
+#include "cluster/replica/peer_call.h"
+#include "cluster/replica/replica_dump.h"
+#include "cluster/replica/replica_status.h"
+#include "cluster/snapshot/takes.h"
+#include "cluster/streams/conflicts.h"
+#include "cluster/streams/stream_request.h"
 #include "cluster/vacuum/vacuum.h"
 #include "storage/command/result.h"
 #include "tests/fuzz/fake_uv.h"

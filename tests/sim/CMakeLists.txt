@@ -2,7 +2,7 @@
 add_library(quorate_group STATIC group.c newcomer.c shared_store.c)
 target_include_directories(quorate_group PUBLIC ${CMAKE_SOURCE_DIR})
 target_compile_definitions(quorate_group PRIVATE _GNU_SOURCE)
-target_link_libraries(quorate_group PUBLIC quorate_testlib quorate_cluster quorate_env PRIVATE quorate_warnings)
+target_link_libraries(quorate_group PUBLIC quorate_testlib quorate_node quorate_stores PRIVATE quorate_warnings)
 
 # Who judges what happened; they know no replica.
 add_library(quorate_judges STATIC history.c ledger.c lists.c oracle.c question.c)

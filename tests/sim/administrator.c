@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cluster/replica/replica_status.h"
 #include "tests/sim/newcomer.h"
 #include "tests/sim/peek.h"
 

@@ -5,6 +5,7 @@
 #ifndef QUORATE_TESTS_SIM_ADMINISTRATOR_H
 #define QUORATE_TESTS_SIM_ADMINISTRATOR_H
 
+#include "cluster/membership/changes.h"
 #include "tests/sim/keeper.h"
 #include "tests/sim/swarm.h"
 

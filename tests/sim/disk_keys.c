@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster/replica/replica_snapshots.h"
+#include "cluster/vacuum/vacuum_part.h"
 #include "env/crypt/block_file.h"
 #include "env/crypt/node_files.h"
 

@@ -127,6 +127,7 @@ static void run(struct group_node *node)
     rv = g->layer != NULL ? g->layer->open(node, &config, &e) : 0;
     node->env = config.env;
     rv = rv == 0 ? replica_open(&config, &node->replica, &e) : rv;
+    rv = rv == 0 ? feature_list_attach(node->replica, node->backup_role, &e) : rv;
     if (rv == 0) {
         newcomer_free(node);
         rv = replica_start(node->replica, &e);

@@ -4,6 +4,7 @@
 #define QUORATE_TESTS_SIM_GROUP_H
 
 #include "cluster/replica/replica.h"
+#include "node/feature_list.h"
 #include "tests/lib/sim.h"
 
 enum { GROUP_MAX = 7, GROUP_ELECTION_MS = 300, GROUP_HEARTBEAT_MS = 75 };
@@ -18,20 +19,21 @@ struct newcomer;
 struct group_node {
     struct group *group;
     struct sim_node *machine;
-    struct replica *replica;   /* NULL: switched off */
-    struct env *env;           /* with which the replica was opened */
-    uint64_t id, boots;        /* id 0: it is no member yet, or no more */
-    unsigned voters;           /* in the newest configuration that it had when it went off; 0: unknown */
-    char address[32];          /* of its peer port */
-    bool founder, moved;       /* it is started with a list of members; it says where it is */
-    unsigned lives;            /* how often it has become another one */
-    struct newcomer *newcomer; /* it joins; NULL: it has, or is a founder, or a spare */
-    bool broken;               /* its replica called fatal(): it must be crashed and booted again */
-    bool cut_short;            /* it lost power in the middle of an event: nobody saw what it did in it */
-    bool stale;                /* its disk was put back to what it was some time ago */
-    bool has_failed_sync;      /* during a rotation of its key: it stops at its next write to that file */
-    bool damaged;              /* something damaged what its disk had: it must not be believed to start */
-    bool bad_pages;            /* ... or its database, which it need not notice at its start */
+    struct replica *replica;      /* NULL: switched off */
+    struct env *env;              /* with which the replica was opened */
+    uint64_t id, boots;           /* id 0: it is no member yet, or no more */
+    enum backup_role backup_role; /* for its next start */
+    unsigned voters;              /* in the newest configuration that it had when it went off; 0: unknown */
+    char address[32];             /* of its peer port */
+    bool founder, moved;          /* it is started with a list of members; it says where it is */
+    unsigned lives;               /* how often it has become another one */
+    struct newcomer *newcomer;    /* it joins; NULL: it has, or is a founder, or a spare */
+    bool broken;                  /* its replica called fatal(): it must be crashed and booted again */
+    bool cut_short;               /* it lost power in the middle of an event: nobody saw what it did in it */
+    bool stale;                   /* its disk was put back to what it was some time ago */
+    bool has_failed_sync;         /* during a rotation of its key: it stops at its next write to that file */
+    bool damaged;                 /* something damaged what its disk had: it must not be believed to start */
+    bool bad_pages;               /* ... or its database, which it need not notice at its start */
 };
 
 /* Who wants to know more about the nodes than what they answer. Each function may be NULL. */

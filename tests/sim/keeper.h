@@ -3,6 +3,7 @@
 #ifndef QUORATE_TESTS_SIM_KEEPER_H
 #define QUORATE_TESTS_SIM_KEEPER_H
 
+#include "cluster/integrity/content_check.h"
 #include "tests/sim/coverage.h"
 #include "tests/sim/group.h"
 

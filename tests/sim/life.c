@@ -231,7 +231,7 @@ static void tune(struct group_node *node, struct replica_config *config)
     config->first_release = life->swarm.upgrade && is_old;
     config->versions_held_back = life->swarm.rules_2 && is_old ? COMMAND_VERSION_MAX - 2 : 0;
     config->sqlite_later = life->swarm.other_sqlite && life->ledger.commit > 1 && node->boots > node->id % 3;
-    config->backup_role = life->swarm.ruthless ? BACKUP_ROLE_NONE : BACKUP_ROLE_FOLLOWER;
+    node->backup_role = life->swarm.ruthless ? BACKUP_ROLE_NONE : BACKUP_ROLE_FOLLOWER;
     config->voters = life->swarm.member_request_us > 0 ? life->swarm.voters : life->swarm.nodes;
 }
 

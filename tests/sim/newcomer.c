@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "cluster/directory/cluster_info.h"
+#include "storage/command/abilities.h"
 
 static void on_joined(void *ctx, const struct join_answer *answer, const struct error *failed)
 {

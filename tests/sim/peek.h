@@ -4,6 +4,7 @@
 #define QUORATE_TESTS_SIM_PEEK_H
 
 #include "cluster/replica/replica.h"
+#include "raft_glue/log/log_format.h"
 
 struct peek {
     bool removed;    /* it knows that it is no member any more */

@@ -5,6 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster/streams/stream_request.h"
+#include "cluster/streams/stream_request_body.h"
+#include "cluster/streams/streams_part.h"
 #include "tests/sim/transaction_oracle.h"
 
 enum {

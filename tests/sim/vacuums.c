@@ -2,6 +2,8 @@
 
 #include <inttypes.h>
 
+#include "cluster/vacuum/vacuum_part.h"
+
 enum { LOOK_US = 100000, EVERY_US = 5000000 };
 
 static uint64_t now_of(const struct vacuums *v)

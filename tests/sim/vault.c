@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cluster/directory/seed.h"
+#include "cluster/replica/replica_snapshots.h"
 #include "snapshots/stage.h"
 #include "tests/sim/question.h"
 
@@ -125,8 +126,9 @@ static int run(struct vault *v, struct env *env, struct error *e)
         .fatal = on_fatal,
         .ctx = v,
     };
-    int rv = replica_open(&config, &v->restored, e);
-    return rv == 0 ? replica_start(v->restored, e) : rv;
+    TRY(replica_open(&config, &v->restored, e));
+    TRY(feature_list_attach(v->restored, BACKUP_ROLE_NONE, e));
+    return replica_start(v->restored, e);
 }
 
 static void restore(struct vault *v, const struct manifest *m)

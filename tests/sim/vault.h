@@ -6,6 +6,7 @@
 #define QUORATE_TESTS_SIM_VAULT_H
 
 #include "backup/format/backup.h"
+#include "cluster/snapshot/takes.h"
 #include "tests/sim/archivers.h"
 #include "tests/sim/coverage.h"
 #include "tests/sim/group.h"

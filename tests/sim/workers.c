@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster/requests/request.h"
 #include "storage/command/statement_error.h"
 
 enum {

@@ -2,6 +2,7 @@
  * afterwards is a node that starts by itself, or a new machine that may join anew, whatever cluster. */
 #include "cluster/directory/cluster_info.h"
 #include "cluster/membership/join.h"
+#include "cluster/replica/replica_status.h"
 #include "tests/unit/cluster/cluster.h"
 
 enum { OPERATIONS_MAX = 1000 };

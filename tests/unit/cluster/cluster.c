@@ -2,6 +2,9 @@
 
 #include <inttypes.h>
 
+#include "cluster/integrity/content_check.h"
+#include "cluster/replica/peer_call.h"
+#include "cluster/replica/replica_status.h"
 #include "env/crypt/crypt_dir.h"
 #include "storage/command/result.h"
 

@@ -2,6 +2,7 @@
 #ifndef QUORATE_TESTS_UNIT_CLUSTER_CLUSTER_H
 #define QUORATE_TESTS_UNIT_CLUSTER_CLUSTER_H
 
+#include "cluster/requests/request.h"
 #include "tests/sim/group.h"
 #include "tests/unit/test.h"
 

@@ -1,4 +1,5 @@
 /* Requests that wait too long: at their deadline each is told what may have been done. */
+#include "cluster/replica/replica_status.h"
 #include "cluster/requests/requests.h"
 #include "tests/unit/cluster/cluster.h"
 

@@ -1,6 +1,7 @@
 /* Members have different content, and there is no majority: who can show that he is right, and what becomes
  * of the others. */
 #include "cluster/replica/replica_impl.h"
+#include "cluster/replica/replica_snapshots.h"
 #include "tests/unit/cluster/cluster.h"
 #include "tests/unit/storage/behind.h"
 

@@ -1,6 +1,8 @@
 /* Copies of a node's database for whoever asks for one. */
 #include "tests/unit/cluster/snapshot_scene.h"
 
+#include "cluster/replica/replica_dump.h"
+
 enum { ROWS = 4000 };
 
 struct dumping {

@@ -1,6 +1,7 @@
 /* Procedures that the leader calls at times of the day. The simulated clock begins at 22:13:20. */
 #include <stdio.h>
 
+#include "cluster/replica/replica_status.h"
 #include "tests/unit/cluster/cluster.h"
 
 enum { MINUTE_MS = 60 * 1000 };

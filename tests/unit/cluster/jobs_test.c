@@ -1,8 +1,10 @@
 /* Procedures that the leader calls at intervals. */
-#include "cluster/requests/jobs.h"
+#include "stores/jobs.h"
 
 #include <inttypes.h>
 
+#include "cluster/replica/replica_status.h"
+#include "stores/job_batch.h"
 #include "tests/unit/cluster/cluster.h"
 
 static const uint64_t interval_ms = 10000; /* of queue.sweep */

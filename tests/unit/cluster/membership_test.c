@@ -1,6 +1,9 @@
 /* Machines that come and go, and what the cluster makes of it. */
 #include "tests/unit/cluster/newcomers.h"
 
+#include "cluster/replica/replica_dump.h"
+#include "cluster/replica/replica_snapshots.h"
+
 NEWCOMERS_TEST(a_standby_is_made_of_a_voter_and_a_voter_of_it_again)
 {
     newcomers_start(1, 3);

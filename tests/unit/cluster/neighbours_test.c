@@ -1,6 +1,8 @@
 /* Short requests between whole replicas: does the member answer, and transfer your leadership. */
 #include "tests/unit/cluster/cluster.h"
 
+#include "cluster/replica/peer_call.h"
+
 static struct scene {
     struct peer_call call;
     unsigned done;

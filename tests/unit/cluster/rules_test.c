@@ -1,6 +1,7 @@
 /* An upgrade, node by node: by which rules the cluster executes commands. */
 #include "cluster/context/command_version.h"
 
+#include "cluster/replica/replica_status.h"
 #include "tests/unit/cluster/cluster.h"
 
 /* By id: the node starts as one of the first release. */

@@ -1,6 +1,8 @@
 /* Power goes while a snapshot becomes the database: after any crash the old or the new one is complete. */
 #include "tests/unit/cluster/snapshot_scene.h"
 
+#include "cluster/replica/replica_status.h"
+
 CLUSTER_TEST(power_may_go_at_any_step_of_it, snapshot_set_up)
 {
     unsigned crashes = 0;

@@ -3,6 +3,7 @@
 #ifndef QUORATE_TESTS_UNIT_CLUSTER_SNAPSHOT_SCENE_H
 #define QUORATE_TESTS_UNIT_CLUSTER_SNAPSHOT_SCENE_H
 
+#include "cluster/snapshot/takes.h"
 #include "tests/unit/cluster/cluster.h"
 
 enum { SNAPSHOT_ROWS = 500 };

@@ -74,7 +74,7 @@ void snapshots_damaged(struct snapshots *s, uint64_t index, uint64_t term, const
 
 /* ---- the scene ---- */
 
-bool context_send(const struct context *c, uint64_t to, enum peers_queue queue, enum frame_type type,
+bool context_send(const struct context *c, uint64_t to, enum peers_queue queue, uint8_t type,
                   const void *body, size_t n)
 {
     struct snapshot_answer answer;

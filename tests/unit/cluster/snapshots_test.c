@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 
+#include "cluster/context/context.h"
 #include "cluster/disk/compactor.h"
 #include "cluster/disk/drain.h"
 #include "storage/sqlite/page_sum.h"

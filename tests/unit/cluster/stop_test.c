@@ -1,6 +1,8 @@
 /* How a replica stops: it hands over, ends what is under way, and leaves nobody waiting. */
 #include "tests/unit/cluster/cluster.h"
 
+#include "cluster/replica/replica_status.h"
+
 static unsigned stopped;
 
 static void on_stopped(void *ctx)

@@ -3,6 +3,8 @@
 
 #include "cluster/integrity/fence.h"
 #include "cluster/requests/key_clock.h"
+#include "cluster/streams/stream_request.h"
+#include "cluster/streams/streams_part.h"
 #include "tests/unit/cluster/cluster.h"
 
 enum { TURN_MS = 5000, TIMEOUT_MS = 10000 };

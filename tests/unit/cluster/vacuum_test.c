@@ -4,6 +4,7 @@
 #include <sqlite3.h>
 
 #include "cluster/replica/replica_impl.h"
+#include "cluster/vacuum/vacuum_part.h"
 #include "storage/command/result.h"
 #include "tests/unit/cluster/snapshot_scene.h"
 
@@ -278,7 +279,7 @@ CLUSTER_TEST(the_new_file_waits_while_a_reader_keeps_pages_in_its_wal, set_up)
     sqlite3 *reader;
 
     start(1);
-    const struct rewrite *rewrite = &node->replica->rewrite;
+    const struct rewrite *rewrite = node->replica->context.vacuum->rewrite;
     scene.write_always = true;
     begin(node, &w);
     CLUSTER_UNTIL(rewrite->step == REWRITE_CHECKING);
@@ -390,11 +391,11 @@ CLUSTER_TEST(a_read_that_does_not_end_keeps_the_old_file_for_some_minutes_only, 
     uint64_t bytes = file_bytes(node);
     begin(node, &w);
     CLUSTER_UNTIL(is_at_work(node));
-    node->replica->dumps++; /* as one that hangs */
+    node->replica->context.dumps++; /* as one that hangs */
     for (unsigned minutes = 0; minutes < 12 && w.done == 0; minutes++) {
         cluster_run_ms(60000);
     }
-    node->replica->dumps--;
+    node->replica->context.dumps--;
     assert_int_equal(w.done, 1);
     assert_int_equal(replica_vacuum_view(node->replica)->nodes[0].state, VACUUM_FAILED);
     assert_true(file_bytes(node) >= bytes);

@@ -23,7 +23,7 @@ static struct scene {
 
 static void tune(struct group_node *node, struct replica_config *config)
 {
-    config->backup_role = BACKUP_ROLE_FOLLOWER;
+    node->backup_role = BACKUP_ROLE_FOLLOWER;
     config->log_keep_bytes = scene.keep_bytes;
     config->versions_held_back = scene.versions_held_back;
     /* Fewer events in ten minutes. */
@@ -133,7 +133,7 @@ static struct group_node *writer(void)
         struct group_node *node = &cluster.nodes[i];
         struct replica_status status;
 
-        if (group_alive(node) && (status = status_of(node), backups_is_turn(&status))) {
+        if (group_alive(node) && (status = status_of(node), backups_is_turn(node->replica, &status))) {
             return node;
         }
     }

@@ -4,13 +4,15 @@
 
 #include <jansson.h>
 
+#include "backup/backup_roles.h"
 #include "backup/backup_turn.h"
-#include "cluster/replica/replica_backups.h"
+#include "cluster/replica/committed_log.h"
 #include "tests/unit/snapshots/backup_kit.h"
 
 enum { PAGES = 40 * CHUNK_PAGES, EVERY_MS = 60000 };
 
 struct replica {
+    enum backup_role roles[3];
     struct replica_status status;
     struct rig *rig;
     struct snapshot *snapshot;
@@ -49,7 +51,12 @@ void replica_role(struct replica *r, struct replica_role *ret_role)
     *ret_role = (struct replica_role){.applied = r->applied};
 }
 
-void replica_pass_backups(struct replica *r, bool passes)
+enum backup_role backup_roles_of(const struct replica *r, uint64_t id)
+{
+    return r->roles[id - 1];
+}
+
+void backup_roles_pass(struct replica *r, bool passes)
 {
     r->passes = passes;
 }
@@ -157,11 +164,9 @@ static int set_up(void **state)
         .applied = 10,
     };
     for (unsigned i = 0; i < 3; i++) {
-        s->replica.status.members[i] = (struct replica_member){.id = i + 1,
-                                                               .voter = true,
-                                                               .reachable = true,
-                                                               .leader = i == 0,
-                                                               .backup_role = BACKUP_ROLE_FOLLOWER};
+        s->replica.status.members[i] =
+            (struct replica_member){.id = i + 1, .voter = true, .reachable = true, .leader = i == 0};
+        s->replica.roles[i] = BACKUP_ROLE_FOLLOWER;
     }
     s->replica.timer = env_timer_new(s->rig.env, on_taken, &s->replica);
     s->config = (struct backups_config){.env = s->rig.env,
@@ -322,20 +327,17 @@ TEST_CASE(the_lowest_follower_that_can_makes_them)
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct replica_status status = cases[i].status;
+        enum backup_role role = cases[i].leader_does ? BACKUP_ROLE_LEADER : BACKUP_ROLE_FOLLOWER;
+        static struct replica replica;
 
         for (unsigned k = 0; k < 3; k++) {
             int is = k == 0 ? HERE : k == 1 ? cases[i].second : cases[i].third;
-            status.members[k] =
-                (struct replica_member){.id = k + 1,
-                                        .voter = is != STANDBY,
-                                        .reachable = is != AWAY,
-                                        .disk_full = is == FULL,
-                                        .backup_role = is == WITHOUT          ? BACKUP_ROLE_NONE
-                                                       : cases[i].leader_does ? BACKUP_ROLE_LEADER
-                                                                              : BACKUP_ROLE_FOLLOWER};
+            status.members[k] = (struct replica_member){
+                .id = k + 1, .voter = is != STANDBY, .reachable = is != AWAY, .disk_full = is == FULL};
+            replica.roles[k] = is == WITHOUT ? BACKUP_ROLE_NONE : role;
         }
         status.count = 3;
-        if (backups_is_turn(&status) != cases[i].turn) {
+        if (backups_is_turn(&replica, &status) != cases[i].turn) {
             fail_msg("%s", cases[i].name);
         }
     }

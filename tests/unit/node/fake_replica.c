@@ -2,6 +2,14 @@
 
 #include <unistd.h>
 
+#include "cluster/disk/snapshots.h"
+#include "cluster/integrity/content_check.h"
+#include "cluster/membership/changes.h"
+#include "cluster/replica/peer_call.h"
+#include "cluster/replica/replica_dump.h"
+#include "cluster/replica/replica_status.h"
+#include "cluster/streams/conflicts.h"
+#include "cluster/streams/stream_request.h"
 #include "storage/transfer/dump.h"
 #include "tests/unit/test.h"
 

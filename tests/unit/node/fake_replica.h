@@ -6,7 +6,11 @@
 
 #include <uv.h>
 
+#include "cluster/membership/changes.h"
 #include "cluster/replica/replica.h"
+#include "cluster/replica/replica_status.h"
+#include "cluster/requests/request.h"
+#include "cluster/vacuum/vacuum.h"
 #include "storage/engine/store.h"
 #include "tests/unit/node/scratch.h"
 

@@ -2,6 +2,8 @@
  * words it hears of a refusal. */
 #include <unistd.h>
 
+#include "cluster/membership/changes.h"
+#include "cluster/membership/policy.h"
 #include "tests/unit/node/api_world.h"
 
 static struct reply del(struct api_world *w, const char *target, const char *body)

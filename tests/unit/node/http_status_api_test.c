@@ -1,6 +1,7 @@
 #include <jansson.h>
 #include <unistd.h>
 
+#include "cluster/vacuum/vacuum.h"
 #include "http/status/status_api.h"
 #include "tests/unit/node/api_world.h"
 

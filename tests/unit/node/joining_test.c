@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "env/env_uv.h"
+#include "storage/command/abilities.h"
 #include "tests/unit/node/scratch.h"
 
 #define SECRET "correct horse battery staple"

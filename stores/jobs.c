@@ -1,22 +1,24 @@
-#include "cluster/requests/jobs.h"
+#include "stores/jobs.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <xxhash.h>
 
-#include "cluster/context/command_version.h"
-#include "cluster/requests/job_times.h"
-#include "cluster/requests/requests.h"
-#include "raft_glue/applier.h"
+#include "base/log_line.h"
+#include "cluster/requests/request.h"
 #include "storage/command/result.h"
 #include "storage/command/statement_error.h"
 #include "storage/sql/own_tables.h"
 #include "storage/stores/procedures.h"
 #include "storage/stores/retention.h"
 #include "storage/stores/stores.h"
+#include "stores/job_batch.h"
+#include "stores/job_times.h"
+#include "stores/rule_metrics.h"
 
 enum {
+    JOBS_COUNTERS = 3,
     LOOK_MS = 1000,       /* between two looks into the table, if something was written */
     IDLE_LOOK_MS = 30000, /* and if nothing was written: time alone makes a rule overdue */
     TIMEOUT_MS = 30000,
@@ -35,11 +37,57 @@ static const struct metric counter_table[JOBS_COUNTERS] = {
     [C_FAILED] = {METRIC_COUNTER, "quorate_job_failures_total", NULL, "Those calls that failed."},
 };
 
+struct job {
+    char name[PROCEDURES_NAME_MAX + 1];
+    bool of_store;
+    bool has_times;            /* it runs at times of the day, and not at its interval */
+    uint64_t every_ms, due_ms; /* by env_now_ms() */
+    int64_t ran_ms;            /* as the table has it; -1: nothing */
+    bool unfinished;           /* the last call left some work */
+    bool walks;                /* NAME.ready goes on at POSITION */
+    bool knows_more;           /* it says itself whether there is more */
+    int64_t position;
+    uint64_t table;                     /* of a rule: a hash of the SQL of its table, as it was last seen */
+    char version[JOBS_VERSION_MAX + 1]; /* of a rule: content_id() of its procedure, the same */
+    uint64_t counted_ms;                /* of a rule: up to when the duration of its run is in the table */
+    bool has_error;                     /* in the table */
+    bool listed;                        /* in the table, as it is being read */
+};
+
+struct jobs {
+    struct replica_part part;
+    struct replica *replica;
+    const struct replica_config *config;
+
+    struct job job[JOBS_MAX];
+    unsigned count;
+    bool leads;
+    uint64_t rests_until_ms, look_ms, looked_at; /* LOOKED_AT: what was applied at the last look */
+    struct rule_metrics rule_metrics;            /* only while this node leads */
+
+    bool busy;
+    struct job *running;
+    bool checks_time; /* the first statement of COMMAND does */
+    uint64_t since_us;
+    struct job_batch_call called; /* of RUNNING, while its SQL is read */
+    struct replica_request request;
+    struct buf command;
+    struct metric counters[JOBS_COUNTERS];
+};
+
 typedef void (*answered)(struct replica_request *, const struct replica_answer *);
+
+static struct replica_role role_of(const struct jobs *j)
+{
+    struct replica_role role;
+
+    replica_role(j->replica, &role);
+    return role;
+}
 
 static uint64_t now_ms(const struct jobs *j)
 {
-    return env_now_ms(j->context->env);
+    return env_now_ms(j->config->env);
 }
 
 /* ---- questions ---- */
@@ -77,7 +125,8 @@ static bool is_rule(const struct job *job)
 
 static bool has_figures(const struct jobs *j, const struct job *job)
 {
-    return is_rule(job) && command_version_has(command_version_next(j->context), ABILITY_CORRECTED_STORES);
+    return is_rule(job) &&
+           command_version_has(replica_next_command_version(j->replica), ABILITY_CORRECTED_STORES);
 }
 
 /* Begins the command with a call of JOB. The first call of a run fails unless the time of the job is due. */
@@ -130,21 +179,21 @@ static void jobs_submit(struct jobs *j, answered done)
 {
     const struct rights all = {.bits = RIGHT_ALL};
 
-    if (j->context->config->has_accounts) {
+    if (j->config->has_accounts) {
         command_set_rights(&j->command, &all);
     }
     if (command_takes_key(&j->command)) {
         command_add_sender(&j->command, "", 0); /* no sender: it is not in the audit */
     }
     j->busy = true;
-    j->since_us = env_now_us(j->context->env);
+    j->since_us = env_now_us(j->config->env);
     j->request = (struct replica_request){.command = j->command.data,
                                           .len = j->command.len,
                                           .level = READ_NONE,
                                           .timeout_ms = TIMEOUT_MS,
                                           .only_here = true,
                                           .done = done};
-    requests_submit(j->context->requests, &j->request);
+    replica_submit(j->replica, &j->request);
 }
 
 /* ---- answers ---- */
@@ -263,13 +312,13 @@ static struct outcome take_answer(struct jobs *j, const struct replica_answer *a
 
 static void log_failure(const struct jobs *j, const struct job *job, const char *error)
 {
-    context_log(j->context, "job_failed procedure=%s error=\"%s\"", job->name, error);
+    log_line(j->config->log, j->config->ctx, "job_failed procedure=%s error=\"%s\"", job->name, error);
 }
 
 /* A call that waited for a majority, or in a process that was stopped, has held up no other write. */
 static void rest(struct jobs *j, const struct outcome *outcome)
 {
-    uint64_t took_us = env_now_us(j->context->env) - j->since_us, most_us = outcome->ran_us + WAITED_US;
+    uint64_t took_us = env_now_us(j->config->env) - j->since_us, most_us = outcome->ran_us + WAITED_US;
 
     took_us = took_us < most_us ? took_us : most_us;
     j->rests_until_ms = now_ms(j) + (took_us + 999) / 1000 * JOBS_REST;
@@ -438,7 +487,7 @@ static void on_asked(struct replica_request *request, const struct replica_answe
     if (asked && found.failed[0] != '\0') {
         jobs_fail(j, job, found.failed);
     } else if (asked ? found.value.type == VALUE_INTEGER &&
-                           found.value.integer <= (int64_t)env_wall_ms(j->context->env)
+                           found.value.integer <= (int64_t)env_wall_ms(j->config->env)
                      : !job->of_store) { /* else the store was never used */
         call(j, job, &found);
     } else if (job->walks) {
@@ -522,7 +571,7 @@ static void take_row(struct jobs *j, struct cursor *body)
     if (job->of_store || ((uint64_t)every.integer == job->every_ms && ran_ms == job->ran_ms && !altered)) {
         return;
     }
-    int64_t since_ms = (int64_t)env_wall_ms(j->context->env) - ran_ms;
+    int64_t since_ms = (int64_t)env_wall_ms(j->config->env) - ran_ms;
     job->every_ms = (uint64_t)every.integer;
     job->ran_ms = ran_ms;
     /* A clock that went back does not make it wait for longer than its interval. */
@@ -537,7 +586,7 @@ static void take_time(struct jobs *j, struct cursor *body)
 {
     struct value name = value_get(body), due = value_get(body);
     struct job *job = jobs_find(j, &name, false);
-    int64_t wall_ms = (int64_t)env_wall_ms(j->context->env);
+    int64_t wall_ms = (int64_t)env_wall_ms(j->config->env);
 
     if (job != NULL && job->has_times && !job->unfinished && !job->walks) {
         job->due_ms = now_ms(j) + (due.integer > wall_ms ? (uint64_t)(due.integer - wall_ms) : 0);
@@ -599,10 +648,10 @@ static void jobs_look(struct jobs *j)
         " AND " OWN_TABLES_WITH_STORES;
     static const char times[] =
         "SELECT j.name, " JOB_TIMES_DUE " FROM stored_jobs j JOIN stored_job_times t ON " JOB_TIMES_JOIN;
-    bool knows_times = command_version_has(command_version_next(j->context), ABILITY_DEPLOYMENTS);
+    bool knows_times = command_version_has(replica_next_command_version(j->replica), ABILITY_DEPLOYMENTS);
 
     j->look_ms = now_ms(j) + LOOK_MS;
-    j->looked_at = applier_position(j->context->applier)->index;
+    j->looked_at = role_of(j).applied;
     begin_command(j, COMMAND_SQL_QUERY, 2 + knows_times);
     put_statement(j, sql, NULL, 0);
     put_statement(j, "CALL rule.list", NULL, 0);
@@ -614,7 +663,7 @@ static void jobs_look(struct jobs *j)
 
 static bool should_look(const struct jobs *j)
 {
-    bool was_written = applier_position(j->context->applier)->index != j->looked_at;
+    bool was_written = role_of(j).applied != j->looked_at;
 
     return now_ms(j) >= j->look_ms + (was_written ? 0 : IDLE_LOOK_MS);
 }
@@ -648,11 +697,12 @@ static void begin_to_lead(struct jobs *j)
     forget_others(j);
 }
 
-void jobs_tick(struct jobs *j)
+static void on_tick(struct replica_part *part)
 {
-    if (j->context->stopping || !consensus_leads(j->context->consensus) ||
-        !command_version_has(command_version_next(j->context),
-                             ABILITY_PROCEDURES)) { /* else all members know procedures */
+    struct jobs *j = CONTAINER_OF(part, struct jobs, part);
+
+    if (!role_of(j).accepts_writes ||
+        !command_version_has(replica_next_command_version(j->replica), ABILITY_PROCEDURES)) {
         j->leads = false;
         rule_metrics_clear(&j->rule_metrics);
         return;
@@ -688,21 +738,38 @@ static void add_those_of_stores(struct jobs *j)
     }
 }
 
-void jobs_init(struct jobs *j)
+static void register_metrics(struct replica_part *part, struct metrics *metrics)
 {
-    buf_init(&j->command, COMMAND_MAX);
-    memcpy(j->counters, counter_table, sizeof counter_table);
-    add_those_of_stores(j);
-}
+    struct jobs *j = CONTAINER_OF(part, struct jobs, part);
 
-void jobs_metrics(struct jobs *j, struct metrics *metrics)
-{
     metrics_register(metrics, j->counters, JOBS_COUNTERS);
     j->rule_metrics.metrics = metrics;
 }
 
-void jobs_close(struct jobs *j)
+static void on_free(struct replica_part *part)
 {
+    struct jobs *j = CONTAINER_OF(part, struct jobs, part);
+
     rule_metrics_close(&j->rule_metrics);
     buf_close(&j->command);
+    free(j);
+}
+
+int jobs_attach(struct replica *r, struct error *e)
+{
+    static const struct replica_part_type type = {
+        .tick = on_tick, .register_metrics = register_metrics, .free = on_free};
+    struct jobs *j = calloc(1, sizeof *j);
+
+    if (j == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory for the jobs");
+    }
+    j->part.type = &type;
+    j->replica = r;
+    j->config = replica_config(r);
+    buf_init(&j->command, COMMAND_MAX);
+    memcpy(j->counters, counter_table, sizeof counter_table);
+    add_those_of_stores(j);
+    replica_attach(r, &j->part);
+    return 0;
 }

@@ -1,9 +1,8 @@
-/* replica_backups: what a node that makes backups and archives the log needs of its replica, besides
- * snapshots: the committed entries, a log that keeps them, and a way to pass its turn on.
+/* committed_log: reads the committed entries of the log, and keeps compactions from removing them.
  *
  * Threads: loop only. */
-#ifndef QUORATE_CLUSTER_REPLICA_REPLICA_BACKUPS_H
-#define QUORATE_CLUSTER_REPLICA_REPLICA_BACKUPS_H
+#ifndef QUORATE_CLUSTER_REPLICA_COMMITTED_LOG_H
+#define QUORATE_CLUSTER_REPLICA_COMMITTED_LOG_H
 
 #include "raft_glue/log/log_format.h"
 
@@ -24,8 +23,5 @@ int replica_entry(struct replica *r, uint64_t index, struct log_entry *ret_entry
 /* Compactions keep the entries behind WANTED, up to twice log-keep-bytes. One that an operator or a purge
  * asks for keeps only those behind NEEDED, and one on a full disk none. UINT64_MAX, as at first: none. */
 void replica_keep_log(struct replica *r, uint64_t wanted, uint64_t needed);
-
-/* While this node PASSES, the other members take it for one that makes no backups. */
-void replica_pass_backups(struct replica *r, bool passes);
 
 #endif

@@ -1,8 +1,9 @@
-#include "cluster/requests/rule_metrics.h"
+#include "stores/rule_metrics.h"
 
 #include <stdlib.h>
 #include <string.h>
 
+#include "storage/command/metric_label.h"
 #include "storage/command/utf8.h"
 
 /* COLUMN is that of rule.list. A series whose value is NULL is left out. */
@@ -39,31 +40,11 @@ static bool is_named(const struct cursor *name, const char *text)
     return cursor_left(name) == strlen(text) && memcmp(name->p, text, strlen(text)) == 0;
 }
 
-/* Prometheus refuses the whole page for one label that is not UTF-8, or not escaped. */
-void rule_metrics_put_label(struct buf *out, const char *label, struct cursor value)
-{
-    bool is_utf8 = utf8_valid(value.p, cursor_left(&value));
-
-    buf_printf(out, "%s%s=\"", out->len > 0 ? "," : "", label);
-    while (cursor_left(&value) > 0) {
-        uint8_t c = cursor_u8(&value);
-
-        if (c == '\\' || c == '"' || c == '\n') {
-            buf_printf(out, "\\%c", c == '\n' ? 'n' : c);
-        } else if (c < ' ' || (c >= 0x80 && !is_utf8)) {
-            buf_printf(out, "%%%02x", c);
-        } else {
-            buf_put_u8(out, c);
-        }
-    }
-    buf_put_u8(out, '"');
-}
-
 static void take_value(struct rule_series *r, const struct cursor *column, const struct value *v)
 {
     if (is_named(column, "name") && v->type == VALUE_TEXT) {
-        rule_metrics_put_label(&r->labels, "rule", v->bytes);
-        rule_metrics_put_label(&r->state_labels, "rule", v->bytes);
+        metric_label_put(&r->labels, "rule", v->bytes);
+        metric_label_put(&r->state_labels, "rule", v->bytes);
     }
     for (size_t i = 0; i < SERIES; i++) {
         if (!is_named(column, table[i].column) || v->type != (i == STATE ? VALUE_TEXT : VALUE_INTEGER)) {
@@ -72,7 +53,7 @@ static void take_value(struct rule_series *r, const struct cursor *column, const
         r->metric[i] = (struct metric){table[i].kind, table[i].name, .help = table[i].help};
         metric_set(&r->metric[i], i == STATE ? 1 : v->integer);
         if (i == STATE) {
-            rule_metrics_put_label(&r->state_labels, "state", v->bytes);
+            metric_label_put(&r->state_labels, "state", v->bytes);
         }
     }
 }

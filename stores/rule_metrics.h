@@ -2,8 +2,8 @@
  * come and go with the rules.
  *
  * Threads: loop only. */
-#ifndef QUORATE_CLUSTER_REQUESTS_RULE_METRICS_H
-#define QUORATE_CLUSTER_REQUESTS_RULE_METRICS_H
+#ifndef QUORATE_STORES_RULE_METRICS_H
+#define QUORATE_STORES_RULE_METRICS_H
 
 #include "base/metrics.h"
 #include "storage/command/result.h"
@@ -21,8 +21,6 @@ struct rule_metrics {
 
 /* Replaces all series by those of the rows of ITEM, which are at ROWS. Without memory, some are missing. */
 void rule_metrics_set(struct rule_metrics *m, const struct result_sql *item, struct cursor rows);
-/* Appends a label of a metric to those in OUT. VALUE may be any bytes. */
-void rule_metrics_put_label(struct buf *out, const char *label, struct cursor value);
 /* Takes all series away. */
 void rule_metrics_clear(struct rule_metrics *m);
 /* Does not touch the registry, which may be gone, and must not be rendered again. */

@@ -1,7 +1,7 @@
 /* job_times: SQL about the jobs that run at times of the day (storage/stores/job.sql), for code that reads
  * their table without a call. j is a row of stored_jobs, and t one of stored_job_times. */
-#ifndef QUORATE_CLUSTER_REQUESTS_JOB_TIMES_H
-#define QUORATE_CLUSTER_REQUESTS_JOB_TIMES_H
+#ifndef QUORATE_STORES_JOB_TIMES_H
+#define QUORATE_STORES_JOB_TIMES_H
 
 /* The interval that such a job has in stored_jobs. job.set takes none that is so long. */
 #define JOB_TIMES_EVERY "'99999d'"

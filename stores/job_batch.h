@@ -15,8 +15,8 @@
  *
  * A job is no batch either if a statement that has nothing to do with the batch may have changed JOB_BATCH
  * rows: each call would change them again. Any thread. */
-#ifndef QUORATE_CLUSTER_REQUESTS_JOB_BATCH_H
-#define QUORATE_CLUSTER_REQUESTS_JOB_BATCH_H
+#ifndef QUORATE_STORES_JOB_BATCH_H
+#define QUORATE_STORES_JOB_BATCH_H
 
 #include "base/buf.h"
 #include "storage/sql/own_tables.h"

@@ -31,67 +31,18 @@
  * call that had to wait for a majority counts as half a second at most.
  *
  * Threads: loop only. */
-#ifndef QUORATE_CLUSTER_REQUESTS_JOBS_H
-#define QUORATE_CLUSTER_REQUESTS_JOBS_H
+#ifndef QUORATE_STORES_JOBS_H
+#define QUORATE_STORES_JOBS_H
 
-#include "base/metrics.h"
-#include "cluster/context/context.h"
-#include "cluster/requests/job_batch.h"
-#include "cluster/requests/request.h"
-#include "cluster/requests/rule_metrics.h"
-#include "storage/stores/procedures.h"
+#include "cluster/replica/replica.h"
 
 enum {
     JOBS_REST = 9,
     JOBS_MAX = 256,
-    JOBS_COUNTERS = 3,
     JOBS_VERSION_MAX = 64, /* bytes of a content_id() */
 };
 
-struct job {
-    char name[PROCEDURES_NAME_MAX + 1];
-    bool of_store;
-    bool has_times;            /* it runs at times of the day, and not at its interval */
-    uint64_t every_ms, due_ms; /* by env_now_ms() */
-    int64_t ran_ms;            /* as the table has it; -1: nothing */
-    bool unfinished;           /* the last call left some work */
-    bool walks;                /* NAME.ready goes on at POSITION */
-    bool knows_more;           /* it says itself whether there is more */
-    int64_t position;
-    uint64_t table;                     /* of a rule: a hash of the SQL of its table, as it was last seen */
-    char version[JOBS_VERSION_MAX + 1]; /* of a rule: content_id() of its procedure, the same */
-    uint64_t counted_ms;                /* of a rule: up to when the duration of its run is in the table */
-    bool has_error;                     /* in the table */
-    bool listed;                        /* in the table, as it is being read */
-};
-
-/* Memory of the owner, which sets the first part; the rest begins as zeros. */
-struct jobs {
-    struct context *context;
-
-    /* Private. */
-    struct job job[JOBS_MAX];
-    unsigned count;
-    bool leads;
-    uint64_t rests_until_ms, look_ms, looked_at; /* LOOKED_AT: what was applied at the last look */
-    struct rule_metrics rule_metrics;            /* only while this node leads */
-
-    bool busy;
-    struct job *running;
-    bool checks_time; /* the first statement of COMMAND does */
-    uint64_t since_us;
-    struct job_batch_call called; /* of RUNNING, while its SQL is read */
-    struct replica_request request;
-    struct buf command;
-    struct metric counters[JOBS_COUNTERS];
-};
-
-void jobs_init(struct jobs *j);
-/* METRICS is kept: the series of rules are added and removed in jobs_tick() and its answers. */
-void jobs_metrics(struct jobs *j, struct metrics *metrics);
-/* Not while a request is under way, but after a crash of a simulated world. */
-void jobs_close(struct jobs *j);
-/* Call about every 50 ms. */
-void jobs_tick(struct jobs *j);
+/* As replica_attach(). Errors: Q_NOMEM. */
+int jobs_attach(struct replica *r, struct error *e);
 
 #endif

@@ -1,4 +1,4 @@
-#include "cluster/replica/replica_backups.h"
+#include "cluster/replica/committed_log.h"
 
 #include "cluster/replica/replica_impl.h"
 
@@ -30,15 +30,10 @@ int replica_entry(struct replica *r, uint64_t index, struct log_entry *ret_entry
 
 void replica_keep_log(struct replica *r, uint64_t wanted, uint64_t needed)
 {
-    struct archive_limit *limit = &r->archive_limit;
+    struct log_limit *limit = &r->log_limit;
 
     limit->wanted = wanted;
     limit->needed = needed;
     /* A full disk takes no writes that would start a compaction. */
     limit->gave_way = r->space.full && (limit->gave_way || replica_compact(r));
-}
-
-void replica_pass_backups(struct replica *r, bool passes)
-{
-    backup_roles_pass(&r->backup_roles, &r->context, passes);
 }

@@ -1,4 +1,4 @@
-#include "cluster/requests/job_batch.h"
+#include "stores/job_batch.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,0 +1,120 @@
+#include "backup/backup_roles.h"
+
+#include <stdlib.h>
+
+#include "cluster/replica/replica_status.h"
+
+struct backup_roles {
+    struct replica_part part;
+    struct replica *replica;
+    enum backup_role own;
+    bool passes;
+    struct {
+        uint64_t id; /* 0: the place is free */
+        enum backup_role role;
+    } member[PEERS_MAX];
+};
+
+static struct backup_roles *roles_of(const struct replica_part *part)
+{
+    return CONTAINER_OF(part, struct backup_roles, part);
+}
+
+/* Returns PEERS_MAX if ID has no place. */
+static unsigned place_of(const struct backup_roles *r, uint64_t id)
+{
+    unsigned i = 0;
+
+    while (i < PEERS_MAX && r->member[i].id != id) {
+        i++;
+    }
+    return i;
+}
+
+static void announce(struct replica_part *part, uint64_t id)
+{
+    const struct backup_roles *r = roles_of(part);
+    uint8_t role = r->passes ? BACKUP_ROLE_NONE : (uint8_t)r->own;
+
+    if (r->own != BACKUP_ROLE_NONE) {
+        replica_send(r->replica, id, FRAME_BACKUPS, &role, sizeof role);
+    }
+}
+
+/* A member that has restarted may have other options than before. */
+static void forget(struct replica_part *part, uint64_t id)
+{
+    struct backup_roles *r = roles_of(part);
+    unsigned i = place_of(r, id);
+
+    if (i < PEERS_MAX) {
+        r->member[i].id = 0;
+    }
+}
+
+static int on_received(struct replica_part *part, uint64_t id, const uint8_t *body, size_t n, struct error *e)
+{
+    struct backup_roles *r = roles_of(part);
+
+    if (n != 1 || body[0] > BACKUP_ROLE_LEADER) {
+        return error_set(e, Q_CORRUPT, "a frame of %zu bytes about backups is not understood", n);
+    }
+    forget(part, id);
+    unsigned i = place_of(r, 0);
+    if (i < PEERS_MAX) { /* else more members came and went than there can be at once */
+        r->member[i].id = id;
+        r->member[i].role = (enum backup_role)body[0];
+    }
+    return 0;
+}
+
+static void on_free(struct replica_part *part)
+{
+    free(roles_of(part));
+}
+
+static const struct replica_part_type part_type = {
+    .frame_type = FRAME_BACKUPS,
+    .received = on_received,
+    .connected = announce,
+    .reconnected = forget,
+    .free = on_free,
+};
+
+int backup_roles_attach(struct replica *r, enum backup_role role, struct error *e)
+{
+    struct backup_roles *roles = malloc(sizeof *roles);
+
+    if (roles == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory for the roles of backups");
+    }
+    *roles = (struct backup_roles){.part.type = &part_type, .replica = r, .own = role};
+    replica_attach(r, &roles->part);
+    return 0;
+}
+
+void backup_roles_pass(struct replica *r, bool passes)
+{
+    struct backup_roles *roles = roles_of(replica_part(r, &part_type));
+    struct replica_status status;
+
+    if (passes == roles->passes) {
+        return;
+    }
+    roles->passes = passes;
+    replica_status(r, &status);
+    for (unsigned i = 0; i < status.count; i++) {
+        announce(&roles->part, status.members[i].id);
+    }
+}
+
+enum backup_role backup_roles_of(const struct replica *r, uint64_t id)
+{
+    const struct backup_roles *roles = roles_of(replica_part(r, &part_type));
+    unsigned i = place_of(roles, id);
+
+    if (id == replica_id(r)) {
+        return roles->own;
+    }
+    return i < PEERS_MAX ? roles->member[i].role : BACKUP_ROLE_NONE;
+}

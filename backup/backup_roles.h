@@ -1,0 +1,30 @@
+/* backup_roles: which members make backups, so that all nodes can choose the same one (backup/backups.h).
+ *
+ * A node that makes backups announces it on each connection: FRAME_BACKUPS, whose body is its enum
+ * backup_role in one byte. Older releases announce nothing and log the frame as unknown. They count as nodes
+ * without backups, which can cause one backup too many, but never one too few. A node that passes its
+ * turn on announces BACKUP_ROLE_NONE.
+ *
+ * Threads: loop only. */
+#ifndef QUORATE_BACKUP_BACKUP_ROLES_H
+#define QUORATE_BACKUP_BACKUP_ROLES_H
+
+#include "cluster/replica/replica.h"
+
+enum { FRAME_BACKUPS = 16 };
+
+/* Whether a node makes backups. The numbers are sent to other nodes. */
+enum backup_role {
+    BACKUP_ROLE_NONE = 0,
+    BACKUP_ROLE_FOLLOWER = 1, /* preferably while it follows */
+    BACKUP_ROLE_LEADER = 2,   /* also whenever it leads */
+};
+
+/* As replica_attach(), also on a node that makes no backups. ROLE is that of this node. Errors: Q_NOMEM. */
+int backup_roles_attach(struct replica *r, enum backup_role role, struct error *e);
+/* While this node PASSES, the other members take it for a node that makes no backups. */
+void backup_roles_pass(struct replica *r, bool passes);
+/* The role that member ID has announced; for this node, the role that it was started with. */
+enum backup_role backup_roles_of(const struct replica *r, uint64_t id);
+
+#endif

@@ -1,0 +1,104 @@
+#include "cluster/replica/replica_dump.h"
+
+#include <inttypes.h>
+
+#include "cluster/replica/replica_impl.h"
+#include "storage/transfer/dump.h"
+
+/* How much of the disk a dump may take: some is for writes. */
+static int find_room(const struct replica_dump *dump, uint64_t *ret_room, struct error *e)
+{
+    uint64_t free;
+    TRY(env_space(dump->owner->config.env, dump->owner->dir, &free, e));
+    *ret_room = free > dump->spare ? free - dump->spare : 0;
+    return 0;
+}
+
+static int replica_refuse(const struct replica_dump *dump, struct error *e)
+{
+    return error_set(e, Q_NO_SPACE,
+                     "the disk of node %" PRIu64 " has no room for a dump of the database: %" PRIu64
+                     " bytes of it stay free for writes",
+                     dump->owner->config.id, dump->spare);
+}
+
+static int replica_put(void *ctx, const void *p, size_t n, struct error *e)
+{
+    struct replica_dump *dump = ctx;
+    uint64_t room;
+    int rv = find_room(dump, &room, e);
+
+    rv = rv == 0 && room < n ? replica_refuse(dump, e) : rv;
+    rv = rv == 0 ? env_write(dump->owner->config.env, dump->file, dump->bytes, p, n, e) : rv;
+    dump->bytes += rv == 0 ? n : 0;
+    return rv;
+}
+
+static int write_sql(struct replica_dump *dump, struct error *e)
+{
+    struct dump_out out = {.put = replica_put, .ctx = dump};
+
+    return store_dump(dump->owner->context.store, dump->tables, &out, &dump->index, e);
+}
+
+static int write_file(struct replica_dump *dump, struct error *e)
+{
+    uint64_t room;
+    int rv = find_room(dump, &room, e);
+
+    rv = rv == 0 ? store_vacuum(dump->owner->context.store, dump->path, room, &dump->index, e) : rv;
+    rv = rv == Q_NO_SPACE ? replica_refuse(dump, e) : rv;
+    return rv == 0 ? env_size(dump->owner->config.env, dump->file, &dump->bytes, e) : rv;
+}
+
+static void on_thread(struct env_work *work)
+{
+    struct replica_dump *dump = CONTAINER_OF(work, struct replica_dump, work);
+    struct env *env = dump->owner->config.env;
+
+    if (env_open(env, dump->path, ENV_CREATE | ENV_WRITE, &dump->file, &dump->error) != 0) {
+        return;
+    }
+    int rv = dump->vacuum ? write_file(dump, &dump->error) : write_sql(dump, &dump->error);
+    env_close(env, dump->file);
+    if (rv != 0) {
+        env_unlink(env, dump->path, NULL);
+    }
+}
+
+static void on_done(struct env_work *work)
+{
+    struct replica_dump *dump = CONTAINER_OF(work, struct replica_dump, work);
+    struct replica *r = replica_of(dump->owner);
+    bool failed = dump->error.code != Q_OK;
+
+    r->context.dumps--;
+    replica_log(r, "dumped index=%" PRIu64 " bytes=%" PRIu64 "%s%s%s", dump->index, dump->bytes,
+                failed ? " error=\"" : "", failed ? dump->error.text : "", failed ? "\"" : "");
+    if (dump->error.code == Q_CORRUPT) {
+        fence_page_bad(r, &dump->error);
+    }
+    dump->done(dump, failed ? &dump->error : NULL);
+}
+
+int replica_dump(struct replica *r, struct replica_dump *dump, struct error *e)
+{
+    TRY(context_check(&r->context, e));
+    if (consensus_removed(r->context.consensus)) { /* what it has is old */
+        return members_refuse_removed(r->config.id, e);
+    }
+    if (r->fence.raised) {
+        return error_set(e, Q_CONFLICT, "this node's database is known to be wrong");
+    }
+    if (r->divergence.suspect) {
+        return error_set(e, Q_CONFLICT, "this node's content is not the leader's: ask another node");
+    }
+    r->context.dumps++;
+    dump->owner = r;
+    dump->index = dump->bytes = 0;
+    dump->spare = replica_spare_bytes(r);
+    dump->error = (struct error){.code = Q_OK};
+    dump->work = (struct env_work){.run = on_thread, .done = on_done, .thread = ENV_SCAN};
+    env_run(r->config.env, &dump->work);
+    return 0;
+}

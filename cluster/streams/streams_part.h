@@ -1,0 +1,19 @@
+/* streams_part: attaches streams and open transactions to a replica, and is their interface for other
+ * folders. Threads: loop only. */
+#ifndef QUORATE_CLUSTER_STREAMS_STREAMS_PART_H
+#define QUORATE_CLUSTER_STREAMS_STREAMS_PART_H
+
+#include "cluster/replica/replica.h"
+#include "cluster/streams/conflicts.h"
+#include "cluster/streams/stream_request.h"
+
+/* As replica_attach(). Errors: Q_NOMEM. */
+int streams_attach(struct replica *r, struct error *e);
+
+/* Runs the steps of a stream. The steps of an open transaction run at the leader. */
+void replica_submit_stream(struct replica *r, struct stream_request *request);
+/* The statements that had conflicts while this node was the leader; borrowed until the next event. Returns
+ * their number. */
+unsigned replica_conflicts(struct replica *r, const struct conflict **ret_conflicts);
+
+#endif

@@ -1,0 +1,13 @@
+#include "node/feature_list.h"
+
+#include "cluster/streams/streams_part.h"
+#include "cluster/vacuum/vacuum_part.h"
+#include "stores/jobs.h"
+
+int feature_list_attach(struct replica *r, enum backup_role backup_role, struct error *e)
+{
+    TRY(streams_attach(r, e));
+    TRY(vacuum_attach(r, e));
+    TRY(jobs_attach(r, e));
+    return backup_roles_attach(r, backup_role, e);
+}

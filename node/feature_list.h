@@ -1,0 +1,10 @@
+/* feature_list: the list of the features that a node attaches to its replica. Threads: loop only. */
+#ifndef QUORATE_NODE_FEATURE_LIST_H
+#define QUORATE_NODE_FEATURE_LIST_H
+
+#include "backup/backup_roles.h"
+
+/* Call it between replica_open() and replica_start(). Errors: Q_NOMEM. */
+int feature_list_attach(struct replica *r, enum backup_role backup_role, struct error *e);
+
+#endif
