@@ -12,6 +12,7 @@
 #include "storage/command/statement_error.h"
 #include "storage/command/step_words.h"
 #include "storage/command/token.h"
+#include "storage/command/unknown_outcome.h"
 
 enum { BRIEF_MS = 2000 /* for a request that nothing depends on */, STATUS_OK = 200 };
 
@@ -307,10 +308,9 @@ static int exchange(struct sql_stream *s, char *body, enum sql_kind kind, bool h
     }
     bool answered = rv == 0 || rv == Q_SQL;
 
-    /* Whatever the error is: a proxy's says nothing of the node, and an earlier attempt may have arrived. */
-    if (!answered && has_outcome && s->phase == SQL_OPEN && rv != Q_UNKNOWN) {
-        e->code = Q_UNKNOWN;
-        rv = error_wrap(e, "the outcome is unknown");
+    if (!answered && has_outcome && s->phase == SQL_OPEN) {
+        unknown_outcome_after(COMMIT_ATTEMPT_UNCERTAIN, "the outcome is unknown", e);
+        rv = (int)e->code;
     }
     if (!answered && has_outcome && kind == SQL_COMMIT) {
         s->commit = body;
@@ -331,8 +331,8 @@ static int repeat_commit(struct sql_stream *s, struct buf *result, struct error 
     struct client_response response;
 
     if (send_request(s, s->commit, true, 0, &response, e) != 0) {
-        e->code = Q_UNKNOWN;
-        return Q_UNKNOWN;
+        unknown_outcome_after(COMMIT_ATTEMPT_UNCERTAIN, NULL, e);
+        return (int)e->code;
     }
     replace(&s->commit, NULL);
     int rv = take_answer(s, client_response_file(&response), result, e);

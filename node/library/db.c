@@ -10,6 +10,7 @@
 #include "node/library/repeat.h"
 #include "node/public_error.h"
 #include "storage/command/token.h"
+#include "storage/command/unknown_outcome.h"
 #include "storage/engine/stream_run.h"
 
 enum { ROLLBACK_MS = 1000 };
@@ -153,10 +154,9 @@ static int send_order(struct quorate_db *db, struct stream *stream, const struct
     } while (repeat_again(&repeat, rv, e));
     if (rv == 0) {
         db->index = ret_reply->outcomes.index > db->index ? ret_reply->outcomes.index : db->index;
-    } else if (unknown && rv != Q_UNKNOWN) {
-        e->code = Q_UNKNOWN;
-        error_wrap(e, "the outcome is unknown");
-    } else if (!unknown && (rv == Q_UNKNOWN || rv == Q_TIMEOUT)) {
+    } else if (unknown) {
+        unknown_outcome_after(COMMIT_ATTEMPT_UNCERTAIN, "the outcome is unknown", e);
+    } else if (rv == Q_UNKNOWN || rv == Q_TIMEOUT) {
         e->code = call_is_cancelled() ? Q_TIMEOUT : Q_BUSY;
     }
     repeat_end(&repeat);
@@ -277,10 +277,10 @@ static int run(struct quorate_db *db, const struct steps *steps, enum step_kind 
         db->unknown = false;
         return check_outcomes(db, ret_reply);
     }
-    if (db->unknown && rv != Q_UNKNOWN && rv != Q_CONFLICT) {
-        e.code = rv == Q_CLOSED ? Q_CLOSED : Q_UNKNOWN; /* no repeat helps with a closed node */
-        error_wrap(&e, "the outcome is still unknown");
-    } else if (rv == Q_UNKNOWN) {
+    const enum commit_attempt attempt = db->unknown ? COMMIT_ATTEMPT_REPEATED : COMMIT_ATTEMPT_FIRST;
+
+    /* Q_CONFLICT is final for this request number, so the connection moves on to the next one. */
+    if (rv != Q_CONFLICT && unknown_outcome_after(attempt, "the outcome is still unknown", &e)) {
         db->unknown = true;
         db->unknown_hash = hash_of(steps);
     } else {

@@ -7,6 +7,7 @@
 #include "node/library/library.h"
 #include "node/library/stream_call.h"
 #include "storage/command/token.h"
+#include "storage/command/unknown_outcome.h"
 
 enum { ROLLBACK_MS = 1000, CODE_BUSY = 5 /* SQLITE_BUSY */ };
 
@@ -242,19 +243,18 @@ int quorate_transaction_execute(struct quorate_transaction *t, const char *sql,
 
 /* ---- the end ---- */
 
-/* A COMMIT without an answer. While its outcome is unknown, the stream stays as it is: the next COMMIT is the
- * same request. */
+/* Records that a COMMIT had no answer, for the reason E. Only an open transaction can have committed. */
 static int commit_unanswered(struct quorate_transaction *t, struct error *e)
 {
-    if (t->state == QUORATE_TRANSACTION_UNKNOWN) {
-        e->code = e->code == Q_CLOSED ? Q_CLOSED : Q_UNKNOWN; /* no repeat helps with a closed node */
-        return error_wrap(e, "the outcome of the commit is still unknown");
+    const bool is_repeat = t->state == QUORATE_TRANSACTION_UNKNOWN;
+    const bool may_commit = is_repeat || t->state == QUORATE_TRANSACTION_OPEN;
+    const enum commit_attempt attempt = is_repeat ? COMMIT_ATTEMPT_REPEATED : COMMIT_ATTEMPT_FIRST;
+
+    if (!may_commit || !unknown_outcome_after(attempt, NULL, e)) {
+        return transaction_fail(t, e);
     }
-    if (e->code == Q_UNKNOWN && t->state == QUORATE_TRANSACTION_OPEN) {
-        t->state = QUORATE_TRANSACTION_UNKNOWN;
-        return Q_UNKNOWN;
-    }
-    return transaction_fail(t, e);
+    t->state = QUORATE_TRANSACTION_UNKNOWN;
+    return is_repeat ? error_wrap(e, "the outcome of the commit is still unknown") : Q_UNKNOWN;
 }
 
 static int commit(struct quorate_transaction *t, struct error *e)
