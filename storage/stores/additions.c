@@ -5,7 +5,7 @@
 
 #include "storage/command/token.h"
 
-/* The next CREATE TABLE from AT to END, which moves behind it. Its third word is the name. */
+/* Finds the next CREATE TABLE between AT and END, and moves AT behind it. Its third word is the name. */
 static bool next_table(const char **at, const char *end, struct token_statement *ret_table)
 {
     while (token_next_statement(at, end, ret_table)) {
@@ -59,8 +59,8 @@ void additions_put_as_empty(struct stores_text additions, struct stores_text bod
 
     for (const char *next = body.p; token_next_statement(&next, body.p + body.n, &statement);) {
         bool has_with = token_is(&statement.word[0], "with");
-        bool recurs = has_with && token_is(&statement.word[1], "recursive");
-        const char *rest = statement.word[has_with + recurs].p, *before = "WITH RECURSIVE ";
+        bool is_recursive = has_with && token_is(&statement.word[1], "recursive");
+        const char *rest = statement.word[has_with + is_recursive].p, *before = "WITH RECURSIVE ";
 
         for (const char *at = additions.p; next_table(&at, additions.p + additions.n, &table);
              before = ", ") {

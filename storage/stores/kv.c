@@ -5,12 +5,13 @@
 
 #include "storage/command/result.h"
 #include "storage/command/result_spill.h"
+#include "storage/sql/kv_sql.h"
 #include "storage/sqlite/statement.h"
 
-/* One text if keys may expire, another while no key ever could. */
+/* FROM_ALL is for a database without quorate_kv_expiry, in which no key expires. */
 #define FROM_ALL  " FROM quorate_kv"
 #define FROM_LIVE FROM_ALL " LEFT JOIN quorate_kv_expiry USING (ns, key)"
-#define IS_LIVE   " AND ifnull(until > now_ms(), 1)"
+#define IS_LIVE   " AND (" KV_SQL_EXPIRED ") IS NOT TRUE"
 #define ONE_KEY   " WHERE ns = ?1 AND key = ?2"
 /* The value is not read from the disk unless it is wanted. */
 #define LISTED      "SELECT key, version, CASE WHEN ?5 THEN value END, "
@@ -22,30 +23,29 @@ enum {
     LIST,
     FOR_READS,
     VERSION_OF = FOR_READS,
-    FLOOR_OF,
+    FIRST_VERSION,
     INSERT,
     UPDATE,
     REMOVE,
     RAISE_FLOOR,
-    KEEP,
+    CLEAR_EXPIRY,
     ALL
 };
 
-/* The second text: where keys may expire, if it differs. */
+/* The second text, if there is one, replaces the first once the table quorate_kv_expiry exists. */
 static const char *const sql[ALL][2] = {
     [GET] = {"SELECT version, value, 0" FROM_ALL ONE_KEY,
              "SELECT version, value, until" FROM_LIVE ONE_KEY IS_LIVE},
     [LIST] = {LISTED "0" FROM_ALL IN_RANGE UP_TO_LIMIT,
               LISTED "until" FROM_LIVE IN_RANGE IS_LIVE UP_TO_LIMIT},
-    [VERSION_OF] = {"SELECT version, 0" FROM_ALL ONE_KEY,
-                    "SELECT version, until <= now_ms()" FROM_LIVE ONE_KEY},
-    [FLOOR_OF] = {"SELECT version FROM quorate_kv_floor WHERE ns = ?1"},
+    [VERSION_OF] = {"SELECT version, " KV_SQL_NEXT_VERSION FROM_ALL ONE_KEY,
+                    "SELECT version, " KV_SQL_NEXT_VERSION ", " KV_SQL_EXPIRED FROM_LIVE ONE_KEY},
+    [FIRST_VERSION] = {"SELECT " KV_SQL_FIRST_VERSION},
     [INSERT] = {"INSERT INTO quorate_kv (ns, key, version, value) VALUES (?1, ?2, ?3, ?4)"},
     [UPDATE] = {"UPDATE quorate_kv SET version = ?3, value = ?4" ONE_KEY},
     [REMOVE] = {"DELETE FROM quorate_kv" ONE_KEY},
-    [RAISE_FLOOR] = {"INSERT INTO quorate_kv_floor (ns, version) VALUES (?1, ?2)"
-                     " ON CONFLICT (ns) DO UPDATE SET version = max(version, excluded.version)"},
-    [KEEP] = {NULL, "DELETE FROM quorate_kv_expiry" ONE_KEY},
+    [RAISE_FLOOR] = {KV_SQL_RAISE_FLOOR("?1", "?2")},
+    [CLEAR_EXPIRY] = {NULL, "DELETE FROM quorate_kv_expiry" ONE_KEY},
 };
 
 #define NAMES                                                                                                \
@@ -65,23 +65,25 @@ bool kv_may_expire(sqlite3 *db)
 
 static int compile(struct kv *kv, struct error *e)
 {
-    int rc = 0;
-
-    for (int i = 0; rc == 0 && i < (kv->writes ? ALL : FOR_READS); i++) {
+    for (int i = 0; i < (kv->writes ? ALL : FOR_READS); i++) {
         const char *text = kv->expires && sql[i][1] != NULL ? sql[i][1] : sql[i][0];
-        rc = text != NULL ? statement_new(kv->db, text, &kv->statement[i], e) : 0;
+
+        if (text != NULL) {
+            TRY(statement_new(kv->db, text, &kv->statement[i], e));
+        }
     }
-    return rc;
+    return 0;
 }
 
 int kv_init(struct kv *kv, sqlite3 *db, bool writes, struct error *e)
 {
     *kv = (struct kv){.db = db, .writes = writes};
-    if (compile(kv, e) != 0) {
+    int rv = compile(kv, e);
+
+    if (rv != 0) {
         kv_close(kv);
-        return (int)e->code;
     }
-    return 0;
+    return rv;
 }
 
 void kv_close(struct kv *kv)
@@ -92,9 +94,9 @@ void kv_close(struct kv *kv)
     memset(kv, 0, sizeof *kv);
 }
 
-/* After the first step of STATEMENT, which returned RC: whether quorate_kv_expiry has come, or has been taken
- * back, since the statements were compiled. SQLite compiles them again whenever the schema has changed; only
- * then it is looked for. */
+/* True if quorate_kv_expiry was created or rolled back since the statements were compiled. RC is the code of
+ * the first step of STATEMENT. SQLite recompiles a statement whenever the schema has changed; only then does
+ * this function look for the table. */
 static bool is_outdated(struct kv *kv, sqlite3_stmt *statement, int rc)
 {
     /* A failure of the node must not be tried again: SQLite may have rolled back the whole transaction. */
@@ -103,29 +105,30 @@ static bool is_outdated(struct kv *kv, sqlite3_stmt *statement, int rc)
     }
     bool changed = sqlite3_stmt_status(statement, SQLITE_STMTSTATUS_REPREPARE, 1) != 0;
 
-    if (kv->looked && !changed && rc != SQLITE_ERROR) {
+    if (kv->has_checked && !changed && rc != SQLITE_ERROR) {
         return false;
     }
-    kv->looked = true;
+    kv->has_checked = true;
     return kv_may_expire(kv->db) != kv->expires;
 }
 
-/* The caller then begins its command anew. */
+/* Switches to the other set of statements. The caller then restarts its command. */
 static int compile_again(struct kv *kv, struct error *e)
 {
-    struct kv next = {.db = kv->db, .writes = kv->writes, .expires = !kv->expires, .looked = true};
-    int rc = compile(&next, e);
+    struct kv next = {.db = kv->db, .writes = kv->writes, .expires = !kv->expires, .has_checked = true};
+    int rv = compile(&next, e);
 
-    if (rc != 0) {
+    if (rv != 0) {
         kv_close(&next);
-        return rc;
+        return rv;
     }
     kv_close(kv);
     *kv = next;
     return 0;
 }
 
-/* After a statement failed with RC: what is too large is the client's fault. */
+/* Reports that a statement has failed with RC. A value that is too large is the client's error, and goes into
+ * RESULT. Any other code is a failure of this node. */
 static int kv_failed(struct kv *kv, int rc, struct buf *result, struct error *e)
 {
     if (rc != SQLITE_TOOBIG) {
@@ -136,7 +139,13 @@ static int kv_failed(struct kv *kv, int rc, struct buf *result, struct error *e)
     return 0;
 }
 
-/* The first column of the one row that a bound statement gives; 0 if it gives none. */
+/* Steps ROW, unless RC, the code of binding its parameters, is an error. Returns SQLite's code. */
+static int first_step(sqlite3_stmt *row, int rc)
+{
+    return rc == SQLITE_OK ? sqlite3_step(row) : rc;
+}
+
+/* Reads the first column of the only row of a bound statement; 0 if it has no row. Returns SQLite's code. */
 static int read_number(sqlite3_stmt *statement, int64_t *ret_number)
 {
     int rc = sqlite3_step(statement);
@@ -146,15 +155,17 @@ static int read_number(sqlite3_stmt *statement, int64_t *ret_number)
     return rc == SQLITE_ROW || rc == SQLITE_DONE ? SQLITE_OK : rc;
 }
 
-/* Runs a write whose parameters were bound with RC. */
+/* Runs WRITE, unless RC, the code of binding its parameters, is an error. Returns SQLite's code. */
 static int run(sqlite3_stmt *write, int rc)
 {
     if (rc != SQLITE_OK) {
         statement_end(write);
+        return rc;
     }
-    return rc == SQLITE_OK ? statement_run(write) : rc;
+    return statement_run(write);
 }
 
+/* VERSION 0: the key does not exist, or has expired. */
 static bool condition_holds(const struct kv_command *c, int64_t version)
 {
     switch (c->condition) {
@@ -173,68 +184,98 @@ static void put_outcome(struct buf *result, enum result_kind kind, bool done, in
     buf_put_u64(result, (uint64_t)version);
 }
 
-static int write_value(struct kv *kv, const struct kv_command *c, int64_t before, int64_t *ret_version)
-{
-    sqlite3_stmt *write = kv->statement[before == 0 ? INSERT : UPDATE], *floor_of = kv->statement[FLOOR_OF];
-    int64_t base = before;
-    int rc = SQLITE_OK;
+/* A key before a write. Zeros: there is no row. */
+struct stored_key {
+    int64_t version;         /* 0: the key does not exist, or has expired */
+    int64_t next_version;    /* set only for a put, if VERSION is not 0 */
+    int64_t expired_version; /* not 0: the key has expired, but its row is still there */
+};
 
-    if (before == 0) {
-        rc = statement_bind(floor_of, "t", &c->ns);
-        rc = rc == SQLITE_OK ? read_number(floor_of, &base) : rc;
+/* ROW is a row of VERSION_OF. */
+static struct stored_key read_stored_key(const struct kv *kv, enum command_op op, sqlite3_stmt *row)
+{
+    bool has_expired = kv->expires && sqlite3_column_int(row, 2) != 0;
+    int64_t version = sqlite3_column_int64(row, 0);
+
+    if (has_expired) {
+        return (struct stored_key){.expired_version = version};
     }
-    *ret_version = base + 1;
-    rc = rc == SQLITE_OK ? run(write, statement_bind(write, "tbib", &c->ns, &c->key, base + 1, &c->value))
-                         : rc;
-    return rc == SQLITE_OK && kv->expires
-               ? run(kv->statement[KEEP], statement_bind(kv->statement[KEEP], "tb", &c->ns, &c->key))
-               : rc;
+    return (struct stored_key){.version = version,
+                               .next_version = op == COMMAND_KV_PUT ? sqlite3_column_int64(row, 1) : 0};
+}
+
+/* Returns SQLite's code, as do the next two functions. */
+static int write_value(struct kv *kv, const struct kv_command *c, const struct stored_key *stored,
+                       int64_t *ret_version)
+{
+    sqlite3_stmt *write = kv->statement[stored->version == 0 ? INSERT : UPDATE];
+    sqlite3_stmt *first = kv->statement[FIRST_VERSION], *clear = kv->statement[CLEAR_EXPIRY];
+    int64_t version = stored->next_version;
+
+    if (stored->version == 0) {
+        TRY(statement_bind(first, "t", &c->ns));
+        TRY(read_number(first, &version));
+    }
+    TRY(run(write, statement_bind(write, "tbib", &c->ns, &c->key, version, &c->value)));
+    if (kv->expires) {
+        TRY(run(clear, statement_bind(clear, "tb", &c->ns, &c->key)));
+    }
+    *ret_version = version;
+    return SQLITE_OK;
 }
 
 static int remove_key(struct kv *kv, const struct kv_command *c, int64_t version)
 {
     sqlite3_stmt *remove = kv->statement[REMOVE], *raise = kv->statement[RAISE_FLOOR];
-    int rc = run(remove, statement_bind(remove, "tb", &c->ns, &c->key));
 
-    return rc == SQLITE_OK ? run(raise, statement_bind(raise, "ti", &c->ns, version)) : rc;
+    TRY(run(remove, statement_bind(remove, "tb", &c->ns, &c->key)));
+    return run(raise, statement_bind(raise, "ti", &c->ns, version));
+}
+
+/* Does a put or a delete whose condition holds. RET_VERSION: the new version; 0 after a delete. */
+static int change_key(struct kv *kv, enum command_op op, const struct kv_command *c,
+                      const struct stored_key *stored, int64_t *ret_version)
+{
+    if (stored->expired_version != 0) {
+        TRY(remove_key(kv, c, stored->expired_version)); /* as kv.sweep would have done */
+    }
+    if (op == COMMAND_KV_PUT) {
+        return write_value(kv, c, stored, ret_version);
+    }
+    *ret_version = 0;
+    return stored->version != 0 ? remove_key(kv, c, stored->version) : SQLITE_OK;
 }
 
 static int write_key(struct kv *kv, enum command_op op, const struct kv_command *c, struct buf *result,
                      struct error *e)
 {
     sqlite3_stmt *row = kv->statement[VERSION_OF];
-    int64_t version = 0, expired = 0;
+    struct stored_key stored = {.version = 0};
 
     assert(kv->writes);
-    int rc = statement_bind(row, "tb", &c->ns, &c->key);
-    rc = rc == SQLITE_OK ? sqlite3_step(row) : rc;
+    int rc = first_step(row, statement_bind(row, "tb", &c->ns, &c->key));
     if (is_outdated(kv, row, rc)) {
         statement_end(row);
-        return compile_again(kv, e) || write_key(kv, op, c, result, e) ? (int)e->code : 0;
+        TRY(compile_again(kv, e));
+        return write_key(kv, op, c, result, e);
     }
     if (rc == SQLITE_ROW) {
-        bool has_expired = sqlite3_column_int(row, 1) != 0;
-        *(has_expired ? &expired : &version) = sqlite3_column_int64(row, 0);
+        stored = read_stored_key(kv, op, row);
     }
     statement_end(row);
     if (rc != SQLITE_ROW && rc != SQLITE_DONE) {
         return kv_failed(kv, rc, result, e);
     }
+    int64_t version = stored.version;
     bool done = condition_holds(c, version);
-    bool existed = version != 0;
-    rc = done && expired != 0 ? remove_key(kv, c, expired) : SQLITE_OK; /* as a sweep would have */
-    if (rc == SQLITE_OK && done && op == COMMAND_KV_PUT) {
-        rc = write_value(kv, c, version, &version);
-    } else if (rc == SQLITE_OK && done && existed) {
-        rc = remove_key(kv, c, version);
-        version = 0;
-    }
+
+    rc = done ? change_key(kv, op, c, &stored, &version) : SQLITE_OK;
     if (rc != SQLITE_OK) {
         return kv_failed(kv, rc, result, e);
     }
     put_outcome(result, op == COMMAND_KV_PUT ? RESULT_KV_PUT : RESULT_KV_DELETE, done, version);
     if (op == COMMAND_KV_DELETE) {
-        buf_put_u8(result, existed);
+        buf_put_u8(result, stored.version != 0);
     }
     return 0;
 }
@@ -242,12 +283,12 @@ static int write_key(struct kv *kv, enum command_op op, const struct kv_command 
 static int get_key(struct kv *kv, const struct kv_command *c, struct buf *result, struct error *e)
 {
     sqlite3_stmt *row = kv->statement[GET];
-    int rc = statement_bind(row, "tb", &c->ns, &c->key);
+    int rc = first_step(row, statement_bind(row, "tb", &c->ns, &c->key));
 
-    rc = rc == SQLITE_OK ? sqlite3_step(row) : rc;
     if (is_outdated(kv, row, rc)) {
         statement_end(row);
-        return compile_again(kv, e) || get_key(kv, c, result, e) ? (int)e->code : 0;
+        TRY(compile_again(kv, e));
+        return get_key(kv, c, result, e);
     }
     if (rc == SQLITE_ROW) {
         struct cursor value = statement_bytes(row, 1);
@@ -308,10 +349,12 @@ static int list_keys(struct kv *kv, const struct kv_command *c, struct result_sp
     kv_range_of(c, &range);
     struct cursor from = cursor_of(range.from, range.from_len), to = cursor_of(range.to, range.to_len);
     int rc = statement_bind(row, "tbbii", &c->ns, &from, &to, (int64_t)c->limit + 1, (int64_t)c->with_values);
-    rc = rc == SQLITE_OK ? sqlite3_step(row) : rc;
+
+    rc = first_step(row, rc);
     if (is_outdated(kv, row, rc)) {
         statement_end(row);
-        return compile_again(kv, e) || list_keys(kv, c, spill, result, e) ? (int)e->code : 0;
+        TRY(compile_again(kv, e));
+        return list_keys(kv, c, spill, result, e);
     }
     result_put_header(result, RESULT_KV_LIST);
     result_spill_begin(spill, result);
@@ -336,7 +379,9 @@ static int list_keys(struct kv *kv, const struct kv_command *c, struct result_sp
 
 int kv_run(struct kv *kv, const struct command *command, struct buf *result, struct error *e)
 {
-    return command->op == COMMAND_KV_GET    ? get_key(kv, &command->kv, result, e)
-           : command->op == COMMAND_KV_LIST ? list_keys(kv, &command->kv, command->spill, result, e)
-                                            : write_key(kv, command->op, &command->kv, result, e);
+    switch (command->op) {
+    case COMMAND_KV_GET: return get_key(kv, &command->kv, result, e);
+    case COMMAND_KV_LIST: return list_keys(kv, &command->kv, command->spill, result, e);
+    default: return write_key(kv, command->op, &command->kv, result, e);
+    }
 }

@@ -1,11 +1,18 @@
 -- The key-value store in SQL: the same keys and versions as those of storage/stores/kv.c. Its tables are the program's own, which only these procedures may write.
 -- Where SQL reads quorate_kv, keys that have expired are not there (storage/sql/own_tables.h); what it deletes or updates has them.
+-- definitions
+-- named_texts.h explains this block. The names expired, first_version, next_version and raise_floor are defined in storage/sql/kv_sql.h, which kv.c uses too.
+-- The version of the key; 0 if it does not exist or has expired.
+{current_version} = ifnull((SELECT version FROM quorate_kv WHERE ns = :ns AND key = CAST(:key AS BLOB)), 0)
+-- True if that version meets the parameter :version. condition_holds() in kv.c checks the condition of a key command.
+{condition_holds} = :version IS NULL OR iif(:version = '*', version > 0, version = CAST(:version AS INTEGER))
+
 CREATE TABLE quorate_kv_expiry(ns TEXT, key BLOB, until INTEGER NOT NULL, PRIMARY KEY(ns, key)) WITHOUT ROWID;
 CREATE INDEX quorate_kv_until ON quorate_kv_expiry(until);
 -- A key that is created again has a higher version, whether it was deleted or had expired.
 CREATE TRIGGER quorate_kv_deleted AFTER DELETE ON quorate_kv BEGIN
   DELETE FROM quorate_kv_expiry WHERE ns = OLD.ns AND key = OLD.key;
-  INSERT INTO quorate_kv_floor(ns, version) VALUES(OLD.ns, OLD.version) ON CONFLICT DO UPDATE SET version = max(version, excluded.version);
+  {raise_floor};
 END;
 
 -- procedure kv.put(ns, key, value, version=null, ttl=null)
@@ -15,16 +22,16 @@ SELECT assert(typeof(:ns) <> 'blob' AND length(CAST(:ns AS BLOB)) BETWEEN 1 AND 
 SELECT assert(length(CAST(:key AS BLOB)) BETWEEN 1 AND 4096, 'invalid', 'a key has 1 to 4096 bytes');
 SELECT assert(:version IS NULL OR :version = '*' OR :version = CAST(:version AS INTEGER), 'invalid', 'version must be a number, or * for any');
 SELECT assert(:ttl IS NULL OR ms(:ttl) > 0, 'invalid', 'ttl must be more than 0');
-SELECT assert(:version IS NULL OR iif(:version = '*', version > 0, version = CAST(:version AS INTEGER)), 'conflict',
+SELECT assert({condition_holds}, 'conflict',
     'the condition does not hold: ' || iif(version = 0, 'there is no such key', 'the key has version ' || version))
-  FROM (SELECT ifnull((SELECT version FROM quorate_kv WHERE ns = :ns AND key = CAST(:key AS BLOB)), 0) AS version);
+  FROM (SELECT {current_version} AS version);
 DELETE FROM quorate_kv WHERE ns = :ns AND key = CAST(:key AS BLOB)
-  AND EXISTS(SELECT 1 FROM quorate_kv_expiry WHERE ns = :ns AND key = CAST(:key AS BLOB) AND until <= now_ms());
+  AND EXISTS(SELECT 1 FROM quorate_kv_expiry WHERE ns = :ns AND key = CAST(:key AS BLOB) AND {expired});
 DELETE FROM quorate_kv_expiry WHERE ns = :ns AND key = CAST(:key AS BLOB);
 INSERT INTO quorate_kv_expiry SELECT :ns, CAST(:key AS BLOB), now_ms() + ms(:ttl) WHERE :ttl IS NOT NULL;
 INSERT INTO quorate_kv(ns, key, version, value)
-  VALUES(:ns, CAST(:key AS BLOB), ifnull((SELECT version FROM quorate_kv_floor WHERE ns = :ns), 0) + 1, CAST(:value AS BLOB))
-  ON CONFLICT DO UPDATE SET version = version + 1, value = excluded.value RETURNING version;
+  VALUES(:ns, CAST(:key AS BLOB), {first_version}, CAST(:value AS BLOB))
+  ON CONFLICT DO UPDATE SET version = {next_version}, value = excluded.value RETURNING version;
 
 -- procedure kv.patch(ns, key, patch, version=null, ttl=null)
 -- A JSON merge patch (RFC 7396); a key that is not there is made from it. Without a ttl, the key expires when it would have.
@@ -34,17 +41,17 @@ SELECT assert(length(CAST(:key AS BLOB)) BETWEEN 1 AND 4096, 'invalid', 'a key h
 SELECT assert(json_valid(CAST(:patch AS TEXT)) AND NOT instr(CAST(:patch AS BLOB), x'00'), 'invalid', 'the patch is not JSON');
 SELECT assert(:version IS NULL OR :version = '*' OR :version = CAST(:version AS INTEGER), 'invalid', 'version must be a number, or * for any');
 SELECT assert(:ttl IS NULL OR ms(:ttl) > 0, 'invalid', 'ttl must be more than 0');
-SELECT assert(:version IS NULL OR iif(:version = '*', version > 0, version = CAST(:version AS INTEGER)), 'conflict',
+SELECT assert({condition_holds}, 'conflict',
     'the condition does not hold: ' || iif(version = 0, 'there is no such key', 'the key has version ' || version))
-  FROM (SELECT ifnull((SELECT version FROM quorate_kv WHERE ns = :ns AND key = CAST(:key AS BLOB)), 0) AS version);
+  FROM (SELECT {current_version} AS version);
 SELECT assert(json_valid(CAST(value AS TEXT)) AND NOT instr(value, x'00'), 'conflict', 'the value of the key is not JSON, so it cannot be patched')
   FROM quorate_kv WHERE ns = :ns AND key = CAST(:key AS BLOB);
 DELETE FROM quorate_kv WHERE ns = :ns AND key = CAST(:key AS BLOB)
-  AND EXISTS(SELECT 1 FROM quorate_kv_expiry WHERE ns = :ns AND key = CAST(:key AS BLOB) AND until <= now_ms());
+  AND EXISTS(SELECT 1 FROM quorate_kv_expiry WHERE ns = :ns AND key = CAST(:key AS BLOB) AND {expired});
 INSERT INTO quorate_kv_expiry SELECT :ns, CAST(:key AS BLOB), now_ms() + ms(:ttl) WHERE :ttl IS NOT NULL ON CONFLICT DO UPDATE SET until = excluded.until;
 INSERT INTO quorate_kv(ns, key, version, value)
-  VALUES(:ns, CAST(:key AS BLOB), ifnull((SELECT version FROM quorate_kv_floor WHERE ns = :ns), 0) + 1, CAST(json_patch('{}', CAST(:patch AS TEXT)) AS BLOB))
-  ON CONFLICT DO UPDATE SET version = version + 1, value = CAST(json_patch(CAST(value AS TEXT), CAST(:patch AS TEXT)) AS BLOB) RETURNING version;
+  VALUES(:ns, CAST(:key AS BLOB), {first_version}, CAST(json_patch('{}', CAST(:patch AS TEXT)) AS BLOB))
+  ON CONFLICT DO UPDATE SET version = {next_version}, value = CAST(json_patch(CAST(value AS TEXT), CAST(:patch AS TEXT)) AS BLOB) RETURNING version;
 
 -- procedure kv.add(ns, value, ttl=null)
 -- The key is the value's content id. The same value again changes nothing, but it stays for the longer of the two times.
@@ -52,14 +59,14 @@ SELECT assert(typeof(:ns) <> 'blob' AND length(CAST(:ns AS BLOB)) BETWEEN 1 AND 
   'invalid', 'a namespace has 1 to 128 letters, digits, ''_'', ''.'' and ''-''');
 SELECT assert(:ttl IS NULL OR ms(:ttl) > 0, 'invalid', 'ttl must be more than 0');
 DELETE FROM quorate_kv WHERE ns = :ns AND key = CAST(content_id(:value) AS BLOB)
-  AND EXISTS(SELECT 1 FROM quorate_kv_expiry WHERE ns = :ns AND key = CAST(content_id(:value) AS BLOB) AND until <= now_ms());
+  AND EXISTS(SELECT 1 FROM quorate_kv_expiry WHERE ns = :ns AND key = CAST(content_id(:value) AS BLOB) AND {expired});
 DELETE FROM quorate_kv_expiry WHERE :ttl IS NULL AND ns = :ns AND key = CAST(content_id(:value) AS BLOB);
 INSERT INTO quorate_kv_expiry SELECT :ns, id, now_ms() + ms(:ttl) FROM (SELECT CAST(content_id(:value) AS BLOB) AS id)
   WHERE :ttl IS NOT NULL AND (NOT EXISTS(SELECT 1 FROM quorate_kv WHERE ns = :ns AND key = id) OR EXISTS(SELECT 1 FROM quorate_kv_expiry WHERE ns = :ns AND key = id))
   ON CONFLICT DO UPDATE SET until = max(until, excluded.until);
 INSERT INTO quorate_kv(ns, key, version, value)
-  VALUES(:ns, CAST(content_id(:value) AS BLOB), ifnull((SELECT version FROM quorate_kv_floor WHERE ns = :ns), 0) + 1, CAST(:value AS BLOB))
-  ON CONFLICT DO UPDATE SET version = version + 1, value = excluded.value WHERE value <> excluded.value;
+  VALUES(:ns, CAST(content_id(:value) AS BLOB), {first_version}, CAST(:value AS BLOB))
+  ON CONFLICT DO UPDATE SET version = {next_version}, value = excluded.value WHERE value <> excluded.value;
 SELECT version, CAST(key AS TEXT) AS key FROM quorate_kv WHERE ns = :ns AND key = CAST(content_id(:value) AS BLOB);
 
 -- procedure kv.touch(ns, key, ttl, version=null) new
@@ -88,14 +95,14 @@ SELECT version, value FROM quorate_kv WHERE ns = :ns AND key = CAST(:key AS BLOB
 -- procedure kv.delete(ns, key, version=null)
 -- Answers with the version that the key had; with nothing if there was none.
 SELECT assert(:version IS NULL OR :version = '*' OR :version = CAST(:version AS INTEGER), 'invalid', 'version must be a number, or * for any');
-SELECT assert(:version IS NULL OR iif(:version = '*', version > 0, version = CAST(:version AS INTEGER)), 'conflict',
+SELECT assert({condition_holds}, 'conflict',
     'the condition does not hold: ' || iif(version = 0, 'there is no such key', 'the key has version ' || version))
-  FROM (SELECT ifnull((SELECT version FROM quorate_kv WHERE ns = :ns AND key = CAST(:key AS BLOB)), 0) AS version);
+  FROM (SELECT {current_version} AS version);
 DELETE FROM quorate_kv WHERE ns = :ns AND key = CAST(:key AS BLOB)
-  AND NOT EXISTS(SELECT 1 FROM quorate_kv_expiry WHERE ns = :ns AND key = CAST(:key AS BLOB) AND until <= now_ms()) RETURNING version;
+  AND NOT EXISTS(SELECT 1 FROM quorate_kv_expiry WHERE ns = :ns AND key = CAST(:key AS BLOB) AND {expired}) RETURNING version;
 
 -- procedure kv.sweep(max=1000) every 10s
-DELETE FROM quorate_kv WHERE (ns, key) IN (SELECT ns, key FROM quorate_kv_expiry WHERE until <= now_ms() ORDER BY until LIMIT max(0, min(:max, 10000)));
+DELETE FROM quorate_kv WHERE (ns, key) IN (SELECT ns, key FROM quorate_kv_expiry WHERE {expired} ORDER BY until LIMIT max(0, min(:max, 10000)));
 
 -- procedure kv.sweep.ready(max=1000)
 SELECT min(until) FROM quorate_kv_expiry;

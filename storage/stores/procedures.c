@@ -26,7 +26,7 @@ void procedures_forget_statements(struct procedure *p)
     p->next = p->body;
 }
 
-static void procedures_forget(struct procedure *p)
+static void procedure_free(struct procedure *p)
 {
     if (p == NULL) {
         return;
@@ -56,7 +56,7 @@ void procedures_use_version(struct procedures *p, uint8_t command_version)
 void procedures_close(struct procedures *p)
 {
     for (size_t i = 0; i < PROCEDURES_KEPT; i++) {
-        procedures_forget(p->kept[i]);
+        procedure_free(p->kept[i]);
         p->kept[i] = NULL;
     }
     sqlite3_finalize(p->find);
@@ -70,13 +70,14 @@ static char *skip_blanks(char *at)
     return at + strspn(at, " \t\r\n");
 }
 
-static bool in_parameter(char c)
+static bool is_parameter_char(char c)
 {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_';
 }
 
-/* Text in quotes: it moves over its first quote, and each '' becomes one. NULL: it does not end. */
-static char *end_quoted(char *at, size_t *ret_n)
+/* Unquotes the text at AT in place: the content moves to AT, and each '' becomes one quote. Returns the
+ * position behind the closing quote; NULL: there is none. */
+static char *unquote(char *at, size_t *ret_n)
 {
     char *to = at;
 
@@ -92,14 +93,15 @@ static char *end_quoted(char *at, size_t *ret_n)
     }
 }
 
-/* What stands behind the equals sign at AT: null, a number, text in quotes, or a word. NULL: it is none. */
+/* Parses the default at AT: null, a number, text in quotes, or a word. Returns its end; NULL: it is invalid.
+ */
 static char *read_value(char *at, struct value *ret_value)
 {
     char *end, *word = at;
     size_t n = strcspn(at, ", \t\r\n");
 
     if (*at == '\'') {
-        end = end_quoted(at, &n);
+        end = unquote(at, &n);
         *ret_value = (struct value){.type = VALUE_TEXT, .bytes = cursor_of(word, n)};
         return end;
     }
@@ -118,13 +120,13 @@ static char *read_value(char *at, struct value *ret_value)
     return n > 0 ? at + n : NULL;
 }
 
-/* One parameter at AT. Returns where the next one begins, NULL if it is none. */
+/* Parses the parameter at AT. Returns where the next one begins; NULL: this one is invalid. */
 static char *read_parameter(char *at, struct procedure_parameter *ret_parameter)
 {
     static const char number[] = "number";
     char *name = at, *end = at;
 
-    while (in_parameter(*end)) {
+    while (is_parameter_char(*end)) {
         end++;
     }
     char *next = skip_blanks(end);
@@ -132,13 +134,13 @@ static char *read_parameter(char *at, struct procedure_parameter *ret_parameter)
     next = is_number ? skip_blanks(next + sizeof number - 1) : next;
     *ret_parameter = (struct procedure_parameter){.name = name, .required = *next != '='};
     if (*next == '=') {
-        next = read_value(skip_blanks(next + 1), &ret_parameter->otherwise);
+        next = read_value(skip_blanks(next + 1), &ret_parameter->default_value);
         next = next != NULL ? skip_blanks(next) : NULL;
     }
     if (end == name || next == NULL || (*next != ',' && *next != '\0')) {
         return NULL;
     }
-    enum value_type type = ret_parameter->otherwise.type;
+    enum value_type type = ret_parameter->default_value.type;
     ret_parameter->is_number = is_number || type == VALUE_INTEGER || type == VALUE_REAL;
     next = *next == ',' ? skip_blanks(next + 1) : next;
     *end = '\0';
@@ -177,8 +179,9 @@ static bool add_to_list(struct buf *list, const char *item, size_t n)
     return is_new;
 }
 
-/* Where the table has no list: the names that the body uses. KNOWS_INTO: but for those that begin at INTO. */
-static char *list_used(const char *body, size_t n, bool knows_into)
+/* Returns the parameters that BODY uses, for a row without a list. With KNOWS_INTO it omits the names that
+ * first appear behind INTO. */
+static char *list_used_parameters(const char *body, size_t n, bool knows_into)
 {
     const char *at = body, *end = body + n;
     struct token t;
@@ -215,7 +218,7 @@ static int out_of_memory(struct error *e)
     return error_set(e, Q_NOMEM, "out of memory for a procedure");
 }
 
-/* PARAMETERS.p NULL: those that the body uses. */
+/* PARAMETERS.p NULL: the procedure has the parameters that BODY uses. */
 static int procedures_load(const struct procedures *all, const char *name, size_t n,
                            struct stores_text parameters, struct stores_text body,
                            struct procedure **ret_procedure, struct error *e)
@@ -224,25 +227,26 @@ static int procedures_load(const struct procedures *all, const char *name, size_
 
     if (p != NULL) {
         p->name = strndup(name, n);
-        p->words =
-            parameters.p != NULL
-                ? strndup(parameters.p, parameters.n)
-                : list_used(body.p, body.n, command_version_has(all->command_version, ABILITY_NESTED_CALLS));
+        p->words = parameters.p != NULL
+                       ? strndup(parameters.p, parameters.n)
+                       : list_used_parameters(
+                             body.p, body.n, command_version_has(all->command_version, ABILITY_NESTED_CALLS));
         p->source = calloc(1, parameters.n + body.n + 2);
     }
     if (p == NULL || p->name == NULL || p->words == NULL || p->source == NULL) {
-        procedures_forget(p);
+        procedure_free(p);
         return out_of_memory(e);
     }
     memcpy(p->source, parameters.p != NULL ? parameters.p : "", parameters.n);
     memcpy(p->source + parameters.n + 1, body.p, body.n);
     p->source_len = parameters.n + body.n + 2;
-    p->infers = parameters.p == NULL;
+    p->infers_parameters = parameters.p == NULL;
     p->body = p->next = p->source + parameters.n + 1;
     p->body_end = p->body + body.n;
-    if (read_parameters(p, e)) {
-        procedures_forget(p);
-        return (int)e->code;
+    int rv = read_parameters(p, e);
+    if (rv != 0) {
+        procedure_free(p);
+        return rv;
     }
     *ret_procedure = p;
     return 0;
@@ -256,41 +260,44 @@ static struct stores_text text_of(sqlite3_stmt *row, int i, bool is_needed)
     return (struct stores_text){p == NULL && is_needed ? "" : p, (size_t)sqlite3_column_bytes(row, i)};
 }
 
-static bool is_as_before(const struct procedure *p, sqlite3_stmt *row)
+static bool matches_row(const struct procedure *p, sqlite3_stmt *row)
 {
     size_t first = (size_t)sqlite3_column_bytes(row, 0), second = (size_t)sqlite3_column_bytes(row, 1);
 
     return first + second + 2 == p->source_len && p->body == p->source + first + 1 &&
-           p->infers == (sqlite3_column_type(row, 0) == SQLITE_NULL) &&
+           p->infers_parameters == (sqlite3_column_type(row, 0) == SQLITE_NULL) &&
            (first == 0 || memcmp(sqlite3_column_blob(row, 0), p->source, first) == 0) &&
            (second == 0 || memcmp(sqlite3_column_blob(row, 1), p->body, second) == 0);
 }
 
-static bool is_kept(const struct procedure *one, const char *name, size_t n)
+static bool has_name(const struct procedure *one, const char *name, size_t n)
 {
     return one != NULL && strlen(one->name) == n && memcmp(one->name, name, n) == 0;
 }
 
 static_assert(PROCEDURES_DEPTH_MAX < PROCEDURES_KEPT, "one place has no procedure that runs");
 
-/* The lowest one gives up its place. */
-static uint64_t worth_of(const struct procedure *one)
+/* The slot with the lowest rank is reused first. */
+static uint64_t eviction_rank(const struct procedure *one)
 {
-    return one == NULL ? 0 : one->runs ? UINT64_MAX : one->used + 1;
+    if (one == NULL) {
+        return 0;
+    }
+    return one->runs ? UINT64_MAX : one->last_call + 1;
 }
 
-/* Where a procedure of this name is kept, or may be: in place of the one that was not called for longest. */
-static struct procedure **place_of(struct procedures *p, const char *name, size_t n)
+/* Returns the slot of the procedure NAME, or else an empty slot, or else the least recently used one. */
+static struct procedure **find_slot(struct procedures *p, const char *name, size_t n)
 {
     struct procedure **place = &p->kept[0];
 
     for (size_t i = 0; i < PROCEDURES_KEPT; i++) {
         struct procedure **one = &p->kept[i];
 
-        if (is_kept(*one, name, n)) {
+        if (has_name(*one, name, n)) {
             return one;
         }
-        if (worth_of(*one) < worth_of(*place)) {
+        if (eviction_rank(*one) < eviction_rank(*place)) {
             place = one;
         }
     }
@@ -323,7 +330,7 @@ static int not_found(const struct procedures *p, const char *name, size_t n, str
     return Q_NOT_FOUND;
 }
 
-/* A connection learns of a table that another one has made when it compiles a statement. */
+/* A connection sees a table that another connection has created only after it has compiled a statement. */
 static bool has_table(sqlite3 *db, const char *name)
 {
     char sql[STORES_NAME_MAX + 40];
@@ -359,24 +366,24 @@ struct stores_text procedures_lack(const struct procedures *p, const struct stor
     return additions.p != NULL && has_tables(p->db, names) ? additions : tables;
 }
 
-/* Replaces what PLACE has by the procedure NAME, which a store has. */
+/* Replaces the procedure in PLACE by the store's procedure NAME. */
 static int load_of_store(const struct procedures *p, struct stores_text name, bool lacks_additions,
                          struct procedure **place, struct error *e)
 {
     struct buf body = {.max = SIZE_MAX};
     struct stores_procedure one;
 
-    procedures_forget(*place);
+    procedure_free(*place);
     *place = NULL;
     stores_find_by_version(name.p, name.n, p->command_version, &one);
     if (lacks_additions) {
         additions_put_as_empty(additions_of(p, &one), one.body, &body);
         one.body = (struct stores_text){(const char *)body.data, body.len};
     }
-    int rc = body.failed != Q_OK ? out_of_memory(e)
+    int rv = body.failed != Q_OK ? out_of_memory(e)
                                  : procedures_load(p, name.p, name.n, one.parameters, one.body, place, e);
     buf_close(&body);
-    assert(rc != 0 || *place != NULL);
+    assert(rv != 0 || *place != NULL);
     if (*place != NULL) {
         stores_ends(&one, (*place)->tables);
         additions_last_table(additions_of(p, &one), (*place)->added);
@@ -385,18 +392,21 @@ static int load_of_store(const struct procedures *p, struct stores_text name, bo
         (*place)->lacks_additions = lacks_additions;
         (*place)->null_is_default = command_version_has(p->command_version, ABILITY_CORRECTED_STORES);
     }
-    return rc;
+    return rv;
 }
 
-/* Whether the tables are there is asked each time: what made them may have been taken back. */
+/* True if ONE, which may be NULL, is the store's procedure NAME. */
+static bool is_cached_from_store(const struct procedure *one, const char *name, size_t n)
+{
+    return has_name(one, name, n) && one->tables[0][0] != '\0';
+}
+
+/* Each call checks that the tables exist: the transaction that created them may have been rolled back. */
 static int find_in_stores(struct procedures *p, struct stores_text name, struct procedure **place,
                           struct error *e)
 {
-    bool is_there = is_kept(*place, name.p, name.n) && (*place)->tables[0][0] != '\0';
-    int rc = is_there ? 0 : load_of_store(p, name, false, place, e);
-
-    if (rc != 0) {
-        return rc;
+    if (!is_cached_from_store(*place, name.p, name.n)) {
+        TRY(load_of_store(p, name, false, place, e));
     }
     struct procedure *found = *place;
     bool made = has_tables(p->db, found->tables);
@@ -405,12 +415,14 @@ static int find_in_stores(struct procedures *p, struct stores_text name, struct 
                                                          !(stores_owns(found->tables[0]) && found->reads)))) {
         return error_set(e, Q_NOT_FOUND, "not_found: the store of %s was never used", found->name);
     }
-    rc = lacks_additions != found->lacks_additions ? load_of_store(p, name, lacks_additions, place, e) : 0;
-    if (rc == 0 && made != (*place)->made) {
+    if (lacks_additions != found->lacks_additions) {
+        TRY(load_of_store(p, name, lacks_additions, place, e));
+    }
+    if (made != (*place)->made) {
         procedures_forget_statements(*place);
         (*place)->made = made;
     }
-    return rc;
+    return 0;
 }
 
 /* Steps p->find to the row of NAME, and returns SQLite's code. end_find() follows. */
@@ -429,7 +441,7 @@ static void end_find(struct procedures *p, int step)
     if (p->find != NULL) {
         statement_end(p->find);
     }
-    if (step == SQLITE_ERROR) { /* the table is gone, or another one */
+    if (step == SQLITE_ERROR) { /* the table was dropped, or has other columns */
         sqlite3_finalize(p->find);
         p->find = NULL;
     }
@@ -449,32 +461,35 @@ static bool may_be_in_table(struct procedures *p, const char *name, size_t n)
 static int find_in_table(struct procedures *p, const char *name, size_t n, struct procedure **place,
                          struct error *e)
 {
-    int step = step_find(p, name, n), rc = 0;
+    int step = step_find(p, name, n), rv = 0;
 
-    if (step == SQLITE_ROW && (!is_kept(*place, name, n) || !is_as_before(*place, p->find))) {
-        procedures_forget(*place);
+    if (step == SQLITE_ROW && (!has_name(*place, name, n) || !matches_row(*place, p->find))) {
+        procedure_free(*place);
         *place = NULL;
-        rc = procedures_load(p, name, n, text_of(p->find, 0, false), text_of(p->find, 1, true), place, e);
+        rv = procedures_load(p, name, n, text_of(p->find, 0, false), text_of(p->find, 1, true), place, e);
     } else if (step != SQLITE_ROW && step != SQLITE_DONE && step != SQLITE_ERROR) {
-        rc = sql_error(p->db, step, "reading a procedure", e);
+        rv = sql_error(p->db, step, "reading a procedure", e);
     }
     end_find(p, step);
-    return rc != 0 || step == SQLITE_ROW ? rc : not_found(p, name, n, e);
+    if (rv == 0 && step != SQLITE_ROW) {
+        return not_found(p, name, n, e);
+    }
+    return rv;
 }
 
 int procedures_find(struct procedures *p, const char *name, size_t n, struct procedure **ret_procedure,
                     struct error *e)
 {
-    struct procedure **place = place_of(p, name, n);
+    struct procedure **place = find_slot(p, name, n);
     struct stores_procedure one;
-    bool is_there = is_kept(*place, name, n) && (*place)->tables[0][0] != '\0';
+    bool is_there = is_cached_from_store(*place, name, n);
     bool of_store = is_there || stores_find_by_version(name, n, p->command_version, &one);
 
     of_store = of_store && !((is_there ? (*place)->is_new : one.is_new) && may_be_in_table(p, name, n));
     TRY(of_store ? find_in_stores(p, (struct stores_text){name, n}, place, e)
                  : find_in_table(p, name, n, place, e));
     /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): a search that succeeds has filled the place */
-    (*place)->used = ++p->calls;
+    (*place)->last_call = ++p->calls;
     *ret_procedure = *place;
     return 0;
 }
@@ -500,7 +515,8 @@ static unsigned index_of(const struct procedure *p, const struct cursor *name)
 
 static_assert(PROCEDURES_PARAMETERS_MAX <= 64, "each parameter has a bit");
 
-/* The parameters behind the comment BEGINS, if a store's next statement has it. END is its end. */
+/* Returns a bit for each parameter that is listed behind the comment BEGINS, if the next statement of a
+ * store's procedure has that comment. END is the end of the statement. */
 static uint64_t read_only_line(const struct procedure *p, const char *begins, const char *end)
 {
     const char *at =
@@ -539,7 +555,7 @@ int procedures_keep(struct procedure *p, const struct procedure_statement *state
 
 /* ---- the arguments of a call ---- */
 
-static int unknown(const struct procedure *p, const char *name, size_t n, struct error *e)
+static int unknown_parameter(const struct procedure *p, const char *name, size_t n, struct error *e)
 {
     struct spelling meant = {.word = name, .n = n};
 
@@ -551,7 +567,7 @@ static int unknown(const struct procedure *p, const char *name, size_t n, struct
                      meant.best != NULL ? meant.best : "", meant.best != NULL ? "?" : "");
 }
 
-/* Whether INTO gives NAME a value before statement I. */
+/* True if INTO gives NAME a value before statement I. */
 static bool is_set_before(const struct procedure *p, unsigned i, const struct cursor *name)
 {
     for (unsigned k = 0; k < i; k++) {
@@ -575,7 +591,7 @@ int procedures_check_parameters(const struct procedure *p, unsigned i, sqlite3_s
         const struct cursor name = named ? cursor_of(used + 1, strlen(used + 1)) : cursor_of(NULL, 0);
         bool is_known = named && (index_of(p, &name) < p->parameters || is_set_before(p, i, &name));
 
-        if (!named || (p->infers && !is_known && *used != ':')) {
+        if (!named || (p->infers_parameters && !is_known && *used != ':')) {
             return error_set(e, Q_INVALID, "invalid: %s uses the parameter %.100s: write it as :NAME",
                              p->name, used != NULL ? used : "?");
         }
@@ -589,9 +605,9 @@ int procedures_check_parameters(const struct procedure *p, unsigned i, sqlite3_s
     return 0;
 }
 
-/* Text that is a number becomes one: command lines and forms have nothing else. False: V is neither a number
- * nor NULL. */
-static bool take_number(struct value *v)
+/* Converts numeric text to a number, because command lines and forms can send only text. False: V is neither
+ * a number nor NULL. */
+static bool convert_to_number(struct value *v)
 {
     char text[32];
     size_t n = cursor_left(&v->bytes);
@@ -606,11 +622,11 @@ static bool take_number(struct value *v)
     return v->type != VALUE_TEXT && v->type != VALUE_BLOB;
 }
 
-/* A text or a REAL counts as another value: that only costs time. */
-static bool is_default(const struct value *v, const struct value *otherwise)
+/* A text or a REAL never counts as the default. That only costs time. */
+static bool is_default(const struct value *v, const struct value *default_value)
 {
-    return v->type == otherwise->type &&
-           (v->type == VALUE_NULL || (v->type == VALUE_INTEGER && v->integer == otherwise->integer));
+    return v->type == default_value->type &&
+           (v->type == VALUE_NULL || (v->type == VALUE_INTEGER && v->integer == default_value->integer));
 }
 
 static bool is_fraction(const struct value *v)
@@ -633,13 +649,13 @@ int procedures_arguments(const struct procedure *p, struct cursor given, uint32_
         unsigned at = named ? index_of(p, &name) : position++;
 
         if (at >= p->parameters && named) {
-            return unknown(p, (const char *)name.p, cursor_left(&name), e);
+            return unknown_parameter(p, (const char *)name.p, cursor_left(&name), e);
         }
         if (at >= p->parameters) {
             return error_set(e, Q_INVALID, "invalid: %s takes %u parameters, not %u", p->name, p->parameters,
                              count);
         }
-        if (p->parameter[at].is_number && !take_number(&v)) {
+        if (p->parameter[at].is_number && !convert_to_number(&v)) {
             return error_set(e, Q_INVALID, "invalid: the parameter \"%s\" of %s must be a number",
                              p->parameter[at].name, p->name);
         }
@@ -654,8 +670,8 @@ int procedures_arguments(const struct procedure *p, struct cursor given, uint32_
                              parameter->name);
         }
         command_put_parameter(values, parameter->name, strlen(parameter->name),
-                              has[i] ? &value[i] : &parameter->otherwise);
-        if (has[i] && (parameter->required || !is_default(&value[i], &parameter->otherwise))) {
+                              has[i] ? &value[i] : &parameter->default_value);
+        if (has[i] && (parameter->required || !is_default(&value[i], &parameter->default_value))) {
             all.chosen |= UINT64_C(1) << i;
             all.fraction = parameter->is_number && is_fraction(&value[i]) ? parameter->name : all.fraction;
         }
@@ -671,7 +687,7 @@ bool call_statement_is(const struct token_statement *s)
     return token_is(&s->word[token_is(&s->word[0], "explain") ? 1 : 0], "call");
 }
 
-static bool in_name(const struct token *t)
+static bool is_part_of_name(const struct token *t)
 {
     return t->kind == TOKEN_WORD || token_is_byte(t, '.') || token_is_byte(t, '-');
 }
@@ -690,7 +706,7 @@ bool call_statement_read(const struct token_statement *s, struct call_statement 
         call.name_len = t.n - 2;
         behind = at;
     } else {
-        for (call.name = behind = t.p; in_name(&t) && t.p == behind;) {
+        for (call.name = behind = t.p; is_part_of_name(&t) && t.p == behind;) {
             behind = t.p + t.n;
             if (!token_next(&at, end, &t)) {
                 break;
@@ -732,7 +748,7 @@ bool call_statement_next_into(struct cursor *into, struct cursor *ret_name)
     return false;
 }
 
-/* Whether ":NAME, ..." is all that stands from AT to the END of a statement. */
+/* True if ":NAME, ..." is all that stands from AT to the END of a statement. */
 static bool is_list_of_names(const char *at, const char *end)
 {
     unsigned tokens = 0;

@@ -1,17 +1,20 @@
-/* procedures: SQL that has a name and parameters: those of the stores (stores.h), and those that clients keep
- * in the table stored_procedures: content like any other, which every copy and dump of the database has. It
- * does not run them (sql.h).
+/* procedures: finds and caches procedures, which are SQL with a name and parameters. The stores have some
+ * (stores.h). Clients keep theirs in the table stored_procedures, an ordinary table that every copy and dump
+ * of the database includes. This module does not run them (sql.h).
  *
  *     stored_procedures(name, parameters, body)
  *
- * PARAMETERS is a list such as "queue, max=1, delay=5m, note='a, b', id number, key=null": one without a
- * value must be given, to a store's procedure also not as NULL; for the others of a store's procedure NULL is
- * their value, from COMMAND_VERSION_2 on. One that is a number, or has a number as its
- * value, takes numbers, also as text, and NULL. PARAMETERS NULL: those that BODY uses, all of them required.
- * BODY is statements, which use them as :queue, :max, ...; :call stands for a number that is drawn for each
- * call (call_functions.h). The statements are compiled when they first run, and kept as long as the table
- * says the same. From ABILITY_NESTED_CALLS on a statement may be "CALL NAME(ARGUMENT, ...) INTO :NAME, ...":
- * the statements behind it have the first row of the answer under these names. */
+ * PARAMETERS is a list such as "queue, max=1, delay=5m, note='a, b', id number, key=null". A parameter
+ * without a default is required, and for a store's procedure it must not be NULL. From COMMAND_VERSION_2 on,
+ * NULL for another parameter of a store's procedure selects its default. A parameter that is declared as a
+ * number, or has a number as its default, accepts numbers, also as text, and NULL. If PARAMETERS is NULL, the
+ * procedure has the parameters that BODY uses, and all are required.
+ *
+ * BODY is statements, which use the parameters as :queue, :max, ...; :call stands for a number that is drawn
+ * for each call (call_functions.h). The statements are compiled when they first run, and cached until the
+ * procedure's row changes. From ABILITY_NESTED_CALLS on a statement may be
+ * "CALL NAME(ARGUMENT, ...) INTO :NAME, ...": later statements get the first row of its answer under these
+ * names. */
 #ifndef QUORATE_STORAGE_STORES_PROCEDURES_H
 #define QUORATE_STORAGE_STORES_PROCEDURES_H
 
@@ -23,7 +26,6 @@
 #include "storage/stores/stores.h"
 
 #define PROCEDURES_TABLE "stored_procedures"
-/* Makes the table if there is none. */
 #define PROCEDURES_TABLE_SQL                                                                                 \
     "CREATE TABLE IF NOT EXISTS " PROCEDURES_TABLE "(name TEXT PRIMARY KEY, parameters TEXT,"                \
     " body TEXT NOT NULL) WITHOUT ROWID"
@@ -33,58 +35,61 @@ enum {
     PROCEDURES_KEPT = 64,
     PROCEDURES_PARAMETERS_MAX = 64,
     PROCEDURES_NAME_MAX = 128,
-    PROCEDURES_DEPTH_MAX = 8,     /* that run inside of each other */
+    PROCEDURES_DEPTH_MAX = 8,     /* of nested calls */
     PROCEDURES_NESTED_MAX = 1000, /* calls that one call of a client makes, at all depths */
 };
 
-/* All is borrowed from the SQL. */
+/* All pointers are borrowed from the SQL. */
 struct call_statement {
     const char *name;
     size_t name_len;
     const char *arguments; /* between the brackets; NULL: none, and the parameters are the request's */
     size_t arguments_len;
-    bool explains;      /* EXPLAIN CALL: it is to be compiled only */
+    bool explains;      /* True for EXPLAIN CALL, which only compiles. */
     struct cursor into; /* behind INTO; for call_statement_next_into() */
 };
 
 struct procedure_statement {
-    sqlite3_stmt *compiled; /* NULL: it is CALL */
+    sqlite3_stmt *compiled; /* NULL: the statement is a CALL */
     struct call_statement call;
-    /* Of a store (stores.h): a bit for each parameter. procedures_keep() sets them. */
+    /* The "-- only" lines of a store (stores.h), with a bit for each parameter. procedures_keep() sets them.
+     */
     uint64_t only_with, only_without;
 };
 
 struct procedure_parameter {
     const char *name;
     bool required, is_number;
-    struct value otherwise;
+    struct value default_value;
 };
 
 struct procedure {
-    char *name, *source; /* the two texts, each with a NUL behind it */
+    char *name;
+    char *source; /* the list of parameters and the body, each with a NUL behind it */
     size_t source_len;
-    bool infers;                 /* the table has no list of parameters */
+    bool infers_parameters;      /* True if the row has no list of parameters. */
     const char *body, *body_end; /* in SOURCE */
     struct procedure_parameter parameter[PROCEDURES_PARAMETERS_MAX];
     unsigned parameters;
-    char *words; /* what PARAMETER points to */
+    char *words; /* holds the names and defaults of PARAMETER */
     struct procedure_statement *statement;
     unsigned statements;
     size_t cap;
-    const char *next; /* in BODY: behind the last statement that was compiled */
-    uint64_t used;
-    char tables[2][STORES_NAME_MAX]; /* of a store: it is made if both are there; "" for others */
-    char added[STORES_NAME_MAX];     /* its additions are made if this table is there; "": it needs none */
-    bool reads, is_new;              /* of a store (stores.h) */
-    bool lacks_additions;            /* BODY sees their tables as empty */
-    bool null_is_default;            /* of a parameter that has one */
-    bool made;                       /* it was when the statements were compiled */
-    bool guarded;                    /* they were compiled with a look at permissions */
-    bool runs;                       /* set by the user of procedures_find(): it stays kept */
+    const char *next;                /* in BODY: behind the last statement that was compiled */
+    uint64_t last_call;              /* the value of CALLS at its last use */
+    char tables[2][STORES_NAME_MAX]; /* stores_ends() of its store; "" for a client's procedure */
+    char added[STORES_NAME_MAX];     /* additions_last_table() of its store; "": it needs no additions */
+    bool reads, is_new;              /* from the heading of a store's procedure (stores.h) */
+    bool lacks_additions;            /* True if BODY sees the added tables as empty. */
+    bool null_is_default;            /* True if a NULL argument selects the default. */
+    bool made;                       /* True if the store existed when the statements were compiled. */
+    bool guarded;                    /* True if they were compiled with permission checks. */
+    bool runs;                       /* Set by the caller of procedures_find(); prevents eviction. */
     struct procedure *caller;        /* while it runs; NULL: a client */
 };
 
-/* Those of one connection; memory of the caller, its fields are private. Zeroed until init. */
+/* The cached procedures of one connection. Memory of the caller, its fields are private. Zeroed until init.
+ */
 struct procedures {
     sqlite3 *db;
     sqlite3_stmt *find;      /* NULL: there was no table yet */
@@ -95,24 +100,24 @@ struct procedures {
 
 /* DB is kept until close, which comes before sqlite3_close(). */
 void procedures_init(struct procedures *p, sqlite3 *db);
-/* The stores' procedures are from now on those of these RULES (batch.h); at first of the newest. Not during a
- * call. */
+/* Selects the stores' procedures of COMMAND_VERSION (abilities.h); the default is the newest version. No call
+ * may be running. */
 void procedures_use_version(struct procedures *p, uint8_t command_version);
 /* A zeroed struct may be closed. */
 void procedures_close(struct procedures *p);
 
-/* The procedure of this name, as the table has it now; borrowed until the next call, or while it runs. None
- * of this name may be running. The authorizer must trust the caller. Errors: Q_NOT_FOUND, with the nearest
- * name, or the tables of its store or their additions are still to be made; Q_SQL its parameters are wrong;
- * SQLite's. */
+/* Finds the current text of the procedure NAME. It is borrowed until the next search, or while it runs. No
+ * procedure of this name may be running. The authorizer must trust the caller. Errors: Q_NOT_FOUND, with the
+ * nearest name, or the tables of its store or their additions do not exist yet; Q_SQL its parameters are
+ * wrong; SQLite's. */
 int procedures_find(struct procedures *p, const char *name, size_t n, struct procedure **ret_procedure,
                     struct error *e);
-/* The SQL that makes what the database lacks for a store's procedure: its tables with their additions, or
- * only those. */
+/* Returns the SQL that creates what the database lacks for a store's procedure: the tables with their
+ * additions, or only the additions. */
 struct stores_text procedures_lack(const struct procedures *p, const struct stores_procedure *one);
-/* The statements of P are to be compiled with a look at permissions, or without. */
+/* Sets whether the statements of P are compiled with permission checks. A change discards them. */
 void procedures_guard(struct procedure *p, bool guarded);
-/* The statements of P are to be compiled again. */
+/* Discards the compiled statements of P. */
 void procedures_forget_statements(struct procedure *p);
 /* Keeps STATEMENT, the next one of BODY, which ends at NEXT. Errors: Q_NOMEM; then it is finalized. */
 int procedures_keep(struct procedure *p, const struct procedure_statement *statement, const char *next,
@@ -126,36 +131,38 @@ int procedures_check_parameters(const struct procedure *p, unsigned i, sqlite3_s
 /* The parameters of one call. */
 struct procedure_arguments {
     uint32_t count;
-    uint64_t chosen;      /* a bit for each that has another value than its default */
+    uint64_t chosen;      /* a bit for each parameter that differs from its default */
     const char *fraction; /* the name of a number that is no integer, borrowed from the procedure; or NULL */
 };
 
-/* Whether a call whose parameters are CHOSEN runs STATEMENT. */
+/* True if a call whose parameters are CHOSEN runs STATEMENT. */
 static inline bool procedures_runs(const struct procedure_statement *statement, uint64_t chosen)
 {
     return (statement->only_with == 0 || (statement->only_with & chosen) != 0) &&
            (statement->only_without & chosen) == 0;
 }
 
-/* Appends the parameters of a call to VALUES (command_put_parameter()): those GIVEN, COUNT of them, by name
- * or in their order, and what the others are without. Errors: Q_INVALID: one is missing, unknown, no number
- * or too many; the text names it. */
+/* Appends the parameters of a call to VALUES (command_put_parameter()): the COUNT arguments in GIVEN, matched
+ * by name or by position, and the defaults of the others. Errors: Q_INVALID: an argument is missing, unknown,
+ * not a number or surplus; the text names it. */
 int procedures_arguments(const struct procedure *p, struct cursor given, uint32_t count, struct buf *values,
                          struct procedure_arguments *ret_arguments, struct error *e);
 
 /* ---- "CALL NAME(ARGUMENT, ...)", which SQLite does not know ---- */
 
-/* Whether the statement begins with CALL or EXPLAIN CALL. */
+/* True if the statement begins with CALL or EXPLAIN CALL. */
 bool call_statement_is(const struct token_statement *s);
-/* Only of such a statement. False: the rest is wrong. */
+/* Parses such a statement. False: it has a syntax error. */
 bool call_statement_read(const struct token_statement *s, struct call_statement *ret_call);
-/* The same in a procedure: INTO may follow, EXPLAIN is wrong, and a call without brackets has no arguments.
+/* The same in a procedure: INTO may follow, EXPLAIN is an error, and a call without brackets has no
+ * arguments.
  */
 bool call_statement_read_nested(const struct token_statement *s, struct call_statement *ret_call);
 /* The next name of INTO, without its colon. False: there is none. */
 bool call_statement_next_into(struct cursor *into, struct cursor *ret_name);
-/* The SELECT of its arguments, to be freed; NULL: no memory. NAMES has PROCEDURES_PARAMETERS_MAX places: that
- * of an argument "NAME => VALUE" gets the name, borrowed from CALL. NAMES NULL: no argument has one. */
+/* Returns a SELECT of the arguments of CALL, to be freed; NULL: no memory. NAMES has
+ * PROCEDURES_PARAMETERS_MAX elements: the element of an argument "NAME => VALUE" gets the name, borrowed from
+ * CALL. NAMES NULL: no argument has a name. */
 char *call_statement_select(const struct call_statement *call, struct cursor *names);
 
 #endif

@@ -1,4 +1,18 @@
 -- Queues. What changes with each delivery is a short row; a body is written once and deleted once.
+-- definitions
+-- named_texts.h explains this block. The stored indexes and triggers contain these texts, so they never change (stores.h).
+-- Each take of a message counts as an attempt.
+{attempts_used_up} = @attempts >= @attempts_max
+-- The message can be taken from due_at on. This is the condition of the index queue_ready.
+{deliverable} = @failed_at IS NULL AND @blocked = 0 AND @attempts < @attempts_max
+-- A dead letter is a message that is not delivered again until queue.redrive: its last attempt was given back, or its last lease has ended.
+-- The end of a lease writes nothing, so failed_at may still be NULL. The text has an OR: put it in parentheses.
+{dead_letter} = @failed_at IS NOT NULL OR ({attempts_used_up} AND @due_at <= now_ms())
+-- The message becomes a dead letter at due_at, unless it is acknowledged. This is the condition of the index queue_last.
+{in_last_attempt} = @failed_at IS NULL AND {attempts_used_up}
+-- A dead letter whose failed_at is still NULL. The next queue.take, queue.redrive or change of the limit sets it.
+{unmarked_dead_letter} = {in_last_attempt} AND @due_at <= now_ms()
+
 CREATE TABLE queue_messages(
   id           INTEGER PRIMARY KEY,         -- :call of the put; never used again
   queue        TEXT NOT NULL,
@@ -15,8 +29,8 @@ CREATE TABLE queue_messages(
 CREATE TABLE queue_bodies(id INTEGER PRIMARY KEY, body ANY NOT NULL) STRICT;
 CREATE TABLE queue_dedup(queue TEXT, dedup TEXT, id INTEGER NOT NULL, until INTEGER NOT NULL, PRIMARY KEY(queue, dedup)) STRICT, WITHOUT ROWID;
 CREATE TABLE queue_settings(queue TEXT PRIMARY KEY, attempts INTEGER, visible INTEGER, running INTEGER) STRICT, WITHOUT ROWID;
-CREATE INDEX queue_ready   ON queue_messages(queue, due_at, id) WHERE failed_at IS NULL AND blocked = 0 AND attempts < attempts_max;
-CREATE INDEX queue_last    ON queue_messages(queue, due_at)     WHERE failed_at IS NULL AND attempts >= attempts_max;
+CREATE INDEX queue_ready   ON queue_messages(queue, due_at, id) WHERE {deliverable};
+CREATE INDEX queue_last    ON queue_messages(queue, due_at)     WHERE {in_last_attempt};
 CREATE INDEX queue_running ON queue_messages(queue, due_at, lease, failed_at) WHERE failed_at IS NULL AND lease IS NOT NULL; -- all that a count reads
 CREATE INDEX queue_blocked ON queue_messages(queue, key, id)    WHERE failed_at IS NULL AND blocked = 1;
 CREATE INDEX queue_failed  ON queue_messages(queue, failed_at)  WHERE failed_at IS NOT NULL;
@@ -67,7 +81,7 @@ CREATE INDEX stored_queue_results_expiry ON stored_queue_results(until) WHERE un
 -- It reads the row, and not NEW: another trigger may have changed the message again.
 CREATE TRIGGER stored_queue_priority_after_update AFTER UPDATE ON queue_messages WHEN EXISTS(SELECT 1 FROM stored_queue_priorities WHERE id = NEW.id) BEGIN
   UPDATE stored_queue_priorities SET due_at =
-    (SELECT due_at FROM queue_messages WHERE id = NEW.id AND failed_at IS NULL AND blocked = 0 AND attempts < attempts_max) WHERE id = NEW.id;
+    (SELECT due_at FROM queue_messages WHERE id = NEW.id AND {deliverable}) WHERE id = NEW.id;
 END;
 CREATE TRIGGER stored_queue_priority_after_delete AFTER DELETE ON queue_messages WHEN EXISTS(SELECT 1 FROM stored_queue_priorities WHERE id = OLD.id) BEGIN
   DELETE FROM stored_queue_priorities WHERE id = OLD.id;
@@ -75,7 +89,7 @@ END;
 -- An acknowledgement has set the state before.
 CREATE TRIGGER stored_queue_result_after_delete AFTER DELETE ON queue_messages WHEN EXISTS(SELECT 1 FROM stored_queue_results WHERE id = OLD.id AND state IS NULL) BEGIN
   UPDATE stored_queue_results SET until = now_ms() + keep, error = OLD.error, bytes = ifnull(length(CAST(OLD.error AS BLOB)), 0),
-    state = iif(OLD.failed_at IS NOT NULL OR (OLD.attempts >= OLD.attempts_max AND OLD.due_at <= now_ms()), 'failed', 'cancelled') WHERE id = OLD.id;
+    state = iif({OLD.dead_letter}, 'failed', 'cancelled') WHERE id = OLD.id;
 END;
 
 -- procedure queue.configure(queue, attempts number=null, visible=null, running number=null)
@@ -86,16 +100,16 @@ SELECT assert(:attempts IS NULL OR :attempts > 0, 'invalid', 'attempts must be a
 -- Messages that have the queue's old limit get the new one; they are found by the four indexes that together have all. A dead letter stays
 -- one, so it is marked before. A message that waits for an attempt beyond the new limit becomes one.
 UPDATE queue_messages SET failed_at = now_ms() WHERE :attempts IS NOT NULL AND id IN
-  (SELECT id FROM queue_messages WHERE queue = :queue AND failed_at IS NULL AND attempts >= attempts_max AND due_at <= now_ms());
+  (SELECT id FROM queue_messages WHERE queue = :queue AND {unmarked_dead_letter});
 WITH old(attempts) AS (SELECT coalesce((SELECT attempts FROM queue_settings WHERE queue = :queue), 10))
 UPDATE queue_messages SET attempts_max = :attempts WHERE attempts_max = (SELECT attempts FROM old) AND id IN
-  (SELECT id FROM queue_messages WHERE queue = :queue AND failed_at IS NULL AND blocked = 0 AND attempts < attempts_max
-    UNION ALL SELECT id FROM queue_messages WHERE queue = :queue AND failed_at IS NULL AND attempts >= attempts_max
+  (SELECT id FROM queue_messages WHERE queue = :queue AND {deliverable}
+    UNION ALL SELECT id FROM queue_messages WHERE queue = :queue AND {in_last_attempt}
     UNION ALL SELECT id FROM queue_messages WHERE queue = :queue AND failed_at IS NULL AND blocked = 1
     UNION ALL SELECT id FROM queue_messages WHERE queue = :queue AND failed_at IS NOT NULL
     LIMIT iif(:attempts <> (SELECT attempts FROM old), -1, 0));
 UPDATE queue_messages SET failed_at = now_ms() WHERE :attempts IS NOT NULL AND id IN
-  (SELECT id FROM queue_messages WHERE queue = :queue AND failed_at IS NULL AND attempts >= attempts_max AND (lease IS NULL OR due_at <= now_ms()));
+  (SELECT id FROM queue_messages WHERE queue = :queue AND {in_last_attempt} AND (lease IS NULL OR due_at <= now_ms()));
 INSERT INTO queue_settings VALUES(:queue, :attempts, ms(:visible), nullif(:running, -1)) ON CONFLICT DO UPDATE SET
   attempts = coalesce(:attempts, attempts), visible = coalesce(ms(:visible), visible), running = nullif(coalesce(:running, running), -1)
   RETURNING *;
@@ -131,7 +145,7 @@ SELECT assert(ms(:visible) > 0, 'invalid', 'visible must be more than 0');
 -- First, messages whose last lease ended without a word become dead letters. A take ends with the message that reaches 8 MiB: an answer that
 -- is too large would fail, and each later one, too.
 UPDATE queue_messages SET failed_at = now_ms() WHERE id IN
-  (SELECT id FROM queue_messages WHERE queue = :queue AND failed_at IS NULL AND attempts >= attempts_max AND due_at <= now_ms() ORDER BY due_at LIMIT 100);
+  (SELECT id FROM queue_messages WHERE queue = :queue AND {unmarked_dead_letter} ORDER BY due_at LIMIT 100);
 -- One search says whether a message with a priority is due. Then each priority is one search: delayed messages are never read.
 -- only without max
 UPDATE queue_messages SET lease = :call, attempts = attempts + 1,
@@ -142,7 +156,7 @@ UPDATE queue_messages SET lease = :call, attempts = attempts + 1,
     WHEN EXISTS(SELECT 1 FROM stored_queue_priorities INDEXED BY stored_queue_priorities_due WHERE queue = :queue AND due_at <= now_ms())
     THEN (SELECT id FROM stored_queue_priorities INDEXED BY stored_queue_priorities_order
       WHERE queue = :queue AND priority IN (1, 2, 3, 4, 5, 6, 7, 8, 9) AND due_at <= now_ms() ORDER BY priority DESC, due_at, id)
-    ELSE (SELECT id FROM queue_messages WHERE queue = :queue AND failed_at IS NULL AND blocked = 0 AND attempts < attempts_max AND due_at <= now_ms()
+    ELSE (SELECT id FROM queue_messages WHERE queue = :queue AND {deliverable} AND due_at <= now_ms()
       ORDER BY due_at, id) END;
 -- The same for several. The second SELECT runs only when the first has found too few, and skips no more than those. A window function is
 -- slow, so it runs only if the messages have too many bytes, which 32 cannot have.
@@ -154,7 +168,7 @@ WITH prioritized(due) AS NOT MATERIALIZED
       FROM stored_queue_priorities p INDEXED BY stored_queue_priorities_order WHERE queue = :queue AND priority IN (1, 2, 3, 4, 5, 6, 7, 8, 9) AND due_at <= now_ms()
       ORDER BY priority DESC, due_at, id LIMIT 100 * (SELECT due FROM prioritized))
     UNION ALL SELECT * FROM (SELECT id, bytes FROM queue_messages m
-      WHERE queue = :queue AND failed_at IS NULL AND blocked = 0 AND attempts < attempts_max AND due_at <= now_ms()
+      WHERE queue = :queue AND {deliverable} AND due_at <= now_ms()
         AND iif((SELECT due FROM prioritized), NOT EXISTS(SELECT 1 FROM stored_queue_priorities p WHERE p.id = m.id), 1) ORDER BY due_at, id LIMIT 100)
     -- A negative LIMIT would be none.
     LIMIT max(0, min(:max, 100, coalesce((SELECT running - (SELECT count(*) FROM queue_messages
@@ -175,8 +189,8 @@ SELECT id, key, (SELECT body FROM queue_bodies b WHERE b.id = m.id) AS body, lea
 SELECT CASE WHEN (SELECT running FROM queue_settings WHERE queue = :queue) <=
     (SELECT count(*) FROM queue_messages WHERE queue = :queue AND failed_at IS NULL AND lease IS NOT NULL AND due_at > now_ms())
   THEN (SELECT min(due_at) FROM queue_messages WHERE queue = :queue AND failed_at IS NULL AND lease IS NOT NULL AND due_at > now_ms())
-  ELSE min(ifnull((SELECT min(due_at) FROM queue_messages WHERE queue = :queue AND failed_at IS NULL AND blocked = 0 AND attempts < attempts_max), 9e15),
-           ifnull((SELECT min(due_at) FROM queue_messages WHERE queue = :queue AND failed_at IS NULL AND attempts >= attempts_max), 9e15)) END;
+  ELSE min(ifnull((SELECT min(due_at) FROM queue_messages WHERE queue = :queue AND {deliverable}), 9e15),
+           ifnull((SELECT min(due_at) FROM queue_messages WHERE queue = :queue AND {in_last_attempt}), 9e15)) END;
 
 -- procedure queue.ack(id number, lease number, result=null)
 -- A message that is gone is acknowledged already: repeating it is no error. Late is fine, unless another consumer has got it.
@@ -215,18 +229,18 @@ SELECT assert(EXISTS(SELECT 1 FROM queue_messages WHERE id = :id) OR EXISTS(SELE
   'not_found', 'there is no message ' || :id || ' and no result of it: the result has expired, or the message ended without one (see keep of queue.put)');
 SELECT id, state, result, error, until - keep AS at FROM stored_queue_results WHERE id = :id AND state IS NOT NULL
 UNION ALL SELECT id, 'failed', NULL, error, ifnull(failed_at, due_at) FROM queue_messages
-  WHERE id = :id AND (failed_at IS NOT NULL OR (attempts >= attempts_max AND due_at <= now_ms()));
+  WHERE id = :id AND ({dead_letter});
 
 -- procedure queue.result.ready(id number) reads new
 -- The end of the last lease makes a dead letter without a write.
-SELECT CASE WHEN m.id IS NULL OR failed_at IS NOT NULL THEN 0 WHEN attempts >= attempts_max THEN due_at END
+SELECT CASE WHEN m.id IS NULL OR failed_at IS NOT NULL THEN 0 WHEN {attempts_used_up} THEN due_at END
   FROM (SELECT 1) LEFT JOIN queue_messages m ON m.id = :id;
 
 -- procedure queue.retry(id number, lease number, delay=null, error=null)
 -- Without a delay: 2 s after the first attempt, then twice as long each time, at most an hour and eight minutes.
 SELECT assert(EXISTS(SELECT 1 FROM queue_messages WHERE id = :id AND lease = :lease AND failed_at IS NULL), 'conflict', 'the lease is no longer yours (message ' || :id || ')');
 UPDATE queue_messages SET lease = NULL, due_at = now_ms() + coalesce(ms(:delay), 1000 << min(attempts, 12)), error = :error,
-  failed_at = CASE WHEN attempts >= attempts_max THEN now_ms() END WHERE id = :id RETURNING id, due_at, failed_at;
+  failed_at = CASE WHEN {attempts_used_up} THEN now_ms() END WHERE id = :id RETURNING id, due_at, failed_at;
 
 -- procedure queue.extend(id number, lease number, visible)
 SELECT assert(ms(:visible) > 0, 'invalid', 'visible must be more than 0');
@@ -236,9 +250,9 @@ UPDATE queue_messages SET due_at = now_ms() + ms(:visible) WHERE id = :id RETURN
 -- procedure queue.redrive(queue, max=1000, id number=null)
 -- Also messages whose last lease ended without a word, which are marked first.
 UPDATE queue_messages SET failed_at = now_ms() WHERE id IN
-  (SELECT id FROM queue_messages WHERE :id IS NULL AND queue = :queue AND failed_at IS NULL AND attempts >= attempts_max AND due_at <= now_ms() ORDER BY due_at
+  (SELECT id FROM queue_messages WHERE :id IS NULL AND queue = :queue AND {unmarked_dead_letter} ORDER BY due_at
     LIMIT max(0, min(:max, 10000)));
-UPDATE queue_messages SET failed_at = now_ms() WHERE id = :id AND queue = :queue AND failed_at IS NULL AND attempts >= attempts_max AND due_at <= now_ms();
+UPDATE queue_messages SET failed_at = now_ms() WHERE id = :id AND queue = :queue AND {unmarked_dead_letter};
 UPDATE queue_messages SET failed_at = NULL, lease = NULL, attempts = 0, blocked = key IS NOT NULL, due_at = now_ms() WHERE id IN
   (SELECT id FROM (SELECT id FROM queue_messages WHERE :id IS NULL AND queue = :queue AND failed_at IS NOT NULL ORDER BY failed_at, id LIMIT max(0, min(:max, 10000)))
     UNION ALL SELECT id FROM queue_messages WHERE id = :id AND queue = :queue AND failed_at IS NOT NULL) RETURNING id;
@@ -264,18 +278,18 @@ DELETE FROM stored_queue_results WHERE id = :id RETURNING id;
 SELECT assert(:max >= 1, 'invalid', 'max must be at least 1');
 DELETE FROM queue_messages WHERE id IN (SELECT id FROM (SELECT id, sum(bytes) OVER (ROWS UNBOUNDED PRECEDING) - bytes AS before FROM (
   SELECT id, bytes FROM queue_messages WHERE queue = :queue AND failed_at IS NULL AND blocked = 1
-  UNION ALL SELECT id, bytes FROM queue_messages WHERE queue = :queue AND failed_at IS NULL AND blocked = 0 AND attempts < attempts_max
-  UNION ALL SELECT id, bytes FROM queue_messages WHERE queue = :queue AND failed_at IS NULL AND attempts >= attempts_max
+  UNION ALL SELECT id, bytes FROM queue_messages WHERE queue = :queue AND {deliverable}
+  UNION ALL SELECT id, bytes FROM queue_messages WHERE queue = :queue AND {in_last_attempt}
   UNION ALL SELECT id, bytes FROM queue_messages WHERE queue = :queue AND failed_at IS NOT NULL
   LIMIT CAST(min(:max, 10000) AS INTEGER))) WHERE before < 8388608);
 DELETE FROM queue_dedup WHERE queue = :queue AND dedup IN (SELECT dedup FROM queue_dedup WHERE queue = :queue ORDER BY dedup LIMIT CAST(min(:max, 10000) AS INTEGER));
 -- A blocked message waits for one of the first two kinds.
 DELETE FROM queue_settings WHERE queue = :queue
-  AND NOT EXISTS(SELECT 1 FROM queue_messages WHERE queue = :queue AND failed_at IS NULL AND blocked = 0 AND attempts < attempts_max)
-  AND NOT EXISTS(SELECT 1 FROM queue_messages WHERE queue = :queue AND failed_at IS NULL AND attempts >= attempts_max)
+  AND NOT EXISTS(SELECT 1 FROM queue_messages WHERE queue = :queue AND {deliverable})
+  AND NOT EXISTS(SELECT 1 FROM queue_messages WHERE queue = :queue AND {in_last_attempt})
   AND NOT EXISTS(SELECT 1 FROM queue_messages WHERE queue = :queue AND failed_at IS NOT NULL);
-SELECT EXISTS(SELECT 1 FROM queue_messages WHERE queue = :queue AND failed_at IS NULL AND blocked = 0 AND attempts < attempts_max)
-  OR EXISTS(SELECT 1 FROM queue_messages WHERE queue = :queue AND failed_at IS NULL AND attempts >= attempts_max)
+SELECT EXISTS(SELECT 1 FROM queue_messages WHERE queue = :queue AND {deliverable})
+  OR EXISTS(SELECT 1 FROM queue_messages WHERE queue = :queue AND {in_last_attempt})
   OR EXISTS(SELECT 1 FROM queue_messages WHERE queue = :queue AND failed_at IS NOT NULL)
   OR EXISTS(SELECT 1 FROM queue_dedup WHERE queue = :queue) AS more;
 
@@ -310,12 +324,12 @@ SELECT id, key, (SELECT body FROM queue_bodies b WHERE b.id = page.id) AS body,
       WITH start(id, key, at) AS (SELECT ifnull(CAST(:after AS INTEGER), 0), ifnull(place, ''), ifnull(CAST(place AS INTEGER), -9223372036854775807)
         FROM (SELECT CAST(substr(CAST(:after AS BLOB), instr(:after, ':') + 1) AS TEXT) AS place))
       SELECT due_at AS place, id FROM queue_messages
-        WHERE queue = :queue AND failed_at IS NULL AND blocked = 0 AND attempts < attempts_max AND (:state = 'ready' OR lease IS NULL)
+        WHERE queue = :queue AND {deliverable} AND (:state = 'ready' OR lease IS NULL)
         AND due_at = +(SELECT at FROM start WHERE :state = iif(at <= now_ms(), 'ready', 'delayed')) AND id > (SELECT id FROM start)
       UNION ALL SELECT due_at, id FROM queue_messages WHERE :state = 'ready'
-        AND queue = :queue AND failed_at IS NULL AND blocked = 0 AND attempts < attempts_max AND due_at > (SELECT at FROM start) AND due_at <= now_ms()
+        AND queue = :queue AND {deliverable} AND due_at > (SELECT at FROM start) AND due_at <= now_ms()
       UNION ALL SELECT due_at, id FROM queue_messages WHERE :state = 'delayed'
-        AND queue = :queue AND failed_at IS NULL AND blocked = 0 AND attempts < attempts_max AND lease IS NULL AND due_at > max((SELECT at FROM start), now_ms())
+        AND queue = :queue AND {deliverable} AND lease IS NULL AND due_at > max((SELECT at FROM start), now_ms())
       UNION ALL SELECT due_at, id FROM queue_messages WHERE :state = 'running'
         AND queue = :queue AND failed_at IS NULL AND lease IS NOT NULL AND due_at >= max((SELECT at FROM start), now_ms() + 1)
         AND (+due_at, +id) > (SELECT at, id FROM start)
@@ -328,19 +342,19 @@ SELECT id, key, (SELECT body FROM queue_bodies b WHERE b.id = page.id) AS body,
       UNION ALL SELECT failed_at, id FROM queue_messages WHERE :state = 'failed' AND queue = :queue AND failed_at > (SELECT at FROM start)
       -- Dead letters that no take has marked yet.
       UNION ALL SELECT due_at, id FROM queue_messages WHERE :state = 'failed'
-        AND queue = :queue AND failed_at IS NULL AND attempts >= attempts_max AND due_at BETWEEN (SELECT at FROM start) AND now_ms()
+        AND queue = :queue AND {in_last_attempt} AND due_at BETWEEN (SELECT at FROM start) AND now_ms()
         AND (+due_at, +id) > (SELECT at, id FROM start)
       ORDER BY 1, 2 LIMIT CAST(max(0, min(:max, 1000)) AS INTEGER)) AS found CROSS JOIN queue_messages m ON m.id = found.id)) AS page
   WHERE before < 4194304 ORDER BY place, id;
 
 -- procedure queue.stats(queue) reads
-SELECT (SELECT count(*) FROM queue_messages WHERE queue = :queue AND failed_at IS NULL AND blocked = 0 AND attempts < attempts_max AND due_at <= now_ms()) AS ready,
+SELECT (SELECT count(*) FROM queue_messages WHERE queue = :queue AND {deliverable} AND due_at <= now_ms()) AS ready,
   (SELECT count(*) FROM queue_messages WHERE queue = :queue AND failed_at IS NULL AND lease IS NOT NULL AND due_at > now_ms()) AS running,
   (SELECT count(*) FROM queue_messages WHERE queue = :queue AND failed_at IS NULL AND blocked = 1) AS blocked,
   (SELECT count(*) FROM queue_messages WHERE queue = :queue AND failed_at IS NOT NULL)
-    + (SELECT count(*) FROM queue_messages WHERE queue = :queue AND failed_at IS NULL AND attempts >= attempts_max AND due_at <= now_ms()) AS failed,
-  now_ms() - (SELECT min(due_at) FROM queue_messages WHERE queue = :queue AND failed_at IS NULL AND blocked = 0 AND attempts < attempts_max AND due_at <= now_ms()) AS oldest,
-  (SELECT count(*) FROM queue_messages WHERE queue = :queue AND failed_at IS NULL AND blocked = 0 AND attempts < attempts_max AND due_at > now_ms() AND lease IS NULL) AS delayed;
+    + (SELECT count(*) FROM queue_messages WHERE queue = :queue AND {unmarked_dead_letter}) AS failed,
+  now_ms() - (SELECT min(due_at) FROM queue_messages WHERE queue = :queue AND {deliverable} AND due_at <= now_ms()) AS oldest,
+  (SELECT count(*) FROM queue_messages WHERE queue = :queue AND {deliverable} AND due_at > now_ms() AND lease IS NULL) AS delayed;
 
 -- procedure rule.forget_messages(keys, forget=1) new
 -- Those that rule.forget_messages.ready (job.sql) has found, with all that is kept of them.

@@ -6,8 +6,8 @@
 #include "storage/command/batch.h"
 #include "storage/command/command.h"
 
-/* A number has a unit if it is then a time between the year 2001 and ten years from now. One time in the
- * rule's unit is enough for the rule. */
+/* A number is taken to have the unit in which it is a time between the year 2001 and ten years from now. The
+ * rule is accepted if at least one time has the rule's unit. */
 #define UNIT_SQL                                                                                             \
     "SELECT assert(ifnull(max(unit = %.*Q), 1), 'invalid', 'the times in ' || %.*Q || ' have the unit ' || " \
     "min(unit) || ', such as ' || min(time) FILTER (WHERE unit NOTNULL) || ': give the rule that unit') "    \

@@ -1,5 +1,5 @@
-/* retention: the SQL of rules for how long rows stay that stores/job.sql cannot hold: the trial of a rule
- * that is added, so that a mistake refuses the rule and not its first call. */
+/* retention: the SQL for retention rules that stores/job.sql cannot hold. It tries a rule when the rule is
+ * added, so that a mistake makes rule.add fail, and not the first run of the rule. */
 #ifndef QUORATE_STORAGE_STORES_RETENTION_H
 #define QUORATE_STORAGE_STORES_RETENTION_H
 
@@ -8,12 +8,12 @@
 #define RETENTION_PREFIX "rule:" /* of the procedures and the job of a rule */
 #define RETENTION_RAN    "CALL rule.ran("
 
-/* Whether NAME is that of a procedure that rule.add has made. */
+/* True if NAME is a procedure that rule.add has created. */
 bool retention_has_procedure(const char *name, size_t n);
 
-/* Statements that apply the rule to the first rows of its table, and that the caller takes back. They fail
- * for a column that is not there, for a constraint, and from COMMAND_VERSION_2 on for times of another unit.
- * PARAMETERS: those of a call of rule.add that has succeeded, in their order. To be freed with
+/* Returns statements that apply the rule to the first rows of its table; the caller rolls them back. They
+ * fail for a missing column, for a constraint, and from COMMAND_VERSION_2 on for times of another unit.
+ * PARAMETERS are the arguments of a successful call of rule.add, in their order. To be freed with
  * sqlite3_free(); NULL: no memory. */
 char *retention_trial(struct cursor parameters, uint8_t command_version);
 

@@ -5,13 +5,13 @@
 #include "storage/sqlite/statement.h"
 #include "storage/stores/stores.h"
 
-/* As cli/import/earlier.c makes them. */
+/* The tables as cli/import/earlier.c creates them. */
 static const char imports_sql[] =
     "CREATE TABLE _imports (tbl TEXT COLLATE NOCASE, n INTEGER, records INTEGER, digest TEXT, time TEXT);"
     "CREATE TABLE _import_files (tbl TEXT COLLATE NOCASE, n INTEGER, digest TEXT, time TEXT, owner INTEGER);"
     "CREATE TABLE _import_rows (tbl TEXT COLLATE NOCASE, n INTEGER, first INTEGER, last INTEGER);";
 
-/* A place in the SQL of all stores. Zeroed: before the first statement. */
+/* A position in the SQL of all stores. Zeroed: before the first statement. */
 struct definitions {
     unsigned store;
     const char *at, *end;
@@ -53,7 +53,7 @@ static bool next_definition(struct definitions *all, struct definition *ret_defi
     return false;
 }
 
-/* Where ALTER TABLE would add a column: the text before it stays. */
+/* Returns the position at which ALTER TABLE would add a column. The text before it never changes. */
 static const char *end_of_columns(const struct definition *table)
 {
     struct token before = table->name, t;
@@ -110,11 +110,13 @@ static int is_in_database(sqlite3 *db, const struct definition *d, bool *ret_is,
                (int)d->kind.n, d->kind.p, (int)d->name.n, d->name.p);
     store_tables_put_select(&sql);
     buf_put_bytes(&sql, ")", sizeof ")");
-    int rc = buf_check(&sql, "the tables of the stores", e);
-    rc = rc == 0 ? statement_ask(db, (const char *)sql.data, "reading the schema", &count, e) : rc;
+    int rv = buf_check(&sql, "the tables of the stores", e);
+    if (rv == 0) {
+        rv = statement_ask(db, (const char *)sql.data, "reading the schema", &count, e);
+    }
     buf_close(&sql);
     *ret_is = count > 0;
-    return rc;
+    return rv;
 }
 
 int store_tables_find_dropped(sqlite3 *db, const struct token_statement *statement, struct token *ret_name,
@@ -133,10 +135,10 @@ int store_tables_find_dropped(sqlite3 *db, const struct token_statement *stateme
     while (next_definition(&all, &d)) {
         if (is_same(&d.kind, &statement->word[1]) && is_same(&d.name, &name)) {
             bool is_there = false;
-            int rc = is_in_database(db, &d, &is_there, e);
+            int rv = is_in_database(db, &d, &is_there, e);
 
             *ret_name = is_there ? name : *ret_name;
-            return rc;
+            return rv;
         }
     }
     return 0;

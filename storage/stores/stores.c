@@ -8,6 +8,8 @@
 
 #include "storage/command/batch.h"
 #include "storage/sql/authorizer.h"
+#include "storage/sql/kv_sql.h"
+#include "storage/stores/named_texts.h"
 
 extern const char stores_audit_sql[], stores_queue_sql[], stores_log_sql[], stores_changes_sql[],
     stores_task_sql[], stores_usage_sql[], stores_kv_sql[], stores_job_sql[], stores_blob_sql[];
@@ -16,25 +18,35 @@ extern const char rules_1_audit_sql[], rules_1_queue_sql[], rules_1_log_sql[], r
 extern const char rules_2_queue_sql[], rules_2_log_sql[], rules_2_changes_sql[], rules_2_usage_sql[],
     rules_2_job_sql[];
 
+enum store { AUDIT, QUEUE, LOG, CHANGES, TASK, USAGE, KV, JOB, BLOB, STORES };
+
 static const struct {
-    const char *tables, *procedures, *rules_1, *rules_2;
-} stores[] = {
-    {stores_audit_sql, stores_audit_sql, rules_1_audit_sql, ""},
-    {stores_queue_sql, stores_queue_sql, rules_1_queue_sql, rules_2_queue_sql},
-    {stores_log_sql, stores_log_sql, rules_1_log_sql, rules_2_log_sql},
-    {stores_log_sql, stores_changes_sql, rules_1_changes_sql, rules_2_changes_sql},
-    {stores_task_sql, stores_task_sql, rules_1_task_sql, ""},
-    {stores_usage_sql, stores_usage_sql, rules_1_usage_sql, rules_2_usage_sql},
-    {stores_kv_sql, stores_kv_sql, rules_1_kv_sql, ""},
-    {stores_job_sql, stores_job_sql, rules_1_job_sql, rules_2_job_sql},
-    {stores_blob_sql, stores_blob_sql, rules_1_blob_sql, ""},
+    const char *file;  /* before its names are expanded */
+    enum store tables; /* the store whose file creates the tables */
+    const char *rules_1, *rules_2;
+} stores[STORES] = {
+    [AUDIT] = {stores_audit_sql, AUDIT, rules_1_audit_sql, ""},
+    [QUEUE] = {stores_queue_sql, QUEUE, rules_1_queue_sql, rules_2_queue_sql},
+    [LOG] = {stores_log_sql, LOG, rules_1_log_sql, rules_2_log_sql},
+    [CHANGES] = {stores_changes_sql, LOG, rules_1_changes_sql, rules_2_changes_sql},
+    [TASK] = {stores_task_sql, TASK, rules_1_task_sql, ""},
+    [USAGE] = {stores_usage_sql, USAGE, rules_1_usage_sql, rules_2_usage_sql},
+    [KV] = {stores_kv_sql, KV, rules_1_kv_sql, ""},
+    [JOB] = {stores_job_sql, JOB, rules_1_job_sql, rules_2_job_sql},
+    [BLOB] = {stores_blob_sql, BLOB, rules_1_blob_sql, ""},
 };
 
-enum { STORES = sizeof stores / sizeof stores[0], PROCEDURES_MAX = 192 };
+/* The named texts that C code uses too. */
+static const char shared_definitions[] = "\n{expired} = " KV_SQL_EXPIRED "\n"
+                                         "{first_version} = " KV_SQL_FIRST_VERSION "\n"
+                                         "{next_version} = " KV_SQL_NEXT_VERSION "\n"
+                                         "{raise_floor} = " KV_SQL_RAISE_FLOOR("OLD.ns", "OLD.version") "\n";
+
+enum { PROCEDURES_MAX = 192, EXPANDED_BYTES_MAX = 128 * 1024 };
 
 static const char begins[] = "\n-- procedure ", additions_begin[] = "\n-- additions\n";
 
-/* Moves AT behind WORD, if that comes next. */
+/* True if WORD comes next at AT, which then moves behind it. */
 static bool take_word(const char **at, const char *word)
 {
     bool is_next = strncmp(*at, word, strlen(word)) == 0;
@@ -43,7 +55,16 @@ static bool take_word(const char **at, const char *word)
     return is_next;
 }
 
-/* The words of a heading behind its parameters, from AT to END. */
+static uint64_t ms_of_unit(char unit)
+{
+    switch (unit) {
+    case 'h': return UINT64_C(3600000);
+    case 'm': return UINT64_C(60000);
+    default: return UINT64_C(1000);
+    }
+}
+
+/* Parses the words of a heading behind its parameters, from AT to END. */
 static void read_words(const char *at, const char *end, struct stores_procedure *p)
 {
     char *unit;
@@ -52,12 +73,12 @@ static void read_words(const char *at, const char *end, struct stores_procedure 
     p->is_new = take_word(&at, " new");
     if (take_word(&at, " every ")) {
         p->every = (struct stores_text){at, (size_t)(end - at)};
-        p->every_ms = strtoull(at, &unit, 10) * 1000;
-        p->every_ms *= *unit == 'h' ? 3600 : *unit == 'm' ? 60 : 1;
+        p->every_ms = strtoull(at, &unit, 10);
+        p->every_ms *= ms_of_unit(*unit);
     }
 }
 
-/* The procedure whose heading follows at or behind AT, which moves behind it. False: there is none. */
+/* Parses the next procedure at or behind AT, and moves AT behind it. False: there is none. */
 static bool next_procedure(const char **at, struct stores_procedure *ret_procedure)
 {
     const char *heading = strstr(*at, begins);
@@ -84,33 +105,56 @@ static bool is_named(const struct stores_procedure *p, const char *name, size_t 
     return p->name.n == n && memcmp(p->name.p, name, n) == 0;
 }
 
-/* The headings of all files. Each call over HTTP asks for one, so the texts are searched only once. */
+/* The expanded files and their headings. Each call over HTTP looks up a heading, so the files are parsed only
+ * once. Call load() before reading this. */
 static struct {
-    pthread_once_t once;
+    const char *file[STORES];
+    char expanded[EXPANDED_BYTES_MAX]; /* holds the files that have definitions */
     unsigned count;
     struct heading {
         struct stores_procedure procedure;
         size_t file;
     } heading[PROCEDURES_MAX];
-} all = {.once = PTHREAD_ONCE_INIT};
+} all;
 
-static void read_headings(void)
+static void expand_files(void)
+{
+    size_t used = 0;
+
+    for (size_t k = 0; k < STORES; k++) {
+        char *to = all.expanded + used;
+        size_t n = named_texts_expand(stores[k].file, shared_definitions, to, sizeof all.expanded - used);
+
+        all.file[k] = n > 0 ? to : stores[k].file;
+        used += n;
+    }
+}
+
+static void read_files(void)
 {
     struct stores_procedure one;
 
+    expand_files();
     for (size_t k = 0; k < STORES; k++) {
-        for (const char *at = stores[k].procedures; next_procedure(&at, &one);) {
+        for (const char *at = all.file[k]; next_procedure(&at, &one);) {
             assert(all.count < PROCEDURES_MAX);
-            one.store = stores[k].tables;
+            one.store = all.file[stores[k].tables];
             all.heading[all.count++] = (struct heading){one, k};
         }
     }
 }
 
+static void load(void)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+
+    pthread_once(&once, read_files);
+}
+
 /* Returns the index of the file that has the procedure NAME; STORES: none. */
 static size_t find_stores(const char *name, size_t n, struct stores_procedure *ret_procedure)
 {
-    pthread_once(&all.once, read_headings);
+    load();
     for (unsigned i = 0; i < all.count; i++) {
         if (is_named(&all.heading[i].procedure, name, n)) {
             *ret_procedure = all.heading[i].procedure;
@@ -122,7 +166,7 @@ static size_t find_stores(const char *name, size_t n, struct stores_procedure *r
 
 bool stores_procedure(unsigned i, struct stores_procedure *ret_procedure)
 {
-    pthread_once(&all.once, read_headings);
+    load();
     if (i < all.count) {
         *ret_procedure = all.heading[i].procedure;
     }
@@ -134,7 +178,7 @@ bool stores_find(const char *name, size_t n, struct stores_procedure *ret_proced
     return find_stores(name, n, ret_procedure) < STORES;
 }
 
-/* Gives P the text that FILE has for it, if any. */
+/* Replaces the parameters and the body of P if FILE has a procedure of the same name. */
 static void use_older_text(const char *file, struct stores_procedure *p)
 {
     struct stores_procedure old;
@@ -185,7 +229,7 @@ void stores_ends(const struct stores_procedure *p, char ret_names[2][STORES_NAME
     while ((at = memmem(at, (size_t)(end - at), create, sizeof create - 1)) != NULL) {
         at += sizeof create - 1;
         if (strncmp(at, "IF ", 3) == 0) {
-            continue; /* others make it, too */
+            continue; /* other code creates this table too */
         }
         snprintf(ret_names[1], STORES_NAME_MAX, "%.*s", (int)strcspn(at, "("), at);
         if (ret_names[0][0] == '\0') {
@@ -216,8 +260,9 @@ struct stores_text stores_additions(const struct stores_procedure *p)
 
 bool stores_schema(unsigned i, struct stores_text *ret_sql)
 {
+    load();
     if (i < STORES) {
-        const char *file = stores[i].procedures;
+        const char *file = all.file[i];
 
         *ret_sql = (struct stores_text){file, (size_t)(strstr(file, begins) - file)};
     }
@@ -229,8 +274,9 @@ bool stores_has_table(const char *name)
     char create[200];
 
     snprintf(create, sizeof create, "CREATE TABLE %s(", name);
+    load();
     for (size_t i = 0; i < STORES; i++) {
-        if (strstr(stores[i].tables, create) != NULL) {
+        if (strstr(all.file[stores[i].tables], create) != NULL) {
             return true;
         }
     }
@@ -240,11 +286,12 @@ bool stores_has_table(const char *name)
 bool stores_has_name(const char *name)
 {
     static const char *const prefixes[] = {"blob_", "log_", "queue_", "stored_", "task_", "usage_"};
-    bool may = false; /* most names need no search */
+    bool has_prefix = false; /* most names need no search */
 
     for (size_t i = 0; i < sizeof prefixes / sizeof prefixes[0]; i++) {
-        may = may || strncmp(name, prefixes[i], strlen(prefixes[i])) == 0;
+        has_prefix = has_prefix || strncmp(name, prefixes[i], strlen(prefixes[i])) == 0;
     }
-    return stores_owns(name) || (may && (stores_has_table(name) || strcmp(name, "stored_procedures") == 0 ||
-                                         strcmp(name, "log_surplus") == 0));
+    return stores_owns(name) ||
+           (has_prefix && (stores_has_table(name) || strcmp(name, "stored_procedures") == 0 ||
+                           strcmp(name, "log_surplus") == 0));
 }
