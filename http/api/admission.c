@@ -97,11 +97,23 @@ static bool may_by_name(const struct rights *rights, const struct http_route *ro
     return false;
 }
 
-static bool may(const struct rights *rights, const struct http_route *route, struct http_request *r)
+/* The one decision on permissions: true if the account of R may send R. NEEDED is what R's statements need,
+ * or 0 if they are not known; it counts only for an account that lacks the permissions of the route.
+ *
+ * With a wrong method the route is any of the path: only an account that may use it learns of its methods. */
+static bool is_permitted(struct http_request *r, uint32_t needed)
 {
-    return route->needs == NEEDS_NOTHING ||
-           (route->needs == NEEDS_CALL ? may_call(rights, r)
-                                       : rights_have(rights, route->needs) || may_by_name(rights, route, r));
+    const struct http_route *route = http_route_of(r);
+    const struct account *account = http_client(r);
+
+    if (route == NULL || route->needs == NEEDS_NOTHING) {
+        return true;
+    }
+    if (route->needs == NEEDS_CALL) {
+        return may_call(&account->rights, r);
+    }
+    return rights_have(&account->rights, route->needs) ||
+           (may_by_name(&account->rights, route, r) && statement_rights_suffice(&account->rights, needed));
 }
 
 static void admission_release(void *account)
@@ -109,31 +121,38 @@ static void admission_release(void *account)
     accounts_release(((struct account *)account)->owner);
 }
 
-/* With a wrong method the route is any of the path: only an account that may use it learns of its methods. */
-static enum http_admission admission_judge(struct http_request *r, struct account *account)
+static void set_account(struct http_request *r, struct account *account)
 {
-    const struct http_route *route = http_route_of(r);
-
     accounts_hold(account->owner);
     http_set_client(r, account, admission_release);
-    return route == NULL || may(&account->rights, route, r) ? HTTP_ADMITTED : HTTP_DENIED;
+}
+
+static enum http_admission admission_judge(struct http_request *r, struct account *account)
+{
+    set_account(r, account);
+    return is_permitted(r, 0) ? HTTP_ADMITTED : HTTP_DENIED;
+}
+
+/* True if the account of R has expired, or the file of accounts was reloaded. R then gets the account that
+ * replaces it, or else that of everybody. */
+static bool renew_account(struct api *api, struct http_request *r)
+{
+    struct account *before = http_client(r);
+
+    if (before == NULL) {
+        return false;
+    }
+    struct account *now = account_now(before, env_wall_ms(api->config.env));
+    if (now == before) {
+        return false;
+    }
+    set_account(r, now != NULL ? now : login_accounts(api->login)->everybody);
+    return true;
 }
 
 bool admission_lasts(struct api *api, struct http_request *r)
 {
-    struct account *before = http_client(r), *now;
-
-    if (before == NULL) {
-        return true;
-    }
-    now = account_now(before, env_wall_ms(api->config.env));
-    if (now == before) {
-        return true;
-    }
-    if (now == NULL) { /* what everybody may do it may do still */
-        now = login_accounts(api->login)->everybody;
-    }
-    return admission_judge(r, now) == HTTP_ADMITTED;
+    return !renew_account(api, r) || is_permitted(r, 0);
 }
 
 bool admission_is_by_name(struct http_request *r)
@@ -145,11 +164,9 @@ bool admission_is_by_name(struct http_request *r)
 
 bool admission_covers(struct api *api, struct http_request *r, uint32_t needed)
 {
-    if (!admission_lasts(api, r)) {
-        return false;
-    }
-    const struct account *account = http_client(r);
-    return !admission_is_by_name(r) || statement_rights_suffice(&account->rights, needed);
+    bool is_decided = !renew_account(api, r) && !admission_is_by_name(r);
+
+    return is_decided || is_permitted(r, needed);
 }
 
 /* ---- what a connection has shown ---- */

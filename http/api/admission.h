@@ -1,7 +1,10 @@
 /* admission: whether a client may send what it sends: its account (login.h) has the permissions that the
- * table of routes asks for, or one that names the procedure or table. It is decided when the head of a
- * request is whole, and again when one that waits goes on. What statements need beyond that, storage/ checks.
- * Without accounts everybody may do everything.
+ * table of routes asks for, or one that names the procedure or table. storage/ checks what statements need
+ * beyond that. Without accounts everybody may do everything.
+ *
+ * The permissions are checked once, when the head of a request is whole, so that a refused client is
+ * not asked for its body. They are checked again only if the decision could differ: the account has expired
+ * or was replaced while the request waited, or it may send only some statements, which are in the body.
  *
  *     head --> nothing needed, or everybody may --> admitted
  *       `----> login --> permission there? --> admitted, or 401
@@ -20,7 +23,7 @@ enum http_admission admission_admit(void *ctx, struct http_request *r);
 void admission_deny(void *ctx, struct http_request *r, enum http_admission why);
 /* For people: ACCOUNT@ADDRESS, or the address alone. */
 void admission_name_client(const struct http_request *r, char *ret_text, size_t size);
-/* Whether R, which was admitted, still would be: other accounts may count now. */
+/* True if R, which was admitted, still is. It checks permissions only if R's account has changed since. */
 bool admission_lasts(struct api *api, struct http_request *r);
 /* Whether R, of a route for SQL, was admitted only because its account may call some procedures. Its handler
  * must then find out what its statements need (storage/command/statement_rights.h). */

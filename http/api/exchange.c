@@ -647,6 +647,10 @@ void exchange_submit(struct exchange *x)
     enum command_op op;
     struct error e;
 
+    /* The admission at the head of the request holds only as long as its account. Otherwise:
+     * 1. A client sends the head of a write, is admitted, and holds back the body.
+     * 2. The operator removes its account, and reloads the file.
+     * 3. The client sends the body, and the write is applied. */
     if (!admission_lasts(x->api, x->http)) {
         admission_deny(x->api, x->http, HTTP_DENIED);
         exchange_free(x);

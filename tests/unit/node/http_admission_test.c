@@ -487,6 +487,21 @@ RIG_TEST(a_request_that_waits_ends_when_its_account_does)
     world_leave(fd);
 }
 
+RIG_TEST(a_write_is_refused_if_its_permission_is_withdrawn_before_its_body_arrives)
+{
+    api_world_handler = NULL;
+    open_for_a("\"execute\"");
+    int fd = say_alone("PUT /v1/kv/n/k", basic("a", "p"),
+                       "Connection: close\r\nExpect: 100-continue\r\nContent-Length: 1\r\n");
+    world_hear(&rig.w.http, fd, "100 Continue\r\n\r\n");
+
+    set_accounts("[{\"username\":\"a\",\"password\":\"p\",\"perms\":[\"query\"]}]");
+    world_say(&rig.w.http, fd, "x");
+    assert_non_null(strstr(world_hear_end(&rig.w.http, fd), "HTTP/1.1 401 "));
+    assert_int_equal(rig.w.replica.submitted, 0);
+    world_leave(fd);
+}
+
 RIG_TEST(a_blob_is_not_stored_when_its_account_has_ended_and_its_client_has_left)
 {
     const struct linger reset = {.l_onoff = 1};
