@@ -6,10 +6,11 @@
 
 int origin_check_key(const char *key, struct error *e)
 {
-    return key[0] == '\0' || strlen(key) > IDEMPOTENCY_KEY_MAX
-               ? error_set(e, Q_INVALID, "Idempotency-Key has 1 to %d bytes, this one has %zu",
-                           IDEMPOTENCY_KEY_MAX, strlen(key))
-               : 0;
+    if (key[0] == '\0' || strlen(key) > IDEMPOTENCY_KEY_MAX) {
+        return error_set(e, Q_INVALID, "Idempotency-Key has 1 to %d bytes, this one has %zu",
+                         IDEMPOTENCY_KEY_MAX, strlen(key));
+    }
+    return 0;
 }
 
 static void add_rights(const struct rights *rights, uint8_t command_version, struct buf *command,
@@ -19,8 +20,8 @@ static void add_rights(const struct rights *rights, uint8_t command_version, str
         command_set_rights(command, rights);
         request->version_0 = false;
     } else {
-        /* By the first rules there are no procedures and no audit, so nothing that the permission to write is
-         * not enough for. */
+        /* The first command version has no procedures and no audit, so the permission to write is enough for
+         * every command of that version. */
         request->version_0 = (rights->bits & RIGHT_ALL) == 0;
     }
 }
@@ -30,33 +31,28 @@ static int add_key(const struct origin *origin, struct buf *command, struct erro
     struct buf *hashed = origin->same != NULL ? origin->same : command;
     struct command keyed;
     char *scope = NULL;
-    int rv = origin_check_key(origin->key, e);
 
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(origin_check_key(origin->key, e));
     if (asprintf(&scope, "%s %s", origin->method, origin->path) < 0) {
         return error_set(e, Q_NOMEM, "out of memory for an idempotency key");
     }
     command_add_key(hashed, scope, origin->key, strlen(origin->key), origin->only_rows);
     free(scope);
-    rv = buf_check(hashed, "the command", e);
-    if (rv == 0 && hashed != command && (rv = command_decode(hashed->data, hashed->len, &keyed, e)) == 0) {
+    TRY(buf_check(hashed, "the command", e));
+    if (hashed != command) {
+        TRY(command_decode(hashed->data, hashed->len, &keyed, e));
         command_put_key(command, &keyed.key);
     }
-    return rv;
+    return 0;
 }
 
 int origin_apply(const struct origin *origin, uint8_t command_version, struct buf *command,
                  struct replica_request *request, enum command_op *ret_op, struct error *e)
 {
-    const struct command *given = &request->decoded; /* its cursors end with the first addition */
-    int rv = buf_check(command, "the command", e);
+    const struct command *given = &request->decoded; /* adding to COMMAND invalidates its cursors */
 
-    rv = rv == 0 ? command_decode(command->data, command->len, &request->decoded, e) : rv;
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(buf_check(command, "the command", e));
+    TRY(command_decode(command->data, command->len, &request->decoded, e));
     bool has_rights = origin->rights != NULL && given->statements > 0 &&
                       (given->flags & (COMMAND_KEYED | COMMAND_SENT)) == 0;
     if (has_rights) {
@@ -66,16 +62,16 @@ int origin_apply(const struct origin *origin, uint8_t command_version, struct bu
     bool has_key = origin->key != NULL && writes && !dry && (given->flags & COMMAND_KEYED) == 0;
     bool has_sender = cursor_left(&origin->sender) > 0 && writes && (given->flags & COMMAND_SENT) == 0;
 
-    rv = has_key ? add_key(origin, command, e) : 0;
-    if (rv == 0 && has_sender) {
+    if (has_key) {
+        TRY(add_key(origin, command, e));
+    }
+    if (has_sender) {
         command_add_sender(command, origin->sender.p, cursor_left(&origin->sender));
     }
-    rv = rv == 0 ? buf_check(command, "the command", e) : rv;
-    if (rv == 0) {
-        request->command = command->data;
-        request->len = command->len;
-        request->is_decoded = !has_rights && !dry && !has_key && !has_sender;
-        *ret_op = given->op;
-    }
-    return rv;
+    TRY(buf_check(command, "the command", e));
+    request->command = command->data;
+    request->len = command->len;
+    request->is_decoded = !has_rights && !dry && !has_key && !has_sender;
+    *ret_op = given->op;
+    return 0;
 }

@@ -1,13 +1,13 @@
-/* origin: writes into a client's command what every node must know of where it came from. The interface
- * (HTTP) only says what the client sent; which of it goes into the log is decided here.
+/* origin: adds to a client's command the facts about its request that every node needs. The interface (HTTP)
+ * passes on what the client sent; this module decides which of it goes into the log. It checks no permission.
  *
- *     rights    SQL of an account says what that account may do. While the first rules are in force the log
- *               cannot say it: then the command may be in an entry of those rules only.
- *     dry run   a command that can be one is only tried
- *     key       a write that is no dry run gets its idempotency key
+ *     rights    SQL of an account carries the account's permissions. The first command version cannot store
+ *               them: while it is in use, the command is restricted to entries of that version.
+ *     dry run   a command that supports a dry run is marked as one
+ *     key       a write that is not a dry run gets its idempotency key
  *     sender    a write names its sender for the audit
  *
- * A command keeps a key and a sender that it has, so it can be submitted again as it is.
+ * A command that already has a key or a sender keeps it, so it can be submitted again unchanged.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_REQUESTS_ORIGIN_H
@@ -15,22 +15,22 @@
 
 #include "cluster/requests/request.h"
 
-/* All is borrowed. */
+/* All pointers are borrowed. */
 struct origin {
     const struct rights *rights; /* NULL: there are no accounts */
     bool dry;
     const char *key;           /* for idempotency; NULL: none */
-    const char *method, *path; /* the key counts for these */
+    const char *method, *path; /* the scope of the key */
     bool only_rows;            /* as in struct command_key */
-    /* A command that is equal for equal requests, if the command itself is not; it gets the key, too. NULL:
-     * none. */
+    /* A substitute that is hashed for the key, if equal requests give different commands. The key is added to
+     * it too. NULL: the command itself is hashed. */
     struct buf *same;
     struct cursor sender; /* empty: there is no audit */
 };
 
-/* Checks COMMAND, adds ORIGIN to it, and makes it that of REQUEST, which is to be submitted next. RULES:
- * replica_next_command_version(). Errors: those of command_decode() and origin_check_key(); Q_TOO_BIG,
- * Q_NOMEM. */
+/* Checks COMMAND, adds ORIGIN to it, and stores it in REQUEST, which the caller submits next. COMMAND_VERSION
+ * is the result of replica_next_command_version(). Errors: those of command_decode() and origin_check_key();
+ * Q_TOO_BIG, Q_NOMEM. */
 int origin_apply(const struct origin *origin, uint8_t command_version, struct buf *command,
                  struct replica_request *request, enum command_op *ret_op, struct error *e);
 /* Q_INVALID: KEY is empty or too long. */
