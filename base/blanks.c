@@ -30,7 +30,7 @@ size_t blanks_before(const char *text, size_t n)
     return all;
 }
 
-size_t blanks_behind(const char *text, size_t n)
+size_t blanks_after(const char *text, size_t n)
 {
     size_t all = 0;
 

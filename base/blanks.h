@@ -8,6 +8,6 @@
 /* Return the number of bytes that are blanks at the beginning, and at the end, of the N bytes of UTF-8 at
  * TEXT. */
 size_t blanks_before(const char *text, size_t n);
-size_t blanks_behind(const char *text, size_t n);
+size_t blanks_after(const char *text, size_t n);
 
 #endif

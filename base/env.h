@@ -36,7 +36,7 @@ enum env_thread {
 };
 
 /* True if the env may end without waiting for this thread. */
-static inline bool env_may_leave(unsigned thread)
+static inline bool env_may_abandon(unsigned thread)
 {
     return thread == ENV_BACKUP || thread == ENV_ARCHIVE;
 }
@@ -46,7 +46,7 @@ static inline bool env_may_leave(unsigned thread)
 struct env_work {
     void (*run)(struct env_work *);  /* on the thread */
     void (*done)(struct env_work *); /* on the loop; in submission order, except for the pools */
-    /* Required if env_may_leave(), and unused otherwise. Called instead of DONE, on the thread, if the env
+    /* Required if env_may_abandon(), and unused otherwise. Called instead of DONE, on the thread, if the env
      * has ended before RUN has. The env's file functions work until LEFT returns. */
     void (*left)(struct env_work *);
     enum env_thread thread;

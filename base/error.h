@@ -55,7 +55,7 @@ enum error_reason {
     /* For this process alone. Users get a more general one (error_reason()). */
     REASON_ERRNO = 100,     /* the number is errno */
     REASON_BAD_PAGE,        /* the text names a page that fails its checksum */
-    REASON_UNKNOWN_CALL,    /* a syntax error at CALL, as older rules have it */
+    REASON_UNKNOWN_CALL,    /* a syntax error at CALL, as older command versions have it */
     REASON_NO_UNIQUE_INDEX, /* for an ON CONFLICT clause */
     REASON_UNSAFE_USE,      /* of a function in the schema */
     REASON_WRONG_ROWID,     /* it is no integer */

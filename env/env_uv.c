@@ -387,7 +387,7 @@ static void env_uv_run(struct env *env, struct env_work *work)
 {
     struct env_uv *u = usable(env);
 
-    assert((unsigned)work->thread < WRITER && (!env_may_leave(work->thread) || work->left != NULL));
+    assert((unsigned)work->thread < WRITER && (!env_may_abandon(work->thread) || work->left != NULL));
     if (work->thread == ENV_APPLY || work->thread == ENV_TRANSACTION) {
         loop_runner_submit(&u->runner, &u->threads[work->thread], &work->link, work->is_urgent);
     } else {
@@ -544,7 +544,7 @@ static int start_threads(struct env_uv *u, unsigned readers, struct error *e)
             .serve = i == WRITER ? serve_writes : serve,
             .done = i == WRITER ? on_written : on_work_done,
             .settled = on_settled,
-            .left = env_may_leave(i) ? on_work_left : NULL,
+            .left = env_may_abandon(i) ? on_work_left : NULL,
             .gone = env_uv_release,
             .owner = u,
         };
@@ -601,7 +601,7 @@ static void close_parts(struct env_uv *u)
 static bool is_quiet(const struct env_uv *u)
 {
     for (unsigned i = 0; i < THREADS; i++) {
-        if (u->threads[i].in_flight > 0 && (!env_may_leave(i) || !u->leaves)) {
+        if (u->threads[i].in_flight > 0 && (!env_may_abandon(i) || !u->leaves)) {
             return false;
         }
     }

@@ -67,7 +67,7 @@ static char *unwrap(char *text)
 
     text += blanks_before(text, strlen(text));
     n = strlen(text);
-    n -= blanks_behind(text, n);
+    n -= blanks_after(text, n);
     text[n] = 0;
     if (n >= 2 && (*text == '"' || *text == '\'') && strchr(text + 1, *text) == text + n - 1) {
         text[n - 1] = 0;

@@ -2,6 +2,8 @@
 
 #include <time.h>
 
+#include "storage/command/unknown_outcome.h"
+
 enum { PAUSE_MS = 20, ATTEMPT_MS_MIN = 100 };
 
 uint64_t repeat_deadline_ms(uint64_t timeout_ms)
@@ -72,9 +74,9 @@ int repeat_command(struct quorate *node, const struct call_limits *limits, struc
     } while (repeat_again(&repeat, rv, e));
     repeat_end(&repeat);
     buf_close(command);
-    if (rv != 0 && rv != Q_UNKNOWN && unknown) {
-        e->code = Q_UNKNOWN;
-        rv = error_wrap(e, "the outcome is unknown");
+    if (rv != 0 && unknown) {
+        unknown_outcome_after(COMMIT_ATTEMPT_UNCERTAIN, "the outcome is unknown", e);
+        return (int)e->code;
     }
     return rv;
 }

@@ -41,12 +41,12 @@ void caller_files_end(struct caller_files *all)
 {
     struct list *link;
 
-    gate_alone(&all->gate);
+    gate_lock_exclusive(&all->gate);
     while ((link = list_pop(&all->files)) != NULL) {
         spill_file_remove(&all->dir, &CONTAINER_OF(link, struct caller_file, link)->file);
     }
     all->dir.env = NULL;
-    gate_leave(&all->gate);
+    gate_unlock(&all->gate);
 }
 
 /* A thread that is cancelled in a file operation would keep the gate. */
@@ -56,9 +56,9 @@ static int enter(struct caller_files *all, int *ret_cancel_state, struct error *
     if (getpid() != all->process) {
         return error_set(e, Q_CLOSED, "this process was forked from the one that has the node");
     }
-    gate_share(&all->gate);
+    gate_lock_shared(&all->gate);
     if (all->dir.env == NULL) {
-        gate_leave(&all->gate);
+        gate_unlock(&all->gate);
         return error_set(e, Q_CLOSED, "this node has stopped");
     }
     pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, ret_cancel_state);
@@ -67,7 +67,7 @@ static int enter(struct caller_files *all, int *ret_cancel_state, struct error *
 
 static int leave(struct caller_files *all, int cancel_state, int rv)
 {
-    gate_leave(&all->gate);
+    gate_unlock(&all->gate);
     pthread_setcancelstate(cancel_state, NULL);
     return rv;
 }

@@ -134,7 +134,7 @@ static void on_say(void *owner)
     struct env *env = j->config->env;
 
     if (j->join != NULL) {
-        const char *why = join_trouble(j->join);
+        const char *why = join_last_error(j->join);
         say(j, "join_waiting ms=%" PRIu64 " why=\"%s\"", env_now_ms(env) - j->began_ms,
             why[0] != 0 ? why : "no answer yet");
         env_timer_start(env, j->timer, env_now_us(env) + j->config->say_ms * 1000);

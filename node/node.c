@@ -540,18 +540,18 @@ static void open_reading(struct quorate *node)
     uv_prepare_init(&node->loop, &node->before_wait);
     node->before_wait.data = node;
     uv_prepare_start(&node->before_wait, on_before_wait);
-    gate_alone(&node->reading);
+    gate_lock_exclusive(&node->reading);
     node->read_by = node->replica;
-    gate_leave(&node->reading);
+    gate_unlock(&node->reading);
 }
 
 /* Waits for the threads that read: each is brief. */
 static void close_reading(struct quorate *node)
 {
     if (node->read_by != NULL) {
-        gate_alone(&node->reading);
+        gate_lock_exclusive(&node->reading);
         node->read_by = NULL;
-        gate_leave(&node->reading);
+        gate_unlock(&node->reading);
         uv_close((uv_handle_t *)&node->before_wait, NULL);
     }
 }
@@ -577,12 +577,12 @@ int node_read_on_caller_thread(struct quorate *node, struct cursor command, uint
     int rv = Q_BUSY;
 
     if (is_ours(node)) {
-        gate_share(&node->reading);
+        gate_lock_shared(&node->reading);
         if (node->read_by != NULL) {
             rv =
                 replica_read_on_caller_thread(node->read_by, command, min_index, brief_ms, result, ret_index);
         }
-        gate_leave(&node->reading);
+        gate_unlock(&node->reading);
     }
     return rv;
 }

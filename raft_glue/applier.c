@@ -215,7 +215,7 @@ int applier_new(const struct applier_config *config, struct applier **ret_applie
         buf_init(&run->results, SIZE_MAX / 2); /* each result has its own limit */
     }
     if (config->batcher != NULL) {
-        batcher_follow(config->batcher, &a->position);
+        batcher_set_position(config->batcher, &a->position);
     }
     *ret_applier = a;
     return 0;
@@ -396,7 +396,7 @@ void applier_stop(struct applier *a)
     a->stopped = true;
 }
 
-void applier_moved(struct applier *a)
+void applier_restart(struct applier *a)
 {
     assert(applier_idle(a));
     for (unsigned i = 0; i < RUNS; i++) {

@@ -65,7 +65,7 @@ void applier_retry(struct applier *a);
 
 /* Call it after the store's database was replaced while the applier was idle. Continues at the position of
  * the new database, even after applier_stop() or a failure, and discards the entries that waited. */
-void applier_moved(struct applier *a);
+void applier_restart(struct applier *a);
 
 /* The position of the database as of the last completed run. */
 const struct store_position *applier_position(const struct applier *a);

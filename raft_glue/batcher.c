@@ -57,7 +57,7 @@ struct batcher {
     uint64_t lost_term_ms; /* when the grace period began; 0: there is no batch of a lost term */
     uint64_t answered; /* commands of the last entry whose clients may write again; 0: do not wait for them */
     uint64_t gather_until_us;
-    uint32_t company;          /* the lowest `company` of a command since the queue was empty */
+    uint32_t wanted_commands;  /* the lowest `company` of a command since the queue was empty */
     uint64_t sent_us, took_us; /* when the last entry was submitted; mean time until an entry is answered */
     uint8_t command_version;   /* of the next entry, as of the last poll */
     struct env_timer *grace_timer, *poll_timer;
@@ -74,7 +74,7 @@ static void answer_command(struct batcher *b, struct batcher_command *command,
     }
     metric_add(&b->counters[C_UNKNOWN], answer->error.code == Q_UNKNOWN);
     metric_add(&b->counters[C_NO_SPACE], answer->error.code == Q_NO_SPACE);
-    command->flight = NULL;
+    command->batch = NULL;
     command->done(command, answer);
 }
 
@@ -152,7 +152,7 @@ static void complete_batch(struct batcher *b, struct batcher_batch *sent, struct
         struct cursor result = failed ? (struct cursor){.p = NULL} : cursor_blob(&results);
         answer.result = result.p;
         answer.len = cursor_left(&result);
-        single += sent->commands[i] == NULL || sent->commands[i]->company == 0;
+        single += sent->commands[i] == NULL || sent->commands[i]->wanted_commands == 0;
         if (sent->commands[i] != NULL) {
             answer_command(b, sent->commands[i], &answer);
         }
@@ -179,8 +179,9 @@ static uint64_t gathers_until(struct batcher *b)
     if (b->answered > 0) {
         return b->gather_until_us;
     }
-    uint64_t until = b->sent_us + (2 * b->took_us < BATCHER_COMPANY_US ? 2 * b->took_us : BATCHER_COMPANY_US);
-    return b->queued_commands < b->company && env_now_us(b->config.env) < until ? until : 0;
+    uint64_t until =
+        b->sent_us + (2 * b->took_us < BATCHER_WAIT_MAX_US ? 2 * b->took_us : BATCHER_WAIT_MAX_US);
+    return b->queued_commands < b->wanted_commands && env_now_us(b->config.env) < until ? until : 0;
 }
 
 /* True if this node no longer leads the batch's term, so that another leader decides its outcome. */
@@ -279,7 +280,7 @@ void batcher_free(struct batcher *b)
     free(b);
 }
 
-void batcher_follow(struct batcher *b, const struct store_position *position)
+void batcher_set_position(struct batcher *b, const struct store_position *position)
 {
     b->position = position;
 }
@@ -299,7 +300,7 @@ void batcher_halt(struct batcher *b)
     b->halted = true;
 }
 
-int batcher_may(struct batcher *b, const struct batcher_command *command, struct error *e)
+int batcher_check(struct batcher *b, const struct batcher_command *command, struct error *e)
 {
     uint64_t max = b->payload.max - BATCH_HEADER_BYTES - 4;
 
@@ -319,7 +320,7 @@ int batcher_may(struct batcher *b, const struct batcher_command *command, struct
 
 int batcher_push(struct batcher *b, struct batcher_command *command, struct error *e)
 {
-    TRY(batcher_may(b, command, e));
+    TRY(batcher_check(b, command, e));
     if (b->queued_commands > 0 && (b->queued_commands + 1 > b->config.queue_commands ||
                                    b->queued_bytes + command->len > b->config.queue_bytes)) {
         metric_add(&b->counters[C_REFUSED], 1);
@@ -329,7 +330,9 @@ int batcher_push(struct batcher *b, struct batcher_command *command, struct erro
                          b->queued_commands, b->queued_bytes);
     }
     command->since_us = env_now_us(b->config.env);
-    b->company = b->queued_commands == 0 || command->company < b->company ? command->company : b->company;
+    b->wanted_commands = b->queued_commands == 0 || command->wanted_commands < b->wanted_commands
+                             ? command->wanted_commands
+                             : b->wanted_commands;
     list_push(&b->queue, &command->link);
     b->queued_commands++;
     b->queued_bytes += command->len;
@@ -337,9 +340,9 @@ int batcher_push(struct batcher *b, struct batcher_command *command, struct erro
     return 0;
 }
 
-int batcher_give_up(struct batcher *b, struct batcher_command *command, struct error *e)
+int batcher_cancel(struct batcher *b, struct batcher_command *command, struct error *e)
 {
-    struct batcher_batch *sent = command->flight;
+    struct batcher_batch *sent = command->batch;
     bool committed =
         sent != NULL && sent->index <= consensus_commit(b->config.consensus) && !is_from_lost_term(b, sent);
     double waited = (double)(env_now_us(b->config.env) - command->since_us) / 1e6;
@@ -350,7 +353,7 @@ int batcher_give_up(struct batcher *b, struct batcher_command *command, struct e
                          waited);
     }
     sent->commands[command->position] = NULL;
-    command->flight = NULL;
+    command->batch = NULL;
     if (committed) {
         return error_set(e, Q_UNKNOWN,
                          "the write is still running after %.1f s: it will be completed or refused; a "
@@ -475,7 +478,7 @@ static bool submit_batch(struct batcher *b, const struct store_position *positio
     for (uint32_t i = 0; i < count; i++) {
         sent->commands[i] = CONTAINER_OF(list_pop(&b->queue), struct batcher_command, link);
         dequeue(b, sent->commands[i]);
-        sent->commands[i]->flight = sent;
+        sent->commands[i]->batch = sent;
         sent->commands[i]->position = i;
     }
     add_batch(b, sent);
@@ -570,7 +573,7 @@ bool batcher_waits_for(const struct batcher *b, uint64_t index)
     return batch_at(b, index) != NULL;
 }
 
-void batcher_doubt(struct batcher *b, uint64_t index, const char *reason)
+void batcher_fail_unknown(struct batcher *b, uint64_t index, const char *reason)
 {
     struct batcher_batch *sent;
 
@@ -604,7 +607,7 @@ static const char *check_batches(const struct batcher *b)
         index = sent->index;
         for (uint32_t i = 0; i < sent->count; i++) {
             if (sent->commands[i] != NULL &&
-                (sent->commands[i]->flight != sent || sent->commands[i]->position != i)) {
+                (sent->commands[i]->batch != sent || sent->commands[i]->position != i)) {
                 return "batcher: a command knows its batch and its place in it";
             }
         }
@@ -625,7 +628,7 @@ const char *batcher_check_state(const struct batcher *b)
     LIST_EACH (&b->queue, item) {
         const struct batcher_command *command = CONTAINER_OF(item, struct batcher_command, link);
 
-        if (command->flight != NULL) {
+        if (command->batch != NULL) {
             return "batcher: a queued command is in no batch";
         }
         commands++;

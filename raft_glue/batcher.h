@@ -27,7 +27,7 @@
 struct batcher;
 struct batcher_batch;
 
-enum { BATCHER_GATHER_US = 2000, BATCHER_COMPANY_US = 5000 };
+enum { BATCHER_GATHER_US = 2000, BATCHER_WAIT_MAX_US = 5000 };
 
 struct batcher_answer {
     struct error error; /* Q_OK: RESULT is set. Q_NOT_LEADER: nothing was done. Q_UNKNOWN: it may be done */
@@ -47,13 +47,13 @@ struct batcher_command {
     bool version_0; /* true if it needs an entry of COMMAND_VERSION_0; it fails with Q_BUSY otherwise */
     uint64_t cost;  /* bytes of disk space that the command needs; 0: unknown */
     /* The number of commands, itself included, that the command wants in its entry; 0: any. It waits for them
-     * until the last entry is twice as old as the mean time of an entry, and at most BATCHER_COMPANY_US
+     * until the last entry is twice as old as the mean time of an entry, and at most BATCHER_WAIT_MAX_US
      * old. */
-    uint32_t company;
+    uint32_t wanted_commands;
     /* Private. */
-    struct list link;             /* while it waits in the queue */
-    struct batcher_batch *flight; /* its batch, once that is submitted */
-    uint32_t position;            /* index in its batch */
+    struct list link;            /* while it waits in the queue */
+    struct batcher_batch *batch; /* its batch, once that is submitted */
+    uint32_t position;           /* index in its batch */
     uint64_t since_us;
 };
 
@@ -84,7 +84,7 @@ int batcher_new(const struct batcher_config *config, struct batcher **ret_batche
 void batcher_free(struct batcher *b);
 
 /* Call it before the first poll. POSITION is the database's; it is kept, and read for each entry's header. */
-void batcher_follow(struct batcher *b, const struct store_position *position);
+void batcher_set_position(struct batcher *b, const struct store_position *position);
 void batcher_set_conditions(struct batcher *b, struct batcher_conditions conditions);
 /* Returns the conditions that were set last. */
 struct batcher_conditions batcher_conditions(const struct batcher *b);
@@ -95,11 +95,11 @@ void batcher_halt(struct batcher *b);
  * fits into no entry; those of refuses(), with which queued commands can fail too. */
 int batcher_push(struct batcher *b, struct batcher_command *command, struct error *e);
 /* Returns the error that batcher_push() would return now, except that it ignores the length of the queue. */
-int batcher_may(struct batcher *b, const struct batcher_command *command, struct error *e);
+int batcher_check(struct batcher *b, const struct batcher_command *command, struct error *e);
 /* Cancels the wait for a pending command: its DONE is not called, and its memory belongs to the owner again.
  * Returns the error for the client. Q_TIMEOUT: the command was still queued, and is never executed.
  * Q_UNKNOWN: it was submitted; the text states whether it is committed. */
-int batcher_give_up(struct batcher *b, struct batcher_command *command, struct error *e);
+int batcher_cancel(struct batcher *b, struct batcher_command *command, struct error *e);
 
 /* Submits the batches that are due, and fails the commands that cannot succeed. Call it after a change of
  * leadership or of the applied index. After batcher_push() a timer calls it, so that commands that arrive
@@ -112,7 +112,7 @@ void batcher_applied(struct batcher *b, uint64_t index, uint64_t term, struct cu
 /* True if commands wait for the results of entry INDEX. */
 bool batcher_waits_for(const struct batcher *b, uint64_t index);
 /* Instead of batcher_applied(): fails the commands of entry INDEX with Q_UNKNOWN and REASON. */
-void batcher_doubt(struct batcher *b, uint64_t index, const char *reason);
+void batcher_fail_unknown(struct batcher *b, uint64_t index, const char *reason);
 /* Fails queued commands with Q_NOT_LEADER, and submitted ones with Q_UNKNOWN. Call it when this node's
  * results cannot be trusted any more. */
 void batcher_abandon(struct batcher *b);

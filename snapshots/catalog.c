@@ -286,7 +286,7 @@ const struct catalog_entry *catalog_find(const struct catalog *c, uint64_t index
     return c->count == 0 ? NULL : bsearch(&wanted, c->entry, c->count, sizeof wanted, by_index);
 }
 
-bool catalog_is_there(const struct catalog *c, uint64_t index, uint64_t term)
+bool catalog_has_file(const struct catalog *c, uint64_t index, uint64_t term)
 {
     char name[CATALOG_FILE_MAX], path[WHOLE_FILE_PATH_MAX];
     struct env_file *file = NULL;

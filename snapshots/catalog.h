@@ -62,7 +62,7 @@ const struct catalog_entry *catalog_find(const struct catalog *c, uint64_t index
 int catalog_check_one_history(const struct catalog *c, struct error *e);
 
 /* False if its file is known to be gone: another process may have removed it since it was listed. */
-bool catalog_is_there(const struct catalog *c, uint64_t index, uint64_t term);
+bool catalog_has_file(const struct catalog *c, uint64_t index, uint64_t term);
 
 /* The caller closes RET_M with manifest_close(). Errors: Q_NOT_FOUND; Q_CORRUPT, Q_MISMATCH and Q_TOO_BIG as
  * in manifest_decode(), with the file's path; Q_CORRUPT if the manifest has another index or term; Q_IO,

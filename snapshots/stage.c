@@ -198,10 +198,10 @@ static int read_stored(struct stage *s, uint32_t chunk, size_t *ret_n, struct er
         return Q_NOT_FOUND;
     }
     for (; s->expected < s->manifest.chunks && s->expected < chunk + CHUNK_STORE_AHEAD; s->expected++) {
-        chunk_store_expect(s->store, &s->manifest.chunk[s->expected]);
+        chunk_store_prefetch(s->store, &s->manifest.chunk[s->expected]);
     }
     int rv = chunk_store_get(s->store, name, &s->encoded, &why);
-    if (rv == Q_CLOSED || chunk_store_is_away(s->store, rv)) {
+    if (rv == Q_CLOSED || chunk_store_is_unavailable(s->store, rv)) {
         return error_copy(e, &why);
     }
     if (rv == 0) {

@@ -561,7 +561,7 @@ static bool is_unreadable(struct run *r, const struct chunk_name *name)
 
 static bool is_damage(struct run *r, const struct chunk_name *name, int rv)
 {
-    if (chunk_store_is_away(r->backup->chunks, rv)) {
+    if (chunk_store_is_unavailable(r->backup->chunks, rv)) {
         return false;
     }
     return rv == Q_CORRUPT || rv == Q_NOT_FOUND || rv == Q_TOO_BIG || (rv == Q_IO && is_unreadable(r, name));
@@ -570,7 +570,7 @@ static bool is_damage(struct run *r, const struct chunk_name *name, int rv)
 /* A prune takes the manifest first: while that is there, what is missing was lost. */
 static bool was_pruned(struct run *r, const struct catalog_entry *entry)
 {
-    r->pruned = !catalog_is_there(r->backup->catalog, entry->index, entry->term);
+    r->pruned = !catalog_has_file(r->backup->catalog, entry->index, entry->term);
     return r->pruned;
 }
 
@@ -608,7 +608,7 @@ static uint32_t expect_next(const struct run *r, const struct manifest *m, uint3
         from++;
     }
     if (from < m->chunks) {
-        chunk_store_expect(r->backup->chunks, &m->chunk[from++]);
+        chunk_store_prefetch(r->backup->chunks, &m->chunk[from++]);
     }
     return from;
 }

@@ -111,7 +111,7 @@ int rebase_all(struct chunk_store *store, struct error *e)
         bool is_over = false;
 
         for (; expected < count && expected < i + CHUNK_STORE_AHEAD; expected++) {
-            chunk_store_expect(store, &names[expected]);
+            chunk_store_prefetch(store, &names[expected]);
         }
         rc = chunk_store_base(store, &names[i], &is_over, &base, e);
         rc = rc == Q_NOT_FOUND || rc == Q_CORRUPT ? 0 : rc;

@@ -55,7 +55,7 @@ static int make_empty_dir(struct restore *r, struct error *e)
 }
 
 /* With a key, no plain byte gets into DIR. */
-static int prepare_dir(struct restore *r, struct found_config *config, struct error *e)
+static int prepare_dir(struct restore *r, struct seed_config *config, struct error *e)
 {
     int rv = make_empty_dir(r, e);
 
@@ -149,7 +149,7 @@ static void note_old_options(struct restore *r)
     }
 }
 
-static int from_backup(struct restore *r, struct found_config *config, struct error *e)
+static int from_backup(struct restore *r, struct seed_config *config, struct error *e)
 {
     struct restore_database *d = r->database;
     TRY(prepare_dir(r, config, e));
@@ -281,7 +281,7 @@ static int adopt_file(const struct restore *r, struct adopt_notes *ret_notes, st
     return 0;
 }
 
-static int adopt_unchanged_file(struct restore *r, struct found_config *config, struct error *e)
+static int adopt_unchanged_file(struct restore *r, struct seed_config *config, struct error *e)
 {
     struct adopt_notes notes = {.differing = ""};
     struct stat before, after;
@@ -303,7 +303,7 @@ static int adopt_unchanged_file(struct restore *r, struct found_config *config, 
     return 0;
 }
 
-static int from_file(struct restore *r, struct found_config *config, struct error *e)
+static int from_file(struct restore *r, struct seed_config *config, struct error *e)
 {
     int rv = adopt_unchanged_file(r, config, e);
 
@@ -328,7 +328,7 @@ static int make_node(struct restore *r, struct error *e)
 {
     struct seed_notes notes = {.other_digest = false};
     struct store_position at;
-    struct found_config config = {
+    struct seed_config config = {
         .notes = &notes,
         .dir = r->dir,
         .id = r->id,

@@ -48,7 +48,7 @@ static int check_complete(const struct restore_database *d, const struct stage *
     if (!stage_missing(stage, 0, &chunk)) {
         return 0;
     }
-    if (!catalog_is_there(d->source.backup->catalog, m->index, m->term)) {
+    if (!catalog_has_file(d->source.backup->catalog, m->index, m->term)) {
         return error_set(e, Q_NOT_FOUND, "it was pruned meanwhile: restore a newer one");
     }
     chunk_name_text(&m->chunk[chunk], hex);
@@ -220,7 +220,7 @@ static void take_position(struct restore_database *d, struct store *store)
 
 /* The caller closes the store, and the reader and the replay of R, also after an error. */
 static int replay_archive(struct replaying *r, const struct archive_reader_config *from,
-                          const struct found_config *config, struct store **ret_store, struct error *e)
+                          const struct seed_config *config, struct store **ret_store, struct error *e)
 {
     uint64_t durable;
 
@@ -236,7 +236,7 @@ static int apply_archive(struct restore_database *d, const char *vfs, const char
 {
     const struct archive_reader_config from = {
         .env = d->source.env, .dir = d->source.dir, .backup = &d->manifest};
-    struct found_config config = {.dir = dir, .vfs = vfs, .result_max = RESTORE_RESULT_MAX};
+    struct seed_config config = {.dir = dir, .vfs = vfs, .result_max = RESTORE_RESULT_MAX};
     struct replaying r = {.database = d, .index = d->at.index, .time_ms = d->at.time_ms};
     struct store *store = NULL;
 

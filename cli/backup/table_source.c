@@ -183,7 +183,8 @@ int table_source_open(struct table_source *s, const char *path, const char *name
     *s = (struct table_source){
         .settings = {.max = SIZE_MAX}, .parents = {.max = SIZE_MAX}, .batch = {.max = SIZE_MAX}};
     TRY(input_check_alone(path, e));
-    if (connection_open_alone(path, NULL, &s->db, e) || determinism_attach_own(&s->authorizer, s->db, e)) {
+    if (connection_open_immutable(path, NULL, &s->db, e) ||
+        determinism_attach_own(&s->authorizer, s->db, e)) {
         return error_wrap(e, "%s", path);
     }
     if (sqlite3_exec(s->db, "SELECT 1 FROM sqlite_schema LIMIT 1", NULL, NULL, NULL) != SQLITE_OK) {

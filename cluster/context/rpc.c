@@ -138,7 +138,7 @@ void rpc_end(struct rpc *rpc, struct rpc_call *call, const struct error *failed)
     env_timer_start(rpc->context->env, rpc->soon, 0);
 }
 
-void rpc_tell(struct rpc *rpc)
+void rpc_deliver_replies(struct rpc *rpc)
 {
     struct list mine;
 
@@ -156,7 +156,7 @@ void rpc_tell(struct rpc *rpc)
 
 static void on_soon(void *owner)
 {
-    rpc_tell(CAST(struct rpc, owner, RPC_MAGIC));
+    rpc_deliver_replies(CAST(struct rpc, owner, RPC_MAGIC));
 }
 
 /* Ends a call without a reply. WHY: what went wrong, if it may be done; else Q_NO_LEADER says enough. */

@@ -143,7 +143,7 @@ int rpc_received(struct rpc *rpc, uint64_t from, uint8_t frame, const uint8_t *b
 /* From now on requests are refused with Q_NOT_LEADER, and calls with a timeout end with Q_CLOSED. */
 void rpc_stop(struct rpc *rpc);
 /* Calls DONE of those that have ended, instead of the timer. Not inside another call. */
-void rpc_tell(struct rpc *rpc);
+void rpc_deliver_replies(struct rpc *rpc);
 /* No call with a timeout waits, nor one that was given to rpc_end(). */
 bool rpc_idle(const struct rpc *rpc);
 void rpc_metrics(struct rpc *rpc, struct metrics *metrics);

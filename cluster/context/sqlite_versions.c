@@ -55,7 +55,7 @@ static bool set_row(struct sqlite_versions *v, const struct member_version *row)
     bool changes = build_id_compare(i < PEERS_MAX ? v->rows[i].build : v->own, row->build) != 0;
 
     for (unsigned k = 0; i == PEERS_MAX && k < PEERS_MAX; k++) {
-        i = members_in(v->context->members, v->rows[k].id) == NULL ? k : i;
+        i = members_find_active(v->context->members, v->rows[k].id) == NULL ? k : i;
     }
     if (i == PEERS_MAX) {
         return false;
@@ -113,7 +113,7 @@ static int merge(struct sqlite_versions *v, uint64_t from, struct cursor table, 
         row.build.options = cursor_u64(&table);
         row.heard = row.id == from;
         bool newer = row.heard || i == PEERS_MAX || (!v->rows[i].heard && row.boots > v->rows[i].boots);
-        if (newer && row.id != v->context->id && members_in(v->context->members, row.id) != NULL) {
+        if (newer && row.id != v->context->id && members_find_active(v->context->members, row.id) != NULL) {
             *ret_changed |= set_row(v, &row);
         }
     }
@@ -223,7 +223,7 @@ static struct support support_of(const struct sqlite_versions *v, struct build_i
     struct support s = {0};
 
     for (unsigned i = 0; i < n; i++) {
-        const struct member *m = members_in(v->context->members, all[i].id);
+        const struct member *m = members_find_active(v->context->members, all[i].id);
 
         s.all += all[i].role == CONSENSUS_VOTER;
         if (all[i].role == CONSENSUS_VOTER && sqlite_versions_has(v, all[i].id, build)) {

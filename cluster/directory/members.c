@@ -392,7 +392,7 @@ const struct member *members_find(const struct members *m, uint64_t id)
     return find_member(m->all, m->known, id);
 }
 
-const struct member *members_in(const struct members *m, uint64_t id)
+const struct member *members_find_active(const struct members *m, uint64_t id)
 {
     const struct member *member = members_find(m, id);
     return member != NULL && member->state != MEMBER_REMOVED ? member : NULL;

@@ -52,7 +52,8 @@ const struct member *members_at(const struct members *m, unsigned i);
 unsigned members_known(const struct members *m);
 const struct member *members_known_at(const struct members *m, unsigned i);
 const struct member *members_find(const struct members *m, uint64_t id); /* also finds removed members */
-const struct member *members_in(const struct members *m, uint64_t id);   /* NULL also for a removed one */
+const struct member *members_find_active(const struct members *m,
+                                         uint64_t id); /* NULL also for a removed one */
 /* Returns an id that was never used: one more than the highest, ignoring ids above MEMBER_ID_MAX. */
 uint64_t members_next_id(const struct members *m);
 /* Sets the error with which the removed node ID answers requests. Returns Q_NO_LEADER. */

@@ -142,7 +142,7 @@ static void take_members(struct recovery *r)
     r->self.id = r->id;
     for (unsigned i = 0; i < r->log->voters; i++) {
         const struct offline_voter *voter = &r->log->voter[i];
-        const struct member *known = members != NULL ? members_in(members, voter->id) : NULL;
+        const struct member *known = members != NULL ? members_find_active(members, voter->id) : NULL;
 
         r->voters[i].id = voter->id;
         snprintf(r->voters[i].address, sizeof r->voters[i].address, "%s",
@@ -151,8 +151,8 @@ static void take_members(struct recovery *r)
             r->self = r->voters[i];
         }
     }
-    if (r->self.address[0] == '\0' && members != NULL && members_in(members, r->id) != NULL) {
-        snprintf(r->self.address, sizeof r->self.address, "%s", members_in(members, r->id)->address);
+    if (r->self.address[0] == '\0' && members != NULL && members_find_active(members, r->id) != NULL) {
+        snprintf(r->self.address, sizeof r->self.address, "%s", members_find_active(members, r->id)->address);
     }
     members_free(members);
 }
@@ -382,7 +382,7 @@ static int apply_log(const struct recovery *r, struct store *s, struct error *e)
 }
 
 static void choose_semantics(const struct recovery *r, const struct recovery_options *options,
-                             struct found_config *ret_config)
+                             struct seed_config *ret_config)
 {
     bool known = r->cluster_info.name[0] != '\0';
 
@@ -395,7 +395,7 @@ static void choose_semantics(const struct recovery *r, const struct recovery_opt
     }
 }
 
-static int bring_up_to_date(const struct recovery *r, const struct found_config *config, struct error *e)
+static int bring_up_to_date(const struct recovery *r, const struct seed_config *config, struct error *e)
 {
     struct store *s;
 
@@ -421,7 +421,7 @@ static int recovery_prepare(const struct recovery *r, char ret_dir[PATH_BYTES], 
 }
 
 /* Copies the database into the new directory, and applies the log to the copy. */
-static int build_database(struct copying *c, const struct found_config *config, struct error *e)
+static int build_database(struct copying *c, const struct seed_config *config, struct error *e)
 {
     for (unsigned i = 0; i < sizeof database_files / sizeof database_files[0]; i++) {
         TRY(copy_file(c, database_files[i], e));
@@ -433,7 +433,7 @@ static int build_new_state(const struct recovery *r, const struct recovery_optio
 {
     char dir[PATH_BYTES];
     struct copying copying = {.recovery = r, .options = options, .to = dir};
-    struct found_config config = {
+    struct seed_config config = {
         .env = r->env,
         .dir = dir,
         .vfs = r->vfs,

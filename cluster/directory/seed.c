@@ -10,7 +10,7 @@
 
 enum { PATH_BYTES = 4096 };
 
-static int check_list(const struct found_config *config, struct error *e)
+static int check_list(const struct seed_config *config, struct error *e)
 {
     if (config->count == 0 || config->count > PEERS_MAX) {
         return error_set(e, Q_INVALID, "a cluster has 1 to %d members, not %u", PEERS_MAX, config->count);
@@ -24,7 +24,7 @@ static int check_list(const struct found_config *config, struct error *e)
 }
 
 /* Corrects the digest if config->scan is set, and fills the notes. */
-static int check_digest(const struct found_config *config, struct store *s, struct error *e)
+static int check_digest(const struct seed_config *config, struct store *s, struct error *e)
 {
     struct store_recount counted = {.wrong = false};
     struct store_position at;
@@ -32,7 +32,7 @@ static int check_digest(const struct found_config *config, struct store *s, stru
 
     store_position(s, &at);
     if (config->scan) {
-        rv = store_count_anew(s, &counted, e);
+        rv = store_recount_all(s, &counted, e);
     }
     if (config->notes != NULL) {
         config->notes->other_digest =
@@ -43,7 +43,7 @@ static int check_digest(const struct found_config *config, struct store *s, stru
 }
 
 /* Deletes the members and the history of the old cluster from the store, and makes it durable. */
-static int reset_store(const struct found_config *config, struct store *s, struct error *e)
+static int reset_store(const struct seed_config *config, struct store *s, struct error *e)
 {
     uint64_t durable;
 
@@ -55,8 +55,7 @@ static int reset_store(const struct found_config *config, struct store *s, struc
     return store_checkpoint(s, &durable, e);
 }
 
-int seed_open_store(const struct found_config *config, bool doubted, struct store **ret_store,
-                    struct error *e)
+int seed_open_store(const struct seed_config *config, bool doubted, struct store **ret_store, struct error *e)
 {
     char path[PATH_BYTES];
     struct store_config store = {
@@ -76,7 +75,7 @@ int seed_open_store(const struct found_config *config, bool doubted, struct stor
     return store_open(&store, ret_store, e);
 }
 
-static int prepare_database(const struct found_config *config, struct store_position *ret_at, struct error *e)
+static int prepare_database(const struct seed_config *config, struct store_position *ret_at, struct error *e)
 {
     struct store *s;
 
@@ -89,7 +88,7 @@ static int prepare_database(const struct found_config *config, struct store_posi
 
 /* SQLite has synced only its own writes. The earlier content of the file, and its name, may not be
  * durable. */
-static int sync_database(const struct found_config *config, struct error *e)
+static int sync_database(const struct seed_config *config, struct error *e)
 {
     char path[PATH_BYTES];
     struct env_file *f;
@@ -103,7 +102,7 @@ static int sync_database(const struct found_config *config, struct error *e)
 }
 
 /* With this file the node can start without a member list in its options. */
-static int save_members(const struct found_config *config, struct error *e)
+static int save_members(const struct seed_config *config, struct error *e)
 {
     struct members *members;
 
@@ -113,7 +112,7 @@ static int save_members(const struct found_config *config, struct error *e)
     return rv;
 }
 
-static int make_meta(const struct found_config *config, const struct cluster_info *info,
+static int make_meta(const struct seed_config *config, const struct cluster_info *info,
                      const struct store_position *at, struct error *e)
 {
     struct consensus_server servers[PEERS_MAX];
@@ -136,7 +135,7 @@ static int make_meta(const struct found_config *config, const struct cluster_inf
     return consensus_seed(&seed, e);
 }
 
-int seed_make(const struct found_config *config, struct store_position *ret_at, struct error *e)
+int seed_make(const struct seed_config *config, struct store_position *ret_at, struct error *e)
 {
     struct store_position at;
     struct cluster_info info;

@@ -18,7 +18,7 @@ struct seed_notes {
     char differing[STORE_CHECK_NAMES_MAX]; /* tables whose digest was wrong; see struct store_check */
 };
 
-struct found_config {
+struct seed_config {
     struct env *env;
     const char *dir; /* with its db.sqlite, and without meta and log */
     const char *vfs; /* as in struct replica_config */
@@ -37,11 +37,11 @@ struct found_config {
 };
 
 /* Opens the database as a node would. DOUBTED: as in struct store_config. */
-int seed_open_store(const struct found_config *config, bool doubted, struct store **ret_store,
+int seed_open_store(const struct seed_config *config, bool doubted, struct store **ret_store,
                     struct error *e);
 /* Prepares the database, and writes the node's other files. The file meta, which makes DIR the directory of a
  * node, is written when all others are durable. RET_AT, if not NULL, gets the position at which the new
  * cluster begins. Errors: as store_open(); Q_INVALID the list; as consensus_seed(). */
-int seed_make(const struct found_config *config, struct store_position *ret_at, struct error *e);
+int seed_make(const struct seed_config *config, struct store_position *ret_at, struct error *e);
 
 #endif

@@ -139,7 +139,7 @@ void capacity_changed(void *ctx)
     announce_to_all(c);
 }
 
-void capacity_up(struct capacity *c, uint64_t id)
+void capacity_on_connected(struct capacity *c, uint64_t id)
 {
     if (c->space->full) {
         announce_to(c, id);

@@ -34,7 +34,7 @@ struct capacity {
 void capacity_tick(struct capacity *c); /* call about every 50 ms */
 /* Call when space->full has changed: logs the change and announces it to the members. */
 void capacity_changed(void *ctx);
-void capacity_up(struct capacity *c, uint64_t id); /* member ID has connected */
+void capacity_on_connected(struct capacity *c, uint64_t id); /* member ID has connected */
 /* Handles a FRAME_SPACE. Errors: Q_CORRUPT. */
 int capacity_received(struct capacity *c, uint64_t from, const uint8_t *body, size_t n, struct error *e);
 

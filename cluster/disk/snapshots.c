@@ -481,7 +481,7 @@ void snapshots_tick(struct snapshots *s)
     }
 }
 
-void snapshots_want(struct snapshots *s)
+void snapshots_request(struct snapshots *s)
 {
     if (!snapshots_taking(s) && !context_ends(s->context)) {
         s->wanted = true;
@@ -505,7 +505,7 @@ int snapshots_lend(struct snapshots *s, struct file_loan *loan, struct error *e)
         return error_set(e, Q_BUSY, "another copy of the database is being made: try again");
     }
     s->loan = loan;
-    snapshots_want(s);
+    snapshots_request(s);
     return 0;
 }
 

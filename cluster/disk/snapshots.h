@@ -1,7 +1,7 @@
 /* snapshots: the snapshots that this node offers of its database. It takes them, keeps those that a receiver
  * needs, and deletes (sweeps) the rest.
  *
- *                 snapshots_want()
+ *                 snapshots_request()
  *     IDLE --------------------------> HOLDING: no checkpoint touches the database file from here on
  *      | ^                                |
  *      | | Q_BUSY: again in a moment      v
@@ -131,7 +131,7 @@ int snapshots_open(const struct snapshots_config *config, struct snapshots **ret
 void snapshots_free(struct snapshots *s);
 
 /* Takes a snapshot of the applied state, unless one is already being taken. DONE is called at its end. */
-void snapshots_want(struct snapshots *s);
+void snapshots_request(struct snapshots *s);
 bool snapshots_taking(const struct snapshots *s); /* also true during a loan */
 /* Lends the database file. LOAN is kept until the loan ends. Errors (READY is not called): Q_BUSY a snapshot
  * is being taken or the file is already lent; Q_CLOSED. */

@@ -115,7 +115,7 @@ static void continue_correction(struct content_check *c)
         if (!known || divergence_compare(c->context->divergence, c->index)) {
             c->step = CORRECTION_COMPARING;
         }
-    } else if (c->step == CORRECTION_COMPARING && !divergence_compares(c->context->divergence)) {
+    } else if (c->step == CORRECTION_COMPARING && !divergence_is_comparing(c->context->divergence)) {
         end_correction(c, c->agreed ? REPLICA_CONTENT_RIGHT : REPLICA_CONTENT_OPEN,
                        c->agreed ? "the content is that of the others" : "no majority has the same content");
     }

@@ -36,7 +36,7 @@ static struct member_digest *find_member_digest(struct divergence *d, uint64_t i
  * configuration, and counts every member. */
 static bool counts_as_voter(const struct divergence *d, uint64_t id)
 {
-    return consensus_recovering(d->context->consensus) ? members_in(d->context->members, id) != NULL
+    return consensus_recovering(d->context->consensus) ? members_find_active(d->context->members, id) != NULL
                                                        : consensus_is_voter(d->context->consensus, id);
 }
 
@@ -189,7 +189,7 @@ static bool is_contradicted(struct divergence *d)
         }
     }
     for (unsigned i = d->against_count; i-- > 0;) {
-        if (members_in(d->context->members, d->against[i]) == NULL) {
+        if (members_find_active(d->context->members, d->against[i]) == NULL) {
             set_against(d, d->against[i], false);
         }
     }
@@ -236,14 +236,14 @@ static void decide(struct divergence *d)
      * 1. This node applies acknowledged writes, and the other members lose them.
      * 2. A new member copies their database, so a majority has a digest without these writes.
      * 3. This node is fenced, and the last copy of the writes is replaced. */
-    if (winner != NULL && d->keeps && !is_same_digest(winner, self)) {
+    if (winner != NULL && d->has_last_copy && !is_same_digest(winner, self)) {
         winner = NULL;
     }
     v.majority = winner != NULL;
     if (v.majority && !is_same_digest(winner, self)) {
         divergence_settle(d);
         divergence_set_fenced(d, true);
-        d->odd(d->context, &v);
+        d->outvoted(d->context, &v);
         return;
     }
     if (!v.majority && !have_all_voters_answered(d) && !late) {
@@ -328,7 +328,7 @@ void divergence_ask(struct divergence *d, uint64_t to, uint64_t index)
     send_digest(d, to, KIND_ASK, index, &own);
 }
 
-bool divergence_compares(const struct divergence *d)
+bool divergence_is_comparing(const struct divergence *d)
 {
     return d->is_open && (d->comparing || !d->disputed);
 }
@@ -383,7 +383,7 @@ int divergence_received(struct divergence *d, uint64_t from, const uint8_t *body
                          (unsigned)version, DIGEST_FRAME_VERSION);
     }
     if (c.bad || cursor_left(&c) != 0 || (kind != KIND_ASK && kind != KIND_SAY) || known > VOUCHED ||
-        index == 0 || from == d->context->id || members_in(d->context->members, from) == NULL) {
+        index == 0 || from == d->context->id || members_find_active(d->context->members, from) == NULL) {
         return error_set(e, Q_CORRUPT, "a statement about a digest of %zu bytes is not understood", n);
     }
     memcpy(reported.digest, digest, DIGEST_BYTES);
@@ -426,7 +426,7 @@ unsigned divergence_against(const struct divergence *d, uint64_t ret_ids[PEERS_M
     return count;
 }
 
-void divergence_remember(struct divergence *d)
+void divergence_restore_dispute(struct divergence *d)
 {
     d->suspect = true;
     set_disputed(d, true);

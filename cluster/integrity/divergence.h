@@ -77,7 +77,7 @@ struct divergence {
     struct context *context;
     enum divergence_count (*counted)(void *ctx, uint64_t index); /* local result of the entry at INDEX */
     /* This node has wrong data and must be fenced. It starts no inquiry after that. */
-    void (*odd)(void *ctx, const struct divergence_verdict *verdict);
+    void (*outvoted)(void *ctx, const struct divergence_verdict *verdict);
     /* Another node has wrong data, or no node has different content any more. */
     void (*settled)(void *ctx, const struct divergence_verdict *verdict);
     /* A dispute begins. ODD or SETTLED is called when it ends. */
@@ -87,7 +87,7 @@ struct divergence {
 
     /* Set by the owner. True if this node has applied entries that the other members have lost. Then no
      * majority proves that its content is wrong. */
-    bool keeps;
+    bool has_last_copy;
     /* Read-only for other modules. */
     bool suspect;  /* true if this node differs from the leader, and there is no verdict yet */
     bool disputed; /* true from the call of UNDECIDED until the dispute ends */
@@ -119,7 +119,7 @@ bool divergence_compare(struct divergence *d, uint64_t index);
 /* Asks member TO once for its digest at INDEX, without opening an inquiry. HEARD gets the answer. */
 void divergence_ask(struct divergence *d, uint64_t to, uint64_t index);
 /* True if an inquiry is open that ends soon, unlike the repeated inquiries of a dispute. */
-bool divergence_compares(const struct divergence *d);
+bool divergence_is_comparing(const struct divergence *d);
 /* Handles a frame from member FROM. Errors: Q_CORRUPT, Q_MISMATCH (a newer version). */
 int divergence_received(struct divergence *d, uint64_t from, const uint8_t *body, size_t n, struct error *e);
 /* Call about every 50 ms. */
@@ -130,7 +130,7 @@ void divergence_set_fenced(struct divergence *d, bool fenced);
 /* During a dispute, lists the voters whose last digest differed from this node's. Returns their number. */
 unsigned divergence_against(const struct divergence *d, uint64_t ret_ids[PEERS_MAX]);
 /* Sets the state "disputed, and different from the leader" without an inquiry, as after a restart. */
-void divergence_remember(struct divergence *d);
+void divergence_restore_dispute(struct divergence *d);
 /* Ends the inquiry and any dispute, as when an operator declares this node's content right. A new dispute
  * begins if a member reports a different digest again. */
 void divergence_settle(struct divergence *d);

@@ -110,7 +110,7 @@ static void remember_applied(struct fence *f)
 
 /* The recorded end of the log may be uncommitted, so its index may never be reached. In that case a leader of
  * a later term commits an entry, which follows all entries that were committed before. */
-bool fence_catches_up(const struct fence *f)
+bool fence_is_catching_up(const struct fence *f)
 {
     const struct meta_state *meta = consensus_meta(f->context->consensus);
     const struct store_position *at = applier_position(f->context->applier);
@@ -131,7 +131,7 @@ static void set_raised(struct fence *f, enum meta_fence why)
 {
     remember_applied(f);
     f->raised = true;
-    f->context->divergence->keeps = false;
+    f->context->divergence->has_last_copy = false;
     f->context->check->wrong = reasons[why];
     divergence_set_fenced(f->context->divergence, true);
 }
@@ -157,7 +157,7 @@ static void raise_fence(struct fence *f, enum meta_fence why, uint64_t index, co
     }
 }
 
-void fence_odd(void *ctx, const struct divergence_verdict *verdict)
+void fence_outvoted(void *ctx, const struct divergence_verdict *verdict)
 {
     struct fence *f = fence_of(ctx);
 
@@ -175,7 +175,7 @@ static void end_dispute(struct fence *f, const char *why)
     f->transfer_ms = 0;
     set_right_members(f, NULL, 0);
     content_check_settled(f->context->check);
-    f->context->divergence->keeps = false;
+    f->context->divergence->has_last_copy = false;
     if (is_doubted(f)) {
         consensus_fence(f->context->consensus, META_NO_FENCE, 0);
     }
@@ -196,7 +196,7 @@ void fence_settled(void *ctx, const struct divergence_verdict *verdict)
 
 static void log_dispute(struct fence *f)
 {
-    bool keeps = f->context->divergence->keeps;
+    bool has_last_copy = f->context->divergence->has_last_copy;
     uint64_t ids[PEERS_MAX];
     unsigned count = divergence_against(f->context->divergence, ids);
     char others[200];
@@ -206,25 +206,26 @@ static void log_dispute(struct fence *f)
     context_log(
         f->context, "content_disputed index=%" PRIu64 " others=%s served_here=%s reason=\"%s\" cure=\"%s\"",
         f->dispute.index, others, f->context->divergence->suspect ? "no" : "yes",
-        keeps ? "the other members have lost entries that were applied here: this node may have the "
-                "last copy of acknowledged writes"
-              : "members have different content, and no majority can say which is right",
-        keeps ? "stop this node, compare what it has, and then discard that: quorate verify --discard ID"
-              : "start the members that are off, or name the one with wrong data: quorate verify "
-                "--discard ID");
+        has_last_copy ? "the other members have lost entries that were applied here: this node may have the "
+                        "last copy of acknowledged writes"
+                      : "members have different content, and no majority can say which is right",
+        has_last_copy
+            ? "stop this node, compare what it has, and then discard that: quorate verify --discard ID"
+            : "start the members that are off, or name the one with wrong data: quorate verify "
+              "--discard ID");
 }
 
 void fence_replaced(void *ctx, uint64_t index)
 {
     struct fence *f = fence_of(ctx);
 
-    if (f->raised || f->context->divergence->keeps) {
+    if (f->raised || f->context->divergence->has_last_copy) {
         return;
     }
-    f->context->divergence->keeps = true;
+    f->context->divergence->has_last_copy = true;
     f->dispute.index = index;
     consensus_fence(f->context->consensus, META_FENCE_HISTORY, index);
-    divergence_remember(f->context->divergence);
+    divergence_restore_dispute(f->context->divergence);
     log_dispute(f);
 }
 
@@ -245,7 +246,7 @@ void fence_undecided(void *ctx, const struct divergence_verdict *verdict)
     content_check_disputed(f->context->check, verdict->index);
 }
 
-int fence_judge(struct fence *f, bool right, bool has_source, struct error *e)
+int fence_resolve_dispute(struct fence *f, bool right, bool has_source, struct error *e)
 {
     uint64_t leader = consensus_leader(f->context->consensus);
 
@@ -412,9 +413,9 @@ void fence_start(struct fence *f)
         }
         consensus_fence(f->context->consensus, META_NO_FENCE, 0);
     } else if (is_doubted(f)) {
-        f->context->divergence->keeps = meta->fence == META_FENCE_HISTORY;
+        f->context->divergence->has_last_copy = meta->fence == META_FENCE_HISTORY;
         f->dispute.index = meta->fence_index;
-        divergence_remember(f->context->divergence);
+        divergence_restore_dispute(f->context->divergence);
         log_dispute(f);
         content_check_disputed(f->context->check, applied);
     } else {
@@ -444,7 +445,7 @@ bool fence_may_answer(void *ctx, struct error *why)
                   " differs from the leader's, and it is being found out who is wrong: try again, or without "
                   "level=none",
                   f->context->id);
-    } else if (fence_catches_up(f)) {
+    } else if (fence_is_catching_up(f)) {
         refuse_catching_up(f, why);
     } else {
         return true;
@@ -482,14 +483,14 @@ int fence_may_copy(struct context *c, struct error *e)
         return members_refuse_removed(c->id, e);
     }
     TRY(fence_may_copy_at(c, 1, e));
-    return fence_catches_up(c->fence) ? refuse_catching_up(c->fence, e) : 0;
+    return fence_is_catching_up(c->fence) ? refuse_catching_up(c->fence, e) : 0;
 }
 
 /* Disputed content is not copied to a member that has taken no side. Otherwise:
  * 1. A and B have different content, and only B's is right. C has lost its database.
  * 2. C installs a snapshot from A.
  * 3. A and C are a majority, so B is fenced and the only good copy is replaced. */
-int fence_may_give(void *ctx, uint64_t to, struct error *e)
+int fence_may_send_snapshot(void *ctx, uint64_t to, struct error *e)
 {
     const struct context *c = ctx;
     uint64_t against[PEERS_MAX];

@@ -61,7 +61,7 @@ bool fence_agrees(const struct fence *f, uint64_t id);
 bool fence_is_unfit(struct fence *f);
 const char *fence_reason(const struct fence *f); /* "" without a fence */
 /* True if the database may be older than one from which this node has answered requests. */
-bool fence_catches_up(const struct fence *f);
+bool fence_is_catching_up(const struct fence *f);
 /* True if this node may answer requests from its database. Otherwise it sets WHY. */
 bool fence_may_answer(void *ctx, struct error *why);
 /* Return 0 if the whole database may be copied. fence_may_copy_at() is for a copy to another member, and
@@ -70,11 +70,11 @@ bool fence_may_answer(void *ctx, struct error *why);
 int fence_may_copy(struct context *c, struct error *e);
 int fence_may_copy_at(void *ctx, uint64_t index, struct error *e);
 /* Returns 0 if member TO may receive a copy of the database, else Q_CONFLICT. */
-int fence_may_give(void *ctx, uint64_t to, struct error *e);
+int fence_may_send_snapshot(void *ctx, uint64_t to, struct error *e);
 /* True if reads must go to the leader, because this node's content differs from the leader's. */
 bool fence_leader_reads(void *ctx);
-/* Implements replica_judge(). HAS_SOURCE: a connected member could send its database. */
-int fence_judge(struct fence *f, bool right, bool has_source, struct error *e);
+/* Implements replica_resolve_dispute(). HAS_SOURCE: a connected member could send its database. */
+int fence_resolve_dispute(struct fence *f, bool right, bool has_source, struct error *e);
 
 /* Call it when the leader's log differs, from INDEX on, from entries that were committed here. The content is
  * then disputed, and is kept until it equals that of the other members or an operator discards it. */
@@ -84,7 +84,7 @@ void fence_page_bad(void *ctx, const struct error *why);
 /* Callbacks; applier.h and divergence.h describe them. */
 void fence_apply_failed(void *ctx, const struct error *why);
 void fence_differs(void *ctx, uint64_t index);
-void fence_odd(void *ctx, const struct divergence_verdict *verdict);
+void fence_outvoted(void *ctx, const struct divergence_verdict *verdict);
 void fence_settled(void *ctx, const struct divergence_verdict *verdict);
 void fence_undecided(void *ctx, const struct divergence_verdict *verdict);
 

@@ -336,7 +336,7 @@ static int adopt_repaired_log(struct repair *r, struct error *e)
     struct log_report report;
     uint64_t given;
 
-    TRY(consensus_adopt(r->context->consensus, &report, &given, e));
+    TRY(consensus_finish_repair(r->context->consensus, &report, &given, e));
     context_log(r->context, "log_repaired entries=%" PRIu64 " first=%" PRIu64 " last=%" PRIu64, given,
                 r->report.lost_first, r->report.lost_last);
     repair_opened(r, &report);

@@ -129,7 +129,7 @@ static int cancel_proposal(struct proposal *p, struct error *e)
     int rv = Q_TIMEOUT;
 
     if (p->running) {
-        rv = batcher_give_up(p->owner->context->batcher, &p->writing, e);
+        rv = batcher_cancel(p->owner->context->batcher, &p->writing, e);
     } else {
         error_set(e, Q_TIMEOUT, "the leader did not get to it in time: nothing was done");
     }

@@ -61,7 +61,7 @@ static void on_ready(void *owner)
     error_set(&j->attempt, Q_CLOSED, "%s: the connection ended before an answer came", j->session.address);
     buf_init(&body, JOIN_ASK_BYTES_MAX);
     join_ask_put(&body, &j->ask);
-    session_say(&j->session, SESSION_JOIN, &body, false);
+    session_send_control(&j->session, SESSION_JOIN, &body, false);
 }
 
 static void on_frame(void *owner, const struct frame *f)
@@ -211,7 +211,7 @@ int join_new(const struct join_config *config, struct join **ret_join, struct er
     return 0;
 }
 
-const char *join_trouble(const struct join *j)
+const char *join_last_error(const struct join *j)
 {
     return j->last_error.text;
 }
@@ -309,7 +309,7 @@ void join_server_poll(struct join_server *s)
     error_set(&late, Q_BUSY, "node %" PRIu64 " lags behind the leader: ask again", s->context->id);
     LIST_EACH_SAFE (&s->requests, item) {
         struct join_request *q = CONTAINER_OF(item, struct join_request, link);
-        if (q->is_decided && members_in(s->context->members, q->change.member) != NULL) {
+        if (q->is_decided && members_find_active(s->context->members, q->change.member) != NULL) {
             log_and_answer(q, NULL);
         } else if (q->is_decided && now >= q->deadline_ms) {
             log_and_answer(q, &late);

@@ -50,7 +50,7 @@ struct join_config {
 int join_new(const struct join_config *config, struct join **ret_join, struct error *e);
 /* Returns why the join has not succeeded yet, or "" if no attempt has failed. A member's refusal takes
  * precedence over another address that cannot be reached. Borrowed until the next callback. */
-const char *join_trouble(const struct join *j);
+const char *join_last_error(const struct join *j);
 /* Cancels a join before DONE, which is then not called. CLOSED is called once, with the config's ctx, after J
  * was freed. */
 void join_close(struct join *j, void (*closed)(void *ctx));

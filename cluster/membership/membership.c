@@ -294,7 +294,7 @@ void membership_log_removed(const struct membership *m)
 
 /* The entry at INDEX has removed this node. BY is the member that reported it, or this node if its own table
  * did. */
-void membership_told_removed(void *ctx, uint64_t by, uint64_t index)
+void membership_on_removed(void *ctx, uint64_t by, uint64_t index)
 {
     const struct membership *m = membership_of(ctx);
 
@@ -311,7 +311,7 @@ static void check_own_row(struct membership *m)
     const struct member *self = members_find(m->context->members, m->context->id);
 
     if (self != NULL && self->state == MEMBER_REMOVED) {
-        membership_told_removed(m->context, self->id, self->changed);
+        membership_on_removed(m->context, self->id, self->changed);
     }
 }
 
@@ -452,7 +452,7 @@ static void on_moved(struct replica_change *change, const struct error *failed)
 
 static void move_if_needed(struct membership *m)
 {
-    const struct member *self = members_in(m->context->members, m->context->id);
+    const struct member *self = members_find_active(m->context->members, m->context->id);
     const char *address = m->context->config->advertise;
     struct meta_peer own, seen;
 

@@ -94,7 +94,7 @@ void membership_log_removed(const struct membership *m);
 /* The members to connect to; returns how many. */
 unsigned membership_peers(const struct membership *m, struct peers_member ret_members[PEERS_MAX]);
 /* Callbacks of the peers: see struct peers_config. */
-void membership_told_removed(void *ctx, uint64_t by, uint64_t index);
+void membership_on_removed(void *ctx, uint64_t by, uint64_t index);
 void membership_introduced(void *ctx, uint64_t id, const char *address);
 void membership_asked_to_join(void *ctx, uint64_t guest, const struct join_ask *ask);
 

@@ -80,7 +80,7 @@ static void ask_members(struct confirmations *c, uint64_t index)
         uint64_t id = members_at(context->members, i)->id;
 
         if (id != context->id && statement_of(c, id) == NULL) {
-            consensus_tell_commit(context->consensus, id, index);
+            consensus_send_commit(context->consensus, id, index);
             divergence_ask(context->divergence, id, index);
         }
     }
@@ -109,9 +109,10 @@ static void confirmations_release(struct confirmations *c, bool again)
         if (verdict == CONFIRMED) {
             batcher_applied(batcher, entry->index, entry->term, cursor_of(entry->results, entry->len));
         } else {
-            batcher_doubt(batcher, entry->index,
-                          "no majority got the same result, and members run different versions of SQLite or "
-                          "of Quorate (docs/run/upgrade.md)");
+            batcher_fail_unknown(
+                batcher, entry->index,
+                "no majority got the same result, and members run different versions of SQLite or "
+                "of Quorate (docs/run/upgrade.md)");
         }
         free(entry);
     }
@@ -156,7 +157,7 @@ void confirmations_applied(void *ctx, uint64_t index, uint64_t term, struct curs
     }
     struct held_entry *entry = awaited ? malloc(sizeof *entry + len) : NULL;
     if (entry == NULL) {
-        batcher_doubt(context->batcher, index, "out of memory for the result");
+        batcher_fail_unknown(context->batcher, index, "out of memory for the result");
         return;
     }
     *entry = (struct held_entry){.index = index, .term = term, .len = len};

@@ -265,7 +265,7 @@ static void replica_describe(void *ctx, uint64_t id, struct meta_peer *ret_own, 
 
 static int replica_on_check(void *ctx, uint64_t id, const struct meta_peer *seen, struct error *e)
 {
-    return consensus_recognise(replica_of(ctx)->context.consensus, id, seen, e);
+    return consensus_check_own_disk(replica_of(ctx)->context.consensus, id, seen, e);
 }
 
 static void replica_on_met(void *ctx, uint64_t id, const struct meta_peer *life)
@@ -273,7 +273,7 @@ static void replica_on_met(void *ctx, uint64_t id, const struct meta_peer *life)
     struct meta_peer them = *life;
 
     them.id = id;
-    consensus_remember(replica_of(ctx)->context.consensus, &them);
+    consensus_record_peer(replica_of(ctx)->context.consensus, &them);
 }
 
 static void save_peer_state(struct replica *r)
@@ -349,10 +349,10 @@ static void replica_on_up(void *ctx, uint64_t id)
         peers_send(r->context.peers, id, PEERS_URGENT, FRAME_COMMAND_VERSION, &r->versions.own, 1);
         sqlite_versions_up(&r->sqlite_versions, id);
     }
-    capacity_up(&r->capacity, id);
+    capacity_on_connected(&r->capacity, id);
     EACH_PART(r, connected, id);
     repair_up(&r->repair);
-    snapshot_receiver_up(r->installer.receiver);
+    snapshot_receiver_connected(r->installer.receiver);
 }
 
 static void replica_on_down(void *ctx, uint64_t id)
@@ -363,7 +363,7 @@ static void replica_on_down(void *ctx, uint64_t id)
     sqlite_versions_down(&r->sqlite_versions, id);
     replica_update_writes(r);
     rpc_down(r->context.rpc, id);
-    snapshot_receiver_down(r->installer.receiver, id);
+    snapshot_receiver_disconnected(r->installer.receiver, id);
 }
 
 static void replica_on_reconnected(void *ctx, uint64_t id)
@@ -401,7 +401,7 @@ int replica_start(struct replica *r, struct error *e)
                  .check = replica_on_check,
                  .met = replica_on_met,
                  .removed = replica_on_removed,
-                 .told_removed = membership_told_removed,
+                 .removal_reported = membership_on_removed,
                  .introduced = membership_introduced,
                  .ctx = r},
         .listen = r->listen,
@@ -451,8 +451,8 @@ static void after_checkpoint(void *ctx)
         return; /* replica_abandon() ends it */
     }
     replica_log(r, "stopped applied=%" PRIu64, applier_position(r->context.applier)->index);
-    requests_tell(&r->requests); /* the requests since its last event */
-    rpc_tell(r->context.rpc);
+    requests_deliver_answers(&r->requests); /* the requests since its last event */
+    rpc_deliver_replies(r->context.rpc);
     r->stopped(r->stopped_ctx);
 }
 
@@ -484,7 +484,7 @@ static void continue_stop(struct replica *r)
     if (late) {
         store_end_reads(r->context.store);
         EACH_PART(r, abort);
-        requests_give_up(&r->requests);
+        requests_abort_waiting(&r->requests);
         batcher_stop(r->context.batcher);
     }
     bool answered = requests_idle(&r->requests) && parts_are_idle(r);
@@ -511,7 +511,7 @@ static void refuse_new_work(struct replica *r)
     takes_stop(&r->takes);
     snapshots_cancel(r->context.snapshots, false);
     EACH_PART(r, stop);
-    store_give_up(r->context.store);
+    store_cancel_scans(r->context.store);
 }
 
 void replica_abandon(struct replica *r)
@@ -521,9 +521,9 @@ void replica_abandon(struct replica *r)
     store_end_reads(r->context.store);
     applier_stop(r->context.applier);
     EACH_PART(r, abort);
-    requests_give_up(&r->requests);
-    requests_tell(&r->requests);
-    rpc_tell(r->context.rpc);
+    requests_abort_waiting(&r->requests);
+    requests_deliver_answers(&r->requests);
+    rpc_deliver_replies(r->context.rpc);
     content_check_abandon(&r->check);
     reach_waits(r, true); /* a callback may have begun another wait */
 }
@@ -671,11 +671,11 @@ void replica_wait(struct replica *r, struct replica_wait *wait)
     applier_need(r->context.applier, wait->index);
 }
 
-int replica_judge(struct replica *r, bool right, struct error *e)
+int replica_resolve_dispute(struct replica *r, bool right, struct error *e)
 {
     uint64_t sources[PEERS_MAX];
 
-    return fence_judge(&r->fence, right, snapshot_receiver_members(&r->context, sources) > 0, e);
+    return fence_resolve_dispute(&r->fence, right, snapshot_receiver_members(&r->context, sources) > 0, e);
 }
 
 int replica_check(struct replica *r, struct replica_check *check, struct error *e)

@@ -164,7 +164,7 @@ void replica_change_member(struct replica *r, struct replica_change *change);
 /* Applies the operator's decision about this node's disputed content. If it is RIGHT, the node may lead and
  * answer; else it fetches the content of the others. Errors: Q_CONFLICT (the content is not disputed, no
  * member can provide another, or another member leads). */
-int replica_judge(struct replica *r, bool right, struct error *e);
+int replica_resolve_dispute(struct replica *r, bool right, struct error *e);
 
 /* Reads this node's whole database and compares it with its digest (store_check()). If they differ, all
  * members compute the digests of the affected tables again, and apply nothing meanwhile. CHECK is kept until

@@ -22,7 +22,6 @@
 #include "cluster/membership/membership.h"
 #include "cluster/replica/confirmations.h"
 #include "cluster/replica/replica.h"
-#include "cluster/replica/replica_status.h"
 #include "cluster/requests/key_clock.h"
 #include "cluster/requests/requests.h"
 #include "cluster/snapshot/installer.h"

@@ -53,7 +53,7 @@ static bool lists(const struct replica *r, uint64_t id)
 static bool is_same_name(const char *kept, const char *given)
 {
     const char *name = kept + blanks_before(kept, strlen(kept));
-    size_t len = strlen(name) - blanks_behind(name, strlen(name)), n = strlen(given);
+    size_t len = strlen(name) - blanks_after(name, strlen(name)), n = strlen(given);
     bool is_quoted = len == n + 2 && (name[0] == '"' || name[0] == '\'') && name[n + 1] == name[0];
 
     return strcmp(kept, given) == 0 || ((len == n || is_quoted) && strncmp(name + is_quoted, given, n) == 0);
@@ -200,7 +200,7 @@ static void say_ignored(struct replica *r)
 
     for (unsigned i = 0; i < r->ignored && n < sizeof text - 1; i++) {
         const struct peers_member *given = &r->first[i];
-        const struct member *known = members_in(r->context.members, given->id);
+        const struct member *known = members_find_active(r->context.members, given->id);
 
         if (known == NULL || strcmp(known->address, given->address) != 0) {
             n += (size_t)snprintf(text + n, sizeof text - n, "%s%" PRIu64 "=%s (%s)", n > 0 ? ", " : "",
@@ -581,7 +581,7 @@ static int make_parts(struct replica *r, struct error *e)
     r->divergence = (struct divergence){
         .context = &r->context,
         .counted = content_check_counted,
-        .odd = fence_odd,
+        .outvoted = fence_outvoted,
         .settled = fence_settled,
         .undecided = fence_undecided,
         .heard = confirmations_heard,

@@ -1,4 +1,6 @@
 /* What a replica tells of itself. */
+#include "cluster/replica/replica_status.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -325,7 +327,7 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
     s->last_leader_contact_ms = contact_us == UINT64_MAX ? UINT64_MAX : contact_us / 1000;
     s->snapshot_transfer = snapshot_transfer(r);
     s->behind = requests_why_behind(&r->requests);
-    if (!r->fence.raised && fence_catches_up(&r->fence)) {
+    if (!r->fence.raised && fence_is_catching_up(&r->fence)) {
         s->behind = "its database was rebuilt, and is older than before";
     }
     s->foreign_keys = store_foreign_keys(r->context.store) == KEYS_ON;
@@ -343,7 +345,7 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
     s->fence_reason = fence_reason(&r->fence);
     s->dispute = (struct replica_dispute){.open = r->divergence.disputed,
                                           .served = !r->divergence.suspect,
-                                          .last_copy = r->divergence.keeps,
+                                          .last_copy = r->divergence.has_last_copy,
                                           .index = r->fence.dispute.index};
     s->dispute.count = divergence_against(&r->divergence, s->dispute.others);
     s->transaction.ms = turn_held_ms(&r->turn);
@@ -384,7 +386,7 @@ unsigned replica_slow_statements(struct replica *r, struct slow_statement ret_st
 
 bool replica_member(struct replica *r, uint64_t id, struct replica_member *ret_member)
 {
-    const struct member *member = members_in(r->context.members, id);
+    const struct member *member = members_find_active(r->context.members, id);
 
     if (member == NULL) {
         return false;

@@ -88,7 +88,7 @@ static void withdraw_command(void *ctx, struct rpc_request *request)
     struct rpc_reply reply = {.result = NULL};
 
     (void)ctx;
-    trials_give_up(&CONTAINER_OF(request, struct forwarded_command, request)->writing, &reply.error);
+    trials_withdraw(&CONTAINER_OF(request, struct forwarded_command, request)->writing, &reply.error);
     rpc_reply(request, &reply);
 }
 
@@ -98,7 +98,7 @@ static void withdraw_command(void *ctx, struct rpc_request *request)
  * wait for the next heartbeat. */
 static void reply_index(const struct context *c, struct rpc_request *request, uint64_t index)
 {
-    consensus_tell_commit(c->consensus, request->from, index);
+    consensus_send_commit(c->consensus, request->from, index);
     rpc_reply(request, &(struct rpc_reply){.index = index});
 }
 

@@ -144,7 +144,7 @@ static void finish_code(struct replica_request *q, enum error_code code, const c
     finish_because(q, code, 0, text);
 }
 
-void requests_tell(struct requests *rs)
+void requests_deliver_answers(struct requests *rs)
 {
     struct list pending;
     list_take(&pending, &rs->answered);
@@ -155,7 +155,7 @@ void requests_tell(struct requests *rs)
 
 static void on_soon(void *owner)
 {
-    requests_tell(owner);
+    requests_deliver_answers(owner);
 }
 
 /* Reading. */
@@ -722,7 +722,7 @@ static bool send_in_parts(struct replica_request *q)
     const struct requests *rs = q->owner;
     struct error e;
 
-    if (split_may(&q->decoded) && q->decoded.statements > 1) {
+    if (split_is_allowed(&q->decoded) && q->decoded.statements > 1) {
         send_split(q);
         return true;
     }
@@ -955,14 +955,14 @@ static void withdraw(struct replica_request *q, struct error *ret_why)
 {
     assert(can_be_ended(q));
     switch (q->phase) {
-    case REQUEST_WRITING: trials_give_up(&q->writing, ret_why); return;
+    case REQUEST_WRITING: trials_withdraw(&q->writing, ret_why); return;
     case REQUEST_FORWARDED:
         rpc_forget(&q->call);
         error_set(ret_why, Q_UNKNOWN,
                   "the leader did not answer in time: the outcome is unknown, the write may still be done");
         return;
     case REQUEST_ASKING_HERE:
-        consensus_forget(&q->asking);
+        consensus_cancel_read(&q->asking);
         error_set(ret_why, Q_TIMEOUT, "no majority confirmed the leader in time");
         return;
     case REQUEST_ASKING_LEADER:
@@ -1047,7 +1047,7 @@ static void route_seeking(struct requests *rs)
 void requests_tick(struct requests *rs)
 {
     if (consensus_removed(rs->context->consensus)) {
-        requests_give_up(rs); /* no member answers this node any more */
+        requests_abort_waiting(rs); /* no member answers this node any more */
     }
     end_all(rs, env_now_ms(rs->context->env), expire);
     rs->defers_answers = true; /* callbacks must not change the lists during the traversal */
@@ -1060,7 +1060,7 @@ void requests_tick(struct requests *rs)
     rs->defers_answers = false;
 }
 
-void requests_give_up(struct requests *rs)
+void requests_abort_waiting(struct requests *rs)
 {
     end_all(rs, UINT64_MAX, abort_request);
 }

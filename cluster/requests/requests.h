@@ -79,10 +79,10 @@ void requests_advanced(struct requests *rs);
 void requests_tick(struct requests *rs);
 /* Ends all requests that wait for other nodes, because their replies would come too late. A request that is
  * on a reader thread ends by itself. */
-void requests_give_up(struct requests *rs);
+void requests_abort_waiting(struct requests *rs);
 /* Calls DONE of the ended requests now, without waiting for the timer. Do not call it inside another function
  * of this module. */
-void requests_tell(struct requests *rs);
+void requests_deliver_answers(struct requests *rs);
 /* Why this node cannot answer reads from its own database in time, as a static text; NULL: it can. */
 const char *requests_why_behind(const struct requests *rs);
 /* True if no request is in progress. */

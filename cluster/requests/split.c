@@ -30,7 +30,7 @@ struct split {
     struct vacuum_wait wait; /* in a list while the vacuum is under way */
 };
 
-bool split_may(const struct command *command)
+bool split_is_allowed(const struct command *command)
 {
     struct cursor next = command->statement;
 

@@ -14,7 +14,7 @@ enum { SPLIT_BYTES = 512 * 1024 }; /* the limit of a part, unless it is one long
 
 /* True if COMMAND may be split: it is not a transaction, has no idempotency key, and none of its statements
  * changes how later ones run. */
-bool split_may(const struct command *command);
+bool split_is_allowed(const struct command *command);
 /* Like large_send() (large.h). If statements were done before an error, the error is Q_UNKNOWN, and its text
  * gives their number. */
 int split_send(struct list *splits, const struct request_sender *by, struct replica_request *whole,

@@ -246,7 +246,7 @@ static int admit(struct trials *t, struct trials_command *c, struct error *e)
     if (c->tried == TRIALS_NEVER) {
         return write(t, c, e);
     }
-    TRY(batcher_may(t->context->batcher, &c->writing, e));
+    TRY(batcher_check(t->context->batcher, &c->writing, e));
     uint64_t room = capacity_for_write(t->context, &full);
     if (c->tried == TRIALS_BY_SHAPE && !full && is_known_bounded(t, c->shape)) {
         metric_add(&t->counters[C_BOUNDED], 1);
@@ -290,7 +290,7 @@ static int admit_or_queue(struct trials *t, struct trials_command *c, const stru
         return error_set(e, Q_BUSY,
                          TURN_LOCKED ": too many writes wait for an open transaction: try again later");
     }
-    return batcher_may(t->context->batcher, &c->writing, e);
+    return batcher_check(t->context->batcher, &c->writing, e);
 }
 
 static int take_turn(struct trials *t, struct trials_command *c, const struct command *decoded,
@@ -322,7 +322,7 @@ int trials_push(struct trials *t, struct trials_command *c, const struct command
                                           .done = on_written,
                                           .budget = sql || parts ? 0 : BATCH_BUDGET_LEAST,
                                           .version_0 = c->version_0,
-                                          .company = c->company};
+                                          .wanted_commands = c->wanted_commands};
     if ((!sql && !parts) || t->context->config->first_release) {
         c->tried = TRIALS_NEVER;
     } else if ((decoded->flags & COMMAND_RECORDED) != 0 || c->runs_commit) {
@@ -690,7 +690,7 @@ static void on_timer(void *owner)
 
 /* ---- Withdrawal, lifecycle and status ---- */
 
-int trials_give_up(struct trials_command *c, struct error *e)
+int trials_withdraw(struct trials_command *c, struct error *e)
 {
     struct trials *t = c->owner;
     double waited = (double)(env_now_us(t->context->env) - c->since_us) / 1e6;
@@ -704,7 +704,7 @@ int trials_give_up(struct trials_command *c, struct error *e)
                          waited);
     case TRIALS_WRITING: {
         turn_wait_for_log(t->context->turn);
-        int rv = batcher_give_up(t->context->batcher, &c->writing, e);
+        int rv = batcher_cancel(t->context->batcher, &c->writing, e);
         end_ids(t, c);
         return rv;
     }
@@ -720,7 +720,7 @@ int trials_give_up(struct trials_command *c, struct error *e)
 
 bool trials_has_begun(const struct trials_command *c)
 {
-    return c->stage == TRIALS_WRITING && c->writing.flight != NULL;
+    return c->stage == TRIALS_WRITING && c->writing.batch != NULL;
 }
 
 int trials_new(struct context *context, void (*fatal)(void *ctx, const struct error *why),

@@ -46,7 +46,7 @@ struct trials_command {
     size_t len;
     uint64_t deadline_ms; /* when the caller stops waiting */
     bool version_0;       /* this and COMPANY: see struct batcher_command */
-    uint32_t company;
+    uint32_t wanted_commands;
     /* True for the last step of a COMMAND_RECORDED in parts, whose transaction has the turn. */
     bool runs_commit;
     struct {
@@ -83,8 +83,8 @@ void trials_free(struct trials *t);
 
 /* DECODED is the decoded form of C's bytes. Errors: those of batcher_push(); C was then not accepted. */
 int trials_push(struct trials *t, struct trials_command *c, const struct command *decoded, struct error *e);
-/* See batcher_give_up(). */
-int trials_give_up(struct trials_command *c, struct error *e);
+/* See batcher_cancel(). */
+int trials_withdraw(struct trials_command *c, struct error *e);
 /* True if C may be in the log. */
 bool trials_has_begun(const struct trials_command *c);
 

@@ -116,7 +116,7 @@ static void join_queue(struct turn *t, struct turn_ticket *ticket)
     assert(ticket->state == TICKET_OUT);
     ticket->state = TICKET_WAITS;
     ticket->since_us = now_us(t);
-    list_push(ticket->alone ? &t->transactions : &t->writes, &ticket->link);
+    list_push(ticket->is_exclusive ? &t->transactions : &t->writes, &ticket->link);
     count_waiting(t, 1);
 }
 
@@ -248,7 +248,7 @@ void turn_leave(struct turn *t, struct turn_ticket *ticket)
     if (ticket->state == TICKET_WAITS) {
         list_remove(&ticket->link);
         count_waiting(t, -1);
-    } else if (ticket->alone) {
+    } else if (ticket->is_exclusive) {
         assert(t->holder == ticket);
         let_holder_rest(t);
         t->holder = NULL;
@@ -290,7 +290,7 @@ static void notify_ticket(struct turn *t, struct turn_ticket *ticket, bool has)
     histogram_add(&t->waited, now_us(t) - ticket->since_us);
     ticket->state = has ? TICKET_HAS : TICKET_OUT;
     ticket->since_us = now_us(t);
-    if (has && ticket->alone) {
+    if (has && ticket->is_exclusive) {
         assert(t->holder == NULL);
         t->holder = ticket;
     } else if (has) {

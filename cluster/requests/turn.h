@@ -26,10 +26,10 @@ struct turn_ticket {
     /* HAS is true if the ticket now has the turn. If it is false, this node is not the leader, and the ticket
      * has left the queue. Called only inside turn_poll(). */
     void (*called)(struct turn_ticket *, bool has);
-    bool alone;      /* true if the ticket needs the turn exclusively, as a transaction does */
-    bool of_commits; /* with ALONE: true if it stands for the COMMITs of concurrent transactions */
-    bool patient;    /* true if no transaction is ended because this ticket waits */
-    uint64_t party;  /* with ALONE: identifies the account or stream */
+    bool is_exclusive; /* true if the ticket needs the turn exclusively, as a transaction does */
+    bool of_commits;   /* with ALONE: true if it stands for the COMMITs of concurrent transactions */
+    bool patient;      /* true if no transaction is ended because this ticket waits */
+    uint64_t party;    /* with ALONE: identifies the account or stream */
 
     /* Private. */
     enum { TICKET_OUT, TICKET_WAITS, TICKET_HAS } state;
@@ -72,7 +72,7 @@ void turn_share(struct turn *t, struct turn_ticket *ticket);
  * the same number of further writes may go before the next COMMITs, provided that they arrive within some
  * milliseconds. */
 void turn_let_writes_pass(struct turn *t, uint64_t commits);
-static inline bool turn_is_asked_by(const struct turn_ticket *ticket)
+static inline bool turn_is_requested(const struct turn_ticket *ticket)
 {
     return ticket->state != TICKET_OUT;
 }

@@ -58,7 +58,7 @@ void installer_fetch(void *ctx, UNUSED uint64_t from, uint64_t index, UNUSED uin
 {
     const struct context *c = ctx;
 
-    if (can_install(c) && !c->divergence->keeps) {
+    if (can_install(c) && !c->divergence->has_last_copy) {
         request_snapshot(c->installer, index);
     }
 }
@@ -165,10 +165,10 @@ static void log_install(struct installer *i)
         context_log(i->context,
                     "install_unverified index=%" PRIu64 " from=%" PRIu64
                     " error=\"%s\" not_asked_ms=%" PRIu64,
-                    i->index, p.peer, i->error.text, snapshot_receiver_judge(i->receiver, false));
+                    i->index, p.peer, i->error.text, snapshot_receiver_report_verified(i->receiver, false));
         i->context->check->wanted = true;
     } else if (i->context->config->verify_installs) {
-        snapshot_receiver_judge(i->receiver, true);
+        snapshot_receiver_report_verified(i->receiver, true);
     }
 }
 
@@ -185,7 +185,7 @@ static void swap_done(struct env_work *work)
         return;
     }
     if (i->rv == 0) {
-        applier_moved(c->applier);
+        applier_restart(c->applier);
         i->rv = consensus_installed(c->consensus, &i->error);
     }
     if (i->rv != 0) {

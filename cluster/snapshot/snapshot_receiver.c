@@ -617,7 +617,7 @@ static void handle_failure(struct snapshot_receiver *t)
         log_trouble(t, &t->error);
     } else if (t->rv == Q_MISMATCH) { /* the snapshot itself is invalid, whichever member sends it */
         penalize_source(t, t->source, &t->error);
-        snapshot_receiver_judge(t, false);
+        snapshot_receiver_report_verified(t, false);
         ask_begin(t);
     } else if (t->state == SNAPSHOT_VERIFYING && (t->rv == Q_CORRUPT || t->rv == Q_CONFLICT)) {
         log_trouble(t, &t->error); /* a chunk did not read back as written: scan again */
@@ -706,7 +706,7 @@ void snapshot_receiver_end(struct snapshot_receiver *t, bool clear)
     }
 }
 
-uint64_t snapshot_receiver_judge(struct snapshot_receiver *t, bool right)
+uint64_t snapshot_receiver_report_verified(struct snapshot_receiver *t, bool right)
 {
     struct snapshot_source *source = snapshot_sources_find(&t->sources, t->source);
 
@@ -721,14 +721,14 @@ uint64_t snapshot_receiver_judge(struct snapshot_receiver *t, bool right)
     return ms;
 }
 
-void snapshot_receiver_up(struct snapshot_receiver *t)
+void snapshot_receiver_connected(struct snapshot_receiver *t)
 {
     if (t->state == SNAPSHOT_ASKING && t->asked == 0) {
         t->ask_deadline_ms = 0;
     }
 }
 
-void snapshot_receiver_down(struct snapshot_receiver *t, uint64_t id)
+void snapshot_receiver_disconnected(struct snapshot_receiver *t, uint64_t id)
 {
     if (t->state == SNAPSHOT_ASKING && t->asked == id) {
         error_set(&t->trouble, Q_NO_LEADER, "the connection to member %" PRIu64 " broke", id);
@@ -750,7 +750,7 @@ void snapshot_receiver_lost(struct snapshot_receiver *t, uint64_t id)
     for (struct snapshot_fetch *f = t->fetches;
          t->state == SNAPSHOT_FETCHING && f < t->fetches + SNAPSHOT_FETCHES_MAX; f++) {
         if (f->state == FETCH_ASKED && f->to == id && !ask_chunk(t, f, id)) {
-            snapshot_receiver_down(t, id);
+            snapshot_receiver_disconnected(t, id);
             return;
         }
     }

@@ -142,10 +142,10 @@ void snapshot_receiver_end(struct snapshot_receiver *t, bool clear);
 /* Reports whether the last staged snapshot, read as a database, matches its manifest. If not, the receiver
  * requests no manifest from its source for SNAPSHOT_AVOID_MS, doubled for each consecutive failure. Returns
  * that time, or 0 if RIGHT. */
-uint64_t snapshot_receiver_judge(struct snapshot_receiver *t, bool right);
+uint64_t snapshot_receiver_report_verified(struct snapshot_receiver *t, bool right);
 /* A member has connected, or member ID has disconnected. */
-void snapshot_receiver_up(struct snapshot_receiver *t);
-void snapshot_receiver_down(struct snapshot_receiver *t, uint64_t id);
+void snapshot_receiver_connected(struct snapshot_receiver *t);
+void snapshot_receiver_disconnected(struct snapshot_receiver *t, uint64_t id);
 /* Answers of member ID may have been lost: repeats the pending questions to it. */
 void snapshot_receiver_lost(struct snapshot_receiver *t, uint64_t id);
 /* Handles an answer of member FROM. Returns Q_CORRUPT if it is malformed. */

@@ -281,7 +281,7 @@ static int choose_snapshot(struct snapshot_sender *s, struct snapshot_question *
         TRY(fence_may_copy_at(c, q->at_least, e));
         TRY(takes_check_room(c->takes, e));
     }
-    snapshots_want(c->snapshots);
+    snapshots_request(c->snapshots);
     return error_set(e, Q_BUSY, "a snapshot is being taken");
 }
 
@@ -295,7 +295,7 @@ int snapshot_sender_received(struct snapshot_sender *s, uint64_t from, const uin
     if (context_ends(s->context)) {
         return 0;
     }
-    int rv = fence_may_give(s->context, from, &why);
+    int rv = fence_may_send_snapshot(s->context, from, &why);
     if (rv == 0 && q.kind == SNAPSHOT_MANIFEST && q.index == 0) {
         rv = choose_snapshot(s, &q, &why);
     }

@@ -83,7 +83,7 @@ void takes_tick(struct takes *t)
         take->done(take, NULL);
     }
     if (!list_empty(&t->waiting)) {
-        snapshots_want(snapshots);
+        snapshots_request(snapshots);
     }
 }
 

@@ -31,7 +31,7 @@ void attempt_close(struct attempt *a)
     buf_close(&a->command);
 }
 
-void attempt_saw(struct attempt *a, uint64_t index)
+void attempt_note_index(struct attempt *a, uint64_t index)
 {
     a->index = index > a->index ? index : a->index;
 }
@@ -108,7 +108,7 @@ static void on_read(struct replica_request *request, const struct replica_answer
     struct cursor result = cursor_of(NULL, 0);
     struct error e = answer->error;
 
-    attempt_saw(a, answer->index);
+    attempt_note_index(a, answer->index);
     if (e.code != Q_OK || (!request->only_index && read_kept(a, answer, &result, &e))) {
         a->recalled(a, NULL, &e);
     } else {
@@ -164,7 +164,7 @@ static void on_key_taken(struct replica_request *request, const struct replica_a
     uint64_t now = env_now_ms(a->context->env);
     struct error e = answer->error;
 
-    attempt_saw(a, answer->index);
+    attempt_note_index(a, answer->index);
     if (e.code == Q_UNKNOWN && !context_ends(a->context) && now < a->deadline_ms) {
         request->timeout_ms = a->deadline_ms - now;
         requests_submit(a->context->requests, request);

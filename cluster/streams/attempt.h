@@ -35,7 +35,7 @@ struct attempt {
 void attempt_init(struct attempt *a, struct context *context, const struct stream_request_body *order,
                   const struct steps_summary *summary, size_t max);
 void attempt_close(struct attempt *a);
-void attempt_saw(struct attempt *a, uint64_t index);
+void attempt_note_index(struct attempt *a, uint64_t index);
 
 /* The step number for the key of a transaction that was open before the request. */
 #define ATTEMPT_OPEN_BEFORE UINT32_MAX

@@ -143,7 +143,7 @@ static bool take_step(struct commits *cs, bool is_new)
         return false;
     }
     if (!cs->has_turn) {
-        cs->has_turn = !turn_is_asked_by(&cs->turn) && turn_take(turn, &cs->turn);
+        cs->has_turn = !turn_is_requested(&cs->turn) && turn_take(turn, &cs->turn);
         return cs->has_turn;
     }
     bool others_wait = !is_new && turn_waiting(turn) > 0;
@@ -205,7 +205,7 @@ bool commits_withdraw(struct commits *cs, struct commit *c)
     return true;
 }
 
-void commits_landed(struct commits *cs, struct commit *c, bool done, bool again)
+void commits_ended(struct commits *cs, struct commit *c, bool done, bool again)
 {
     assert(cs->pending > 0);
     cs->pending--;
@@ -222,7 +222,7 @@ void commits_init(struct commits *cs)
     list_init(&cs->refused);
     list_init(&cs->waiting);
     list_init(&cs->checking);
-    cs->turn = (struct turn_ticket){.called = on_turn, .alone = true, .of_commits = true};
+    cs->turn = (struct turn_ticket){.called = on_turn, .is_exclusive = true, .of_commits = true};
 }
 
 void commits_close(struct commits *cs)

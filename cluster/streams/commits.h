@@ -24,7 +24,7 @@ struct commit {
     struct open_transaction *open;
     const struct rights *rights; /* NULL: all rights */
     /* May be called inside commits_check(). After CHECK_PASSED, the caller sends the COMMIT at once, and
-     * later calls commits_landed(). CHECK_LATER means that this node is not the leader. */
+     * later calls commits_ended(). CHECK_LATER means that this node is not the leader. */
     void (*checked)(struct commit *, enum open_transaction_check);
 
     /* Private. */
@@ -58,7 +58,7 @@ void commits_check(struct commits *cs, struct commit *c);
 bool commits_withdraw(struct commits *cs, struct commit *c);
 /* Call when C's entry is applied, or its outcome will never be known. DONE is true if C has committed. AGAIN
  * is true if C must be checked again. */
-void commits_landed(struct commits *cs, struct commit *c, bool done, bool again);
+void commits_ended(struct commits *cs, struct commit *c, bool done, bool again);
 
 static inline bool commits_idle(const struct commits *cs)
 {

@@ -26,7 +26,7 @@ static void runner_finish(struct runner *r, const struct error *failed)
         error_wrap(&answer.error, "its writes were done");
     }
     if (a->may_have_written) {
-        stream_answer_doubt(&answer.error);
+        stream_answer_mark_unknown(&answer.error);
     }
     r->done(r, &answer);
 }
@@ -176,7 +176,7 @@ static void on_key_settled(struct attempt *a, const struct cursor *result, const
     }
     if (own.phase == STREAM_OPEN && (failed != NULL || now->phase != STREAM_OPEN || now->term != own.term ||
                                      now->transaction != own.transaction)) {
-        transactions_break(a->context->transactions, a->order); /* the client will never learn of it */
+        transactions_fail_stream(a->context->transactions, a->order); /* the client will never learn of it */
     }
     r->may_differ = r->may_differ && r->passed.kind == PASSED_COMMAND;
     r->passed.kind = PASSED_NONE;
@@ -285,7 +285,7 @@ static void on_answer(struct replica_request *request, const struct replica_answ
     struct runner *r = runner_of(a);
     struct error e = error_of(r, answer);
 
-    attempt_saw(a, answer->index);
+    attempt_note_index(a, answer->index);
     r->unknown = e.code == Q_UNKNOWN || (r->unknown && e.code != Q_OK);
     if (e.code == Q_OK) {
         take_answer(r, answer);
@@ -437,7 +437,7 @@ void runner_start(struct runner *r)
     r->may_differ = false;
     r->passed.kind = PASSED_NONE;
     if (a->run.stream.phase == STREAM_FAILED) {
-        transactions_break(a->context->transactions, a->order);
+        transactions_fail_stream(a->context->transactions, a->order);
     }
     if (a->run.stream.phase == STREAM_OPEN) {
         transactions_run(a->context->transactions, &r->part); /* even without steps, to count the request */

@@ -48,7 +48,7 @@ void stream_answer_put(const struct stream_answer *answer, struct buf *b, struct
     if (buf_check(b, "the answer", &ret_reply->error) == 0) {
         *ret_reply = (struct rpc_reply){.result = b->data, .len = b->len, .index = answer->index};
     } else {
-        stream_answer_doubt(&ret_reply->error);
+        stream_answer_mark_unknown(&ret_reply->error);
     }
 }
 
@@ -66,7 +66,7 @@ void stream_answer_get(const struct rpc_reply *reply, struct stream_answer *ret_
     }
 }
 
-void stream_answer_doubt(struct error *error)
+void stream_answer_mark_unknown(struct error *error)
 {
     enum error_code code = error->code;
 

@@ -56,6 +56,6 @@ void stream_answer_put(const struct stream_answer *answer, struct buf *b, struct
 /* RET_ANSWER is borrowed from REPLY. */
 void stream_answer_get(const struct rpc_reply *reply, struct stream_answer *ret_answer);
 /* Call if something may have been written: changes an error that a repeat can resolve to Q_UNKNOWN. */
-void stream_answer_doubt(struct error *error);
+void stream_answer_mark_unknown(struct error *error);
 
 #endif

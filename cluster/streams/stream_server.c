@@ -217,7 +217,7 @@ static int ask_stream_server(struct stream_server *s, struct cursor bytes, struc
     }
     if (last != NULL && last->request >= order.stream.request) {
         if (last->request == order.stream.request) { /* the client does not know what LAST did */
-            transactions_break(s->context->transactions, &order);
+            transactions_fail_stream(s->context->transactions, &order);
         }
         return error_set(e, Q_CONFLICT, STREAM_NUMBER_USED);
     }

@@ -82,7 +82,7 @@ static void streams_finish(struct routed_request *q, const struct stream_answer 
         q->answer.error = not_found;
     }
     if (q->may_have_written) {
-        stream_answer_doubt(&q->answer.error);
+        stream_answer_mark_unknown(&q->answer.error);
     }
     if (q->submitting) {
         q->call.done = on_deferred_answer;
@@ -349,7 +349,7 @@ static void close_one(struct routed_request *q)
     abort_request(q, &stopping);
 }
 
-void streams_give_up(struct streams *s)
+void streams_abort_waiting(struct streams *s)
 {
     transactions_poll(&s->transactions);
     for_each_waiting(s, close_one);

@@ -33,8 +33,8 @@ void streams_close(struct streams *s);
 void streams_submit(struct streams *s, struct stream_request *request);
 /* Call about every 50 ms. */
 void streams_tick(struct streams *s);
-/* Ends all requests that wait for a leader, like requests_give_up(). */
-void streams_give_up(struct streams *s);
+/* Ends all requests that wait for a leader, like requests_abort_waiting(). */
+void streams_abort_waiting(struct streams *s);
 /* True if no request is in progress, and no transaction is open. */
 bool streams_idle(const struct streams *s);
 

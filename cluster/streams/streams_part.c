@@ -35,7 +35,7 @@ static void register_metrics(struct replica_part *part, struct metrics *metrics)
 
 static void on_abort(struct replica_part *part)
 {
-    streams_give_up(streams_of(part));
+    streams_abort_waiting(streams_of(part));
 }
 
 static bool is_idle(const struct replica_part *part)

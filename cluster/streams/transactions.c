@@ -386,7 +386,7 @@ static bool complete_check(struct led_transaction *t, const struct batcher_answe
         rv == Q_CONFLICT && is_in_its_term(t) && now_ms(t) - t->asked_ms < t->part->attempt.order->timeout_ms;
 
     metric_add(&t->owner->counters[C_CHECKED_AGAIN], again);
-    commits_landed(&t->owner->commits, &t->check, done, again);
+    commits_ended(&t->owner->commits, &t->check, done, again);
     return again;
 }
 
@@ -398,7 +398,7 @@ static void on_committed(struct trials_command *command, const struct batcher_an
     bool is_lost = why.code == Q_UNKNOWN || why.code == Q_NOT_LEADER || why.code == Q_CLOSED;
 
     assert(t->state == COMMITTING);
-    attempt_saw(&part->attempt, answer->index);
+    attempt_note_index(&part->attempt, answer->index);
     if (is_lost) {
         turn_wait_for_log(t->owner->context->turn);
     }
@@ -424,7 +424,7 @@ static void on_committed(struct trials_command *command, const struct batcher_an
 }
 
 /* Half the number of concurrent transactions with active clients, including T. */
-static uint32_t company_of(const struct led_transaction *t)
+static uint32_t wanted_commands_of(const struct led_transaction *t)
 {
     uint64_t now = now_ms(t);
     uint32_t active = 0;
@@ -470,7 +470,7 @@ static void send_commit(struct led_transaction *t)
         .len = a->command.len,
         .deadline_ms = env_now_ms(a->context->env) + 2 * transactions_timeout_ms(a->context),
         .ran = {.instructions = work.instructions, .elapsed_ns = work.elapsed_ns, .bytes = work.memory},
-        .company = t->kind == CONCURRENT ? company_of(t) : 0,
+        .wanted_commands = t->kind == CONCURRENT ? wanted_commands_of(t) : 0,
         .done = on_committed,
     };
     if (rv != 0 || command_decode(a->command.data, a->command.len, &decoded, &refused.error) != 0 ||
@@ -504,7 +504,7 @@ static void on_checked(struct commit *check, enum open_transaction_check how)
     assert(t->state == COMMITTING);
     if (how == CHECK_LATER || !is_in_its_term(t)) {
         if (how == CHECK_PASSED) {
-            commits_landed(&t->owner->commits, check, false, false);
+            commits_ended(&t->owner->commits, check, false, false);
         }
         fail_request(t, STREAM_OTHER_LEADER);
     } else if (how == CHECK_PASSED) {
@@ -586,7 +586,7 @@ static void finish_run(struct led_transaction *t)
     } else if (t->end == OPEN_COMMITS) {
         commit(t);
         return;
-    } else if (t->end != OPEN_GOES_ON) {
+    } else if (t->end != OPEN_CONTINUES) {
         transactions_end(t, t->end == OPEN_IS_DONE ? C_COMMITTED : C_ROLLED_BACK);
     } else {
         t->state = IDLE;
@@ -614,7 +614,7 @@ static void run_done(struct env_work *work)
     const struct open_transaction_work done = open_transaction_work(t->open);
 
     assert(t->state == RUNNING);
-    attempt_saw(&t->part->attempt, done.index);
+    attempt_note_index(&t->part->attempt, done.index);
     if (t->kind == EXCLUSIVE && done.rows_affected >= t->renewed_rows + OPEN_TRANSACTION_BULK_ROWS) {
         t->renewed_ms = now_ms(t);
         t->renewed_rows = done.rows_affected;
@@ -694,7 +694,7 @@ static void run_statements(struct led_transaction *t, struct transaction_part *p
     t->state = RUNNING;
     t->part = part;
     t->active_ms = now_ms(t);
-    t->end = OPEN_GOES_ON;
+    t->end = OPEN_CONTINUES;
     part->transaction = t;
     if (open_transaction_run_at_once(t->open, &part->attempt.run, &t->end)) {
         run_done(&t->work);
@@ -755,7 +755,7 @@ static bool has_free_place(const struct led_transaction *t)
 static void try_to_begin(struct led_transaction *t)
 {
     assert(t->state == WAITING);
-    assert(!turn_is_asked_by(&t->ticket));
+    assert(!turn_is_requested(&t->ticket));
     if (is_held(t) || !has_free_place(t)) {
         if (list_empty(&t->blocked)) {
             list_push(&t->owner->blocked, &t->blocked);
@@ -852,7 +852,7 @@ static int create_transaction(struct transaction_part *part, bool writes, struct
     t->needs = consensus_commit(c->consensus);
     list_init(&t->blocked);
     t->ticket = (struct turn_ticket){.called = on_turn,
-                                     .alone = true,
+                                     .is_exclusive = true,
                                      .party = order->account != 0 ? order->account
                                                                   : XXH3_64bits(t->id, sizeof t->id) | 1};
     list_push(&ts->all, &t->link);
@@ -1013,7 +1013,7 @@ void transactions_abandon(struct transaction_part *part)
     }
 }
 
-void transactions_break(struct transactions *ts, const struct stream_request_body *order)
+void transactions_fail_stream(struct transactions *ts, const struct stream_request_body *order)
 {
     struct led_transaction *t = transactions_find(ts, order->stream.id, order->account);
 
@@ -1126,7 +1126,7 @@ static bool end_if_over(struct led_transaction *t)
         stop_transaction(t, STREAM_TIME_OVER);
     } else if (t->state != WAITING && t->kind == EXCLUSIVE && turn_is_over(c->turn)) {
         stop_transaction(t, STREAM_TURN_OVER);
-    } else if (t->kind == CONCURRENT && turn_is_asked_by(&t->ticket) && is_late) {
+    } else if (t->kind == CONCURRENT && turn_is_requested(&t->ticket) && is_late) {
         stop_transaction(t, STREAM_NO_TURN);
     } else {
         return false;

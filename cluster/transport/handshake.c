@@ -33,7 +33,7 @@ static_assert(FRAME_HEADER_BYTES + 4 + HELLO_MAX + HANDSHAKE_MAC_BYTES + FRAME_H
 void handshake_init(struct handshake *h, const struct peers_self *self, enum handshake_role role,
                     uint64_t wanted, const uint8_t nonce[HANDSHAKE_NONCE_BYTES])
 {
-    *h = (struct handshake){.self = self, .role = role, .state = HANDSHAKE_GOING};
+    *h = (struct handshake){.self = self, .role = role, .state = HANDSHAKE_RUNNING};
     h->wanted = self->guest ? 0 : wanted;
     h->expected = role == HANDSHAKE_DIALLER ? HANDSHAKE_ANSWER : HANDSHAKE_HELLO;
     h->guest = self->guest;
@@ -498,7 +498,7 @@ static int on_answer(struct handshake *h, struct cursor in, struct buf *out, str
 
 static void handshake_finish(struct handshake *h)
 {
-    assert(h->state == HANDSHAKE_GOING);
+    assert(h->state == HANDSHAKE_RUNNING);
     h->state = HANDSHAKE_DONE;
     if (!h->guest && !h->self->closing) {
         h->self->met(h->self->ctx, h->other.id, &h->other.life);
@@ -568,7 +568,7 @@ static int on_removed(struct handshake *h, struct cursor in, struct error *e)
     error_set(e, Q_DENIED,
               "node %" PRIu64 " says that node %" PRIu64 " was removed from this cluster at index %" PRIu64,
               h->other.id, h->self->id, index);
-    h->self->told_removed(h->self->ctx, h->other.id, index);
+    h->self->removal_reported(h->self->ctx, h->other.id, index);
     return Q_DENIED;
 }
 
@@ -605,7 +605,7 @@ int handshake_receive(struct handshake *h, const struct frame *f, struct buf *ou
 {
     struct buf body;
 
-    assert(h->state == HANDSHAKE_GOING);
+    assert(h->state == HANDSHAKE_RUNNING);
     int rv = take_message(h, f, out, e);
     if (rv == 0 && buf_check(out, "a handshake message", e) != 0) {
         rv = refuse_silently(h, (int)e->code);

@@ -37,7 +37,7 @@ static void pong(struct inbound *i)
 {
     if (session_unsent(&i->session) < UNREAD_PONGS_MAX) {
         i->pong_ms = env_now_ms(i->peers->env);
-        session_say(&i->session, SESSION_PONG, &(struct buf){.len = 0}, false);
+        session_send_control(&i->session, SESSION_PONG, &(struct buf){.len = 0}, false);
     }
 }
 
@@ -60,7 +60,7 @@ static void inbound_answer(struct inbound *i, const struct join_answer *answer)
     buf_init(&body, JOIN_ANSWER_BYTES_MAX);
     join_answer_put(&body, answer);
     i->guest = 0;
-    session_say(&i->session, SESSION_JOINED, &body, true);
+    session_send_control(&i->session, SESSION_JOINED, &body, true);
 }
 
 static void admit_guest(struct inbound *newest)

@@ -87,7 +87,7 @@ static void send_waiting(struct peer *p)
 
 static void ping(struct peer *p)
 {
-    session_say(&p->session, SESSION_PING, &(struct buf){.len = 0}, false);
+    session_send_control(&p->session, SESSION_PING, &(struct buf){.len = 0}, false);
     start_timer(p, PEER_PING_US);
 }
 

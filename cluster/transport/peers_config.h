@@ -63,7 +63,7 @@ struct peers_self {
     uint64_t (*removed)(void *ctx, uint64_t id);
     /* Node BY, which proved that it knows the secret, reports that the log entry at INDEX removed this
      * node. */
-    void (*told_removed)(void *ctx, uint64_t by, uint64_t index);
+    void (*removal_reported)(void *ctx, uint64_t by, uint64_t index);
     /* Node ID at ADDRESS has proved the secret and belongs to this cluster, but is not in the member list: it
      * joined while this node was offline. This connection is refused, whichever side dialled it. The next one
      * is accepted if ID is in the list by then; this callback may call peers_set_members(). */

@@ -72,7 +72,7 @@ void session_drop(struct session *s)
 /* Sends the last frames, and waits for the other side to read them and close. */
 static void linger(struct session *s, uint8_t *bytes, size_t n)
 {
-    assert(s->state == SESSION_SHAKING || s->state == SESSION_READY);
+    assert(s->state == SESSION_HANDSHAKE || s->state == SESSION_READY);
     session_send(s, bytes, n);
     s->state = SESSION_LINGERING;
     start_timer(s, SESSION_LINGER_MS);
@@ -92,7 +92,7 @@ static void refuse_session(struct session *s, enum transport_metric by, uint8_t 
 
 void session_refuse(struct session *s, const struct error *why)
 {
-    if (s->state == SESSION_CONNECTING || s->state == SESSION_SHAKING) {
+    if (s->state == SESSION_CONNECTING || s->state == SESSION_HANDSHAKE) {
         refuse_session(s, TRANSPORT_REFUSED_HERE, NULL, 0, why);
     }
 }
@@ -134,7 +134,7 @@ static void on_handshake_frame(struct session *s, const struct frame *f)
     struct buf out;
     size_t n;
 
-    assert(s->state == SESSION_SHAKING);
+    assert(s->state == SESSION_HANDSHAKE);
     buf_init(&out, HANDSHAKE_READ_MAX);
     int rv = handshake_receive(&s->handshake, f, &out, &e);
     if (out.failed != Q_OK) {
@@ -182,7 +182,7 @@ static void on_opened(void *owner)
     if (s->state != SESSION_CONNECTING) {
         return;
     }
-    s->state = SESSION_SHAKING;
+    s->state = SESSION_HANDSHAKE;
     protect(s);
     buf_init(&out, HANDSHAKE_READ_MAX);
     handshake_start(&s->handshake, &out);
@@ -204,7 +204,7 @@ static bool within_limit(struct session *s, size_t n)
     if (s->unauthenticated <= HANDSHAKE_READ_MAX) {
         return true;
     }
-    if (s->state == SESSION_SHAKING) {
+    if (s->state == SESSION_HANDSHAKE) {
         error_set(&e, Q_DENIED, "more than %d bytes came before the handshake was done", HANDSHAKE_READ_MAX);
         session_refuse(s, &e);
     } else {
@@ -234,7 +234,7 @@ static void on_received(void *owner, const uint8_t *bytes, size_t n)
     if (s->state != SESSION_READY && !within_limit(s, n)) {
         return;
     }
-    while (cursor_left(&in) > 0 && (s->state == SESSION_SHAKING || s->state == SESSION_READY)) {
+    while (cursor_left(&in) > 0 && (s->state == SESSION_HANDSHAKE || s->state == SESSION_READY)) {
         if (frame_decode(&s->decoder, &in, &f, &whole, &e) != 0) {
             session_bad_frame(s, &e);
             return;
@@ -242,7 +242,7 @@ static void on_received(void *owner, const uint8_t *bytes, size_t n)
         if (!whole) {
             break;
         }
-        if (s->state == SESSION_SHAKING) {
+        if (s->state == SESSION_HANDSHAKE) {
             on_handshake_frame(s, &f);
         } else {
             s->callbacks->frame(s->owner, &f);
@@ -276,7 +276,7 @@ static bool ended_early(const struct session *s, const struct error *why)
     if (s->state == SESSION_CONNECTING) {
         return is_tls_failure(s, why);
     }
-    return s->state == SESSION_SHAKING &&
+    return s->state == SESSION_HANDSHAKE &&
            (s->handshake.role == HANDSHAKE_DIALLER || s->unauthenticated > 0 || is_tls_failure(s, why));
 }
 
@@ -310,8 +310,8 @@ static void on_timer(void *owner)
     switch (s->state) {
     case SESSION_CONNECTING:
     case SESSION_LINGERING: session_close(s); break;
-    case SESSION_SHAKING:
-        error_set(&e, Q_TIMEOUT, "the handshake was not done within %d ms", SESSION_SHAKE_MS);
+    case SESSION_HANDSHAKE:
+        error_set(&e, Q_TIMEOUT, "the handshake was not done within %d ms", SESSION_HANDSHAKE_MS);
         session_refuse(s, &e);
         break;
     case SESSION_READY:
@@ -358,7 +358,7 @@ int session_dial(struct session *s, struct peers *peers, uint64_t wanted, const 
         return error_set(e, Q_NOMEM, "out of memory for a connection");
     }
     s->state = SESSION_CONNECTING;
-    start_timer(s, SESSION_SHAKE_MS);
+    start_timer(s, SESSION_HANDSHAKE_MS);
     peers->sessions++;
     return 0;
 }
@@ -374,9 +374,9 @@ int session_accept(struct session *s, struct peers *peers, struct env_conn *conn
     }
     s->conn = conn;
     env_conn_peer(peers->env, conn, s->address, sizeof s->address);
-    s->state = SESSION_SHAKING;
+    s->state = SESSION_HANDSHAKE;
     env_conn_accept(peers->env, conn, &conn_callbacks, s);
-    start_timer(s, SESSION_SHAKE_MS);
+    start_timer(s, SESSION_HANDSHAKE_MS);
     peers->sessions++;
     return 0;
 }
@@ -393,7 +393,7 @@ bool session_keeps_secret(struct session *s, const unsigned now[PEERS_SECRETS_MA
     return true;
 }
 
-void session_say(struct session *s, enum session_control type, struct buf *body, bool last)
+void session_send_control(struct session *s, enum session_control type, struct buf *body, bool last)
 {
     size_t n = FRAME_HEADER_BYTES + body->len;
     uint8_t *bytes = body->failed == Q_OK ? malloc(n) : NULL;

@@ -11,10 +11,10 @@
  *       v     or closed there  v        v                     v    v
  *      CLOSING --- the network's last callback ---> NONE: ended() was called
  *
- * A session that is not READY after SESSION_SHAKE_MS is refused. LINGERING waits at most SESSION_LINGER_MS
- * for the other side to read the last frame and close. A READY session that receives no byte for
- * SESSION_DIALLER_IDLE_MS or SESSION_ACCEPTOR_IDLE_MS is closed. A session with a guest is closed after
- * SESSION_GUEST_MS in any case. Before READY the other side may send HANDSHAKE_READ_MAX bytes in total.
+ * A session that is not READY after SESSION_HANDSHAKE_MS is refused. LINGERING waits at most
+ * SESSION_LINGER_MS for the other side to read the last frame and close. A READY session that receives no
+ * byte for SESSION_DIALLER_IDLE_MS or SESSION_ACCEPTOR_IDLE_MS is closed. A session with a guest is closed
+ * after SESSION_GUEST_MS in any case. Before READY the other side may send HANDSHAKE_READ_MAX bytes in total.
  * Afterwards the size limit of a frame depends on its role.
  *
  * Threads: loop only. */
@@ -26,7 +26,7 @@
 #include "cluster/transport/transport.h"
 
 enum {
-    SESSION_SHAKE_MS = 5000,
+    SESSION_HANDSHAKE_MS = 5000,
     SESSION_LINGER_MS = 1000,
     SESSION_DIALLER_IDLE_MS = 4000,
     SESSION_ACCEPTOR_IDLE_MS = 6000,
@@ -40,7 +40,7 @@ enum session_control { SESSION_PING = HANDSHAKE_TYPES, SESSION_PONG, SESSION_JOI
 enum session_state {
     SESSION_NONE,
     SESSION_CONNECTING,
-    SESSION_SHAKING,
+    SESSION_HANDSHAKE,
     SESSION_READY,
     SESSION_LINGERING,
     SESSION_CLOSING
@@ -95,7 +95,7 @@ void session_send(struct session *s, uint8_t *bytes, size_t n);
 size_t session_unsent(const struct session *s);
 /* Sends a control frame, and closes the buffer BODY. LAST: the connection closes after the frame was read. If
  * memory is short, the connection closes at once. */
-void session_say(struct session *s, enum session_control type, struct buf *body, bool last);
+void session_send_control(struct session *s, enum session_control type, struct buf *body, bool last);
 
 /* Closes the connection without sending a frame. May be called again, and in SESSION_NONE. */
 void session_close(struct session *s);

@@ -188,8 +188,10 @@ static const struct {
     enum env_thread thread;
     int (*run)(struct rewrite *w, struct error *e);
 } thread_steps[REWRITE_STEPS] = {
-    [REWRITE_WRITING] = {ENV_SCAN, write_new},         [REWRITE_CHECKING] = {ENV_SCAN, check_rows},
-    [REWRITE_SETTLING] = {ENV_WORKER, checkpoint_new}, [REWRITE_SWAPPING] = {ENV_WORKER, swap},
+    [REWRITE_WRITING] = {ENV_SCAN, write_new},
+    [REWRITE_CHECKING] = {ENV_SCAN, check_rows},
+    [REWRITE_CHECKPOINTING] = {ENV_WORKER, checkpoint_new},
+    [REWRITE_SWAPPING] = {ENV_WORKER, swap},
     [REWRITE_CLEANING] = {ENV_SCAN, clean_files},
 };
 
@@ -399,7 +401,7 @@ static void thread_done(struct env_work *work)
         start_step(w, REWRITE_CHECKING);
     } else if (w->step == REWRITE_CHECKING) {
         start_following(w);
-    } else if (w->step == REWRITE_SETTLING) {
+    } else if (w->step == REWRITE_CHECKPOINTING) {
         w->step = REWRITE_FOLLOWING;
         w->rounds++;
         if (lag(w) <= CLOSE_ENTRIES || w->rounds >= ROUNDS_MAX) {
@@ -461,7 +463,7 @@ static void on_loan_ended(struct file_loan *loan)
               w->context->stopping ? "this node is stopping" : "this node gets its database from the others");
     rewrite_fail(w, &why);
     if (w->step == REWRITE_CHECKING) {
-        store_give_up(w->fresh);
+        store_cancel_scans(w->fresh);
     }
 }
 
@@ -509,7 +511,7 @@ static void continue_rewrite(struct rewrite *w, uint64_t now)
     } else if (w->step == REWRITE_FOLLOWING) {
         applier_poll(w->follower);
         if (now >= w->retry_at_ms && (lag(w) <= CLOSE_ENTRIES || w->rounds > 0)) {
-            start_step(w, REWRITE_SETTLING);
+            start_step(w, REWRITE_CHECKPOINTING);
         }
     } else if (w->step == REWRITE_STOPPING) {
         rewrite_advanced(w);

@@ -58,7 +58,7 @@ static void verify_api_judge(struct api *api, struct http_request *r, const char
 
     if (!keeps && strcmp(content, "discard") != 0) {
         refuse_json(r, 400, ERROR_OF(Q_INVALID, "content is neither keep nor discard"));
-    } else if (replica_judge(api->config.replica, keeps, &e) != 0) {
+    } else if (replica_resolve_dispute(api->config.replica, keeps, &e) != 0) {
         refuse_json(r, 409, &e);
     } else {
         buf_init(&body, 100);

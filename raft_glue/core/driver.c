@@ -892,10 +892,10 @@ int driver_durable(struct driver *d, uint64_t now_ms, uint64_t index, struct err
     return end_event(d, rc, "durable", e);
 }
 
-int driver_tell_commit(struct driver *d, uint64_t now_ms, uint64_t id, uint64_t index, struct error *e)
+int driver_send_commit(struct driver *d, uint64_t now_ms, uint64_t id, uint64_t index, struct error *e)
 {
     begin_event(d, now_ms);
-    progress_tell_commit(&d->progress, d->now_ms, id, index); /* does nothing unless this node leads */
+    progress_send_commit(&d->progress, d->now_ms, id, index); /* does nothing unless this node leads */
     return end_event(d, 0, "commit index", e);
 }
 

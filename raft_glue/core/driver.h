@@ -91,7 +91,7 @@ uint64_t driver_deadline(const struct driver *d);
 int driver_durable(struct driver *d, uint64_t now_ms, uint64_t index, struct error *e);
 /* As leader: sends follower ID a heartbeat now, unless it was already sent a commit index of INDEX or
  * more. */
-int driver_tell_commit(struct driver *d, uint64_t now_ms, uint64_t id, uint64_t index, struct error *e);
+int driver_send_commit(struct driver *d, uint64_t now_ms, uint64_t id, uint64_t index, struct error *e);
 /* Appends one entry as leader (LOG_COMMANDS or LOG_BARRIER); it gets index last + 1 and the current term.
  * Q_NOT_LEADER (also while leadership is being transferred) is soft. */
 int driver_submit(struct driver *d, uint64_t now_ms, enum log_entry_type type, const void *p, uint32_t len,

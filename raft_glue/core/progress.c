@@ -156,7 +156,7 @@ void progress_append(struct progress *p, uint64_t now_ms, uint64_t durable,
     }
 }
 
-void progress_tell_commit(struct progress *p, uint64_t now_ms, uint64_t id, uint64_t index)
+void progress_send_commit(struct progress *p, uint64_t now_ms, uint64_t id, uint64_t index)
 {
     struct follower *follower = follower_find(p, id);
 

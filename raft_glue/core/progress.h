@@ -55,7 +55,7 @@ void progress_append(struct progress *p, uint64_t now_ms, uint64_t durable,
                      const struct raft_message *message);
 /* Sends follower ID an empty message if it has not been sent a commit index of at least INDEX. Does nothing
  * if entries are pending for it, because their messages carry the commit index. */
-void progress_tell_commit(struct progress *p, uint64_t now_ms, uint64_t id, uint64_t index);
+void progress_send_commit(struct progress *p, uint64_t now_ms, uint64_t id, uint64_t index);
 /* Records that follower FROM has acknowledged all entries up to INDEX. */
 void progress_acked(struct progress *p, uint64_t from, uint64_t index);
 /* Sends the entries that the windows allow. Call it after an acknowledgement, or when entries became

@@ -575,7 +575,8 @@ bool consensus_repaired(const struct consensus *c)
     return c->recovery.repair != NULL && log_repair_done(c->recovery.repair);
 }
 
-int consensus_adopt(struct consensus *c, struct log_report *ret_report, uint64_t *ret_given, struct error *e)
+int consensus_finish_repair(struct consensus *c, struct log_report *ret_report, uint64_t *ret_given,
+                            struct error *e)
 {
     return log_recovery_adopt(&c->recovery, ret_report, ret_given, e);
 }
@@ -1122,17 +1123,17 @@ void consensus_read(struct consensus *c, struct consensus_read *read)
     }
 }
 
-void consensus_tell_commit(struct consensus *c, uint64_t id, uint64_t index)
+void consensus_send_commit(struct consensus *c, uint64_t id, uint64_t index)
 {
     struct error failed;
 
     if (leads(c)) {
-        die_if(c, do_work(c, driver_tell_commit(c->driver, env_now_ms(c->config.env), id, index, &failed)),
+        die_if(c, do_work(c, driver_send_commit(c->driver, env_now_ms(c->config.env), id, index, &failed)),
                &failed);
     }
 }
 
-void consensus_forget(struct consensus_read *read)
+void consensus_cancel_read(struct consensus_read *read)
 {
     list_remove(&read->link);
 }
@@ -1247,7 +1248,7 @@ static void update_bootstrap(struct consensus *c, const struct meta_peer *life)
     }
 }
 
-void consensus_remember(struct consensus *c, const struct meta_peer *life)
+void consensus_record_peer(struct consensus *c, const struct meta_peer *life)
 {
     const struct meta_peer *known = meta_find_peer(c->files.meta, life->id);
 
@@ -1282,7 +1283,8 @@ static void retire(struct consensus *c, const struct error *why)
     die(c, why);
 }
 
-int consensus_recognise(struct consensus *c, uint64_t from, const struct meta_peer *seen, struct error *e)
+int consensus_check_own_disk(struct consensus *c, uint64_t from, const struct meta_peer *seen,
+                             struct error *e)
 {
     const struct meta_state *state = meta_state(c->files.meta);
 

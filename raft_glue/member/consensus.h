@@ -50,7 +50,7 @@ int consensus_open(const struct consensus_config *config, struct consensus **ret
 /* True if the log that was opened is damaged (log.h). The member sends its entries to other members, but
  * neither votes nor campaigns, because it may have lost entries that it acknowledged. Call, in this order:
  * consensus_recover(); until consensus_repaired(), consensus_add_missing() with the entries that
- * consensus_wanted() names; consensus_adopt(); consensus_start(). */
+ * consensus_wanted() names; consensus_finish_repair(); consensus_start(). */
 bool consensus_recovering(const struct consensus *c);
 /* Blocking: begins a new log beside the damaged one. Errors: as log_repair_new(). */
 int consensus_recover(struct consensus *c, struct error *e);
@@ -75,7 +75,8 @@ int consensus_skip(struct consensus *c, const struct consensus_snapshot *snapsho
 bool consensus_repaired(const struct consensus *c);
 /* Blocking: replaces the damaged log with the repaired one, and opens it; it may be damaged too. Requires
  * consensus_repaired(). RET_GIVEN is the number of entries that came from other members. */
-int consensus_adopt(struct consensus *c, struct log_report *ret_report, uint64_t *ret_given, struct error *e);
+int consensus_finish_repair(struct consensus *c, struct log_report *ret_report, uint64_t *ret_given,
+                            struct error *e);
 /* How many entries of the log are lost. */
 uint64_t consensus_lost(const struct consensus *c);
 /* Term of an entry from first - 1 to last; 0 when unknown. */
@@ -86,7 +87,7 @@ bool consensus_linked(const struct consensus *c, uint64_t first, uint64_t last);
 /* Starts a member that is not recovering. APPLIED: the last entry in the database.
  * Errors: Q_CORRUPT (the database is behind the beginning of the log, or ahead of its end). A node that was
  * removed starts, too, but takes part in nothing. A sole voter first waits until another node confirms that
- * its disk is not an old copy (consensus_recognise()), or for an election timeout. */
+ * its disk is not an old copy (consensus_check_own_disk()), or for an election timeout. */
 int consensus_start(struct consensus *c, uint64_t applied, uint64_t applied_term, struct error *e);
 /* If only consensus_applicable() has changed, ADVANCED is called instead of changed(), under the same rules.
  * With NULL, the default, changed() is called. */
@@ -241,10 +242,11 @@ void consensus_describe(struct consensus *c, uint64_t id, struct meta_peer *ret_
 /* Checks this disk against SEEN, member FROM's record of this node. Q_CONFLICT: the disk is behind that
  * record, or has diverged from it, so it is an old copy. That is then saved (the directory is never opened
  * again), and FATAL has been called. */
-int consensus_recognise(struct consensus *c, uint64_t from, const struct meta_peer *seen, struct error *e);
+int consensus_check_own_disk(struct consensus *c, uint64_t from, const struct meta_peer *seen,
+                             struct error *e);
 /* Records LIFE, the state that member LIFE->id reports of itself. That member must have been admitted, and
  * have had the chance to check its disk against this node's record. */
-void consensus_remember(struct consensus *c, const struct meta_peer *life);
+void consensus_record_peer(struct consensus *c, const struct meta_peer *life);
 /* Records that all members have the entries up to FLOOR durably. FLOOR is an applied index, and comes from
  * the header of an entry that was just applied. */
 void consensus_remember_floor(struct consensus *c, uint64_t floor);
@@ -268,17 +270,17 @@ void consensus_set_claim(struct consensus *c, enum consensus_claim claim);
 /* If this node leads, it becomes a follower in a new term. */
 void consensus_step_down(struct consensus *c);
 
-/* On the leader: adds READ to the next read index round. READ is kept until DONE or consensus_forget(). On
- * other nodes DONE gets Q_NOT_LEADER. */
+/* On the leader: adds READ to the next read index round. READ is kept until DONE or consensus_cancel_read().
+ * On other nodes DONE gets Q_NOT_LEADER. */
 void consensus_read(struct consensus *c, struct consensus_read *read);
 /* On the leader: true if the commit index serves a linearizable read of member ID without a round. TERM is
  * the term of that member after the read arrived there. */
 bool consensus_read_with(struct consensus *c, uint64_t id, uint64_t term);
 /* On the leader: member ID waits for INDEX, which is committed. Sends it a heartbeat now, unless it was
  * already sent that commit index. Calls no callback but send(), and may be called from the DONE of a read. */
-void consensus_tell_commit(struct consensus *c, uint64_t id, uint64_t index);
+void consensus_send_commit(struct consensus *c, uint64_t id, uint64_t index);
 /* Cancels READ; its DONE is not called. */
-void consensus_forget(struct consensus_read *read);
+void consensus_cancel_read(struct consensus_read *read);
 
 /* Returns a static text that names a broken invariant, or NULL if all hold. Call it between two events. */
 const char *consensus_check_state(const struct consensus *c);

@@ -49,7 +49,7 @@ struct consensus_config {
     const struct consensus_server *members;
     unsigned count;
     /* A founder with a new directory first connects to the other members, and waits BOOTSTRAP_MS for the rest
-     * when a majority is new (bootstrap.h). Needs consensus_recognise() and consensus_remember().
+     * when a majority is new (bootstrap.h). Needs consensus_check_own_disk() and consensus_record_peer().
      */
     bool bootstrap;
     uint64_t bootstrap_ms;

@@ -27,7 +27,7 @@ struct log_recovery {
 int log_recovery_begin(struct log_recovery *r, struct error *e);
 /* As consensus_skip(). */
 int log_recovery_skip(struct log_recovery *r, const struct consensus_snapshot *snapshot, struct error *e);
-/* As consensus_adopt(). */
+/* As consensus_finish_repair(). */
 int log_recovery_adopt(struct log_recovery *r, struct log_report *ret_report, uint64_t *ret_given,
                        struct error *e);
 /* Stops the repair, if there is one. */

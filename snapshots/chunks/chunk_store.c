@@ -275,7 +275,7 @@ int chunk_store_get(struct chunk_store *s, const struct chunk_name *name, struct
     return rv;
 }
 
-void chunk_store_expect(const struct chunk_store *s, const struct chunk_name *name)
+void chunk_store_prefetch(const struct chunk_store *s, const struct chunk_name *name)
 {
     char text[CHUNK_HEX], path[WHOLE_FILE_PATH_MAX];
     chunk_name_text(name, text);
@@ -284,7 +284,7 @@ void chunk_store_expect(const struct chunk_store *s, const struct chunk_name *na
     }
 }
 
-bool chunk_store_is_away(const struct chunk_store *s, int rv)
+bool chunk_store_is_unavailable(const struct chunk_store *s, int rv)
 {
     return rv == Q_IO && s->env->ops->lockless;
 }

@@ -65,10 +65,10 @@ int chunk_store_get(struct chunk_store *s, const struct chunk_name *name, struct
                     struct error *e);
 /* Hints that the chunk will be read soon, after the chunks of earlier hints. It is enough to stay
  * CHUNK_STORE_AHEAD chunks ahead. */
-void chunk_store_expect(const struct chunk_store *s, const struct chunk_name *name);
+void chunk_store_prefetch(const struct chunk_store *s, const struct chunk_name *name);
 /* True if RV, the result of reading a chunk, means that an object store is unavailable. That is not
  * damage. */
-bool chunk_store_is_away(const struct chunk_store *s, int rv);
+bool chunk_store_is_unavailable(const struct chunk_store *s, int rv);
 /* Like chunk_store_get(), but without a store object, so another thread may use one meanwhile. */
 int chunk_store_read(struct env *env, const char *dir, const struct chunk_name *name, struct buf *ret_encoded,
                      struct error *e);

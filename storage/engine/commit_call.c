@@ -15,7 +15,7 @@
 static bool is_called_for_answer(const struct stores_procedure *p)
 {
     static const char *const names[] = {"kv.get_and_touch", "log.take", "queue.take", "task.claim"};
-    bool found = p->reads || stores_asks(p->name.p, p->name.n);
+    bool found = p->reads || stores_is_ready_procedure(p->name.p, p->name.n);
 
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
         found = found || (strlen(names[i]) == p->name.n && memcmp(names[i], p->name.p, p->name.n) == 0);

@@ -26,26 +26,26 @@ void gate_close(struct gate *g)
     pthread_rwlock_destroy(&g->lock);
 }
 
-void gate_share(struct gate *g)
+void gate_lock_shared(struct gate *g)
 {
     int rc = pthread_rwlock_rdlock(&g->lock);
     assert(rc == 0);
 }
 
-void gate_alone(struct gate *g)
+void gate_lock_exclusive(struct gate *g)
 {
     int rc = pthread_rwlock_wrlock(&g->lock);
     assert(rc == 0);
 }
 
 /* Polls, because pthread_rwlock_timedwrlock() uses the wall clock. */
-bool gate_alone_within(struct gate *g, unsigned wait_ms)
+bool gate_lock_exclusive_within(struct gate *g, unsigned wait_ms)
 {
     const struct timed_wait until = timed_wait_begin(wait_ms);
     const struct timespec pause = {.tv_nsec = 200000};
 
     if (until.never) {
-        gate_alone(g);
+        gate_lock_exclusive(g);
         return true;
     }
     while (pthread_rwlock_trywrlock(&g->lock) != 0) {
@@ -57,7 +57,7 @@ bool gate_alone_within(struct gate *g, unsigned wait_ms)
     return true;
 }
 
-void gate_leave(struct gate *g)
+void gate_unlock(struct gate *g)
 {
     int rc = pthread_rwlock_unlock(&g->lock);
     assert(rc == 0);

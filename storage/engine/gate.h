@@ -13,11 +13,11 @@ struct gate {
 int gate_init(struct gate *g);
 void gate_close(struct gate *g);
 /* A thread that holds the gate, in either mode, must not take it again. */
-void gate_share(struct gate *g);
-void gate_alone(struct gate *g);
+void gate_lock_shared(struct gate *g);
+void gate_lock_exclusive(struct gate *g);
 /* Returns false if the gate was not free within WAIT_MS, which may be TIMED_WAIT_NO_LIMIT. With a limit,
  * other threads go first. */
-bool gate_alone_within(struct gate *g, unsigned wait_ms);
-void gate_leave(struct gate *g);
+bool gate_lock_exclusive_within(struct gate *g, unsigned wait_ms);
+void gate_unlock(struct gate *g);
 
 #endif

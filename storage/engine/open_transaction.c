@@ -658,12 +658,12 @@ static int run_step(struct open_transaction *t, const struct step *step, enum op
 
 static enum open_transaction_end run_steps(struct open_transaction *t, uint64_t disk_bytes)
 {
-    enum open_transaction_end end = OPEN_GOES_ON;
+    enum open_transaction_end end = OPEN_CONTINUES;
     struct stream_run *run = t->run;
     struct step step;
     struct error e;
 
-    while (end == OPEN_GOES_ON && run->stream.phase == STREAM_OPEN && !is_stopped(t) &&
+    while (end == OPEN_CONTINUES && run->stream.phase == STREAM_OPEN && !is_stopped(t) &&
            stream_run_next(run, &step)) {
         uint64_t written;
 
@@ -679,7 +679,7 @@ static enum open_transaction_end run_steps(struct open_transaction *t, uint64_t 
             stream_fail(&run->stream, STREAM_LOST);
             stream_run_refuse(run, &e);
         }
-        if (end == OPEN_GOES_ON && cursor_left(&run->left) > 0) {
+        if (end == OPEN_CONTINUES && cursor_left(&run->left) > 0) {
             private_run_is_over(&t->limits); /* a short statement never checks the clock itself */
         }
         end = t->limits.is_late ? OPEN_IS_LONG : end;
@@ -692,7 +692,7 @@ static enum open_transaction_end run_steps(struct open_transaction *t, uint64_t 
 
 /* Decides whether T yields its snapshot to a checkpoint. A transaction that only reads cannot move to a later
  * snapshot. */
-static enum lease_habit habit_of(const struct open_transaction *t)
+static enum lease_policy habit_of(const struct open_transaction *t)
 {
     bool can_move = t->is_concurrent ? t->has_written && t->trail.has_answers : t->config.writes;
     uint64_t elapsed_ns = t->is_concurrent ? t->elapsed_ns : t->trail.cost.elapsed_ns;
@@ -715,7 +715,7 @@ enum open_transaction_end open_transaction_run(struct open_transaction *t, struc
     enum open_transaction_end end = run_steps(t, disk_bytes);
     t->is_long = t->is_long || t->limits.is_late;
     t->limits.is_late = false;
-    if (end != OPEN_GOES_ON && end != OPEN_IS_LONG) {
+    if (end != OPEN_CONTINUES && end != OPEN_IS_LONG) {
         private_lease_give_up(&t->lease, true);
     }
     struct private_connection *c = t->lease.connection;
@@ -747,7 +747,7 @@ bool open_transaction_run_at_once(struct open_transaction *t, struct stream_run 
         return false;
     }
     if (!stream_run_next(run, &step)) {
-        *ret_end = OPEN_GOES_ON;
+        *ret_end = OPEN_CONTINUES;
         return true;
     }
     bool commits = step.kind == STEP_COMMIT && t->trail.kept > 0;

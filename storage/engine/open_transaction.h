@@ -48,7 +48,7 @@ void open_transaction_stop(struct open_transaction *t, enum stream_failure failu
 void open_transaction_release_ids(struct open_transaction *t);
 
 enum open_transaction_end {
-    OPEN_GOES_ON,    /* the steps are done, and the transaction stays open */
+    OPEN_CONTINUES,  /* the steps are done, and the transaction stays open */
     OPEN_ENDED,      /* it is rolled back or FAILED; see the stream's phase */
     OPEN_IS_DONE,    /* it has committed, and had nothing to write */
     OPEN_COMMITS,    /* next is its COMMIT: open_transaction_put_commit(), after a check if concurrent */

@@ -115,14 +115,14 @@ static void reclaim_connection(struct private_lease *lease)
 
 /* ---- checkpoints ---- */
 
-bool private_pool_make_way(struct private_pool *pool, bool force)
+bool private_pool_yield(struct private_pool *pool, bool force)
 {
     bool is_clear = true;
 
     pthread_mutex_lock(&pool->lock);
     LIST_EACH_SAFE (&pool->connected, link) {
         struct private_lease *lease = CONTAINER_OF(link, struct private_lease, link);
-        enum lease_habit habit = (enum lease_habit)atomic_load(&lease->habit);
+        enum lease_policy habit = (enum lease_policy)atomic_load(&lease->habit);
 
         if (lease->running) {
             continue; /* it counts as a read */
@@ -149,7 +149,7 @@ void private_pool_trim(struct private_pool *pool)
 
 void private_pool_disconnect(struct private_pool *pool)
 {
-    private_pool_make_way(pool, true);
+    private_pool_yield(pool, true);
     pthread_mutex_lock(&pool->lock);
     free_spares(pool, pool->spares);
     free_spare_pins(pool, 0);
@@ -239,10 +239,10 @@ static int pin_newest(struct private_lease *lease, struct pin **ret_pin, struct 
         return 0;
     }
     private_lease_leave(lease);
-    gate_alone(lease->pool->writing);
+    gate_lock_exclusive(lease->pool->writing);
     private_lease_enter(lease);
     int rv = take_pin(lease->pool, ret_pin, e);
-    gate_leave(lease->pool->writing);
+    gate_unlock(lease->pool->writing);
     return rv;
 }
 

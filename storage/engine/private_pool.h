@@ -41,14 +41,14 @@ void private_pool_init(struct private_pool *pool);
 void private_pool_close(struct private_pool *pool);
 /* Takes the snapshots from the idle leases that yield, or from all idle ones if FORCE is true. Returns false
  * if an idle lease keeps its snapshot. */
-bool private_pool_make_way(struct private_pool *pool, bool force);
+bool private_pool_yield(struct private_pool *pool, bool force);
 /* Closes most of the connections that were not used since the last call. */
 void private_pool_trim(struct private_pool *pool);
 /* Closes all connections, because the database is being closed. No read may be running. */
 void private_pool_disconnect(struct private_pool *pool);
 
 /* What a lease does with its snapshot when a checkpoint is not forced. */
-enum lease_habit {
+enum lease_policy {
     LEASE_YIELDS,
     LEASE_KEEPS,
     LEASE_KEEPS_BRIEFLY, /* its owner is a concurrent transaction, which will probably end soon */
@@ -57,7 +57,7 @@ enum lease_habit {
 /* Memory of the caller. */
 struct private_lease {
     struct private_pool *pool;
-    atomic_int habit;                      /* set by the owner: enum lease_habit */
+    atomic_int habit;                      /* set by the owner: enum lease_policy */
     struct private_connection *connection; /* read-only, during a run; NULL if it has no snapshot */
 
     /* Private. */

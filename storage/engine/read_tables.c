@@ -58,7 +58,7 @@ int read_tables_find(sqlite3 *db, struct cursor sql, struct read_tables *ret_rea
     }
     sqlite3_finalize(program);
     sqlite3_free(explain);
-    if (rv != 0 && !sql_error_is_nodes((enum error_code)rv)) {
+    if (rv != 0 && !sql_error_is_node_failure((enum error_code)rv)) {
         add_unknown(ret_read);
         return 0;
     }

@@ -571,12 +571,12 @@ static int check_present(const struct store *s, struct error *e)
 static void begin_write(struct store *s)
 {
     assert(s->magic == STORE_MAGIC);
-    gate_share(&s->writing);
+    gate_lock_shared(&s->writing);
 }
 
 static void end_write(struct store *s)
 {
-    gate_leave(&s->writing);
+    gate_unlock(&s->writing);
 }
 
 static int apply_some(struct store *s, struct store_entry *entries, unsigned count, struct buf *results,
@@ -590,8 +590,9 @@ static int apply_some(struct store *s, struct store_entry *entries, unsigned cou
     assert(*ret_applied <= count);
     uint64_t each_ns = (store_now_ns(&s->config) - began_ns) / *ret_applied;
     for (const struct store_entry *at = entries; at < entries + *ret_applied; at++) {
-        slow_tell_write(&s->slow, each_ns, at->index, cursor_of(at->p, at->n),
-                        cursor_of(at->results_len > 0 ? results->data + at->results : NULL, at->results_len));
+        slow_record_write(
+            &s->slow, each_ns, at->index, cursor_of(at->p, at->n),
+            cursor_of(at->results_len > 0 ? results->data + at->results : NULL, at->results_len));
     }
     /* The position is published before the gate is released. A checkpoint reads it with the gate held, and
      * must not pair an old index with a WAL that has newer commits. */
@@ -838,8 +839,8 @@ static int answer_query(struct store *s, struct query *q, struct buf *result, ui
     }
     if (rv == 0) {
         *ret_index = q->index;
-        slow_tell_read(&s->slow, store_now_ns(&s->config) - q->reading.began_ns, q->index, q->command,
-                       cursor_of(q->answer.data, q->answer.len));
+        slow_record_read(&s->slow, store_now_ns(&s->config) - q->reading.began_ns, q->index, q->command,
+                         cursor_of(q->answer.data, q->answer.len));
     }
     buf_close(&q->answer);
     return rv;
@@ -1003,7 +1004,7 @@ int store_vacuum(struct store *s, const char *path, uint64_t room, uint64_t *ret
     return explain_scan(&reading, rv, e);
 }
 
-void store_give_up(struct store *s)
+void store_cancel_scans(struct store *s)
 {
     atomic_store(&s->shared.gives_up, true);
 }
@@ -1087,8 +1088,8 @@ static int copy_most(struct store *s, bool force, bool *ret_exclusive, struct er
     for (unsigned steps = 0;; steps++) {
         bool blocked = force ? !reads_stop_long(&s->reads, STOP_LONG_MS) : reads_any_long(&s->reads);
 
-        blocked = !private_pool_make_way(&s->transactions, force) || blocked;
-        gate_alone(&s->writing);
+        blocked = !private_pool_yield(&s->transactions, force) || blocked;
+        gate_lock_exclusive(&s->writing);
         store_position(s, &position);
         uint64_t left = checkpoint_left(s->checkpoint, position.index, store_wal_bytes(s) / PAGE_BYTES);
         bool last = left <= CHECKPOINT_REMAINDER_PAGES || (steps > 0 && (blocked || left >= before)) ||
@@ -1096,7 +1097,7 @@ static int copy_most(struct store *s, bool force, bool *ret_exclusive, struct er
         *ret_exclusive = last && !blocked && (force || !reads_any_long(&s->reads)) &&
                          reads_pause(&s->reads, READS_PAUSED, STOP_SHORT_MS);
         if (!*ret_exclusive) {
-            gate_leave(&s->writing);
+            gate_unlock(&s->writing);
         }
         if (last) {
             return 0;
@@ -1122,12 +1123,12 @@ static int copy_back(struct store *s, bool force, struct checkpoint_end *ret_end
     int rv = copy_most(s, force, &is_exclusive, e);
     store_position(s, ret_position);
     if (is_exclusive) {
-        private_pool_make_way(&s->transactions, force); /* for the leases that have run since */
+        private_pool_yield(&s->transactions, force); /* for the leases that have run since */
         rv = checkpoint_finish(s->checkpoint, ret_end, e);
         if (rv == 0 && ret_end->restarts_wal) {
             atomic_store(&s->shared.wal_bytes, 0);
         }
-        gate_leave(&s->writing);
+        gate_unlock(&s->writing);
     } else {
         *ret_end = (struct checkpoint_end){.index = ret_position->index};
     }
@@ -1187,11 +1188,11 @@ int store_trim_wal(struct store *s, uint64_t keep_bytes, struct error *e)
     int rv = 0;
 
     while (more && rv == 0) {
-        gate_alone(&s->writing);
+        gate_lock_exclusive(&s->writing);
         uint64_t pages = store_wal_bytes(s) / PAGE_BYTES;
         more = pages > 0;
         rv = more ? checkpoint_trim_wal(s->checkpoint, keep_bytes, pages, &more, e) : 0;
-        gate_leave(&s->writing);
+        gate_unlock(&s->writing);
     }
     return rv;
 }
@@ -1255,7 +1256,7 @@ static int swap_exclusively(struct store *s, int (*swap)(void *ctx, struct error
 int store_swap(struct store *s, unsigned wait_ms, int (*swap)(void *ctx, struct error *e), void *ctx,
                struct error *e)
 {
-    if (!gate_alone_within(&s->writing, wait_ms)) {
+    if (!gate_lock_exclusive_within(&s->writing, wait_ms)) {
         return error_set(e, Q_BUSY, "a write lasted longer than %u ms", wait_ms);
     }
     bool closed = (wait_ms == TIMED_WAIT_NO_LIMIT || reads_stop_long(&s->reads, wait_ms)) &&
@@ -1263,7 +1264,7 @@ int store_swap(struct store *s, unsigned wait_ms, int (*swap)(void *ctx, struct 
     int rv = closed ? swap_exclusively(s, swap, ctx, e)
                     : error_set(e, Q_BUSY, "a read lasted longer than %u ms", wait_ms);
     reads_resume(&s->reads);
-    gate_leave(&s->writing);
+    gate_unlock(&s->writing);
     return rv;
 }
 
@@ -1274,7 +1275,7 @@ int store_leave_cluster(struct store *s, struct error *e)
     return 0;
 }
 
-int store_count_anew(struct store *s, struct store_recount *ret_recount, struct error *e)
+int store_recount_all(struct store *s, struct store_recount *ret_recount, struct error *e)
 {
     TRY(writer_change_outside_entry(s->writer, NULL, e));
     publish_position(s);

@@ -209,14 +209,14 @@ int store_vacuum(struct store *s, const char *path, uint64_t room, uint64_t *ret
 
 /* For shutdown: makes running and future calls of store_check(), store_dump() and store_vacuum() end soon
  * with Q_TIMEOUT. */
-void store_give_up(struct store *s);
+void store_cancel_scans(struct store *s);
 /* Stops running and future read statements, as their timeout would. */
 void store_end_reads(struct store *s);
 
 void store_last_recount(struct store *s, struct store_recount *ret_recount);
 /* Recounts all tables outside of an entry: the digest becomes that of the content. No other call may be
  * running. */
-int store_count_anew(struct store *s, struct store_recount *ret_recount, struct error *e);
+int store_recount_all(struct store *s, struct store_recount *ret_recount, struct error *e);
 
 /* Recomputes the digest from a full scan; Q_CORRUPT if it differs from the one that is kept, naming the
  * table. */

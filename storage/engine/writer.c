@@ -170,7 +170,7 @@ static void publish_touched_tables(struct writer *w)
         w->published_schema = digest_schema_version(w->digest);
         touched_set(&w->shared->touched, NULL, w->state.index);
     }
-    digest_tell_changed(w->digest, on_changed_table, w);
+    digest_report_changed(w->digest, on_changed_table, w);
 }
 
 int writer_new(const struct store_config *config, const struct connection_place *place,
@@ -331,7 +331,7 @@ static int run_step(struct writer *w, const struct load_command *step, struct bu
     if (result != NULL && rv == 0) {
         result_put_header(result, RESULT_LOAD);
         buf_put_u8(result, *ret_changed);
-    } else if (result != NULL && !sql_error_is_nodes((enum error_code)rv)) {
+    } else if (result != NULL && !sql_error_is_node_failure((enum error_code)rv)) {
         result_put_error(result, e);
     }
     *ret_changed = *ret_changed && rv == 0;
@@ -380,7 +380,7 @@ static int run_parts(struct writer *w, const struct load_command *step, struct e
         if (rv == 0 && !transaction_lost(&w->transaction)) {
             rv = run_step(w, step, NULL, &ignored, e);
         }
-    } else if (!sql_error_is_nodes((enum error_code)rv)) {
+    } else if (!sql_error_is_node_failure((enum error_code)rv)) {
         result_put_error(&w->result, e);
         rv = 0;
     }
@@ -482,7 +482,7 @@ static int write_key(struct writer *w, const struct command *command, struct err
     if (rv == 0) {
         rv = digest_settle(w->digest, e);
     }
-    if (rv != 0 && !sql_error_is_nodes((enum error_code)rv)) {
+    if (rv != 0 && !sql_error_is_node_failure((enum error_code)rv)) {
         result_refuse(&w->result, e->code, "%s", e->text);
     }
     return transaction_settle(&w->transaction, rv, e);
@@ -567,7 +567,7 @@ static int run_command(struct writer *w, const struct cursor *bytes, struct erro
     if (rv == 0) {
         rv = result_finish(&w->result, e);
     }
-    if (rv == 0 || sql_error_is_nodes((enum error_code)rv)) {
+    if (rv == 0 || sql_error_is_node_failure((enum error_code)rv)) {
         return rv;
     }
     /* The statements succeeded, but their changes cannot be saved: a full-text table is inconsistent. */

@@ -317,7 +317,9 @@ int given_ids_begin(struct given_ids *ids, struct command_sql *text, struct erro
     }
     int rv = find_table(ids, &ids->form.table, &table, e);
     ids->table = rv == 0 && table->highest != NULL ? table : NULL;
-    return rv != 0 && sql_error_is_nodes((enum error_code)rv) ? rv : 0; /* the statement reports the others */
+    return rv != 0 && sql_error_is_node_failure((enum error_code)rv)
+               ? rv
+               : 0; /* the statement reports the others */
 }
 
 bool given_ids_rewrite(const struct given_ids *ids, struct buf *out)

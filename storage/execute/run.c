@@ -73,7 +73,7 @@ int run_fail_sqlite(struct run *run, int rc, struct error *e)
     const char *reason = authorizer_reason(s->authorizer);
     int code = sql_error(s->db, rc, "statement", e);
 
-    if (sql_error_is_nodes((enum error_code)code)) {
+    if (sql_error_is_node_failure((enum error_code)code)) {
         return code;
     }
     if (code == Q_DENIED && s->budget == NULL && sql_must_stop(s)) {

@@ -376,13 +376,13 @@ static int make_store(struct run *run, const struct call_statement *call, struct
         return run_fail_with(run, e);
     }
     size_t at = run->result->len;
-    struct stores_text tables = procedures_lack(run->s->procedures, &one);
+    struct stores_text tables = procedures_missing_schema(run->s->procedures, &one);
     char *sql = strndup(tables.p, tables.n);
     if (sql == NULL) {
         return error_set(e, Q_NOMEM, "out of memory for the SQL of a store");
     }
     char names[2][STORES_NAME_MAX];
-    stores_ends(&one, names);
+    stores_first_and_last_table(&one, names);
     const uint32_t all = RIGHT_ALL;
     run_rights_allow_own(run->s, stores_owns(names[0]));
     authorizer_guard(run->s->authorizer, run->rights != NULL ? &all : NULL);
@@ -627,7 +627,7 @@ static bool writes_own(const struct call_statement *call)
     if (!stores_find(call->name, call->name_len, &one) || one.reads) {
         return false;
     }
-    stores_ends(&one, names);
+    stores_first_and_last_table(&one, names);
     return stores_owns(names[0]);
 }
 

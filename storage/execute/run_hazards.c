@@ -12,7 +12,7 @@
 static int end_trust(struct run *run, int rv, struct error *e)
 {
     sql_trust(run->s, false);
-    if (rv == 0 || sql_error_is_nodes((enum error_code)rv)) {
+    if (rv == 0 || sql_error_is_node_failure((enum error_code)rv)) {
         return rv;
     }
     return run_fail_sqlite(run, sql_error_code(e->code), e);

@@ -88,7 +88,7 @@ static uint32_t special_right(const char *name, size_t n)
 static bool names_call(const struct rights *rights, const char *name, size_t n)
 {
     return rights_name_call(rights, name, n) ||
-           (stores_asks(name, n) && rights_name_call(rights, name, n - strlen(".ready")));
+           (stores_is_ready_procedure(name, n) && rights_name_call(rights, name, n - strlen(".ready")));
 }
 
 static int deny_call(struct run *run, const char *name, size_t n, const char *why, struct error *e)

@@ -41,7 +41,7 @@ int run_statement_check_size(struct run *run, const char *sql, const char *end, 
     if (e->code == Q_SQL) {
         return run_fail_with(run, e);
     }
-    if (sql_error_is_nodes(e->code)) {
+    if (sql_error_is_node_failure(e->code)) {
         return (int)e->code;
     }
     return run_fail_sqlite(run, SQLITE_AUTH, e); /* the statement has timed out */

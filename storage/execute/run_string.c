@@ -121,7 +121,7 @@ static int compile_with_ids(struct run *run, sqlite3_stmt **ret_statement, struc
         authorizer_reason(run->s->authorizer);
     }
     buf_close(&text);
-    return rv != 0 && sql_error_is_nodes((enum error_code)rv) ? rv : 0;
+    return rv != 0 && sql_error_is_node_failure((enum error_code)rv) ? rv : 0;
 }
 
 /* Compiles the first statement at SQL, which is moved behind it. RET_STATEMENT stays NULL if there is none.
@@ -318,7 +318,7 @@ int run_string_script(struct run *run, struct error *e)
     do {
         rv = run->script->next(run->script->ctx, &text.sql, e);
         if (rv != 0) {
-            return sql_error_is_nodes((enum error_code)rv) ? rv : run_fail_with(run, e);
+            return sql_error_is_node_failure((enum error_code)rv) ? rv : run_fail_with(run, e);
         }
         run_cut_result(run, at);
         rv = cursor_left(&text.sql) > 0 ? run_string(run, &text, 0, e) : 0;

@@ -118,8 +118,8 @@ static unsigned tell_statements(struct slow_list *list, const char *what, uint64
     return told;
 }
 
-void slow_tell_write(struct slow_list *list, uint64_t elapsed_ns, uint64_t index, struct cursor entry,
-                     struct cursor results)
+void slow_record_write(struct slow_list *list, uint64_t elapsed_ns, uint64_t index, struct cursor entry,
+                       struct cursor results)
 {
     struct batch batch;
     struct error ignored;
@@ -143,8 +143,8 @@ void slow_tell_write(struct slow_list *list, uint64_t elapsed_ns, uint64_t index
     }
 }
 
-void slow_tell_read(struct slow_list *list, uint64_t elapsed_ns, uint64_t index,
-                    const struct command *command, struct cursor result)
+void slow_record_read(struct slow_list *list, uint64_t elapsed_ns, uint64_t index,
+                      const struct command *command, struct cursor result)
 {
     if (is_slow(list, elapsed_ns) &&
         tell_statements(list, "slow_statement kind=read", index, command, false, result) == 0) {

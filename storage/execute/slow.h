@@ -44,9 +44,9 @@ unsigned slow_list_copy(struct slow_list *list, struct slow_statement ret_statem
 
 /* After an entry was applied, or a read ended, that took ELAPSED_NS in all. ENTRY: its bytes (batch.h).
  * RESULTS: blobs, one a command, or the bytes of the one result. Costs nothing if that was quick. */
-void slow_tell_write(struct slow_list *list, uint64_t elapsed_ns, uint64_t index, struct cursor entry,
-                     struct cursor results);
-void slow_tell_read(struct slow_list *list, uint64_t elapsed_ns, uint64_t index,
-                    const struct command *command, struct cursor result);
+void slow_record_write(struct slow_list *list, uint64_t elapsed_ns, uint64_t index, struct cursor entry,
+                       struct cursor results);
+void slow_record_read(struct slow_list *list, uint64_t elapsed_ns, uint64_t index,
+                      const struct command *command, struct cursor result);
 
 #endif

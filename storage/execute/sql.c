@@ -248,7 +248,7 @@ static int record_changes(struct run *run, bool *ret_refused, struct error *e)
     int rv =
         run->s->changes != NULL && sql_can(run->s, ABILITY_CHANGE_FEED) ? changes_end(run->s->changes, e) : 0;
 
-    if (rv == 0 || sql_error_is_nodes((enum error_code)rv)) {
+    if (rv == 0 || sql_error_is_node_failure((enum error_code)rv)) {
         return rv;
     }
     result_refuse(run->result, e->code, "%s", e->text);

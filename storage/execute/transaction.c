@@ -101,7 +101,7 @@ int transaction_undo(struct transaction *t, struct error *e)
     assert(t->depth >= 2 && !transaction_lost(t));
     /* If what FTS5 holds in memory goes back together with its table, FTS5 is not told, and would write it at
      * the next savepoint into tables that are gone. So it writes before, and that goes back too. */
-    if (digest_settle(t->digest, e) && sql_error_is_nodes(e->code)) {
+    if (digest_settle(t->digest, e) && sql_error_is_node_failure(e->code)) {
         return (int)e->code;
     }
     TRY(run_at(t, UNDO, t->depth, e));
@@ -117,7 +117,7 @@ int transaction_settle(struct transaction *t, int rv, struct error *e)
     if (rv == 0) {
         return transaction_release(t, e);
     }
-    if (sql_error_is_nodes((enum error_code)rv)) {
+    if (sql_error_is_node_failure((enum error_code)rv)) {
         return rv;
     }
     return transaction_lost(t) ? 0 : transaction_undo(t, e);

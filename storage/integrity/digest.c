@@ -862,8 +862,8 @@ const char *digest_table_rowid(const struct digest *d, const char *name)
     return t != NULL ? t->rowid : NULL;
 }
 
-void digest_tell_changed(struct digest *d, void (*changed)(void *ctx, const char *table, bool differs),
-                         void *ctx)
+void digest_report_changed(struct digest *d, void (*changed)(void *ctx, const char *table, bool differs),
+                           void *ctx)
 {
     for (size_t i = 0; i < d->count; i++) {
         struct digest_table *t = d->table[i];

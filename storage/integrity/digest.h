@@ -147,8 +147,8 @@ uint64_t digest_table_made(const struct digest *d, const char *name);
 const char *digest_table_rowid(const struct digest *d, const char *name);
 /* Calls CHANGED with DIFFERS true for each table whose sum has changed since the last call (at first, from
  * 0), and with DIFFERS false for each other table of clients that was written since. */
-void digest_tell_changed(struct digest *d, void (*changed)(void *ctx, const char *table, bool differs),
-                         void *ctx);
+void digest_report_changed(struct digest *d, void (*changed)(void *ctx, const char *table, bool differs),
+                           void *ctx);
 /* USED is called when a row of a client's table gets a new rowid. NULL removes the callback. */
 void digest_watch_ids(struct digest *d, void (*used)(void *ctx, const char *table, int64_t id), void *ctx);
 /* CHANGED is called before each change of a row of the main database, with the arguments of SQLite's

@@ -77,7 +77,7 @@ struct digest_table {
     sqlite3_stmt *scan;      /* kept for sqlite_sequence only, which is scanned all the time */
     uint64_t touched;        /* serial of the savepoint under which the sum was last remembered */
     uint64_t made;           /* digest_table_made() */
-    digest_sum reported_sum; /* SUM at the last digest_tell_changed() */
+    digest_sum reported_sum; /* SUM at the last digest_report_changed() */
     bool written;            /* written since then; only for a client's table */
     digest_sum before;       /* SUM at the last digest_begin_effect() */
     bool scanned;            /* scanned since then */

@@ -354,7 +354,7 @@ static uint64_t index_in_file(const struct connection_place *plain)
     int64_t index = 0;
     struct error ignored;
     bool failed = page_vfs_new(plain->vfs, &pages, &ignored) ||
-                  connection_open_alone(plain->name, page_vfs_name(pages), &db, &ignored) ||
+                  connection_open_immutable(plain->name, page_vfs_name(pages), &db, &ignored) ||
                   statement_ask(db, STATE_INDEX_SQL, NULL, &index, &ignored);
 
     sqlite3_close(db);

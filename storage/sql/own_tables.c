@@ -5,6 +5,7 @@
 
 #include "storage/command/token.h"
 #include "storage/sql/authorizer.h"
+#include "storage/sql/kv_sql.h"
 
 #define OTHERS       "substr(%s, 1, 8) <> '" AUTHORIZER_OWN_PREFIX "'"
 #define SHOWS_STORES "quorate\\_%"
@@ -271,7 +272,7 @@ static void put_expressions(const struct listing *l, struct buf *out)
                 out,
                 "%squorate_kv AS NOT MATERIALIZED (SELECT * FROM main.quorate_kv AS k WHERE NOT EXISTS "
                 "(SELECT 1 FROM main.quorate_kv_expiry AS e WHERE e.ns = k.ns AND e.key = k.key AND "
-                "e.until <= now_ms()))",
+                "e." KV_SQL_EXPIRED "))",
                 comma);
         } else if (l->uses[i]) {
             const char *also = strcmp(lists[i].table, "tbl_name") == 0 ? rowid : "";

@@ -121,7 +121,7 @@ static int open_uri(const char *uri, const char *vfs, sqlite3 **ret_db, struct e
     return 0;
 }
 
-int connection_open_alone(const char *path, const char *vfs, sqlite3 **ret_db, struct error *e)
+int connection_open_immutable(const char *path, const char *vfs, sqlite3 **ret_db, struct error *e)
 {
     struct buf uri = {.max = SIZE_MAX};
 

@@ -34,7 +34,7 @@ int connection_open(const struct connection_place *place, enum connection_use us
                     struct error *e);
 /* Opens a file as immutable: without WAL, journal or lock, whatever its header says. No other file is
  * created. VFS is as above. Errors: Q_NOT_FOUND; SQLite's. */
-int connection_open_alone(const char *path, const char *vfs, sqlite3 **ret_db, struct error *e);
+int connection_open_immutable(const char *path, const char *vfs, sqlite3 **ret_db, struct error *e);
 /* Reserves BYTES at the end of each page in the files that DB creates from now on (a new database, VACUUM,
  * VACUUM INTO). Errors: SQLite's. */
 int connection_reserve(sqlite3 *db, int bytes, struct error *e);

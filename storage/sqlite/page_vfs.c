@@ -104,7 +104,7 @@ static int flush_frames(struct page_file *f)
     f->frames.used = 0;
     int rc = b->pMethods->xWrite(b, f->frames.bytes, n, (sqlite3_int64)f->frames.at);
     if (rc != SQLITE_OK) {
-        wal_sums_doubt(&f->vfs->wal, f->frames.at, (size_t)n);
+        wal_sums_forget(&f->vfs->wal, f->frames.at, (size_t)n);
     }
     return rc;
 }
@@ -165,7 +165,7 @@ static int write_wal(struct page_file *f, const void *p, int n, sqlite3_int64 of
     int rc = write_quota_take((uint64_t)n) ? write_frames(f, p, n, offset) : SQLITE_FULL;
 
     if (rc != SQLITE_OK) {
-        wal_sums_doubt(&f->vfs->wal, (uint64_t)offset, (size_t)n);
+        wal_sums_forget(&f->vfs->wal, (uint64_t)offset, (size_t)n);
         return rc;
     }
     return wal_sums_written(&f->vfs->wal, (uint64_t)offset, p, (size_t)n) ? SQLITE_OK : SQLITE_IOERR_NOMEM;

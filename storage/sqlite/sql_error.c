@@ -70,7 +70,7 @@ int sql_error(sqlite3 *db, int rc, const char *what, struct error *e)
     if (code == Q_CORRUPT && db != NULL) {
         page_vfs_note_malformed(db);
     }
-    if (sql_error_is_nodes(code) && failure.rc != SQLITE_OK) {
+    if (sql_error_is_node_failure(code) && failure.rc != SQLITE_OK) {
         error_set(e, code, "%s: %s: %s", what, message, failure.text);
         error_because(e, REASON_ERRNO, (uint64_t)failure.errno_value);
         return (int)code;
@@ -78,7 +78,7 @@ int sql_error(sqlite3 *db, int rc, const char *what, struct error *e)
     return error_set(e, code, "%s: %s", what, message);
 }
 
-bool sql_error_is_nodes(enum error_code code)
+bool sql_error_is_node_failure(enum error_code code)
 {
     return code == Q_NOMEM || code == Q_NO_SPACE || code == Q_CORRUPT || code == Q_IO || code == Q_BUSY;
 }

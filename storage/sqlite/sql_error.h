@@ -24,7 +24,7 @@ int sql_error(sqlite3 *db, int rc, const char *what, struct error *e);
 
 /* True if CODE is a failure of this node: the same statement may succeed on another node, or on this one
  * later. Other codes are the statement's own, and the same on every node. */
-bool sql_error_is_nodes(enum error_code code);
+bool sql_error_is_node_failure(enum error_code code);
 
 /* The reverse mapping: returns SQLite's code for an error of the product with CODE. */
 int sql_error_code(enum error_code code);

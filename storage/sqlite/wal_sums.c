@@ -87,7 +87,7 @@ bool wal_sums_written(struct wal_sums *w, uint64_t offset, const uint8_t *p, siz
     return room;
 }
 
-void wal_sums_doubt(struct wal_sums *w, uint64_t offset, size_t n)
+void wal_sums_forget(struct wal_sums *w, uint64_t offset, size_t n)
 {
     struct span s = touched_frames(offset, n);
 

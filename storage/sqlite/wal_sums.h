@@ -31,7 +31,7 @@ void wal_sums_close(struct wal_sums *w);
  * those of the written pages are then unknown. */
 bool wal_sums_written(struct wal_sums *w, uint64_t offset, const uint8_t *p, size_t n);
 /* Records that a write of N bytes at OFFSET failed: the sums of those pages become unknown. */
-void wal_sums_doubt(struct wal_sums *w, uint64_t offset, size_t n);
+void wal_sums_forget(struct wal_sums *w, uint64_t offset, size_t n);
 /* The file now ends at SIZE. */
 void wal_sums_cut(struct wal_sums *w, uint64_t size);
 

@@ -356,12 +356,12 @@ static struct stores_text additions_of(const struct procedures *p, const struct 
                                                                             : (struct stores_text){.p = NULL};
 }
 
-struct stores_text procedures_lack(const struct procedures *p, const struct stores_procedure *one)
+struct stores_text procedures_missing_schema(const struct procedures *p, const struct stores_procedure *one)
 {
     struct stores_text tables = stores_tables(one), additions = additions_of(p, one);
     char names[2][STORES_NAME_MAX];
 
-    stores_ends(one, names);
+    stores_first_and_last_table(one, names);
     tables.n += additions.n;
     return additions.p != NULL && has_tables(p->db, names) ? additions : tables;
 }
@@ -385,7 +385,7 @@ static int load_of_store(const struct procedures *p, struct stores_text name, bo
     buf_close(&body);
     assert(rv != 0 || *place != NULL);
     if (*place != NULL) {
-        stores_ends(&one, (*place)->tables);
+        stores_first_and_last_table(&one, (*place)->tables);
         additions_last_table(additions_of(p, &one), (*place)->added);
         (*place)->reads = one.reads;
         (*place)->is_new = one.is_new;
@@ -411,8 +411,9 @@ static int find_in_stores(struct procedures *p, struct stores_text name, struct 
     struct procedure *found = *place;
     bool made = has_tables(p->db, found->tables);
     bool lacks_additions = found->added[0] != '\0' && !has_table(p->db, found->added);
-    if ((lacks_additions && !found->reads) || (!made && (stores_asks(name.p, name.n) /* about its tables */ ||
-                                                         !(stores_owns(found->tables[0]) && found->reads)))) {
+    if ((lacks_additions && !found->reads) ||
+        (!made && (stores_is_ready_procedure(name.p, name.n) /* about its tables */ ||
+                   !(stores_owns(found->tables[0]) && found->reads)))) {
         return error_set(e, Q_NOT_FOUND, "not_found: the store of %s was never used", found->name);
     }
     if (lacks_additions != found->lacks_additions) {

@@ -77,7 +77,8 @@ struct procedure {
     size_t cap;
     const char *next;                /* in BODY: behind the last statement that was compiled */
     uint64_t last_call;              /* the value of CALLS at its last use */
-    char tables[2][STORES_NAME_MAX]; /* stores_ends() of its store; "" for a client's procedure */
+    char tables[2][STORES_NAME_MAX]; /* stores_first_and_last_table() of its store; "" for a client's
+                                        procedure */
     char added[STORES_NAME_MAX];     /* additions_last_table() of its store; "": it needs no additions */
     bool reads, is_new;              /* from the heading of a store's procedure (stores.h) */
     bool lacks_additions;            /* True if BODY sees the added tables as empty. */
@@ -114,7 +115,7 @@ int procedures_find(struct procedures *p, const char *name, size_t n, struct pro
                     struct error *e);
 /* Returns the SQL that creates what the database lacks for a store's procedure: the tables with their
  * additions, or only the additions. */
-struct stores_text procedures_lack(const struct procedures *p, const struct stores_procedure *one);
+struct stores_text procedures_missing_schema(const struct procedures *p, const struct stores_procedure *one);
 /* Sets whether the statements of P are compiled with permission checks. A change discards them. */
 void procedures_guard(struct procedure *p, bool guarded);
 /* Discards the compiled statements of P. */

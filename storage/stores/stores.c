@@ -69,7 +69,7 @@ static void read_words(const char *at, const char *end, struct stores_procedure 
 {
     char *unit;
 
-    p->reads = take_word(&at, " reads") || stores_asks(p->name.p, p->name.n);
+    p->reads = take_word(&at, " reads") || stores_is_ready_procedure(p->name.p, p->name.n);
     p->is_new = take_word(&at, " new");
     if (take_word(&at, " every ")) {
         p->every = (struct stores_text){at, (size_t)(end - at)};
@@ -208,7 +208,7 @@ bool stores_find_by_version(const char *name, size_t n, uint8_t command_version,
     return !ret_procedure->is_new && ret_procedure->body.n > 0;
 }
 
-bool stores_asks(const char *name, size_t n)
+bool stores_is_ready_procedure(const char *name, size_t n)
 {
     return n > strlen(".ready") && memcmp(name + n - strlen(".ready"), ".ready", strlen(".ready")) == 0;
 }
@@ -220,7 +220,7 @@ bool stores_adds_rule(const char *name, size_t n)
     return n == sizeof add - 1 && memcmp(name, add, n) == 0;
 }
 
-void stores_ends(const struct stores_procedure *p, char ret_names[2][STORES_NAME_MAX])
+void stores_first_and_last_table(const struct stores_procedure *p, char ret_names[2][STORES_NAME_MAX])
 {
     static const char create[] = "CREATE TABLE ";
     const char *at = p->store, *end = at + stores_tables(p).n;

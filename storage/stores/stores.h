@@ -49,7 +49,7 @@ bool stores_find(const char *name, size_t n, struct stores_procedure *ret_proced
 bool stores_find_by_version(const char *name, size_t n, uint8_t command_version,
                             struct stores_procedure *ret_procedure);
 /* True if NAME ends in ".ready": such a procedure returns the time at which to call another one. */
-bool stores_asks(const char *name, size_t n);
+bool stores_is_ready_procedure(const char *name, size_t n);
 /* True if the procedure NAME is rule.add, whose call also tries the rule with rows of a client's table. */
 bool stores_adds_rule(const char *name, size_t n);
 
@@ -59,7 +59,7 @@ bool stores_owns(const char *table);
 
 /* The names of the first and the last table of the procedure's store: if both exist, the store was created.
  */
-void stores_ends(const struct stores_procedure *p, char ret_names[2][STORES_NAME_MAX]);
+void stores_first_and_last_table(const struct stores_procedure *p, char ret_names[2][STORES_NAME_MAX]);
 /* The SQL that creates the tables of the procedure's store. */
 struct stores_text stores_tables(const struct stores_procedure *p);
 /* The SQL behind the line "-- additions" of the procedure's store; NULL: there is none. */

@@ -206,7 +206,7 @@ static int note_pages(struct adopt *a, struct adopt_notes *notes, struct error *
 /* The caller closes the connections of A, also after an error. */
 static int copy_and_check(struct adopt *a, bool foreign_keys, struct adopt_notes *notes, struct error *e)
 {
-    TRY(connection_open_alone(a->from, a->vfs, &a->source, e));
+    TRY(connection_open_immutable(a->from, a->vfs, &a->source, e));
     TRY(check_source(a->source, e));
     TRY(adopt_copy(a, e));
     TRY(check_copy(a->made, foreign_keys, e));
@@ -246,7 +246,7 @@ int store_peek(const char *path, const char *vfs, bool wal, struct store_positio
     struct buf digest = {.max = SIZE_MAX};
     sqlite3 *db = NULL;
     int rv = wal ? connection_open_file(path, vfs, SQLITE_OPEN_READWRITE, "opening the database", &db, e)
-                 : connection_open_alone(path, vfs, &db, e);
+                 : connection_open_immutable(path, vfs, &db, e);
 
     if (rv == 0 && wal) {
         connection_keep_wal(db);

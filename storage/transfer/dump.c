@@ -548,7 +548,7 @@ int dump_file(const char *path, const char *tables, const struct dump_out *out,
     struct dump_file_facts facts = {0};
     struct buf names = {.max = NAMES_MAX};
     sqlite3 *db = NULL;
-    int rv = connection_open_alone(path, NULL, &db, e); /* reading it writes nothing beside it */
+    int rv = connection_open_immutable(path, NULL, &db, e); /* reading it writes nothing beside it */
 
     if (rv != 0 && rv != Q_NOMEM) {
         rv = error_set(e, Q_INVALID, "%s: unable to open database file", path);

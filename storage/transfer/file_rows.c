@@ -22,7 +22,7 @@ int file_rows_open(const char *path, const char *sql, struct file_rows **ret_row
     if (r == NULL) {
         return error_set(e, Q_NOMEM, "out of memory for reading a file");
     }
-    int rv = connection_open_alone(path, NULL, &r->db, e);
+    int rv = connection_open_immutable(path, NULL, &r->db, e);
     if (rv == 0 && sqlite3_prepare_v2(r->db, sql, -1, &r->select, NULL) != SQLITE_OK) {
         rv = file_rows_fail(r, e);
     }

@@ -321,7 +321,7 @@ static int failed_load(struct stream *s, int rc, const char *sql, size_t n, stru
     int shown = n < 80 ? (int)n : 80;
     int code = sql_error(s->w->db, rc, "statement", e);
 
-    if (sql_error_is_nodes((enum error_code)code)) {
+    if (sql_error_is_node_failure((enum error_code)code)) {
         return code;
     }
     return error_set(e, Q_SQL, "%s, in: %.*s", reason != NULL ? reason : sqlite3_errmsg(s->w->db), shown,
@@ -493,7 +493,7 @@ static int stage_table(struct stream *s, struct cursor c, struct error *e)
     int rv = find_twin(s->w, t.name, &twin, &s->twin, e);
     if (rv == 0 && s->twin) {
         rv = begin_rows(s, &t, cursor_of(twin.data, twin.len), &c, e);
-        rv = rv != 0 && !sql_error_is_nodes((enum error_code)rv) ? 0 : rv;
+        rv = rv != 0 && !sql_error_is_node_failure((enum error_code)rv) ? 0 : rv;
     }
     buf_close(&twin);
     return rv;

@@ -77,7 +77,7 @@ static int open_file(struct load_source *s, const char *path, const char *vfs, a
                      struct error *e)
 {
     TRY(temp_vfs_new(vfs, path, &s->temps, e));
-    TRY(connection_open_alone(path, s->temps->name, &s->db, e));
+    TRY(connection_open_immutable(path, s->temps->name, &s->db, e));
     connection_may_give_up(s->db, gives_up);
     /* Its CHECKs and generated columns run here, also those with JSON functions: nothing can be written, and
      * this connection has no function that reaches out of the database. */

@@ -95,7 +95,7 @@ static int script_file_failed(struct making *m, int rc, struct error *e)
     const char *text = sqlite3_errmsg(m->db);
     int code = sql_error(m->db, rc, "running the script", e);
 
-    if (code == Q_TIMEOUT || sql_error_is_nodes((enum error_code)code)) {
+    if (code == Q_TIMEOUT || sql_error_is_node_failure((enum error_code)code)) {
         return code;
     }
     statement_error_of(e, text);

@@ -14,7 +14,7 @@ struct side {
     struct peers_secrets secrets;
     char *api_address, *address;
     uint64_t removed_below; /* ids of former members */
-    bool told_removed;
+    bool removal_reported;
     uint64_t admits;             /* incarnations below it */
     struct meta_peer own, seen;  /* what it says and remembers */
     struct meta_peer heard, met; /* what it was told */
@@ -41,12 +41,12 @@ static void introduced(void *ctx, uint64_t id, const char *address)
     FUZZ_CHECK(!is_member(s, id) && id >= s->removed_below, "who is known needs no introduction");
 }
 
-static void told_removed(void *ctx, uint64_t by, uint64_t index)
+static void removal_reported(void *ctx, uint64_t by, uint64_t index)
 {
     struct side *s = ctx;
 
     FUZZ_CHECK(by == s->h.other.id && index != 0, "who says so is known");
-    s->told_removed = true;
+    s->removal_reported = true;
 }
 
 static int admit(void *ctx, uint64_t id, uint64_t incarnation, struct error *e)
@@ -116,7 +116,7 @@ static void side_init(struct side *s, struct cursor *input, enum handshake_role 
                                 .secrets = &s->secrets,
                                 .member = is_member,
                                 .removed = removed,
-                                .told_removed = told_removed,
+                                .removal_reported = removal_reported,
                                 .introduced = introduced,
                                 .admit = admit,
                                 .describe = describe,
@@ -147,7 +147,7 @@ static void check_side(const struct side *s, int rv, const struct buf *out)
 {
     enum handshake_state state = s->h.state;
 
-    FUZZ_CHECK((rv == 0) == (state == HANDSHAKE_GOING || state == HANDSHAKE_DONE),
+    FUZZ_CHECK((rv == 0) == (state == HANDSHAKE_RUNNING || state == HANDSHAKE_DONE),
                "state and return value agree");
     FUZZ_CHECK(out->failed == Q_OK && out->len <= HANDSHAKE_READ_MAX, "an answer is short");
     FUZZ_CHECK(strlen(s->h.other.api_address) <= PEERS_ADDRESS_MAX &&
@@ -201,7 +201,7 @@ static void meet(struct cursor *input)
     buf_init(&out, HANDSHAKE_READ_MAX);
     buf_init(&answer, HANDSHAKE_READ_MAX);
     handshake_start(&sides[HANDSHAKE_DIALLER].h, &out);
-    for (unsigned i = 0; i < MESSAGES_MAX && out.len > 0 && to->h.state == HANDSHAKE_GOING; i++) {
+    for (unsigned i = 0; i < MESSAGES_MAX && out.len > 0 && to->h.state == HANDSHAKE_RUNNING; i++) {
         struct frame f;
         struct error e;
         uint8_t *body;
@@ -222,7 +222,8 @@ static void meet(struct cursor *input)
         FUZZ_CHECK(sides[i].h.state != HANDSHAKE_DONE || one_secret,
                    "who does not know the secret is not in");
         FUZZ_CHECK(sides[i].admitted == 0 || one_secret, "nor is it asked whether it may");
-        FUZZ_CHECK(!sides[i].told_removed || one_secret, "nor believed when it says that one was removed");
+        FUZZ_CHECK(!sides[i].removal_reported || one_secret,
+                   "nor believed when it says that one was removed");
         FUZZ_CHECK(sides[i].h.state != HANDSHAKE_DONE || sides[!i].h.state != HANDSHAKE_DONE || same,
                    "changed messages do not lead to a connection");
     }
@@ -245,7 +246,7 @@ static void hear(struct cursor *input, enum handshake_role role)
     if (role == HANDSHAKE_DIALLER) {
         handshake_start(&s.h, &out);
     }
-    while (cursor_left(input) > 0 && s.h.state == HANDSHAKE_GOING) {
+    while (cursor_left(input) > 0 && s.h.state == HANDSHAKE_RUNNING) {
         struct frame f = {.type = (uint8_t)input_range(input, 0, HANDSHAKE_TYPES),
                           .flags = (uint8_t)input_range(input, 0, FRAME_CONTROL)};
         struct cursor body = input_bytes(input, 600);
@@ -258,7 +259,7 @@ static void hear(struct cursor *input, enum handshake_role role)
         rv = handshake_receive(&s.h, &f, &out, &e);
         check_side(&s, rv, &out);
     }
-    FUZZ_CHECK(s.admitted == 0 && !s.told_removed && s.h.state != HANDSHAKE_DONE, "nobody guesses a MAC");
+    FUZZ_CHECK(s.admitted == 0 && !s.removal_reported && s.h.state != HANDSHAKE_DONE, "nobody guesses a MAC");
     buf_close(&out);
     free(s.api_address);
     free(s.address);

@@ -5,11 +5,10 @@
 #include "cluster/membership/changes.h"
 #include "cluster/replica/peer_call.h"
 #include "cluster/replica/replica_dump.h"
+#include "cluster/replica/replica_snapshots.h"
 #include "cluster/replica/replica_status.h"
-#include "cluster/snapshot/takes.h"
-#include "cluster/streams/conflicts.h"
-#include "cluster/streams/stream_request.h"
-#include "cluster/vacuum/vacuum.h"
+#include "cluster/streams/streams_part.h"
+#include "cluster/vacuum/vacuum_part.h"
 #include "storage/command/result.h"
 #include "tests/fuzz/fake_uv.h"
 #include "tests/fuzz/target.h"
@@ -273,7 +272,7 @@ bool replica_removed(struct replica *r, unsigned i, struct member *ret_member)
     return i == 0;
 }
 
-int replica_judge(struct replica *r, bool right, struct error *e)
+int replica_resolve_dispute(struct replica *r, bool right, struct error *e)
 {
     return error_set(e, Q_CONFLICT, "nothing is disputed");
 }

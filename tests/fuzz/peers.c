@@ -55,7 +55,7 @@ static void introduced(void *ctx, uint64_t id, const char *address)
 {
 }
 
-static void told_removed(void *ctx, uint64_t by, uint64_t index)
+static void removal_reported(void *ctx, uint64_t by, uint64_t index)
 {
 }
 
@@ -117,7 +117,7 @@ static void scene_init(struct scene *s)
                                            .check = check_life,
                                            .met = met,
                                            .removed = on_removed,
-                                           .told_removed = told_removed,
+                                           .removal_reported = removal_reported,
                                            .introduced = introduced,
                                            .ctx = s},
                                   .listen = "one:1",

@@ -91,8 +91,8 @@ void sim_threads_init(struct sim_world *w)
 void sim_thread_run(struct env *env, struct env_work *work)
 {
     struct sim_world *w = sim_world_of(env);
-    assert((unsigned)work->thread < ENV_THREADS && (!env_may_leave(work->thread) || work->left != NULL));
-    if (w->dead && !env_may_leave(work->thread)) {
+    assert((unsigned)work->thread < ENV_THREADS && (!env_may_abandon(work->thread) || work->left != NULL));
+    if (w->dead && !env_may_abandon(work->thread)) {
         return;
     }
     struct sim_thread *thread = &w->threads[work->thread];
@@ -120,7 +120,7 @@ void sim_threads_die(struct sim_world *w)
 {
     LIST_EACH_SAFE (&w->works, l) {
         struct sim_work *sw = CONTAINER_OF(l, struct sim_work, link);
-        if (env_may_leave(sw->work->thread)) {
+        if (env_may_abandon(sw->work->thread)) {
             sched_cancel(w->sched, &sw->event);
         } else {
             work_free(sw);

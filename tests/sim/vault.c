@@ -60,7 +60,7 @@ static int assemble(struct vault *v, struct env *env, const struct manifest *m, 
 
 static int found(struct vault *v, struct env *env, const struct manifest *m, struct error *e)
 {
-    struct found_config config = {
+    struct seed_config config = {
         .env = env,
         .dir = RESTORED,
         .vfs = sim_node_vfs(v->lab),

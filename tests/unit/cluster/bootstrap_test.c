@@ -1,6 +1,7 @@
 /* Machines with empty disks that are started as members of a first list: they begin a new cluster, and never
  * an empty one beside the data of an older one, in whatever order they meet. */
 #include "cluster/replica/replica_impl.h"
+#include "cluster/replica/replica_status.h"
 #include "tests/unit/cluster/cluster.h"
 
 enum { WAIT_MS = 5000, NODES_MAX = 5 };

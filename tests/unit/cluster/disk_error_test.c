@@ -2,6 +2,7 @@
  * acknowledged is there after a restart. */
 #include "cluster/replica/replica_impl.h"
 
+#include "cluster/replica/replica_status.h"
 #include "tests/unit/cluster/cluster.h"
 
 struct scene {

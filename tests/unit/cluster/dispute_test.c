@@ -2,6 +2,7 @@
  * of the others. */
 #include "cluster/replica/replica_impl.h"
 #include "cluster/replica/replica_snapshots.h"
+#include "cluster/replica/replica_status.h"
 #include "tests/unit/cluster/cluster.h"
 #include "tests/unit/storage/behind.h"
 
@@ -87,11 +88,11 @@ static void lead(struct group_node *node)
 }
 
 /* Kills the follower that is not ODD, so that one is against one. */
-static struct group_node *leave_two(struct group_node *odd)
+static struct group_node *leave_two(struct group_node *outvoted)
 {
     struct group_node *third = cluster_follower(0);
 
-    third = third != odd ? third : cluster_follower(1);
+    third = third != outvoted ? third : cluster_follower(1);
     group_kill(third);
     return third;
 }
@@ -100,131 +101,131 @@ static struct group_node *leave_two(struct group_node *odd)
 CLUSTER_TEST(of_two_the_follower_whose_digest_is_not_its_contents_is_rebuilt, set_up)
 {
     start(3);
-    struct group_node *odd = cluster_follower(0);
-    change_behind_its_back(odd, wrong_sql);
+    struct group_node *outvoted = cluster_follower(0);
+    change_behind_its_back(outvoted, wrong_sql);
     struct group_node *leader = cluster_leader();
-    leave_two(odd);
+    leave_two(outvoted);
 
     touch_row();
     cluster_run_ms(500);
     expect_nobody_fenced();
     client.a.request.level = READ_NONE;
-    expect_failed(ask_sql(&client.a, odd, COMMAND_SQL_QUERY, "SELECT x FROM t"), Q_BUSY,
+    expect_failed(ask_sql(&client.a, outvoted, COMMAND_SQL_QUERY, "SELECT x FROM t"), Q_BUSY,
                   "it is being found out who is wrong");
-    expect_read(odd, READ_WEAK); /* the leader's */
+    expect_read(outvoted, READ_WEAK); /* the leader's */
 
-    CLUSTER_UNTIL(status_of(odd).installs == 1);
+    CLUSTER_UNTIL(status_of(outvoted).installs == 1);
     cluster_settled();
     expect_nobody_fenced();
     expect_read(leader, READ_LINEARIZABLE);
-    expect_read(odd, READ_NONE);
-    assert_false(status_of(odd).dispute.open || status_of(leader).dispute.open);
+    expect_read(outvoted, READ_NONE);
+    assert_false(status_of(outvoted).dispute.open || status_of(leader).dispute.open);
 }
 
 CLUSTER_TEST(of_two_the_leader_whose_digest_is_not_its_contents_is_rebuilt, set_up)
 {
     start(3);
-    struct group_node *odd = cluster_follower(0);
-    change_behind_its_back(odd, wrong_sql);
-    lead(odd);
+    struct group_node *outvoted = cluster_follower(0);
+    change_behind_its_back(outvoted, wrong_sql);
+    lead(outvoted);
     struct group_node *right = cluster_follower(0);
     leave_two(right);
 
     touch_row();
-    CLUSTER_UNTIL(status_of(odd).installs == 1);
+    CLUSTER_UNTIL(status_of(outvoted).installs == 1);
 
     assert_int_equal(status_of(right).installs, 0);
     assert_ptr_equal(cluster_settled(), right);
     expect_nobody_fenced();
     expect_read(right, READ_LINEARIZABLE);
-    expect_read(odd, READ_NONE);
+    expect_read(outvoted, READ_NONE);
 }
 
 /* One against one, and both are sure. */
 static struct group_node *dispute(struct group_node **ret_third)
 {
     start(3);
-    struct group_node *odd = cluster_follower(0);
-    change_with_digest(odd, wrong_sql);
-    *ret_third = leave_two(odd);
+    struct group_node *outvoted = cluster_follower(0);
+    change_with_digest(outvoted, wrong_sql);
+    *ret_third = leave_two(outvoted);
     touch_row();
-    CLUSTER_UNTIL(status_of(odd).dispute.open);
+    CLUSTER_UNTIL(status_of(outvoted).dispute.open);
     cluster_run_ms(20000);
-    assert_ptr_not_equal(cluster_leader(), odd);
-    return odd;
+    assert_ptr_not_equal(cluster_leader(), outvoted);
+    return outvoted;
 }
 
 CLUSTER_TEST(when_nobody_can_say_who_is_right_nothing_is_destroyed, set_up)
 {
-    struct group_node *third, *odd = dispute(&third), *leader = cluster_leader();
-    struct replica_status doubted = status_of(odd), leads = status_of(leader);
+    struct group_node *third, *outvoted = dispute(&third), *leader = cluster_leader();
+    struct replica_status doubted = status_of(outvoted), leads = status_of(leader);
 
     expect_nobody_fenced();
     assert_true(doubted.dispute.open && !doubted.dispute.served && !doubted.ready);
     assert_int_equal(doubted.dispute.count, 1);
     assert_int_equal(doubted.dispute.others[0], leader->id);
     assert_true(leads.dispute.open && leads.dispute.served && leads.ready);
-    assert_int_equal(leads.dispute.others[0], odd->id);
+    assert_int_equal(leads.dispute.others[0], outvoted->id);
     expect_read(leader, READ_LINEARIZABLE);
-    expect_read(odd, READ_WEAK); /* the leader's */
-    expect_read(odd, READ_LINEARIZABLE);
+    expect_read(outvoted, READ_WEAK); /* the leader's */
+    expect_read(outvoted, READ_LINEARIZABLE);
     client.a.request.level = READ_NONE;
-    expect_failed(ask_sql(&client.a, odd, COMMAND_SQL_QUERY, "SELECT x FROM t"), Q_BUSY, "differs");
+    expect_failed(ask_sql(&client.a, outvoted, COMMAND_SQL_QUERY, "SELECT x FROM t"), Q_BUSY, "differs");
     client.a.request.level = READ_LINEARIZABLE;
     write_sql("INSERT INTO t (x) VALUES ('goes on')");
-    assert_int_equal(status_of(odd).installs, 0);
+    assert_int_equal(status_of(outvoted).installs, 0);
 }
 
 /* By an operator, or because a node restarts. */
 CLUSTER_TEST(a_doubted_node_that_is_given_the_leadership_gives_it_back, set_up)
 {
-    struct group_node *third, *odd = dispute(&third), *leader = cluster_leader();
+    struct group_node *third, *outvoted = dispute(&third), *leader = cluster_leader();
     struct error e;
 
-    assert_int_equal(consensus_transfer(leader->replica->context.consensus, odd->id, &e), 0);
+    assert_int_equal(consensus_transfer(leader->replica->context.consensus, outvoted->id, &e), 0);
     cluster_run_ms(3000);
     CLUSTER_UNTIL(cluster_leader() == leader);
 
     write_sql("INSERT INTO t (x) VALUES ('goes on')");
-    expect_read(odd, READ_LINEARIZABLE);
-    assert_int_equal(status_of(odd).installs + status_of(leader).installs, 0);
+    expect_read(outvoted, READ_LINEARIZABLE);
+    assert_int_equal(status_of(outvoted).installs + status_of(leader).installs, 0);
 }
 
 CLUSTER_TEST(the_third_member_decides_when_it_is_back, set_up)
 {
-    struct group_node *third, *odd = dispute(&third), *leader = cluster_leader();
+    struct group_node *third, *outvoted = dispute(&third), *leader = cluster_leader();
 
     group_boot(third);
-    CLUSTER_UNTIL(status_of(odd).installs == 1);
+    CLUSTER_UNTIL(status_of(outvoted).installs == 1);
     cluster_settled();
 
     expect_nobody_fenced();
-    assert_false(status_of(leader).dispute.open || status_of(odd).dispute.open);
-    expect_read(odd, READ_NONE);
+    assert_false(status_of(leader).dispute.open || status_of(outvoted).dispute.open);
+    expect_read(outvoted, READ_NONE);
 }
 
 /* The leader was the one that is wrong. */
 CLUSTER_TEST(the_third_member_may_be_against_the_leader, set_up)
 {
     start(3);
-    struct group_node *odd = cluster_follower(0);
-    change_with_digest(odd, wrong_sql);
-    lead(odd);
+    struct group_node *outvoted = cluster_follower(0);
+    change_with_digest(outvoted, wrong_sql);
+    lead(outvoted);
     struct group_node *right = cluster_follower(0);
     struct group_node *third = leave_two(right);
     touch_row();
     CLUSTER_UNTIL(status_of(right).dispute.open);
     cluster_run_ms(5000);
-    assert_ptr_equal(cluster_leader(), odd);
+    assert_ptr_equal(cluster_leader(), outvoted);
 
     group_boot(third);
-    CLUSTER_UNTIL(status_of(odd).installs == 1);
+    CLUSTER_UNTIL(status_of(outvoted).installs == 1);
     cluster_settled();
 
     assert_int_equal(status_of(right).installs + status_of(third).installs, 0);
     expect_nobody_fenced();
     expect_read(right, READ_NONE);
-    expect_read(odd, READ_NONE);
+    expect_read(outvoted, READ_NONE);
 }
 
 static bool has_all(struct group_node *node)
@@ -238,71 +239,72 @@ static bool has_all(struct group_node *node)
 /* It knows what it is after a restart, and leads only as long as nobody else can. */
 CLUSTER_TEST(a_doubted_node_does_not_answer_when_the_leader_is_gone, set_up)
 {
-    struct group_node *third, *odd = dispute(&third), *leader = cluster_leader();
+    struct group_node *third, *outvoted = dispute(&third), *leader = cluster_leader();
 
-    group_crash(odd);
-    group_boot(odd);
-    assert_true(status_of(odd).dispute.open && !status_of(odd).dispute.served);
-    CLUSTER_UNTIL(has_all(odd));
+    group_crash(outvoted);
+    group_boot(outvoted);
+    assert_true(status_of(outvoted).dispute.open && !status_of(outvoted).dispute.served);
+    CLUSTER_UNTIL(has_all(outvoted));
     write_sql("INSERT INTO t (x) VALUES ('that the third lacks')");
-    CLUSTER_UNTIL(has_all(odd));
+    CLUSTER_UNTIL(has_all(outvoted));
     group_kill(leader);
     group_boot(third);
 
-    CLUSTER_UNTIL(cluster_leader() == odd);
-    ask_sql(&client.a, odd, COMMAND_SQL_EXECUTE, "INSERT INTO t (x) VALUES ('nobody takes this yet')");
-    CLUSTER_UNTIL(cluster_leader() == third && has_all(odd));
-    assert_false(status_of(odd).dispute.served);
+    CLUSTER_UNTIL(cluster_leader() == outvoted);
+    ask_sql(&client.a, outvoted, COMMAND_SQL_EXECUTE, "INSERT INTO t (x) VALUES ('nobody takes this yet')");
+    CLUSTER_UNTIL(cluster_leader() == third && has_all(outvoted));
+    assert_false(status_of(outvoted).dispute.served);
     expect_read(third, READ_LINEARIZABLE);
-    expect_read(odd, READ_LINEARIZABLE);
+    expect_read(outvoted, READ_LINEARIZABLE);
 
     group_boot(leader);
-    CLUSTER_UNTIL(status_of(odd).installs == 1);
+    CLUSTER_UNTIL(status_of(outvoted).installs == 1);
     cluster_settled();
-    expect_read(odd, READ_NONE);
+    expect_read(outvoted, READ_NONE);
 }
 
 CLUSTER_TEST(the_operator_may_say_whose_content_is_wrong, set_up)
 {
-    struct group_node *third, *odd = dispute(&third), *leader = cluster_leader();
+    struct group_node *third, *outvoted = dispute(&third), *leader = cluster_leader();
     struct error e;
 
-    assert_int_equal(replica_judge(odd->replica, true, &e), Q_CONFLICT); /* another one leads */
-    assert_int_equal(replica_judge(leader->replica, false, &e), 0);
+    assert_int_equal(replica_resolve_dispute(outvoted->replica, true, &e),
+                     Q_CONFLICT); /* another one leads */
+    assert_int_equal(replica_resolve_dispute(leader->replica, false, &e), 0);
     CLUSTER_UNTIL(status_of(leader).installs == 1);
     cluster_settled();
 
-    assert_int_equal(status_of(odd).installs, 0);
-    assert_false(status_of(odd).dispute.open);
+    assert_int_equal(status_of(outvoted).installs, 0);
+    assert_false(status_of(outvoted).dispute.open);
     expect_nobody_fenced();
     client.a.request.level = READ_NONE;
     expect_shown(ask_sql(&client.a, leader, COMMAND_SQL_QUERY, "SELECT x FROM t WHERE id = 1"),
                  "rows wrong!");
-    assert_int_equal(replica_judge(leader->replica, false, &e), Q_CONFLICT); /* no dispute */
+    assert_int_equal(replica_resolve_dispute(leader->replica, false, &e), Q_CONFLICT); /* no dispute */
 }
 
 /* The leader is lost for good, and the third member has what it had. */
 CLUSTER_TEST(the_operator_may_keep_what_only_a_doubted_node_has, set_up)
 {
-    struct group_node *third, *odd = dispute(&third), *leader = cluster_leader();
+    struct group_node *third, *outvoted = dispute(&third), *leader = cluster_leader();
     struct error e;
 
     group_kill(leader);
     group_boot(third);
-    CLUSTER_UNTIL(cluster_leader() == third && has_all(odd));
+    CLUSTER_UNTIL(cluster_leader() == third && has_all(outvoted));
     cluster_run_ms(8000);
     CLUSTER_UNTIL(status_of(third).dispute.open);
-    assert_int_equal(replica_judge(third->replica, false, &e), 0);
-    CLUSTER_UNTIL(cluster_leader() == odd);
-    assert_false(status_of(odd).dispute.served); /* who was the leader has not given up its content */
+    assert_int_equal(replica_resolve_dispute(third->replica, false, &e), 0);
+    CLUSTER_UNTIL(cluster_leader() == outvoted);
+    assert_false(status_of(outvoted).dispute.served); /* who was the leader has not given up its content */
 
-    assert_int_equal(replica_judge(odd->replica, true, &e), 0);
+    assert_int_equal(replica_resolve_dispute(outvoted->replica, true, &e), 0);
     CLUSTER_UNTIL(status_of(third).installs == 1);
     cluster_settled();
     client.a.request.level = READ_NONE;
     expect_shown(ask_sql(&client.a, third, COMMAND_SQL_QUERY, "SELECT x FROM t WHERE id = 1"), "rows wrong!");
     write_sql("INSERT INTO t (x) VALUES ('goes on')");
-    assert_int_equal(status_of(odd).installs, 0);
+    assert_int_equal(status_of(outvoted).installs, 0);
 }
 
 static void be_old(struct group_node *node, struct replica_config *config)
@@ -315,18 +317,18 @@ CLUSTER_TEST(among_nodes_of_the_first_release_the_third_member_decides, set_up)
 {
     cluster.tune = be_old;
     start(3);
-    struct group_node *odd = cluster_follower(0);
-    change_behind_its_back(odd, wrong_sql);
-    struct group_node *third = leave_two(odd);
+    struct group_node *outvoted = cluster_follower(0);
+    change_behind_its_back(outvoted, wrong_sql);
+    struct group_node *third = leave_two(outvoted);
     touch_row();
-    CLUSTER_UNTIL(status_of(odd).dispute.open);
+    CLUSTER_UNTIL(status_of(outvoted).dispute.open);
     cluster_run_ms(40000);
-    assert_int_equal(status_of(odd).installs, 0);
+    assert_int_equal(status_of(outvoted).installs, 0);
 
     group_boot(third);
-    CLUSTER_UNTIL(status_of(odd).installs == 1);
+    CLUSTER_UNTIL(status_of(outvoted).installs == 1);
     cluster_settled();
-    expect_read(odd, READ_NONE);
+    expect_read(outvoted, READ_NONE);
 }
 
 /* Each has a wrong row, and is sure of the table in which the other one has it. */
@@ -361,17 +363,18 @@ CLUSTER_TEST(who_is_wrong_in_one_table_does_not_vouch_for_another, set_up)
 /* It would be a witness for what it was given. */
 CLUSTER_TEST(disputed_content_is_not_copied_to_a_third_member, set_up)
 {
-    struct group_node *third, *odd = dispute(&third), *leader = cluster_leader();
+    struct group_node *third, *outvoted = dispute(&third), *leader = cluster_leader();
     struct replica_take take = {.keep_ms = 1};
     struct error e;
 
-    assert_int_equal(fence_may_give(leader->replica, third->id, &e), Q_CONFLICT);
-    assert_int_equal(fence_may_give(leader->replica, odd->id, &e), 0);   /* it would give up its own */
-    assert_int_equal(replica_take(odd->replica, &take, &e), Q_CONFLICT); /* nor is it a backup */
+    assert_int_equal(fence_may_send_snapshot(leader->replica, third->id, &e), Q_CONFLICT);
+    assert_int_equal(fence_may_send_snapshot(leader->replica, outvoted->id, &e),
+                     0);                                                      /* it would give up its own */
+    assert_int_equal(replica_take(outvoted->replica, &take, &e), Q_CONFLICT); /* nor is it a backup */
 
-    assert_int_equal(replica_judge(odd->replica, false, &e), 0);
-    CLUSTER_UNTIL(status_of(odd).installs == 1 && !status_of(leader).dispute.open);
-    assert_int_equal(fence_may_give(leader->replica, third->id, &e), 0);
+    assert_int_equal(replica_resolve_dispute(outvoted->replica, false, &e), 0);
+    CLUSTER_UNTIL(status_of(outvoted).installs == 1 && !status_of(leader).dispute.open);
+    assert_int_equal(fence_may_send_snapshot(leader->replica, third->id, &e), 0);
 }
 
 /* All three have another row: who has changed his without a statement is wrong. */

@@ -2,6 +2,7 @@
 #include <sqlite3.h>
 
 #include "cluster/replica/replica_impl.h"
+#include "cluster/replica/replica_status.h"
 #include "tests/unit/cluster/cluster.h"
 #include "tests/unit/storage/behind.h"
 
@@ -92,11 +93,11 @@ static void touch_row(void)
     cluster_run_ms(1000);
 }
 
-static void expect_fenced_only(const struct group_node *odd)
+static void expect_fenced_only(const struct group_node *outvoted)
 {
     for (unsigned i = 0; i < cluster.count; i++) {
         struct group_node *node = &cluster.nodes[i];
-        if (node->replica != NULL && status_of(node).fenced != (node == odd)) {
+        if (node->replica != NULL && status_of(node).fenced != (node == outvoted)) {
             fail_msg("node %d is %s", (int)node->id, status_of(node).fenced ? "fenced" : "not fenced");
         }
     }
@@ -126,41 +127,41 @@ static void lead(struct group_node *node)
 CLUSTER_TEST(a_follower_with_a_wrong_row_fences_itself, set_up)
 {
     start(3);
-    struct group_node *odd = cluster_follower(0);
-    change_behind_its_back(odd, wrong_sql);
+    struct group_node *outvoted = cluster_follower(0);
+    change_behind_its_back(outvoted, wrong_sql);
     struct group_node *leader = cluster_leader();
 
     touch_row();
 
-    expect_fenced_only(odd);
-    assert_string_equal(status_of(odd).fence_reason, "the content of the other members was found right");
-    assert_true(status_of(odd).fence_index > 0);
-    assert_false(status_of(odd).ready);
+    expect_fenced_only(outvoted);
+    assert_string_equal(status_of(outvoted).fence_reason, "the content of the other members was found right");
+    assert_true(status_of(outvoted).fence_index > 0);
+    assert_false(status_of(outvoted).ready);
     for (enum read_level level = READ_NONE; level <= READ_LINEARIZABLE; level++) {
         client.a.request.level = level;
-        expect_failed(ask_sql(&client.a, odd, COMMAND_SQL_QUERY, "SELECT x FROM t"), Q_CORRUPT,
+        expect_failed(ask_sql(&client.a, outvoted, COMMAND_SQL_QUERY, "SELECT x FROM t"), Q_CORRUPT,
                       "is fenced since index");
     }
     expect_read(leader, READ_LINEARIZABLE);
-    expect_read(cluster_follower(0) == odd ? cluster_follower(1) : cluster_follower(0), READ_NONE);
+    expect_read(cluster_follower(0) == outvoted ? cluster_follower(1) : cluster_follower(0), READ_NONE);
 }
 
 CLUSTER_TEST(a_leader_with_a_wrong_row_hands_over_and_fences_itself, set_up)
 {
     start(3);
-    struct group_node *odd = cluster_follower(0);
-    change_behind_its_back(odd, wrong_sql);
-    lead(odd);
-    uint64_t term = status_of(odd).term;
+    struct group_node *outvoted = cluster_follower(0);
+    change_behind_its_back(outvoted, wrong_sql);
+    lead(outvoted);
+    uint64_t term = status_of(outvoted).term;
 
     touch_row();
 
-    expect_fenced_only(odd);
-    assert_ptr_not_equal(settle(), odd);
-    assert_in_range(status_of(odd).term, term + 1, term + 3);
+    expect_fenced_only(outvoted);
+    assert_ptr_not_equal(settle(), outvoted);
+    assert_in_range(status_of(outvoted).term, term + 1, term + 3);
     expect_read(cluster_leader(), READ_LINEARIZABLE);
     for (unsigned i = 0; i < 3; i++) {
-        if (&cluster.nodes[i] != odd) {
+        if (&cluster.nodes[i] != outvoted) {
             expect_read(&cluster.nodes[i], READ_NONE);
         }
     }
@@ -169,20 +170,20 @@ CLUSTER_TEST(a_leader_with_a_wrong_row_hands_over_and_fences_itself, set_up)
 CLUSTER_TEST(the_fence_outlasts_a_restart, set_up)
 {
     start(3);
-    struct group_node *odd = cluster_follower(1);
-    change_behind_its_back(odd, wrong_sql);
+    struct group_node *outvoted = cluster_follower(1);
+    change_behind_its_back(outvoted, wrong_sql);
     touch_row();
-    expect_fenced_only(odd);
-    uint64_t index = status_of(odd).fence_index;
+    expect_fenced_only(outvoted);
+    uint64_t index = status_of(outvoted).fence_index;
 
-    group_crash(odd);
-    group_boot(odd);
+    group_crash(outvoted);
+    group_boot(outvoted);
     settle();
 
-    expect_fenced_only(odd);
-    assert_int_equal(status_of(odd).fence_index, index);
+    expect_fenced_only(outvoted);
+    assert_int_equal(status_of(outvoted).fence_index, index);
     client.a.request.level = READ_NONE;
-    expect_failed(ask_sql(&client.a, odd, COMMAND_SQL_QUERY, "SELECT x FROM t"), Q_CORRUPT,
+    expect_failed(ask_sql(&client.a, outvoted, COMMAND_SQL_QUERY, "SELECT x FROM t"), Q_CORRUPT,
                   "is fenced since index");
     client.a.request.level = READ_LINEARIZABLE;
     write_sql("INSERT INTO t (x) VALUES ('still written')");
@@ -192,12 +193,12 @@ CLUSTER_TEST(the_fence_outlasts_a_restart, set_up)
 CLUSTER_TEST(a_fenced_node_votes_for_others_and_never_leads, set_up)
 {
     start(3);
-    struct group_node *odd = cluster_follower(0);
-    change_behind_its_back(odd, wrong_sql);
+    struct group_node *outvoted = cluster_follower(0);
+    change_behind_its_back(outvoted, wrong_sql);
     touch_row();
-    expect_fenced_only(odd);
+    expect_fenced_only(outvoted);
     struct group_node *leader = cluster_leader();
-    struct group_node *third = cluster_follower(0) == odd ? cluster_follower(1) : cluster_follower(0);
+    struct group_node *third = cluster_follower(0) == outvoted ? cluster_follower(1) : cluster_follower(0);
 
     group_kill(third);
     cluster_run_ms(1000);
@@ -208,11 +209,11 @@ CLUSTER_TEST(a_fenced_node_votes_for_others_and_never_leads, set_up)
     CLUSTER_UNTIL(cluster_leader() == third);
     write_sql("INSERT INTO t (x) VALUES ('with its vote')");
 
-    uint64_t term = status_of(odd).term;
+    uint64_t term = status_of(outvoted).term;
     group_kill(third);
     cluster_run_ms(10000);
-    assert_string_equal(status_of(odd).state, "follower");
-    assert_int_equal(status_of(odd).term, term);
+    assert_string_equal(status_of(outvoted).state, "follower");
+    assert_int_equal(status_of(outvoted).term, term);
 }
 
 CLUSTER_TEST(a_fenced_node_does_not_take_over_when_it_is_told_to, set_up)
@@ -220,35 +221,35 @@ CLUSTER_TEST(a_fenced_node_does_not_take_over_when_it_is_told_to, set_up)
     struct error e;
 
     start(3);
-    struct group_node *odd = cluster_follower(0);
-    change_behind_its_back(odd, wrong_sql);
+    struct group_node *outvoted = cluster_follower(0);
+    change_behind_its_back(outvoted, wrong_sql);
     touch_row();
     struct group_node *leader = cluster_leader();
 
-    assert_int_equal(consensus_transfer(leader->replica->context.consensus, odd->id, &e), 0);
+    assert_int_equal(consensus_transfer(leader->replica->context.consensus, outvoted->id, &e), 0);
     cluster_run_ms(3000);
 
-    assert_ptr_not_equal(settle(), odd);
+    assert_ptr_not_equal(settle(), outvoted);
 }
 
 CLUSTER_TEST(a_database_made_anew_from_the_log_is_not_fenced, set_up)
 {
     start(3);
-    struct group_node *odd = cluster_follower(0);
-    change_behind_its_back(odd, wrong_sql);
+    struct group_node *outvoted = cluster_follower(0);
+    change_behind_its_back(outvoted, wrong_sql);
     touch_row();
-    expect_fenced_only(odd);
+    expect_fenced_only(outvoted);
 
-    group_kill(odd);
-    struct env *env = sim_node_boot(odd->machine);
+    group_kill(outvoted);
+    struct env *env = sim_node_boot(outvoted->machine);
     assert_int_equal(env_unlink(env, DATABASE, NULL), 0);
     assert_int_equal(env_unlink(env, DATABASE "-wal", NULL), 0);
-    sim_node_kill(odd->machine);
-    group_boot(odd);
+    sim_node_kill(outvoted->machine);
+    group_boot(outvoted);
     settle();
 
     expect_fenced_only(NULL);
-    expect_read(odd, READ_NONE);
+    expect_read(outvoted, READ_NONE);
 }
 
 /* Nobody touches the row. */
@@ -257,21 +258,22 @@ CLUSTER_TEST(a_scan_fences_the_node_with_a_wrong_row, set_up)
     struct replica_check c;
 
     start(3);
-    struct group_node *odd = cluster_follower(0);
-    change_behind_its_back(odd, wrong_sql);
-    lead(odd);
+    struct group_node *outvoted = cluster_follower(0);
+    change_behind_its_back(outvoted, wrong_sql);
+    lead(outvoted);
 
     for (unsigned i = 0; i < 3; i++) {
         c = cluster_check(&cluster.nodes[i]);
-        assert_int_equal(c.found.ok, &cluster.nodes[i] != odd);
-        assert_int_equal(c.verdict, &cluster.nodes[i] != odd ? REPLICA_CONTENT_RIGHT : REPLICA_CONTENT_WRONG);
-        assert_string_equal(c.found.differing, &cluster.nodes[i] != odd ? "" : "t");
+        assert_int_equal(c.found.ok, &cluster.nodes[i] != outvoted);
+        assert_int_equal(c.verdict,
+                         &cluster.nodes[i] != outvoted ? REPLICA_CONTENT_RIGHT : REPLICA_CONTENT_WRONG);
+        assert_string_equal(c.found.differing, &cluster.nodes[i] != outvoted ? "" : "t");
     }
     cluster_run_ms(2000);
 
-    expect_fenced_only(odd);
-    assert_string_equal(status_of(odd).fence_reason, "the content of the other members was found right");
-    assert_ptr_not_equal(settle(), odd);
+    expect_fenced_only(outvoted);
+    assert_string_equal(status_of(outvoted).fence_reason, "the content of the other members was found right");
+    assert_ptr_not_equal(settle(), outvoted);
 }
 
 /* The same on all, as a digest is that was added up wrongly: nothing is wrong with the data. */
@@ -331,25 +333,25 @@ CLUSTER_TEST(a_node_that_is_alone_corrects_its_digest_and_goes_on, set_up)
 CLUSTER_TEST(without_a_majority_a_scan_stops_nobody, set_up)
 {
     start(3);
-    struct group_node *odd = cluster_follower(0);
-    change_behind_its_back(odd, wrong_sql);
+    struct group_node *outvoted = cluster_follower(0);
+    change_behind_its_back(outvoted, wrong_sql);
     for (unsigned i = 0; i < 3; i++) {
-        if (&cluster.nodes[i] != odd) {
+        if (&cluster.nodes[i] != outvoted) {
             group_kill(&cluster.nodes[i]);
         }
     }
 
-    struct replica_check c = cluster_check(odd);
+    struct replica_check c = cluster_check(outvoted);
     assert_false(c.found.ok);
     assert_int_equal(c.verdict, REPLICA_CONTENT_OPEN);
     expect_fenced_only(NULL);
     for (unsigned i = 0; i < 3; i++) {
-        if (&cluster.nodes[i] != odd) {
+        if (&cluster.nodes[i] != outvoted) {
             group_boot(&cluster.nodes[i]);
         }
     }
-    CLUSTER_UNTIL(status_of(odd).fenced); /* by itself, a little later */
-    expect_fenced_only(odd);
+    CLUSTER_UNTIL(status_of(outvoted).fenced); /* by itself, a little later */
+    expect_fenced_only(outvoted);
 }
 
 /* As the first release left a cluster in which somebody had scanned. */

@@ -118,7 +118,7 @@ static void begin(uint64_t self, uint8_t own)
     rig.divergence = (struct divergence){
         .context = &rig.context,
         .counted = counted,
-        .odd = on_odd,
+        .outvoted = on_odd,
         .settled = on_settled,
         .undecided = on_undecided,
     };

@@ -54,7 +54,7 @@ bool consensus_read_with(struct consensus *c, uint64_t id, uint64_t term)
     return term == 7;
 }
 
-void consensus_tell_commit(struct consensus *c, uint64_t id, uint64_t index)
+void consensus_send_commit(struct consensus *c, uint64_t id, uint64_t index)
 {
 }
 
@@ -74,7 +74,7 @@ int trials_push(struct trials *b, struct trials_command *command, const struct c
     return 0;
 }
 
-int trials_give_up(struct trials_command *command, struct error *e)
+int trials_withdraw(struct trials_command *command, struct error *e)
 {
     assert_non_null(command->done);
     return error_set(e, Q_TIMEOUT, "nothing was done");

@@ -1,6 +1,8 @@
 /* Acknowledged writes that all members but one have lost, because a disk was set back. */
 #include "tests/unit/cluster/newcomers.h"
 
+#include "cluster/replica/replica_status.h"
+
 static struct sim_disk_copy *old_disk;
 
 static int tear_down(void **state)
@@ -65,7 +67,7 @@ TEST_CASE_WITH(the_last_copy_of_lost_writes_stays_until_it_is_discarded, NULL, t
     assert_true(status_of(keeper).dispute.open);
     assert_int_equal(status_of(keeper).installs, 0);
 
-    assert_int_equal(replica_judge(keeper->replica, false, &e), 0);
+    assert_int_equal(replica_resolve_dispute(keeper->replica, false, &e), 0);
     CLUSTER_UNTIL(status_of(keeper).installs == 1);
     cluster_settled();
     assert_false(status_of(keeper).dispute.open);

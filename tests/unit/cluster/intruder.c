@@ -29,7 +29,7 @@ static void introduced(void *ctx, uint64_t id, const char *address)
 {
 }
 
-static void told_removed(void *ctx, uint64_t by, uint64_t index)
+static void removal_reported(void *ctx, uint64_t by, uint64_t index)
 {
 }
 
@@ -50,7 +50,7 @@ void intruder_init(struct intruder *i, struct env *env, uint64_t id)
                                   .secrets = &i->secrets,
                                   .member = member,
                                   .removed = removed,
-                                  .told_removed = told_removed,
+                                  .removal_reported = removal_reported,
                                   .introduced = introduced,
                                   .admit = admit,
                                   .describe = describe,
@@ -94,7 +94,7 @@ static void on_opened(void *owner)
 
 static void on_frame(struct intruder *i, const struct frame *f)
 {
-    if (i->shakes && i->handshake.state == HANDSHAKE_GOING) {
+    if (i->shakes && i->handshake.state == HANDSHAKE_RUNNING) {
         struct buf out;
         struct error e;
         buf_init(&out, 2000);

@@ -192,9 +192,9 @@ TEST_CASE_WITH(who_is_told_to_wait_shows_why_and_asks_again, NULL, end)
     s[1].answer.error = (struct error){.code = Q_NO_LEADER, .text = "no leader is known"};
 
     ask_one(&a[0]);
-    assert_string_equal(join_trouble(a[0].join), "");
+    assert_string_equal(join_last_error(a[0].join), "");
     RUN_UNTIL(s[1].asked == 3);
-    assert_string_equal(join_trouble(a[0].join), "no leader is known");
+    assert_string_equal(join_last_error(a[0].join), "no leader is known");
     s[1].answer = two_members();
     RUN_UNTIL(a[0].done == 1);
 
@@ -208,8 +208,8 @@ TEST_CASE_WITH(addresses_are_tried_in_turn, NULL, end)
     s[1].answer = two_members();
 
     assert_int_equal(ask(&a[0], three, 3, NULL), 0);
-    RUN_UNTIL(join_trouble(a[0].join)[0] != '\0');
-    assert_says(join_trouble(a[0].join), "nowhere:1");
+    RUN_UNTIL(join_last_error(a[0].join)[0] != '\0');
+    assert_says(join_last_error(a[0].join), "nowhere:1");
     RUN_UNTIL(a[0].done == 1);
 
     assert_int_equal(a[0].failed.code, Q_OK);
@@ -222,15 +222,15 @@ TEST_CASE_WITH(what_a_member_said_is_not_hidden_by_an_address_where_nobody_is, N
     s[1].answer.error = (struct error){.code = Q_BUSY, .text = "a voter does not answer"};
 
     assert_int_equal(ask(&a[0], two, 2, NULL), 0);
-    RUN_UNTIL(join_trouble(a[0].join)[0] != '\0');
+    RUN_UNTIL(join_last_error(a[0].join)[0] != '\0');
     for (unsigned i = 0; i < 50; i++) {
-        assert_string_equal(join_trouble(a[0].join), "a voter does not answer");
+        assert_string_equal(join_last_error(a[0].join), "a voter does not answer");
         run_for(SECOND / 10);
     }
     assert_true(s[1].asked > 2);
 
     station_stop(&s[1]); /* what it said counts no more */
-    RUN_UNTIL(strstr(join_trouble(a[0].join), "cannot be reached") != NULL);
+    RUN_UNTIL(strstr(join_last_error(a[0].join), "cannot be reached") != NULL);
 }
 
 TEST_CASE_WITH(a_wrong_secret_ends_it_and_nobody_is_asked, NULL, end)
@@ -356,8 +356,8 @@ TEST_CASE_WITH(only_so_many_are_admitted_at_once_and_the_next_waits, NULL, end)
     }
     RUN_UNTIL(s[1].asked == INBOUND_GUESTS_MAX);
     ask_one(&a[INBOUND_GUESTS_MAX]);
-    RUN_UNTIL(join_trouble(a[INBOUND_GUESTS_MAX].join)[0] != '\0');
-    assert_string_equal(join_trouble(a[INBOUND_GUESTS_MAX].join),
+    RUN_UNTIL(join_last_error(a[INBOUND_GUESTS_MAX].join)[0] != '\0');
+    assert_string_equal(join_last_error(a[INBOUND_GUESTS_MAX].join),
                         "8 nodes are being admitted already: try again");
     assert_int_equal(s[1].asked, INBOUND_GUESTS_MAX);
 

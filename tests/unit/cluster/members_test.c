@@ -123,8 +123,8 @@ TEST_CASE_WITH(a_removed_member_is_known_but_not_in, set_up, tear_down)
     assert_int_equal(set(2, "b:7001", MEMBER_REMOVED, 6), 0);
 
     expect_in("1=a:7001 3=c:7001");
-    assert_null(members_in(rig.members, 2));
-    assert_non_null(members_in(rig.members, 3));
+    assert_null(members_find_active(rig.members, 2));
+    assert_non_null(members_find_active(rig.members, 3));
     assert_int_equal(members_find(rig.members, 2)->state, MEMBER_REMOVED);
     assert_int_equal(members_known(rig.members), 3);
     assert_int_equal(members_known_at(rig.members, 1)->id, 2);

@@ -3,6 +3,7 @@
  * removed knows it. */
 #include <inttypes.h>
 
+#include "cluster/replica/replica_status.h"
 #include "tests/unit/cluster/newcomers.h"
 
 enum { STEPS = 40, CHANGES = 4 };

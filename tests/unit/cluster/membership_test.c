@@ -3,6 +3,7 @@
 
 #include "cluster/replica/replica_dump.h"
 #include "cluster/replica/replica_snapshots.h"
+#include "cluster/replica/replica_status.h"
 
 NEWCOMERS_TEST(a_standby_is_made_of_a_voter_and_a_voter_of_it_again)
 {
@@ -286,7 +287,7 @@ NEWCOMERS_TEST(who_was_removed_is_silent_and_lets_nobody_in)
     }
 
     machine_join(fresh, gone, 0, 0);
-    CLUSTER_UNTIL(strstr(join_trouble(joining_of(fresh)->join),
+    CLUSTER_UNTIL(strstr(join_last_error(joining_of(fresh)->join),
                          "node 1 was removed from the cluster: ask another") != NULL);
     machine_kill(fresh);
     machine_joins(5, 3);
@@ -449,7 +450,7 @@ NEWCOMERS_TEST(a_node_waits_until_a_dead_voter_is_gone)
     cluster_run_ms(3000);
     assert_null(fresh->replica);
     assert_int_equal(joining_of(fresh)->refused.code, Q_OK);
-    assert_says(join_trouble(joining_of(fresh)->join), "does not answer: remove or replace it first");
+    assert_says(join_last_error(joining_of(fresh)->join), "does not answer: remove or replace it first");
 
     assert_string_equal(members_change(leader, REPLICA_REMOVE, id), "done");
     CLUSTER_UNTIL(fresh->replica != NULL && members_settled());

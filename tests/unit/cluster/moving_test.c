@@ -2,6 +2,8 @@
  * disk than they should. */
 #include "tests/unit/cluster/newcomers.h"
 
+#include "cluster/replica/replica_status.h"
+
 /* Node 1 as it was when it alone voted; since then 3 has come, and all three vote. */
 static struct group_node *old_disk_of_the_only_voter(uint64_t seed)
 {

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "cluster/directory/cluster_info.h"
+#include "cluster/replica/replica_status.h"
 
 enum { KEYS_MAX = 256, ATTEMPTS = 16 };
 

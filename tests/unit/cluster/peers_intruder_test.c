@@ -92,7 +92,8 @@ TEST_CASE_WITH(who_says_nothing_is_shut_out_after_the_deadline, NULL, tear_down)
 
     expect_shut_out(&x[0]);
 
-    assert_in_range(x[0].closed_us - start, SESSION_SHAKE_MS * 1000, SESSION_SHAKE_MS * 1000 + SECOND / 10);
+    assert_in_range(x[0].closed_us - start, SESSION_HANDSHAKE_MS * 1000,
+                    SESSION_HANDSHAKE_MS * 1000 + SECOND / 10);
     assert_says(s[1].refused, "the handshake was not done within 5000 ms\n");
 }
 
@@ -110,7 +111,8 @@ TEST_CASE_WITH(a_trickle_of_bytes_does_not_move_the_deadline, NULL, tear_down)
     }
 
     expect_shut_out(&x[0]);
-    assert_in_range(x[0].closed_us - start, SESSION_SHAKE_MS * 1000, SESSION_SHAKE_MS * 1000 + SECOND / 10);
+    assert_in_range(x[0].closed_us - start, SESSION_HANDSHAKE_MS * 1000,
+                    SESSION_HANDSHAKE_MS * 1000 + SECOND / 10);
 }
 
 TEST_CASE_WITH(a_handshake_cut_anywhere_leaves_nothing, NULL, tear_down)

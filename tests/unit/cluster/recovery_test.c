@@ -3,6 +3,7 @@
 
 #include "base/crc32c.h"
 #include "cluster/replica/replica_impl.h"
+#include "cluster/replica/replica_status.h"
 #include "tests/unit/cluster/cluster.h"
 #include "tests/unit/cluster/log_damage.h"
 

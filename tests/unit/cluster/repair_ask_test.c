@@ -95,7 +95,8 @@ int consensus_compaction_alone(struct consensus *c, uint64_t index, struct conse
     return error_set(e, Q_NOT_FOUND, "none");
 }
 
-int consensus_adopt(struct consensus *c, struct log_report *ret_report, uint64_t *ret_given, struct error *e)
+int consensus_finish_repair(struct consensus *c, struct log_report *ret_report, uint64_t *ret_given,
+                            struct error *e)
 {
     return 0;
 }

@@ -1,6 +1,7 @@
 /* Logs that are damaged while their nodes are off, and become whole again from the others. */
 #include "cluster/replica/replica_impl.h"
 
+#include "cluster/replica/replica_status.h"
 #include "tests/unit/cluster/cluster.h"
 #include "tests/unit/cluster/log_damage.h"
 

@@ -1,6 +1,7 @@
 /* Whole replicas: what they refuse to start with, what they tell of themselves, and what survives. */
 #include "cluster/replica/replica_impl.h"
 
+#include "cluster/replica/replica_status.h"
 #include "tests/unit/cluster/cluster.h"
 
 static int set_up(void **state)

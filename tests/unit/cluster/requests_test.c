@@ -1,5 +1,6 @@
 /* Requests to a cluster of three: which way they go, and what they are told. */
 #include "cluster/replica/replica_impl.h"
+#include "cluster/replica/replica_status.h"
 #include "storage/command/member_change.h"
 #include "storage/functions/determinism.h"
 #include "tests/unit/cluster/cluster.h"
@@ -386,7 +387,7 @@ CLUSTER_TEST(a_fenced_node_answers_nothing_from_its_database, cluster_set_up_enc
 {
     struct group_node *leader = start(), *follower = cluster_follower(0);
 
-    fence_odd(follower->replica, &(struct divergence_verdict){.index = 2, .majority = true});
+    fence_outvoted(follower->replica, &(struct divergence_verdict){.index = 2, .majority = true});
     assert_true(status_of(follower).fenced);
     assert_false(status_of(follower).ready);
     for (enum read_level level = READ_NONE; level <= READ_LINEARIZABLE; level++) {

@@ -15,7 +15,7 @@ static struct scene {
     struct sim_node *node;
     struct env *env;
     struct store_position was; /* before it is founded */
-    struct found_config config;
+    struct seed_config config;
     struct meta_state meta;
 } scene;
 
@@ -85,7 +85,7 @@ static int set_up(void **state)
     assert_int_equal(env_make_dir(scene.env, "data", &e), 0);
     assert_int_equal(env_sync_dir(scene.env, "/", &e), 0);
     make_database();
-    scene.config = (struct found_config){
+    scene.config = (struct seed_config){
         .env = scene.env,
         .dir = "data",
         .vfs = sim_node_vfs(scene.node),

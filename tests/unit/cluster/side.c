@@ -26,7 +26,7 @@ static void introduced(void *ctx, uint64_t id, const char *address)
     snprintf(s->introduced_at, sizeof s->introduced_at, "%s", address);
 }
 
-static void told_removed(void *ctx, uint64_t by, uint64_t index)
+static void removal_reported(void *ctx, uint64_t by, uint64_t index)
 {
     struct side *s = ctx;
     s->told_by = by;
@@ -73,7 +73,7 @@ struct side side_of(uint64_t id)
                  .address = id == 1 ? "one:7001" : "two:7001",
                  .member = is_member,
                  .removed = removed,
-                 .told_removed = told_removed,
+                 .removal_reported = removal_reported,
                  .introduced = introduced,
                  .admit = admit,
                  .describe = describe,
@@ -166,7 +166,7 @@ void side_converse(struct side *dialler, struct side *acceptor, uint64_t wanted)
 {
     struct message in, m = side_message(dialler, acceptor, wanted, 0);
 
-    for (struct side *to = acceptor; m.len > 0 && to->h.state == HANDSHAKE_GOING;
+    for (struct side *to = acceptor; m.len > 0 && to->h.state == HANDSHAKE_RUNNING;
          to = to == acceptor ? dialler : acceptor) {
         in = m;
         side_deliver(to, &in, &m);

@@ -1,5 +1,6 @@
 /* What is damaged, of a database or of a snapshot, is found, never served, and comes from the others. */
 #include "cluster/replica/replica_impl.h"
+#include "cluster/replica/replica_status.h"
 #include "tests/unit/cluster/log_damage.h"
 #include "tests/unit/cluster/snapshot_scene.h"
 

@@ -5,6 +5,7 @@
 #include "base/object.h"
 #include "cluster/replica/replica_impl.h"
 #include "cluster/replica/replica_snapshots.h"
+#include "cluster/replica/replica_status.h"
 #include "storage/sqlite/page_sum.h"
 #include "tests/lib/sim_disk.h"
 

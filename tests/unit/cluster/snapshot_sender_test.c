@@ -58,7 +58,7 @@ bool snapshots_taking(const struct snapshots *s)
     return false;
 }
 
-void snapshots_want(struct snapshots *s)
+void snapshots_request(struct snapshots *s)
 {
     scene.wanted++;
 }
@@ -88,7 +88,7 @@ bool context_send(const struct context *c, uint64_t to, enum peers_queue queue, 
     return true;
 }
 
-int fence_may_give(void *ctx, uint64_t to, struct error *e)
+int fence_may_send_snapshot(void *ctx, uint64_t to, struct error *e)
 {
     return 0;
 }

@@ -4,6 +4,7 @@
 #include "cluster/disk/snapshots.h"
 #include "cluster/replica/replica_impl.h"
 #include "cluster/replica/replica_snapshots.h"
+#include "cluster/replica/replica_status.h"
 #include "tests/unit/cluster/snapshot_scene.h"
 
 CLUSTER_TEST(who_was_away_past_the_log_comes_back_by_a_snapshot, snapshot_set_up)

@@ -195,7 +195,7 @@ static void run_ms(uint64_t ms)
 
 static void want_and_run_ms(uint64_t ms)
 {
-    snapshots_want(scene.snapshots);
+    snapshots_request(scene.snapshots);
     run_ms(ms);
 }
 
@@ -224,7 +224,7 @@ TEST_CASE_WITH(who_is_busy_is_asked_again, set_up, tear_down)
 {
     scene.store.busy = 3;
     scene.consensus.busy = 2;
-    snapshots_want(scene.snapshots);
+    snapshots_request(scene.snapshots);
     assert_true(snapshots_taking(scene.snapshots));
     run_ms(3000);
     assert_int_equal(scene.done, 1);
@@ -249,7 +249,7 @@ TEST_CASE_WITH(a_bad_page_ends_it_and_is_told, set_up, tear_down)
 
 TEST_CASE_WITH(a_take_that_is_called_off_lets_go, set_up, tear_down)
 {
-    snapshots_want(scene.snapshots);
+    snapshots_request(scene.snapshots);
     while (!scene.store.held) {
         assert_true(sim_step(scene.sim));
     }
@@ -341,7 +341,7 @@ TEST_CASE_WITH(a_disk_that_fails_is_told_also_when_the_take_was_called_off, set_
     struct sim_disk_faults faults = {.write_eio = 1000000};
 
     scene.disk_fails = true;
-    snapshots_want(scene.snapshots);
+    snapshots_request(scene.snapshots);
     sim_node_disk_faults(scene.node, &faults);
     while (sim_disk_counters(sim_node_disk(scene.node)).write_eio == 0) {
         assert_true(sim_step(scene.sim));

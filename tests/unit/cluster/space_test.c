@@ -2,6 +2,7 @@
  * on without a restart when there is room again. */
 #include "cluster/replica/replica_impl.h"
 
+#include "cluster/replica/replica_status.h"
 #include "tests/unit/cluster/cluster.h"
 
 enum { KIB = 1024, BALLAST = 256 * KIB, LOW = 192 * KIB, SEGMENT = 64 * KIB };

@@ -1,5 +1,6 @@
 /* Members with different versions of SQLite: which node leads, and when a write is acknowledged. */
 #include "cluster/replica/replica_impl.h"
+#include "cluster/replica/replica_status.h"
 #include "tests/unit/cluster/newcomers.h"
 #include "tests/unit/storage/behind.h"
 

@@ -1,5 +1,6 @@
 /* Disks that were put back to an older state, and directories that lost who they are: what they refuse. */
 #include "cluster/replica/replica_impl.h"
+#include "cluster/replica/replica_status.h"
 #include "tests/unit/cluster/cluster.h"
 
 enum { SAVED_MS = 6000 }; /* by then all have saved what they remember */

@@ -49,7 +49,7 @@ static void introduced(void *ctx, uint64_t id, const char *address)
     snprintf(s->introduced_at, sizeof s->introduced_at, "%s", address);
 }
 
-static void told_removed(void *ctx, uint64_t by, uint64_t index)
+static void removal_reported(void *ctx, uint64_t by, uint64_t index)
 {
     struct station *s = ctx;
     s->told++;
@@ -184,7 +184,7 @@ void stations_new(uint64_t seed)
                      .check = check,
                      .met = met,
                      .removed = removed,
-                     .told_removed = told_removed,
+                     .removal_reported = removal_reported,
                      .introduced = introduced,
                      .ctx = s},
             .listen = s->listen,

@@ -117,7 +117,7 @@ uint64_t consensus_last(const struct consensus *c)
     return c->last;
 }
 
-int batcher_may(struct batcher *b, const struct batcher_command *command, struct error *e)
+int batcher_check(struct batcher *b, const struct batcher_command *command, struct error *e)
 {
     return 0;
 }
@@ -128,7 +128,7 @@ int batcher_push(struct batcher *b, struct batcher_command *command, struct erro
     return 0;
 }
 
-int batcher_give_up(struct batcher *b, struct batcher_command *command, struct error *e)
+int batcher_cancel(struct batcher *b, struct batcher_command *command, struct error *e)
 {
     return error_set(e, Q_UNKNOWN, "on its way");
 }
@@ -495,7 +495,7 @@ TEST_CASE_WITH(who_leaves_while_it_is_tried_ends_the_try, set_up, tear_down)
 
     push(0, "UPDATE t SET a = 1");
     fire();
-    assert_int_equal(trials_give_up(&scene.write[0].command, &e), Q_TIMEOUT);
+    assert_int_equal(trials_withdraw(&scene.write[0].command, &e), Q_TIMEOUT);
     finish_run();
     assert_true(atomic_load(scene.store.limits.ends));
     assert_int_equal(scene.batcher.count, 0);
@@ -507,7 +507,7 @@ TEST_CASE_WITH(who_leaves_before_takes_its_write_along, set_up, tear_down)
     struct error e;
 
     push(0, "UPDATE t SET a = 1");
-    assert_int_equal(trials_give_up(&scene.write[0].command, &e), Q_TIMEOUT);
+    assert_int_equal(trials_withdraw(&scene.write[0].command, &e), Q_TIMEOUT);
     fire();
     assert_null(scene.work);
 }

@@ -78,7 +78,7 @@ static void on_called(struct turn_ticket *ticket, bool has)
 
 static void begin(unsigned i, uint64_t party)
 {
-    scene.client[i] = (struct client){.ticket = {.called = on_called, .alone = true, .party = party}};
+    scene.client[i] = (struct client){.ticket = {.called = on_called, .is_exclusive = true, .party = party}};
     turn_wait(&scene.turn, &scene.client[i].ticket);
     turn_poll(&scene.turn);
 }
@@ -212,7 +212,8 @@ TURN_TEST(all_that_wait_are_sent_away_when_the_node_leads_no_longer)
 
 static void ask_for_commits(void)
 {
-    scene.client[0] = (struct client){.ticket = {.called = on_called, .alone = true, .of_commits = true}};
+    scene.client[0] =
+        (struct client){.ticket = {.called = on_called, .is_exclusive = true, .of_commits = true}};
     turn_wait(&scene.turn, &scene.client[0].ticket);
     turn_poll(&scene.turn);
 }

@@ -7,6 +7,7 @@
 #include "backup/backup_roles.h"
 #include "backup/backup_turn.h"
 #include "cluster/replica/committed_log.h"
+#include "cluster/replica/replica_snapshots.h"
 #include "tests/unit/snapshots/backup_kit.h"
 
 enum { PAGES = 40 * CHUNK_PAGES, EVERY_MS = 60000 };

@@ -7,9 +7,10 @@
 #include "cluster/membership/changes.h"
 #include "cluster/replica/peer_call.h"
 #include "cluster/replica/replica_dump.h"
+#include "cluster/replica/replica_snapshots.h"
 #include "cluster/replica/replica_status.h"
-#include "cluster/streams/conflicts.h"
-#include "cluster/streams/stream_request.h"
+#include "cluster/streams/streams_part.h"
+#include "cluster/vacuum/vacuum_part.h"
 #include "storage/transfer/dump.h"
 #include "tests/unit/test.h"
 
@@ -491,7 +492,7 @@ int replica_check(struct replica *r, struct replica_check *check, struct error *
     return 0;
 }
 
-int replica_judge(struct replica *r, bool right, struct error *e)
+int replica_resolve_dispute(struct replica *r, bool right, struct error *e)
 {
     r->judged = right ? "right" : "wrong";
     if (r->judge_fails.code != Q_OK) {

@@ -31,7 +31,7 @@ struct replica {
     struct error wait_failed;
     struct error check_fails;   /* replica_check() returns it, if its code is not Q_OK */
     struct store_check checked; /* what a check finds */
-    struct error judge_fails;   /* replica_judge() returns it, if its code is not Q_OK */
+    struct error judge_fails;   /* replica_resolve_dispute() returns it, if its code is not Q_OK */
     struct error change_fails;  /* replica_change_member() ends with it, if its code is not Q_OK */
     uint64_t change_index;      /* of the entry that decides it */
     /* Sees each request first, and may set FAIL for it; may be NULL. */
@@ -67,7 +67,7 @@ struct replica {
     unsigned held_count;           /* of them */
     unsigned under_way;            /* questions without an answer yet */
     struct replica_change changed; /* the last change's public part */
-    const char *judged;            /* "right" or "wrong", as replica_judge() was told last */
+    const char *judged;            /* "right" or "wrong", as replica_resolve_dispute() was told last */
     unsigned changes;
     struct vacuum_view vacuum; /* what replica_vacuum_view() says */
     struct list vacuums;       /* who waits for its end */

@@ -66,7 +66,7 @@ int join_new(const struct join_config *config, struct join **ret_join, struct er
     return 0;
 }
 
-const char *join_trouble(const struct join *j)
+const char *join_last_error(const struct join *j)
 {
     return "nobody is there";
 }

@@ -50,7 +50,7 @@ static void on_done(struct batcher_command *command, const struct batcher_answer
         snprintf(caller->text, sizeof caller->text, "%.31s", answer->error.text);
     }
     if (caller->forgets != NULL) {
-        batcher_give_up(caller->scene->batcher, &caller->forgets->command, &e);
+        batcher_cancel(caller->scene->batcher, &caller->forgets->command, &e);
     }
     if (caller->pushes != NULL) {
         batcher_push(caller->scene->batcher, &caller->pushes->command, &e);
@@ -76,7 +76,7 @@ static void open_scene(struct scene *s)
     };
     fake_init(&s->consensus);
     assert_int_equal(batcher_new(&s->config, &s->batcher, &e), 0);
-    batcher_follow(s->batcher, &s->position);
+    batcher_set_position(s->batcher, &s->position);
     for (unsigned i = 0; i < COMMANDS; i++) {
         struct caller *caller = &s->callers[i];
         caller->scene = s;
@@ -304,9 +304,9 @@ BATCHER_TEST(commands_wait_briefly_for_clients_that_do_not_write_again)
     assert_int_equal(batch_at(s, 2).commands, 1);
 }
 
-static void submit_with_company(struct scene *s, uint32_t company)
+static void submit_with_company(struct scene *s, uint32_t wanted_commands)
 {
-    s->callers[s->next].command.company = company;
+    s->callers[s->next].command.wanted_commands = wanted_commands;
     submit(s, 1);
 }
 
@@ -331,8 +331,8 @@ BATCHER_TEST(commits_right_behind_an_entry_wait_for_their_company_but_not_for_lo
     apply(s, 2, 2, 1);
     apply(s, 3, 2, 2);
     submit_with_company(s, 9);
-    assert_int_equal(poll(s), env_now_us(s->env) + BATCHER_COMPANY_US);
-    wait_ms(s, BATCHER_COMPANY_US / 1000);
+    assert_int_equal(poll(s), env_now_us(s->env) + BATCHER_WAIT_MAX_US);
+    wait_ms(s, BATCHER_WAIT_MAX_US / 1000);
     assert_int_equal(poll(s), 0);
     assert_int_equal(batch_at(s, 4).commands, 1);
 }
@@ -478,7 +478,7 @@ BATCHER_TEST(a_queue_of_too_many_bytes_is_busy)
     push_large(s, 2 * 1024 * 1024);
     assert_int_equal(push(s, s->next, &s->error), Q_BUSY);
 
-    assert_int_equal(batcher_give_up(s->batcher, &s->callers[0].command, &s->error), Q_TIMEOUT);
+    assert_int_equal(batcher_cancel(s->batcher, &s->callers[0].command, &s->error), Q_TIMEOUT);
     push_some(s, 1);
 }
 
@@ -487,7 +487,7 @@ BATCHER_TEST(the_largest_command_fits_into_an_empty_queue)
     batcher_free(s->batcher);
     s->config.queue_bytes = 65536;
     assert_int_equal(batcher_new(&s->config, &s->batcher, &s->error), 0);
-    batcher_follow(s->batcher, &s->position);
+    batcher_set_position(s->batcher, &s->position);
 
     push_large(s, 1024 * 1024);
     assert_int_equal(push(s, s->next, &s->error), Q_BUSY);
@@ -527,7 +527,7 @@ BATCHER_TEST(each_command_gets_its_own_result)
 BATCHER_TEST(a_command_that_waits_can_be_forgotten)
 {
     push_some(s, 3);
-    assert_int_equal(batcher_give_up(s->batcher, &s->callers[1].command, &s->error), Q_TIMEOUT);
+    assert_int_equal(batcher_cancel(s->batcher, &s->callers[1].command, &s->error), Q_TIMEOUT);
     poll(s);
 
     assert_int_equal(batch_at(s, 1).commands, 2);
@@ -540,7 +540,7 @@ BATCHER_TEST(a_command_that_waits_can_be_forgotten)
 BATCHER_TEST(a_command_on_its_way_can_be_forgotten_but_may_be_done)
 {
     submit(s, 3);
-    assert_int_equal(batcher_give_up(s->batcher, &s->callers[1].command, &s->error), Q_UNKNOWN);
+    assert_int_equal(batcher_cancel(s->batcher, &s->callers[1].command, &s->error), Q_UNKNOWN);
     memset(&s->callers[1].command, 0xee, sizeof s->callers[1].command); /* its memory is free */
     apply(s, 1, 2, 3);
 

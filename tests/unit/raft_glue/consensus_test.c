@@ -191,7 +191,7 @@ MEMBERS_TEST(a_read_that_was_given_up_is_not_answered)
     struct member_read given_up, read;
     struct member *leader = members_start_and_lead(m);
     member_read(leader, &given_up);
-    consensus_forget(&given_up.read);
+    consensus_cancel_read(&given_up.read);
     member_read(leader, &read);
     MEMBERS_UNTIL(m, read.done == 1);
     members_run_ms(m, 500);

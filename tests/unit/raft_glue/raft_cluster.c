@@ -218,7 +218,7 @@ static void on_recovering(void *ctx)
     uint64_t given;
     struct error e;
 
-    if (consensus_repaired(member->c) && consensus_adopt(member->c, &report, &given, &e) == 0) {
+    if (consensus_repaired(member->c) && consensus_finish_repair(member->c, &report, &given, &e) == 0) {
         go_on(member);
     }
 }

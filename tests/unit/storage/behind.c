@@ -29,7 +29,7 @@ int behind_run_unseen(const char *vfs, const char *path, const char *sql)
     struct error e;
 
     must(store_open(&config, &store, &e), &e);
-    must(store_count_anew(store, &recount, &e), &e);
+    must(store_recount_all(store, &recount, &e), &e);
     store_close(store);
     return changes;
 }

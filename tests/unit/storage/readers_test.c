@@ -336,7 +336,7 @@ KIT_TEST(what_reads_the_whole_content_gives_up_when_the_process_ends, kit_open_f
                    " INSERT INTO t SELECT x FROM c");
     must(store_dump(k->s, NULL, &out, &index, &e), &e);
 
-    store_give_up(k->s);
+    store_cancel_scans(k->s);
 
     assert_int_equal(store_dump(k->s, NULL, &out, &index, &e), Q_TIMEOUT);
     assert_int_equal(store_check(k->s, &check, &e), Q_TIMEOUT);

@@ -111,7 +111,7 @@ LIST_TEST(the_slow_statement_of_a_command_is_found)
     result_put_statement_error(&result, 0, "quick");
     result_put_statement_error(&result, UINT64_C(1200000000), "slow");
 
-    slow_tell_read(list, UINT64_C(1300000000), 42, &command, cursor_of(result.data, result.len));
+    slow_record_read(list, UINT64_C(1300000000), 42, &command, cursor_of(result.data, result.len));
 
     assert_int_equal(heard, 1);
     assert_int_equal(slow_list_copy(list, found), 1);

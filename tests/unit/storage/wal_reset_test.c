@@ -31,24 +31,24 @@ void gate_close(struct gate *g)
     pthread_rwlock_destroy(&g->lock);
 }
 
-void gate_share(struct gate *g)
+void gate_lock_shared(struct gate *g)
 {
     assert_int_equal(pthread_rwlock_rdlock(&g->lock), 0);
 }
 
-void gate_alone(struct gate *g)
+void gate_lock_exclusive(struct gate *g)
 {
     assert_int_equal(pthread_rwlock_wrlock(&g->lock), 0);
     alone = g;
 }
 
-bool gate_alone_within(struct gate *g, unsigned patience_ms)
+bool gate_lock_exclusive_within(struct gate *g, unsigned patience_ms)
 {
-    gate_alone(g);
+    gate_lock_exclusive(g);
     return true;
 }
 
-void gate_leave(struct gate *g)
+void gate_unlock(struct gate *g)
 {
     alone = alone == g ? NULL : alone;
     assert_int_equal(pthread_rwlock_unlock(&g->lock), 0);

@@ -121,7 +121,7 @@ SCENE_TEST(of_a_page_whose_write_failed_nothing_is_known)
 {
     write_page(s, 1, s->page);
     write_page(s, 2, s->page);
-    wal_sums_doubt(&s->sums, page_at(2), PAGE_BYTES);
+    wal_sums_forget(&s->sums, page_at(2), PAGE_BYTES);
 
     assert_false(reads(s, 1, s->other));
     assert_true(reads(s, 2, s->other));

@@ -99,7 +99,7 @@ static void dry_run(struct kit *k, struct buf command)
 /* As a backup does, and a checkpoint when the WAL is full. */
 static void take_snapshots_away(struct kit *k)
 {
-    assert_true(private_pool_make_way(store_transactions(k->s), true));
+    assert_true(private_pool_yield(store_transactions(k->s), true));
 }
 
 /* ---- COMMIT ---- */
