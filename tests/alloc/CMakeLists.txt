@@ -7,7 +7,7 @@ add_library(alloc_world STATIC ${world_sources}
 target_include_directories(alloc_world PUBLIC ${CMAKE_SOURCE_DIR})
 target_compile_definitions(alloc_world PRIVATE _GNU_SOURCE)
 target_compile_options(alloc_world PRIVATE -include ${CMAKE_CURRENT_SOURCE_DIR}/outside.h)
-target_link_libraries(alloc_world PUBLIC quorate_cluster quorate_env PkgConfig::CMOCKA PRIVATE quorate_warnings)
+target_link_libraries(alloc_world PUBLIC quorate_node PkgConfig::CMOCKA PRIVATE quorate_warnings)
 
 quorate_test(alloc_test LABEL unit TIMEOUT 400 SOURCES alloc_test.c failing.c
     LINKS alloc_world PkgConfig::SQLITE PkgConfig::RAFT PkgConfig::CRYPTO)

@@ -3,8 +3,6 @@
 import json
 import sqlite3
 import sys
-import time
-from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from kit import scene
@@ -183,7 +181,6 @@ def a_reserved_id_that_a_trigger_has_used_is_a_conflict_even_if_that_row_is_gone
         assert (outcome(a), rows(single, "SELECT count(*) FROM item WHERE name != 'mine'")) == ("SQLITE_BUSY_SNAPSHOT", [(left,)])
 
 
-RANK = "UPDATE item SET name = ? WHERE id = last_insert_rowid()"
 LOWER = "SELECT count(*) FROM item WHERE id < last_insert_rowid()"
 
 
@@ -192,44 +189,6 @@ def two_rows_never_get_the_same_number_from_a_count_of_lower_ids(nodes):
     a, b, single = start(nodes)
     assert [begin(db, "INSERT INTO item DEFAULT VALUES", LOWER)[1] for db in (a, b)] == [[(0,)]] * 2  # B waits for A, and then takes its lock.
     assert (outcome(b), outcome(a)) == ("done", "SQLITE_BUSY_SNAPSHOT")
-
-
-@scene
-def transactions_that_count_lower_ids_insert_one_after_another(nodes):
-    def number_rows(db):
-        for _ in range(25):
-            db.execute(RANK, begin(db, "INSERT INTO item DEFAULT VALUES", LOWER)[1][0])
-            db.execute("COMMIT")
-
-    *writers, single = start(nodes)
-    with ThreadPoolExecutor() as pool:
-        number_rows(single)
-        list(pool.map(number_rows, writers))
-    assert rows(single, "SELECT name FROM item ORDER BY id") == [(number,) for number in range(75)]
-
-
-def commits_beside_a_slow_holder(nodes, statements, work):
-    """A runs STATEMENTS, and then does its WORK for longer than an ordinary lock lasts. B runs the same statements meanwhile."""
-    a, b, _ = start(nodes)
-    begin(a, *statements)
-    with ThreadPoolExecutor() as pool:
-        second = pool.submit(lambda: begin(b, *statements) and outcome(b))
-        until = time.monotonic() + 0.3
-        while time.monotonic() < until:
-            work(a)
-        return outcome(a), second.result()
-
-
-@scene
-def a_holder_that_is_at_work_keeps_its_lock(nodes):
-    change = "SELECT balance FROM account WHERE id = 1", "UPDATE account SET balance = balance + 1 WHERE id = 1"
-    assert commits_beside_a_slow_holder(nodes, change, lambda db: rows(db, "SELECT 1")) == ("done", "done")
-
-
-@scene
-def a_sum_over_a_table_that_was_written_waits_longer_for_a_sleeper(nodes):
-    change = "UPDATE account SET balance = balance + 1 WHERE id = 1", "SELECT avg(balance) FROM account"
-    assert commits_beside_a_slow_holder(nodes, change, lambda _: time.sleep(0.3)) == ("done", "done")
 
 
 @scene

@@ -1,0 +1,85 @@
+/* How long a concurrent transaction waits for the lock of another. */
+#include "cluster/streams/read_locks.h"
+
+#include "storage/command/steps.h"
+#include "tests/unit/test.h"
+
+#define READ_ONE "SELECT balance FROM account WHERE id = 1"
+#define SUM_UP   "UPDATE account SET balance = 1; SELECT avg(balance) FROM account"
+#define INSERT   "INSERT INTO trial DEFAULT VALUES"
+#define RANK     "SELECT count(*) FROM trial WHERE id < 7"
+
+static struct read_locks locks;
+static struct lock_owner a, b;
+
+static void reset(void)
+{
+    memset(&locks, 0, sizeof locks);
+    a = b = (struct lock_owner){.ranked = 0};
+    read_locks_init(&locks);
+}
+
+static bool may_run(struct lock_owner *owner, const char *sql, uint64_t now_ms)
+{
+    struct steps steps = {.bytes.max = SIZE_MAX};
+    uint64_t needs = 0;
+
+    steps_add_script(&steps, 0, cursor_of(sql, strlen(sql)));
+    bool may = read_locks_take(&locks, owner, cursor_of(steps.bytes.data, steps.bytes.len), now_ms, &needs);
+    buf_close(&steps.bytes);
+    return may;
+}
+
+/* A runs SQL, and B waits to run the same. Returns for how long. Meanwhile A sends WORK, unless it is NULL.
+ */
+static uint64_t wait_ms(const char *sql, const char *work)
+{
+    uint64_t now_ms = 0;
+
+    assert_true(may_run(&a, sql, now_ms));
+    while (!may_run(&b, sql, now_ms)) {
+        now_ms += 10;
+        assert_true(work == NULL || may_run(&a, work, now_ms));
+    }
+    return now_ms;
+}
+
+static void commit_alone(const char *sql)
+{
+    struct lock_owner owner = {.ranked = 0};
+
+    assert_true(may_run(&owner, sql, 0));
+    read_locks_release(&locks, &owner, true, 1);
+}
+
+TEST_CASE(a_holder_that_sleeps_loses_its_lock)
+{
+    reset();
+
+    assert_int_equal(wait_ms(READ_ONE, NULL), READ_LOCKS_HOLDER_MS);
+}
+
+TEST_CASE(a_holder_at_work_keeps_its_lock_until_the_other_has_waited_its_limit)
+{
+    reset();
+
+    assert_int_equal(wait_ms(READ_ONE, "SELECT 1"), READ_LOCKS_ALL_MS);
+}
+
+TEST_CASE(a_sum_over_a_table_that_was_written_waits_longer)
+{
+    reset();
+    assert_int_equal(wait_ms(SUM_UP, NULL), READ_LOCKS_PATIENT_HOLDER_MS);
+    reset();
+    assert_int_equal(wait_ms(SUM_UP, "SELECT 1"), READ_LOCKS_PATIENT_ALL_MS);
+}
+
+TEST_CASE(inserts_wait_for_each_other_only_if_transactions_rank_their_rows)
+{
+    reset();
+    commit_alone(INSERT);
+    assert_int_equal(wait_ms(INSERT, NULL), 0);
+    reset();
+    commit_alone(INSERT "; " RANK);
+    assert_int_equal(wait_ms(INSERT, NULL), READ_LOCKS_PATIENT_HOLDER_MS);
+}
