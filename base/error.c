@@ -88,14 +88,24 @@ int error_of_status(int status)
     }
 }
 
+/* Maps an internal reason to the more general public one, if there is one. */
+static int generalize(int reason)
+{
+    switch (reason) {
+    case REASON_UNKNOWN_CALL: return REASON_SYNTAX;
+    case REASON_WRONG_ROWID: return REASON_WRONG_TYPE;
+    default: return reason;
+    }
+}
+
 int error_reason(const struct error *e)
 {
-    int reason = e->reason == REASON_UNKNOWN_CALL  ? REASON_SYNTAX
-                 : e->reason == REASON_WRONG_ROWID ? REASON_WRONG_TYPE
-                                                   : e->reason;
+    int reason = generalize(e->reason);
 
-    return reason != 0 && is_public(reason) && e->code != Q_UNKNOWN && e->code != Q_OK ? reason
-                                                                                       : (int)e->code;
+    if (reason == 0 || !is_public(reason) || e->code == Q_UNKNOWN || e->code == Q_OK) {
+        return (int)e->code;
+    }
+    return reason;
 }
 
 uint64_t error_number(const struct error *e)

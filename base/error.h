@@ -1,6 +1,6 @@
 /* error: one error space for the whole product. An error has a code for the caller, a reason and a number for
- * programs that must know more, and a sentence for a person. No code decides by that sentence.
- * It does not know about any library's codes: each edge translates what it saw, once. */
+ * programs that need more detail, and a text for a person. No code may branch on the text. The code that
+ * calls a library translates that library's error codes, once. */
 #ifndef QUORATE_BASE_ERROR_H
 #define QUORATE_BASE_ERROR_H
 
@@ -11,13 +11,13 @@ enum error_code {
     Q_OK = 0,
     Q_INVALID,    /* bad input: the caller must change it before trying again */
     Q_TOO_BIG,    /* over a named limit */
-    Q_NOMEM,      /* memory could not be had */
+    Q_NOMEM,      /* out of memory */
     Q_IO,         /* the operating system refused a file or socket operation */
     Q_NO_SPACE,   /* the disk is full */
     Q_CORRUPT,    /* stored or received bytes fail their checksum or contradict each other */
-    Q_MISMATCH,   /* another cluster, another version, another identity */
+    Q_MISMATCH,   /* another cluster, version or identity */
     Q_DENIED,     /* not allowed: authentication or authorization */
-    Q_NOT_FOUND,  /* no such thing */
+    Q_NOT_FOUND,  /* the named object does not exist */
     Q_CONFLICT,   /* a condition of the caller does not hold */
     Q_NO_LEADER,  /* no leader is known, or it cannot be reached: nothing was done, try again */
     Q_NOT_LEADER, /* this node does not lead: nothing was done */
@@ -29,7 +29,7 @@ enum error_code {
     Q_CODES
 };
 
-/* A reason is one of these, or a code. Users know these numbers and names: quorate.h says what each means. */
+/* A reason is one of these values, or a code. The numbers and names are public; quorate.h documents them. */
 enum error_reason {
     REASON_CONDITION_FAILED = 32,
     REASON_GONE,
@@ -52,13 +52,13 @@ enum error_reason {
     REASON_CONSTRAINT,
     REASONS_PUBLIC,
 
-    /* For this process alone. Users get a more general one (error_reason()). */
+    /* Internal reasons. Users get a more general one from error_reason(). */
     REASON_ERRNO = 100,     /* the number is errno */
     REASON_BAD_PAGE,        /* the text names a page that fails its checksum */
     REASON_UNKNOWN_CALL,    /* a syntax error at CALL, as older command versions have it */
-    REASON_NO_UNIQUE_INDEX, /* for an ON CONFLICT clause */
-    REASON_UNSAFE_USE,      /* of a function in the schema */
-    REASON_WRONG_ROWID,     /* it is no integer */
+    REASON_NO_UNIQUE_INDEX, /* no unique index matches an ON CONFLICT clause */
+    REASON_UNSAFE_USE,      /* unsafe use of a function in the schema */
+    REASON_WRONG_ROWID,     /* a rowid is not an integer */
 };
 
 enum { ERROR_TEXT_MAX = 512 };
@@ -66,8 +66,8 @@ enum { ERROR_TEXT_MAX = 512 };
 /* Lives on the caller's stack. Functions that fail fill it; functions that succeed do not touch it. */
 struct error {
     enum error_code code;
-    int reason;      /* 0: the code says all */
-    uint64_t number; /* of the reason, such as the version of a key; 0: none */
+    int reason;      /* 0: there is only the code */
+    uint64_t number; /* a detail of the reason, such as the version of a key; 0: none */
     char text[ERROR_TEXT_MAX];
 };
 
@@ -90,21 +90,22 @@ struct error {
 int error_set(struct error *e, enum error_code code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-/* Gives E, which is set, a reason. E may be NULL. */
+/* Adds a reason to E, which must already be set. E may be NULL. */
 void error_because(struct error *e, int reason, uint64_t number);
 
 /* Copies all of FROM, and returns its code. E may be NULL. */
 int error_copy(struct error *e, const struct error *from);
 
-/* Puts "<format>: " before the text and returns the code that E already has: callers add the place, not the
- * cause. E may be NULL, then returns Q_INVALID. */
+/* Puts "<format>: " before the text, and returns the code that E already has. Callers add the place, not the
+ * cause. If E is NULL, it returns Q_INVALID. */
 int error_wrap(struct error *e, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
-/* The same behind the text, and without the colon. */
+/* As error_wrap(), but appends to the text, and adds no colon. */
 int error_append(struct error *e, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
-/* Translates errno, once, at the edge that saw it: ENOSPC and EDQUOT are Q_NO_SPACE, ENOMEM Q_NOMEM, ENOENT
- * Q_NOT_FOUND, everything else Q_IO. The text ends in strerror(), and the reason is REASON_ERRNO. */
+/* Translates an errno where it occurred. ENOSPC and EDQUOT become Q_NO_SPACE, ENOMEM becomes Q_NOMEM, ENOENT
+ * becomes Q_NOT_FOUND, and all others become Q_IO. The text ends in strerror(), and the reason is
+ * REASON_ERRNO. */
 int error_errno(struct error *e, int errno_value, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
@@ -124,14 +125,15 @@ static inline bool error_is_retryable(const struct error *e)
            (e->code == Q_BUSY && e->reason != REASON_OLD_MEMBER);
 }
 
-/* The same for a request that has one effect however often it is sent: it may also have been done. */
+/* As error_is_retryable(), for a request that has the same effect however often it is sent. Such a request
+ * may also be retried after an unknown outcome. */
 static inline bool error_is_retryable_if_idempotent(const struct error *e)
 {
     return error_is_retryable(e) || e->code == Q_UNKNOWN;
 }
 
-/* True if a node that forwards an idempotent request should send it to the next leader: the last one is gone,
- * stops, or no longer leads. */
+/* True if a node that forwards an idempotent request should send it to the next leader, because the last
+ * leader is unreachable, is stopping, or no longer leads. */
 static inline bool error_needs_next_leader(enum error_code code)
 {
     return error_lacks_leader(code) || code == Q_UNKNOWN || code == Q_CLOSED;
@@ -144,11 +146,12 @@ static inline bool error_needs_next_leader(enum error_code code)
 int error_reason(const struct error *e);
 uint64_t error_number(const struct error *e);
 
-/* A short lower-case name of a code or a public reason, such as "not_found". Static. */
+/* Returns the short lower-case name of a code or a public reason, such as "not_found". The string is
+ * static. */
 const char *error_name(int reason);
-/* The other way; 0: there is none of this name. */
+/* The inverse of error_name(). Returns 0 for an unknown name. */
 int error_named(const char *name);
-/* The reason of an HTTP answer with a status of 400 or more that names none. */
+/* Returns the reason for an HTTP response that has a status of 400 or more, and names no reason itself. */
 int error_of_status(int status);
 
 #endif
