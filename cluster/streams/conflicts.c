@@ -1,5 +1,6 @@
 #include "cluster/streams/conflicts.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "storage/command/metric_label.h"
@@ -10,7 +11,7 @@ static const struct metric series = {.kind = METRIC_COUNTER,
                                      .help = "Conflicts of concurrent transactions, by the statement whose "
                                              "answer had changed; the last 16 statements."};
 
-/* The series of one name must follow each other. */
+/* Registers all series again, because the series of one metric must be adjacent in the registry. */
 static void register_all(struct conflicts *c)
 {
     for (unsigned i = 0; c->metrics != NULL && i < c->count; i++) {
@@ -23,10 +24,12 @@ static void register_all(struct conflicts *c)
     }
 }
 
+/* Returns the index of the new entry. In a full table it replaces the entry with the oldest conflict. */
 static unsigned add_statement(struct conflicts *c, const char sql[CONFLICT_SQL_MAX])
 {
     unsigned at = 0;
 
+    assert(c->count <= CONFLICTS_MAX);
     for (unsigned i = 1; i < c->count; i++) {
         at = c->statement[i].last_ms < c->statement[at].last_ms ? i : at;
     }
@@ -47,16 +50,18 @@ static unsigned add_statement(struct conflicts *c, const char sql[CONFLICT_SQL_M
 
 const char *conflicts_add(struct conflicts *c, struct cursor sql, uint64_t wall_ms)
 {
-    char hidden[CONFLICT_SQL_MAX] = "COMMIT";
+    char without_values[CONFLICT_SQL_MAX] = "COMMIT";
     unsigned at = 0;
 
     if (cursor_left(&sql) > 0) {
-        token_hide_values((const char *)sql.p, cursor_left(&sql), hidden, sizeof hidden);
+        token_hide_values((const char *)sql.p, cursor_left(&sql), without_values, sizeof without_values);
     }
-    while (at < c->count && strcmp(c->statement[at].sql, hidden) != 0) {
+    while (at < c->count && strcmp(c->statement[at].sql, without_values) != 0) {
         at++;
     }
-    at = at < c->count ? at : add_statement(c, hidden);
+    if (at == c->count) {
+        at = add_statement(c, without_values);
+    }
     c->statement[at].last_ms = wall_ms;
     metric_set(&c->series[at], (int64_t)++c->statement[at].count);
     return c->statement[at].sql;
