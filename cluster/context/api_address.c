@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Bytes of the host at the beginning of TEXT, with its brackets. */
+/* Returns the length of the host at the beginning of TEXT, including its brackets. */
 static size_t host_length(const char *text)
 {
     size_t n = *text == '[' ? strcspn(text, "]") + 1 : strcspn(text, ":/?#");
@@ -34,16 +34,16 @@ static bool is_wildcard(const char *host, size_t n)
 void api_address_reachable(const char *url, const char *peers_address, char ret_url[PEERS_ADDRESS_MAX + 1])
 {
     const char *scheme = strstr(url, "://"), *host = scheme != NULL ? scheme + 3 : url;
-    size_t n = host_length(host), known = host_length(peers_address);
+    size_t n = host_length(host), peer_host_len = host_length(peers_address);
 
     if (!is_wildcard(host, n)) {
         snprintf(ret_url, PEERS_ADDRESS_MAX + 1, "%s", url);
         return;
     }
-    if (known == 0 || is_wildcard(peers_address, known)) {
+    if (peer_host_len == 0 || is_wildcard(peers_address, peer_host_len)) {
         peers_address = *host == '[' ? "[::1]" : "127.0.0.1";
-        known = strlen(peers_address);
+        peer_host_len = strlen(peers_address);
     }
-    snprintf(ret_url, PEERS_ADDRESS_MAX + 1, "%.*s%.*s%s", (int)(host - url), url, (int)known, peers_address,
-             host + n);
+    snprintf(ret_url, PEERS_ADDRESS_MAX + 1, "%.*s%.*s%s", (int)(host - url), url, (int)peer_host_len,
+             peers_address, host + n);
 }

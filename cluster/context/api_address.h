@@ -4,9 +4,9 @@
 
 #include "cluster/transport/peers_config.h"
 
-/* Copies URL ("http://host:port", or empty). A host that means "every address of this machine", such as
- * 0.0.0.0, is good to listen on alone: PEERS_ADDRESS ("host:port"), at which the members reach the same node,
- * gives its host instead, or, if that is such a one too, the loopback address does. */
+/* Copies URL ("http://host:port", or empty), and replaces a wildcard host such as 0.0.0.0, to which no client
+ * can connect. The new host is that of PEERS_ADDRESS ("host:port"), the peer address of the same node. If
+ * that is a wildcard too, it is the loopback address. */
 void api_address_reachable(const char *url, const char *peers_address, char ret_url[PEERS_ADDRESS_MAX + 1]);
 
 #endif

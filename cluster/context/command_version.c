@@ -3,56 +3,60 @@
 #include "cluster/directory/members.h"
 #include "raft_glue/applier.h"
 
-static unsigned place_of(const struct member_versions *r, uint64_t id)
+/* Returns PEERS_MAX if no slot has that ID. */
+static unsigned slot_of(const struct member_versions *versions, uint64_t id)
 {
     unsigned i = 0;
 
-    while (i < PEERS_MAX && r->member[i].id != id) {
+    while (i < PEERS_MAX && versions->member[i].id != id) {
         i++;
     }
     return i;
 }
 
-void command_version_forget(struct member_versions *r, uint64_t id)
+void command_version_forget(struct member_versions *versions, uint64_t id)
 {
-    unsigned i = place_of(r, id);
+    unsigned i = slot_of(versions, id);
 
     if (i < PEERS_MAX) {
-        r->member[i].id = 0;
+        versions->member[i].id = 0;
     }
 }
 
-int command_version_received(struct member_versions *r, uint64_t id, const uint8_t *body, size_t n,
+int command_version_received(struct member_versions *versions, uint64_t id, const uint8_t *body, size_t n,
                              struct error *e)
 {
-    unsigned i = place_of(r, id);
+    unsigned i = slot_of(versions, id);
 
     if (n != 1) {
         return error_set(e, Q_CORRUPT, "a frame of %zu bytes about rules is not understood", n);
     }
-    i = i < PEERS_MAX ? i : place_of(r, 0);
-    if (i < PEERS_MAX) { /* else more members came and went than there can be at once: they count as old */
-        r->member[i].id = id;
-        r->member[i].max = body[0];
+    if (i == PEERS_MAX) {
+        i = slot_of(versions, 0);
+    }
+    /* If former members occupy all slots, this member counts as one of the first release. */
+    if (i < PEERS_MAX) {
+        versions->member[i].id = id;
+        versions->member[i].max = body[0];
     }
     return 0;
 }
 
-bool command_version_has_announced(const struct member_versions *r, uint64_t id)
+bool command_version_has_announced(const struct member_versions *versions, uint64_t id)
 {
-    return place_of(r, id) < PEERS_MAX;
+    return slot_of(versions, id) < PEERS_MAX;
 }
 
 uint8_t command_version_common(const struct context *c, uint64_t *ret_waiting)
 {
-    const struct member_versions *r = c->versions;
-    uint8_t common = r->own;
+    const struct member_versions *versions = c->versions;
+    uint8_t common = versions->own;
     uint64_t waiting = c->config->versions_held_back > 0 ? c->id : 0;
 
     for (unsigned i = 0; i < members_count(c->members); i++) {
         uint64_t id = members_at(c->members, i)->id;
-        unsigned place = place_of(r, id);
-        uint8_t max = place < PEERS_MAX ? r->member[place].max : COMMAND_VERSION_0;
+        unsigned slot = slot_of(versions, id);
+        uint8_t max = slot < PEERS_MAX ? versions->member[slot].max : COMMAND_VERSION_0;
 
         if (id != c->id && max < common) {
             common = max;

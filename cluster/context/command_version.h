@@ -1,11 +1,10 @@
-/* command_version: which rules for executing commands (storage/command/abilities.h) all members of the
- * cluster know.
+/* command_version: finds the highest command version (storage/command/abilities.h) that all members know.
  *
- * Each node announces the highest that it knows as the first frame of a connection: FRAME_COMMAND_VERSION,
- * whose body is one byte. A node of the first release announces nothing and logs the frame as unknown. A
- * leader writes entries by the highest rules that every member has announced, so an upgrade takes effect when
- * the last member has been upgraded and was connected once. With the option max-rules a node announces fewer
- * than it knows, so that the operator can still go back.
+ * Each node announces its highest version in the first frame of a connection: FRAME_COMMAND_VERSION, whose
+ * body is one byte. A node of the first release announces nothing, and logs the frame as unknown. A leader
+ * writes entries with the highest version that every member has announced. So an upgrade takes effect when
+ * the last member has been upgraded and has connected once. With the option max-rules a node announces a
+ * lower version than it knows, so that the operator can still downgrade.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_CONTEXT_COMMAND_VERSION_H
@@ -15,27 +14,28 @@
 #include "storage/command/batch.h"
 
 struct member_versions {
-    uint8_t own;
+    uint8_t own; /* the version that this node announces */
     struct {
-        uint64_t id;
-        uint8_t max;
+        uint64_t id; /* 0: a free slot */
+        uint8_t max; /* the version that the member has announced */
     } member[PEERS_MAX];
 };
 
-/* A new connection from member ID: it may run another release than before. */
-void command_version_forget(struct member_versions *r, uint64_t id);
-/* FRAME_COMMAND_VERSION from member ID. Errors: Q_CORRUPT. */
-int command_version_received(struct member_versions *r, uint64_t id, const uint8_t *body, size_t n,
+/* Call it for a new connection from member ID, which may now run another release. */
+void command_version_forget(struct member_versions *versions, uint64_t id);
+/* Handles a FRAME_COMMAND_VERSION from member ID. Errors: Q_CORRUPT. */
+int command_version_received(struct member_versions *versions, uint64_t id, const uint8_t *body, size_t n,
                              struct error *e);
-/* Whether member ID has announced any, as nodes of the first release do not. */
-bool command_version_has_announced(const struct member_versions *r, uint64_t id);
-/* The highest rules that all members know. ret_waiting, if not NULL, gets a member that announces fewer than
- * this node knows, or 0. */
+/* True if member ID has announced a version. A node of the first release never does. */
+bool command_version_has_announced(const struct member_versions *versions, uint64_t id);
+/* Returns the highest version that all members know. RET_WAITING, if not NULL, gets a member that announces a
+ * lower version than this node knows, or 0. */
 uint8_t command_version_common(const struct context *c, uint64_t *ret_waiting);
-/* Those of an entry that is written now, as far as this node knows: rules in force stay so. */
+/* Returns the version of an entry that is written now, as far as this node knows. It is never below the
+ * version in force. */
 uint8_t command_version_next(const struct context *c);
-/* Whether command_version_next() may be lower than the leader's: it waits for a member that this node has not
- * met. */
+/* True if command_version_next() may be lower than on the leader, because it waits for a member that is not
+ * connected to this node and has announced nothing. */
 bool command_version_is_unknown(const struct context *c);
 
 #endif

@@ -1,5 +1,5 @@
-/* context: what all parts of a replica share. The replica sets the fields; its parts only read them. It is
- * also the CTX of the callbacks that the parts have from the replica. */
+/* context: the state that all modules of a replica share. The replica sets the fields; its modules only read
+ * them. It is also the CTX of the callbacks that the replica gives to its modules. */
 #ifndef QUORATE_CLUSTER_CONTEXT_CONTEXT_H
 #define QUORATE_CLUSTER_CONTEXT_CONTEXT_H
 
@@ -31,15 +31,15 @@ struct context {
     uint64_t id; /* of this node */
     uint8_t cluster_id[CLUSTER_ID_BYTES];
     struct cluster_info info;       /* of the cluster */
-    char database[REPLICA_DIR_MAX]; /* path of its file */
+    char database[REPLICA_DIR_MAX]; /* path of the database file */
     struct peers *peers;            /* NULL before the node listens, and at the end of a stop */
     unsigned dumps;                 /* number of dumps that are reading the database */
-    bool stopping;                  /* no new work is begun */
-    bool dead; /* after a fatal error: nothing is sent, and nothing written to the disk */
-    /* The disk or the database failed: DEAD from now on. */
+    bool stopping;                  /* true if the node accepts no new work */
+    bool dead; /* true after a fatal error: the node sends nothing, and writes nothing to disk */
+    /* Reports that the disk or the database has failed, and sets DEAD. */
     void (*fatal)(void *ctx, const struct error *why);
-    /* Whether this node is new and takes no part yet, or never will, so that it knows no leader; RET_WHY:
-     * "leader not found: ...", with the cure. */
+    /* True if this node knows no leader because it is new, and takes no part yet or never will. RET_WHY then
+     * gets "leader not found: ...", with the remedy. */
     bool (*waits_to_begin)(void *ctx, struct error *ret_why);
 
     struct members *members;
@@ -72,22 +72,24 @@ struct context {
     struct vacuum *vacuum;
 };
 
-/* No new work is begun any more. */
+/* True if the node accepts no new work. */
 static inline bool context_ends(const struct context *c)
 {
     return c->stopping || c->dead;
 }
-/* A line for the operator: `event key=value ...`. */
+/* Logs a line for the operator: `event key=value ...`. */
 void context_log(const struct context *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
-/* As peers_send(), as long as this node may send at all. */
+/* As peers_send(), but returns false after a fatal error. */
 bool context_send(const struct context *c, uint64_t to, enum peers_queue queue, uint8_t type,
                   const void *body, size_t n);
-/* After the database was opened, and before anything is written. SQLite makes the name of a WAL durable only
- * on the connection that made the file, and that one may have looked at the database and ended. Without its
- * WAL the file would be left with some pages of a later state. */
+/* Makes the directory entry of the WAL durable. Call it after the database was opened, and before anything is
+ * written. SQLite syncs the directory only on the connection that created the WAL. Without this call:
+ * 1. A connection creates the WAL, only reads, and closes.
+ * 2. Another connection writes, and a checkpoint copies some of the pages into the database file.
+ * 3. The power fails, and the WAL disappears. The database file is left with some pages of a later state. */
 int context_keep_wal_name(const struct context *c, struct error *e);
-/* Since the leader was last heard of; 0 on the leader; UINT64_MAX: never. Inline, so that tests of a part of
- * the replica can do without the peers and the consensus. */
+/* Returns the time since the last frame from the leader: 0 on the leader, UINT64_MAX if there was none. It is
+ * inline, so that the test of a single module needs neither the real peers nor the real consensus. */
 static inline uint64_t context_leader_contact_us(const struct context *c)
 {
     uint64_t leader = consensus_leader(c->consensus);
@@ -98,7 +100,7 @@ static inline uint64_t context_leader_contact_us(const struct context *c)
     uint64_t heard = leader != 0 ? peers_last_received_ms(c->peers, leader) : 0;
     return heard != 0 ? env_now_us(c->env) - heard * 1000 : UINT64_MAX;
 }
-/* Q_CLOSED: this node begins no new work. */
+/* Returns Q_CLOSED if this node accepts no new work. */
 int context_check(const struct context *c, struct error *e);
 
 #endif

@@ -1,6 +1,6 @@
 #include "cluster/context/handover.h"
 
-/* An attempt that is repeated without a pause holds transactions up only once. */
+/* Attempts that are less than this apart count as one handover, so they delay transactions only once. */
 enum { PAUSE_MS = 5000 };
 
 static bool was_asked_within(const struct context *c, uint64_t ms)

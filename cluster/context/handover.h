@@ -1,5 +1,5 @@
-/* handover: before the leader hands over on purpose, its open transactions get a short time to end, and new
- * ones wait. These then begin at the next leader.
+/* handover: delays a planned leadership transfer briefly, so that the leader's open transactions can end. New
+ * transactions wait meanwhile, and then begin on the next leader.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_CONTEXT_HANDOVER_H
@@ -12,17 +12,18 @@ enum {
     HANDOVER_TRANSFER_MS = 1000, /* for the transfer itself, while new transactions still wait */
 };
 
-/* Memory of the owner; zeros at first. */
+/* The owner provides the memory, which starts zeroed. */
 struct handover {
-    unsigned open; /* transactions of this leader; they count themselves */
+    unsigned open; /* number of open transactions on this leader; they update it */
 
     /* Private. */
-    uint64_t term, since_ms, asked_ms;
+    uint64_t term, since_ms; /* when the handover began */
+    uint64_t asked_ms;       /* time of the last handover_may_begin() */
 };
 
-/* The leader wants to hand over. False: not yet, ask again with the next tick. */
+/* Begins or continues a handover. True if the transfer may begin; else call it again at the next tick. */
 bool handover_may_begin(const struct context *c);
-/* Whether a new transaction must wait. */
+/* True if a new transaction must wait. */
 bool handover_holds(const struct context *c);
 
 #endif

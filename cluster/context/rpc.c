@@ -1,5 +1,6 @@
 #include "cluster/context/rpc.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,10 +13,10 @@ enum { RPC_MAGIC = 0x51c0de04, REQUEST_MAX = 64 * 1024 * 1024, REPLY_EXTRA = 102
 
 static_assert(STORE_CALL_RESULT_MAX + REPLY_EXTRA <= PEERS_FRAME_MAX, "a call's result fits into a reply");
 
-/* What a client does about the requests of a kind. */
+/* How the client treats each kind of request. */
 static const struct {
-    bool to_leader;      /* no reply is expected of a node that does not lead */
-    const char *unknown; /* it may be done, although there is no reply; NULL: then nothing was */
+    bool to_leader;      /* true if only the leader replies */
+    const char *unknown; /* text for an unknown outcome; NULL: the request has no effect */
 } kinds[RPC_KINDS] = {
     [RPC_COMMAND] = {true, "the outcome is unknown, the write may still be applied"},
     [RPC_READ_LINEARIZABLE] = {.to_leader = true},
@@ -38,7 +39,7 @@ static const struct error stopping = {.code = Q_CLOSED, .text = "this node is st
 struct client {
     uint64_t id;
     struct rpc_head newest;
-    uint64_t turn; /* when it came */
+    uint64_t arrival; /* the value of ARRIVALS when it arrived */
 };
 
 struct rpc {
@@ -51,16 +52,16 @@ struct rpc {
     /* Client. */
     struct rpc_head last;
     struct list calls; /* struct rpc_call, by number */
-    struct list ended; /* as well: DONE comes from the timer */
-    struct env_timer *soon;
+    struct list ended; /* struct rpc_call, whose DONE the timer calls */
+    struct env_timer *delivery_timer;
 
     /* Server. */
     struct list requests; /* struct rpc_request */
     struct rpc_handler handlers[RPC_KINDS];
-    unsigned waiting[RPC_KINDS]; /* requests, of each kind */
+    unsigned waiting[RPC_KINDS]; /* number of pending requests of each kind */
     struct client clients[PEERS_MAX];
     unsigned client_count;
-    uint64_t turns;
+    uint64_t arrivals;
     struct metric served;
 };
 
@@ -97,6 +98,8 @@ static bool send_request(struct rpc *rpc, uint64_t to, enum rpc_kind kind, uint6
 bool rpc_send(struct rpc *rpc, uint64_t to, enum rpc_kind kind, uint64_t within_ms, const void *body,
               size_t n, struct rpc_call *call)
 {
+    assert(kind < RPC_KINDS);
+    assert(within_ms == 0 || kind == RPC_COMMAND || kind == RPC_COMMAND_VERSION_0);
     list_init(&call->link);
     if (!send_request(rpc, to, kind, within_ms, body, n)) {
         return false;
@@ -106,7 +109,7 @@ bool rpc_send(struct rpc *rpc, uint64_t to, enum rpc_kind kind, uint64_t within_
     call->kind = kind == RPC_COMMAND_VERSION_0 ? RPC_COMMAND : kind;
     call->deadline_ms = env_now_ms(rpc->context->env) + call->timeout_ms;
     call->lost = false;
-    call->stray_ms = 0;
+    call->doubted_since_ms = 0;
     list_push(&rpc->calls, &call->link);
     return true;
 }
@@ -126,6 +129,7 @@ void rpc_withdraw(struct rpc *rpc, const struct rpc_call *call)
 
 static void rpc_finish(struct rpc_call *call, const struct rpc_reply *reply)
 {
+    assert(!list_empty(&call->link));
     list_remove(&call->link);
     call->done(call, reply);
 }
@@ -135,16 +139,16 @@ void rpc_end(struct rpc *rpc, struct rpc_call *call, const struct error *failed)
     call->ended = failed;
     list_init(&call->link);
     list_push(&rpc->ended, &call->link);
-    env_timer_start(rpc->context->env, rpc->soon, 0);
+    env_timer_start(rpc->context->env, rpc->delivery_timer, 0);
 }
 
 void rpc_deliver_replies(struct rpc *rpc)
 {
-    struct list mine;
+    struct list pending;
 
-    list_take(&mine, &rpc->ended);
-    while (!list_empty(&mine)) {
-        struct rpc_call *call = CONTAINER_OF(mine.next, struct rpc_call, link);
+    list_take(&pending, &rpc->ended);
+    while (!list_empty(&pending)) {
+        struct rpc_call *call = CONTAINER_OF(pending.next, struct rpc_call, link);
         struct rpc_reply reply = {.result = NULL};
 
         if (call->ended != NULL) {
@@ -154,12 +158,17 @@ void rpc_deliver_replies(struct rpc *rpc)
     }
 }
 
-static void on_soon(void *owner)
+static void on_delivery_timer(void *owner)
 {
     rpc_deliver_replies(CAST(struct rpc, owner, RPC_MAGIC));
 }
 
-/* Ends a call without a reply. WHY: what went wrong, if it may be done; else Q_NO_LEADER says enough. */
+/* Fails a call that gets no reply. WHY is the cause, which only an unknown outcome reports.
+ *
+ * A request with an effect ends with Q_UNKNOWN, never with an error that allows a retry. Otherwise:
+ * 1. The leader commits a forwarded write, and the reply is lost.
+ * 2. This node reports that nothing was done, and the write is sent again.
+ * 3. The write is applied twice. */
 static void rpc_fail(struct rpc_call *call, const char *why)
 {
     const char *unknown = kinds[call->kind].unknown;
@@ -188,11 +197,11 @@ static void expire(struct rpc_call *call)
 
 void rpc_down(struct rpc *rpc, uint64_t to)
 {
-    struct list mine;
+    struct list pending;
 
-    list_take(&mine, &rpc->calls); /* callbacks may send again */
-    while (!list_empty(&mine)) {
-        struct rpc_call *call = CONTAINER_OF(mine.next, struct rpc_call, link);
+    list_take(&pending, &rpc->calls); /* a callback may send another request */
+    while (!list_empty(&pending)) {
+        struct rpc_call *call = CONTAINER_OF(pending.next, struct rpc_call, link);
         if (call->to == to) {
             rpc_fail(call, "the connection to the leader broke");
         } else {
@@ -210,34 +219,38 @@ void rpc_lost(struct rpc *rpc, uint64_t to)
     }
 }
 
-/* Why no reply to CALL is expected any more; NULL: it may still come. */
-static const char *why_stray(const struct rpc *rpc, struct rpc_call *call, uint64_t leader, uint64_t now)
+/* Returns why no reply to CALL is expected any more, or NULL if one may still arrive. */
+static const char *why_no_reply(const struct rpc *rpc, struct rpc_call *call, uint64_t leader, uint64_t now)
 {
-    bool right_node = call->to == leader || !kinds[call->kind].to_leader;
-    uint64_t patience_ms = right_node ? RPC_LOST_MS : rpc->context->config->election_ms / 2;
+    bool is_right_node = call->to == leader || !kinds[call->kind].to_leader;
+    uint64_t grace_ms = is_right_node ? RPC_LOST_MS : rpc->context->config->election_ms / 2;
 
-    if (right_node && !call->lost) {
-        call->stray_ms = 0;
+    if (is_right_node && !call->lost) {
+        call->doubted_since_ms = 0;
         return NULL;
     }
-    call->stray_ms = call->stray_ms != 0 ? call->stray_ms : now;
-    if (now < call->stray_ms + patience_ms) {
+    if (call->doubted_since_ms == 0) {
+        call->doubted_since_ms = now;
+    }
+    if (now < call->doubted_since_ms + grace_ms) {
         return NULL;
     }
-    return right_node                  ? "the answer was lost when the connection broke"
-           : call->kind == RPC_COMMAND ? "leadership lost while committing log"
-                                       : "the leader that was asked does not lead any more";
+    if (is_right_node) {
+        return "the answer was lost when the connection broke";
+    }
+    return call->kind == RPC_COMMAND ? "leadership lost while committing log"
+                                     : "the leader that was asked does not lead any more";
 }
 
 void rpc_tick(struct rpc *rpc, uint64_t leader)
 {
     uint64_t now = env_now_ms(rpc->context->env);
-    struct list mine;
+    struct list pending;
 
-    list_take(&mine, &rpc->calls);
-    while (!list_empty(&mine)) {
-        struct rpc_call *call = CONTAINER_OF(mine.next, struct rpc_call, link);
-        const char *why = why_stray(rpc, call, leader, now);
+    list_take(&pending, &rpc->calls);
+    while (!list_empty(&pending)) {
+        struct rpc_call *call = CONTAINER_OF(pending.next, struct rpc_call, link);
+        const char *why = why_no_reply(rpc, call, leader, now);
 
         if (why != NULL) {
             rpc_fail(call, why);
@@ -273,17 +286,19 @@ static int receive_reply(struct rpc *rpc, uint64_t from, const uint8_t *body, si
             return 0;
         }
     }
-    return 0; /* too late */
+    return 0; /* the call has already ended */
 }
 
 /* ---- Server ---- */
 
 void rpc_handle(struct rpc *rpc, enum rpc_kind kind, const struct rpc_handler *handler)
 {
+    assert(kind < RPC_KINDS);
+    assert(handler->size >= sizeof(struct rpc_request));
     rpc->handlers[kind] = *handler;
 }
 
-/* False if it is too large, or the network does not take it. */
+/* Returns false if the reply is too large, or the send queue refuses it. */
 static bool send_reply(struct rpc *rpc, const struct rpc_request *request, const struct rpc_reply *reply)
 {
     const struct error *error = &reply->error;
@@ -303,37 +318,42 @@ static bool send_reply(struct rpc *rpc, const struct rpc_request *request, const
 void rpc_reply(struct rpc_request *request, const struct rpc_reply *reply)
 {
     struct rpc *rpc = request->owner;
-    struct rpc_reply without = {.index = reply->index};
+    struct rpc_reply fallback = {.index = reply->index};
 
+    assert(!list_empty(&request->link));
+    assert(rpc->waiting[request->kind] > 0);
     /* An error that cannot be sent is lost like any frame: the client has a deadline. */
     if (!send_reply(rpc, request, reply) && reply->error.code == Q_OK) {
         if (request->kind == RPC_COMMAND) {
             error_set(
-                &without.error, Q_UNKNOWN,
+                &fallback.error, Q_UNKNOWN,
                 "the result of %zu bytes cannot be sent back through another node; the command was done",
                 reply->len);
         } else {
-            error_set(&without.error, Q_BUSY, "too much is waiting to be sent to this node: try again later");
+            error_set(&fallback.error, Q_BUSY,
+                      "too much is waiting to be sent to this node: try again later");
         }
-        send_reply(rpc, request, &without);
+        send_reply(rpc, request, &fallback);
     }
     rpc->waiting[request->kind]--;
     list_remove(&request->link);
     free(request);
 }
 
-/* All places are taken: one of them by a member that is gone, as fewer others exist at once. */
-static struct client *longest_silent(struct rpc *rpc)
+/* Returns the slot to reuse when all are taken. One of them belongs to a former member, because a node has
+ * fewer than PEERS_MAX peers at a time. */
+static struct client *least_recent_client(struct rpc *rpc)
 {
-    struct client *silent = rpc->clients;
+    struct client *oldest = rpc->clients;
 
     for (struct client *client = rpc->clients; client < rpc->clients + rpc->client_count; client++) {
-        silent = client->turn < silent->turn ? client : silent;
+        oldest = client->arrival < oldest->arrival ? client : oldest;
     }
-    return silent;
+    return oldest;
 }
 
-static bool is_new(struct rpc *rpc, const struct rpc_request *request)
+/* Records REQUEST as its client's newest. Returns false if it is a repeat, which must not run again. */
+static bool record_if_new(struct rpc *rpc, const struct rpc_request *request)
 {
     struct client *client = rpc->clients;
 
@@ -341,10 +361,11 @@ static bool is_new(struct rpc *rpc, const struct rpc_request *request)
         client++;
     }
     if (client == rpc->clients + rpc->client_count) {
-        client = rpc->client_count < PEERS_MAX ? &rpc->clients[rpc->client_count++] : longest_silent(rpc);
+        client =
+            rpc->client_count < PEERS_MAX ? &rpc->clients[rpc->client_count++] : least_recent_client(rpc);
         *client = (struct client){.id = request->from};
     }
-    client->turn = ++rpc->turns;
+    client->arrival = ++rpc->arrivals;
     if (client->newest.session == request->session && request->number <= client->newest.number) {
         return false;
     }
@@ -359,6 +380,7 @@ static void serve(struct rpc *rpc, const struct rpc_request *head)
     struct rpc_request *request = rpc->stopped || full ? NULL : malloc(handler->size + head->len);
     struct rpc_reply refused = {.result = NULL};
 
+    assert(handler->max == 0 || rpc->waiting[head->kind] <= handler->max);
     metric_add(&rpc->served, 1);
     if (request == NULL) {
         error_set(&refused.error, rpc->stopped ? Q_NOT_LEADER : Q_BUSY, "%s",
@@ -376,14 +398,14 @@ static void serve(struct rpc *rpc, const struct rpc_request *head)
     handler->serve(handler->ctx, request);
 }
 
-static void withdraw(struct rpc *rpc, const struct rpc_request *by)
+static void withdraw(struct rpc *rpc, const struct rpc_request *withdrawal)
 {
-    LIST_EACH (&rpc->requests, item) { /* those that are withdrawn are mostly among the oldest */
+    LIST_EACH (&rpc->requests, item) { /* a withdrawn request is usually among the oldest */
         struct rpc_request *request = CONTAINER_OF(item, struct rpc_request, link);
         const struct rpc_handler *handler = &rpc->handlers[request->kind];
 
-        if (by->len == 8 && request->number == get_le64(by->body) && request->session == by->session &&
-            request->from == by->from) {
+        if (withdrawal->len == 8 && request->number == get_le64(withdrawal->body) &&
+            request->session == withdrawal->session && request->from == withdrawal->from) {
             if (handler->withdraw != NULL) {
                 handler->withdraw(handler->ctx, request);
             }
@@ -411,7 +433,7 @@ static int receive_request(struct rpc *rpc, uint64_t from, const uint8_t *body, 
     request.number = head.number;
     request.body = c.p;
     request.len = cursor_left(&c);
-    if (is_new(rpc, &request)) {
+    if (record_if_new(rpc, &request)) {
         if (request.kind == RPC_WITHDRAW) {
             withdraw(rpc, &request);
         } else {
@@ -463,9 +485,9 @@ int rpc_new(struct context *context, struct rpc **ret_rpc, struct error *e)
     struct rpc *rpc = calloc(1, sizeof *rpc);
 
     if (rpc != NULL) {
-        rpc->soon = env_timer_new(context->env, on_soon, rpc);
+        rpc->delivery_timer = env_timer_new(context->env, on_delivery_timer, rpc);
     }
-    if (rpc == NULL || rpc->soon == NULL) {
+    if (rpc == NULL || rpc->delivery_timer == NULL) {
         free(rpc);
         return error_set(e, Q_NOMEM, "out of memory for requests to other nodes");
     }
@@ -490,7 +512,7 @@ void rpc_free(struct rpc *rpc)
     LIST_EACH_SAFE (&rpc->requests, item) {
         free(CONTAINER_OF(item, struct rpc_request, link));
     }
-    env_timer_free(rpc->context->env, rpc->soon);
+    env_timer_free(rpc->context->env, rpc->delivery_timer);
     buf_close(&rpc->body);
     rpc->magic = 0;
     free(rpc);

@@ -1,16 +1,16 @@
 /* rpc: requests from one node to another, and their replies, over the peer connections.
  *
  * Client: rpc_send() numbers a request and sends it. The call ends with the reply, or with the reason why
- * there is none. Server: a request is kept until its handler calls rpc_reply(); one that arrives twice is
- * handled once.
+ * there is none. Server: a request is kept until its handler calls rpc_reply(). A request that arrives twice
+ * is handled once.
  *
  * Frame bodies, little-endian.
- *     Request:  u8 kind (enum rpc_kind), u64 session, u64 number, then what the kind says
+ *     Request:  u8 kind (enum rpc_kind), u64 session, u64 number, then the body of that kind
  *     Reply:    u64 session, u64 number, u16 code (enum error_code), blob text, u64 index, then the result's
  *               bytes (code Q_OK)
- * The client's process draws the session, and its numbers grow: so a late reply matches no call, and the
- * server recognizes a repeated request. Log repair and snapshots have frames of their own, which begin with
- * the same head (struct rpc_head).
+ * Each client process picks a random session, and numbers its requests in ascending order. So a late reply
+ * matches no call, and the server recognizes a repeated request. Log repair and snapshots have frames of
+ * their own, which begin with the same head (struct rpc_head).
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_CONTEXT_RPC_H
@@ -21,32 +21,41 @@
 #include "cluster/context/context.h"
 
 enum rpc_kind {
-    RPC_COMMAND = 1,           /* a command: write it into the log. Reply: its result */
-    RPC_READ_LINEARIZABLE = 2, /* nothing, or to nodes with ABILITY_READ_HELP: u64 the client's term. Reply:
-                                  the index of a leader that a majority confirmed */
-    RPC_READ_WEAK = 3,         /* nothing. Reply: the commit index of a node that believes it leads */
-    RPC_PING = 4,     /* to any node. Nothing, or u8 1, u64 after: the reply has the node's report, from
-                         that event on; the first release sends none */
-    RPC_TRANSFER = 5, /* u64 member: transfer leadership to it; 0: to any */
-    RPC_MEMBER = 6,   /* a membership change (changes.h) */
-    RPC_WITHDRAW = 7, /* u64 number: the client no longer waits for that request, which is not begun any more.
-                         It has no reply of its own; that request may get one. The first release refuses it */
-    RPC_COMMAND_WITHIN = 8, /* only in frames, and to nodes that know COMMAND_VERSION_1: u64 milliseconds that
-                               the client waits, then a command. The server sees an RPC_COMMAND */
-    RPC_COMMAND_VERSION_0 = 9, /* only in frames: as RPC_COMMAND_WITHIN, for a command that is right by
-                                COMMAND_VERSION_0 alone. The server sees an RPC_COMMAND */
-    RPC_QUERY = 10,  /* to nodes with ABILITY_READ_HELP: u8 level (enum read_level), u64 milliseconds that the
-                        client waits, u64 those of each statement or 0, then a command that only reads. Reply:
-                        its result */
-    RPC_STREAM = 11, /* to nodes with ABILITY_STREAMS: a request with an open transaction. Reply: its
-                        answer (both: cluster/streams/stream_request_body.h) */
+    /* Writes a command into the log. Body: the command. Reply: its result. */
+    RPC_COMMAND = 1,
+    /* Body: empty, or for nodes with ABILITY_READ_HELP u64 the client's term. Reply: the index of a leader
+     * that a majority has confirmed. */
+    RPC_READ_LINEARIZABLE = 2,
+    /* Body: empty. Reply: the commit index of a node that believes it leads. */
+    RPC_READ_WEAK = 3,
+    /* For any node. Body: empty, or u8 1 and u64 an event id. Reply to the latter: the node's report of the
+     * events after that id. The first release sends no report. */
+    RPC_PING = 4,
+    /* Transfers leadership. Body: u64 the next leader, or 0 for any member. */
+    RPC_TRANSFER = 5,
+    /* A membership change (changes.h). */
+    RPC_MEMBER = 6,
+    /* The server must not begin a request for which the client no longer waits. Body: u64 its number. Only
+     * that request may get a reply. The first release refuses this kind. */
+    RPC_WITHDRAW = 7,
+    /* Only in frames, for nodes that know COMMAND_VERSION_1; the handler sees an RPC_COMMAND. Body: u64
+     * milliseconds that the client waits, then the command. */
+    RPC_COMMAND_WITHIN = 8,
+    /* As RPC_COMMAND_WITHIN, for a command that is only correct under COMMAND_VERSION_0. */
+    RPC_COMMAND_VERSION_0 = 9,
+    /* For nodes with ABILITY_READ_HELP. Body: u8 level (enum read_level), u64 milliseconds that the client
+     * waits, u64 milliseconds for each statement or 0, then a read-only command. Reply: its result. */
+    RPC_QUERY = 10,
+    /* For nodes with ABILITY_STREAMS: a request with an open transaction. Body and reply are described in
+     * cluster/streams/stream_request_body.h. */
+    RPC_STREAM = 11,
     RPC_KINDS
 };
 
 struct rpc;
 
 int rpc_new(struct context *context, struct rpc **ret_rpc, struct error *e);
-/* Calls that wait get no callback, and requests no reply. NULL is fine. */
+/* Pending calls get no callback, and pending requests no reply. RPC may be NULL. */
 void rpc_free(struct rpc *rpc);
 
 struct rpc_reply {
@@ -58,47 +67,49 @@ struct rpc_reply {
 
 /* ---- Client ---- */
 
-/* How long a reply is waited for after the connection that it may have been lost with broke. A new connection
- * still brings the reply of a request that takes long. */
+/* How long a call still waits after its connection was replaced. The reply may have been lost with the old
+ * connection, but the reply to a slow request arrives on the new one. */
 enum { RPC_LOST_MS = 2000 };
 
 /* A request that waits for its reply. The caller embeds it, and keeps it until DONE or rpc_forget(). */
 struct rpc_call {
     void (*done)(struct rpc_call *, const struct rpc_reply *); /* never inside rpc_send() and rpc_end() */
-    uint64_t timeout_ms; /* then it ends, with Q_TIMEOUT, or Q_UNKNOWN if it may be done; also at rpc_stop().
-                            0: the caller has a deadline of its own */
+    /* After this time the call ends with Q_TIMEOUT, or with Q_UNKNOWN if it may have been executed.
+     * rpc_stop() also ends it. 0: neither applies, because the caller has its own deadline. */
+    uint64_t timeout_ms;
+
     /* Private. */
     struct list link;
     uint64_t number, to;
     enum rpc_kind kind;
     uint64_t deadline_ms;
-    bool lost;                 /* the reply may be */
-    uint64_t stray_ms;         /* since when it is, or TO does not lead any more; 0: neither */
-    const struct error *ended; /* of rpc_end() */
+    bool lost;                 /* true if the reply may have been lost with a connection */
+    uint64_t doubted_since_ms; /* since when LOST is true or TO no longer leads; 0: neither */
+    const struct error *ended; /* the FAILED of rpc_end() */
 };
 
-/* Sends a request; false if it cannot be sent: nothing was done, and DONE does not follow. WITHIN_MS, of an
- * RPC_COMMAND to a node that knows COMMAND_VERSION_1: how long the client waits; else 0. An
- * RPC_COMMAND_VERSION_0 needs it. */
+/* Sends a request. Returns false if it cannot be sent; then nothing was done, and DONE is not called.
+ * WITHIN_MS is how long the client waits. It is required for RPC_COMMAND_VERSION_0, allowed for an
+ * RPC_COMMAND to a node that knows COMMAND_VERSION_1, and otherwise 0. */
 bool rpc_send(struct rpc *rpc, uint64_t to, enum rpc_kind kind, uint64_t within_ms, const void *body,
               size_t n, struct rpc_call *call);
-/* DONE is not called any more. */
+/* Cancels a call locally: its DONE is not called. */
 void rpc_forget(struct rpc_call *call);
-/* Tells the server not to begin with CALL's request. CALL waits on: the reply says what became of it, unless
- * that node is of the first release or cannot be reached. */
+/* Asks the server not to begin CALL's request. CALL keeps waiting, and the reply reports the outcome, unless
+ * the server runs the first release or is unreachable. */
 void rpc_withdraw(struct rpc *rpc, const struct rpc_call *call);
-/* Ends a call that was not sent, or is forgotten: DONE comes from a timer. FAILED: NULL on success; kept
- * until then. */
+/* Completes a call that was not sent, or was forgotten. A timer calls DONE. FAILED is NULL on success, and is
+ * kept until DONE. */
 void rpc_end(struct rpc *rpc, struct rpc_call *call, const struct error *failed);
 
-/* The connection to TO broke for good: its calls fail, with Q_UNKNOWN if they may be done, else with
- * Q_NO_LEADER. */
+/* Reports that the connection to TO is down. Its calls fail: with Q_UNKNOWN if they may have been executed,
+ * else with Q_NO_LEADER. */
 void rpc_down(struct rpc *rpc, uint64_t to);
-/* There is a new connection to TO: what it sent over the old one may be lost. Its calls fail in the same way,
- * after RPC_LOST_MS. */
+/* Reports a new connection with TO; replies on the old one may be lost. Its calls fail as with rpc_down(),
+ * but after RPC_LOST_MS. */
 void rpc_lost(struct rpc *rpc, uint64_t to);
-/* Fails the calls that have waited too long: beyond their timeout, for a lost reply, or, of those that only
- * the leader can answer, for a node that is not LEADER (0: none is known). Call about every 50 ms. */
+/* Fails the calls that have waited too long: beyond their timeout, for a lost reply, or for a reply that only
+ * the leader can give from a node that is not LEADER (0: no leader is known). Call it about every 50 ms. */
 void rpc_tick(struct rpc *rpc, uint64_t leader);
 
 /* ---- Server ---- */
@@ -107,9 +118,9 @@ void rpc_tick(struct rpc *rpc, uint64_t leader);
 struct rpc_request {
     uint64_t from, session, number;
     enum rpc_kind kind;
-    uint64_t within_ms;  /* how long the client waits; 0: it did not say */
-    bool version_0;      /* it came as RPC_COMMAND_VERSION_0 */
-    const uint8_t *body; /* behind the head */
+    uint64_t within_ms;  /* how long the client waits; 0: unknown */
+    bool version_0;      /* true if it arrived as RPC_COMMAND_VERSION_0 */
+    const uint8_t *body; /* the bytes after the head */
     size_t len;
     /* Private. */
     struct rpc *owner;
@@ -118,33 +129,35 @@ struct rpc_request {
 
 /* How requests of one kind are answered. */
 struct rpc_handler {
-    size_t size;  /* of the struct that is made for a request: it begins with the struct rpc_request, and the
-                     rest  is zero */
-    unsigned max; /* requests at once; 0: any number */
+    /* The size of the struct that is allocated for a request. It begins with the struct rpc_request, and the
+     * rest is zeroed. */
+    size_t size;
+    unsigned max; /* limit of pending requests; 0: no limit */
     /* Calls rpc_reply() once, now or later. */
     void (*serve)(void *ctx, struct rpc_request *request);
-    /* Optional. The client no longer waits: a request that has not begun is ended, and rpc_reply() says so.
-     */
+    /* Optional. The client no longer waits. If the request has not begun, the handler ends it with
+     * rpc_reply(). */
     void (*withdraw)(void *ctx, struct rpc_request *request);
     void *ctx;
 };
 
-/* HANDLER answers the requests of KIND from now on. Copied. */
+/* Registers HANDLER, which is copied, for the requests of KIND. */
 void rpc_handle(struct rpc *rpc, enum rpc_kind kind, const struct rpc_handler *handler);
-/* Sends the reply and frees REQUEST. A command's result that is over reply_max, or that the network does not
- * take, becomes Q_UNKNOWN. */
+/* Sends the reply and frees REQUEST. If a command's result is too large, or the send queue refuses it, the
+ * client gets Q_UNKNOWN. */
 void rpc_reply(struct rpc_request *request, const struct rpc_reply *reply);
 
 /* ---- Both ---- */
 
-/* A frame of one of the two types arrived. A body that does not decode is dropped: Q_CORRUPT. */
+/* Handles a FRAME_QUESTION or FRAME_ANSWER. Errors: Q_CORRUPT (the body is malformed, and is dropped). */
 int rpc_received(struct rpc *rpc, uint64_t from, uint8_t frame, const uint8_t *body, size_t n,
                  struct error *e);
 /* From now on requests are refused with Q_NOT_LEADER, and calls with a timeout end with Q_CLOSED. */
 void rpc_stop(struct rpc *rpc);
-/* Calls DONE of those that have ended, instead of the timer. Not inside another call. */
+/* Calls DONE of the calls given to rpc_end() now, without waiting for the timer. Do not call it inside
+ * another function of this module. */
 void rpc_deliver_replies(struct rpc *rpc);
-/* No call with a timeout waits, nor one that was given to rpc_end(). */
+/* True if no call with a timeout is pending, and no call given to rpc_end() waits for its DONE. */
 bool rpc_idle(const struct rpc *rpc);
 void rpc_metrics(struct rpc *rpc, struct metrics *metrics);
 

@@ -1,5 +1,6 @@
 #include "cluster/context/sqlite_versions.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -15,15 +16,15 @@ enum {
     TABLE_BYTES_MAX = 1 + PEERS_MAX * ROW_BYTES,
     NAME_BYTES = 48,
     LIST_BYTES = 250,
-    WAIT_ELECTIONS = 2, /* election timeouts that each wait of this module lasts */
+    WAIT_ELECTIONS = 2, /* length of each wait of this module, in election timeouts */
 };
 
 static const char file_name[] = "sqlite-versions";
 
 /* ---- The table ---- */
 
-/* PEERS_MAX: there is none. */
-static unsigned place_of(const struct sqlite_versions *v, uint64_t id)
+/* Returns PEERS_MAX if member ID has no row. */
+static unsigned row_of(const struct sqlite_versions *v, uint64_t id)
 {
     unsigned i = 0;
 
@@ -35,7 +36,7 @@ static unsigned place_of(const struct sqlite_versions *v, uint64_t id)
 
 static struct member_version version_of(const struct sqlite_versions *v, uint64_t id)
 {
-    unsigned i = place_of(v, id);
+    unsigned i = row_of(v, id);
 
     if (id == v->context->id) {
         return (struct member_version){id, consensus_meta(v->context->consensus)->boots, v->own, true};
@@ -43,15 +44,16 @@ static struct member_version version_of(const struct sqlite_versions *v, uint64_
     return i < PEERS_MAX ? v->rows[i] : (struct member_version){.id = id, .build = v->own};
 }
 
-static bool sqlite_versions_has(const struct sqlite_versions *v, uint64_t id, struct build_id build)
+static bool has_version(const struct sqlite_versions *v, uint64_t id, struct build_id build)
 {
     return build_id_compare(version_of(v, id).build, build) == 0;
 }
 
-/* Returns whether the member counts with another version from now on. */
+/* Stores ROW, if necessary in the place of a former member. Returns true if the member's version has
+ * changed. */
 static bool set_row(struct sqlite_versions *v, const struct member_version *row)
 {
-    unsigned i = place_of(v, row->id);
+    unsigned i = row_of(v, row->id);
     bool changes = build_id_compare(i < PEERS_MAX ? v->rows[i].build : v->own, row->build) != 0;
 
     for (unsigned k = 0; i == PEERS_MAX && k < PEERS_MAX; k++) {
@@ -74,8 +76,8 @@ static size_t encode_row(const struct member_version *row, uint8_t *to)
     return ROW_BYTES;
 }
 
-/* Returns its length. OWN: with a row for this node, as it is now. */
-static size_t encode(const struct sqlite_versions *v, bool own, uint8_t ret_table[TABLE_BYTES_MAX])
+/* Returns the length of the table. If WITH_SELF, it includes the current row of this node. */
+static size_t encode(const struct sqlite_versions *v, bool with_self, uint8_t ret_table[TABLE_BYTES_MAX])
 {
     size_t n = 1;
 
@@ -83,7 +85,7 @@ static size_t encode(const struct sqlite_versions *v, bool own, uint8_t ret_tabl
     for (unsigned i = 0; i < members_count(v->context->members); i++) {
         uint64_t id = members_at(v->context->members, i)->id;
 
-        if (id == v->context->id ? own : place_of(v, id) < PEERS_MAX) {
+        if (id == v->context->id ? with_self : row_of(v, id) < PEERS_MAX) {
             struct member_version row = version_of(v, id);
             n += encode_row(&row, ret_table + n);
         }
@@ -91,7 +93,7 @@ static size_t encode(const struct sqlite_versions *v, bool own, uint8_t ret_tabl
     return n;
 }
 
-/* Takes what is newer in a table of member FROM, or of the file (0). */
+/* Takes the newer rows from TABLE, which comes from member FROM, or from the file if FROM is 0. */
 static int merge(struct sqlite_versions *v, uint64_t from, struct cursor table, bool *ret_changed,
                  struct error *e)
 {
@@ -106,7 +108,7 @@ static int merge(struct sqlite_versions *v, uint64_t from, struct cursor table, 
     }
     while (cursor_left(&table) > 0) {
         struct member_version row = {.id = cursor_u64(&table)};
-        unsigned i = place_of(v, row.id);
+        unsigned i = row_of(v, row.id);
 
         row.boots = cursor_u64(&table);
         row.build.number = cursor_u32(&table);
@@ -131,19 +133,23 @@ static int save(struct sqlite_versions *v, struct error *e)
     size_t n = encode(v, false, file);
     put_le32(file + n, crc32c(0, file, n));
     int rv = whole_file_write(c->env, c->config->dir, file_name, file, n + 4, e);
-    rv = rv == 0 ? env_sync_dir(c->env, c->config->dir, e) : rv;
+    if (rv == 0) {
+        rv = env_sync_dir(c->env, c->config->dir, e);
+    }
     v->unsaved = rv != 0;
     return rv == Q_NO_SPACE ? 0 : rv; /* the next connection tries again */
 }
 
-static int sqlite_versions_load(struct sqlite_versions *v, struct error *e)
+static int load(struct sqlite_versions *v, struct error *e)
 {
     char path[WHOLE_FILE_PATH_MAX];
     struct buf file = {.max = TABLE_BYTES_MAX + 4};
     bool changed = false;
     int rv = whole_file_path(v->context->config->dir, file_name, path, e);
 
-    rv = rv == 0 ? whole_file_read(v->context->env, path, &file, e) : rv;
+    if (rv == 0) {
+        rv = whole_file_read(v->context->env, path, &file, e);
+    }
     if (rv == 0 && file.len > 4 && get_le32(file.data + file.len - 4) == crc32c(0, file.data, file.len - 4)) {
         merge(v, 0, cursor_of(file.data, file.len - 4), &changed, NULL);
     }
@@ -152,8 +158,8 @@ static int sqlite_versions_load(struct sqlite_versions *v, struct error *e)
     return rv == Q_NOT_FOUND || rv == Q_TOO_BIG ? 0 : rv;
 }
 
-/* Gives the members without a row the SQLite that has written the database. What is wrong with the database
- * is said when it is opened. */
+/* Assumes that the members without a row run the SQLite that has written the database. An unreadable database
+ * is ignored here; store_open() reports it. */
 static int assume_last_sqlite(struct sqlite_versions *v, struct error *e)
 {
     const struct context *c = v->context;
@@ -168,7 +174,7 @@ static int assume_last_sqlite(struct sqlite_versions *v, struct error *e)
          i++) {
         uint64_t id = members_at(c->members, i)->id;
 
-        if (place_of(v, id) == PEERS_MAX) {
+        if (row_of(v, id) == PEERS_MAX) {
             set_row(v, &(struct member_version){.id = id, .build = build_id_of((const char *)text.data)});
         }
     }
@@ -187,22 +193,24 @@ int sqlite_versions_open(struct sqlite_versions *v, struct error *e)
     TRY(build_text(text, COMMAND_VERSION_MAX, e));
     v->own = build_id_of(text);
     v->own.number += config->sqlite_later;
-    TRY(config->first_release ? 0 : sqlite_versions_load(v, e));
+    if (!config->first_release) {
+        TRY(load(v, e));
+    }
     if (config->adopt_sqlite) {
         return assume_last_sqlite(v, e);
     }
     return 0;
 }
 
-/* ---- What follows from it ---- */
+/* ---- The leading version ---- */
 
-/* Whether a member has another SQLite than this node; CONNECTED: only such members count. */
-static bool differ(const struct sqlite_versions *v, bool connected)
+/* True if a member has another SQLite than this node. If ONLY_CONNECTED, other members do not count. */
+static bool any_differs(const struct sqlite_versions *v, bool only_connected)
 {
     for (unsigned i = 0; i < members_count(v->context->members); i++) {
         uint64_t id = members_at(v->context->members, i)->id;
 
-        if (!sqlite_versions_has(v, id, v->own) && (!connected || version_of(v, id).heard)) {
+        if (!has_version(v, id, v->own) && (!only_connected || version_of(v, id).heard)) {
             return true;
         }
     }
@@ -210,10 +218,10 @@ static bool differ(const struct sqlite_versions *v, bool connected)
 }
 
 struct support {
-    unsigned all;     /* voters */
-    unsigned voters;  /* of them, with one version */
-    unsigned certain; /* ... that have said so */
-    unsigned staying; /* ... that are to stay voters */
+    unsigned all;      /* voters */
+    unsigned voters;   /* voters with the given version */
+    unsigned reported; /* those of them whose version is reported, not assumed */
+    unsigned staying;  /* those of them that will remain voters */
 };
 
 static struct support support_of(const struct sqlite_versions *v, struct build_id build)
@@ -226,22 +234,26 @@ static struct support support_of(const struct sqlite_versions *v, struct build_i
         const struct member *m = members_find_active(v->context->members, all[i].id);
 
         s.all += all[i].role == CONSENSUS_VOTER;
-        if (all[i].role == CONSENSUS_VOTER && sqlite_versions_has(v, all[i].id, build)) {
+        if (all[i].role == CONSENSUS_VOTER && has_version(v, all[i].id, build)) {
             s.voters++;
-            s.certain += version_of(v, all[i].id).boots > 0;
+            s.reported += version_of(v, all[i].id).boots > 0;
             s.staying += m != NULL && m->state != MEMBER_LEAVING && m->state != MEMBER_STANDBY;
         }
     }
     return s;
 }
 
-static bool leads_before(const struct sqlite_versions *v, struct build_id one, struct build_id other)
+static bool has_more_support(const struct sqlite_versions *v, struct build_id one, struct build_id other)
 {
     struct support a = support_of(v, one), b = support_of(v, other);
 
-    return a.voters != b.voters     ? a.voters > b.voters
-           : a.staying != b.staying ? a.staying > b.staying
-                                    : build_id_compare(one, other) < 0;
+    if (a.voters != b.voters) {
+        return a.voters > b.voters;
+    }
+    if (a.staying != b.staying) {
+        return a.staying > b.staying;
+    }
+    return build_id_compare(one, other) < 0;
 }
 
 static struct build_id leading_version(const struct sqlite_versions *v)
@@ -251,7 +263,7 @@ static struct build_id leading_version(const struct sqlite_versions *v)
     for (unsigned i = 0; i < members_count(v->context->members); i++) {
         struct build_id build = version_of(v, members_at(v->context->members, i)->id).build;
 
-        best = build_id_compare(build, best) != 0 && leads_before(v, build, best) ? build : best;
+        best = build_id_compare(build, best) != 0 && has_more_support(v, build, best) ? build : best;
     }
     return best;
 }
@@ -260,10 +272,10 @@ bool sqlite_versions_may_differ(const struct sqlite_versions *v)
 {
     struct support s = support_of(v, v->own);
 
-    return !v->context->config->first_release && (differ(v, false) || s.certain <= s.all / 2);
+    return !v->context->config->first_release && (any_differs(v, false) || s.reported <= s.all / 2);
 }
 
-/* Builds of one version are told apart by the hash of their options. */
+/* Formats a version. The hash of the compile options distinguishes builds of the same version. */
 static const char *name_of(const struct sqlite_versions *v, struct build_id build, char ret_name[NAME_BYTES])
 {
     int n = snprintf(ret_name, NAME_BYTES, "%u.%u", build.number / 1000, build.number % 1000);
@@ -279,7 +291,8 @@ static const char *name_of(const struct sqlite_versions *v, struct build_id buil
 }
 
 /* "node 1 has 3.40, node 2 has 3.46" */
-static const char *list_members(const struct sqlite_versions *v, bool connected, char ret_list[LIST_BYTES])
+static const char *list_members(const struct sqlite_versions *v, bool only_connected,
+                                char ret_list[LIST_BYTES])
 {
     char name[NAME_BYTES];
     size_t at = 0;
@@ -287,7 +300,7 @@ static const char *list_members(const struct sqlite_versions *v, bool connected,
     for (unsigned i = 0; i < members_count(v->context->members) && at < LIST_BYTES; i++) {
         struct member_version row = version_of(v, members_at(v->context->members, i)->id);
 
-        if (row.heard || !connected) {
+        if (row.heard || !only_connected) {
             at += (size_t)snprintf(ret_list + at, LIST_BYTES - at, "%snode %" PRIu64 " has %s",
                                    at > 0 ? ", " : "", row.id, name_of(v, row.build, name));
         }
@@ -298,14 +311,15 @@ static const char *list_members(const struct sqlite_versions *v, bool connected,
 int sqlite_versions_check_leader(const struct sqlite_versions *v, uint64_t id, struct error *e)
 {
     struct build_id leading = leading_version(v);
-    char its[NAME_BYTES], theirs[NAME_BYTES];
+    char member_name[NAME_BYTES], leading_name[NAME_BYTES];
 
-    return sqlite_versions_has(v, id, leading)
-               ? 0
-               : error_set(e, Q_CONFLICT,
-                           "node %" PRIu64 " has SQLite %s, and only nodes with %s lead until most voters "
-                           "have another version (docs/run/upgrade.md)",
-                           id, name_of(v, version_of(v, id).build, its), name_of(v, leading, theirs));
+    if (has_version(v, id, leading)) {
+        return 0;
+    }
+    return error_set(e, Q_CONFLICT,
+                     "node %" PRIu64 " has SQLite %s, and only nodes with %s lead until most voters "
+                     "have another version (docs/run/upgrade.md)",
+                     id, name_of(v, version_of(v, id).build, member_name), name_of(v, leading, leading_name));
 }
 
 static bool cluster_is_new(const struct sqlite_versions *v)
@@ -317,7 +331,7 @@ bool sqlite_versions_hold_back(const struct sqlite_versions *v, struct error *re
 {
     char list[LIST_BYTES] = "";
 
-    if (!cluster_is_new(v) || !differ(v, true)) {
+    if (!cluster_is_new(v) || !any_differs(v, true)) {
         return false;
     }
     error_set(ret_why, Q_NO_LEADER,
@@ -331,7 +345,7 @@ bool sqlite_versions_describe(const struct sqlite_versions *v, char ret_text[ERR
 {
     char list[LIST_BYTES] = "", name[NAME_BYTES];
 
-    if (!differ(v, false) || cluster_is_new(v)) {
+    if (!any_differs(v, false) || cluster_is_new(v)) {
         return false;
     }
     snprintf(ret_text, ERROR_TEXT_MAX,
@@ -342,16 +356,17 @@ bool sqlite_versions_describe(const struct sqlite_versions *v, char ret_text[ERR
 
 /* ---- Leading ---- */
 
-static bool is_over(const struct sqlite_versions *v, uint64_t since_ms)
+static bool has_waited_since(const struct sqlite_versions *v, uint64_t since_ms)
 {
     return env_now_ms(v->context->env) - since_ms >=
            WAIT_ELECTIONS * (uint64_t)v->context->config->election_ms;
 }
 
-/* A member has just been connected, and its table may still come. */
+/* True if a member has just connected, and its table may still arrive. */
 static bool expects_table(const struct sqlite_versions *v)
 {
-    for (unsigned i = 0; i < members_count(v->context->members) && !is_over(v, v->connected_ms); i++) {
+    for (unsigned i = 0; i < members_count(v->context->members) && !has_waited_since(v, v->connected_ms);
+         i++) {
         uint64_t id = members_at(v->context->members, i)->id;
 
         if (!version_of(v, id).heard && peers_connected(v->context->peers, id)) {
@@ -364,13 +379,13 @@ static bool expects_table(const struct sqlite_versions *v)
 static enum consensus_claim claim_of(const struct sqlite_versions *v)
 {
     if (cluster_is_new(v)) {
-        return differ(v, true) || expects_table(v) ? CONSENSUS_FOLLOWS_ONLY : CONSENSUS_MAY_LEAD;
+        return any_differs(v, true) || expects_table(v) ? CONSENSUS_FOLLOWS_ONLY : CONSENSUS_MAY_LEAD;
     }
-    if (sqlite_versions_has(v, v->context->id, leading_version(v))) {
+    if (has_version(v, v->context->id, leading_version(v))) {
         return CONSENSUS_MAY_LEAD;
     }
-    return v->leaderless_ms != 0 && is_over(v, v->leaderless_ms) ? CONSENSUS_REPLICATES_ONLY
-                                                                 : CONSENSUS_FOLLOWS_ONLY;
+    return v->leaderless_ms != 0 && has_waited_since(v, v->leaderless_ms) ? CONSENSUS_REPLICATES_ONLY
+                                                                          : CONSENSUS_FOLLOWS_ONLY;
 }
 
 static void log_state(struct sqlite_versions *v)
@@ -402,25 +417,29 @@ static void hand_over(struct sqlite_versions *v)
     }
 }
 
-static void on_asked(struct rpc_call *call, UNUSED const struct rpc_reply *reply)
+static void on_transfer_reply(struct rpc_call *call, UNUSED const struct rpc_reply *reply)
 {
-    CONTAINER_OF(call, struct sqlite_versions, request)->asks = false;
+    struct sqlite_versions *v = CONTAINER_OF(call, struct sqlite_versions, request);
+
+    assert(v->is_requesting);
+    v->is_requesting = false;
 }
 
-/* A leader of an older release does not hand over by itself, nor does it have its writes confirmed. */
+/* A leader of an older release neither transfers leadership by itself, nor has its writes confirmed. */
 static void ask_for_leadership(struct sqlite_versions *v, uint64_t leader)
 {
     struct context *c = v->context;
     uint8_t body[8];
 
-    if (v->asks || c->stopping || version_of(v, leader).heard || sqlite_versions_has(v, leader, v->own) ||
+    assert(leader != c->id);
+    if (v->is_requesting || c->stopping || version_of(v, leader).heard || has_version(v, leader, v->own) ||
         !consensus_is_voter(c->consensus, c->id) || consensus_meta(c->consensus)->fence != META_NO_FENCE) {
         return;
     }
     put_le64(body, c->id);
     v->transfer_ms = env_now_ms(c->env);
-    v->request = (struct rpc_call){.done = on_asked, .timeout_ms = c->config->election_ms};
-    v->asks = rpc_send(c->rpc, leader, RPC_TRANSFER, 0, body, sizeof body, &v->request);
+    v->request = (struct rpc_call){.done = on_transfer_reply, .timeout_ms = c->config->election_ms};
+    v->is_requesting = rpc_send(c->rpc, leader, RPC_TRANSFER, 0, body, sizeof body, &v->request);
 }
 
 void sqlite_versions_tick(struct sqlite_versions *v)
@@ -432,11 +451,15 @@ void sqlite_versions_tick(struct sqlite_versions *v)
         return;
     }
     bool leaderless = leader == 0 && consensus_is_voter(c->consensus, c->id);
-    v->leaderless_ms = !leaderless ? 0 : v->leaderless_ms != 0 ? v->leaderless_ms : env_now_ms(c->env);
+    if (!leaderless) {
+        v->leaderless_ms = 0;
+    } else if (v->leaderless_ms == 0) {
+        v->leaderless_ms = env_now_ms(c->env);
+    }
     enum consensus_claim claim = claim_of(v);
     consensus_set_claim(c->consensus, claim);
     log_state(v);
-    if (leader == 0 || !is_over(v, v->transfer_ms)) {
+    if (leader == 0 || !has_waited_since(v, v->transfer_ms)) {
         return;
     }
     if (leader == c->id && claim != CONSENSUS_MAY_LEAD) {
@@ -464,7 +487,7 @@ void sqlite_versions_up(struct sqlite_versions *v, uint64_t id)
 
 void sqlite_versions_down(struct sqlite_versions *v, uint64_t id)
 {
-    unsigned i = place_of(v, id);
+    unsigned i = row_of(v, id);
 
     if (i < PEERS_MAX) {
         v->rows[i].heard = false;

@@ -3,26 +3,27 @@
  * Another SQLite can apply an entry with another result, and a node whose content differs from the majority's
  * is rebuilt. So while versions differ:
  *
- *   - Only a node with the leading version leads: that of most voters. At a tie it is that of most voters
- *     that are to stay voters, and then the older one. An absent voter counts with its last version.
- *   - If no such node is elected, because another one has entries that they lack, that one campaigns after
- *     all. It takes no writes, and transfers leadership when its log is replicated.
- *   - A leader of an older release knows none of this. A node with the leading version asks it to hand over.
- *     If it hands over to a node that may not lead, that node accepts, and transfers leadership on.
+ *   - Only a node with the leading version leads. That is the version of most voters. At a tie it is the
+ *     version of most voters that will remain voters, and then the older version. An absent voter counts with
+ *     its last known version.
+ *   - If no such node is elected, because another node has entries that they lack, the other node campaigns.
+ *     It accepts no writes, and transfers leadership when its log is replicated.
+ *   - A leader of an older release does not follow these rules. A node with the leading version asks it to
+ *     transfer leadership. If it chooses a node that may not lead, that node accepts, and transfers again.
  *   - A write is answered when a majority has the same content after it (cluster/replica/confirmations.h).
  *   - A new cluster elects no leader.
  *
- * Each node sends its whole table on each new connection, and when a version in it changes: two nodes that
- * disagreed about an absent third could each leave the leadership to the other. Of two reports about a member
- * the one of its later start counts.
+ * Each node sends its whole table on each new connection, and when a version in it changes. Otherwise two
+ * nodes that disagree about an absent third node could each leave the leadership to the other. Of two reports
+ * about a member, the report from the member's later start counts.
  *
- * The table is saved when it names another version than this node's. A member without a row, such as one of a
- * release that sends none, counts with this node's version. Before this node adopts a database of another
- * SQLite, those members get a row with that one.
+ * The table is saved when it names another version than this node's. A member without a row, for example of a
+ * release that sends no table, counts with this node's version. Before this node adopts a database of another
+ * SQLite, such members get a row with that SQLite.
  *
- * Table, little-endian: u8 version 1, then for each member u64 id, u64 number of its start (0: assumed, it
- * has not said so), u32 and u64 of its struct build_id. It is the body of FRAME_SQLITE. The file
- * DIR/sqlite-versions has it, and a u32 CRC32C of it; a damaged file counts as none.
+ * Table, little-endian: u8 version 1, then for each member u64 id, u64 number of its start (0: the version is
+ * assumed, not reported), u32 and u64 of its struct build_id. The table is the body of FRAME_SQLITE. The file
+ * DIR/sqlite-versions has the table and its u32 CRC32C; a damaged file is treated as missing.
  *
  * Threads: loop only. A change of a version blocks for a small write. */
 #ifndef QUORATE_CLUSTER_CONTEXT_SQLITE_VERSIONS_H
@@ -33,51 +34,53 @@
 #include "cluster/context/rpc.h"
 #include "storage/sql/build.h"
 
-/* Memory of the owner, which sets the first part; the rest begins as zeros. */
+/* The owner provides the memory, which starts zeroed, and sets the first two fields. */
 struct sqlite_versions {
     struct context *context;
     uint64_t (*next_leader)(void *ctx); /* 0: no other member can lead now */
 
-    /* To be read. */
+    /* Read-only for other modules. */
     struct metric gauge;
     /* Private. */
     struct build_id own;
     struct member_version {
         uint64_t id, boots; /* id 0: a free row */
         struct build_id build;
-        bool heard; /* from the member itself, which is still connected */
+        bool heard; /* true if the member reported it, and is still connected */
     } rows[PEERS_MAX];
     bool unsaved;
     uint64_t connected_ms;   /* when the last member was connected */
     uint64_t leaderless_ms;  /* since when this node knows no leader; 0: it knows one */
-    uint64_t transfer_ms;    /* when it last tried to transfer leadership, or asked for it */
-    struct rpc_call request; /* for leadership */
-    bool asks;               /* REQUEST waits for its reply */
+    uint64_t transfer_ms;    /* when this node last began or requested a leadership transfer */
+    struct rpc_call request; /* asks the leader for leadership */
+    bool is_requesting;      /* true while REQUEST waits for its reply */
     uint32_t logged;         /* checksum of the last description in the log */
 };
 
 /* Blocking: reads the file. Call when the members are known, before the database is opened. Errors: Q_NOMEM,
  * Q_IO. */
 int sqlite_versions_open(struct sqlite_versions *v, struct error *e);
-/* Decides whether this node leads. Call about every 50 ms. */
+/* Decides whether this node may lead, and begins or requests a transfer. Call it about every 50 ms. */
 void sqlite_versions_tick(struct sqlite_versions *v);
 
-/* The connection to member ID is up: sends the table. */
+/* Sends the table to member ID, whose connection has come up. */
 void sqlite_versions_up(struct sqlite_versions *v, uint64_t id);
-/* A connection with member ID has ended: it may come back with another SQLite. */
+/* Reports that a connection with member ID has ended. The member may come back with another SQLite. */
 void sqlite_versions_down(struct sqlite_versions *v, uint64_t id);
-/* FRAME_SQLITE from member FROM. Errors: Q_CORRUPT; Q_MISMATCH a newer version of the table. */
+/* Handles a FRAME_SQLITE from member FROM. Errors: Q_CORRUPT, Q_MISMATCH (the table has another format). */
 int sqlite_versions_received(struct sqlite_versions *v, uint64_t from, const uint8_t *body, size_t n,
                              struct error *e);
 
-/* Whether a majority may get other results than this node: a member has another SQLite, or too few voters
- * have said which one they have. */
+/* True if a majority may get other results than this node: a member has another SQLite, or too few voters
+ * have reported their version. */
 bool sqlite_versions_may_differ(const struct sqlite_versions *v);
-/* 0 if member ID may lead, else Q_CONFLICT. E may be NULL. */
+/* Returns 0 if member ID may lead, else Q_CONFLICT. E may be NULL. */
 int sqlite_versions_check_leader(const struct sqlite_versions *v, uint64_t id, struct error *e);
-/* Whether this node's cluster is new, and does not begin; RET_WHY: "leader not found: ...". */
+/* True if the cluster is new, and does not begin because versions differ. RET_WHY then gets "leader not
+ * found: ...". */
 bool sqlite_versions_hold_back(const struct sqlite_versions *v, struct error *ret_why);
-/* Whether versions differ. Then RET_TEXT says which member has which, and which may lead. */
+/* True if versions differ in a cluster that has begun. RET_TEXT then lists the version of each member, and
+ * the leading version. */
 bool sqlite_versions_describe(const struct sqlite_versions *v, char ret_text[ERROR_TEXT_MAX]);
 
 #endif
