@@ -34,6 +34,6 @@ void replica_keep_log(struct replica *r, uint64_t wanted, uint64_t needed)
 
     limit->wanted = wanted;
     limit->needed = needed;
-    /* A full disk takes no writes that would start a compaction. */
-    limit->gave_way = r->space.full && (limit->gave_way || replica_compact(r));
+    /* A full disk accepts no writes, so no write starts a compaction. Start one here, once. */
+    limit->compacted_for_space = r->space.full && (limit->compacted_for_space || replica_compact(r));
 }

@@ -9,19 +9,20 @@
 struct replica;
 
 struct replica_committed {
-    /* The entries behind BEFORE, up to LAST, are committed and can be read. Both are 0 while the log is
+    /* The entries after BEFORE, up to LAST, are committed and can be read. Both are 0 while the log is being
      * repaired or replaced. */
     uint64_t before, last;
-    uint64_t leader_commit; /* as the leader said last; this node may lack those entries */
+    uint64_t leader_commit; /* the leader's last reported commit index; this node may lack the entries */
 };
 struct replica_committed replica_committed(const struct replica *r);
-/* The term of an entry from BEFORE to LAST. */
+/* Returns the term of an entry from BEFORE to LAST. */
 uint64_t replica_entry_term(const struct replica *r, uint64_t index);
-/* As consensus_entry(), of any entry of the log: it blocks if the entry is not in memory any more. */
+/* As consensus_entry(), for any entry of the log. It blocks if the entry is no longer in memory. */
 int replica_entry(struct replica *r, uint64_t index, struct log_entry *ret_entry, struct error *e);
 
-/* Compactions keep the entries behind WANTED, up to twice log-keep-bytes. One that an operator or a purge
- * asks for keeps only those behind NEEDED, and one on a full disk none. UINT64_MAX, as at first: none. */
+/* Makes compactions keep the entries after WANTED, up to twice log-keep-bytes. A compaction for an operator
+ * or a purge keeps only the entries after NEEDED, and a compaction on a full disk keeps none. UINT64_MAX, the
+ * initial value, keeps no entries. */
 void replica_keep_log(struct replica *r, uint64_t wanted, uint64_t needed);
 
 #endif

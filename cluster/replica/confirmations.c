@@ -1,5 +1,6 @@
 #include "cluster/replica/confirmations.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -9,12 +10,12 @@
 #include "raft_glue/applier.h"
 #include "raft_glue/batcher.h"
 
-/* Members that have not applied the entry are asked again after a quarter of the time so far. */
-enum { AGAIN_LEAST_US = 500, AGAIN_MOST_US = 50000 };
+/* A member that has not applied the entry is asked again after a quarter of the time waited so far. */
+enum { RETRY_MIN_US = 500, RETRY_MAX_US = 50000 };
 
 enum {
     REMIND_MS = 200,
-    REMIND_FOR_MS = 60000, /* after versions have become equal */
+    REMIND_FOR_MS = 60000, /* how long the leader continues after the versions have become equal */
 };
 
 struct held_entry {
@@ -25,7 +26,7 @@ struct held_entry {
     uint8_t results[];
 };
 
-static struct confirmations *of(void *ctx)
+static struct confirmations *confirmations_of(void *ctx)
 {
     return ((struct context *)ctx)->confirmations;
 }
@@ -36,17 +37,17 @@ static struct held_entry *first_held(const struct confirmations *c)
     return list_empty(&c->held) ? NULL : CONTAINER_OF(c->held.next, struct held_entry, link);
 }
 
-static const struct member_digest *statement_of(const struct confirmations *c, uint64_t id)
+static const struct member_digest *reply_of(const struct confirmations *c, uint64_t id)
 {
     for (unsigned i = 0; i < c->count; i++) {
-        if (c->statements[i].id == id) {
-            return &c->statements[i];
+        if (c->replies[i].id == id) {
+            return &c->replies[i];
         }
     }
     return NULL;
 }
 
-enum verdict { OPEN, CONFIRMED, UNCONFIRMED };
+enum verdict { UNDECIDED, CONFIRMED, UNCONFIRMED };
 
 static enum verdict confirmations_judge(const struct confirmations *c, const struct held_entry *entry)
 {
@@ -54,7 +55,7 @@ static enum verdict confirmations_judge(const struct confirmations *c, const str
     unsigned n = consensus_members(c->context->consensus, all, PEERS_MAX), voters = 0, agree = 0, awaited = 0;
 
     for (unsigned i = 0; i < n; i++) {
-        const struct member_digest *said = statement_of(c, all[i].id);
+        const struct member_digest *reported = reply_of(c, all[i].id);
 
         if (all[i].role != CONSENSUS_VOTER) {
             continue;
@@ -62,13 +63,17 @@ static enum verdict confirmations_judge(const struct confirmations *c, const str
         voters++;
         if (all[i].id == c->context->id) {
             agree++;
-        } else if (said != NULL) {
-            agree += said->known != NOT_KNOWN && memcmp(said->digest, entry->digest, DIGEST_BYTES) == 0;
+        } else if (reported != NULL) {
+            agree +=
+                reported->known != NOT_KNOWN && memcmp(reported->digest, entry->digest, DIGEST_BYTES) == 0;
         } else {
             awaited += membership_answers(c->context->membership, all[i].id);
         }
     }
-    return agree > voters / 2 ? CONFIRMED : awaited > 0 ? OPEN : UNCONFIRMED;
+    if (agree > voters / 2) {
+        return CONFIRMED;
+    }
+    return awaited > 0 ? UNDECIDED : UNCONFIRMED;
 }
 
 static void ask_members(struct confirmations *c, uint64_t index)
@@ -76,21 +81,26 @@ static void ask_members(struct confirmations *c, uint64_t index)
     struct context *context = c->context;
     uint64_t now = env_now_us(context->env);
 
+    assert(!list_empty(&c->held));
+    assert(first_held(c)->index == index);
     for (unsigned i = 0; i < members_count(context->members); i++) {
         uint64_t id = members_at(context->members, i)->id;
 
-        if (id != context->id && statement_of(c, id) == NULL) {
+        if (id != context->id && reply_of(c, id) == NULL) {
             consensus_send_commit(context->consensus, id, index);
             divergence_ask(context->divergence, id, index);
         }
     }
-    c->asked_us = c->asked_us != 0 ? c->asked_us : now;
-    uint64_t wait = AGAIN_LEAST_US + (now - c->asked_us) / 4;
-    env_timer_start(context->env, c->timer, now + (wait < AGAIN_MOST_US ? wait : AGAIN_MOST_US));
+    if (c->asked_us == 0) {
+        c->asked_us = now;
+    }
+    uint64_t wait = RETRY_MIN_US + (now - c->asked_us) / 4;
+    env_timer_start(context->env, c->timer, now + (wait < RETRY_MAX_US ? wait : RETRY_MAX_US));
 }
 
-/* Gives the batcher what is decided. AGAIN: the members are asked once more about the rest. */
-static void confirmations_release(struct confirmations *c, bool again)
+/* Gives the decided entries to the batcher, in order. It asks the members about the first undecided entry if
+ * they were not asked yet, or if ASK_AGAIN. */
+static void release_decided(struct confirmations *c, bool ask_again)
 {
     struct batcher *batcher = c->context->batcher;
     struct held_entry *entry;
@@ -98,8 +108,8 @@ static void confirmations_release(struct confirmations *c, bool again)
     while (!c->context->dead && (entry = first_held(c)) != NULL) {
         enum verdict verdict = confirmations_judge(c, entry);
 
-        if (verdict == OPEN && batcher_waits_for(batcher, entry->index)) {
-            if (again || c->asked_us == 0) {
+        if (verdict == UNDECIDED && batcher_waits_for(batcher, entry->index)) {
+            if (ask_again || c->asked_us == 0) {
                 ask_members(c, entry->index);
             }
             break;
@@ -121,7 +131,7 @@ static void confirmations_release(struct confirmations *c, bool again)
 
 static void on_timer(void *owner)
 {
-    confirmations_release(owner, true);
+    release_decided(owner, true);
 }
 
 static void compare_with_leader(struct confirmations *c)
@@ -145,7 +155,7 @@ bool confirmations_needed(const struct confirmations *c)
 
 void confirmations_applied(void *ctx, uint64_t index, uint64_t term, struct cursor results)
 {
-    struct confirmations *c = of(ctx);
+    struct confirmations *c = confirmations_of(ctx);
     struct context *context = c->context;
     bool awaited = batcher_waits_for(context->batcher, index);
     size_t len = cursor_left(&results);
@@ -169,22 +179,22 @@ void confirmations_applied(void *ctx, uint64_t index, uint64_t term, struct curs
     env_timer_start(context->env, c->timer, 0);
 }
 
-void confirmations_heard(void *ctx, bool asks, uint64_t index, const struct member_digest *said)
+void confirmations_heard(void *ctx, bool is_question, uint64_t index, const struct member_digest *reported)
 {
-    struct confirmations *c = of(ctx);
+    struct confirmations *c = confirmations_of(ctx);
     struct context *context = c->context;
     const struct held_entry *entry = first_held(c);
 
-    if (asks && said->id == consensus_leader(context->consensus) && said->known == KNOWN &&
+    if (is_question && reported->id == consensus_leader(context->consensus) && reported->known == KNOWN &&
         sqlite_versions_may_differ(context->sqlite_versions)) {
         c->leader_index = index;
-        memcpy(c->leader_digest, said->digest, DIGEST_BYTES);
+        memcpy(c->leader_digest, reported->digest, DIGEST_BYTES);
         applier_need(context->applier, index);
         compare_with_leader(c);
-    } else if (!asks && entry != NULL && entry->index == index && said->known != NOT_YET &&
-               statement_of(c, said->id) == NULL && c->count < PEERS_MAX) {
-        c->statements[c->count++] = *said;
-        confirmations_release(c, false);
+    } else if (!is_question && entry != NULL && entry->index == index && reported->known != NOT_YET &&
+               reply_of(c, reported->id) == NULL && c->count < PEERS_MAX) {
+        c->replies[c->count++] = *reported;
+        release_decided(c, false);
     }
 }
 

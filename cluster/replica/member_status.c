@@ -12,7 +12,8 @@ const struct replica_member *member_status_find(const struct replica_status *sta
     return NULL;
 }
 
-static bool has_room(const struct replica_status *status)
+/* True if the cluster has fewer voters than it should have. */
+static bool needs_more_voters(const struct replica_status *status)
 {
     unsigned voters = 0;
 
@@ -31,33 +32,33 @@ bool member_status_is_settled(const struct replica_status *status, const struct 
     case MEMBER_REMOVED: return false;
     case MEMBER_AUTO: break;
     }
-    return m->role == ROLE_VOTER || (m->role == ROLE_STANDBY && !has_room(status));
+    return m->role == ROLE_VOTER || (m->role == ROLE_STANDBY && !needs_more_voters(status));
 }
 
-/* Whether member ID is in and what was wanted of it at INDEX or later. */
-static bool settled_since(const struct replica_status *status, uint64_t id, uint64_t index)
+/* True if member ID exists, has its wanted role, and was last changed at INDEX or later. */
+static bool is_settled_since(const struct replica_status *status, uint64_t id, uint64_t index)
 {
     const struct replica_member *m = member_status_find(status, id);
-    bool known = m != NULL && m->changed >= index;
-    return known && member_status_is_settled(status, m);
+    bool is_current = m != NULL && m->changed >= index;
+    return is_current && member_status_is_settled(status, m);
 }
 
 bool member_status_shows(const struct replica_status *status, const struct replica_change *change)
 {
-    bool goes = change->verb == REPLICA_REMOVE || change->verb == REPLICA_REPLACE;
+    bool removes_member = change->verb == REPLICA_REMOVE || change->verb == REPLICA_REPLACE;
 
-    if (goes && status->removed && status->id == change->id) {
-        return true; /* it hears no more of the log; the node that takes its place had caught up before */
+    if (removes_member && status->removed && status->id == change->id) {
+        return true; /* a removed node gets no more entries; its replacement caught up before */
     }
     if (status->applied < change->index) {
-        return false; /* what this node knows of the members is older than the change */
+        return false; /* this node's member list is older than the change */
     }
     if (change->verb == REPLICA_REMOVE) {
         return member_status_find(status, change->id) == NULL;
     }
     if (change->verb == REPLICA_REPLACE) {
         return member_status_find(status, change->id) == NULL &&
-               (change->with == 0 || settled_since(status, change->with, 0));
+               (change->with == 0 || is_settled_since(status, change->with, 0));
     }
-    return settled_since(status, change->id, change->index);
+    return is_settled_since(status, change->id, change->index);
 }

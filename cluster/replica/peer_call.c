@@ -15,8 +15,8 @@ static void on_reply(struct rpc_call *rpc, const struct rpc_reply *reply)
     call->done(call, reply->error.code != Q_OK ? &reply->error : NULL);
 }
 
-/* Q_CLOSED: this node stops. */
-static int start(struct replica *r, struct peer_call *call)
+/* Prepares CALL. Errors, in CALL->ended: Q_CLOSED (this node is stopping). */
+static int prepare_call(struct replica *r, struct peer_call *call)
 {
     call->owner = r;
     call->started_us = env_now_us(r->config.env);
@@ -24,15 +24,15 @@ static int start(struct replica *r, struct peer_call *call)
     return context_check(&r->context, &call->ended);
 }
 
-/* Without having been sent; RV not 0: ENDED says why. */
-static void replica_end(struct peer_call *call, int rv)
+/* Completes a call that was not sent. If RV is not 0, CALL->ended has the error. */
+static void complete_locally(struct peer_call *call, int rv)
 {
     rpc_end(call->owner->context.rpc, &call->rpc, rv != 0 ? &call->ended : NULL);
 }
 
-/* ---- Does it answer? ---- */
+/* ---- ping ---- */
 
-static void replica_report(const struct replica *r, uint64_t after, struct buf *to)
+static void write_report(const struct replica *r, uint64_t after, struct buf *to)
 {
     if (r->config.report != NULL) {
         r->config.report(r->config.ctx, after, to);
@@ -42,7 +42,7 @@ static void replica_report(const struct replica *r, uint64_t after, struct buf *
 void replica_contact(struct replica *r, uint64_t id, struct peer_call *call)
 {
     uint8_t body[9] = {1};
-    int rv = start(r, call);
+    int rv = prepare_call(r, call);
 
     put_le64(body + 1, call->report_after);
     if (rv == 0 && id != r->config.id) {
@@ -52,9 +52,9 @@ void replica_contact(struct replica *r, uint64_t id, struct peer_call *call)
         }
         rv = error_set(&call->ended, Q_NO_LEADER, "not connected");
     } else if (rv == 0 && call->report != NULL) {
-        replica_report(r, call->report_after, call->report);
+        write_report(r, call->report_after, call->report);
     }
-    replica_end(call, rv);
+    complete_locally(call, rv);
 }
 
 static void serve_ping(void *ctx, struct rpc_request *request)
@@ -64,7 +64,7 @@ static void serve_ping(void *ctx, struct rpc_request *request)
 
     buf_init(&b, REPORT_MAX);
     if (request->len > 0) {
-        replica_report(replica_of(ctx), request->len == 9 ? get_le64(request->body + 1) : UINT64_MAX, &b);
+        write_report(replica_of(ctx), request->len == 9 ? get_le64(request->body + 1) : UINT64_MAX, &b);
     }
     if (b.failed == Q_OK) {
         reply.result = b.data;
@@ -74,13 +74,13 @@ static void serve_ping(void *ctx, struct rpc_request *request)
     buf_close(&b);
 }
 
-/* ---- Transfer your leadership. ---- */
+/* ---- leadership transfer ---- */
 
 void replica_transfer(struct replica *r, uint64_t to, struct peer_call *call)
 {
     uint64_t leader = consensus_leader(r->context.consensus);
     uint8_t body[8];
-    int rv = start(r, call);
+    int rv = prepare_call(r, call);
 
     put_le64(body, to);
     if (rv == 0 && consensus_removed(r->context.consensus)) {
@@ -93,7 +93,7 @@ void replica_transfer(struct replica *r, uint64_t to, struct peer_call *call)
         }
         rv = error_set(&call->ended, Q_NO_LEADER, "leader not found");
     }
-    replica_end(call, rv);
+    complete_locally(call, rv);
 }
 
 static void serve_transfer(void *ctx, struct rpc_request *request)

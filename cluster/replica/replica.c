@@ -8,10 +8,9 @@
 #include "cluster/replica/replica_impl.h"
 
 enum {
-    FOLLOWER_PACE_US = 10 * 1000, /* applier_pace() */
-    STOP_MS = 2000,               /* for the transfer of leadership and for requests under way */
-    SAVE_PEER_STATE_MS =
-        5000, /* between two saves of what is known of the members, which stop the loop for a moment */
+    FOLLOWER_PACE_US = 10 * 1000, /* see applier_pace() */
+    STOP_MS = 2000,               /* how long a stop waits for the leadership transfer and for requests */
+    SAVE_PEER_STATE_MS = 5000,    /* interval of save_peer_state(), which blocks the loop briefly */
 };
 
 static void mark_dead(struct replica *r)
@@ -28,7 +27,7 @@ void replica_on_fatal(void *ctx, const struct error *why)
     struct replica *r = replica_of(ctx);
     if (!r->context.dead) {
         mark_dead(r);
-        replica_permit_reads(r); /* before the owner knows of it */
+        replica_permit_reads(r); /* refuses reads on other threads before the owner learns of the failure */
         r->config.fatal(r->config.ctx, why);
     }
 }
@@ -112,7 +111,7 @@ void replica_update_writes(void *ctx)
 {
     struct replica *r = replica_of(ctx);
 
-    if (r->tick != NULL) { /* all parts are open */
+    if (r->tick != NULL) { /* all modules are open */
         batcher_set_conditions(r->context.batcher, write_conditions(r));
         applier_divert(r->context.applier, confirmations_needed(&r->confirmations));
     }
@@ -135,7 +134,7 @@ void replica_on_changed(void *ctx)
     if (r->context.dead) {
         return;
     }
-    replica_log_role(r);
+    operator_log_role(&r->role_log, &r->context);
     replica_update_writes(r);
     applier_pace(r->context.applier,
                  consensus_role(r->context.consensus) == CONSENSUS_FOLLOWER ? FOLLOWER_PACE_US : 0);
@@ -145,22 +144,22 @@ void replica_on_changed(void *ctx)
     batcher_poll(r->context.batcher);
 }
 
-/* Ends the waits that are over; with STOPPED, all of them. */
-static void reach_waits(struct replica *r, bool stopped)
+/* Completes the waits that have reached their index or their deadline. If STOPPED, it completes all waits. */
+static void complete_waits(struct replica *r, bool stopped)
 {
     uint64_t applied = applier_position(r->context.applier)->index;
     uint64_t now = env_now_ms(r->config.env);
-    struct list mine, *link;
-    struct error late;
+    struct list pending, *link;
+    struct error failure;
 
-    error_set(&late, stopped ? Q_CLOSED : Q_TIMEOUT,
+    error_set(&failure, stopped ? Q_CLOSED : Q_TIMEOUT,
               stopped ? "this node is stopping" : "this node did not reach the index in time");
-    list_take(&mine, &r->waits); /* callbacks may wait again */
-    while ((link = list_pop(&mine)) != NULL) {
+    list_take(&pending, &r->waits); /* a callback may begin another wait */
+    while ((link = list_pop(&pending)) != NULL) {
         struct replica_wait *wait = CONTAINER_OF(link, struct replica_wait, link);
         bool reached = applied >= wait->index;
         if (reached || stopped || now >= wait->deadline_ms) {
-            wait->reached(wait, reached ? NULL : &late);
+            wait->reached(wait, reached ? NULL : &failure);
         } else {
             list_push(&r->waits, link);
         }
@@ -175,7 +174,7 @@ void replica_on_advanced(void *ctx)
     if (r->context.dead) {
         return;
     }
-    replica_clock_applied(r, at);
+    operator_log_clock_applied(&r->clock, &r->context, at);
     if (at->command_version != r->logged_version) {
         r->logged_version = at->command_version;
         replica_log(r, "rules_changed rules=%u index=%" PRIu64, r->logged_version, at->index);
@@ -183,7 +182,7 @@ void replica_on_advanced(void *ctx)
     content_check_applied(&r->check);
     consensus_remember_floor(r->context.consensus, applier_floor(r->context.applier));
     requests_advanced(&r->requests);
-    reach_waits(r, false);
+    complete_waits(r, false);
     membership_applied(&r->membership);
     EACH_PART(r, applied);
     turn_poll(&r->turn);
@@ -231,17 +230,18 @@ bool replica_is_compacting(const struct replica *r)
 uint64_t replica_spare_bytes(void *ctx)
 {
     const struct replica *r = replica_of(ctx);
-    bool is_copied = r->context.dumps > 0 || !list_empty(&r->takes.waiting);
+    bool is_being_copied = r->context.dumps > 0 || !list_empty(&r->takes.waiting);
 
     LIST_EACH (&r->parts, link) {
         const struct replica_part *part = part_of(link);
 
-        is_copied = is_copied || (part->type->copies_database != NULL && part->type->copies_database(part));
+        is_being_copied =
+            is_being_copied || (part->type->copies_database != NULL && part->type->copies_database(part));
     }
-    return capacity_spare_bytes(&r->capacity, is_copied);
+    return capacity_spare_bytes(&r->capacity, is_being_copied);
 }
 
-/* As a leader: voters besides this node. */
+/* Returns the number of voters other than this node. */
 static unsigned other_voters(struct replica *r)
 {
     struct consensus_member all[PEERS_MAX];
@@ -253,27 +253,29 @@ static unsigned other_voters(struct replica *r)
     return others;
 }
 
-static int replica_on_admit(void *ctx, uint64_t id, uint64_t incarnation, struct error *e)
+/* ---- callbacks of the peer connections ---- */
+
+static int on_peer_admit(void *ctx, uint64_t id, uint64_t incarnation, struct error *e)
 {
     return consensus_admit(replica_of(ctx)->context.consensus, id, incarnation, e);
 }
 
-static void replica_describe(void *ctx, uint64_t id, struct meta_peer *ret_own, struct meta_peer *ret_seen)
+static void describe_peer(void *ctx, uint64_t id, struct meta_peer *ret_own, struct meta_peer *ret_seen)
 {
     consensus_describe(replica_of(ctx)->context.consensus, id, ret_own, ret_seen);
 }
 
-static int replica_on_check(void *ctx, uint64_t id, const struct meta_peer *seen, struct error *e)
+static int on_peer_check(void *ctx, uint64_t id, const struct meta_peer *seen, struct error *e)
 {
     return consensus_check_own_disk(replica_of(ctx)->context.consensus, id, seen, e);
 }
 
-static void replica_on_met(void *ctx, uint64_t id, const struct meta_peer *life)
+static void on_peer_met(void *ctx, uint64_t id, const struct meta_peer *reported)
 {
-    struct meta_peer them = *life;
+    struct meta_peer peer = *reported;
 
-    them.id = id;
-    consensus_record_peer(replica_of(ctx)->context.consensus, &them);
+    peer.id = id;
+    consensus_record_peer(replica_of(ctx)->context.consensus, &peer);
 }
 
 static void save_peer_state(struct replica *r)
@@ -282,38 +284,48 @@ static void save_peer_state(struct replica *r)
     consensus_save_peer_state(r->context.consensus);
 }
 
+/* Gives a frame to the module or part that handles its type. */
+static int dispatch_frame(struct replica *r, uint64_t from, uint8_t type, const uint8_t *body, size_t n,
+                          struct error *e)
+{
+    switch (type) {
+    case FRAME_CONSENSUS: return consensus_receive(r->context.consensus, from, body, n, e);
+    case FRAME_QUESTION:
+    case FRAME_ANSWER: return rpc_received(r->context.rpc, from, type, body, n, e);
+    case FRAME_REPAIR_QUESTION:
+    case FRAME_REPAIR_ANSWER: return repair_received(&r->repair, from, type, body, n, e);
+    case FRAME_DIGEST: return divergence_received(&r->divergence, from, body, n, e);
+    case FRAME_SPACE: return capacity_received(&r->capacity, from, body, n, e);
+    case FRAME_SNAPSHOT_QUESTION: return snapshot_sender_received(r->snapshot_sender, from, body, n, e);
+    case FRAME_SNAPSHOT_ANSWER: return snapshot_receiver_received(r->installer.receiver, from, body, n, e);
+    case FRAME_COMMAND_VERSION:
+        if (!r->config.first_release) {
+            return command_version_received(&r->versions, from, body, n, e);
+        }
+        break;
+    case FRAME_SQLITE:
+        if (!r->config.first_release) {
+            return sqlite_versions_received(&r->sqlite_versions, from, body, n, e);
+        }
+        break;
+    default: break;
+    }
+    struct replica_part *part = receiver_of(r, type);
+    if (part == NULL) {
+        return error_set(e, Q_MISMATCH, "frame type %u is not known", type);
+    }
+    return part->type->received(part, from, body, n, e);
+}
+
 static void replica_on_received(void *ctx, uint64_t from, uint8_t type, const uint8_t *body, size_t n)
 {
     struct replica *r = replica_of(ctx);
     struct error e;
-    int rv = 0;
 
     if (r->context.dead) {
         return;
     }
-    if (type == FRAME_CONSENSUS) {
-        rv = consensus_receive(r->context.consensus, from, body, n, &e);
-    } else if (type == FRAME_QUESTION || type == FRAME_ANSWER) {
-        rv = rpc_received(r->context.rpc, from, type, body, n, &e);
-    } else if (type == FRAME_SPACE) {
-        rv = capacity_received(&r->capacity, from, body, n, &e);
-    } else if (type == FRAME_COMMAND_VERSION && !r->config.first_release) {
-        rv = command_version_received(&r->versions, from, body, n, &e);
-    } else if (type == FRAME_SQLITE && !r->config.first_release) {
-        rv = sqlite_versions_received(&r->sqlite_versions, from, body, n, &e);
-    } else if (type == FRAME_REPAIR_QUESTION || type == FRAME_REPAIR_ANSWER) {
-        rv = repair_received(&r->repair, from, type, body, n, &e);
-    } else if (type == FRAME_SNAPSHOT_QUESTION) {
-        rv = snapshot_sender_received(r->snapshot_sender, from, body, n, &e);
-    } else if (type == FRAME_SNAPSHOT_ANSWER) {
-        rv = snapshot_receiver_received(r->installer.receiver, from, body, n, &e);
-    } else if (type == FRAME_DIGEST) {
-        rv = divergence_received(&r->divergence, from, body, n, &e);
-    } else if (receiver_of(r, type) != NULL) {
-        rv = receiver_of(r, type)->type->received(receiver_of(r, type), from, body, n, &e);
-    } else {
-        rv = error_set(&e, Q_MISMATCH, "frame type %u is not known", type);
-    }
+    int rv = dispatch_frame(r, from, type, body, n, &e);
     if (type == FRAME_SPACE || type == FRAME_COMMAND_VERSION || type == FRAME_SQLITE) {
         replica_update_writes(r);
     }
@@ -322,25 +334,25 @@ static void replica_on_received(void *ctx, uint64_t from, uint8_t type, const ui
     }
 }
 
-static void replica_on_moved(void *ctx, uint64_t id, const char *address)
+static void on_peer_moved(void *ctx, uint64_t id, const char *address)
 {
     replica_log(replica_of(ctx), "peer_moved id=%" PRIu64 " address=%s", id, address);
 }
 
-static uint64_t replica_on_removed(void *ctx, uint64_t id)
+static uint64_t peer_removal_index(void *ctx, uint64_t id)
 {
     const struct member *m = members_find(replica_of(ctx)->context.members, id);
     return m != NULL && m->state == MEMBER_REMOVED ? m->changed : 0;
 }
 
-static void replica_on_up(void *ctx, uint64_t id)
+static void on_peer_up(void *ctx, uint64_t id)
 {
     struct replica *r = replica_of(ctx);
     struct peers_protection now = peers_protection(r->context.peers, id);
-    bool known = now.encryption[0] != '\0';
+    bool has_protection = now.encryption[0] != '\0';
 
-    replica_log(r, "peer_up id=%" PRIu64 "%s%s%s%s", id, known ? " encryption=" : "", now.encryption,
-                known ? " proof=" : "", known ? now.proof : "");
+    replica_log(r, "peer_up id=%" PRIu64 "%s%s%s%s", id, has_protection ? " encryption=" : "", now.encryption,
+                has_protection ? " proof=" : "", has_protection ? now.proof : "");
     if (now.refusal[0] != '\0') {
         replica_log(r, "peer_certificate_refused id=%" PRIu64 " error=\"%s\" action=\"the secret counts\"",
                     id, now.refusal);
@@ -355,18 +367,18 @@ static void replica_on_up(void *ctx, uint64_t id)
     snapshot_receiver_connected(r->installer.receiver);
 }
 
-static void replica_on_down(void *ctx, uint64_t id)
+static void on_peer_down(void *ctx, uint64_t id)
 {
     struct replica *r = replica_of(ctx);
     replica_log(r, "peer_down id=%" PRIu64, id);
-    save_peer_state(r); /* it may come back with another disk */
+    save_peer_state(r); /* the member may come back with another disk */
     sqlite_versions_down(&r->sqlite_versions, id);
     replica_update_writes(r);
     rpc_down(r->context.rpc, id);
     snapshot_receiver_disconnected(r->installer.receiver, id);
 }
 
-static void replica_on_reconnected(void *ctx, uint64_t id)
+static void on_peer_reconnected(void *ctx, uint64_t id)
 {
     struct replica *r = replica_of(ctx);
     command_version_forget(&r->versions, id);
@@ -377,13 +389,17 @@ static void replica_on_reconnected(void *ctx, uint64_t id)
     snapshot_receiver_lost(r->installer.receiver, id);
 }
 
-static void replica_on_refused(void *ctx, const char *address, uint64_t id, const struct error *why)
+static void on_peer_refused(void *ctx, const char *address, uint64_t id, const struct error *why)
 {
     replica_log(replica_of(ctx), "peer_refused who=%s id=%" PRIu64 " error=\"%s\"", address, id, why->text);
 }
 
+/* ---- start ---- */
+
 int replica_start(struct replica *r, struct error *e)
 {
+    assert(r->context.peers == NULL);
+
     const struct store_position *at = applier_position(r->context.applier);
     const struct member *self = members_find(r->context.members, r->config.id);
     char api[PEERS_ADDRESS_MAX + 1];
@@ -396,11 +412,11 @@ int replica_start(struct replica *r, struct error *e)
                  .address = r->config.advertise,
                  .certificates = r->config.certificates,
                  .secrets = &r->secrets,
-                 .admit = replica_on_admit,
-                 .describe = replica_describe,
-                 .check = replica_on_check,
-                 .met = replica_on_met,
-                 .removed = replica_on_removed,
+                 .admit = on_peer_admit,
+                 .describe = describe_peer,
+                 .check = on_peer_check,
+                 .met = on_peer_met,
+                 .removed = peer_removal_index,
                  .removal_reported = membership_on_removed,
                  .introduced = membership_introduced,
                  .ctx = r},
@@ -410,12 +426,12 @@ int replica_start(struct replica *r, struct error *e)
         .elsewhere = r->config.elsewhere,
         .elsewhere_count = r->config.elsewhere_count,
         .received = replica_on_received,
-        .moved = replica_on_moved,
+        .moved = on_peer_moved,
         .asked_to_join = membership_asked_to_join,
-        .up = replica_on_up,
-        .down = replica_on_down,
-        .reconnected = replica_on_reconnected,
-        .refused = replica_on_refused,
+        .up = on_peer_up,
+        .down = on_peer_down,
+        .reconnected = on_peer_reconnected,
+        .refused = on_peer_refused,
     };
 
     api_address_reachable(r->api, r->config.advertise != NULL ? r->config.advertise : self->address, api);
@@ -434,24 +450,27 @@ int replica_start(struct replica *r, struct error *e)
                    "(and --advertise)",
                    r->listen);
     }
-    rv = rv == 0 ? replica_run(r, e) : rv;
-    if (rv == 0) {
-        env_timer_start(r->config.env, r->tick, env_now_us(r->config.env) + UINT64_C(1000) * REPLICA_TICK_MS);
+    if (rv != 0) {
+        return rv;
     }
-    return rv;
+    TRY(replica_run(r, e));
+    env_timer_start(r->config.env, r->tick, env_now_us(r->config.env) + UINT64_C(1000) * REPLICA_TICK_MS);
+    return 0;
 }
 
-/* Stopping: transfer leadership, let what is under way end, close the connections, make the database durable.
- */
+/* ---- stop: transfer leadership, wait for work, close the connections, write a checkpoint ---- */
 
-static void after_checkpoint(void *ctx)
+static void on_final_checkpoint(void *ctx)
 {
     struct replica *r = replica_of(ctx);
+
+    assert(r->peers_closing);
+    assert(r->context.peers == NULL);
     if (r->context.dead) {
-        return; /* replica_abandon() ends it */
+        return; /* replica_abandon() completes the stop */
     }
     replica_log(r, "stopped applied=%" PRIu64, applier_position(r->context.applier)->index);
-    requests_deliver_answers(&r->requests); /* the requests since its last event */
+    requests_deliver_answers(&r->requests); /* to the requests that arrived during the checkpoint */
     rpc_deliver_replies(r->context.rpc);
     r->stopped(r->stopped_ctx);
 }
@@ -459,10 +478,12 @@ static void after_checkpoint(void *ctx)
 static void on_peers_closed(void *ctx)
 {
     struct replica *r = replica_of(ctx);
+
+    assert(r->peers_closing);
     r->context.peers = NULL;
-    reach_waits(r, true);
+    complete_waits(r, true);
     if (!r->context.dead) {
-        compactor_finish(&r->compactor, after_checkpoint, r);
+        compactor_finish(&r->compactor, on_final_checkpoint, r);
     }
 }
 
@@ -473,33 +494,47 @@ static bool snapshots_are_idle(const struct replica *r)
            !r->installer.swapping;
 }
 
+static bool modules_are_idle(struct replica *r)
+{
+    return applier_idle(r->context.applier) && trials_idle(r->context.trials) && rpc_idle(r->context.rpc) &&
+           !r->space.busy && !r->check.busy && r->context.dumps == 0 && membership_idle(&r->membership) &&
+           snapshots_are_idle(r);
+}
+
+static void close_peers(struct replica *r)
+{
+    assert(!r->peers_closing);
+    r->peers_closing = true;
+    env_timer_stop(r->config.env, r->tick);
+    if (r->context.peers != NULL) {
+        peers_close(r->context.peers, on_peers_closed);
+    } else {
+        on_peers_closed(r); /* the node never listened */
+    }
+}
+
+/* Runs at each tick of a stop. After the deadline it aborts the requests, and no longer waits for another
+ * leader. It always waits for work on other threads. */
 static void continue_stop(struct replica *r)
 {
-    bool late = env_now_ms(r->config.env) >= r->stop_deadline_ms;
-    bool leads = consensus_role(r->context.consensus) == CONSENSUS_LEADER && other_voters(r) > 0;
+    bool is_late = env_now_ms(r->config.env) >= r->stop_deadline_ms;
+    bool awaits_transfer = consensus_role(r->context.consensus) == CONSENSUS_LEADER && other_voters(r) > 0;
 
+    assert(r->context.stopping);
     if (r->peers_closing) {
         return;
     }
-    if (late) {
+    if (is_late) {
         store_end_reads(r->context.store);
         EACH_PART(r, abort);
         requests_abort_waiting(&r->requests);
         batcher_stop(r->context.batcher);
     }
-    bool answered = requests_idle(&r->requests) && parts_are_idle(r);
-    if ((answered && !leads) || late) {
+    bool all_answered = requests_idle(&r->requests) && parts_are_idle(r);
+    if ((all_answered && !awaits_transfer) || is_late) {
         applier_stop(r->context.applier);
-        if (applier_idle(r->context.applier) && trials_idle(r->context.trials) && answered &&
-            rpc_idle(r->context.rpc) && !r->space.busy && !r->check.busy && r->context.dumps == 0 &&
-            membership_idle(&r->membership) && snapshots_are_idle(r)) {
-            r->peers_closing = true;
-            env_timer_stop(r->config.env, r->tick);
-            if (r->context.peers != NULL) {
-                peers_close(r->context.peers, on_peers_closed);
-            } else {
-                on_peers_closed(r); /* it never listened */
-            }
+        if (all_answered && modules_are_idle(r)) {
+            close_peers(r);
         }
     }
 }
@@ -525,7 +560,7 @@ void replica_abandon(struct replica *r)
     requests_deliver_answers(&r->requests);
     rpc_deliver_replies(r->context.rpc);
     content_check_abandon(&r->check);
-    reach_waits(r, true); /* a callback may have begun another wait */
+    complete_waits(r, true); /* a callback may have begun another wait */
 }
 
 void replica_stop(struct replica *r, void (*stopped)(void *ctx))
@@ -538,12 +573,13 @@ void replica_stop(struct replica *r, void (*stopped)(void *ctx))
     r->stop_deadline_ms = env_now_ms(r->config.env) + STOP_MS;
     replica_log(r, "stopping");
     refuse_new_work(r);
-    applier_need(r->context.applier, consensus_commit(r->context.consensus)); /* with this SQLite */
+    /* This SQLite applies the committed entries, because the node may restart with another version. */
+    applier_need(r->context.applier, consensus_commit(r->context.consensus));
     if (consensus_leads(r->context.consensus) && other_voters(r) > 0 &&
         membership_transfer(&r->membership, 0, &e) != 0) {
         replica_log(r, "transfer_failed error=\"%s\"", e.text);
     }
-    env_timer_start(r->config.env, r->tick, 0); /* it ticks not yet if the start failed */
+    env_timer_start(r->config.env, r->tick, 0); /* the timer is not running if the start failed */
 }
 
 static void continue_step_down(struct replica *r)
@@ -552,7 +588,8 @@ static void continue_step_down(struct replica *r)
     bool leads = consensus_role(r->context.consensus) == CONSENSUS_LEADER;
     bool is_under_way = membership_will_transfer(&r->membership) || !consensus_leads(r->context.consensus);
 
-    if (!leads || !is_under_way || env_now_ms(r->config.env) >= r->step_down_ms) {
+    assert(done != NULL);
+    if (!leads || !is_under_way || env_now_ms(r->config.env) >= r->step_down_deadline_ms) {
         r->stepped_down = NULL;
         done(r->config.ctx);
     }
@@ -560,7 +597,7 @@ static void continue_step_down(struct replica *r)
 
 void replica_step_down(struct replica *r, void (*done)(void *ctx))
 {
-    struct error ignored; /* the stop tries again, and logs it */
+    struct error ignored; /* replica_stop() tries again, and logs a failure */
 
     if (context_ends(&r->context) || !consensus_leads(r->context.consensus) || other_voters(r) == 0 ||
         membership_hand_over(&r->membership, 0, &ignored) != 0) {
@@ -568,8 +605,10 @@ void replica_step_down(struct replica *r, void (*done)(void *ctx))
         return;
     }
     r->stepped_down = done;
-    r->step_down_ms = env_now_ms(r->config.env) + HANDOVER_WAIT_MS + HANDOVER_TRANSFER_MS;
+    r->step_down_deadline_ms = env_now_ms(r->config.env) + HANDOVER_WAIT_MS + HANDOVER_TRANSFER_MS;
 }
+
+/* ---- tick ---- */
 
 void replica_on_tick(void *owner)
 {
@@ -577,7 +616,7 @@ void replica_on_tick(void *owner)
     if (r->context.dead) {
         return;
     }
-    env_timer_start(r->config.env, r->tick, replica_clock_tick(r));
+    env_timer_start(r->config.env, r->tick, operator_log_clock_tick(&r->clock, &r->context, REPLICA_TICK_MS));
     rpc_tick(r->context.rpc, consensus_leader(r->context.consensus));
     capacity_tick(&r->capacity);
     requests_tick(&r->requests);
@@ -588,7 +627,7 @@ void replica_on_tick(void *owner)
     membership_tick(&r->membership);
     sqlite_versions_tick(&r->sqlite_versions);
     replica_update_writes(r);
-    replica_bootstrap_tick(r);
+    operator_log_bootstrap(&r->bootstrap_log, &r->context);
     repair_poll(&r->repair);
     divergence_tick(&r->divergence);
     confirmations_tick(&r->confirmations);
@@ -601,7 +640,7 @@ void replica_on_tick(void *owner)
     takes_tick(&r->takes);
     snapshots_tick(r->context.snapshots);
     snapshot_sender_tick(r->snapshot_sender);
-    reach_waits(r, false);
+    complete_waits(r, false);
     if (r->context.stopping) {
         continue_stop(r);
     } else if (r->stepped_down != NULL && !r->context.dead) {
@@ -609,7 +648,10 @@ void replica_on_tick(void *owner)
     }
 }
 
-/* Whether a call of replica_update_writes() is missing. A precaution that is not needed any more is fine. */
+/* ---- invariants ---- */
+
+/* Detects a missing call of replica_update_writes(). A precaution that is no longer needed is not an
+ * error. */
 static const char *check_write_conditions(struct replica *r)
 {
     struct batcher_conditions set = batcher_conditions(r->context.batcher), now = write_conditions(r);
@@ -628,19 +670,31 @@ const char *replica_check_state(struct replica *r)
     const struct context *c = &r->context;
     const char *broken = consensus_check_state(c->consensus);
 
-    broken = broken != NULL ? broken : batcher_check_state(c->batcher);
-    broken = broken != NULL ? broken : applier_check_state(c->applier);
-    broken = broken != NULL ? broken : requests_check_state(&r->requests);
-    broken = broken != NULL ? broken : trials_check_state(c->trials);
-    broken = broken != NULL ? broken : membership_check_state(&r->membership);
-    broken = broken != NULL ? broken : snapshot_receiver_check_state(r->installer.receiver);
+    if (broken == NULL) {
+        broken = batcher_check_state(c->batcher);
+    }
+    if (broken == NULL) {
+        broken = applier_check_state(c->applier);
+    }
+    if (broken == NULL) {
+        broken = requests_check_state(&r->requests);
+    }
+    if (broken == NULL) {
+        broken = trials_check_state(c->trials);
+    }
+    if (broken == NULL) {
+        broken = membership_check_state(&r->membership);
+    }
+    if (broken == NULL) {
+        broken = snapshot_receiver_check_state(r->installer.receiver);
+    }
     if (broken == NULL && !c->dead && consensus_role(c->consensus) == CONSENSUS_LEADER) {
         broken = check_write_conditions(r);
     }
     return broken;
 }
 
-/* For clients. */
+/* ---- requests and administration ---- */
 
 void replica_submit(struct replica *r, struct replica_request *request)
 {
@@ -667,7 +721,7 @@ bool replica_touched(const struct replica *r, const struct touched_tables *table
 
 void replica_wait(struct replica *r, struct replica_wait *wait)
 {
-    list_push(&r->waits, &wait->link); /* the next tick looks, at the latest */
+    list_push(&r->waits, &wait->link); /* the next tick checks it, at the latest */
     applier_need(r->context.applier, wait->index);
 }
 
@@ -688,7 +742,7 @@ void replica_change_member(struct replica *r, struct replica_change *change)
     changes_ask(&r->membership.changes, change);
 }
 
-/* ---- reads that do not go through requests: on threads of the program that has the node inside ---- */
+/* ---- reads on threads of the host program, which bypass requests.c ---- */
 
 void replica_permit_reads(struct replica *r)
 {
@@ -697,7 +751,7 @@ void replica_permit_reads(struct replica *r)
     atomic_store(&r->readable, requests_check(&r->context, &ignored) == 0 && fence_may_answer(r, &ignored));
 }
 
-static bool only_reads(enum command_op op)
+static bool is_read_only(enum command_op op)
 {
     return op == COMMAND_KV_GET || op == COMMAND_KV_LIST || op == COMMAND_SQL_QUERY;
 }
@@ -709,12 +763,12 @@ int replica_read_on_caller_thread(struct replica *r, struct cursor command, uint
     struct error e;
 
     if (!atomic_load(&r->readable) || command_decode(command.p, cursor_left(&command), &decoded, &e) != 0 ||
-        !only_reads(decoded.op)) {
+        !is_read_only(decoded.op)) {
         return Q_BUSY;
     }
     int rv = store_read_on_caller_thread(r->context.store, &decoded, brief_ms, result, ret_index, &e);
     if (rv == 0 && (*ret_index < min_index || !atomic_load(&r->readable))) {
-        rv = Q_BUSY; /* another database came meanwhile, or it was found out that this one is wrong */
+        rv = Q_BUSY; /* the database was replaced meanwhile, or was found to be wrong */
     }
     if (rv == 0) {
         requests_count_read(&r->requests);

@@ -1,12 +1,13 @@
 #include "cluster/replica/replica_dump.h"
 
+#include <assert.h>
 #include <inttypes.h>
 
 #include "cluster/replica/replica_impl.h"
 #include "storage/transfer/dump.h"
 
-/* How much of the disk a dump may take: some is for writes. */
-static int find_room(const struct replica_dump *dump, uint64_t *ret_room, struct error *e)
+/* Gets the disk space that the dump may still use. DUMP->spare bytes stay free for writes. */
+static int usable_space(const struct replica_dump *dump, uint64_t *ret_room, struct error *e)
 {
     uint64_t free;
     TRY(env_space(dump->owner->config.env, dump->owner->dir, &free, e));
@@ -14,7 +15,7 @@ static int find_room(const struct replica_dump *dump, uint64_t *ret_room, struct
     return 0;
 }
 
-static int replica_refuse(const struct replica_dump *dump, struct error *e)
+static int no_space_error(const struct replica_dump *dump, struct error *e)
 {
     return error_set(e, Q_NO_SPACE,
                      "the disk of node %" PRIu64 " has no room for a dump of the database: %" PRIu64
@@ -22,21 +23,23 @@ static int replica_refuse(const struct replica_dump *dump, struct error *e)
                      dump->owner->config.id, dump->spare);
 }
 
-static int replica_put(void *ctx, const void *p, size_t n, struct error *e)
+static int append_to_file(void *ctx, const void *p, size_t n, struct error *e)
 {
     struct replica_dump *dump = ctx;
     uint64_t room;
-    int rv = find_room(dump, &room, e);
 
-    rv = rv == 0 && room < n ? replica_refuse(dump, e) : rv;
-    rv = rv == 0 ? env_write(dump->owner->config.env, dump->file, dump->bytes, p, n, e) : rv;
-    dump->bytes += rv == 0 ? n : 0;
-    return rv;
+    TRY(usable_space(dump, &room, e));
+    if (room < n) {
+        return no_space_error(dump, e);
+    }
+    TRY(env_write(dump->owner->config.env, dump->file, dump->bytes, p, n, e));
+    dump->bytes += n;
+    return 0;
 }
 
 static int write_sql(struct replica_dump *dump, struct error *e)
 {
-    struct dump_out out = {.put = replica_put, .ctx = dump};
+    struct dump_out out = {.put = append_to_file, .ctx = dump};
 
     return store_dump(dump->owner->context.store, dump->tables, &out, &dump->index, e);
 }
@@ -44,14 +47,18 @@ static int write_sql(struct replica_dump *dump, struct error *e)
 static int write_file(struct replica_dump *dump, struct error *e)
 {
     uint64_t room;
-    int rv = find_room(dump, &room, e);
+    int rv = usable_space(dump, &room, e);
 
-    rv = rv == 0 ? store_vacuum(dump->owner->context.store, dump->path, room, &dump->index, e) : rv;
-    rv = rv == Q_NO_SPACE ? replica_refuse(dump, e) : rv;
-    return rv == 0 ? env_size(dump->owner->config.env, dump->file, &dump->bytes, e) : rv;
+    if (rv == 0) {
+        rv = store_vacuum(dump->owner->context.store, dump->path, room, &dump->index, e);
+    }
+    if (rv != 0) {
+        return rv == Q_NO_SPACE ? no_space_error(dump, e) : rv;
+    }
+    return env_size(dump->owner->config.env, dump->file, &dump->bytes, e);
 }
 
-static void on_thread(struct env_work *work)
+static void write_on_thread(struct env_work *work)
 {
     struct replica_dump *dump = CONTAINER_OF(work, struct replica_dump, work);
     struct env *env = dump->owner->config.env;
@@ -72,6 +79,7 @@ static void on_done(struct env_work *work)
     struct replica *r = replica_of(dump->owner);
     bool failed = dump->error.code != Q_OK;
 
+    assert(r->context.dumps > 0);
     r->context.dumps--;
     replica_log(r, "dumped index=%" PRIu64 " bytes=%" PRIu64 "%s%s%s", dump->index, dump->bytes,
                 failed ? " error=\"" : "", failed ? dump->error.text : "", failed ? "\"" : "");
@@ -84,7 +92,7 @@ static void on_done(struct env_work *work)
 int replica_dump(struct replica *r, struct replica_dump *dump, struct error *e)
 {
     TRY(context_check(&r->context, e));
-    if (consensus_removed(r->context.consensus)) { /* what it has is old */
+    if (consensus_removed(r->context.consensus)) { /* its database is out of date */
         return members_refuse_removed(r->config.id, e);
     }
     if (r->fence.raised) {
@@ -98,7 +106,7 @@ int replica_dump(struct replica *r, struct replica_dump *dump, struct error *e)
     dump->index = dump->bytes = 0;
     dump->spare = replica_spare_bytes(r);
     dump->error = (struct error){.code = Q_OK};
-    dump->work = (struct env_work){.run = on_thread, .done = on_done, .thread = ENV_SCAN};
+    dump->work = (struct env_work){.run = write_on_thread, .done = on_done, .thread = ENV_SCAN};
     env_run(r->config.env, &dump->work);
     return 0;
 }

@@ -8,12 +8,12 @@
 #include "cluster/replica/replica.h"
 
 struct replica_dump {
-    bool vacuum;        /* an SQLite file of all tables */
-    const char *path;   /* kept until DONE, as is the next */
+    bool vacuum;        /* true: an SQLite file of all tables; false: SQL */
+    const char *path;   /* kept until DONE, like TABLES */
     const char *tables; /* as dump_sql(); NULL: all */
-    /* FAILED NULL: INDEX and BYTES are there; else there is no file. Comes once, not inside replica_dump().
-     * Q_NOT_FOUND: one of TABLES is not there; Q_CONFLICT: there is a file; Q_NO_SPACE: it would take room
-     * that writes need; others are this node's. */
+    /* Called once, never inside replica_dump(). If FAILED is NULL, INDEX and BYTES are set; else the dump
+     * leaves no file. Errors: Q_NOT_FOUND (one of TABLES does not exist), Q_CONFLICT (the file exists),
+     * Q_NO_SPACE (writes need the space); any other error is a failure of this node. */
     void (*done)(struct replica_dump *, const struct error *failed);
     uint64_t index, bytes;
     /* Private. */
@@ -23,8 +23,8 @@ struct replica_dump {
     uint64_t spare; /* bytes that stay free */
     struct error error;
 };
-/* DUMP is kept until DONE. Errors, without DONE: Q_CLOSED this node stops; Q_CONFLICT its database is known
- * to be wrong; Q_NO_LEADER it was removed from the cluster. */
+/* DUMP is kept until DONE. Errors, without DONE: Q_CLOSED (this node is stopping), Q_CONFLICT (its database
+ * is known to be wrong, or differs from the leader's), Q_NO_LEADER (it was removed from the cluster). */
 int replica_dump(struct replica *r, struct replica_dump *dump, struct error *e);
 
 #endif

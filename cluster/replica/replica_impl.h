@@ -1,5 +1,6 @@
-/* replica_impl: what the parts of replica share: the struct, and the events that tie its parts together.
- * replica_open.c makes it, replica.c runs it, replica_status.c tells of it. */
+/* replica_impl: the struct of a replica, and the callbacks that connect its modules. Only the files of this
+ * folder and tests use it: replica_open.c builds the struct, replica.c runs it, and replica_status.c reports
+ * its state. */
 #ifndef QUORATE_CLUSTER_REPLICA_REPLICA_IMPL_H
 #define QUORATE_CLUSTER_REPLICA_REPLICA_IMPL_H
 
@@ -21,6 +22,7 @@
 #include "cluster/integrity/repair.h"
 #include "cluster/membership/membership.h"
 #include "cluster/replica/confirmations.h"
+#include "cluster/replica/operator_log.h"
 #include "cluster/replica/replica.h"
 #include "cluster/requests/key_clock.h"
 #include "cluster/requests/requests.h"
@@ -31,13 +33,15 @@
 enum { REPLICA_MAGIC = 0x51c0de06, REPLICA_TICK_MS = 50 };
 
 struct replica {
-    struct context context; /* first, so that the CTX of a callback is both */
+    struct context context; /* first, so that the CTX of a callback points to both structs */
     struct replica_config config;
     char dir[REPLICA_DIR_MAX], listen[PEERS_ADDRESS_MAX + 1], api[PEERS_ADDRESS_MAX + 1];
     char advertise[PEERS_ADDRESS_MAX + 1];
     struct peers_member first[PEERS_MAX]; /* the first configuration: config.members */
-    unsigned ignored; /* so many of them, if the directory knows other members: config.count is 0 then */
-    pthread_mutex_t secrets_lock; /* for writing, and for other threads than the loop's */
+    /* The number of entries in FIRST, if they are ignored because the directory has other members. Then
+     * config.count is 0. */
+    unsigned ignored_count;
+    pthread_mutex_t secrets_lock; /* held to write SECRETS, and to read them outside the loop */
     struct peers_secrets secrets; /* config.secrets */
 
     struct env_file *lock;
@@ -48,13 +52,13 @@ struct replica {
     struct key_clock key_clock;
     struct membership membership;
     struct member_versions versions;
-    uint8_t logged_version; /* in force, as the operator's log said last */
+    uint8_t logged_version; /* the command version that was logged last */
     struct sqlite_versions sqlite_versions;
     struct confirmations confirmations;
     struct log_limit {
         uint64_t wanted, needed;
-        bool gave_way; /* to the full disk */
-    } log_limit;       /* replica_keep_log() */
+        bool compacted_for_space; /* true if a compaction was started because the disk is full */
+    } log_limit;                  /* replica_keep_log() */
     struct repair repair;
     struct compactor compactor;
     struct wal_flush wal_flush;
@@ -66,32 +70,21 @@ struct replica {
     struct snapshot_sender *snapshot_sender;
     struct installer installer;
     struct takes takes;
-    uint64_t bootstrap_told_ms; /* when the operator is told next that this node waits to begin; 0: not yet */
-    enum { TOLD_WAITING, TOLD_SUPERSEDED, TOLD_ID_IN_USE } bootstrap_told;
     struct env_timer *tick;
     struct list waits; /* struct replica_wait */
 
-    struct role_log {
-        enum consensus_role role; /* these three as logged last */
-        uint64_t term, leader;
-        uint64_t term_changes, leader_changes;
-    } role_log;
-    struct clock_check {
-        uint64_t entry_ms; /* time of the last entry; 0: none was applied yet */
-        bool told;         /* that this node's clock is behind */
-        struct metric behind, delay;
-        struct histogram delays;
-        uint64_t due_us; /* when the next tick is due; 0: there was none */
-    } clock;
-    atomic_bool readable;         /* by other threads than the loop's */
-    uint64_t peer_state_saved_ms; /* when what is known of the members was last saved */
+    struct bootstrap_log bootstrap_log;
+    struct role_log role_log;
+    struct clock_log clock;
+    atomic_bool readable;         /* true if replica_read_on_caller_thread() may read */
+    uint64_t peer_state_saved_ms; /* time of the last consensus_save_peer_state() */
     struct handover handover;
-    void (*stepped_down)(void *ctx); /* of replica_step_down(); NULL: it is not under way */
-    uint64_t step_down_ms;           /* when that is given up */
+    void (*stepped_down)(void *ctx); /* DONE of replica_step_down(); NULL: none is in progress */
+    uint64_t step_down_deadline_ms;  /* deadline of replica_step_down() */
     void (*stopped)(void *ctx);
     void *stopped_ctx;
     uint64_t stop_deadline_ms;
-    bool peers_closing;
+    bool peers_closing; /* true once the stop has begun to close the connections */
 };
 
 static inline struct replica *replica_of(void *ctx)
@@ -108,34 +101,28 @@ static inline struct replica *replica_of(void *ctx)
         }                                                                                                    \
     }
 
-/* A line for the operator. */
+/* Logs a line for the operator. */
 #define replica_log(r, ...) context_log(&(r)->context, __VA_ARGS__)
 
-/* Callbacks of the parts; the context is the replica. */
+/* Callbacks of the modules. CTX is the replica. */
 void replica_on_fatal(void *ctx, const struct error *why);
 void replica_on_changed(void *ctx);
 void replica_consensus_sends(void *ctx, uint64_t to, const uint8_t *bytes, size_t n);
-/* Gives batcher and applier what they need to know of the cluster, so that a write asks nothing. Call when
- * the members, their votes, connections, rules, SQLite or room may have changed. */
+/* Gives the batcher and the applier the state of the cluster that they need, so that a write need not ask for
+ * it. Call it when a member, or its vote, connection, command version, SQLite or disk space may have
+ * changed. */
 void replica_update_writes(void *ctx);
 void replica_on_space_changed(void *ctx);
 void replica_on_compacted(void *ctx, uint64_t index, const struct error *failed);
 void replica_on_hanging_try(void *ctx);
-/* Starts what comes after the peers: consensus, or the recovery of a damaged log. */
+/* Starts consensus, or the recovery of a damaged log. The peer connections must be open. */
 int replica_run(void *ctx, struct error *e);
 void replica_on_advanced(void *ctx);
 void replica_on_tick(void *owner);
-uint64_t replica_spare_bytes(void *ctx); /* of the disk, which copies of the database leave free */
+/* Returns the disk space that copies of the database must leave free. */
+uint64_t replica_spare_bytes(void *ctx);
 
-/* See struct context. */
-bool replica_waits_to_begin(void *ctx, struct error *ret_why);
-void replica_clock_init(struct replica *r);
-/* The entry AT was applied: tells the operator when the leader's clock, whose time it has, differs. */
-void replica_clock_applied(struct replica *r, const struct store_position *at);
-uint64_t replica_clock_tick(struct replica *r); /* call at each tick; returns the time of the next one */
-void replica_log_role(struct replica *r);       /* tells the operator of a new role, term or leader */
-void replica_bootstrap_tick(struct replica *r); /* tells the operator, now and then */
-
-void peer_call_serve(struct replica *r); /* answers what replica_contact() and replica_transfer() ask */
+/* Registers the handlers for the requests of replica_contact() and replica_transfer(). */
+void peer_call_serve(struct replica *r);
 
 #endif

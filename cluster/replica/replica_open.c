@@ -1,4 +1,5 @@
-/* A replica from its configuration to its running parts, and back to nothing. */
+/* Opens a replica: checks its identity against the directory, and creates its modules. Also frees it. */
+#include <assert.h>
 #include <inttypes.h>
 #include <openssl/hmac.h>
 #include <stdio.h>
@@ -13,17 +14,18 @@
 #include "raft_glue/log/meta.h"
 
 enum {
-    BACKLOG_MAX = 64,             /* entries committed but not yet applied, beyond which commands wait */
-    WAL_BYTES = 48 * 1024 * 1024, /* a page that is written often is copied once for all of it */
+    BACKLOG_MAX = 64,             /* commands wait while more committed entries are not applied */
+    WAL_BYTES = 48 * 1024 * 1024, /* a checkpoint copies a page once, however often it was written */
     VOTERS_DEFAULT = 3,
 };
 
-/* ---- its identity: what it is told at its start, and what its directory remembers ---- */
+/* ---- identity: the configuration at this start, and what the directory has stored ---- */
 
 enum { IGNORED_TEXT_MAX = 512 };
 
-/* With the members' secret, which all of them have and no database: struct store_config. Any thread. */
-static bool replica_hash(void *ctx, const void *p, size_t n, uint8_t ret_hash[KEYED_HASH_BYTES])
+/* The keyed hash of struct store_config. Its key derives from the cluster secret, which every member has and
+ * no database contains. Any thread. */
+static bool hash_with_secret(void *ctx, const void *p, size_t n, uint8_t ret_hash[KEYED_HASH_BYTES])
 {
     static const char purpose[] = "quorate pseudonym"; /* the handshake uses the secret, too */
     struct replica *r = replica_of(ctx);
@@ -38,7 +40,7 @@ static bool replica_hash(void *ctx, const void *p, size_t n, uint8_t ret_hash[KE
     return has_key && HMAC(EVP_sha256(), key, sizeof key, p, n, ret_hash, &len) != NULL;
 }
 
-static bool lists(const struct replica *r, uint64_t id)
+static bool is_in_first_list(const struct replica *r, uint64_t id)
 {
     for (unsigned i = 0; i < r->config.count; i++) {
         if (r->first[i].id == id) {
@@ -48,8 +50,8 @@ static bool lists(const struct replica *r, uint64_t id)
     return false;
 }
 
-/* The first release took the quotes around a name in a configuration file for a part of it, and
- * release 0.2 the no-break spaces. */
+/* Compares two cluster names. The first release kept the quotes around a name in a configuration file as part
+ * of the name, and release 0.2 kept no-break spaces. */
 static bool is_same_name(const char *kept, const char *given)
 {
     const char *name = kept + blanks_before(kept, strlen(kept));
@@ -59,24 +61,24 @@ static bool is_same_name(const char *kept, const char *given)
     return strcmp(kept, given) == 0 || ((len == n || is_quoted) && strncmp(name + is_quoted, given, n) == 0);
 }
 
-/* Whether the directory is that of the cluster that name, list and semantics make. Q_MISMATCH: it is another
- * one, and ret_kept is what that is called. */
+/* Computes the cluster id from the name, the member list and the semantics, and compares it with the id in
+ * META. Returns Q_MISMATCH if they differ; RET_KEPT then has the stored cluster info. */
 static int compare_cluster(struct replica *r, const struct meta_state *meta, struct cluster_info *ret_kept,
                            struct error *e)
 {
-    int rv = cluster_id_make(r->context.info.name, r->first, r->config.count, r->context.info.semantics,
-                             meta->origin, r->context.cluster_id, e);
-
-    if (rv != 0 || memcmp(meta->cluster_id, r->context.cluster_id, sizeof r->context.cluster_id) == 0) {
-        return rv;
+    TRY(cluster_id_make(r->context.info.name, r->first, r->config.count, r->context.info.semantics,
+                        meta->origin, r->context.cluster_id, e));
+    if (memcmp(meta->cluster_id, r->context.cluster_id, sizeof r->context.cluster_id) == 0) {
+        return 0;
     }
-    return cluster_info_load(r->config.env, r->dir, ret_kept, e) == 0 ? Q_MISMATCH : 0; /* opening it tells */
+    /* Without stored cluster info, consensus_open() reports the mismatch. */
+    return cluster_info_load(r->config.env, r->dir, ret_kept, e) == 0 ? Q_MISMATCH : 0;
 }
 
-/* The list makes a new cluster. A directory that is a member's already knows the members of today: a list
- * that was changed since the first start is left out, and what else differs is named by check_cluster_info().
- * */
-static int settle_list(struct replica *r, const struct meta_state *meta, struct error *e)
+/* The configured member list only defines a new cluster. The directory of a member has the current members,
+ * so a list that has changed since the first start is ignored. check_cluster_info() reports any other
+ * difference. */
+static int ignore_list_if_changed(struct replica *r, const struct meta_state *meta, struct error *e)
 {
     struct cluster_info kept = {.name = ""};
     int rv = compare_cluster(r, meta, &kept, e);
@@ -86,36 +88,38 @@ static int settle_list(struct replica *r, const struct meta_state *meta, struct 
         snprintf(r->context.info.name, sizeof r->context.info.name, "%s", kept.name);
         rv = compare_cluster(r, meta, &kept, e);
     }
-    if (rv == Q_MISMATCH || (rv == 0 && !lists(r, meta->node_id))) {
-        r->ignored = r->config.count;
+    if (rv == Q_MISMATCH || (rv == 0 && !is_in_first_list(r, meta->node_id))) {
+        r->ignored_count = r->config.count;
         r->config.count = 0;
         rv = 0;
     }
     return rv;
 }
 
-/* A directory that was restored knows what from. */
-static int replica_make_cluster_id(struct replica *r, struct error *e)
+/* Sets the cluster id, unless only the directory has it. The id of a restored cluster also depends on its
+ * origin, which is in the meta file. */
+static int make_cluster_id(struct replica *r, struct error *e)
 {
     struct meta_state meta = {.origin = {0}};
 
     if (r->config.count == 0) {
-        return 0; /* the directory knows */
+        return 0; /* open_consensus() takes the id from the directory */
     }
     if (r->config.joined != NULL) {
         memcpy(r->context.cluster_id, r->config.joined->cluster_id, sizeof r->context.cluster_id);
         return 0;
     }
-    /* What is wrong with it is said when it is opened. */
-    return meta_read(r->config.env, r->dir, &meta, NULL) == 0
-               ? settle_list(r, &meta, e)
-               : cluster_id_make(r->context.info.name, r->first, r->config.count, r->context.info.semantics,
-                                 meta.origin, r->context.cluster_id, e);
+    /* consensus_open() reports a damaged meta file. */
+    if (meta_read(r->config.env, r->dir, &meta, NULL) == 0) {
+        return ignore_list_if_changed(r, &meta, e);
+    }
+    return cluster_id_make(r->context.info.name, r->first, r->config.count, r->context.info.semantics,
+                           meta.origin, r->context.cluster_id, e);
 }
 
-/* The first list; or that of the members which a node that joined was told, but for those that go: one of
- * them may have the address of the node that takes its place. */
-static int copy_list(struct replica *r, const struct replica_config *config, struct error *e)
+/* Copies the configured member list, or the list in the answer to a join. Leaving and removed members are
+ * left out, because one of them may have the address of the node that replaces it. */
+static int copy_first_list(struct replica *r, const struct replica_config *config, struct error *e)
 {
     const struct join_answer *joined = config->joined;
     unsigned given = joined != NULL ? joined->count : config->count, count = 0;
@@ -135,18 +139,18 @@ static int copy_list(struct replica *r, const struct replica_config *config, str
         }
     }
     r->config.count = count;
-    if (config->id != 0 && count > 0 && !lists(r, config->id) &&
-        meta_read(config->env, config->dir, &meta, NULL) != 0) { /* else the directory knows more */
+    if (config->id != 0 && count > 0 && !is_in_first_list(r, config->id) &&
+        meta_read(config->env, config->dir, &meta, NULL) != 0) { /* else the stored members count */
         return error_set(e, Q_INVALID, "node id %" PRIu64 " is not in the list of members", config->id);
     }
     return 0;
 }
 
-static int replica_copy_config(struct replica *r, const struct replica_config *config, struct error *e)
+static int copy_config(struct replica *r, const struct replica_config *config, struct error *e)
 {
     r->config = *config;
     r->config.voters = config->voters != 0 ? config->voters : VOTERS_DEFAULT;
-    TRY(copy_list(r, config, e));
+    TRY(copy_first_list(r, config, e));
     r->secrets = *config->secrets;
     if (r->secrets.secret[0].len > PEERS_SECRET_MAX) {
         return error_set(e, Q_INVALID, "the cluster secret is longer than %d bytes", PEERS_SECRET_MAX);
@@ -172,9 +176,10 @@ static int replica_copy_config(struct replica *r, const struct replica_config *c
     return 0;
 }
 
-/* The first list; where none is given, the one that the directory remembers, as long as nothing of it has
- * changed: a start that ended before its log had an entry is begun again with it. */
-static unsigned replica_first_servers(const struct replica *r, struct consensus_server ret_servers[PEERS_MAX])
+/* Gets the first raft configuration, and returns its size. Without a configured list it uses the stored
+ * members, if they have never changed. So a first start that ended before the log had an entry can be
+ * repeated. */
+static unsigned first_servers(const struct replica *r, struct consensus_server ret_servers[PEERS_MAX])
 {
     unsigned n = members_count(r->context.members);
 
@@ -192,13 +197,13 @@ static unsigned replica_first_servers(const struct replica *r, struct consensus_
     return r->config.count > 0 ? r->config.count : n;
 }
 
-/* Says where the list that was left out differs from the members that the directory knows. */
-static void say_ignored(struct replica *r)
+/* Logs where the ignored member list differs from the stored members. */
+static void log_ignored_members(struct replica *r)
 {
     char text[IGNORED_TEXT_MAX] = "";
     size_t n = 0;
 
-    for (unsigned i = 0; i < r->ignored && n < sizeof text - 1; i++) {
+    for (unsigned i = 0; i < r->ignored_count && n < sizeof text - 1; i++) {
         const struct peers_member *given = &r->first[i];
         const struct member *known = members_find_active(r->context.members, given->id);
 
@@ -216,13 +221,14 @@ static void say_ignored(struct replica *r)
     }
 }
 
-/* A list with a mistake is corrected before the cluster has ever worked: then the directory belongs to no
- * cluster. */
+/* Refuses a changed member list if the cluster has never worked. The operator is then correcting a mistake in
+ * the list, and the directory belongs to no cluster. */
 static int check_never_worked(struct replica *r, struct error *e)
 {
     const struct meta_state *meta = consensus_meta(r->context.consensus);
 
-    if (r->ignored == 0 || !meta->founder || consensus_last(r->context.consensus) > 1 || meta->vote != 0) {
+    if (r->ignored_count == 0 || !meta->founder || consensus_last(r->context.consensus) > 1 ||
+        meta->vote != 0) {
         return 0;
     }
     return error_set(e, Q_MISMATCH,
@@ -231,10 +237,11 @@ static int check_never_worked(struct replica *r, struct error *e)
                      r->dir);
 }
 
-/* With a list that is left out, an address to listen on that the list confirms is where this node is now. */
-static void find_new_place(struct replica *r)
+/* If the ignored member list has this node at its listen address, the node has moved, and advertises that
+ * address. */
+static void advertise_if_moved(struct replica *r)
 {
-    for (unsigned i = 0; i < r->ignored && r->config.advertise == NULL; i++) {
+    for (unsigned i = 0; i < r->ignored_count && r->config.advertise == NULL; i++) {
         if (r->first[i].id == r->config.id && r->config.listen_is_address &&
             strcmp(r->first[i].address, r->listen) == 0) {
             snprintf(r->advertise, sizeof r->advertise, "%s", r->listen);
@@ -243,8 +250,9 @@ static void find_new_place(struct replica *r)
     }
 }
 
-/* The list is the one of this node; what it is told now only goes into a new directory. */
-static int replica_find_self(struct replica *r, struct error *e)
+/* Finds this node among the stored members, and determines its addresses. The configured list only fills a
+ * new directory. */
+static int find_self(struct replica *r, struct error *e)
 {
     const struct member *self = members_find(r->context.members, r->config.id);
 
@@ -252,35 +260,41 @@ static int replica_find_self(struct replica *r, struct error *e)
         return error_set(e, Q_INVALID, "node id %" PRIu64 " is not in the list of members", r->config.id);
     }
     TRY(check_never_worked(r, e));
-    find_new_place(r);
-    say_ignored(r);
+    advertise_if_moved(r);
+    log_ignored_members(r);
     if (r->listen[0] == '\0') {
         snprintf(r->listen, sizeof r->listen, "%s", self->address);
     }
     return 0;
 }
 
-/* The list of a machine that has joined is durable before its meta, since no other list is ever given to it
- * again. What an earlier attempt left may be of another cluster. */
-static int replica_open_members(struct replica *r, struct error *e)
+/* Opens the member list. A node that has joined first deletes the file of an earlier attempt, which may be
+ * from another cluster. Its list is durable before its meta file. Otherwise:
+ * 1. The node writes the meta file, and crashes before it writes the list.
+ * 2. It restarts as a member, so it does not join again, and no configured list names the others.
+ * 3. It has no address of any member. */
+static int open_members(struct replica *r, struct error *e)
 {
     const struct join_answer *joined = r->config.joined;
     char path[REPLICA_DIR_MAX];
-    int rv = 0;
 
     if (joined != NULL) {
         snprintf(path, sizeof path, "%.*s/members", (int)sizeof path - 16, r->dir);
-        rv = env_unlink(r->config.env, path, e);
-        rv = rv == Q_NOT_FOUND ? 0 : rv;
+        int rv = env_unlink(r->config.env, path, e);
+        if (rv != 0 && rv != Q_NOT_FOUND) {
+            return rv;
+        }
     }
-    rv =
-        rv == 0 ? members_open(r->config.env, r->dir, r->first, r->config.count, &r->context.members, e) : rv;
-    return rv == 0 && joined != NULL ? members_set(r->context.members, joined->members, joined->count, e)
-                                     : rv;
+    TRY(members_open(r->config.env, r->dir, r->first, r->config.count, &r->context.members, e));
+    if (joined != NULL) {
+        return members_set(r->context.members, joined->members, joined->count, e);
+    }
+    return 0;
 }
 
-/* The directory is this cluster's and this node's. On a full disk the list is what it would be read as. */
-static int replica_save_members(struct replica *r, struct error *e)
+/* Call it once the directory is known to belong to this cluster and this node. A full disk is not an error:
+ * the next start derives the same list. */
+static int save_members(struct replica *r, struct error *e)
 {
     int rv = r->config.joined != NULL ? 0 : members_save(r->context.members, e);
 
@@ -290,8 +304,8 @@ static int replica_save_members(struct replica *r, struct error *e)
     return rv == Q_NO_SPACE ? 0 : rv;
 }
 
-/* A node that is given neither a list nor a cluster must have been there before. */
-static int replica_check_begun(struct replica *r, struct error *e)
+/* A node that has neither a member list nor the answer to a join needs an existing directory. */
+static int check_directory_has_node(struct replica *r, struct error *e)
 {
     char path[REPLICA_DIR_MAX];
     struct env_file *meta;
@@ -300,7 +314,7 @@ static int replica_check_begun(struct replica *r, struct error *e)
         return 0;
     }
     snprintf(path, sizeof path, "%.*s/meta", (int)sizeof path - 8, r->dir);
-    if (env_open(r->config.env, path, 0, &meta, e)) {
+    if (env_open(r->config.env, path, 0, &meta, e) != 0) {
         return error_wrap(e, "%.200s holds no node yet, and neither members nor a cluster to join are given",
                           r->dir);
     }
@@ -308,7 +322,8 @@ static int replica_check_begun(struct replica *r, struct error *e)
     return 0;
 }
 
-/* Neither a list nor an answer says which cluster this is: the directory does. */
+/* Compares the stored cluster info KEPT with the configuration, if only the directory identifies the
+ * cluster. */
 static int check_cluster_info(struct replica *r, const struct cluster_info *kept, struct error *e)
 {
     if (r->context.info.name[0] != '\0' && kept->name[0] != '\0' &&
@@ -334,14 +349,14 @@ static int check_cluster_info(struct replica *r, const struct cluster_info *kept
     return 0;
 }
 
-/* The name and the rules of the directory's cluster are those that this node is started with, or it is
- * refused with Q_MISMATCH; a node that is told no name takes that one. */
-static int replica_open_cluster_info(struct replica *r, struct error *e)
+/* Returns Q_MISMATCH if the stored name or semantics of the cluster differ from the configured ones. A node
+ * without a configured name takes the stored name. */
+static int open_cluster_info(struct replica *r, struct error *e)
 {
     struct cluster_info kept;
 
     if (r->config.joined != NULL) {
-        return cluster_info_save(r->config.env, r->dir, &r->context.info, e); /* before there is a meta */
+        return cluster_info_save(r->config.env, r->dir, &r->context.info, e); /* before the meta file */
     }
     int rv = r->config.count == 0 ? cluster_info_load(r->config.env, r->dir, &kept, e) : Q_NOT_FOUND;
     if (rv == 0) {
@@ -353,8 +368,8 @@ static int replica_open_cluster_info(struct replica *r, struct error *e)
     return rv == Q_NOT_FOUND || rv == Q_CORRUPT ? 0 : rv;
 }
 
-/* The directory is this cluster's: they are kept from now on. */
-static int replica_save_cluster_info(struct replica *r, struct error *e)
+/* Stores the name and the semantics. Call it once the directory is known to belong to this cluster. */
+static int save_cluster_info(struct replica *r, struct error *e)
 {
     struct cluster_info kept = {.name = ""};
     struct error ignored;
@@ -368,15 +383,15 @@ static int replica_save_cluster_info(struct replica *r, struct error *e)
     return rv == Q_NO_SPACE ? 0 : rv;
 }
 
-/* ---- its parts ---- */
+/* ---- database and consensus ---- */
 
 static uint64_t elapsed_ns(void *ctx)
 {
     return env_now_us(ctx) * 1000;
 }
 
-/* An earlier process met a bad page, and no snapshot has come since. */
-static bool is_doubted(struct replica *r)
+/* True if an earlier process found a bad page, and no snapshot was installed since. */
+static bool had_bad_page(struct replica *r)
 {
     struct meta_state meta;
     struct error ignored;
@@ -396,13 +411,13 @@ static int open_store(struct replica *r, struct error *e)
         .extensions = r->config.extensions,
         .keys_by_client = r->config.keys_by_client && r->config.joined == NULL,
         .instructions_max = r->config.instructions_max,
-        .doubted = is_doubted(r),
+        .doubted = had_bad_page(r),
         .has_peers = members_count(r->context.members) > 1,
         .first_release = r->config.first_release,
         .adopt_sqlite = r->config.adopt_sqlite,
         .elapsed_ns = elapsed_ns,
         .ctx = r->config.env,
-        .hash = replica_hash,
+        .hash = hash_with_secret,
         .hash_ctx = r,
         .say = r->config.log,
         .say_ctx = r->config.ctx,
@@ -415,15 +430,17 @@ static int open_store(struct replica *r, struct error *e)
     TRY(sqlite_versions_open(&r->sqlite_versions, e));
     int rv = store_open(&config, &r->context.store, e);
     if (rv == Q_CORRUPT && config.has_peers) {
-        absent = *e; /* the others have it */
+        absent = *e; /* the other members have the database */
         rv = store_open_absent(&config, &r->context.store, e);
     }
-    rv = rv == 0 ? context_keep_wal_name(&r->context, e) : rv;
-    if (rv == 0) { /* the bad pages so far were dealt with */
-        fence_opened(&r->fence, absent.code != Q_OK ? &absent : NULL, config.doubted && absent.code == Q_OK,
-                     store_bad_pages(r->context.store));
+    if (rv != 0) {
+        return rv;
     }
-    return rv;
+    TRY(context_keep_wal_name(&r->context, e));
+    /* The bad pages that were counted so far are handled. */
+    fence_opened(&r->fence, absent.code != Q_OK ? &absent : NULL, config.doubted && absent.code == Q_OK,
+                 store_bad_pages(r->context.store));
+    return 0;
 }
 
 static int open_database(void *ctx, uint64_t *ret_index, uint64_t *ret_term, struct error *e)
@@ -485,7 +502,7 @@ static int open_consensus(struct replica *r, struct error *e)
     };
 
     memcpy(config.cluster_id, r->context.cluster_id, CLUSTER_ID_BYTES);
-    config.count = replica_first_servers(r, servers);
+    config.count = first_servers(r, servers);
     TRY(consensus_open(&config, &r->context.consensus, &report, e));
     r->config.id = r->context.id = consensus_meta(r->context.consensus)->node_id;
     memcpy(r->context.cluster_id, consensus_meta(r->context.consensus)->cluster_id, CLUSTER_ID_BYTES);
@@ -493,23 +510,23 @@ static int open_consensus(struct replica *r, struct error *e)
     return 0;
 }
 
-static int transfer(void *ctx, struct error *e)
+static int transfer_leadership(void *ctx, struct error *e)
 {
     return membership_transfer(&replica_of(ctx)->membership, 0, e);
 }
 
-/* ---- snapshots ---- */
+/* ---- how much of the log a compaction keeps ---- */
 
-/* A database that is to be replaced: the log has to go on where the snapshot ends that is on its way. */
+/* While the database waits to be replaced, the log must continue where the incoming snapshot ends. */
 static uint64_t keep_last(void *ctx)
 {
     struct replica *r = replica_of(ctx);
-    uint64_t coming = snapshot_receiver_progress(r->installer.receiver).index;
+    uint64_t incoming = snapshot_receiver_progress(r->installer.receiver).index;
 
     if (!r->fence.raised) {
         return UINT64_MAX;
     }
-    return coming != 0 ? coming : consensus_first(r->context.consensus) - 1;
+    return incoming != 0 ? incoming : consensus_first(r->context.consensus) - 1;
 }
 
 /* replica_keep_log() never keeps a disk full, and delays a purge only until the entries were read. */
@@ -528,9 +545,12 @@ static uint64_t keep_limit(void *ctx)
     uint64_t floor = applier_floor(r->context.applier);
 
     limit = keep_for_reader(r) < limit ? keep_for_reader(r) : limit;
-    /* A member that is away has to come back by its log: only so is it a witness. */
+    /* During a dispute, an absent member must catch up from the log. A snapshot would replace its content,
+     * and its digest could then not decide the dispute. */
     return r->divergence.disputed && floor < limit ? floor : limit;
 }
+
+/* ---- the other modules ---- */
 
 static int open_snapshots(struct replica *r, struct error *e)
 {
@@ -541,7 +561,7 @@ static int open_snapshots(struct replica *r, struct error *e)
     return snapshot_receiver_new(&r->context, &r->installer.receiver, e);
 }
 
-static int make_parts(struct replica *r, struct error *e)
+static int open_batcher_and_applier(struct replica *r, struct error *e)
 {
     struct env *env = r->config.env;
     struct batcher_config batcher = {
@@ -565,6 +585,15 @@ static int make_parts(struct replica *r, struct error *e)
         .fatal = fence_apply_failed,
         .ctx = r,
     };
+
+    TRY(batcher_new(&batcher, &r->context.batcher, e));
+    applier.batcher = r->context.batcher;
+    return applier_new(&applier, &r->context.applier, e);
+}
+
+/* Sets up the modules that need the identity of the node, and whose setup cannot fail. */
+static void configure_modules(struct replica *r)
+{
     r->requests = (struct requests){
         .context = &r->context, .may_answer = fence_may_answer, .leader_reads = fence_leader_reads};
 
@@ -592,46 +621,40 @@ static int make_parts(struct replica *r, struct error *e)
         .space = &r->space,
         .next_leader = membership_next_leader,
     };
-    int rv = batcher_new(&batcher, &r->context.batcher, e);
-
-    applier.batcher = r->context.batcher;
-    rv = rv == 0 ? applier_new(&applier, &r->context.applier, e) : rv;
-    if (rv == 0) {
-        r->versions.own = r->config.first_release
-                              ? COMMAND_VERSION_0
-                              : (uint8_t)(COMMAND_VERSION_MAX - r->config.versions_held_back);
-        replica_clock_init(r);
-        consensus_watch_applicable(r->context.consensus, applier_on_applicable, r->context.applier);
-        r->logged_version = applier_position(r->context.applier)->command_version;
-    }
-    rv = rv == 0 ? confirmations_open(&r->confirmations, e) : rv;
-    rv = rv == 0 ? rpc_new(&r->context, &r->context.rpc, e) : rv;
-    rv = rv == 0 ? trials_new(&r->context, fence_apply_failed, replica_on_hanging_try, &r->context.trials, e)
-                 : rv;
-    rv = rv == 0 ? turn_open(&r->turn, e) : rv;
-    rv = rv == 0 ? drain_open(&r->drain, e) : rv;
-    rv = rv == 0 ? requests_open(&r->requests, e) : rv;
-    if (rv == 0) {
-        forwarded_serve(&r->context);
-        peer_call_serve(r);
-        repair_init(&r->repair);
-        r->wal_flush = (struct wal_flush){.context = &r->context};
-    }
-    return rv == 0 ? open_snapshots(r, e) : rv;
 }
 
-int replica_open(const struct replica_config *config, struct replica **ret_replica, struct error *e)
+static int open_modules(struct replica *r, struct error *e)
 {
-    struct replica *r = calloc(1, sizeof *r);
-    char lock[REPLICA_DIR_MAX];
+    assert(r->context.batcher == NULL);
+    configure_modules(r);
+    TRY(open_batcher_and_applier(r, e));
+    r->versions.own = r->config.first_release ? COMMAND_VERSION_0
+                                              : (uint8_t)(COMMAND_VERSION_MAX - r->config.versions_held_back);
+    operator_log_clock_init(&r->clock);
+    consensus_watch_applicable(r->context.consensus, applier_on_applicable, r->context.applier);
+    r->logged_version = applier_position(r->context.applier)->command_version;
+    TRY(confirmations_open(&r->confirmations, e));
+    TRY(rpc_new(&r->context, &r->context.rpc, e));
+    TRY(trials_new(&r->context, fence_apply_failed, replica_on_hanging_try, &r->context.trials, e));
+    TRY(turn_open(&r->turn, e));
+    TRY(drain_open(&r->drain, e));
+    TRY(requests_open(&r->requests, e));
+    forwarded_serve(&r->context);
+    peer_call_serve(r);
+    repair_init(&r->repair);
+    r->wal_flush = (struct wal_flush){.context = &r->context};
+    return open_snapshots(r, e);
+}
 
-    if (r == NULL) {
-        return error_set(e, Q_NOMEM, "out of memory for the replica");
-    }
+/* ---- open and free ---- */
+
+/* Connects the modules with the context. After it, replica_free() works whichever later step fails. */
+static void link_modules(struct replica *r, struct env *env)
+{
     pthread_mutex_init(&r->secrets_lock, NULL);
     r->context.magic = REPLICA_MAGIC;
     r->context.config = &r->config;
-    r->context.env = config->env;
+    r->context.env = env;
     r->context.fatal = replica_on_fatal;
     r->context.waits_to_begin = replica_waits_to_begin;
     r->context.requests = &r->requests;
@@ -658,7 +681,7 @@ int replica_open(const struct replica_config *config, struct replica **ret_repli
     r->context.fence = &r->fence;
     r->context.capacity = &r->capacity;
     r->check = (struct content_check){.context = &r->context, .page_bad = fence_page_bad};
-    r->fence = (struct fence){.context = &r->context, .transfer = transfer};
+    r->fence = (struct fence){.context = &r->context, .transfer = transfer_leadership};
     r->installer = (struct installer){.context = &r->context, .advanced = replica_on_advanced};
     r->takes = (struct takes){.context = &r->context};
     list_init(&r->takes.waiting);
@@ -666,27 +689,46 @@ int replica_open(const struct replica_config *config, struct replica **ret_repli
     r->membership = (struct membership){.context = &r->context, .changed = replica_update_writes};
     list_init(&r->waits);
     list_init(&r->parts);
-    int rv = replica_copy_config(r, config, e);
-    rv = rv == 0 ? replica_check_begun(r, e) : rv;
-    rv = rv == 0 ? dir_make(r->config.env, r->dir, e) : rv;
-    if (rv == 0) {
-        snprintf(lock, sizeof lock, "%.*s/lock", (int)sizeof lock - 8, r->dir);
-        rv = env_lock(config->env, lock, &r->lock, e);
+}
+
+static int lock_directory(struct replica *r, struct error *e)
+{
+    char path[REPLICA_DIR_MAX];
+
+    assert(r->lock == NULL);
+    snprintf(path, sizeof path, "%.*s/lock", (int)sizeof path - 8, r->dir);
+    return env_lock(r->config.env, path, &r->lock, e);
+}
+
+static int open_steps(struct replica *r, const struct replica_config *config, struct error *e)
+{
+    TRY(copy_config(r, config, e));
+    TRY(check_directory_has_node(r, e));
+    TRY(dir_make(r->config.env, r->dir, e));
+    TRY(lock_directory(r, e));
+    TRY(make_cluster_id(r, e));
+    TRY(space_open(&r->space, e)); /* before the steps that need disk space: it may release the ballast */
+    TRY(open_members(r, e));
+    TRY(open_cluster_info(r, e));
+    TRY(open_consensus(r, e)); /* also opens the database */
+    TRY(find_self(r, e));
+    TRY(save_members(r, e));
+    TRY(save_cluster_info(r, e));
+    TRY(open_modules(r, e));
+    TRY(membership_open(&r->membership, e));
+    r->tick = env_timer_new(config->env, replica_on_tick, r);
+    return r->tick != NULL ? 0 : error_set(e, Q_NOMEM, "out of memory for a timer");
+}
+
+int replica_open(const struct replica_config *config, struct replica **ret_replica, struct error *e)
+{
+    struct replica *r = calloc(1, sizeof *r);
+
+    if (r == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory for the replica");
     }
-    rv = rv == 0 ? replica_make_cluster_id(r, e) : rv;
-    rv = rv == 0 ? space_open(&r->space, e) : rv; /* before what needs room: the ballast makes some */
-    rv = rv == 0 ? replica_open_members(r, e) : rv;
-    rv = rv == 0 ? replica_open_cluster_info(r, e) : rv;
-    rv = rv == 0 ? open_consensus(r, e) : rv;
-    rv = rv == 0 ? replica_find_self(r, e) : rv;
-    rv = rv == 0 ? replica_save_members(r, e) : rv;
-    rv = rv == 0 ? replica_save_cluster_info(r, e) : rv;
-    rv = rv == 0 ? make_parts(r, e) : rv;
-    rv = rv == 0 ? membership_open(&r->membership, e) : rv;
-    if (rv == 0) {
-        r->tick = env_timer_new(config->env, replica_on_tick, r);
-        rv = r->tick != NULL ? 0 : error_set(e, Q_NOMEM, "out of memory for a timer");
-    }
+    link_modules(r, config->env);
+    int rv = open_steps(r, config, e);
     if (rv != 0) {
         replica_free(r);
         return rv;

@@ -1,4 +1,4 @@
-/* What a replica tells of itself. */
+/* Collects the status and the metrics of a replica from its modules. */
 #include "cluster/replica/replica_status.h"
 
 #include <inttypes.h>
@@ -7,224 +7,6 @@
 
 #include "cluster/context/api_address.h"
 #include "cluster/replica/replica_impl.h"
-
-/* ---- what a node with a new directory says while it waits to learn if its cluster is new as well ---- */
-
-enum { FIRST_TELL_MS = 1000, TELL_MS = 60000, LIST_BYTES = 200 };
-
-static const char *address_of(const struct replica *r, uint64_t id)
-{
-    const struct member *m = members_find(r->context.members, id);
-    return m != NULL ? m->address : "HOST:PORT";
-}
-
-/* "1 (db1:7001), 3 (db3:7001)" */
-static void list_missing(const struct replica *r, const struct bootstrap *b, char text[LIST_BYTES])
-{
-    size_t at = 0;
-
-    text[0] = '\0';
-    for (unsigned i = 0; i < b->count && at < LIST_BYTES; i++) {
-        if (!b->others[i].is_new) {
-            at += (size_t)snprintf(text + at, LIST_BYTES - at, "%s%" PRIu64 " (%s)", at == 0 ? "" : ", ",
-                                   b->others[i].id, address_of(r, b->others[i].id));
-        }
-    }
-}
-
-/* Another directory has this node's id: that of a node that runs, or the one that this node has lost. */
-static void explain_superseded(const struct replica *r, const struct bootstrap *b, struct error *ret_why)
-{
-    uint64_t id = r->config.id, by = b->by;
-
-    for (unsigned i = 0; by == 0 && i < b->count; i++) {
-        by = b->others[i].is_new ? 0 : b->others[i].id;
-    }
-    if (r->membership.id_holder.runs) {
-        error_set(
-            ret_why, Q_NO_LEADER,
-            "leader not found: node %" PRIu64 " runs elsewhere (%.80s): use another id. To add this "
-            "machine as a new member, delete %.80s and use quorate setup DIR NAME=HOST, or start with "
-            "--join %.80s and --advertise HOST:PORT, not --id and --members, and its own node-cert if any",
-            id, address_of(r, id), r->dir, address_of(r, by));
-        return;
-    }
-    error_set(ret_why, Q_NO_LEADER,
-              "leader not found: this directory is new, but node %" PRIu64 " remembers data of node %" PRIu64
-              ". If this machine has lost them, delete %.50s and run quorate setup DIR --replace %" PRIu64
-              ", or start with --join %.40s --replace %" PRIu64
-              " --advertise %.40s, not --id and --members, and a new node-cert if any. If node %" PRIu64
-              " is another machine, use another id here. If a majority of the disks is lost, stop this node, "
-              "and run quorate recover on one that is left",
-              by, id, r->dir, id, address_of(r, by), id, address_of(r, id), id);
-}
-
-bool replica_waits_to_begin(void *ctx, struct error *ret_why)
-{
-    struct replica *r = replica_of(ctx);
-    const struct bootstrap *b = consensus_bootstrap(r->context.consensus);
-    uint64_t now = env_now_ms(r->config.env);
-    bool restored = consensus_compacted_index(r->context.consensus) > 0; /* a new log begins with entry 1 */
-    const char *kind = restored ? "restored" : "new";
-    char missing[LIST_BYTES];
-
-    if (!consensus_superseded(r->context.consensus) &&
-        sqlite_versions_hold_back(&r->sqlite_versions, ret_why)) {
-        return true;
-    }
-    if (!b->waits || consensus_removed(r->context.consensus)) {
-        return false;
-    }
-    list_missing(r, b, missing);
-    if (consensus_superseded(r->context.consensus)) {
-        explain_superseded(r, b, ret_why);
-    } else if (b->begins_ms != 0) {
-        error_set(ret_why, Q_NO_LEADER,
-                  "leader not found: the %s cluster waits for node %s, and begins without it in %" PRIu64
-                  " s (--bootstrap-wait)%s",
-                  kind, missing, b->begins_ms > now ? (b->begins_ms - now + 999) / 1000 : 0,
-                  restored ? ""
-                           : ". If the cluster had data before, stop this node now, and start that one "
-                             "first: else an empty cluster begins");
-    } else {
-        error_set(ret_why, Q_NO_LEADER,
-                  "leader not found: the %s cluster waits for a majority of its members: node %s is missing",
-                  kind, missing);
-    }
-    return true;
-}
-
-/* A start of all nodes takes less than a second, and needs no word. */
-void replica_bootstrap_tick(struct replica *r)
-{
-    bool superseded = consensus_superseded(r->context.consensus);
-    unsigned what = !superseded                    ? TOLD_WAITING
-                    : r->membership.id_holder.runs ? TOLD_ID_IN_USE
-                                                   : TOLD_SUPERSEDED;
-    uint64_t now = env_now_ms(r->config.env);
-    struct error why;
-
-    if (!replica_waits_to_begin(r, &why) || r->context.stopping ||
-        (superseded && !r->membership.id_holder.asked)) {
-        return;
-    }
-    if (r->bootstrap_told_ms == 0) {
-        r->bootstrap_told_ms = now + FIRST_TELL_MS;
-    }
-    if (now >= r->bootstrap_told_ms || what != r->bootstrap_told) {
-        r->bootstrap_told_ms = now + TELL_MS;
-        r->bootstrap_told = what;
-        replica_log(r, "%s why=\"%s\"", superseded ? "superseded" : "bootstrap_waiting", why.text);
-    }
-}
-
-/* ---- the role ---- */
-
-static const char *const role_names[] = {"follower", "candidate", "leader"};
-
-enum { WHY_MAX = 120 };
-
-/* Why there is another role or leader, as far as this node can know. */
-static void explain_role(const struct replica *r, enum consensus_role role, uint64_t leader,
-                         char text[WHY_MAX])
-{
-    const struct role_log *l = &r->role_log;
-    uint64_t heard = l->leader != 0 ? peers_last_received_ms(r->context.peers, l->leader) : 0;
-    uint64_t silent = heard != 0 ? env_now_ms(r->config.env) - heard : 0;
-
-    if (role == CONSENSUS_LEADER) {
-        snprintf(text, WHY_MAX, "a majority elected this node");
-    } else if (leader != 0) {
-        snprintf(text, WHY_MAX, "node %" PRIu64 " was elected", leader);
-    } else if (l->role == CONSENSUS_LEADER) {
-        snprintf(text, WHY_MAX, "a majority does not answer, or has a newer term");
-    } else if (heard != 0 && silent >= r->config.election_ms) {
-        snprintf(text, WHY_MAX, "no message from the leader, node %" PRIu64 ", for %" PRIu64 " ms", l->leader,
-                 silent);
-    } else if (l->leader != 0) {
-        snprintf(text, WHY_MAX, "node %" PRIu64 " no longer leads", l->leader);
-    } else {
-        snprintf(text, WHY_MAX, "no leader is known");
-    }
-}
-
-void replica_log_role(struct replica *r)
-{
-    struct role_log *l = &r->role_log;
-    const struct consensus *c = r->context.consensus;
-    enum consensus_role role = consensus_role(c);
-    uint64_t term = consensus_term(c), leader = consensus_leader(c);
-
-    if (role == l->role && term == l->term && leader == l->leader) {
-        return;
-    }
-    l->term_changes += term != l->term;
-    l->leader_changes += leader != l->leader && leader != 0;
-    if (role != l->role || leader != l->leader) {
-        char why[WHY_MAX];
-
-        explain_role(r, role, leader, why);
-        replica_log(r,
-                    "role state=%s term=%" PRIu64 " leader=%" PRIu64 " last=%" PRIu64 " commit=%" PRIu64
-                    " why=\"%s\"",
-                    role_names[role], term, leader, consensus_last(c), consensus_commit(c), why);
-    }
-    l->role = role;
-    l->term = term;
-    l->leader = leader;
-}
-
-/* ---- clocks that differ, and a loop that is late: heartbeats and answers are as late ---- */
-
-enum { DIFFERENCE_MS = 2000 }; /* from which on it is logged */
-
-void replica_clock_init(struct replica *r)
-{
-    struct clock_check *c = &r->clock;
-
-    c->behind = (struct metric){
-        .kind = METRIC_GAUGE_MILLI,
-        .name = "quorate_clock_behind_seconds",
-        .help = "How far the clock was behind the leader's, at least, at the last log entry."};
-    c->delay = (struct metric){.kind = METRIC_HISTOGRAM,
-                               .name = "quorate_loop_delay_seconds",
-                               .help = "How late the node did what was due: heartbeats are as late.",
-                               .histogram = &c->delays};
-}
-
-uint64_t replica_clock_tick(struct replica *r)
-{
-    struct clock_check *c = &r->clock;
-    uint64_t now = env_now_us(r->config.env);
-
-    if (c->due_us != 0) {
-        histogram_add(&c->delays, now > c->due_us ? now - c->due_us : 0);
-    }
-    c->due_us = now + UINT64_C(1000) * REPLICA_TICK_MS;
-    return c->due_us;
-}
-
-void replica_clock_applied(struct replica *r, const struct store_position *at)
-{
-    struct clock_check *c = &r->clock;
-    uint64_t leader = consensus_leader(r->context.consensus), last_ms = c->entry_ms;
-    uint64_t now_ms = env_wall_ms(r->config.env);
-    uint64_t behind_ms = at->time_ms > now_ms ? at->time_ms - now_ms : 0;
-    bool behind = behind_ms >= DIFFERENCE_MS;
-
-    c->entry_ms = at->time_ms;
-    metric_set(&c->behind, (int64_t)behind_ms);
-    if (behind && !c->told) {
-        replica_log(r, "clock_behind leader=%" PRIu64 " ms=%" PRIu64, leader, behind_ms);
-    }
-    c->told = behind;
-    if (last_ms > at->time_ms + DIFFERENCE_MS) {
-        replica_log(r, "clock_went_back leader=%" PRIu64 " ms=%" PRIu64 " index=%" PRIu64, leader,
-                    last_ms - at->time_ms, at->index);
-    }
-}
-
-/* ---- the status ---- */
 
 static void member_status(struct replica *r, const struct member *member, struct replica_member *to)
 {
@@ -249,7 +31,7 @@ static void member_status(struct replica *r, const struct member *member, struct
     snprintf(to->encryption, sizeof to->encryption, "%s", now.encryption);
     snprintf(to->proof, sizeof to->proof, "%s", now.proof);
     snprintf(to->refusal, sizeof to->refusal, "%s", now.refusal);
-    /* Members of an older version say 0.0.0.0 where they listen on it. */
+    /* A member of an older release reports 0.0.0.0 if it listens on that address. */
     api_address_reachable(self ? r->api : peers_api_address(r->context.peers, member->id),
                           self && r->config.advertise != NULL ? r->config.advertise : member->address,
                           to->api_address);
@@ -257,12 +39,32 @@ static void member_status(struct replica *r, const struct member *member, struct
 
 static struct replica_snapshot_transfer snapshot_transfer(const struct replica *r)
 {
-    struct replica_snapshot_transfer target, source, none = {.role = "", .state = "", .eta_ms = UINT64_MAX};
+    struct replica_snapshot_transfer incoming = snapshot_receiver_progress(r->installer.receiver);
 
-    target = snapshot_receiver_progress(r->installer.receiver);
-    source = r->snapshot_sender->progress;
-    target.state = target.role[0] != '\0' && r->fence.installing ? "installing" : target.state;
-    return target.role[0] != '\0' ? target : source.role[0] != '\0' ? source : none;
+    if (incoming.role[0] != '\0') {
+        if (r->fence.installing) {
+            incoming.state = "installing";
+        }
+        return incoming;
+    }
+    if (r->snapshot_sender->progress.role[0] != '\0') {
+        return r->snapshot_sender->progress;
+    }
+    return (struct replica_snapshot_transfer){.role = "", .state = "", .eta_ms = UINT64_MAX};
+}
+
+static const char *state_name(const struct replica *r)
+{
+    if (r->context.stopping) {
+        return "stopping";
+    }
+    if (consensus_removed(r->context.consensus)) {
+        return "removed";
+    }
+    if (consensus_recovering(r->context.consensus)) {
+        return "recovering";
+    }
+    return operator_log_role_name(consensus_role(r->context.consensus));
 }
 
 void replica_role(struct replica *r, struct replica_role *ret_role)
@@ -289,16 +91,13 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
     uint64_t contact_us = context_leader_contact_us(&r->context);
     struct error waits;
 
-    replica_permit_reads(r); /* a client that hears that this node is fenced reads nothing any more */
+    /* Once the status has shown a client that this node is fenced, no read of that client may succeed. */
+    replica_permit_reads(r);
     memset(s, 0, sizeof *s);
     s->id = r->config.id;
     s->term = consensus_term(r->context.consensus);
     s->leader = consensus_leader(r->context.consensus);
-    s->state = r->context.stopping                       ? "stopping"
-               : consensus_removed(r->context.consensus) ? "removed"
-               : consensus_recovering(r->context.consensus)
-                   ? "recovering"
-                   : role_names[consensus_role(r->context.consensus)];
+    s->state = state_name(r);
     s->log_lost = consensus_lost(r->context.consensus);
     if (consensus_recovering(r->context.consensus)) {
         const struct log_report *report = &r->repair.report;
@@ -331,9 +130,10 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
         s->behind = "its database was rebuilt, and is older than before";
     }
     s->foreign_keys = store_foreign_keys(r->context.store) == KEYS_ON;
+    /* A node that receives a snapshot is not ready: the log cannot bring it up to date. */
     s->ready = s->leader != 0 && s->behind == NULL && at->term == s->term && !r->fence.raised &&
                !r->divergence.suspect && !r->context.stopping &&
-               strcmp(s->snapshot_transfer.role, "target") != 0 /* the log does not do */;
+               strcmp(s->snapshot_transfer.role, "target") != 0;
     s->term_changes = r->role_log.term_changes;
     s->leader_changes = r->role_log.leader_changes;
     s->fenced = r->fence.raised;

@@ -1,0 +1,227 @@
+#include "cluster/replica/operator_log.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "cluster/context/sqlite_versions.h"
+#include "cluster/directory/members.h"
+#include "cluster/membership/membership.h"
+#include "storage/engine/store.h"
+
+/* ---- bootstrap: a node with a new directory waits to learn whether its cluster is new too ---- */
+
+enum { FIRST_LOG_MS = 1000, LOG_INTERVAL_MS = 60000, LIST_BYTES = 200 };
+
+static const char *address_of(const struct context *c, uint64_t id)
+{
+    const struct member *m = members_find(c->members, id);
+    return m != NULL ? m->address : "HOST:PORT";
+}
+
+/* Lists the members that are not known to be connected and new: "1 (db1:7001), 3 (db3:7001)". */
+static void list_missing(const struct context *c, const struct bootstrap *b, char text[LIST_BYTES])
+{
+    size_t at = 0;
+
+    text[0] = '\0';
+    for (unsigned i = 0; i < b->count && at < LIST_BYTES; i++) {
+        if (!b->others[i].is_new) {
+            at += (size_t)snprintf(text + at, LIST_BYTES - at, "%s%" PRIu64 " (%s)", at == 0 ? "" : ", ",
+                                   b->others[i].id, address_of(c, b->others[i].id));
+        }
+    }
+}
+
+/* Another directory has this node's id. It belongs to a running node, or this node has lost it. */
+static void explain_superseded(const struct context *c, const struct bootstrap *b, struct error *ret_why)
+{
+    uint64_t id = c->config->id, by = b->by;
+
+    for (unsigned i = 0; by == 0 && i < b->count; i++) {
+        by = b->others[i].is_new ? 0 : b->others[i].id;
+    }
+    if (c->membership->id_holder.runs) {
+        error_set(
+            ret_why, Q_NO_LEADER,
+            "leader not found: node %" PRIu64 " runs elsewhere (%.80s): use another id. To add this "
+            "machine as a new member, delete %.80s and use quorate setup DIR NAME=HOST, or start with "
+            "--join %.80s and --advertise HOST:PORT, not --id and --members, and its own node-cert if any",
+            id, address_of(c, id), c->config->dir, address_of(c, by));
+        return;
+    }
+    error_set(ret_why, Q_NO_LEADER,
+              "leader not found: this directory is new, but node %" PRIu64 " remembers data of node %" PRIu64
+              ". If this machine has lost them, delete %.50s and run quorate setup DIR --replace %" PRIu64
+              ", or start with --join %.40s --replace %" PRIu64
+              " --advertise %.40s, not --id and --members, and a new node-cert if any. If node %" PRIu64
+              " is another machine, use another id here. If a majority of the disks is lost, stop this node, "
+              "and run quorate recover on one that is left",
+              by, id, c->config->dir, id, address_of(c, by), id, address_of(c, id), id);
+}
+
+bool replica_waits_to_begin(void *ctx, struct error *ret_why)
+{
+    const struct context *c = ctx;
+    const struct bootstrap *b = consensus_bootstrap(c->consensus);
+    uint64_t now = env_now_ms(c->env);
+    bool restored = consensus_compacted_index(c->consensus) > 0; /* a new log begins with entry 1 */
+    const char *kind = restored ? "restored" : "new";
+    char missing[LIST_BYTES];
+
+    if (!consensus_superseded(c->consensus) && sqlite_versions_hold_back(c->sqlite_versions, ret_why)) {
+        return true;
+    }
+    if (!b->waits || consensus_removed(c->consensus)) {
+        return false;
+    }
+    list_missing(c, b, missing);
+    if (consensus_superseded(c->consensus)) {
+        explain_superseded(c, b, ret_why);
+    } else if (b->begins_ms != 0) {
+        error_set(ret_why, Q_NO_LEADER,
+                  "leader not found: the %s cluster waits for node %s, and begins without it in %" PRIu64
+                  " s (--bootstrap-wait)%s",
+                  kind, missing, b->begins_ms > now ? (b->begins_ms - now + 999) / 1000 : 0,
+                  restored ? ""
+                           : ". If the cluster had data before, stop this node now, and start that one "
+                             "first: else an empty cluster begins");
+    } else {
+        error_set(ret_why, Q_NO_LEADER,
+                  "leader not found: the %s cluster waits for a majority of its members: node %s is missing",
+                  kind, missing);
+    }
+    return true;
+}
+
+static enum bootstrap_reason bootstrap_reason_of(const struct context *c)
+{
+    if (!consensus_superseded(c->consensus)) {
+        return BOOTSTRAP_WAITING;
+    }
+    return c->membership->id_holder.runs ? BOOTSTRAP_ID_IN_USE : BOOTSTRAP_SUPERSEDED;
+}
+
+void operator_log_bootstrap(struct bootstrap_log *l, struct context *c)
+{
+    bool superseded = consensus_superseded(c->consensus);
+    enum bootstrap_reason reason = bootstrap_reason_of(c);
+    uint64_t now = env_now_ms(c->env);
+    struct error why;
+
+    if (!replica_waits_to_begin(c, &why) || c->stopping || (superseded && !c->membership->id_holder.asked)) {
+        return;
+    }
+    if (l->next_ms == 0) { /* a normal start of all nodes takes less than a second, and is not logged */
+        l->next_ms = now + FIRST_LOG_MS;
+    }
+    if (now >= l->next_ms || reason != l->logged) {
+        l->next_ms = now + LOG_INTERVAL_MS;
+        l->logged = reason;
+        context_log(c, "%s why=\"%s\"", superseded ? "superseded" : "bootstrap_waiting", why.text);
+    }
+}
+
+/* ---- role ---- */
+
+static const char *const role_names[] = {"follower", "candidate", "leader"};
+
+enum { WHY_MAX = 120 };
+
+const char *operator_log_role_name(enum consensus_role role)
+{
+    return role_names[role];
+}
+
+/* Explains the change of role or leader, as far as this node can know. L still has the previous state. */
+static void explain_role(const struct role_log *l, const struct context *c, enum consensus_role role,
+                         uint64_t leader, char text[WHY_MAX])
+{
+    uint64_t heard = l->leader != 0 ? peers_last_received_ms(c->peers, l->leader) : 0;
+    uint64_t silent = heard != 0 ? env_now_ms(c->env) - heard : 0;
+
+    if (role == CONSENSUS_LEADER) {
+        snprintf(text, WHY_MAX, "a majority elected this node");
+    } else if (leader != 0) {
+        snprintf(text, WHY_MAX, "node %" PRIu64 " was elected", leader);
+    } else if (l->role == CONSENSUS_LEADER) {
+        snprintf(text, WHY_MAX, "a majority does not answer, or has a newer term");
+    } else if (heard != 0 && silent >= c->config->election_ms) {
+        snprintf(text, WHY_MAX, "no message from the leader, node %" PRIu64 ", for %" PRIu64 " ms", l->leader,
+                 silent);
+    } else if (l->leader != 0) {
+        snprintf(text, WHY_MAX, "node %" PRIu64 " no longer leads", l->leader);
+    } else {
+        snprintf(text, WHY_MAX, "no leader is known");
+    }
+}
+
+void operator_log_role(struct role_log *l, const struct context *c)
+{
+    enum consensus_role role = consensus_role(c->consensus);
+    uint64_t term = consensus_term(c->consensus), leader = consensus_leader(c->consensus);
+
+    if (role == l->role && term == l->term && leader == l->leader) {
+        return;
+    }
+    l->term_changes += term != l->term;
+    l->leader_changes += leader != l->leader && leader != 0;
+    if (role != l->role || leader != l->leader) {
+        char why[WHY_MAX];
+
+        explain_role(l, c, role, leader, why);
+        context_log(c,
+                    "role state=%s term=%" PRIu64 " leader=%" PRIu64 " last=%" PRIu64 " commit=%" PRIu64
+                    " why=\"%s\"",
+                    role_names[role], term, leader, consensus_last(c->consensus),
+                    consensus_commit(c->consensus), why);
+    }
+    l->role = role;
+    l->term = term;
+    l->leader = leader;
+}
+
+/* ---- clocks: a difference from the leader's, and a late loop, which delays heartbeats and answers ---- */
+
+enum { DIFFERENCE_MS = 2000 }; /* a smaller difference is not logged */
+
+void operator_log_clock_init(struct clock_log *l)
+{
+    l->behind = (struct metric){
+        .kind = METRIC_GAUGE_MILLI,
+        .name = "quorate_clock_behind_seconds",
+        .help = "How far the clock was behind the leader's, at least, at the last log entry."};
+    l->delay = (struct metric){.kind = METRIC_HISTOGRAM,
+                               .name = "quorate_loop_delay_seconds",
+                               .help = "How late the node did what was due: heartbeats are as late.",
+                               .histogram = &l->delays};
+}
+
+uint64_t operator_log_clock_tick(struct clock_log *l, const struct context *c, uint64_t interval_ms)
+{
+    uint64_t now = env_now_us(c->env);
+
+    if (l->due_us != 0) {
+        histogram_add(&l->delays, now > l->due_us ? now - l->due_us : 0);
+    }
+    l->due_us = now + UINT64_C(1000) * interval_ms;
+    return l->due_us;
+}
+
+void operator_log_clock_applied(struct clock_log *l, const struct context *c, const struct store_position *at)
+{
+    uint64_t leader = consensus_leader(c->consensus), last_ms = l->entry_ms;
+    uint64_t now_ms = env_wall_ms(c->env);
+    uint64_t behind_ms = at->time_ms > now_ms ? at->time_ms - now_ms : 0;
+    bool behind = behind_ms >= DIFFERENCE_MS;
+
+    l->entry_ms = at->time_ms;
+    metric_set(&l->behind, (int64_t)behind_ms);
+    if (behind && !l->was_behind) {
+        context_log(c, "clock_behind leader=%" PRIu64 " ms=%" PRIu64, leader, behind_ms);
+    }
+    l->was_behind = behind;
+    if (last_ms > at->time_ms + DIFFERENCE_MS) {
+        context_log(c, "clock_went_back leader=%" PRIu64 " ms=%" PRIu64 " index=%" PRIu64, leader,
+                    last_ms - at->time_ms, at->index);
+    }
+}
