@@ -12,11 +12,11 @@ struct job_memory {
     struct archive_job job;
     struct env *env;
     struct env_work work;
-    /* The loop's. */
+    /* Used only by the loop. */
     void (*done)(void *owner, const struct error *failed);
-    void *owner; /* NULL: it has left */
+    void *owner; /* NULL after archive_job_leave() */
     struct archive_object last;
-    /* While the job is busy, the thread's. */
+    /* Used only by the thread while the job is busy. */
     struct backup_target target;
     struct backup_place *place; /* NULL: it is not open */
     int rv;

@@ -19,18 +19,18 @@ enum {
     ARCHIVER_MAGIC = 0x41524331,
     ARCHIVER_TICK_MS = 500,
     ARCHIVER_RETRY_MS = 3000,
-    ARCHIVER_HANGS_MS = 20000, /* then the turn passes on, well before the other nodes drop the entries */
-    AHEAD_MS = 10000,          /* a follower hears of each commit much sooner */
-    TAKE_OVER_MS = 50000,      /* out of turn, the log keeps the entries of this time and of one interval */
-    NEW_NODE_MS = 60000,       /* a new node gets the rules of its cluster within this time */
-    IDLE_INTERVALS = 30,       /* without a write; then the node looks whether the archive is still there */
+    ARCHIVER_HANGS_MS = 20000, /* the next node then takes the turn, well before it drops the entries */
+    AHEAD_MS = 10000,          /* a follower learns of each commit much sooner */
+    TAKE_OVER_MS = 50000,      /* out of turn, the log keeps entries for this time plus one interval */
+    NEW_NODE_MS = 60000,       /* a new node gets its cluster's command version within this time */
+    IDLE_INTERVALS = 30,       /* after so many without a write, check that the archive still exists */
     MARKS = 64,
-    /* What the loop copies before it serves clients again: the log may have to read it from the disk. */
+    /* The most that the loop copies before it serves clients again: the log may have to read from disk. */
     STEP_ENTRIES = 256,
     STEP_BYTES = 256 * 1024,
 };
 
-#define say(a, ...) log_line((a)->config.log, (a)->config.ctx, __VA_ARGS__)
+#define log_event(a, ...) log_line((a)->config.log, (a)->config.ctx, __VA_ARGS__)
 
 enum archiver_metric { M_OBJECTS, M_BYTES, M_FAILURES, M_HOLES, M_INDEX, M_COMPLETE, ARCHIVER_METRICS };
 
@@ -57,31 +57,33 @@ struct archiver {
     struct env_timer *timer;
     struct archive_job *job;
     enum archiver_state state;
-    bool turn, hangs;
+    bool has_turn, is_hanging;
     struct history_mark position; /* of the node, as of the last tick */
-    uint64_t drawing;   /* an entry that draws the id of the history, or is later; 0: none is known */
-    bool other_history; /* ERROR says that */
-    uint64_t due_ms;    /* monotonic, as the next one: no LOOK, or no object that has room, before */
-    uint64_t step_ms;   /* when the job's last step began */
+    /* An entry at or after the one that draws the history id; 0: none is known. */
+    uint64_t drawing_index;
+    bool other_history; /* true if ERROR reports another history */
+    uint64_t due_ms;    /* monotonic: earliest time for a LOOK, or to write an object that is not full */
+    uint64_t step_ms;   /* monotonic: when the job's last step began */
     /* While ARCHIVING. */
-    struct archive_object collected; /* behind what the job has got */
-    struct archive_mark expected;    /* the archive's last entry, until the log has shown the same */
-    uint64_t ahead;                  /* backup_place_ahead(): nothing is collected before the next LOOK */
-    uint64_t ahead_ms;               /* for so long the archive has had more than the cluster has committed */
-    bool has_entries;                /* the archive has had some: missing ones are a hole */
-    uint64_t first_last;             /* of the log, when this archiver began */
-    bool puts_again;                 /* as archive_writer_put() demands after an object */
-    uint64_t collected_ms, put_ms;   /* Unix time at which COLLECTED, and the job's object, had all */
-    uint64_t unreadable;             /* an entry that the log failed to give */
-    /* The log keeps the entries behind KEPT. MARKS are its ends of the last minute or so. */
+    struct archive_object collected; /* the entries after those that the job has */
+    struct archive_mark expected;    /* the archive's last entry, until it has been compared with the log */
+    uint64_t ahead;                  /* backup_place_ahead(); if not 0, collecting waits for the next LOOK */
+    uint64_t ahead_ms;               /* how long the archive has been ahead of the cluster's commit index */
+    bool has_entries;                /* true if the archive has had entries, so missing ones are a hole */
+    uint64_t log_last_at_start;
+    bool needs_final_put;          /* true after an object: archive_writer_put() requires another call */
+    uint64_t collected_ms, put_ms; /* Unix times at which COLLECTED and the job's object were up to date */
+    uint64_t unreadable;           /* index of an entry that could not be read from the log */
+    /* The log keeps the entries after KEPT. MARKS is a ring of the applied indexes of about the last
+     * minute. */
     uint64_t kept, marks[MARKS], marked_ms;
     unsigned mark;
-    /* A backup is wanted while the newest one is before WANTED_BACKUP. */
+    /* A backup is needed while NEWEST_BACKUP is below WANTED_BACKUP. */
     uint64_t wanted_backup, newest_backup;
     uint64_t other_sqlite_backup; /* the index of a backup by another SQLite; 0: none */
     uint64_t new_until_ms;
     uint8_t command_version;
-    /* What is told. */
+    /* For the status and the metrics. */
     struct metric metrics[ARCHIVER_METRICS];
     uint64_t hole_first, hole_last;
     char error[ERROR_TEXT_MAX];
@@ -102,14 +104,14 @@ static void report_failure(struct archiver *a, const struct error *why)
     snprintf(a->error, sizeof a->error, "%s", advised.text);
     a->other_history = false;
     metric_add(&a->metrics[M_FAILURES], 1);
-    say(a, "archive_failed error=\"%s\"", a->error);
+    log_event(a, "archive_failed error=\"%s\"", a->error);
 }
 
 static void report_success(struct archiver *a)
 {
     if (a->error[0] != '\0') {
         a->error[0] = '\0';
-        say(a, "archive_resumed index=%" PRId64, metric_get(&a->metrics[M_INDEX]));
+        log_event(a, "archive_resumed index=%" PRId64, metric_get(&a->metrics[M_INDEX]));
     }
 }
 
@@ -120,19 +122,19 @@ static void become_idle(struct archiver *a, uint64_t for_ms)
     archive_object_close(&a->collected);
 }
 
-/* The log still has what is dropped here. */
+/* Drops the collected entries. The log still has them. */
 static void fail_attempt(struct archiver *a, const struct error *why)
 {
     report_failure(a, why);
     become_idle(a, a->config.every_ms < ARCHIVER_RETRY_MS ? a->config.every_ms : ARCHIVER_RETRY_MS);
 }
 
-static void notice_hanging(struct archiver *a)
+static void check_for_hang(struct archiver *a)
 {
     struct error why;
 
-    if (a->job->busy && !a->hangs && env_now_ms(a->env) - a->step_ms >= ARCHIVER_HANGS_MS) {
-        a->hangs = true;
+    if (a->job->busy && !a->is_hanging && env_now_ms(a->env) - a->step_ms >= ARCHIVER_HANGS_MS) {
+        a->is_hanging = true;
         error_set(&why, Q_TIMEOUT, "%s has not answered for %d s", a->config.target.dir,
                   ARCHIVER_HANGS_MS / 1000);
         report_failure(a, &why);
@@ -146,7 +148,8 @@ static void want_backup(struct archiver *a, uint64_t index)
     a->wanted_backup = index > a->wanted_backup ? index : a->wanted_backup;
 }
 
-/* After a crash the node applies its log again: the rules in it are not new. */
+/* After a crash the node applies its log again. A command version that is in the log already is no
+ * upgrade. */
 static uint8_t version_at_start(struct replica *r, const struct replica_status *status)
 {
     struct log_entry entry;
@@ -164,8 +167,9 @@ static uint8_t version_at_start(struct replica *r, const struct replica_status *
     return status->command_version;
 }
 
-/* So that a restore of a later moment needs neither the old rules nor the old SQLite. */
-static void notice_upgrade(struct archiver *a, const struct replica_status *status)
+/* Requests a backup after an upgrade, so that a restore to a later time needs neither the old command version
+ * nor the old SQLite. */
+static void check_for_upgrade(struct archiver *a, const struct replica_status *status)
 {
     if (status->command_version > a->command_version && env_now_ms(a->env) >= a->new_until_ms) {
         want_backup(a, status->applied);
@@ -179,13 +183,14 @@ static void notice_upgrade(struct archiver *a, const struct replica_status *stat
 
 /* ---- from the log to an object ---- */
 
-/* The committed entries that may be archived now. An object must have the id that its entries draw. */
+/* Returns the committed entries that may be archived now. The entry that draws the history id must wait until
+ * the node knows the id, because its object must carry that id. */
 static struct replica_committed archivable(const struct archiver *a)
 {
     struct replica_committed log = replica_committed(a->config.replica);
 
-    if (a->drawing != 0 && !history_id_is_drawn(&a->position.id) && log.last >= a->drawing) {
-        log.last = a->drawing - 1;
+    if (a->drawing_index != 0 && !history_id_is_drawn(&a->position.id) && log.last >= a->drawing_index) {
+        log.last = a->drawing_index - 1;
     }
     return log;
 }
@@ -198,15 +203,15 @@ static bool needs_id(const struct archive_entry *entry)
            command_version_has(batch.command_version, ABILITY_HISTORY);
 }
 
-/* COLLECTED is empty. It goes on behind INDEX; the entries up to there are lost. */
+/* Skips the entries up to INDEX, which the archive will lack. COLLECTED must be empty. */
 static void leave_hole(struct archiver *a, uint64_t index)
 {
     if (a->has_entries) {
         a->hole_first = a->collected.last + 1;
         a->hole_last = index;
         metric_add(&a->metrics[M_HOLES], 1);
-        say(a, "archive_hole first=%" PRIu64 " last=%" PRIu64 " dir=\"%s\"", a->hole_first, a->hole_last,
-            a->config.target.dir);
+        log_event(a, "archive_hole first=%" PRIu64 " last=%" PRIu64 " dir=\"%s\"", a->hole_first,
+                  a->hole_last, a->config.target.dir);
     }
     want_backup(a, index);
     archive_object_begin(&a->collected, index, 0);
@@ -236,7 +241,7 @@ static int refuse_other_history(const struct archiver *a, uint64_t index, struct
     return history_mark_refuse(&a->position, &found, a->config.target.dir, e);
 }
 
-/* Where ids do not tell, an entry that both the archive and the log have does. */
+/* Detects another history where the ids cannot: compares an entry that both the archive and the log have. */
 static int check_history(struct archiver *a, const struct replica_committed *log, struct error *e)
 {
     const struct archive_mark *expected = &a->expected;
@@ -244,7 +249,7 @@ static int check_history(struct archiver *a, const struct replica_committed *log
     uint64_t last = a->ahead != 0 ? a->ahead : a->collected.last;
 
     if (a->ahead != 0 || last > log->last) {
-        /* By ticks, not by the clock: the process may have been paused. */
+        /* Counts ticks instead of reading the clock: the process may have been paused. */
         a->ahead_ms += last > log->leader_commit ? tick_ms_of(a) : 0;
         return a->ahead_ms >= AHEAD_MS ? refuse_other_history(a, last, e) : 0;
     }
@@ -265,7 +270,8 @@ static bool is_full(const struct archive_object *o)
     return o->records.len >= ARCHIVE_FULL_BYTES;
 }
 
-/* Whether the next entry is not to be had. One that was unreadable has had its chance at another node. */
+/* True if the next entry is purged or unreadable. After a failed read, another node has had the chance to
+ * archive the entry. */
 static bool is_before_hole(const struct archiver *a, const struct replica_committed *log)
 {
     return a->collected.last < log->before || a->collected.last + 1 == a->unreadable;
@@ -290,31 +296,32 @@ static int copy_entries(struct archiver *a, const struct replica_committed *log,
     for (unsigned i = 0; rv == 0 && i < STEP_ENTRIES && o->records.len < until && can_collect(a, log); i++) {
         rv = read_entry(a, o->last + 1, &entry, e);
         if (rv == 0 && !history_id_is_drawn(&a->position.id) && needs_id(&entry)) {
-            a->drawing = entry.index;
+            a->drawing_index = entry.index;
             break;
         }
-        rv = rv == 0 ? archive_object_add(o, &entry, e) : rv;
+        if (rv == 0) {
+            rv = archive_object_add(o, &entry, e);
+        }
     }
     o->history = a->position.id;
     return rv;
 }
 
-/* One step of it. */
+/* Collects at most STEP_ENTRIES entries, or about STEP_BYTES. */
 static int collect_entries(struct archiver *a, const struct replica_committed *log, struct error *e)
 {
-    int rv = check_history(a, log, e);
-
-    if (rv != 0 || a->ahead != 0) {
-        return rv;
+    TRY(check_history(a, log, e));
+    if (a->ahead != 0) {
+        return 0;
     }
     if (is_before_hole(a, log) && archive_object_is_empty(&a->collected)) {
         leave_hole(a, a->collected.last < log->before ? log->before : a->unreadable);
     }
-    rv = copy_entries(a, log, e);
-    if (rv == 0 && a->turn && a->collected.last == replica_committed(a->config.replica).last) {
+    TRY(copy_entries(a, log, e));
+    if (a->has_turn && a->collected.last == replica_committed(a->config.replica).last) {
         a->collected_ms = env_wall_ms(a->env);
     }
-    return rv;
+    return 0;
 }
 
 /* ---- the steps of the job ---- */
@@ -333,7 +340,7 @@ static void start_look(struct archiver *a, const struct replica_status *status)
     run_step(a, ARCHIVE_LOOK);
 }
 
-/* The two objects change places, so their memory is used again. */
+/* Swaps the collected object with the job's, to reuse their memory. */
 static void start_put(struct archiver *a)
 {
     struct archive_object spare = a->job->object;
@@ -341,9 +348,9 @@ static void start_put(struct archiver *a)
     a->job->object = a->collected;
     a->collected = spare;
     archive_object_begin(&a->collected, a->job->object.last, 0);
-    a->puts_again = !archive_object_is_empty(&a->job->object);
+    a->needs_final_put = !archive_object_is_empty(&a->job->object);
     a->put_ms = a->collected_ms;
-    if (a->puts_again) {
+    if (a->needs_final_put) {
         a->due_ms = env_now_ms(a->env) + a->config.every_ms;
     }
     run_step(a, ARCHIVE_PUT);
@@ -363,15 +370,15 @@ static void after_archive_look(struct archiver *a)
 
     a->state = ARCHIVER_ARCHIVING;
     a->due_ms = 0;
-    a->puts_again = false;
+    a->needs_final_put = false;
     a->ahead = a->job->ahead;
     a->ahead_ms = 0;
     a->expected = has_range ? w->last_entry : (struct archive_mark){.index = 0};
     a->other_sqlite_backup = w->other_sqlite && a->ahead == 0 ? w->newest_backup : 0;
     archive_object_begin(&a->collected, last, 0);
     if (a->ahead == 0) {
-        /* A prune may have emptied an archive that another node has written since this one runs. */
-        a->has_entries = a->has_entries || w->range.last > 0 || w->oldest_backup > a->first_last;
+        /* Another node may have written an archive since this node started, and a prune emptied it. */
+        a->has_entries = a->has_entries || w->range.last > 0 || w->oldest_backup > a->log_last_at_start;
         want_backup(a, has_range && w->range.first > 1 ? w->range.first - 1 : 1);
         note_archived(a, last);
     }
@@ -389,7 +396,7 @@ static void after_archive_put(struct archiver *a)
     report_success(a);
 }
 
-/* ---- what is done next ---- */
+/* ---- choosing the next step ---- */
 
 static bool is_put_due(const struct archiver *a, const struct replica_committed *log)
 {
@@ -399,12 +406,12 @@ static bool is_put_due(const struct archiver *a, const struct replica_committed 
         return false;
     }
     if (archive_object_is_empty(&a->collected)) {
-        return a->puts_again && is_time;
+        return a->needs_final_put && is_time;
     }
-    return is_time || !a->turn || is_full(&a->collected) || is_before_hole(a, log);
+    return is_time || !a->has_turn || is_full(&a->collected) || is_before_hole(a, log);
 }
 
-/* Returns whether there is more to collect at once. */
+/* Returns true if more entries can be collected at once. */
 static bool archive_some(struct archiver *a)
 {
     struct replica_committed log = archivable(a);
@@ -420,10 +427,10 @@ static bool archive_some(struct archiver *a)
     }
     if (is_put_due(a, &log)) {
         start_put(a);
-        if (!a->turn) {
+        if (!a->has_turn) {
             become_idle(a, 0);
         }
-    } else if (archive_object_is_empty(&a->collected) && !a->turn) {
+    } else if (archive_object_is_empty(&a->collected) && !a->has_turn) {
         become_idle(a, 0);
     } else if (archive_object_is_empty(&a->collected) && a->ahead == 0 && a->collected.last == log.last) {
         metric_set(&a->metrics[M_COMPLETE], (int64_t)a->collected_ms);
@@ -435,7 +442,7 @@ static bool archive_some(struct archiver *a)
     return a->state == ARCHIVER_ARCHIVING && can_collect(a, &log);
 }
 
-/* Time counts only while the cluster works: without a leader no node archives. */
+/* Time counts only while the cluster is ready: without a leader no node archives. */
 static void mark_log_end(struct archiver *a, const struct replica_status *status)
 {
     uint64_t now = env_now_ms(a->env);
@@ -446,7 +453,7 @@ static void mark_log_end(struct archiver *a, const struct replica_status *status
     a->marked_ms = now;
     a->marks[a->mark] = status->applied;
     a->mark = (a->mark + 1) % MARKS;
-    if (!a->turn && a->marks[a->mark] > a->kept) {
+    if (!a->has_turn && a->marks[a->mark] > a->kept) {
         a->kept = a->marks[a->mark];
     }
 }
@@ -454,22 +461,22 @@ static void mark_log_end(struct archiver *a, const struct replica_status *status
 /* A purge of the log waits until the entries are copied, but not for a directory that fails. */
 static void keep_entries(struct archiver *a)
 {
-    bool copies = a->state == ARCHIVER_ARCHIVING && a->ahead == 0 && !archiver_fails(a);
+    bool is_copying = a->state == ARCHIVER_ARCHIVING && a->ahead == 0 && !archiver_fails(a);
 
-    replica_keep_log(a->config.replica, a->kept, copies ? a->collected.last : UINT64_MAX);
+    replica_keep_log(a->config.replica, a->kept, is_copying ? a->collected.last : UINT64_MAX);
 }
 
-static void go_on_archiving(struct archiver *a)
+static void continue_archiving(struct archiver *a)
 {
     bool more = a->state == ARCHIVER_ARCHIVING && archive_some(a);
 
     keep_entries(a);
-    /* A millisecond, so that the loop looks at its sockets in between. */
+    /* Waits at least a millisecond, so that the loop polls its sockets in between. */
     env_timer_start(a->env, a->timer, env_now_us(a->env) + (more ? 1 : tick_ms_of(a)) * 1000);
 }
 
-/* Whether the node knows more of its history than at the last LOOK, so that it may belong elsewhere. */
-static bool looks_again(const struct archiver *a)
+/* True if the node knows more of its history than at the last LOOK, so that another folder may be right. */
+static bool needs_new_look(const struct archiver *a)
 {
     const struct history_mark *then = &a->job->writer.owner;
 
@@ -483,36 +490,40 @@ static void on_archiver_tick(void *owner)
     struct replica_status status;
 
     replica_status(a->config.replica, &status);
-    a->turn = backups_is_turn(a->config.replica, &status);
+    a->has_turn = backups_is_turn(a->config.replica, &status);
     a->position = status.position;
-    notice_upgrade(a, &status);
-    notice_hanging(a);
+    check_for_upgrade(a, &status);
+    check_for_hang(a);
     mark_log_end(a, &status);
-    if (a->state == ARCHIVER_ARCHIVING && a->turn && !a->job->busy && looks_again(a)) {
+    if (a->state == ARCHIVER_ARCHIVING && a->has_turn && !a->job->busy && needs_new_look(a)) {
         become_idle(a, 0);
     }
     if (a->state == ARCHIVER_IDLE && !a->job->busy) {
-        if (a->turn && env_now_ms(a->env) >= a->due_ms) {
+        if (a->has_turn && env_now_ms(a->env) >= a->due_ms) {
             start_look(a, &status);
-        } else if (!a->turn && status.ready) {
-            a->error[0] = '\0'; /* it is the task of another node now */
+        } else if (!a->has_turn && status.ready) {
+            a->error[0] = '\0'; /* another node has the turn now */
         }
     }
-    go_on_archiving(a);
+    continue_archiving(a);
 }
 
 static void on_job_done(void *owner, const struct error *failed)
 {
     struct archiver *a = CAST(struct archiver, owner, ARCHIVER_MAGIC);
 
-    a->hangs = false;
+    a->is_hanging = false;
     if (failed != NULL) {
         fail_attempt(a, failed);
     } else {
         a->newest_backup = a->job->writer.newest_backup;
-        (a->job->step == ARCHIVE_LOOK ? after_archive_look : after_archive_put)(a);
+        if (a->job->step == ARCHIVE_LOOK) {
+            after_archive_look(a);
+        } else {
+            after_archive_put(a);
+        }
     }
-    go_on_archiving(a);
+    continue_archiving(a);
 }
 
 /* ---- the interface ---- */
@@ -535,9 +546,9 @@ int archiver_new(const struct archiver_config *config, struct archiver **ret_arc
     a->env = env;
     a->command_version = version_at_start(config->replica, &status);
     a->new_until_ms = status.log_last <= 1 ? env_now_ms(env) + NEW_NODE_MS : 0;
-    a->first_last = status.log_last;
+    a->log_last_at_start = status.log_last;
     memcpy(a->metrics, archiver_metric_table, sizeof archiver_metric_table);
-    go_on_archiving(a);
+    continue_archiving(a);
     *ret_archiver = a;
     return 0;
 }
@@ -550,9 +561,9 @@ void archiver_finish(struct archiver *a)
     replica_status(a->config.replica, &status);
     a->position = status.position;
     struct replica_committed log = archivable(a);
-    bool copies = a->state == ARCHIVER_ARCHIVING && check_history(a, &log, &ignored) == 0;
-    while (copies && can_collect(a, &log)) {
-        copies = copy_entries(a, &log, &ignored) == 0;
+    bool can_copy = a->state == ARCHIVER_ARCHIVING && check_history(a, &log, &ignored) == 0;
+    while (can_copy && can_collect(a, &log)) {
+        can_copy = copy_entries(a, &log, &ignored) == 0;
         log = archivable(a);
     }
 }
@@ -578,8 +589,10 @@ bool archiver_fails(const struct archiver *a)
 
 int archiver_check_history(const struct archiver *a, struct error *e)
 {
-    return archiver_fails(a) && a->other_history && a->ahead == 0 ? error_set(e, Q_MISMATCH, "%s", a->error)
-                                                                  : 0;
+    if (archiver_fails(a) && a->other_history && a->ahead == 0) {
+        return error_set(e, Q_MISMATCH, "%s", a->error);
+    }
+    return 0;
 }
 
 uint64_t archiver_wanted_backup(const struct archiver *a)

@@ -1,21 +1,23 @@
-/* archiver: writes the committed log entries to the archive in the directory of backups
+/* archiver: writes the committed log entries to the archive in the backup directory
  * (backup/format/archive.h), while it is this node's turn (backup_turn.h).
  *
- *           its turn begins            it knows where the archive ends
+ *            the turn begins           the end of the archive is found
  *     IDLE -----------------> LOOKING ---------------------------------> ARCHIVING
  *      ^                        |                                           |
  *      +------------------------+-------------------------------------------+
- *         a failure: it tries again soon; or the turn ends: a last object
+ *         a failure (retried soon), or the turn ends (after a last object)
  *
- * While ARCHIVING, the loop copies new entries, a few at a time, mostly from the log's cache. They become an
- * object at once when the turn begins, then at most once an interval, or when they fill one.
+ * While ARCHIVING, the loop copies new entries, a few at a time, mostly from the log's cache. The first
+ * object of a turn is written at once. Later objects are written at most once an interval, or when they are
+ * full.
  *
- * The log keeps what this node has not archived, and out of turn what the node in turn may not have archived
- * yet. If it cannot (replica_keep_log()), the archive gets a hole. That is logged and counted, and the
- * archiver asks for a backup. No failure of the directory stops or delays a write of a client.
+ * The log keeps the entries that this node has not archived. While another node has the turn, the log keeps
+ * the entries that the other node may not have archived yet. If the log cannot keep them
+ * (replica_keep_log()), the archive gets a hole. The archiver logs and counts the hole, and requests a
+ * backup. No failure of the directory stops or delays a client's write.
  *
- * The directory may never answer: it is touched only on a thread of its own, ENV_ARCHIVE, so that no backup
- * or prune delays it. All functions are for the loop. */
+ * The directory may hang forever. The archiver accesses it only on a thread of its own, ENV_ARCHIVE, so that
+ * no backup or prune delays the archive. Call all functions on the loop. */
 #ifndef QUORATE_BACKUP_ARCHIVER_H
 #define QUORATE_BACKUP_ARCHIVER_H
 
@@ -38,25 +40,27 @@ struct archiver_config {
 
 /* Errors: Q_NOMEM. */
 int archiver_new(const struct archiver_config *config, struct archiver **ret_archiver, struct error *e);
-/* Before archiver_free(), while the replica works: copies the entries that are left, for a last object. */
+/* Copies the remaining entries for a last object. Call it before archiver_free(), while the replica runs. */
 void archiver_finish(struct archiver *a);
-/* At any point. The thread writes the last object by itself, if the env waits long enough. NULL is fine. */
+/* May be called in any state. The thread still writes the last object, if the env waits long enough. Accepts
+ * NULL. */
 void archiver_free(struct archiver *a);
 
-/* Whether its last attempt in this turn has failed, or takes too long. */
+/* True if the last attempt in this turn has failed, or is taking too long. */
 bool archiver_fails(const struct archiver *a);
-/* Errors: Q_MISMATCH its last attempt has found that the log and the archive are of different histories. */
+/* Errors: Q_MISMATCH the last attempt found that the log and the archive belong to different histories. */
 int archiver_check_history(const struct archiver *a, struct error *e);
-/* The archive needs a backup at this index or a later one: it has none, or a hole behind the newest one, or
- * the rules or SQLite have changed since. 0: it needs none. */
+/* Returns the lowest index at which the archive needs a backup, or 0 if it needs none. The archive needs one
+ * if there is no backup, if a hole follows the newest backup, or if the command version or SQLite has changed
+ * since that backup. */
 uint64_t archiver_wanted_backup(const struct archiver *a);
-/* The directory has a backup at INDEX. */
+/* Records that the directory has a backup at INDEX. */
 void archiver_note_backup(struct archiver *a, uint64_t index);
 
-/* A key "log" with an object. Its complete_ms, by this node's clock, is the last time at which the archive
- * had each entry that this node knew to be committed: it also advances while no client writes. */
+/* Adds the key "log" with an object. Its complete_ms is the last time, by this node's clock, at which the
+ * archive had every entry that this node knew to be committed. It also advances while no client writes. */
 void archiver_put_status(const struct archiver *a, struct json *j);
-/* They leave METRICS again in archiver_free(). */
+/* Registers the metrics. archiver_free() unregisters them. */
 void archiver_metrics(struct archiver *a, struct metrics *metrics);
 
 #endif

@@ -21,7 +21,8 @@ bool backup_place_is_object_store(const char *dir)
     return bucket_is_named(dir);
 }
 
-/* Such as b2:bucket:path, remote:path or user@host:path. The colon of a time, as in backup-03:00, is none. */
+/* True for names such as b2:bucket:path, remote:path or user@host:path. The colon of a time, as in
+ * backup-03:00, does not count. */
 static bool is_remote_name(const char *dir)
 {
     size_t n = strcspn(dir, ":/");
@@ -64,7 +65,8 @@ static int open_object_store(const struct backup_place_config *config, struct ba
     return 0;
 }
 
-/* The directory or the object store, as it is. *RET_PLACE is the caller's to close, also after a failure. */
+/* Opens the directory or the object store, without encryption. The caller closes *RET_PLACE, also after a
+ * failure. */
 static int open_storage(const struct backup_place_config *config, struct backup_place **ret_place,
                         struct error *e)
 {
@@ -139,7 +141,7 @@ static void note_file(void *ctx, UNUSED const char *name)
     *(bool *)ctx = true;
 }
 
-/* It needs no key. What cannot be listed may hold anything. */
+/* Needs no key. A folder that cannot be listed counts as holding data. */
 static bool holds_data(struct env *env, const char *dir)
 {
     static const char *const parts[] = {"manifests", "log", "chunks"};
@@ -149,13 +151,16 @@ static bool holds_data(struct env *env, const char *dir)
     for (size_t i = 0; !found && i < sizeof parts / sizeof parts[0]; i++) {
         int rv = whole_file_path(dir, parts[i], path, NULL);
 
-        rv = rv == 0 ? env_list_dir(env, path, note_file, &found, NULL) : rv;
+        if (rv == 0) {
+            rv = env_list_dir(env, path, note_file, &found, NULL);
+        }
         found = found || (rv != 0 && rv != Q_NOT_FOUND);
     }
     return found;
 }
 
-/* The snapshots of a node are no backups: its directory is refused where it is opened. */
+/* Reads where the backups and the archive end. Skips the data directory of a node: its snapshots are not
+ * backups, and opening it fails later. */
 static int read_ends(struct backup_place *place, struct error *e)
 {
     struct manifest newest;
@@ -168,11 +173,13 @@ static int read_ends(struct backup_place *place, struct error *e)
         place->backup = history_mark_of(&newest);
         manifest_close(&newest);
     }
-    rv = rv == 0 || rv == Q_NOT_FOUND ? archive_find_end(place->env, place->dir, &place->archive, e) : rv;
+    if (rv == 0 || rv == Q_NOT_FOUND) {
+        rv = archive_find_end(place->env, place->dir, &place->archive, e);
+    }
     return rv == 0 ? 0 : error_wrap(e, "backup directory %s", place->dir);
 }
 
-/* NULL: nothing in PLACE has this verdict. */
+/* Returns the end of the archive or of the backups that has VERDICT, or NULL if neither has. */
 static const struct history_mark *find_verdict(const struct backup_place *place,
                                                const struct history_mark *owner, enum history_verdict verdict)
 {
@@ -186,22 +193,28 @@ static const struct history_mark *find_verdict(const struct backup_place *place,
     return NULL;
 }
 
-/* Moves PLACE, which is not sealed yet, to FOLDER of TOP, or with NULL to TOP, and reads where its backups
- * and its archive end. It changes nothing there. Errors: also Q_MISMATCH they are not the owner's. */
+/* The caller closes PLACE->sealed, also after a failure. */
+static int read_folder(const struct backup_place_config *config, const char *top, const char *folder,
+                       struct backup_place *place, struct error *e)
+{
+    place->backup = place->archive = (struct history_mark){.index = 0};
+    if (folder != NULL) {
+        TRY(whole_file_path(top, folder, place->dir, e));
+    } else {
+        snprintf(place->dir, sizeof place->dir, "%s", top);
+    }
+    TRY(open_sealing(config, BACKUP_READ, place, e));
+    return read_ends(place, e);
+}
+
+/* Points PLACE, which is not sealed yet, at FOLDER of TOP (NULL: at TOP), and reads where the backups and the
+ * archive there end. Writes nothing. Errors: also Q_MISMATCH they belong to another history. */
 static int try_folder(const struct backup_place_config *config, const char *top, const char *folder,
                       struct backup_place *place, struct error *e)
 {
     struct env *stored = place->env;
-    int rv = 0;
+    int rv = read_folder(config, top, folder, place, e);
 
-    place->backup = place->archive = (struct history_mark){.index = 0};
-    if (folder != NULL) {
-        rv = whole_file_path(top, folder, place->dir, e);
-    } else {
-        snprintf(place->dir, sizeof place->dir, "%s", top);
-    }
-    rv = rv == 0 ? open_sealing(config, BACKUP_READ, place, e) : rv;
-    rv = rv == 0 ? read_ends(place, e) : rv;
     sealed_backups_close(place->sealed);
     place->sealed = NULL;
     place->env = stored;
@@ -212,8 +225,9 @@ static int try_folder(const struct backup_place_config *config, const char *top,
     return other != NULL ? history_mark_refuse(config->owner, other, place->dir, e) : 0;
 }
 
-/* PLACE has another history. A cluster that has other members and began empty was more likely given the wrong
- * directory, and is refused. Clusters may share the prefix of an object store. */
+/* PLACE has another history. True if the owner then gets a folder of its own. A cluster that has other
+ * members and began empty was more likely given the wrong directory, and is refused. Clusters may share the
+ * prefix of an object store. */
 static bool gets_folder(const struct backup_place *place, const struct history_mark *owner)
 {
     const struct history_id *id = &owner->id;
@@ -232,20 +246,21 @@ static int try_folders(const struct backup_place_config *config, const char *top
     bool has_id = history_id_is_drawn(&owner->id);
     char of_history[FOLDER_BYTES], of_cluster[FOLDER_BYTES];
     const uint8_t *id = owner->id.bytes;
-    int rv = Q_MISMATCH;
 
     snprintf(of_history, sizeof of_history, "%02x%02x%02x%02x", id[0], id[1], id[2], id[3]);
     snprintf(of_cluster, sizeof of_cluster, "%08" PRIx32, get_le32(owner->cluster_id));
     if (!has_id || !has_folder(names, of_history)) {
-        bool cluster_has_one = has_folder(names, of_cluster);
+        bool has_cluster_folder = has_folder(names, of_cluster);
+        int rv = has_cluster_folder ? try_folder(config, top, of_cluster, place, e) : Q_MISMATCH;
 
-        rv = cluster_has_one ? try_folder(config, top, of_cluster, place, e) : rv;
-        rv = rv == Q_MISMATCH ? try_folder(config, top, NULL, place, e) : rv;
-        if (rv == Q_MISMATCH && !cluster_has_one && !gets_folder(place, owner)) {
+        if (rv == Q_MISMATCH) {
+            rv = try_folder(config, top, NULL, place, e);
+        }
+        if (rv != Q_MISMATCH || (!has_cluster_folder && !gets_folder(place, owner))) {
             return rv;
         }
     }
-    return rv == Q_MISMATCH ? try_folder(config, top, has_id ? of_history : of_cluster, place, e) : rv;
+    return try_folder(config, top, has_id ? of_history : of_cluster, place, e);
 }
 
 static bool has_others(const struct backup_place *place, const char *top, const struct buf *names)
@@ -269,10 +284,25 @@ static int choose_folder(const struct backup_place_config *config, struct backup
     int rv = list_folders(place, &names, e);
 
     memcpy(top, place->dir, sizeof top);
-    rv = rv == 0 ? try_folders(config, top, &names, place, e) : rv;
+    if (rv == 0) {
+        rv = try_folders(config, top, &names, place, e);
+    }
     place->has_others = rv == 0 && has_others(place, top, &names);
     buf_close(&names);
     return rv;
+}
+
+/* Continues backup_place_open() after open_storage(). */
+static int prepare_place(const struct backup_place_config *config, enum backup_use use,
+                         struct backup_place *place, struct error *e)
+{
+    if (use == BACKUP_CREATE && place->objects == NULL) {
+        TRY(own_folders_refuse(config->env, config->dir, Q_CONFLICT, e));
+    }
+    if (config->owner != NULL) {
+        TRY(choose_folder(config, place, e));
+    }
+    return config->as_stored ? 0 : open_sealing(config, use, place, e);
 }
 
 /* ---- the interface ---- */
@@ -283,11 +313,9 @@ int backup_place_open(const struct backup_place_config *config, enum backup_use 
     struct backup_place *place = NULL;
     int rv = open_storage(config, &place, e);
 
-    if (rv == 0 && use == BACKUP_CREATE && place->objects == NULL) {
-        rv = own_folders_refuse(config->env, config->dir, Q_CONFLICT, e);
+    if (rv == 0) {
+        rv = prepare_place(config, use, place, e);
     }
-    rv = rv == 0 && config->owner != NULL ? choose_folder(config, place, e) : rv;
-    rv = rv == 0 && !config->as_stored ? open_sealing(config, use, place, e) : rv;
     if (rv != 0) {
         backup_place_close(place);
         return rv;
@@ -337,7 +365,9 @@ static int read_newest(const struct backup_place_config *config, const char *dir
 
     there.dir = dir;
     int rv = backup_place_open(&there, BACKUP_READ, &place, e);
-    rv = rv == 0 ? catalog_read_newest(place->env, place->dir, ret_m, e) : rv;
+    if (rv == 0) {
+        rv = catalog_read_newest(place->env, place->dir, ret_m, e);
+    }
     backup_place_close(place);
     return rv;
 }
@@ -350,7 +380,9 @@ int backup_place_list_folders(const struct backup_place_config *config,
     struct buf names = {.len = 0};
     int rv = open_storage(config, &place, e);
 
-    rv = rv == 0 ? list_folders(place, &names, e) : rv;
+    if (rv == 0) {
+        rv = list_folders(place, &names, e);
+    }
     for (size_t at = 0; rv == 0 && at < names.len; at += FOLDER_BYTES) {
         struct manifest newest = {.chunks = 0};
         char folder[WHOLE_FILE_PATH_MAX];

@@ -8,9 +8,9 @@ struct backup_roles {
     struct replica_part part;
     struct replica *replica;
     enum backup_role own;
-    bool passes;
+    bool declines;
     struct {
-        uint64_t id; /* 0: the place is free */
+        uint64_t id; /* 0: the slot is free */
         enum backup_role role;
     } member[PEERS_MAX];
 };
@@ -20,8 +20,8 @@ static struct backup_roles *roles_of(const struct replica_part *part)
     return CONTAINER_OF(part, struct backup_roles, part);
 }
 
-/* Returns PEERS_MAX if ID has no place. */
-static unsigned place_of(const struct backup_roles *r, uint64_t id)
+/* Returns PEERS_MAX if ID has no slot. */
+static unsigned slot_of(const struct backup_roles *r, uint64_t id)
 {
     unsigned i = 0;
 
@@ -31,10 +31,10 @@ static unsigned place_of(const struct backup_roles *r, uint64_t id)
     return i;
 }
 
-static void announce(struct replica_part *part, uint64_t id)
+static void announce_role(struct replica_part *part, uint64_t id)
 {
     const struct backup_roles *r = roles_of(part);
-    uint8_t role = r->passes ? BACKUP_ROLE_NONE : (uint8_t)r->own;
+    uint8_t role = r->declines ? BACKUP_ROLE_NONE : (uint8_t)r->own;
 
     if (r->own != BACKUP_ROLE_NONE) {
         replica_send(r->replica, id, FRAME_BACKUPS, &role, sizeof role);
@@ -42,10 +42,10 @@ static void announce(struct replica_part *part, uint64_t id)
 }
 
 /* A member that has restarted may have other options than before. */
-static void forget(struct replica_part *part, uint64_t id)
+static void forget_role(struct replica_part *part, uint64_t id)
 {
     struct backup_roles *r = roles_of(part);
-    unsigned i = place_of(r, id);
+    unsigned i = slot_of(r, id);
 
     if (i < PEERS_MAX) {
         r->member[i].id = 0;
@@ -59,9 +59,9 @@ static int on_received(struct replica_part *part, uint64_t id, const uint8_t *bo
     if (n != 1 || body[0] > BACKUP_ROLE_LEADER) {
         return error_set(e, Q_CORRUPT, "a frame of %zu bytes about backups is not understood", n);
     }
-    forget(part, id);
-    unsigned i = place_of(r, 0);
-    if (i < PEERS_MAX) { /* else more members came and went than there can be at once */
+    forget_role(part, id);
+    unsigned i = slot_of(r, 0);
+    if (i < PEERS_MAX) { /* else more members have come and gone than can exist at once */
         r->member[i].id = id;
         r->member[i].role = (enum backup_role)body[0];
     }
@@ -76,8 +76,8 @@ static void on_free(struct replica_part *part)
 static const struct replica_part_type part_type = {
     .frame_type = FRAME_BACKUPS,
     .received = on_received,
-    .connected = announce,
-    .reconnected = forget,
+    .connected = announce_role,
+    .reconnected = forget_role,
     .free = on_free,
 };
 
@@ -93,25 +93,25 @@ int backup_roles_attach(struct replica *r, enum backup_role role, struct error *
     return 0;
 }
 
-void backup_roles_pass(struct replica *r, bool passes)
+void backup_roles_pass(struct replica *r, bool declines)
 {
     struct backup_roles *roles = roles_of(replica_part(r, &part_type));
     struct replica_status status;
 
-    if (passes == roles->passes) {
+    if (declines == roles->declines) {
         return;
     }
-    roles->passes = passes;
+    roles->declines = declines;
     replica_status(r, &status);
     for (unsigned i = 0; i < status.count; i++) {
-        announce(&roles->part, status.members[i].id);
+        announce_role(&roles->part, status.members[i].id);
     }
 }
 
 enum backup_role backup_roles_of(const struct replica *r, uint64_t id)
 {
     const struct backup_roles *roles = roles_of(replica_part(r, &part_type));
-    unsigned i = place_of(roles, id);
+    unsigned i = slot_of(roles, id);
 
     if (id == replica_id(r)) {
         return roles->own;

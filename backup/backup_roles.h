@@ -1,9 +1,9 @@
 /* backup_roles: which members make backups, so that all nodes can choose the same one (backup/backups.h).
  *
- * A node that makes backups announces it on each connection: FRAME_BACKUPS, whose body is its enum
+ * A node that makes backups announces its role on each connection: FRAME_BACKUPS, whose body is its enum
  * backup_role in one byte. Older releases announce nothing and log the frame as unknown. They count as nodes
- * without backups, which can cause one backup too many, but never one too few. A node that passes its
- * turn on announces BACKUP_ROLE_NONE.
+ * without backups, which can cause one backup too many, but never one too few. A node that declines its turn
+ * announces BACKUP_ROLE_NONE.
  *
  * Threads: loop only. */
 #ifndef QUORATE_BACKUP_BACKUP_ROLES_H
@@ -20,10 +20,11 @@ enum backup_role {
     BACKUP_ROLE_LEADER = 2,   /* also whenever it leads */
 };
 
-/* As replica_attach(), also on a node that makes no backups. ROLE is that of this node. Errors: Q_NOMEM. */
+/* As replica_attach(). Call it also on a node that makes no backups. ROLE is this node's role. Errors:
+ * Q_NOMEM. */
 int backup_roles_attach(struct replica *r, enum backup_role role, struct error *e);
-/* While this node PASSES, the other members take it for a node that makes no backups. */
-void backup_roles_pass(struct replica *r, bool passes);
+/* While DECLINES is true, the other members treat this node as a node that makes no backups. */
+void backup_roles_pass(struct replica *r, bool declines);
 /* The role that member ID has announced; for this node, the role that it was started with. */
 enum backup_role backup_roles_of(const struct replica *r, uint64_t id);
 

@@ -4,18 +4,18 @@
 
 static int copy_option(char to[WHOLE_FILE_PATH_MAX], const char *text, const char *option, struct error *e)
 {
-    return snprintf(to, WHOLE_FILE_PATH_MAX, "%s", text != NULL ? text : "") < WHOLE_FILE_PATH_MAX
-               ? 0
-               : error_set(e, Q_TOO_BIG, "%s is longer than %d bytes", option, WHOLE_FILE_PATH_MAX - 1);
+    if (snprintf(to, WHOLE_FILE_PATH_MAX, "%s", text != NULL ? text : "") >= WHOLE_FILE_PATH_MAX) {
+        return error_set(e, Q_TOO_BIG, "%s is longer than %d bytes", option, WHOLE_FILE_PATH_MAX - 1);
+    }
+    return 0;
 }
 
 int backup_target_init(struct backup_target *t, const struct backup_place_config *config, struct error *e)
 {
-    int rv = copy_option(t->dir, config->dir, "backup-dir", e);
-
     t->files_env = config->env;
-    rv = rv == 0 ? copy_option(t->credentials_file, config->credentials_file, "backup-credentials", e) : rv;
-    return rv == 0 ? copy_option(t->key_file, config->key_file, "backup-key-file", e) : rv;
+    TRY(copy_option(t->dir, config->dir, "backup-dir", e));
+    TRY(copy_option(t->credentials_file, config->credentials_file, "backup-credentials", e));
+    return copy_option(t->key_file, config->key_file, "backup-key-file", e);
 }
 
 int backup_target_open(const struct backup_target *t, const struct history_mark *owner, enum backup_use use,

@@ -12,7 +12,7 @@ struct backup_target {
     char dir[WHOLE_FILE_PATH_MAX], credentials_file[WHOLE_FILE_PATH_MAX], key_file[WHOLE_FILE_PATH_MAX];
 };
 
-/* The owner of CONFIG is not used. Errors: Q_TOO_BIG. */
+/* CONFIG->owner is not used. Errors: Q_TOO_BIG. */
 int backup_target_init(struct backup_target *t, const struct backup_place_config *config, struct error *e);
 /* As backup_place_open(). */
 int backup_target_open(const struct backup_target *t, const struct history_mark *owner, enum backup_use use,

@@ -46,11 +46,11 @@ static bool is_behind(const struct backup_turn *t, const struct replica_status *
 }
 
 void backup_turn_tick(struct backup_turn *t, struct replica *r, const struct replica_status *status,
-                      bool fails)
+                      bool has_failed)
 {
     struct replica_committed committed = replica_committed(r);
 
     t->seconds_behind = is_behind(t, status, committed.last) ? t->seconds_behind + 1 : 0;
     t->leader_commit = committed.leader_commit;
-    backup_roles_pass(r, fails || status->fenced || t->seconds_behind >= BEHIND_SECONDS);
+    backup_roles_pass(r, has_failed || status->fenced || t->seconds_behind >= BEHIND_SECONDS);
 }

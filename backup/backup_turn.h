@@ -1,12 +1,12 @@
-/* backup_turn: which node makes the backups and archives the log.
+/* backup_turn: decides which node makes the backups and archives the log. That node "has the turn".
  *
- * Each member with a backup directory decides for itself. Of the members that make backups, are connected and
- * have room, it is the voting follower with the lowest id, else the leader, else a standby; a leader with
- * BACKUP_ROLE_LEADER comes first. Two that see this differently for a moment make one backup too many, or
- * archive some entries twice, which costs little.
+ * Each member with a backup directory decides for itself. The candidates are the members that make backups,
+ * are connected and have disk space. The voting follower with the lowest id has the turn, else the leader,
+ * else a standby; a leader with BACKUP_ROLE_LEADER comes first. If two nodes disagree for a moment, they make
+ * one backup too many, or archive some entries twice, which costs little.
  *
- * A node that fails, or is behind, passes: the others leave it out, so the next one has the turn. The node
- * does not leave itself out, so it keeps trying, and gets the turn back when it succeeds.
+ * A node whose attempts fail, or that lags, declines the turn: the other nodes skip it, so the next candidate
+ * has the turn. The node does not skip itself, so it keeps trying, and gets the turn back when it succeeds.
  *
  * Threads: loop only. */
 #ifndef QUORATE_BACKUP_BACKUP_TURN_H
@@ -14,18 +14,18 @@
 
 #include "cluster/replica/replica_status.h"
 
-/* True if it is the turn of this node. STATUS is that of R. */
+/* True if this node has the turn. STATUS is the status of R. */
 bool backups_is_turn(const struct replica *r, const struct replica_status *status);
 
-/* Begins as zeros. */
+/* Initialize with zeros. */
 struct backup_turn {
     unsigned seconds_behind;
     uint64_t leader_commit; /* a second ago */
 };
 
-/* Call once a second: tells the other members whether this node passes. FAILS: its last attempt has failed.
- */
+/* Announces to the other members whether this node declines the turn. Call it once a second. HAS_FAILED is
+ * true if the node's last attempt has failed. */
 void backup_turn_tick(struct backup_turn *t, struct replica *r, const struct replica_status *status,
-                      bool fails);
+                      bool has_failed);
 
 #endif

@@ -21,11 +21,11 @@ enum {
     TICK_MS = 1000,
     RETRY_MS = 30000,
     SNAPSHOT_KEEP_MS = 10 * 60 * 1000,
-    HANGS_MS = 5 * 60 * 1000, /* a step that takes longer is told; to prune a large directory takes a while */
-    STEP_CHUNKS = 8,          /* 2 MiB: the snapshot is asked for in between, and a stop waits for one step */
+    HANGS_MS = 5 * 60 * 1000, /* a longer step is logged; pruning a large directory takes a while */
+    STEP_CHUNKS = 8,          /* 2 MiB; the snapshot is touched between steps, and a stop waits for one */
 };
 
-#define say(b, ...) log_line((b)->config.log, (b)->config.ctx, __VA_ARGS__)
+#define log_event(b, ...) log_line((b)->config.log, (b)->config.ctx, __VA_ARGS__)
 
 enum counter {
     C_MADE,
@@ -33,7 +33,7 @@ enum counter {
     C_BYTES_NEW,
     C_CHUNKS_NEW,
     G_LAST_MS,
-    G_LAST_SECONDS, /* the same in the unit that Prometheus' own functions count in */
+    G_LAST_SECONDS, /* the same in seconds, the unit of Prometheus' own functions */
     G_SINCE_MS,
     G_SINCE_SECONDS,
     G_RUNNING,
@@ -60,43 +60,43 @@ static const struct metric counter_table[COUNTERS] = {
 
 enum backup_step {
     PEEK,  /* out of turn: reads NEWEST_MS, and changes nothing; always succeeds */
-    LOOK,  /* opens and locks it, as the place of POSITION: NEWEST_MS */
-    BEGIN, /* a backup of the snapshot INDEX-TERM in SOURCE: MANIFEST; EXISTS if it is there already */
-    COPY,  /* some of the chunks that it lacks; after the last one the backup is there: COMPLETE */
-    PRUNE, /* all but the newest PRUNE.KEEP go */
+    LOOK,  /* opens and locks the place of POSITION, and reads NEWEST_MS */
+    BEGIN, /* begins a backup of the snapshot INDEX-TERM in SOURCE; sets MANIFEST and EXISTS */
+    COPY,  /* copies some missing chunks; after the last one, commits the backup and sets COMPLETE */
+    PRUNE, /* removes all but the newest PRUNE.KEEP backups */
     CLOSE, /* always succeeds */
 };
 
-/* The directory, and all that the thread touches: so the owner can leave it, when it closes the directory and
- * frees itself as soon as the thread has come back. */
+/* The directory, and all memory that the thread uses. The owner can therefore detach during a step: when the
+ * step ends, this object closes the directory and frees itself. */
 struct dir {
     OBJECT_MAGIC;
     struct env *env;
     struct env_work work;
     enum backup_step step;
-    /* The loop's. */
+    /* Used only by the loop. */
     bool busy;
     uint64_t began_ms;     /* monotonic: when the step began */
-    struct backups *owner; /* NULL: it has left */
-    /* While BUSY the thread's. */
+    struct backups *owner; /* NULL after detach_dir() */
+    /* Used only by the thread while BUSY. */
     struct backup_target target;
-    struct backup_place *place; /* NULL, as the next one: it is not open */
+    struct backup_place *place; /* this and BACKUP are NULL while the directory is closed */
     struct backup *backup;
     struct history_mark position; /* of the node */
-    uint64_t commit;              /* of the cluster, as the node knew last */
-    /* What is to become a backup, and what has become of it. */
+    uint64_t commit;              /* the cluster's commit index, as last known to the node */
+    /* The snapshot to back up, and the progress of the backup. */
     char source[WHOLE_FILE_PATH_MAX];
     uint64_t index, term;
     struct manifest manifest;
     struct buf encoded;
     uint32_t next_chunk;
     bool exists, complete;
-    bool source_bad; /* chunk NEXT_CHUNK of the snapshot, or before that its manifest, is damaged in SOURCE */
-    uint64_t newest_ms;                  /* the newest backup was made then; 0: there is none */
+    bool source_bad;    /* true if SOURCE has a damaged manifest, or a damaged chunk NEXT_CHUNK */
+    uint64_t newest_ms; /* when the newest backup was made; 0: there is none */
     uint64_t oldest_index, newest_index; /* of the backups; 0: there is none */
     bool has_others;                     /* as in struct backup_place */
     struct backup_prune prune;
-    int rc; /* of the last step */
+    int rv; /* of the last step */
     struct error failed;
 };
 
@@ -104,18 +104,18 @@ struct backups {
     OBJECT_MAGIC;
     struct backups_config config;
     struct env_timer *timer;
-    bool running;      /* not IDLE; DIR is busy then, or a snapshot is being taken */
-    uint64_t next_ms;  /* monotonic: not before */
-    uint64_t peek_ms;  /* the same for PEEK */
-    uint64_t began_ms; /* monotonic: when the backup under way began */
-    bool hangs;        /* so it was told of this step */
-    bool waits;        /* after a failure: until NEXT_MS, whatever the archive wants */
-    bool fails;        /* in this turn, for a reason that another node may not have */
+    bool running;        /* true unless IDLE; DIR is then busy, or a snapshot is being taken */
+    uint64_t next_ms;    /* monotonic: when the next backup is due */
+    uint64_t peek_ms;    /* monotonic: when the next PEEK is due */
+    uint64_t began_ms;   /* monotonic: when the backup under way began */
+    bool is_hanging;     /* true if the current step has been logged as hanging */
+    bool is_backing_off; /* true after a failure: the archive's requests wait until NEXT_MS */
+    bool has_failed;     /* true after a failure in this turn that another node may not have */
     struct backup_turn turn;
     struct archiver *archiver; /* NULL: none */
     struct replica_take take;
     struct dir *dir;
-    /* What is told. */
+    /* For the status and the metrics. */
     struct metric counters[COUNTERS];
     uint64_t last_index, last_bytes_new, oldest_index;
     bool has_others;
@@ -143,8 +143,8 @@ static int open_backup_dir(struct dir *d, enum backup_use use)
 
     if (rv == 0) {
         d->has_others = d->place->has_others || backup_place_ahead(d->place, &d->position) > d->commit;
+        rv = backup_open(d->place->env, d->place->dir, use, &d->backup, &d->failed);
     }
-    rv = rv == 0 ? backup_open(d->place->env, d->place->dir, use, &d->backup, &d->failed) : rv;
     if (rv != 0) {
         close_backup_dir(d);
     }
@@ -162,13 +162,11 @@ static uint64_t made_ms_of(const struct dir *d, const struct catalog_entry *entr
     return entry->time_ms <= now ? entry->time_ms : 0;
 }
 
-/* Backups that may be those of a lost cluster do not count. */
+/* Ignores backups that may belong to a lost cluster. */
 static int open_and_find_newest(struct dir *d, enum backup_use use)
 {
     d->newest_ms = d->oldest_index = d->newest_index = 0;
-    if (open_backup_dir(d, use) != 0) {
-        return (int)d->failed.code;
-    }
+    TRY(open_backup_dir(d, use));
     if (backup_place_ahead(d->place, &d->position) > d->commit) {
         return 0;
     }
@@ -184,12 +182,12 @@ static int open_and_find_newest(struct dir *d, enum backup_use use)
     return 0;
 }
 
-static int backups_look(struct dir *d)
+static int look_at_dir(struct dir *d)
 {
     return open_and_find_newest(d, BACKUP_CREATE);
 }
 
-/* The node whose turn it is reports what is wrong with the directory. */
+/* Ignores errors: the node that has the turn reports them. */
 static int peek(struct dir *d)
 {
     open_and_find_newest(d, BACKUP_READ);
@@ -197,18 +195,22 @@ static int peek(struct dir *d)
     return 0;
 }
 
-static int backups_begin(struct dir *d)
+static int begin_backup(struct dir *d)
 {
     int rv = catalog_read(d->env, d->source, d->index, d->term, &d->encoded, &d->manifest, &d->failed);
 
     d->source_bad = chunk_store_is_damage(rv);
-    rv = rv == 0 ? backup_place_check(d->place, &d->manifest, d->commit, &d->failed) : rv;
-    rv = rv == 0 ? backup_begin(d->backup, &d->manifest, &d->failed) : rv;
-    d->exists = rv == Q_CONFLICT; /* nothing has changed since the last one */
+    if (rv == 0) {
+        rv = backup_place_check(d->place, &d->manifest, d->commit, &d->failed);
+    }
+    if (rv == 0) {
+        rv = backup_begin(d->backup, &d->manifest, &d->failed);
+    }
+    d->exists = rv == Q_CONFLICT; /* nothing has changed since the last backup */
     return d->exists ? 0 : rv;
 }
 
-static int copy_backups(struct dir *d)
+static int copy_chunks(struct dir *d)
 {
     unsigned left = STEP_CHUNKS;
     int rv = 0;
@@ -237,7 +239,8 @@ static int copy_backups(struct dir *d)
     return rv;
 }
 
-/* Also if no backup is too many: an interrupted run may have left chunks with data that was deleted since. */
+/* Runs even if no backup has to be removed: an interrupted run may have left chunks with data that was
+ * deleted since. */
 static int prune(struct dir *d)
 {
     d->prune = (struct backup_prune){.keep = d->prune.keep};
@@ -265,11 +268,11 @@ static struct dir *dir_of(struct env_work *work)
 static void on_thread(struct env_work *work)
 {
     static int (*const steps[])(struct dir *) = {
-        [PEEK] = peek,         [LOOK] = backups_look, [BEGIN] = backups_begin,
-        [COPY] = copy_backups, [PRUNE] = prune,       [CLOSE] = close_all};
+        [PEEK] = peek,        [LOOK] = look_at_dir, [BEGIN] = begin_backup,
+        [COPY] = copy_chunks, [PRUNE] = prune,      [CLOSE] = close_all};
     struct dir *d = dir_of(work);
 
-    d->rc = steps[d->step](d);
+    d->rv = steps[d->step](d);
 }
 
 static void on_left(struct env_work *work)
@@ -285,7 +288,7 @@ static void on_left(struct env_work *work)
 
 static void on_step_done(struct backups *b);
 
-static void backups_run(struct dir *d, enum backup_step step)
+static void run_step(struct dir *d, enum backup_step step)
 {
     assert(!d->busy);
     d->began_ms = env_now_ms(d->env);
@@ -294,14 +297,14 @@ static void backups_run(struct dir *d, enum backup_step step)
     env_run(d->env, &d->work);
 }
 
-static void backups_leave(struct dir *d)
+static void detach_dir(struct dir *d)
 {
     d->owner = NULL;
     if (d->busy) {
-        return; /* on_done() or on_left() goes on */
+        return; /* on_done() or on_left() continues */
     }
     if (d->backup != NULL) {
-        backups_run(d, CLOSE);
+        run_step(d, CLOSE);
     } else {
         on_left(&d->work);
     }
@@ -315,11 +318,11 @@ static void on_done(struct env_work *work)
     if (d->owner != NULL) {
         on_step_done(d->owner);
     } else {
-        backups_leave(d);
+        detach_dir(d);
     }
 }
 
-/* AT is the gauge in ms; that in seconds follows it. */
+/* AT is the gauge in milliseconds. The gauge in seconds follows it in enum counter. */
 static void set_time(struct backups *b, enum counter at, uint64_t ms)
 {
     metric_set(&b->counters[at], (int64_t)ms);
@@ -333,11 +336,11 @@ static void set_running(struct backups *b, bool running)
     set_time(b, G_SINCE_MS, running ? env_wall_ms(b->config.env) : 0);
 }
 
-static void rest(struct backups *b, uint64_t ms)
+static void become_idle(struct backups *b, uint64_t ms)
 {
     b->next_ms = env_now_ms(b->config.env) + ms;
     if (b->dir->backup != NULL) {
-        backups_run(b->dir, CLOSE);
+        run_step(b->dir, CLOSE);
     } else {
         set_running(b, false);
     }
@@ -348,20 +351,20 @@ static uint64_t retry_ms(const struct backups *b)
     return b->config.every_ms < RETRY_MS ? b->config.every_ms : RETRY_MS;
 }
 
-static void backups_fail(struct backups *b, const struct error *why)
+static void fail_backup(struct backups *b, const struct error *why)
 {
     struct error advised = *why;
 
     path_advice_add(&advised, b->config.dir, true);
     snprintf(b->error, sizeof b->error, "%s", advised.text);
-    b->waits = true;
-    b->fails = why->code != Q_CONFLICT; /* the lock would be as busy for another node */
+    b->is_backing_off = true;
+    b->has_failed = why->code != Q_CONFLICT; /* another node would find the lock taken, too */
     metric_add(&b->counters[C_FAILURES], 1);
-    say(b, "backup_failed error=\"%s\" retry_ms=%" PRIu64, b->error, retry_ms(b));
-    rest(b, retry_ms(b));
+    log_event(b, "backup_failed error=\"%s\" retry_ms=%" PRIu64, b->error, retry_ms(b));
+    become_idle(b, retry_ms(b));
 }
 
-/* The directory is not busy. */
+/* The directory must not be busy. */
 static void note_position(struct backups *b)
 {
     struct replica_status status;
@@ -375,19 +378,20 @@ static void note_position(struct backups *b)
 static void start_looking(struct backups *b, enum backup_step step)
 {
     note_position(b);
-    backups_run(b->dir, step);
+    run_step(b->dir, step);
 }
 
-/* The archiver compares entries, and so finds another history where ids do not tell. */
-static bool fail_for_archive(struct backups *b)
+/* Fails the backup and returns true if the archiver has found another history. The archiver compares entries,
+ * so it detects that where the ids cannot. */
+static bool fail_if_other_history(struct backups *b)
 {
     struct error e;
-    bool fails = b->archiver != NULL && archiver_check_history(b->archiver, &e) != 0;
 
-    if (fails) {
-        backups_fail(b, &e);
+    if (b->archiver == NULL || archiver_check_history(b->archiver, &e) == 0) {
+        return false;
     }
-    return fails;
+    fail_backup(b, &e);
+    return true;
 }
 
 static void on_taken(struct replica_take *take, const struct error *failed)
@@ -395,23 +399,23 @@ static void on_taken(struct replica_take *take, const struct error *failed)
     struct backups *b = CAST(struct backups, CONTAINER_OF(take, struct backups, take), BACKUPS_MAGIC);
 
     if (failed != NULL) {
-        backups_fail(b, failed);
+        fail_backup(b, failed);
         return;
     }
-    if (fail_for_archive(b)) {
+    if (fail_if_other_history(b)) {
         return;
     }
     note_position(b);
     b->dir->index = take->index;
     b->dir->term = take->term;
     snprintf(b->dir->source, sizeof b->dir->source, "%s", replica_snapshot_dir(b->config.replica));
-    backups_run(b->dir, BEGIN);
+    run_step(b->dir, BEGIN);
 }
 
 static void clear_failure(struct backups *b)
 {
     b->error[0] = 0;
-    b->fails = false;
+    b->has_failed = false;
 }
 
 static void note_backup_at(struct backups *b, uint64_t index)
@@ -421,7 +425,7 @@ static void note_backup_at(struct backups *b, uint64_t index)
     }
 }
 
-/* A snapshot that is taken now must reach the index that it wants. */
+/* True if the archive needs a backup, and a snapshot taken now would reach the index that it needs. */
 static bool archive_needs_backup(const struct backups *b)
 {
     uint64_t wanted = b->archiver != NULL ? archiver_wanted_backup(b->archiver) : 0;
@@ -445,30 +449,30 @@ static void after_peek(struct backups *b)
     }
 }
 
-/* The directory is open: is its newest backup old enough? A clock that was put back must not stop backups. */
+/* Takes a snapshot if the newest backup is old enough. A clock that was set back must not stop backups. */
 static void after_look(struct backups *b)
 {
     uint64_t now = env_wall_ms(b->config.env), newest = b->dir->newest_ms;
     uint64_t apart = now > newest ? now - newest : newest - now;
     struct error e;
 
-    if (fail_for_archive(b)) {
+    if (fail_if_other_history(b)) {
         return;
     }
     set_time(b, G_LAST_MS, newest);
     note_backup_at(b, b->dir->newest_index);
     if (newest != 0 && apart < b->config.every_ms && !archive_needs_backup(b)) {
         clear_failure(b);
-        rest(b, b->config.every_ms - (now > newest ? apart : 0));
+        become_idle(b, b->config.every_ms - (now > newest ? apart : 0));
         return;
     }
     b->take = (struct replica_take){.keep_ms = SNAPSHOT_KEEP_MS, .done = on_taken};
     if (replica_take(b->config.replica, &b->take, &e) != 0) {
-        backups_fail(b, &e);
+        fail_backup(b, &e);
     }
 }
 
-static void made(struct backups *b)
+static void record_backup(struct backups *b)
 {
     const struct dir *d = b->dir;
     struct backup_totals totals = {0};
@@ -484,27 +488,27 @@ static void made(struct backups *b)
     metric_add(&b->counters[C_BYTES_NEW], (int64_t)totals.bytes_new);
     metric_add(&b->counters[C_CHUNKS_NEW], totals.chunks_new);
     set_time(b, G_LAST_MS, env_wall_ms(b->config.env));
-    say(b,
-        "%s index=%" PRIu64 " term=%" PRIu64 " bytes=%" PRIu64 " chunks=%" PRIu32 " chunks_new=%" PRIu32
-        " bytes_new=%" PRIu64 " ms=%" PRIu64 " dir=\"%s\"",
-        d->exists ? "backup_unchanged" : "backup_made", d->index, d->term, d->manifest.snapshot_bytes,
-        d->manifest.chunks, totals.chunks_new, totals.bytes_new, env_now_ms(b->config.env) - b->began_ms,
-        d->place->dir);
+    log_event(b,
+              "%s index=%" PRIu64 " term=%" PRIu64 " bytes=%" PRIu64 " chunks=%" PRIu32 " chunks_new=%" PRIu32
+              " bytes_new=%" PRIu64 " ms=%" PRIu64 " dir=\"%s\"",
+              d->exists ? "backup_unchanged" : "backup_made", d->index, d->term, d->manifest.snapshot_bytes,
+              d->manifest.chunks, totals.chunks_new, totals.bytes_new,
+              env_now_ms(b->config.env) - b->began_ms, d->place->dir);
 }
 
 static void after_copy(struct backups *b)
 {
-    if (fail_for_archive(b)) {
+    if (fail_if_other_history(b)) {
         return;
     }
     if (b->dir->exists || b->dir->complete) {
-        made(b);
+        record_backup(b);
         b->dir->prune.keep = b->config.keep;
-        backups_run(b->dir, PRUNE);
+        run_step(b->dir, PRUNE);
     } else if (replica_touch_snapshot(b->config.replica, b->dir->index, b->dir->term)) {
-        backups_run(b->dir, COPY);
+        run_step(b->dir, COPY);
     } else {
-        backups_fail(b, ERROR_OF(Q_NOT_FOUND, "the snapshot was dropped before it was copied"));
+        fail_backup(b, ERROR_OF(Q_NOT_FOUND, "the snapshot was dropped before it was copied"));
     }
 }
 
@@ -514,10 +518,10 @@ static void after_prune(struct backups *b)
     uint64_t spent_ms = env_now_ms(b->config.env) - b->began_ms;
 
     if (prune->backups > 0 || prune->chunks > 0) {
-        say(b, "backups_pruned removed=%u kept=%u chunks=%" PRIu64 " bytes=%" PRIu64 " damaged=%u",
-            prune->backups, prune->kept, prune->chunks, prune->bytes, prune->damaged);
+        log_event(b, "backups_pruned removed=%u kept=%u chunks=%" PRIu64 " bytes=%" PRIu64 " damaged=%u",
+                  prune->backups, prune->kept, prune->chunks, prune->bytes, prune->damaged);
     }
-    rest(b, b->config.every_ms > spent_ms ? b->config.every_ms - spent_ms : 0);
+    become_idle(b, b->config.every_ms > spent_ms ? b->config.every_ms - spent_ms : 0);
 }
 
 static void on_step_done(struct backups *b)
@@ -526,18 +530,18 @@ static void on_step_done(struct backups *b)
 
     b->oldest_index = d->oldest_index;
     b->has_others = d->has_others;
-    if (b->hangs) {
-        b->hangs = false;
+    if (b->is_hanging) {
+        b->is_hanging = false;
         b->error[0] = 0;
-        say(b, "backup_goes_on dir=\"%s\"", b->config.dir);
+        log_event(b, "backup_goes_on dir=\"%s\"", b->config.dir);
     }
-    if (d->rc != 0) {
+    if (d->rv != 0) {
         if (d->source_bad) {
             replica_snapshot_damaged(b->config.replica, d->index, d->term,
                                      d->manifest.chunks > 0 ? &d->manifest.chunk[d->next_chunk] : NULL,
                                      &d->failed);
         }
-        backups_fail(b, &d->failed);
+        fail_backup(b, &d->failed);
         return;
     }
     switch (d->step) {
@@ -550,34 +554,44 @@ static void on_step_done(struct backups *b)
     }
 }
 
-/* The node cannot end a step that the directory does not answer; the operator can make it answer. */
-static void look_for_hanging(struct backups *b, uint64_t now)
+/* Logs a step that hangs. The node cannot cancel the step, but the operator can repair the file system. */
+static void check_for_hang(struct backups *b, uint64_t now)
 {
-    if (!b->dir->busy || b->hangs || now - b->dir->began_ms < HANGS_MS) {
+    if (!b->dir->busy || b->is_hanging || now - b->dir->began_ms < HANGS_MS) {
         return;
     }
-    b->hangs = true;
+    b->is_hanging = true;
     snprintf(b->error, sizeof b->error, "%s has not answered for %d s: is its file system still there?",
              b->config.dir, HANGS_MS / 1000);
     metric_add(&b->counters[C_FAILURES], 1);
-    say(b, "backup_hangs error=\"%s\"", b->error);
+    log_event(b, "backup_hangs error=\"%s\"", b->error);
 }
 
 static void start_backup(struct backups *b, uint64_t now)
 {
     b->began_ms = now;
-    b->waits = false;
+    b->is_backing_off = false;
     set_running(b, true);
-    if (!b->dir->busy) { /* else after_peek() goes on */
+    if (!b->dir->busy) { /* else after_peek() continues */
         start_looking(b, LOOK);
     }
 }
 
-/* A new cluster that was refused gets a folder with its first write. */
+/* True if the history has had its first write, or has got its id, since THEN. A new cluster that was refused
+ * gets a folder with its first write. */
 static bool has_begun_since(const struct history_mark *then, const struct history_mark *now)
 {
     return (then->time_ms == 0 && now->time_ms != 0) ||
            history_id_is_drawn(&then->id) != history_id_is_drawn(&now->id);
+}
+
+static bool is_backup_due(const struct backups *b, const struct replica_status *status, uint64_t now)
+{
+    if (now >= b->next_ms) {
+        return true;
+    }
+    return b->is_backing_off ? has_begun_since(&b->dir->position, &status->position)
+                             : archive_needs_backup(b);
 }
 
 static void on_tick(void *owner)
@@ -587,19 +601,18 @@ static void on_tick(void *owner)
     uint64_t now = env_now_ms(b->config.env);
 
     env_timer_start(b->config.env, b->timer, env_now_us(b->config.env) + TICK_MS * UINT64_C(1000));
-    look_for_hanging(b, now);
+    check_for_hang(b, now);
     replica_status(b->config.replica, &status);
     bool turn = backups_is_turn(b->config.replica, &status);
-    if (b->fails && !turn && status.ready) {
-        clear_failure(b); /* it is the task of another node now */
+    if (b->has_failed && !turn && status.ready) {
+        clear_failure(b); /* another node has the turn now */
     }
     backup_turn_tick(&b->turn, b->config.replica, &status,
-                     b->fails || b->hangs || (b->archiver != NULL && archiver_fails(b->archiver)));
+                     b->has_failed || b->is_hanging || (b->archiver != NULL && archiver_fails(b->archiver)));
     if (b->running) {
         return;
     }
-    if (turn && (now >= b->next_ms || (b->waits ? has_begun_since(&b->dir->position, &status.position)
-                                                : archive_needs_backup(b)))) {
+    if (turn && is_backup_due(b, &status, now)) {
         start_backup(b, now);
     } else if (!turn && now >= b->peek_ms && !b->dir->busy) {
         start_looking(b, PEEK);
@@ -613,10 +626,10 @@ static int open_target_and_archiver(struct backups *b, struct backup_target *tar
                                               .dir = config->dir,
                                               .credentials_file = config->credentials_file,
                                               .key_file = config->key_file};
-    int rv = backup_target_init(target, &place, e);
 
-    if (rv != 0 || config->log_every_ms == 0) {
-        return rv;
+    TRY(backup_target_init(target, &place, e));
+    if (config->log_every_ms == 0) {
+        return 0;
     }
     const struct archiver_config archiver = {.env = config->env,
                                              .replica = config->replica,
@@ -675,7 +688,7 @@ void backups_free(struct backups *b)
         list_remove(&b->counters[i].link);
     }
     env_timer_free(b->config.env, b->timer);
-    backups_leave(b->dir);
+    detach_dir(b->dir);
     b->magic = 0;
     free(b);
 }

@@ -1,5 +1,5 @@
-/* backups: the backups that a node makes by itself, at an interval, into a directory: one that all nodes see,
- * or one of its own. It does not know the command line, nor how they are restored.
+/* backups: the backups that a node makes by itself, at an interval. The directory is either shared by all
+ * nodes or local to this node.
  *
  *             due, and this node's turn
  *     IDLE ---------------------------> LOOKING   opens and locks DIR: is its newest backup old enough?
@@ -8,22 +8,21 @@
  *                                       TAKING    the replica takes a snapshot, or has a fresh one
  *                                          |
  *                                          v
- *                                       COPYING   what DIR lacks of it, in steps; then the manifest
+ *                                       COPYING   the chunks that DIR lacks, in steps; then the manifest
  *                                          |
  *                                          v
- *                                       PRUNING   all but the newest KEEP go
+ *                                       PRUNING   removes all but the newest KEEP backups
  *                                          |
  *                                          v
- *     IDLE <--------------------------- CLOSING   DIR, at whatever point it ends: not yet due, or it failed
+ *     IDLE <--------------------------- CLOSING   closes DIR; also if no backup is due, or after a failure
  *
- * The node whose turn it is (backup_turn.h) makes them, and archives the log in between (archiver.h). It
- * makes one at once when the archive needs it. The others read the time of the newest backup at their start
- * and once an interval. What fails is said, counted and tried again; it never stops the node. Neither does a
- * DIR that does not answer any more: that is said after some minutes, and the node works, and stops, without
- * it.
+ * The node that has the turn (backup_turn.h) makes the backups, and archives the log in between (archiver.h).
+ * It makes a backup at once when the archive needs one. The other nodes read the time of the newest backup
+ * when they start and once an interval. A failure is logged, counted and retried; it never stops the node.
  *
- * The directory may be a remote disk that never answers any more: it is touched one step at a time on
- * a thread of its own, ENV_BACKUP. All functions are for the loop. */
+ * The directory may be a remote disk that hangs forever, so it is accessed one step at a time on a thread of
+ * its own, ENV_BACKUP. A hang is logged after some minutes, and the node runs and shuts down without waiting
+ * for the directory. Call all functions on the loop. */
 #ifndef QUORATE_BACKUP_BACKUPS_H
 #define QUORATE_BACKUP_BACKUPS_H
 
@@ -47,13 +46,14 @@ struct backups_config {
 
 /* Errors: Q_TOO_BIG, Q_NOMEM. */
 int backups_new(const struct backups_config *config, struct backups **ret_backups, struct error *e);
-/* At any point, while the replica works: what is under way in DIR ends by itself. NULL is fine. */
+/* May be called in any state, while the replica runs. A step in progress in DIR ends by itself. Accepts
+ * NULL. */
 void backups_free(struct backups *b);
 
-/* A key "backup" with an object: whose turn it is, what this node has made since its start, the last error.
- */
+/* Adds the key "backup" with an object: whether this node has the turn, the backups that it has made since
+ * its start, and the last error. */
 void backups_put_status(const struct backups *b, struct json *j);
-/* They leave METRICS again in backups_free(). */
+/* Registers the metrics. backups_free() unregisters them. */
 void backups_metrics(struct backups *b, struct metrics *metrics);
 
 #endif

@@ -19,8 +19,8 @@ static bool is_own_folder(const char *name, size_t n)
     return false;
 }
 
-/* Of the first N bytes of PATH. It opens no file that is locked: a close would drop the locks of a node in
- * this process. */
+/* Checks the directory named by the first N bytes of PATH. Opens no file that is locked: closing it would
+ * drop the locks of a node in this process. */
 static bool is_node_directory(struct env *env, const char *path, size_t n)
 {
     char dir[WHOLE_FILE_PATH_MAX];

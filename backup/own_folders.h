@@ -1,5 +1,5 @@
-/* own_folders: the folders that a node makes, empties and renames in its directory. Any other folder there
- * is the operator's.
+/* own_folders: the folders that a node creates, empties and renames in its data directory. Any other folder
+ * there belongs to the operator.
  *
  * Threads: any thread; calls block. */
 #ifndef QUORATE_BACKUP_OWN_FOLDERS_H
@@ -7,7 +7,7 @@
 
 #include "base/env.h"
 
-/* A NULL ends the names. */
+/* Terminated by NULL. */
 extern const char *const own_folders[];
 
 /* Fails with CODE if PATH names such a folder of any node, or something in one. PATH need not exist. */
