@@ -47,21 +47,26 @@ void blob_calls_put_read(struct buf *command, uint64_t content, uint64_t at)
 int blob_calls_open(const uint8_t *result, size_t n, struct cursor *ret_rows, struct error *e)
 {
     struct result_sql item;
-    int rc = call_sql_open(result, n, &item, ret_rows, e);
+    int rv = call_sql_open(result, n, &item, ret_rows, e);
 
     if (item.item != RESULT_STATEMENT_ERROR) {
-        return rc;
+        return rv;
     }
-    rc = call_sql_explain(e, "blobs");
-    return e->reason == REASON_GONE ? (int)(e->code = Q_CONFLICT) : rc;
+    rv = call_sql_explain(e, "blobs");
+    if (e->reason == REASON_GONE) {
+        e->code = Q_CONFLICT;
+        return Q_CONFLICT;
+    }
+    return rv;
 }
 
 void blob_calls_copy_text(char *to, size_t size, const struct value *v)
 {
-    bool fine = v->type == VALUE_TEXT && cursor_left(&v->bytes) < size &&
-                utf8_is_plain((const char *)v->bytes.p, cursor_left(&v->bytes), true);
+    bool is_valid = v->type == VALUE_TEXT && cursor_left(&v->bytes) < size &&
+                    utf8_is_plain((const char *)v->bytes.p, cursor_left(&v->bytes), true);
 
-    snprintf(to, size, "%.*s", fine ? (int)cursor_left(&v->bytes) : 0, fine ? (const char *)v->bytes.p : "");
+    snprintf(to, size, "%.*s", is_valid ? (int)cursor_left(&v->bytes) : 0,
+             is_valid ? (const char *)v->bytes.p : "");
 }
 
 bool blob_calls_next_content(struct cursor *rows, struct blob_content *ret_content,

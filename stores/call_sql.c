@@ -39,12 +39,8 @@ struct value call_sql_number(uint64_t number)
 int call_sql_open(const uint8_t *result, size_t n, struct result_sql *ret_item, struct cursor *ret_rows,
                   struct error *e)
 {
-    int rc = result_open(result, n, RESULT_SQL, ret_rows, e);
-
     ret_item->item = 0;
-    if (rc != 0) {
-        return rc;
-    }
+    TRY(result_open(result, n, RESULT_SQL, ret_rows, e));
     if (!result_next_item(ret_rows, ret_item)) {
         return error_set(e, Q_CORRUPT, "the result is not one of this command");
     }
@@ -87,7 +83,7 @@ int call_sql_explain(struct error *e, const char *what)
 
 /* ---- calls with parameters in JSON ---- */
 
-/* JSON text, which has no control characters, as a string. */
+/* Appends TEXT, which is JSON without control characters, as a JSON string. */
 static void put_string(struct buf *b, const struct buf *text)
 {
     uint8_t *first = buf_reserve(b, 2 * text->len + 2), *to = first;
@@ -105,9 +101,9 @@ static void put_string(struct buf *b, const struct buf *text)
     }
 }
 
-/* Copies the N bytes at P with each object and array that is a parameter as a string of its text: a JSON tree
- * would change numbers in it, or refuse them. Copies nothing if there is none. What is not JSON stays.
- * Returns at least the number of values that the tree will have. */
+/* Copies the N bytes at P to QUOTED, and turns each parameter that is an object or array into a string with
+ * its text: a JSON tree would change or refuse numbers in it. Copies nothing if there is no such parameter.
+ * Invalid JSON is left unchanged. Returns an upper bound for the number of values in the tree. */
 static size_t quote_nested(const uint8_t *p, size_t n, struct buf *quoted)
 {
     bool is_value = false;
@@ -128,7 +124,7 @@ static size_t quote_nested(const uint8_t *p, size_t n, struct buf *quoted)
             put_string(quoted, &text);
             quoted->failed = text.failed != Q_OK ? text.failed : quoted->failed;
             copied = at + taken;
-            for (size_t i = at; i < copied; i++) { /* an error behind it names its line */
+            for (size_t i = at; i < copied; i++) { /* keeps the line numbers of later errors right */
                 if (p[i] == '\n') {
                     buf_put_u8(quoted, '\n');
                 }
@@ -176,8 +172,8 @@ static int put_calls(struct buf *command, const char *name, json_t *root, struct
 {
     size_t count = json_is_array(root) ? json_array_size(root) : 1;
     struct stores_procedure one;
-    bool writes = stores_find(name, strlen(name), &one) && !one.reads; /* else a reader has to find out */
-    int rc = 0;
+    /* If the procedure is not known to write, a reader thread finds that out. */
+    bool writes = stores_find(name, strlen(name), &one) && !one.reads;
 
     if (count == 0 || count > CALL_SQL_CALLS_MAX) {
         return error_set(e, Q_INVALID, "an array must have 1 to %d objects, not %zu", CALL_SQL_CALLS_MAX,
@@ -185,75 +181,90 @@ static int put_calls(struct buf *command, const char *name, json_t *root, struct
     }
     command_put_sql(command, writes ? COMMAND_SQL_EXECUTE : COMMAND_SQL_REQUEST, COMMAND_TRANSACTION,
                     (uint32_t)count);
-    for (size_t i = 0; rc == 0 && i < count; i++) {
-        rc = put_call(command, name, json_is_array(root) ? json_array_get(root, i) : root, e);
+    for (size_t i = 0; i < count; i++) {
+        TRY(put_call(command, name, json_is_array(root) ? json_array_get(root, i) : root, e));
     }
-    return rc;
+    return 0;
 }
 
-static int call_sql_parse(const void *body, size_t n, json_t **ret_root, struct error *e)
+static int explain_json_error(const json_error_t *why, struct error *e)
+{
+    switch (json_error_code(why)) {
+    case json_error_out_of_memory: return error_set(e, Q_NOMEM, "out of memory for the parameters");
+    case json_error_numeric_overflow:
+        return error_set(e, Q_INVALID, "%s (line %d): write it as a string", why->text, why->line);
+    default: return error_set(e, Q_INVALID, "the parameters are no JSON: %s (line %d)", why->text, why->line);
+    }
+}
+
+/* QUOTED is empty working memory, which the caller frees. */
+static int parse_text(struct cursor text, struct buf *quoted, json_t **ret_root, struct error *e)
+{
+    json_error_t why;
+
+    if (quote_nested(text.p, cursor_left(&text), quoted) > JSON_INPUT_VALUES_MAX) {
+        return error_set(e, Q_TOO_BIG, "the body holds more than %d values", JSON_INPUT_VALUES_MAX);
+    }
+    TRY(buf_check(quoted, "the body", e));
+    if (cursor_left(&text) == 0) {
+        *ret_root = json_object();
+        return *ret_root != NULL ? 0 : error_set(e, Q_NOMEM, "out of memory for the parameters");
+    }
+    if (quoted->len > 0) {
+        text = cursor_of(quoted->data, quoted->len);
+    }
+    *ret_root =
+        json_loadb((const char *)text.p, cursor_left(&text), JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &why);
+    return *ret_root != NULL ? 0 : explain_json_error(&why, e);
+}
+
+static int parse_body(const void *body, size_t n, json_t **ret_root, struct error *e)
 {
     struct buf quoted;
     struct cursor text;
-    json_error_t why;
 
-    int rc = json_input_text(body, n, &text, e);
-    if (rc != 0) {
-        return rc;
-    }
-    body = text.p;
-    n = cursor_left(&text);
+    TRY(json_input_text(body, n, &text, e));
     buf_init(&quoted, SIZE_MAX);
-    rc = quote_nested(body, n, &quoted) > JSON_INPUT_VALUES_MAX
-             ? error_set(e, Q_TOO_BIG, "the body holds more than %d values", JSON_INPUT_VALUES_MAX)
-             : buf_check(&quoted, "the body", e);
-    if (rc == 0) {
-        bool same = quoted.len == 0;
-        *ret_root = n == 0 ? json_object()
-                           : json_loadb(same ? body : (const char *)quoted.data, same ? n : quoted.len,
-                                        JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &why);
-        rc = *ret_root != NULL ? 0
-             : n == 0 || json_error_code(&why) == json_error_out_of_memory
-                 ? error_set(e, Q_NOMEM, "out of memory for the parameters")
-             : json_error_code(&why) == json_error_numeric_overflow
-                 ? error_set(e, Q_INVALID, "%s (line %d): write it as a string", why.text, why.line)
-                 : error_set(e, Q_INVALID, "the parameters are no JSON: %s (line %d)", why.text, why.line);
-    }
+    int rv = parse_text(text, &quoted, ret_root, e);
     buf_close(&quoted);
-    return rc;
+    return rv;
+}
+
+static int put_rule_call(struct buf *command, const char *name, json_t *root, struct error *e)
+{
+    command_put_sql(command, COMMAND_SQL_REQUEST, COMMAND_TRANSACTION, 1);
+    if (json_is_object(root) && json_object_set_new(root, "name", json_string(name)) != 0) {
+        return error_set(e, Q_NOMEM, "out of memory for a name");
+    }
+    TRY(put_call(command, "rule.add", root, e));
+    return buf_check(command, "the rule", e);
 }
 
 int call_sql_put_rule(const char *name, const void *body, size_t n, struct buf *command, struct error *e)
 {
-    json_t *root;
+    json_t *root = NULL;
 
-    int rc = call_sql_parse(body, n, &root, e);
-    if (rc != 0) {
-        return rc;
-    }
-    command_put_sql(command, COMMAND_SQL_REQUEST, COMMAND_TRANSACTION, 1);
-    rc = !json_is_object(root) || json_object_set_new(root, "name", json_string(name)) == 0
-             ? put_call(command, "rule.add", root, e)
-             : error_set(e, Q_NOMEM, "out of memory for a name");
+    TRY(parse_body(body, n, &root, e));
+    int rv = put_rule_call(command, name, root, e);
     json_decref(root);
-    return rc == 0 ? buf_check(command, "the rule", e) : rc;
+    return rv;
 }
 
 int call_sql_put_json(const char *name, const void *body, size_t n, struct buf *command, bool *ret_several,
                       struct error *e)
 {
-    json_t *root;
+    json_t *root = NULL;
 
     if (*name == '\0' || strlen(name) > PROCEDURES_NAME_MAX || strchr(name, '"') != NULL) {
         return error_set(e, Q_INVALID, "the name of a procedure has 1 to %d bytes, and no quotes",
                          PROCEDURES_NAME_MAX);
     }
-    int rc = call_sql_parse(body, n, &root, e);
-    if (rc != 0) {
-        return rc;
-    }
+    TRY(parse_body(body, n, &root, e));
     *ret_several = json_is_array(root);
-    rc = put_calls(command, name, root, e);
+    int rv = put_calls(command, name, root, e);
+    if (rv == 0) {
+        rv = buf_check(command, "the call", e);
+    }
     json_decref(root);
-    return rc == 0 ? buf_check(command, "the call", e) : rc;
+    return rv;
 }

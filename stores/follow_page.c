@@ -57,8 +57,8 @@ static bool is_text(const struct value *v, const char *text)
            memcmp(v->bytes.p, text, strlen(text)) == 0;
 }
 
-/* Appends the members of the JSON object BODY, on one line. False, and nothing is appended: BODY is something
- * else, which a client has written into the log of changes. */
+/* Appends the members of the JSON object BODY, on one line. Returns false and appends nothing if BODY is
+ * something else, which a client has written into the change log. */
 static bool put_members(struct buf *text, const struct value *body)
 {
     size_t at = text->len, n = body->type == VALUE_TEXT ? cursor_left(&body->bytes) : 0;
@@ -73,7 +73,7 @@ static bool put_members(struct buf *text, const struct value *body)
     return true;
 }
 
-/* Returns whether it is a reset. */
+/* Returns true if the record is a reset. */
 static bool put_record(struct buf *text, const struct value row[COLUMNS], uint64_t now_ms)
 {
     bool reset = false;
@@ -97,7 +97,7 @@ static bool put_record(struct buf *text, const struct value row[COLUMNS], uint64
     return reset;
 }
 
-/* The event is what the text of PAGE has from JSON on. KEY may be NULL. */
+/* Adds an event whose JSON is the text of PAGE from the offset JSON to the end. KEY may be NULL. */
 static void add_event(struct follow_page *page, uint64_t position, bool reset, size_t json,
                       const struct cursor *key)
 {
@@ -209,18 +209,21 @@ int follow_page_read(struct follow_page *page, const struct follow_source *sourc
 
     follow_page_close(page);
     *page = (struct follow_page){.from = from, .ready_ms = UINT64_MAX, .text = {.max = SIZE_MAX}};
-    int rc = call_sql_open(result, n, &item, &rows, e);
+    int rv = call_sql_open(result, n, &item, &rows, e);
     if (item.item == RESULT_STATEMENT_ERROR) {
-        rc = read_failure(page, source, now_ms, e);
-    } else if (rc == 0 && source->kind == SOURCE_QUEUE) {
+        rv = read_failure(page, source, now_ms, e);
+    } else if (rv == 0 && source->kind == SOURCE_QUEUE) {
         read_ready(page, &rows, now_ms);
-    } else if (rc == 0) {
-        rc = read_records(page, source->kind, &rows, item.item == RESULT_ROWS ? item.columns : 0, now_ms, e);
+    } else if (rv == 0) {
+        rv = read_records(page, source->kind, &rows, item.item == RESULT_ROWS ? item.columns : 0, now_ms, e);
     }
-    return rc == 0 ? buf_check(&page->text, "the changes", e) : rc;
+    if (rv != 0) {
+        return rv;
+    }
+    return buf_check(&page->text, "the changes", e);
 }
 
-/* ---- what a client gets ---- */
+/* ---- selecting events for a client ---- */
 
 bool follow_page_covers(const struct follow_page *page, uint64_t from)
 {

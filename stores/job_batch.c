@@ -7,11 +7,11 @@
 #include "storage/command/result.h"
 #include "storage/stores/procedures.h"
 
-/* They limit the time on the event loop. A job that is beyond one is no batch. */
+/* These limit the time spent on the event loop. A job that exceeds a limit is not a batch. */
 enum {
     WRITES_MAX = 200,
     COLUMNS_MAX = 200,
-    BRACKETS_MAX = 64, /* inside of each other */
+    BRACKETS_MAX = 64, /* nesting depth */
     SQL_BYTES_MAX = 256 * 1024,
 };
 
@@ -30,7 +30,7 @@ struct job_text {
     bool too_large;
     struct write write[WRITES_MAX];
     unsigned writes;
-    struct token column[COLUMNS_MAX]; /* that the job sets */
+    struct token column[COLUMNS_MAX]; /* the columns that the job sets */
     unsigned columns;
 };
 
@@ -40,14 +40,14 @@ enum clause { OTHER, CONDITION, ORDER, SET };
 
 struct place {
     enum clause clause;
-    bool in_condition, in_value, in_not_in; /* of a bracket around it */
+    bool in_condition, in_value, in_not_in; /* true if an enclosing bracket is in such a position */
 };
 
 struct walk {
     const char *at, *end;
     struct token word, before, before_that;
     struct place place[BRACKETS_MAX];
-    unsigned depth; /* what is deeper than BRACKETS_MAX shares the last place */
+    unsigned depth; /* brackets deeper than BRACKETS_MAX share the last place */
 };
 
 static struct place *place_of(struct walk *w)
@@ -122,7 +122,7 @@ static void add_column(struct job_text *job, const struct token *name)
     }
 }
 
-/* W is behind the verb. */
+/* Reads the name of the table that a statement writes. W is just after the verb. */
 static struct token take_table(struct walk *w)
 {
     while (next_word(w) && (token_is_one_of(&w->word, "or into from") || token_is(&w->before, "or"))) {
@@ -136,7 +136,7 @@ static struct token take_table(struct walk *w)
     return table;
 }
 
-/* Whether the word is the name of a column before the = of SET, or in a list there. */
+/* True if the word is the name of a column before the = of SET, or in a list of columns there. */
 static bool is_assigned(struct walk *w)
 {
     bool in_list = w->depth == 1 && w->place[0].clause == SET && !w->place[1].in_value;
@@ -160,9 +160,13 @@ static void add_statement(struct job_text *job, const struct token_statement *s)
     if (!token_is_one_of(&w.word, "delete update insert replace")) {
         return;
     }
-    write.verb = token_is(&w.word, "delete")   ? DELETES
-                 : token_is(&w.word, "update") ? UPDATES
-                                               : INSERTS_VALUES;
+    if (token_is(&w.word, "delete")) {
+        write.verb = DELETES;
+    } else if (token_is(&w.word, "update")) {
+        write.verb = UPDATES;
+    } else {
+        write.verb = INSERTS_VALUES;
+    }
     write.table = take_table(&w);
     while (next_word(&w)) {
         if (write.verb == INSERTS_VALUES && w.depth == 0 && token_is(&w.word, "select")) {
@@ -177,7 +181,7 @@ static void add_statement(struct job_text *job, const struct token_statement *s)
     }
 }
 
-/* The SQL of a procedure; no bytes: there is none. */
+/* Returns the SQL of a procedure, or no bytes if the procedure does not exist. */
 static struct cursor find_body(const struct job_text *job, const char *name, size_t n)
 {
     struct stores_procedure one;
@@ -211,7 +215,7 @@ static void add_procedure(struct job_text *job, const char *name, size_t n, unsi
     }
 }
 
-static bool does(const struct job_text *job, enum verb verb, const struct token *table)
+static bool has_write(const struct job_text *job, enum verb verb, const struct token *table)
 {
     for (unsigned i = 0; i < job->writes; i++) {
         if (job->write[i].verb == verb && same_name(&job->write[i].table, table)) {
@@ -223,20 +227,20 @@ static bool does(const struct job_text *job, enum verb verb, const struct token 
 
 static bool shrinks(const struct job_text *job, const struct token *table)
 {
-    return does(job, DELETES, table) && !does(job, INSERTS, table);
+    return has_write(job, DELETES, table) && !has_write(job, INSERTS, table);
 }
 
 static bool grows(const struct job_text *job, const struct token *table)
 {
-    return does(job, INSERTS, table) && !does(job, DELETES, table);
+    return has_write(job, INSERTS, table) && !has_write(job, DELETES, table);
 }
 
 static bool is_refilled(const struct job_text *job, const struct token *table)
 {
-    return does(job, INSERTS, table) && does(job, DELETES, table);
+    return has_write(job, INSERTS, table) && has_write(job, DELETES, table);
 }
 
-static bool sets(const struct job_text *job, const struct token *column)
+static bool sets_column(const struct job_text *job, const struct token *column)
 {
     for (unsigned i = 0; i < job->columns; i++) {
         if (same_name(&job->column[i], column)) {
@@ -262,12 +266,13 @@ static bool is_view(const struct job_text *job, const struct token *name)
 /* ---- how a statement chooses its rows ---- */
 
 struct choice {
-    bool has_limit, is_reached; /* the second: as many rows were changed, as far as the text tells */
+    bool has_limit;
+    bool is_reached; /* true if the call changed as many rows as the LIMIT, or the LIMIT is not a constant */
     bool advances;
     bool has_parameter, has_subquery;
 };
 
-/* The number that comes next, if nothing is computed from it. */
+/* Reads the next word as a number. Returns false if it is not a number, or is part of an expression. */
 static bool take_number(struct walk *w, uint64_t *ret_number)
 {
     char digits[20];
@@ -306,14 +311,14 @@ static bool follows_from(const struct walk *w)
            token_is_byte(&w->before, ',');
 }
 
-/* Whether the next call finds other rows because of the name at W. */
+/* True if the next call finds other rows because of the name at W. */
 static bool advances_by(const struct job_text *job, struct walk *w)
 {
     const struct place *place = place_of(w);
     bool in_condition = place->clause == CONDITION || place->in_condition;
     bool is_main_table = w->depth == 0 && !in_condition && !token_is(&w->before, "join");
 
-    if (in_condition && sets(job, &w->word)) {
+    if (in_condition && sets_column(job, &w->word)) {
         return true;
     }
     return follows_from(w) && ((!place->in_not_in && shrinks(job, &w->word)) ||
@@ -349,7 +354,7 @@ static bool takes_batch(const struct choice *choice)
     return choice->is_reached && choice->advances;
 }
 
-static bool uses(const struct write *s, const struct token *table)
+static bool uses_table(const struct write *s, const struct token *table)
 {
     for (struct walk w = walk_of(s->from, s->to); next_word(&w);) {
         if (is_name(&w.word) && same_name(&w.word, table)) {
@@ -361,13 +366,13 @@ static bool uses(const struct write *s, const struct token *table)
 
 /* ---- the job ---- */
 
-/* Whether S uses a table that holds the rows of one batch. */
+/* True if S uses a table that holds the rows of one batch. */
 static bool uses_work_table(const struct job_text *job, const struct write *s)
 {
     for (unsigned i = 0; i < job->writes; i++) {
         const struct write *fill = &job->write[i];
 
-        if (fill->verb == INSERTS && is_refilled(job, &fill->table) && uses(s, &fill->table)) {
+        if (fill->verb == INSERTS && is_refilled(job, &fill->table) && uses_table(s, &fill->table)) {
             const struct choice choice = choice_of(job, fill);
 
             if (takes_batch(&choice)) {
@@ -400,14 +405,14 @@ static bool is_batch(const struct job_text *job, const struct write *last, const
     return takes_batch(&own) || takes_batch(&ready) || uses_work_table(job, last);
 }
 
-/* Whether S does the same in each call, whatever batch LAST has. */
+/* True if S does the same in each call, whichever batch LAST processes. */
 static bool is_other_work(const struct job_text *job, const struct write *s, const struct write *last)
 {
     if (s == last || s->verb == DELETES || s->verb == INSERTS_VALUES) {
         return false;
     }
     const struct choice choice = choice_of(job, s);
-    bool copies_batch = uses(s, &last->table) && !same_name(&s->table, &last->table);
+    bool copies_batch = uses_table(s, &last->table) && !same_name(&s->table, &last->table);
 
     return !takes_batch(&choice) && !copies_batch && !uses_work_table(job, s);
 }

@@ -1,6 +1,6 @@
-/* job_batch: tells from the SQL of a job whether it works in batches, so that another call at once goes on
- * with the work, and does not do the same work again. It reads words, and knows no schema. In doubt the
- * answer is no: such a job can still return a column "more".
+/* job_batch: decides from the SQL of a job whether it works in batches, so that an immediate second call
+ * continues the work and does not repeat it. It reads only tokens, not the schema. In doubt the answer is no:
+ * such a job can still return a column "more".
  *
  * The statements of called procedures count as those of the job. The last one that writes is a batch if
  *
@@ -13,8 +13,8 @@
  * view; or it has a condition on a column that the job sets, or on a table to which the job adds rows.
  * A LIMIT does not count if it is 1, is part of a value of SET, or is below NOT IN.
  *
- * A job is no batch either if a statement that has nothing to do with the batch may have changed JOB_BATCH
- * rows: each call would change them again. Any thread. */
+ * A job is not a batch either if a statement unrelated to the batch may have changed JOB_BATCH rows: each
+ * call would change them again. Threads: any thread. */
 #ifndef QUORATE_STORES_JOB_BATCH_H
 #define QUORATE_STORES_JOB_BATCH_H
 
@@ -23,8 +23,8 @@
 
 enum { JOB_BATCH = 1000 }; /* a call whose last write changed fewer rows has left no work */
 
-/* Finds what job_batch_is() needs for the job ?1: rows of name and SQL of the procedures that it may call,
- * and the names of views with NULL. */
+/* Returns the input of job_batch_is() for the job ?1: the name and SQL of each procedure that the job may
+ * call, and the name of each view with NULL. */
 #define JOB_BATCH_SQL                                                                                        \
     "WITH RECURSIVE used(name, body) AS ("                                                                   \
     "SELECT name, body FROM stored_procedures WHERE name IN (?1, ?1 || '.ready')"                            \
@@ -33,14 +33,14 @@ enum { JOB_BATCH = 1000 }; /* a call whose last write changed fewer rows has lef
     " SELECT name, CAST(body AS TEXT) FROM used"                                                             \
     " UNION ALL SELECT name, NULL FROM sqlite_schema WHERE type = 'view' AND " OWN_TABLES_WITH_STORES
 
-/* What a call has done. */
+/* The row counts of one call of a job. */
 struct job_batch_call {
     const char *name;
     uint64_t changed; /* rows, by its last write */
     uint64_t total;   /* by all its statements and their triggers */
 };
 
-/* ROWS are those of JOB_BATCH_SQL (storage/command/result.h). */
+/* True if the job works in batches. ROWS are the result of JOB_BATCH_SQL (storage/command/result.h). */
 bool job_batch_is(const struct job_batch_call *call, struct cursor rows);
 
 #endif

@@ -3,7 +3,7 @@
 #ifndef QUORATE_STORES_JOB_TIMES_H
 #define QUORATE_STORES_JOB_TIMES_H
 
-/* The interval that such a job has in stored_jobs. job.set takes none that is so long. */
+/* The interval that such a job has in stored_jobs. job.set refuses an interval this long. */
 #define JOB_TIMES_EVERY "'99999d'"
 #define JOB_TIMES_JOIN  "t.name = j.name AND j.every = " JOB_TIMES_EVERY
 

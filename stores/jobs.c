@@ -19,7 +19,7 @@
 
 enum {
     JOBS_COUNTERS = 3,
-    LOOK_MS = 1000,       /* between two looks into the table, if something was written */
+    LOOK_MS = 1000,       /* between two reads of stored_jobs, if something was written */
     IDLE_LOOK_MS = 30000, /* and if nothing was written: time alone makes a rule overdue */
     TIMEOUT_MS = 30000,
     WAITED_US = 500000, /* how long a call may have waited for the log and still count as busy */
@@ -40,18 +40,18 @@ static const struct metric counter_table[JOBS_COUNTERS] = {
 struct job {
     char name[PROCEDURES_NAME_MAX + 1];
     bool of_store;
-    bool has_times;            /* it runs at times of the day, and not at its interval */
+    bool has_times;            /* true if it runs at times of the day, not at an interval */
     uint64_t every_ms, due_ms; /* by env_now_ms() */
-    int64_t ran_ms;            /* as the table has it; -1: nothing */
-    bool unfinished;           /* the last call left some work */
-    bool walks;                /* NAME.ready goes on at POSITION */
-    bool knows_more;           /* it says itself whether there is more */
+    int64_t ran_ms;            /* time of the last call, from the table; -1: none */
+    bool unfinished;           /* true if the last call left some work */
+    bool is_scanning;          /* true if NAME.ready continues at POSITION */
+    bool reports_more;         /* true if NAME.ready returns a column "more" */
     int64_t position;
     uint64_t table;                     /* of a rule: a hash of the SQL of its table, as it was last seen */
-    char version[JOBS_VERSION_MAX + 1]; /* of a rule: content_id() of its procedure, the same */
-    uint64_t counted_ms;                /* of a rule: up to when the duration of its run is in the table */
-    bool has_error;                     /* in the table */
-    bool listed;                        /* in the table, as it is being read */
+    char version[JOBS_VERSION_MAX + 1]; /* of a rule: content_id() of its procedure, as it was last seen */
+    uint64_t counted_ms;                /* of a rule: its run's duration is recorded up to this time */
+    bool has_error;                     /* true if the table has an error for this job */
+    bool listed;                        /* true if the current read of the table has returned this job */
 };
 
 struct jobs {
@@ -62,12 +62,12 @@ struct jobs {
     struct job job[JOBS_MAX];
     unsigned count;
     bool leads;
-    uint64_t rests_until_ms, look_ms, looked_at; /* LOOKED_AT: what was applied at the last look */
-    struct rule_metrics rule_metrics;            /* only while this node leads */
+    uint64_t paused_until_ms, look_ms, looked_at; /* LOOKED_AT: the applied index at the last table read */
+    struct rule_metrics rule_metrics;             /* only while this node leads */
 
     bool busy;
     struct job *running;
-    bool checks_time; /* the first statement of COMMAND does */
+    bool checks_time; /* true if the first statement of COMMAND checks that the job is due */
     uint64_t since_us;
     struct job_batch_call called; /* of RUNNING, while its SQL is read */
     struct replica_request request;
@@ -75,7 +75,7 @@ struct jobs {
     struct metric counters[JOBS_COUNTERS];
 };
 
-typedef void (*answered)(struct replica_request *, const struct replica_answer *);
+typedef void (*answer_callback)(struct replica_request *, const struct replica_answer *);
 
 static struct replica_role role_of(const struct jobs *j)
 {
@@ -90,7 +90,7 @@ static uint64_t now_ms(const struct jobs *j)
     return env_now_ms(j->config->env);
 }
 
-/* ---- questions ---- */
+/* ---- building requests ---- */
 
 static void begin_command(struct jobs *j, enum command_op op, uint32_t statements)
 {
@@ -123,7 +123,7 @@ static bool is_rule(const struct job *job)
     return job->table != 0;
 }
 
-static bool has_figures(const struct jobs *j, const struct job *job)
+static bool has_statistics(const struct jobs *j, const struct job *job)
 {
     return is_rule(job) &&
            command_version_has(replica_next_command_version(j->replica), ABILITY_CORRECTED_STORES);
@@ -145,7 +145,7 @@ static void begin_call(struct jobs *j, const struct job *job, uint32_t statement
     }
 }
 
-/* What the table is to say of the call. ERROR NULL: it succeeded. */
+/* Appends the statement that records the call in the table. ERROR is NULL if the call succeeded. */
 static void put_record(struct jobs *j, const struct job *job, const char *error, bool unfinished)
 {
     const struct value values[] = {text_value(job->name), text_value(error), number_value(unfinished)};
@@ -153,7 +153,8 @@ static void put_record(struct jobs *j, const struct job *job, const char *error,
     put_statement(j, "CALL job.ran(?, ?, ?)", values, sizeof values / sizeof values[0]);
 }
 
-/* Answers with the number of rows that the command has changed. A SELECT among writes would give no row. */
+/* Appends a statement that returns the number of rows that the command has changed. It is an UPDATE, because
+ * a SELECT among writes would return no row. */
 static void put_total(struct jobs *j, const struct job *job)
 {
     const struct value name = text_value(job->name);
@@ -162,8 +163,9 @@ static void put_total(struct jobs *j, const struct job *job)
                   1);
 }
 
-/* put_record() for a rule, with its figures: behind a call of it, or alone at the end of its run. */
-static void put_figures(struct jobs *j, struct job *job, const char *error, bool behind_call)
+/* As put_record(), for a rule with its statistics: after a call of the rule, or alone at the end of its
+ * run. */
+static void put_statistics(struct jobs *j, struct job *job, const char *error, bool after_call)
 {
     uint64_t now = now_ms(j);
     const struct value values[] = {text_value(job->name + strlen(RETENTION_PREFIX)), text_value(job->version),
@@ -171,11 +173,11 @@ static void put_figures(struct jobs *j, struct job *job, const char *error, bool
 
     job->counted_ms = now;
     put_statement(j,
-                  behind_call ? RETENTION_RAN "?, ?, changes(), ?, ?, 1)" : RETENTION_RAN "?, ?, 0, ?, ?, 0)",
+                  after_call ? RETENTION_RAN "?, ?, changes(), ?, ?, 1)" : RETENTION_RAN "?, ?, 0, ?, ?, 0)",
                   values, sizeof values / sizeof values[0]);
 }
 
-static void jobs_submit(struct jobs *j, answered done)
+static void submit_command(struct jobs *j, answer_callback done)
 {
     const struct rights all = {.bits = RIGHT_ALL};
 
@@ -196,23 +198,23 @@ static void jobs_submit(struct jobs *j, answered done)
     replica_submit(j->replica, &j->request);
 }
 
-/* ---- answers ---- */
+/* ---- reading results ---- */
 
 struct outcome {
-    char failed[ERROR_TEXT_MAX]; /* "": it did not */
+    char failed[ERROR_TEXT_MAX]; /* the error message; "": success */
     int reason;                  /* of a statement that failed */
-    bool first_failed;           /* that was the first one */
-    bool is_nodes;               /* another node leads, this one stops, or is busy: no fault of the job */
-    bool not_due;                /* the check of the time has failed, and nothing was done */
-    uint64_t ran_us;             /* that the statements took */
-    uint64_t total;              /* what put_total() has found */
+    bool first_failed;           /* true if the first statement failed */
+    bool is_node_error;          /* true if this node lost leadership, stops or is busy: no job error */
+    bool not_due;                /* true if the check of the time failed, so nothing was done */
+    uint64_t ran_us;             /* execution time of the statements */
+    uint64_t total;              /* the result of put_total() */
     /* Of the first statement: */
     uint64_t changed;
-    bool is_full;          /* it is a write of JOB_BATCH rows or more */
-    bool more, tells_more; /* it has a column of this name */
-    struct value value;    /* the first of its first row; VALUE_NULL: none */
+    bool is_full;               /* true if it changed JOB_BATCH rows or more */
+    bool more, has_more_column; /* the value of the column "more"; true if that column exists */
+    struct value value;         /* first column of the first row; VALUE_NULL: none */
     int64_t position;
-    struct cursor rows, row; /* all, and the first one; borrowed from the answer, as is the next */
+    struct cursor rows, row; /* all rows, and the first row; like ITEM, borrowed from the answer */
     struct result_sql item;
 };
 
@@ -221,7 +223,7 @@ static bool is_named(const struct cursor *name, const char *text)
     return cursor_left(name) == strlen(text) && memcmp(name->p, text, strlen(text)) == 0;
 }
 
-/* The next column of ITEM, and its value in ROW. */
+/* Returns the next value of ROW, and the name of its column. */
 static struct value next_value(struct cursor *column, struct cursor *row, struct cursor *ret_name)
 {
     *ret_name = cursor_blob(column);
@@ -229,7 +231,7 @@ static struct value next_value(struct cursor *column, struct cursor *row, struct
     return value_get(row);
 }
 
-/* The first row. */
+/* Reads the first row of the first statement. */
 static void read_row(struct cursor row, const struct result_sql *item, struct outcome *o)
 {
     struct cursor column = item->column, name;
@@ -241,7 +243,7 @@ static void read_row(struct cursor row, const struct result_sql *item, struct ou
 
         o->value = i == 0 ? v : o->value;
         if (is_named(&name, "more")) {
-            o->tells_more = true;
+            o->has_more_column = true;
             o->more = v.type == VALUE_INTEGER && v.integer != 0;
         } else if (is_named(&name, "position")) {
             o->position = v.integer;
@@ -278,7 +280,7 @@ static void read_item(struct cursor *body, const struct result_sql *item, bool f
     }
 }
 
-/* Ends the question. */
+/* Ends the current request, and decodes its answer. */
 static struct outcome take_answer(struct jobs *j, const struct replica_answer *answer)
 {
     struct outcome o = {.value = {.type = VALUE_NULL}};
@@ -288,8 +290,8 @@ static struct outcome take_answer(struct jobs *j, const struct replica_answer *a
     struct result_sql item;
 
     j->busy = false;
-    o.is_nodes = error_lacks_leader(failed.code) || failed.code == Q_CLOSED || failed.code == Q_BUSY ||
-                 (failed.code == Q_UNKNOWN && j->checks_time); /* the table will tell */
+    o.is_node_error = error_lacks_leader(failed.code) || failed.code == Q_CLOSED || failed.code == Q_BUSY ||
+                      (failed.code == Q_UNKNOWN && j->checks_time); /* the table shows the outcome */
     if (failed.code == Q_OK && result_decode(&body, &kind, &failed, &e) != 0) {
         failed = e;
     }
@@ -315,34 +317,39 @@ static void log_failure(const struct jobs *j, const struct job *job, const char 
     log_line(j->config->log, j->config->ctx, "job_failed procedure=%s error=\"%s\"", job->name, error);
 }
 
-/* A call that waited for a majority, or in a process that was stopped, has held up no other write. */
-static void rest(struct jobs *j, const struct outcome *outcome)
+/* Pauses all jobs after a call. Time spent waiting for a majority, or in a stopped process, has delayed no
+ * other write, so it is capped. */
+static void pause_jobs(struct jobs *j, const struct outcome *outcome)
 {
     uint64_t took_us = env_now_us(j->config->env) - j->since_us, most_us = outcome->ran_us + WAITED_US;
 
     took_us = took_us < most_us ? took_us : most_us;
-    j->rests_until_ms = now_ms(j) + (took_us + 999) / 1000 * JOBS_REST;
+    j->paused_until_ms = now_ms(j) + (took_us + 999) / 1000 * JOBS_REST;
 }
 
-/* Whether the step of a rule failed for this REASON: Q_NOT_FOUND of NAME.ready, as the rule was deleted, or
- * Q_CONFLICT of rule.ran, as it is no longer the one for which the rows were found. The run begins again
- * after a look into the table. */
-static bool restarts(struct jobs *j, struct job *job, const struct outcome *outcome, int reason)
+/* If a step of a rule failed for REASON, restarts the run after the next read of the table, and returns true.
+ * REASON is Q_NOT_FOUND from NAME.ready if the rule was deleted, or Q_CONFLICT from rule.ran if the rule has
+ * changed since the rows were found. */
+static bool restart_if_rule_changed(struct jobs *j, struct job *job, const struct outcome *outcome,
+                                    int reason)
 {
     if (!is_rule(job) || outcome->reason != reason) {
         return false;
     }
-    job->unfinished = job->walks = false;
+    job->unfinished = job->is_scanning = false;
     job->due_ms = now_ms(j) + LOOK_MS;
     return true;
 }
 
-/* Whether the job has not had its turn. One with times learns from the next look whether it is still due. */
+/* True if the job did not run. For a job with times, forces a read of the table, which shows whether the job
+ * is still due. */
 static bool has_missed(struct jobs *j, const struct outcome *outcome)
 {
-    bool missed = outcome->is_nodes || outcome->not_due;
+    bool missed = outcome->is_node_error || outcome->not_due;
 
-    j->looked_at = missed && j->running->has_times ? 0 : j->looked_at;
+    if (missed && j->running->has_times) {
+        j->looked_at = 0;
+    }
     return missed;
 }
 
@@ -351,43 +358,43 @@ static void on_recorded(struct replica_request *request, const struct replica_an
     struct jobs *j = CONTAINER_OF(request, struct jobs, request);
     struct outcome outcome = take_answer(j, answer);
 
-    rest(j, &outcome);
+    pause_jobs(j, &outcome);
     if (!has_missed(j, &outcome) && outcome.failed[0] != '\0' &&
-        !restarts(j, j->running, &outcome, Q_CONFLICT)) {
+        !restart_if_rule_changed(j, j->running, &outcome, Q_CONFLICT)) {
         log_failure(j, j->running, outcome.failed);
     }
 }
 
-static void record(struct jobs *j, struct job *job, const char *error)
+static void record_run(struct jobs *j, struct job *job, const char *error)
 {
     job->has_error = error != NULL;
     begin_command(j, COMMAND_SQL_EXECUTE, 1);
-    if (has_figures(j, job)) {
-        put_figures(j, job, error, false);
+    if (has_statistics(j, job)) {
+        put_statistics(j, job, error, false);
     } else {
         put_record(j, job, error, false);
     }
-    jobs_submit(j, on_recorded);
+    submit_command(j, on_recorded);
 }
 
-/* It was refused, and has changed nothing. */
-static void jobs_fail(struct jobs *j, struct job *job, const char *why)
+/* Counts, logs and records a call that failed. The call has changed nothing. */
+static void fail_job(struct jobs *j, struct job *job, const char *why)
 {
     metric_add(&j->counters[C_FAILED], 1);
     log_failure(j, job, why);
     if (!job->of_store || !job->has_error) {
-        record(j, job, why);
+        record_run(j, job, why);
     }
 }
 
-static void go_on_or_end(struct jobs *j, struct job *job, bool more)
+static void continue_or_end_run(struct jobs *j, struct job *job, bool more)
 {
-    if (job->walks || (more && !job->knows_more)) {
+    if (job->is_scanning || (more && !job->reports_more)) {
         job->due_ms = now_ms(j);
         job->unfinished = true;
-    } else if ((job->unfinished && !job->of_store) || job->has_error || has_figures(j, job)) {
+    } else if ((job->unfinished && !job->of_store) || job->has_error || has_statistics(j, job)) {
         job->unfinished = false;
-        record(j, job, NULL);
+        record_run(j, job, NULL);
     }
 }
 
@@ -397,7 +404,7 @@ static void on_sql_read(struct replica_request *request, const struct replica_an
     struct outcome outcome = take_answer(j, answer);
 
     if (!has_missed(j, &outcome)) {
-        go_on_or_end(j, j->running, outcome.row.p != NULL && job_batch_is(&j->called, outcome.rows));
+        continue_or_end_run(j, j->running, outcome.row.p != NULL && job_batch_is(&j->called, outcome.rows));
     }
 }
 
@@ -409,7 +416,7 @@ static void read_sql(struct jobs *j, const struct job *job, const struct outcome
         (struct job_batch_call){.name = job->name, .changed = called->changed, .total = called->total};
     begin_command(j, COMMAND_SQL_QUERY, 1);
     put_statement(j, JOB_BATCH_SQL, &name, 1);
-    jobs_submit(j, on_sql_read);
+    submit_command(j, on_sql_read);
 }
 
 static void on_called(struct replica_request *request, const struct replica_answer *answer)
@@ -418,24 +425,26 @@ static void on_called(struct replica_request *request, const struct replica_answ
     struct outcome outcome = take_answer(j, answer);
     struct job *job = j->running;
 
-    rest(j, &outcome);
-    if (has_missed(j, &outcome) || (!outcome.first_failed && restarts(j, job, &outcome, Q_CONFLICT))) {
+    pause_jobs(j, &outcome);
+    if (has_missed(j, &outcome) ||
+        (!outcome.first_failed && restart_if_rule_changed(j, job, &outcome, Q_CONFLICT))) {
         return;
     }
     metric_add(&j->counters[C_RUNS], 1);
     metric_add(&j->counters[C_ROWS], (int64_t)outcome.changed);
     if (outcome.failed[0] != '\0') {
-        job->unfinished = job->walks = false;
-        jobs_fail(j, job, outcome.failed);
-    } else if (outcome.is_full && !job->of_store && !job->knows_more) {
+        job->unfinished = job->is_scanning = false;
+        fail_job(j, job, outcome.failed);
+    } else if (outcome.is_full && !job->of_store && !job->reports_more) {
         read_sql(j, job, &outcome);
     } else {
-        go_on_or_end(j, job, outcome.more || outcome.is_full);
+        continue_or_end_run(j, job, outcome.more || outcome.is_full);
     }
 }
 
-/* The parameters of a call: what NAME.ready has found besides the time. Returns how many. */
-static uint32_t put_found(struct jobs *j, const struct outcome *found, bool counts)
+/* Appends the parameters of a call: the columns of NAME.ready other than the time, "more" and "position".
+ * Returns their number. If COUNT_ONLY, appends nothing. */
+static uint32_t put_found(struct jobs *j, const struct outcome *found, bool count_only)
 {
     struct cursor column = found->item.column, row = found->row, name;
     uint32_t count = 0;
@@ -445,7 +454,7 @@ static uint32_t put_found(struct jobs *j, const struct outcome *found, bool coun
 
         if (i > 0 && !is_named(&name, "more") && !is_named(&name, "position")) {
             count++;
-            if (!counts) {
+            if (!count_only) {
                 command_put_parameter(&j->command, name.p, cursor_left(&name), &v);
             }
         }
@@ -453,73 +462,89 @@ static uint32_t put_found(struct jobs *j, const struct outcome *found, bool coun
     return count;
 }
 
-static void call(struct jobs *j, struct job *job, const struct outcome *found)
+/* The number of statements that call_job() appends. */
+static uint32_t count_statements(const struct jobs *j, const struct job *job)
+{
+    if (job->of_store) {
+        return 1;
+    }
+    return has_statistics(j, job) ? 2 : 3;
+}
+
+static void call_job(struct jobs *j, struct job *job, const struct outcome *found)
 {
     char sql[PROCEDURES_NAME_MAX + 20];
     int n = snprintf(sql, sizeof sql, "CALL \"%s\"", job->name);
 
-    begin_call(j, job, job->of_store ? 1 : has_figures(j, job) ? 2 : 3);
+    begin_call(j, job, count_statements(j, job));
     command_put_statement(&j->command, sql, (size_t)n, put_found(j, found, true));
     put_found(j, found, false);
-    if (has_figures(j, job)) {
-        put_figures(j, job, NULL, true);
+    if (has_statistics(j, job)) {
+        put_statistics(j, job, NULL, true);
     } else if (!job->of_store) {
         put_total(j, job);
-        put_record(j, job, NULL, job->unfinished || job->walks);
+        put_record(j, job, NULL, job->unfinished || job->is_scanning);
     }
     job->has_error = job->has_error && job->of_store;
-    jobs_submit(j, on_called);
+    submit_command(j, on_called);
 }
 
-static void on_asked(struct replica_request *request, const struct replica_answer *answer)
+/* True if the time that NAME.ready has returned has come. Without NAME.ready, a client's job is always ready,
+ * and a store's job never is: that store has not been used yet. */
+static bool is_ready(const struct jobs *j, const struct job *job, const struct outcome *found)
+{
+    if (found->reason == Q_NOT_FOUND) {
+        return !job->of_store;
+    }
+    return found->value.type == VALUE_INTEGER && found->value.integer <= (int64_t)env_wall_ms(j->config->env);
+}
+
+static void on_ready_queried(struct replica_request *request, const struct replica_answer *answer)
 {
     struct jobs *j = CONTAINER_OF(request, struct jobs, request);
     struct outcome found = take_answer(j, answer);
     struct job *job = j->running;
-    bool asked = found.reason != Q_NOT_FOUND;
 
-    job->knows_more = found.tells_more;
-    job->walks = found.more;
+    job->reports_more = found.has_more_column;
+    job->is_scanning = found.more;
     job->position = found.position;
-    if (has_missed(j, &found) || restarts(j, job, &found, Q_NOT_FOUND)) {
+    if (has_missed(j, &found) || restart_if_rule_changed(j, job, &found, Q_NOT_FOUND)) {
         return;
     }
-    if (asked && found.failed[0] != '\0') {
-        jobs_fail(j, job, found.failed);
-    } else if (asked ? found.value.type == VALUE_INTEGER &&
-                           found.value.integer <= (int64_t)env_wall_ms(j->config->env)
-                     : !job->of_store) { /* else the store was never used */
-        call(j, job, &found);
-    } else if (job->walks) {
+    if (found.reason != Q_NOT_FOUND && found.failed[0] != '\0') {
+        fail_job(j, job, found.failed);
+    } else if (is_ready(j, job, &found)) {
+        call_job(j, job, &found);
+    } else if (job->is_scanning) {
         job->due_ms = now_ms(j);
-        rest(j, &found);
+        pause_jobs(j, &found);
     } else if (!job->of_store && (job->unfinished || job->has_error || is_rule(job) || job->has_times)) {
-        metric_add(&j->counters[C_RUNS], is_rule(job) && !job->unfinished); /* it has found nothing */
+        metric_add(&j->counters[C_RUNS], is_rule(job) && !job->unfinished); /* a run without rows */
         job->unfinished = false;
-        record(j, job, NULL);
+        record_run(j, job, NULL);
     }
 }
 
-static void jobs_ask(struct jobs *j, struct job *job)
+static void query_ready(struct jobs *j, struct job *job)
 {
     const struct value position = {.type = VALUE_INTEGER, .integer = job->position};
     char sql[PROCEDURES_NAME_MAX + 20];
     int n = snprintf(sql, sizeof sql, "CALL \"%s.ready\"", job->name);
 
     job->due_ms = now_ms(j) + job->every_ms;
-    job->counted_ms = job->walks ? job->counted_ms : now_ms(j);
+    job->counted_ms = job->is_scanning ? job->counted_ms : now_ms(j);
     j->running = job;
     begin_command(j, COMMAND_SQL_QUERY, 1);
-    command_put_statement(&j->command, sql, (size_t)n, job->walks ? 1 : 0);
-    if (job->walks) {
+    command_put_statement(&j->command, sql, (size_t)n, job->is_scanning ? 1 : 0);
+    if (job->is_scanning) {
         command_put_parameter(&j->command, "position", strlen("position"), &position);
     }
-    jobs_submit(j, on_asked);
+    submit_command(j, on_ready_queried);
 }
 
 /* ---- the table ---- */
 
-static struct job *jobs_find(struct jobs *j, const struct value *name, bool of_store)
+static struct job *find_or_add_job(struct jobs *j, const struct value *name, bool of_store)
 {
     size_t n = cursor_left(&name->bytes);
 
@@ -539,13 +564,13 @@ static struct job *jobs_find(struct jobs *j, const struct value *name, bool of_s
     return job;
 }
 
-/* One row: name, interval in ms or -1 for times, the last call, whether it failed, and of a rule the SQL of
- * its table and its version. */
+/* Reads one row: the name, the interval in ms (-1 for a job with times), the time of the last call, whether
+ * that call failed, and for a rule the SQL of its table and its version. */
 static void take_row(struct jobs *j, struct cursor *body)
 {
     struct value name = value_get(body), every = value_get(body), ran = value_get(body),
                  failed = value_get(body), sql = value_get(body), version = value_get(body);
-    struct job *job = jobs_find(j, &name, every.type == VALUE_NULL);
+    struct job *job = find_or_add_job(j, &name, every.type == VALUE_NULL);
 
     if (job == NULL) {
         return;
@@ -555,7 +580,8 @@ static void take_row(struct jobs *j, struct cursor *body)
     job->has_times = every.type == VALUE_INTEGER && every.integer < 0;
     if (job->has_times) {
         job->every_ms = NEVER_MS;
-        job->due_ms = now_ms(j) + (job->unfinished || job->walks ? 0 : NEVER_MS); /* until take_time() */
+        /* take_time() then sets the real time. */
+        job->due_ms = now_ms(j) + (job->unfinished || job->is_scanning ? 0 : NEVER_MS);
         return;
     }
     int64_t ran_ms = ran.type == VALUE_INTEGER ? ran.integer : -1;
@@ -564,7 +590,7 @@ static void take_row(struct jobs *j, struct cursor *body)
     job->table = table;
     if (version.type == VALUE_TEXT && !is_named(&version.bytes, job->version)) {
         altered = altered || job->version[0] != '\0';
-        job->walks = false; /* rows before its position may be old now */
+        job->is_scanning = false; /* rows before its position may be old now */
         snprintf(job->version, sizeof job->version, "%.*s", (int)cursor_left(&version.bytes),
                  (const char *)version.bytes.p);
     }
@@ -574,26 +600,27 @@ static void take_row(struct jobs *j, struct cursor *body)
     int64_t since_ms = (int64_t)env_wall_ms(j->config->env) - ran_ms;
     job->every_ms = (uint64_t)every.integer;
     job->ran_ms = ran_ms;
-    /* A clock that went back does not make it wait for longer than its interval. */
-    bool is_due = ran_ms < 0 || since_ms >= every.integer || job->unfinished || job->walks || altered;
-    job->due_ms = now_ms(j) + (is_due         ? 0
-                               : since_ms < 0 ? job->every_ms
-                                              : job->every_ms - (uint64_t)since_ms);
+    /* A clock that was set back does not delay the job for longer than its interval. */
+    bool is_due = ran_ms < 0 || since_ms >= every.integer || job->unfinished || job->is_scanning || altered;
+    job->due_ms = now_ms(j);
+    if (!is_due) {
+        job->due_ms += since_ms < 0 ? job->every_ms : job->every_ms - (uint64_t)since_ms;
+    }
 }
 
-/* One row: the name of a job with times, and when it is due. */
+/* Reads one row: the name of a job with times, and when it is due. */
 static void take_time(struct jobs *j, struct cursor *body)
 {
     struct value name = value_get(body), due = value_get(body);
-    struct job *job = jobs_find(j, &name, false);
+    struct job *job = find_or_add_job(j, &name, false);
     int64_t wall_ms = (int64_t)env_wall_ms(j->config->env);
 
-    if (job != NULL && job->has_times && !job->unfinished && !job->walks) {
+    if (job != NULL && job->has_times && !job->unfinished && !job->is_scanning) {
         job->due_ms = now_ms(j) + (due.integer > wall_ms ? (uint64_t)(due.integer - wall_ms) : 0);
     }
 }
 
-static void forget_others(struct jobs *j)
+static void remove_unlisted_jobs(struct jobs *j)
 {
     for (unsigned i = j->count; i-- > 0;) {
         if (!j->job[i].of_store && !j->job[i].listed) {
@@ -617,7 +644,7 @@ static void on_listed(struct replica_request *request, const struct replica_answ
     for (unsigned i = 0; i < j->count; i++) {
         j->job[i].listed = false;
     }
-    /* A failure: there is no such table. */
+    /* The statement fails if the table does not exist. */
     if (result_next_item(&body, &item) && item.item == RESULT_ROWS) {
         while (result_next_row(&body)) {
             take_row(j, &body);
@@ -634,10 +661,10 @@ static void on_listed(struct replica_request *request, const struct replica_answ
             take_time(j, &body);
         }
     }
-    forget_others(j);
+    remove_unlisted_jobs(j);
 }
 
-static void jobs_look(struct jobs *j)
+static void read_job_table(struct jobs *j)
 {
     static const char sql[] =
         "SELECT j.name, iif(every = " JOB_TIMES_EVERY ", -1, ms(every)), ran_at, error IS NOT NULL,"
@@ -658,19 +685,19 @@ static void jobs_look(struct jobs *j)
     if (knows_times) {
         put_statement(j, times, NULL, 0); /* last, as its table may be missing */
     }
-    jobs_submit(j, on_listed);
+    submit_command(j, on_listed);
 }
 
-static bool should_look(const struct jobs *j)
+static bool should_read_table(const struct jobs *j)
 {
     bool was_written = role_of(j).applied != j->looked_at;
 
     return now_ms(j) >= j->look_ms + (was_written ? 0 : IDLE_LOOK_MS);
 }
 
-/* ---- the leader's time ---- */
+/* ---- scheduling ---- */
 
-/* The one that waits for longest; NULL: none is due. */
+/* Returns the job that has been due for longest, or NULL if none is due. */
 static struct job *next_job(struct jobs *j)
 {
     struct job *next = NULL;
@@ -685,16 +712,16 @@ static struct job *next_job(struct jobs *j)
     return next;
 }
 
-/* Only the table counts: what this node knew from an earlier term is old. */
+/* Drops the state of an earlier term, which is out of date. Only the table counts. */
 static void begin_to_lead(struct jobs *j)
 {
     j->leads = true;
     j->look_ms = j->looked_at = 0;
     for (unsigned i = 0; i < j->count; i++) {
         j->job[i].due_ms = 0;
-        j->job[i].unfinished = j->job[i].walks = j->job[i].listed = false;
+        j->job[i].unfinished = j->job[i].is_scanning = j->job[i].listed = false;
     }
-    forget_others(j);
+    remove_unlisted_jobs(j);
 }
 
 static void on_tick(struct replica_part *part)
@@ -707,23 +734,23 @@ static void on_tick(struct replica_part *part)
         rule_metrics_clear(&j->rule_metrics);
         return;
     }
-    if (j->busy || now_ms(j) < j->rests_until_ms) {
+    if (j->busy || now_ms(j) < j->paused_until_ms) {
         return;
     }
     if (!j->leads) {
         begin_to_lead(j);
     }
-    if (should_look(j)) {
-        jobs_look(j);
+    if (should_read_table(j)) {
+        read_job_table(j);
         return;
     }
     struct job *job = next_job(j);
     if (job != NULL) {
-        jobs_ask(j, job);
+        query_ready(j, job);
     }
 }
 
-static void add_those_of_stores(struct jobs *j)
+static void add_store_jobs(struct jobs *j)
 {
     struct stores_procedure one;
 
@@ -769,7 +796,7 @@ int jobs_attach(struct replica *r, struct error *e)
     j->config = replica_config(r);
     buf_init(&j->command, COMMAND_MAX);
     memcpy(j->counters, counter_table, sizeof counter_table);
-    add_those_of_stores(j);
+    add_store_jobs(j);
     replica_attach(r, &j->part);
     return 0;
 }

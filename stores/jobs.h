@@ -1,34 +1,35 @@
-/* jobs: procedures that the leader runs at intervals or times: those of stores whose heading says so
- * (stores.h), and those of clients that the table stored_jobs names (stores/job.sql). It calls them as any
- * client would, without parameters.
+/* jobs: procedures that the leader runs at intervals or at times of the day. A store's procedure is a job if
+ * its heading has an interval (stores.h). A client's procedure is a job if the table stored_jobs lists it
+ * (stores/job.sql). The leader calls a job as a client would, without parameters.
  *
  *     due ── NAME.ready, read on this node ── the time has come ──> CALL NAME, through the log
  *       ^                 `── nothing to do ──.                        |
  *       |                                     v                        v
  *       `──────────────── after its interval ─┴── or at once, if the call has left some work
  *
- * So an idle cluster writes nothing for the stores. A client's procedure may have no NAME.ready: then it is
- * called each time. Its last call is in the table, so a new leader keeps to the interval.
+ * So an idle cluster writes nothing for the stores. A client's procedure without NAME.ready is called each
+ * time it is due. The table has the time of its last call, so a new leader keeps to the interval.
  *
- * A job at times of the day has its next time in the table (job_times.h). Its entry in the log checks that
- * the time is due, makes the call and sets the next time, all or nothing. So a time is used once, whatever a
- * new leader or its clock believes, and all times that were missed give one call.
+ * A job at times of the day has its next time in the table (job_times.h). Its log entry checks that the time
+ * is due, makes the call and sets the next time, all or nothing. So each time is used once, even with a new
+ * leader or a wrong clock, and all missed times result in one call.
  *
- * A rule for how long rows stay (stores/job.sql) is such a procedure. It is recorded also when it finds
- * nothing, and is due at once when it is changed, or its table is altered or dropped, so that a rule which is
- * broken now says so. Each call of a rule counts its rows in the same transaction (rule.ran), and one more
- * entry ends the run. So the figures are exact, also if another leader ends the run.
+ * A retention rule (stores/job.sql) is such a procedure. Its run is recorded even if it finds no rows. It is
+ * due at once when it is changed, or its table is altered or dropped, so that a broken rule reports its error
+ * at once. Each call of a rule counts its rows in the same transaction (rule.ran), and one more entry ends
+ * the run. So the counts are exact, even if another leader ends the run.
  *
- * A call has left some work if its last statement answers with a column "more" that is not 0. Or if that
- * statement changed JOB_BATCH rows, and the job works in batches, as those of the stores do. For a client's
- * job, the leader then reads its SQL to find that out (job_batch.h).
+ * A call has left some work if its last statement returns a column "more" that is not 0. It also has if that
+ * statement changed JOB_BATCH rows and the job works in batches. The jobs of the stores all do; for a
+ * client's job, the leader reads its SQL to find out (job_batch.h).
  *
- * NAME.ready answers with one row. The first column is the time. If there are others, a column "more" that is
- * not 0 says that there may be more behind "position", which it gets as its only argument then; all others
- * are the parameters of the call. So a reader searches, and the entry in the log names what it found.
+ * NAME.ready returns one row, whose first column is the time. If a column "more" is not 0, there may be more
+ * rows after the column "position", and the next NAME.ready gets that position as its only argument. All
+ * other columns are the parameters of the call. So a reader thread does the search, and the log entry only
+ * names the rows that it found.
  *
- * After each call the jobs rest for JOBS_REST times as long as it took, so that other writes do not wait. A
- * call that had to wait for a majority counts as half a second at most.
+ * After each call, all jobs pause for JOBS_REST times as long as the call took, so that other writes do not
+ * wait. The time that a call waited for a majority counts as half a second at most.
  *
  * Threads: loop only. */
 #ifndef QUORATE_STORES_JOBS_H

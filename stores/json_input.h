@@ -4,16 +4,17 @@
 
 #include "storage/command/command.h"
 
-/* Values in one statement. Each takes some 40 bytes while it is parsed, so this bounds that memory, whatever
- * the body's size. */
+/* The most values in one statement. Each takes about 40 bytes while it is parsed, so this limits that memory
+ * for a body of any size. */
 enum { JSON_INPUT_VALUES_MAX = 2 * 1000 * 1000 };
 
-/* Finds the text of a JSON body, behind any byte order mark. Errors: Q_INVALID, it is compressed, or in
+/* Finds the text of a JSON body, after any byte order mark. Errors: Q_INVALID the body is compressed, or in
  * UTF-16. */
 int json_input_text(const void *body, size_t n, struct cursor *ret_text, struct error *e);
 
 struct json_t;
-/* A number, text, null or boolean as a value, which borrows from V. False: V is an array or object. */
+/* Converts a number, text, null or boolean to a value, which borrows from V. Returns false if V is an array
+ * or object. */
 bool json_input_scalar(const struct json_t *v, struct value *ret_value);
 
 #endif

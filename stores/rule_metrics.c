@@ -28,7 +28,7 @@ static const struct {
      "Rows that a rule hid, under all leaders."},
 };
 
-enum { STATE = 0, SERIES = sizeof table / sizeof table[0] }; /* places in the table */
+enum { STATE = 0, SERIES = sizeof table / sizeof table[0] }; /* an index into the table; its length */
 
 struct rule_series {
     struct buf labels, state_labels;
@@ -64,7 +64,7 @@ static void close_series(struct rule_series *r)
     buf_close(&r->state_labels);
 }
 
-/* False: no memory. */
+/* Returns false if out of memory. */
 static bool add_row(struct rule_metrics *m, const struct result_sql *item, struct cursor *row)
 {
     struct cursor column = item->column;
@@ -93,13 +93,13 @@ static bool add_row(struct rule_metrics *m, const struct result_sql *item, struc
 
 void rule_metrics_set(struct rule_metrics *m, const struct result_sql *item, struct cursor rows)
 {
-    bool goes_on = m->metrics != NULL;
+    bool can_add = m->metrics != NULL;
 
     rule_metrics_clear(m);
-    while (goes_on && m->count < RULE_METRICS_RULES_MAX && result_next_row(&rows)) {
-        goes_on = add_row(m, item, &rows);
+    while (can_add && m->count < RULE_METRICS_RULES_MAX && result_next_row(&rows)) {
+        can_add = add_row(m, item, &rows);
     }
-    for (size_t i = 0; i < SERIES; i++) { /* series of one name stand together */
+    for (size_t i = 0; i < SERIES; i++) { /* series of one name must be adjacent */
         for (size_t k = 0; k < m->count; k++) {
             struct rule_series *r = &m->rule[k];
 

@@ -1,5 +1,5 @@
-/* rule_metrics: the answer of rule.list (storage/stores/job.sql) as metrics with the label rule. The series
- * come and go with the rules.
+/* rule_metrics: exposes the result of rule.list (storage/stores/job.sql) as metrics with the label "rule".
+ * Series are added and removed with the rules.
  *
  * Threads: loop only. */
 #ifndef QUORATE_STORES_RULE_METRICS_H
@@ -10,7 +10,7 @@
 
 enum { RULE_METRICS_RULES_MAX = 1000 }; /* further rules have no series */
 
-/* Memory of the caller; begins as zeros. */
+/* The caller owns the memory, and initializes it with zeros. */
 struct rule_metrics {
     struct metrics *metrics; /* kept; NULL: there are no series */
 
@@ -19,11 +19,13 @@ struct rule_metrics {
     size_t count, cap;
 };
 
-/* Replaces all series by those of the rows of ITEM, which are at ROWS. Without memory, some are missing. */
+/* Replaces all series with those of the rows of ITEM, which are at ROWS. If memory runs out, some are
+ * missing. */
 void rule_metrics_set(struct rule_metrics *m, const struct result_sql *item, struct cursor rows);
-/* Takes all series away. */
+/* Unregisters and frees all series. */
 void rule_metrics_clear(struct rule_metrics *m);
-/* Does not touch the registry, which may be gone, and must not be rendered again. */
+/* Frees all series without touching the registry, which may already be freed. The registry must not be
+ * rendered again. */
 void rule_metrics_close(struct rule_metrics *m);
 
 #endif
