@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { VERIFY_AHEAD = 8 }; /* objects that are announced before they are read */
+enum { VERIFY_AHEAD = 8 }; /* objects to prefetch */
 
 static const char unfinished_end[] = ".new"; /* as whole_file.c names them */
 
@@ -24,9 +24,9 @@ static int object_path(const char *dir, const struct archive_name *name, bool un
     return whole_file_path(dir, file, ret_path, e);
 }
 
-/* ---- what is there ---- */
+/* ---- listing ---- */
 
-/* Not by dir_list(), which hides or removes the unfinished files of other processes. */
+/* The listing does not use dir_list(), which hides or removes the unfinished files of other processes. */
 struct names_found {
     struct archive_list *finished, *unfinished; /* the second may be NULL */
     bool no_memory;
@@ -71,7 +71,9 @@ static int find_names(struct env *env, const char *dir, struct names_found found
     struct error why;
     int rv = log_dir_of(dir, path, &why);
 
-    rv = rv == 0 ? env_list_dir(env, path, note_name, &found, &why) : rv;
+    if (rv == 0) {
+        rv = env_list_dir(env, path, note_name, &found, &why);
+    }
     if (rv != 0 && rv != Q_NOT_FOUND) {
         return error_copy(e, &why);
     }
@@ -148,7 +150,7 @@ const struct archive_range *archive_list_behind(const struct archive_list *list,
 
 /* ---- one object ---- */
 
-/* Another process may have removed it. */
+/* A missing object is not an error: another process may have removed it. */
 static int remove_object(struct env *env, const char *dir, const struct archive_name *name, bool unfinished,
                          struct error *e)
 {
@@ -156,42 +158,58 @@ static int remove_object(struct env *env, const char *dir, const struct archive_
     struct error why;
     int rv = object_path(dir, name, unfinished, path, &why);
 
-    rv = rv == 0 ? env_unlink(env, path, &why) : rv;
+    if (rv == 0) {
+        rv = env_unlink(env, path, &why);
+    }
     return rv == 0 || rv == Q_NOT_FOUND ? 0 : error_copy(e, &why);
 }
 
-int archive_prepare(struct env *env, const char *dir, uint64_t node, struct error *e)
+static int remove_unfinished(struct env *env, const char *dir, uint64_t node, struct error *e)
 {
-    char path[WHOLE_FILE_PATH_MAX];
     struct archive_list unfinished = {.objects = 0};
-    int rv = log_dir_of(dir, path, e);
+    int rv = find_names(env, dir, (struct names_found){.unfinished = &unfinished}, e);
 
-    rv = rv == 0 ? dir_make(env, path, e) : rv;
-    rv = rv == 0 ? find_names(env, dir, (struct names_found){.unfinished = &unfinished}, e) : rv;
     for (size_t i = 0; rv == 0 && i < unfinished.objects; i++) {
         if (unfinished.object[i].node == node) {
             rv = remove_object(env, dir, &unfinished.object[i], true, e);
         }
     }
     archive_list_close(&unfinished);
-    /* A process that was killed may have left a name that is not durable, and the caller goes on behind it.
-     */
-    return rv == 0 ? env_sync_dir(env, path, e) : rv;
+    return rv;
+}
+
+int archive_prepare(struct env *env, const char *dir, uint64_t node, struct error *e)
+{
+    char path[WHOLE_FILE_PATH_MAX];
+
+    TRY(log_dir_of(dir, path, e));
+    TRY(dir_make(env, path, e));
+    TRY(remove_unfinished(env, dir, node, e));
+    /* A killed process may have left an object whose name is not durable, and the caller appends after it. */
+    return env_sync_dir(env, path, e);
+}
+
+/* BYTES gets the content of the file. */
+static int write_object(struct env *env, const char *dir, const struct archive_object *o, uint64_t node,
+                        struct buf *bytes, struct error *e)
+{
+    const struct archive_name name = archive_object_name(o, node);
+    char path[WHOLE_FILE_PATH_MAX], text[ARCHIVE_NAME_MAX];
+
+    archive_name_text(&name, text);
+    TRY(log_dir_of(dir, path, e));
+    TRY(archive_object_encode(o, bytes, e));
+    TRY(whole_file_write(env, path, text, bytes->data, bytes->len, e));
+    return env_sync_dir(env, path, e);
 }
 
 int archive_write(struct env *env, const char *dir, const struct archive_object *o, uint64_t node,
                   uint64_t *ret_bytes, struct error *e)
 {
-    const struct archive_name name = archive_object_name(o, node);
-    char path[WHOLE_FILE_PATH_MAX], text[ARCHIVE_NAME_MAX];
     struct buf bytes;
 
-    archive_name_text(&name, text);
     buf_init(&bytes, ARCHIVE_FILE_MAX);
-    int rv = log_dir_of(dir, path, e);
-    rv = rv == 0 ? archive_object_encode(o, &bytes, e) : rv;
-    rv = rv == 0 ? whole_file_write(env, path, text, bytes.data, bytes.len, e) : rv;
-    rv = rv == 0 ? env_sync_dir(env, path, e) : rv;
+    int rv = write_object(env, dir, o, node, &bytes, e);
     if (rv == 0 && ret_bytes != NULL) {
         *ret_bytes = bytes.len;
     }
@@ -209,7 +227,9 @@ static int read_object(struct env *env, const char *path, const struct archive_n
     if (rv == Q_TOO_BIG) {
         rv = error_set(e, Q_CORRUPT, "it is larger than %d bytes", ARCHIVE_FILE_MAX);
     }
-    rv = rv == 0 ? archive_object_decode(bytes.data, bytes.len, o, e) : rv;
+    if (rv == 0) {
+        rv = archive_object_decode(bytes.data, bytes.len, o, e);
+    }
     buf_close(&bytes);
     if (rv == 0 && (o->first != name->first || o->last != name->last)) {
         rv = error_set(e, Q_CORRUPT, "it has the entries %" PRIu64 " to %" PRIu64 ", not those of its name",
@@ -232,7 +252,9 @@ int archive_load(struct env *env, const char *dir, const struct archive_name *na
     char path[WHOLE_FILE_PATH_MAX];
     int rv = object_path(dir, name, false, path, e);
 
-    rv = rv == 0 ? read_object(env, path, name, o, e) : rv;
+    if (rv == 0) {
+        rv = read_object(env, path, name, o, e);
+    }
     if (rv != 0) {
         archive_object_begin(o, 0, 0);
         wrap_with_name(name, e);
@@ -266,8 +288,8 @@ int archive_find_end(struct env *env, const char *dir, struct history_mark *ret_
         }
     }
     const struct archive_range *range = archive_list_behind(&list, mark.index - 1);
-    if (mark.time_ms == 0 &&
-        range != NULL) { /* A hole may hide the last batch, so no earlier range counts. */
+    /* A hole may hide the last batch, so no earlier range counts. */
+    if (mark.time_ms == 0 && range != NULL) {
         mark.time_ms = range->time_ms;
     }
     archive_object_close(&o);
@@ -302,15 +324,17 @@ int archive_cut(struct env *env, const char *dir, struct archive_name *name, uin
         rv = archive_write(env, dir, &o, node, NULL, e);
     }
     archive_object_close(&o);
-    rv = rv == 0 ? remove_object(env, dir, name, false, e) : rv;
-    rv = rv == 0 ? sync_log_dir(env, dir, e) : rv;
-    if (rv == 0) {
-        *name = rest;
+    if (rv != 0) {
+        return rv;
     }
-    return rv;
+    TRY(remove_object(env, dir, name, false, e));
+    TRY(sync_log_dir(env, dir, e));
+    *name = rest;
+    return 0;
 }
 
-/* Of the objects in LIST, those that end at or before INDEX go; with UNFINISHED, all that begin there. */
+/* Removes the objects of LIST that end at or before INDEX. If UNFINISHED, removes those that begin at or
+ * before INDEX. */
 static int remove_old_objects(struct env *env, const char *dir, const struct archive_list *list,
                               bool unfinished, uint64_t index, uint64_t *removed, struct error *e)
 {
@@ -334,9 +358,13 @@ int archive_prune(struct env *env, const char *dir, uint64_t index, uint64_t nod
     uint64_t removed = 0, removed_unfinished = 0;
     int rv = find_names(env, dir, (struct names_found){.finished = &list, .unfinished = &unfinished}, e);
 
-    /* These go first: on a full disk they make room for the rest. */
-    rv = rv == 0 ? remove_old_objects(env, dir, &unfinished, true, index, &removed_unfinished, e) : rv;
-    rv = rv == 0 ? remove_old_objects(env, dir, &list, false, index, &removed, e) : rv;
+    /* Removing comes before cutting: on a full disk it makes room for the new objects. */
+    if (rv == 0) {
+        rv = remove_old_objects(env, dir, &unfinished, true, index, &removed_unfinished, e);
+    }
+    if (rv == 0) {
+        rv = remove_old_objects(env, dir, &list, false, index, &removed, e);
+    }
     for (size_t i = 0; rv == 0 && i < list.objects; i++) {
         struct archive_name *name = &list.object[i];
 
@@ -345,7 +373,7 @@ int archive_prune(struct env *env, const char *dir, uint64_t index, uint64_t nod
             removed += rv == 0;
         }
     }
-    /* Also if nothing went now: an earlier call may have ended before its sync. */
+    /* Sync even if nothing was removed: an earlier call may have ended before its sync. */
     if (rv == 0 && list.objects + unfinished.objects > 0) {
         rv = sync_log_dir(env, dir, e);
     }
@@ -390,13 +418,13 @@ int archive_verify(struct env *env, const char *dir, struct archive_verify *veri
 {
     struct archive_list list = {.objects = 0};
     struct archive_object o = {.first = 0};
-    size_t announced = 0;
+    size_t prefetched = 0;
     int rv = archive_list_read(env, dir, &list, e);
 
     verify->objects = verify->damaged = verify->entries = 0;
     for (size_t i = 0; rv == 0 && i < list.objects; i++) {
-        for (; announced < list.objects && announced <= i + VERIFY_AHEAD; announced++) {
-            archive_expect(env, dir, &list.object[announced]);
+        for (; prefetched < list.objects && prefetched <= i + VERIFY_AHEAD; prefetched++) {
+            archive_expect(env, dir, &list.object[prefetched]);
         }
         rv = verify_object(env, dir, &list.object[i], &o, verify, e);
         if (verify->progress != NULL) {

@@ -18,7 +18,7 @@ enum {
     HEADER_BYTES = 8 + MANIFEST_CLUSTER_ID_BYTES + 4 + HISTORY_ID_TEXT_MAX + 3 * 8 + 3 * 4,
     RECORD_HEADER_BYTES = 1 + 8 + 4,
     LZ4_RATIO_MAX = 255,
-    LZ4_SPEED = 4, /* its "acceleration": each write of a client pays for the compression */
+    LZ4_SPEED = 4, /* LZ4's "acceleration": every client write costs compression time */
 };
 
 static_assert(HEADER_BYTES + LZ4_COMPRESSBOUND(ARCHIVE_RECORDS_MAX) + ARCHIVE_SUM_BYTES <= ARCHIVE_FILE_MAX,
@@ -35,7 +35,7 @@ static bool is_range(uint64_t first, uint64_t last)
     return first > 0 && first <= last && last < UINT64_MAX;
 }
 
-/* The number at *TEXT; it goes on behind the dash that follows. */
+/* Parses the number at *TEXT, and moves *TEXT past the dash that follows. */
 static uint64_t take_number(const char **text, int base)
 {
     char *end;
@@ -63,14 +63,15 @@ bool archive_name_parse(const char *text, struct archive_name *ret_name)
     return true;
 }
 
-/* A batch of a later release has no time that this one can read. */
+/* Returns 0 also for a batch of a later release, which this release cannot decode. */
 static uint64_t time_of_entry(const struct archive_entry *entry)
 {
     struct batch batch;
 
-    return entry->type == ARCHIVE_COMMANDS && batch_decode(entry->data, entry->len, &batch, NULL) == 0
-               ? batch.time_ms
-               : 0;
+    if (entry->type != ARCHIVE_COMMANDS || batch_decode(entry->data, entry->len, &batch, NULL) != 0) {
+        return 0;
+    }
+    return batch.time_ms;
 }
 
 void archive_object_begin(struct archive_object *o, uint64_t index, uint64_t term)
@@ -264,7 +265,7 @@ static int unpack_records(struct cursor block, uint32_t plain, struct buf *recor
     return 0;
 }
 
-/* O has records, but has not counted them. */
+/* Sets the last index, the last term and the time of O from its records, which must end at LAST. */
 static int count_records(struct archive_object *o, uint64_t last, struct error *e)
 {
     struct archive_cursor entries = archive_object_entries(o);
@@ -273,9 +274,10 @@ static int count_records(struct archive_object *o, uint64_t last, struct error *
     while (o->last < last && archive_cursor_next(&entries, &entry)) {
         count_entry(o, entry.term, entry.time_ms);
     }
-    return o->last == last && cursor_left(&entries.records) == 0
-               ? 0
-               : error_set(e, Q_CORRUPT, "its entries are not those of its header");
+    if (o->last != last || cursor_left(&entries.records) != 0) {
+        return error_set(e, Q_CORRUPT, "its entries are not those of its header");
+    }
+    return 0;
 }
 
 static struct history_id get_history(struct cursor *c)

@@ -21,9 +21,9 @@
 #include "snapshots/chunks/history_mark.h"
 
 enum {
-    ARCHIVE_NAME_MAX = 80,                  /* with its end */
-    ARCHIVE_FULL_BYTES = 4 * 1024 * 1024,   /* an object with so many bytes of records gets no more */
-    ARCHIVE_RECORDS_MAX = 32 * 1024 * 1024, /* the last entry may pass ARCHIVE_FULL_BYTES */
+    ARCHIVE_NAME_MAX = 80,                  /* with the NUL */
+    ARCHIVE_FULL_BYTES = 4 * 1024 * 1024,   /* an object with this many bytes of records is full */
+    ARCHIVE_RECORDS_MAX = 32 * 1024 * 1024, /* the last entry may exceed ARCHIVE_FULL_BYTES */
     ARCHIVE_FILE_MAX = ARCHIVE_RECORDS_MAX + ARCHIVE_RECORDS_MAX / 128,
     ARCHIVE_SUM_BYTES = 16,
     ARCHIVE_COMMANDS = 1, /* the type of a batch (storage/command/batch.h); other entries change no data */
@@ -31,15 +31,15 @@ enum {
 
 struct archive_name {
     uint64_t first, last;
-    /* The latest time of a batch in it, by the clock of the leader that made the batch; 0: it has no batch.
-     * It is not the time of the upload. While no client writes, no object is written: the archive then ends
-     * at the last write and is complete all the same. Only a running node can confirm that
+    /* The latest time of a batch in the object, by the clock of the leader that made the batch; 0: it has no
+     * batch. It is not the time of the upload. While no client writes, no object is written: the archive then
+     * ends at the last write and is still complete. Only a running node can confirm that
      * (backup/archiver.h). */
     uint64_t time_ms;
-    uint64_t node; /* that wrote it; 0: a prune */
+    uint64_t node; /* id of the writing node; 0: a prune wrote the object */
 };
 void archive_name_text(const struct archive_name *name, char ret_text[ARCHIVE_NAME_MAX]);
-/* False: TEXT is not what archive_name_text() makes. */
+/* Returns false if archive_name_text() would not produce TEXT. */
 bool archive_name_parse(const char *text, struct archive_name *ret_name);
 
 struct archive_entry {
@@ -50,7 +50,7 @@ struct archive_entry {
     uint64_t time_ms; /* of a batch, else 0. Ignored by archive_object_add() */
 };
 
-/* All of it may be read. */
+/* The caller may read all fields. */
 struct archive_object {
     uint8_t cluster_id[MANIFEST_CLUSTER_ID_BYTES];
     struct history_id history;
@@ -61,7 +61,8 @@ struct archive_object {
     struct buf records;
 };
 
-/* Empties O, keeps its memory, and lets it begin behind the entry INDEX of TERM. O begins as zeros. */
+/* Empties O but keeps its memory. O then starts after the entry INDEX of TERM. O must be zeroed before the
+ * first call. */
 void archive_object_begin(struct archive_object *o, uint64_t index, uint64_t term);
 void archive_object_close(struct archive_object *o);
 /* ENTRY has the index last + 1; it is copied. Errors, and nothing is added: Q_TOO_BIG, Q_NOMEM. */
@@ -72,7 +73,7 @@ bool archive_object_is_empty(const struct archive_object *o);
 struct archive_name archive_object_name(const struct archive_object *o, uint64_t node);
 /* The position of its last entry. */
 struct history_mark archive_object_mark(const struct archive_object *o);
-/* The checksum that follows N bytes of a file. */
+/* Computes the checksum that follows the first N bytes of a file. */
 void archive_sum(const void *p, size_t n, uint8_t ret_sum[ARCHIVE_SUM_BYTES]);
 /* Appends the file's bytes to OUT. O is not empty. Errors: Q_TOO_BIG, Q_NOMEM. */
 int archive_object_encode(const struct archive_object *o, struct buf *out, struct error *e);
@@ -86,7 +87,7 @@ struct archive_cursor {
     uint64_t index;
 };
 struct archive_cursor archive_object_entries(const struct archive_object *o);
-/* False behind the last one. */
+/* Returns false after the last entry. */
 bool archive_cursor_next(struct archive_cursor *c, struct archive_entry *ret_entry);
 
 #endif

@@ -6,7 +6,7 @@
 
 #include "storage/command/batch.h"
 
-enum { READ_AHEAD = 8 }; /* objects that are announced before they are read */
+enum { READ_AHEAD = 8 }; /* objects to prefetch */
 
 struct archive_reader {
     struct env *env;
@@ -17,11 +17,11 @@ struct archive_reader {
         uint64_t index;
     } backup;
     struct history_mark history; /* of the backup; if that has no id, of the first object with one */
-    uint64_t index, term;        /* of the entry that was given last; term 0: unknown */
+    uint64_t index, term;        /* of the entry that was returned last; term 0: unknown */
     struct archive_list list;
-    size_t tried, announced; /* objects of the list */
-    uint64_t end;            /* the last entry of any listing */
-    uint64_t listed_at;      /* INDEX + 1 when it listed again */
+    size_t tried, prefetched; /* positions in LIST */
+    uint64_t end;             /* the highest index that any listing has shown */
+    uint64_t listed_at;       /* INDEX + 1 at the last repeated listing */
     struct archive_object object;
     struct archive_name name; /* of OBJECT */
     struct archive_cursor entries;
@@ -35,7 +35,7 @@ static int list_objects(struct archive_reader *r, struct error *e)
     TRY(archive_list_read(r->env, r->dir, &list, e));
     archive_list_close(&r->list);
     r->list = list;
-    r->tried = r->announced = 0;
+    r->tried = r->prefetched = 0;
     if (list.ranges > 0 && list.range[list.ranges - 1].last > r->end) {
         r->end = list.range[list.ranges - 1].last;
     }
@@ -116,7 +116,7 @@ static bool any_contradicts_backup(const struct archive_reader *r)
     return false;
 }
 
-/* Makes NAME the object that gives the next entries. */
+/* Loads the object NAME, checks its history, and moves to the entry after r->index. */
 static int enter_object(struct archive_reader *r, const struct archive_name *name, struct error *e)
 {
     struct archive_entry entry;
@@ -142,10 +142,10 @@ static int enter_object(struct archive_reader *r, const struct archive_name *nam
 
 static void read_ahead(struct archive_reader *r)
 {
-    r->announced = r->announced > r->tried ? r->announced : r->tried;
-    for (; r->announced < r->list.objects && r->announced <= r->tried + READ_AHEAD; r->announced++) {
-        const struct archive_name *name = &r->list.object[r->announced];
-        bool is_covered = r->announced > r->tried && name->last <= name[-1].last;
+    r->prefetched = r->prefetched > r->tried ? r->prefetched : r->tried;
+    for (; r->prefetched < r->list.objects && r->prefetched <= r->tried + READ_AHEAD; r->prefetched++) {
+        const struct archive_name *name = &r->list.object[r->prefetched];
+        bool is_covered = r->prefetched > r->tried && name->last <= name[-1].last;
 
         if (name->last > r->index && !is_covered) {
             archive_expect(r->env, r->dir, name);
@@ -153,7 +153,7 @@ static void read_ahead(struct archive_reader *r)
     }
 }
 
-/* Tries the listed objects with the next entry. Q_NOT_FOUND: none of them is good, or there is none. */
+/* Tries the listed objects that have the next entry. Returns Q_NOT_FOUND if none of them is usable. */
 static int enter_listed_object(struct archive_reader *r, struct error *e)
 {
     for (; r->tried < r->list.objects && r->list.object[r->tried].first - 1 <= r->index; r->tried++) {
@@ -201,7 +201,9 @@ static int enter_next_object(struct archive_reader *r, struct error *e)
     if (rv == Q_NOT_FOUND && r->index < r->end && r->listed_at != r->index + 1) {
         r->listed_at = r->index + 1;
         rv = list_objects(r, e);
-        rv = rv == 0 ? enter_listed_object(r, e) : rv;
+        if (rv == 0) {
+            rv = enter_listed_object(r, e);
+        }
     }
     if (rv != Q_NOT_FOUND) {
         return rv;
@@ -211,7 +213,9 @@ static int enter_next_object(struct archive_reader *r, struct error *e)
 
 int archive_reader_next(struct archive_reader *r, struct archive_entry *ret_entry, struct error *e)
 {
-    TRY(cursor_left(&r->entries.records) > 0 ? 0 : enter_next_object(r, e));
+    if (cursor_left(&r->entries.records) == 0) {
+        TRY(enter_next_object(r, e));
+    }
     if (archive_cursor_next(&r->entries, ret_entry)) {
         r->index = ret_entry->index;
         r->term = ret_entry->term;

@@ -1,6 +1,6 @@
-/* archive_reader: the archived entries behind an index, each once and in order, up to the end of the archive,
- * a hole, or damage. Where objects overlap, another one stands in for a damaged one. It works beside writers
- * and a prune. Memory is one object and the list of names.
+/* archive_reader: reads the archived entries after an index, each once and in order, up to the end of the
+ * archive, a hole, or damage. If an object is damaged, the reader uses an overlapping object instead. Writers
+ * and a prune may run at the same time. The reader keeps one object and the list of names in memory.
  *
  * Threads: any thread, one at a time per reader; calls block. */
 #ifndef QUORATE_BACKUP_FORMAT_ARCHIVE_READER_H
@@ -13,10 +13,10 @@ struct archive_reader;
 struct archive_reader_config {
     struct env *env;
     const char *dir; /* of the backups; kept */
-    /* The first entry is that behind this backup. The entries must be of its history, and, as that may have
-     * no id, fit its term and digest. Borrowed until archive_reader_open() returns. */
+    /* Reading starts after this backup. The entries must belong to its history. As the history may have no
+     * id, they must also match the backup's term and digest. Borrowed until archive_reader_open() returns. */
     const struct manifest *backup;
-    /* Without a backup, to look at entries: the first one is that behind AFTER, of any cluster. */
+    /* Without a backup, to inspect entries: reading starts after this index, and accepts any cluster. */
     uint64_t after;
 };
 
@@ -30,12 +30,12 @@ void archive_reader_close(struct archive_reader *r); /* NULL is fine */
  *     Q_NOT_FOUND   a hole: later entries are there, but not the next one. The text has the hole's indexes
  *     Q_CORRUPT     each object with the next entry is damaged. The text has the file
  *     Q_MISMATCH    that object is of another cluster, or has an unknown version
- *     Q_IO, Q_NOMEM, and what else the env says of a file */
+ *     Q_IO, Q_NOMEM, and other file errors of the env */
 int archive_reader_next(struct archive_reader *r, struct archive_entry *ret_entry, struct error *e);
-/* After one of the first three errors, to look at entries: goes on with the next object that begins behind
- * the entry that could not be read. False: there is none. */
+/* Continues after one of the first three errors, to inspect entries: moves to the next object that begins
+ * after the unreadable entry. Returns false if there is none. */
 bool archive_reader_skip(struct archive_reader *r);
-/* What the reader has listed. Borrowed until the next archive_reader_next(). */
+/* Returns the reader's list of objects, borrowed until the next archive_reader_next(). */
 const struct archive_list *archive_reader_list(const struct archive_reader *r);
 
 #endif

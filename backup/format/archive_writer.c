@@ -28,7 +28,7 @@ static void note_backup(void *ctx, const char *name)
     }
 }
 
-/* By their names alone: a catalog would read each manifest. */
+/* Uses only the file names: a catalog would read each manifest. */
 static int list_backups(struct archive_writer *w, uint64_t *ret_newest_term, struct error *e)
 {
     char path[WHOLE_FILE_PATH_MAX];
@@ -36,7 +36,9 @@ static int list_backups(struct archive_writer *w, uint64_t *ret_newest_term, str
     struct error why;
     int rv = whole_file_path(w->dir, "manifests", path, &why);
 
-    rv = rv == 0 ? env_list_dir(w->env, path, note_backup, &names, &why) : rv;
+    if (rv == 0) {
+        rv = env_list_dir(w->env, path, note_backup, &names, &why);
+    }
     if (rv != 0 && rv != Q_NOT_FOUND) {
         return error_copy(e, &why);
     }
@@ -51,7 +53,7 @@ static int check_mark(const struct archive_writer *w, struct history_mark found,
     return history_mark_differs(&w->owner, &found) ? history_mark_refuse(&w->owner, &found, w->dir, e) : 0;
 }
 
-/* One that is damaged, or was pruned meanwhile, tells nothing. */
+/* Skips a backup that is damaged, or was pruned meanwhile. */
 static int check_newest_backup(struct archive_writer *w, uint64_t term, struct error *e)
 {
     struct manifest m;
@@ -114,39 +116,40 @@ static int check_last_object(struct archive_writer *w, const struct archive_list
 static int find_end(struct archive_writer *w, struct error *e)
 {
     struct archive_list list;
-    int rv = archive_list_read(w->env, w->dir, &list, e);
 
-    if (rv == 0) {
-        rv = list.objects > 0 ? check_last_object(w, &list, e) : 0;
-        archive_list_close(&list);
-    }
+    TRY(archive_list_read(w->env, w->dir, &list, e));
+    int rv = list.objects > 0 ? check_last_object(w, &list, e) : 0;
+    archive_list_close(&list);
     return rv;
 }
 
 static int cut_last_object(struct archive_writer *w, struct error *e)
 {
-    return w->last_object.first != 0 && w->last_object.first <= w->oldest_backup
-               ? archive_cut(w->env, w->dir, &w->last_object, w->oldest_backup, w->node, e)
-               : 0;
+    if (w->last_object.first == 0 || w->last_object.first > w->oldest_backup) {
+        return 0;
+    }
+    return archive_cut(w->env, w->dir, &w->last_object, w->oldest_backup, w->node, e);
 }
 
 int archive_writer_begin(struct archive_writer *w, struct error *e)
 {
     uint64_t term = 0;
-    int rv = dir_make(w->env, w->dir, e);
 
     w->other_sqlite = false;
     w->range = (struct archive_range){.first = 0};
     w->last_entry = (struct archive_mark){.index = 0};
     w->last_object = (struct archive_name){.first = 0};
-    if (rv == 0 && whole_file_is_there(w->env, w->dir, "meta")) {
-        rv = error_set(e, Q_CONFLICT, "%s is the directory of a node", w->dir);
+    TRY(dir_make(w->env, w->dir, e));
+    if (whole_file_is_there(w->env, w->dir, "meta")) {
+        return error_set(e, Q_CONFLICT, "%s is the directory of a node", w->dir);
     }
-    rv = rv == 0 ? list_backups(w, &term, e) : rv;
-    rv = rv == 0 && w->newest_backup != 0 ? check_newest_backup(w, term, e) : rv;
-    rv = rv == 0 ? archive_prepare(w->env, w->dir, w->node, e) : rv;
-    rv = rv == 0 ? find_end(w, e) : rv;
-    return rv == 0 ? cut_last_object(w, e) : rv;
+    TRY(list_backups(w, &term, e));
+    if (w->newest_backup != 0) {
+        TRY(check_newest_backup(w, term, e));
+    }
+    TRY(archive_prepare(w->env, w->dir, w->node, e));
+    TRY(find_end(w, e));
+    return cut_last_object(w, e);
 }
 
 int archive_writer_put(struct archive_writer *w, struct archive_object *o, uint64_t *ret_bytes,
@@ -156,7 +159,9 @@ int archive_writer_put(struct archive_writer *w, struct archive_object *o, uint6
     int rv = list_backups(w, &term, e);
 
     *ret_bytes = 0;
-    rv = rv == 0 ? cut_last_object(w, e) : rv;
+    if (rv == 0) {
+        rv = cut_last_object(w, e);
+    }
     archive_object_cut(o, w->oldest_backup);
     if (rv != 0 || archive_object_is_empty(o)) {
         return rv;

@@ -24,42 +24,54 @@ static int ensure_whole_chunks(struct backup *b, struct error *e)
     struct env_file *mark = NULL;
     int rv = whole_file_path(b->dir, "whole", path, e);
 
-    rv = rv == 0 ? env_open(b->env, path, 0, &mark, e) : rv;
+    if (rv == 0) {
+        rv = env_open(b->env, path, 0, &mark, e);
+    }
     env_close(b->env, mark);
     if (rv != Q_NOT_FOUND) {
         return rv;
     }
-    rv = rebase_all(b->chunks, e);
-    rv = rv == 0 ? whole_file_write(b->env, b->dir, "whole", NULL, 0, e) : rv;
-    return rv == 0 ? env_sync_dir(b->env, b->dir, e) : rv;
+    TRY(rebase_all(b->chunks, e));
+    TRY(whole_file_write(b->env, b->dir, "whole", NULL, 0, e));
+    return env_sync_dir(b->env, b->dir, e);
 }
 
 static int open_lockless(struct backup *b, bool reads, struct error *e)
 {
-    int rv = reads ? 0 : env_make_dir(b->env, b->dir, e);
-
-    rv = rv == 0 ? catalog_open(b->env, b->dir, reads, &b->catalog, e) : rv;
-    rv = rv == 0 ? chunk_store_open(b->env, b->dir, reads, &b->chunks, e) : rv;
+    if (!reads) {
+        TRY(env_make_dir(b->env, b->dir, e));
+    }
+    TRY(catalog_open(b->env, b->dir, reads, &b->catalog, e));
+    TRY(chunk_store_open(b->env, b->dir, reads, &b->chunks, e));
     b->claims = (struct claims){.env = b->env, .dir = b->dir, .store = b->chunks};
-    return rv == 0 && !reads ? ensure_whole_chunks(b, e) : rv;
+    return reads ? 0 : ensure_whole_chunks(b, e);
+}
+
+static int lock_dir(struct backup *b, const char *dir, struct error *e)
+{
+    char path[WHOLE_FILE_PATH_MAX];
+
+    TRY(whole_file_path(dir, "lock", path, e));
+    int rv = env_lock(b->env, path, &b->lock, e);
+    return rv == Q_CONFLICT ? error_set(e, Q_CONFLICT, "another process works on it") : rv;
 }
 
 static int open_dir(struct backup *b, const char *dir, bool reads, struct error *e)
 {
-    char path[WHOLE_FILE_PATH_MAX];
-    int rv = reads ? 0 : dir_make(b->env, dir, e);
-
-    if (rv == 0 && whole_file_is_there(b->env, dir, "meta")) {
-        rv = error_set(e, Q_CONFLICT, "it is the directory of a node");
+    if (!reads) {
+        TRY(dir_make(b->env, dir, e));
     }
-    if (rv == 0 && !reads && (rv = whole_file_path(dir, "lock", path, e)) == 0) {
-        rv = env_lock(b->env, path, &b->lock, e);
-        rv = rv == Q_CONFLICT ? error_set(e, Q_CONFLICT, "another process works on it") : rv;
+    if (whole_file_is_there(b->env, dir, "meta")) {
+        return error_set(e, Q_CONFLICT, "it is the directory of a node");
     }
-    /* A reader lists the manifests first: a writer stores the chunks of a manifest before it. */
-    rv = rv == 0 && reads ? catalog_open(b->env, dir, true, &b->catalog, e) : rv;
-    rv = rv == 0 ? chunk_store_open(b->env, dir, reads, &b->chunks, e) : rv;
-    return rv == 0 && !reads ? catalog_open(b->env, dir, false, &b->catalog, e) : rv;
+    if (reads) {
+        /* A reader lists the manifests first, because a writer stores the chunks before their manifest. */
+        TRY(catalog_open(b->env, dir, true, &b->catalog, e));
+        return chunk_store_open(b->env, dir, true, &b->chunks, e);
+    }
+    TRY(lock_dir(b, dir, e));
+    TRY(chunk_store_open(b->env, dir, false, &b->chunks, e));
+    return catalog_open(b->env, dir, false, &b->catalog, e);
 }
 
 static int check_existing(struct env *env, const char *dir, struct error *e)
@@ -67,26 +79,31 @@ static int check_existing(struct env *env, const char *dir, struct error *e)
     char path[WHOLE_FILE_PATH_MAX];
     int rv = whole_file_path(dir, "manifests", path, e);
 
-    rv = rv == 0 ? dir_list(env, path, true, NULL, NULL, e) : rv;
+    if (rv == 0) {
+        rv = dir_list(env, path, true, NULL, NULL, e);
+    }
     return rv == Q_NOT_FOUND ? error_set(e, Q_NOT_FOUND, "%s holds no backups", dir) : rv;
 }
 
 int backup_open(struct env *env, const char *dir, enum backup_use use, struct backup **ret_backup,
                 struct error *e)
 {
-    int rv = use == BACKUP_CREATE ? 0 : check_existing(env, dir, e);
-    struct backup *b = rv == 0 ? calloc(1, sizeof *b) : NULL;
-    struct error mine;
+    bool reads = use == BACKUP_READ;
+    struct error own_error;
 
-    e = e != NULL ? e : &mine;
+    if (use != BACKUP_CREATE) {
+        TRY(check_existing(env, dir, e));
+    }
+    e = e != NULL ? e : &own_error;
+    struct backup *b = calloc(1, sizeof *b);
     if (b == NULL) {
-        return rv != 0 ? rv : error_set(e, Q_NOMEM, "out of memory for a backup");
+        return error_set(e, Q_NOMEM, "out of memory for a backup");
     }
     b->env = env;
     buf_init(&b->encoded, CHUNK_ENCODED_MAX);
     snprintf(b->dir, sizeof b->dir, "%s", dir);
-    if ((is_lockless(b) ? open_lockless(b, use == BACKUP_READ, e)
-                        : open_dir(b, dir, use == BACKUP_READ, e)) != 0) {
+    int rv = is_lockless(b) ? open_lockless(b, reads, e) : open_dir(b, dir, reads, e);
+    if (rv != 0) {
         backup_close(b);
         return error_wrap(e, "backup directory %s", dir);
     }
@@ -104,7 +121,7 @@ void backup_close(struct backup *b)
     buf_close(&b->encoded);
     catalog_close(b->catalog);
     if (b->totals.chunks_new > 0) {
-        /* If this one was broken off, the next need not get again what is here. */
+        /* If this backup was interrupted, the next one need not fetch these chunks again. */
         chunk_store_sync(b->chunks, NULL);
     }
     claims_drop(&b->claims);
@@ -113,10 +130,10 @@ void backup_close(struct backup *b)
     free(b);
 }
 
-/* ---- making one ---- */
+/* ---- making a backup ---- */
 
-/* The newest whole manifest says whose backups these are. */
-static int load_before(struct backup *b, struct error *e)
+/* Loads the newest intact manifest, which identifies the history of these backups. */
+static int load_previous(struct backup *b, struct error *e)
 {
     unsigned i = b->catalog->count;
 
@@ -129,25 +146,28 @@ static int load_before(struct backup *b, struct error *e)
     }
     const struct catalog_entry *newest = &b->catalog->entry[i - 1];
     int rv = catalog_load(b->catalog, newest->index, newest->term, &b->before, e);
-    /* Another process has made a newer one since this one opened the directory, and has pruned. */
-    rv = rv == Q_NOT_FOUND ? catalog_read_newest(b->env, b->dir, &b->before, e) : rv;
+    if (rv == Q_NOT_FOUND) {
+        /* Another process has made a newer backup since the directory was opened, and has pruned. */
+        rv = catalog_read_newest(b->env, b->dir, &b->before, e);
+    }
     return rv == Q_NOT_FOUND ? 0 : rv;
 }
 
 static int check_history(struct backup *b, const struct manifest *m, struct error *e)
 {
-    int rv = load_before(b, e);
-
-    if (rv != 0 || b->before.chunks == 0) {
-        return rv;
+    TRY(load_previous(b, e));
+    if (b->before.chunks == 0) {
+        return 0;
     }
     const struct history_mark own = history_mark_of(m), found = history_mark_of(&b->before);
-    return history_mark_judge(&own, &found) == HISTORY_OTHER ? history_mark_refuse(&own, &found, b->dir, e)
-                                                             : 0;
+    if (history_mark_judge(&own, &found) == HISTORY_OTHER) {
+        return history_mark_refuse(&own, &found, b->dir, e);
+    }
+    return 0;
 }
 
-/* The first chunk of M at or behind *CHUNK that is not here; false when there is none. */
-static bool lacks(const struct backup *b, const struct manifest *m, uint32_t *chunk)
+/* Advances *CHUNK to the first missing chunk of M. Returns false if there is none. */
+static bool find_missing(const struct backup *b, const struct manifest *m, uint32_t *chunk)
 {
     while (*chunk < m->chunks && chunk_store_has(b->chunks, &m->chunk[*chunk])) {
         ++*chunk;
@@ -155,23 +175,22 @@ static bool lacks(const struct backup *b, const struct manifest *m, uint32_t *ch
     return *chunk < m->chunks;
 }
 
-/* What is stored as the difference to a chunk that is gone is nothing any more: it goes, too, and is fetched
- * whole. Only its file says what it is a difference to, and after a prune no manifest names that. */
+/* Removes the chunks of M that are stored as a difference to a lost chunk, so that they are fetched whole.
+ * Only a chunk's file names its base: after a prune, no manifest does. */
 static int drop_broken(struct backup *b, const struct manifest *m, struct error *e)
 {
-    int rv = 0;
-
-    for (uint32_t i = 0; rv == 0 && i < m->chunks; i++) {
+    for (uint32_t i = 0; i < m->chunks; i++) {
         const struct chunk_name *name = &m->chunk[i];
 
         if (chunk_store_has(b->chunks, name) && chunk_store_is_broken(b->chunks, name)) {
-            rv = chunk_store_remove(b->chunks, name, e);
+            TRY(chunk_store_remove(b->chunks, name, e));
         }
     }
-    return rv;
+    return 0;
 }
 
-/* Histories without an id may differ only in their content. */
+/* Fails if the backup M already exists. Compares the digests, because histories without an id may differ only
+ * in their content. */
 static int check_new(struct backup *b, const struct manifest *m, struct error *e)
 {
     const struct catalog_entry *entry = catalog_find(b->catalog, m->index, m->term);
@@ -180,39 +199,38 @@ static int check_new(struct backup *b, const struct manifest *m, struct error *e
     if (entry == NULL || entry->damaged) {
         return 0;
     }
-    if (catalog_load(b->catalog, m->index, m->term, &there, e) != 0) {
-        return e->code == Q_NOT_FOUND ? 0 : (int)e->code;
+    int rv = catalog_load(b->catalog, m->index, m->term, &there, e);
+    if (rv != 0) {
+        return rv == Q_NOT_FOUND ? 0 : rv;
     }
     bool same = memcmp(there.digest, m->digest, sizeof m->digest) == 0;
     uint32_t first = 0;
-    bool whole = !lacks(b, &there, &first);
+    bool whole = !find_missing(b, &there, &first);
     manifest_close(&there);
     if (!same) {
         const struct history_mark own = history_mark_of(m);
         return history_mark_refuse(&own, &entry->mark, b->dir, e);
     }
-    return whole ? error_set(e, Q_CONFLICT, "backup %" PRIu64 "-%" PRIu64 " is there already", m->index,
-                             m->term)
-                 : 0;
+    if (whole) {
+        return error_set(e, Q_CONFLICT, "backup %" PRIu64 "-%" PRIu64 " is there already", m->index, m->term);
+    }
+    return 0;
 }
 
 int backup_begin(struct backup *b, const struct manifest *m, struct error *e)
 {
-    int rv = check_history(b, m, e);
-
-    if (rv == 0 && is_lockless(b)) {
-        rv = chunk_store_sync(b->chunks, e); /* what an earlier attempt has put */
-        rv = rv == 0 ? claims_keep(&b->claims, m, e) : rv;
-    } else if (rv == 0) {
-        rv = drop_broken(b, m, e);
+    TRY(check_history(b, m, e));
+    if (is_lockless(b)) {
+        TRY(chunk_store_sync(b->chunks, e)); /* the chunks of an earlier attempt */
+        TRY(claims_keep(&b->claims, m, e));
+    } else {
+        TRY(drop_broken(b, m, e));
     }
-    rv = rv == 0 ? check_new(b, m, e) : rv;
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(check_new(b, m, e));
     manifest_close(&b->manifest);
     b->totals = (struct backup_totals){.chunks_all = m->chunks};
-    /* One that is completed keeps its manifest: the hash names the clusters that are restored from it. */
+    /* A backup that is being completed keeps its manifest, whose hash identifies the clusters that are
+     * restored from it. */
     const struct manifest *old = &b->before;
     bool same = old->index == m->index && old->term == m->term && old->chunks == m->chunks &&
                 memcmp(old->chunk, m->chunk, m->chunks * sizeof *m->chunk) == 0;
@@ -222,14 +240,16 @@ int backup_begin(struct backup *b, const struct manifest *m, struct error *e)
 bool backup_missing(const struct backup *b, uint32_t from, uint32_t *ret_chunk)
 {
     *ret_chunk = from;
-    return lacks(b, &b->manifest, ret_chunk);
+    return find_missing(b, &b->manifest, ret_chunk);
 }
 
-/* Into b->base. */
+/* Loads the previous backup's chunk at position CHUNK into b->base. */
 static int load_base(struct backup *b, uint32_t chunk, size_t *ret_n, struct error *e)
 {
-    TRY(chunk < b->before.chunks ? chunk_store_get(b->chunks, &b->before.chunk[chunk], &b->encoded, e)
-                                 : error_set(e, Q_CONFLICT, "there is no chunk before it"));
+    if (chunk >= b->before.chunks) {
+        return error_set(e, Q_CONFLICT, "there is no chunk before it");
+    }
+    TRY(chunk_store_get(b->chunks, &b->before.chunk[chunk], &b->encoded, e));
     return chunk_decode(b->encoded.data, b->encoded.len, &b->before.chunk[chunk], b->base, ret_n, e);
 }
 
@@ -249,52 +269,47 @@ int backup_put(struct backup *b, uint32_t chunk, bool is_delta, const void *p, s
 {
     const struct chunk_name *name = &b->manifest.chunk[chunk];
     size_t base_n, plain = 0;
-    int rv = 0;
 
     if (chunk_store_has(b->chunks, name)) {
         return 0;
     }
     if (is_delta) {
-        rv = load_base(b, chunk, &base_n, e);
-        rv = rv == 0 ? delta_apply(p, n, b->base, base_n, chunk, name, b->plain, &plain, e) : rv;
+        TRY(load_base(b, chunk, &base_n, e));
+        TRY(delta_apply(p, n, b->base, base_n, chunk, name, b->plain, &plain, e));
     } else {
-        rv = chunk_decode(p, n, name, b->plain, &plain, e);
+        TRY(chunk_decode(p, n, name, b->plain, &plain, e));
     }
-    if (rv == 0 && plain != manifest_chunk_bytes(&b->manifest, chunk)) {
-        rv = error_set(e, Q_CORRUPT, "it has %zu bytes instead of %zu", plain,
-                       manifest_chunk_bytes(&b->manifest, chunk));
+    if (plain != manifest_chunk_bytes(&b->manifest, chunk)) {
+        return error_set(e, Q_CORRUPT, "it has %zu bytes instead of %zu", plain,
+                         manifest_chunk_bytes(&b->manifest, chunk));
     }
-    if (rv == 0 && is_delta) {
+    if (is_delta) {
         buf_clear(&b->encoded);
-        rv = chunk_encode(b->plain, plain, &b->encoded, e);
+        TRY(chunk_encode(b->plain, plain, &b->encoded, e));
         p = b->encoded.data;
         n = b->encoded.len;
     }
-    rv = rv == 0 ? chunk_store_put(b->chunks, name, p, n, e) : rv;
-    if (rv == 0) {
-        b->totals.chunks_new++;
-        b->totals.bytes_new += n;
-    }
-    return rv;
+    TRY(chunk_store_put(b->chunks, name, p, n, e));
+    b->totals.chunks_new++;
+    b->totals.bytes_new += n;
+    return 0;
 }
 
-/* The listing also finds what the store's own rules, or an operator, have removed. If the claim is gone after
- * the manifest was written, a prune may have missed both. */
+/* Lists the chunks again, to notice those that the store's lifecycle rules or an operator have removed.
+ * Checks the claim again after writing the manifest: if the claim is gone, a prune may have missed both. */
 static int commit_lockless(struct backup *b, struct error *e)
 {
     uint32_t chunk;
-    int rv = chunk_store_list(b->chunks, e);
 
-    rv = rv == 0 ? claims_check(&b->claims, e) : rv;
-    if (rv == 0 && backup_missing(b, 0, &chunk)) {
+    TRY(chunk_store_list(b->chunks, e));
+    TRY(claims_check(&b->claims, e));
+    if (backup_missing(b, 0, &chunk)) {
         return error_set(e, Q_BUSY, "chunk %" PRIu32 " was removed from the object store meanwhile", chunk);
     }
-    if (rv != 0 || (rv = catalog_save(b->catalog, &b->manifest, e)) != 0) {
-        return rv;
-    }
-    rv = claims_check(&b->claims, e);
-    if (rv == Q_BUSY && catalog_remove(b->catalog, b->manifest.index, b->manifest.term, e) != 0) {
-        return (int)e->code;
+    TRY(catalog_save(b->catalog, &b->manifest, e));
+    int rv = claims_check(&b->claims, e);
+    if (rv == Q_BUSY) {
+        TRY(catalog_remove(b->catalog, b->manifest.index, b->manifest.term, e));
     }
     claims_drop(&b->claims);
     return rv;
@@ -312,10 +327,10 @@ int backup_commit(struct backup *b, struct error *e)
     return is_lockless(b) ? commit_lockless(b, e) : catalog_save(b->catalog, &b->manifest, e);
 }
 
-/* ---- removing some ---- */
+/* ---- pruning ---- */
 
-/* When backup I was made. Its node's clock counts only as far as the log allows: the backup came after its
- * own last write, and before the next write that another backup has. */
+/* Returns when backup I was made. The time by its node's clock is clamped by the log: the backup came after
+ * its own last write, and before the next write that another backup has. */
 static uint64_t made_by_log(const struct catalog *catalog, unsigned i)
 {
     const struct catalog_entry *entry = &catalog->entry[i];
@@ -330,9 +345,9 @@ static uint64_t made_by_log(const struct catalog *catalog, unsigned i)
     return made_ms;
 }
 
-/* How many entries lead up to the last one that is too old. A clock that was behind must not remove the
- * backups before its own, so it ends at a young one; not at one from the future, which would end it for good.
- */
+/* Counts the catalog entries up to the last backup that is too old. Stops at the first recent backup, so that
+ * a clock that was behind does not cause earlier backups to be removed. Does not stop at a backup from the
+ * future, which would block pruning forever. */
 static unsigned count_aged(const struct backup *b, uint64_t before_ms)
 {
     uint64_t now_ms = env_wall_ms(b->env);
@@ -352,7 +367,8 @@ static unsigned count_aged(const struct backup *b, uint64_t before_ms)
     return aged;
 }
 
-/* How many of the oldest entries go: all behind the oldest backup that stays, if one of them is a backup. */
+/* Counts the oldest catalog entries to remove: all before the oldest backup that stays, or none if they are
+ * all damaged manifests. */
 static unsigned count_old(const struct backup *b, const struct backup_prune *prune)
 {
     unsigned newer = 0, stays = 0, old = prune->before_ms > 0 ? count_aged(b, prune->before_ms) : 0;
@@ -374,15 +390,18 @@ static unsigned count_old(const struct backup *b, const struct backup_prune *pru
     return 0;
 }
 
-/* What the backup that was begun needs stays as well. */
+/* Removes the chunks that no backup names. Also keeps the chunks of the backup in progress. */
 static int sweep(struct backup *b, struct backup_prune *prune, struct error *e)
 {
     struct sweep sweep = {.store = b->chunks};
     uint64_t chunks, bytes;
-    /* A chunk that was rewritten, also by an earlier process, needs its old base until that is durable. */
+    /* A chunk that was rewritten, also by an earlier process, needs its old base until the new file is
+     * durable. */
     int rv = chunk_store_sync(b->chunks, e);
 
-    rv = rv == 0 ? sweep_keep(&sweep, &b->manifest, e) : rv;
+    if (rv == 0) {
+        rv = sweep_keep(&sweep, &b->manifest, e);
+    }
     for (unsigned i = 0; rv == 0 && i < b->catalog->count; i++) {
         const struct catalog_entry *entry = &b->catalog->entry[i];
         struct manifest m;
@@ -415,7 +434,7 @@ static int rebase(struct backup *b, const struct backup_prune *prune, struct err
     return rebase_end(&rebase, rv, e);
 }
 
-/* On a full disk it takes turns: each sweep makes room for more. */
+/* On a full disk the two steps alternate: each sweep makes room to rewrite more chunks. */
 static int rebase_and_sweep(struct backup *b, struct backup_prune *prune, struct error *e)
 {
     uint64_t removed;
@@ -429,7 +448,10 @@ static int rebase_and_sweep(struct backup *b, struct backup_prune *prune, struct
             rv = swept != 0 ? swept : rv;
         }
     } while (rv == Q_NO_SPACE && prune->chunks > removed);
-    return rv == 0 ? chunk_store_sync(b->chunks, e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    return chunk_store_sync(b->chunks, e);
 }
 
 /* Leaves only the chunks that backups name. */
@@ -437,7 +459,8 @@ static int remove_unnamed(struct backup *b, struct backup_prune *prune, struct e
 {
     const struct catalog *catalog = b->catalog;
     uint64_t newest = catalog->count > 0 ? catalog->entry[catalog->count - 1].index : 0;
-    int rv = is_lockless(b) ? claims_sweep(&b->claims, prune->purge ? newest : 0, &prune->chunks, e)
+    uint64_t drop_before = prune->purge ? newest : 0;
+    int rv = is_lockless(b) ? claims_sweep(&b->claims, drop_before, &prune->chunks, e)
                             : rebase_and_sweep(b, prune, e);
 
     return rv == 0 ? 0 : error_wrap(e, "data of removed backups is left until a prune succeeds");
@@ -475,26 +498,22 @@ static int prune_archive(struct backup *b, struct backup_prune *prune, struct er
 int backup_prune(struct backup *b, struct backup_prune *prune, struct error *e)
 {
     unsigned old = count_old(b, prune);
-    int rv = 0;
 
     prune->backups = prune->kept = 0;
     prune->chunks = prune->bytes = prune->log_objects = 0;
     if (catalog_check_one_history(b->catalog, e) != 0) {
         return error_append(e, "; nothing was removed: move the manifests of one of them away");
     }
-    for (; rv == 0 && old > 0; old--) {
+    for (; old > 0; old--) {
         const struct catalog_entry *entry = &b->catalog->entry[0];
         bool damaged = entry->damaged;
-        rv = catalog_remove(b->catalog, entry->index, entry->term, e);
-        prune->backups += rv == 0 && !damaged;
-    }
-    if (rv != 0) {
-        return rv;
+        TRY(catalog_remove(b->catalog, entry->index, entry->term, e));
+        prune->backups += !damaged;
     }
     prune->damaged = count_damaged(b);
     prune->kept = b->catalog->count - prune->damaged;
-    rv = prune->damaged == 0 ? remove_unnamed(b, prune, e) : 0;
-    /* Also after a failure: on a full disk it makes room for the next attempt. */
+    int rv = prune->damaged == 0 ? remove_unnamed(b, prune, e) : 0;
+    /* Prune the archive even after a failure: on a full disk that makes room for the next attempt. */
     struct error unreported;
     int archive_rv = prune_archive(b, prune, rv == 0 ? e : &unreported);
     return rv != 0 ? rv : archive_rv;
@@ -502,9 +521,9 @@ int backup_prune(struct backup *b, struct backup_prune *prune, struct error *e)
 
 /* ---- verifying all ---- */
 
-enum { FILES_MAX = 5 }; /* that one chunk is made of: chunk_store.c */
+enum { FILES_MAX = 5 }; /* the most files that one chunk is made of: chunk_store.c */
 
-/* The manifest that was looked at last, and what was wrong with its chunks. */
+/* The manifest that was checked last, and which of its chunks were damaged. */
 struct seen {
     struct manifest manifest;
     bool *bad;
@@ -514,11 +533,11 @@ struct run {
     struct backup *backup;
     struct backup_verify *verify;
     struct seen last;
-    bool pruned; /* the backup that is looked at is not there any more */
+    bool pruned; /* true if the backup that is being checked has been pruned */
     uint64_t bytes_done, bytes_all;
 };
 
-static void backup_tell(struct run *r, const struct catalog_entry *entry, struct error *what)
+static void report_damage(struct run *r, const struct catalog_entry *entry, struct error *what)
 {
     error_wrap(what, "backup %" PRIu64 "-%" PRIu64, entry->index, entry->term);
     r->verify->damage(r->verify->ctx, what);
@@ -539,20 +558,20 @@ static int check_chunk(struct run *r, const struct manifest *m, uint32_t i, stru
     return bad == 0 ? 0 : error_set(e, Q_CORRUPT, "page %" PRIu64 " of the snapshot fails its checksum", bad);
 }
 
-/* After Q_IO: whether the disk has lost something of the chunk, or of what it is stored as a difference to. A
- * file that cannot even be opened says more of this machine, or of its user, than of the chunk. */
+/* After Q_IO: true if the disk has lost part of the chunk or of one of its bases. A file that cannot even be
+ * opened points to a problem of this machine or its user, not of the chunk. */
 static bool is_unreadable(struct run *r, const struct chunk_name *name)
 {
     struct chunk_store *chunks = r->backup->chunks;
     struct chunk_name file = *name;
-    bool is_over = true;
+    bool is_difference = true;
     uint64_t bytes;
 
-    for (unsigned i = 0; i < FILES_MAX && is_over; i++) {
+    for (unsigned i = 0; i < FILES_MAX && is_difference; i++) {
         if (chunk_store_bytes(chunks, &file, &bytes, NULL) != 0) {
             return false;
         }
-        if (chunk_store_base(chunks, &file, &is_over, &file, NULL) != 0) {
+        if (chunk_store_base(chunks, &file, &is_difference, &file, NULL) != 0) {
             return true;
         }
     }
@@ -567,14 +586,14 @@ static bool is_damage(struct run *r, const struct chunk_name *name, int rv)
     return rv == Q_CORRUPT || rv == Q_NOT_FOUND || rv == Q_TOO_BIG || (rv == Q_IO && is_unreadable(r, name));
 }
 
-/* A prune takes the manifest first: while that is there, what is missing was lost. */
+/* A prune removes the manifest first. While the manifest exists, a missing chunk is lost, not pruned. */
 static bool was_pruned(struct run *r, const struct catalog_entry *entry)
 {
     r->pruned = !catalog_has_file(r->backup->catalog, entry->index, entry->term);
     return r->pruned;
 }
 
-static void backup_judge(struct run *r, const struct catalog_entry *entry, bool whole)
+static void report_backup(struct run *r, const struct catalog_entry *entry, bool whole)
 {
     r->verify->backups++;
     r->verify->damaged_backups += !whole;
@@ -583,17 +602,17 @@ static void backup_judge(struct run *r, const struct catalog_entry *entry, bool 
     }
 }
 
-/* One that was lost has no file. */
+/* A lost chunk has no file, and is not counted as removed. */
 static int remove_chunk(struct run *r, const struct chunk_name *name, struct error *e)
 {
     struct chunk_store *chunks = r->backup->chunks;
     uint64_t bytes;
     bool there = chunk_store_bytes(chunks, name, &bytes, NULL) != Q_NOT_FOUND;
-    int rv = chunk_store_remove(chunks, name, e);
 
-    rv = rv == 0 ? chunk_store_sync(chunks, e) : rv;
-    r->verify->chunks_removed += rv == 0 && there;
-    return rv;
+    TRY(chunk_store_remove(chunks, name, e));
+    TRY(chunk_store_sync(chunks, e));
+    r->verify->chunks_removed += there;
+    return 0;
 }
 
 static bool was_seen(const struct run *r, const struct manifest *m, uint32_t i)
@@ -601,8 +620,8 @@ static bool was_seen(const struct run *r, const struct manifest *m, uint32_t i)
     return i < r->last.manifest.chunks && chunk_name_equal(&r->last.manifest.chunk[i], &m->chunk[i]);
 }
 
-/* Expects the next chunk at or behind FROM that has to be read. Returns the place behind it. */
-static uint32_t expect_next(const struct run *r, const struct manifest *m, uint32_t from)
+/* Prefetches the next chunk at or after FROM that has to be read. Returns the position after it. */
+static uint32_t prefetch_next(const struct run *r, const struct manifest *m, uint32_t from)
 {
     while (from < m->chunks && was_seen(r, m, from)) {
         from++;
@@ -613,9 +632,9 @@ static uint32_t expect_next(const struct run *r, const struct manifest *m, uint3
     return from;
 }
 
-/* *RET_BAD: it is damaged, and that has been told. */
-static int look_at_chunk(struct run *r, const struct catalog_entry *entry, const struct manifest *m,
-                         uint32_t i, bool *ret_bad, struct error *e)
+/* *RET_BAD is true if the chunk is damaged. The damage has then been reported. */
+static int verify_chunk(struct run *r, const struct catalog_entry *entry, const struct manifest *m,
+                        uint32_t i, bool *ret_bad, struct error *e)
 {
     struct error what;
     char name[CHUNK_HEX];
@@ -635,24 +654,24 @@ static int look_at_chunk(struct run *r, const struct catalog_entry *entry, const
     }
     chunk_name_text(&m->chunk[i], name);
     error_wrap(&what, "chunk %" PRIu32 ", chunks/%s", i, name);
-    backup_tell(r, entry, &what);
+    report_damage(r, entry, &what);
     r->verify->chunks_damaged++;
     return r->verify->remove_damaged ? remove_chunk(r, &m->chunk[i], e) : 0;
 }
 
-static int look_at(struct run *r, const struct catalog_entry *entry, const struct manifest *m, bool *bad,
-                   struct error *e)
+static int verify_chunks(struct run *r, const struct catalog_entry *entry, const struct manifest *m,
+                         bool *bad, struct error *e)
 {
     unsigned damaged = 0;
     uint32_t expected = 0;
     int rv = 0;
 
     for (unsigned i = 0; i < CHUNK_STORE_AHEAD; i++) {
-        expected = expect_next(r, m, expected);
+        expected = prefetch_next(r, m, expected);
     }
     for (uint32_t i = 0; rv == 0 && !r->pruned && i < m->chunks; i++) {
-        expected = was_seen(r, m, i) ? expected : expect_next(r, m, expected);
-        rv = look_at_chunk(r, entry, m, i, &bad[i], e);
+        expected = was_seen(r, m, i) ? expected : prefetch_next(r, m, expected);
+        rv = verify_chunk(r, entry, m, i, &bad[i], e);
         damaged += bad[i];
         r->bytes_done += manifest_chunk_bytes(m, i);
         if (r->verify->progress != NULL) {
@@ -660,12 +679,12 @@ static int look_at(struct run *r, const struct catalog_entry *entry, const struc
         }
     }
     if (rv == 0 && !r->pruned) {
-        backup_judge(r, entry, damaged == 0);
+        report_backup(r, entry, damaged == 0);
     }
     return rv;
 }
 
-static int verify_one(struct run *r, const struct catalog_entry *entry, struct error *e)
+static int verify_backup(struct run *r, const struct catalog_entry *entry, struct error *e)
 {
     struct seen next = {.bad = NULL};
     struct error what;
@@ -676,8 +695,8 @@ static int verify_one(struct run *r, const struct catalog_entry *entry, struct e
         return 0;
     }
     if (rv == Q_CORRUPT || rv == Q_MISMATCH || rv == Q_TOO_BIG || (rv == Q_IO && !is_lockless(r->backup))) {
-        backup_tell(r, entry, &what);
-        backup_judge(r, entry, false);
+        report_damage(r, entry, &what);
+        report_backup(r, entry, false);
         return 0;
     }
     if (rv != 0) {
@@ -685,9 +704,9 @@ static int verify_one(struct run *r, const struct catalog_entry *entry, struct e
         return rv;
     }
     next.bad = calloc(next.manifest.chunks + 1, sizeof *next.bad);
-    rv = next.bad != NULL ? look_at(r, entry, &next.manifest, next.bad, e)
+    rv = next.bad != NULL ? verify_chunks(r, entry, &next.manifest, next.bad, e)
                           : error_set(e, Q_NOMEM, "out of memory to verify a backup");
-    if (r->pruned) { /* it was not looked at to its end */
+    if (r->pruned) { /* the check ended early */
         manifest_close(&next.manifest);
         free(next.bad);
         return rv;
@@ -698,7 +717,7 @@ static int verify_one(struct run *r, const struct catalog_entry *entry, struct e
     return rv;
 }
 
-/* A process that has just ended has saved its manifest before it gave the lock back. */
+/* Reads the catalog again: a process that has just ended saved its manifest before it released the lock. */
 static bool has_manifests(const struct backup *b)
 {
     struct catalog *now;
@@ -711,15 +730,14 @@ static bool has_manifests(const struct backup *b)
     return has;
 }
 
-/* Of one that only reads, and found no manifest: whether another process is making the first backup, or has
- * made it since. The lock tells; where it cannot be taken for a moment, as in a place that cannot be written,
- * the answer is no. */
+/* For a reader that found no manifest: true if another process is making the first backup, or has made it
+ * since. Tests the lock to find out. A lock that cannot be tried, as on read-only storage, counts as free. */
 static bool is_being_made(const struct backup *b)
 {
     char path[WHOLE_FILE_PATH_MAX];
     struct env_file *lock;
 
-    /* The lock's file would be made where there is none: then no process has it. */
+    /* env_lock() would create a missing lock file. If it is missing, no process holds the lock. */
     if (b->lock != NULL || b->catalog->count > 0 || !whole_file_is_there(b->env, b->dir, "lock") ||
         whole_file_path(b->dir, "lock", path, NULL) != 0) {
         return false;
@@ -731,8 +749,8 @@ static bool is_being_made(const struct backup *b)
     return rv == Q_CONFLICT || has_manifests(b);
 }
 
-/* What is left of the directory when its manifests are lost, or when the first backup was broken off; or the
- * first one is not there yet. */
+/* Reports chunks without any manifest: the manifests are lost, or the first backup was interrupted. It is no
+ * damage if the first backup is still being made. */
 static void check_manifests(struct run *r)
 {
     size_t chunks = r->backup->chunks->names.count;
@@ -761,7 +779,7 @@ int backup_verify(struct backup *b, struct backup_verify *verify, struct error *
         verify->damage(verify->ctx, &mixed);
     }
     for (unsigned i = b->catalog->count; rv == 0 && i > 0; i--) {
-        rv = verify_one(&r, &b->catalog->entry[i - 1], e);
+        rv = verify_backup(&r, &b->catalog->entry[i - 1], e);
     }
     manifest_close(&r.last.manifest);
     free(r.last.bad);

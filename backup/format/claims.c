@@ -18,7 +18,7 @@ static const char claim_magic[] = "QRTCLAI1";
 struct claim {
     char name[CLAIMS_NAME_MAX];
     uint64_t made_ms, index, random;
-    bool keeps; /* else it removes */
+    bool is_keep; /* true for a backup's claim, false for a prune's */
 };
 
 /* ---- the files ---- */
@@ -26,7 +26,7 @@ struct claim {
 static void name_claim(struct claim *claim)
 {
     snprintf(claim->name, sizeof claim->name, "%" PRIu64 "-%" PRIu64 "-%016" PRIx64 ".%s", claim->made_ms,
-             claim->index, claim->random, claim->keeps ? "keep" : "remove");
+             claim->index, claim->random, claim->is_keep ? "keep" : "remove");
 }
 
 static int claim_path(const struct claims *c, const char *name, char ret_path[WHOLE_FILE_PATH_MAX],
@@ -38,11 +38,22 @@ static int claim_path(const struct claims *c, const char *name, char ret_path[WH
     return whole_file_path(c->dir, below, ret_path, e);
 }
 
-/* Durable when it returns. Names CLAIM first. */
+static int write_claim_file(const struct claims *c, const char *name, const struct buf *bytes,
+                            struct error *e)
+{
+    char dir[WHOLE_FILE_PATH_MAX];
+
+    TRY(buf_check(bytes, "a claim", e));
+    TRY(whole_file_path(c->dir, "claims", dir, e));
+    TRY(env_make_dir(c->env, dir, e));
+    TRY(whole_file_write(c->env, dir, name, bytes->data, bytes->len, e));
+    return env_sync_dir(c->env, dir, e);
+}
+
+/* Sets the name of CLAIM, also after a failure. The file is durable on return. */
 static int write_claim(const struct claims *c, struct claim *claim, const void *names, size_t count,
                        struct error *e)
 {
-    char dir[WHOLE_FILE_PATH_MAX];
     struct buf bytes;
 
     claim->made_ms = env_wall_ms(c->env);
@@ -51,26 +62,28 @@ static int write_claim(const struct claims *c, struct claim *claim, const void *
     buf_init(&bytes, CLAIM_BYTES_MAX);
     buf_put_text(&bytes, claim_magic);
     buf_put_bytes(&bytes, names, count * CHUNK_NAME_BYTES);
-    int rv = buf_check(&bytes, "a claim", e);
-    rv = rv == 0 ? whole_file_path(c->dir, "claims", dir, e) : rv;
-    rv = rv == 0 ? env_make_dir(c->env, dir, e) : rv;
-    rv = rv == 0 ? whole_file_write(c->env, dir, claim->name, bytes.data, bytes.len, e) : rv;
+    int rv = write_claim_file(c, claim->name, &bytes, e);
     buf_close(&bytes);
-    return rv == 0 ? env_sync_dir(c->env, dir, e) : rv;
+    return rv;
 }
 
-/* Durable when it returns. Not there is fine. */
+/* The removal is durable on return. A missing file is not an error. */
 static int unlink_claim(const struct claims *c, const char *name, struct error *e)
 {
     char path[WHOLE_FILE_PATH_MAX];
     int rv = claim_path(c, name, path, e);
 
-    rv = rv == 0 ? env_unlink(c->env, path, e) : rv;
-    rv = rv == 0 || rv == Q_NOT_FOUND ? whole_file_path(c->dir, "claims", path, e) : rv;
-    return rv == 0 ? env_sync_dir(c->env, path, e) : rv;
+    if (rv == 0) {
+        rv = env_unlink(c->env, path, e);
+    }
+    if (rv != 0 && rv != Q_NOT_FOUND) {
+        return rv;
+    }
+    TRY(whole_file_path(c->dir, "claims", path, e));
+    return env_sync_dir(c->env, path, e);
 }
 
-/* Takes the chunks of a claim out of NAMES. One that was dropped since it was listed has none. */
+/* Removes the chunks of CLAIM from NAMES. A claim that was dropped since it was listed has no chunks. */
 static int subtract_claim(const struct claims *c, const struct claim *claim, struct name_set *names,
                           struct error *e)
 {
@@ -79,7 +92,9 @@ static int subtract_claim(const struct claims *c, const struct claim *claim, str
 
     buf_init(&bytes, CLAIM_BYTES_MAX);
     int rv = claim_path(c, claim->name, path, e);
-    rv = rv == 0 ? whole_file_read(c->env, path, &bytes, e) : rv;
+    if (rv == 0) {
+        rv = whole_file_read(c->env, path, &bytes, e);
+    }
     if (rv == 0 &&
         (bytes.len % CHUNK_NAME_BYTES != MAGIC_BYTES || memcmp(bytes.data, claim_magic, MAGIC_BYTES) != 0)) {
         rv = error_set(e, Q_CORRUPT, "%.400s is damaged: delete it when no backup or prune runs", path);
@@ -91,10 +106,10 @@ static int subtract_claim(const struct claims *c, const struct claim *claim, str
     return rv == Q_NOT_FOUND ? 0 : rv;
 }
 
-/* A name counts if its numbers give the same name again. */
+/* Accepts a name only if formatting its numbers gives the same name. */
 static void on_claim_listed(void *ctx, const char *name)
 {
-    struct claim claim = {.keeps = strstr(name, ".keep") != NULL};
+    struct claim claim = {.is_keep = strstr(name, ".keep") != NULL};
     char *end;
 
     claim.made_ms = strtoull(name, &end, 10);
@@ -106,7 +121,7 @@ static void on_claim_listed(void *ctx, const char *name)
     }
 }
 
-/* RET_CLAIMS is the caller's to free, also after a failure. */
+/* The caller frees *RET_CLAIMS, also after a failure. */
 static int list_claims(const struct claims *c, struct claim **ret_claims, size_t *ret_count, struct error *e)
 {
     char dir[WHOLE_FILE_PATH_MAX];
@@ -114,8 +129,12 @@ static int list_claims(const struct claims *c, struct claim **ret_claims, size_t
 
     buf_init(&found, CLAIMS_MAX * sizeof(struct claim));
     int rv = whole_file_path(c->dir, "claims", dir, e);
-    rv = rv == 0 ? env_list_dir(c->env, dir, on_claim_listed, &found, e) : rv;
-    rv = rv == 0 || rv == Q_NOT_FOUND ? buf_check(&found, "the list of claims", e) : rv;
+    if (rv == 0) {
+        rv = env_list_dir(c->env, dir, on_claim_listed, &found, e);
+    }
+    if (rv == 0 || rv == Q_NOT_FOUND) {
+        rv = buf_check(&found, "the list of claims", e);
+    }
     *ret_claims = (struct claim *)(void *)buf_detach(&found, ret_count);
     *ret_count /= sizeof(struct claim);
     return rv;
@@ -126,7 +145,7 @@ static bool has_expired(const struct claims *c, const struct claim *claim)
     uint64_t now = env_wall_ms(c->env),
              apart = now > claim->made_ms ? now - claim->made_ms : claim->made_ms - now;
 
-    return apart > (claim->keeps ? CLAIMS_KEEP_MS : CLAIMS_REMOVE_MS);
+    return apart > (claim->is_keep ? CLAIMS_KEEP_MS : CLAIMS_REMOVE_MS);
 }
 
 /* ---- a backup ---- */
@@ -143,7 +162,7 @@ static int check_no_prune(const struct claims *c, const struct manifest *m, stru
     }
     size_t all = needed.count;
     for (size_t i = 0; rv == 0 && i < count; i++) {
-        rv = claims[i].keeps || has_expired(c, &claims[i]) ? 0 : subtract_claim(c, &claims[i], &needed, e);
+        rv = claims[i].is_keep || has_expired(c, &claims[i]) ? 0 : subtract_claim(c, &claims[i], &needed, e);
         if (rv == 0 && needed.count < all) {
             rv = error_set(e, Q_BUSY,
                            "a prune is removing chunks that this backup needs: try again; if that prune was "
@@ -158,13 +177,16 @@ static int check_no_prune(const struct claims *c, const struct manifest *m, stru
 
 int claims_keep(struct claims *c, const struct manifest *m, struct error *e)
 {
-    struct claim claim = {.keeps = true, .index = m->index};
+    struct claim claim = {.is_keep = true, .index = m->index};
 
     claims_drop(c);
     int rv = write_claim(c, &claim, m->chunk, m->chunks, e);
     memcpy(c->own, claim.name, sizeof c->own);
-    rv = rv == 0 ? check_no_prune(c, m, e) : rv;
-    return rv == 0 ? chunk_store_list(c->store, e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    TRY(check_no_prune(c, m, e));
+    return chunk_store_list(c->store, e);
 }
 
 int claims_check(const struct claims *c, struct error *e)
@@ -173,12 +195,15 @@ int claims_check(const struct claims *c, struct error *e)
     struct env_file *file = NULL;
     int rv = claim_path(c, c->own, path, e);
 
-    rv = rv == 0 ? env_open(c->env, path, 0, &file, e) : rv;
+    if (rv == 0) {
+        rv = env_open(c->env, path, 0, &file, e);
+    }
     env_close(c->env, file);
-    return rv == Q_NOT_FOUND
-               ? error_set(e, Q_BUSY,
-                           "the unfinished backup was removed by a purge, or after a day by a prune")
-               : rv;
+    if (rv == Q_NOT_FOUND) {
+        return error_set(e, Q_BUSY,
+                         "the unfinished backup was removed by a purge, or after a day by a prune");
+    }
+    return rv;
 }
 
 void claims_drop(struct claims *c)
@@ -200,7 +225,8 @@ static void subtract_manifest(void *ctx, const struct manifest *m)
     }
 }
 
-/* The claims come first: a backup writes its manifest before it drops its claim. */
+/* Removes the chunks that claims or manifests name from NAMES. Reads the claims first, because a backup
+ * writes its manifest before it drops its claim. */
 static int subtract_needed(const struct claims *c, uint64_t drop_before, struct name_set *names,
                            struct error *e)
 {
@@ -209,17 +235,20 @@ static int subtract_needed(const struct claims *c, uint64_t drop_before, struct 
     int rv = list_claims(c, &claims, &count, e);
 
     for (size_t i = 0; rv == 0 && i < count; i++) {
-        if (has_expired(c, &claims[i]) || (claims[i].keeps && claims[i].index < drop_before)) {
+        if (has_expired(c, &claims[i]) || (claims[i].is_keep && claims[i].index < drop_before)) {
             rv = unlink_claim(c, claims[i].name, e);
-        } else if (claims[i].keeps) {
+        } else if (claims[i].is_keep) {
             rv = subtract_claim(c, &claims[i], names, e);
         }
     }
     free(claims);
-    return rv == 0 && names->count > 0 ? catalog_each(c->env, c->dir, subtract_manifest, names, e) : rv;
+    if (rv != 0 || names->count == 0) {
+        return rv;
+    }
+    return catalog_each(c->env, c->dir, subtract_manifest, names, e);
 }
 
-/* Up to as many of UNNAMED as a claim holds, one after the other. */
+/* Appends NAME to the batch, unless the batch already fills a claim. */
 static void put_name(void *ctx, const struct chunk_name *name)
 {
     struct buf *batch = ctx;
@@ -229,50 +258,60 @@ static void put_name(void *ctx, const struct chunk_name *name)
     }
 }
 
-/* Takes out of UNNAMED those that it has removed, and those that are named by now. After a failure the claim
- * stays, as a removal may still be on its way. */
+/* Claims and removes the chunks of BATCH. Takes the removed chunks, and those that are needed by now, out of
+ * UNNAMED. After a failure the claim stays, because a removal may still take effect. */
 static int remove_batch(struct claims *c, const struct buf *batch, struct name_set *unnamed, uint64_t *chunks,
                         struct error *e)
 {
     const struct chunk_name *names = (const struct chunk_name *)batch->data;
     size_t count = batch->len / sizeof *names;
     uint64_t began_ms = env_now_ms(c->env);
-    struct claim claim = {.keeps = false};
-    int rv = write_claim(c, &claim, names, count, e);
+    struct claim claim = {.is_keep = false};
 
-    rv = rv == 0 ? subtract_needed(c, 0, unnamed, e) : rv;
-    for (size_t i = 0; rv == 0 && i < count && env_now_ms(c->env) - began_ms < CLAIMS_REMOVING_MS; i++) {
+    TRY(write_claim(c, &claim, names, count, e));
+    TRY(subtract_needed(c, 0, unnamed, e));
+    for (size_t i = 0; i < count && env_now_ms(c->env) - began_ms < CLAIMS_REMOVING_MS; i++) {
         if (name_set_has(unnamed, &names[i])) {
-            rv = chunk_store_remove(c->store, &names[i], e);
+            TRY(chunk_store_remove(c->store, &names[i], e));
             name_set_remove(unnamed, &names[i]);
-            *chunks += rv == 0;
+            ++*chunks;
         }
     }
-    rv = rv == 0 ? chunk_store_sync(c->store, e) : rv;
-    return rv == 0 ? unlink_claim(c, claim.name, e) : rv;
+    TRY(chunk_store_sync(c->store, e));
+    return unlink_claim(c, claim.name, e);
+}
+
+/* UNNAMED and BATCH are empty working memory, which the caller frees. */
+static int sweep_in_batches(struct claims *c, uint64_t drop_before, struct name_set *unnamed,
+                            struct buf *batch, uint64_t *chunks, struct error *e)
+{
+    if (!c->store->listed) {
+        TRY(chunk_store_list(c->store, e));
+    }
+    TRY(name_set_copy(&c->store->names, unnamed, e));
+    TRY(subtract_needed(c, drop_before, unnamed, e));
+    while (unnamed->count > 0) {
+        size_t before = unnamed->count;
+
+        buf_clear(batch);
+        name_set_each(unnamed, put_name, batch);
+        TRY(buf_check(batch, "the list of chunks to remove", e));
+        TRY(remove_batch(c, batch, unnamed, chunks, e));
+        if (unnamed->count == before) {
+            return error_set(e, Q_IO, "the manifests could not be read in %d minutes",
+                             CLAIMS_REMOVING_MS / 60000);
+        }
+    }
+    return 0;
 }
 
 int claims_sweep(struct claims *c, uint64_t drop_before, uint64_t *chunks, struct error *e)
 {
     struct name_set unnamed = {.count = 0};
     struct buf batch;
-    int rv = c->store->listed ? 0 : chunk_store_list(c->store, e);
 
     buf_init(&batch, CLAIM_BYTES_MAX - MAGIC_BYTES);
-    rv = rv == 0 ? name_set_copy(&c->store->names, &unnamed, e) : rv;
-    rv = rv == 0 ? subtract_needed(c, drop_before, &unnamed, e) : rv;
-    while (rv == 0 && unnamed.count > 0) {
-        size_t before = unnamed.count;
-
-        buf_clear(&batch);
-        name_set_each(&unnamed, put_name, &batch);
-        rv = buf_check(&batch, "the list of chunks to remove", e);
-        rv = rv == 0 ? remove_batch(c, &batch, &unnamed, chunks, e) : rv;
-        if (rv == 0 && unnamed.count == before) {
-            rv = error_set(e, Q_IO, "the manifests could not be read in %d minutes",
-                           CLAIMS_REMOVING_MS / 60000);
-        }
-    }
+    int rv = sweep_in_batches(c, drop_before, &unnamed, &batch, chunks, e);
     name_set_close(&unnamed);
     buf_close(&batch);
     return rv;

@@ -1,14 +1,14 @@
-/* claims: how backups and prunes share a directory that has no lock (env_ops.lockless). Each first writes a
- * claim, a file with names of chunks, and then reads the claims of the other kind. So of two that meet, at
- * least one sees the other, if a listing shows all that was written before it.
+/* claims: lets backups and prunes share a directory that has no lock (env_ops.lockless). Each first writes a
+ * claim, a file with names of chunks, and then reads the claims of the other kind. If a backup and a prune
+ * overlap, at least one sees the other, provided that a listing shows all files that were written before it.
  *
  *     backup   claims its chunks to keep; fails if a prune has claimed one of them; lists the chunks that are
  *              there; writes the others and its manifest; checks that its claim is still there; drops it
  *     prune    claims the unnamed chunks to remove; reads the claims of backups, then the manifests; removes
  *              the chunks that are still unnamed; drops its claim
  *
- * A killed process leaves its claim. That of a backup is dropped by a prune after a day. That of a prune
- * counts for an hour: a prune stops using a claim after ten minutes, and clocks may differ by half an hour.
+ * A killed process leaves its claim. A prune drops a backup's claim after a day. A prune's claim is valid for
+ * an hour: a prune stops using a claim after ten minutes, and clocks may differ by half an hour.
  *
  *     DIR/claims/TIME-INDEX-RANDOM.keep, .remove      TIME in Unix ms; INDEX of the backup, or 0
  *        8 bytes  "QRTCLAI1"
@@ -28,7 +28,7 @@ enum {
     CLAIMS_NAME_MAX = 80,
 };
 
-/* Memory of the caller, which sets the first part; the rest begins as zeros. */
+/* The caller owns the memory, sets ENV, DIR and STORE, and zeroes the rest. */
 struct claims {
     struct env *env;
     const char *dir;           /* of the backups; kept */
@@ -36,12 +36,13 @@ struct claims {
     char own[CLAIMS_NAME_MAX]; /* the file of claims_keep(); "": none */
 };
 
-/* From now on no prune removes a chunk of M, and the store knows which of them are there. Replaces an earlier
- * claim. Errors: Q_BUSY a prune is removing one; Q_CORRUPT a claim is damaged; Q_IO, Q_NOMEM. */
+/* Claims the chunks of M, so that no prune removes them, and makes the store list its chunks. Replaces an
+ * earlier claim. Errors: Q_BUSY a prune is removing one of the chunks; Q_CORRUPT a claim is damaged; Q_IO,
+ * Q_NOMEM. */
 int claims_keep(struct claims *c, const struct manifest *m, struct error *e);
-/* Whether the claim has held until now. Errors: Q_BUSY a prune has dropped it; Q_IO. */
+/* Checks that the claim still exists. Errors: Q_BUSY a prune has dropped it; Q_IO. */
 int claims_check(const struct claims *c, struct error *e);
-/* No claim is fine. After a failure it stays, as that of a killed process. */
+/* Does nothing if there is no claim. If the removal fails, the claim stays, like that of a killed process. */
 void claims_drop(struct claims *c);
 
 /* Removes the chunks that neither a manifest nor a claim names, and adds their number to *CHUNKS. First drops

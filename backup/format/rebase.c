@@ -10,14 +10,14 @@ struct rebase_link {
 static int keep_chunk(struct rebase *r, const struct chunk_name *name, struct error *e)
 {
     struct rebase_link link = {.chunk = *name};
-    bool is_over = false;
-    int rc = name_set_add(&r->named, name, e);
+    bool is_difference = false;
+    int rv = name_set_add(&r->named, name, e);
 
-    if (rc == 0 && chunk_store_has(r->store, name)) {
-        rc = chunk_store_base(r->store, name, &is_over, &link.base, e);
+    if (rv == 0 && chunk_store_has(r->store, name)) {
+        rv = chunk_store_base(r->store, name, &is_difference, &link.base, e);
     }
-    if (rc != 0 || !is_over) {
-        return rc == Q_NOT_FOUND || rc == Q_CORRUPT ? 0 : rc;
+    if (rv != 0 || !is_difference) {
+        return rv == Q_NOT_FOUND || rv == Q_CORRUPT ? 0 : rv;
     }
     if (!array_grow(&r->link, r->count, &r->room, sizeof *r->link)) {
         return error_set(e, Q_NOMEM, "out of memory for a list of chunks");
@@ -28,12 +28,12 @@ static int keep_chunk(struct rebase *r, const struct chunk_name *name, struct er
 
 int rebase_keep(struct rebase *r, const struct manifest *m, struct error *e)
 {
-    int rc = 0;
-
-    for (uint32_t i = 0; rc == 0 && i < m->chunks; i++) {
-        rc = name_set_has(&r->named, &m->chunk[i]) ? 0 : keep_chunk(r, &m->chunk[i], e);
+    for (uint32_t i = 0; i < m->chunks; i++) {
+        if (!name_set_has(&r->named, &m->chunk[i])) {
+            TRY(keep_chunk(r, &m->chunk[i], e));
+        }
     }
-    return rc;
+    return 0;
 }
 
 static int by_base(const void *a, const void *b)
@@ -43,7 +43,8 @@ static int by_base(const void *a, const void *b)
     return memcmp(&x->base, &y->base, sizeof x->base);
 }
 
-/* Leaves the links whose base is to go, those of one base together: on a full disk it can go soon. */
+/* Keeps only the links whose base will be removed. Sorts them by base, so that on a full disk a base can be
+ * removed soon. */
 static void select_links(struct rebase *r)
 {
     size_t n = 0;
@@ -59,36 +60,36 @@ static void select_links(struct rebase *r)
     }
 }
 
-/* One that cannot be read any more goes. */
+/* Removes a chunk that can no longer be read. */
 static int make_whole(struct chunk_store *store, const struct chunk_name *name, struct error *e)
 {
-    int rc = chunk_store_make_whole(store, name, e);
+    int rv = chunk_store_make_whole(store, name, e);
 
-    return rc == Q_CORRUPT || rc == Q_NOT_FOUND ? chunk_store_remove(store, name, e) : rc;
+    return rv == Q_CORRUPT || rv == Q_NOT_FOUND ? chunk_store_remove(store, name, e) : rv;
 }
 
 static int rewrite_all(struct rebase *r, struct error *e)
 {
-    int rc = 0;
+    int rv = 0;
 
-    for (size_t i = 0; rc == 0 && i < r->count; i++) {
-        rc = make_whole(r->store, &r->link[i].chunk, e);
+    for (size_t i = 0; rv == 0 && i < r->count; i++) {
+        rv = make_whole(r->store, &r->link[i].chunk, e);
         if (r->progress != NULL) {
             r->progress(r->ctx, i + 1, r->count);
         }
     }
-    return rc;
+    return rv;
 }
 
-int rebase_end(struct rebase *r, int rc, struct error *e)
+int rebase_end(struct rebase *r, int rv, struct error *e)
 {
-    if (rc == 0) {
+    if (rv == 0) {
         select_links(r);
-        rc = rewrite_all(r, e);
+        rv = rewrite_all(r, e);
     }
     name_set_close(&r->named);
     free(r->link);
-    return rc;
+    return rv;
 }
 
 static void collect_name(void *ctx, const struct chunk_name *name)
@@ -96,27 +97,41 @@ static void collect_name(void *ctx, const struct chunk_name *name)
     buf_put_bytes(ctx, name, sizeof *name);
 }
 
+static int make_all_whole(struct chunk_store *store, const struct chunk_name *names, size_t count,
+                          struct error *e)
+{
+    size_t prefetched = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        struct chunk_name base;
+        bool is_difference = false;
+
+        for (; prefetched < count && prefetched < i + CHUNK_STORE_AHEAD; prefetched++) {
+            chunk_store_prefetch(store, &names[prefetched]);
+        }
+        int rv = chunk_store_base(store, &names[i], &is_difference, &base, e);
+        if (rv != 0 && rv != Q_NOT_FOUND && rv != Q_CORRUPT) {
+            return rv;
+        }
+        if (is_difference) {
+            TRY(make_whole(store, &names[i], e));
+        }
+    }
+    return chunk_store_sync(store, e);
+}
+
 int rebase_all(struct chunk_store *store, struct error *e)
 {
     struct buf all;
-    int rc = chunk_store_list(store, e);
-    size_t count = store->names.count, expected = 0;
 
+    TRY(chunk_store_list(store, e));
+    size_t count = store->names.count;
     buf_init(&all, count * sizeof(struct chunk_name));
     name_set_each(&store->names, collect_name, &all);
-    rc = rc == 0 ? buf_check(&all, "the list of chunks", e) : rc;
-    const struct chunk_name *names = (const struct chunk_name *)all.data;
-    for (size_t i = 0; rc == 0 && i < count; i++) {
-        struct chunk_name base;
-        bool is_over = false;
-
-        for (; expected < count && expected < i + CHUNK_STORE_AHEAD; expected++) {
-            chunk_store_prefetch(store, &names[expected]);
-        }
-        rc = chunk_store_base(store, &names[i], &is_over, &base, e);
-        rc = rc == Q_NOT_FOUND || rc == Q_CORRUPT ? 0 : rc;
-        rc = rc == 0 && is_over ? make_whole(store, &names[i], e) : rc;
+    int rv = buf_check(&all, "the list of chunks", e);
+    if (rv == 0) {
+        rv = make_all_whole(store, (const struct chunk_name *)all.data, count, e);
     }
     buf_close(&all);
-    return rc == 0 ? chunk_store_sync(store, e) : rc;
+    return rv;
 }

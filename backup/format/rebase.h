@@ -1,8 +1,8 @@
-/* rebase: makes the chunks that kept manifests name independent of all others. A chunk that an earlier
- * release stored as a difference to one of a removed snapshot would keep that one, and the deleted data in
- * it, from being swept. It is stored whole.
+/* rebase: makes the chunks of the kept manifests independent of all other chunks. An earlier release may have
+ * stored a chunk as a difference to a chunk of a removed snapshot. That base, and the deleted data in it,
+ * could then not be swept. So this module rewrites the chunk whole.
  *
- * Each file is replaced in one step, and no base is removed here: after a crash every chunk can be read.
+ * Each file is replaced atomically, and no base is removed here: after a crash every chunk can be read.
  *
  * Threads: as the store's; blocks. */
 #ifndef QUORATE_BACKUP_FORMAT_REBASE_H
@@ -13,7 +13,8 @@
 
 struct rebase_link;
 
-/* Memory of the caller, which sets the first part; the rest begins as zeros, and is freed by rebase_end(). */
+/* The caller owns the memory, sets STORE, PROGRESS and CTX, and zeroes the rest. rebase_end() frees the
+ * rest. */
 struct rebase {
     struct chunk_store *store;
     void (*progress)(void *ctx, uint64_t chunks_done, uint64_t chunks_all); /* may be NULL */
@@ -23,12 +24,12 @@ struct rebase {
     size_t count, room;
 };
 
-/* The chunks of M stay. Errors: Q_IO, Q_NOMEM. */
+/* Marks the chunks of M as kept. Errors: Q_IO, Q_NOMEM. */
 int rebase_keep(struct rebase *r, const struct manifest *m, struct error *e);
-/* RC 0: writes the chunks again; chunk_store_sync() must follow before a base is removed. One that is damaged
- * is removed. Another RC is returned, and nothing is written. Errors, after which some are done: Q_NO_SPACE,
- * Q_IO, Q_NOMEM. */
-int rebase_end(struct rebase *r, int rc, struct error *e);
+/* If RV is 0, rewrites the chunks, and removes those that are damaged; call chunk_store_sync() before
+ * removing a base. Otherwise returns RV and writes nothing. Errors, after which some chunks may be rewritten:
+ * Q_NO_SPACE, Q_IO, Q_NOMEM. */
+int rebase_end(struct rebase *r, int rv, struct error *e);
 /* Stores every difference of STORE whole, durably. Reads each chunk. Errors: as rebase_end(). */
 int rebase_all(struct chunk_store *store, struct error *e);
 

@@ -23,8 +23,8 @@ bool bucket_is_named(const char *text)
     return skip_word(&text, "s3:");
 }
 
-/* Copies up to the next slash, and moves *TEXT behind it. False: the part is empty, too long, or has a
- * character that is not ALLOWED. */
+/* Copies up to the next slash, and moves *TEXT past it. Returns false if the part is empty, too long, or has
+ * a character that is not in ALLOWED. */
 static bool take_part(const char **text, const char *allowed, char *ret_part, size_t room)
 {
     size_t n = strcspn(*text, "/");
@@ -46,9 +46,10 @@ static int take_host(const char **text, struct bucket *b, struct error *e)
     if (strchr(*text, '@') != NULL && strcspn(*text, "@") < strcspn(*text, "/")) {
         return error_set(e, Q_INVALID, "keys do not belong into the address: give --backup-credentials FILE");
     }
-    return take_part(text, ALPHANUMERIC ".-_:[]", b->host, sizeof b->host)
-               ? 0
-               : error_set(e, Q_INVALID, "the object store's address has no valid host");
+    if (!take_part(text, ALPHANUMERIC ".-_:[]", b->host, sizeof b->host)) {
+        return error_set(e, Q_INVALID, "the object store's address has no valid host");
+    }
+    return 0;
 }
 
 static int take_prefix(const char *text, struct bucket *b, struct error *e)
@@ -86,11 +87,16 @@ static void choose_region(const struct credentials *c, struct bucket *b)
     int end = 0;
     bool in_host = sscanf(b->host, "s3.%63[a-z0-9-].%*[a-z0-9].com%n", region, &end) == 1 && end > 0 &&
                    strchr(region, '-') != NULL;
-    const char *fallback = in_host                           ? region
-                           : c->configured_region[0] != '\0' ? c->configured_region
-                                                             : "us-east-1";
+    const char *chosen = "us-east-1";
 
-    snprintf(b->region, sizeof b->region, "%s", c->region[0] != '\0' ? c->region : fallback);
+    if (c->region[0] != '\0') {
+        chosen = c->region;
+    } else if (in_host) {
+        chosen = region;
+    } else if (c->configured_region[0] != '\0') {
+        chosen = c->configured_region;
+    }
+    snprintf(b->region, sizeof b->region, "%s", chosen);
 }
 
 /* Amazon's certificate does not cover a host that begins with a bucket with a dot in its name. */
@@ -112,7 +118,7 @@ static bool parse_host(const struct bucket *b, struct address *ret_address)
     return address_parse(text, ret_address, NULL) == 0;
 }
 
-/* An IP address has no name before it: AWS tools also put the bucket into the path then. */
+/* A name cannot be put before an IP address. The bucket then stays in the path, as with AWS tools. */
 static int put_name_into_host(struct bucket *b, struct error *e)
 {
     struct sockaddr_storage ignored;
@@ -156,17 +162,20 @@ static int check_settings(const struct credentials *c, struct error *e)
         strspn(c->configured_region, ALPHANUMERIC "-_") != strlen(c->configured_region)) {
         return error_set(e, Q_INVALID, "the region is no name such as eu-central-1");
     }
-    return style[0] == '\0' || strcmp(style, "auto") == 0 || strcmp(style, "path") == 0 ||
-                   strcmp(style, "virtual") == 0
-               ? 0
-               : error_set(e, Q_INVALID, "unknown addressing_style (known: auto, path, virtual)");
+    if (style[0] != '\0' && strcmp(style, "auto") != 0 && strcmp(style, "path") != 0 &&
+        strcmp(style, "virtual") != 0) {
+        return error_set(e, Q_INVALID, "unknown addressing_style (known: auto, path, virtual)");
+    }
+    return 0;
 }
 
 static int take_endpoint(const char *endpoint, struct bucket *b, struct error *e)
 {
     int rv = take_host(&endpoint, b, e);
 
-    rv = rv == 0 ? take_base(endpoint, b, e) : rv;
+    if (rv == 0) {
+        rv = take_base(endpoint, b, e);
+    }
     return rv == 0 ? 0 : error_wrap(e, "endpoint_url or AWS_ENDPOINT_URL");
 }
 
@@ -174,35 +183,29 @@ int bucket_parse(const char *text, const struct credentials *credentials, struct
                  struct error *e)
 {
     struct bucket b = {.tls = false};
-    int rv = check_settings(credentials, e);
 
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(check_settings(credentials, e));
     if (!skip_word(&text, "s3://")) {
         skip_word(&text, "s3:");
         if (take_host(&text, &b, e) != 0) {
             return error_append(e, "; %s", forms);
         }
     } else if (credentials->endpoint[0] != '\0') {
-        rv = take_endpoint(credentials->endpoint, &b, e);
+        TRY(take_endpoint(credentials->endpoint, &b, e));
     }
-    if (rv == 0 && (text[0] == '.' || !take_part(&text, ALPHANUMERIC ".-_", b.name, sizeof b.name))) {
-        rv = error_set(e, Q_INVALID, "the bucket's name is missing or invalid; %s", forms);
+    if (text[0] == '.' || !take_part(&text, ALPHANUMERIC ".-_", b.name, sizeof b.name)) {
+        return error_set(e, Q_INVALID, "the bucket's name is missing or invalid; %s", forms);
     }
-    if (rv == 0 && b.base[0] != '\0' && strcmp(b.base + 1, b.name) == 0) {
-        rv = error_set(e, Q_INVALID,
-                       "the path of endpoint_url or AWS_ENDPOINT_URL is the bucket: leave it out");
+    if (b.base[0] != '\0' && strcmp(b.base + 1, b.name) == 0) {
+        return error_set(e, Q_INVALID,
+                         "the path of endpoint_url or AWS_ENDPOINT_URL is the bucket: leave it out");
     }
-    rv = rv == 0 ? take_prefix(text, &b, e) : rv;
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(take_prefix(text, &b, e));
     choose_region(credentials, &b);
     if (b.host[0] == '\0') {
         choose_amazon(credentials, &b);
-    } else if (strcmp(credentials->addressing, "virtual") == 0 && put_name_into_host(&b, e) != 0) {
-        return Q_INVALID;
+    } else if (strcmp(credentials->addressing, "virtual") == 0) {
+        TRY(put_name_into_host(&b, e));
     }
     *ret_bucket = b;
     return 0;

@@ -88,7 +88,7 @@ static bool is_wanted(const char *section)
     return section[0] == '\0' || strcmp(section, profile()) == 0;
 }
 
-/* In any case, and with - for _. WANTED may be NULL. */
+/* Compares names without regard to case, and accepts - for _. WANTED may be NULL. */
 static bool is_spelling(const char *name, const char *wanted)
 {
     while (wanted != NULL && (*name == '-' ? '_' : tolower((unsigned char)*name)) == tolower(*wanted)) {
@@ -101,8 +101,8 @@ static bool is_spelling(const char *name, const char *wanted)
     return false;
 }
 
-/* Unknown names are skipped, and without its endpoint a request goes to Amazon. So the names of a shell
- * script count, too, and rclone's `endpoint`. */
+/* Also accepts the variable names of a shell script, and rclone's `endpoint`: unknown names are skipped, and
+ * a request without an endpoint would go to Amazon. */
 static bool names_field(const char *name, const struct field *field)
 {
     static const char word[] = "export ";
@@ -132,7 +132,9 @@ static int read_credentials_file(const char *file, struct credentials *c, struct
 
     buf_init(&text, FILE_MAX);
     int rv = text_file_read(file, "credentials file ", TEXT_FILE_PRIVATE, &text, e);
-    rv = rv == 0 ? ini_parse(&text, file, on_setting, c, e) : rv;
+    if (rv == 0) {
+        rv = ini_parse(&text, file, on_setting, c, e);
+    }
     buf_wipe(&text);
     if (rv == 0 && (c->key_id[0] == '\0' || c->secret[0] == '\0')) {
         rv = error_set(e, Q_INVALID,
@@ -144,16 +146,14 @@ static int read_credentials_file(const char *file, struct credentials *c, struct
 
 static int read_variables(bool with_keys, struct credentials *c, struct error *e)
 {
-    int rv = 0;
-
-    for (const struct field *field = fields; rv == 0 && field < fields + FIELDS; field++) {
+    for (const struct field *field = fields; field < fields + FIELDS; field++) {
         const char *name = field->variables[variable(field->variables[0]) == NULL], *value = variable(name);
 
         if (value != NULL && (with_keys || field->kind != KEY) && ((char *)c)[field->offset] == '\0') {
-            rv = set_field(c, field, name, value, e);
+            TRY(set_field(c, field, name, value, e));
         }
     }
-    return rv;
+    return 0;
 }
 
 /* ---- .aws/config ---- */
@@ -161,7 +161,7 @@ static int read_variables(bool with_keys, struct credentials *c, struct error *e
 struct aws_config {
     struct credentials found; /* no keys */
     char services[128];       /* the section with the profile's endpoints; "": none */
-    bool is_other_service;    /* the last line without a value has named another service than S3 */
+    bool is_other_service;    /* true if the last line without a value named a service other than S3 */
 };
 
 static int take_configured(struct aws_config *config, const struct ini_pair *pair, struct error *e)
@@ -201,7 +201,8 @@ static int on_services_line(void *ctx, const struct ini_pair *pair, struct error
     return config->is_other_service ? 0 : take_configured(config, pair, e);
 }
 
-/* False: FILE is none of AWS tools, and stands alone; or they have no configuration. */
+/* Returns false if FILE does not belong to AWS tools and so has no configuration, or if the configuration
+ * does not exist. */
 static bool find_aws_config(const char *file, char ret_path[PATH_MAX])
 {
     static const char tail[] = "/.aws/credentials";
@@ -214,9 +215,10 @@ static bool find_aws_config(const char *file, char ret_path[PATH_MAX])
     size_t n = strlen(whole), folder = n >= strlen(tail) ? n - strlen(tail) : 0;
     if (variable("AWS_CONFIG_FILE") != NULL) {
         snprintf(ret_path, PATH_MAX, "%s", variable("AWS_CONFIG_FILE"));
-    } else if (file != NULL ? strcmp(whole + folder, tail) == 0 : home != NULL) {
-        snprintf(ret_path, PATH_MAX, "%.*s/.aws/config", file != NULL ? (int)folder : PATH_MAX - 20,
-                 file != NULL ? whole : home);
+    } else if (file != NULL && strcmp(whole + folder, tail) == 0) {
+        snprintf(ret_path, PATH_MAX, "%.*s/.aws/config", (int)folder, whole);
+    } else if (file == NULL && home != NULL) {
+        snprintf(ret_path, PATH_MAX, "%.*s/.aws/config", PATH_MAX - 20, home);
     } else {
         return false;
     }
@@ -232,7 +234,9 @@ static int read_aws_config(const char *file, struct credentials *c, struct error
         return 0;
     }
     int rv = ini_read(path, on_profile_line, &config, e);
-    rv = rv == 0 && config.services[0] != '\0' ? ini_read(path, on_services_line, &config, e) : rv;
+    if (rv == 0 && config.services[0] != '\0') {
+        rv = ini_read(path, on_services_line, &config, e);
+    }
     memcpy(c->configured_region, config.found.region, sizeof c->configured_region);
     config.found.region[0] = '\0';
     for (const struct field *field = fields; field < fields + FIELDS; field++) {
@@ -249,13 +253,15 @@ int credentials_read(const char *file, struct credentials *ret_credentials, stru
     bool has_file = file != NULL && file[0] != '\0';
 
     *c = (struct credentials){.timeout_s = CREDENTIALS_TIMEOUT_S};
-    int rv = has_file ? read_credentials_file(file, c, e) : 0;
-    rv = rv == 0 ? read_variables(!has_file, c, e) : rv;
-    rv = rv == 0 ? read_aws_config(has_file ? file : NULL, c, e) : rv;
-    if (rv == 0 && (c->key_id[0] == '\0' || c->secret[0] == '\0')) {
-        rv = error_set(e, Q_INVALID,
-                       "no keys for the object store: give --backup-credentials FILE, such as "
-                       "~/.aws/credentials, or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
+    if (has_file) {
+        TRY(read_credentials_file(file, c, e));
     }
-    return rv;
+    TRY(read_variables(!has_file, c, e));
+    TRY(read_aws_config(has_file ? file : NULL, c, e));
+    if (c->key_id[0] == '\0' || c->secret[0] == '\0') {
+        return error_set(e, Q_INVALID,
+                         "no keys for the object store: give --backup-credentials FILE, such as "
+                         "~/.aws/credentials, or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
+    }
+    return 0;
 }

@@ -1,9 +1,9 @@
-/* credentials: the keys and settings for an object store, from a file in the format of ~/.aws/credentials or
- * from the AWS_ variables. It asks no other source, such as a cloud's metadata service.
+/* credentials: reads the keys and settings for an object store, from a file in the format of
+ * ~/.aws/credentials or from the AWS_ variables. It uses no other source, such as a cloud's metadata service.
  *
- * Of a file count the lines before any section, and those of the section that AWS_PROFILE names, or
- * [default]. Unknown names mean nothing. With a file, keys and token come only from there; a variable fills
- * in a setting that the file lacks. No error shows a value.
+ * In a file, it reads the lines before any section, and the section that AWS_PROFILE names, or [default].
+ * Unknown names are ignored. With a file, the keys and the token come only from that file; a variable fills
+ * in a setting that the file lacks. No error message contains a value.
  *
  * Settings that are still missing come from the configuration of AWS tools: AWS_CONFIG_FILE, else .aws/config
  * beside a file .aws/credentials, else ~/.aws/config if there is no file.
@@ -22,15 +22,15 @@ enum {
     CREDENTIALS_TIMEOUT_MAX_S = 120,
 };
 
-/* "" is not set. All but CA_FILE are printable ASCII without blanks. */
+/* "" means not set. All strings but CA_FILE are printable ASCII without blanks. */
 struct credentials {
     char key_id[CREDENTIALS_KEY_MAX], secret[CREDENTIALS_KEY_MAX], token[CREDENTIALS_TOKEN_MAX];
     char region[CREDENTIALS_REGION_MAX], endpoint[512], ca_file[4096];
-    char configured_region[CREDENTIALS_REGION_MAX]; /* of .aws/config: a host that names a region counts more
-                                                     */
-    char addressing[16];                            /* "virtual", "path" or "auto" */
-    char encryption[32], kms_key[2048];             /* what the store shall encrypt new objects with */
-    unsigned timeout_s;                             /* of silence, until an attempt fails */
+    /* From .aws/config. A region in the host name takes precedence. */
+    char configured_region[CREDENTIALS_REGION_MAX];
+    char addressing[16];                /* "virtual", "path" or "auto" */
+    char encryption[32], kms_key[2048]; /* server-side encryption of new objects */
+    unsigned timeout_s;                 /* time without a response before an attempt fails */
 };
 
 /* FILE may be NULL or "". Errors: Q_INVALID a key is missing, a value is malformed, or the file cannot be

@@ -41,9 +41,10 @@ static int load_functions(struct libcurl *ret_table, struct error *e)
         }
         memcpy((char *)ret_table + functions[i].offset, (const void *)&function, sizeof function);
     }
-    return ret_table->global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK
-               ? 0
-               : error_set(e, Q_IO, "cannot initialize libcurl");
+    if (ret_table->global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK) {
+        return error_set(e, Q_IO, "cannot initialize libcurl");
+    }
+    return 0;
 }
 
 const struct libcurl *libcurl_load(struct error *e)

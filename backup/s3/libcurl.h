@@ -29,8 +29,8 @@ struct libcurl {
     __typeof__(curl_multi_cleanup) *multi_cleanup;
 };
 
-/* The table is static. NULL with Q_IO: the library is not installed, or is too old; a later call tries again.
- */
+/* Returns a static table, or NULL with Q_IO if the library is not installed or is too old. A later call tries
+ * again. */
 const struct libcurl *libcurl_load(struct error *e);
 
 #endif

@@ -24,15 +24,15 @@ struct object_store {
     char *root;                 /* without a slash at its end */
     struct list drafts;         /* files that were created, and neither renamed nor unlinked */
     struct list changes;        /* PUTs and DELETEs under way */
-    struct error failed_change; /* the first that was not reported yet; code Q_OK: none */
+    struct error failed_change; /* the first failure that is not reported yet; code Q_OK: none */
     struct list reading;        /* GETs of expected files, in order */
-    struct list expected;       /* those behind them, not started */
+    struct list expected;       /* the GETs after those, not started yet */
     unsigned reading_count, expected_count;
-    struct buf dirs; /* the keys of make_dir(), each with its end */
+    struct buf dirs; /* the keys of make_dir(), each ended by a NUL */
 };
 
 struct object_file {
-    struct list link; /* in DRAFTS, or alone */
+    struct list link; /* in DRAFTS, or in no list */
     bool open;
     struct buf bytes;
     char key[];
@@ -85,7 +85,7 @@ static int key_of(const struct object_store *s, const char *path, bool is_dir, c
 
 /* ---- changes ---- */
 
-/* Frees those that are done. Returns whether one of N bytes to KEY must wait for the others. */
+/* Frees the finished changes. Returns true if a new change of N bytes to KEY must wait for the others. */
 static bool collect_changes(struct object_store *s, const char *key, size_t n)
 {
     unsigned count = 0;
@@ -251,32 +251,30 @@ static int objects_rename(struct env *env, const char *from, const char *to, str
 {
     struct object_store *s = store_of(env);
     char key[S3_KEY_MAX];
-    int rv = key_of(s, from, false, key, e);
-    struct object_file *f = rv == 0 ? find_draft(s, key) : NULL;
 
+    TRY(key_of(s, from, false, key, e));
+    struct object_file *f = find_draft(s, key);
     if (f == NULL) {
-        return rv != 0 ? rv : error_set(e, Q_IO, "cannot rename the object %.300s", from);
+        return error_set(e, Q_IO, "cannot rename the object %.300s", from);
     }
-    rv = key_of(s, to, false, key, e);
-    rv = rv == 0 ? start_change(s, key, &f->bytes, e) : rv;
-    if (rv == 0) {
-        drop_draft(f);
-    }
-    return rv;
+    TRY(key_of(s, to, false, key, e));
+    TRY(start_change(s, key, &f->bytes, e));
+    drop_draft(f);
+    return 0;
 }
 
 static int objects_unlink(struct env *env, const char *path, struct error *e)
 {
     struct object_store *s = store_of(env);
     char key[S3_KEY_MAX];
-    int rv = key_of(s, path, false, key, e);
-    struct object_file *f = rv == 0 ? find_draft(s, key) : NULL;
 
+    TRY(key_of(s, path, false, key, e));
+    struct object_file *f = find_draft(s, key);
     if (f != NULL) {
         drop_draft(f);
         return 0;
     }
-    return rv == 0 ? start_change(s, key, NULL, e) : rv;
+    return start_change(s, key, NULL, e);
 }
 
 /* ---- reading ---- */
@@ -309,7 +307,7 @@ static void objects_expect(struct env *env, const char *path)
     }
 }
 
-/* The GET that was started for KEY, now the caller's; NULL if it was not expected. */
+/* Returns the GET that was started for KEY, which the caller now owns, or NULL if KEY was not expected. */
 static struct s3_request *take_expected(struct object_store *s, const char *key)
 {
     struct s3_request *r = find_request(&s->reading, key);
@@ -354,11 +352,12 @@ static int objects_open(struct env *env, const char *path, unsigned flags, struc
 {
     struct object_store *s = store_of(env);
     char key[S3_KEY_MAX];
-    int rv = key_of(s, path, false, key, e);
-    struct object_file *f = rv == 0 ? object_new(key) : NULL;
+    int rv = 0;
 
+    TRY(key_of(s, path, false, key, e));
+    struct object_file *f = object_new(key);
     if (f == NULL) {
-        return rv != 0 ? rv : no_memory(e);
+        return no_memory(e);
     }
     if ((flags & ENV_CREATE) == 0) {
         rv = fetch_object(s, f, e);
@@ -391,13 +390,13 @@ static int objects_make_dir(struct env *env, const char *path, struct error *e)
 {
     struct object_store *s = store_of(env);
     char key[S3_KEY_MAX];
-    int rv = key_of(s, path, true, key, e);
 
-    if (rv == 0 && !was_made(s, key)) {
-        buf_put_bytes(&s->dirs, key, strlen(key) + 1);
-        rv = buf_check(&s->dirs, "the list of directories", e);
+    TRY(key_of(s, path, true, key, e));
+    if (was_made(s, key)) {
+        return 0;
     }
-    return rv;
+    buf_put_bytes(&s->dirs, key, strlen(key) + 1);
+    return buf_check(&s->dirs, "the list of directories", e);
 }
 
 struct object_listing {
@@ -415,7 +414,8 @@ static void on_listed(void *ctx, const char *name)
     l->each(l->ctx, name);
 }
 
-/* The page of l->token, which becomes that of the next. Some stores answer NoSuchKey for an empty listing. */
+/* Lists the page of l->token, and sets l->token to the token of the next page. Some stores answer NoSuchKey
+ * for an empty listing. */
 static int list_page(struct object_store *s, struct object_listing *l, struct error *e)
 {
     struct s3_request *r = s3_request_new(S3_LIST, l->key, PAGE_MAX);
@@ -437,7 +437,9 @@ static int list_page(struct object_store *s, struct object_listing *l, struct er
         if (rv == 0 && r->body.len > 0 && strcmp(l->token, (char *)r->body.data) == 0) {
             rv = error_set(&why, Q_IO, "its listing repeats a page");
         }
-        rv = rv == 0 ? 0 : error_wrap(&why, "object store %s", s3_client_bucket(s->client)->host);
+        if (rv != 0) {
+            rv = error_wrap(&why, "object store %s", s3_client_bucket(s->client)->host);
+        }
     }
     s3_request_free(s->client, r);
     if (rv == 0 || (rv == Q_NOT_FOUND && l->token[0] == '\0')) {
@@ -454,15 +456,20 @@ static int objects_list_dir(struct env *env, const char *path, void (*each)(void
     int rv = key_of(s, path, true, l.key, e);
 
     wait_for_changes(s);
-    for (unsigned pages = 0; rv == 0 && (pages == 0 || l.token[0] != '\0'); pages++) {
-        rv = pages < PAGES_MAX && l.names < NAMES_MAX
-                 ? list_page(s, &l, e)
-                 : error_set(e, Q_IO, "the listing of %.300s has more than %d pages or %d names", path,
-                             PAGES_MAX, NAMES_MAX);
+    if (rv != 0) {
+        return rv;
     }
-    return rv == 0 && l.names == 0 && !was_made(s, l.key)
-               ? error_set(e, Q_NOT_FOUND, "%.400s does not exist", path)
-               : rv;
+    for (unsigned pages = 0; pages == 0 || l.token[0] != '\0'; pages++) {
+        if (pages >= PAGES_MAX || l.names >= NAMES_MAX) {
+            return error_set(e, Q_IO, "the listing of %.300s has more than %d pages or %d names", path,
+                             PAGES_MAX, NAMES_MAX);
+        }
+        TRY(list_page(s, &l, e));
+    }
+    if (l.names == 0 && !was_made(s, l.key)) {
+        return error_set(e, Q_NOT_FOUND, "%.400s does not exist", path);
+    }
+    return 0;
 }
 
 static int objects_lock(UNUSED struct env *env, UNUSED const char *path, struct env_file **ret_file,

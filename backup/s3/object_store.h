@@ -1,17 +1,17 @@
 /* object_store: the blocking file functions of an env for paths below a name such as s3://BUCKET/PREFIX
- * (bucket.h). It serves what base/whole_file.h does, and no file that changes in place:
+ * (bucket.h). It supports the operations of base/whole_file.h, but no file that changes in place:
  *
  *     open to create, write, sync    collect the content in memory
  *     rename of such a file          starts the PUT
  *     unlink                         starts the DELETE; an object that does not exist is no error
- *     sync_dir                       waits for all of these. A failure comes here, or from the next of them
+ *     sync_dir                       waits for all changes. It, or the next change, reports a failure
  *     open to read                   a GET of the whole object
  *     expect                         starts that GET early. Reading a file skips those expected before it
  *     list_dir                       a listing, page by page. A directory without objects does not exist,
  *                                    unless make_dir() has named it
  *     lock                           excludes nothing: ops->lockless is set
  *
- * Q_IO says that the store did not serve the request, never that an object is damaged. Memory is bounded by
+ * Q_IO means that the store did not serve the request, never that an object is damaged. Memory is bounded by
  * S3_AT_ONCE requests in each direction. All other functions are those of the env below.
  *
  * Threads: any thread, one at a time per object; calls block. */
@@ -25,7 +25,7 @@ int object_store_open(struct env *below, const char *name, const char *credentia
                       struct error *e);
 /* As s3_client_keeps_versions(). */
 bool object_store_keeps_versions(struct env *env);
-/* After its files were closed. Does not wait: a change that was not synced may be lost. NULL is fine. */
+/* Close its files first. Does not wait: a change that was not synced may be lost. Accepts NULL. */
 void object_store_close(struct env *env);
 
 #endif

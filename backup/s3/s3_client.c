@@ -13,7 +13,7 @@ enum {
     FIRST_ATTEMPTS = 3, /* until the store has answered once */
     PAUSE_MS = 50,      /* doubles with each attempt */
     PAUSE_MAX_MS = 2000,
-    AWAY_MS = 1000, /* after a request was given up, new ones fail at once */
+    UNAVAILABLE_MS = 1000, /* after a request was given up, new ones fail at once */
     POLL_MS = 25,
     UNATTENDED_MS = 1000,
     CREDENTIALS_MS = 5000,
@@ -25,7 +25,7 @@ enum {
 struct s3_attempt {
     CURL *easy;
     struct curl_slist *headers;
-    bool unattended; /* the caller did other work meanwhile: a timeout says nothing of the store */
+    bool unattended; /* true if the caller stopped polling for a while: a timeout is not the store's fault */
     char error[CURL_ERROR_SIZE];
 };
 
@@ -36,15 +36,15 @@ struct s3_client {
     bool is_local;
     struct credentials credentials;
     char *credentials_file;
-    uint64_t credentials_ms; /* when they were read */
-    struct error unread;     /* why the file was of no use then; code Q_OK: it was */
+    uint64_t credentials_ms;        /* when they were read */
+    struct error credentials_error; /* why the last read of the file failed; code Q_OK: it succeeded */
     struct list waiting, running;
     unsigned running_count;
-    uint64_t advanced_ms; /* when they were last moved on */
-    bool answered;        /* the store has sent a status */
+    uint64_t advanced_ms; /* when the requests were last advanced */
+    bool has_answered;    /* true once the store has sent a status */
     bool keeps_versions;
-    struct error away;
-    uint64_t away_until_ms;
+    struct error unavailable;
+    uint64_t unavailable_until_ms;
     struct rng rng;
 };
 
@@ -79,8 +79,8 @@ static size_t on_answer_bytes(const char *p, size_t size, size_t n, void *ctx)
     return answer->failed == Q_OK ? size * n : 0;
 }
 
-/* A temporary key may be renewed while a backup runs. While the file is being replaced, the old one serves.
- */
+/* A temporary key may be renewed while a backup runs. While the file is being replaced, the old key stays in
+ * use. */
 static void renew_credentials(struct s3_client *c)
 {
     struct credentials fresh;
@@ -89,14 +89,14 @@ static void renew_credentials(struct s3_client *c)
         return;
     }
     c->credentials_ms = monotonic_ms();
-    if (credentials_read(c->credentials_file, &fresh, &c->unread) == 0) {
-        c->unread.code = Q_OK;
+    if (credentials_read(c->credentials_file, &fresh, &c->credentials_error) == 0) {
+        c->credentials_error.code = Q_OK;
         c->credentials = fresh;
     }
     explicit_bzero(&fresh, sizeof fresh);
 }
 
-/* Appends the path and the query, each with its end. Returns where the query begins. */
+/* Appends the path and the query, each ended by a NUL. Returns the offset of the query. */
 static size_t put_target(const struct bucket *bucket, const struct s3_request *r, struct buf *out)
 {
     buf_put_text(out, bucket->base);
@@ -133,8 +133,11 @@ static int set_headers(struct s3_client *c, struct s3_attempt *a, const struct s
     for (size_t at = 0; rv == 0 && at < lines.len; at += strlen((char *)lines.data + at) + 1) {
         struct curl_slist *longer = c->curl->slist_append(a->headers, (char *)lines.data + at);
 
-        a->headers = longer != NULL ? longer : a->headers;
-        rv = longer != NULL ? 0 : error_set(e, Q_NOMEM, "out of memory for a request");
+        if (longer != NULL) {
+            a->headers = longer;
+        } else {
+            rv = error_set(e, Q_NOMEM, "out of memory for a request");
+        }
     }
     buf_wipe(&lines);
     c->curl->easy_setopt(a->easy, CURLOPT_HTTPHEADER, a->headers);
@@ -169,7 +172,9 @@ static int set_target(struct s3_client *c, struct s3_request *r, struct error *e
          c->curl->easy_setopt(r->attempt->easy, CURLOPT_CUSTOMREQUEST, request.method) != CURLE_OK)) {
         rv = error_set(e, Q_NOMEM, "out of memory for a request");
     }
-    rv = rv == 0 ? set_headers(c, r->attempt, &request, e) : rv;
+    if (rv == 0) {
+        rv = set_headers(c, r->attempt, &request, e);
+    }
     buf_close(&target);
     buf_close(&url);
     return rv;
@@ -191,7 +196,7 @@ static void set_options(struct s3_client *c, struct s3_request *r)
     set(easy, CURLOPT_CONNECTTIMEOUT, timeout_s);
     set(easy, CURLOPT_LOW_SPEED_LIMIT, (long)SILENCE_BYTES_PER_S);
     set(easy, CURLOPT_LOW_SPEED_TIME, timeout_s);
-    if (r->method == S3_DELETE) { /* a prune counts on its end */
+    if (r->method == S3_DELETE) { /* a prune relies on a DELETE ending in time */
         set(easy, CURLOPT_TIMEOUT, timeout_s);
     }
     if (r->method == S3_PUT) {
@@ -202,7 +207,7 @@ static void set_options(struct s3_client *c, struct s3_request *r)
         set(easy, CURLOPT_CAINFO, c->credentials.ca_file);
         set(easy, CURLOPT_CAPATH, NULL);
     }
-    if (c->is_local) { /* whatever https_proxy says */
+    if (c->is_local) { /* overrides https_proxy */
         set(easy, CURLOPT_PROXY, "");
     }
 }
@@ -247,19 +252,19 @@ static int begin_attempt(struct s3_client *c, struct s3_request *r, struct error
     buf_clear(&r->answer);
     renew_credentials(c);
     set_options(c, r);
-    int rv = set_target(c, r, e);
-    if (rv == 0 && c->curl->multi_add_handle(c->multi, r->attempt->easy) != CURLM_OK) {
-        rv = error_set(e, Q_NOMEM, "out of memory for a request");
+    TRY(set_target(c, r, e));
+    if (c->curl->multi_add_handle(c->multi, r->attempt->easy) != CURLM_OK) {
+        return error_set(e, Q_NOMEM, "out of memory for a request");
     }
-    return rv;
+    return 0;
 }
 
-/* ---- its outcome ---- */
+/* ---- the outcome of an attempt ---- */
 
 static void fail_all(struct s3_client *c, const struct error *why)
 {
-    c->away = *why;
-    c->away_until_ms = monotonic_ms() + AWAY_MS;
+    c->unavailable = *why;
+    c->unavailable_until_ms = monotonic_ms() + UNAVAILABLE_MS;
     while (!list_empty(&c->running)) {
         finish_request(c, request_of(c->running.next), why);
     }
@@ -270,8 +275,8 @@ static void fail_all(struct s3_client *c, const struct error *why)
 
 static void retry_or_give_up(struct s3_client *c, struct s3_request *r, struct error *why)
 {
-    if (r->attempts >= (c->answered ? S3_ATTEMPTS : FIRST_ATTEMPTS) ||
-        r->silences > (c->answered ? 1U : 0U)) {
+    if (r->attempts >= (c->has_answered ? S3_ATTEMPTS : FIRST_ATTEMPTS) ||
+        r->silences > (c->has_answered ? 1U : 0U)) {
         if (r->attempts > 1) {
             error_append(why, "; tried %u times", r->attempts);
         }
@@ -304,14 +309,14 @@ static bool shows_versions(const struct s3_client *c, const struct s3_request *r
            strcmp(answer_header(c, r, "x-amz-delete-marker"), "true") == 0;
 }
 
-static void judge_attempt(struct s3_client *c, struct s3_request *r, CURLcode code)
+static void handle_attempt_result(struct s3_client *c, struct s3_request *r, CURLcode code)
 {
     struct s3_answer answer = {.body = &r->answer, .now = wall_s()};
     struct error why;
-    bool again = false;
+    bool is_retryable = false;
 
     c->curl->easy_getinfo(r->attempt->easy, CURLINFO_RESPONSE_CODE, &answer.status);
-    c->answered = c->answered || answer.status != 0;
+    c->has_answered = c->has_answered || answer.status != 0;
     bool accepted = answer.status == 200 || (answer.status == 204 && r->method == S3_DELETE);
     if (accepted && code == CURLE_OK) {
         c->keeps_versions = c->keeps_versions || shows_versions(c, r);
@@ -323,16 +328,16 @@ static void judge_attempt(struct s3_client *c, struct s3_request *r, CURLcode co
     } else if (code == CURLE_OK || r->answer.failed != Q_OK) {
         answer.date = answer_header(c, r, "Date");
         answer.region = answer_header(c, r, "x-amz-bucket-region");
-        again = s3_failure_of_answer(&c->bucket, &answer, &why);
-        if (!again && why.code == Q_IO && c->unread.code != Q_OK) {
-            error_append(&why, "; the earlier keys were used: %s", c->unread.text);
+        is_retryable = s3_failure_of_answer(&c->bucket, &answer, &why);
+        if (!is_retryable && why.code == Q_IO && c->credentials_error.code != Q_OK) {
+            error_append(&why, "; the earlier keys were used: %s", c->credentials_error.text);
         }
     } else {
         const char *text = r->attempt->error[0] != '\0' ? r->attempt->error : c->curl->easy_strerror(code);
-        again = s3_failure_of_transfer((int)code, text, &why);
+        is_retryable = s3_failure_of_transfer((int)code, text, &why);
         r->silences += code == CURLE_OPERATION_TIMEDOUT && !r->attempt->unattended;
     }
-    if (again) {
+    if (is_retryable) {
         retry_or_give_up(c, r, &why);
     } else {
         finish_request(c, r, &why);
@@ -365,7 +370,7 @@ static void note_unattended(struct s3_client *c)
     c->advanced_ms = now;
 }
 
-/* Does not wait. Returns whether an attempt has ended. */
+/* Does not wait. Returns true if an attempt has ended. */
 static bool advance(struct s3_client *c)
 {
     const CURLMsg *message;
@@ -382,7 +387,7 @@ static bool advance(struct s3_client *c)
         char *request = NULL;
 
         c->curl->easy_getinfo(message->easy_handle, CURLINFO_PRIVATE, &request);
-        judge_attempt(c, (struct s3_request *)(void *)request, message->data.result);
+        handle_attempt_result(c, (struct s3_request *)(void *)request, message->data.result);
         ended = true;
     }
     return ended;
@@ -397,8 +402,8 @@ void s3_poll(struct s3_client *c)
 
 void s3_start(struct s3_client *c, struct s3_request *r)
 {
-    if (monotonic_ms() < c->away_until_ms) {
-        finish_request(c, r, &c->away);
+    if (monotonic_ms() < c->unavailable_until_ms) {
+        finish_request(c, r, &c->unavailable);
         return;
     }
     list_push(&c->waiting, &r->in_client);
@@ -441,11 +446,11 @@ void s3_request_free(struct s3_client *c, struct s3_request *r)
 
 static int set_up_client(struct s3_client *c, const char *name, const char *credentials_file, struct error *e)
 {
-    int rv = credentials_read(credentials_file, &c->credentials, e);
-
-    rv = rv == 0 ? bucket_parse(name, &c->credentials, &c->bucket, e) : rv;
-    if (rv != 0 || (c->curl = libcurl_load(e)) == NULL) {
-        return rv != 0 ? rv : Q_IO;
+    TRY(credentials_read(credentials_file, &c->credentials, e));
+    TRY(bucket_parse(name, &c->credentials, &c->bucket, e));
+    c->curl = libcurl_load(e);
+    if (c->curl == NULL) {
+        return Q_IO;
     }
     c->credentials_file = strdup(credentials_file != NULL ? credentials_file : "");
     c->multi = c->curl->multi_init();

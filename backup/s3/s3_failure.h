@@ -1,5 +1,5 @@
-/* s3_failure: what a failed attempt at a request means: whether another one may succeed, and what the
- * operator should change.
+/* s3_failure: interprets a failed attempt of a request: whether a retry may succeed, and what the operator
+ * should change.
  *
  * Threads: any thread. */
 #ifndef QUORATE_BACKUP_S3_S3_FAILURE_H
@@ -17,10 +17,10 @@ struct s3_answer {
     time_t now;                /* on this machine */
 };
 
-/* Both set E, and return whether to try again. Q_NOT_FOUND says that the object does not exist, and nothing
- * else; all other failures are Q_IO. */
+/* Both functions set E, and return true if the request may be retried. Q_NOT_FOUND means only that the object
+ * does not exist; all other failures are Q_IO. */
 bool s3_failure_of_answer(const struct bucket *bucket, const struct s3_answer *answer, struct error *e);
-/* CODE is a CURLcode, and TEXT what libcurl says. */
+/* CODE is a CURLcode, and TEXT is libcurl's message. */
 bool s3_failure_of_transfer(int code, const char *text, struct error *e);
 
 #endif

@@ -11,7 +11,8 @@ static const uint8_t *find_text(const struct cursor *in, const char *text)
     return cursor_left(in) == 0 ? NULL : memmem(in->p, cursor_left(in), text, strlen(text));
 }
 
-/* The content of the next element NAME, behind which IN goes on. Only the root has attributes. */
+/* Finds the content of the next element NAME, and moves IN past that element. Only the root has
+ * attributes. */
 static bool next_element(struct cursor *in, const char *name, struct cursor *ret_content)
 {
     char tag[TAG_MAX];
@@ -32,7 +33,7 @@ static bool next_element(struct cursor *in, const char *name, struct cursor *ret
     return true;
 }
 
-/* The character of the entity behind an &, or 0. */
+/* Parses the entity after an &. Returns its character, or 0. */
 static unsigned long take_entity(struct cursor *in)
 {
     static const char *const named[] = {"&amp", "<lt", ">gt", "\"quot", "'apos"};
@@ -55,7 +56,7 @@ static unsigned long take_entity(struct cursor *in)
     return name[1] == 'x' ? strtoul(name + 2, NULL, 16) : strtoul(name + 1, NULL, 10);
 }
 
-/* As UTF-8. Returns its length; 0: it is no character. */
+/* Encodes C as UTF-8. Returns the length, or 0 if C is not a character. */
 static size_t encode_character(unsigned long c, uint8_t ret_bytes[4])
 {
     static const uint8_t first[] = {0, 0, 0xc0, 0xe0, 0xf0};
@@ -71,7 +72,8 @@ static size_t encode_character(unsigned long c, uint8_t ret_bytes[4])
     return n;
 }
 
-/* The text of the first element NAME. False: there is none, or RET_TEXT has only its beginning. */
+/* Copies the text of the first element NAME. Returns false if there is no such element, or if RET_TEXT has
+ * only the beginning of the text. */
 static bool element_text(struct cursor in, const char *name, char *ret_text, size_t room)
 {
     struct cursor content;

@@ -1,5 +1,5 @@
-/* s3_xml: reads the two kinds of XML that S3 answers with: a page of a listing, and a refusal. It knows
- * elements with text and entities, and no more of XML. The bytes may be anything.
+/* s3_xml: parses the two kinds of XML that S3 returns: a page of a listing, and an error response. It
+ * supports only elements with text and entities. The input may be any bytes.
  *
  * Threads: any thread. */
 #ifndef QUORATE_BACKUP_S3_S3_XML_H
@@ -7,11 +7,11 @@
 
 #include "base/buf.h"
 
-enum { S3_KEY_MAX = 1025, S3_TOKEN_MAX = 4096 }; /* with their ends */
+enum { S3_KEY_MAX = 1025, S3_TOKEN_MAX = 4096 }; /* with the NUL */
 
-/* Calls EACH for the objects and folders of a page of ListObjectsV2, with their names behind PREFIX. A name
- * that no file could have is left out. RET_TOKEN asks for the next page; "": this is the last. Errors: Q_IO
- * it is no whole listing of PREFIX; EACH may have been called. */
+/* Calls EACH for the objects and folders of a page of ListObjectsV2, with their names without PREFIX. Skips a
+ * name that no file could have. RET_TOKEN is the token of the next page, or "" on the last page. Errors: Q_IO
+ * the input is not a complete listing of PREFIX; EACH may have been called. */
 int s3_xml_listing(const void *p, size_t n, const char *prefix, void (*each)(void *ctx, const char *name),
                    void *ctx, char ret_token[S3_TOKEN_MAX], struct error *e);
 

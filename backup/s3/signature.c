@@ -53,7 +53,8 @@ static bool sign_parts(const char *secret, const char *const *parts, size_t coun
     return done;
 }
 
-/* In base64, with its end; "" if OpenSSL lacks the hash, as it lacks MD5 in its FIPS mode. */
+/* Computes the body's checksum in base64, ended by a NUL. It is "" if OpenSSL lacks the hash, as it lacks MD5
+ * in FIPS mode. */
 static void checksum_text(const struct signature_request *r, const EVP_MD *kind, char ret_text[HASH_HEX])
 {
     uint8_t hash[HASH_BYTES];
@@ -98,6 +99,7 @@ int signature_put_headers(const struct signature_request *request, const struct 
 {
     bool is_put = strcmp(request->method, "PUT") == 0;
     bool implies_kms = credentials->encryption[0] == '\0' && credentials->kms_key[0] != '\0';
+    const char *encryption = implies_kms ? "aws:kms" : credentials->encryption;
     char stamp[32], day[DAY_DIGITS + 1], scope[128], text[300];
     char body_hash[HASH_HEX], request_hash[HASH_HEX], signature[HASH_HEX];
     char md5[HASH_HEX] = "", sha256[HASH_HEX] = "";
@@ -109,9 +111,7 @@ int signature_put_headers(const struct signature_request *request, const struct 
         {"x-amz-content-sha256", body_hash},
         {"x-amz-date", stamp},
         {"x-amz-security-token", credentials->token},
-        {"x-amz-server-side-encryption", !is_put       ? ""
-                                         : implies_kms ? "aws:kms"
-                                                       : credentials->encryption},
+        {"x-amz-server-side-encryption", is_put ? encryption : ""},
         {"x-amz-server-side-encryption-aws-kms-key-id", is_put ? credentials->kms_key : ""},
         {NULL, NULL},
     };

@@ -19,11 +19,11 @@ struct signature_request {
     time_t now;
 };
 
-/* Appends TEXT with the escapes that a signature expects; a slash stays only IN_PATH. */
+/* Appends TEXT with the escapes that a signature expects. A slash stays unescaped only if IN_PATH. */
 void signature_escape(const char *text, bool in_path, struct buf *out);
-/* Appends the lines "name:value" of all headers that are signed, and of the signature; a NUL ends each.
- * A PUT also gets a checksum, which Object Lock demands, and the encryption that CREDENTIALS ask of the
- * store. Errors: Q_NOMEM, or what OUT refuses. */
+/* Appends the lines "name:value" of all signed headers, and of the signature; a NUL ends each. A PUT also
+ * gets a checksum, which Object Lock requires, and the server-side encryption of CREDENTIALS. Errors:
+ * Q_NOMEM, or an error of OUT. */
 int signature_put_headers(const struct signature_request *request, const struct credentials *credentials,
                           struct buf *out, struct error *e);
 

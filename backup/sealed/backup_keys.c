@@ -9,7 +9,7 @@
 enum {
     RANDOM_BITS = 24,
     CHANGES_MAX = 255,      /* later changes of the master key add no data key */
-    BEING_MADE_MS = 600000, /* a younger keyring may lack a copy because its maker is still writing it */
+    BEING_MADE_MS = 600000, /* a younger keyring may lack a copy because it is still being written */
 };
 
 int backup_keys_init(struct backup_keys *k, struct env *env, const char *dir, struct error *e)
@@ -77,9 +77,10 @@ int backup_keys_list(struct backup_keys *k, struct error *e)
     if (rv != 0 && rv != Q_NOT_FOUND && !(why.reason == REASON_ERRNO && why.number == ENOTDIR)) {
         return error_copy(e, &why);
     }
-    return k->count < BACKUP_KEYRINGS_MAX
-               ? 0
-               : error_set(e, Q_TOO_BIG, "%.300s has %d keyrings or more", k->keys_dir, BACKUP_KEYRINGS_MAX);
+    if (k->count >= BACKUP_KEYRINGS_MAX) {
+        return error_set(e, Q_TOO_BIG, "%.300s has %d keyrings or more", k->keys_dir, BACKUP_KEYRINGS_MAX);
+    }
+    return 0;
 }
 
 int backup_keys_inspect(const struct backup_keys *k, uint32_t number, struct keyring_summary *ret_summary,
@@ -113,12 +114,12 @@ static int open_keyring(struct backup_keys *k, unsigned i, const struct master_k
 
 int backup_keys_open(struct backup_keys *k, const struct master_keys *masters, struct error *e)
 {
-    int rv = 0;
-
-    for (unsigned i = 0; rv == 0 && i < k->count; i++) {
-        rv = k->entry[i].ring == NULL ? open_keyring(k, i, masters, e) : 0;
+    for (unsigned i = 0; i < k->count; i++) {
+        if (k->entry[i].ring == NULL) {
+            TRY(open_keyring(k, i, masters, e));
+        }
     }
-    return rv;
+    return 0;
 }
 
 const struct backup_keyring *backup_keys_find(const struct backup_keys *k, uint32_t number)
@@ -162,14 +163,16 @@ int backup_keys_begin(struct backup_keys *k, const struct master_keys *masters, 
 static int lock_keys(struct backup_keys *k, struct env_file **ret_lock, struct error *e)
 {
     char path[WHOLE_FILE_PATH_MAX];
-    int rv = whole_file_path(k->keys_dir, "lock", path, e);
 
-    rv = rv == 0 ? env_lock(k->env, path, ret_lock, e) : rv;
-    return rv == Q_CONFLICT ? error_set(e, Q_CONFLICT, "another process changes the key of %.300s", k->dir)
-                            : rv;
+    TRY(whole_file_path(k->keys_dir, "lock", path, e));
+    int rv = env_lock(k->env, path, ret_lock, e);
+    if (rv == Q_CONFLICT) {
+        return error_set(e, Q_CONFLICT, "another process changes the key of %.300s", k->dir);
+    }
+    return rv;
 }
 
-/* It reads the keyring again under the lock: else it could undo a change of the master key. */
+/* Reads the keyring again under the lock. Otherwise the repair could undo a change of the master key. */
 static void repair_keyring(struct backup_keys *k, uint32_t number, const struct master_keys *masters)
 {
     char name[BACKUP_KEY_DIGITS + 1];
@@ -197,22 +200,24 @@ void backup_keys_repair(struct backup_keys *k, const struct master_keys *masters
     }
 }
 
-/* Lets FRESH open all keyrings. *RET_HAS_OTHER: another key opens one of them. */
+/* Lets the new key, the second of BOTH, open all keyrings. *RET_HAS_OTHER is true if another key opens one of
+ * them. */
 static int add_master(struct backup_keys *k, const struct master_keys *both, bool keeps_old,
                       bool *ret_has_other, struct error *e)
 {
     const struct master_keys fresh = {{both->key[1]}};
     struct keyring_summary summary;
-    int rv = 0;
 
     *ret_has_other = false;
-    for (unsigned i = 0; rv == 0 && i < k->count; i++) {
+    for (unsigned i = 0; i < k->count; i++) {
         keyring_summary(k->entry[i].ring, &summary);
         bool has_fresh = keyring_check_masters(&summary, &fresh, k->dir, NULL) == 0;
         *ret_has_other |= !has_fresh || summary.masters > 1;
-        rv = keeps_old || !has_fresh ? keyring_set_masters(k->entry[i].ring, both, e) : 0;
+        if (keeps_old || !has_fresh) {
+            TRY(keyring_set_masters(k->entry[i].ring, both, e));
+        }
     }
-    return rv;
+    return 0;
 }
 
 static int change_locked(struct backup_keys *k, const struct master_keys *both, bool keeps_old,
@@ -221,20 +226,22 @@ static int change_locked(struct backup_keys *k, const struct master_keys *both, 
     const struct master_keys fresh = {{both->key[1]}};
     bool has_other = false;
 
-    backup_keys_close(k); /* they were read before the lock was held */
-    int rv = backup_keys_list(k, e);
-    rv = rv == 0 ? backup_keys_open(k, both, e) : rv;
-    rv = rv == 0 ? add_master(k, both, keeps_old, &has_other, e) : rv;
-    if (rv != 0 || keeps_old) {
-        return rv;
+    backup_keys_close(k); /* the keyrings were read before the lock was held */
+    TRY(backup_keys_list(k, e));
+    TRY(backup_keys_open(k, both, e));
+    TRY(add_master(k, both, keeps_old, &has_other, e));
+    if (keeps_old) {
+        return 0;
     }
     uint32_t changes = has_other ? k->entry[k->count - 1].number >> RANDOM_BITS : CHANGES_MAX;
-    rv = changes < CHANGES_MAX ? add_keyring(k, changes + 1, &fresh, e) : 0;
-    rv = rv == 0 ? backup_keys_open(k, &fresh, e) : rv;
-    for (unsigned i = 0; rv == 0 && i < k->count; i++) {
-        rv = keyring_set_masters(k->entry[i].ring, &fresh, e);
+    if (changes < CHANGES_MAX) {
+        TRY(add_keyring(k, changes + 1, &fresh, e));
     }
-    return rv;
+    TRY(backup_keys_open(k, &fresh, e));
+    for (unsigned i = 0; i < k->count; i++) {
+        TRY(keyring_set_masters(k->entry[i].ring, &fresh, e));
+    }
+    return 0;
 }
 
 int backup_keys_change(struct backup_keys *k, const struct master_key *old, const struct master_key *fresh,
@@ -242,14 +249,14 @@ int backup_keys_change(struct backup_keys *k, const struct master_key *old, cons
 {
     const struct master_keys both = {{old, fresh}};
     struct env_file *lock = NULL;
-    int rv = backup_keys_list(k, e);
 
-    if (rv == 0 && k->count == 0) {
+    TRY(backup_keys_list(k, e));
+    if (k->count == 0) {
         return error_set(e, Q_NOT_FOUND, "%.300s holds no encrypted backups", k->dir);
     }
-    rv = rv == 0 ? backup_keys_open(k, &both, e) : rv; /* a wrong key does not even make the lock's file */
-    rv = rv == 0 ? lock_keys(k, &lock, e) : rv;
-    rv = rv == 0 ? change_locked(k, &both, keeps_old, e) : rv;
+    TRY(backup_keys_open(k, &both, e)); /* first, so that a wrong key does not even create the lock file */
+    TRY(lock_keys(k, &lock, e));
+    int rv = change_locked(k, &both, keeps_old, e);
     env_close(k->env, lock);
     return rv;
 }

@@ -1,11 +1,11 @@
 /* backup_keys: the keyrings of a directory of encrypted backups, DIR/keys/NUMBER. Each has one data key,
  * which has this number (8 hexadecimal digits) and is never removed.
  *
- * No lock holds in an object store, so two processes may both find a directory new. Each then writes a
- * keyring of its own, and readers use all. The low 24 bits of a number are random. The high 8 count the
- * changes of the master key: each adds a keyring, so that the old key is of no use for later files, even with
- * an old copy of keys/. New files use the highest number. Chunks are named by the first keyrings only, so
- * that a change stores none of them again.
+ * An object store has no locks, so two processes may both find a directory empty. Each then writes a keyring
+ * of its own, and readers use all keyrings. The low 24 bits of a number are random. The high 8 bits count the
+ * changes of the master key. Each change adds a keyring, so that the old key cannot decrypt later files, even
+ * with an old copy of keys/. New files use the highest number. Only the first keyrings name chunks, so that
+ * no chunk is stored again after a change.
  *
  * Threads: any thread, one at a time for each object; calls block. */
 #ifndef QUORATE_BACKUP_SEALED_BACKUP_KEYS_H
@@ -23,38 +23,39 @@ struct backup_keyring {
 };
 
 struct backup_keys {
-    /* To be read. */
+    /* The caller may read these fields. */
     struct backup_keyring entry[BACKUP_KEYRINGS_MAX]; /* by rising number */
     unsigned count;
     struct env *env;
     char dir[WHOLE_FILE_PATH_MAX], keys_dir[WHOLE_FILE_PATH_MAX];
 };
 
-/* Reads nothing. ENV does not encrypt, and is kept. To be closed also after an error. Errors: Q_TOO_BIG. */
+/* Reads nothing. ENV must not encrypt, and is kept. Close K also after an error. Errors: Q_TOO_BIG. */
 int backup_keys_init(struct backup_keys *k, struct env *env, const char *dir, struct error *e);
 void backup_keys_close(struct backup_keys *k);
 
-/* Adds the keyrings that DIR has now; none is no error. Errors: Q_TOO_BIG, Q_IO. */
+/* Adds the keyrings that DIR has now. Finding none is not an error. Errors: Q_TOO_BIG, Q_IO. */
 int backup_keys_list(struct backup_keys *k, struct error *e);
 /* As keyring_inspect(), of the keyring NUMBER. */
 int backup_keys_inspect(const struct backup_keys *k, uint32_t number, struct keyring_summary *ret_summary,
                         struct error *e);
-/* Opens all that are listed. Errors: as keyring_open(). */
+/* Opens all listed keyrings. Errors: as keyring_open(). */
 int backup_keys_open(struct backup_keys *k, const struct master_keys *masters, struct error *e);
-/* NULL if none of this number is open. Borrowed until the next list. */
+/* Returns NULL if the keyring NUMBER is not open. The result is borrowed until the next
+ * backup_keys_list(). */
 const struct backup_keyring *backup_keys_find(const struct backup_keys *k, uint32_t number);
 /* The number that TEXT begins with; 0: none. */
 uint32_t backup_keys_parse_number(const char *text);
 
-/* Changes; DIR exists. Errors: those above, and Q_NO_SPACE. */
+/* The functions below write to DIR, which must exist. Errors: those above, and Q_NO_SPACE. */
 
 /* Writes the first keyring, and opens it and any that another process has written meanwhile. */
 int backup_keys_begin(struct backup_keys *k, const struct master_keys *masters, struct error *e);
 /* Restores missing and damaged copies of open keyrings, if it can. */
 void backup_keys_repair(struct backup_keys *k, const struct master_keys *masters);
-/* Afterwards FRESH opens DIR, and OLD does only if KEEPS_OLD. At any moment one of the two opens all; an
- * interrupted change is repeated. More errors: Q_NOT_FOUND DIR has no keyring; Q_CONFLICT another process
- * changes the key. */
+/* Changes the master key. Afterwards FRESH opens DIR, and OLD does only if KEEPS_OLD. At any moment one of
+ * the two keys opens all keyrings; repeat an interrupted change. More errors: Q_NOT_FOUND DIR has no keyring;
+ * Q_CONFLICT another process is changing the key. */
 int backup_keys_change(struct backup_keys *k, const struct master_key *old, const struct master_key *fresh,
                        bool keeps_old, struct error *e);
 

@@ -8,7 +8,7 @@
 
 static const char marker_text[] = "This directory holds encrypted backups of Quorate.\n";
 
-/* Reads up to N bytes from the beginning of DIR/NAME. False: it cannot be opened. */
+/* Reads up to N bytes from the beginning of DIR/NAME. Returns false if the file cannot be opened. */
 static bool read_beginning(struct env *env, const char *dir, const char *name, void *p, size_t n,
                            size_t *ret_n)
 {
@@ -33,7 +33,7 @@ static void pick_name(void *ctx, const char *name)
     }
 }
 
-/* By any one file in DIR/FOLDER. */
+/* Sets *RET_KIND from any one file in DIR/FOLDER. Leaves it unchanged if there is no file. */
 static int sample_folder(struct env *env, const char *dir, const char *folder, enum directory_kind *ret_kind,
                          struct error *e)
 {
@@ -42,7 +42,9 @@ static int sample_folder(struct env *env, const char *dir, const char *folder, e
     size_t n;
     int rv = whole_file_path(dir, folder, path, e);
 
-    rv = rv == 0 ? env_list_dir(env, path, pick_name, name, e) : rv;
+    if (rv == 0) {
+        rv = env_list_dir(env, path, pick_name, name, e);
+    }
     if (name[0] != '\0') {
         read_beginning(env, path, name, header, sizeof header, &n);
         *ret_kind = file_header_has_magic(header, n) ? DIRECTORY_SEALED_BACKUPS : DIRECTORY_PLAIN_BACKUPS;
@@ -50,27 +52,30 @@ static int sample_folder(struct env *env, const char *dir, const char *folder, e
     return rv == Q_NOT_FOUND ? 0 : rv;
 }
 
-/* Without a key only encrypted backups matter, and the long listings are left out. */
+/* Without a key only encrypted backups matter, so the long listings are skipped. */
 static int find_kind(struct env *env, const char *dir, bool has_key, enum directory_kind *ret_kind,
                      struct error *e)
 {
     static const char *const folders[] = {"manifests", "log", "chunks"};
     size_t n, count = has_key ? sizeof folders / sizeof folders[0] : 1;
     char text[sizeof marker_text];
-    int rv = 0;
 
     *ret_kind = DIRECTORY_EMPTY;
     if (read_beginning(env, dir, "meta", text, sizeof text, &n)) {
         bool is_marker = n == strlen(marker_text) && memcmp(text, marker_text, n) == 0;
 
-        *ret_kind = is_marker                        ? DIRECTORY_SEALED_BACKUPS
-                    : file_header_has_magic(text, n) ? DIRECTORY_ENCRYPTED_NODE
-                                                     : DIRECTORY_PLAIN_NODE;
+        if (is_marker) {
+            *ret_kind = DIRECTORY_SEALED_BACKUPS;
+        } else if (file_header_has_magic(text, n)) {
+            *ret_kind = DIRECTORY_ENCRYPTED_NODE;
+        } else {
+            *ret_kind = DIRECTORY_PLAIN_NODE;
+        }
     }
-    for (size_t i = 0; rv == 0 && *ret_kind == DIRECTORY_EMPTY && i < count; i++) {
-        rv = sample_folder(env, dir, folders[i], ret_kind, e);
+    for (size_t i = 0; *ret_kind == DIRECTORY_EMPTY && i < count; i++) {
+        TRY(sample_folder(env, dir, folders[i], ret_kind, e));
     }
-    return rv;
+    return 0;
 }
 
 int directory_kind(struct env *env, const char *dir, enum directory_kind *ret_kind, struct error *e)
@@ -81,7 +86,7 @@ int directory_kind(struct env *env, const char *dir, enum directory_kind *ret_ki
 int directory_refuse_backups(struct env *env, const char *dir, struct error *e)
 {
     enum directory_kind kind;
-    struct error ignored; /* the part that needs DIR says what is wrong with it */
+    struct error ignored; /* the code that opens DIR later reports the error */
 
     find_kind(env, dir, false, &kind, &ignored);
     if ((kind != DIRECTORY_PLAIN_BACKUPS && kind != DIRECTORY_SEALED_BACKUPS) ||
@@ -94,7 +99,7 @@ int directory_refuse_backups(struct env *env, const char *dir, struct error *e)
                      dir, dir);
 }
 
-/* For a directory without keyrings: whether it may be used as it is, or with a key be begun. */
+/* Checks that a directory without keyrings may be used unencrypted or, with a key, be initialized. */
 static int check_kind(const struct sealed_backups_config *config, bool has_key, enum directory_kind kind,
                       struct error *e)
 {
@@ -121,7 +126,7 @@ static int check_kind(const struct sealed_backups_config *config, bool has_key, 
     return config->creates ? 0 : error_set(e, Q_NOT_FOUND, "%s holds no backups", config->dir);
 }
 
-/* The files come first: their writer has stored its keyring before them. */
+/* Looks at the files before the keyrings, because a writer stores its keyring before its files. */
 static int list_keyrings(const struct sealed_backups_config *config, bool has_key, struct backup_keys *keys,
                          struct error *e)
 {
@@ -129,7 +134,9 @@ static int list_keyrings(const struct sealed_backups_config *config, bool has_ke
     struct error why;
     int rv = find_kind(config->below, config->dir, has_key, &kind, &why);
 
-    rv = rv == 0 ? backup_keys_list(keys, &why) : rv;
+    if (rv == 0) {
+        rv = backup_keys_list(keys, &why);
+    }
     if (rv != 0) {
         error_wrap(&why, "backup directory %s", config->dir);
         return error_copy(e, &why);
@@ -142,20 +149,23 @@ static int write_marker(struct env *env, const char *dir, struct error *e)
     struct error why;
     int rv = whole_file_write(env, dir, "meta", marker_text, strlen(marker_text), &why);
 
-    rv = rv == 0 ? env_sync_dir(env, dir, &why) : rv;
-    /* Another process writes it at the same moment, under the same temporary name. */
+    if (rv == 0) {
+        rv = env_sync_dir(env, dir, &why);
+    }
+    /* Another process may write the marker at the same moment, under the same temporary name. */
     return rv == 0 || rv == Q_NOT_FOUND || rv == Q_CONFLICT ? 0 : error_copy(e, &why);
 }
 
-/* The process that began the directory may have ended at any point. */
+/* Completes the initialization: the process that began it may have ended at any point. */
 static int prepare_writing(const struct sealed_backups_config *config, struct backup_keys *keys,
                            const struct master_keys *masters, struct error *e)
 {
     backup_keys_repair(keys, masters);
-    int rv = env_sync_dir(config->below, keys->keys_dir, e);
-    return rv != 0 || whole_file_is_there(config->below, config->dir, "meta")
-               ? rv
-               : write_marker(config->below, config->dir, e);
+    TRY(env_sync_dir(config->below, keys->keys_dir, e));
+    if (whole_file_is_there(config->below, config->dir, "meta")) {
+        return 0;
+    }
+    return write_marker(config->below, config->dir, e);
 }
 
 static int open_keyrings(const struct sealed_backups_config *config, const struct master_key *master,
@@ -167,11 +177,27 @@ static int open_keyrings(const struct sealed_backups_config *config, const struc
     if (rv == Q_DENIED && master == NULL) {
         error_append(e, "; set backup-key-file (--backup-key-file, QUORATE_BACKUP_KEY_FILE)");
     }
-    if (rv == 0 && keys->count == 0) {
-        rv = dir_make(config->below, config->dir, e);
-        rv = rv == 0 ? backup_keys_begin(keys, &masters, e) : rv;
+    if (rv != 0) {
+        return rv;
     }
-    return rv == 0 && (config->writes || config->creates) ? prepare_writing(config, keys, &masters, e) : rv;
+    if (keys->count == 0) {
+        TRY(dir_make(config->below, config->dir, e));
+        TRY(backup_keys_begin(keys, &masters, e));
+    }
+    return config->writes || config->creates ? prepare_writing(config, keys, &masters, e) : 0;
+}
+
+/* Leaves *RET_ENV unchanged if the backups are not encrypted. Otherwise KEYS is given to it on success. */
+static int open_with_master(const struct sealed_backups_config *config, const struct master_key *master,
+                            struct backup_keys *keys, struct env **ret_env, struct error *e)
+{
+    TRY(backup_keys_init(keys, config->below, config->dir, e));
+    TRY(list_keyrings(config, master != NULL, keys, e));
+    if (master == NULL && keys->count == 0) {
+        return 0;
+    }
+    TRY(open_keyrings(config, master, keys, e));
+    return sealed_env_new(keys, config->key_file, ret_env, e);
 }
 
 int sealed_backups_open(const struct sealed_backups_config *config, struct env **ret_env, struct error *e)
@@ -184,11 +210,8 @@ int sealed_backups_open(const struct sealed_backups_config *config, struct env *
         return error_set(e, Q_NOMEM, "out of memory for the keys of backups");
     }
     int rv = master_key_read(&(struct master_key_source){.file = config->key_file}, &master, e);
-    rv = rv == 0 ? backup_keys_init(keys, config->below, config->dir, e) : rv;
-    rv = rv == 0 ? list_keyrings(config, master != NULL, keys, e) : rv;
-    if (rv == 0 && (master != NULL || keys->count > 0)) {
-        rv = open_keyrings(config, master, keys, e);
-        rv = rv == 0 ? sealed_env_new(keys, config->key_file, &sealed, e) : rv;
+    if (rv == 0) {
+        rv = open_with_master(config, master, keys, &sealed, e);
     }
     if (sealed == NULL) {
         backup_keys_close(keys);

@@ -14,16 +14,16 @@ struct sealed_env {
     struct env_layer layer;
     struct backup_keys *keys;
     char key_file[WHOLE_FILE_PATH_MAX];
-    struct backup_keyring naming; /* of new chunks; it stays while other keyrings appear */
+    struct backup_keyring naming; /* names new chunks; does not change when other keyrings appear */
     uint32_t sealing;             /* the keyring of new files */
     uint64_t sealing_generation;  /* of its file, when the keys were last listed; 0: unknown */
 };
 
-/* What the layer gives out as a struct env_file. */
+/* The layer's struct env_file. */
 struct sealed_handle {
     struct sealed_env *owner;
     struct env_file *file;
-    struct sealed_file *sealed; /* of a file that was there: NULL until its first use */
+    struct sealed_file *sealed; /* for an existing file, NULL until its first use */
     char label[SEALED_LABEL_MAX];
     char path[]; /* as it is stored */
 };
@@ -33,15 +33,19 @@ static struct sealed_env *sealed_env_of(struct env *env)
     return (struct sealed_env *)env;
 }
 
-/* Another process may have added a keyring since they were read, and the key file may have a new key. */
+/* Another process may have added a keyring since the keys were read, and the key file may have a new key. */
 static int reload_keys(struct sealed_env *s, struct error *e)
 {
     struct master_key *master = NULL;
     struct error why;
     int rv = master_key_read(&(struct master_key_source){.file = s->key_file}, &master, &why);
 
-    rv = rv == 0 ? backup_keys_list(s->keys, &why) : rv;
-    rv = rv == 0 ? backup_keys_open(s->keys, &(struct master_keys){{master}}, &why) : rv;
+    if (rv == 0) {
+        rv = backup_keys_list(s->keys, &why);
+    }
+    if (rv == 0) {
+        rv = backup_keys_open(s->keys, &(struct master_keys){{master}}, &why);
+    }
     master_key_free(master);
     return rv == 0 ? 0 : error_set(e, Q_CLOSED, "%s", why.text);
 }
@@ -76,7 +80,7 @@ static void label_of(const char *path, char ret_label[SEALED_LABEL_MAX])
     snprintf(ret_label, SEALED_LABEL_MAX, "%.*s", (int)n, name);
 }
 
-/* Where PATH is stored if KEYRING has named it. */
+/* Computes the path under which PATH is stored if KEYRING has named it. */
 static int stored_path(const struct backup_keyring *keyring, const char *path,
                        char ret_path[WHOLE_FILE_PATH_MAX], struct error *e)
 {
@@ -95,7 +99,7 @@ static int stored_path(const struct backup_keyring *keyring, const char *path,
     return n < WHOLE_FILE_PATH_MAX ? 0 : error_set(e, Q_TOO_BIG, "the path of %.100s is too long", name);
 }
 
-/* Under how many names PATH may be stored: those of the first entries of the keys. */
+/* Returns under how many names PATH may be stored. They belong to the first keyrings. */
 static unsigned count_places(const struct sealed_env *s, const char *path)
 {
     unsigned count = 0;
@@ -106,19 +110,21 @@ static unsigned count_places(const struct sealed_env *s, const char *path)
     return is_chunk(path) ? count : 1;
 }
 
-/* Q_NOT_FOUND: entry I could not be opened. */
+/* Computes the stored path of PATH under keyring I. Errors: Q_NOT_FOUND that keyring could not be opened. */
 static int place_path(const struct sealed_env *s, unsigned i, const char *path,
                       char ret_path[WHOLE_FILE_PATH_MAX], struct error *e)
 {
     const struct backup_keyring *keyring = &s->keys->entry[i];
 
-    return keyring->names != NULL || !is_chunk(path) ? stored_path(keyring, path, ret_path, e)
-                                                     : error_set(e, Q_NOT_FOUND, "%.300s is not there", path);
+    if (keyring->names == NULL && is_chunk(path)) {
+        return error_set(e, Q_NOT_FOUND, "%.300s is not there", path);
+    }
+    return stored_path(keyring, path, ret_path, e);
 }
 
 /* ---- reading ---- */
 
-/* Whether HEADER would be intact with the number of a known key: then its number is damaged. */
+/* True if HEADER would be intact with the number of a known key. Its key number is then damaged. */
 static bool has_damaged_number(const struct sealed_env *s, const uint8_t header[FILE_HEADER_BYTES])
 {
     struct data_key key;
@@ -139,20 +145,18 @@ static int find_data_key(struct sealed_env *s, struct env_file *file, struct dat
     uint8_t bytes[FILE_HEADER_BYTES];
     struct file_header header;
     size_t n = 0;
-    int rv = env_read(s->layer.below, file, 0, bytes, sizeof bytes, &n, e);
 
-    rv = rv == 0 ? file_header_decode(bytes, n, &header, e) : rv;
-    if (rv == 0 && backup_keys_find(s->keys, header.key_number) == NULL) {
-        rv = reload_keys(s, e);
-    }
-    if (rv != 0) {
-        return rv;
+    TRY(env_read(s->layer.below, file, 0, bytes, sizeof bytes, &n, e));
+    TRY(file_header_decode(bytes, n, &header, e));
+    if (backup_keys_find(s->keys, header.key_number) == NULL) {
+        TRY(reload_keys(s, e));
     }
     const struct backup_keyring *keyring = backup_keys_find(s->keys, header.key_number);
     if (keyring == NULL) {
-        return has_damaged_number(s, bytes)
-                   ? error_set(e, Q_CORRUPT, "the encryption header is damaged: wrong number of a data key")
-                   : refuse_lost_keyring(s, header.key_number, e);
+        if (has_damaged_number(s, bytes)) {
+            return error_set(e, Q_CORRUPT, "the encryption header is damaged: wrong number of a data key");
+        }
+        return refuse_lost_keyring(s, header.key_number, e);
     }
     keyring_newest(keyring->ring, ret_key);
     return 0;
@@ -163,12 +167,14 @@ static int begin_reading(struct sealed_handle *h, struct error *e)
     struct data_key key;
     int rv = find_data_key(h->owner, h->file, &key, e);
 
-    rv = rv == 0 ? sealed_file_open(h->owner->layer.below, h->file, &key, h->label, &h->sealed, e) : rv;
+    if (rv == 0) {
+        rv = sealed_file_open(h->owner->layer.below, h->file, &key, h->label, &h->sealed, e);
+    }
     explicit_bzero(&key, sizeof key);
     return rv;
 }
 
-/* The env below names the file in its own errors. */
+/* Adds the path to the errors of this layer. The env below names the file in its own errors. */
 static int name_file(const struct sealed_handle *h, int rv, struct error *e)
 {
     if (rv == Q_CORRUPT || rv == Q_CLOSED) {
@@ -194,7 +200,10 @@ static int sealed_read(struct env_file *file, uint64_t offset, void *p, size_t n
     struct sealed_handle *h = (struct sealed_handle *)file;
     int rv = h->sealed == NULL ? begin_reading(h, e) : 0;
 
-    return name_file(h, rv == 0 ? sealed_file_read(h->sealed, offset, p, n, ret_n, e) : rv, e);
+    if (rv == 0) {
+        rv = sealed_file_read(h->sealed, offset, p, n, ret_n, e);
+    }
+    return name_file(h, rv, e);
 }
 
 static void sealed_expect(struct env *env, const char *path)
@@ -211,7 +220,8 @@ static void sealed_expect(struct env *env, const char *path)
 
 /* ---- writing ---- */
 
-/* The archiver keeps the layer for months. Meanwhile the key may be changed, or the directory be emptied. */
+/* Switches to the newest keyring if the keys have changed. The archiver keeps the layer for months; meanwhile
+ * the key may be changed, or the directory emptied. */
 static int follow_keyring(struct sealed_env *s, struct error *e)
 {
     struct keyring_summary stored;
@@ -220,13 +230,14 @@ static int follow_keyring(struct sealed_env *s, struct error *e)
     if (rv != 0) {
         return rv == Q_NOT_FOUND ? refuse_lost_keyring(s, s->sealing, e) : rv;
     }
-    if (stored.generation != s->sealing_generation && (rv = reload_keys(s, e)) == 0) {
-        uint32_t newest = s->keys->entry[s->keys->count - 1].number;
-
-        s->sealing_generation = newest == s->sealing ? stored.generation : 0;
-        s->sealing = newest;
+    if (stored.generation == s->sealing_generation) {
+        return 0;
     }
-    return rv;
+    TRY(reload_keys(s, e));
+    uint32_t newest = s->keys->entry[s->keys->count - 1].number;
+    s->sealing_generation = newest == s->sealing ? stored.generation : 0;
+    s->sealing = newest;
+    return 0;
 }
 
 static int sealed_write(struct env_file *file, uint64_t offset, const void *p, size_t n, struct error *e)
@@ -270,7 +281,9 @@ static int sealed_unlink(struct env *env, const char *path, struct error *e)
     for (unsigned i = 0; i < count_places(s, path); i++) {
         int rv = place_path(s, i, path, stored, &why);
 
-        rv = rv == 0 ? env_unlink(s->layer.below, stored, &why) : rv;
+        if (rv == 0) {
+            rv = env_unlink(s->layer.below, stored, &why);
+        }
         if (rv != 0 && rv != Q_NOT_FOUND) {
             return error_copy(e, &why);
         }
@@ -292,7 +305,7 @@ static void sealed_close(struct env_file *file)
     }
 }
 
-/* FILE, which is STORED below and PATH above the layer, is given. IS_NEW: it gets a header. */
+/* FILE is given. Its path is STORED below the layer, and PATH above it. If IS_NEW, it gets a header. */
 static int wrap_file(struct sealed_env *s, struct env_file *file, const char *stored, const char *path,
                      bool is_new, struct env_file **ret_file, struct error *e)
 {
@@ -328,7 +341,9 @@ static int open_any_place(struct sealed_env *s, const char *path, unsigned flags
 
     for (unsigned i = 0; rv == Q_NOT_FOUND && i < count_places(s, path); i++) {
         rv = place_path(s, i, path, ret_stored, e);
-        rv = rv == 0 ? env_open(s->layer.below, ret_stored, flags, ret_file, e) : rv;
+        if (rv == 0) {
+            rv = env_open(s->layer.below, ret_stored, flags, ret_file, e);
+        }
     }
     return rv;
 }
@@ -342,16 +357,16 @@ static int open_existing(struct sealed_env *s, const char *path, unsigned flags,
     if (rv != Q_NOT_FOUND || !is_chunk(path)) {
         return rv;
     }
-    if (reload_keys(s, e) != 0) {
-        return Q_CLOSED;
-    }
+    TRY(reload_keys(s, e));
     return s->keys->count > known ? open_any_place(s, path, flags, ret_stored, ret_file, e) : rv;
 }
 
 static int open_new(struct sealed_env *s, const char *path, unsigned flags,
                     char ret_stored[WHOLE_FILE_PATH_MAX], struct env_file **ret_file, struct error *e)
 {
-    TRY(is_chunk(path) ? 0 : follow_keyring(s, e)); /* chunks count only with the manifest after them */
+    if (!is_chunk(path)) { /* a chunk matters only once its manifest is written */
+        TRY(follow_keyring(s, e));
+    }
     TRY(stored_path(&s->naming, path, ret_stored, e));
     return env_open(s->layer.below, ret_stored, flags, ret_file, e);
 }
@@ -375,7 +390,10 @@ static int sealed_open(struct env *env, const char *path, unsigned flags, struct
     }
     int rv = is_new ? open_new(s, path, flags, stored, &file, &why)
                     : open_existing(s, path, flags, stored, &file, &why);
-    return rv == 0 ? wrap_file(s, file, stored, path, is_new, ret_file, e) : error_copy(e, &why);
+    if (rv != 0) {
+        return error_copy(e, &why);
+    }
+    return wrap_file(s, file, stored, path, is_new, ret_file, e);
 }
 
 static int sealed_lock(struct env *env, const char *path, struct env_file **ret_file, struct error *e)
@@ -395,7 +413,7 @@ static void collect_name(void *ctx, const char *name)
     }
 }
 
-/* NAME, of a file in the directory PATH, becomes what users of the layer see. That is never longer. */
+/* Replaces NAME, a file in the directory PATH, with its plain name, which is never longer. */
 static int reveal_name(struct sealed_env *s, const char *path, char *name, struct error *e)
 {
     uint32_t number = backup_keys_parse_number(name);
@@ -410,17 +428,18 @@ static int reveal_name(struct sealed_env *s, const char *path, char *name, struc
         !hidden_names_applies(name + BACKUP_KEY_DIGITS + 1)) {
         return 0;
     }
-    if (backup_keys_find(s->keys, number) == NULL && reload_keys(s, e) != 0) {
-        return Q_CLOSED;
+    if (backup_keys_find(s->keys, number) == NULL) {
+        TRY(reload_keys(s, e));
     }
     const struct backup_keyring *keyring = backup_keys_find(s->keys, number);
-    return keyring != NULL && keyring->names != NULL
-               ? hidden_names_reveal(keyring->names, name + BACKUP_KEY_DIGITS + 1, name, e)
-               : refuse_lost_keyring(s, number, e);
+    if (keyring == NULL || keyring->names == NULL) {
+        return refuse_lost_keyring(s, number, e);
+    }
+    return hidden_names_reveal(keyring->names, name + BACKUP_KEY_DIGITS + 1, name, e);
 }
 
-/* All names come first, as revealing one may need the env below. A chunk that two keyrings have named is
- * listed twice. */
+/* Collects all names first, because revealing a name may need the env below. A chunk that two keyrings have
+ * named is listed twice. */
 static int sealed_list_dir(struct env *env, const char *path, void (*each)(void *ctx, const char *name),
                            void *ctx, struct error *e)
 {
@@ -429,7 +448,9 @@ static int sealed_list_dir(struct env *env, const char *path, void (*each)(void 
 
     buf_init(&names, LISTING_MAX);
     int rv = env_list_dir(s->layer.below, path, collect_name, &names, e);
-    rv = rv == 0 ? buf_check(&names, "the list of files", e) : rv;
+    if (rv == 0) {
+        rv = buf_check(&names, "the list of files", e);
+    }
     for (size_t at = 0; rv == 0 && at < names.len;) {
         char *name = (char *)names.data + at;
 
