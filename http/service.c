@@ -45,32 +45,35 @@ static uint64_t value_or(uint64_t given, uint64_t otherwise)
     return given != 0 ? given : otherwise;
 }
 
-int service_new(const struct api_config *config, struct api **ret_api, struct error *e)
+/* Initializes API except for its login and its metrics. Q_NOMEM may leave E unset. */
+static int init_api(struct api *api, const struct api_config *config, struct error *e)
 {
     const char *origins = config->allow_origin != NULL ? config->allow_origin : "";
-    struct api *api = calloc(1, sizeof *api);
-    int rv = api != NULL ? origin_check(origins, e) : Q_NOMEM;
 
-    if (rv == 0) {
-        api->config = *config;
-        api->origins = (struct origin_rules){
-            .allowed = origins, .own = api->address, .takes_logins = config->accounts != NULL};
-        api->config.request_timeout_ms = value_or(config->request_timeout_ms, API_REQUEST_TIMEOUT_MS);
-        api->config.command_max = value_or(config->command_max, API_COMMAND_MAX);
-        api->config.body_max = value_or(config->body_max, API_BODY_MAX);
-        api->config.reply_max = value_or(config->reply_max, API_REPLY_MAX);
-        list_init(&api->deferred);
-        list_init(&api->followed);
-        api->holders = 1;
-        api->started_ms = env_now_ms(config->env);
-        api->started_wall_ms = env_wall_ms(config->env);
-        api_find_address(api);
-        rv = spool_open(api, e);
-    }
-    if (rv == 0) {
-        api->waiting = waiting_new(config->env, config->replica, config->waiting_max, config->metrics);
-        rv = api->waiting != NULL ? 0 : Q_NOMEM;
-    }
+    TRY(origin_check(origins, e));
+    api->config = *config;
+    api->origins = (struct origin_rules){
+        .allowed = origins, .own = api->address, .takes_logins = config->accounts != NULL};
+    api->config.request_timeout_ms = value_or(config->request_timeout_ms, API_REQUEST_TIMEOUT_MS);
+    api->config.command_max = value_or(config->command_max, API_COMMAND_MAX);
+    api->config.body_max = value_or(config->body_max, API_BODY_MAX);
+    api->config.reply_max = value_or(config->reply_max, API_REPLY_MAX);
+    list_init(&api->deferred);
+    list_init(&api->followed);
+    api->holders = 1;
+    api->started_ms = env_now_ms(config->env);
+    api->started_wall_ms = env_wall_ms(config->env);
+    api_find_address(api);
+    TRY(spool_open(api, e));
+    api->waiting = waiting_new(config->env, config->replica, config->waiting_max, config->metrics);
+    return api->waiting != NULL ? 0 : Q_NOMEM;
+}
+
+int service_new(const struct api_config *config, struct api **ret_api, struct error *e)
+{
+    struct api *api = calloc(1, sizeof *api);
+    int rv = api != NULL ? init_api(api, config, e) : Q_NOMEM;
+
     if (rv == 0 && config->accounts != NULL) {
         rv = login_new(config->loop, config->env, config->accounts, config->metrics, &api->login, e);
     } else {

@@ -99,7 +99,9 @@ static int find_content(struct quorate_blob *b, enum quorate_level level, struct
     blob_calls_put_get(&command, b->name);
     int rv = repeat_command(b->node, &b->limits, &command, (enum read_level)level, &result, e);
 
-    rv = rv == 0 ? blob_calls_open(result.bytes, result.len, &rows, e) : rv;
+    if (rv == 0) {
+        rv = blob_calls_open(result.bytes, result.len, &rows, e);
+    }
     if (rv == Q_NOT_FOUND || (rv == 0 && !blob_calls_next_content(&rows, &b->content, b->type))) {
         rv = error_set(e, Q_NOT_FOUND, "there is no blob \"%.200s\"", b->name);
     }
@@ -127,7 +129,9 @@ static int read_piece_at(struct quorate_blob *b, enum read_level level, struct e
     blob_calls_put_read(&command, b->content.number, b->piece_at);
     int rv = repeat_command(b->node, &b->limits, &command, level, &result, e);
 
-    rv = rv == 0 ? blob_calls_read_piece(result.bytes, result.len, b->piece_at, &data, e) : rv;
+    if (rv == 0) {
+        rv = blob_calls_read_piece(result.bytes, result.len, b->piece_at, &data, e);
+    }
     if (rv == 0) {
         buf_put_bytes(&b->piece, data.p, cursor_left(&data));
         rv = buf_check(&b->piece, "a piece of a blob", e);
@@ -146,9 +150,13 @@ static int read_piece(struct quorate_blob *b, uint64_t at, struct error *e)
     b->piece_at = at - at % BLOB_PIECE_BYTES;
     int rv = read_piece_at(b, READ_NONE, e);
 
-    rv = rv == Q_NOT_FOUND ? read_piece_at(b, READ_LINEARIZABLE, e) : rv;
-    return rv == 0 && at - b->piece_at >= b->piece.len ? error_set(e, Q_CORRUPT, "the piece is too short")
-                                                       : rv;
+    if (rv == Q_NOT_FOUND) {
+        rv = read_piece_at(b, READ_LINEARIZABLE, e);
+    }
+    if (rv == 0 && at - b->piece_at >= b->piece.len) {
+        return error_set(e, Q_CORRUPT, "the piece is too short");
+    }
+    return rv;
 }
 
 static int read_bytes(struct quorate_blob *b, uint64_t offset, uint8_t *to, size_t len, struct error *e)
@@ -229,7 +237,9 @@ static int run_write(struct quorate_blob *b, struct buf *command, struct error *
     struct cursor rows;
     int rv = repeat_command(b->node, &b->limits, command, READ_STRONG, &result, e);
 
-    rv = rv == 0 ? blob_calls_open(result.bytes, result.len, &rows, e) : rv;
+    if (rv == 0) {
+        rv = blob_calls_open(result.bytes, result.len, &rows, e);
+    }
     free(result.bytes);
     return rv;
 }
@@ -280,11 +290,14 @@ static int write_bytes(struct quorate_blob *b, const uint8_t *from, size_t len, 
 
 static int refuse_write(const struct quorate_blob *b, struct error *e)
 {
-    return error_set(e, Q_INVALID, "%s",
-                     b == NULL ? "there is no blob"
-                     : b->state == BROKEN
-                         ? "an earlier write of the blob has failed: close it, and create it again"
-                         : "only a new blob can be written, before its commit");
+    if (b == NULL) {
+        return error_set(e, Q_INVALID, "there is no blob");
+    }
+    if (b->state == BROKEN) {
+        return error_set(e, Q_INVALID,
+                         "an earlier write of the blob has failed: close it, and create it again");
+    }
+    return error_set(e, Q_INVALID, "only a new blob can be written, before its commit");
 }
 
 int quorate_blob_write(struct quorate_blob *b, const void *bytes, size_t len, struct quorate_error *error)
@@ -303,12 +316,10 @@ int quorate_blob_write(struct quorate_blob *b, const void *bytes, size_t len, st
 
 static int end_content(struct quorate_blob *b, struct error *e)
 {
-    int rv = write_piece(b, e);
+    TRY(write_piece(b, e));
+    int rv = blob_calls_end_hash(b->hash, &b->content, e);
 
-    if (rv == 0) {
-        rv = blob_calls_end_hash(b->hash, &b->content, e);
-        b->state = rv == 0 ? SENT : BROKEN;
-    }
+    b->state = rv == 0 ? SENT : BROKEN;
     return rv;
 }
 
@@ -345,7 +356,10 @@ int quorate_blob_commit(struct quorate_blob *b, const char *match, struct quorat
     }
     int rv = b->state == WRITING ? end_content(b, &e) : 0;
 
-    return library_report(error, rv == 0 && b->state == SENT ? put_name(b, match, &e) : rv, &e);
+    if (rv == 0 && b->state == SENT) {
+        rv = put_name(b, match, &e);
+    }
+    return library_report(error, rv, &e);
 }
 
 uint64_t quorate_blob_bytes(const struct quorate_blob *b)

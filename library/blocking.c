@@ -21,7 +21,9 @@ static int run_for_result(struct quorate *node, struct operation *op, struct quo
     struct quorate_result *r;
     int rv = library_result_new(&r, &op->error);
 
-    rv = rv == 0 ? run_operation(node, op, r) : rv;
+    if (rv == 0) {
+        rv = run_operation(node, op, r);
+    }
     buf_close(&op->command);
     return library_report(error, library_result_give(r, rv, ret_result), &op->error);
 }
@@ -50,7 +52,9 @@ static int run_for_key(struct quorate *node, struct operation *op, void **ret_va
     if (ret_value != NULL) {
         *ret_value = NULL;
         *ret_len = 0;
-        rv = rv == 0 ? copy_value(r.key_value, ret_value, ret_len, &op->error) : rv;
+        if (rv == 0) {
+            rv = copy_value(r.key_value, ret_value, ret_len, &op->error);
+        }
     }
     if (ret_version != NULL) {
         *ret_version = rv == 0 || rv == Q_CONFLICT ? r.key_version : 0;

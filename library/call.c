@@ -113,9 +113,8 @@ static int call_leave(struct call *call, bool cancelled, struct error *e)
 
 static int call_submit(struct call *call, struct error *e)
 {
-    if (call_check_node(call->node, e) != 0 || call_check(e) != 0) {
-        return Q_INVALID;
-    }
+    TRY(call_check_node(call->node, e));
+    TRY(call_check(e));
     if (call_is_cancelled()) {
         error_set(e, Q_TIMEOUT, "the call was cancelled before it began");
         error_because(e, QUORATE_CANCELLED, 0);
@@ -127,6 +126,7 @@ static int call_submit(struct call *call, struct error *e)
 static int wait_for_end(struct call *call, struct error *e)
 {
     bool cancelled = false;
+    int rv = 0;
 
     pthread_mutex_lock(&call->lock);
     while (!call->done && !cancelled && call_now_ms() < atomic_load(&call->leave_ms)) {
@@ -134,9 +134,11 @@ static int wait_for_end(struct call *call, struct error *e)
         pthread_cond_timedwait(&call->over, &call->lock, &look);
         cancelled = !call->done && call_is_cancelled();
     }
-    int rv = !call->done                ? call_leave(call, cancelled, e)
-             : call->error.code != Q_OK ? error_copy(e, &call->error)
-                                        : 0;
+    if (!call->done) {
+        rv = call_leave(call, cancelled, e);
+    } else if (call->error.code != Q_OK) {
+        rv = error_copy(e, &call->error);
+    }
     pthread_mutex_unlock(&call->lock);
     return rv;
 }
@@ -307,18 +309,14 @@ static int read_or_run(struct quorate *node, struct buf *command, enum read_leve
 int call_run(struct quorate *node, struct buf *command, enum read_level level, struct call_result *ret_result,
              struct error *e)
 {
-    int rv = call_check(e);
-
-    rv = rv == 0 ? call_check_node(node, e) : rv;
-    rv = rv == 0 ? submission_prepare(command, call_limits(), e) : rv;
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(call_check(e));
+    TRY(call_check_node(node, e));
+    TRY(submission_prepare(command, call_limits(), e));
     if ((level != READ_NONE && level != READ_LINEARIZABLE) || !may_read_on_caller_thread(node, command)) {
         return run(node, command, level, false, ret_result, e);
     }
     node_enter(node);
-    rv = read_or_run(node, command, level, ret_result, e);
+    int rv = read_or_run(node, command, level, ret_result, e);
     node_leave(node);
     return rv;
 }

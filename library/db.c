@@ -322,10 +322,14 @@ static int describe_at(struct quorate_db *db, const struct steps *steps, enum re
     struct error e;
     int rv = check_request(db, steps, &e);
 
-    rv = rv == 0 ? send_order(db, &stream, &(struct stream_call_order){.steps = steps, .level = level},
-                              ret_reply, &e)
-                 : rv;
-    return rv == 0 ? check_outcomes(db, ret_reply) : set_error(db, code_of(&e), &e);
+    if (rv == 0) {
+        rv = send_order(db, &stream, &(struct stream_call_order){.steps = steps, .level = level}, ret_reply,
+                        &e);
+    }
+    if (rv != 0) {
+        return set_error(db, code_of(&e), &e);
+    }
+    return check_outcomes(db, ret_reply);
 }
 
 /* This node's own tables will do, unless it is behind the connection or lacks something. That saves the way
@@ -347,9 +351,10 @@ static int describe(struct quorate_db *db, const struct steps *steps, struct str
         return rv;
     }
     stream_reply_close(ret_reply);
-    return in_transaction
-               ? run(db, steps, STEP_READ, ret_reply)
-               : describe_at(db, steps, db->level == READ_WEAK ? READ_WEAK : READ_LINEARIZABLE, ret_reply);
+    if (in_transaction) {
+        return run(db, steps, STEP_READ, ret_reply);
+    }
+    return describe_at(db, steps, db->level == READ_WEAK ? READ_WEAK : READ_LINEARIZABLE, ret_reply);
 }
 
 /* In a transaction only its own statements change tables. */
@@ -429,7 +434,10 @@ int db_describe(struct quorate_db *db, const struct steps *steps, struct stream_
 {
     int state = enter(db), rv = check_open(db, ret_reply);
 
-    return leave(db, state, rv == 0 ? describe_once(db, steps, ret_reply) : rv);
+    if (rv == 0) {
+        rv = describe_once(db, steps, ret_reply);
+    }
+    return leave(db, state, rv);
 }
 
 /* ---- open and close ---- */
@@ -456,8 +464,12 @@ int quorate_db_open(struct quorate *node, struct quorate_db **ret_db)
     if (ret_db == NULL) {
         return QUORATE_DB_MISUSE;
     }
-    *ret_db = node != NULL ? db_new(node) : NULL;
-    return node == NULL ? QUORATE_DB_MISUSE : *ret_db == NULL ? QUORATE_DB_NOMEM : QUORATE_DB_OK;
+    if (node == NULL) {
+        *ret_db = NULL;
+        return QUORATE_DB_MISUSE;
+    }
+    *ret_db = db_new(node);
+    return *ret_db == NULL ? QUORATE_DB_NOMEM : QUORATE_DB_OK;
 }
 
 static int start_node(const char *config, struct quorate **ret_node, struct quorate_error *error)
@@ -470,7 +482,9 @@ static int start_node(const char *config, struct quorate **ret_node, struct quor
     }
     int rv = quorate_options_file(options, config, error);
 
-    rv = rv == 0 ? quorate_start(options, ret_node, error) : rv;
+    if (rv == 0) {
+        rv = quorate_start(options, ret_node, error);
+    }
     if (rv == 0) {
         quorate_wait_ready(*ret_node, node_request_timeout_ms(*ret_node), NULL);
     }

@@ -42,7 +42,9 @@ static int exec_one(struct quorate_db *db, const struct token_statement *text, r
     int rv = token_is(&text->word[0], "with") ? stmt_prepare(db, text->from, n, &s)
                                               : stmt_new(db, text->from, n, &s);
 
-    rv = rv == 0 ? quorate_step(s) : rv;
+    if (rv == 0) {
+        rv = quorate_step(s);
+    }
     if (rv == QUORATE_DB_ROW && row != NULL) {
         rv = give_rows(s, row, ctx);
     }
@@ -54,18 +56,22 @@ static int exec_all(struct quorate_db *db, const char *sql, row_callback row, vo
 {
     const char *end = sql + strlen(sql);
     struct token_statement text;
-    int rv = 0;
 
-    while (rv == 0 && token_next_statement(&sql, end, &text)) {
-        rv = exec_one(db, &text, row, ctx);
+    while (token_next_statement(&sql, end, &text)) {
+        TRY(exec_one(db, &text, row, ctx));
     }
-    return rv == 0 ? db_succeed(db) : rv;
+    return db_succeed(db);
 }
 
 static int give_message(struct quorate_db *db, int rv, char **ret_message)
 {
-    if (ret_message != NULL) {
-        *ret_message = rv == 0 ? NULL : db != NULL ? db_copy_message(db) : strdup(quorate_errmsg(NULL));
+    if (ret_message == NULL) {
+        return rv;
+    }
+    if (rv == 0) {
+        *ret_message = NULL;
+    } else {
+        *ret_message = db != NULL ? db_copy_message(db) : strdup(quorate_errmsg(NULL));
     }
     return rv;
 }
@@ -156,7 +162,9 @@ int quorate_get_table(struct quorate_db *db, const char *sql, char ***ret_table,
     if (rv == 0 && buf_check(&c.table, "the table", &c.failed) == 0) {
         rv = exec_all(db, sql != NULL ? sql : "", collect, &c);
     }
-    rv = c.failed.code != Q_OK ? db_fail(db, &c.failed) : rv;
+    if (c.failed.code != Q_OK) {
+        rv = db_fail(db, &c.failed);
+    }
     char **texts = c.table.data != NULL ? table_of(&c)->text : NULL;
     if (rv != 0) {
         quorate_free_table(texts);

@@ -58,9 +58,14 @@ int export_run(struct quorate *node, const struct quorate_call_options *options,
     node_hold(node); /* another thread may stop it */
     int rv = catch_up(node, &job.limits, e);
 
-    rv = rv == 0 ? call_compute(SIZE_MAX, export_main, &job, e) : rv;
+    if (rv == 0) {
+        rv = call_compute(SIZE_MAX, export_main, &job, e);
+    }
     node_release(node);
-    return rv == 0 ? job.rv : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    return job.rv;
 }
 
 int export_check_cancel(struct error *e)

@@ -132,14 +132,19 @@ static int read_snapshot(struct backup_job *job,
 
 static int copy_chunk(struct backup_job *job, struct error *e)
 {
-    int rv = call_snapshot(job, touch_enter, NULL, e);
-
-    rv = rv == 0 ? read_snapshot(job, read_chunk, e) : rv;
-    if (rv != 0) {
-        return rv;
-    }
-    rv = backup_put(job->backup, job->chunk, false, job->encoded.data, job->encoded.len, e);
+    TRY(call_snapshot(job, touch_enter, NULL, e));
+    TRY(read_snapshot(job, read_chunk, e));
+    int rv = backup_put(job->backup, job->chunk, false, job->encoded.data, job->encoded.len, e);
     return rv == Q_CORRUPT ? tell_damage(job, e) : rv;
+}
+
+static int copy_missing_and_commit(struct backup_job *job, struct error *e)
+{
+    job->chunk = 0;
+    while (backup_missing(job->backup, job->chunk, &job->chunk)) {
+        TRY(copy_chunk(job, e));
+    }
+    return backup_commit(job->backup, e);
 }
 
 static int copy_snapshot(struct backup_job *job, struct error *e)
@@ -147,12 +152,7 @@ static int copy_snapshot(struct backup_job *job, struct error *e)
     int rv;
 
     do {
-        job->chunk = 0;
-        rv = 0;
-        while (rv == 0 && backup_missing(job->backup, job->chunk, &job->chunk)) {
-            rv = copy_chunk(job, e);
-        }
-        rv = rv == 0 ? backup_commit(job->backup, e) : rv;
+        rv = copy_missing_and_commit(job, e);
     } while (rv == Q_NO_SPACE && backup_make_room(job->backup));
     return rv;
 }
@@ -160,16 +160,16 @@ static int copy_snapshot(struct backup_job *job, struct error *e)
 static int add_backup(struct backup_job *job, const struct backup_place *place, struct error *e)
 {
     struct node_status status;
-    int rv = call_snapshot(job, take_enter, NULL, e);
 
-    rv = rv == 0 ? read_snapshot(job, read_manifest, e) : rv;
-    rv = rv == 0 ? call_status(job->node, &status, e) : rv;
-    rv = rv == 0 ? backup_place_check(place, &job->manifest, status.replica.commit, e) : rv;
+    TRY(call_snapshot(job, take_enter, NULL, e));
+    TRY(read_snapshot(job, read_manifest, e));
+    TRY(call_status(job->node, &status, e));
+    TRY(backup_place_check(place, &job->manifest, status.replica.commit, e));
+    int rv = backup_begin(job->backup, &job->manifest, e);
     if (rv != 0) {
-        return rv;
+        return rv == Q_CONFLICT ? 0 : rv; /* Q_CONFLICT: this backup exists already */
     }
-    rv = backup_begin(job->backup, &job->manifest, e);
-    return rv == Q_CONFLICT ? 0 /* it is there already */ : rv == 0 ? copy_snapshot(job, e) : rv;
+    return copy_snapshot(job, e);
 }
 
 /* The directory is opened first, so that a wrong one costs no snapshot. */
@@ -185,11 +185,15 @@ static int write_backup(void *ctx, struct env *files, struct error *e)
                                                    options_text(options, OPTION_backup_credentials),
                                                .key_file = options_text(options, OPTION_backup_key_file),
                                                .owner = &status.replica.position};
-    int rv = call_status(job->node, &status, e);
 
-    rv = rv == 0 ? backup_place_open(&config, BACKUP_CREATE, &place, e) : rv;
-    rv = rv == 0 ? backup_open(place->env, place->dir, BACKUP_CREATE, &job->backup, e) : rv;
-    rv = rv == 0 ? add_backup(job, place, e) : rv;
+    TRY(call_status(job->node, &status, e));
+    int rv = backup_place_open(&config, BACKUP_CREATE, &place, e);
+    if (rv == 0) {
+        rv = backup_open(place->env, place->dir, BACKUP_CREATE, &job->backup, e);
+    }
+    if (rv == 0) {
+        rv = add_backup(job, place, e);
+    }
     backup_close(job->backup);
     backup_place_close(place);
     manifest_close(&job->manifest);

@@ -90,21 +90,32 @@ static int dump_in_node(struct dump_job *job, struct error *e)
     return rv;
 }
 
+/* Makes the dump in the node's directory, and copies it to TO through the buffer PIECE. */
+static int copy_dump(struct dump_job *job, struct env *files, struct env_file *to, struct buf *piece,
+                     struct error *e)
+{
+    TRY(dump_in_node(job, e));
+    for (uint64_t at = 0; at < job->bytes; at += PIECE_BYTES) {
+        size_t n = job->bytes - at < PIECE_BYTES ? (size_t)(job->bytes - at) : PIECE_BYTES;
+
+        TRY(export_check_cancel(e));
+        TRY(caller_file_read(job->file, at, n, piece, e));
+        TRY(env_write(files, to, at, piece->data, n, e));
+    }
+    return 0;
+}
+
 static int fill(struct dump_job *job, struct env *files, struct env_file *to, struct error *e)
 {
     struct buf piece = {.max = PIECE_BYTES};
-    int rv = dump_in_node(job, e);
+    int rv = copy_dump(job, files, to, &piece, e);
 
-    for (uint64_t at = 0; rv == 0 && at < job->bytes; at += PIECE_BYTES) {
-        size_t n = job->bytes - at < PIECE_BYTES ? (size_t)(job->bytes - at) : PIECE_BYTES;
-
-        rv = export_check_cancel(e);
-        rv = rv == 0 ? caller_file_read(job->file, at, n, &piece, e) : rv;
-        rv = rv == 0 ? env_write(files, to, at, piece.data, n, e) : rv;
-    }
     buf_close(&piece);
     caller_file_release(job->file);
-    return rv == 0 ? env_sync(files, to, e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    return env_sync(files, to, e);
 }
 
 /* The rename would replace a device, a link, or a file of the node. */
@@ -138,19 +149,18 @@ static int write_dump(void *ctx, struct env *files, struct error *e)
     if (snprintf(partial, sizeof partial, "%s.%08" PRIx32 ".tmp", job->path, number) >= (int)sizeof partial) {
         return error_set(e, Q_TOO_BIG, "the path of the dump is longer than %zu bytes", sizeof partial - 14);
     }
-    int rv = check_path(job, files, e);
-
-    rv = rv == 0 ? env_open(files, partial, ENV_CREATE | ENV_WRITE, &to, e) : rv;
-    if (rv != 0) {
-        return rv;
-    }
-    rv = fill(job, files, to, e);
+    TRY(check_path(job, files, e));
+    TRY(env_open(files, partial, ENV_CREATE | ENV_WRITE, &to, e));
+    int rv = fill(job, files, to, e);
     env_close(files, to);
-    rv = rv == 0 ? env_rename(files, partial, job->path, e) : rv;
+    if (rv == 0) {
+        rv = env_rename(files, partial, job->path, e);
+    }
     if (rv != 0) {
         env_unlink(files, partial, NULL);
+        return rv;
     }
-    return rv == 0 ? env_sync_dir(files, dirname(partial), e) : rv;
+    return env_sync_dir(files, dirname(partial), e);
 }
 
 static int check_dump(const struct dump_job *job, enum quorate_dump_format format, struct error *e)
@@ -178,7 +188,9 @@ int quorate_dump(struct quorate *node, const struct quorate_call_options *option
     struct error e;
     int rv = check_dump(&job, format, &e);
 
-    rv = rv == 0 ? export_run(node, options, write_dump, &job, &e) : rv;
+    if (rv == 0) {
+        rv = export_run(node, options, write_dump, &job, &e);
+    }
     if (ret_index != NULL) {
         *ret_index = rv == 0 ? job.index : 0;
     }

@@ -35,7 +35,9 @@ static int read_page(struct quorate_follower *f, struct error *e)
 
     clock_gettime(CLOCK_REALTIME, &now);
     uint64_t now_ms = (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-    rv = rv == 0 ? follow_page_read(&page, &f->source, f->from, now_ms, result.bytes, result.len, e) : rv;
+    if (rv == 0) {
+        rv = follow_page_read(&page, &f->source, f->from, now_ms, result.bytes, result.len, e);
+    }
     free(result.bytes);
     if (rv != 0) {
         follow_page_close(&page);
@@ -76,21 +78,21 @@ static int next_change(struct quorate_follower *f, uint64_t timeout_ms,
                        const struct quorate_change **ret_change, struct error *e)
 {
     struct table_wait wait = {.until_ms = repeat_deadline_ms(timeout_ms)};
-    int rv = take_change(f, ret_change, e);
 
+    TRY(take_change(f, ret_change, e));
     follow_page_tables(&f->source, &wait.tables);
-    for (bool again = true; rv == 0 && *ret_change == NULL && again;) {
+    for (bool again = true; *ret_change == NULL && again;) {
         uint64_t began_ms = call_now_ms();
 
-        rv = read_page(f, e);
-        rv = rv == 0 ? take_change(f, ret_change, e) : rv;
-        if (rv == 0 && *ret_change == NULL && !f->page.more) {
+        TRY(read_page(f, e));
+        TRY(take_change(f, ret_change, e));
+        if (*ret_change == NULL && !f->page.more) {
             wait.index = f->index;
             wait.read_ms = call_now_ms() - began_ms;
-            rv = table_wait(f->node, &f->limits, &wait, &again, e);
+            TRY(table_wait(f->node, &f->limits, &wait, &again, e));
         }
     }
-    return rv;
+    return 0;
 }
 
 int quorate_follow_next(struct quorate_follower *f, uint64_t timeout_ms,

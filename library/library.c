@@ -184,8 +184,8 @@ static int list_options(struct quorate_result *r, struct error *e)
     if ((r->raw.bytes = calloc(OPTION_COUNT, ERROR_TEXT_MAX)) == NULL) {
         return error_set(e, Q_NOMEM, "out of memory for the list of options");
     }
-    int rv = library_result_make_table(r, names, sizeof names / sizeof names[0], OPTION_COUNT, e);
-    for (; rv == 0 && r->rows < OPTION_COUNT; r->rows++) {
+    TRY(library_result_make_table(r, names, sizeof names / sizeof names[0], OPTION_COUNT, e));
+    for (; r->rows < OPTION_COUNT; r->rows++) {
         const struct option_row *option = options_row((enum option)r->rows);
         struct quorate_value *row = &r->values[r->rows * r->columns];
         char *help = (char *)r->raw.bytes + r->rows * ERROR_TEXT_MAX;
@@ -199,7 +199,7 @@ static int list_options(struct quorate_result *r, struct error *e)
         row[4] = library_result_integer(option->max);
         row[5] = library_result_text(help);
     }
-    return rv;
+    return 0;
 }
 
 int quorate_options_list(struct quorate_result **ret_result, struct quorate_error *error)
@@ -208,7 +208,9 @@ int quorate_options_list(struct quorate_result **ret_result, struct quorate_erro
     struct error e;
     int rv = library_result_new(&r, &e);
 
-    rv = rv == 0 ? list_options(r, &e) : rv;
+    if (rv == 0) {
+        rv = list_options(r, &e);
+    }
     return library_report(error, library_result_give(r, rv, ret_result), &e);
 }
 
@@ -234,7 +236,9 @@ int quorate_start(const struct quorate_options *options, struct quorate **ret_no
     int rv = call_check(&e);
 
     *ret_node = NULL;
-    rv = rv == 0 ? node_start(&options->options, &hooks, ret_node, &e) : rv;
+    if (rv == 0) {
+        rv = node_start(&options->options, &hooks, ret_node, &e);
+    }
     return report_with_options(error, rv, &e);
 }
 
@@ -256,8 +260,12 @@ int quorate_wait_end(struct quorate *node, uint64_t timeout_ms, struct quorate_e
     struct error why = {.code = Q_OK}, e;
     int rv = call_check(&e);
 
-    rv = rv == 0 ? call_check_node(node, &e) : rv;
-    rv = rv == 0 ? node_wait_end(node, timeout_ms, &why, &e) : rv;
+    if (rv == 0) {
+        rv = call_check_node(node, &e);
+    }
+    if (rv == 0) {
+        rv = node_wait_end(node, timeout_ms, &why, &e);
+    }
     if (rv == 0 && ret_reason != NULL) {
         public_error_put(ret_reason, &why);
     }
@@ -376,7 +384,9 @@ int quorate_member_change(struct quorate *node, const struct quorate_member_chan
     struct error e;
     int rv = read_change(change, &asked, &e);
 
-    rv = rv == 0 ? call_change(node, &asked, wait_ms, &e) : rv;
+    if (rv == 0) {
+        rv = call_change(node, &asked, wait_ms, &e);
+    }
     return report_with_options(error, rv, &e);
 }
 
@@ -389,9 +399,9 @@ int quorate_transfer(struct quorate *node, uint64_t to, struct quorate_error *er
 static int tell_vacuum(const struct vacuum_view *view, struct quorate_result *r, struct error *e)
 {
     static const char *const names[] = {"node", "bytes_before", "bytes_after", "error"};
-    int rv = library_result_make_table(r, names, sizeof names / sizeof names[0], view->count, e);
 
-    for (; rv == 0 && r->rows < view->count; r->rows++) {
+    TRY(library_result_make_table(r, names, sizeof names / sizeof names[0], view->count, e));
+    for (; r->rows < view->count; r->rows++) {
         const struct vacuum_node *n = &view->nodes[r->rows];
         struct quorate_value *row = &r->values[r->rows * r->columns];
 
@@ -400,7 +410,7 @@ static int tell_vacuum(const struct vacuum_view *view, struct quorate_result *r,
         row[2] = library_result_integer((int64_t)n->after);
         row[3] = library_result_text(n->why);
     }
-    return rv;
+    return 0;
 }
 
 int quorate_vacuum(struct quorate *node, uint64_t wait_ms, struct quorate_result **ret_result,
@@ -414,7 +424,9 @@ int quorate_vacuum(struct quorate *node, uint64_t wait_ms, struct quorate_result
     if (r != NULL) {
         r->raw.bytes = (uint8_t *)view; /* the texts are in there */
         rv = call_vacuum(node, wait_ms, view, &e);
-        rv = rv == 0 ? tell_vacuum(view, r, &e) : rv;
+        if (rv == 0) {
+            rv = tell_vacuum(view, r, &e);
+        }
     } else {
         free(view);
     }

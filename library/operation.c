@@ -35,7 +35,10 @@ static int parse_statements(struct quorate_result *r, struct error *e)
     if (rv == Q_TOO_BIG) {
         return error_append(e, ": read it in parts (WHERE id > ? ORDER BY id LIMIT n)");
     }
-    return rv == 0 ? library_result_parse(r, c, e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    return library_result_parse(r, c, e);
 }
 
 static int parse_sql(struct quorate_result *r, struct error *e)
@@ -46,7 +49,11 @@ static int parse_sql(struct quorate_result *r, struct error *e)
         return rv;
     }
     const struct call_refusal *refusal = call_sql_refusal(e);
-    e->code = refusal != NULL ? refusal->code : e->reason == REASON_MISSING_PARAMETER ? Q_INVALID : Q_SQL;
+    if (refusal != NULL) {
+        e->code = refusal->code;
+    } else {
+        e->code = e->reason == REASON_MISSING_PARAMETER ? Q_INVALID : Q_SQL;
+    }
     return (int)e->code;
 }
 
@@ -326,10 +333,10 @@ static int parse_list(struct quorate_result *r, struct error *e)
     if (rv == Q_TOO_BIG) {
         return error_append(e, ": use a smaller limit, and go on behind the last key");
     }
-    rv = rv == 0 ? library_result_make_table(r, names, sizeof names / sizeof names[0], count_keys(c), e) : rv;
     if (rv != 0) {
         return rv;
     }
+    TRY(library_result_make_table(r, names, sizeof names / sizeof names[0], count_keys(c), e));
     for (struct result_key key; result_next_key(&c, &key); r->rows++) {
         struct quorate_value *row = &r->values[r->rows * r->columns];
 

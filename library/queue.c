@@ -241,20 +241,26 @@ static void *run_all_callbacks(void *queue)
     return NULL;
 }
 
-int quorate_queue_run(struct quorate_queue *q, uint64_t timeout_ms, struct quorate_error *error)
+static int run_on_caller(struct quorate_queue *q, uint64_t timeout_ms, struct error *e)
 {
     uint64_t now = call_now_ms();
-    struct error e;
-    int rv = call_check(&e);
 
-    rv = rv == 0 ? check_process(q, &e) : rv;
-    if (rv == 0 && (q->flags & QUORATE_QUEUE_THREAD) != 0) {
-        rv = error_set(&e, Q_INVALID, "this queue runs its callbacks on a thread of its own");
+    TRY(call_check(e));
+    TRY(check_process(q, e));
+    if ((q->flags & QUORATE_QUEUE_THREAD) != 0) {
+        return error_set(e, Q_INVALID, "this queue runs its callbacks on a thread of its own");
     }
-    if (rv == 0 && !run_callbacks(q, timeout_ms < UINT64_MAX - now ? now + timeout_ms : UINT64_MAX)) {
-        rv = error_set(&e, Q_TIMEOUT, "no call of the queue has ended");
+    if (!run_callbacks(q, timeout_ms < UINT64_MAX - now ? now + timeout_ms : UINT64_MAX)) {
+        return error_set(e, Q_TIMEOUT, "no call of the queue has ended");
     }
-    return library_report(error, rv, &e);
+    return 0;
+}
+
+int quorate_queue_run(struct quorate_queue *q, uint64_t timeout_ms, struct quorate_error *error)
+{
+    struct error e;
+
+    return library_report(error, run_on_caller(q, timeout_ms, &e), &e);
 }
 
 int quorate_queue_fd(const struct quorate_queue *q)
@@ -416,17 +422,28 @@ static int push_call(struct quorate_queue *q, const struct call_limits *limits, 
     return rv;
 }
 
+/* An error is left in OP. */
+static int check_and_push(struct quorate_queue *q, const struct quorate_call_options *options,
+                          struct operation *op, quorate_callback *done, void *ctx)
+{
+    struct call_limits limits;
+
+    if (done == NULL) {
+        return error_set(&op->error, Q_INVALID, "there is no callback");
+    }
+    TRY((int)op->error.code);
+    call_options_read(options, &limits);
+    TRY(check_process(q, &op->error));
+    TRY(submission_prepare(&op->command, &limits, &op->error));
+    return push_call(q, &limits, op, done, ctx);
+}
+
 static int submit_operation(struct quorate_queue *q, const struct quorate_call_options *options,
                             struct operation *op, quorate_callback *done, void *ctx,
                             struct quorate_error *error)
 {
-    struct call_limits limits;
-    int rv = done != NULL ? (int)op->error.code : error_set(&op->error, Q_INVALID, "there is no callback");
+    int rv = check_and_push(q, options, op, done, ctx);
 
-    call_options_read(options, &limits);
-    rv = rv == 0 ? check_process(q, &op->error) : rv;
-    rv = rv == 0 ? submission_prepare(&op->command, &limits, &op->error) : rv;
-    rv = rv == 0 ? push_call(q, &limits, op, done, ctx) : rv;
     buf_close(&op->command);
     return library_report(error, rv, &op->error);
 }

@@ -164,8 +164,13 @@ int rows_next(struct rows *r, struct error *e)
     r->failed = e;
     struct cursor *c = result_spill_next(&r->spill, &r->left);
     bool found = result_next_row(c);
-    int rv = found ? read_row(r, c, e) : !c->bad ? 0 : e->code != Q_OK ? (int)e->code : refuse_format(e);
+    int rv = 0;
 
+    if (found) {
+        rv = read_row(r, c, e);
+    } else if (c->bad) {
+        rv = e->code != Q_OK ? (int)e->code : refuse_format(e);
+    }
     r->failed = NULL;
     r->has_row = found && rv == 0;
     if (!r->has_row) {

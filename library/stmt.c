@@ -199,7 +199,9 @@ int stmt_run(struct quorate_stmt *s)
     int rv = db_run(s->db, &steps, s->kind, &reply);
     struct cursor outcomes = outcomes_of(&reply);
 
-    rv = rv == 0 ? take_outcome(s, &reply, &outcomes) : rv;
+    if (rv == 0) {
+        rv = take_outcome(s, &reply, &outcomes);
+    }
     stream_reply_close(&reply);
     buf_close(&steps.bytes);
     return rv;
@@ -331,7 +333,9 @@ int quorate_read_together(struct quorate_stmt *const *stmts, int count)
     reset_all(stmts, count);
     int rv = check_together(stmts, count);
 
-    rv = rv == 0 ? run_together(stmts, count) : rv;
+    if (rv == 0) {
+        rv = run_together(stmts, count);
+    }
     if (rv != 0) {
         reset_all(stmts, count);
     }

@@ -85,7 +85,9 @@ static int bind_bytes(struct quorate_stmt *s, int index, enum value_type type, c
     }
     int rv = check_index(s, index);
 
-    rv = rv == 0 ? check_length(s, index, len) : rv;
+    if (rv == 0) {
+        rv = check_length(s, index, len);
+    }
     if (rv != 0) {
         if (!copies && release != NULL) {
             release((void *)(uintptr_t)bytes); /* NOLINT(performance-no-int-to-ptr) */

@@ -59,7 +59,10 @@ static long long integer_of_real(double real)
 {
     const double limit = 0x1p63;
 
-    return real >= limit ? INT64_MAX : real > -limit ? (long long)real : INT64_MIN;
+    if (real >= limit) {
+        return INT64_MAX;
+    }
+    return real > -limit ? (long long)real : INT64_MIN;
 }
 
 long long quorate_column_int64(struct quorate_stmt *s, int column)

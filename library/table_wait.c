@@ -125,7 +125,9 @@ int table_wait(struct quorate *node, const struct call_limits *limits, const str
     repeat_begin(&once, node, limits);
     int rv = call_wait(&c->call, e);
     *ret_again = rv == 0 && c->again;
-    rv = rv == Q_TIMEOUT && !call_is_cancelled() ? 0 : rv; /* the loop is late */
+    if (rv == Q_TIMEOUT && !call_is_cancelled()) {
+        rv = 0; /* the loop is late */
+    }
     repeat_end(&once);
     call_release(&c->call);
     return rv;

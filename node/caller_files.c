@@ -76,9 +76,10 @@ int caller_files_use(struct caller_files *all,
                      int (*use)(void *ctx, struct env *env, const char *dir, struct error *e), void *ctx,
                      struct error *e)
 {
-    int state, rv = enter(all, &state, e);
+    int state;
 
-    return rv == 0 ? leave(all, state, use(ctx, all->dir.env, all->dir.dir, e)) : rv;
+    TRY(enter(all, &state, e));
+    return leave(all, state, use(ctx, all->dir.env, all->dir.dir, e));
 }
 
 /* The status is too much work for each read. */
@@ -171,20 +172,19 @@ void caller_file_name(struct caller_file *f, char ret_path[WHOLE_FILE_PATH_MAX])
 int caller_file_append(struct caller_file *f, const void *p, size_t n, uint64_t *ret_at, bool *ret_renews,
                        struct error *e)
 {
-    int state, rv = enter(f->all, &state, e);
+    int state;
 
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(enter(f->all, &state, e));
     *ret_at = f->file.bytes;
-    rv = spill_file_append(&f->dir, &f->file, p, n, e);
+    int rv = spill_file_append(&f->dir, &f->file, p, n, e);
     *ret_renews = rv == 0 && spill_file_renews(&f->dir, &f->file);
     return leave(f->all, state, rv);
 }
 
 int caller_file_read(struct caller_file *f, uint64_t at, size_t n, struct buf *to, struct error *e)
 {
-    int state, rv = enter(f->all, &state, e);
+    int state;
 
-    return rv == 0 ? leave(f->all, state, spill_file_read(&f->dir, &f->file, at, n, to, e)) : rv;
+    TRY(enter(f->all, &state, e));
+    return leave(f->all, state, spill_file_read(&f->dir, &f->file, at, n, to, e));
 }

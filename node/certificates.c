@@ -19,16 +19,25 @@ enum {
 
 static int read_file(const char *path, bool is_key, struct buf *text, struct error *e)
 {
-    int rv = text_file_read(path, "", is_key ? TEXT_FILE_PRIVATE : TEXT_FILE_ANY, text, e);
     size_t skip;
 
+    TRY(text_file_read(path, "", is_key ? TEXT_FILE_PRIVATE : TEXT_FILE_ANY, text, e));
     buf_put_u8(text, 0);
-    rv = rv == 0 ? buf_check(text, path, e) : rv;
-    rv = rv == 0 ? text_file_mark(text->data, text->len - 1, path, &skip, e) : rv;
-    if (rv == 0) {
-        memmove(text->data, text->data + skip, text->len - skip);
+    TRY(buf_check(text, path, e));
+    TRY(text_file_mark(text->data, text->len - 1, path, &skip, e));
+    memmove(text->data, text->data + skip, text->len - skip);
+    return 0;
+}
+
+static enum tls_verify choose_verification(const struct certificates_config *config)
+{
+    if (config->is_node) {
+        return TLS_VERIFY_NOTED;
     }
-    return rv;
+    if (config->must_show) {
+        return TLS_VERIFY_CA;
+    }
+    return config->ca[0] != '\0' ? TLS_VERIFY_SHOWN : TLS_VERIFY_NOTHING;
 }
 
 /* Any thread. */
@@ -43,25 +52,24 @@ static int make_context(const struct certificates_config *config, struct tls_con
 
     for (unsigned i = 0; i < FILES; i++) {
         buf_init(&text[i], FILE_MAX);
-        rv = rv == 0 && files[i][0] != '\0' ? read_file(files[i], i == KEY, &text[i], e) : rv;
+        if (rv == 0 && files[i][0] != '\0') {
+            rv = read_file(files[i], i == KEY, &text[i], e);
+        }
     }
     if (rv == 0) {
         struct tls_config tls = {
             .certificate = (const char *)text[CERTIFICATE].data,
             .key = (const char *)text[KEY].data,
             .ca = (const char *)text[CA].data,
-            .verify = config->is_node     ? TLS_VERIFY_NOTED
-                      : config->must_show ? TLS_VERIFY_CA
-                      : has_ca            ? TLS_VERIFY_SHOWN
-                                          : TLS_VERIFY_NOTHING,
+            .verify = choose_verification(config),
             .only_13 = config->is_node,
             .keep_buffers = config->is_node,
             .resume = !config->is_node,
         };
-        rv = tls_context_new(&tls, ret_context, e) != 0
-                 ? error_wrap(e, "%s, %s%s%s", config->certificate, config->key, has_ca ? ", " : "",
-                              config->ca)
-                 : 0;
+        if (tls_context_new(&tls, ret_context, e) != 0) {
+            rv =
+                error_wrap(e, "%s, %s%s%s", config->certificate, config->key, has_ca ? ", " : "", config->ca);
+        }
     }
     for (unsigned i = 0; i < FILES; i++) {
         buf_wipe(&text[i]);
@@ -200,7 +208,9 @@ int certificates_check(const struct certificates_config *config, struct error *e
     struct tls_context *context = NULL;
     int rv = make_context(config, &context, e);
 
-    rv = rv == 0 && config->is_node ? read_identity(config, context, identity, e) : rv;
+    if (rv == 0 && config->is_node) {
+        rv = read_identity(config, context, identity, e);
+    }
     tls_context_release(context);
     return rv;
 }

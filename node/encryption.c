@@ -80,13 +80,16 @@ static int read_keys(const struct encryption *c, struct read_keys *keys, struct 
     const struct master_key_source source = {.file = options_text(o, OPTION_key_file),
                                              .text = options_text(o, OPTION_key),
                                              .command = options_text(o, OPTION_key_command)};
-    int rv = read_second_key(o, &keys->second, e);
 
-    rv = rv == 0 && c->fixed == NULL ? master_key_read(&source, &keys->first, e) : rv;
-    if (rv == 0 && c->fixed == NULL && keys->first == NULL && keys->second != NULL) {
-        rv = error_set(e, Q_INVALID, "option key-file-2 needs a first key: key-file, key or key-command");
+    TRY(read_second_key(o, &keys->second, e));
+    if (c->fixed != NULL) {
+        return 0;
     }
-    return rv;
+    TRY(master_key_read(&source, &keys->first, e));
+    if (keys->first == NULL && keys->second != NULL) {
+        return error_set(e, Q_INVALID, "option key-file-2 needs a first key: key-file, key or key-command");
+    }
+    return 0;
 }
 
 /* On another thread. The keyring changes here, as that blocks. */
@@ -97,7 +100,9 @@ static int reload_keys(void *ctx, void **ret_content, struct error *e)
     int rv = read_keys(c, &keys, e);
     const struct master_keys masters = masters_of(c, &keys);
 
-    rv = rv == 0 ? key_rotation_set_masters(c->rotation, &masters, e) : rv;
+    if (rv == 0) {
+        rv = key_rotation_set_masters(c->rotation, &masters, e);
+    }
     free_keys(&keys);
     *ret_content = c;
     return rv;
@@ -304,8 +309,12 @@ static int open_directory(struct encryption *c, struct error *e)
         .use = options_number(o, OPTION_encrypt) != 0 ? CRYPT_DIR_ENCRYPT : CRYPT_DIR_DECRYPT,
     };
 
-    rv = rv == 0 ? directory_refuse_backups(config.env, config.dir, e) : rv;
-    rv = rv == 0 ? crypt_dir_open(&config, &c->dir, e) : rv;
+    if (rv == 0) {
+        rv = directory_refuse_backups(config.env, config.dir, e);
+    }
+    if (rv == 0) {
+        rv = crypt_dir_open(&config, &c->dir, e);
+    }
     if (options_text(o, OPTION_key_file)[0] == '\0') {
         c->fixed = keys.first;
         keys.first = NULL;
@@ -333,7 +342,9 @@ int encryption_open(const struct encryption_config *config, struct encryption **
     list_init(&c->waiting);
     memcpy(c->metrics, metric_table, sizeof metric_table);
     int rv = open_directory(c, e);
-    rv = rv == 0 && c->dir.ring != NULL ? key_rotation_new(&rotation, &c->rotation, e) : rv;
+    if (rv == 0 && c->dir.ring != NULL) {
+        rv = key_rotation_new(&rotation, &c->rotation, e);
+    }
     if (rv != 0) {
         encryption_free(c);
         return rv;

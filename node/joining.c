@@ -74,31 +74,34 @@ int incarnation_take(struct env *env, const char *dir, uint64_t *ret_incarnation
 {
     char path[WHOLE_FILE_PATH_MAX], line[LINE_BYTES];
     uint64_t made = 0;
-    int rv = whole_file_path(dir, "joining", path, e);
 
-    rv = rv == 0 ? dir_make(env, dir, e) : rv;
-    rv = rv == 0 ? read_file(env, path, ret_incarnation, e) : rv;
+    TRY(whole_file_path(dir, "joining", path, e));
+    int rv = dir_make(env, dir, e);
+    if (rv == 0) {
+        rv = read_file(env, path, ret_incarnation, e);
+    }
     if (rv != Q_NOT_FOUND) {
         return rv;
     }
     while (made == 0) {
         env_random(env, &made, sizeof made);
     }
-    rv = whole_file_write(env, dir, "joining", line, print(line, made), e);
-    rv = rv == 0 ? env_sync_dir(env, dir, e) : rv;
-    if (rv == 0) {
-        *ret_incarnation = made;
-    }
-    return rv;
+    TRY(whole_file_write(env, dir, "joining", line, print(line, made), e));
+    TRY(env_sync_dir(env, dir, e));
+    *ret_incarnation = made;
+    return 0;
 }
 
 int incarnation_forget(struct env *env, const char *dir, struct error *e)
 {
     char path[WHOLE_FILE_PATH_MAX];
-    int rv = whole_file_path(dir, "joining", path, e);
 
-    rv = rv == 0 ? env_unlink(env, path, e) : rv;
-    return rv == 0 || rv == Q_NOT_FOUND ? env_sync_dir(env, dir, e) : rv;
+    TRY(whole_file_path(dir, "joining", path, e));
+    int rv = env_unlink(env, path, e);
+    if (rv != 0 && rv != Q_NOT_FOUND) {
+        return rv;
+    }
+    return env_sync_dir(env, dir, e);
 }
 
 /* ---- to be let in ---- */
@@ -196,7 +199,6 @@ static int joining_start(struct joining *j, uint64_t incarnation, struct error *
     const char *addresses[SETTINGS_JOIN_MAX];
     struct join_ask ask;
     struct join_config join = question_of(config);
-    int rv;
 
     join.ask = &ask;
     join.addresses = addresses;
@@ -210,12 +212,10 @@ static int joining_start(struct joining *j, uint64_t incarnation, struct error *
     }
     say(j, "join_asking members=%u first=%s address=%s id=%" PRIu64 " replaces=%" PRIu64, settings->joins,
         settings->join[0], ask.address, ask.id, ask.replaces);
-    rv = join_new(&join, &j->join, e);
-    if (rv == 0) {
-        uint64_t first_ms = config->say_ms < FIRST_SAY_MS ? config->say_ms : FIRST_SAY_MS;
-        env_timer_start(config->env, j->timer, env_now_us(config->env) + first_ms * 1000);
-    }
-    return rv;
+    TRY(join_new(&join, &j->join, e));
+    uint64_t first_ms = config->say_ms < FIRST_SAY_MS ? config->say_ms : FIRST_SAY_MS;
+    env_timer_start(config->env, j->timer, env_now_us(config->env) + first_ms * 1000);
+    return 0;
 }
 
 static int watch(struct joining *j, struct error *e)
@@ -251,6 +251,20 @@ static void joining_free(struct joining *j)
     }
 }
 
+/* Runs the loop until a member has accepted this node, or the attempt has failed. */
+static int run_until_joined(struct joining *j, uint64_t *ret_incarnation, struct error *e)
+{
+    const struct joining_config *config = j->config;
+
+    TRY(incarnation_take(config->env, config->settings->replica.dir, ret_incarnation, e));
+    TRY(watch(j, e));
+    TRY(joining_start(j, *ret_incarnation, e));
+    while (!j->over) {
+        uv_run(config->loop, UV_RUN_ONCE);
+    }
+    return j->failed.code != Q_OK ? error_copy(e, &j->failed) : 0;
+}
+
 int joining_run(const struct joining_config *config, struct join_answer *ret_answer,
                 uint64_t *ret_incarnation, struct error *e)
 {
@@ -264,15 +278,7 @@ int joining_run(const struct joining_config *config, struct join_answer *ret_ans
     j->magic = JOINING_MAGIC;
     j->config = config;
     j->began_ms = env_now_ms(config->env);
-    rv = incarnation_take(config->env, config->settings->replica.dir, &incarnation, e);
-    rv = rv == 0 ? watch(j, e) : rv;
-    rv = rv == 0 ? joining_start(j, incarnation, e) : rv;
-    while (rv == 0 && !j->over) {
-        uv_run(config->loop, UV_RUN_ONCE);
-    }
-    if (rv == 0 && j->failed.code != Q_OK) {
-        rv = error_copy(e, &j->failed);
-    }
+    rv = run_until_joined(j, &incarnation, e);
     if (rv == 0) {
         say(j, "joined id=%" PRIu64 " cluster=%s members=%u ms=%" PRIu64, j->answer.id,
             j->answer.cluster_name, j->answer.count, env_now_ms(config->env) - j->began_ms);

@@ -292,10 +292,8 @@ static int open_certificates(struct quorate *node, struct error *e)
         [PORT_PEERS] = {OPTION_node_cert, OPTION_node_key, OPTION_node_ca_cert},
     };
     const struct options *o = &node->options;
-    int rv = 0;
 
-    for (unsigned i = options_text(o, OPTION_http)[0] != '\0' ? PORT_HTTP : PORT_PEERS; rv == 0 && i < PORTS;
-         i++) {
+    for (unsigned i = options_text(o, OPTION_http)[0] != '\0' ? PORT_HTTP : PORT_PEERS; i < PORTS; i++) {
         const struct certificates_config config = {
             .env = env_uv_env(node->env),
             .certificate = options_text(o, files[i][0]),
@@ -309,16 +307,14 @@ static int open_certificates(struct quorate *node, struct error *e)
         };
 
         if (config.certificate[0] != '\0') {
-            rv = certificates_new(&config, &node->certificates[i], e);
-        }
-        if (node->certificates[i] != NULL) {
+            TRY(certificates_new(&config, &node->certificates[i], e));
             metrics_register(&node->metrics, &node->certificates[i]->metric, 1);
             certificates_watch(node->certificates[i], node->reload);
             node->reloads = true;
         }
     }
-    if (rv != 0 || node->certificates[PORT_PEERS] == NULL) {
-        return rv;
+    if (node->certificates[PORT_PEERS] == NULL) {
+        return 0;
     }
     env_uv_certify(node->env, node->certificates[PORT_PEERS]->context);
     return node->settings.replica.id != 0 || node->settings.joins > 0 ? check_certified_id(node, e) : 0;
@@ -350,7 +346,7 @@ static int open_http(struct quorate *node, struct error *e)
         .idle_ms = (uint64_t)options_number(o, OPTION_idle),
         .write_ms = HTTP_WRITE_MS,
     };
-    int rv;
+    char url[PEERS_ADDRESS_MAX + 1];
 
     if (config.address[0] == '\0') {
         return 0;
@@ -360,17 +356,13 @@ static int open_http(struct quorate *node, struct error *e)
         config.deny = admission_deny;
     }
     config.routes = api_routes(&config.route_count);
-    rv = http_server_open(&config, &node->http, e);
-    if (rv == 0) {
-        char url[PEERS_ADDRESS_MAX + 1];
-
-        node->http_port = http_server_port(node->http);
-        put_api_address(o, node->http_port, url);
-        replica_set_api_address(node->replica, url);
-        api_find_address(node->api);
-        http_server_metrics(node->http, &node->metrics);
-    }
-    return rv;
+    TRY(http_server_open(&config, &node->http, e));
+    node->http_port = http_server_port(node->http);
+    put_api_address(o, node->http_port, url);
+    replica_set_api_address(node->replica, url);
+    api_find_address(node->api);
+    http_server_metrics(node->http, &node->metrics);
+    return 0;
 }
 
 /* A new machine is let into its cluster: what it was told becomes part of the replica's configuration. */
@@ -388,22 +380,17 @@ static int join_cluster(struct quorate *node, struct error *e)
     };
     struct replica_config *replica = &node->settings.replica;
     const char *const ports[] = {options_text(&node->options, OPTION_http), replica->listen};
-    int rv;
 
     if (node->settings.joins == 0) {
-        rv = joining_check(&config, e);
-        if (rv == 0) {
-            on_log(node, "joined_already");
-        }
-        return rv;
+        TRY(joining_check(&config, e));
+        on_log(node, "joined_already");
+        return 0;
     }
-    rv = env_listener_check(ports, 2, e); /* without them it would be a member that no peer reaches */
-    rv = rv == 0 ? joining_run(&config, &node->joined, &replica->incarnation, e) : rv;
-    if (rv == 0) {
-        replica->id = node->joined.id;
-        replica->joined = &node->joined;
-    }
-    return rv;
+    TRY(env_listener_check(ports, 2, e)); /* without its ports, the new member would be unreachable */
+    TRY(joining_run(&config, &node->joined, &replica->incarnation, e));
+    replica->id = node->joined.id;
+    replica->joined = &node->joined;
+    return 0;
 }
 
 /* A command line stays as it is when the machine has joined; an operator who adds `replace` later must know.
@@ -463,13 +450,10 @@ static int open_replica(struct quorate *node, struct error *e)
     const struct settings *settings = &node->settings;
     char api[PEERS_ADDRESS_MAX + 1];
     struct replica_config config;
-    int rv = recovery_check(env_uv_env(node->env), settings->replica.dir, e);
 
-    if (rv == 0 && settings->joins + settings->replica.elsewhere_count > 0) {
-        rv = join_cluster(node, e);
-    }
-    if (rv != 0) {
-        return rv;
+    TRY(recovery_check(env_uv_env(node->env), settings->replica.dir, e));
+    if (settings->joins + settings->replica.elsewhere_count > 0) {
+        TRY(join_cluster(node, e));
     }
     put_api_address(&node->options, 0, api);
     config = settings->replica;
@@ -901,13 +885,13 @@ static int open_backups(struct quorate *node, struct error *e)
         .log = on_log,
         .ctx = node,
     };
-    int rv = config.every_ms > 0 ? backups_new(&config, &node->backups, e) : 0;
 
-    if (node->backups != NULL) {
+    if (config.every_ms > 0) {
+        TRY(backups_new(&config, &node->backups, e));
         backups_metrics(node->backups, &node->metrics);
         credentials_watch(node->reload, config.credentials_file);
     }
-    return rv;
+    return 0;
 }
 
 static void tell_started(struct quorate *node)
@@ -1101,19 +1085,19 @@ static int make_parts(struct quorate *node, struct error *e)
     }
     accounts_release(node->accounts);
     node->accounts = NULL;
-    if (rv == 0 && node->ended) {
-        *e = node->why;
-        rv = (int)e->code;
+    if (rv != 0) {
+        return rv;
     }
-    if (rv == 0) {
-        if (options_number(&node->options, OPTION_caller_reads) != 0) {
-            open_reading(node);
-        }
-        caller_files_begin(&node->caller_files, encryption_env(node->encryption), node->settings.replica.dir);
-        tell_started(node);
-        env_timer_start(env_uv_env(node->env), node->tick, 0);
+    if (node->ended) {
+        return error_copy(e, &node->why);
     }
-    return rv;
+    if (options_number(&node->options, OPTION_caller_reads) != 0) {
+        open_reading(node);
+    }
+    caller_files_begin(&node->caller_files, encryption_env(node->encryption), node->settings.replica.dir);
+    tell_started(node);
+    env_timer_start(env_uv_env(node->env), node->tick, 0);
+    return 0;
 }
 
 /* What was opened before a part failed is closed as at a stop. */
@@ -1193,17 +1177,17 @@ static void advise_on_paths(const struct quorate *node, struct error *e)
 static int node_prepare(struct quorate *node, struct error *e)
 {
     struct log_lines_config log = node->hooks.log;
-    int rv = options_copy(node->given, &node->options, e);
 
-    for (size_t i = 0; rv == 0 && i < sizeof paths / sizeof paths[0]; i++) {
-        rv = fix_path(&node->options, paths[i], e);
+    TRY(options_copy(node->given, &node->options, e));
+    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
+        TRY(fix_path(&node->options, paths[i], e));
     }
-    rv = rv == 0 ? temporary_new(&node->options, &node->temporary, e) : rv;
-    rv = rv == 0 ? small_set_options(&node->options, e) : rv;
-    rv = rv == 0 ? settings_make(&node->options, &node->settings, e) : rv;
-    rv = rv == 0 ? events_new(&node->events, e) : rv;
+    TRY(temporary_new(&node->options, &node->temporary, e));
+    TRY(small_set_options(&node->options, e));
+    TRY(settings_make(&node->options, &node->settings, e));
+    TRY(events_new(&node->events, e));
     log.events = node->events;
-    return rv == 0 ? log_lines_new(&log, &node->lines, e) : rv;
+    return log_lines_new(&log, &node->lines, e);
 }
 
 /* The loop's thread, from the first file to the last. */
@@ -1316,27 +1300,38 @@ static void node_free(struct quorate *node)
     free(node);
 }
 
+/* Starts the loop thread, and waits for the result of the start. After a failure, the thread has ended. */
+static int start_thread(struct quorate *node, int give_up_fd, struct error *e)
+{
+    int rc = thread_start(&node->thread, "quorate-loop", node_run, node);
+
+    if (rc != 0) {
+        return error_errno(e, rc, "cannot start the node's thread");
+    }
+    int rv = wait_start(node, give_up_fd, e);
+    if (rv != 0) {
+        pthread_join(node->thread, NULL);
+    }
+    return rv;
+}
+
 static int start(struct quorate *node, const struct options *options, const struct node_hooks *hooks,
                  struct error *e)
 {
-    int give_up_fd = -1, rv = 0;
+    int give_up_fd = -1;
 
     descriptors_fill();
     tls_init();
     if (hooks->cancel_fd < 0) {
         give_up_fd = descriptor_above(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
-        rv = give_up_fd < 0 ? error_errno(e, errno, "cannot make an event for the start") : 0;
+        if (give_up_fd < 0) {
+            return error_errno(e, errno, "cannot make an event for the start");
+        }
     }
     node->given = options;
     node->hooks = *hooks;
     node->hooks.cancel_fd = hooks->cancel_fd >= 0 ? hooks->cancel_fd : give_up_fd;
-    if (rv == 0) {
-        int rc = thread_start(&node->thread, "quorate-loop", node_run, node);
-        rv = rc != 0 ? error_errno(e, rc, "cannot start the node's thread") : wait_start(node, give_up_fd, e);
-        if (rc == 0 && rv != 0) {
-            pthread_join(node->thread, NULL);
-        }
-    }
+    int rv = start_thread(node, give_up_fd, e);
     if (give_up_fd >= 0) {
         close(give_up_fd);
     }

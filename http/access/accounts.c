@@ -142,31 +142,31 @@ int accounts_take_permission(const char *name, uint32_t *bits, struct buf *calls
 static int take_permissions(struct reader *r, const char *at, struct account *a, const json_t *perms)
 {
     struct buf calls;
-    int rc = json_is_array(perms) ? 0 : refuse_at(r, at, "\"perms\" is not an array of permissions");
+    int rv = json_is_array(perms) ? 0 : refuse_at(r, at, "\"perms\" is not an array of permissions");
 
     buf_init(&calls, ACCOUNTS_CALLS_MAX);
-    for (size_t i = 0; rc == 0 && i < json_array_size(perms); i++) {
+    for (size_t i = 0; rv == 0 && i < json_array_size(perms); i++) {
         const char *name = json_string_value(json_array_get(perms, i));
         struct error why;
 
         if (name == NULL) {
-            rc = refuse_at(r, at, "\"perms\" has a value that is not a text");
+            rv = refuse_at(r, at, "\"perms\" has a value that is not a text");
         } else if (accounts_take_permission(name, &a->rights.bits, &calls, &why) != 0) {
-            rc = refuse_at(r, at, "%s", why.text);
+            rv = refuse_at(r, at, "%s", why.text);
         }
     }
-    if (rc == 0 && calls.failed != Q_OK) {
-        rc = refuse_at(r, at, "the names of procedures, tables and keys have more than %d bytes",
+    if (rv == 0 && calls.failed != Q_OK) {
+        rv = refuse_at(r, at, "the names of procedures, tables and keys have more than %d bytes",
                        ACCOUNTS_CALLS_MAX);
     }
-    if (rc == 0) {
+    if (rv == 0) {
         size_t n;
 
         a->calls = buf_detach(&calls, &n);
         a->rights.calls = cursor_of(a->calls, n);
     }
     buf_close(&calls);
-    return rc;
+    return rv;
 }
 
 /* An address is shared by all programs of a machine: it is no name for one. */
@@ -255,14 +255,30 @@ static void close_account(struct account *a)
     free(a->calls);
 }
 
-/* The next account, of which no other one before it has the name. */
+/* Fills A from OBJECT, which begins at AT in the text. */
+static int take_members(struct reader *r, const char *at, struct account *a, json_t *object)
+{
+    const char *key;
+    json_t *value;
+
+    if (!json_is_object(object)) {
+        return refuse_at(r, at, "an account is an object in {}");
+    }
+    json_object_foreach(object, key, value)
+    {
+        TRY(take_member(r, at, a, key, value));
+    }
+    return a->name != NULL ? 0 : refuse_at(r, at, "the account has no \"username\"");
+}
+
+/* Reads the next account. Its name must differ from the names of all earlier accounts. */
 static int read_account(struct reader *r, struct accounts *all)
 {
     struct account *a = &all->account[all->count];
     json_error_t why;
-    const char *at = r->at, *key;
-    json_t *value, *object = json_loadb(at, (size_t)(r->end - at),
-                                        JSON_DISABLE_EOF_CHECK | JSON_REJECT_DUPLICATES, &why);
+    const char *at = r->at;
+    json_t *object =
+        json_loadb(at, (size_t)(r->end - at), JSON_DISABLE_EOF_CHECK | JSON_REJECT_DUPLICATES, &why);
 
     if (object == NULL) {
         const char *bad = why.position >= 0 && why.position < r->end - at ? at + why.position : r->end;
@@ -271,14 +287,10 @@ static int read_account(struct reader *r, struct accounts *all)
     r->at += why.position;
     *a = (struct account){.owner = all, .expires_ms = UINT64_MAX};
     all->count++;
-    int rc = json_is_object(object) ? 0 : refuse_at(r, at, "an account is an object in {}");
-    json_object_foreach(object, key, value)
-    {
-        rc = rc == 0 ? take_member(r, at, a, key, value) : rc;
-    }
+    int rv = take_members(r, at, a, object);
     json_decref(object);
-    if (rc != 0 || a->name == NULL) {
-        return rc != 0 ? rc : refuse_at(r, at, "the account has no \"username\"");
+    if (rv != 0) {
+        return rv;
     }
     if (a->certificate != NULL && accounts_find_certificate(all, a->certificate) != a) {
         return refuse_at(r, at, "there is another account with the certificate \"%.200s\"", a->certificate);
@@ -311,20 +323,20 @@ static bool accounts_take(struct reader *r, char c)
 
 static int read_array(struct reader *r, struct accounts *all)
 {
-    int rc = accounts_take(r, '[') ? 0 : refuse_at(r, r->at, "the file is not a JSON array of accounts");
-    bool more = rc == 0 && !accounts_take(r, ']');
-
-    while (rc == 0 && more) {
+    if (!accounts_take(r, '[')) {
+        return refuse_at(r, r->at, "the file is not a JSON array of accounts");
+    }
+    for (bool more = !accounts_take(r, ']'); more;) {
         if (all->count == ACCOUNTS_MAX) {
             return refuse_at(r, r->at, "there are more than %d accounts", ACCOUNTS_MAX);
         }
-        rc = read_account(r, all);
-        more = rc == 0 && accounts_take(r, ',');
-        if (rc == 0 && !more && !accounts_take(r, ']')) {
+        TRY(read_account(r, all));
+        more = accounts_take(r, ',');
+        if (!more && !accounts_take(r, ']')) {
             return refuse_at(r, r->at, "',' or ']' is missing behind an account");
         }
     }
-    return rc == 0 && r->at != r->end ? refuse_at(r, r->at, "something follows the array of accounts") : rc;
+    return r->at == r->end ? 0 : refuse_at(r, r->at, "something follows the array of accounts");
 }
 
 /* What everybody may do, A may. */
@@ -409,12 +421,28 @@ static int make_digest(struct accounts *all, struct error *e)
     return 0;
 }
 
+/* Fills ALL from the whole text. */
+static int read_text(struct reader *r, struct accounts *all)
+{
+    size_t skip = 0;
+
+    TRY(text_file_mark(r->text, (size_t)(r->end - r->text), r->where, &skip, r->e));
+    r->at += skip;
+    TRY(read_array(r, all));
+    struct account *everybody = accounts_find(all, ACCOUNTS_EVERYBODY, 1);
+    all->everybody = everybody != NULL ? everybody : &all->nobody;
+    for (unsigned i = 0; i < all->count; i++) {
+        TRY(add_rights_of_everybody(&all->account[i], all->everybody, r->e));
+    }
+    return make_digest(all, r->e);
+}
+
 int accounts_parse(const char *text, size_t n, const char *where, struct accounts **ret_accounts,
                    struct error *e)
 {
     struct reader r = {.where = where, .text = text, .at = text, .end = text + n, .e = e};
     struct accounts *all = calloc(1, sizeof *all);
-    size_t most = 1, skip = 0;
+    size_t most = 1;
 
     for (const char *p = text; p < r.end && most < ACCOUNTS_MAX; p++) {
         most += *p == '{';
@@ -424,19 +452,11 @@ int accounts_parse(const char *text, size_t n, const char *where, struct account
         return no_memory(e);
     }
     all->holders = 1;
-    int rc = text_file_mark(text, n, where, &skip, e);
-    r.at += skip;
-    rc = rc == 0 ? read_array(&r, all) : rc;
-    struct account *everybody = rc == 0 ? accounts_find(all, ACCOUNTS_EVERYBODY, 1) : NULL;
     all->nobody = (struct account){.owner = all, .expires_ms = UINT64_MAX};
-    all->everybody = everybody != NULL ? everybody : &all->nobody;
-    for (unsigned i = 0; rc == 0 && i < all->count; i++) {
-        rc = add_rights_of_everybody(&all->account[i], all->everybody, e);
-    }
-    rc = rc == 0 ? make_digest(all, e) : rc;
-    if (rc != 0) {
+    int rv = read_text(&r, all);
+    if (rv != 0) {
         accounts_release(all);
-        return rc;
+        return rv;
     }
     *ret_accounts = all;
     return 0;
@@ -447,13 +467,15 @@ int accounts_read(const char *path, struct accounts **ret_accounts, struct error
     struct buf text;
 
     buf_init(&text, ACCOUNTS_FILE_MAX + 1);
-    int rc = text_file_read(path, "accounts file ", TEXT_FILE_TRUSTED, &text, e);
-    if (rc == 0 && text.len > ACCOUNTS_FILE_MAX) {
-        rc = error_set(e, Q_INVALID, "accounts file %s has more than %d bytes", path, ACCOUNTS_FILE_MAX);
+    int rv = text_file_read(path, "accounts file ", TEXT_FILE_TRUSTED, &text, e);
+    if (rv == 0 && text.len > ACCOUNTS_FILE_MAX) {
+        rv = error_set(e, Q_INVALID, "accounts file %s has more than %d bytes", path, ACCOUNTS_FILE_MAX);
     }
-    rc = rc == 0 ? accounts_parse((const char *)text.data, text.len, path, ret_accounts, e) : rc;
+    if (rv == 0) {
+        rv = accounts_parse((const char *)text.data, text.len, path, ret_accounts, e);
+    }
     buf_wipe(&text);
-    return rc;
+    return rv;
 }
 
 struct accounts *accounts_hold(struct accounts *a)

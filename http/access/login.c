@@ -419,15 +419,15 @@ int login_new(uv_loop_t *loop, struct env *env, struct accounts *accounts, struc
                                          .done = on_compared,
                                          .settled = begin_next,
                                          .owner = l};
-    int rc = l != NULL && (l->timer = env_timer_new(env, on_time, l)) != NULL
+    int rv = l != NULL && (l->timer = env_timer_new(env, on_time, l)) != NULL
                  ? thread_init(&l->thread, &config, e)
                  : error_set(e, Q_NOMEM, "out of memory for logins");
 
-    if (rc != 0) {
+    if (rv != 0) {
         env_timer_free(env, l != NULL ? l->timer : NULL);
         accounts_release(accounts);
         free(l);
-        return rc;
+        return rv;
     }
     l->magic = LOGIN_MAGIC;
     l->env = env;

@@ -187,7 +187,9 @@ int exchange_begin_read(struct exchange *x, struct error *e)
     enum read_level level = READ_LINEARIZABLE;
     int rv = exchange_read_level(x, &level, e);
 
-    rv = rv == 0 ? exchange_read_wait(x, e) : rv;
+    if (rv == 0) {
+        rv = exchange_read_wait(x, e);
+    }
     exchange_set_level(x, level);
     return rv;
 }
@@ -196,14 +198,19 @@ int exchange_read_condition(const struct http_request *r, enum kv_condition *ret
 {
     const char *match = http_header(r, "If-Match"), *none = http_header(r, "If-None-Match");
 
-    *ret_condition = match == NULL ? KV_ALWAYS : strcmp(match, "*") == 0 ? KV_IF_PRESENT : KV_IF_VERSION;
+    if (match == NULL) {
+        *ret_condition = KV_ALWAYS;
+    } else {
+        *ret_condition = strcmp(match, "*") == 0 ? KV_IF_PRESENT : KV_IF_VERSION;
+    }
     if (none == NULL) {
         return 0;
     }
     *ret_condition = KV_IF_ABSENT;
-    return match != NULL            ? error_set(e, Q_INVALID, "If-Match and If-None-Match together")
-           : strcmp(none, "*") == 0 ? 0
-                                    : error_set(e, Q_INVALID, "If-None-Match of a write can only be *");
+    if (match != NULL) {
+        return error_set(e, Q_INVALID, "If-Match and If-None-Match together");
+    }
+    return strcmp(none, "*") == 0 ? 0 : error_set(e, Q_INVALID, "If-None-Match of a write can only be *");
 }
 
 void exchange_free(struct exchange *x)

@@ -107,12 +107,12 @@ static int check_repeated(const struct http_request *r, struct error *e)
 {
     unsigned count;
     const struct route_parameter *known = api_parameters(&count);
-    int rv = check_one_value(r, "dry-run", e);
 
-    for (unsigned i = 0; rv == 0 && i < count; i++) {
-        rv = check_one_value(r, known[i].name, e);
+    TRY(check_one_value(r, "dry-run", e));
+    for (unsigned i = 0; i < count; i++) {
+        TRY(check_one_value(r, known[i].name, e));
     }
-    return rv;
+    return 0;
 }
 
 int params_check(const struct http_request *r, struct error *e)

@@ -43,12 +43,12 @@ static int read_condition(const struct http_request *r, char match[ETAG_MAX], co
 {
     const char *wanted = http_header(r, "If-Match");
     enum kv_condition condition;
-    int rc = exchange_read_condition(r, &condition, e);
+    int rv = exchange_read_condition(r, &condition, e);
 
     *ret_match = condition != KV_ALWAYS ? match : NULL;
     snprintf(match, ETAG_MAX, "%s", condition == KV_IF_PRESENT ? "*" : "");
-    if (rc != 0 || condition != KV_IF_VERSION) {
-        return rc;
+    if (rv != 0 || condition != KV_IF_VERSION) {
+        return rv;
     }
     size_t n = strlen(wanted);
     if (n != BLOB_HASH_DIGITS + 2 || wanted[0] != '"' || wanted[n - 1] != '"') {
@@ -63,13 +63,13 @@ static int read_condition(const struct http_request *r, char match[ETAG_MAX], co
 /* As blob_calls_open(); there are no rows if there was never a blob. */
 static int read_rows(const uint8_t *result, size_t n, struct cursor *ret_rows, struct error *e)
 {
-    int rc = blob_calls_open(result, n, ret_rows, e);
+    int rv = blob_calls_open(result, n, ret_rows, e);
 
-    if (rc == Q_NOT_FOUND) {
+    if (rv == Q_NOT_FOUND) {
         *ret_rows = cursor_of("", 1); /* the end of rows */
         return 0;
     }
-    return rc;
+    return rv;
 }
 
 static void set_tag(struct blob_exchange *b)
@@ -82,20 +82,20 @@ static int render_write(struct exchange *x, const uint8_t *result, size_t n, str
 {
     struct blob_exchange *b = (struct blob_exchange *)x;
     struct cursor rows;
-    int rc = blob_calls_open(result, n, &rows, e);
+    int rv = blob_calls_open(result, n, &rows, e);
 
-    if (rc == Q_CONFLICT) {
+    if (rv == Q_CONFLICT) {
         b->refused = *e;
         return 0;
     }
-    if (rc == 0 && result_next_row(&rows)) {
+    if (rv == 0 && result_next_row(&rows)) {
         struct value size = value_get(&rows), sha256 = value_get(&rows);
 
         b->found = true;
         b->content.bytes = (uint64_t)size.integer;
         blob_calls_copy_text(b->content.sha256, sizeof b->content.sha256, &sha256);
     }
-    return rc;
+    return rv;
 }
 
 static void finish_write(struct exchange *x, const struct replica_answer *answer)
@@ -125,15 +125,15 @@ static int render_get(struct exchange *x, const uint8_t *result, size_t n, struc
     struct blob_exchange *b = (struct blob_exchange *)x;
     const char *none = http_header(x->http, "If-None-Match");
     struct cursor rows;
-    int rc = read_rows(result, n, &rows, e);
+    int rv = read_rows(result, n, &rows, e);
 
-    b->found = rc == 0 && blob_calls_next_content(&rows, &b->content, b->type);
+    b->found = rv == 0 && blob_calls_next_content(&rows, &b->content, b->type);
     if (b->found) {
         set_tag(b);
-    } else if (rc == 0 && x->wait_until_us != 0 && (none == NULL || strcmp(none, "*") != 0)) {
+    } else if (rv == 0 && x->wait_until_us != 0 && (none == NULL || strcmp(none, "*") != 0)) {
         etag_of_version(0, x->tag); /* that there is no such blob is something to wait for the end of, too */
     }
-    return rc;
+    return rv;
 }
 
 /* ---- a download: its pieces ---- */
@@ -378,16 +378,18 @@ static void put_blob(struct api *api, struct http_request *r, const struct blob_
     }
     b->content = *content;
     snprintf(b->type, sizeof b->type, "%s", type != NULL && *type != '\0' ? type : BLOB_TYPE_DEFAULT);
-    int rc = failed != NULL ? error_copy(&e, failed) : read_name(r, b->name, &e);
-    rc = rc == 0 ? read_condition(r, condition, &match, &e) : rc;
-    if (rc == 0) {
+    int rv = failed != NULL ? error_copy(&e, failed) : read_name(r, b->name, &e);
+    if (rv == 0) {
+        rv = read_condition(r, condition, &match, &e);
+    }
+    if (rv == 0) {
         put_command(b, content->number, match, &b->x.command);
         put_command(b, 0, match, &b->x.same);
     }
     b->x.request.only_here = false; /* the body has come already */
     b->x.render = render_write;
     b->x.finish = finish_write;
-    exchange_submit_if(&b->x, rc, &e);
+    exchange_submit_if(&b->x, rv, &e);
 }
 
 struct slot {
@@ -692,19 +694,24 @@ static void finish_upload(struct http_sink *sink, struct http_request *r)
     blob_api_go_on(u);
 }
 
-/* What is known to be wrong is refused before the body comes. */
-struct http_sink *blob_api_sink(struct api *api, struct http_request *r, struct error *e)
+/* Checks the head of a PUT, so that an invalid request is refused before its body arrives. */
+static int check_upload(struct http_request *r, struct error *e)
 {
     const char *type = http_header(r, "Content-Type"), *match;
     char name[BLOB_NAME_MAX + 1], condition[ETAG_MAX];
-    int rc = params_check(r, e);
 
-    rc = rc == 0 ? read_name(r, name, e) : rc;
-    rc = rc == 0 ? read_condition(r, condition, &match, e) : rc;
-    if (rc == 0 && type != NULL && (strlen(type) > BLOB_TYPE_MAX || !utf8_valid(type, strlen(type)))) {
-        rc = error_set(e, Q_INVALID, "Content-Type has at most %d bytes", BLOB_TYPE_MAX);
+    TRY(params_check(r, e));
+    TRY(read_name(r, name, e));
+    TRY(read_condition(r, condition, &match, e));
+    if (type != NULL && (strlen(type) > BLOB_TYPE_MAX || !utf8_valid(type, strlen(type)))) {
+        return error_set(e, Q_INVALID, "Content-Type has at most %d bytes", BLOB_TYPE_MAX);
     }
-    return rc == 0 ? begin_upload(api, r, e) : NULL;
+    return 0;
+}
+
+struct http_sink *blob_api_sink(struct api *api, struct http_request *r, struct error *e)
+{
+    return check_upload(r, e) == 0 ? begin_upload(api, r, e) : NULL;
 }
 
 /* ---- the others ---- */
@@ -713,13 +720,13 @@ static int begin_delete(struct blob_exchange *b, struct error *e)
 {
     char condition[ETAG_MAX];
     const char *match;
-    int rc = read_condition(b->x.http, condition, &match, e);
+    int rv = read_condition(b->x.http, condition, &match, e);
 
-    const struct value values[] = {call_sql_text(b->name), call_sql_text(rc == 0 ? match : NULL)};
+    const struct value values[] = {call_sql_text(b->name), call_sql_text(rv == 0 ? match : NULL)};
     call_sql_put(&b->x.command, COMMAND_SQL_EXECUTE, "CALL blob.delete", values, 2);
     b->x.render = render_write;
     b->x.finish = finish_write;
-    return rc;
+    return rv;
 }
 
 void blob_api_handle(void *ctx, struct http_request *r)
@@ -735,16 +742,16 @@ void blob_api_handle(void *ctx, struct http_request *r)
     if (b == NULL) {
         return;
     }
-    int rc = read_name(r, b->name, &e);
-    if (rc == 0 && http_method(r) == HTTP_METHOD_DELETE) {
-        rc = begin_delete(b, &e);
-    } else if (rc == 0) {
+    int rv = read_name(r, b->name, &e);
+    if (rv == 0 && http_method(r) == HTTP_METHOD_DELETE) {
+        rv = begin_delete(b, &e);
+    } else if (rv == 0) {
         blob_calls_put_get(&b->x.command, b->name);
         b->x.render = render_get;
         b->x.finish = finish_get;
-        rc = exchange_begin_read(&b->x, &e);
+        rv = exchange_begin_read(&b->x, &e);
     }
-    exchange_submit_if(&b->x, rc, &e);
+    exchange_submit_if(&b->x, rv, &e);
 }
 
 /* ---- the list ---- */
@@ -793,8 +800,8 @@ void blob_api_list(void *ctx, struct http_request *r)
     if (b == NULL) {
         return;
     }
-    int rc = params_number(r, "limit", 1, LIST_MAX, LIST_DEFAULT, &b->content.bytes, &e);
-    if (rc == 0) {
+    int rv = params_number(r, "limit", 1, LIST_MAX, LIST_DEFAULT, &b->content.bytes, &e);
+    if (rv == 0) {
         const struct value values[] = {call_sql_text(prefix != NULL ? prefix : ""),
                                        call_sql_text(after != NULL ? after : ""),
                                        call_sql_number(b->content.bytes + 1)};
@@ -802,7 +809,7 @@ void blob_api_list(void *ctx, struct http_request *r)
         call_sql_put(&b->x.command, COMMAND_SQL_QUERY, "CALL blob.list", values, 3);
         b->x.render = render_list;
         b->x.tags = true;
-        rc = exchange_begin_read(&b->x, &e);
+        rv = exchange_begin_read(&b->x, &e);
     }
-    exchange_submit_if(&b->x, rc, &e);
+    exchange_submit_if(&b->x, rv, &e);
 }

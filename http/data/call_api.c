@@ -223,8 +223,9 @@ static void respond_failed(struct call_exchange *c)
     if (c->several) {
         js_put_unsigned(j, "element", c->failed_at);
     }
-    /* Without a refusal, reading changes fails only for what may pass, such as lack of time. */
-    exchange_respond(&c->x, refusal != NULL ? refusal->status : c->events ? 503 : 400);
+    /* Without a refusal, reading changes fails only for a temporary cause, such as a timeout. */
+    int status = c->events ? 503 : 400;
+    exchange_respond(&c->x, refusal != NULL ? refusal->status : status);
 }
 
 static void call_api_finish(struct exchange *x, const struct replica_answer *answer)
@@ -383,6 +384,13 @@ static struct call_exchange *new_exchange(struct api *api, struct http_request *
     return c;
 }
 
+static int read_call_request(struct call_exchange *c, struct error *e)
+{
+    TRY(procedure_api_read_name(c->x.http, c->name, e));
+    TRY(exchange_read_level(&c->x, &c->level, e));
+    return read_wait(c, e);
+}
+
 void call_api_call(void *ctx, struct http_request *r)
 {
     struct call_exchange *c = new_exchange(ctx, r);
@@ -391,51 +399,55 @@ void call_api_call(void *ctx, struct http_request *r)
     if (c == NULL) {
         return;
     }
-    int rc = procedure_api_read_name(r, c->name, &e);
-    rc = rc == 0 ? exchange_read_level(&c->x, &c->level, &e) : rc;
-    rc = rc == 0 ? read_wait(c, &e) : rc;
-    if (rc != 0) {
+    if (read_call_request(c, &e) != 0) {
         exchange_refuse(&c->x, &e);
         return;
     }
     call_api_submit(c, false);
 }
 
+/* Reads the request, and writes the parameters of changes.read to BODY as JSON. */
+static int read_changes_request(struct call_exchange *c, struct buf *body, uint64_t *ret_from,
+                                struct error *e)
+{
+    struct http_request *r = c->x.http;
+    char table[PROCEDURES_NAME_MAX + 1];
+    struct json j;
+    uint64_t max;
+
+    js_init(&j, body, false);
+    TRY(procedure_api_read_name(r, table, e));
+    TRY(exchange_read_level(&c->x, &c->level, e));
+    TRY(params_number(r, "from", 0, INT64_MAX, 0, ret_from, e));
+    TRY(params_number(r, "max", 1, CHANGES_MAX, CHANGES_DEFAULT, &max, e));
+    read_events(c, ret_from);
+    js_begin_object(&j);
+    js_put_string(&j, "table", table);
+    js_put_unsigned(&j, "max", max);
+    if (*ret_from != 0) {
+        js_put_unsigned(&j, "from", *ret_from);
+    }
+    if (http_param(r, "group") != NULL) {
+        js_put_string(&j, "group", http_param(r, "group"));
+    }
+    js_end_object(&j);
+    TRY(buf_check(body, "the parameters", e));
+    return read_wait(c, e);
+}
+
 /* A call of changes.read, whose parameters are those of the URL. */
 void call_api_changes(void *ctx, struct http_request *r)
 {
     struct call_exchange *c = new_exchange(ctx, r);
-    char table[PROCEDURES_NAME_MAX + 1];
     struct buf body;
     struct error e;
-    struct json j;
-    uint64_t from, max;
+    uint64_t from;
 
     if (c == NULL) {
         return;
     }
     buf_init(&body, API_BODY_MAX);
-    js_init(&j, &body, false);
-    int rc = procedure_api_read_name(r, table, &e);
-    rc = rc == 0 ? exchange_read_level(&c->x, &c->level, &e) : rc;
-    rc = rc == 0 ? params_number(r, "from", 0, INT64_MAX, 0, &from, &e) : rc;
-    rc = rc == 0 ? params_number(r, "max", 1, CHANGES_MAX, CHANGES_DEFAULT, &max, &e) : rc;
-    if (rc == 0) {
-        read_events(c, &from);
-        js_begin_object(&j);
-        js_put_string(&j, "table", table);
-        js_put_unsigned(&j, "max", max);
-        if (from != 0) {
-            js_put_unsigned(&j, "from", from);
-        }
-        if (http_param(r, "group") != NULL) {
-            js_put_string(&j, "group", http_param(r, "group"));
-        }
-        js_end_object(&j);
-        rc = buf_check(&body, "the parameters", &e);
-    }
-    rc = rc == 0 ? read_wait(c, &e) : rc;
-    if (rc != 0) {
+    if (read_changes_request(c, &body, &from, &e) != 0) {
         buf_close(&body);
         exchange_refuse(&c->x, &e);
         return;
@@ -467,30 +479,38 @@ void call_api_rules(void *ctx, struct http_request *r)
     }
 }
 
-void call_api_rule(void *ctx, struct http_request *r)
+/* Builds the command that the HTTP method asks for. */
+static int put_rule_command(struct call_exchange *c, struct error *e)
 {
-    struct call_exchange *c = new_exchange(ctx, r);
+    struct http_request *r = c->x.http;
     char preview[PROCEDURES_NAME_MAX + 30];
-    struct error e;
     size_t n;
 
-    if (c == NULL) {
-        return;
-    }
-    int rc = procedure_api_read_name(r, c->name, &e);
-    const void *body = http_body(r, &n);
-    if (rc == 0 && http_method(r) == HTTP_METHOD_PUT) {
+    TRY(procedure_api_read_name(r, c->name, e));
+    if (http_method(r) == HTTP_METHOD_PUT) {
+        const void *body = http_body(r, &n);
         c->adds_rule = true;
-        rc = call_sql_put_rule(c->name, body, n, &c->x.command, &e);
-    } else if (rc == 0 && http_method(r) == HTTP_METHOD_DELETE) {
+        return call_sql_put_rule(c->name, body, n, &c->x.command, e);
+    }
+    if (http_method(r) == HTTP_METHOD_DELETE) {
         put_rule_call(c, "CALL rule.delete(?)", c->name);
-    } else if (rc == 0 && http_method(r) == HTTP_METHOD_POST) {
+    } else if (http_method(r) == HTTP_METHOD_POST) {
         put_rule_call(c, "CALL rule.confirm(?)", c->name);
-    } else if (rc == 0) {
+    } else {
         snprintf(preview, sizeof preview, "CALL \"rule:%s.preview\"", c->name);
         put_rule_call(c, preview, "");
     }
-    exchange_submit_if(&c->x, rc, &e);
+    return 0;
+}
+
+void call_api_rule(void *ctx, struct http_request *r)
+{
+    struct call_exchange *c = new_exchange(ctx, r);
+    struct error e;
+
+    if (c != NULL) {
+        exchange_submit_if(&c->x, put_rule_command(c, &e), &e);
+    }
 }
 
 /* ---- audit ---- */
@@ -498,12 +518,12 @@ void call_api_rule(void *ctx, struct http_request *r)
 static int render_audit(struct exchange *x, const uint8_t *result, size_t n, struct error *e)
 {
     struct call_exchange *c = (struct call_exchange *)x;
-    int rc = render(x, result, n, e);
 
-    if (rc == 0 && c->failed.code != Q_OK && c->failed.reason == REASON_NO_SUCH_TABLE) {
+    TRY(render(x, result, n, e));
+    if (c->failed.code != Q_OK && c->failed.reason == REASON_NO_SUCH_TABLE) {
         statement_error_of(&c->failed, "not_found: there is no audit: quorate audit --keep 365d begins it");
     }
-    return rc;
+    return 0;
 }
 
 void call_api_audit(void *ctx, struct http_request *r)

@@ -179,19 +179,16 @@ static int put_definition(struct deploy_exchange *d, unsigned i, const struct de
                           struct procedure_file *f, struct error *e)
 {
     char words[ERROR_TEXT_MAX + 10];
-    int rc = check_name(d, i, e);
 
-    if (rc != 0) {
-        return rc;
-    }
-    rc = procedure_file_read(f, def->text.p, cursor_left(&def->text), def->setting, e);
-    if (rc == Q_INVALID) { /* as a mistake that SQL finds */
+    TRY(check_name(d, i, e));
+    int rv = procedure_file_read(f, def->text.p, cursor_left(&def->text), def->setting, e);
+    if (rv == Q_INVALID) { /* as a mistake that SQL finds */
         snprintf(words, sizeof words, "invalid: %s", e->text);
         statement_error_of(&d->failed, words);
         d->failed_at = i;
     }
-    if (rc != 0) {
-        return rc;
+    if (rv != 0) {
+        return rv;
     }
     if (!command_version_has(d->command_version, ABILITY_DEPLOYMENTS) &&
         (f->setting[PROCEDURE_AT].p != NULL || f->setting[PROCEDURE_CRON].p != NULL)) {
@@ -235,10 +232,11 @@ static void put_deployed(struct deploy_exchange *d, struct deployed *p, const st
     } else {
         put_changed(j, 1);
     }
-    js_put_string(j, "result",
-                  p->before[0] == '\0'               ? "added"
-                  : strcmp(p->before, p->after) != 0 ? "changed"
-                                                     : "unchanged");
+    if (p->before[0] == '\0') {
+        js_put_string(j, "result", "added");
+    } else {
+        js_put_string(j, "result", strcmp(p->before, p->after) != 0 ? "changed" : "unchanged");
+    }
     procedure_api_put_row(j, item, &row);
     if (d->several) {
         js_end_object(j);
@@ -298,9 +296,11 @@ static void deploy_api_respond_failed(struct deploy_exchange *d)
     if (names) {
         js_put_unsigned(j, "element", d->failed_at);
     }
-    exchange_respond(&d->x, why.reason == REASON_CONDITION_FAILED ? 412
-                            : refusal != NULL                     ? refusal->status
-                                                                  : 400);
+    if (why.reason == REASON_CONDITION_FAILED) {
+        exchange_respond(&d->x, 412);
+    } else {
+        exchange_respond(&d->x, refusal != NULL ? refusal->status : 400);
+    }
 }
 
 static void deploy_api_finish(struct exchange *x, const struct replica_answer *answer)
@@ -350,10 +350,9 @@ static void deploy_api_submit(struct exchange *x, int rv, const struct error *e)
 /* The name in the path, and the condition in the headers. */
 static int read_target(struct deploy_exchange *d, struct definition *def, struct error *e)
 {
-    int rc = procedure_api_read_name(d->x.http, d->procedure[0].name, e);
-
     def->match = http_header(d->x.http, "If-Match");
-    return rc == 0 ? exchange_read_condition(d->x.http, &def->condition, e) : rc;
+    TRY(procedure_api_read_name(d->x.http, d->procedure[0].name, e));
+    return exchange_read_condition(d->x.http, &def->condition, e);
 }
 
 static int put_one(struct exchange *x, struct error *e)
@@ -367,13 +366,14 @@ static int put_one(struct exchange *x, struct error *e)
     for (unsigned i = 0; i < PROCEDURE_SETTINGS; i++) {
         def.setting[i] = http_param(x->http, procedure_file_keys[i]);
     }
-    int rc = read_target(d, &def, e);
-    rc = rc == 0 ? put_definition(d, 0, &def, &file, e) : rc;
-    if (rc == 0) {
+    TRY(read_target(d, &def, e));
+    int rv = put_definition(d, 0, &def, &file, e);
+    if (rv == 0) {
         put_checks(d, 0, &file);
+        rv = end_steps(d, e);
     }
     procedure_file_close(&file);
-    return rc == 0 ? end_steps(d, e) : rc;
+    return rv;
 }
 
 static void begin_put(void *ctx, struct http_request *r)
@@ -394,8 +394,8 @@ static void begin_delete(void *ctx, struct http_request *r)
     if (d == NULL) {
         return;
     }
-    int rc = read_target(d, &def, &e);
-    if (rc == 0) {
+    int rv = read_target(d, &def, &e);
+    if (rv == 0) {
         const struct value name = call_sql_text(d->procedure[0].name);
 
         put_condition(d, 0, &def);
@@ -403,9 +403,9 @@ static void begin_delete(void *ctx, struct http_request *r)
         if (command_version_has(d->command_version, ABILITY_DEPLOYMENTS)) {
             put_step(d, ROLE_NONE, 0, "CALL job.prune", NULL, 0);
         }
-        rc = end_steps(d, &e);
+        rv = end_steps(d, &e);
     }
-    exchange_submit_if(&d->x, rc, &e);
+    exchange_submit_if(&d->x, rv, &e);
 }
 
 /* ---- several procedures in JSON ---- */
@@ -437,11 +437,33 @@ static int read_element(struct deploy_exchange *d, unsigned i, json_t *element, 
     snprintf(ret_match, ETAG_MAX, "\"%s\"", etag != NULL ? etag : "");
     ret_def->text = cursor_of(body, n);
     ret_def->match = ret_match;
-    ret_def->condition = etag != NULL ? KV_IF_VERSION
-                         : exists < 0 ? KV_ALWAYS
-                         : exists > 0 ? KV_IF_PRESENT
-                                      : KV_IF_ABSENT;
+    if (etag != NULL) {
+        ret_def->condition = KV_IF_VERSION;
+    } else if (exists < 0) {
+        ret_def->condition = KV_ALWAYS;
+    } else {
+        ret_def->condition = exists > 0 ? KV_IF_PRESENT : KV_IF_ABSENT;
+    }
     return 0;
+}
+
+/* FILES has one zeroed item for each element of ARRAY. The caller closes them. */
+static int put_definitions(struct deploy_exchange *d, json_t *array, struct procedure_file *files,
+                           struct error *e)
+{
+    size_t count = json_array_size(array);
+
+    for (unsigned i = 0; i < count; i++) {
+        struct definition def = {.condition = KV_ALWAYS};
+        char match[ETAG_MAX];
+
+        TRY(read_element(d, i, json_array_get(array, i), &def, match, e));
+        TRY(put_definition(d, i, &def, &files[i], e));
+    }
+    for (unsigned i = 0; i < count; i++) {
+        put_checks(d, i, &files[i]);
+    }
+    return end_steps(d, e);
 }
 
 static int put_elements(struct deploy_exchange *d, json_t *array, struct error *e)
@@ -455,22 +477,12 @@ static int put_elements(struct deploy_exchange *d, json_t *array, struct error *
     if (files == NULL) {
         return error_set(e, Q_NOMEM, "out of memory for the procedures");
     }
-    int rc = 0;
-    for (unsigned i = 0; rc == 0 && i < count; i++) {
-        struct definition def = {.condition = KV_ALWAYS};
-        char match[ETAG_MAX];
-
-        rc = read_element(d, i, json_array_get(array, i), &def, match, e);
-        rc = rc == 0 ? put_definition(d, i, &def, &files[i], e) : rc;
-    }
+    int rv = put_definitions(d, array, files, e);
     for (unsigned i = 0; i < count; i++) {
-        if (rc == 0) {
-            put_checks(d, i, &files[i]);
-        }
         procedure_file_close(&files[i]);
     }
     free(files);
-    return rc == 0 ? end_steps(d, e) : rc;
+    return rv;
 }
 
 /* At least as many as a tree of the JSON in TEXT has. */
@@ -502,12 +514,14 @@ static int put_several(struct exchange *x, struct error *e)
         return error_set(e, Q_TOO_BIG, "the body holds more than %d values", JSON_INPUT_VALUES_MAX);
     }
     json_t *root = json_loadb((const char *)text.p, cursor_left(&text), JSON_REJECT_DUPLICATES, &why);
-    int rc = root != NULL ? put_elements((struct deploy_exchange *)x, root, e)
-             : json_error_code(&why) == json_error_out_of_memory
-                 ? error_set(e, Q_NOMEM, "out of memory for the procedures")
-                 : error_set(e, Q_INVALID, "the body is no JSON: %s (line %d)", why.text, why.line);
+    if (root == NULL) {
+        return json_error_code(&why) == json_error_out_of_memory
+                   ? error_set(e, Q_NOMEM, "out of memory for the procedures")
+                   : error_set(e, Q_INVALID, "the body is no JSON: %s (line %d)", why.text, why.line);
+    }
+    int rv = put_elements((struct deploy_exchange *)x, root, e);
     json_decref(root);
-    return rc;
+    return rv;
 }
 
 static void begin_post(void *ctx, struct http_request *r)

@@ -347,12 +347,12 @@ static int read_parameters(struct follow_client *c, struct error *e)
 {
     uint64_t wait_ms = 0;
 
-    if ((c->has_positions && read_from(c->http, &c->subscriber.from, e)) ||
-        params_number(c->http, "max", 1, CHANGES_MAX, CHANGES_DEFAULT, &c->max, e) ||
-        read_duration(c->http, "heartbeat", HEARTBEAT_MS_MIN, HEARTBEAT_MS, &c->heartbeat_ms, e) ||
-        read_duration(c->http, "wait", 0, 0, &wait_ms, e)) {
-        return (int)e->code;
+    if (c->has_positions) {
+        TRY(read_from(c->http, &c->subscriber.from, e));
     }
+    TRY(params_number(c->http, "max", 1, CHANGES_MAX, CHANGES_DEFAULT, &c->max, e));
+    TRY(read_duration(c->http, "heartbeat", HEARTBEAT_MS_MIN, HEARTBEAT_MS, &c->heartbeat_ms, e));
+    TRY(read_duration(c->http, "wait", 0, 0, &wait_ms, e));
     c->until_us =
         wait_ms != 0 && !http_wants_events(c->http) ? env_now_us(c->api->config.env) + wait_ms * 1000 : 0;
     return 0;
@@ -434,7 +434,7 @@ static void follow(struct api *api, struct http_request *r, enum follow_source_k
     struct cursor prefix;
     struct error e;
 
-    if (read_source(r, &source, &prefix, &e) || check_room(api, r, &e)) {
+    if (read_source(r, &source, &prefix, &e) != 0 || check_room(api, r, &e) != 0) {
         refuse_subscriber(r, &e);
         return;
     }
@@ -444,7 +444,7 @@ static void follow(struct api *api, struct http_request *r, enum follow_source_k
         return;
     }
     c->has_positions = kind != SOURCE_QUEUE;
-    if (read_parameters(c, &e) || read_group(c, &source, &e)) {
+    if (read_parameters(c, &e) != 0 || read_group(c, &source, &e) != 0) {
         refuse_subscriber(take_request(c), &e);
         return;
     }

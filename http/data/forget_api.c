@@ -211,11 +211,11 @@ static int render(struct exchange *x, const uint8_t *result, size_t n, struct er
     struct result_sql item;
     struct cursor body;
     bool has_memory = found != NULL;
-    int rc = result_open(result, n, RESULT_SQL, &body, e);
+    int rv = result_open(result, n, RESULT_SQL, &body, e);
 
     buf_clear(&x->body);
     f->more = f->more && f->step == CHANGING;
-    while (rc == 0 && result_next_item(&body, &item)) {
+    while (rv == 0 && result_next_item(&body, &item)) {
         if (item.item == RESULT_STATEMENT_ERROR) {
             take_failure(f, &item.text);
             json_array_clear(found);
@@ -224,18 +224,21 @@ static int render(struct exchange *x, const uint8_t *result, size_t n, struct er
         if (item.item == RESULT_WRITE) {
             f->rule[f->at].rows += item.rows_affected;
         } else if (item.item == RESULT_ROWS && f->step == LISTING && item.columns == 1) {
-            rc = take_names(f, &body, e);
+            rv = take_names(f, &body, e);
         } else if (item.item == RESULT_ROWS && f->step == LISTING) {
             take_stores(f, &body, item.columns);
         } else if (item.item == RESULT_ROWS) {
             has_memory = take_found(f, &body, item.columns, found) && has_memory;
         }
     }
-    if (rc == 0 && (!has_memory || !choose_rows(f, found))) {
-        rc = error_set(e, Q_NOMEM, "out of memory for the rows of a rule");
+    if (rv == 0 && (!has_memory || !choose_rows(f, found))) {
+        rv = error_set(e, Q_NOMEM, "out of memory for the rows of a rule");
     }
     json_decref(found);
-    return rc == 0 ? buf_check(&x->body, "the rows of a rule", e) : rc;
+    if (rv != 0) {
+        return rv;
+    }
+    return buf_check(&x->body, "the rows of a rule", e);
 }
 
 static bool goes_on(struct exchange *x)
@@ -385,25 +388,25 @@ static int read_body(struct forget_exchange *f, struct error *e)
     const json_t *given = json_object_get(root, "subject"), *dry = json_object_get(root, "dry_run");
     const json_t *answers = json_object_get(root, "answers");
     struct buf subject = {.max = SUBJECT_MAX};
-    int rc = 0;
+    int rv = 0;
 
     f->dry = json_is_true(dry);
     f->searches[ANSWERS] = json_is_true(answers);
     buf_put_bytes(&subject, json_string_value(given), json_string_length(given));
     put_number(&subject, given);
     if (subject.len == 0 || subject.failed != Q_OK || (dry != NULL && !json_is_boolean(dry))) {
-        rc = error_set(e, Q_INVALID,
+        rv = error_set(e, Q_INVALID,
                        "the body must be {\"subject\":TEXT}, with 1 to %d bytes of text or a number, and "
                        "\"dry_run\":true to count only",
                        SUBJECT_MAX);
     } else if (answers != NULL && !json_is_boolean(answers)) {
-        rc = error_set(e, Q_INVALID, "answers must be true or false");
+        rv = error_set(e, Q_INVALID, "answers must be true or false");
     } else {
         set_subject(f, &subject);
     }
     buf_close(&subject);
     json_decref(root);
-    return rc;
+    return rv;
 }
 
 void forget_api_forget(void *ctx, struct http_request *r)

@@ -84,11 +84,11 @@ static bool read_etag(const char *text, uint64_t *ret_version)
 static int read_condition(const struct http_request *r, enum kv_condition *ret_condition,
                           uint64_t *ret_version, struct error *e)
 {
-    int rc = exchange_read_condition(r, ret_condition, e);
+    int rv = exchange_read_condition(r, ret_condition, e);
 
     *ret_version = 0;
-    if (rc != 0 || *ret_condition != KV_IF_VERSION) {
-        return rc;
+    if (rv != 0 || *ret_condition != KV_IF_VERSION) {
+        return rv;
     }
     if (!read_etag(http_header(r, "If-Match"), ret_version)) {
         return error_set(e, Q_INVALID, "If-Match must be * or one version in quotes, such as \"7\"");
@@ -109,16 +109,13 @@ static int render_write(struct exchange *x, const uint8_t *result, size_t n, str
     struct kv_exchange *k = (struct kv_exchange *)x;
     bool deletes = http_method(x->http) == HTTP_METHOD_DELETE;
     struct cursor body;
-    int rc = result_open(result, n, deletes ? RESULT_KV_DELETE : RESULT_KV_PUT, &body, e);
 
-    if (rc == 0) {
-        k->done = cursor_u8(&body) != 0;
-        k->version = cursor_u64(&body);
-        k->tells = cursor_left(&body) > 0;
-        k->existed = k->tells && cursor_u8(&body) != 0;
-        rc = check_end(&body, e);
-    }
-    return rc;
+    TRY(result_open(result, n, deletes ? RESULT_KV_DELETE : RESULT_KV_PUT, &body, e));
+    k->done = cursor_u8(&body) != 0;
+    k->version = cursor_u64(&body);
+    k->tells = cursor_left(&body) > 0;
+    k->existed = k->tells && cursor_u8(&body) != 0;
+    return check_end(&body, e);
 }
 
 static int refused(struct kv_exchange *k, struct error *e)
@@ -140,10 +137,10 @@ static int render_call(struct exchange *x, const uint8_t *result, size_t n, stru
     struct kv_exchange *k = (struct kv_exchange *)x;
     struct result_sql item;
     struct cursor body;
-    int rc = call_sql_open(result, n, &item, &body, e);
+    int rv = call_sql_open(result, n, &item, &body, e);
 
-    if (rc != 0) {
-        return item.item == RESULT_STATEMENT_ERROR ? refused(k, e) : rc;
+    if (rv != 0) {
+        return item.item == RESULT_STATEMENT_ERROR ? refused(k, e) : rv;
     }
     if (item.item != RESULT_ROWS || !result_next_row(&body)) {
         return error_set(e, Q_CORRUPT, "the result is not one of this command");
@@ -249,10 +246,10 @@ static int render_touch(struct exchange *x, const uint8_t *result, size_t n, str
     bool gets = http_method(x->http) == HTTP_METHOD_POST;
     struct result_sql item;
     struct cursor body;
-    int rc = call_sql_open(result, n, &item, &body, e);
+    int rv = call_sql_open(result, n, &item, &body, e);
 
-    if (rc != 0) {
-        return item.item == RESULT_STATEMENT_ERROR ? touch_refused(k, e) : rc;
+    if (rv != 0) {
+        return item.item == RESULT_STATEMENT_ERROR ? touch_refused(k, e) : rv;
     }
     if (item.item != RESULT_ROWS || item.columns != (gets ? 3 : 2) || !result_next_row(&body)) {
         return error_set(e, Q_CORRUPT, "the result is not one of this command");
@@ -335,13 +332,13 @@ static int render_list(struct exchange *x, const uint8_t *result, size_t n, stru
 static int open_rows(const uint8_t *result, size_t n, const char *what, struct result_sql *ret_item,
                      struct cursor *ret_body, struct error *e)
 {
-    int rc = call_sql_open(result, n, ret_item, ret_body, e);
+    int rv = call_sql_open(result, n, ret_item, ret_body, e);
 
     if (ret_item->item == RESULT_STATEMENT_ERROR) {
         e->code = Q_TIMEOUT;
         return error_wrap(e, "%s failed", what);
     }
-    return rc;
+    return rv;
 }
 
 static int render_count(struct exchange *x, const uint8_t *result, size_t n, struct error *e)
@@ -401,7 +398,9 @@ static int count_instead(struct exchange *x, struct error *e)
 
     buf_init(&x->command, list.max);
     rv = buf_check(&list, "the command", e);
-    rv = rv == 0 ? command_decode(list.data, list.len, &command, e) : rv;
+    if (rv == 0) {
+        rv = command_decode(list.data, list.len, &command, e);
+    }
     if (rv == 0) {
         kv_range_of(&command.kv, &range);
         const struct value parameters[] = {
@@ -436,7 +435,9 @@ static int put_list(struct exchange *x, const struct kv_path *path, struct error
         (!base64_put_decoded(&decoded, base64, base64_len) || buf_check(&decoded, "a key", NULL) != 0)) {
         rv = error_set(e, Q_INVALID, "after_base64 is not base64 of a key");
     }
-    rv = rv == 0 ? params_number(x->http, "limit", 1, KV_LIST_MAX, KV_LIST_DEFAULT, &limit, e) : rv;
+    if (rv == 0) {
+        rv = params_number(x->http, "limit", 1, KV_LIST_MAX, KV_LIST_DEFAULT, &limit, e);
+    }
     if (rv == 0) {
         from = base64 != NULL ? cursor_of(decoded.data, decoded.len) : cursor_of(after, after_len);
         command_put_kv_list(&x->command, path->ns, cursor_of(prefix, prefix_len),
@@ -562,13 +563,13 @@ static int put_command(struct exchange *x, struct error *e)
     enum http_method method = http_method(x->http);
     bool reads = method == HTTP_METHOD_GET || method == HTTP_METHOD_HEAD;
     struct kv_path path = {.bytes = NULL};
-    int rc = read_path(api_path_rest(x->http), &path, e);
+    int rv = read_path(api_path_rest(x->http), &path, e);
 
-    if (rc == 0) {
-        rc = reads ? put_read(x, &path, e) : put_write(x, &path, e);
+    if (rv == 0) {
+        rv = reads ? put_read(x, &path, e) : put_write(x, &path, e);
         free(path.bytes);
     }
-    return rc;
+    return rv;
 }
 
 /* PATCH or POST of a key, with ttl and without a body. */

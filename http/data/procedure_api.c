@@ -189,11 +189,12 @@ static int render_versions(struct exchange *x, const uint8_t *result, size_t n, 
         js_end_object(j);
     }
     js_end_array(j);
-    return count > 0 ? 0
-           : p->version > 0
-               ? error_set(e, Q_NOT_FOUND, "the procedure \"%s\" has no version %llu", p->name,
-                           (unsigned long long)p->version)
-               : error_set(e, Q_NOT_FOUND, "there are no versions of a procedure \"%s\"", p->name);
+    if (count > 0) {
+        return 0;
+    }
+    return p->version > 0 ? error_set(e, Q_NOT_FOUND, "the procedure \"%s\" has no version %llu", p->name,
+                                      (unsigned long long)p->version)
+                          : error_set(e, Q_NOT_FOUND, "there are no versions of a procedure \"%s\"", p->name);
 }
 
 #define VERSIONS(more)                                                                                       \
@@ -246,12 +247,14 @@ void procedure_api_show(void *ctx, struct http_request *r)
         return;
     }
     p->x.finish = procedure_api_finish;
-    int rc = procedure_api_read_name(r, p->name, &e);
-    rc = rc == 0 ? params_number(r, "version", 1, INT64_MAX, 0, &p->version, &e) : rc;
+    int rv = procedure_api_read_name(r, p->name, &e);
+    if (rv == 0) {
+        rv = params_number(r, "version", 1, INT64_MAX, 0, &p->version, &e);
+    }
     if (p->version > 0 || params_flag(r, "versions")) {
         ask_versions(p);
     } else {
         ask_list(p);
     }
-    exchange_submit_if(&p->x, rc, &e);
+    exchange_submit_if(&p->x, rv, &e);
 }

@@ -92,9 +92,9 @@ static int read_comment(struct procedure_file *f, const char *at, const char *en
 static int read_comments(struct procedure_file *f, struct error *e)
 {
     const char *at = begin_of(f);
-    int rc = 0;
+    int rv = 0;
 
-    while (rc == 0) {
+    while (rv == 0) {
         at += strspn(at, " \t\r\n\f");
         const char *close = strncmp(at, "/*", 2) == 0 ? strstr(at + 2, "*/") : NULL;
 
@@ -103,13 +103,13 @@ static int read_comments(struct procedure_file *f, struct error *e)
         } else if (strncmp(at, "--", 2) == 0) {
             const char *end = at + strcspn(at, "\n");
 
-            rc = read_comment(f, at + 2, end, e);
+            rv = read_comment(f, at + 2, end, e);
             at = end;
         } else {
             break;
         }
     }
-    return rc;
+    return rv;
 }
 
 /* What compiles, and fails in each call. */
@@ -199,7 +199,11 @@ static struct cursor required_of_list(struct cursor list)
     struct token t;
 
     while (token_next(&at, end, &t) && !(token_is_byte(&t, ',') && name.p != NULL)) {
-        name = begins ? cursor_of(t.p, t.n) : token_is_byte(&t, '=') ? (struct cursor){.p = NULL} : name;
+        if (begins) {
+            name = cursor_of(t.p, t.n);
+        } else if (token_is_byte(&t, '=')) {
+            name = (struct cursor){.p = NULL};
+        }
         begins = token_is_byte(&t, ',');
     }
     return name;

@@ -145,8 +145,8 @@ static void on_result(struct replica_request *request, const uint8_t *result, si
     struct feed_read *read = CONTAINER_OF(request, struct feed_read, request);
     struct error e;
 
-    int rc = follow_page_read(&read->page, &read->feed->source, read->from, read->now_ms, result, n, &e);
-    read->failed = rc != 0 ? e : (struct error){.code = Q_OK};
+    int rv = follow_page_read(&read->page, &read->feed->source, read->from, read->now_ms, result, n, &e);
+    read->failed = rv != 0 ? e : (struct error){.code = Q_OK};
 }
 
 static struct list *subscribers_of(struct feed_read *read)
@@ -256,9 +256,9 @@ static int serve_current(struct feed *feed, struct error *e)
     if (feed->stale) {
         return begin_read(&feed->news, feed->next, e);
     }
-    int rc = waiting_begin(feed->api->waiting, &feed->waiting, e);
-    feed->waits = rc == 0;
-    return rc;
+    int rv = waiting_begin(feed->api->waiting, &feed->waiting, e);
+    feed->waits = rv == 0;
+    return rv;
 }
 
 static void feed_free(struct feed *feed)
@@ -279,13 +279,13 @@ static void settle(struct feed *feed)
         return;
     }
     feed->busy = true;
-    for (bool failed = true; failed;) {
-        struct list *refused = serve_behind(feed, &e) != 0    ? &feed->catching_up
-                               : serve_current(feed, &e) != 0 ? &feed->current
-                                                              : NULL;
-        failed = refused != NULL;
-        if (failed) {
-            fail_all(refused, &e);
+    for (;;) {
+        if (serve_behind(feed, &e) != 0) {
+            fail_all(&feed->catching_up, &e);
+        } else if (serve_current(feed, &e) != 0) {
+            fail_all(&feed->current, &e);
+        } else {
+            break;
         }
     }
     feed->busy = false;

@@ -80,11 +80,10 @@ static int read_statements(struct analysis *a, struct command *ret_command, stru
 {
     uint32_t count = 1;
     size_t n;
-    int rv = 0;
 
     if (http_method(a->x.http) == HTTP_METHOD_POST) {
         const void *body = http_body(a->x.http, &n);
-        rv = sql_json_parse(body, n, COMMAND_SQL_REQUEST, 0, &a->command, &count, e);
+        TRY(sql_json_parse(body, n, COMMAND_SQL_REQUEST, 0, &a->command, &count, e));
     } else {
         const char *q = http_param_bytes(a->x.http, "q", &n);
         if (q == NULL) {
@@ -93,11 +92,11 @@ static int read_statements(struct analysis *a, struct command *ret_command, stru
         command_put_sql(&a->command, COMMAND_SQL_REQUEST, 0, 1);
         command_put_statement(&a->command, q, n, 0);
     }
-    if (rv == 0 && count == 0) {
-        rv = error_set(e, Q_INVALID, "no statements");
+    if (count == 0) {
+        return error_set(e, Q_INVALID, "no statements");
     }
-    rv = rv == 0 ? buf_check(&a->command, "the statements", e) : rv;
-    return rv == 0 ? command_decode(a->command.data, a->command.len, ret_command, e) : rv;
+    TRY(buf_check(&a->command, "the statements", e));
+    return command_decode(a->command.data, a->command.len, ret_command, e);
 }
 
 static int analyze(void *x, struct error *e)

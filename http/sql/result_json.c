@@ -152,7 +152,14 @@ static int by_name(const void *a, const void *b, void *arg)
     const struct cursor *left = &t->columns[i].name, *right = &t->columns[k].name;
     size_t n = cursor_left(left), m = cursor_left(right);
     int order = memcmp(left->p, right->p, n < m ? n : m);
-    return order != 0 ? order : n != m ? (n < m ? -1 : 1) : i < k ? -1 : 1;
+
+    if (order != 0) {
+        return order;
+    }
+    if (n != m) {
+        return n < m ? -1 : 1;
+    }
+    return i < k ? -1 : 1;
 }
 
 static bool same_name(const struct table *t, uint32_t i, uint32_t k)
@@ -372,14 +379,14 @@ static int put_rows(struct json *j, const struct result_sql *item, struct cursor
                     const struct result_json_options *options, struct error *e)
 {
     struct table t;
-    int rc = table_init(&t, item, e);
+    int rv = table_init(&t, item, e);
 
     t.spill =
         options->overflow != NULL && options->overflow->spill.get != NULL ? &options->overflow->spill : NULL;
-    if (rc == 0 && options->associative) {
-        rc = order_columns(&t, e);
+    if (rv == 0 && options->associative) {
+        rv = order_columns(&t, e);
     }
-    if (rc == 0) {
+    if (rv == 0) {
         infer_types(&t, *c);
         if (options->associative) {
             put_associative(j, &t, c, options);
@@ -388,7 +395,7 @@ static int put_rows(struct json *j, const struct result_sql *item, struct cursor
         }
     }
     table_close(&t);
-    return rc;
+    return rv;
 }
 
 static void put_write(struct json *j, const struct result_sql *item,
@@ -412,10 +419,10 @@ int result_json_write(struct json *j, struct cursor body, const struct result_js
                       struct error *e)
 {
     struct result_sql item;
-    int rc = 0;
+    int rv = 0;
 
     js_begin_array(j);
-    while (rc == 0 && j->out->failed == Q_OK && result_next_item(&body, &item)) {
+    while (rv == 0 && j->out->failed == Q_OK && result_next_item(&body, &item)) {
         js_begin_object(j);
         switch (item.item) {
         case RESULT_WRITE: put_write(j, &item, options); break;
@@ -434,13 +441,15 @@ int result_json_write(struct json *j, struct cursor body, const struct result_js
             put_time(j, item.elapsed_ns, options);
             break;
         case RESULT_ROWS:
-            rc = put_rows(j, &item, &body, options, e);
+            rv = put_rows(j, &item, &body, options, e);
             put_time(j, item.elapsed_ns, options);
             break;
         }
         js_end_object(j);
     }
     js_end_array(j);
-    return rc == 0 && body.bad ? error_set(e, Q_CORRUPT, "the bytes of a result do not follow its format")
-                               : rc;
+    if (rv == 0 && body.bad) {
+        return error_set(e, Q_CORRUPT, "the bytes of a result do not follow its format");
+    }
+    return rv;
 }

@@ -169,25 +169,27 @@ static int put_parameter(struct buf *command, const char *name, size_t name_len,
 {
     struct value value = {.type = VALUE_NULL};
     struct buf blob;
-    int rc = 0;
+    int rv = 0;
 
     buf_init(&blob, command->max);
     if (json_is_array(v)) {
-        rc = read_bytes(v, &blob, e);
+        rv = read_bytes(v, &blob, e);
     } else if (!json_input_scalar(v, &value)) {
-        rc = too_deep(e);
+        rv = too_deep(e);
     }
     if (json_is_array(v) ||
         (json_is_string(v) && is_hex_blob(json_string_value(v), json_string_length(v), &blob))) {
         value.type = VALUE_BLOB;
         value.bytes = cursor_of(blob.data, blob.len);
     }
-    rc = rc == 0 ? buf_check(&blob, "a parameter", e) : rc;
-    if (rc == 0) {
+    if (rv == 0) {
+        rv = buf_check(&blob, "a parameter", e);
+    }
+    if (rv == 0) {
         command_put_parameter(command, name, name_len, &value);
     }
     buf_close(&blob);
-    return rc;
+    return rv;
 }
 
 static size_t count_parameters(const json_t *statement)
@@ -215,19 +217,19 @@ static int put_parameters(struct buf *command, json_t *statement, size_t count, 
 {
     for (size_t i = 1; i < json_array_size(statement) && count > 0; i++) {
         json_t *v = json_array_get(statement, i);
-        int rc = 0;
+        int rv = 0;
         if (json_is_object(v)) {
-            for (void *at = json_object_iter(v); at != NULL && rc == 0 && count > 0;
+            for (void *at = json_object_iter(v); at != NULL && rv == 0 && count > 0;
                  at = json_object_iter_next(v, at), count--) {
-                rc = put_named(command, json_object_iter_key(at), json_object_iter_key_len(at),
+                rv = put_named(command, json_object_iter_key(at), json_object_iter_key_len(at),
                                json_object_iter_value(at), e);
             }
         } else {
-            rc = put_parameter(command, "", 0, v, e);
+            rv = put_parameter(command, "", 0, v, e);
             count--;
         }
-        if (rc != 0) {
-            return rc;
+        if (rv != 0) {
+            return rv;
         }
     }
     return 0;
@@ -262,19 +264,20 @@ static int read_value(const uint8_t *p, size_t n, size_t *at, size_t flags, json
     json_error_t why;
 
     buf_init(&widened, SIZE_MAX);
-    int rc = widen(p, n, at, &widened, e);
-    if (rc == 0) {
+    int rv = widen(p, n, at, &widened, e);
+    if (rv == 0) {
         bool same = widened.len == 0;
         *ret_value =
             json_loadb((const char *)(same ? p + first : widened.data), same ? *at - first : widened.len,
                        JSON_REJECT_DUPLICATES | JSON_DECODE_ANY | JSON_ALLOW_NUL | flags, &why);
-        rc = *ret_value != NULL ? 0
-             : json_error_code(&why) == json_error_out_of_memory
-                 ? error_set(e, Q_NOMEM, "out of memory for the request body")
-                 : error_set(e, Q_INVALID, "invalid JSON body");
+        if (*ret_value == NULL) {
+            rv = json_error_code(&why) == json_error_out_of_memory
+                     ? error_set(e, Q_NOMEM, "out of memory for the request body")
+                     : error_set(e, Q_INVALID, "invalid JSON body");
+        }
     }
     buf_close(&widened);
-    return rc;
+    return rv;
 }
 
 /* ---- objects and arrays that are values become strings of their text: a JSON tree would change numbers ----
@@ -420,9 +423,9 @@ static int takes_objects(const uint8_t *p, size_t n, size_t i, bool *ret_takes, 
 static int quote_parameters(struct quoting *q, size_t i, struct error *e)
 {
     bool takes;
-    int rc = takes_objects(q->p, q->n, i, &takes, e);
 
-    while (rc == 0 && (i = skip_value(q->p, q->n, i)) < q->n && q->p[i] == ',') {
+    TRY(takes_objects(q->p, q->n, i, &takes, e));
+    while ((i = skip_value(q->p, q->n, i)) < q->n && q->p[i] == ',') {
         i = skip_space(q->p, q->n, i + 1);
         if (i < q->n && q->p[i] == '{' && !takes) {
             quote_members(q, i);
@@ -430,7 +433,7 @@ static int quote_parameters(struct quoting *q, size_t i, struct error *e)
             quote_value(q, i);
         }
     }
-    return rc;
+    return 0;
 }
 
 /* As read_value(), with such parameters as strings. */
@@ -441,19 +444,21 @@ static int read_statement(const uint8_t *p, size_t n, size_t *at, json_t **ret_s
     struct quoting q = {.p = p, .n = end, .copied = first, .quoted = {.max = SIZE_MAX}};
     bool may_nest = sql < end && p[sql] == '"' && (end == n || p[end] != '}') &&
                     (memchr(p + sql, '[', end - sql) != NULL || memchr(p + sql, '{', end - sql) != NULL);
-    int rc = may_nest ? quote_parameters(&q, sql, e) : 0;
+    int rv = may_nest ? quote_parameters(&q, sql, e) : 0;
 
     if (q.quoted.len > 0) {
         buf_put_bytes(&q.quoted, p + q.copied, end - q.copied);
         *at = end;
     }
-    rc = rc == 0 ? buf_check(&q.quoted, "the request body", e) : rc;
-    if (rc == 0) {
-        rc = q.quoted.len > 0 ? read_value(q.quoted.data, q.quoted.len, &from, 0, ret_statement, e)
+    if (rv == 0) {
+        rv = buf_check(&q.quoted, "the request body", e);
+    }
+    if (rv == 0) {
+        rv = q.quoted.len > 0 ? read_value(q.quoted.data, q.quoted.len, &from, 0, ret_statement, e)
                               : read_value(p, n, at, 0, ret_statement, e);
     }
     buf_close(&q.quoted);
-    return rc;
+    return rv;
 }
 
 /* ---- the body ---- */
@@ -463,14 +468,14 @@ static int sql_json_refuse(const uint8_t *p, size_t n, struct error *e)
 {
     size_t at = 0;
     json_t *root;
-    int rc = read_value(p, n, &at, JSON_DISABLE_EOF_CHECK, &root, e);
+    int rv = read_value(p, n, &at, JSON_DISABLE_EOF_CHECK, &root, e);
 
-    if (rc == 0) { /* null is how clients in Go send no statements */
-        rc = json_is_null(root) ? error_set(e, Q_NOT_FOUND, "no statements")
+    if (rv == 0) { /* null is how clients in Go send no statements */
+        rv = json_is_null(root) ? error_set(e, Q_NOT_FOUND, "no statements")
                                 : error_set(e, Q_INVALID, "invalid request");
         json_decref(root);
     }
-    return rc;
+    return rv;
 }
 
 /* The elements from AT on, one at a time: so what a JSON tree takes besides the text does not grow with the
@@ -478,7 +483,7 @@ static int sql_json_refuse(const uint8_t *p, size_t n, struct error *e)
 static int put_statements(struct buf *command, const uint8_t *p, size_t n, size_t at,
                           uint32_t *ret_statements, struct error *e)
 {
-    int rc = 0;
+    int rv = 0;
 
     for (bool more = true; more; at++) {
         json_t *statement;
@@ -488,9 +493,9 @@ static int put_statements(struct buf *command, const uint8_t *p, size_t n, size_
             return bad;
         }
         if (sql_of(statement) == NULL) {
-            rc = error_set(e, Q_INVALID, "invalid request");
-        } else if (rc == 0 && json_string_length(sql_of(statement)) > 0) {
-            rc = ++*ret_statements <= COMMAND_STATEMENTS_MAX
+            rv = error_set(e, Q_INVALID, "invalid request");
+        } else if (rv == 0 && json_string_length(sql_of(statement)) > 0) {
+            rv = ++*ret_statements <= COMMAND_STATEMENTS_MAX
                      ? put_statement(command, statement, e)
                      : error_set(e, Q_TOO_BIG, "the request has more than %d statements",
                                  COMMAND_STATEMENTS_MAX);
@@ -501,7 +506,7 @@ static int put_statements(struct buf *command, const uint8_t *p, size_t n, size_
         }
         more = p[at] == ',';
     }
-    return rc;
+    return rv;
 }
 
 int sql_json_parse(const void *body, size_t n, enum command_op op, unsigned flags, struct buf *command,

@@ -81,15 +81,17 @@ static int parse_number(const struct option_row *row, const char *value, int64_t
     }
     if (end == digits || errno != 0 || unit->name == NULL ||
         __builtin_mul_overflow(number, unit->factor, &number) || number < row->min || number > row->max) {
+        const char *noun = "a number", *suffix = "";
+
+        if (row->kind == OPTION_SIZE) {
+            noun = "a size";
+            suffix = " bytes (K, M and G are understood)";
+        } else if (row->kind == OPTION_TIME) {
+            noun = "a time";
+            suffix = " milliseconds (ms, s, m, h and d are understood)";
+        }
         return error_set(e, Q_INVALID, "option %s: \"%s\" is not %s from %" PRId64 " to %" PRId64 "%s",
-                         row->name, value,
-                         row->kind == OPTION_NUMBER ? "a number"
-                         : row->kind == OPTION_SIZE ? "a size"
-                                                    : "a time",
-                         row->min, row->max,
-                         row->kind == OPTION_SIZE   ? " bytes (K, M and G are understood)"
-                         : row->kind == OPTION_TIME ? " milliseconds (ms, s, m, h and d are understood)"
-                                                    : "");
+                         row->name, value, noun, row->min, row->max, suffix);
     }
     *ret_number = number;
     return 0;
@@ -351,9 +353,10 @@ static bool continues_list(enum option option, const char *comment)
     comment += strspn(comment, "; \t\r\"'");
     snprintf(item, sizeof item, "%.*s", (int)strcspn(comment, ",;# \t\r\"'"), comment);
     const char *id_end = strchr(item, '=');
-    return option == OPTION_http_allow_origin
-               ? strstr(item, "://") != NULL
-               : address_with_port(id_end != NULL ? id_end + 1 : item, NULL) == 0;
+    if (option == OPTION_http_allow_origin) {
+        return strstr(item, "://") != NULL;
+    }
+    return address_with_port(id_end != NULL ? id_end + 1 : item, NULL) == 0;
 }
 
 static int on_pair(void *ctx, const struct ini_pair *pair, struct error *e)
@@ -374,18 +377,18 @@ int options_file(struct options *o, const char *path, struct error *e)
 {
     struct stat st;
     struct reading reading = {.o = o};
-    int rv = ini_read(path, on_pair, &reading, e);
 
+    TRY(ini_read(path, on_pair, &reading, e));
     bool has_secret = o->source[OPTION_secret] == FROM_FILE;
 
-    if (rv == 0 && (has_secret || o->source[OPTION_key] == FROM_FILE) && stat(path, &st) == 0 &&
+    if ((has_secret || o->source[OPTION_key] == FROM_FILE) && stat(path, &st) == 0 &&
         !text_file_is_private(&st)) {
         return error_set(e, Q_DENIED,
                          "configuration file %s holds the %s and can be read by others (mode %03o): chmod "
                          "600 it",
                          path, has_secret ? "secret" : "key", (unsigned)(st.st_mode & 0777));
     }
-    return rv;
+    return 0;
 }
 
 int options_environment(struct options *o, struct error *e)
@@ -455,29 +458,27 @@ static int take_flag(struct options *o, int left, char **words, int *ret_taken, 
 int options_arguments(struct options *o, int argc, char **argv, bool *ret_help, bool *ret_version,
                       struct error *e)
 {
-    int rv = 0, taken;
+    int taken;
 
     *ret_help = *ret_version = false;
-    for (int i = 1; i < argc && rv == 0; i += taken) {
+    for (int i = 1; i < argc; i += taken) {
         taken = 1;
         if (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-h") == 0) {
             *ret_help = true;
         } else if (strcmp(argv[i], "--version") == 0) {
             *ret_version = true;
         } else if (strncmp(argv[i], "--", 2) != 0) {
-            rv = error_set(e, Q_INVALID,
-                           "unexpected word \"%s\": options begin with --, and a switch takes true or false "
-                           "(see --help)",
-                           argv[i]);
+            return error_set(
+                e, Q_INVALID,
+                "unexpected word \"%s\": options begin with --, and a switch takes true or false "
+                "(see --help)",
+                argv[i]);
         } else {
-            rv = take_flag(o, argc - i, argv + i, &taken, e);
+            TRY(take_flag(o, argc - i, argv + i, &taken, e));
         }
     }
-    rv = rv == 0 ? options_environment(o, e) : rv;
-    if (rv == 0 && options_text(o, OPTION_config)[0] != 0) {
-        rv = options_file(o, options_text(o, OPTION_config), e);
-    }
-    return rv;
+    TRY(options_environment(o, e));
+    return options_text(o, OPTION_config)[0] != 0 ? options_file(o, options_text(o, OPTION_config), e) : 0;
 }
 
 const char *options_text(const struct options *o, enum option option)

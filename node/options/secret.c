@@ -172,7 +172,9 @@ int secrets_read(const char *path, struct peers_secrets *ret_secrets, struct err
 
     buf_init(&text, FILE_BYTES_MAX);
     int rv = text_file_read(path, "secret file ", TEXT_FILE_PRIVATE, &text, e);
-    rv = rv == 0 ? secrets_take(text.data, text.len, path, ret_secrets, e) : rv;
+    if (rv == 0) {
+        rv = secrets_take(text.data, text.len, path, ret_secrets, e);
+    }
     buf_wipe(&text);
     return rv;
 }

@@ -31,8 +31,9 @@ static int check_cut(const struct options *o, enum option option, struct error *
 /* A wildcard is let through among the members: a sole one may have no better name. */
 static int parse_members(const struct options *o, struct settings *s, struct error *e)
 {
-    if (!s->settled && (check_cut(o, OPTION_members, e) != 0 || check_cut(o, OPTION_join, e) != 0)) {
-        return Q_INVALID;
+    if (!s->settled) {
+        TRY(check_cut(o, OPTION_members, e));
+        TRY(check_cut(o, OPTION_join, e));
     }
     if (members_parse(options_text(o, OPTION_members), address_with_port, s->members, &s->replica.count, e) !=
         0) {
@@ -259,7 +260,10 @@ static const char *unprotected(const struct options *o)
         (address_parse(options_text(o, OPTION_http), &address, NULL) == 0 && address_is_loopback(&address))) {
         return NULL;
     }
-    return cert ? "auth" : auth ? "http-cert" : "http-cert and auth";
+    if (cert) {
+        return "auth";
+    }
+    return auth ? "http-cert" : "http-cert and auth";
 }
 
 int64_t settings_body_max(const struct options *o)
@@ -319,22 +323,17 @@ static int settings_check(const struct options *o, struct settings *s, struct er
 
 static int make(const struct options *o, struct settings *s, struct error *e)
 {
-    int rv;
-
     /* The directory knows whose it is, or would, had its restore not been killed: opening it says that. */
     s->settled = settings_has(options_text(o, OPTION_dir), "meta") ||
                  settings_has(options_text(o, OPTION_dir), RESTORING_NAME);
-    rv = settings_check(o, s, e);
-    rv = rv == 0 ? parse_members(o, s, e) : rv;
+    TRY(settings_check(o, s, e));
+    TRY(parse_members(o, s, e));
     if (s->settled) {
         s->replica.elsewhere_count = s->joins;
         s->joins = 0;
     }
-    rv = rv == 0 ? find_advertised(o, s, e) : rv;
-    rv = rv == 0 ? settings_secrets(o, &s->secrets, e) : rv;
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(find_advertised(o, s, e));
+    TRY(settings_secrets(o, &s->secrets, e));
     s->replica.dir = options_text(o, OPTION_dir);
     s->replica.certificates = needs_certificates(o);
     s->replica.id = (uint64_t)options_number(o, OPTION_id);
@@ -342,18 +341,20 @@ static int make(const struct options *o, struct settings *s, struct error *e)
         s->settled && o->source[OPTION_cluster_name] == FROM_DEFAULT && !is_given(o, OPTION_members)
             ? NULL /* the directory knows */
             : options_text(o, OPTION_cluster_name);
-    s->replica.listen = is_given(o, OPTION_listen) ? options_text(o, OPTION_listen)
-                        : s->joins > 0             ? s->replica.advertise
-                                                   : NULL;
+    if (is_given(o, OPTION_listen)) {
+        s->replica.listen = options_text(o, OPTION_listen);
+    } else {
+        s->replica.listen = s->joins > 0 ? s->replica.advertise : NULL;
+    }
     s->replica.any_name = o->source[OPTION_cluster_name] == FROM_DEFAULT;
     s->replica.listen_is_address =
         is_given(o, OPTION_listen) && address_dialable(options_text(o, OPTION_listen), NULL) == 0;
     s->replica.voters = (unsigned)options_number(o, OPTION_voters);
     s->replaces = (uint64_t)options_number(o, OPTION_replace);
     s->replica.adopt_sqlite = options_number(o, OPTION_adopt_sqlite) != 0;
-    int64_t max_rules = options_number(o, OPTION_max_rules);
+    int64_t max_version = options_number(o, OPTION_max_rules);
     s->replica.versions_held_back =
-        max_rules < COMMAND_VERSION_MAX ? (unsigned)(COMMAND_VERSION_MAX - max_rules) : 0;
+        max_version < COMMAND_VERSION_MAX ? (unsigned)(COMMAND_VERSION_MAX - max_version) : 0;
     if (options_number(o, OPTION_backup_every) != 0) {
         s->backup_role =
             options_number(o, OPTION_backup_leader) != 0 ? BACKUP_ROLE_LEADER : BACKUP_ROLE_FOLLOWER;

@@ -21,15 +21,14 @@ static bool has_other_files(const struct options *o)
 int small_set_options(struct options *o, struct error *e)
 {
     bool small = options_number(o, OPTION_small) != 0, temporary = options_number(o, OPTION_temporary) != 0;
-    int rv = 0;
 
-    for (size_t i = 0; rv == 0 && i < sizeof defaults / sizeof defaults[0]; i++) {
+    for (size_t i = 0; i < sizeof defaults / sizeof defaults[0]; i++) {
         enum option option = defaults[i].option;
         bool by_size_of_files = option == OPTION_segment_bytes || option == OPTION_space_min_bytes;
 
         if ((small || (temporary && defaults[i].temporary)) && !(by_size_of_files && has_other_files(o))) {
-            rv = options_set(o, options_name(option), defaults[i].value, FROM_DEFAULT, e);
+            TRY(options_set(o, options_name(option), defaults[i].value, FROM_DEFAULT, e));
         }
     }
-    return rv;
+    return 0;
 }

@@ -216,15 +216,15 @@ static int set_options(struct options *o, const char *dir, struct error *e)
 {
     uint8_t bytes[SECRET_BYTES];
     char secret[2 * SECRET_BYTES + 1];
-    int rv = getentropy(bytes, sizeof bytes) == 0 ? 0 : error_errno(e, errno, "cannot make a random secret");
 
-    for (size_t i = 0; rv == 0 && i < COUNT(defaults); i++) {
-        rv = set_default(o, defaults[i].option, defaults[i].value, e);
+    if (getentropy(bytes, sizeof bytes) != 0) {
+        return error_errno(e, errno, "cannot make a random secret");
     }
-    rv = rv == 0 ? set_default(o, OPTION_dir, dir, e) : rv;
-    return rv == 0
-               ? set_default(o, OPTION_secret, sodium_bin2hex(secret, sizeof secret, bytes, sizeof bytes), e)
-               : rv;
+    for (size_t i = 0; i < COUNT(defaults); i++) {
+        TRY(set_default(o, defaults[i].option, defaults[i].value, e));
+    }
+    TRY(set_default(o, OPTION_dir, dir, e));
+    return set_default(o, OPTION_secret, sodium_bin2hex(secret, sizeof secret, bytes, sizeof bytes), e);
 }
 
 /* The next temporary node would delete what a node writes there. */
@@ -262,9 +262,13 @@ int temporary_new(struct options *o, struct temporary **ret_temporary, struct er
         return error_set(e, Q_NOMEM, "out of memory for a temporary directory");
     }
     *t = (struct temporary){.dir = -1, .mark = -1};
-    if (make_dir(t, e) != 0 || set_options(o, t->path, e) != 0) {
+    int rv = make_dir(t, e);
+    if (rv == 0) {
+        rv = set_options(o, t->path, e);
+    }
+    if (rv != 0) {
         temporary_free(t);
-        return (int)e->code;
+        return rv;
     }
     *ret_temporary = t;
     return 0;

@@ -42,7 +42,11 @@ static const char *second_word(const struct command *command)
 static void bash_options(FILE *to, const struct args_option *table, unsigned count)
 {
     for (unsigned i = 0; i < count; i++) {
-        const char *value = table[i].value == NULL ? "" : names_file(table[i].value) ? "=@" : "=";
+        const char *value = "";
+
+        if (table[i].value != NULL) {
+            value = names_file(table[i].value) ? "=@" : "=";
+        }
         fprintf(to, " --%s%s", table[i].name, value);
     }
 }
@@ -237,7 +241,11 @@ static void fish_line(FILE *to, const char *condition, const char *kind, const c
 static void fish_options(FILE *to, const char *condition, const struct args_option *table, unsigned count)
 {
     for (unsigned i = 0; i < count; i++) {
-        const char *kind = table[i].value == NULL ? "-l" : names_file(table[i].value) ? "-r -F -l" : "-x -l";
+        const char *kind = "-l";
+
+        if (table[i].value != NULL) {
+            kind = names_file(table[i].value) ? "-r -F -l" : "-x -l";
+        }
         fish_line(to, condition, kind, table[i].name, (int)strlen(table[i].name), table[i].help);
     }
 }
