@@ -116,8 +116,8 @@ void service_free(struct api *api)
 
 /* ---- large bodies ----
  *
- * They go to a file while they arrive, and come back when it is their turn, one at a time, so that many
- * uploads at once take no more memory than one. */
+ * A large body is written to a file while it arrives. The bodies are read back into memory one at a time, so
+ * many concurrent uploads need no more memory than one. */
 
 /* A request that waits for its turn, or whose body is being read. */
 struct large_body {
@@ -127,7 +127,7 @@ struct large_body {
     bool waits;
 };
 
-static void begin_next(struct api *api);
+static void read_next_body(struct api *api);
 
 static void end_large(struct large_body *b)
 {
@@ -142,25 +142,25 @@ static void refuse_large(struct large_body *b, const struct error *why)
     end_large(b);
 }
 
-static bool waits(const void *x)
+static bool is_waiting(const void *x)
 {
     return ((const struct large_body *)x)->waits;
 }
 
 static void on_close(void *x)
 {
-    if (waits(x)) {
+    if (is_waiting(x)) {
         refuse_large(x, ERROR_OF(Q_CLOSED, "this node is stopping"));
     }
 }
 
-/* The request that had the turn is answered. */
+/* The request whose large body was in memory is answered, so the next body can be read. */
 static void on_answered(void *ctx)
 {
     struct api *api = ctx;
 
     api->large_body = false;
-    begin_next(api);
+    read_next_body(api);
 }
 
 static int read_bytes(void *x, struct error *e)
@@ -169,7 +169,7 @@ static int read_bytes(void *x, struct error *e)
     return whole_file_read(b->x.api->config.env, b->spool->path, &b->bytes, e);
 }
 
-static void was_read(void *x, const struct error *failed)
+static void on_body_read(void *x, const struct error *failed)
 {
     static const struct error gone = {.code = Q_CLOSED, .text = "the client has gone: nothing was done"};
     struct large_body *b = x;
@@ -190,14 +190,14 @@ static void was_read(void *x, const struct error *failed)
     http_handle(r);
 }
 
-static void begin_next(struct api *api)
+static void read_next_body(struct api *api)
 {
-    struct large_body *b = api->large_body ? NULL : deferred_find(api, on_close, waits);
+    struct large_body *b = api->large_body ? NULL : deferred_find(api, on_close, is_waiting);
 
     if (b != NULL) {
         b->waits = false;
         api->large_body = true;
-        deferred_run(&b->x, read_bytes, was_read);
+        deferred_run(&b->x, read_bytes, on_body_read);
     }
 }
 
@@ -211,11 +211,11 @@ static void on_spooled(void *ctx, const struct error *failed)
         refuse_large(b, ERROR_OF(Q_CLOSED, "this node is stopping"));
     } else {
         b->waits = true;
-        begin_next(b->x.api);
+        read_next_body(b->x.api);
     }
 }
 
-/* R is whole, and its body went to SINK, which was taken from it: R's handler is called later. */
+/* R is complete, and its body is in SINK, which this function now owns. R's handler is called later. */
 static void take_large(struct api *api, struct http_request *r, struct http_sink *sink)
 {
     struct large_body *b = deferred_new(sizeof *b, api, r, NULL);
@@ -232,8 +232,8 @@ static void take_large(struct api *api, struct http_request *r, struct http_sink
 
 /* ---- before the handler ---- */
 
-/* Elsewhere it would be ignored, and something done. */
-static bool may_be_dry(struct http_request *r)
+/* True if R may have dry_run. Other routes would ignore the parameter, and make the change. */
+static bool allows_dry_run(struct http_request *r)
 {
     const struct http_route *route = http_route_of(r);
 
@@ -241,7 +241,7 @@ static bool may_be_dry(struct http_request *r)
            (route != NULL && route->dry);
 }
 
-/* Why the If-Match of a write can never hold; NULL: it can. */
+/* Returns the reason why the If-Match of a write can never match, or NULL if it can. */
 static const char *explain_weak_match(const struct http_request *r)
 {
     bool reads = http_method(r) == HTTP_METHOD_GET || http_method(r) == HTTP_METHOD_HEAD;
@@ -255,7 +255,7 @@ bool service_gate(void *ctx, struct http_request *r)
     struct error e;
 
     if (http_method(r) == HTTP_METHOD_OPTIONS) {
-        /* To any other OPTIONS the answer is rqlite's. */
+        /* Any other OPTIONS request gets the same answer as from rqlite. */
         if (http_header(r, "Access-Control-Request-Method") != NULL || path_form_is_v1(r)) {
             http_set_header(r, ALLOW_METHODS, "OPTIONS, GET, HEAD, POST, PUT, PATCH, DELETE");
             http_set_header(
@@ -266,7 +266,7 @@ bool service_gate(void *ctx, struct http_request *r)
         http_respond(r, 200, NULL, NULL);
         return true;
     }
-    if (params_dry_run(r) && !may_be_dry(r)) {
+    if (params_dry_run(r) && !allows_dry_run(r)) {
         refuse_request(r, ERROR_OF(Q_INVALID, "dry_run is for SQL and procedures: nothing was done"));
         return true;
     }
@@ -285,7 +285,7 @@ bool service_gate(void *ctx, struct http_request *r)
     return sink != NULL;
 }
 
-static bool passes_limit(const struct api *api, const struct http_request *r, struct error *e)
+static bool exceeds_limit(const struct api *api, const struct http_request *r, struct error *e)
 {
     uint64_t announced = http_body_announced(r);
 
@@ -296,18 +296,18 @@ static bool passes_limit(const struct api *api, const struct http_request *r, st
                      announced, api->config.command_max) != 0;
 }
 
-/* Whether R's body is too large for memory, or has turned out to be. */
+/* True if R's body is too large for memory, by its announced length or by the bytes that have arrived. */
 static bool is_large(const struct api *api, struct http_request *r)
 {
     uint64_t announced = http_body_announced(r);
-    size_t come;
+    size_t received;
 
-    http_body(r, &come);
-    return (announced == UINT64_MAX ? come > 0 : announced > api->config.body_max) &&
+    http_body(r, &received);
+    return (announced == UINT64_MAX ? received > 0 : announced > api->config.body_max) &&
            http_body_kind(r) == HTTP_BODY_LARGE && replica_snapshot_dir(api->config.replica) != NULL;
 }
 
-/* NULL with Q_OK: the body goes to memory. */
+/* Returns NULL and leaves E unchanged if the body is to be kept in memory. */
 static struct http_sink *choose_sink(struct api *api, struct http_request *r, struct error *e)
 {
     uint64_t announced = http_body_announced(r);
@@ -318,7 +318,7 @@ static struct http_sink *choose_sink(struct api *api, struct http_request *r, st
     if (http_body_kind(r) == HTTP_BODY_BLOB) {
         return blob_api_sink(api, r, e);
     }
-    return !passes_limit(api, r, e) && is_large(api, r)
+    return !exceeds_limit(api, r, e) && is_large(api, r)
                ? spool_new(api, announced, api->config.command_max, e)
                : NULL;
 }
@@ -335,7 +335,8 @@ struct http_sink *service_sink(void *ctx, struct http_request *r, int *ret_statu
         return NULL;
     }
     origin_set_headers(&api->origins, r);
-    if (http_body_kind(r) == HTTP_BODY_BLOB && explain_weak_match(r) != NULL) { /* before the upload */
+    if (http_body_kind(r) == HTTP_BODY_BLOB &&
+        explain_weak_match(r) != NULL) { /* refused before the upload */
         *ret_status = 412;
         *ret_why = explain_weak_match(r);
         return NULL;

@@ -1,5 +1,5 @@
-/* The blobs of quorate.h (storage/stores/blob.sql). Each holds one piece: the last that was read, or the next
- * to be written. */
+/* The blob functions of quorate.h (storage/stores/blob.sql). Each open blob buffers one piece: the last piece
+ * that was read, or the next piece to be written. */
 #include <inttypes.h>
 #include <openssl/evp.h>
 #include <sodium.h>

@@ -1,5 +1,5 @@
-/* The functions of quorate.h for SQL and keys that wait: each submits an operation, and waits for its answer.
- */
+/* The blocking functions of quorate.h for SQL and keys: each submits an operation, and waits for its
+ * answer. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,8 +1,8 @@
-/* call: one blocking call of a thread into the loop: a command goes in, its result comes out as a copy.
- * It does not know what the command says.
+/* call: one blocking call from a thread into the loop. It submits a command, which it does not interpret, and
+ * returns a copy of the result.
  *
- * A caller may leave before its call has ended: the time of its thread is over, or its flag was set. The
- * loop then ends the call by itself, so what both use lives as long as either needs it. */
+ * The caller may return before the call has ended, after a timeout or a cancellation. The loop then completes
+ * the call alone, so the shared state lives until both have released it. */
 #ifndef QUORATE_LIBRARY_CALL_H
 #define QUORATE_LIBRARY_CALL_H
 

@@ -1,4 +1,4 @@
-/* call_options: struct quorate_call_options as the limits of a call. Threads: any. */
+/* call_options: converts struct quorate_call_options to the limits of a call. Threads: any. */
 #ifndef QUORATE_LIBRARY_CALL_OPTIONS_H
 #define QUORATE_LIBRARY_CALL_OPTIONS_H
 

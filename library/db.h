@@ -1,5 +1,5 @@
-/* db: a connection of quorate.h. It is a stream (storage/command/stream.h), and its last error. A request
- * without an answer is repeated, which does nothing twice.
+/* db: a connection of quorate.h. It consists of a stream (storage/command/stream.h) and the last error. A
+ * request that gets no answer is repeated; it still takes effect at most once.
  *
  * Functions that return an int return an enum quorate_db_code, and leave it as the connection's last error.
  * Threads: any; requests run one at a time. */

@@ -1,5 +1,5 @@
-/* The functions of quorate.h that run a text of SQL on a connection and give its rows as texts, and those
- * that make such texts. */
+/* The functions of quorate.h that run SQL text on a connection and return the rows as strings, and the
+ * functions that build SQL text. */
 #include <limits.h>
 #include <stdarg.h>
 #include <stdlib.h>

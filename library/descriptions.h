@@ -1,5 +1,6 @@
-/* descriptions: the columns and parameters of the statements that a connection has prepared last. While its
- * tables cannot change, a program that prepares a statement for each row needs no request for that.
+/* descriptions: caches the columns and parameters of the statements that a connection has prepared recently.
+ * While the schema cannot change, a program that prepares the same statement for each row needs no request to
+ * prepare it.
  *
  * Threads: one at a time. */
 #ifndef QUORATE_LIBRARY_DESCRIPTIONS_H

@@ -1,6 +1,6 @@
-/* export: what dumps and backups on demand share. Each runs on a thread of its own, which has the stack and
- * the signal mask of a node's thread, while the caller waits. It writes through an env of its own, so a
- * directory that does not answer holds up no thread of the node, nor its stop.
+/* export: the common code of dumps and on-demand backups. Each export runs on its own thread, with the stack
+ * size and the signal mask of a node's thread, while the caller waits. It writes through its own env, so a
+ * directory that hangs blocks neither a thread of the node nor its stop.
  *
  * Threads: any but the loop. */
 #ifndef QUORATE_LIBRARY_EXPORT_H

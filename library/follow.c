@@ -1,5 +1,5 @@
-/* The change feed of quorate.h. A follower holds one page (stores/follow_page.h), and reads the next one
- * when its changes are given. */
+/* The change feed of quorate.h. A follower holds one page (stores/follow_page.h), and reads the next one when
+ * it has returned all changes of that page. */
 #include <stdio.h>
 #include <stdlib.h>
 

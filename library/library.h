@@ -1,4 +1,4 @@
-/* library: what the functions of quorate.h have in common: errors and parameters. */
+/* library: the error reporting and parameter handling that the functions of quorate.h share. */
 #ifndef QUORATE_LIBRARY_LIBRARY_H
 #define QUORATE_LIBRARY_LIBRARY_H
 

@@ -1,4 +1,4 @@
-/* library_result: struct quorate_result, and how the bytes of an answer become one. */
+/* library_result: defines struct quorate_result, and builds it from the bytes of an answer. */
 #ifndef QUORATE_LIBRARY_LIBRARY_RESULT_H
 #define QUORATE_LIBRARY_LIBRARY_RESULT_H
 

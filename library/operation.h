@@ -1,8 +1,8 @@
-/* operation: the arguments of a function of quorate.h as a command, and how its answer is read. The calls
- * that wait and those of a queue use the same ones.
+/* operation: converts the arguments of a function of quorate.h to a command, and selects the parser for its
+ * answer. Blocking calls and queued calls use the same operations.
  *
- * Each function fills the whole of OP, and copies its arguments. Wrong ones leave Q_INVALID or Q_TOO_BIG in
- * its ERROR. The caller closes its COMMAND in any case. */
+ * Each function fills all of OP, and copies its arguments. Invalid arguments leave Q_INVALID or Q_TOO_BIG in
+ * OP's ERROR. The caller always closes OP's COMMAND. */
 #ifndef QUORATE_LIBRARY_OPERATION_H
 #define QUORATE_LIBRARY_OPERATION_H
 

@@ -1,8 +1,7 @@
-/* The calls of quorate.h that do not wait. A call is in one list at a time:
+/* The calls of quorate.h that do not block. A call is in one list at a time:
  *
  *     submit --> (waiting) --> the node's loop --> gathered --> ended --> its callback
- *     any thread, with the lock   |  on the loop, without it  |  with the lock: the thread that runs the
- * queue
+ *     any thread, with the lock | on the loop, without it | the thread that runs the queue, with the lock
  *
  * The loop only moves links: it neither parses answers nor runs the program's code. It gathers all answers of
  * one turn, and hands them over with one lock and one wake-up. */

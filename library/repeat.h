@@ -1,6 +1,5 @@
-/* repeat: makes a blocking call again while the cluster cannot answer it, as during an election. The call
- * must be one that does nothing twice. From repeat_begin() to repeat_end() the calling thread has other
- * limits.
+/* repeat: retries a blocking call while the cluster cannot answer it, as during an election. The call must be
+ * idempotent. Between repeat_begin() and repeat_end(), the calling thread's call_limits() are replaced.
  *
  * Threads: any but the loop. */
 #ifndef QUORATE_LIBRARY_REPEAT_H

@@ -1,4 +1,4 @@
-/* stmt: a prepared statement of quorate.h. The node keeps nothing of it: each run sends its SQL and values.
+/* stmt: a prepared statement of quorate.h. The node keeps no state for it: each run sends its SQL and values.
  *
  *     READY -- a run --> RAN -- step --> STEPPED -- no more rows, or an error --> ENDED
  *       ^                                                                           |

@@ -1,4 +1,4 @@
-/* quorate_wait_change(): runs a query again until it has other rows. */
+/* quorate_wait_change(): repeats a query until its rows change. */
 #include "library/repeat.h"
 #include "library/stmt.h"
 #include "library/table_wait.h"

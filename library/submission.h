@@ -1,5 +1,5 @@
-/* submission: one command of a program on its way through the loop, and a copy of its answer. It does not
- * know what the command says, nor whether a thread waits for it. */
+/* submission: passes one command of the host program through the loop, and keeps a copy of its answer. It
+ * does not interpret the command, and serves both blocking and queued calls. */
 #ifndef QUORATE_LIBRARY_SUBMISSION_H
 #define QUORATE_LIBRARY_SUBMISSION_H
 

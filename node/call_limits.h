@@ -1,5 +1,5 @@
-/* call_limits: what ends the blocking calls of one thread early: its timeout, and a flag that its program
- * sets. */
+/* call_limits: the per-thread limits that end a blocking call early: a timeout, and a cancellation flag that
+ * the program sets. */
 #ifndef QUORATE_NODE_CALL_LIMITS_H
 #define QUORATE_NODE_CALL_LIMITS_H
 

@@ -1,6 +1,6 @@
-/* caller_files: the node's files, for threads of its program: large results and dumps in DIR/spool, and
- * snapshots. The program may keep a file beyond the end of the node. That end removes all of them, and each
- * later use fails with Q_CLOSED.
+/* caller_files: gives threads of the host program access to the node's files: large results and dumps in
+ * DIR/spool, and snapshots. The program may keep a file's handle after the node has ended. The node removes
+ * all such files when it ends, and any later use fails with Q_CLOSED.
  *
  * Threads: any, unless a function says otherwise; calls block. */
 #ifndef QUORATE_NODE_CALLER_FILES_H

@@ -2,9 +2,9 @@
  * files, replaced when these change, and watched for their expiry.
  *
  * At the start, an expired certificate is used and logged: clients that do not check it, and the other nodes,
- * still get their answers. Later, a set that has expired, or whose key does not fit, replaces nothing. Nor
- * does a node's certificate with another identity (cluster/transport/node_identity.h), or one that its own CA
- * has not signed: the node would be cut off at its next restart. */
+ * still get their answers. A reload refuses a set that has expired or whose key does not match. It also
+ * refuses a node certificate that has another identity (cluster/transport/node_identity.h) or is not signed
+ * by the set's own CA, because the node would be cut off at its next restart. */
 #ifndef QUORATE_NODE_CERTIFICATES_H
 #define QUORATE_NODE_CERTIFICATES_H
 

@@ -1,5 +1,5 @@
-/* credentials_watch: tells the operator when the file of backup-credentials has become invalid. The clients
- * of an object store read it themselves, and keep their earlier keys then.
+/* credentials_watch: logs when the file of backup-credentials becomes invalid. The object store clients read
+ * the file themselves, and keep their previous keys in that case.
  *
  * Threads: loop only. */
 #ifndef QUORATE_NODE_CREDENTIALS_WATCH_H

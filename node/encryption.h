@@ -1,5 +1,6 @@
-/* encryption: the encryption of a node's files, as its options ask for it: reads the master keys, opens the
- * directory with them (env/crypt/crypt_dir.h), and shows in status, metrics and log what the files are.
+/* encryption: sets up the encryption of a node's files from its options. It reads the master keys, opens the
+ * directory with them (env/crypt/crypt_dir.h), and reports the state of the encryption in status, metrics and
+ * log.
  *
  * Threads: loop only. */
 #ifndef QUORATE_NODE_ENCRYPTION_H

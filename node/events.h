@@ -1,10 +1,13 @@
-/* events: the recent history of a node, for operators: the lines of its log that log_events.h counts to it,
- * each with cause, evidence and advice. It does not know where an event is logged.
+/* events: the recent history of a node, for operators: the log lines that log_events.h marks as history, each
+ * with cause, evidence and advice.
  *
- * File DIR/events, so that a restart does not lose them: a line for each event, at most EVENTS_MAX:
- *     CRC32C of the rest in 8 hexadecimal digits, id, node, how often it came, and the line of the log, with
- * a blank between them. It is replaced as a whole (base/whole_file.h); a power loss may take the last ones. A
- * reader skips lines whose checksum is wrong.
+ * The file DIR/events keeps them across a restart. It has one line for each event, at most EVENTS_MAX, with
+ * these fields, separated by blanks:
+ *
+ *     CRC32C of the rest (8 hexadecimal digits), id, node, number of occurrences, log line
+ *
+ * The file is replaced as a whole (base/whole_file.h); a power loss may lose the latest events. A reader
+ * skips lines whose checksum is wrong.
  *
  * Threads: events_add() and events_put() any, the others the loop. */
 #ifndef QUORATE_NODE_EVENTS_H

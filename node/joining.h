@@ -1,19 +1,19 @@
-/* joining: how a new machine becomes a member: it asks members of the cluster until one of them answers. It
- * does not know how they decide.
+/* joining: makes a new node a member: it sends a join request to members of the cluster until one of them
+ * answers.
  *
  *     incarnation_take (identity) -> join (cluster/membership/join.h), on the loop -> the answer ->
  *     replica_open -> incarnation_forget
  *
- * The node must be the same when it asks again, or its first self would be a member that never comes. So the
- * incarnation that the node will have is made first, and kept in the file DIR/joining, durable before the
- * first question:
+ * A node must repeat its request with the same incarnation. Otherwise its first request would leave a member
+ * that never starts. So the incarnation is chosen first, and is durable in the file DIR/joining before the
+ * first request:
  *
  *     quorate-joining-2 <incarnation, 16 hex digits> <CRC32C of the text before the space, 8 hex digits>\n
  *
- * Version 1 has no checksum. The file is removed when the directory has become a node's. A machine that dies
- * anywhere in between asks again as the one that was let in.
+ * Version 1 has no checksum. The file is removed when the data directory is initialized. A node that crashes
+ * before then repeats the request with the incarnation that the cluster has accepted.
  *
- * Calls block; those with a config run the loop. */
+ * Calls block; functions that take a config run the loop. */
 #ifndef QUORATE_NODE_JOINING_H
 #define QUORATE_NODE_JOINING_H
 

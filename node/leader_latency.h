@@ -1,8 +1,9 @@
-/* leader_latency: copies the latencies of the leader's curves into this node's, so that they outlive the
- * leader. Only a leader measures them. A node asks once after each point in which it has applied writes.
+/* leader_latency: copies the latencies from the leader's metric history into this node's, so that they
+ * outlive the leader. Only a leader measures them. A node requests them once after each point in which it has
+ * applied writes.
  *
- * The question is that for a report (replica_contact()) with the events after LEADER_LATENCY_ASK, and the
- * answer is that of metric_history_put_latencies(). Older releases answer with their report, which is
+ * The request is a report request (replica_contact()) for the events after LEADER_LATENCY_ASK.
+ * metric_history_put_latencies() writes the answer. Older releases answer with their report, which is
  * ignored.
  *
  * Threads: loop only. */

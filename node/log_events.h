@@ -1,5 +1,5 @@
-/* log_events: every event that a node logs, with its level and what the reference says of it. It does not
- * know where an event is logged. */
+/* log_events: the table of all events that a node logs, each with its level and its text for the
+ * reference. */
 #ifndef QUORATE_NODE_LOG_EVENTS_H
 #define QUORATE_NODE_LOG_EVENTS_H
 

@@ -1,13 +1,12 @@
-/* log_lines: what a node logs, written to stderr or to the program's own log, on a thread of its own. It does
- * not know where an event is logged.
+/* log_lines: writes a node's log lines to stderr or to the program's own log, on a separate thread.
  *
- * Each line gets level=info, warn or error at its end. Events that come again and again, such as a member
- * that is refused several times a second, are written at once the first time, then at most once a minute: the
- * last line, with repeated=N for the N lines that it stands for. log_events.h has the level of each event;
- * what it does not name is info, and never held back.
+ * Each line gets level=info, warn or error at its end. Repeated events, such as a member that is refused
+ * several times a second, are written at once the first time, then at most once a minute: the last line, with
+ * repeated=N for the N lines that it stands for. log_events.h has the level of each event; an event that it
+ * does not list has level info, and is never held back.
  *
- * No thread with a line waits: if the reader of stderr stops reading, lines wait in a queue of
- * LOG_QUEUE_BYTES, then they are dropped, and counted in a line of their own when there is room again.
+ * Logging never blocks. If the reader of stderr stops reading, lines wait in a queue of LOG_QUEUE_BYTES.
+ * Further lines are dropped, and their number is logged when the queue has room again.
  *
  * Threads: any. */
 #ifndef QUORATE_NODE_LOG_LINES_H

@@ -63,76 +63,76 @@ enum {
     HTTP_HEAD_MS = 10000,
     HTTP_BODY_MS = 60000,
     HTTP_WRITE_MS = 30000,
-    JOIN_SAY_MS = 5000,
+    JOIN_LOG_MS = 5000,
     TICK_MS = 500,
-    STALL_MS = 5000,       /* a tick that is so late is told */
-    TELL_MS = 10000,       /* the same again after so long */
-    DESCRIPTORS_KEPT = 24, /* for segments of the log, temporary files of SQLite, members that connect */
-    DESCRIPTORS_OWN = 96,  /* that a node has open besides its clients, and those that are kept back */
+    STALL_MS = 5000,       /* a tick that is this late is logged */
+    REPEAT_LOG_MS = 10000, /* least time between two descriptors_short lines */
+    DESCRIPTORS_KEPT = 24, /* reserved for log segments, SQLite's temporary files and peers */
+    DESCRIPTORS_OWN = 96,  /* needed besides those of clients; includes the reserved ones */
     CLIENTS_MIN = 8,
 };
 
-/* What certificates are for. */
+/* The ports that can have a certificate. */
 enum port { PORT_HTTP, PORT_PEERS, PORTS };
 
-/* How a node that failed comes to its end, while the program goes on:
+/* A node that has failed shuts down in these steps, while its host program keeps running:
  *
- *     on_fatal() --> the disk is cut: nothing is written or sent any more; the program is told
- *     fall()     --> all requests are answered; the HTTP server closes
- *     on_quiet() --> nothing is in flight: replica and files are closed, as after a crash
+ *     on_fatal()                --> all writing and sending stops; the program is notified
+ *     shut_down_after_failure() --> all requests are answered; the HTTP server closes
+ *     on_quiet()                --> no I/O is pending: replica and files are closed, as after a crash
  *
- * Then the loop ends, and what is left waits for node_stop(). */
+ * Then the loop ends. node_stop() frees the rest. */
 struct quorate {
     OBJECT_MAGIC;
     struct options options;
     struct settings settings;
-    struct temporary *temporary; /* NULL: its directory stays */
-    struct join_answer joined;   /* of a new machine */
+    struct temporary *temporary; /* NULL: the node's directory is permanent */
+    struct join_answer joined;   /* the cluster's answer, if this node has just joined */
     uv_loop_t loop;
     pthread_t thread;
-    pid_t process;               /* that it belongs to */
-    const struct options *given; /* while it starts */
+    pid_t process;               /* the process that started the node */
+    const struct options *given; /* the caller's options; valid only during the start */
     struct node_hooks hooks;
     struct log_lines *lines;
     struct metric_history metric_history;
     struct leader_latency leader_latency;
-    struct events *events; /* those lines that are kept */
+    struct events *events; /* the log lines that are kept as history */
     struct env_timer *tick, *failure_timer;
     bool has_failed, http_closing, lost_rights;
-    uint64_t refusals, refusals_told_ms; /* of descriptors */
-    uint64_t tick_ms;                    /* monotonic: of the last tick; 0: there was none */
+    uint64_t refusals, refusals_logged_ms; /* of descriptors, as of the last log line */
+    uint64_t tick_ms;                      /* monotonic time of the last tick; 0: none yet */
     bool files_missing;
-    uid_t user; /* that opened the files */
+    uid_t user; /* the user that opened the files */
     struct env_uv *env;
-    struct encryption *encryption; /* has the env and the VFS for the node's files */
+    struct encryption *encryption; /* provides the env and the VFS for the node's files */
     struct replica *replica;
     struct http_server *http;
     struct api *api;
-    struct accounts *accounts;                /* until the api has them; NULL: no such option */
-    struct backups *backups;                  /* NULL: it makes none */
-    struct certificates *certificates[PORTS]; /* NULL: plain HTTP; a self-made one for the other nodes */
+    struct accounts *accounts;                /* owned until the api takes them; NULL: no option auth */
+    struct backups *backups;                  /* NULL: no scheduled backups */
+    struct certificates *certificates[PORTS]; /* NULL: plain HTTP, or a self-signed certificate for peers */
     struct reload *reload;
-    bool reloads;             /* it has files that are read again */
-    atomic_bool reload_asked; /* by another thread */
+    bool has_reloads;         /* true if the node has files that it reloads */
+    atomic_bool reload_asked; /* set by node_reload(), on any thread */
     struct metrics metrics;
     struct node_metrics *own_metrics;
     struct last_start last_start;
     uv_prepare_t start_watch; /* active until the figures of the start are final */
     struct loop_queue loop_queue;
     struct loop_queue_item stop;
-    atomic_uint callers; /* between node_enter() and node_leave() */
-    atomic_uint holders; /* between node_hold() and node_release(), and the program until node_stop() */
+    atomic_uint callers; /* threads between node_enter() and node_leave() */
+    atomic_uint holders; /* references: one for each node_hold(), and the program's until node_stop() */
     uv_prepare_t before_wait;
-    struct gate reading;     /* shared by reads on other threads; alone: the end of what they read */
-    struct replica *read_by; /* those threads; NULL: nothing to read */
+    struct gate reading; /* held shared by reads on caller threads, exclusively to set the next field */
+    struct replica *readable_replica; /* the replica that caller threads read; NULL: they may not read */
     struct caller_files caller_files;
     int http_port;
 
-    pthread_mutex_t lock; /* guards what follows */
+    pthread_mutex_t lock; /* guards the fields below */
     pthread_cond_t changed;
     bool started, ended, stopping;
     int start_rv;
-    struct error start_error, why; /* why it ended by itself */
+    struct error start_error, why; /* WHY: the fatal error that ended the node */
     unsigned watchers;             /* threads in node_wait_end() */
 };
 
@@ -141,7 +141,7 @@ static struct quorate *node_of(void *ctx)
     return CAST(struct quorate, ctx, NODE_MAGIC);
 }
 
-static bool is_ours(const struct quorate *node)
+static bool is_own_process(const struct quorate *node)
 {
     return getpid() == node->process;
 }
@@ -155,8 +155,8 @@ static void on_log(void *ctx, const char *line)
 
 #define say(node, ...) log_line(on_log, (node), __VA_ARGS__)
 
-/* What the disk holds after a failed write is unknown: nothing is tried again, and from here on nothing is
- * written, sent or acknowledged. The node can start again from what is durable. */
+/* After a failed write the content of the disk is unknown. So the node retries nothing, and from now on it
+ * writes, sends and acknowledges nothing. It can restart from its durable state. */
 static void on_fatal(void *ctx, const struct error *why)
 {
     struct quorate *node = node_of(ctx);
@@ -177,7 +177,7 @@ static void on_fatal(void *ctx, const struct error *why)
     pthread_mutex_unlock(&node->lock);
     log_lines_end(node->lines, &reason);
     if (!node->hooks.exits) {
-        env_timer_start(env_uv_env(node->env), node->failure_timer, 0); /* not inside the part that failed */
+        env_timer_start(env_uv_env(node->env), node->failure_timer, 0); /* outside the failed module's call */
     }
 }
 
@@ -195,7 +195,7 @@ void node_explain(const struct quorate *node, struct error *e)
     }
 }
 
-/* How many clients the process has descriptors for. */
+/* Returns the number of clients for which the process has file descriptors. */
 static unsigned clients_max(struct quorate *node)
 {
     unsigned wanted = (unsigned)options_number(&node->options, OPTION_connections_max);
@@ -213,7 +213,8 @@ static unsigned clients_max(struct quorate *node)
     return (unsigned)room;
 }
 
-/* The URL of the HTTP port. PORT: the one that it got, if the option leaves that open; 0: not known yet. */
+/* Writes the URL of the HTTP port to TO. PORT replaces a port of 0 in the option; it is 0 until the port is
+ * bound. */
 static void put_api_address(const struct options *o, int port, char to[PEERS_ADDRESS_MAX + 1])
 {
     const char *advertise = options_text(o, OPTION_http_advertise), *http = options_text(o, OPTION_http);
@@ -256,7 +257,8 @@ static void on_certificates(void *ctx, bool is_node, struct tls_context *context
     }
 }
 
-/* The id in the certificate is this node's: known before the start, or when the directory is open. */
+/* Checks that the certificate has this node's id; a node without an id takes that of the certificate. Runs
+ * early if the id is configured or the node joins, and again when the directory is open. */
 static int check_certified_id(struct quorate *node, struct error *e)
 {
     const struct certificates *certificates = node->certificates[PORT_PEERS];
@@ -284,7 +286,7 @@ static int check_certified_id(struct quorate *node, struct error *e)
                            certificates->identity, *id);
 }
 
-/* Before the node shows itself to others: they cannot use one whose port for clients does not open. */
+/* Runs before the node contacts its peers: a member whose client port cannot open is of no use to them. */
 static int open_certificates(struct quorate *node, struct error *e)
 {
     static const enum option files[PORTS][3] = {
@@ -310,7 +312,7 @@ static int open_certificates(struct quorate *node, struct error *e)
             TRY(certificates_new(&config, &node->certificates[i], e));
             metrics_register(&node->metrics, &node->certificates[i]->metric, 1);
             certificates_watch(node->certificates[i], node->reload);
-            node->reloads = true;
+            node->has_reloads = true;
         }
     }
     if (node->certificates[PORT_PEERS] == NULL) {
@@ -365,7 +367,8 @@ static int open_http(struct quorate *node, struct error *e)
     return 0;
 }
 
-/* A new machine is let into its cluster: what it was told becomes part of the replica's configuration. */
+/* A new node joins its cluster, and the answer becomes part of the replica's configuration. A node that has
+ * joined before only checks that its directory belongs to that cluster. */
 static int join_cluster(struct quorate *node, struct error *e)
 {
     const struct joining_config config = {
@@ -373,7 +376,7 @@ static int join_cluster(struct quorate *node, struct error *e)
         .env = encryption_env(node->encryption),
         .settings = &node->settings,
         .timeout_ms = (uint64_t)options_number(&node->options, OPTION_join_timeout),
-        .say_ms = JOIN_SAY_MS,
+        .say_ms = JOIN_LOG_MS,
         .cancel_fd = node->hooks.cancel_fd,
         .log = on_log,
         .ctx = node,
@@ -393,9 +396,9 @@ static int join_cluster(struct quorate *node, struct error *e)
     return 0;
 }
 
-/* A command line stays as it is when the machine has joined; an operator who adds `replace` later must know.
- */
-static void say_unless_replaced(struct quorate *node)
+/* The option `replace` only takes effect while a node joins. It may stay on the command line afterwards, but
+ * an operator who adds it later must learn that it is ignored. */
+static void warn_if_replace_ignored(struct quorate *node)
 {
     uint64_t own = node->settings.replica.id, old = node->settings.replaces;
     struct replica_status status;
@@ -414,7 +417,7 @@ static void say_unless_replaced(struct quorate *node)
     }
 }
 
-/* While the node closes, the registry has the metrics of parts that are gone. */
+/* While the node closes, the registry still lists metrics of modules that are already freed. */
 static bool can_read_metrics(const struct quorate *node)
 {
     return node->api != NULL && !node->http_closing && !node->loop_queue.closed && !node->has_failed;
@@ -431,7 +434,8 @@ static void node_report(void *ctx, uint64_t after, struct buf *to)
     }
 }
 
-/* A restore that works in the directory has its lock, and a better message. */
+/* Checks for a restore first: a running restore holds the directory's lock, and restoring_check() gives a
+ * better message than the failed lock. */
 static int open_encryption(struct quorate *node, struct error *e)
 {
     const struct encryption_config config = {
@@ -469,11 +473,13 @@ static int open_replica(struct quorate *node, struct error *e)
     node->settings.replica.id = replica_id(node->replica);
     TRY(feature_list_attach(node->replica, settings->backup_role, e));
     TRY(check_certified_id(node, e));
-    say_unless_replaced(node);
+    warn_if_replace_ignored(node);
     return settings->joins > 0 ? incarnation_forget(config.env, config.dir, e) : 0;
 }
 
-/* The figures of the start: read before the loop waits, so that no timer wakes a node that is not ready. */
+/* ---- the figures of the start ----
+ *
+ * They are updated each time before the loop waits, so a node that is not ready needs no timer for them. */
 
 static void end_start_watch(struct quorate *node)
 {
@@ -512,7 +518,7 @@ static void watch_start(struct quorate *node)
     uv_prepare_start(&node->start_watch, on_start_watch);
 }
 
-/* Reads on threads of the program. */
+/* ---- reads on the threads of the host program ---- */
 
 static void on_before_wait(uv_prepare_t *before_wait)
 {
@@ -525,16 +531,16 @@ static void open_reading(struct quorate *node)
     node->before_wait.data = node;
     uv_prepare_start(&node->before_wait, on_before_wait);
     gate_lock_exclusive(&node->reading);
-    node->read_by = node->replica;
+    node->readable_replica = node->replica;
     gate_unlock(&node->reading);
 }
 
-/* Waits for the threads that read: each is brief. */
+/* Waits for running reads on caller threads. Each of them is short. */
 static void close_reading(struct quorate *node)
 {
-    if (node->read_by != NULL) {
+    if (node->readable_replica != NULL) {
         gate_lock_exclusive(&node->reading);
-        node->read_by = NULL;
+        node->readable_replica = NULL;
         gate_unlock(&node->reading);
         uv_close((uv_handle_t *)&node->before_wait, NULL);
     }
@@ -560,18 +566,18 @@ int node_read_on_caller_thread(struct quorate *node, struct cursor command, uint
 {
     int rv = Q_BUSY;
 
-    if (is_ours(node)) {
+    if (is_own_process(node)) {
         gate_lock_shared(&node->reading);
-        if (node->read_by != NULL) {
-            rv =
-                replica_read_on_caller_thread(node->read_by, command, min_index, brief_ms, result, ret_index);
+        if (node->readable_replica != NULL) {
+            rv = replica_read_on_caller_thread(node->readable_replica, command, min_index, brief_ms, result,
+                                               ret_index);
         }
         gate_unlock(&node->reading);
     }
     return rv;
 }
 
-/* Ending, on the loop: HTTP and the library's calls first, then the replica, then the env. */
+/* ---- shutdown, on the loop: first HTTP and the library's calls, then the replica, then the env ---- */
 
 static void free_replica(struct quorate *node)
 {
@@ -613,12 +619,13 @@ static void on_quiet(void *ctx)
     struct quorate *node = node_of(ctx);
 
     if (node->replica != NULL) {
-        replica_abandon(node->replica); /* requests that have come since */
+        replica_abandon(node->replica); /* fails the requests that arrived after the failure */
     }
     free_replica(node);
 }
 
-/* The replica answers the calls in the queue before it has stopped; none may come after that. */
+/* The replica answers the queued calls before it stops. The queue is closed first, so no call arrives
+ * later. */
 static void stop_replica(struct quorate *node)
 {
     close_interfaces(node);
@@ -663,7 +670,7 @@ static void on_stop(struct loop_queue_item *visit)
     }
 }
 
-/* Also in the middle of a stop. */
+/* May also run during a regular stop. */
 static void shut_down_after_failure(void *ctx)
 {
     struct quorate *node = node_of(ctx);
@@ -678,8 +685,9 @@ static void shut_down_after_failure(void *ctx)
     stop_http(node);
 }
 
-/* The node makes new files while it runs: better that is known now than when the log needs the next one. */
-static void look_at_rights(struct quorate *node)
+/* The node creates files while it runs. This warns of lost permissions now, before the log needs its next
+ * segment. */
+static void check_permissions(struct quorate *node)
 {
     const char *dir = node->settings.replica.dir;
     bool lost = geteuid() != node->user && faccessat(AT_FDCWD, dir, W_OK | X_OK, AT_EACCESS) != 0;
@@ -701,8 +709,9 @@ static bool is_missing(const char *dir, const char *name)
     return whole_file_path(dir, name, path, NULL) == 0 && access(path, F_OK) != 0 && errno == ENOENT;
 }
 
-/* The node goes on with the files that it has open: they may be the last copy, which a dump can save. */
-static void look_at_files(struct quorate *node)
+/* Warns if files were deleted. The node keeps running on its open files: they may be the last copy, and a
+ * dump can still save the data. */
+static void check_files_exist(struct quorate *node)
 {
     const char *dir = node->settings.replica.dir;
     bool missing = is_missing(dir, "meta") || is_missing(dir, "db.sqlite");
@@ -713,7 +722,7 @@ static void look_at_files(struct quorate *node)
     node->files_missing = missing;
 }
 
-static void look_at_delay(struct quorate *node, uint64_t now_ms)
+static void check_stall(struct quorate *node, uint64_t now_ms)
 {
     if (node->tick_ms != 0 && now_ms >= node->tick_ms + TICK_MS + STALL_MS) {
         say(node, "stalled ms=%" PRIu64, now_ms - node->tick_ms - TICK_MS);
@@ -721,7 +730,7 @@ static void look_at_delay(struct quorate *node, uint64_t now_ms)
     node->tick_ms = now_ms;
 }
 
-/* What the system has and the node needs: looked at now and then. */
+/* Periodic housekeeping, and checks of the system resources that the node needs. */
 static void on_tick(void *ctx)
 {
     struct quorate *node = node_of(ctx);
@@ -744,10 +753,10 @@ static void on_tick(void *ctx)
         }
     }
     descriptors_refill(d);
-    look_at_rights(node);
-    look_at_files(node);
-    look_at_delay(node, env_now_ms(env));
-    if (refusals != node->refusals && env_now_ms(env) >= node->refusals_told_ms + TELL_MS) {
+    check_permissions(node);
+    check_files_exist(node);
+    check_stall(node, env_now_ms(env));
+    if (refusals != node->refusals && env_now_ms(env) >= node->refusals_logged_ms + REPEAT_LOG_MS) {
         descriptors_count(&open, &limit);
         say(node,
             "descriptors_short open=%" PRIu64 " limit=%" PRIu64 " refused=%" PRIu64
@@ -755,7 +764,7 @@ static void on_tick(void *ctx)
             "(ulimit -n)\"",
             open, limit, refusals - node->refusals);
         node->refusals = refusals;
-        node->refusals_told_ms = env_now_ms(env);
+        node->refusals_logged_ms = env_now_ms(env);
     }
     env_timer_start(env, node->tick, env_now_us(env) + TICK_MS * UINT64_C(1000));
 }
@@ -812,7 +821,7 @@ static void put_events(void *ctx, struct json *j, uint64_t after)
     events_put(node_of(ctx)->events, j, after);
 }
 
-/* Another thread. */
+/* A reload calls this on another thread than the loop. */
 static int read_secrets(void *ctx, void **ret_secrets, struct error *e)
 {
     struct peers_secrets *secrets = malloc(sizeof *secrets);
@@ -845,7 +854,8 @@ static void take_secrets(void *ctx, void *content)
     drop_secrets(content);
 }
 
-/* Only with a second file: without one an operator may change the first long before the restart. */
+/* Secrets are reloaded only if a second file is configured. Without one, an operator may change the first
+ * file long before the restart that should use it. */
 static int watch_secrets(struct quorate *node, UNUSED struct error *e)
 {
     const char *first = options_text(&node->options, OPTION_secret_file);
@@ -861,8 +871,8 @@ static int watch_secrets(struct quorate *node, UNUSED struct error *e)
 
     if (set.path[0][0] != '\0') {
         reload_add(node->reload, &set);
-        node->reloads = true;
-        if (read_secrets(node, &secrets, NULL) == 0) { /* they may have changed since the start began */
+        node->has_reloads = true;
+        if (read_secrets(node, &secrets, NULL) == 0) { /* the files may have changed during the start */
             take_secrets(node, secrets);
         }
     }
@@ -894,7 +904,7 @@ static int open_backups(struct quorate *node, struct error *e)
     return 0;
 }
 
-static void tell_started(struct quorate *node)
+static void log_started(struct quorate *node)
 {
     say(node, "started version=%s writes=\"%s\" sqlite=%s", QUORATE_VERSION,
         env_uv_disk(node->env)->writes_by, build_sqlite());
@@ -915,9 +925,9 @@ static void tell_started(struct quorate *node)
     }
 }
 
-/* What the process may not have: a node that would reach a limit at once is not started, and of others the
- * log tells. */
-static int look_at_limits(struct quorate *node, struct error *e)
+/* Checks the resource limits of the process. The start fails if the node would reach a limit at once; other
+ * limits are logged. */
+static int check_limits(struct quorate *node, struct error *e)
 {
     uint64_t segment = (uint64_t)options_number(&node->options, OPTION_segment_bytes);
     uint64_t ballast = (uint64_t)options_number(&node->options, OPTION_ballast_bytes);
@@ -966,7 +976,7 @@ static void take_accounts(void *ctx, void *accounts)
 
     if (node->api != NULL) {
         service_set_accounts(node->api, accounts);
-    } else { /* it waits to be let into its cluster */
+    } else { /* the node is still joining its cluster */
         accounts_release(node->accounts);
         node->accounts = accounts;
     }
@@ -992,7 +1002,7 @@ static int open_accounts(struct quorate *node, struct error *e)
 
     if (set.path[0][0] != '\0') {
         reload_add(node->reload, &set);
-        node->reloads = true;
+        node->has_reloads = true;
         rv = read_accounts(node, &accounts, e);
     }
     node->accounts = accounts;
@@ -1057,7 +1067,7 @@ static int open_api(struct quorate *node, struct error *e)
         .ctx = node,
     };
 
-    node->accounts = NULL; /* they are taken */
+    node->accounts = NULL; /* service_new() takes them, also on failure */
     return service_new(&api, &node->api, e);
 }
 
@@ -1066,17 +1076,16 @@ static int start_replica(struct quorate *node, struct error *e)
     watch_start(node);
     TRY(replica_start(node->replica, e));
     replica_metrics(node->replica, &node->metrics);
-    node->reloads |= encryption_start(node->encryption, node->replica, node->reload, &node->metrics);
+    node->has_reloads |= encryption_start(node->encryption, node->replica, node->reload, &node->metrics);
     return node_metrics_new(node->settings.replica.dir, node->replica, &node->metrics, &node->own_metrics, e);
 }
 
-/* The ports come before the replica starts: a node that cannot listen must not disturb the others for a short
- * time. */
-static int make_parts(struct quorate *node, struct error *e)
+/* The ports open before the replica starts, so a node that cannot listen never disturbs the cluster. */
+static int open_parts(struct quorate *node, struct error *e)
 {
     static int (*const steps[])(struct quorate *, struct error *) = {
-        look_at_limits, open_env, open_accounts, open_certificates, open_encryption, open_replica,
-        open_events,    open_api, open_http,     start_replica,     open_backups,    watch_secrets,
+        check_limits, open_env, open_accounts, open_certificates, open_encryption, open_replica,
+        open_events,  open_api, open_http,     start_replica,     open_backups,    watch_secrets,
     };
     int rv = 0;
 
@@ -1095,13 +1104,13 @@ static int make_parts(struct quorate *node, struct error *e)
         open_reading(node);
     }
     caller_files_begin(&node->caller_files, encryption_env(node->encryption), node->settings.replica.dir);
-    tell_started(node);
+    log_started(node);
     env_timer_start(env_uv_env(node->env), node->tick, 0);
     return 0;
 }
 
-/* What was opened before a part failed is closed as at a stop. */
-static void undo(struct quorate *node)
+/* After a failed start, closes the parts that are open, in the same way as a stop. */
+static void undo_start(struct quorate *node)
 {
     if (node->ended) {
         shut_down_after_failure(node);
@@ -1133,8 +1142,8 @@ static void publish_success(void *node)
     publish_start(node_of(node), 0, NULL);
 }
 
-/* Once and for all: the program may change its directory later. */
-static int fix_path(struct options *o, enum option option, struct error *e)
+/* Makes a path option absolute, because the program may change its working directory later. */
+static int make_path_absolute(struct options *o, enum option option, struct error *e)
 {
     const char *path = options_text(o, option);
     char here[PATH_MAX], whole[2 * PATH_MAX];
@@ -1161,7 +1170,8 @@ static const enum option paths[] = {OPTION_dir,           OPTION_backup_dir,   O
                                     OPTION_node_ca_cert,  OPTION_auth,         OPTION_backup_credentials,
                                     OPTION_key_file,      OPTION_key_file_2,   OPTION_backup_key_file};
 
-/* The start has failed, perhaps at a path. The last ones first: a file can lie in the directory. */
+/* After a failed start, adds advice to E if the error concerns one of the paths. The directories are tried
+ * last, because a file can be inside one of them. */
 static void advise_on_paths(const struct quorate *node, struct error *e)
 {
     for (size_t i = sizeof paths / sizeof paths[0]; i > 0; i--) {
@@ -1180,7 +1190,7 @@ static int node_prepare(struct quorate *node, struct error *e)
 
     TRY(options_copy(node->given, &node->options, e));
     for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
-        TRY(fix_path(&node->options, paths[i], e));
+        TRY(make_path_absolute(&node->options, paths[i], e));
     }
     TRY(temporary_new(&node->options, &node->temporary, e));
     TRY(small_set_options(&node->options, e));
@@ -1190,7 +1200,7 @@ static int node_prepare(struct quorate *node, struct error *e)
     return log_lines_new(&log, &node->lines, e);
 }
 
-/* The loop's thread, from the first file to the last. */
+/* The main function of the loop thread. This thread opens and closes all of the node's files. */
 static void *node_run(void *arg)
 {
     struct quorate *node = node_of(arg);
@@ -1208,11 +1218,11 @@ static void *node_run(void *arg)
     }
     rv = loop_queue_open(&node->loop_queue, &node->loop, &e);
     if (rv == 0) {
-        rv = make_parts(node, &e);
+        rv = open_parts(node, &e);
         if (rv == 0) {
             env_uv_run_loop(node->env, publish_success, node);
         } else {
-            undo(node);
+            undo_start(node);
             loop_queue_destroy(&node->loop_queue);
         }
     }
@@ -1224,21 +1234,22 @@ static void *node_run(void *arg)
     return NULL;
 }
 
-/* Waits until it has started, or failed and is gone. A caller without time left makes it give up joining. */
+/* Waits until the start has succeeded or failed. If the caller times out or is cancelled, signals GIVE_UP_FD,
+ * which aborts a join. */
 static int wait_start(struct quorate *node, int give_up_fd, struct error *e)
 {
     const struct call_limits *limits = call_limits();
     uint64_t until = limits->timeout_ms != 0 ? call_now_ms() + limits->timeout_ms : UINT64_MAX;
     const uint64_t one = 1;
-    bool late = false;
+    bool gave_up = false;
     int rv;
 
     pthread_mutex_lock(&node->lock);
     while (!node->started) {
-        struct timespec look = call_next_look(late ? UINT64_MAX : until);
-        pthread_cond_timedwait(&node->changed, &node->lock, &look);
-        if (!late && !node->started && (call_now_ms() >= until || call_is_cancelled())) {
-            late = write(give_up_fd, &one, sizeof one) == sizeof one;
+        struct timespec wake_at = call_next_look(gave_up ? UINT64_MAX : until);
+        pthread_cond_timedwait(&node->changed, &node->lock, &wake_at);
+        if (!gave_up && !node->started && (call_now_ms() >= until || call_is_cancelled())) {
+            gave_up = write(give_up_fd, &one, sizeof one) == sizeof one;
         }
     }
     rv = node->start_rv;
@@ -1246,7 +1257,7 @@ static int wait_start(struct quorate *node, int give_up_fd, struct error *e)
         *e = node->start_error;
     }
     pthread_mutex_unlock(&node->lock);
-    if (rv == Q_CLOSED && late) {
+    if (rv == Q_CLOSED && gave_up) {
         rv = error_set(e, Q_TIMEOUT, "the start was given up: no member of the cluster has let this node in");
     }
     return rv;
@@ -1274,7 +1285,7 @@ static struct quorate *node_new(void)
     return node;
 }
 
-/* Closes all but what node_visit() needs. */
+/* Closes everything except the state that node_visit() needs. */
 static void node_close(struct quorate *node)
 {
     if (node->lines != NULL) {
@@ -1372,15 +1383,15 @@ void node_stop(struct quorate *node)
     struct error ignored;
     int before;
 
-    if (!is_ours(node)) {
-        return; /* the threads are not here, and the files are the other process's */
+    if (!is_own_process(node)) {
+        return; /* after fork(): the threads and the files belong to the parent */
     }
     if (call_limits()->in_callback) {
         say(node, "stop_refused why=\"quorate_stop() is not allowed in a callback of a queue\"");
         return;
     }
     pthread_mutex_lock(&node->lock);
-    if (node->stopping) { /* a connection of quorate_db_start() has kept it in memory, and stops it, too */
+    if (node->stopping) { /* a second stop, by a connection of quorate_db_start() that holds the node */
         pthread_mutex_unlock(&node->lock);
         return;
     }
@@ -1393,7 +1404,7 @@ void node_stop(struct quorate *node)
     pthread_mutex_unlock(&node->lock);
     node_visit(node, &node->stop, &ignored);
     pthread_join(node->thread, NULL);
-    while (atomic_load(&node->callers) > 0) { /* they find the queue closed, and return */
+    while (atomic_load(&node->callers) > 0) { /* these threads find the queue closed, and return */
         sched_yield();
     }
     node_close(node);
@@ -1419,15 +1430,15 @@ int node_wait_end(struct quorate *node, uint64_t timeout_ms, struct error *ret_w
     uint64_t now = call_now_ms(), until = timeout_ms < UINT64_MAX - now ? now + timeout_ms : UINT64_MAX;
     int rv = Q_TIMEOUT, before;
 
-    if (!is_ours(node)) {
+    if (!is_own_process(node)) {
         return node_explain_fork(e);
     }
     pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
     pthread_mutex_lock(&node->lock);
     node->watchers++;
     while (!node->ended && !node->stopping && call_now_ms() < until && !call_is_cancelled()) {
-        struct timespec look = call_next_look(until);
-        pthread_cond_timedwait(&node->changed, &node->lock, &look);
+        struct timespec wake_at = call_next_look(until);
+        pthread_cond_timedwait(&node->changed, &node->lock, &wake_at);
     }
     if (node->ended) {
         *ret_why = node->why;
@@ -1446,10 +1457,10 @@ int node_wait_end(struct quorate *node, uint64_t timeout_ms, struct error *ret_w
 
 bool node_reload(struct quorate *node)
 {
-    if (node->reloads) {
+    if (node->has_reloads) {
         atomic_store(&node->reload_asked, true);
     }
-    return node->reloads;
+    return node->has_reloads;
 }
 
 int node_http_port(const struct quorate *node)
@@ -1469,7 +1480,7 @@ uint64_t node_request_timeout_ms(const struct quorate *node)
 
 bool node_visit(struct quorate *node, struct loop_queue_item *visit, struct error *e)
 {
-    if (!is_ours(node)) {
+    if (!is_own_process(node)) {
         node_explain_fork(e);
         return false;
     }

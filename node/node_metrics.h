@@ -1,6 +1,6 @@
-/* node_metrics: what an operator watches of any service: its version, memory, CPU time and open files by
- * Prometheus' usual names, the sizes of the node's files, and whether it serves. Read when a client asks for
- * the metrics. In a program that embeds a node, process_* is that program's. */
+/* node_metrics: the general metrics of a service: version, memory, CPU time and open files under the usual
+ * Prometheus names, the sizes of the node's files, and whether the node serves requests. They are collected
+ * when a client requests the metrics. In an embedded node, process_* describes the host program. */
 #ifndef QUORATE_NODE_NODE_METRICS_H
 #define QUORATE_NODE_NODE_METRICS_H
 

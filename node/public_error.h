@@ -1,5 +1,6 @@
-/* public_error: a struct error as programs get it. struct quorate_error is the program's memory, and cannot
- * grow. So reason and number are in the last bytes of its text, behind the zero byte. */
+/* public_error: converts a struct error to the public struct quorate_error. The program allocates that
+ * struct, so it cannot grow. Reason and number are therefore stored in the last bytes of its text, after the
+ * terminating zero. */
 #ifndef QUORATE_NODE_PUBLIC_ERROR_H
 #define QUORATE_NODE_PUBLIC_ERROR_H
 

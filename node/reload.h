@@ -1,10 +1,10 @@
-/* reload: files that are read again while the node runs, such as accounts and certificates: when one of them
- * has changed, and when reload_now() is called. Files that cannot be read change nothing. It does not know
- * what is in them.
+/* reload: reloads files while the node runs, such as accounts and certificates: when a file has changed, and
+ * when reload_now() is called. If a file cannot be read, the previous content stays in use. Callbacks parse
+ * the content.
  *
  *     each RELOAD_LOOK_MS --> has a file changed? --> read (both on another thread) --> take (loop)
  *
- * Threads: loop only, but for the callbacks that say otherwise. */
+ * Threads: loop only, unless the comment of a callback says otherwise. */
 #ifndef QUORATE_NODE_RELOAD_H
 #define QUORATE_NODE_RELOAD_H
 

@@ -1,4 +1,4 @@
-/* version: what this build calls itself. */
+/* version: the release number of this build. */
 #ifndef QUORATE_NODE_VERSION_H
 #define QUORATE_NODE_VERSION_H
 

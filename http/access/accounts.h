@@ -1,11 +1,12 @@
-/* accounts: who may use a node, as the file of the option `auth` says: rqlite's JSON, and some more members.
+/* accounts: the accounts that may use a node, read from the file of the option `auth`. The format is rqlite's
+ * JSON with additional fields.
  *
  *     [{"username": NAME, "password": TEXT or a hash of Argon2id or bcrypt, "token_sha256": HEX,
  *       "certificate": "email:NAME", "DNS:NAME" or "URI:NAME", an alternative name of its subject,
  *       "expires": "2027-01-31" or "2027-01-31T12:00:00Z", "perms": [PERMISSION, ...]}, ...]
  *
- * What the account "*" may do, everybody may. Accounts live as long as somebody holds them, also when another
- * file has taken their place. */
+ * Every client has the permissions of the account "*". Accounts are reference-counted, so they can outlive a
+ * reload of the file. */
 #ifndef QUORATE_HTTP_ACCESS_ACCOUNTS_H
 #define QUORATE_HTTP_ACCESS_ACCOUNTS_H
 

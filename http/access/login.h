@@ -1,12 +1,12 @@
-/* login: which account an Authorization header stands for. What needs time to find out is found out on a
- * thread of its own, and remembered for LOGIN_KEPT_MS:
+/* login: finds the account for an Authorization header. Password hashes are slow, so a separate thread checks
+ * them, and the result is cached for LOGIN_KEPT_MS:
  *
- *     header --> remembered, a token or a plain password: at once
- *        `-----> a hash: the queue --> thread --> remembered
- *     wrong ---> told after a pause, which grows with each one from the same address
+ *     header --> cached, a token or a plain password: at once
+ *        `-----> a hash: the queue --> thread --> cached
+ *     wrong ---> answered after a delay, which grows with each failure from the same address
  *
  * No account is ever locked: a wrong password delays only its own answer. A full queue refuses clients that
- * are not remembered; clients that have logged in from the same address before go first.
+ * are not cached; clients that have logged in from the same address before go first.
  *
  * Threads: loop only. */
 #ifndef QUORATE_HTTP_ACCESS_LOGIN_H

@@ -1,11 +1,11 @@
-/* origin: which web pages may use this node. Any page that somebody opens can send requests to a node that
- * his machine reaches; browsers say in the head of a request where it comes from. Other clients say nothing
- * and are not concerned.
+/* origin: decides which web pages may use this node. Any page that a user opens can send requests to a node
+ * that the user's machine reaches. Browsers name the page's origin in the request headers; other clients do
+ * not, and are not affected.
  *
- * A page may use the node that it came from itself, and those whose option http-allow-origin names its
- * origin. Over loopback the name in the Host header counts, too: the owner of a name can make it lead to
- * 127.0.0.1, and his page then seems to come from the node. An address, a name without a dot, and the node's
- * own URL cannot be such a name. */
+ * A page may use the node that served it, and nodes whose option http-allow-origin lists its origin. Over
+ * loopback the name in the Host header is checked, too: the owner of a domain can resolve it to 127.0.0.1,
+ * and the owner's page then appears to come from the node (DNS rebinding). That is not possible with an IP
+ * address, a name without a dot, or the node's own URL. */
 #ifndef QUORATE_HTTP_ACCESS_ORIGIN_H
 #define QUORATE_HTTP_ACCESS_ORIGIN_H
 

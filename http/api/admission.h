@@ -1,15 +1,16 @@
-/* admission: whether a client may send what it sends: its account (login.h) has the permissions that the
- * table of routes asks for, or one that names the procedure or table. storage/ checks what statements need
- * beyond that. Without accounts everybody may do everything.
+/* admission: authorizes a request. The client's account (login.h) must have the permissions that the route
+ * requires, or a permission that names the procedure or table. storage/ checks the further permissions of
+ * statements. Without accounts, every request is allowed.
  *
- * The permissions are checked once, when the head of a request is whole, so that a refused client is
- * not asked for its body. They are checked again only if the decision could differ: the account has expired
- * or was replaced while the request waited, or it may send only some statements, which are in the body.
+ * The permissions are checked once, when the head of a request is complete, so that a refused client is not
+ * asked for its body. They are checked again only if the decision could differ: the account has expired or
+ * was replaced while the request waited, or it may send only some statements, which are in the body.
  *
- *     head --> nothing needed, or everybody may --> admitted
- *       `----> login --> permission there? --> admitted, or 401
+ *     head --> no permission needed, or "*" has it --> admitted
+ *       `----> login --> has permission? --> admitted, or 401
  *
- * An Authorization header alone counts, else the certificate that the client has shown. */
+ * If there is an Authorization header, only that header identifies the client. Otherwise the client's
+ * certificate does. */
 #ifndef QUORATE_HTTP_API_ADMISSION_H
 #define QUORATE_HTTP_API_ADMISSION_H
 

@@ -1,8 +1,8 @@
-/* deferred: a request whose answer waits for something: the replica, a thread, a time. An endpoint embeds it
- * as the first member of its own struct.
+/* deferred: a request whose answer waits for the replica, a thread or a timer. An endpoint embeds struct
+ * deferred as the first member of its own struct.
  *
- * The api lives as long as they do. When the replica has stopped, api->closed is set: then only the api's env
- * may still be used. Loop only. */
+ * Each deferred request keeps the api allocated. When the replica has stopped, api->closed is set, and only
+ * the api's env may still be used. Threads: loop only. */
 #ifndef QUORATE_HTTP_API_DEFERRED_H
 #define QUORATE_HTTP_API_DEFERRED_H
 

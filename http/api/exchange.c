@@ -16,7 +16,8 @@
 #include "http/api/refusal.h"
 #include "storage/command/command.h"
 
-/* Longer bodies, and results of writes, would hold up everybody else on the loop. */
+/* Larger bodies and write results are processed on another thread: they would delay all other requests on the
+ * loop. */
 enum { ON_LOOP_MAX = 256 * 1024 };
 
 static void respond_body(struct exchange *x, UNUSED const struct replica_answer *answer)
@@ -24,7 +25,7 @@ static void respond_body(struct exchange *x, UNUSED const struct replica_answer 
     overflow_respond(&x->overflow, x->http, API_JSON, &x->body);
 }
 
-/* One that is equal for equal bytes, on every node. */
+/* Sets the ETag to a hash of the body, so equal bodies have equal ETags on every node. */
 static void tag_body(struct exchange *x)
 {
     uint64_t hash[2];
@@ -57,7 +58,7 @@ static bool is_too_large(const uint8_t *result, size_t n)
     return result_decode(&body, &kind, &failed, &ignored) == 0 && failed.code == Q_TOO_BIG;
 }
 
-/* Away from the loop, where files may be written. */
+/* Never runs on the loop, because it may write files. */
 static void render_any_size(struct exchange *x, const uint8_t *result, size_t n)
 {
     const struct error *file = &x->overflow.failed;
@@ -86,7 +87,7 @@ static void on_reader(struct replica_request *request, const uint8_t *result, si
         CAST(struct exchange, CONTAINER_OF(request, struct exchange, request), EXCHANGE_MAGIC);
 
     render_any_size(x, result, n);
-    if (x->wait_until_us != 0 && (x->unchanged || x->learns)) { /* it is going to wait */
+    if (x->wait_until_us != 0 && (x->unchanged || x->records_tables)) { /* the request is going to wait */
         replica_read_tables(x->api->config.replica, x->command.data, x->command.len, &x->waiting.tables);
     }
 }
@@ -156,8 +157,8 @@ int exchange_read_level(const struct exchange *x, enum read_level *ret_level, st
     for (unsigned i = 0; i < sizeof names / sizeof names[0]; i++) {
         spelling_try(&meant, names[i]);
     }
-    /* Clients of rqlite may send any word for its default; a misspelt level must not read weakly in silence.
-     */
+    /* rqlite's clients may send any word to get the default. But a misspelt level is an error: it must not
+     * silently become a weak read. */
     return x->style == EXCHANGE_SQL && meant.best == NULL
                ? 0
                : error_set(e, Q_INVALID, "level must be none, weak, linearizable or strong");
@@ -242,7 +243,7 @@ void exchange_respond(struct exchange *x, int status)
 
 /* ---- errors ---- */
 
-/* As rqlite does it: a 200, with the error where its clients look for it. */
+/* Builds rqlite's form of an error: the body of a 200, with the error where rqlite's clients expect it. */
 static void refuse_in_results(struct exchange *x, const struct error *why)
 {
     struct json *j = exchange_begin_json(x);
@@ -284,13 +285,14 @@ void exchange_refuse(struct exchange *x, const struct error *why)
     } else if (why->code == Q_TIMEOUT && x->queued) {
         refuse_text(x->http, 408, ERROR_OF(Q_TIMEOUT, "queue wait timeout"));
     } else {
-        /* 500 is what rqlite says to `redirect`. */
+        /* rqlite answers 500 to a request with `redirect` if there is no leader. */
         refuse_text(x->http, no_leader && x->request.only_here ? 500 : refusal_status(why->code), why);
     }
     exchange_free(x);
 }
 
-/* An idempotency key without its first answer. */
+/* Refuses a request whose idempotency key belongs to another request (422), or that was applied but whose
+ * answer is not available (409). */
 static void refuse_key(struct exchange *x, const struct replica_answer *answer)
 {
     bool other = answer->replay == REPLAY_OTHER;
@@ -305,7 +307,7 @@ static void refuse_key(struct exchange *x, const struct replica_answer *answer)
 
 /* ---- through the replica ---- */
 
-/* The leader's raft address where it ran there, else this node's own API address. */
+/* Names the node that ran the request: another node by its raft address, this node by its API address. */
 static void set_served_by(struct exchange *x, uint64_t id)
 {
     const char *scheme = strstr(x->api->address, "://");
@@ -320,7 +322,7 @@ static void set_served_by(struct exchange *x, uint64_t id)
     }
 }
 
-/* ---- reads that the client has the answer of ---- */
+/* ---- conditional reads: the client already has the current answer ---- */
 
 static void respond_unchanged(struct exchange *x)
 {
@@ -337,7 +339,7 @@ static void refuse_closed(struct exchange *x, const char *why)
     exchange_refuse(x, &closed);
 }
 
-static void on_left(void *ctx)
+static void on_client_left(void *ctx)
 {
     struct exchange *x = ctx;
 
@@ -354,12 +356,12 @@ void exchange_allow_any_size(struct exchange *x)
 
     if (overflow_open(&x->overflow, x->api, exports)) {
         x->request.spill = &x->overflow.spill;
-        http_when_left(x->http, on_left, x);
+        http_when_left(x->http, on_client_left, x);
     }
 }
 
-/* What was applied here since then is newer than what the client has: that is what its level asks for, too.
- */
+/* After a change, the read is repeated at READ_NONE: the state that this node has applied since the first
+ * read is newer than the client's, which satisfies the requested level. */
 static void on_woken(struct waiting_request *waiting, enum waiting_why why)
 {
     struct exchange *x =
@@ -382,13 +384,13 @@ static void on_woken(struct waiting_request *waiting, enum waiting_why why)
     }
 }
 
-static void understand(struct env_work *work)
+static void run_parse(struct env_work *work)
 {
     struct exchange *x = CONTAINER_OF(work, struct exchange, work);
-    x->rv = x->understand(x, &x->failed);
+    x->rv = x->parse(x, &x->failed);
 }
 
-static void understood(struct env_work *work)
+static void on_parsed(struct env_work *work)
 {
     struct exchange *x = CONTAINER_OF(work, struct exchange, work);
     struct error e = x->failed;
@@ -397,29 +399,29 @@ static void understood(struct env_work *work)
     if (x->api->closed) {
         refuse_closed(x, "this node is stopping");
     } else {
-        x->understood(x, x->rv, &e);
+        x->parsed(x, x->rv, &e);
     }
 }
 
-void exchange_parse_body(struct exchange *x, int (*how)(struct exchange *x, struct error *e),
-                         void (*done)(struct exchange *x, int rv, const struct error *e))
+void exchange_parse_body(struct exchange *x, int (*parse)(struct exchange *x, struct error *e),
+                         void (*parsed)(struct exchange *x, int rv, const struct error *e))
 {
     size_t n;
 
     http_body(x->http, &n);
-    x->understand = how;
-    x->understood = done;
-    x->work = (struct env_work){.run = understand, .done = understood, .thread = ENV_REQUEST};
+    x->parse = parse;
+    x->parsed = parsed;
+    x->work = (struct env_work){.run = run_parse, .done = on_parsed, .thread = ENV_REQUEST};
     if (n <= ON_LOOP_MAX) {
-        understand(&x->work);
-        understood(&x->work);
+        run_parse(&x->work);
+        on_parsed(&x->work);
     } else {
         env_run(x->api->config.env, &x->work);
     }
 }
 
-/* Equal for requests that get the same answer. */
-static uint64_t sameness(const struct exchange *x)
+/* Returns a hash that is equal for requests that get the same answer. */
+static uint64_t hash_request(const struct exchange *x)
 {
     const char *none = http_header(x->http, "If-None-Match");
     const char *const texts[] = {http_path(x->http), http_raw_query(x->http), none != NULL ? none : ""};
@@ -441,12 +443,12 @@ static void begin_waiting(struct exchange *x)
     if (waiting->woken == NULL) {
         x->level = x->request.level;
         waiting->woken = on_woken;
-        waiting->same = sameness(x);
+        waiting->same = hash_request(x);
         waiting->any_age = x->level == READ_NONE && x->again == NULL;
         waiting->until_us = x->wait_until_us;
-        /* Another node has read: nobody knows which tables. */
+        /* If another node ran the read, its tables are unknown: wait for a change of any table. */
         waiting->tables.any = waiting->tables.any || waiting->tables.count == 0;
-        http_when_left(x->http, on_left, x);
+        http_when_left(x->http, on_client_left, x);
     }
     buf_close(&x->body); /* it may be large */
     overflow_close(&x->overflow);
@@ -464,13 +466,14 @@ void exchange_wait(struct exchange *x, uint64_t due_us, void (*again)(struct exc
     begin_waiting(x);
 }
 
-/* True: X has its answer, or goes on. */
-static bool is_unchanged(struct exchange *x, const struct replica_answer *answer)
+/* Handles a read whose answer the client already has. True if X was answered or now waits; the caller must
+ * not use it any more. */
+static bool handle_unchanged(struct exchange *x, const struct replica_answer *answer)
 {
     struct env *env = x->api->config.env;
     uint64_t now_us = env_now_us(env), wall_ms = env_wall_ms(env);
 
-    if (answer->logged && !x->reads) { /* it may have written: what it found is news */
+    if (answer->logged && !x->reads) { /* it may have written, so the client needs the result */
         x->tag[0] = '\0';
         x->unchanged = false;
     }
@@ -489,8 +492,9 @@ static bool is_unchanged(struct exchange *x, const struct replica_answer *answer
     return true;
 }
 
-/* A client that hears only of the limit would write again. */
-static void tell_done(struct exchange *x, struct replica_answer answer)
+/* Reports that a write was applied although its answer is too large. A client that got only the size error
+ * would repeat the write. */
+static void refuse_oversized_answer(struct exchange *x, struct replica_answer answer)
 {
     error_set(&answer.error, Q_SQL, "this was done, but its answer is larger than the limit of %zu bytes",
               x->body.max);
@@ -515,10 +519,10 @@ bool exchange_fails_match(struct exchange *x, const char *tag)
     return true;
 }
 
-static void conclude(struct exchange *x, const struct replica_answer *answer)
+static void complete_exchange(struct exchange *x, const struct replica_answer *answer)
 {
     if (x->body.failed == Q_TOO_BIG && answer->logged && !x->reads) {
-        tell_done(x, *answer);
+        refuse_oversized_answer(x, *answer);
         return;
     }
     if (x->failed.code != Q_OK) {
@@ -529,7 +533,7 @@ static void conclude(struct exchange *x, const struct replica_answer *answer)
         exchange_free(x);
         return;
     }
-    if (is_unchanged(x, answer) || (x->goes_on != NULL && x->goes_on(x))) {
+    if (handle_unchanged(x, answer) || (x->continues != NULL && x->continues(x))) {
         return;
     }
     if (x->tag[0] != '\0') {
@@ -549,14 +553,14 @@ static void render_on_thread(struct env_work *work)
     buf_clear(&x->result);
 }
 
-static void rendered(struct env_work *work)
+static void on_rendered(struct env_work *work)
 {
     struct exchange *x = CONTAINER_OF(work, struct exchange, work);
 
     if (x->api->closed) {
         refuse_closed(x, "this node is stopping");
     } else {
-        conclude(x, &x->answer);
+        complete_exchange(x, &x->answer);
     }
 }
 
@@ -591,14 +595,14 @@ static void on_done(struct replica_request *request, const struct replica_answer
     if (answer->len > ON_LOOP_MAX && x->render != NULL && answer->result != NULL) {
         buf_put_bytes(&x->result, answer->result, answer->len);
         x->answer = *answer;
-        x->work = (struct env_work){.run = render_on_thread, .done = rendered, .thread = ENV_REQUEST};
+        x->work = (struct env_work){.run = render_on_thread, .done = on_rendered, .thread = ENV_REQUEST};
         env_run(x->api->config.env, &x->work);
         return;
     }
     if (answer->result != NULL) {
         render(x, answer->result, answer->len);
     }
-    conclude(x, answer);
+    complete_exchange(x, answer);
 }
 
 static bool is_abandoned(const struct replica_request *request)
@@ -629,7 +633,7 @@ size_t exchange_name_sender(struct api *api, const struct http_request *r,
     return n < COMMAND_SENDER_MAX ? (size_t)n : COMMAND_SENDER_MAX - 1;
 }
 
-/* What the client of X says besides its command. SENDER is kept. */
+/* Collects the attributes of the request besides its command. The result points into SENDER. */
 static struct origin origin_of(struct exchange *x, char sender[COMMAND_SENDER_MAX])
 {
     const struct account *account = http_client(x->http);

@@ -1,15 +1,16 @@
-/* exchange: one HTTP request on its way through the replica and back: deadlines and levels out of the
- * parameters, errors into statuses.
+/* exchange: passes one HTTP request to the replica, and the result back to the client. It reads deadlines and
+ * read levels from the parameters, and maps errors to HTTP statuses.
  *
- *     exchange_new -> the API puts the command -> exchange_submit -> replica -> render (any thread)
- *                                                                         -> finish (loop) -> http_respond
- *                                                            `-> error   -> the error's answer
+ *     exchange_new -> build the command -> exchange_submit -> replica -> render (any thread)
+ *                                                                |       -> finish (loop) -> http_respond
+ *                                                                `-----> error response
  *
- * A read whose answer has an ETag that the client has already (If-None-Match) is answered 304; with
- * exchange_read_wait() only when its time is over, and until then it is read again when entries are applied.
+ * If the client already has the ETag of a read's answer (If-None-Match), the answer is 304. After
+ * exchange_read_wait(), the 304 is sent only when the wait expires; until then the read is repeated when
+ * entries are applied.
  *
- * The API embeds struct exchange as the first member of its own struct, which exchange_new() makes and which
- * is freed when it has answered. */
+ * An endpoint embeds struct exchange as the first member of its own struct. exchange_new() allocates that
+ * struct, and the exchange frees it after the answer. */
 #ifndef QUORATE_HTTP_API_EXCHANGE_H
 #define QUORATE_HTTP_API_EXCHANGE_H
 
@@ -25,9 +26,9 @@ enum {
     EXCHANGE_WAIT_MAX_S = 3600,
 };
 
-/* How an error of the replica is told to the client. */
+/* The form in which the client gets an error of the replica. */
 enum exchange_style {
-    EXCHANGE_SQL,  /* as rqlite: text, or 200 with {"results":[],"error":...} where it does that */
+    EXCHANGE_SQL,  /* as rqlite: plain text, or for some errors 200 with {"results":[],"error":...} */
     EXCHANGE_JSON, /* {"error":...} */
 };
 
@@ -35,93 +36,97 @@ struct exchange {
     OBJECT_MAGIC;
     struct api *api;
     struct http_request *http;
-    struct replica_request request; /* the API may change what exchange_new() filled */
+    struct replica_request request; /* filled by exchange_new(); the endpoint may change it */
     struct buf command, body;
-    /* A command that is equal for equal requests, for their idempotency key; empty: COMMAND is. */
+    /* The form of the command that is compared for an idempotency key: equal for equal requests. Empty if
+     * COMMAND itself has that property. */
     struct buf same;
-    struct overflow overflow; /* has the beginning of a large BODY; see exchange_allow_any_size() */
+    struct overflow overflow; /* holds the beginning of a large BODY; see exchange_allow_any_size() */
     struct json json;         /* see exchange_begin_json() */
     uint64_t started_us;
     enum exchange_style style;
-    bool pretty, queued; /* queued: a timeout is 408 */
-    /* A write has the idempotency key that its request has; unless it is one of several commands, and not the
-     * one that counts. ONLY_ROWS: an answer without rows is not the last word, and another one may follow. */
+    bool pretty, queued; /* QUEUED: a timeout is answered with 408 */
+    /* A write carries the idempotency key of its request. UNKEYED: true if it does not, because the request
+     * has several commands and another one carries the key. ONLY_ROWS: true if an answer without rows is not
+     * final, so a repetition may get another answer. */
     bool unkeyed, only_rows;
-    struct error failed; /* of render */
-    bool tags;           /* the ETag is that of BODY as render leaves it; render may clear it */
-    char tag[ETAG_MAX];  /* the answer's ETag, by TAGS or by render; "": it has none */
+    struct error failed; /* the error of RENDER */
+    bool tags;           /* true if the ETag is a hash of the rendered BODY; RENDER may clear this */
+    char tag[ETAG_MAX];  /* the answer's ETag, set through TAGS or by RENDER; "": none */
     uint64_t wait_until_us;
-    uint64_t due_ms; /* by render: without a change, the answer is another one from then on (Unix time); 0:
-                        never */
-    bool learns;     /* exchange_wait() may follow: the tables that are read are remembered */
+    uint64_t due_ms;     /* set by RENDER: Unix time when the answer changes without a write; 0: never */
+    bool records_tables; /* true if the tables of the read are recorded for exchange_wait() */
     /* Private. */
-    bool unchanged; /* the client has this answer */
-    bool reads;     /* the command does */
+    bool unchanged; /* true if the client already has this answer */
+    bool reads;     /* true if the command only reads */
     enum read_level level;
-    uint64_t index; /* of the last answer */
+    uint64_t index; /* log index of the last answer */
     void (*again)(struct exchange *x);
     struct waiting_request waiting;
-    struct env_work work; /* of exchange_parse_body(), or of a render on a thread, and what that is given */
+    struct env_work work; /* parses the body, or renders RESULT and ANSWER, on another thread */
     struct buf result;
     struct replica_answer answer;
-    int rv; /* of UNDERSTAND */
-    int (*understand)(struct exchange *x, struct error *e);
-    void (*understood)(struct exchange *x, int rv, const struct error *e);
-    /* Turns the result's N bytes into body or whatever finish needs. For reads and long results on a reader
-     * thread, else on the loop; at most once. An error becomes the answer. NULL: the result does not matter.
-     */
+    int rv; /* the code that PARSE returned */
+    int (*parse)(struct exchange *x, struct error *e);
+    void (*parsed)(struct exchange *x, int rv, const struct error *e);
+    /* Converts the N bytes of the result into BODY, or into other input for FINISH. Runs at most once for
+     * each result: on a reader thread for reads and long results, otherwise on the loop. If it fails, its
+     * error is the answer. NULL: the result is ignored. */
     int (*render)(struct exchange *x, const uint8_t *result, size_t n, struct error *e);
-    /* On the loop, before finish; may be NULL. True: the exchange asks something else first, or later. */
-    bool (*goes_on)(struct exchange *x);
-    /* On the loop, after a render that did not fail: answers with http_respond(); at first with BODY as JSON.
-     */
+    /* Runs on the loop before FINISH; may be NULL. Returns true if the exchange is not finished, because it
+     * submits another command now or later. */
+    bool (*continues)(struct exchange *x);
+    /* Runs on the loop after a successful RENDER, and answers with http_respond(). The default sends BODY as
+     * JSON. */
     void (*finish)(struct exchange *x, const struct replica_answer *answer);
 };
 
-/* SIZE bytes, zeroed, with the exchange at their beginning. Fills the request from the parameters timeout,
- * db_timeout, freshness, redirect. NULL: out of memory, and R has its answer. */
+/* Allocates SIZE zeroed bytes that begin with the exchange. Fills the request from the parameters timeout,
+ * db_timeout, freshness and redirect. Without memory, answers R and returns NULL. */
 void *exchange_new(size_t size, struct api *api, struct http_request *r, enum exchange_style style);
-/* Begins an object as the only content of X's body, indented as the client wants it. Any thread. */
+/* Clears X's body and begins a JSON object in it, indented if the client asks for that. Any thread. */
 struct json *exchange_begin_json(struct exchange *x);
-/* X's answer may have any size (overflow.h). Its render reads rows with result_spill_next() from X's
- * REQUEST.SPILL and calls overflow_flush() behind each; its finish answers with overflow_respond(). */
+/* Allows an answer of any size (overflow.h). X's RENDER must read rows from REQUEST.SPILL with
+ * result_spill_next(), and call overflow_flush() after each row. Its FINISH must answer with
+ * overflow_respond(). */
 void exchange_allow_any_size(struct exchange *x);
 /* Ends the object and answers with it. */
 void exchange_respond(struct exchange *x, int status);
-/* Ends an exchange that was not submitted with an error's answer. */
+/* Answers with the error WHY, and frees X. X must not be pending in the replica. */
 void exchange_refuse(struct exchange *x, const struct error *why);
 /* Frees an exchange that was not submitted and whose request the caller has answered. */
 void exchange_free(struct exchange *x);
-/* UNDERSTAND makes the command out of the request's body, on another thread if that is long; then UNDERSTOOD
- * gets what it returned, on the loop. */
-void exchange_parse_body(struct exchange *x, int (*understand)(struct exchange *x, struct error *e),
-                         void (*understood)(struct exchange *x, int rv, const struct error *e));
+/* Calls PARSE to build the command from the request's body, on another thread if the body is long. Then calls
+ * PARSED on the loop with the code and the error of PARSE. */
+void exchange_parse_body(struct exchange *x, int (*parse)(struct exchange *x, struct error *e),
+                         void (*parsed)(struct exchange *x, int rv, const struct error *e));
 /* Checks the command and hands it to the replica. */
 void exchange_submit(struct exchange *x);
 /* The same if RV is 0; else refuses X with E. */
 void exchange_submit_if(struct exchange *x, int rv, const struct error *e);
-/* The parameter `level`, by default linearizable; of EXCHANGE_SQL weak, also for a word that is not near any
- * level. Q_INVALID names the levels. */
+/* Reads the parameter `level`. The default is linearizable. For EXCHANGE_SQL the default is weak, and it also
+ * applies to a word that resembles no level. Errors: Q_INVALID, whose text lists the levels. */
 int exchange_read_level(const struct exchange *x, enum read_level *ret_level, struct error *e);
-/* The parameter `wait` of a read, into WAIT_UNTIL_US, unless it has no value. Q_INVALID. */
+/* Sets WAIT_UNTIL_US from the parameter `wait` of a read, if that has a value. Errors: Q_INVALID. */
 int exchange_read_wait(struct exchange *x, struct error *e);
-/* In GOES_ON: X waits until a table has changed that the last command with LEARNS has read, until DUE_US (0:
- * nobody knows when), or until its time is over, then calls AGAIN. Of equal requests one is woken, and two
- * more whenever one of them was answered. */
+/* Call this in CONTINUES. X waits, and then calls AGAIN. The wait ends when a table changes that the last
+ * command with RECORDS_TABLES has read, at DUE_US (0: none), or at WAIT_UNTIL_US. Of several equal requests
+ * only one is woken at first, and two more each time one of them is answered. */
 void exchange_wait(struct exchange *x, uint64_t due_us, void (*again)(struct exchange *x));
-/* What a write asks of what is there, by If-Match and If-None-Match. KV_IF_VERSION: it has the ETag in
- * If-Match. Q_INVALID. */
+/* Reads the condition of a write from If-Match and If-None-Match. With KV_IF_VERSION, If-Match has the
+ * required ETag. Errors: Q_INVALID. */
 int exchange_read_condition(const struct http_request *r, enum kv_condition *ret_condition, struct error *e);
-/* If X is a GET or HEAD whose If-Match lacks TAG, the ETag of its answer ("": none): answers 412 and returns
- * true. The exchange does this itself for its own TAG. */
+/* If X is a GET or HEAD with an If-Match that does not list TAG, answers 412 and returns true. TAG is the
+ * ETag of the answer, or "". The exchange makes this check itself for its field TAG. */
 bool exchange_fails_match(struct exchange *x, const char *tag);
-/* X is a read with the parameters `level` and `wait`. Q_INVALID. */
+/* Applies the parameters `level` and `wait` to the read X. Errors: Q_INVALID. */
 int exchange_begin_read(struct exchange *x, struct error *e);
-/* Reads happen at LEVEL, at first READ_LINEARIZABLE; its own timeout is heeded. */
+/* Sets the read level, which is initially READ_LINEARIZABLE. That level also uses the parameter
+ * linearizable_timeout. */
 void exchange_set_level(struct exchange *x, enum read_level level);
-/* The header Idempotency-Key, borrowed from R; NULL: there is none. Q_INVALID. */
+/* Returns the header Idempotency-Key, borrowed from R, or NULL if there is none. Errors: Q_INVALID. */
 int exchange_read_key(const struct http_request *r, const char **ret_key, struct error *e);
-/* The client and the route of R, for the audit. Returns the length; 0: there is no audit. */
+/* Writes the client and the route of R for the audit log. Returns the length, or 0 if auditing is off. */
 size_t exchange_name_sender(struct api *api, const struct http_request *r,
                             char ret_sender[COMMAND_SENDER_MAX]);
 

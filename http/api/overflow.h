@@ -1,12 +1,12 @@
-/* overflow: an answer that is too large for memory, in two files of DIR/spool.
+/* overflow: keeps an answer that is too large for memory in two files of DIR/spool.
  *
  *     reader: rows -> first file (result_spill.h); the read transaction ends
  *     reader: first file -> JSON -> second file; the first file is removed; the reader is free
- *     loop:   second file -> client, as fast as that takes it
+ *     loop:   second file -> client, at the client's pace
  *
- * So the answer is of one state, it is whole before its first byte leaves, and it has a Content-Length and an
- * ETag like a small one. A slow client holds neither a reader nor the WAL. Where the disk has no room, an
- * answer stays in memory, within the limits that hold there.
+ * So the answer shows one state of the database, it is complete before its first byte is sent, and it has a
+ * Content-Length and an ETag like a small one. A slow client holds neither a reader nor the WAL. If the disk
+ * is full, the answer stays in memory, and the memory limits apply.
  *
  * Threads: the loop, unless a function says otherwise. */
 #ifndef QUORATE_HTTP_API_OVERFLOW_H

@@ -1,5 +1,5 @@
-/* params: the query parameters that several endpoints share, and their checking, which every endpoint does
- * alike before anything else. */
+/* params: reads the query parameters that several endpoints share. They are checked in the same way for every
+ * endpoint, before its handler runs. */
 #ifndef QUORATE_HTTP_API_PARAMS_H
 #define QUORATE_HTTP_API_PARAMS_H
 

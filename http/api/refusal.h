@@ -1,5 +1,5 @@
-/* refusal: answers that tell of an error. Each has the reason in the header X-Quorate-Reason, and its number,
- * if there is one, in X-Quorate-Number. JSON under /v1/ has both as members, too. */
+/* refusal: error responses. Each has the reason in the header X-Quorate-Reason, and its number, if there is
+ * one, in X-Quorate-Number. JSON under /v1/ has both as members, too. */
 #ifndef QUORATE_HTTP_API_REFUSAL_H
 #define QUORATE_HTTP_API_REFUSAL_H
 

@@ -1,5 +1,4 @@
-/* routes: the paths of the node's API, each with its handler and what the reference says of it. It does not
- * know what the handlers do. */
+/* routes: the table of the node's HTTP routes, each with its handler and its text for the reference. */
 #ifndef QUORATE_HTTP_API_ROUTES_H
 #define QUORATE_HTTP_API_ROUTES_H
 

@@ -13,7 +13,7 @@ struct kept_request {
     uint64_t until_ms;
 };
 
-/* A member announces its rules when it connects, which is before it votes. */
+/* A member announces its command version when it connects, which is before it votes. */
 static bool may_still_come(const struct api *api, enum ability ability)
 {
     struct replica_status status;

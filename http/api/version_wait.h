@@ -1,5 +1,5 @@
-/* version_wait: keeps a request for a moment if its handler must know the rules of the cluster, and this node
- * has not yet heard from all members, as in the first seconds of a new cluster. Loop only. */
+/* version_wait: delays a request briefly if its handler needs the cluster's command version and this node has
+ * not yet heard from all members, as in the first seconds of a new cluster. Threads: loop only. */
 #ifndef QUORATE_HTTP_API_VERSION_WAIT_H
 #define QUORATE_HTTP_API_VERSION_WAIT_H
 

@@ -1,11 +1,11 @@
-/* waiting: requests that wait until a table that they read has changed. It does not run them.
+/* waiting: requests that wait until a table that they read has changed. The caller repeats the read.
  *
  *     waiting_begin -> an entry changes a table -> woken(CHANGED) -> the request reads again -> waiting_begin
  *                   -> its time is over, the client has left, the node stops -> woken -> waiting_end
  *
- * Requests with the same number read the same: the first of them reads again, and the others only if it got
- * another result. After all that read again have ended there is a pause, four times as long as they took,
- * so that other requests have most of the time. Loop only. */
+ * Requests with the same hash make the same read. The first of them repeats it, and the others do so only if
+ * its result has changed. After the repeated reads have ended, the module pauses for four times their
+ * duration, which leaves most of the time to other requests. Threads: loop only. */
 #ifndef QUORATE_HTTP_API_WAITING_H
 #define QUORATE_HTTP_API_WAITING_H
 

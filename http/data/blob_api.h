@@ -3,10 +3,10 @@
  *     PUT: pieces -> blob.put, which makes the name point to them -> answer
  *     GET: blob.get -> answer (pieces)
  *
- * A body is cut into pieces while it arrives, of which a few are on their way into the log at once, so that
- * any size takes the same memory. Each piece is a write of its own; nobody sees them before the blob's name
- * points to them. What fails for a while is sent again until there was no progress for the time of the
- * request. A content never changes; one that was replaced or deleted stays for an hour. */
+ * A body is split into pieces while it arrives. Only a few pieces are being written to the log at a time, so
+ * memory use does not depend on the size. Each piece is a separate write, and is invisible until the blob's
+ * name points to it. After a temporary error a piece is sent again, until there was no progress for the
+ * request's timeout. A content is immutable; after it is replaced or deleted, it is kept for an hour. */
 #ifndef QUORATE_HTTP_DATA_BLOB_API_H
 #define QUORATE_HTTP_DATA_BLOB_API_H
 

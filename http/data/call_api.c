@@ -1,5 +1,5 @@
-/* call_api: calls of procedures (storage/stores/procedures.h) over HTTP, and what is made of them: rules,
- * changes, the audit. */
+/* call_api: calls of procedures (storage/stores/procedures.h) over HTTP, and the routes that are built on
+ * them: retention rules, changes and the audit log. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -97,7 +97,7 @@ static uint64_t put_changes(struct json *j, struct cursor *body, const struct re
 
 /* ---- failures ---- */
 
-/* The rule.add of older rules refuses newer parameters in the words of its release, which name no cause. */
+/* In older command versions, rule.add refuses newer parameters with a message that names no cause. */
 static void explain_new_parameters(struct call_exchange *c)
 {
     static const char confirm[] = "\"confirm\"", every[] = "\"every\"";
@@ -115,7 +115,7 @@ static void explain_new_parameters(struct call_exchange *c)
     }
 }
 
-/* Whether the call is of a store's procedure that the rules in force lack. */
+/* True if the call is of a built-in procedure that the command version in force lacks. */
 static bool is_too_new(const struct call_exchange *c)
 {
     uint8_t command_version = replica_next_command_version(c->x.api->config.replica);
@@ -297,7 +297,7 @@ static void call_api_submit(struct call_exchange *c, bool asks)
     c->x.only_rows = c->until_us != 0; /* else each later call would find nothing, too */
     c->x.render = asks ? render_ready : render;
     c->x.tags = !asks && !c->events;
-    c->x.learns = asks;
+    c->x.records_tables = asks;
     buf_clear(&c->x.command);
     buf_clear(&c->x.body);
     exchange_set_level(&c->x, asks ? READ_NONE : c->level);
@@ -319,7 +319,7 @@ static bool can_pass(const struct error *failed)
     return refusal != NULL && refusal->code == Q_CONFLICT;
 }
 
-static bool goes_on(struct exchange *x)
+static bool continues(struct exchange *x)
 {
     struct call_exchange *c = (struct call_exchange *)x;
     struct env *env = x->api->config.env;
@@ -354,7 +354,7 @@ static int read_wait(struct call_exchange *c, struct error *e)
         return rv;
     }
     c->until_us = c->x.wait_until_us;
-    c->x.goes_on = goes_on;
+    c->x.continues = continues;
     return 0;
 }
 

@@ -1,4 +1,4 @@
-/* deploy_api: makes, replaces and deletes procedures (storage/stores/procedures.h). A request is one
+/* deploy_api: creates, replaces and deletes procedures (storage/stores/procedures.h). A request is one
  * transaction. It stores all of its procedures before it compiles any, so they may name each other. */
 #include <jansson.h>
 #include <stdio.h>
@@ -111,7 +111,7 @@ static void put_storing(struct deploy_exchange *d, unsigned i, const struct proc
 
     if (is_new) {
         put_step(d, ROLE_NONE, i, "CALL job.deploy(?, ?, ?, ?, ?, ?)", values, 6);
-    } else { /* the list does not stay: these rules cannot tell whether it fits the new body */
+    } else { /* drops the parameter list: this command version cannot check it against the new body */
         put_step(d, ROLE_NONE, i,
                  "INSERT INTO " PROCEDURES_TABLE "(name, body, parameters) VALUES(?, ?, nullif(?, ''))"
                  " ON CONFLICT(name) DO UPDATE SET parameters = excluded.parameters, body = excluded.body",
@@ -534,7 +534,7 @@ static void begin_post(void *ctx, struct http_request *r)
     }
 }
 
-/* ---- the routes: older rules need other statements ---- */
+/* ---- the routes: older command versions need other statements ---- */
 
 void deploy_api_put(void *ctx, struct http_request *r)
 {

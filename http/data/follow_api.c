@@ -1,5 +1,5 @@
-/* follow_api: /v1/follow. A client gets the events of subscribers.h as a stream of server-sent events, or
- * some of them as the answer to a request that may wait. */
+/* follow_api: /v1/follow. A client gets the events of subscribers.h as a stream of server-sent events, or in
+ * batches by long polling. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -188,8 +188,9 @@ static bool choose_rows(struct forget_exchange *f, const json_t *all)
     return good;
 }
 
-/* The rule ends here, and the next one follows. It is no failure that there is no table, as no rule was ever
- * made, or the store of a place is not used, or older rules lack its procedure. */
+/* Ends the current rule after an error; the next rule follows. These errors are not failures: the table is
+ * missing because no rule was ever made, the store of a place is unused, or the command version lacks its
+ * procedure. */
 static void take_failure(struct forget_exchange *f, const struct cursor *why)
 {
     char *failed = f->rule[f->at].failed;
@@ -241,7 +242,7 @@ static int render(struct exchange *x, const uint8_t *result, size_t n, struct er
     return buf_check(&x->body, "the rows of a rule", e);
 }
 
-static bool goes_on(struct exchange *x)
+static bool continues(struct exchange *x)
 {
     struct forget_exchange *f = (struct forget_exchange *)x;
 
@@ -427,7 +428,7 @@ void forget_api_forget(void *ctx, struct http_request *r)
     }
     f->x.render = render;
     f->x.finish = forget_api_finish;
-    f->x.goes_on = goes_on;
+    f->x.continues = continues;
     f->x.unkeyed = true; /* repeating it is harmless */
     command_put_sql(&f->x.command, COMMAND_SQL_QUERY, 0, 2);
     command_put_statement(&f->x.command, rules, strlen(rules), 0);

@@ -1,5 +1,5 @@
-/* kv_api: the key-value store over HTTP. Everything behind the namespace's slash is the key, so it may hold
- * slashes as they are. */
+/* kv_api: the key-value store over HTTP. The whole path after the namespace and its slash is the key, so a
+ * key may contain unescaped slashes. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -25,7 +25,7 @@ enum { KV_LIST_DEFAULT = 100, KV_ID_MAX = 65 };
 struct kv_exchange {
     struct exchange x;
     bool touches;   /* the request only renews the key's time to live */
-    bool can_touch; /* the rules had its procedures when it came */
+    bool can_touch; /* true if the command version had the procedures for that at its arrival */
     /* What render found; for finish. */
     bool done, found;
     uint64_t version, until_ms;
@@ -228,7 +228,7 @@ static void finish_get(struct exchange *x, UNUSED const struct replica_answer *a
     http_respond(x->http, 200, "application/octet-stream", &x->body);
 }
 
-/* Under older rules it is the procedure that is not found, and not the key. */
+/* With an older command version, "not found" refers to the procedure, not to the key. */
 static int touch_refused(struct kv_exchange *k, struct error *e)
 {
     k->found = e->reason != Q_NOT_FOUND;

@@ -1,5 +1,5 @@
 /* procedure_api: lists and shows procedures (storage/stores/procedures.h), their jobs and their versions.
- * deploy_api changes them, and shares the following. */
+ * deploy_api changes them, and shares the declarations below. */
 #ifndef QUORATE_HTTP_DATA_PROCEDURE_API_H
 #define QUORATE_HTTP_DATA_PROCEDURE_API_H
 

@@ -1,5 +1,5 @@
-/* procedure_file: the text of a procedure as a client sends it. Comments before the first statement may say
- * what otherwise the request says:
+/* procedure_file: parses the text of a procedure as a client sends it. Comments before the first statement
+ * can replace the parameters of the request:
  *
  *     -- parameters: sku, n=1
  *     -- every: 1h                or "-- at: 03:30", or "-- cron: 0 3 * * 1-5"

@@ -1,13 +1,14 @@
 /* subscribers: the clients that follow a table, a namespace, a log or a queue, and the reads that they share.
- * It does not know how a client gets its events.
+ * The caller delivers the events to the clients.
  *
  *     subscribers_join -> BEHIND --- a read reaches the end ---> CURRENT
  *                         ^                                       |
  *                         '-- subscribers_resume <- PARKED <--------' a page comes while it is paused
  *
  * Each source has two reads at most. One is for all current subscribers, and runs when a table has changed
- * (waiting.h). The other serves those that are behind, in turn, and with the first all that its page covers.
- * No page is kept for a subscriber: one that is slow delays no other and needs no memory here. Loop only. */
+ * (waiting.h). The other serves the subscribers that are behind, in turn; its page also goes to every other
+ * subscriber whose position it covers. No page is kept for a subscriber, so a slow subscriber delays no other
+ * and needs no memory here. Threads: loop only. */
 #ifndef QUORATE_HTTP_DATA_SUBSCRIBERS_H
 #define QUORATE_HTTP_DATA_SUBSCRIBERS_H
 

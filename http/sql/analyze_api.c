@@ -1,6 +1,6 @@
-/* analyze_api: what becomes of SQL statements on their way into the log. "original" and "rewritten" are
- * equal: the log holds statements as they came. "from_log" has the functions whose values the entry brings.
- */
+/* analyze_api: shows how SQL statements would be written to the log. "original" and "rewritten" are equal,
+ * because the log stores statements unchanged. "from_log" lists the functions whose values come from the log
+ * entry. */
 #include <string.h>
 
 #include "http/api/deferred.h"

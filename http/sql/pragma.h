@@ -1,6 +1,7 @@
 /* pragma: the PRAGMAs that rqlite refuses for a whole request, because they would change how the database
  * file is written: journal_mode, synchronous, query_only and wal_autocheckpoint where they are set,
- * wal_checkpoint always. It does not know which other statements the store refuses, each by itself. */
+ * wal_checkpoint always. The store refuses other statements individually; this module does not check
+ * those. */
 #ifndef QUORATE_HTTP_SQL_PRAGMA_H
 #define QUORATE_HTTP_SQL_PRAGMA_H
 

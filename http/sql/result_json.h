@@ -1,20 +1,20 @@
 /* result_json: the results of SQL statements (storage/command/result.h) as the JSON that rqlite's clients
  * read.
  *
- * An entry has only the keys that say something: {} for a statement that changed nothing, no "values" where
- * there are no rows. A write gives last_insert_id and rows_affected; a read columns, types and values; a
- * failure error. With `associative` a read gives types and rows, each keyed by column name in byte order (of
- * columns with one name the last counts), and a write has "rows":null.
+ * An entry has only the keys that carry information: {} for a statement that changed nothing, no "values"
+ * where there are no rows. A write gives last_insert_id and rows_affected; a read columns, types and values;
+ * a failure gives error. With `associative` a read gives types and rows, each keyed by column name in byte
+ * order (of columns with one name the last counts), and a write has "rows":null.
  *
  * The type of a column is its declared type in lower case; where none is declared, that of the first row's
- * value, "" if that is NULL or there is no row. The type also rules how values look: a boolean integer is
- * true or false; date, datetime and timestamp are RFC 3339 (timestamp.h); a blob is base64 (or with
- * `blob_array` an array of numbers), but in a text-like or untyped column a plain string. With `exact` values
- * look as in SQL, whatever their column: a blob is "x'00ff'", as parameters have it, and a real has a point.
+ * value, "" if that is NULL or there is no row. The type also decides how values are written: a boolean
+ * integer is true or false; date, datetime and timestamp are RFC 3339 (timestamp.h); a blob is base64 (or
+ * with `blob_array` an array of numbers), but in a text-like or untyped column a plain string. With `exact`
+ * values look as in SQL, whatever their column: a blob is "x'00ff'", as parameters have it, and a real has a
+ * point.
  *
  * With `packed` an element of "values" can be a string in place of a row: base64 of whole rows, each value as
- * value_put() writes it. Such rows have no blob, no infinity, and only valid UTF-8.
- */
+ * value_put() writes it. Such rows have no blob, no infinity, and only valid UTF-8. */
 #ifndef QUORATE_HTTP_SQL_RESULT_JSON_H
 #define QUORATE_HTTP_SQL_RESULT_JSON_H
 

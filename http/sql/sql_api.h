@@ -1,13 +1,13 @@
-/* sql_api: /db/execute, /db/query and /db/request, as rqlite's clients know them.
+/* sql_api: /db/execute, /db/query and /db/request, compatible with rqlite's clients.
  *
  * Answers are 200, also when statements fail, with {"results":[...],"error":...,"time":...,
- * "sequence_number":...,"raft_index":...}, where all but results are left out when they have nothing to say.
+ * "sequence_number":...,"raft_index":...}, where all fields except results are omitted when they are empty.
  * An unknown `level` is weak.
  *
- * A queued write (`queue`, with or without `wait`) is answered when it is done, as any other: group commit
- * makes the batches that rqlite's queue is for, and an answer that comes before the write is durable would be
- * a promise that a crash breaks. What remains of the queue is its form: no results, a sequence_number, 408
- * when `timeout` runs out. */
+ * A queued write (`queue`, with or without `wait`) is answered after it is applied, like any other write.
+ * Group commit already makes the batches that rqlite's queue is for, and a crash could lose a write that was
+ * acknowledged before it was durable. Only the form of the answer follows rqlite's queue: no results, a
+ * sequence_number, and 408 when `timeout` expires. */
 #ifndef QUORATE_HTTP_SQL_SQL_API_H
 #define QUORATE_HTTP_SQL_SQL_API_H
 

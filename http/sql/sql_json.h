@@ -1,4 +1,4 @@
-/* sql_json: the JSON body of /db/execute, /db/query and /db/request as the bytes of an SQL command.
+/* sql_json: converts the JSON body of /db/execute, /db/query and /db/request to an SQL command.
  *
  * The body is an array of statements; each is a string, or an array of the SQL string and its parameters.
  * Empty strings are no statements; what follows the closing bracket is ignored. Parameters:
@@ -10,8 +10,9 @@
  *     array of integers 0..255   BLOB
  *     any other array            TEXT: its JSON without white space, and else as it came
  *     null                       NULL
- *     object                     named parameters, keyed without their sigil. TEXT as such an array if it is
- * the value of a name, or if the SQL has only ? and lacks values without the objects */
+ *     object                     named parameters, keyed without their sigil. An object is TEXT, like
+ *                                such an array, if it is the value of a name, or if the SQL has only ?
+ *                                and would have too few values without the objects */
 #ifndef QUORATE_HTTP_SQL_SQL_JSON_H
 #define QUORATE_HTTP_SQL_SQL_JSON_H
 

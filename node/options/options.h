@@ -1,10 +1,10 @@
-/* options: one table of everything that can be set, which feeds flags, environment, configuration file,
- * --help and the library. It does not know what the options do.
+/* options: the table of all options, which feeds flags, environment, configuration file, --help and the
+ * library.
  *
  * Precedence: flags, then environment (QUORATE_ and the name in capitals, '-' as '_'), then the INI file (its
  * keys are the names; sections are ignored), then the default. Sizes take K, M, G; times take ms, s, m, h, d,
- * and are milliseconds without. The secret and the key never come from the command line: everybody on the
- * machine can read that. */
+ * and are milliseconds without a unit. The secret and the key never come from the command line: every user of
+ * the machine can read it. */
 #ifndef QUORATE_NODE_OPTIONS_OPTIONS_H
 #define QUORATE_NODE_OPTIONS_OPTIONS_H
 

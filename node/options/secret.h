@@ -1,9 +1,9 @@
-/* secret: what the members prove to each other, as an operator gives it: in a file or as a text.
+/* secret: reads the shared secret with which members authenticate each other, from a file or a string.
  *
- * Two lines are two secrets, for the time in which the secret is changed: this node proves the first to the
- * others, and accepts both. Text of two lines may also be one secret, as some tools wrap a long one: it is
- * accepted as a whole, too. Blank lines, comments ("# of the cluster orders"), a byte order mark and UTF-16
- * are no part of a secret; but the first release took the whole file for one, which is accepted, too. */
+ * Two lines are two secrets, for use while the secret is rotated: this node authenticates with the first, and
+ * accepts both. Some tools wrap one long secret into two lines, so both lines together are accepted as a
+ * secret, too. Blank lines, comments ("# of the cluster orders"), a byte order mark and UTF-16 encoding are
+ * not part of a secret. The first release used the whole file as the secret, so that is also accepted. */
 #ifndef QUORATE_NODE_OPTIONS_SECRET_H
 #define QUORATE_NODE_OPTIONS_SECRET_H
 

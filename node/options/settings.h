@@ -1,5 +1,5 @@
-/* settings: what the options mean together: the list of members and the secret taken apart, addresses filled
- * in, and what does not fit together refused. It does not start anything. */
+/* settings: derives a node's configuration from its options. It parses the member list and the secret, fills
+ * in addresses, and refuses options that contradict each other. It starts nothing. */
 #ifndef QUORATE_NODE_OPTIONS_SETTINGS_H
 #define QUORATE_NODE_OPTIONS_SETTINGS_H
 

@@ -11,7 +11,8 @@ static const struct {
     {OPTION_readers, "1", false},          {OPTION_transaction_bytes, "8M", false},
 };
 
-/* The size of the log files is given, or that of an open transaction: by older rules it fits into one. */
+/* True if the size of a log segment or of an open transaction is configured. In older command versions a
+ * transaction must fit into one segment. */
 static bool has_other_files(const struct options *o)
 {
     return o->source[OPTION_segment_bytes] != FROM_DEFAULT ||

@@ -1,4 +1,4 @@
-/* small: the defaults of a node with the option small or temporary. Options that are given win. */
+/* small: the defaults of a node with the option small or temporary. Explicit options override them. */
 #ifndef QUORATE_NODE_OPTIONS_SMALL_H
 #define QUORATE_NODE_OPTIONS_SMALL_H
 

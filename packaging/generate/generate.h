@@ -1,5 +1,5 @@
 /* generate: writes the manual pages and the shell completions from the tables of options and commands, so
- * that they name what the programs have. Runs during the build. */
+ * that they always match the programs. Runs during the build. */
 #ifndef QUORATE_PACKAGING_GENERATE_GENERATE_H
 #define QUORATE_PACKAGING_GENERATE_GENERATE_H
 
