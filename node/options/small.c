@@ -11,7 +11,8 @@ static const struct {
     {OPTION_readers, "1", false},          {OPTION_transaction_bytes, "8M", false},
 };
 
-/* The size of the log files is given, or that of an open transaction: by older rules it fits into one. */
+/* True if the size of a log segment or of an open transaction is configured. In older command versions a
+ * transaction must fit into one segment. */
 static bool has_other_files(const struct options *o)
 {
     return o->source[OPTION_segment_bytes] != FROM_DEFAULT ||
@@ -21,15 +22,14 @@ static bool has_other_files(const struct options *o)
 int small_set_options(struct options *o, struct error *e)
 {
     bool small = options_number(o, OPTION_small) != 0, temporary = options_number(o, OPTION_temporary) != 0;
-    int rv = 0;
 
-    for (size_t i = 0; rv == 0 && i < sizeof defaults / sizeof defaults[0]; i++) {
+    for (size_t i = 0; i < sizeof defaults / sizeof defaults[0]; i++) {
         enum option option = defaults[i].option;
         bool by_size_of_files = option == OPTION_segment_bytes || option == OPTION_space_min_bytes;
 
         if ((small || (temporary && defaults[i].temporary)) && !(by_size_of_files && has_other_files(o))) {
-            rv = options_set(o, options_name(option), defaults[i].value, FROM_DEFAULT, e);
+            TRY(options_set(o, options_name(option), defaults[i].value, FROM_DEFAULT, e));
         }
     }
-    return rv;
+    return 0;
 }
