@@ -70,7 +70,7 @@ static void put_members(struct buf *out, const struct command *command)
 }
 
 /* Describes the command. Appends nothing for a read, or for a step of a request that gets its own row. */
-static void put_what(struct buf *out, const struct command *command)
+static void put_description(struct buf *out, const struct command *command)
 {
     struct cursor next = command->statement;
     char text[AUDIT_STATEMENT_MAX];
@@ -146,7 +146,8 @@ static void put_result(struct buf *out, struct cursor result)
     }
 }
 
-/* Errors repeat values in quotes, which may hold other quotes. */
+/* Replaces the quoted part of RESULT with a question mark. Errors quote values, which may contain further
+ * quotes. */
 static void hide_quoted(struct buf *result)
 {
     size_t from = 0, to = result->len;
@@ -158,18 +159,19 @@ static void hide_quoted(struct buf *result)
         to--;
     }
     if (from < to) {
-        to = to > from + 1 ? to : result->len; /* the error was cut */
+        to = to > from + 1 ? to : result->len; /* the message was truncated */
         result->data[from] = '?';
         memmove(result->data + from + 1, result->data + to, result->len - to);
         result->len -= to - from - 1;
     }
 }
 
-/* ---- acts of the leader ---- */
+/* ---- the leader's own commands ---- */
 
-/* Appends nothing, unless the command ends the run of a retention rule and its ANSWER has the two texts. */
-static void put_run(const struct audit *a, const struct command *command, struct cursor answer,
-                    struct buf *what, struct buf *result)
+/* Appends the description and the result of a retention rule's run. Appends nothing unless the command ends
+ * such a run and its ANSWER has the two texts. */
+static void put_rule_run(const struct audit *a, const struct command *command, struct cursor answer,
+                         struct buf *what, struct buf *result)
 {
     struct cursor next = command->statement;
     struct result_sql item;
@@ -239,9 +241,9 @@ int audit_write(struct audit *a, const void *bytes, size_t n, const struct curso
         return 0;
     }
     if ((command.flags & COMMAND_SENT) != 0 && cursor_left(&command.sender) == 0) {
-        put_run(a, &command, *answer, &what, &result);
+        put_rule_run(a, &command, *answer, &what, &result);
     } else {
-        put_what(&what, &command);
+        put_description(&what, &command);
         put_result(&result, *answer);
         hide_quoted(&result);
     }

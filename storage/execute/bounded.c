@@ -14,14 +14,14 @@
 
 enum {
     CURSORS_MAX = 64,
-    LOOPS_MAX = 4, /* of one program, one behind the other; each can have twice the rows of the one before */
-    GROWING_MAX = 8,  /* functions and || of one statement whose value is longer than what they are given */
-    CALLS_MAX = 16,   /* that one call of a client makes, at all depths */
-    SHAPED_MAX = 4096 /* bytes of a text whose values are left out: reading it takes time on the loop */
+    LOOPS_MAX = 4,    /* consecutive loops in one program; each can double the number of rows */
+    GROWING_MAX = 8,  /* functions and || per statement that lengthen their input */
+    CALLS_MAX = 16,   /* nested calls per call of a client, at all depths */
+    SHAPED_MAX = 4096 /* a longer text is hashed with its values: tokenizing it delays the event loop */
 };
 
-/* Without a loop, each runs once, and none takes longer than it takes to copy its values. */
-static const char *const once[] = {
+/* Opcodes that run once unless they are in a loop, and take no longer than copying their values. */
+static const char *const cheap_opcodes[] = {
     /* the program */
     "Init", "Transaction", "Halt", "HaltIfNull", "Goto", "Return", "BeginSubrtn", "InitCoroutine",
     "EndCoroutine", "Yield", "Once", "Param", "Program", "Noop", "Explain", "Trace", "ReadCookie",
@@ -41,7 +41,7 @@ static const char *const once[] = {
     "ResetCount", "FkCheck", "FkCounter", "FkIfZero"};
 
 /* Functions whose result is no longer than their arguments, and takes no longer than copying them. */
-static const char *const plain[] = {
+static const char *const cheap_functions[] = {
     /* of time */
     "date", "time", "datetime", "julianday", "strftime", "unixepoch", "current_timestamp", "current_date",
     "current_time",
@@ -75,25 +75,25 @@ static bool is_one_of(const char *name, size_t n, const char *const *list, size_
     return false;
 }
 
-/* One program that is read: the statement's, or that of a trigger. */
-struct reading {
-    int sequence; /* AUTOINCREMENT looks for its table there */
+/* The state of the check of one program: the statement's or a trigger's. */
+struct program {
+    int sequence; /* root page of sqlite_sequence, which AUTOINCREMENT scans */
     sqlite3_stmt *explain;
-    int behind;            /* where the setup begins, to which Init jumps */
-    int root[CURSORS_MAX]; /* of the table that a cursor is on; 0: rows of the statement's own */
-    int loops, loop_end;   /* the last loop's */
-    int growing;           /* of the whole statement */
+    int setup_at;          /* address of the setup code, to which Init jumps */
+    int root[CURSORS_MAX]; /* root page of each cursor's table; 0: an ephemeral table */
+    int loops, loop_end;   /* the number of loops, and the end of the last loop */
+    int growing;           /* lengthening operations in the whole statement */
     int *yields;           /* addresses, up to N_YIELDS */
     int n_yields;
     size_t yields_cap;
 };
 
-static int number(const struct reading *r, int column)
+static int column_int(const struct program *r, int column)
 {
     return sqlite3_column_int(r->explain, column);
 }
 
-static bool is_yield(const struct reading *r, int at)
+static bool is_yield(const struct program *r, int at)
 {
     int from = 0, to = r->n_yields;
 
@@ -108,9 +108,9 @@ static bool is_yield(const struct reading *r, int at)
     return from < r->n_yields && r->yields[from] == at;
 }
 
-static void note_cursor(struct reading *r, int root)
+static void note_cursor(struct program *r, int root)
 {
-    int cursor = number(r, 2);
+    int cursor = column_int(r, 2);
 
     if (cursor >= 0 && cursor < CURSORS_MAX) {
         r->root[cursor] = root;
@@ -125,8 +125,9 @@ int bounded_sequence(sqlite3 *db)
     return (int)root;
 }
 
-/* A loop from TO to AT. One inside of another would multiply them. */
-static bool take_loop(struct reading *r, int to, int at)
+/* Counts a loop from TO to AT. False if there are too many, or if it encloses another loop, which multiplies
+ * the work. */
+static bool count_loop(struct program *r, int to, int at)
 {
     if (to <= r->loop_end || ++r->loops > LOOPS_MAX) {
         return false;
@@ -135,40 +136,40 @@ static bool take_loop(struct reading *r, int to, int at)
     return true;
 }
 
-static bool judge_jump(struct reading *r, int at, const char *name)
+static bool is_bounded_jump(struct program *r, int at, const char *name)
 {
-    int cursor = number(r, 2), to = number(r, 3);
+    int cursor = column_int(r, 2), to = column_int(r, 3);
 
     if (strcmp(name, "Next") == 0) {
         return cursor >= 0 && cursor < CURSORS_MAX &&
-               (r->root[cursor] == 0 || r->root[cursor] == r->sequence) && take_loop(r, to, at);
+               (r->root[cursor] == 0 || r->root[cursor] == r->sequence) && count_loop(r, to, at);
     }
-    /* Backwards only from the setup to the beginning, or for the next row of VALUES. */
-    return to > at || (to == 1 && at >= r->behind) || (is_yield(r, to) && take_loop(r, to, at));
+    /* A backward jump is allowed only from the setup code to the beginning, or for the next row of VALUES. */
+    return to > at || (to == 1 && at >= r->setup_at) || (is_yield(r, to) && count_loop(r, to, at));
 }
 
-static bool judge_function(struct reading *r)
+static bool is_bounded_function(struct program *r)
 {
     const char *text = (const char *)sqlite3_column_text(r->explain, 5);
     size_t n = text != NULL ? strcspn(text, "(") : 0;
 
-    return IN(text, n, plain) || (IN(text, n, growing) && ++r->growing <= GROWING_MAX);
+    return IN(text, n, cheap_functions) || (IN(text, n, growing) && ++r->growing <= GROWING_MAX);
 }
 
-static void begin_program(struct reading *r)
+static void begin_program(struct program *r)
 {
     memset(r->root, 0, sizeof r->root);
-    r->behind = number(r, 3) > 1 ? number(r, 3) : INT_MAX;
+    r->setup_at = column_int(r, 3) > 1 ? column_int(r, 3) : INT_MAX;
     r->loops = r->n_yields = 0;
     r->loop_end = -1;
 }
 
-static bool bounded_judge(struct reading *r)
+static bool is_bounded_opcode(struct program *r)
 {
-    int at = number(r, 0);
+    int at = column_int(r, 0);
     const char *name = (const char *)sqlite3_column_text(r->explain, 1);
 
-    if (name == NULL || !IN(name, strlen(name), once)) {
+    if (name == NULL || !IN(name, strlen(name), cheap_opcodes)) {
         return false;
     }
     if (strcmp(name, "Init") == 0) {
@@ -176,47 +177,47 @@ static bool bounded_judge(struct reading *r)
     } else if (strcmp(name, "OpenEphemeral") == 0 || strcmp(name, "OpenPseudo") == 0) {
         note_cursor(r, 0);
     } else if (strcmp(name, "OpenRead") == 0 || strcmp(name, "OpenWrite") == 0) {
-        note_cursor(r, number(r, 3));
+        note_cursor(r, column_int(r, 3));
     } else if (strcmp(name, "Yield") == 0) {
         if (!array_grow(&r->yields, (size_t)r->n_yields, &r->yields_cap, sizeof *r->yields)) {
             return false;
         }
         r->yields[r->n_yields++] = at;
     } else if (strcmp(name, "Next") == 0 || strcmp(name, "Goto") == 0) {
-        return judge_jump(r, at, name);
+        return is_bounded_jump(r, at, name);
     } else if (strcmp(name, "Concat") == 0) {
         return ++r->growing <= GROWING_MAX;
     } else if (strcmp(name, "Function") == 0 || strcmp(name, "PureFunc") == 0) {
-        return judge_function(r);
+        return is_bounded_function(r);
     } else if (strcmp(name, "Halt") == 0 || strcmp(name, "HaltIfNull") == 0) {
-        return number(r, 2) == 0 || number(r, 3) != SQLITE_ROLLBACK;
+        return column_int(r, 2) == 0 || column_int(r, 3) != SQLITE_ROLLBACK;
     }
     return true;
 }
 
 /* TEXT begins with "EXPLAIN ". */
-static bool judge_text(sqlite3 *db, int sequence, const char *text)
+static bool is_bounded_program(sqlite3 *db, int sequence, const char *text)
 {
-    struct reading r = {.sequence = sequence};
+    struct program r = {.sequence = sequence};
     bool bounded = expansion_check(db, text, text + strlen(text), true, NULL) == 0 &&
                    sqlite3_prepare_v2(db, text, -1, &r.explain, NULL) == SQLITE_OK && r.explain != NULL;
     int rc = SQLITE_ROW;
 
     while (bounded && (rc = sqlite3_step(r.explain)) == SQLITE_ROW) {
-        bounded = bounded_judge(&r);
+        bounded = is_bounded_opcode(&r);
     }
     sqlite3_finalize(r.explain);
     free(r.yields);
     return bounded && rc == SQLITE_DONE;
 }
 
-/* CALLS counts those that procedures make; NULL: STRING is no procedure's body. */
-static bool judge_string(sqlite3 *db, int sequence, struct cursor string, unsigned *calls);
+/* CALLS counts the nested calls. It is NULL if STRING is not the body of a procedure. */
+static bool is_bounded_string(sqlite3 *db, int sequence, struct cursor string, unsigned *calls);
 
-/* The SQL of a procedure that clients have made; the shape of a call is judged anew when one is changed.
- * OTHERWISE: the verdict if there is no such procedure. */
-static bool judge_body(sqlite3 *db, int sequence, const struct call_statement *call, bool otherwise,
-                       unsigned *calls)
+/* Checks the body of a client's procedure. A call is checked again when a procedure changes. Returns
+ * OTHERWISE if there is no such procedure. */
+static bool is_bounded_body(sqlite3 *db, int sequence, const struct call_statement *call, bool otherwise,
+                            unsigned *calls)
 {
     sqlite3_stmt *body = NULL;
     bool bounded = otherwise;
@@ -227,15 +228,16 @@ static bool judge_body(sqlite3 *db, int sequence, const struct call_statement *c
 
     if (found) {
         const char *text = (const char *)sqlite3_column_text(body, 0);
-        bounded = judge_string(db, sequence, cursor_of(text, (size_t)sqlite3_column_bytes(body, 0)), calls);
+        bounded =
+            is_bounded_string(db, sequence, cursor_of(text, (size_t)sqlite3_column_bytes(body, 0)), calls);
     }
     sqlite3_finalize(body);
     return bounded;
 }
 
-static bool judge_call(sqlite3 *db, int sequence, const struct token_statement *s, unsigned *calls)
+static bool is_bounded_call(sqlite3 *db, int sequence, const struct token_statement *s, unsigned *calls)
 {
-    struct stores_procedure one;
+    struct stores_procedure builtin;
     struct call_statement call;
     char *text = NULL;
     unsigned own_calls = 0;
@@ -244,24 +246,24 @@ static bool judge_call(sqlite3 *db, int sequence, const struct token_statement *
                       : !call_statement_read(s, &call)) {
         return false;
     }
-    bool of_store = stores_find(call.name, call.name_len, &one);
-    bool bounded = of_store && !one.reads && !stores_adds_rule(call.name, call.name_len);
-    if (!of_store || one.is_new) {
-        bounded = judge_body(db, sequence, &call, bounded, calls != NULL ? calls : &own_calls);
+    bool of_store = stores_find(call.name, call.name_len, &builtin);
+    bool bounded = of_store && !builtin.reads && !stores_adds_rule(call.name, call.name_len);
+    if (!of_store || builtin.is_new) {
+        bounded = is_bounded_body(db, sequence, &call, bounded, calls != NULL ? calls : &own_calls);
     }
     if (bounded && call.arguments_len > 0) {
         struct cursor names[PROCEDURES_PARAMETERS_MAX];
         char *select = call_statement_select(&call, names);
 
-        bounded =
-            select != NULL && asprintf(&text, "EXPLAIN %s", select) > 0 && judge_text(db, sequence, text);
+        bounded = select != NULL && asprintf(&text, "EXPLAIN %s", select) > 0 &&
+                  is_bounded_program(db, sequence, text);
         free(select);
         free(text);
     }
     return bounded;
 }
 
-static bool judge_string(sqlite3 *db, int sequence, struct cursor string, unsigned *calls)
+static bool is_bounded_string(sqlite3 *db, int sequence, struct cursor string, unsigned *calls)
 {
     const char *at = (const char *)string.p, *end = at + cursor_left(&string);
     struct token_statement s;
@@ -271,18 +273,18 @@ static bool judge_string(sqlite3 *db, int sequence, struct cursor string, unsign
         char *text = NULL;
 
         if (call_statement_is(&s)) {
-            bounded = judge_call(db, sequence, &s, calls);
+            bounded = is_bounded_call(db, sequence, &s, calls);
             continue;
         }
         bounded = s.to - s.from < INT_MAX / 2 &&
                   asprintf(&text, "EXPLAIN %.*s", (int)(s.to - s.from), s.from) > 0 &&
-                  judge_text(db, sequence, text);
+                  is_bounded_program(db, sequence, text);
         free(text);
     }
     return bounded;
 }
 
-static bool same(const struct cursor *a, const struct cursor *b)
+static bool is_same_text(const struct cursor *a, const struct cursor *b)
 {
     return cursor_left(a) == cursor_left(b) && memcmp(a->p, b->p, cursor_left(a)) == 0;
 }
@@ -294,7 +296,7 @@ bool bounded_command(sqlite3 *db, const struct command *command, int sequence)
     for (uint32_t i = 0; i < command->statements; i++) {
         struct cursor text = command_statement(&next).sql;
 
-        if ((i == 0 || !same(&text, &before)) && !judge_string(db, sequence, text, NULL)) {
+        if ((i == 0 || !is_same_text(&text, &before)) && !is_bounded_string(db, sequence, text, NULL)) {
             return false;
         }
         before = text;
@@ -363,7 +365,7 @@ uint64_t bounded_shape(const struct command *command)
     for (uint32_t i = 0; i < command->statements; i++) {
         struct cursor text = command_statement(&next).sql;
 
-        if (i == 0 || !same(&text, &before)) {
+        if (i == 0 || !is_same_text(&text, &before)) {
             shape = shape_of(text, shape);
         }
         before = text;

@@ -8,16 +8,16 @@
 #include "storage/sqlite/statement.h"
 #include "storage/stores/stores.h"
 
-/* A name that statements insert into. */
+/* A table that statements insert into. */
 struct id_table {
-    char *spelled;      /* as the first of them has it */
+    char *spelled;      /* the name as the first statement spelled it */
     char *name;         /* of the table that has the rows; NULL: SQLite chooses its ids */
     struct buf columns; /* of TARGET */
     struct insert_target target;
     sqlite3_stmt *highest; /* the highest id up to ?1, and the highest that AUTOINCREMENT has given */
 };
 
-/* ---- what a table has ---- */
+/* ---- describing a table ---- */
 
 static void free_table(struct id_table *t)
 {
@@ -35,8 +35,8 @@ static int no_memory(struct error *e)
     return error_set(e, Q_NOMEM, "out of memory for the ids of a table");
 }
 
-/* SQL comes from sqlite3_mprintf(), and is given. */
-static int compile_made(sqlite3 *db, char *sql, sqlite3_stmt **ret_statement, struct error *e)
+/* SQL comes from sqlite3_mprintf(), and is freed here. */
+static int compile_and_free(sqlite3 *db, char *sql, sqlite3_stmt **ret_statement, struct error *e)
 {
     int rv = sql != NULL ? statement_new(db, sql, ret_statement, e) : no_memory(e);
 
@@ -57,8 +57,9 @@ static bool inserts_into(struct cursor sql, const char *table)
     return false;
 }
 
-/* Sets the name of T. A trigger could take an id that the statement is about to use. A full-text table that
- * has its own content keeps the rows in another table. */
+/* Sets the name of T. It stays NULL if the table has a trigger and a trigger inserts into it: that could take
+ * an id that the statement is about to use. A full-text table with its own content keeps its rows in another
+ * table. */
 static int find_name(sqlite3 *db, struct id_table *t, struct error *e)
 {
     sqlite3_stmt *rows = NULL;
@@ -70,16 +71,16 @@ static int find_name(sqlite3 *db, struct id_table *t, struct error *e)
 
     while (statement_next(rows, "reading the schema", &rv, e)) {
         const char *name = (const char *)sqlite3_column_text(rows, 0);
-        bool is_it = name != NULL && sqlite3_stricmp(name, t->spelled) == 0;
+        bool is_target = name != NULL && sqlite3_stricmp(name, t->spelled) == 0;
         bool is_virtual = sqlite3_column_int64(rows, 2) == 0;
         struct cursor sql = statement_bytes(rows, 3);
 
         if (name == NULL) {
             rv = no_memory(e);
         } else if (sqlite3_column_int(rows, 1) != 0) {
-            has_trigger = has_trigger || is_it;
+            has_trigger = has_trigger || is_target;
             is_filled = is_filled || inserts_into(sql, t->spelled);
-        } else if (is_it && t->name == NULL && !stores_has_name(name) &&
+        } else if (is_target && t->name == NULL && !stores_has_name(name) &&
                    !(is_virtual && token_holds((const char *)sql.p, cursor_left(&sql), "content"))) {
             t->name = sqlite3_mprintf(is_virtual ? "%s_content" : "%s", name);
             rv = t->name == NULL ? no_memory(e) : 0;
@@ -97,7 +98,7 @@ static int find_columns(sqlite3 *db, struct id_table *t, struct error *e)
 {
     enum { NAME = 1, KEY = 5, HIDDEN = 6 };
     sqlite3_stmt *rows = NULL;
-    int rv = compile_made(db, sqlite3_mprintf("PRAGMA main.table_xinfo(%Q)", t->spelled), &rows, e);
+    int rv = compile_and_free(db, sqlite3_mprintf("PRAGMA main.table_xinfo(%Q)", t->spelled), &rows, e);
 
     t->target.key = -1;
     for (int place = 0; statement_next(rows, "reading the columns", &rv, e);) {
@@ -122,7 +123,7 @@ static int check_key_is_rowid(sqlite3 *db, struct id_table *t, struct error *e)
 {
     enum { ORIGIN = 3 };
     sqlite3_stmt *rows = NULL;
-    int rv = compile_made(db, sqlite3_mprintf("PRAGMA main.index_list(%Q)", t->spelled), &rows, e);
+    int rv = compile_and_free(db, sqlite3_mprintf("PRAGMA main.index_list(%Q)", t->spelled), &rows, e);
 
     while (statement_next(rows, "reading the indexes", &rv, e)) {
         const char *origin = (const char *)sqlite3_column_text(rows, ORIGIN);
@@ -148,7 +149,7 @@ static int compile_highest(sqlite3 *db, struct id_table *t, struct error *e)
                                          rowid, t->name, rowid, t->name)
                        : sqlite3_mprintf(HIGHEST "NULL", rowid, t->name, rowid);
 #undef HIGHEST
-    return compile_made(db, sql, &t->highest, e);
+    return compile_and_free(db, sql, &t->highest, e);
 }
 
 static int describe_table(const struct given_ids *ids, struct id_table *t, struct error *e)
@@ -200,7 +201,7 @@ static int find_table(struct given_ids *ids, const struct token *name, struct id
 
 /* ---- the function ---- */
 
-/* RET_ROW: the highest id up to MOST that a row has; RET_EVER: the higher one of this and the counter of
+/* *RET_ROW is the highest id of a row up to MOST. *RET_EVER is the maximum of that id and the counter of
  * AUTOINCREMENT. Returns SQLite's code. */
 static int read_highest(const struct id_table *t, int64_t most, int64_t *ret_row, int64_t *ret_ever)
 {
@@ -283,7 +284,7 @@ static bool is_named(const struct cursor *name, const char *text)
     return cursor_left(name) == strlen(text) && memcmp(name->p, text, strlen(text)) == 0;
 }
 
-/* False: TEXT has none. */
+/* Removes the parameter with the first id from TEXT. False if TEXT has no such parameter. */
 static bool take_parameter(struct given_ids *ids, struct command_sql *text)
 {
     struct cursor rest = text->parameter, name;

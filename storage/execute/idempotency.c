@@ -1,5 +1,6 @@
 #include "storage/execute/idempotency.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "storage/command/result.h"
@@ -8,7 +9,7 @@
 
 enum { ROW_BYTES = 96 /* without the answer */, DROPPED_AT_ONCE = 256 };
 
-static const char make_sql[] =
+static const char create_sql[] =
     "CREATE TABLE quorate_answers (number INTEGER PRIMARY KEY, key BLOB NOT NULL UNIQUE,"
     " request BLOB NOT NULL, made INTEGER NOT NULL, clock INTEGER NOT NULL, log_index INTEGER NOT NULL,"
     " total INTEGER NOT NULL, answer BLOB)";
@@ -30,10 +31,10 @@ bool idempotency_can_keep(const struct command *command)
     for (uint32_t i = 0; i < command->statements; i++) {
         struct cursor text = command_statement(&next).sql;
         const char *at = (const char *)text.p, *end = (const char *)text.end;
-        struct token_statement one;
+        struct token_statement statement;
 
-        while (token_holds(at, (size_t)(end - at), "explain") && token_next_statement(&at, end, &one)) {
-            if (token_is(&one.word[0], "explain") && !token_is(&one.word[1], "call")) {
+        while (token_holds(at, (size_t)(end - at), "explain") && token_next_statement(&at, end, &statement)) {
+            if (token_is(&statement.word[0], "explain") && !token_is(&statement.word[1], "call")) {
                 return false;
             }
         }
@@ -54,8 +55,8 @@ static int idempotency_failed(struct idempotency *i, int rc, struct error *e)
     return sql_error(i->w->db, rc, "idempotency keys", e);
 }
 
-/* The table is made for the first key, and a try of that is rolled back. */
-static int exists(struct idempotency *i, bool *ret_exists, struct error *e)
+/* Not cached: the first key creates the table, and a trial of that write is rolled back. */
+static int find_table(struct idempotency *i, bool *ret_exists, struct error *e)
 {
     int rc = sqlite3_table_column_metadata(i->w->db, "main", "quorate_answers", NULL, NULL, NULL, NULL, NULL,
                                            NULL);
@@ -102,7 +103,7 @@ static bool is_tick(const struct idempotency *i, const struct command_key *key)
     return sql_can(i->w, ABILITY_KEY_AGE) && memcmp(key->name, zeros, sizeof zeros) == 0;
 }
 
-/* Behind the row LAST. */
+/* Returns the CLOCK of a new row that follows the row LAST. */
 static sqlite3_int64 clock_of(const struct idempotency *i, const struct end *last)
 {
     sqlite3_int64 step = (sqlite3_int64)i->w->time_ms - last->made;
@@ -116,8 +117,8 @@ static sqlite3_int64 clock_of(const struct idempotency *i, const struct end *las
     return last->clock + (step > 0 ? step : 0);
 }
 
-static bool is_over(const struct idempotency *i, const struct end *last, sqlite3_int64 made,
-                    sqlite3_int64 clock)
+static bool is_expired(const struct idempotency *i, const struct end *last, sqlite3_int64 made,
+                       sqlite3_int64 clock)
 {
     sqlite3_int64 age = (sqlite3_int64)i->w->time_ms - made;
 
@@ -137,7 +138,7 @@ static void put_found(const struct idempotency *i, const struct command_key *key
     bool same = cursor_left(&request) == COMMAND_HASH_BYTES &&
                 memcmp(request.p, key->request, COMMAND_HASH_BYTES / 2) == 0;
 
-    if (is_tick(i, key) || is_over(i, last, sqlite3_column_int64(row, 1), sqlite3_column_int64(row, 2))) {
+    if (is_tick(i, key) || is_expired(i, last, sqlite3_column_int64(row, 1), sqlite3_column_int64(row, 2))) {
         return;
     }
     *ret_found = true;
@@ -157,11 +158,11 @@ int idempotency_find(struct idempotency *i, const struct command_key *key, struc
 {
     const struct cursor name = cursor_of(key->name, COMMAND_HASH_BYTES);
     struct end last;
-    bool there;
+    bool has_table;
 
     *ret_found = *ret_changed = false;
-    TRY(exists(i, &there, e));
-    if (!there) {
+    TRY(find_table(i, &has_table, e));
+    if (!has_table) {
         return 0;
     }
     TRY(idempotency_prepare(i, e));
@@ -176,14 +177,15 @@ int idempotency_find(struct idempotency *i, const struct command_key *key, struc
     return rv;
 }
 
-/* ---- what is kept ---- */
+/* ---- storing a result ---- */
 
-/* A result that is looked through: its elapsed times, which differ from node to node, become 0. */
+/* The numbers of successful statements, failed statements and returned rows in a result. */
 struct outcome {
     unsigned done, failed, rows;
 };
 
-static void look_at_items(struct buf *answer, struct cursor c, struct outcome *o)
+/* Counts the items at C, and sets their elapsed times in ANSWER to 0, because those differ between nodes. */
+static void count_and_clear_times(struct buf *answer, struct cursor c, struct outcome *o)
 {
     const uint8_t *at = c.p;
     struct result_sql item;
@@ -197,8 +199,11 @@ static void look_at_items(struct buf *answer, struct cursor c, struct outcome *o
     }
 }
 
-/* True if the answer must be kept: the command has had an effect that must not be repeated, or a stream has
- * been told that it failed. */
+/* True if the answer must be kept: the command has had an effect that must not be repeated, or it is a failed
+ * statement of a stream. The second case matters because otherwise:
+ * 1. A statement of a stream is sent twice, and the first attempt is delayed.
+ * 2. The retry fails. The client sees the failure, and continues.
+ * 3. The first attempt reaches the log and succeeds: a write that was reported as failed takes effect. */
 static bool is_final(const struct command *command, struct buf *answer)
 {
     struct cursor c = cursor_of(answer->data, answer->len);
@@ -212,16 +217,16 @@ static bool is_final(const struct command *command, struct buf *answer)
     if (kind != RESULT_SQL) {
         return cursor_u8(&c) != 0; /* the condition of a key held */
     }
-    look_at_items(answer, c, &o);
+    count_and_clear_times(answer, c, &o);
     if ((command->flags & COMMAND_STREAM) != 0 && answer->len <= IDEMPOTENCY_ANSWER_MAX) {
-        return true; /* a row without its answer would say that it was done */
+        return true; /* a row without its answer would be replayed as a success */
     }
     bool undone = o.failed > 0 && (command->flags & COMMAND_TRANSACTION) != 0;
     return o.done > 0 && !undone && (o.rows > 0 || !command->key.only_rows);
 }
 
-/* Deletes rows at the beginning that are too old or too many, some at once. */
-static int sweep(struct idempotency *i, const struct end *last, struct error *e)
+/* Deletes the oldest rows while they have expired or exceed the limits, at most DROPPED_AT_ONCE. */
+static int delete_old_rows(struct idempotency *i, const struct end *last, struct error *e)
 {
     for (unsigned k = 0; k < DROPPED_AT_ONCE; k++) {
         struct end first;
@@ -229,7 +234,7 @@ static int sweep(struct idempotency *i, const struct end *last, struct error *e)
         TRY(read_end(i->statement[FIRST], &first, e));
         bool fits = last->number - first.number < IDEMPOTENCY_ROWS_MAX &&
                     last->total - first.total < IDEMPOTENCY_BYTES_MAX;
-        if (!first.found || (fits && !is_over(i, last, first.made, first.clock))) {
+        if (!first.found || (fits && !is_expired(i, last, first.made, first.clock))) {
             return 0;
         }
         TRY(statement_write(i->statement[DROP], "idempotency keys", e, "i", (int64_t)first.number));
@@ -237,7 +242,7 @@ static int sweep(struct idempotency *i, const struct end *last, struct error *e)
     return 0;
 }
 
-/* Moves CLOCK to at least one step behind the previous tick, whose key is NAME. */
+/* Advances *CLOCK to at least one step after the previous tick, whose key is NAME. */
 static int count_tick(struct idempotency *i, const struct cursor *name, int64_t *clock, struct error *e)
 {
     sqlite3_stmt *find = i->statement[FIND];
@@ -263,7 +268,7 @@ static int write_row(struct idempotency *i, const struct command_key *key, const
     struct end last;
 
     TRY(read_end(i->statement[LAST], &last, e));
-    TRY(sweep(i, &last, e));
+    TRY(delete_old_rows(i, &last, e));
     int64_t clock = (int64_t)clock_of(i, &last);
     if (is_tick(i, key)) {
         TRY(count_tick(i, &name, &clock, e));
@@ -278,15 +283,15 @@ static int write_row(struct idempotency *i, const struct command_key *key, const
 static int keep_answer(struct idempotency *i, const struct command_key *key, const struct buf *answer,
                        struct error *e)
 {
-    bool there = false;
+    bool has_table = false;
 
-    TRY(exists(i, &there, e));
-    if (!there) {
-        TRY(statement_once(i->w->db, make_sql, e));
+    TRY(find_table(i, &has_table, e));
+    if (!has_table) {
+        TRY(statement_once(i->w->db, create_sql, e));
     }
     TRY(idempotency_prepare(i, e));
     TRY(write_row(i, key, answer, e));
-    return !there ? digest_follow(i->w->digest, e) : 0;
+    return !has_table ? digest_follow(i->w->digest, e) : 0;
 }
 
 int idempotency_keep(struct idempotency *i, const struct command *command, const struct buf *result,
@@ -294,6 +299,8 @@ int idempotency_keep(struct idempotency *i, const struct command *command, const
 {
     struct buf answer = {.max = SIZE_MAX};
 
+    assert((command->flags & COMMAND_KEYED) != 0);
+    assert(!transaction_lost(i->w->transaction));
     buf_put_bytes(&answer, result->data, result->len);
     int rv = buf_check(&answer, "the answer", e);
     if (rv == 0 && is_final(command, &answer)) {

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <xxhash.h>
 
-enum { LARGEST_SHARE = 4 }; /* of all bytes, for one statement */
+enum { LARGEST_SHARE = 4 }; /* one statement may use at most this fraction (1/n) of bytes_max */
 
 struct kept_statement {
     sqlite3_stmt *statement;
@@ -63,7 +63,7 @@ sqlite3_stmt *kept_statements_find(struct kept_statements *k, const struct kept_
             memcmp(kept->sql, key->sql.p, kept->len) != 0) {
             continue;
         }
-        /* A step would compile an expired one again, and report a failure of that in another way. */
+        /* sqlite3_step() would recompile an expired statement, and report a compile error differently. */
         if (memcmp(&kept->conditions, &key->conditions, sizeof key->conditions) != 0 ||
             sqlite3_expired(kept->statement)) {
             drop(k, &set[way]);
@@ -82,7 +82,8 @@ void kept_statements_reset(sqlite3_stmt *statement)
     sqlite3_stmt_status(statement, SQLITE_STMTSTATUS_VM_STEP, 1); /* budget.h counts from 0 */
 }
 
-/* Two places, so that two texts that share one do not keep each other out. */
+/* True if HASH was probably seen before. Each hash has two slots, so that two texts that share a slot do not
+ * evict each other. */
 static bool was_seen(struct kept_statements *k, uint64_t hash)
 {
     uint8_t *one = &k->seen[(hash >> 16) % KEPT_SEEN], *other = &k->seen[(hash >> 32) % KEPT_SEEN];
@@ -93,7 +94,7 @@ static bool was_seen(struct kept_statements *k, uint64_t hash)
     return seen;
 }
 
-/* NULL: it is not worth keeping, or there is no memory. */
+/* Returns NULL if the statement is not worth caching, or if out of memory. */
 static struct kept_statement *make_kept(struct kept_statements *k, const struct kept_key *key,
                                         sqlite3_stmt *statement)
 {

@@ -1,8 +1,8 @@
-/* kept_statements: the compiled statements of clients that one connection keeps for their next run.
+/* kept_statements: a connection's cache of the compiled statements of clients.
  *
- * A kept statement must do what a new one would do, with as many instructions: a node that has restarted
- * keeps none. So it is used only for the same text and the same conditions, and only while SQLite has no
- * reason to compile it again. A text is kept when it comes for the second time.
+ * A cached statement must behave like a newly compiled statement, and run as many instructions, because a
+ * restarted node has an empty cache. So it is used only for the same text under the same conditions, and only
+ * while SQLite has no reason to recompile it. A text is cached when it is seen for the second time.
  *
  * Threads: that of the connection. */
 #ifndef QUORATE_STORAGE_EXECUTE_KEPT_STATEMENTS_H
@@ -26,24 +26,24 @@ struct kept_key {
     uint64_t hash;
 };
 
-/* Memory of the caller; zeros, but for the first part. */
+/* The caller owns the memory, zeroes it, and sets the public fields. */
 struct kept_statements {
     size_t bytes_max;
-    /* SQLite has changed a setting without marking the statements as old. The owner clears it between two
+    /* True if SQLite has changed a setting without expiring the statements. The owner clears it between two
      * transactions. */
     bool suspended;
 
     /* Private. */
-    struct kept_statement *set[KEPT_SETS][KEPT_WAYS]; /* the one that was used last comes first */
+    struct kept_statement *set[KEPT_SETS][KEPT_WAYS]; /* most recently used first */
     uint8_t seen[KEPT_SEEN];
     size_t bytes;
 };
 
-/* Finalizes all; before sqlite3_close(). */
+/* Finalizes all statements. Call it before sqlite3_close(). */
 void kept_statements_clear(struct kept_statements *k);
 
 struct kept_key kept_key_of(struct cursor sql, const struct kept_conditions *conditions);
-/* Borrowed until the next call of another function. NULL: there is none. */
+/* Returns the cached statement, or NULL. It is borrowed until the next call of another function. */
 sqlite3_stmt *kept_statements_find(struct kept_statements *k, const struct kept_key *key);
 /* Makes a statement that was found ready for its next run. */
 void kept_statements_reset(sqlite3_stmt *statement);

@@ -1,5 +1,6 @@
 #include "storage/execute/member_table.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -54,14 +55,14 @@ int member_table_list(sqlite3 *db, struct member *ret_members, unsigned max, uns
     return rv;
 }
 
-/* The rows as they would be after a command, while it is decided. */
+/* A copy of the rows, to which the changes of a command are applied before anything is written. */
 struct draft {
     struct member members[STORE_MEMBERS_MAX];
     unsigned count;
     bool touched[STORE_MEMBERS_MAX];
 };
 
-static struct member *member_table_find(struct draft *d, uint64_t id)
+static struct member *find_member(struct draft *d, uint64_t id)
 {
     for (unsigned i = 0; i < d->count; i++) {
         if (d->members[i].id == id) {
@@ -71,7 +72,7 @@ static struct member *member_table_find(struct draft *d, uint64_t id)
     return NULL;
 }
 
-static bool stays(const struct member *m)
+static bool is_staying(const struct member *m)
 {
     return m->state != MEMBER_LEAVING && m->state != MEMBER_REMOVED;
 }
@@ -87,7 +88,7 @@ static int check_address(struct draft *d, const struct member_change *change, st
     for (unsigned i = 0; i < d->count; i++) {
         const struct member *m = &d->members[i];
 
-        if (m->id != change->id && stays(m) && same_address(m, &change->address)) {
+        if (m->id != change->id && is_staying(m) && same_address(m, &change->address)) {
             return error_set(e, Q_CONFLICT, "address %s is that of member %llu", m->address,
                              (unsigned long long)m->id);
         }
@@ -103,6 +104,7 @@ static void set_address(struct member *m, const struct cursor *address)
 
 static int move(struct draft *d, struct member *m, const struct member_change *change, struct error *e)
 {
+    assert(m->id == change->id);
     if (same_address(m, &change->address)) {
         return 0;
     }
@@ -114,6 +116,7 @@ static int move(struct draft *d, struct member *m, const struct member_change *c
 
 static int insert(struct draft *d, const struct member_change *change, struct error *e)
 {
+    assert(d->count <= STORE_MEMBERS_MAX);
     if (change->state == MEMBER_REMOVED) {
         return error_set(e, Q_CONFLICT, "node %llu is not leaving", (unsigned long long)change->id);
     }
@@ -131,11 +134,11 @@ static int insert(struct draft *d, const struct member_change *change, struct er
     return 0;
 }
 
-/* Whether a member that has a row may be changed so at all. */
+/* Checks that CHANGE is allowed for M, a member that has a row. */
 static int check_change(const struct member *m, const struct member_change *change, struct error *e)
 {
     unsigned long long id = m->id, changed = m->changed;
-    bool back = change->kind != MEMBER_STATE || change->state != MEMBER_REMOVED;
+    bool keeps_member = change->kind != MEMBER_STATE || change->state != MEMBER_REMOVED;
 
     if (m->incarnation != 0 && change->incarnation != 0 && m->incarnation != change->incarnation) {
         return error_set(e, Q_CONFLICT,
@@ -143,17 +146,17 @@ static int check_change(const struct member *m, const struct member_change *chan
                          "one an id of its own",
                          id, changed);
     }
-    if (m->state == MEMBER_REMOVED && back) {
+    if (m->state == MEMBER_REMOVED && keeps_member) {
         return error_set(
             e, Q_CONFLICT,
             "node %llu was removed with entry %llu: an id is not used again, give the node a new one "
             "and an empty directory",
             id, changed);
     }
-    if (!back && stays(m)) {
+    if (!keeps_member && is_staying(m)) {
         return error_set(e, Q_CONFLICT, "node %llu is not leaving", id);
     }
-    if (m->state == MEMBER_LEAVING && back && change->state != MEMBER_LEAVING) {
+    if (m->state == MEMBER_LEAVING && keeps_member && change->state != MEMBER_LEAVING) {
         return error_set(e, Q_CONFLICT,
                          "node %llu is leaving since entry %llu: wait until it is removed, and join "
                          "with a new id and an empty directory",
@@ -164,9 +167,11 @@ static int check_change(const struct member *m, const struct member_change *chan
 
 static int admit(struct draft *d, struct member *m, const struct member_change *change, struct error *e)
 {
-    bool named = m->incarnation != 0 && change->incarnation != 0;
+    bool has_incarnations = m->incarnation != 0 && change->incarnation != 0;
 
-    if (!named && !same_address(m, &change->address)) {
+    assert(change->kind == MEMBER_ADMIT);
+    assert(m->id == change->id);
+    if (!has_incarnations && !same_address(m, &change->address)) {
         return error_set(e, Q_CONFLICT, "id %llu is that of the member at %s", (unsigned long long)m->id,
                          m->address);
     }
@@ -178,9 +183,9 @@ static int admit(struct draft *d, struct member *m, const struct member_change *
     return 0;
 }
 
-static int decide(struct draft *d, const struct member_change *change, struct error *e)
+static int apply_change(struct draft *d, const struct member_change *change, struct error *e)
 {
-    struct member *m = member_table_find(d, change->id);
+    struct member *m = find_member(d, change->id);
 
     if (m == NULL) {
         return insert(d, change, e);
@@ -197,18 +202,19 @@ static int decide(struct draft *d, const struct member_change *change, struct er
     return error_set(e, Q_MISMATCH, "unknown change of a member");
 }
 
-/* THERE: the table has rows. */
-static int write_rows(struct sql *w, const struct draft *d, bool there, bool *ret_changed, struct error *e)
+/* Writes the changed rows. Creates the table first, unless HAS_TABLE is true. */
+static int write_rows(struct sql *w, const struct draft *d, bool has_table, bool *ret_changed,
+                      struct error *e)
 {
     for (unsigned i = 0; i < d->count; i++) {
         if (!d->touched[i]) {
             continue;
         }
-        if (!there) {
+        if (!has_table) {
             TRY(statement_once(w->db, create_sql, e));
             TRY(digest_follow(w->digest, e));
         }
-        there = true;
+        has_table = true;
         const struct member *m = &d->members[i];
         const struct cursor address = cursor_of(m->address, strlen(m->address));
         TRY(statement_run_with(w->db, write_sql, "writing quorate_members", e, "iitii", (int64_t)m->id,
@@ -224,15 +230,17 @@ static int run_member_table(struct sql *w, const struct command *command, struct
     struct error why;
     bool changed = false;
 
+    assert(command->op == COMMAND_MEMBER);
+    assert(d->count == 0);
     TRY(member_table_list(w->db, d->members, STORE_MEMBERS_MAX, &d->count, e));
-    bool there = d->count > 0;
+    bool has_table = d->count > 0;
     for (unsigned i = 0; i < command->changes; i++) {
-        if (decide(d, &command->change[i], &why)) {
+        if (apply_change(d, &command->change[i], &why)) {
             result_put_error(result, &why);
             return 0;
         }
     }
-    TRY(write_rows(w, d, there, &changed, e));
+    TRY(write_rows(w, d, has_table, &changed, e));
     result_put_header(result, RESULT_MEMBER);
     buf_put_u8(result, changed);
     return 0;

@@ -1,23 +1,24 @@
-/* member_table: the table quorate_members: the role that each member of the cluster is to have, and its
- * address. Only COMMAND_MEMBER changes it, and the outcome is decided when the entry is applied, so it is the
- * same on every replica. A member of the first list has no row until a command changes it.
+/* member_table: maintains the table quorate_members, which has the intended role and the address of each
+ * member. Only COMMAND_MEMBER changes it. The outcome is decided when the entry is applied, so it is the same
+ * on every replica. An initial member has no row until a command changes it.
  *
- * The first such command makes the table: so it does not matter which version began a database, and a version
- * that does not know the command stops at it, as at any unknown one.
+ * The first COMMAND_MEMBER creates the table, so it does not matter which release created the database. A
+ * release that does not know the command stops there, as at any unknown command.
  *
  *     quorate_members (id INTEGER PRIMARY KEY, incarnation, address, state, changed)
- *         incarnation  of its directory; 0 as long as it is not known
+ *         incarnation  of the member's data directory; 0 while it is unknown
  *         state        enum member_state
- *         changed      index of the entry that changed the row last
+ *         changed      index of the entry that last changed the row
  *
- * Rules, each a Q_CONFLICT that changes nothing:
- * - An id is used once. A removed member does not come back, and a leaving one does not stay.
- * - An id with an incarnation belongs to that directory.
- * - No two members that stay have one address. The successor of a leaving member may take its address.
- * A change to what is so already succeeds and changes nothing.
+ * A command that breaks one of these rules fails with Q_CONFLICT and changes nothing:
+ * - An id is used once. A removed member cannot return, and a leaving member cannot stay.
+ * - An id with an incarnation belongs to that data directory.
+ * - Members that stay have different addresses. The successor of a leaving member may take its address.
  *
- * The caller's transaction: nothing is written before all changes of a command are decided, and what fails
- * then undoes the whole entry. */
+ * A change that is already in effect succeeds and changes nothing.
+ *
+ * A command runs in the caller's transaction. Nothing is written until all its changes are checked, and a
+ * failure after that rolls back the whole entry. */
 #ifndef QUORATE_STORAGE_EXECUTE_MEMBER_TABLE_H
 #define QUORATE_STORAGE_EXECUTE_MEMBER_TABLE_H
 
@@ -25,8 +26,8 @@
 
 #define MEMBER_TABLE "quorate_members"
 
-/* Runs COMMAND_MEMBER in the transaction of the writer W, and appends its whole result. Errors: this node's.
- */
+/* Runs COMMAND_MEMBER in the transaction of the writer W, and appends its whole result. Errors: failures of
+ * this node. */
 int member_table_run(struct sql *w, const struct command *command, struct buf *result, struct error *e);
 
 /* As store_members(), in the caller's snapshot. */

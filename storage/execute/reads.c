@@ -1,5 +1,6 @@
 #include "storage/execute/reads.h"
 
+#include <assert.h>
 #include <sched.h>
 
 #include "base/object.h"
@@ -40,6 +41,7 @@ void reading_init(struct reading *r, struct reads *rs, enum reading_kind kind)
                           .kind = kind,
                           .changes = atomic_load(&rs->shared->changes),
                           .yield_ns = now_ns + YIELD_AFTER_NS};
+    list_init(&r->link);
 }
 
 bool reading_is_long(const struct reading *r, uint64_t now_ns)
@@ -56,14 +58,15 @@ static bool may_run(const struct reading *r)
     return r->owner->state < (r->kind == READING_LOOKUP ? READS_CLOSED : READS_PAUSED);
 }
 
-/* With the lock. Scans that follow each other without a gap would keep the WAL for ever. */
-static void leave_a_gap(struct reads *rs)
+/* Delays a scan until the next reads_resume(), if a scan has blocked the last checkpoint. Otherwise
+ * back-to-back scans would keep the WAL from ever being emptied. The caller holds the lock. */
+static void delay_scan(struct reads *rs)
 {
     const struct timed_wait until = timed_wait_begin(SCAN_WAIT_MS);
 
-    while (rs->scan_in_the_way && timed_wait_on(&until, &rs->resumed, &rs->lock)) {
+    while (rs->was_blocked_by_scan && timed_wait_on(&until, &rs->resumed, &rs->lock)) {
     }
-    rs->scan_in_the_way = false;
+    rs->was_blocked_by_scan = false;
 }
 
 void reading_enter(struct reading *r)
@@ -71,8 +74,9 @@ void reading_enter(struct reading *r)
     struct reads *rs = r->owner;
 
     pthread_mutex_lock(&rs->lock);
+    assert(list_empty(&r->link));
     if (r->kind == READING_SCAN) {
-        leave_a_gap(rs);
+        delay_scan(rs);
     }
     while (!may_run(r)) {
         pthread_cond_wait(&rs->resumed, &rs->lock);
@@ -88,6 +92,7 @@ void reading_leave(struct reading *r)
     struct reads *rs = r->owner;
 
     pthread_mutex_lock(&rs->lock);
+    assert(!list_empty(&r->link));
     list_remove(&r->link);
     if (rs->state != READS_OPEN) {
         pthread_cond_signal(&rs->left);
@@ -95,7 +100,8 @@ void reading_leave(struct reading *r)
     pthread_mutex_unlock(&rs->lock);
 }
 
-/* A thread that a write wakes would otherwise wait for the end of this one's time slice: milliseconds. */
+/* Without the yield, a thread that a write wakes would wait milliseconds for the end of this thread's time
+ * slice. */
 static void yield_if_due(struct reading *r)
 {
     uint64_t before_ns = store_now_ns(r->owner->config);
@@ -117,36 +123,36 @@ bool reading_stops(struct reading *r)
     return r->stopped;
 }
 
-/* ---- all of them; the functions before the first public one need the lock ---- */
+/* ---- all reads; the static functions need the lock ---- */
 
 static struct reading *reading_of(struct list *link)
 {
     return CONTAINER_OF(link, struct reading, link);
 }
 
-static bool is_in_the_way(const struct reading *r)
+static bool is_blocking(const struct reading *r)
 {
     return r->owner->state == READS_CLEARING ? atomic_load(&r->must_stop)
                                              : r->owner->state == READS_CLOSED || r->kind != READING_LOOKUP;
 }
 
-static bool any_in_the_way(struct reads *rs)
+static bool is_any_blocking(struct reads *rs)
 {
     LIST_EACH (&rs->running, link) {
-        if (is_in_the_way(reading_of(link))) {
+        if (is_blocking(reading_of(link))) {
             return true;
         }
     }
     return false;
 }
 
-static bool wait_until_clear(struct reads *rs, unsigned patience_ms)
+static bool wait_until_clear(struct reads *rs, unsigned timeout_ms)
 {
-    const struct timed_wait until = timed_wait_begin(patience_ms);
+    const struct timed_wait until = timed_wait_begin(timeout_ms);
 
-    while (any_in_the_way(rs) && timed_wait_on(&until, &rs->left, &rs->lock)) {
+    while (is_any_blocking(rs) && timed_wait_on(&until, &rs->left, &rs->lock)) {
     }
-    return !any_in_the_way(rs);
+    return !is_any_blocking(rs);
 }
 
 bool reads_any_long(struct reads *rs)
@@ -162,7 +168,7 @@ bool reads_any_long(struct reads *rs)
     return found;
 }
 
-bool reads_stop_long(struct reads *rs, unsigned patience_ms)
+bool reads_stop_long(struct reads *rs, unsigned timeout_ms)
 {
     uint64_t now_ns = store_now_ns(rs->config);
     bool scans = false;
@@ -172,15 +178,15 @@ bool reads_stop_long(struct reads *rs, unsigned patience_ms)
     LIST_EACH (&rs->running, link) {
         scans = scans || reading_of(link)->kind == READING_SCAN;
     }
-    rs->scan_in_the_way = scans;
-    /* Beside a scan, or a query that ignored the last call, the others would be stopped in vain. */
-    bool helps = !scans && !any_in_the_way(rs);
+    rs->was_blocked_by_scan = scans;
+    /* While a scan runs, or a query that has ignored the last call, stopping the other queries is useless. */
+    bool is_useful = !scans && !is_any_blocking(rs);
     LIST_EACH (&rs->running, link) {
-        if (helps && reading_is_long(reading_of(link), now_ns)) {
+        if (is_useful && reading_is_long(reading_of(link), now_ns)) {
             atomic_store(&reading_of(link)->must_stop, true);
         }
     }
-    bool clear = helps && wait_until_clear(rs, patience_ms);
+    bool clear = is_useful && wait_until_clear(rs, timeout_ms);
     pthread_mutex_unlock(&rs->lock);
     return clear;
 }
@@ -196,13 +202,14 @@ static void set_must_stop(struct reads *rs, bool scans, bool must_stop)
     }
 }
 
-bool reads_pause(struct reads *rs, enum reads_state state, unsigned patience_ms)
+bool reads_pause(struct reads *rs, enum reads_state state, unsigned timeout_ms)
 {
+    assert(state == READS_PAUSED || state == READS_CLOSED);
     pthread_mutex_lock(&rs->lock);
     rs->state = state;
-    set_must_stop(rs, patience_ms == TIMED_WAIT_NO_LIMIT, true);
-    bool clear = wait_until_clear(rs, patience_ms);
-    set_must_stop(rs, false, false); /* a query that has not noticed yet may go on */
+    set_must_stop(rs, timeout_ms == TIMED_WAIT_NO_LIMIT, true);
+    bool clear = wait_until_clear(rs, timeout_ms);
+    set_must_stop(rs, false, false); /* a query that has not noticed yet may continue */
     pthread_mutex_unlock(&rs->lock);
     return clear;
 }

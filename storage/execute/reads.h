@@ -1,4 +1,4 @@
-/* reads: the reads that run on a store, and how they make way for writes.
+/* reads: tracks the running reads of a store, and stops or pauses them for checkpoints and swaps.
  *
  * SQLite can neither empty the WAL nor complete the database file while a read has an older snapshot. The
  * writer does not wait for such a read. Either the WAL grows, or the read is stopped, and its thread runs it
@@ -9,9 +9,9 @@
  *      |       new ones run                                         |
  *      `------------------------------ reads_resume() --------------'
  *
- * A long read also gives up its processor every 25 us once entries are applied beside it. A lower priority
- * would not do: a thread cannot raise it again without privileges, and the writer would wait for SQLite's
- * mutexes that a preempted reader holds.
+ * A long read also yields its processor every 25 us once entries are applied concurrently. A lower priority
+ * would not work: a thread cannot raise its priority again without privileges, and the writer would wait for
+ * SQLite's mutexes while a preempted reader holds them.
  *
  * Threads: any for reading_*(); one at a time for the rest. */
 #ifndef QUORATE_STORAGE_EXECUTE_READS_H
@@ -21,11 +21,11 @@
 #include "storage/command/store_types.h"
 #include "storage/execute/timed_wait.h"
 
-enum { READS_LONG_MS = 100 }; /* a query that has run for so long is not stopped without need */
+enum { READS_LONG_MS = 100 }; /* a query that has run this long is stopped only if necessary */
 
 enum reading_kind {
-    READING_QUERY,  /* of a client; it can run again */
-    READING_SCAN,   /* of the whole content; only the end of the database stops it */
+    READING_QUERY,  /* a client's query; it can run again */
+    READING_SCAN,   /* reads the whole content; stopped only by a pause without a time limit */
     READING_LOOKUP, /* compiles a statement, or reads a few rows; never stopped */
 };
 
@@ -36,7 +36,7 @@ enum reads_state {
     READS_CLOSED, /* nothing runs */
 };
 
-/* Memory of the owner; private. */
+/* The caller owns the memory; the fields are private. */
 struct reads {
     const struct store_config *config;
     const struct store_shared *shared;
@@ -44,13 +44,15 @@ struct reads {
     pthread_cond_t left, resumed;
     struct list running; /* struct reading */
     enum reads_state state;
-    bool scan_in_the_way; /* of the last reads_stop_long(): the next scan waits a moment for another try */
+    /* True if a scan blocked the last reads_stop_long(). The next scan then waits briefly for another
+     * attempt. */
+    bool was_blocked_by_scan;
 };
 
-/* One read, through all its runs. Memory of its thread. */
+/* One read, across all its runs. Its thread owns the memory. */
 struct reading {
-    uint64_t began_ns; /* to be read: of the first run */
-    bool stopped;      /* to be read: this run was cut short, and its result is void */
+    uint64_t began_ns; /* public: the start of the first run */
+    bool stopped;      /* public: true if this run was interrupted, and its result is invalid */
 
     /* Private. */
     struct reads *owner;
@@ -66,22 +68,23 @@ void reads_init(struct reads *rs, const struct store_config *config, const struc
 void reads_close(struct reads *rs);
 
 void reading_init(struct reading *r, struct reads *rs, enum reading_kind kind);
-/* Whether it is a scan, or a query that began READS_LONG_MS before NOW_NS. */
+/* True if R is a scan, or a query that began at least READS_LONG_MS before NOW_NS. */
 bool reading_is_long(const struct reading *r, uint64_t now_ns);
-/* Around each run. The first waits while the state lets R not run. */
+/* Called before and after each run. reading_enter() waits until the state allows R to run. */
 void reading_enter(struct reading *r);
 void reading_leave(struct reading *r);
-/* For SQLite's progress handler, where no mutex is held: whether to stop. May give up the processor. */
+/* True if the read must stop. For SQLite's progress handler, where no mutex is held. May yield the
+ * processor. */
 bool reading_stops(struct reading *r);
 
 bool reads_any_long(struct reads *rs);
-/* Stops the long queries, and waits until they have left. False: one has not within PATIENCE_MS, or a scan
- * runs. */
-bool reads_stop_long(struct reads *rs, unsigned patience_ms);
-/* Stops all queries, and waits until nothing runs that STATE does not allow. False: PATIENCE_MS have passed.
- * With TIMED_WAIT_NO_LIMIT, scans are stopped, too. */
-bool reads_pause(struct reads *rs, enum reads_state state, unsigned patience_ms);
-/* After each of the last two, whatever it has returned. */
+/* Stops the long queries, and waits until they have left. Returns false if a query has not left within
+ * TIMEOUT_MS, or if a scan is running. */
+bool reads_stop_long(struct reads *rs, unsigned timeout_ms);
+/* Stops all queries, and waits until only reads that STATE allows are running. Returns false after
+ * TIMEOUT_MS. With TIMED_WAIT_NO_LIMIT, scans are stopped too. */
+bool reads_pause(struct reads *rs, enum reads_state state, unsigned timeout_ms);
+/* Must follow reads_stop_long() and reads_pause(), whatever they return. */
 void reads_resume(struct reads *rs);
 
 #endif

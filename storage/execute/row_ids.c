@@ -19,9 +19,9 @@ struct id_counter {
     struct list link;
     int64_t last;           /* the highest id that was given out or noted */
     uint64_t noted_at;      /* the clock at the last note, or NOT_APPLIED */
-    struct id_range *range; /* those that are reserved, in ascending order */
+    struct id_range *range; /* the reserved ranges, in ascending order */
     size_t ranges, cap;
-    uint64_t drawn, undrawn; /* rows of single writes on their way: with ids from here, and with SQLite's */
+    uint64_t drawn, undrawn; /* rows of pending single writes: with ids from here, and with SQLite's */
     uint64_t bit;            /* of TABLE */
     char table[];
 };
@@ -54,7 +54,7 @@ static struct id_counter *counter_at(struct list *link)
     return CONTAINER_OF(link, struct id_counter, link);
 }
 
-/* NULL: there is no memory. */
+/* Finds or creates the counter of TABLE. NULL if out of memory. */
 static struct id_counter *counter_of(struct row_ids *ids, const char *table, size_t n)
 {
     const struct token name = {TOKEN_WORD, table, n};
@@ -148,7 +148,7 @@ void row_ids_note(struct row_ids *ids, const char *table, int64_t id, const stru
 
 /* ---- transactions ---- */
 
-/* The range of HOLDER, if no id behind it was given out. */
+/* Returns the last range of C if it belongs to HOLDER and no higher id was given out; otherwise NULL. */
 static struct id_range *top_range(const struct id_counter *c, const struct row_ids_holder *holder)
 {
     struct id_range *top = c->ranges > 0 ? &c->range[c->ranges - 1] : NULL;
@@ -166,7 +166,8 @@ static int64_t reserve_in(struct id_counter *c, struct row_ids_holder *holder, i
 {
     struct id_range *top = top_range(c, holder);
 
-    if (top != NULL && highest <= top->last) { /* it may use again the ids of rows that it has taken back */
+    /* the holder may reuse the ids of rows that it has rolled back */
+    if (top != NULL && highest <= top->last) {
         int64_t first = highest < top->first ? top->first : highest + 1;
 
         extend_top(c, top, first + count - 1);

@@ -83,7 +83,7 @@ int run_fail_sqlite(struct run *run, int rc, struct error *e)
         return run_fail_budget(run, e);
     }
     if (code == Q_TIMEOUT) {
-        run->closed = s->ends != NULL && atomic_load(s->ends);
+        run->is_node_stopping = s->ends != NULL && atomic_load(s->ends);
         reason = "query timeout";
         run->code = SQLITE_INTERRUPT;
     } else {

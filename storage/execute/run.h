@@ -8,72 +8,73 @@
 #include "storage/execute/sql_connection.h"
 #include "storage/sql/sql_bind.h"
 
-enum { RUN_FAILED = -1 }; /* the client's statement failed, and run.why says why */
+enum { RUN_FAILED = -1 }; /* the client's statement failed; run.why has the message */
 
-/* One command that is being run. */
+/* One running command. */
 struct run {
     struct sql *s;
     struct transaction *t; /* NULL: nothing may be written */
     enum command_op op;
     struct buf *result;
     struct result_spill *spill;  /* of RESULT; NULL: none */
-    uint64_t started_ns;         /* the string that is run */
-    uint64_t timeout_ns;         /* of that string; 0: none */
-    unsigned statement;          /* of the string, from 1 */
-    bool together;               /* all statements or none */
-    bool qualified;              /* columns have the name of their table before theirs */
-    bool last;                   /* no further string follows */
-    bool undone;                 /* it ended with ROLLBACK */
-    bool enforces;               /* foreign keys, before and after the command */
-    bool unenforced;             /* and not during a part of it, which must be checked */
-    bool defers;                 /* defer_foreign_keys was set */
-    bool flagged;                /* a PRAGMA of AUTHORIZER_FLAGS_OFF was turned on */
-    bool closed;                 /* a statement was stopped because the node stops */
-    bool lists_schema;           /* what is run may list the schema or keys: own_tables.h */
-    struct procedure *called;    /* its statements are run; NULL: those of the command */
-    unsigned nested_calls;       /* so far, of the outermost procedure */
+    uint64_t started_ns;         /* start of the current string */
+    uint64_t timeout_ns;         /* of the current string; 0: none */
+    unsigned statement;          /* number of the current statement in the string, from 1 */
+    bool is_atomic;              /* True if all strings are kept, or none. */
+    bool qualified;              /* True if column names are prefixed with their table. */
+    bool last;                   /* True if no further string follows. */
+    bool is_rolled_back;         /* True if the command ended with ROLLBACK. */
+    bool enforces_keys;          /* True if foreign keys are on before and after the command. */
+    bool had_keys_off;           /* True if they were off for a part of it; a check is needed. */
+    bool defers;                 /* True if defer_foreign_keys was set. */
+    bool has_set_flag;           /* True if a PRAGMA of AUTHORIZER_FLAGS_OFF was turned on. */
+    bool is_node_stopping;       /* True if a statement was interrupted by the node's stop. */
+    bool lists_schema;           /* True if the SQL may list the schema or keys (own_tables.h). */
+    struct procedure *called;    /* the running procedure; NULL: none */
+    unsigned nested_calls;       /* calls so far within the outermost procedure */
     const struct rights *rights; /* of the command's sender; NULL: all */
-    bool may_only_read;          /* what is called */
-    bool may_only_follow;        /* the call's first argument must be a table that the sender may follow */
-    bool skips_vacuum;           /* a dry run: VACUUM would work, and is not done */
-    char *why;                   /* of RUN_FAILED; ours */
-    bool has_advice;             /* WHY has it from a string inside the one that is run */
+    bool may_only_read;          /* True if the called procedure is not allowed to write. */
+    bool may_only_follow;        /* True if the first argument must be a followable table. */
+    bool skips_vacuum;           /* True in a dry run: a valid VACUUM is skipped. */
+    char *why;                   /* the message of RUN_FAILED; owned */
+    bool has_advice;             /* True if a nested string has already added advice to WHY. */
 
     bool streams, describes;     /* COMMAND_STREAM or COMMAND_RECORDED; STREAM_DESCRIBES */
-    int code;                    /* of RUN_FAILED: SQLite's */
-    bool writes;                 /* the string is no read */
-    uint64_t changes_of_many;    /* by the string, if it has COMMAND_MANY_PARAMETER; else 0 */
+    int code;                    /* SQLite's code for RUN_FAILED */
+    bool writes;                 /* True if the string is not a read. */
+    uint64_t changes_of_many;    /* rows changed with COMMAND_MANY_PARAMETER; otherwise 0 */
     struct result_status status; /* of the last string */
-    bool has_called;             /* a COMMIT has come to its calls */
+    bool has_called;             /* True if a COMMIT has reached its calls. */
     struct clients_mark before_calls;
 
     const struct sql_script *script; /* in place of the command's string; NULL: none */
-    uint64_t lines;                  /* of its pieces before the one that is run */
+    uint64_t lines;                  /* lines in the script's earlier pieces */
 
     /* run_string_statements(), for a CALL that creates a store or tries a rule. */
     int (*run_text)(struct run *run, struct cursor sql, struct sql_bind *given, struct error *e);
 };
 
-/* Since the string began. */
+/* The time since the current string began. */
 uint64_t run_elapsed_ns(const struct run *run);
-/* Takes back what the result got since it had AT bytes. */
+/* Truncates the result to AT bytes, unless the buffer has failed. */
 void run_cut_result(const struct run *run, size_t at);
 /* Appends a WRITE item with the connection's counters. */
 void run_put_write(const struct run *run);
 
-/* Notes why the statement failed. Returns RUN_FAILED, or Q_NOMEM. */
+/* Records the message of a failed statement. Returns RUN_FAILED, or Q_NOMEM. */
 __attribute__((format(printf, 3, 4))) int run_fail(struct run *run, struct error *e, const char *format, ...);
-/* For run_fail(), if the failure has another CODE than SQLITE_ERROR. */
+/* Sets SQLite's CODE for the next run_fail(), in place of SQLITE_ERROR. Returns RUN. */
 struct run *run_coded(struct run *run, int code);
-/* run_fail(): the statement writes, and must not. */
+/* run_fail() for a statement that writes where only reads are allowed. */
 int run_refuse_write(struct run *run, struct error *e);
 /* run_fail() with the text of E. */
 int run_fail_with(struct run *run, struct error *e);
-/* run_fail(): the command has used up its instructions. */
+/* run_fail() for a command that has exceeded its budget of instructions. */
 int run_fail_budget(struct run *run, struct error *e);
-/* After SQLite returned RC for a client's statement: RUN_FAILED, or this node's error. */
+/* Translates RC, which SQLite returned for a client's statement, to RUN_FAILED or a failure of this node. */
 int run_fail_sqlite(struct run *run, int rc, struct error *e);
-/* Immediate constraints fail their statement; deferred ones would fail the COMMIT of the whole entry. */
+/* Fails if a deferred foreign key is violated. The violation would otherwise fail the COMMIT of the whole
+ * entry. */
 int run_check_foreign_keys(struct run *run, struct error *e);
 
 #endif

@@ -30,7 +30,7 @@ static int step_kept(struct run *run, sqlite3_stmt *statement, struct sql_bind *
     return wrote ? run_statement_follow(run, e) : 0;
 }
 
-/* The first statement at TEXT, if it is a CALL: then P keeps it. */
+/* If the first statement at TEXT is a CALL, adds it to the cached statements of P. */
 static int keep_call(struct run *run, struct procedure *p, struct cursor text, struct error *e)
 {
     const char *at = (const char *)text.p;
@@ -59,10 +59,10 @@ static int compile_next(struct run *run, struct procedure *p, struct error *e)
     /* Each call reaches this point after its last statement. Under older command versions, the statements
      * after the call inherit the body's lists_schema. */
     if (sql_can(s, ABILITY_PROTECTED_STORES) && strspn(p->next, " \n") >= cursor_left(&text)) {
-        run->lists_schema = false; /* it must not depend on what was kept */
+        run->lists_schema = false; /* the flag must not depend on which statements are cached */
         return 0;
     }
-    /* It stays compiled: a later call may write. */
+    /* Checked as a write on the writer: the statement stays cached, and a later call may write. */
     if (run_statement_check_text(run, &text, s->transaction != NULL, e)) {
         return run_fail_with(run, e);
     }
@@ -87,9 +87,9 @@ static int compile_next(struct run *run, struct procedure *p, struct error *e)
     return rv;
 }
 
-/* ---- procedures inside of each other ---- */
+/* ---- nested procedures ---- */
 
-/* From now on the statements are those of P. */
+/* Makes P the running procedure. */
 static void enter_procedure(struct run *run, struct procedure *p)
 {
     run->nested_calls = run->called != NULL ? run->nested_calls : 0;
@@ -106,7 +106,7 @@ static void leave_procedure(struct run *run)
     run_rights_guard_called(run);
 }
 
-/* Whether run.called, if there is one, may make one more CALL. Nothing here depends on what is kept. */
+/* Checks that run.called, if any, may make one more CALL. The result does not depend on cached statements. */
 static int check_nesting(struct run *run, const struct call_statement *call, struct error *e)
 {
     const struct procedure *outermost = NULL;
@@ -132,18 +132,19 @@ static int check_nesting(struct run *run, const struct call_statement *call, str
                         "invalid: %s makes more than %d calls, with those of the procedures that it calls",
                         outermost->name, PROCEDURES_NESTED_MAX);
     }
-    /* SQLite looks at the clock only within a long statement. */
+    /* SQLite calls the progress handler only within a long statement. */
     return run->s->transaction == NULL && sql_must_stop(run->s) ? run_fail_sqlite(run, SQLITE_INTERRUPT, e)
                                                                 : 0;
 }
 
 /* ---- running a body ---- */
 
-/* What the statements of a procedure can use as :NAME. Of two with one name the later one counts. */
+/* The values that the statements of a procedure can use as :NAME. If two have the same name, the later value
+ * wins. */
 struct variables {
     struct buf values; /* command_put_parameter() */
     uint32_t count;
-    bool has_id; /* :call */
+    bool has_id; /* True if :call has a value. */
 };
 
 enum { VARIABLES_BYTES_MAX = 64 * 1024 * 1024 };
@@ -162,7 +163,7 @@ static bool uses_call_id(const struct procedure_statement *statement)
                : token_holds(statement->call.arguments, statement->call.arguments_len, ":" PROCEDURES_CALL);
 }
 
-/* :call is drawn when the first statement uses it. */
+/* Generates :call when a statement first uses it. */
 static int add_call_id(struct run *run, const struct procedure_statement *statement, struct variables *all,
                        struct error *e)
 {
@@ -182,11 +183,12 @@ static int add_call_id(struct run *run, const struct procedure_statement *statem
     return add_variable(all, cursor_of(PROCEDURES_CALL, strlen(PROCEDURES_CALL)), &id, e);
 }
 
-/* The names behind INTO get the first row of CALL's answer, which begins at AT of the result; or NULL. */
+/* Sets the names after INTO to the first row of CALL's answer, or to NULL if there is no row. The answer
+ * begins at offset AT of the result. */
 static int add_answer(struct run *run, const struct call_statement *call, size_t at, struct variables *all,
                       struct error *e)
 {
-    bool is_whole = run->result->failed == Q_OK; /* else the command fails in the end */
+    bool is_whole = run->result->failed == Q_OK; /* otherwise the command fails later */
     struct cursor answer = cursor_of(run->result->data + at, is_whole ? run->result->len - at : 0);
     struct cursor into = call->into, name;
     struct result_sql item;
@@ -215,7 +217,7 @@ static int step_call(struct run *run, const struct call_statement *call, struct 
     struct result_spill *spill = run->spill;
     size_t at = run->result->len;
 
-    run->lists_schema = false; /* compile_next() has set it only if the CALL was not kept */
+    run->lists_schema = false; /* compile_next() sets it only for an uncached CALL */
     if (cursor_left(&call->into) == 0) {
         return run_call(run, call, given, e);
     }
@@ -226,7 +228,7 @@ static int step_call(struct run *run, const struct call_statement *call, struct 
     return add_answer(run, call, at, all, e);
 }
 
-/* Runs the statements of P; only the last one's answer stays. */
+/* Runs the statements of P. Only the answer of the last statement is kept. */
 static int step_procedure(struct run *run, struct procedure *p, uint64_t chosen, struct variables *all,
                           struct error *e)
 {
@@ -260,7 +262,8 @@ static int step_procedure(struct run *run, struct procedure *p, uint64_t chosen,
 
 /* ---- arguments ---- */
 
-/* The SELECT of the arguments in brackets, compiled for each call. It stays NULL if there are none. */
+/* The SELECT that computes the arguments in parentheses. It is compiled for each call, and is NULL without
+ * arguments. */
 struct arguments {
     sqlite3_stmt *select;
     struct cursor names[PROCEDURES_PARAMETERS_MAX];
@@ -298,7 +301,7 @@ static void put_argument(const struct arguments *a, int i, const struct value *v
                           name != NULL ? cursor_left(name) : 0, v);
 }
 
-/* The values of the arguments in brackets, as parameters. */
+/* Evaluates the arguments in parentheses, and appends them to VALUES as parameters. */
 static int read_arguments(struct run *run, const struct call_statement *call, struct sql_bind *given,
                           struct buf *values, uint32_t *ret_count, struct error *e)
 {
@@ -332,8 +335,8 @@ static int read_arguments(struct run *run, const struct call_statement *call, st
     return rv;
 }
 
-/* Whether the arguments of CALL, statement I of run.called, fit the parameters of CALLEE. None is computed.
- */
+/* Checks that the arguments of CALL, which is statement I of run.called, fit the parameters of CALLEE. The
+ * arguments are not evaluated. */
 static int check_arguments(struct run *run, unsigned i, const struct call_statement *call,
                            const struct procedure *callee, struct error *e)
 {
@@ -362,34 +365,35 @@ static int check_arguments(struct run *run, unsigned i, const struct call_statem
     return rv == Q_INVALID ? run_fail_with(run, e) : rv;
 }
 
-/* ---- finding ---- */
+/* ---- finding a procedure ---- */
 
-/* Makes the store that has this procedure, or its additions, if there is one. */
-static int make_store(struct run *run, const struct call_statement *call, struct error *e)
+/* If a built-in store has this procedure, creates the store's tables, or those that a later version added. */
+static int create_store(struct run *run, const struct call_statement *call, struct error *e)
 {
     const struct command_sql nothing = {.parameters = 0};
     struct sql_bind given = sql_bind_of(&nothing);
-    struct stores_procedure one;
+    struct stores_procedure builtin;
 
     if (run->t == NULL ||
-        !stores_find_by_version(call->name, call->name_len, run->s->command_version, &one)) {
+        !stores_find_by_version(call->name, call->name_len, run->s->command_version, &builtin)) {
         return run_fail_with(run, e);
     }
     size_t at = run->result->len;
-    struct stores_text tables = procedures_missing_schema(run->s->procedures, &one);
+    struct stores_text tables = procedures_missing_schema(run->s->procedures, &builtin);
     char *sql = strndup(tables.p, tables.n);
     if (sql == NULL) {
         return error_set(e, Q_NOMEM, "out of memory for the SQL of a store");
     }
     char names[2][STORES_NAME_MAX];
-    stores_first_and_last_table(&one, names);
+    stores_first_and_last_table(&builtin, names);
     const uint32_t all = RIGHT_ALL;
     run_rights_allow_own(run->s, stores_owns(names[0]));
     authorizer_guard(run->s->authorizer, run->rights != NULL ? &all : NULL);
     int rv = run->run_text(run, cursor_of(sql, tables.n), &given, e);
     run_rights_guard_called(run);
     free(sql);
-    /* An account that may only read is told that. Older entries keep their answer. */
+    /* An account that may only read gets the permission error itself. Older command versions keep their
+     * message. */
     if (rv == RUN_FAILED && !(run->may_only_read && sql_can(run->s, ABILITY_NAMED_RIGHTS))) {
         char text[300];
 
@@ -401,7 +405,8 @@ static int make_store(struct run *run, const struct call_statement *call, struct
     return rv;
 }
 
-/* RUN_FAILED: there is none, its parameters are wrong, or run.called cannot call it. */
+/* Returns RUN_FAILED if the procedure does not exist, its parameter list is invalid, or run.called cannot
+ * call it. */
 static int find_procedure(struct run *run, const struct call_statement *call,
                           struct procedure **ret_procedure, struct error *e)
 {
@@ -410,7 +415,7 @@ static int find_procedure(struct run *run, const struct call_statement *call,
     TRY(check_nesting(run, call, e));
     int rv = procedures_find(all, call->name, call->name_len, ret_procedure, e);
     if (rv == Q_NOT_FOUND) {
-        rv = make_store(run, call, e);
+        rv = create_store(run, call, e);
         if (rv == 0) {
             rv = procedures_find(all, call->name, call->name_len, ret_procedure, e);
         }
@@ -420,14 +425,14 @@ static int find_procedure(struct run *run, const struct call_statement *call,
 
 /* ---- compiling without running ---- */
 
-/* Asks something of statement I of run.called. */
+/* Checks statement I of run.called. */
 typedef int statement_check(struct run *run, unsigned i, struct error *e);
 
 static int explain_statement(struct run *run, unsigned i, struct error *e);
 
-/* The next statement of P does not compile. If SQLite found the mistake, the failure says where that begins.
- */
-static int name_line(struct run *run, const struct procedure *p, struct error *e)
+/* Called when the next statement of P does not compile. If SQLite found the error, adds the statement's line
+ * number to the message. */
+static int add_line_number(struct run *run, const struct procedure *p, struct error *e)
 {
     const char *at = p->next;
     struct token_statement wrong;
@@ -443,7 +448,7 @@ static int name_line(struct run *run, const struct procedure *p, struct error *e
                     p->caller != NULL ? " of " : "", p->caller != NULL ? p->name : "");
 }
 
-/* Compiles the statements of P, until one fails CHECK. */
+/* Compiles the statements of P, until a statement fails CHECK. */
 static int check_body(struct run *run, struct procedure *p, statement_check *check, struct error *e)
 {
     int rv = 0;
@@ -452,7 +457,7 @@ static int check_body(struct run *run, struct procedure *p, statement_check *che
     for (unsigned i = 0; rv == 0; i++) {
         rv = i == p->statements ? compile_next(run, p, e) : 0;
         if (rv == RUN_FAILED && check == explain_statement) {
-            rv = name_line(run, p, e);
+            rv = add_line_number(run, p, e);
         }
         if (rv != 0 || i == p->statements) {
             break;
@@ -485,8 +490,8 @@ static int explain_statement(struct run *run, unsigned i, struct error *e)
     return 0;
 }
 
-/* EXPLAIN CALL: compiles P, and the clients' procedures that it calls. A kept statement may name a table that
- * is gone: a node that had not kept it would answer differently. */
+/* EXPLAIN CALL: compiles P, and the clients' procedures that it calls. The cached statements are dropped
+ * first: one may name a dropped table, and a node that had not cached it would answer differently. */
 static int explain_procedure(struct run *run, struct procedure *p, struct error *e)
 {
     if (sql_can(run->s, ABILITY_BODY_CHECKS)) {
@@ -553,9 +558,10 @@ static int try_rule(struct run *run, const struct buf *values, struct error *e)
     return rv;
 }
 
-/* After P has failed. SQLite does not say which value is no integer for a LIMIT or a column. Its words stay:
- * they give the reason. */
-static int name_fraction(struct run *run, const struct procedure *p, const char *fraction, struct error *e)
+/* Called after P has failed. SQLite does not report which value is not an integer for a LIMIT or a column, so
+ * this adds the parameter's name. SQLite's message is kept, because the error's reason is derived from it. */
+static int add_fraction_name(struct run *run, const struct procedure *p, const char *fraction,
+                             struct error *e)
 {
     if (fraction == NULL || p->tables[0][0] == '\0' || !sql_can(run->s, ABILITY_REVISED_STORES) ||
         (run->code != SQLITE_MISMATCH && run->code != SQLITE_CONSTRAINT_DATATYPE)) {
@@ -588,7 +594,7 @@ static int bind_and_run(struct run *run, const struct call_statement *call, stru
     enter_procedure(run, p);
     rv = step_procedure(run, p, taken.chosen, all, e);
     if (rv == RUN_FAILED) {
-        rv = name_fraction(run, p, taken.fraction, e);
+        rv = add_fraction_name(run, p, taken.fraction, e);
     }
     leave_procedure(run);
     if (rv == 0 && run->t != NULL && stores_adds_rule(call->name, call->name_len)) {
@@ -618,21 +624,21 @@ static int call_procedure(struct run *run, const struct call_statement *call, st
     return rv;
 }
 
-/* Whether it is a procedure that writes tables of the store's own: for a reader those are reserved. */
-static bool writes_own(const struct call_statement *call)
+/* True if the procedure writes internal tables. A reader reports their names as reserved. */
+static bool writes_internal_tables(const struct call_statement *call)
 {
     char names[2][STORES_NAME_MAX];
-    struct stores_procedure one;
+    struct stores_procedure builtin;
 
-    if (!stores_find(call->name, call->name_len, &one) || one.reads) {
+    if (!stores_find(call->name, call->name_len, &builtin) || builtin.reads) {
         return false;
     }
-    stores_first_and_last_table(&one, names);
+    stores_first_and_last_table(&builtin, names);
     return stores_owns(names[0]);
 }
 
-/* As after a trigger, last_insert_rowid() and changes() are after a call what they were before it. Not after
- * a rule's procedure: the leader counts its rows with changes(). */
+/* Like a trigger, a call leaves last_insert_rowid() and changes() unchanged. The procedure of a retention
+ * rule is the exception: the leader counts its rows with changes(). */
 static int call_keeping_counters(struct run *run, const struct call_statement *call, struct sql_bind *given,
                                  struct error *e)
 {
@@ -659,7 +665,7 @@ int run_call(struct run *run, const struct call_statement *call, struct sql_bind
     }
     if (rv == 0) {
         rv = call_keeping_counters(run, call, given, e);
-        if (rv == RUN_FAILED && run->t == NULL && writes_own(call)) {
+        if (rv == RUN_FAILED && run->t == NULL && writes_internal_tables(call)) {
             rv = run_refuse_write(run, e);
         }
     }

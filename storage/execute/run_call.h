@@ -1,6 +1,5 @@
-/* run_call: runs CALL of a procedure (procedures.h), with the calls in its body, and creates the tables of
- * its store at the first call. A call inside of a procedure has no savepoint: its failure is that of the
- * caller. */
+/* run_call: runs the CALL of a procedure (procedures.h), including nested calls, and creates the tables of
+ * its store at the first call. A nested call has no savepoint: if it fails, its caller fails. */
 #ifndef QUORATE_STORAGE_EXECUTE_RUN_CALL_H
 #define QUORATE_STORAGE_EXECUTE_RUN_CALL_H
 
@@ -8,8 +7,8 @@
 
 /* Runs CALL as one statement, and appends its item to the result. GIVEN: the parameters of its string. */
 int run_call(struct run *run, const struct call_statement *call, struct sql_bind *given, struct error *e);
-/* Whether the procedure of CALL, and each that it calls, is there, compiles and only reads. RIGHTS: of the
- * sender; the authorizer may guard by them afterwards. Between commands. */
+/* True if the procedure of CALL and all nested procedures exist, compile and only read. RIGHTS are the
+ * sender's; the authorizer may still enforce them on return. Called between commands. */
 bool run_call_reads(struct sql *s, const struct call_statement *call, const struct rights *rights);
 
 #endif

@@ -8,7 +8,7 @@
 #include "storage/sqlite/statement.h"
 #include "storage/stores/store_tables.h"
 
-/* After a statement of the store's own, which ran in trust and returned RV. */
+/* Ends the authorizer's trust after an internal statement that returned RV, and translates RV. */
 static int end_trust(struct run *run, int rv, struct error *e)
 {
     sql_trust(run->s, false);
@@ -20,7 +20,8 @@ static int end_trust(struct run *run, int rv, struct error *e)
 
 /* ---- DROP ---- */
 
-/* A migration that was generated while the tables of the stores were listed still drops them. */
+/* Refuses to drop a table of a store. A migration that was generated while those tables were listed still
+ * drops them. */
 static int check_store(struct run *run, const struct token_statement *drop, struct error *e)
 {
     struct token name;
@@ -81,7 +82,7 @@ static int check_drop(struct run *run, const char *sql, const char *end, struct 
 
 /* ---- definitions ---- */
 
-/* Whether SQL defines a table or an index. SQLite computes their expressions for stored rows. */
+/* True if SQL defines a table or an index. SQLite computes their expressions for stored rows. */
 static bool defines_rows(const char *sql, const char *end)
 {
     struct token_statement s;
@@ -126,7 +127,8 @@ static int find_like_in_schema(struct sql *s, bool *ret_found, struct error *e)
     return rv;
 }
 
-/* An index that connections with different settings write has other entries than its table has rows. */
+/* Refuses a write with case_sensitive_like on, if a table or an index uses LIKE. If connections with
+ * different settings write an index, its entries no longer match the rows of its table. */
 static int check_like(struct run *run, const char *sql, const char *end, struct error *e)
 {
     struct sql *s = run->s;

@@ -1,10 +1,10 @@
-/* run_hazards: refuses writes that SQLite would run, but that would lose rows or spoil an index here. */
+/* run_hazards: refuses writes that SQLite would run, but that would lose rows or corrupt an index here. */
 #ifndef QUORATE_STORAGE_EXECUTE_RUN_HAZARDS_H
 #define QUORATE_STORAGE_EXECUTE_RUN_HAZARDS_H
 
 #include "storage/execute/run.h"
 
-/* Before STATEMENT, which writes, runs. Returns as the functions of run.h do. */
+/* Called before STATEMENT, which writes, runs. Returns as the functions of run.h do. */
 int run_hazards_check(struct run *run, sqlite3_stmt *statement, struct error *e);
 
 #endif

@@ -6,19 +6,19 @@
 #include "storage/integrity/state.h"
 #include "storage/sqlite/statement.h"
 
-/* SQLite changes this only outside of a transaction, and an entry is one. Off lasts to the end of the
- * command. */
+/* SQLite's PRAGMA has no effect inside a transaction, and each entry runs in one. OFF lasts until the end of
+ * the command. */
 static int set_foreign_keys(struct run *run, bool on, bool followed, struct error *e)
 {
     int enforced;
 
     sqlite3_db_config(run->s->db, SQLITE_DBCONFIG_ENABLE_FKEY, -1, &enforced);
     if (on == (enforced != 0)) {
-        run->unenforced = run->unenforced || !on; /* ON may follow, to restore what was */
+        run->had_keys_off = run->had_keys_off || !on; /* ON may follow, to restore the old value */
         return 0;
     }
-    if (on && !run->enforces) {
-        return run->unenforced
+    if (on && !run->enforces_keys) {
+        return run->had_keys_off
                    ? 0
                    : run_fail(run, e,
                               "PRAGMA foreign_keys cannot be turned on: this cluster does not enforce them "
@@ -30,7 +30,7 @@ static int set_foreign_keys(struct run *run, bool on, bool followed, struct erro
                         "statements that need it");
     }
     sqlite3_db_config(run->s->db, SQLITE_DBCONFIG_ENABLE_FKEY, on, &enforced);
-    run->unenforced = true;
+    run->had_keys_off = true;
     return 0;
 }
 
@@ -45,10 +45,10 @@ static int set_flag(struct run *run, const char *name, bool on, bool followed, s
             "need it, as quorate load FILE does",
             name);
     }
-    run->flagged = run->flagged || on;
+    run->has_set_flag = run->has_set_flag || on;
     snprintf(sql, sizeof sql, "PRAGMA %s = %d", name, on);
     sql_trust(run->s, true);
-    int rv = run->flagged ? statement_once(run->s->db, sql, e) : 0;
+    int rv = run->has_set_flag ? statement_once(run->s->db, sql, e) : 0;
     sql_trust(run->s, false);
     return rv;
 }
@@ -66,7 +66,7 @@ static int optimize(struct run *run, int mask, struct error *e)
     return rc == SQLITE_OK ? 0 : run_fail_sqlite(run, rc, e);
 }
 
-/* The writer takes the new default when the entry ends. */
+/* The writer applies the new default when the entry ends. */
 static int set_keys_default(struct run *run, enum foreign_keys_default keys, struct error *e)
 {
     if (run->rights != NULL && !rights_have(run->rights, RIGHT_ALL)) {
@@ -119,10 +119,10 @@ int run_pragma_restore(struct run *run, struct error *e)
 {
     int now;
 
-    if (run->unenforced) {
-        sqlite3_db_config(run->s->db, SQLITE_DBCONFIG_ENABLE_FKEY, run->enforces, &now);
+    if (run->had_keys_off) {
+        sqlite3_db_config(run->s->db, SQLITE_DBCONFIG_ENABLE_FKEY, run->enforces_keys, &now);
     }
-    if (run->flagged) {
+    if (run->has_set_flag) {
         TRY(statement_once(run->s->db, AUTHORIZER_FLAGS_OFF, e));
     }
     if (run->t != NULL && !run->s->stays_open) {

@@ -4,11 +4,11 @@
 
 #include "storage/execute/run.h"
 
-/* After PRAGMA was compiled: does what SQLite cannot do. FOLLOWED: by another statement of the command.
- * ret_done: SQLite must not run it. */
+/* Handles the part of a compiled PRAGMA that SQLite cannot. FOLLOWED is true if another statement of the
+ * command follows. *RET_DONE is true if SQLite must not run the PRAGMA. */
 int run_pragma(struct run *run, const struct authorizer_pragma *pragma, bool followed, bool *ret_done,
                struct error *e);
-/* At the end of a command: sets all back to how the command found it. */
+/* Restores the settings that the command has changed. Called at its end. */
 int run_pragma_restore(struct run *run, struct error *e);
 
 #endif

@@ -62,7 +62,7 @@ int run_rights_check_names(const struct run *run, const char *p, size_t n, struc
                  : 0;
 }
 
-/* Procedures that need a permission of their own; a name that ends in . or : stands for all that begin so. */
+/* Returns the special permission that procedure NAME needs, or 0. Each name in the table is a prefix. */
 static uint32_t special_right(const char *name, size_t n)
 {
     static const struct {
@@ -84,8 +84,9 @@ static uint32_t special_right(const char *name, size_t n)
     return 0;
 }
 
-/* Whether the permission to call NAME is there, also for NAME.ready, which says when to call it. */
-static bool names_call(const struct rights *rights, const char *name, size_t n)
+/* True if RIGHTS allow calling NAME. The permission for a procedure also covers its NAME.ready, which reports
+ * when to call it. */
+static bool may_call(const struct rights *rights, const char *name, size_t n)
 {
     return rights_name_call(rights, name, n) ||
            (stores_is_ready_procedure(name, n) && rights_name_call(rights, name, n - strlen(".ready")));
@@ -111,11 +112,12 @@ int run_rights_check_call(struct run *run, const struct call_statement *call, st
         return 0;
     }
     if (special == 0) {
-        bool may = (rights->bits & RIGHT_EXECUTE) != 0 || names_call(rights, call->name, call->name_len) ||
-                   (call->explains && (rights->bits & RIGHT_PROCEDURE) != 0);
+        bool is_allowed = (rights->bits & RIGHT_EXECUTE) != 0 ||
+                          may_call(rights, call->name, call->name_len) ||
+                          (call->explains && (rights->bits & RIGHT_PROCEDURE) != 0);
 
-        run->may_only_read = !may;
-        if (may || (rights->bits & RIGHT_QUERY) != 0) {
+        run->may_only_read = !is_allowed;
+        if (is_allowed || (rights->bits & RIGHT_QUERY) != 0) {
             return 0;
         }
         if (sql_can(run->s, ABILITY_NAMED_RIGHTS) &&

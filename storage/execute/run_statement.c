@@ -102,7 +102,7 @@ int run_statement_bind(struct run *run, struct sql_bind *given, sqlite3_stmt *st
         char which[40] = "";
 
         if (run->statement == 1 || !sql_can(run->s, ABILITY_ERROR_PLACES)) {
-            got = (int)given->given.parameters; /* rqlite's words, which clients know */
+            got = (int)given->given.parameters; /* rqlite's message, which clients recognize */
         } else {
             snprintf(which, sizeof which, " (statement %u)", run->statement);
         }
@@ -126,10 +126,10 @@ static void put_text(struct buf *b, const char *text)
     buf_put_blob(b, text, text != NULL ? strlen(text) : 0);
 }
 
-/* An SQLite that was built without SQLITE_ENABLE_COLUMN_METADATA does not have it. */
+/* Missing if SQLite was built without SQLITE_ENABLE_COLUMN_METADATA. */
 extern const char *sqlite3_column_table_name(sqlite3_stmt *, int) __attribute__((weak));
 
-/* The name of column I, behind that of the table that it comes from, if it does. */
+/* Appends the name of column I as TABLE.NAME, or as NAME if the column does not come from a table. */
 static void put_qualified(struct buf *b, sqlite3_stmt *statement, int i)
 {
     const char *table = sqlite3_column_table_name != NULL ? sqlite3_column_table_name(statement, i) : NULL;
@@ -144,7 +144,7 @@ static void put_qualified(struct buf *b, sqlite3_stmt *statement, int i)
     buf_put_bytes(b, name, n);
 }
 
-/* Only after the first step: that may have compiled the statement again, for a schema that changed. */
+/* Called after the first step, which may have recompiled the statement for a changed schema. */
 static size_t put_columns(struct buf *b, sqlite3_stmt *statement, bool qualified)
 {
     int columns = sqlite3_column_count(statement);
@@ -178,7 +178,8 @@ static bool put_row(struct buf *b, sqlite3_stmt *statement)
     return true;
 }
 
-/* Steps STATEMENT to its end. ROWS: writes the item; it is cut short when the result cannot hold it. */
+/* Steps STATEMENT to its end. If ROWS, writes its rows as an item, and stops early when the result is
+ * full. */
 static int step(struct run *run, sqlite3_stmt *statement, bool rows, struct error *e)
 {
     struct buf *b = run->result;
@@ -223,7 +224,8 @@ bool run_statement_reads(sqlite3_stmt *statement)
            begins_with(statement, "pragma");
 }
 
-/* Runs STATEMENT, which writes, once for each of the ROWS of values. MANY: COMMAND_MANY_PARAMETER. */
+/* Runs STATEMENT, which writes, once for each of the ROWS of values. MANY is true for
+ * COMMAND_MANY_PARAMETER. */
 static int run_for_rows(struct run *run, sqlite3_stmt *statement, struct cursor rows, bool many,
                         struct error *e)
 {
@@ -250,7 +252,7 @@ static int run_for_rows(struct run *run, sqlite3_stmt *statement, struct cursor 
     return 0;
 }
 
-/* Its columns, and its parameters as the columns of another item. */
+/* Appends one item with the statement's columns, and a second item with its parameters as columns. */
 static void describe(const struct run *run, sqlite3_stmt *statement)
 {
     int parameters = sqlite3_bind_parameter_count(statement);

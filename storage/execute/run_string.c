@@ -14,7 +14,7 @@
 #include "storage/sql/own_tables.h"
 #include "storage/sqlite/statement.h"
 
-/* Whether a further statement follows behind AT, in this string or in another one. */
+/* True if another statement follows AT, in this string or in a later string. */
 static bool is_followed(const struct run *run, const char *at, const char *end)
 {
     struct token t;
@@ -44,8 +44,8 @@ static int analyze_all(struct run *run, struct error *e)
 
 /* Runs the first statement at SQL if, under this command version, the store implements it instead of SQLite.
  * SQL then moves past it, and *RET_RAN is set. */
-static int take_own(struct run *run, struct cursor *sql, struct sql_bind *given, bool *ret_ran,
-                    struct error *e)
+static int run_if_own_statement(struct run *run, struct cursor *sql, struct sql_bind *given, bool *ret_ran,
+                                struct error *e)
 {
     const char *at = (const char *)sql->p, *end = (const char *)sql->end;
     bool writer = run->s->transaction != NULL;
@@ -58,8 +58,8 @@ static int take_own(struct run *run, struct cursor *sql, struct sql_bind *given,
         return 0;
     }
     bool calls = call_statement_is(&first), analyzes = token_is(&first.word[0], "analyze");
-    /* The last statement of a command that is all or nothing. */
-    bool undoes = writer && run->together && transaction_control_of(&first) == CONTROL_ROLLBACK &&
+    /* A ROLLBACK as the last statement of a COMMAND_TRANSACTION. */
+    bool undoes = writer && run->is_atomic && transaction_control_of(&first) == CONTROL_ROLLBACK &&
                   !is_followed(run, at, end);
     *ret_ran = undoes || calls || (writer && analyzes && statistics_of_all(&first));
     if (!*ret_ran) {
@@ -68,7 +68,7 @@ static int take_own(struct run *run, struct cursor *sql, struct sql_bind *given,
     sql->p = undoes ? sql->end : (const uint8_t *)at;
     run->statement++;
     if (undoes) {
-        run->undone = true;
+        run->is_rolled_back = true;
         result_put_empty(run->result, run_elapsed_ns(run));
         return 0;
     }
@@ -81,8 +81,8 @@ static int take_own(struct run *run, struct cursor *sql, struct sql_bind *given,
     return run_call(run, &call, given, e);
 }
 
-/* Whether SQL, which is a whole string of a client, may be a kept statement. SQLite turns defer_foreign_keys
- * off by itself, and leaves the statements as they are. */
+/* True if SQL, a whole string of a client, may use the statement cache; then sets *RET_KEY. Not with
+ * defer_foreign_keys: SQLite turns that off by itself, without expiring the statements. */
 static bool find_key(const struct run *run, struct cursor sql, struct kept_key *ret_key)
 {
     const struct sql *s = run->s;
@@ -105,8 +105,8 @@ static bool find_key(const struct run *run, struct cursor sql, struct kept_key *
     return true;
 }
 
-/* The statement with given ids, if it compiles. Else the client's own text gives the error. Errors: this
- * node's. */
+/* Compiles the statement with given ids. If that fails, *RET_STATEMENT stays NULL, and the client's original
+ * text produces the error. Errors: failures of this node. */
 static int compile_with_ids(struct run *run, sqlite3_stmt **ret_statement, struct error *e)
 {
     struct buf text = {.max = SIZE_MAX};
@@ -124,8 +124,7 @@ static int compile_with_ids(struct run *run, sqlite3_stmt **ret_statement, struc
     return rv != 0 && sql_error_is_node_failure((enum error_code)rv) ? rv : 0;
 }
 
-/* Compiles the first statement at SQL, which is moved behind it. RET_STATEMENT stays NULL if there is none.
- */
+/* Compiles the first statement at SQL, and moves SQL past it. *RET_STATEMENT stays NULL if there is none. */
 static int compile_first(struct run *run, struct cursor *sql, const struct sql_bind *given,
                          sqlite3_stmt **ret_statement, struct error *e)
 {
@@ -145,7 +144,8 @@ static int compile_first(struct run *run, struct cursor *sql, const struct sql_b
     return rc == SQLITE_OK ? 0 : run_fail_sqlite(run, rc, e);
 }
 
-/* Compiles and runs the first statement at SQL, which is moved behind it. ret_ran: there was one. */
+/* Compiles and runs the first statement at SQL, and moves SQL past it. *RET_RAN is true if there was a
+ * statement. */
 static int run_next(struct run *run, struct cursor *sql, struct sql_bind *given, bool *ret_ran,
                     struct error *e)
 {
@@ -156,7 +156,7 @@ static int run_next(struct run *run, struct cursor *sql, struct sql_bind *given,
     s->authorizer->gives_ids = s->ids != NULL && given_ids_apply(s->ids) && !run->lists_schema;
     bool has_key = find_key(run, *sql, &key), wrote = false;
     sqlite3_stmt *kept = has_key ? kept_statements_find(s->kept, &key) : NULL, *statement = kept;
-    int rv = has_key ? 0 : take_own(run, sql, given, ret_ran, e);
+    int rv = has_key ? 0 : run_if_own_statement(run, sql, given, ret_ran, e);
     if (*ret_ran) {
         return rv;
     }
@@ -190,13 +190,13 @@ static int run_next(struct run *run, struct cursor *sql, struct sql_bind *given,
     }
     s->authorizer->pragma = NULL;
     s->authorizer->gives_ids = false;
-    authorizer_reason(s->authorizer); /* forgotten, so that it does not explain another failure */
+    authorizer_reason(s->authorizer); /* clears the reason, which would be stale */
     sql_trust(s, true);
     TRY(rv);
     return wrote ? run_statement_follow(run, e) : 0;
 }
 
-/* Whether the text has more than one statement, or a comment before its only one. */
+/* True if the text has more than one statement, or a comment before its only statement. */
 static bool is_script(const char *sql, const char *end)
 {
     const char *at = sql;
@@ -206,7 +206,7 @@ static bool is_script(const char *sql, const char *end)
            (sql + strspn(sql, " \t\r\n\f") < first.from || token_next_statement(&at, end, &second));
 }
 
-/* The statement at SQL has failed. */
+/* Adds advice (advice.h) to the message of the failed statement at SQL. */
 static int add_advice(struct run *run, const char *sql, const char *end, struct error *e)
 {
     const char *advice = sql_can(run->s, ABILITY_ADVICE) ? advice_for(run->why, sql, end) : NULL;
@@ -218,8 +218,9 @@ static int add_advice(struct run *run, const char *sql, const char *end, struct 
     return run_fail(run, e, "%s (%s)", run->why, advice);
 }
 
-/* In a script, a failure says where: AT is behind the statement before the one that failed. */
-static int name_line(struct run *run, const char *sql, const char *at, const char *end, struct error *e)
+/* Adds the line number to the message of a failure in a script. AT is the end of the statement before the
+ * failed statement. */
+static int add_line_number(struct run *run, const char *sql, const char *at, const char *end, struct error *e)
 {
     const char *next = at;
     struct token first;
@@ -248,7 +249,7 @@ int run_string_statements(struct run *run, struct cursor sql, struct sql_bind *g
         last = (const char *)sql.p;
         rv = run_next(run, &sql, given, &another, e);
         if (another && before > at && run->result->failed == Q_OK) {
-            /* Only the last statement answers. */
+            /* Only the result of the last statement is kept. */
             memmove(run->result->data + at, run->result->data + before, run->result->len - before);
             run->result->len -= before - at;
         }
@@ -260,7 +261,7 @@ int run_string_statements(struct run *run, struct cursor sql, struct sql_bind *g
     if (rv == RUN_FAILED) {
         rv = add_advice(run, last, (const char *)sql.end, e);
     }
-    return rv == RUN_FAILED ? name_line(run, begin, last, (const char *)sql.end, e) : rv;
+    return rv == RUN_FAILED ? add_line_number(run, begin, last, (const char *)sql.end, e) : rv;
 }
 
 static int run_checked(struct run *run, const struct command_sql *text, uint64_t timeout_ms, struct error *e)
@@ -270,7 +271,7 @@ static int run_checked(struct run *run, const struct command_sql *text, uint64_t
     size_t n = cursor_left(&text->sql);
 
     run->statement = 0;
-    if (run->t == NULL) { /* an earlier read may have run out of time in a statement of the store */
+    if (run->t == NULL) { /* an earlier read may have timed out in an internal statement */
         authorizer_reason(s->authorizer);
     }
     if (n >= INT_MAX) {
@@ -287,7 +288,7 @@ static int run_checked(struct run *run, const struct command_sql *text, uint64_t
     run->timeout_ns = timeout_ms * 1000000;
     s->deadline_ns = timeout_ms > 0 ? run->started_ns + run->timeout_ns : 0;
     int rv = run_string_statements(run, cursor_of(sql, n), &given, e);
-    s->deadline_ns = 0; /* the connection's next statement may be the store's own */
+    s->deadline_ns = 0; /* the connection's next statement may be internal */
     free(sql);
     return rv;
 }

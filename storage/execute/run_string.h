@@ -1,15 +1,15 @@
-/* run_string: runs the statements of one string of SQL in turn. The last one answers; a failure names
- * its line. */
+/* run_string: runs the statements of one string of SQL in order. The result is that of the last statement; a
+ * failure names its line. */
 #ifndef QUORATE_STORAGE_EXECUTE_RUN_STRING_H
 #define QUORATE_STORAGE_EXECUTE_RUN_STRING_H
 
 #include "storage/execute/run.h"
 
-/* All statements of SQL, which has a NUL behind its end. */
+/* Runs all statements of SQL. A NUL must follow the text. */
 int run_string_statements(struct run *run, struct cursor sql, struct sql_bind *given, struct error *e);
 /* Runs TEXT, and appends one item unless it returns RUN_FAILED. TIMEOUT_MS: 0 for none. */
 int run_string(struct run *run, const struct command_sql *text, uint64_t timeout_ms, struct error *e);
-/* The same for all pieces of run.script. Only a failure answers. */
+/* As run_string(), for all pieces of run.script. Only a failure produces a result. */
 int run_string_script(struct run *run, struct error *e);
 
 #endif

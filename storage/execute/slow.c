@@ -63,14 +63,14 @@ unsigned slow_list_copy(struct slow_list *list, struct slow_statement ret_statem
     return n;
 }
 
-/* ---- lines ---- */
+/* ---- log lines ---- */
 
 static bool is_slow(struct slow_list *list, uint64_t elapsed_ns)
 {
     return list->config->say != NULL && elapsed_ns / NS_PER_MS >= SLOW_MS;
 }
 
-static void slow_tell(struct slow_list *list, const char *what, uint64_t elapsed_ns, uint64_t index)
+static void log_slow(struct slow_list *list, const char *what, uint64_t elapsed_ns, uint64_t index)
 {
     char line[LINE_BYTES];
 
@@ -78,9 +78,9 @@ static void slow_tell(struct slow_list *list, const char *what, uint64_t elapsed
     list->config->say(list->config->say_ctx, line);
 }
 
-/* Puts the I-th statement of COMMAND, which may be none of SQL, into the list. */
-static void keep(struct slow_list *list, const struct command *command, unsigned i, bool writes,
-                 uint64_t elapsed_ns, uint64_t index)
+/* Adds statement I of COMMAND to the list, if the command has such an SQL statement. */
+static void add_to_list(struct slow_list *list, const struct command *command, unsigned i, bool writes,
+                        uint64_t elapsed_ns, uint64_t index)
 {
     struct cursor at = command->statement;
     struct command_sql sql = {.parameters = 0};
@@ -95,27 +95,27 @@ static void keep(struct slow_list *list, const struct command *command, unsigned
                   store_now_ns(list->config), index);
 }
 
-/* Tells the slow statements of one result; returns how many. */
-static unsigned tell_statements(struct slow_list *list, const char *what, uint64_t index,
-                                const struct command *command, bool writes, struct cursor result)
+/* Logs and lists the slow statements of one result. Returns their number. */
+static unsigned log_statements(struct slow_list *list, const char *what, uint64_t index,
+                               const struct command *command, bool writes, struct cursor result)
 {
     enum result_kind kind;
     struct result_sql item;
     struct error ignored;
-    unsigned told = 0, at = 0;
+    unsigned logged = 0, at = 0;
 
     if (result_decode(&result, &kind, &ignored, &ignored) != 0 || kind != RESULT_SQL) {
         return 0;
     }
     for (; result_next_item(&result, &item); at++) {
         if (is_slow(list, item.elapsed_ns)) {
-            slow_tell(list, what, item.elapsed_ns, index);
-            keep(list, command, at, writes, item.elapsed_ns, index);
-            told++;
+            log_slow(list, what, item.elapsed_ns, index);
+            add_to_list(list, command, at, writes, item.elapsed_ns, index);
+            logged++;
         }
         result_skip_rows(&result, &item);
     }
-    return told;
+    return logged;
 }
 
 void slow_record_write(struct slow_list *list, uint64_t elapsed_ns, uint64_t index, struct cursor entry,
@@ -123,7 +123,7 @@ void slow_record_write(struct slow_list *list, uint64_t elapsed_ns, uint64_t ind
 {
     struct batch batch;
     struct error ignored;
-    unsigned told = 0;
+    unsigned logged = 0;
 
     if (!is_slow(list, elapsed_ns) || batch_decode(entry.p, cursor_left(&entry), &batch, &ignored) != 0) {
         return;
@@ -135,11 +135,11 @@ void slow_record_write(struct slow_list *list, uint64_t elapsed_ns, uint64_t ind
         if (command_decode(bytes.p, cursor_left(&bytes), &command, &ignored) != 0) {
             command.statements = 0;
         }
-        told +=
-            tell_statements(list, "slow_statement kind=write", index, &command, true, cursor_blob(&results));
+        logged +=
+            log_statements(list, "slow_statement kind=write", index, &command, true, cursor_blob(&results));
     }
-    if (told == 0) {
-        slow_tell(list, "slow_entry", elapsed_ns, index);
+    if (logged == 0) {
+        log_slow(list, "slow_entry", elapsed_ns, index);
     }
 }
 
@@ -147,7 +147,7 @@ void slow_record_read(struct slow_list *list, uint64_t elapsed_ns, uint64_t inde
                       const struct command *command, struct cursor result)
 {
     if (is_slow(list, elapsed_ns) &&
-        tell_statements(list, "slow_statement kind=read", index, command, false, result) == 0) {
-        slow_tell(list, "slow_statement kind=read", elapsed_ns, index);
+        log_statements(list, "slow_statement kind=read", index, command, false, result) == 0) {
+        log_slow(list, "slow_statement kind=read", elapsed_ns, index);
     }
 }

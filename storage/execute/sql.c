@@ -1,5 +1,6 @@
 #include "storage/execute/sql.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "storage/command/token.h"
@@ -22,7 +23,7 @@ static struct command_counters counters_of(const struct sql *s)
     return s->determinism != NULL ? determinism_counters(s->determinism) : s->counters;
 }
 
-/* Errors: this node's. */
+/* Applies the settings and counters of STREAM to the connection. Errors: failures of this node. */
 static int use_stream(struct run *run, const struct command_stream *stream, struct error *e)
 {
     struct sql *s = run->s;
@@ -41,8 +42,9 @@ static int use_stream(struct run *run, const struct command_stream *stream, stru
     return rc == SQLITE_OK ? 0 : sql_error(s->db, rc, "setting the counters", e);
 }
 
-/* The calls of a COMMIT come behind its other statements. No client has seen them run, so they have the time
- * of the entry, and no effect is expected of them. */
+/* Restores the time, random values and settings that a statement had in its open transaction. The calls of a
+ * COMMIT follow its other statements. No client has seen them run, so they use the time of the entry, and do
+ * not count towards the expected effect. */
 static int use_record(struct run *run, const struct command_recorded *recorded, struct command_record record,
                       struct cursor sql, struct error *e)
 {
@@ -57,8 +59,8 @@ static int use_record(struct run *run, const struct command_recorded *recorded, 
     return use_stream(run, &record.stream, e);
 }
 
-/* Only tables of the stores can be others at COMMIT. A statement that uses none leaves out what could differ
- * between versions of SQLite. */
+/* Only the tables of the stores can have changed by the time of the COMMIT. For a statement that uses none of
+ * them, the effect omits whatever could differ between versions of SQLite. */
 int sql_effect(struct sql *s, unsigned flags, const struct result_status *status, uint64_t *ret_effect,
                struct error *e)
 {
@@ -70,8 +72,8 @@ int sql_effect(struct sql *s, unsigned flags, const struct result_status *status
     return 0;
 }
 
-/* The statement ends as it did in its open transaction: FTS5 would else write during a later one, and change
- * its counters. Errors: as digest_settle(). */
+/* Ends the statement as it ended in its open transaction, and adds its effect to *SUM. Otherwise FTS5 would
+ * write during a later statement, and change that statement's counters. Errors: as digest_settle(). */
 static int end_record(struct run *run, struct command_record record, uint64_t *sum, struct error *e)
 {
     uint64_t effect = 0;
@@ -82,7 +84,7 @@ static int end_record(struct run *run, struct command_record record, uint64_t *s
     return 0;
 }
 
-/* How a string has ended. TOTAL: total_changes() before it. */
+/* Appends the RESULT_STATUS of a string. TOTAL is total_changes() before the string. */
 static void put_status(struct run *run, bool has_failed, int64_t total)
 {
     struct result_status *status = &run->status;
@@ -104,19 +106,20 @@ static void put_committed(struct run *run, const struct command *command, uint64
 
 /* ---- commands ---- */
 
-/* At the end of a command. What ran without enforcement must leave no row without its parent. */
+/* Runs at the end of a command. Statements that ran without enforcement must not leave a row without its
+ * parent. */
 static int check_all_foreign_keys(struct run *run, struct error *e)
 {
-    if (run->together) {
+    if (run->is_atomic) {
         TRY(run_check_foreign_keys(run, e));
     }
-    if (run->unenforced && run->enforces && run->t != NULL && foreign_keys_check(run->s->db, e) != 0) {
+    if (run->had_keys_off && run->enforces_keys && run->t != NULL && foreign_keys_check(run->s->db, e) != 0) {
         return e->code == Q_SQL ? run_fail_with(run, e) : (int)e->code;
     }
     return 0;
 }
 
-/* If they fail, changes() becomes 0, as after SQLite's own commit of a statement. */
+/* If the check fails, changes() becomes 0, as after SQLite's own commit of a statement. */
 static int check_deferred_keys(struct run *run, struct error *e)
 {
     int rv = run_check_foreign_keys(run, e);
@@ -138,6 +141,8 @@ static int run_item(struct run *run, const struct command_sql *text, uint64_t ti
     size_t at = run->result->len;
     int64_t total = counters_of(run->s).total_changes;
 
+    assert(!savepoint || t != NULL);
+    assert(run->called == NULL);
     run->started_ns = store_now_ns(run->s->config);
     run->code = SQLITE_ERROR;
     run->writes = false;
@@ -178,8 +183,8 @@ static int run_items(struct run *run, const struct command *command, uint64_t ti
     struct cursor records = command->recorded.records;
     size_t at = run->result->len;
     uint64_t rows_affected = 0, effect = 0;
-    bool together = run->together, failed_one = false, commits = (command->flags & COMMAND_RECORDED) != 0;
-    bool savepoints = t != NULL && !together && command->statements > 1;
+    bool is_atomic = run->is_atomic, any_failed = false, commits = (command->flags & COMMAND_RECORDED) != 0;
+    bool savepoints = t != NULL && !is_atomic && command->statements > 1;
 
     for (uint32_t i = 0; i < command->statements && run->result->failed == Q_OK && !sql_is_long(run->s);
          i++) {
@@ -200,16 +205,16 @@ static int run_items(struct run *run, const struct command *command, uint64_t ti
             result_put_write(run->result, 0, 0, 0);
             continue;
         }
-        TRY(run_item(run, &text, timeout_ms, savepoints, together, &item_failed, e));
+        TRY(run_item(run, &text, timeout_ms, savepoints, is_atomic, &item_failed, e));
         if (t != NULL && transaction_lost(t)) {
             if (savepoints) {
                 result_refuse(run->result, Q_SQL, "%s: this rolled back the whole request", run->why);
             }
             return 0;
         }
-        failed_one = failed_one || item_failed;
+        any_failed = any_failed || item_failed;
         rows_affected += run->has_called ? 0 : run->status.rows_affected;
-        if (together && failed_one) {
+        if (is_atomic && any_failed) {
             break;
         }
         if (command->recorded.checked) {
@@ -217,7 +222,7 @@ static int run_items(struct run *run, const struct command *command, uint64_t ti
         }
     }
     bool refused = false;
-    if (!run->undone && (savepoints || !failed_one)) {
+    if (!run->is_rolled_back && (savepoints || !any_failed)) {
         int rv = effect != command->recorded.effect
                      ? run_fail(run_coded(run, SQLITE_ABORT), e, COMMIT_DIFFERS)
                      : check_all_foreign_keys(run, e);
@@ -226,18 +231,19 @@ static int run_items(struct run *run, const struct command *command, uint64_t ti
         }
         refused = rv == RUN_FAILED;
     }
-    if (commits && !failed_one) {
+    if (commits && !any_failed) {
         run_cut_result(run, at);
     }
-    if (refused && run->streams) { /* as the failure of a further statement, the COMMIT */
+    if (refused && run->streams) { /* reported as a failure of the COMMIT statement */
         result_put_statement_error(run->result, 0, run->why);
         put_status(run, true, 0);
     } else if (refused) {
         result_refuse(run->result, Q_SQL, "%s", run->why);
-    } else if (commits && !failed_one) {
+    } else if (commits && !any_failed) {
         put_committed(run, command, rows_affected);
     }
-    *ret_keep = run->result->failed == Q_OK && !run->undone && !refused && (savepoints || !failed_one);
+    *ret_keep =
+        run->result->failed == Q_OK && !run->is_rolled_back && !refused && (savepoints || !any_failed);
     return 0;
 }
 
@@ -268,7 +274,7 @@ static int run_command(struct sql *s, const struct command *command, const struc
         .spill = command->spill,
         .script = script,
         .run_text = run_string_statements,
-        .together = (command->flags & COMMAND_TRANSACTION) != 0,
+        .is_atomic = (command->flags & COMMAND_TRANSACTION) != 0,
         .qualified = (command->flags & COMMAND_QUALIFY) != 0,
         .rights = run_rights_of(command),
         .skips_vacuum = (command->flags & COMMAND_DRY) != 0 && vacuum_statement_works(command),
@@ -279,7 +285,7 @@ static int run_command(struct sql *s, const struct command *command, const struc
     bool keep = false;
 
     sqlite3_db_config(s->db, SQLITE_DBCONFIG_ENABLE_FKEY, -1, &enforces);
-    run.enforces = enforces != 0;
+    run.enforces_keys = enforces != 0;
 
     if (s->budget != NULL) {
         budget_begin(s->budget);
@@ -298,12 +304,13 @@ static int run_command(struct sql *s, const struct command *command, const struc
     if (rv == 0) {
         rv = run_items(&run, command, timeout_ms, &keep, e);
     }
+    assert(run.called == NULL); /* each procedure has returned, even after an error */
     free(run.why);
-    if (rv == 0 && run.closed) {
+    if (rv == 0 && run.is_node_stopping) {
         result_refuse(result, Q_CLOSED, "this node is stopping");
     }
-    struct error later; /* after an error, too: the entry may be tried again */
-    int restored = run_pragma_restore(&run, rv == 0 ? e : &later);
+    struct error ignored; /* Restore the PRAGMAs after an error too: the entry may be retried. */
+    int restored = run_pragma_restore(&run, rv == 0 ? e : &ignored);
     if (rv == 0) {
         rv = restored;
     }

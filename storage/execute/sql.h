@@ -1,14 +1,15 @@
-/* sql: runs the statements of an SQL command on one connection and writes their result. On the writer it
- * keeps a statement that fails from leaving anything behind.
+/* sql: runs the statements of an SQL command on one connection and writes their result. On the writer, a
+ * failed statement leaves no changes behind.
  *
  * A command has strings (run_string.h), and a string has statements (run_statement.h). A statement may be a
- * CALL (run_call.h) or a PRAGMA (run_pragma.h). This module decides what is kept and what is taken back.
+ * CALL (run_call.h) or a PRAGMA (run_pragma.h). This module decides which changes are kept and which are
+ * rolled back.
  *
- * What one string of SQL answers, whatever the number of statements in it (each runs in its turn):
+ * The statements of a string run in order. The string has one result item, however many statements it has:
  *     it is empty                  no item at all
  *     comments and blanks only     EMPTY
- *     one of them failed           ERROR; nothing of the string was done
- *     else as its last statement:
+ *     a statement failed           ERROR; the whole string is rolled back
+ *     otherwise, if its last statement:
  *         reads                    ROWS; in an EXECUTE its rows are dropped: WRITE
  *         reads, without columns   EMPTY (some PRAGMAs); in an EXECUTE: WRITE
  *         writes, with RETURNING   ROWS
@@ -18,49 +19,53 @@
  * QUERY, and on a reader, a statement that writes fails.
  *
  * On the writer, if the command version has the ability (abilities.h):
- *     PRAGMA foreign_keys = OFF    lasts to the end of the command or to ON; then all rows are
- *                                  checked: if one has no parent, nothing of the command is done
- *     PRAGMA of one node           is not run: WRITE in an EXECUTE, else an ERROR
- *     CALL NAME(ARGUMENT, ...)     runs a procedure (procedures.h) as one statement, whose answer is
- *                                  that of its last one, also in an EXECUTE. Where there are no
- *                                  brackets its parameters are those of the string. A reader does
- *                                  it, too, if the procedure only reads
- *     ROLLBACK at the very end     of a COMMAND_TRANSACTION: EMPTY; nothing of the command is done
+ *     PRAGMA foreign_keys = OFF    lasts until ON or the end of the command; then all rows are
+ *                                  checked, and a row without a parent rolls the command back
+ *     node-local PRAGMA            is not run: WRITE in an EXECUTE, otherwise an ERROR
+ *     CALL NAME(ARGUMENT, ...)     runs a procedure (procedures.h) as one statement. The result is
+ *                                  that of its last statement, even in an EXECUTE. Without
+ *                                  parentheses, it takes the parameters of the string. A reader
+ *                                  can also run a procedure that only reads
+ *     ROLLBACK at the very end     of a COMMAND_TRANSACTION: EMPTY; the command is rolled back
  *
  * Under later command versions, PRAGMA legacy_alter_table and recursive_triggers can be on until the end of
  * the command; a CALL takes arguments as NAME => VALUE, and leaves last_insert_rowid() and changes() as they
  * were.
  *
- * A command of a stream (COMMAND_STREAM) runs with its settings, and each string has a RESULT_STATUS behind
- * its item. More values than parameters are an error there. A COMMAND_RECORDED runs each statement with the
- * time, the random values and the settings that it had in its open transaction. It answers with one WRITE, or
- * with the first failure, and a RESULT_STATUS. A COMMAND_CHECKED fails with SQLITE_ABORT if its effect is not
- * the one that it names. Its statements may be followed by calls, of which each must succeed.
+ * A command of a stream (COMMAND_STREAM) runs with the stream's settings, and a RESULT_STATUS follows the
+ * item of each string. In a stream, more values than parameters are an error. A COMMAND_RECORDED runs each
+ * statement with the time, the random values and the settings that it had in its open transaction. Its result
+ * is one WRITE or the first failure, and a RESULT_STATUS. A COMMAND_CHECKED fails with SQLITE_ABORT if its
+ * effect differs from the recorded effect. Calls may follow its statements, and each call must succeed.
  *
- * Where the command says what its sender may do (rights.h), a statement that needs more fails. The body of a
- * procedure runs with the permissions to read and to write, whichever account calls it, that of a store with
- * all.
+ * If the command carries the permissions of its sender (rights.h), a statement that needs more fails. The
+ * body of a client's procedure runs with the permissions to read and to write, whichever account calls it.
+ * The body of a store's procedure runs with all permissions.
  *
- * Parameters: a named one sets all of :name, @name and $name. Those parameters of the statement that got
- * nothing so take the positional ones, in order; a further statement of the same string goes on where the one
- * before it stopped. Too few is an error, also none at all. With ABILITY_PACKED_ROWS the only parameter
- * of a statement that writes and returns no rows may be COMMAND_ROWS_PARAMETER, a blob of values (command.h):
- * the statement is compiled once, and runs with the next values until they are used up. So may
- * COMMAND_MANY_PARAMETER. */
+ * Parameters: a named value sets all of :name, @name and $name. The remaining parameters take the positional
+ * values in order; the next statement of the string continues with the next unused value. Too few values are
+ * an error, even if there are none at all. With ABILITY_PACKED_ROWS, a statement that writes and returns no
+ * rows may have COMMAND_ROWS_PARAMETER or COMMAND_MANY_PARAMETER as its only parameter. That is a blob of
+ * values (command.h): the statement is compiled once, and runs repeatedly until the values are used up. */
 #ifndef QUORATE_STORAGE_EXECUTE_SQL_H
 #define QUORATE_STORAGE_EXECUTE_SQL_H
 
 #include "storage/command/result.h"
 #include "storage/execute/sql_connection.h"
 
-/* Runs COMMAND; RESULT, which is empty at first, gets its whole result. On the writer within a transaction;
- * what a failure must take back is taken back, also when RESULT turned out too small (the caller asks
- * RESULT). TIMEOUT_MS: of each string, 0 for none. On the writer the statement that passes the budget fails,
- * and all that come after it; SQLite takes a statement that wrote back only together with the whole
- * transaction, which is then lost. The transaction may be lost at return (transaction_lost()): RESULT is then
- * what the command answers if nothing of it is done, and it must not be run again with the others of its
- * entry. Errors: this node's; or a client's statement left what cannot be saved, then nothing but to abandon
- * the transaction is left (digest_settle()). */
+/* Runs COMMAND and writes its whole result to RESULT, which must be empty. TIMEOUT_MS applies to each string;
+ * 0 for none.
+ *
+ * On the writer, a transaction must be open. The changes of a failed statement are rolled back. So are the
+ * changes of the command if RESULT is too small; the caller checks RESULT for that. The statement that
+ * exceeds the budget fails, and so do all later statements. If that statement writes, SQLite rolls back the
+ * whole transaction.
+ *
+ * The transaction may be lost on return (transaction_lost()). RESULT then reports that the command had no
+ * effect, and the command must not run again with the other commands of its entry.
+ *
+ * Errors: failures of this node; or a client's statement left changes that cannot be saved (digest_settle()),
+ * and the caller must abandon the transaction. */
 int sql_run(struct sql *s, const struct command *command, uint64_t timeout_ms, struct buf *result,
             struct error *e);
 
@@ -68,8 +73,8 @@ int sql_run(struct sql *s, const struct command *command, uint64_t timeout_ms, s
 int sql_run_script(struct sql *s, const struct command *command, const struct sql_script *script,
                    struct buf *result, struct error *e);
 
-/* After a statement that is kept, and has ended with STATUS: what it adds to the effect of a COMMAND_CHECKED.
- * FLAGS: those of its record. Errors: as digest_effect(). */
+/* Returns the contribution of the last statement to the effect of a COMMAND_CHECKED. That statement is kept,
+ * and has ended with STATUS. FLAGS are the flags of its record. Errors: as digest_effect(). */
 int sql_effect(struct sql *s, unsigned flags, const struct result_status *status, uint64_t *ret_effect,
                struct error *e);
 

@@ -1,6 +1,7 @@
 #include "storage/execute/sql_connection.h"
 
-/* Of SQLite's virtual machine between two looks at the clock; one may take 0.1 s. */
+/* Instructions of SQLite's virtual machine between two checks of the clock. One instruction may take 0.1
+ * s. */
 enum { PROGRESS_STEPS = 200 };
 
 bool sql_is_long(struct sql *s)
@@ -21,7 +22,7 @@ static int on_progress(void *context)
     return sql_must_stop(context);
 }
 
-static bool ends(void *context)
+static bool must_stop_compiling(void *context)
 {
     return sql_must_stop(context);
 }
@@ -29,7 +30,7 @@ static bool ends(void *context)
 void sql_allow_timeouts(struct sql *s)
 {
     sqlite3_progress_handler(s->db, PROGRESS_STEPS, on_progress, s);
-    authorizer_watch(s->authorizer, ends, s);
+    authorizer_watch(s->authorizer, must_stop_compiling, s);
 }
 
 void sql_trust(const struct sql *s, bool trusted)

@@ -1,4 +1,4 @@
-/* sql_connection: a connection that runs SQL commands, and when its statements must stop. */
+/* sql_connection: a connection that runs SQL commands, and the conditions that interrupt its statements. */
 #ifndef QUORATE_STORAGE_EXECUTE_SQL_CONNECTION_H
 #define QUORATE_STORAGE_EXECUTE_SQL_CONNECTION_H
 
@@ -17,9 +17,8 @@
 
 #define SQL_WRITE_REFUSED AUTHORIZER_WRITE_REFUSED
 
-/* One connection that runs SQL commands. Memory of the caller, which fills all but the last; it keeps
- * pointers.
- */
+/* One connection that runs SQL commands. The caller owns the memory and sets the fields, except deadline_ns.
+ * The pointers are kept. */
 struct sql {
     sqlite3 *db;
     struct authorizer *authorizer;
@@ -27,48 +26,51 @@ struct sql {
     struct determinism *determinism;
     struct digest *digest;
     struct budget *budget;
-    struct kept_statements *kept;      /* NULL: none are. It needs DIGEST */
+    struct kept_statements *kept;      /* statement cache, which needs DIGEST; or NULL */
     struct given_ids *ids;             /* NULL on a reader, and without ABILITY_GIVEN_IDS */
-    uint8_t command_version;           /* by which the command is executed (abilities.h); 0 on a reader */
+    uint8_t command_version;           /* of the running command (abilities.h); 0 on a reader */
     const struct store_config *config; /* for its clock */
     struct procedures *procedures;     /* of this connection */
     struct changes *changes;           /* of the writer; NULL on a reader */
     uint64_t index, time_ms;           /* of the entry that the writer applies */
-    const atomic_bool *ends; /* of a reader: each statement is stopped when it is set; NULL: none is */
-    struct reading *reading; /* of a reader: when it is stopped, the command ends as one that is long */
+    const atomic_bool *ends; /* On a reader: interrupts every statement while it is true. May be NULL. */
+    struct reading *reading; /* On a reader: if this read is stopped, the command ends with IS_LONG. */
     struct stream_settings settings;
     struct command_counters counters; /* on a reader: stream_settings_attach_reader() */
-    /* The commands are parts of one transaction: deferred foreign keys are not checked, and settings stay. */
+    /* True if the commands are parts of one open transaction: deferred foreign keys are not checked, and
+     * settings stay in force. */
     bool stays_open;
-    bool has_set_keys;            /* set by a statement that may have changed the default of foreign keys */
-    uint64_t schema_without_like; /* the last digest_schema_sum() for which run_hazards.h found that */
-    uint64_t link;                /* set by a COMMIT that the next one may follow (command_link()) */
+    bool has_set_keys;            /* True if a statement may have changed the default of foreign keys. */
+    uint64_t schema_without_like; /* The last digest_schema_sum() at which run_hazards.c found no LIKE. */
+    uint64_t link;                /* Set by a COMMIT that the next COMMIT may follow (command_link()). */
 
-    uint64_t deadline_ns; /* of the string that is run; 0: none. Private */
-    /* On a reader: the whole command must be over then; 0: none. What is later ends at once, with any result,
-     * and sets IS_LONG. So does what cannot be interrupted (bounded.h), unless it MAY_OVERRUN. */
+    uint64_t deadline_ns; /* of the running string; 0: none. Private */
+    /* On a reader: the deadline of the whole command; 0: none. A command that misses it ends at once with an
+     * arbitrary result, and sets IS_LONG. So does a statement that cannot be interrupted (bounded.h), unless
+     * MAY_OVERRUN is true. */
     uint64_t brief_until_ns;
     bool may_overrun, is_long;
 };
 
 /* The text of a script, in pieces of whole statements. */
 struct sql_script {
-    /* RET_PIECE is borrowed until the next call, and empty at the end. An error of the client's fails the
-     * script. */
+    /* RET_PIECE is borrowed until the next call, and is empty at the end. A client error fails the script. */
     int (*next)(void *ctx, struct cursor *ret_piece, struct error *e);
     void *ctx;
 };
 
-/* Sets IS_LONG if the time of a brief read is over, or the read must make way; returns it. */
+/* Sets IS_LONG if a brief read has missed its deadline, or if the read was stopped (reads.h). Returns
+ * IS_LONG. */
 bool sql_is_long(struct sql *s);
-/* Whether the statement that runs must end now, for any reason. */
+/* True if the running statement must be interrupted now, for any reason. */
 bool sql_must_stop(struct sql *s);
-/* Before the first sql_run() that has a timeout: takes the connection's progress handler. */
+/* Installs the connection's progress handler. Call it before the first sql_run() with a timeout. */
 void sql_allow_timeouts(struct sql *s);
-/* TRUSTED: the next statements are the store's own, not a client's. A reader has none. */
+/* If TRUSTED, the next statements are internal, and the authorizer allows everything. No statement of a
+ * reader is trusted. */
 void sql_trust(const struct sql *s, bool trusted);
 
-/* A reader has all abilities: its results are in no log. */
+/* A reader has all abilities, because its results are not replicated. */
 static inline bool sql_can(const struct sql *s, enum ability ability)
 {
     return s->transaction == NULL || command_version_has(s->command_version, ability);

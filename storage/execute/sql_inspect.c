@@ -10,13 +10,12 @@
 #include "storage/execute/run_statement.h"
 #include "storage/sql/expansion.h"
 
-/* A command that takes longer to compile counts as a write, which is tried first; or as a read of any table.
- */
+/* A command that takes longer to compile counts as a write that needs a trial, or as a read of any table. */
 enum { COMPILE_NS = 1000 * 1000000 };
 
 /* ---- permissions, and whether it writes ---- */
 
-/* Whether CALL can run on a reader: its procedure, and all that this calls, is here and only reads. */
+/* True if the CALL can run on a reader: its procedure and all nested procedures exist and only read. */
 static bool call_reads(struct sql *s, const struct token_statement *statement, const struct rights *rights)
 {
     struct call_statement call;
@@ -38,21 +37,21 @@ static bool permits_call(struct run *run, const struct token_statement *statemen
            !run->may_only_follow && (!run->may_only_read || call_reads(run->s, statement, run->rights));
 }
 
-/* Whether the sender of the command may do all that TEXT does, which has a NUL behind its end; or, if READS,
- * whether it only reads. */
-static bool judge_all(struct run *run, struct cursor text, bool reads)
+/* If READS, returns true if TEXT only reads. Otherwise returns true if the command's sender is allowed to run
+ * all of TEXT. A NUL follows TEXT. */
+static bool check_statements(struct run *run, struct cursor text, bool reads)
 {
     const char *end = (const char *)text.end;
-    bool good = true;
+    bool ok = true;
 
-    while (good && cursor_left(&text) > 0) {
+    while (ok && cursor_left(&text) > 0) {
         sqlite3_stmt *compiled = NULL;
         struct token_statement first;
         const char *at = (const char *)text.p;
 
         if (token_first_is(at, end, "call explain") && token_next_statement(&at, end, &first) &&
             call_statement_is(&first)) {
-            good = reads ? call_reads(run->s, &first, run->rights) : permits_call(run, &first);
+            ok = reads ? call_reads(run->s, &first, run->rights) : permits_call(run, &first);
             text.p = (const uint8_t *)at;
             if (!reads) {
                 run_rights_guard_command(run);
@@ -63,33 +62,33 @@ static bool judge_all(struct run *run, struct cursor text, bool reads)
                             NULL)) {
             return reads; /* a reader refuses it */
         }
-        good = run_statement_compile(run, &text, NULL, &compiled) == SQLITE_OK &&
-               (!reads || compiled == NULL || run_statement_reads(compiled));
+        ok = run_statement_compile(run, &text, NULL, &compiled) == SQLITE_OK &&
+             (!reads || compiled == NULL || run_statement_reads(compiled));
         sqlite3_finalize(compiled);
     }
-    return good;
+    return ok;
 }
 
-/* The same of all strings of COMMAND. */
-static bool judge_command(struct run *run, const struct command *command, bool reads)
+/* As check_statements(), for all strings of COMMAND. */
+static bool check_strings(struct run *run, const struct command *command, bool reads)
 {
     struct cursor next = command->statement;
-    bool good = true;
+    bool ok = true;
 
-    for (uint32_t i = 0; i < command->statements && good; i++) {
+    for (uint32_t i = 0; i < command->statements && ok; i++) {
         struct cursor text = command_statement(&next).sql;
         size_t n = cursor_left(&text);
 
         if (command_check_text(&text, NULL) != 0) {
-            good = reads; /* it fails, and writes nothing */
+            ok = reads; /* it fails, and writes nothing */
             continue;
         }
         char *sql = n < INT_MAX ? strndup((const char *)text.p, n) : NULL;
-        good = sql != NULL && judge_all(run, cursor_of(sql, n), reads);
+        ok = sql != NULL && check_statements(run, cursor_of(sql, n), reads);
         free(sql);
     }
-    authorizer_reason(run->s->authorizer); /* forgotten: it must not explain another statement */
-    return good;
+    authorizer_reason(run->s->authorizer); /* clears the reason, which would be stale */
+    return ok;
 }
 
 bool sql_permits(struct sql *s, const struct command *command)
@@ -101,7 +100,7 @@ bool sql_permits(struct sql *s, const struct command *command)
     }
     run_rights_guard_command(&run);
     sql_trust(s, false);
-    bool permits = judge_command(&run, command, false);
+    bool permits = check_strings(&run, command, false);
     authorizer_guard(s->authorizer, NULL);
     sql_trust(s, true);
     free(run.why);
@@ -113,14 +112,14 @@ bool sql_only_reads(struct sql *s, const struct command *command)
     struct run run = {.s = s, .rights = run_rights_of(command)};
 
     s->deadline_ns = store_now_ns(s->config) + COMPILE_NS;
-    bool reads = judge_command(&run, command, true);
+    bool reads = check_strings(&run, command, true);
     s->deadline_ns = 0;
     return reads;
 }
 
 /* ---- tables ---- */
 
-enum { CALLS_FOLLOWED_MAX = 64 }; /* of one string; with more, any table counts */
+enum { CALLS_FOLLOWED_MAX = 64 }; /* per string; with more, the string may read any table */
 
 struct search {
     struct sql *s;
@@ -143,25 +142,25 @@ static void add_tables(struct search *search, const char *text, size_t n)
     while (!tables->any && sql < end) {
         sqlite3_stmt *statement = NULL;
         struct token_statement first;
-        const char *behind = sql;
+        const char *after = sql;
 
-        if (token_next_statement(&behind, end, &first) && call_statement_is(&first)) {
+        if (token_next_statement(&after, end, &first) && call_statement_is(&first)) {
             add_tables_of_call(search, &first);
-            sql = behind;
+            sql = after;
             continue;
         }
         int rc = expansion_check(db, sql, end, true, NULL) != 0
                      ? SQLITE_TOOBIG
                      : sqlite3_prepare_v2(db, sql, (int)(end - sql) + 1, &statement, &sql);
 
-        if (rc != SQLITE_OK) { /* an ordinary error stays until the schema is another one */
+        if (rc != SQLITE_OK) { /* an ordinary error persists until the schema changes */
             tables->any = tables->any || rc != SQLITE_ERROR;
             break;
         }
         tables->any = tables->any || (statement != NULL && bounded_not_by_time(statement));
         sqlite3_finalize(statement);
     }
-    authorizer_reason(search->s->authorizer); /* forgotten: it must not explain another failure */
+    authorizer_reason(search->s->authorizer); /* clears the reason, which would be stale */
     free(copy);
 }
 

@@ -17,16 +17,16 @@ static const char tables_sql[] = "SELECT name FROM main.sqlite_schema WHERE type
                                  " AND substr(name, 1, 7) <> 'sqlite_' AND substr(name, 1, 8) <> 'quorate_'"
                                  " ORDER BY name";
 static const char analyzed_sql[] = "SELECT count(*) FROM main.sqlite_schema WHERE name = 'sqlite_stat1'";
-/* The indexes of a table; how many of them lack statistics; the rows that it had when it was analyzed, NULL
- * if it never was. A partial index without rows never has any. The key of a table WITHOUT ROWID has the
- * table's name. */
+/* Selects the number of a table's indexes, the number of them without statistics, and the table's rows at its
+ * last ANALYZE (NULL if never). An empty partial index never has statistics. The primary key of a table
+ * WITHOUT ROWID is listed under the table's name. */
 static const char state_sql[] =
     "SELECT (SELECT count(*) FROM pragma_index_list(?1)),"
     " (SELECT count(*) FROM pragma_index_list(?1) AS i WHERE i.partial = 0 AND NOT EXISTS (SELECT 1"
     " FROM main.sqlite_stat1 AS s WHERE s.tbl = ?1 AND (s.idx = i.name OR (i.origin = 'pk' AND s.idx = "
     "?1)))),"
     " (SELECT max(CAST(stat AS INTEGER)) FROM main.sqlite_stat1 WHERE tbl = ?1)";
-/* Where there is no sqlite_stat1. */
+/* The same for a database without sqlite_stat1. */
 static const char new_state_sql[] = "SELECT (SELECT count(*) FROM pragma_index_list(?1)), 1, NULL";
 
 bool statistics_of_all(const struct token_statement *s)
@@ -51,7 +51,7 @@ static int run_statistics(const struct work *w, sqlite3_stmt *statement, int64_t
     return budget_exceeded(w->budget) ? SQLITE_INTERRUPT : SQLITE_OK;
 }
 
-/* FORMAT has %w for the name of a table, and may have %lld behind it. */
+/* FORMAT has %w for the name of a table, optionally followed by %lld for LIMIT. */
 static int run_for(const struct work *w, const char *format, const char *table, int64_t limit,
                    int64_t *ret_integer)
 {
@@ -63,7 +63,7 @@ static int run_for(const struct work *w, const char *format, const char *table, 
     return rc == SQLITE_OK ? run_statistics(w, statement, ret_integer) : rc;
 }
 
-/* As a client's statement: the authorizer notes that there are new statistics. */
+/* Runs as a client's statement, so that the authorizer records the change of statistics. */
 static int analyze(const struct work *w, const char *table)
 {
     int64_t ignored;
@@ -74,7 +74,7 @@ static int analyze(const struct work *w, const char *table)
     return rc;
 }
 
-/* The rows of TABLE, up to LIMIT. */
+/* Counts the rows of TABLE, up to LIMIT. */
 static int count(const struct work *w, const char *table, int64_t limit, int64_t *ret_rows)
 {
     return run_for(w, "SELECT count(*) FROM (SELECT 1 FROM main.\"%w\" LIMIT %lld)", table, limit, ret_rows);

@@ -1,14 +1,16 @@
-/* statistics: ANALYZE of all tables and PRAGMA optimize as statements of a log entry. What they leave in
- * sqlite_stat1 depends on the content alone, so that the query planner chooses the same on every node: not on
- * what a connection did before, nor on how its file came to be.
+/* statistics: runs ANALYZE of all tables and PRAGMA optimize as statements of a log entry. The resulting
+ * sqlite_stat1 depends only on the content, not on the history of a connection or a file. So the query
+ * planner makes the same choices on every node.
  *
- * ANALYZE without a name takes the tables by name, one after the other, and leaves out the store's own.
+ * ANALYZE without a name processes the tables in the order of their names, and skips internal tables.
  *
- * SQLite's own PRAGMA optimize looks at which tables this connection has read. Here it analyzes
- *     - each table that has rows and an index without statistics, and
- *     - each table that had up to STATISTICS_ROWS_SMALL rows when it was analyzed and has ten times as many,
- * or a tenth, as long as that takes no more than STATISTICS_ROWS_MAX rows in all: the next one goes on from
- * there. A table that is larger alone is left to ANALYZE. */
+ * SQLite's PRAGMA optimize depends on which tables the connection has read. This version analyzes:
+ * - each table that has rows and an index without statistics;
+ * - each table that had up to STATISTICS_ROWS_SMALL rows at its last ANALYZE, and now has ten times as many
+ *   or a tenth.
+ *
+ * It stops after STATISTICS_ROWS_MAX rows in all, and the next PRAGMA optimize continues from there. A table
+ * that alone exceeds that limit needs an explicit ANALYZE. */
 #ifndef QUORATE_STORAGE_EXECUTE_STATISTICS_H
 #define QUORATE_STORAGE_EXECUTE_STATISTICS_H
 
@@ -18,17 +20,17 @@
 
 enum {
     STATISTICS_ROWS_SMALL = 10 * 1000,
-    STATISTICS_ROWS_MAX = 1000 * 1000, /* that one PRAGMA optimize reads, those of indexes included */
+    STATISTICS_ROWS_MAX = 1000 * 1000, /* rows that one PRAGMA optimize reads, including index rows */
 };
 
-/* Whether S, the first word of which is ANALYZE, means all tables. */
+/* True if the ANALYZE statement S covers all tables. */
 bool statistics_of_all(const struct token_statement *s);
 
-/* ANALYZE, or OPTIMIZES. For the writer, in a transaction. Its instructions count as those of a client's
- * statement. Returns SQLite's code. */
+/* Runs PRAGMA optimize if OPTIMIZES, otherwise ANALYZE. Called on the writer, in a transaction. Its
+ * instructions count against the client's budget. Returns SQLite's code. */
 int statistics_run(sqlite3 *db, struct authorizer *authorizer, struct budget *budget, bool optimizes);
 
-/* Makes other connections read the statistics anew: they do so when the schema changes. */
+/* Changes the schema, which makes other connections reload the statistics. */
 #define STATISTICS_PUBLISH_SQL "CREATE VIEW quorate_statistics AS SELECT 1; DROP VIEW quorate_statistics"
 
 #endif

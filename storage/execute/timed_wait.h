@@ -1,5 +1,5 @@
-/* timed_wait: waits of threads with a time limit, by CLOCK_MONOTONIC. A wait by the wall clock lasts a minute
- * longer if that clock is set back by a minute. */
+/* timed_wait: waits with a time limit on CLOCK_MONOTONIC. A wait on the wall clock would last a minute longer
+ * if that clock were set back by a minute. */
 #ifndef QUORATE_STORAGE_EXECUTE_TIMED_WAIT_H
 #define QUORATE_STORAGE_EXECUTE_TIMED_WAIT_H
 
@@ -34,7 +34,7 @@ static inline bool timed_wait_is_over(const struct timed_wait *d)
            (now.tv_sec != d->at.tv_sec ? now.tv_sec > d->at.tv_sec : now.tv_nsec >= d->at.tv_nsec);
 }
 
-/* A condition for timed_wait_on(). */
+/* Initializes a condition variable for timed_wait_on(). */
 static inline void timed_wait_cond_init(pthread_cond_t *cond)
 {
     pthread_condattr_t attributes;
@@ -45,7 +45,7 @@ static inline void timed_wait_cond_init(pthread_cond_t *cond)
     pthread_condattr_destroy(&attributes);
 }
 
-/* As pthread_cond_wait(). False: D has passed. */
+/* As pthread_cond_wait(). Returns false if the deadline D has passed. */
 static inline bool timed_wait_on(const struct timed_wait *d, pthread_cond_t *cond, pthread_mutex_t *lock)
 {
     return (d->never ? pthread_cond_wait(cond, lock) : pthread_cond_timedwait(cond, lock, &d->at)) == 0;

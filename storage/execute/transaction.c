@@ -11,7 +11,7 @@ enum {
     BEGIN,
     COMMIT,
     ROLLBACK,
-    SAVE, /* of these three the first one, of the outermost savepoint */
+    SAVE, /* each of these three is the index for the outermost savepoint */
     RELEASE = SAVE + TRANSACTION_SAVEPOINTS,
     UNDO = RELEASE + TRANSACTION_SAVEPOINTS,
 };
@@ -50,25 +50,27 @@ void transaction_close(struct transaction *t)
     memset(t, 0, sizeof *t);
 }
 
-static int run_transaction(struct transaction *t, unsigned i, struct error *e)
+static int run_control(struct transaction *t, unsigned i, struct error *e)
 {
     return statement_write(t->statement[i], sql[i], e, "");
 }
 
-/* Statement FIRST, of the savepoint that makes the transaction DEPTH deep. The inner ones share a name. */
-static int run_at(struct transaction *t, unsigned first, unsigned depth, struct error *e)
+/* Runs SAVE, RELEASE or UNDO (FIRST) for the savepoint at DEPTH. The innermost savepoints share a name. */
+static int run_savepoint_control(struct transaction *t, unsigned first, unsigned depth, struct error *e)
 {
-    return run_transaction(
+    assert(depth >= 2);
+    return run_control(
         t, first + (depth - 2 < TRANSACTION_SAVEPOINTS ? depth - 2 : TRANSACTION_SAVEPOINTS - 1), e);
 }
 
 int transaction_begin(struct transaction *t, struct error *e)
 {
     assert(t->depth == 0);
-    TRY(run_transaction(t, BEGIN, e));
+    assert(!t->doomed);
+    TRY(run_control(t, BEGIN, e));
     int rv = digest_savepoint(t->digest, e);
     if (rv != 0) {
-        run_transaction(t, ROLLBACK, NULL);
+        run_control(t, ROLLBACK, NULL);
         return rv;
     }
     t->depth = 1;
@@ -77,8 +79,9 @@ int transaction_begin(struct transaction *t, struct error *e)
 
 int transaction_save(struct transaction *t, struct error *e)
 {
-    assert(t->depth >= 1 && (t->changes == NULL || t->depth <= TRANSACTION_SAVEPOINTS));
-    TRY(run_at(t, SAVE, t->depth + 1, e));
+    assert(t->depth >= 1);
+    assert(t->changes == NULL || t->depth <= TRANSACTION_SAVEPOINTS);
+    TRY(run_savepoint_control(t, SAVE, t->depth + 1, e));
     TRY(digest_savepoint(t->digest, e));
     t->depth++;
     if (t->changes != NULL) {
@@ -89,8 +92,9 @@ int transaction_save(struct transaction *t, struct error *e)
 
 int transaction_release(struct transaction *t, struct error *e)
 {
-    assert(t->depth >= 2 && !transaction_lost(t));
-    TRY(run_at(t, RELEASE, t->depth, e));
+    assert(t->depth >= 2);
+    assert(!transaction_lost(t));
+    TRY(run_savepoint_control(t, RELEASE, t->depth, e));
     digest_release(t->digest);
     t->depth--;
     return 0;
@@ -98,13 +102,16 @@ int transaction_release(struct transaction *t, struct error *e)
 
 int transaction_undo(struct transaction *t, struct error *e)
 {
-    assert(t->depth >= 2 && !transaction_lost(t));
-    /* If what FTS5 holds in memory goes back together with its table, FTS5 is not told, and would write it at
-     * the next savepoint into tables that are gone. So it writes before, and that goes back too. */
+    assert(t->depth >= 2);
+    assert(!transaction_lost(t));
+    /* FTS5 flushes its pending changes first, so that the rollback includes them. Otherwise:
+     * 1. A statement creates an FTS5 table and inserts rows, which FTS5 holds in memory.
+     * 2. The rollback removes the table, and FTS5 is not notified.
+     * 3. At the next savepoint, FTS5 writes the rows to tables that no longer exist. */
     if (digest_settle(t->digest, e) && sql_error_is_node_failure(e->code)) {
         return (int)e->code;
     }
-    TRY(run_at(t, UNDO, t->depth, e));
+    TRY(run_savepoint_control(t, UNDO, t->depth, e));
     digest_rollback(t->digest);
     if (t->changes != NULL) {
         changes_undo(t->changes, t->depth);
@@ -125,8 +132,9 @@ int transaction_settle(struct transaction *t, int rv, struct error *e)
 
 int transaction_commit(struct transaction *t, struct error *e)
 {
-    assert(t->depth == 1 && !transaction_lost(t));
-    TRY(run_transaction(t, COMMIT, e));
+    assert(t->depth == 1);
+    assert(!transaction_lost(t));
+    TRY(run_control(t, COMMIT, e));
     digest_release(t->digest);
     t->depth = 0;
     return 0;
@@ -136,10 +144,10 @@ int transaction_abandon(struct transaction *t, struct error *e)
 {
     int rv = 0;
 
-    /* After an error of the disk ROLLBACK may fail too; the transaction is gone then as well. Without memory
-     * it is not, and another attempt may find some. */
+    /* After a disk error, ROLLBACK may fail but still end the transaction. If it fails for lack of memory,
+     * the transaction stays open, and another attempt may succeed. */
     for (unsigned i = 0; i < ATTEMPTS && sqlite3_get_autocommit(t->db) == 0; i++) {
-        run_transaction(t, ROLLBACK, NULL);
+        run_control(t, ROLLBACK, NULL);
     }
     if (sqlite3_get_autocommit(t->db) == 0) {
         rv = error_set(e, Q_IO, "out of memory to take back a transaction");
