@@ -14,26 +14,26 @@
 
 enum { AUTHORIZER_MAGIC = 0x51415554 };
 
-/* Which of the two kinds of connection may use something. */
+/* The connections that may use a PRAGMA. */
 enum audience { NOBODY, READERS, EVERYBODY };
 
-/* Functions that not every connection may use, with NULL behind the last name. */
-struct rules {
-    const char *nobody[5], *readers[12]; /* the permissions that suffice */
+/* Names that not every connection may use. Each list ends with NULL. */
+struct restricted_names {
+    const char *nobody[5], *readers[12]; /* refused everywhere; allowed only on readers */
 };
 
-/* What becomes of the value that a client gives to a PRAGMA. */
+/* What happens to the value that a client passes to a PRAGMA. */
 enum setting {
     REFUSED,
-    SELECTS, /* it says what is read */
-    TUNES,   /* it is about speed or memory, and is ignored: the node sees to that itself */
-    FIXED,   /* it must be the one that is in force, and changes nothing */
-    WRITES,  /* it changes the content: in an entry of the log alone */
+    SELECTS, /* it selects what is read */
+    TUNES,   /* it affects speed or memory, which the node manages; ignored */
+    FIXED,   /* it must equal the current value, and changes nothing */
+    WRITES,  /* it changes the content; allowed only in a log entry */
 };
 
-/* All others are unknown. */
+/* A PRAGMA that is not listed here is refused as unknown. */
 static const struct pragma {
-    enum audience audience; /* of reading it */
+    enum audience audience; /* the connections that may read it */
     enum setting setting;
     const char *value; /* of FIXED; "0" and "1" stand for off and on */
     const char *names[20];
@@ -64,41 +64,42 @@ static const struct pragma {
      NULL,
      {"foreign_key_check", "foreign_key_list", "index_info", "index_list", "index_xinfo", "integrity_check",
       "quick_check", "table_info", "table_list", "table_xinfo"}},
-    /* FTS5 asks data_version of itself, and the digest schema_version; a client can see them but not store
-     * them, see tables[] */
+    /* FTS5 itself reads data_version, and the digest reads schema_version. A client can see them but not
+     * store them; see tables[]. */
     {EVERYBODY, REFUSED, NULL, {"collation_list", "data_version", "foreign_keys", "schema_version"}},
     {EVERYBODY, WRITES, NULL, {"application_id", "user_version"}},
     {EVERYBODY, FIXED, "UTF-8", {"encoding"}},
-    {EVERYBODY, FIXED, "4096", {"page_size"}}, /* R-tree asks it of itself */
+    {EVERYBODY, FIXED, "4096", {"page_size"}}, /* R-tree itself reads it */
     {NOBODY, FIXED, "0", {"case_sensitive_like"}},
     {NOBODY, TUNES, NULL, {"incremental_vacuum", "shrink_memory"}}, /* auto_vacuum is off */
     {NOBODY, WRITES, NULL, {"optimize"}},                           /* also without a value */
     {NOBODY, REFUSED, NULL, {"wal_checkpoint"}},
 };
 
-/* Virtual tables that need no CREATE; all that are not named here may be read. */
-static const struct rules tables = {{"bytecode", "sqlite_dbpage", "sqlite_stmt", "tables_used"},
-                                    {"dbstat", "pragma_compile_options", "pragma_data_version",
-                                     "pragma_database_list", "pragma_freelist_count", "pragma_function_list",
-                                     "pragma_module_list", "pragma_page_count", "pragma_pragma_list",
-                                     "pragma_schema_version"}};
+/* Restricted virtual tables that need no CREATE. All others may be read. */
+static const struct restricted_names tables = {
+    {"bytecode", "sqlite_dbpage", "sqlite_stmt", "tables_used"},
+    {"dbstat", "pragma_compile_options", "pragma_data_version", "pragma_database_list",
+     "pragma_freelist_count", "pragma_function_list", "pragma_module_list", "pragma_page_count",
+     "pragma_pragma_list", "pragma_schema_version"}};
 
-/* Functions that read the connection, the file or the build, or reach out of the database. */
-static const struct rules functions = {{"fts3_tokenizer", "load_extension", "sqlite_log"},
-                                       {"fts5_source_id", "sqlite_compileoption_get",
-                                        "sqlite_compileoption_used", "sqlite_offset", "sqlite_source_id"}};
+/* Functions that depend on the connection, the file or the build, or that act outside of the database. */
+static const struct restricted_names functions = {{"fts3_tokenizer", "load_extension", "sqlite_log"},
+                                                  {"fts5_source_id", "sqlite_compileoption_get",
+                                                   "sqlite_compileoption_used", "sqlite_offset",
+                                                   "sqlite_source_id"}};
 
-/* Of what a writer may read under the first command version: names that SQLite draws at random for columns of
- * a view, and collations of the program around the node. */
-static const char *const invented[] = {"pragma_collation_list", "pragma_table_info", "pragma_table_xinfo",
-                                       NULL};
+/* Tables that a writer may read only under the first command version. They show names that SQLite generates
+ * at random for the columns of a view, and collations of the host program. */
+static const char *const unstable_tables[] = {"pragma_collation_list", "pragma_table_info",
+                                              "pragma_table_xinfo", NULL};
 
 /* Modules that CREATE VIRTUAL TABLE may use. */
 static const char *const modules[] = {"fts5", "fts5vocab", "rtree", "rtree_i32", NULL};
 
 #define COUNT(array) (sizeof(array) / sizeof(array)[0])
 
-static bool one_of(const char *const *names, const char *name)
+static bool is_one_of(const char *const *names, const char *name)
 {
     while (*names != NULL && sqlite3_stricmp(*names, name) != 0) {
         names++;
@@ -106,9 +107,10 @@ static bool one_of(const char *const *names, const char *name)
     return *names != NULL;
 }
 
-static bool is_refused(const struct rules *rules, const char *name, bool reads)
+static bool is_refused(const struct restricted_names *restricted_names, const char *name, bool reads)
 {
-    return one_of(rules->nobody, name) || (!reads && one_of(rules->readers, name));
+    return is_one_of(restricted_names->nobody, name) ||
+           (!reads && is_one_of(restricted_names->readers, name));
 }
 
 static int authorizer_refuse(struct authorizer *a, const char *before, const char *name, const char *after)
@@ -124,7 +126,7 @@ static bool is_own(const char *name)
            sqlite3_strnicmp(name, AUTHORIZER_OWN_PREFIX, sizeof AUTHORIZER_OWN_PREFIX - 1) == 0;
 }
 
-/* As SQLite reads the value of a PRAGMA that is on or off. */
+/* Parses a boolean value of a PRAGMA as SQLite does. */
 static bool is_on(const char *value)
 {
     return (*value >= '0' && *value <= '9' && (uint8_t)strtol(value, NULL, 10) != 0) ||
@@ -135,7 +137,7 @@ static bool is_on(const char *value)
 static const struct pragma *find_pragma(const char *name)
 {
     for (size_t i = 0; i < COUNT(pragmas); i++) {
-        if (one_of(pragmas[i].names, name)) {
+        if (is_one_of(pragmas[i].names, name)) {
             return &pragmas[i];
         }
     }
@@ -158,7 +160,7 @@ static bool is_foreign_keys(const char *pragma)
     return sqlite3_stricmp(pragma, "foreign_keys") == 0;
 }
 
-/* The name of PRAGMA if a request may turn it on until its end; else NULL. */
+/* Returns the static name of PRAGMA if a request may turn it on until the request ends; otherwise NULL. */
 static const char *find_flag(const char *pragma)
 {
     static const char *const flags[] = {"legacy_alter_table", "recursive_triggers"};
@@ -171,7 +173,8 @@ static const char *find_flag(const char *pragma)
     return NULL;
 }
 
-/* Programs send PRAGMAs with each connect, to set what is so. */
+/* True if setting the PRAGMA to VALUE has no effect. Many programs send such PRAGMAs whenever they
+ * connect. */
 static bool changes_nothing(const struct authorizer *a, const struct pragma *p, const char *name,
                             const char *value)
 {
@@ -186,11 +189,12 @@ static bool changes_nothing(const struct authorizer *a, const struct pragma *p, 
     if (p->setting != FIXED) {
         return p->setting == TUNES;
     }
-    return sqlite3_stricmp(value, p->value) == 0 || (strcmp(p->value, "0") == 0 && one_of(off, value)) ||
-           (strcmp(p->value, "1") == 0 && one_of(on, value));
+    return sqlite3_stricmp(value, p->value) == 0 || (strcmp(p->value, "0") == 0 && is_one_of(off, value)) ||
+           (strcmp(p->value, "1") == 0 && is_one_of(on, value));
 }
 
-/* What the caller does itself. */
+/* Records in TAKEN what the caller must handle itself. Returns true if the PRAGMA is allowed on that
+ * basis. */
 static bool take_pragma(struct authorizer_pragma *taken, const struct pragma *p, const char *name,
                         const char *value)
 {
@@ -218,8 +222,8 @@ static const char *why_unknown(const struct authorizer *a, const char *pragma)
     return " is not allowed: it is unknown";
 }
 
-/* SQLITE_IGNORE: SQLite does nothing at all for it, and the statement succeeds. */
-static int judge_pragma(struct authorizer *a, const char *name, const char *value)
+/* Returns SQLITE_IGNORE if the statement is to succeed without SQLite executing it. */
+static int authorize_pragma(struct authorizer *a, const char *name, const char *value)
 {
     const struct pragma *p = find_pragma(name);
     bool replicated = a->writer && a->pragma == NULL;
@@ -235,7 +239,7 @@ static int judge_pragma(struct authorizer *a, const char *name, const char *valu
     }
     bool writes = p != NULL && p->setting == WRITES && (value != NULL || p->audience == NOBODY);
     if (a->pragma != NULL && writes && p->audience == NOBODY) {
-        /* PRAGMA optimize: SQLite's own would look at what this connection did before. */
+        /* PRAGMA optimize: SQLite's version depends on the history of this connection. */
         a->pragma->optimizes = a->pragma->changes = true;
         a->pragma->mask = value != NULL ? (int)strtoll(value, NULL, 0) : AUTHORIZER_OPTIMIZE_ANALYZE;
         return SQLITE_IGNORE;
@@ -287,23 +291,24 @@ static int judge_pragma(struct authorizer *a, const char *name, const char *valu
     return SQLITE_OK;
 }
 
-static int judge_read(struct authorizer *a, const char *table)
+static int authorize_read(struct authorizer *a, const char *table)
 {
     if (table != NULL &&
-        (is_refused(&tables, table, !a->writer) || (a->permits && one_of(invented, table)))) {
+        (is_refused(&tables, table, !a->writer) || (a->permits && is_one_of(unstable_tables, table)))) {
         return authorizer_refuse(a, "table ", table, " is not allowed: nodes may answer differently");
     }
     return SQLITE_OK;
 }
 
-/* Where a table begins in the file: a VACUUM of one node changes it there. SQLite gives NULL in its place. */
-static bool is_place(const struct authorizer *a, const char *table, const char *column)
+/* True for sqlite_master.rootpage on a writer: a VACUUM changes that column on one node only. SQLite then
+ * returns NULL in its place. */
+static bool is_root_page(const struct authorizer *a, const char *table, const char *column)
 {
     return a->permits && table != NULL && sqlite3_stricmp(table, "sqlite_master") == 0 && column != NULL &&
            sqlite3_stricmp(column, "rootpage") == 0;
 }
 
-static int judge_function(struct authorizer *a, const char *name)
+static int authorize_function(struct authorizer *a, const char *name)
 {
     if (a->gives_ids && strcmp(name, INSERT_ID_FUNCTION) == 0) {
         return SQLITE_OK;
@@ -320,8 +325,8 @@ static int judge_function(struct authorizer *a, const char *name)
     return SQLITE_OK;
 }
 
-/* NAME is what is created, dropped or written; TABLE the one that it is on, if another. */
-static int judge_change(struct authorizer *a, const char *name, const char *table)
+/* NAME is the object that is created, dropped or written. TABLE is the table that it belongs to, or NULL. */
+static int authorize_change(struct authorizer *a, const char *name, const char *table)
 {
     if (!a->owns && (is_own(name) || is_own(table))) {
         return authorizer_refuse(a, is_own(name) ? name : table, NULL,
@@ -342,28 +347,30 @@ static bool is_temp(const char *database)
     return database != NULL && sqlite3_stricmp(database, "temp") == 0;
 }
 
-/* CREATE TABLE temp.x is no CREATE_TEMP_TABLE to SQLite, but names the database. */
-static int judge_definition(struct authorizer *a, const char *name, const char *table, const char *database)
+/* SQLite reports CREATE TABLE temp.x as CREATE_TABLE in the database temp, not as CREATE_TEMP_TABLE. */
+static int authorize_definition(struct authorizer *a, const char *name, const char *table,
+                                const char *database)
 {
     if (is_temp(database)) {
         return refuse_temp(a);
     }
     a->planner = true;
-    return judge_change(a, name, table);
+    return authorize_change(a, name, table);
 }
 
-/* SQLite asks for each index, and leaves out the one that is ignored. */
-static int judge_reindex(struct authorizer *a, const char *index, const char *database)
+/* SQLite calls the authorizer for each index, and skips an index that is ignored. */
+static int authorize_reindex(struct authorizer *a, const char *index, const char *database)
 {
     static const char of_key[] = "sqlite_autoindex_" AUTHORIZER_OWN_PREFIX;
     bool own = is_own(index) || sqlite3_strnicmp(index, of_key, sizeof of_key - 1) == 0;
 
-    return own && a->sets_flags && !a->owns ? SQLITE_IGNORE : judge_definition(a, index, NULL, database);
+    return own && a->sets_flags && !a->owns ? SQLITE_IGNORE : authorize_definition(a, index, NULL, database);
 }
 
-/* SQLite compiles a trigger, or the action of a foreign key, within the statement that fires it, and so on,
- * without a limit. It runs only 1,000 levels; a node's stack has room for twice as many, and for the deepest
- * statement below them. A reader may be on a caller's thread, where R-tree compiles its own statements. */
+/* SQLite compiles a trigger, or the action of a foreign key, within the statement that fires it, recursively
+ * and without a limit. At run time it allows only 1,000 levels. A node's stack has room for twice as many,
+ * plus the deepest statement. A reader may run on a caller's thread, where R-tree compiles its own
+ * statements. */
 static bool is_too_deep(const struct authorizer *a, const char *inside)
 {
     size_t left = stack_left();
@@ -371,7 +378,7 @@ static bool is_too_deep(const struct authorizer *a, const char *inside)
     return left > 0 && left < (size_t)EXPANSION_STACK_BYTES / (a->writer || inside != NULL ? 1 : 4);
 }
 
-static int judge_rows(struct authorizer *a, const char *table, const char *inside)
+static int authorize_write(struct authorizer *a, const char *table, const char *inside)
 {
     if (is_too_deep(a, inside)) {
         return authorizer_refuse(a, "triggers and foreign keys", NULL,
@@ -383,17 +390,16 @@ static int judge_rows(struct authorizer *a, const char *table, const char *insid
     if (table != NULL && sqlite3_strnicmp(table, "sqlite_stat", 11) == 0) {
         a->planner = a->statistics = true;
     }
-    return judge_change(a, table, NULL);
+    return authorize_change(a, table, NULL);
 }
 
-/* Tables that need more than the permission to read or to write. Names that end in _ stand for all that begin
- * so. */
+/* Tables that need more than the permission to read or to write. A name that ends in _ is a prefix. */
 static const struct {
     const char *name;
-    uint32_t to_read, to_write; /* 0: no more. A table that no client may write has none */
+    uint32_t to_read, to_write; /* 0: no extra permission, or no client may write the table */
     bool is_addition;           /* True if older command versions treat it as a client's table. */
 } protected_tables[] = {
-    {"quorate_answers", RIGHT_ALL, 0, false}, /* those of others */
+    {"quorate_answers", RIGHT_ALL, 0, false}, /* has the answers of other accounts */
     {"quorate_audit", RIGHT_AUDIT, 0, false},
     {"quorate_load", RIGHT_ALL, 0, false},
     {"quorate_new_", RIGHT_ALL, 0, false},
@@ -407,7 +413,7 @@ static const struct {
     {"stored_rules", 0, RIGHT_PRIVACY, false},
 };
 
-static bool is_called(const char *table, const char *name)
+static bool matches_name(const char *table, const char *name)
 {
     size_t n = strlen(name);
 
@@ -415,8 +421,8 @@ static bool is_called(const char *table, const char *name)
                               : sqlite3_stricmp(table, name) == 0;
 }
 
-/* INSIDE: a view, a trigger, or a common table expression, which looks the same. */
-static int guard_table(struct authorizer *a, const char *table, bool writes, const char *inside)
+/* INSIDE names the enclosing view, trigger or common table expression; SQLite does not distinguish them. */
+static int check_table_rights(struct authorizer *a, const char *table, bool writes, const char *inside)
 {
     static const char own_trigger[] = "stored_jobs_end"; /* of stores/job.sql */
 
@@ -424,7 +430,7 @@ static int guard_table(struct authorizer *a, const char *table, bool writes, con
         uint32_t needed = writes ? protected_tables[i].to_write : protected_tables[i].to_read;
 
         if (needed == 0 || (protected_tables[i].is_addition && !a->sets_flags) ||
-            !is_called(table, protected_tables[i].name)) {
+            !matches_name(table, protected_tables[i].name)) {
             continue;
         }
         if (inside != NULL && sqlite3_stricmp(inside, own_trigger) != 0) {
@@ -439,32 +445,34 @@ static int guard_table(struct authorizer *a, const char *table, bool writes, con
     return SQLITE_OK;
 }
 
-static int guard(struct authorizer *a, int action, const char *third, const char *fourth, const char *inside)
+static int check_rights(struct authorizer *a, int action, const char *third, const char *fourth,
+                        const char *inside)
 {
     int rc = SQLITE_OK;
 
     switch (action) {
-    case SQLITE_READ: return guard_table(a, third, false, inside);
+    case SQLITE_READ: return check_table_rights(a, third, false, inside);
     case SQLITE_INSERT:
     case SQLITE_UPDATE:
     case SQLITE_DELETE:
     case SQLITE_CREATE_TABLE:
-    case SQLITE_DROP_TABLE: return guard_table(a, third, true, inside);
-    case SQLITE_ALTER_TABLE: return guard_table(a, fourth, true, inside);
+    case SQLITE_DROP_TABLE: return check_table_rights(a, third, true, inside);
+    case SQLITE_ALTER_TABLE: return check_table_rights(a, fourth, true, inside);
     case SQLITE_CREATE_INDEX:
     case SQLITE_CREATE_VIEW:
     case SQLITE_CREATE_TRIGGER:
     case SQLITE_DROP_INDEX:
     case SQLITE_DROP_VIEW:
     case SQLITE_DROP_TRIGGER:
-        rc = guard_table(a, third, true, inside);
-        return rc == SQLITE_OK ? guard_table(a, fourth, true, inside) : rc;
+        rc = check_table_rights(a, third, true, inside);
+        return rc == SQLITE_OK ? check_table_rights(a, fourth, true, inside) : rc;
     default: return rc;
     }
 }
 
-/* Those that no entry tells of, and what answers from them, may have changed with any. */
-static void tell_read(struct touched_tables *reads, int action, const char *table)
+/* Adds the table that ACTION reads to READS. PRAGMAs, and tables whose changes are not tracked, may change
+ * with any entry, so they count as any table. */
+static void record_read(struct touched_tables *reads, int action, const char *table)
 {
     if (action == SQLITE_PRAGMA ||
         (action == SQLITE_READ && table != NULL &&
@@ -476,13 +484,13 @@ static void tell_read(struct touched_tables *reads, int action, const char *tabl
     }
 }
 
-static int authorizer_judge(void *context, int action, const char *third, const char *fourth,
-                            const char *database, const char *inside)
+static int on_authorize(void *context, int action, const char *third, const char *fourth,
+                        const char *database, const char *inside)
 {
     struct authorizer *a = CAST(struct authorizer, context, AUTHORIZER_MAGIC);
 
     if (a->reads != NULL) {
-        tell_read(a->reads, action, third);
+        record_read(a->reads, action, third);
     }
     if (a->trusted) {
         return SQLITE_OK;
@@ -490,19 +498,19 @@ static int authorizer_judge(void *context, int action, const char *third, const 
     if (authorizer_ends(a)) {
         return authorizer_refuse(a, "compiling this statement", NULL, " takes too long");
     }
-    if (a->checks_rights && guard(a, action, third, fourth, inside) != SQLITE_OK) {
+    if (a->checks_rights && check_rights(a, action, third, fourth, inside) != SQLITE_OK) {
         return SQLITE_DENY;
     }
     switch (action) {
     case SQLITE_SELECT:
     case SQLITE_RECURSIVE: return SQLITE_OK;
-    case SQLITE_READ: return is_place(a, third, fourth) ? SQLITE_IGNORE : judge_read(a, third);
-    case SQLITE_FUNCTION: return judge_function(a, fourth);
-    case SQLITE_PRAGMA: return judge_pragma(a, third, fourth);
-    case SQLITE_INSERT: /* CREATE TRIGGER temp.x shows only here, by what it adds to the schema */
-        return is_temp(database) ? refuse_temp(a) : judge_rows(a, third, inside);
+    case SQLITE_READ: return is_root_page(a, third, fourth) ? SQLITE_IGNORE : authorize_read(a, third);
+    case SQLITE_FUNCTION: return authorize_function(a, fourth);
+    case SQLITE_PRAGMA: return authorize_pragma(a, third, fourth);
+    case SQLITE_INSERT: /* CREATE TRIGGER temp.x is visible only here, as an insert into the schema */
+        return is_temp(database) ? refuse_temp(a) : authorize_write(a, third, inside);
     case SQLITE_UPDATE:
-    case SQLITE_DELETE: return judge_rows(a, third, inside);
+    case SQLITE_DELETE: return authorize_write(a, third, inside);
     case SQLITE_CREATE_TABLE:
     case SQLITE_CREATE_INDEX:
     case SQLITE_CREATE_VIEW:
@@ -511,23 +519,23 @@ static int authorizer_judge(void *context, int action, const char *third, const 
     case SQLITE_DROP_INDEX:
     case SQLITE_DROP_VIEW:
     case SQLITE_DROP_TRIGGER:
-    case SQLITE_DROP_VTABLE: return judge_definition(a, third, fourth, database);
-    case SQLITE_ALTER_TABLE: return judge_definition(a, fourth, NULL, third);
+    case SQLITE_DROP_VTABLE: return authorize_definition(a, third, fourth, database);
+    case SQLITE_ALTER_TABLE: return authorize_definition(a, fourth, NULL, third);
     case SQLITE_ANALYZE:
         if (!a->writer) {
-            return SQLITE_OK; /* it writes, so it does not run there */
+            return SQLITE_OK; /* ANALYZE writes, so a reader refuses it later */
         }
         if (is_own(third)) {
             return authorizer_refuse(a, "ANALYZE of the store's own ", third,
                                      " is not allowed: name a table, as in ANALYZE t");
         }
-        return judge_definition(a, third, NULL, database);
-    case SQLITE_REINDEX: return judge_reindex(a, third, database);
+        return authorize_definition(a, third, NULL, database);
+    case SQLITE_REINDEX: return authorize_reindex(a, third, database);
     case SQLITE_CREATE_VTABLE:
-        if (!one_of(modules, fourth)) {
+        if (!is_one_of(modules, fourth)) {
             return authorizer_refuse(a, "virtual tables of module ", fourth, " are not allowed");
         }
-        return judge_definition(a, third, NULL, database);
+        return authorize_definition(a, third, NULL, database);
     case SQLITE_TRANSACTION:
         return authorizer_refuse(a, third, NULL, " is not allowed: each request is a transaction of its own");
     case SQLITE_SAVEPOINT:
@@ -549,7 +557,7 @@ static int authorizer_judge(void *context, int action, const char *third, const 
 int authorizer_attach(struct authorizer *a, sqlite3 *db, bool writer, struct error *e)
 {
     *a = (struct authorizer){.magic = AUTHORIZER_MAGIC, .db = db, .writer = writer};
-    int rc = sqlite3_set_authorizer(db, authorizer_judge, a);
+    int rc = sqlite3_set_authorizer(db, on_authorize, a);
     return rc == SQLITE_OK ? Q_OK : sql_error(db, rc, "setting the authorizer", e);
 }
 

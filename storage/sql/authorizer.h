@@ -1,8 +1,9 @@
-/* authorizer: decides, while SQLite compiles a statement, whether a client may do what it asks. It knows what
- * depends on the machine, the connection or the file, and which tables are the store's own. That is refused
- * to all clients; authorizer_guard() adds what the account of this one may not do.
+/* authorizer: decides, while SQLite compiles a statement, if a client may run it. It refuses statements that
+ * depend on the machine, the connection or the file, and changes to the store's own tables. That applies to
+ * all clients; authorizer_guard() adds the restrictions of one account.
  *
- * SQLite can only say "not authorized"; the reason is kept here for the caller to say instead. */
+ * SQLite's only message is "not authorized". The authorizer keeps the real reason, for the caller to
+ * report. */
 #ifndef QUORATE_STORAGE_SQL_AUTHORIZER_H
 #define QUORATE_STORAGE_SQL_AUTHORIZER_H
 
@@ -16,87 +17,90 @@
 
 enum { AUTHORIZER_REASON_MAX = 200 };
 
-/* Tables of such names are the store's own, in any case of letters. */
+/* Tables with this prefix, in upper or lower case, are the store's own. */
 #define AUTHORIZER_OWN_PREFIX "quorate_"
 
 #define AUTHORIZER_WRITE_REFUSED "attempt to change database via query operation"
 
-/* Ends the PRAGMAs that last to the end of a request. */
+/* Turns off the PRAGMAs that last until the end of a request. */
 #define AUTHORIZER_FLAGS_OFF "PRAGMA legacy_alter_table = OFF; PRAGMA recursive_triggers = OFF"
 
 enum { AUTHORIZER_OPTIMIZE_LISTS = 1, AUTHORIZER_OPTIMIZE_ANALYZE = 2 }; /* of the mask of PRAGMA optimize */
 
-/* What a PRAGMA statement asks for that SQLite does not do for it: the caller does, or refuses it. */
+/* The effects of a PRAGMA statement that the caller must apply or refuse, because SQLite does not. */
 struct authorizer_pragma {
-    bool local;       /* its answer may differ between nodes */
-    int foreign_keys; /* it sets them: 1 on, 0 off; -1 if not */
-    bool defers;      /* it sets defer_foreign_keys, which SQLite has done when the statement is compiled */
-    const char *flag; /* it sets this one, which lasts to the end of the request; static, or NULL */
+    bool local;       /* True if its answer may differ between nodes. */
+    int foreign_keys; /* 1: turns them on; 0: off; -1: does not set them */
+    bool defers;      /* True if it sets defer_foreign_keys; SQLite does so while compiling. */
+    const char *flag; /* the flag that it sets until the request ends; static, or NULL */
     bool flag_on;
-    bool sets_keys; /* it makes KEYS the cluster's default; KEYS_AS_OPTION: its value is unknown */
+    bool sets_keys; /* True if it makes KEYS the cluster's default; KEYS_AS_OPTION: invalid value. */
     enum foreign_keys_default keys;
-    bool changes;   /* it changes the content */
-    bool optimizes; /* it is PRAGMA optimize with this MASK, of which SQLite does nothing */
+    bool changes;   /* True if it changes the content. */
+    bool optimizes; /* True for PRAGMA optimize with MASK, which SQLite does not run. */
     int mask;
 };
 
-/* Whether the answer of PRAGMA NAME may differ between nodes. */
+/* True if the answer of PRAGMA NAME may differ between nodes. */
 bool authorizer_pragma_is_local(const char *name);
 
-/* Memory of the caller. Zeroed until attached. */
+/* The caller owns the memory. Zeroed until attached. */
 struct authorizer {
-    /* For others to set. */
+    /* Public. */
     /* True if a writer may use only what is known to be the same on all nodes. Under the command version of
-     * the first release (batch.h), it may use all that is not known to differ. */
+     * the first release (batch.h), it may use everything that is not known to differ. */
     bool permits;
-    bool sets_flags; /* COMMAND_VERSION_2: a request may turn on the PRAGMAs of AUTHORIZER_FLAGS_OFF, and call
-                        the functions of FUNCTION_CLIENTS; REINDEX leaves out the store's own indexes */
+    /* True from COMMAND_VERSION_2 on: a request may turn on the PRAGMAs of AUTHORIZER_FLAGS_OFF and call the
+     * functions of FUNCTION_CLIENTS, and REINDEX skips the store's own indexes. */
+    bool sets_flags;
     bool sets_keys;  /* ABILITY_KEYS_DEFAULT */
-    bool gives_ids;  /* the statement may call INSERT_ID_FUNCTION (insert_form.h) */
-    bool planner;    /* saw a statement that changes the schema or the statistics of the query planner */
-    bool statistics; /* saw one that changes the statistics */
-    struct touched_tables *reads; /* gets the tables that the statements read which are compiled; or NULL */
-    /* On the writer: what is compiled is a PRAGMA statement of a client, and this gets what it asks for.
-     * NULL: it is none. Those that other statements use (pragma_...) are judged as ever. */
+    bool gives_ids;  /* True if the statement may call INSERT_ID_FUNCTION (insert_form.h). */
+    bool planner;    /* True if a compiled statement changes the schema or the planner's statistics. */
+    bool statistics; /* True if a compiled statement changes the statistics. */
+    struct touched_tables *reads; /* collects the tables that compiled statements read; or NULL */
+    /* On the writer, while a client's PRAGMA statement is compiled: receives its effects. Otherwise NULL. The
+     * pragma_... tables in other statements are checked as usual. */
     struct authorizer_pragma *pragma;
 
     /* Private. */
     unsigned magic;
     sqlite3 *db;
-    bool writer;  /* refuses too what reads the connection, the file or the build */
-    bool trusted; /* refuses nothing */
-    bool owns;    /* the store's own names are no reason to refuse */
+    bool writer;  /* True to also refuse what depends on the connection, the file or the build. */
+    bool trusted; /* True to allow everything. */
+    bool owns;    /* True to allow the store's own names. */
     bool refused;
-    bool checks_rights;      /* looks at what the client may do */
+    bool checks_rights;      /* True to check the client's permissions. */
     uint32_t held;           /* of enum right */
-    bool (*ends)(void *ctx); /* NULL: it is never stopped */
+    bool (*ends)(void *ctx); /* NULL: compiling is never interrupted */
     void *ctx;
     char reason[AUTHORIZER_REASON_MAX];
 };
 
 /* A is kept until DB is closed. Errors: SQLite's. */
 int authorizer_attach(struct authorizer *a, sqlite3 *db, bool writer, struct error *e);
-/* From now on refuses what needs a permission that is not among HELD (rights.h), and to all what a view or a
- * trigger reads or writes of that kind: others would run it with their rights. HELD NULL: no longer. */
+/* From now on, refuses what needs a permission that is not in HELD (rights.h). It also refuses any use of a
+ * protected table inside a view or a trigger, because other accounts would run that with their own
+ * permissions. HELD NULL ends the checks. */
 void authorizer_guard(struct authorizer *a, const uint32_t *held);
-/* SQLite cannot be interrupted while it compiles, but it asks the authorizer time and again: ENDS is asked
- * then, and when it says so the statement is refused. NULL: no longer. */
+/* SQLite cannot be interrupted while it compiles, but it calls the authorizer often. The authorizer then
+ * calls ENDS, and refuses the statement if ENDS returns true. NULL removes the callback. */
 void authorizer_watch(struct authorizer *a, bool (*ends)(void *ctx), void *ctx);
-/* Asks ENDS: for an SQL function that takes long, which SQLite cannot interrupt either. */
+/* Calls ENDS. For a slow SQL function, which SQLite cannot interrupt either. */
 bool authorizer_ends(const struct authorizer *a);
-/* Whether what runs now must give the same on every node: on the writer, and in the store's own statements.
- */
+/* True if the running statement must give the same result on every node: on the writer, and in the store's
+ * own statements. */
 bool authorizer_replicates(const struct authorizer *a);
-/* While trusted, everything passes: for the store's own statements. They must be compiled again after a
- * change of the schema, and step does that by itself: so step them in trust too. */
+/* While TRUSTED, the authorizer allows everything. That is for the store's own statements. Step them while
+ * trusted too, because sqlite3_step() recompiles them after a change of the schema. */
 void authorizer_trust(struct authorizer *a, bool trusted);
-/* A writer's, from COMMAND_VERSION_1 on: while READS, it judges as that of a reader. */
+/* While READS is true, a writer's authorizer behaves like a reader's. From COMMAND_VERSION_1 on. */
 void authorizer_as_reader(struct authorizer *a, bool reads);
-/* While OWNS, judges what clients wrote as ever, but under names of the store's own; afterwards it trusts. */
+/* While OWNS is true, statements are checked as a client's, but may use the store's own names. When OWNS is
+ * false, the authorizer trusts the caller. */
 void authorizer_make_own(struct authorizer *a, bool owns);
-/* Why the last refusal, as a sentence, and forgets it; NULL if there was none since the last call. Ask it
- * when a statement failed (with SQLITE_AUTH while compiling, with SQLITE_ERROR for a function or inside a
- * virtual table). Borrowed until the next statement is compiled. */
+/* Returns the reason for the last refusal, and clears it. NULL if nothing was refused since the last call.
+ * Call it when a statement has failed: with SQLITE_AUTH while compiling, or with SQLITE_ERROR for a function
+ * or inside a virtual table. Borrowed until the next statement is compiled. */
 const char *authorizer_reason(struct authorizer *a);
 
 #endif

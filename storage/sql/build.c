@@ -12,7 +12,7 @@
 
 enum { OLDEST = 3040000 }; /* SQLite's version number */
 
-static const char *const matters[] = {
+static const char *const relevant_options[] = {
     "CASE_SENSITIVE_LIKE",
     "DEFAULT_FOREIGN_KEYS",
     "DEFAULT_RECURSIVE_TRIGGERS",
@@ -61,8 +61,9 @@ int build_text(char ret_text[BUILD_TEXT_MAX], uint8_t command_version, struct er
         const char *option = sqlite3_compileoption_get(i);
         bool is_relevant = false;
 
-        for (size_t j = 0; j < sizeof matters / sizeof matters[0]; j++) {
-            is_relevant = is_relevant || strncmp(option, matters[j], strlen(matters[j])) == 0;
+        for (size_t j = 0; j < sizeof relevant_options / sizeof relevant_options[0]; j++) {
+            is_relevant =
+                is_relevant || strncmp(option, relevant_options[j], strlen(relevant_options[j])) == 0;
         }
         if (is_relevant) {
             buf_printf(&text, " %s", option);
@@ -85,7 +86,7 @@ const char *build_sqlite(void)
     return sqlite3_libversion();
 }
 
-static bool build_has(const char *text, const char *word, size_t n)
+static bool has_word(const char *text, const char *word, size_t n)
 {
     while (*text != '\0' && (strncmp(text, word, n) != 0 || (text[n] != ' ' && text[n] != '\0'))) {
         text += strcspn(text, " ");
@@ -94,14 +95,14 @@ static bool build_has(const char *text, const char *word, size_t n)
     return *text != '\0';
 }
 
-/* The first word of TEXT that OTHER lacks, among those that are, or are not, an ARCHITECTURE. Returns its
- * length; 0: there is none. */
-static int missing(const char *text, const char *other, bool architecture, const char **ret_word)
+/* Finds the first word of TEXT that OTHER lacks. If ARCHITECTURE, only architectures count; otherwise only
+ * the other words. Returns the word's length, or 0 if there is none. */
+static int find_missing_word(const char *text, const char *other, bool architecture, const char **ret_word)
 {
     size_t n = strcspn(text, " ");
 
     while (n > 0 && ((strncmp(text, ARCHITECTURE, sizeof ARCHITECTURE - 1) == 0) != architecture ||
-                     build_has(other, text, n))) {
+                     has_word(other, text, n))) {
         text += n + (text[n] == ' ');
         n = strcspn(text, " ");
     }
@@ -113,8 +114,10 @@ int build_compare(const char *recorded, const char *mine, struct error *e)
 {
     const int skip = sizeof ARCHITECTURE - 1;
     const char *there, *here, *lacks, *adds;
-    int there_n = missing(recorded, mine, true, &there), here_n = missing(mine, recorded, true, &here);
-    int lacks_n = missing(recorded, mine, false, &lacks), adds_n = missing(mine, recorded, false, &adds);
+    int there_n = find_missing_word(recorded, mine, true, &there),
+        here_n = find_missing_word(mine, recorded, true, &here);
+    int lacks_n = find_missing_word(recorded, mine, false, &lacks),
+        adds_n = find_missing_word(mine, recorded, false, &adds);
 
     if (there_n > 0 && here_n > 0) {
         return error_set(
@@ -175,8 +178,8 @@ int build_check(const char *text, struct error *e)
     return build_compare(text, mine, e);
 }
 
-/* The program or library that FUNCTION is in; NULL: not known. A program that takes the address of a function
- * of a library has a symbol of its own for it, which defines nothing. */
+/* Returns the program or library that contains FUNCTION, or NULL if unknown. A program that takes the address
+ * of a library's function has an undefined symbol of its own for it. */
 static const void *object_of(void (*function)(void))
 {
     ElfW(Sym) *symbol = NULL;
@@ -188,7 +191,8 @@ static const void *object_of(void (*function)(void))
                : NULL;
 }
 
-/* Some that every copy has, and all that one may lack. */
+/* True if SQLite's functions come from one library. Checks some that every copy has, and all that a copy may
+ * lack. */
 static bool is_one_copy(void)
 {
 #define ADDRESS(function) ((void (*)(void))(function))
@@ -217,7 +221,7 @@ static bool is_one_copy(void)
 int build_check_threads(struct error *e)
 {
     sqlite3_mutex *a = sqlite3_mutex_alloc(SQLITE_MUTEX_FAST), *b = sqlite3_mutex_alloc(SQLITE_MUTEX_FAST);
-    bool real = a != b; /* without threads, all are the same one */
+    bool real = a != b; /* without threads, all mutexes are the same object */
 
     sqlite3_mutex_free(a);
     sqlite3_mutex_free(b);

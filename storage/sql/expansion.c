@@ -13,25 +13,25 @@
 enum { NONE = UINT32_MAX };
 
 enum {
-    DEPTH_MAX = 1000,  /* of parentheses, and of expressions that name each other */
-    TABLES_BRIEF = 8,  /* a statement that names fewer is not looked at when it has no WITH */
-    DEPTH_BRIEF = 100, /* nor one that is less deep */
+    DEPTH_MAX = 1000,  /* of parentheses, and of expressions that refer to each other */
+    TABLES_BRIEF = 8,  /* a statement with fewer tables and no WITH is not analyzed, */
+    DEPTH_BRIEF = 100, /* unless it is at least this deep */
     SATURATED = 1 << 30,
 };
 
 /* The statement itself, a common table expression or a view. */
 struct part {
     struct token name;
-    uint32_t with;                     /* the WITH that it is in; NONE: a view, or the statement */
-    uint32_t first;                    /* of the tables that it names, which are linked */
-    uint64_t words, copies, all_words; /* the last two: with all that it names; copies 0: not counted yet */
-    uint64_t depth, all_depth;         /* as EXPANSION_DEPTH_MAX counts it; the same with all that it names */
+    uint32_t with;                     /* the WITH that defines it; NONE: a view, or the statement */
+    uint32_t first;                    /* head of the list of the tables that it names */
+    uint64_t words, copies, all_words; /* the last two include all that it names; copies 0: not counted yet */
+    uint64_t depth, all_depth;         /* as for EXPANSION_DEPTH_MAX; all_depth includes all that it names */
     bool counting;
 };
 
 struct named {
     struct token name;
-    uint32_t with; /* the innermost that it can see */
+    uint32_t with; /* the innermost WITH in scope */
     uint32_t next;
 };
 
@@ -43,11 +43,11 @@ struct list {
 
 struct graph {
     struct list parts, tables, withs; /* struct part, struct named, uint32_t: the WITH around each */
-    bool failed;                      /* no memory */
+    bool failed;                      /* True if out of memory. */
     bool limits_depth;
 };
 
-/* A new item of SIZE bytes at the end; NULL: no memory. */
+/* Appends an item of SIZE bytes. Returns NULL if out of memory. */
 static void *expansion_add(struct graph *g, struct list *l, size_t size)
 {
     if (!array_grow(&l->items, l->count, &l->room, size)) {
@@ -76,16 +76,16 @@ static uint32_t add_part(struct graph *g, const struct token *name, uint32_t wit
 /* ---- reading ---- */
 
 /* Where in `WITH name (columns) AS (...), name AS (...)` the reader is. */
-enum place { OUTSIDE, NAME, BEHIND_NAME, BODY, BEHIND_BODY };
+enum place { OUTSIDE, NAME, AFTER_NAME, BODY, AFTER_BODY };
 
-/* What stands in one pair of parentheses. */
+/* The reader's state within one pair of parentheses. */
 struct level {
     uint32_t with, part;
-    uint32_t expression;     /* whose body comes next */
-    uint32_t selects, inner; /* its own; the depth of the deepest parentheses in it */
+    uint32_t expression;     /* the part whose body comes next */
+    uint32_t selects, inner; /* its own SELECTs; the depth of its deepest parentheses */
     enum place place;
-    bool tables; /* commas separate tables */
-    bool table;  /* the next name is one */
+    bool tables; /* True if commas separate tables. */
+    bool table;  /* True if the next name is a table. */
 };
 
 struct reader {
@@ -117,7 +117,7 @@ static void open_with(struct reader *r, struct level *l)
     }
 }
 
-/* True: T belongs to the head of a WITH. */
+/* Returns true if T belongs to the head of a WITH. */
 static bool read_with(struct reader *r, struct level *l, const struct token *t)
 {
     switch (l->place) {
@@ -125,22 +125,22 @@ static bool read_with(struct reader *r, struct level *l, const struct token *t)
     case NAME:
         if (!token_is(t, "recursive")) {
             l->expression = add_part(r->g, t, l->with);
-            l->place = BEHIND_NAME;
+            l->place = AFTER_NAME;
         }
         return true;
-    case BEHIND_NAME: l->place = token_is(t, "as") ? BODY : BEHIND_NAME; return true;
+    case AFTER_NAME: l->place = token_is(t, "as") ? BODY : AFTER_NAME; return true;
     case BODY: return true; /* NOT MATERIALIZED */
-    case BEHIND_BODY: l->place = token_is_byte(t, ',') ? NAME : OUTSIDE; return l->place == NAME;
+    case AFTER_BODY: l->place = token_is_byte(t, ',') ? NAME : OUTSIDE; return l->place == NAME;
     }
     return false;
 }
 
 static void read_word(struct reader *r, struct level *l, const struct token *t)
 {
-    static const char behind_tables[] =
+    static const char after_tables[] =
         "where group order having limit window union except intersect select set values returning";
 
-    if (l->table && t->kind != TOKEN_OTHER && !token_is_one_of(t, behind_tables)) {
+    if (l->table && t->kind != TOKEN_OTHER && !token_is_one_of(t, after_tables)) {
         add_table(r, l, t);
         l->table = false;
     } else if (token_is(t, "with")) {
@@ -149,7 +149,7 @@ static void read_word(struct reader *r, struct level *l, const struct token *t)
         l->tables = l->table = true;
     } else if (token_is_one_of(t, "in into update")) {
         l->table = true;
-    } else if (token_is_one_of(t, behind_tables)) {
+    } else if (token_is_one_of(t, after_tables)) {
         l->tables = l->table = false;
     } else if (token_is_byte(t, ',')) {
         l->table = l->tables;
@@ -183,7 +183,7 @@ static void close_level(struct reader *r)
     }
 }
 
-/* From SQL to END, into PART. False: it has DEPTH_MAX parentheses within each other. */
+/* Reads the text from SQL to END into PART. Returns false if it has DEPTH_MAX nested parentheses. */
 static bool read_text(struct reader *r, uint32_t part, const char *sql, const char *end)
 {
     struct token t;
@@ -205,7 +205,7 @@ static bool read_text(struct reader *r, uint32_t part, const char *sql, const ch
                 .tables = l->table && l->tables,
                 .table = l->table && l->tables,
             };
-            l->place = l->place == BODY ? BEHIND_BODY : l->place;
+            l->place = l->place == BODY ? AFTER_BODY : l->place;
             l->table = false;
             r->depth++;
         } else if (token_is_byte(&t, ')')) {
@@ -227,7 +227,8 @@ static bool same_name(const struct token *a, const struct token *b)
     return x.n == y.n && strncasecmp(x.p, y.p, x.n) == 0;
 }
 
-/* What N names: an expression of the nearest WITH that has one of that name, or a view; NULL: a table. */
+/* Resolves N to an expression of the nearest WITH that defines the name, or to a view. Returns NULL for a
+ * table. */
 static struct part *expansion_find(const struct graph *g, const struct named *n)
 {
     uint32_t with = n->with;
@@ -261,8 +262,8 @@ static void count(const struct graph *g, struct part *p, unsigned depth)
         const struct named *n = (const struct named *)g->tables.items + i;
         struct part *named = expansion_find(g, n);
 
-        if (named != NULL &&
-            !named->counting) { /* a recursive one names itself, and is not copied for that */
+        /* A recursive expression names itself, and is not copied for that. */
+        if (named != NULL && !named->counting) {
             if (named->copies == 0 && depth < DEPTH_MAX) {
                 count(g, named, depth + 1);
             }
@@ -287,12 +288,12 @@ static int refuse_depth(struct error *e)
         DEPTH_MAX - 1, EXPANSION_DEPTH_MAX);
 }
 
-static int check_expansion(const struct graph *g, struct part *p, uint64_t words_there, struct error *e)
+static int check_expansion(const struct graph *g, struct part *p, uint64_t own_words, struct error *e)
 {
     if (p->copies == 0) {
         count(g, p, 0);
     }
-    if (p->copies <= EXPANSION_COPIES_MAX && p->all_words <= words_there + EXPANSION_WORDS_MAX) {
+    if (p->copies <= EXPANSION_COPIES_MAX && p->all_words <= own_words + EXPANSION_WORDS_MAX) {
         return g->limits_depth && p->all_depth > EXPANSION_DEPTH_MAX ? refuse_depth(e) : 0;
     }
     return error_set(
@@ -306,11 +307,11 @@ static int check_expansion(const struct graph *g, struct part *p, uint64_t words
 /* ---- names of long expressions ---- */
 
 enum {
-    LONG_WORDS = 100, /* what is shorter is not counted */
-    NAMED_MAX = 64,   /* the longest ones of a statement are */
+    LONG_WORDS = 100, /* shorter expressions are not counted */
+    NAMED_MAX = 64,   /* only this many of the longest expressions are counted */
 };
 
-/* SELECT <expression> AS name: SQLite writes the expression out wherever the statement says the name. */
+/* SELECT <expression> AS name: SQLite copies the expression wherever the statement uses the name. */
 struct column {
     struct token name;
     size_t words;
@@ -321,9 +322,8 @@ struct columns {
     unsigned count;
 };
 
-/* Whether NAME, behind BEFORE, gives the expression before it a name, with or without AS, and is no part of
- * it. */
-static bool is_name(const struct token *before, const struct token *name)
+/* True if NAME, which follows BEFORE, is an alias (with or without AS) and not a part of the expression. */
+static bool is_alias(const struct token *before, const struct token *name)
 {
     static const char operators[] =
         "and or not is like glob match regexp in then else when case from between escape collate";
@@ -355,7 +355,7 @@ static void find_columns(const char *sql, const char *end, struct columns *c)
 {
     struct {
         bool selects;
-        size_t from;    /* the word that the column begins behind */
+        size_t from;    /* the word after which the column begins */
     } level[DEPTH_MAX]; /* each is set when it is reached */
     struct token t, before = {.kind = TOKEN_OTHER}, last = before; /* the two before T */
     unsigned depth = 0;
@@ -366,7 +366,7 @@ static void find_columns(const char *sql, const char *end, struct columns *c)
 
         if (level[depth].selects && (ends || token_is_byte(&t, ','))) {
             size_t words = at - level[depth].from;
-            if (words >= LONG_WORDS && is_name(&before, &last)) {
+            if (words >= LONG_WORDS && is_alias(&before, &last)) {
                 note_column(c, &last, words);
             }
             level[depth].selects = !ends;
@@ -384,7 +384,7 @@ static void find_columns(const char *sql, const char *end, struct columns *c)
     }
 }
 
-/* In how many words the statement says what it has said before. */
+/* Returns the number of words in all copies of the columns C. */
 static uint64_t count_repeated(const char *sql, const char *end, const struct columns *c)
 {
     uint64_t words = 0;
@@ -414,7 +414,7 @@ static int check_columns(const char *sql, const char *end, struct error *e)
 
 /* ---- the statement, and the views ---- */
 
-/* Whether SQL makes a view, whose name it is; *sql is moved behind that. */
+/* True if SQL creates a view. Then sets *RET_NAME, and moves *SQL past the name. */
 static bool read_view(const char **sql, const char *end, struct token *ret_name)
 {
     const char *at = *sql;
@@ -428,16 +428,16 @@ static bool read_view(const char **sql, const char *end, struct token *ret_name)
     for (unsigned i = 0; i < 3 && token_is_one_of(&t, "if not exists"); i++) {
         token_next(&at, end, &t);
     }
-    const char *behind = at;
-    if (token_next(&behind, end, ret_name) && token_is_byte(ret_name, '.') && token_next(&behind, end, &t)) {
-        at = behind;
+    const char *after = at;
+    if (token_next(&after, end, ret_name) && token_is_byte(ret_name, '.') && token_next(&after, end, &t)) {
+        at = after;
     }
     *ret_name = t;
     *sql = at;
     return true;
 }
 
-/* Most statements are not. */
+/* A quick check: false for most statements, which need no further analysis. */
 static bool may_grow(const char *sql, const char *end, bool limits_depth)
 {
     unsigned tables = 0;
@@ -465,7 +465,7 @@ static bool add_view(struct reader *r, const char *sql, const char *end)
     return r->g->failed || read_text(r, part, sql, end);
 }
 
-/* TEXTS gets what the names of the parts point to. */
+/* TEXTS receives the SQL of the views. The names of the parts point into it. */
 static int add_views(sqlite3 *db, struct reader *r, struct buf *texts, struct error *e)
 {
     static const char sql[] =
@@ -485,7 +485,7 @@ static int check_statement(sqlite3 *db, const struct token_statement *s, bool ma
 {
     struct graph *g = r->g;
     struct buf texts = {.max = SIZE_MAX};
-    uint64_t words_there = 0;
+    uint64_t own_words = 0;
     int rv = 0;
 
     add_part(g, &(struct token){.kind = TOKEN_OTHER, .p = ""}, NONE);
@@ -493,14 +493,14 @@ static int check_statement(sqlite3 *db, const struct token_statement *s, bool ma
         return g->limits_depth ? refuse_depth(e) : 0;
     }
     for (uint32_t i = 0; i < g->parts.count; i++) {
-        words_there += part_at(g, i)->words;
+        own_words += part_at(g, i)->words;
     }
     rv = g->tables.count > 0 ? add_views(db, r, &texts, e) : 0;
     if (rv == 0 && g->failed) {
         rv = error_set(e, Q_NOMEM, "out of memory");
     }
     for (uint32_t i = makes_view ? 1 : 0; rv == 0 && i < (makes_view ? g->parts.count : 1); i++) {
-        rv = check_expansion(g, part_at(g, i), words_there, e);
+        rv = check_expansion(g, part_at(g, i), own_words, e);
     }
     buf_close(&texts);
     return rv;

@@ -1,10 +1,10 @@
-/* expansion: how large a statement becomes when SQLite puts a copy of each common table expression and view
- * where it is named. One that names another twice, which names a third twice, and so on, doubles time and
- * memory with each step, and SQLite cannot be interrupted while it compiles. So it is counted before. The
- * same goes for a long expression that is named as a column: it is written out for each use of the name.
+/* expansion: limits the size that a statement reaches when SQLite replaces each reference to a common table
+ * expression or a view with a copy. If a view names a second view twice, which names a third twice, and so
+ * on, each step doubles time and memory. SQLite cannot be interrupted while it compiles, so the size is
+ * computed first. Likewise, a long expression with a column alias is copied for each use of the alias.
  *
  * SQLite also recurses once for each nested or compound SELECT, through all these copies, and has no limit
- * for the sum. So the depth is counted, too: the deepest statement needs less than EXPANSION_STACK_BYTES. */
+ * for the sum. So the depth is limited too: the deepest statement needs less than EXPANSION_STACK_BYTES. */
 #ifndef QUORATE_STORAGE_SQL_EXPANSION_H
 #define QUORATE_STORAGE_SQL_EXPANSION_H
 
@@ -15,14 +15,14 @@
 
 enum {
     EXPANSION_COPIES_MAX = 10000, /* of common table expressions and views in one statement */
-    EXPANSION_WORDS_MAX = 400000, /* in copies, beyond the text that is there */
+    EXPANSION_WORDS_MAX = 400000, /* in copies, beyond the statement's own text */
     EXPANSION_DEPTH_MAX = 3000,   /* parentheses and SELECTs around a word */
     EXPANSION_STACK_BYTES = 4 * 1024 * 1024,
 };
 
-/* Of the first statement from SQL to END, which is to be compiled on DB. If it makes a view, all views are
- * counted with it. Q_SQL: it becomes larger than that; the text is for the client. Others: SQLite's.
- * LIMITS_DEPTH is false only for entries before COMMAND_VERSION_2. */
+/* Checks the first statement from SQL to END before it is compiled on DB. If it creates a view, all views are
+ * counted with it. LIMITS_DEPTH is false only for entries before COMMAND_VERSION_2. Errors: Q_SQL if it
+ * exceeds a limit, with a text for the client; SQLite's. */
 int expansion_check(sqlite3 *db, const char *sql, const char *end, bool limits_depth, struct error *e);
 
 #endif

@@ -6,13 +6,13 @@
 #include "base/object.h"
 #include "storage/sqlite/sql_error.h"
 
-/* Those of later releases of SQLite are here, too. */
+/* Includes the functions of later releases of SQLite. */
 static const char *const sqlites[] = {
     /* of the schema: ALTER TABLE calls them; clients cannot */
     "sqlite_add_constraint", "sqlite_drop_column", "sqlite_drop_constraint", "sqlite_fail",
     "sqlite_find_constraint", "sqlite_rename_column", "sqlite_rename_quotefix", "sqlite_rename_table",
     "sqlite_rename_test",
-    /* of many rows */
+    /* aggregate and window functions */
     "avg", "count", "cume_dist", "dense_rank", "first_value", "group_concat", "lag", "last_value", "lead",
     "max", "median", "min", "nth_value", "ntile", "percent_rank", "percentile", "percentile_cont",
     "percentile_disc", "rank", "row_number", "sum", "total",
@@ -25,7 +25,7 @@ static const char *const sqlites[] = {
     "json_quote", "json_remove", "json_replace", "json_set", "json_type", "json_valid", "jsonb",
     "jsonb_array", "jsonb_array_insert", "jsonb_extract", "jsonb_group_array", "jsonb_group_object",
     "jsonb_insert", "jsonb_object", "jsonb_patch", "jsonb_remove", "jsonb_replace", "jsonb_set", "subtype",
-    /* of one value */
+    /* other scalar functions */
     "changes", "char", "coalesce", "format", "hex", "if", "ifnull", "iif", "last_insert_rowid", "length",
     "likelihood", "likely", "nullif", "printf", "quote", "round", "soundex", "sqlite_version", "substr",
     "substring", "typeof", "unicode", "unlikely", "zeroblob", NULL};
@@ -39,7 +39,7 @@ static const char *const clients[] = {
     /* of text and numbers */
     "bitxor", "cot", "lpad", "md5", "rand", "regexp", "repeat", "reverse", "rpad", "sha1", "sha224", "sha256",
     "sha384", "sha512",
-    /* of many rows */
+    /* aggregates */
     "any_value", "stddev_pop", "stddev_samp", "var_pop", "var_samp", NULL};
 static const char *const stores[] = {
     /* of numbers */

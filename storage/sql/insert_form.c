@@ -8,15 +8,15 @@ enum { NOT_LISTED = -1, IS_COMMAND = -2 };
 
 struct words {
     const char *at, *end;
-    const char *behind; /* the token before NEXT */
-    struct token next;  /* N 0: the statement has ended */
+    const char *previous_end; /* the end of the token before NEXT */
+    struct token next;        /* N 0: the statement has ended */
 };
 
 static void next_word(struct words *w)
 {
-    w->behind = w->at;
+    w->previous_end = w->at;
     if (!token_next(&w->at, w->end, &w->next) || token_is_byte(&w->next, ';')) {
-        w->next = (struct token){.kind = TOKEN_OTHER, .p = w->behind, .n = 0};
+        w->next = (struct token){.kind = TOKEN_OTHER, .p = w->previous_end, .n = 0};
     }
 }
 
@@ -63,7 +63,7 @@ static bool take_name(struct words *w, struct token *ret_name)
     return true;
 }
 
-/* Moves behind one token, or behind a pair of brackets. False: the statement ends first. */
+/* Moves past one token, or past a pair of parentheses. False if the statement ends first. */
 static bool skip_term(struct words *w)
 {
     size_t depth = 0;
@@ -95,10 +95,10 @@ static bool read_head(struct words *w, struct insert_form *form)
         return false;
     }
     if (take_byte(w, '(')) {
-        form->columns = w->behind;
+        form->columns = w->previous_end;
         while (take_name(w, &ignored) && take_byte(w, ',')) {
         }
-        form->columns_end = w->behind;
+        form->columns_end = w->previous_end;
         return take_byte(w, ')');
     }
     return true;
@@ -147,7 +147,7 @@ bool insert_form_read(struct cursor sql, struct insert_form *ret_form)
     if (!read_head(&w, &form) || !read_source(&w, &form) || !ends_source(&w)) {
         return false;
     }
-    form.to = w.behind;
+    form.to = w.previous_end;
     while (w.next.n > 0) {
         next_word(&w);
     }
@@ -167,7 +167,7 @@ static void put_string(struct buf *out, const char *text)
     buf_put_bytes(out, text, strlen(text));
 }
 
-/* The place of NAME among the columns of TARGET, or NOT_LISTED. */
+/* Returns the position of NAME among the columns of TARGET, or NOT_LISTED. */
 static int place_in_table(const struct insert_target *target, const struct token *name)
 {
     const char *column = (const char *)target->columns.p;
@@ -180,7 +180,8 @@ static int place_in_table(const struct insert_target *target, const struct token
     return NOT_LISTED;
 }
 
-/* The place of the id in a row of the statement. Any other name that is no column is a command of FTS5. */
+/* Returns the position of the id in a row of the statement, or NOT_LISTED. Returns IS_COMMAND for a name that
+ * is neither a column nor the rowid: that is a command of FTS5. */
 static int place_of_id(const struct insert_form *form, const struct insert_target *target)
 {
     struct token name;
@@ -214,7 +215,7 @@ static void put_quoted(struct buf *out, const char *name)
     put_string(out, "\", ");
 }
 
-/* All that comes before the source, with the rowid as the last column. */
+/* Appends the text before the source, with the rowid as the last column. */
 static void put_head_with_id(const struct insert_form *form, const struct insert_target *target,
                              struct buf *out)
 {
@@ -230,19 +231,19 @@ static void put_head_with_id(const struct insert_form *form, const struct insert
     buf_printf(out, "%s) ", target->rowid);
 }
 
-/* The values of one row, at which W stands, with their brackets. */
+/* Appends the row of values at W, with its parentheses and its id. */
 static void put_row_with_id(struct words *w, int place, struct buf *out)
 {
     int i = 0;
 
     do {
-        next_word(w); /* the bracket, or a comma */
+        next_word(w); /* the parenthesis, or a comma */
         const char *value = w->next.p;
         while (!is_at(w, ',') && skip_term(w)) {
         }
         put_string(out, i == 0 ? "(" : ", ");
         put_string(out, i == place ? INSERT_ID_FUNCTION "(" : "");
-        put_part(out, value, value < w->behind ? w->behind : value);
+        put_part(out, value, value < w->previous_end ? w->previous_end : value);
         put_string(out, i++ == place ? ")" : "");
     } while (is_at(w, ','));
     put_string(out, place == NOT_LISTED ? ", " NEW_ID ")" : ")");
@@ -279,7 +280,7 @@ bool insert_form_rewrite(const struct insert_form *form, const struct insert_tar
     case INSERT_SELECT:
         put_string(out, "SELECT *, " NEW_ID " FROM (");
         put_part(out, form->from, form->to);
-        put_string(out, ") WHERE 1"); /* else SQLite takes ON CONFLICT for the ON of a join */
+        put_string(out, ") WHERE 1"); /* otherwise SQLite parses ON CONFLICT as a join's ON */
         break;
     }
     buf_put_u8(out, ' ');

@@ -1,5 +1,4 @@
-/* insert_form: reads the words of an INSERT, and writes it again so that a function gives the ids of its
- * rows:
+/* insert_form: parses an INSERT, and rewrites it so that a function supplies the ids of its rows:
  *
  *     INSERT INTO t (a) VALUES (1), (2)       INSERT INTO t (a, rowid) VALUES (1, F(NULL)), (2, F(NULL))
  *     INSERT INTO t (id, a) VALUES (?, ?)     INSERT INTO t (id, a) VALUES (F(?), ?)
@@ -16,28 +15,28 @@
 
 #define INSERT_ID_FUNCTION "quorate_row_id"
 
-/* All of it is borrowed from the SQL. */
+/* All pointers are borrowed from the SQL. */
 struct insert_form {
     struct token table; /* without quotes */
     enum { INSERT_VALUES, INSERT_DEFAULTS, INSERT_SELECT } source;
-    uint32_t rows; /* of a SELECT: how many are joined by UNION */
+    uint32_t rows; /* for a SELECT: the number of terms joined by UNION */
 
     /* Private. */
     const char *begin, *end;
-    const char *columns, *columns_end; /* between the brackets; NULL: there is no list */
+    const char *columns, *columns_end; /* between the parentheses; NULL: there is no list */
     const char *from, *to;             /* of the source */
 };
 
-/* What the table has. */
+/* The table that an INSERT fills. */
 struct insert_target {
-    const char *rowid;     /* SQL's name for it */
-    struct cursor columns; /* the names of those that an INSERT fills, each with a NUL behind it */
-    int key;               /* the place of the INTEGER PRIMARY KEY among them; -1: it has none */
+    const char *rowid;     /* the name of its rowid in SQL */
+    struct cursor columns; /* the columns that an INSERT fills; each name ends with a NUL */
+    int key;               /* the position of the INTEGER PRIMARY KEY among them; -1: none */
 };
 
-/* False: SQL is not one such statement. */
+/* Returns false unless SQL is a single INSERT of one of these forms. */
 bool insert_form_read(struct cursor sql, struct insert_form *ret_form);
-/* Appends the new text to OUT. False: there is none for this statement. */
+/* Appends the rewritten text to OUT. Returns false if this statement cannot be rewritten. */
 bool insert_form_rewrite(const struct insert_form *form, const struct insert_target *target, struct buf *out);
 
 #endif

@@ -13,7 +13,7 @@
 _Static_assert(sizeof AUTHORIZER_OWN_PREFIX - 1 == 8, "substr() above takes as many characters");
 
 static const struct {
-    const char *name, *columns, *table; /* whose names are in column TABLE */
+    const char *name, *columns, *table; /* TABLE is the column with the names of tables */
 } lists[] = {
     {"sqlite_schema", "type, name, tbl_name, rootpage, sql", "tbl_name"},
     {"sqlite_master", "type, name, tbl_name, rootpage, sql", "tbl_name"},
@@ -23,12 +23,12 @@ static const struct {
 
 enum { LISTS = sizeof lists / sizeof lists[0], KEYS = LISTS - 1 /* the list of keys */ };
 enum {
-    NAMED_BYTES_MAX = 128, /* a longer text is not taken for a name */
-    PREFIX_BYTES_MIN = 3,  /* of a pattern that counts */
+    NAMED_BYTES_MAX = 128, /* a longer text is not treated as a name */
+    PREFIX_BYTES_MIN = 3,  /* a pattern with a shorter prefix is ignored */
     PREFIXES_MAX = 16,
 };
 
-/* All names have an underscore, and few others do before these words. */
+/* Each of these names has an underscore, and few other names have one before these suffixes. */
 bool own_tables_may_show(const char *sql, size_t n)
 {
     const char *end = sql + n;
@@ -44,16 +44,16 @@ bool own_tables_may_show(const char *sql, size_t n)
     return false;
 }
 
-/* What is known of a statement before it is changed. */
+/* The facts about a statement that rewriting it needs. */
 struct listing {
-    const char *at; /* where the expressions are to stand */
-    bool has_with;  /* others follow there */
-    bool rowid;     /* it reads the rowid of something */
-    unsigned lists; /* how many of them are looked for */
+    const char *at; /* where the common table expressions are inserted */
+    bool has_with;  /* True if the statement's own WITH list follows there. */
+    bool rowid;     /* True if the statement mentions a rowid. */
+    unsigned lists; /* how many items of lists[] are searched for */
     bool uses[LISTS], any;
-    void (*put_stores)(struct buf *sql); /* NULL: they are listed */
-    struct buf named;                    /* SQL for what it may name, with a comma before each */
-    struct buf patterns;                 /* SQL for the beginnings of names, with an OR before each */
+    void (*put_stores)(struct buf *sql); /* NULL: the stores' tables stay visible */
+    struct buf named;                    /* SQL for the names that it mentions, each after a comma */
+    struct buf patterns;                 /* SQL for the prefixes of names, each after an OR */
     unsigned prefixes;                   /* in PATTERNS */
 };
 
@@ -72,7 +72,8 @@ static bool skip_explain(const char **at, const char *end, struct token *t)
     return more;
 }
 
-/* Behind AS in CREATE TABLE ... AS SELECT; NULL if there is none outside of parentheses. */
+/* Returns the position after AS in CREATE TABLE ... AS SELECT; NULL if there is no AS outside of
+ * parentheses. */
 static const char *find_select(const char *at, const char *end)
 {
     struct token t;
@@ -87,7 +88,8 @@ static const char *find_select(const char *at, const char *end)
     return NULL;
 }
 
-/* Where expressions may stand; NULL if the statement reads nothing. */
+/* Sets l->at to where common table expressions can be inserted. It stays NULL if the statement reads
+ * nothing. */
 static void find_place(const char *from, const char *end, struct listing *l)
 {
     const char *at = from;
@@ -114,23 +116,23 @@ static bool is_rowid(const struct token *t)
     return token_names(t, "rowid") || token_names(t, "_rowid_") || token_names(t, "oid");
 }
 
-/* Whether the name that ends at AT is called like a function; ret_behind: behind (), or NULL if there are
- * arguments. */
-static bool is_called(const char *at, const char *end, const char **ret_behind)
+/* True if the name that ends at AT is called like a function. *RET_AFTER is the position after an empty ();
+ * otherwise NULL. */
+static bool is_called(const char *at, const char *end, const char **ret_after)
 {
     struct token open, close;
 
-    *ret_behind = NULL;
+    *ret_after = NULL;
     if (!token_next(&at, end, &open) || !token_is_byte(&open, '(')) {
         return false;
     }
     if (token_next(&at, end, &close) && token_is_byte(&close, ')')) {
-        *ret_behind = at;
+        *ret_after = at;
     }
     return true;
 }
 
-/* Whether FROM and a list of the schema follow at AT. */
+/* True if FROM sqlite_schema or FROM sqlite_master follows at AT. */
 static bool is_from_schema(const char *at, const char *end)
 {
     struct token t = {.kind = TOKEN_OTHER, .p = ""};
@@ -144,12 +146,12 @@ static bool is_from_schema(const char *at, const char *end)
     return token_names(&t, lists[0].name) || token_names(&t, lists[1].name);
 }
 
-/* Copies the statement from FROM to END. Expressions have neither a schema nor arguments, so main. and () go.
- */
+/* Copies the statement from FROM to END. A common table expression has neither a schema nor arguments, so
+ * "main." and "()" are removed. */
 static void own_tables_copy(const char *from, const char *end, struct listing *l, struct buf *out)
 {
     struct token before[2] = {{.kind = TOKEN_OTHER, .p = ""}, {.kind = TOKEN_OTHER, .p = ""}}, t;
-    const char *at = from, *copied = from, *behind;
+    const char *at = from, *copied = from, *after;
 
     for (; token_next(&at, end, &t); before[0] = before[1], before[1] = t) {
         size_t i = 0;
@@ -164,23 +166,24 @@ static void own_tables_copy(const char *from, const char *end, struct listing *l
         }
         bool qualified = token_is_byte(&before[1], '.'),
              in_main = qualified && token_names(&before[0], "main");
-        if (i == l->lists || (qualified && !in_main) || (is_called(at, end, &behind) && behind == NULL)) {
+        if (i == l->lists || (qualified && !in_main) || (is_called(at, end, &after) && after == NULL)) {
             continue;
         }
         if (in_main) {
             buf_put_bytes(out, copied, (size_t)(before[0].p - copied));
             copied = t.p;
         }
-        if (behind != NULL) {
+        if (after != NULL) {
             buf_put_bytes(out, copied, (size_t)(at - copied));
-            copied = at = behind;
+            copied = at = after;
         }
         l->uses[i] = l->any = true;
     }
     buf_put_bytes(out, copied, (size_t)(end - copied));
 }
 
-/* If the text is a pattern of LIKE or GLOB, such as queue_% or queue_*. It has no quote. */
+/* Records the prefix if the text is a pattern of LIKE or GLOB, such as queue_% or queue_*. The text contains
+ * no quote. */
 static void note_prefix(struct listing *l, const char *p, size_t n)
 {
     char prefix[NAMED_BYTES_MAX];
@@ -242,7 +245,7 @@ static void put_named(const struct listing *l, const char *column, struct buf *o
     }
 }
 
-/* The condition for the rows of a list that has the names of tables in column TABLE. */
+/* Appends the condition for the visible rows of a list that has the names of tables in column TABLE. */
 static void put_visible(const struct listing *l, const char *table, struct buf *out)
 {
     buf_printf(out, OTHERS, table);
@@ -287,7 +290,7 @@ static void put_expressions(const struct listing *l, struct buf *out)
     buf_printf(out, l->has_with ? ", " : " ");
 }
 
-/* PRAGMA table_list, also as main.table_list, without the name of a table. */
+/* Rewrites PRAGMA table_list or PRAGMA main.table_list, if it has no argument. */
 static bool hide_in_pragma(const struct token_statement *s, const struct listing *l, struct buf *out)
 {
     bool of_main = s->words == 4 && token_is_byte(&s->word[2], '.') && token_names(&s->word[1], "main");

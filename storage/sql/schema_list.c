@@ -7,7 +7,7 @@
 #include "storage/sql/authorizer.h"
 #include "storage/sqlite/statement.h"
 
-/* Tables first, then the sequence, then the rest; each in the order in which they were made. */
+/* Tables first, then the sequence, then the rest; each group in the order of creation. */
 static const char list_sql[] =
     "SELECT m.type, m.name, m.tbl_name, ifnull(m.sql, ''), ifnull(l.type, ''), ifnull(l.wr, 0)"
     " FROM main.sqlite_schema AS m LEFT JOIN pragma_table_list AS l"
@@ -117,7 +117,7 @@ int schema_check_width(sqlite3 *db, const char *table, int columns, struct error
 
 /* What is known of a table's columns while they are read. */
 struct columns {
-    bool hides[3]; /* the names of the rowid */
+    bool hides[3]; /* True for each of rowid_names[] that a column hides. */
     unsigned keys;
     struct buf sql;
 };
@@ -159,7 +159,7 @@ static int read_columns(sqlite3 *db, const char *table, struct columns *c, struc
     return buf_check(&c->sql, "the names of columns", e);
 }
 
-/* Whether the one column of the primary key is the rowid: then it has no index. */
+/* *RET_ALIAS is true if the single column of the primary key is the rowid. Such a key has no index. */
 static int find_alias(sqlite3 *db, const char *table, bool *ret_alias, struct error *e)
 {
     sqlite3_stmt *row = NULL;

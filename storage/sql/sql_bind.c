@@ -102,7 +102,7 @@ static size_t list_named(const struct sql_bind *b, struct named *all)
     return count;
 }
 
-/* Keeps the last one of each name, and returns how many are left. */
+/* Sorts ALL, keeps the last value of each name, and returns how many are left. */
 static size_t sort_named(struct named *all, size_t count)
 {
     size_t kept = 0;
@@ -124,8 +124,8 @@ static const struct named *find_last(const struct named *key, const struct named
     return count > 0 ? &all[count - 1] : NULL;
 }
 
-/* It asks SQLite for the name of each number. For the number of a name, SQLite would compare it with all that
- * the statement has, for each sigil. */
+/* Asks SQLite for the name of each parameter. The reverse lookup would compare the name with all parameters
+ * of the statement, once for each sigil. */
 static int bind_named(const struct sql_bind *b, sqlite3_stmt *statement, int wanted, bool *bound)
 {
     struct named few[FEW_PARAMETERS];

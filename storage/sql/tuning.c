@@ -4,9 +4,9 @@
 
 static const struct tuning {
     const char *name;
-    const char *column;  /* it answers with its value, as a number; or NULL */
-    const char *instead; /* else with this */
-    const char *value;   /* the only one for which this holds; NULL: any */
+    const char *column;  /* the column that returns the value as a number; or NULL */
+    const char *instead; /* the replacement if COLUMN is NULL */
+    const char *value;   /* the only value that is replaced; NULL: any */
     bool needs_no_value;
 } tunings[] = {
     {"analysis_limit", .column = "analysis_limit"},
@@ -26,7 +26,7 @@ static const struct tuning {
     {"auto_vacuum", .instead = "PRAGMA auto_vacuum = 0"},
     {"page_size", .instead = "PRAGMA page_size = 4096"},
     {"encoding", .instead = "PRAGMA encoding = 'UTF-8'", .value = "utf8"},
-    /* The authorizer judges what the schema calls, trusted or not. */
+    /* The authorizer checks the functions that the schema calls, trusted or not. */
     {"trusted_schema", .instead = "PRAGMA trusted_schema = 1"},
 };
 
@@ -38,8 +38,8 @@ static struct token next(const char **at, const char *end)
     return token_next(at, end, &t) ? t : (struct token){TOKEN_OTHER, ";", 1};
 }
 
-/* Behind PRAGMA: [main.]NAME, then nothing, = VALUE or (VALUE). False: it has another form. ret_value is
- * empty if there is none. */
+/* Parses the text after PRAGMA: [main.]NAME, then nothing, = VALUE or (VALUE). Returns false for any other
+ * form. *RET_VALUE is empty if there is no value. */
 static bool read_pragma(const char **at, const char *end, struct token *ret_name, bool *ret_negative,
                         struct token *ret_value)
 {
