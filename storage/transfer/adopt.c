@@ -19,7 +19,7 @@ struct adopt {
     const char *from, *to, *vfs;
     sqlite3 *source, *made;
     struct authorizer authorizer; /* of MADE */
-    struct page_vfs *writes;      /* of a file with room for checksums; NULL: they are written at the end */
+    struct page_vfs *writes;      /* for a file with room for checksums; NULL: they are written at the end */
 };
 
 static int open_made(struct adopt *a, const char *path, const char *vfs, struct error *e)
@@ -27,7 +27,8 @@ static int open_made(struct adopt *a, const char *path, const char *vfs, struct 
     return connection_open_file(path, vfs, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE, path, &a->made, e);
 }
 
-/* The entries of an index are copied as they are, and some of SQLite's functions give other decimals. */
+/* Selects the indexes with computed values. They are rebuilt, because their entries are copied unchanged, and
+ * some of SQLite's functions give other decimals than ours. */
 static const char indexes_sql[] =
     "SELECT name FROM sqlite_schema AS s"
     " WHERE type = 'index' AND EXISTS (SELECT 1 FROM pragma_index_xinfo(s.name) AS i LEFT JOIN"
@@ -39,7 +40,8 @@ static void close_made(struct adopt *a)
     a->made = NULL;
 }
 
-/* A client could not make the table either: the authorizer judges the module when a CREATE is compiled. */
+/* Refuses a virtual table that a client could not create. The authorizer checks the module when CREATE is
+ * compiled. */
 static int check_module(sqlite3 *scratch, struct authorizer *authorizer, const char *create, struct error *e)
 {
     sqlite3_stmt *statement = NULL;
@@ -83,7 +85,7 @@ static int check_source(sqlite3 *db, struct error *e)
     return check_modules(db, e);
 }
 
-/* Page after page, as they are. */
+/* Copies the pages unchanged. */
 static int copy_pages(struct adopt *a, const char *to, const char *vfs, struct error *e)
 {
     TRY(open_made(a, to, vfs, e));
@@ -99,14 +101,14 @@ static int copy_pages(struct adopt *a, const char *to, const char *vfs, struct e
     return sql_error(a->made, end != SQLITE_OK ? end : rc, "copying it", e);
 }
 
-/* VACUUM INTO reads a copy that it might write to: of a file that is only read SQLite leaves out each CHECK,
- * then takes the new table for a different one, and counts its rowids anew. The settings are the copy's. */
+/* VACUUM INTO runs on a writable copy. For a read-only file, SQLite omits each CHECK, then treats the new
+ * table as a different table, and renumbers its rowids. The PRAGMAs apply to the new file. */
 static int vacuum(struct adopt *a, struct error *e)
 {
     TRY(determinism_attach_own(&a->authorizer, a->made, e));
     TRY(statement_once(a->made, "PRAGMA page_size = 4096; PRAGMA auto_vacuum = NONE", e));
     TRY(connection_reserve(a->made, PAGE_SUM_BYTES, e));
-    sqlite3_limit(a->made, SQLITE_LIMIT_ATTACHED, 1); /* the new one, meanwhile */
+    sqlite3_limit(a->made, SQLITE_LIMIT_ATTACHED, 1); /* for the new file */
     return statement_run_with(a->made, "VACUUM INTO ?1", "copying it", e, "s", a->to);
 }
 
@@ -116,7 +118,7 @@ static int copy_rows(struct adopt *a, struct error *e)
     sqlite3_vfs *vfs = sqlite3_vfs_find(a->vfs);
     int rv = pages != NULL ? copy_pages(a, pages, a->vfs, e) : error_set(e, Q_NOMEM, "out of memory");
 
-    close_made(a); /* the pages may say that there is a WAL: that matters when they are opened */
+    close_made(a); /* the header may ask for a WAL, which takes effect on reopening */
     if (rv == 0) {
         rv = open_made(a, pages, a->vfs, e);
     }
@@ -200,7 +202,7 @@ static int note_pages(struct adopt *a, struct adopt_notes *notes, struct error *
     sqlite3_snprintf(sizeof notes->differing, notes->differing, "%.*s", (int)names.len,
                      names.len > 0 ? (const char *)names.data : "");
     buf_close(&names);
-    return rv == Q_CORRUPT ? 0 : rv; /* the sums themselves may be what was changed */
+    return rv == Q_CORRUPT ? 0 : rv; /* the checksums themselves may have been changed */
 }
 
 /* The caller closes the connections of A, also after an error. */

@@ -1,37 +1,44 @@
-/* adopt: files that no process uses. Makes a store's database of an SQLite file that is not one, or of a copy
- * of another store's: what a new cluster begins with. Any thread; blocking. */
+/* adopt: turns an ordinary SQLite file, or a copy of another store's database, into the initial database of a
+ * new cluster. It works on files that no process uses. Any thread; blocking. */
 #ifndef QUORATE_STORAGE_TRANSFER_ADOPT_H
 #define QUORATE_STORAGE_TRANSFER_ADOPT_H
 
 #include "storage/command/store_types.h"
 #include "storage/integrity/page_check.h"
 
-/* A plain file becomes the content as of this index and term; a store's copy keeps its own. Not 1: no
- * cluster begins there (raft_glue/member/consensus_seed.h). */
+/* The content of a plain file gets this index and term; a store's copy keeps its own. The index is not 1,
+ * because no cluster begins there (raft_glue/member/consensus_seed.h). */
 enum { ADOPT_INDEX = 2, ADOPT_TERM = 1 };
 
-/* What does not match in a file that SQLite finds sound. */
+/* Mismatches in a file that passes SQLite's integrity check. */
 struct adopt_notes {
     struct page_check_pages pages; /* without a valid checksum: damaged, or written by another program */
-    char differing[STORE_CHECK_NAMES_MAX]; /* then: tables whose rows the kept digest does not name */
+    /* if there are such pages: the tables that differ from the saved digest */
+    char differing[STORE_CHECK_NAMES_MAX];
 };
 
-/* Copies FROM into TO, which must not exist, and puts the store's tables beside those that are there, or
- * takes over those of a store; what those say of members is left out. FROM is all there is: no WAL or journal
- * beside it is read, and no process writes it meanwhile. Rowids stay. Then store_open() opens TO, after a
- * scan for its digest. The same file gives the same content everywhere. VFS as in struct store_config.
- * RET_NOTES may be NULL. It takes the room of the file twice. TO is not synced, and what is left of it after
- * an error is the caller's to remove. Errors: Q_NOT_FOUND there is no FROM; Q_MISMATCH not UTF-8, a virtual
- * table of a module that clients may not use, tables named quorate_* that are not a store's, or a store's of
- * a newer format; Q_INVALID FOREIGN_KEYS, and a row breaks one; Q_CORRUPT it is no database, or a damaged
- * one; Q_NO_SPACE, Q_IO, Q_NOMEM. */
+/* Copies FROM to TO, which must not exist, and adds the store's tables. If FROM is a store's database, its
+ * tables are taken over, without the membership. Rowids are preserved, and the same file gives the same
+ * content on every node. store_open() then opens TO, after a scan for its digest.
+ *
+ * No WAL or journal of FROM is read, and no process may write FROM meanwhile. The copy needs twice the size
+ * of the file. TO is not synced; after an error, the caller removes it. VFS: as in struct store_config.
+ * RET_NOTES may be NULL.
+ *
+ * Errors:
+ * - Q_NOT_FOUND: FROM does not exist.
+ * - Q_MISMATCH: it is not UTF-8, has a virtual table of a module that clients may not use, has tables named
+ *   quorate_* that are not a store's, or is a store's database in a newer format.
+ * - Q_INVALID: FOREIGN_KEYS is true, and a row violates a foreign key.
+ * - Q_CORRUPT: it is not a database, or is damaged.
+ * - Q_NO_SPACE, Q_IO, Q_NOMEM. */
 int store_adopt(const char *from, const char *to, const char *vfs, bool foreign_keys,
                 struct adopt_notes *ret_notes, struct error *e);
 
-/* Which log index and content the database at PATH has. Changes no file. WAL: there is a file PATH-wal that
- * is not empty. The digest is zeros where none is saved. RET_SQLITE, if not NULL, gets the text of the SQLite
- * that has written it (storage/sql/build.h). VFS as above. Errors: Q_NOT_FOUND; Q_MISMATCH a
- * newer format; Q_CORRUPT; SQLite's. */
+/* Reads the log index and the digest of the database at PATH, without changing any file. WAL is true if
+ * PATH-wal exists and is not empty. The digest is zeros if none is saved. RET_SQLITE, if not NULL, gets the
+ * build text of the SQLite that wrote the file (storage/sql/build.h). VFS: as above. Errors: Q_NOT_FOUND;
+ * Q_MISMATCH for a newer format; Q_CORRUPT; SQLite's. */
 int store_peek(const char *path, const char *vfs, bool wal, struct store_position *ret_position,
                struct buf *ret_sqlite, struct error *e);
 

@@ -15,9 +15,9 @@ struct dump {
     sqlite3 *db;
     const struct dump_out *out;
     struct buf text;
-    int failed; /* of OUT: nothing more is written */
+    int failed; /* the first error of OUT; nothing is written after it */
     struct error *e;
-    bool schema_open; /* for rows of virtual tables */
+    bool schema_open; /* True if the dump has turned writable_schema on. */
     bool for_store;
 };
 
@@ -80,7 +80,7 @@ static void put_hex(struct dump *d, const uint8_t *p, size_t n)
     put_sql(d, "'");
 }
 
-/* Text that SQL's quotes, and the shell that reads it line by line, leave as it is. */
+/* True if the text survives SQL quoting, and a shell that reads it line by line. */
 static bool is_plain(const uint8_t *p, size_t n)
 {
     for (size_t i = 0; i < n; i++) {
@@ -145,7 +145,7 @@ static int put_value(struct dump *d, sqlite3_stmt *row, int column)
     return 0;
 }
 
-/* The rowid is written only where the next one in order would be another. */
+/* The rowid is written only if it is not the previous rowid plus one. */
 static int put_row(struct dump *d, const char *name, const struct schema_rows *rows, int64_t *last)
 {
     int first = rows->rowid != NULL, rv = 0;
@@ -209,7 +209,7 @@ static bool is_shadow_of(const struct schema_object *shadow, const char *table)
            shadow->name[n] == '_';
 }
 
-/* Whether the arguments of the module have content='': rows can be found, and not read. */
+/* True if the module's arguments have content='': rows can be searched, but not read. */
 static bool keeps_no_text(const char *sql)
 {
     for (const char *p = sql; (p = strcasestr(p, "content")) != NULL;) {
@@ -249,7 +249,7 @@ static int dump_settings(struct dump *d, const char *table)
     return rv;
 }
 
-/* Tables without shadow tables, such as fts5vocab, show what others hold. */
+/* A virtual table without shadow tables, such as fts5vocab, has no rows of its own to dump. */
 static int dump_virtual(struct dump *d, const struct schema_list *l, const struct schema_object *o)
 {
     bool has_rows = false, has_settings = false;
@@ -279,8 +279,8 @@ static int dump_virtual(struct dump *d, const struct schema_list *l, const struc
     return 0;
 }
 
-/* Whether the names in TABLES have NAME among them; NULL asks for all. */
-static bool wanted(const char *tables, const char *name)
+/* True if the list TABLES contains NAME. NULL or an empty list selects all tables. */
+static bool is_selected(const char *tables, const char *name)
 {
     size_t n = strlen(name);
 
@@ -294,8 +294,9 @@ static bool wanted(const char *tables, const char *name)
     return tables == NULL || tables[0] == '\0';
 }
 
-/* The counters of AUTOINCREMENT. The database that takes them may have counters of other tables, which stay,
- * and one for each row that this dump has inserted. SQLite uses the first of a name. */
+/* Dumps the counters of AUTOINCREMENT. The target database may have counters of other tables, which must
+ * stay, and counters that the inserts of this dump have created. SQLite uses the first counter of each
+ * name. */
 static int dump_counters(struct dump *d, const char *tables)
 {
     static const char sql[] = "SELECT name, seq, min(rowid) FROM main.sqlite_sequence WHERE name IN "
@@ -305,7 +306,7 @@ static int dump_counters(struct dump *d, const char *tables)
 
     while (d->failed == 0 && statement_next(rows, "reading counters", &rv, d->e)) {
         const char *name = (const char *)sqlite3_column_text(rows, 0);
-        if (name == NULL || (!wanted(tables, name) && !wanted(tables, "sqlite_sequence"))) {
+        if (name == NULL || (!is_selected(tables, name) && !is_selected(tables, "sqlite_sequence"))) {
             continue;
         }
         put_sql(d, "DELETE FROM sqlite_sequence WHERE name=");
@@ -346,15 +347,15 @@ static int dump_object(struct dump *d, const struct schema_list *l, const struct
     return o->kind == SCHEMA_OTHER ? 0 : dump_rows(d, o);
 }
 
-/* A virtual table is nothing without the tables behind it. */
-static bool belongs(const struct schema_list *l, const char *tables, const struct schema_object *o)
+/* True if O belongs to one of TABLES. A virtual table includes its shadow tables. */
+static bool is_included(const struct schema_list *l, const char *tables, const struct schema_object *o)
 {
-    if (wanted(tables, o->table)) {
+    if (is_selected(tables, o->table)) {
         return true;
     }
     for (size_t i = 0; o->kind == SCHEMA_SHADOW && i < l->count; i++) {
         if (l->object[i].kind == SCHEMA_VIRTUAL && is_shadow_of(o, l->object[i].name) &&
-            wanted(tables, l->object[i].name)) {
+            is_selected(tables, l->object[i].name)) {
             return true;
         }
     }
@@ -394,7 +395,7 @@ static int put_setting(struct dump *d, const char *name)
     return 0;
 }
 
-/* As the shell of SQLite writes them: ANALYZE makes the table for them. */
+/* Dumps the statistics as SQLite's shell does: ANALYZE creates the table for them. */
 static int dump_statistics(struct dump *d)
 {
     static const char sql[] = "SELECT tbl, idx, stat FROM main.sqlite_stat1"
@@ -435,7 +436,7 @@ static int dump_content(struct dump *d, const struct schema_list *l, const char 
     for (size_t i = 0; d->failed == 0 && i < l->count; i++) {
         if (l->object[i].kind == SCHEMA_SEQUENCE) {
             TRY(dump_counters(d, tables));
-        } else if (belongs(l, tables, &l->object[i])) {
+        } else if (is_included(l, tables, &l->object[i])) {
             TRY(dump_object(d, l, &l->object[i]));
         }
     }
@@ -472,8 +473,8 @@ static int dump_fail(sqlite3 *db, const char *path, struct error *e)
     return error_set(e, Q_INVALID, "%s: %s", path, sqlite3_errmsg(db));
 }
 
-/* Appends the names of all tables with commas between. Those of import say which files a cluster has
- * imported: each has its own. */
+/* Appends the names of all tables, separated by commas. It skips the history of imports, because each cluster
+ * has its own. */
 static int list_tables(sqlite3 *db, const char *path, struct buf *names, struct error *e)
 {
     static const char sql[] =
@@ -548,7 +549,7 @@ int dump_file(const char *path, const char *tables, const struct dump_out *out,
     struct dump_file_facts facts = {0};
     struct buf names = {.max = NAMES_MAX};
     sqlite3 *db = NULL;
-    int rv = connection_open_immutable(path, NULL, &db, e); /* reading it writes nothing beside it */
+    int rv = connection_open_immutable(path, NULL, &db, e); /* creates no WAL or journal */
 
     if (rv != 0 && rv != Q_NOMEM) {
         rv = error_set(e, Q_INVALID, "%s: unable to open database file", path);

@@ -48,16 +48,17 @@ static int load_source_check(struct load_source *s, struct error *e)
     return strcmp(answer, "ok") == 0 ? 0 : error_set(e, Q_INVALID, "invalid SQLite data: %s", answer);
 }
 
-/* In a copy of a store's database, indexes have what its functions give: some decimals differ from SQLite's,
- * and this SQLite may lack a function. */
+/* Checks the file with a store's functions. The indexes in a copy of a store's database hold their results:
+ * some decimals differ from SQLite's, and this SQLite may lack a function. */
 static int check_as_store(struct load_source *s, struct error *e)
 {
     TRY(determinism_attach_own(&s->authorizer, s->db, e));
     return load_source_check(s, e);
 }
 
-/* A program that has the file open may have all of its content in FILE-wal, which does not come with it. */
-static int check_whole(const struct load_source *s, struct error *e)
+/* Refuses an empty file in WAL mode. If a program has the file open, all content may be in FILE-wal, which is
+ * not loaded. */
+static int check_not_in_wal(const struct load_source *s, struct error *e)
 {
     enum { READ_VERSION_AT = 19, WAL_VERSION = 2 };
     uint8_t version = 0;
@@ -79,15 +80,15 @@ static int open_file(struct load_source *s, const char *path, const char *vfs, a
     TRY(temp_vfs_new(vfs, path, &s->temps, e));
     TRY(connection_open_immutable(path, s->temps->name, &s->db, e));
     connection_may_give_up(s->db, gives_up);
-    /* Its CHECKs and generated columns run here, also those with JSON functions: nothing can be written, and
-     * this connection has no function that reaches out of the database. */
+    /* The file's CHECKs and generated columns run here, including those with JSON functions. That is safe:
+     * nothing can be written, and no function of this connection acts outside of the database. */
     sqlite3_db_config(s->db, SQLITE_DBCONFIG_TRUSTED_SCHEMA, 1, NULL);
     sqlite3_db_config(s->db, SQLITE_DBCONFIG_DEFENSIVE, 1, NULL);
     int rv = load_source_check(s, e);
     TRY(rv == Q_INVALID || rv == Q_SQL ? check_as_store(s, e) : rv);
     TRY(state_check_names(s->db, e));
     TRY(schema_list_read(s->db, &s->list, e));
-    return check_whole(s, e);
+    return check_not_in_wal(s, e);
 }
 
 int load_source_open(const char *path, const char *vfs, atomic_bool *gives_up,
@@ -187,7 +188,7 @@ static int put_row(struct load_source *s, struct buf *out, struct error *e)
     for (int i = 0; i < sqlite3_column_count(row); i++) {
         struct value v;
 
-        /* sqlite3_column_text() before: it makes UTF-8 of other encodings. */
+        /* sqlite3_column_text() comes first, because it converts other encodings to UTF-8. */
         if ((sqlite3_column_type(row, i) == SQLITE_TEXT && sqlite3_column_text(row, i) == NULL) ||
             !sql_bind_column(row, i, &v)) {
             return error_set(e, Q_NOMEM, "out of memory for a row");
@@ -205,8 +206,8 @@ static int put_row(struct load_source *s, struct buf *out, struct error *e)
 
 /* ---- the walk ---- */
 
-/* The table of the sequence stays when the last table that needs it goes; where it is made again there is
- * none then. */
+/* True if a table uses AUTOINCREMENT. sqlite_sequence outlives the last such table, but would then not exist
+ * in the recreated database. */
 static bool has_sequence(const struct schema_list *l)
 {
     for (size_t i = 0; i < l->count; i++) {
@@ -222,7 +223,7 @@ static bool has_sequence(const struct schema_list *l)
     return false;
 }
 
-/* The next row, or the next table's beginning. */
+/* Appends the next row, preceded by the TABLE record if a table begins. */
 static int walk_rows(struct load_source *s, struct buf *out, struct error *e)
 {
     const struct schema_object *o = &s->list.object[s->at];
@@ -239,7 +240,7 @@ static int walk_rows(struct load_source *s, struct buf *out, struct error *e)
     }
     int rc = sqlite3_step(s->rows.select);
     if ((rc == SQLITE_ROW || rc == SQLITE_DONE) && !s->has_table_record) {
-        /* Without rows it is emptied all the same: a shadow table is not empty when it is made. */
+        /* A table without rows needs the record too: a new shadow table is not empty. */
         put_table(o->name, &s->rows, out);
         s->has_table_record = true;
     }
@@ -253,7 +254,8 @@ static int walk_rows(struct load_source *s, struct buf *out, struct error *e)
     return rc == SQLITE_DONE ? 0 : sql_error(s->db, rc, "reading rows", e);
 }
 
-/* Statements of tables before the rows, all others but those of shadow tables behind them. */
+/* Appends the statement of the next object, if it belongs to this phase. Tables come before the rows, and
+ * other objects after them. Shadow tables have no statement. */
 static void walk_schema(struct load_source *s, struct buf *out)
 {
     const struct schema_object *o = &s->list.object[s->at++];
@@ -266,7 +268,7 @@ static void walk_schema(struct load_source *s, struct buf *out)
     }
 }
 
-static int next(struct load_source *s, struct buf *out, struct error *e)
+static int walk_next(struct load_source *s, struct buf *out, struct error *e)
 {
     if (s->phase != PHASE_HEADER && s->at == s->list.count) {
         s->phase++;
@@ -286,7 +288,7 @@ static int next(struct load_source *s, struct buf *out, struct error *e)
 static int read_records(struct load_source *s, size_t most, struct buf *out, bool *ret_end, struct error *e)
 {
     while (out->len < most && s->phase != PHASE_END) {
-        TRY(next(s, out, e));
+        TRY(walk_next(s, out, e));
         TRY(buf_check(out, "a piece of the load", e));
     }
     if (s->phase == PHASE_END) {

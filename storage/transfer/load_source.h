@@ -1,8 +1,7 @@
-/* load_source: a foreign SQLite file as the stream of a load (load.h), piece by piece. It does not
- * know how the stream travels.
+/* load_source: reads an SQLite file as the stream of a load (load.h), piece by piece.
  *
- * Any version and page size, any text encoding, with or without a store's own tables, which are left out, as
- * statistics are. The file stays as it is; no other process writes it meanwhile. */
+ * The file may have any version, page size and text encoding. A store's own tables and the statistics are
+ * omitted. The file is not changed, and no other process may write it meanwhile. */
 #ifndef QUORATE_STORAGE_TRANSFER_LOAD_SOURCE_H
 #define QUORATE_STORAGE_TRANSFER_LOAD_SOURCE_H
 
@@ -12,15 +11,15 @@
 
 struct load_source;
 
-/* Opens the file at PATH through SQLite's own VFS named VFS (NULL: its default) and looks whether it is
- * sound, all of it. Gives up (Q_TIMEOUT) when *GIVES_UP, which is kept, becomes true. Errors: Q_INVALID it is
- * no SQLite file, or damaged, or has a virtual table of a module that cannot be; SQLite's. */
+/* Opens the file at PATH through SQLite's VFS named VFS (NULL: the default), and checks the integrity of the
+ * whole file. Returns Q_TIMEOUT when *GIVES_UP, which is kept, becomes true. Errors: Q_INVALID if it is not
+ * an SQLite file, is damaged, or has a virtual table of an unavailable module; SQLite's. */
 int load_source_open(const char *path, const char *vfs, atomic_bool *gives_up,
                      struct load_source **ret_source, struct error *e);
-void load_source_close(struct load_source *s); /* NULL is fine */
+void load_source_close(struct load_source *s); /* S may be NULL. */
 
-/* Appends the next bytes of the stream to OUT: whole records until there are MOST bytes or more, so that one
- * record may pass it. RET_END: that was the last of them. Errors: SQLite's; Q_NOMEM. */
+/* Appends whole records to OUT until it has at least MOST bytes, so the last record may exceed MOST. *RET_END
+ * is true if the stream has ended. Errors: SQLite's; Q_NOMEM. */
 int load_source_read(struct load_source *s, size_t most, struct buf *out, bool *ret_end, struct error *e);
 
 struct load_source_progress {

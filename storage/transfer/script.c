@@ -10,7 +10,7 @@ enum { PIECE_BYTES = 128 * 1024 };
 
 /* ---- counters ---- */
 
-/* No other name can begin so. */
+/* No other name can have this prefix. */
 static bool is_sequence(const struct token *t)
 {
     return token_begins(t, "sqlite_sequence");
@@ -23,7 +23,7 @@ static bool is_of_dump(const struct token_statement *s, bool begun)
                       (token_is(&s->word[0], "delete") && is_sequence(&s->word[2]))));
 }
 
-/* Moves *AT behind the next such byte. */
+/* Moves *AT past the next token that is BYTE. False if there is none. */
 static bool skip_to(const char **at, const char *end, char byte)
 {
     struct token t;
@@ -36,8 +36,9 @@ static bool skip_to(const char **at, const char *end, char byte)
     return false;
 }
 
-/* The name, and the name with the counter behind it, of INSERT INTO sqlite_sequence VALUES('t',3), or of
- * INSERT INTO sqlite_sequence(rowid,"name","seq") VALUES(7,'t',3): another row may have that rowid. */
+/* Parses INSERT INTO sqlite_sequence VALUES('t',3), or INSERT INTO sqlite_sequence(rowid,"name","seq")
+ * VALUES(7,'t',3). *RET_NAME is the name, and *RET_ROW is the name with the counter. The rowid is dropped,
+ * because another row may have it. */
 static bool read_counter(const struct token_statement *s, struct cursor *ret_name, struct cursor *ret_row)
 {
     bool columns = token_is_byte(&s->word[3], '('), rowid = columns && token_is(&s->word[4], "rowid");
@@ -118,7 +119,8 @@ int script_keep_counters(struct buf *script, struct error *e)
 
 /* ---- pieces ---- */
 
-/* How many bytes from r->at on are whole statements: PIECE_BYTES at most, unless the first one has more. */
+/* Returns the length of the whole statements at r->at: at most PIECE_BYTES, unless the first statement is
+ * longer. */
 static size_t measure_piece(const struct script_reader *r)
 {
     struct token_statement s;

@@ -10,11 +10,11 @@
 #include "storage/sqlite/statement.h"
 #include "storage/sqlite/temp_vfs.h"
 
-struct making {
+struct script_run {
     sqlite3 *db;
     struct authorizer authorizer;
     const struct buf *taken;
-    bool is_dump; /* so far */
+    bool is_dump; /* True if the script is a dump so far. */
     bool has_trigger;
 };
 
@@ -36,15 +36,15 @@ static bool is_pragma(const struct token_statement *s, const char *names)
     return token_is(&s->word[0], "pragma") && token_is_one_of(&s->word[1], names);
 }
 
-/* A load checks foreign keys at its end, and brings no statistics. */
-static bool is_left_out(const struct token_statement *s)
+/* A load checks foreign keys at its end, and transfers no statistics. */
+static bool is_skipped(const struct token_statement *s)
 {
     return is_pragma(s, "foreign_keys") ||
            (token_is(&s->word[0], "analyze") && token_begins(&s->word[1], "sqlite_")) ||
            (token_is_one_of(&s->word[0], "insert delete") && token_begins(&s->word[2], "sqlite_stat"));
 }
 
-static bool is_of_dump(const struct making *m, const struct token_statement *s)
+static bool is_of_dump(const struct script_run *m, const struct token_statement *s)
 {
     const struct token *word = s->word;
 
@@ -59,7 +59,7 @@ static bool is_of_dump(const struct making *m, const struct token_statement *s)
            is_pragma(s, "user_version application_id");
 }
 
-static bool is_taken(const struct making *m, const char *name)
+static bool is_taken(const struct script_run *m, const char *name)
 {
     for (size_t at = 0; at < m->taken->len; at += strlen((const char *)m->taken->data + at) + 1) {
         if (sqlite3_stricmp((const char *)m->taken->data + at, name) == 0) {
@@ -69,8 +69,9 @@ static bool is_taken(const struct making *m, const char *name)
     return false;
 }
 
-/* After CREATE. With IF NOT EXISTS, the script goes on with what the cluster has. */
-static int check_name(struct making *m, const struct token_statement *s, struct error *e)
+/* Called after a CREATE: fails if the cluster already has the name. With IF NOT EXISTS, the script would use
+ * the cluster's object, so it is not a dump. */
+static int check_name(struct script_run *m, const struct token_statement *s, struct error *e)
 {
     static const char sql[] =
         "SELECT type, name FROM sqlite_schema WHERE name NOT LIKE 'sqlite\\_%' ESCAPE '\\'"
@@ -89,8 +90,9 @@ static int check_name(struct making *m, const struct token_statement *s, struct 
     return rv;
 }
 
-/* After SQLite returned RC. What is missing here, or is refused, is for the cluster to judge. */
-static int script_file_failed(struct making *m, int rc, struct error *e)
+/* Handles the error RC of a statement. If an object is missing here or the statement is refused, the script
+ * is not a dump, and the cluster decides. */
+static int handle_failure(struct script_run *m, int rc, struct error *e)
 {
     const char *text = sqlite3_errmsg(m->db);
     int code = sql_error(m->db, rc, "running the script", e);
@@ -104,7 +106,7 @@ static int script_file_failed(struct making *m, int rc, struct error *e)
     return m->is_dump ? Q_SQL : 0;
 }
 
-static int run_statement(struct making *m, const struct token_statement *s, struct error *e)
+static int run_statement(struct script_run *m, const struct token_statement *s, struct error *e)
 {
     sqlite3_stmt *statement = NULL;
 
@@ -114,7 +116,7 @@ static int run_statement(struct making *m, const struct token_statement *s, stru
     if (rc == SQLITE_OK && statement != NULL && m->is_dump) {
         rc = statement_run(statement);
     }
-    int rv = rc == SQLITE_OK ? 0 : script_file_failed(m, rc, e);
+    int rv = rc == SQLITE_OK ? 0 : handle_failure(m, rc, e);
     sqlite3_finalize(statement);
     authorizer_trust(&m->authorizer, true);
     m->has_trigger = m->has_trigger || token_is(&s->word[1], "trigger");
@@ -122,8 +124,8 @@ static int run_statement(struct making *m, const struct token_statement *s, stru
     return m->is_dump && token_is(&s->word[0], "create") ? check_name(m, s, e) : 0;
 }
 
-/* LINES: before it. */
-static int run_piece(struct making *m, struct cursor piece, uint64_t lines, struct error *e)
+/* LINES is the number of lines before PIECE. */
+static int run_piece(struct script_run *m, struct cursor piece, uint64_t lines, struct error *e)
 {
     const char *begin = (const char *)piece.p, *at = begin;
     struct token_statement s;
@@ -131,7 +133,7 @@ static int run_piece(struct making *m, struct cursor piece, uint64_t lines, stru
 
     m->is_dump = command_check_text(&piece, NULL) == 0;
     while (rv == 0 && m->is_dump && token_next_statement(&at, (const char *)piece.end, &s)) {
-        if (!is_left_out(&s)) {
+        if (!is_skipped(&s)) {
             m->is_dump = is_of_dump(m, &s);
             rv = m->is_dump ? run_statement(m, &s, e) : 0;
         }
@@ -143,7 +145,7 @@ static int run_piece(struct making *m, struct cursor piece, uint64_t lines, stru
     return rv;
 }
 
-static int run_all(struct making *m, struct script_reader *script, struct error *e)
+static int run_all(struct script_run *m, struct script_reader *script, struct error *e)
 {
     struct cursor piece = {.p = NULL};
 
@@ -161,7 +163,7 @@ static int run_all(struct making *m, struct script_reader *script, struct error 
 int script_file_make(struct script_reader *script, const char *path, const char *vfs, const struct buf *taken,
                      atomic_bool *gives_up, bool *ret_is_dump, struct error *e)
 {
-    struct making m = {.taken = taken, .is_dump = true};
+    struct script_run m = {.taken = taken, .is_dump = true};
     struct vfs_layer *temps = NULL;
     int rv = temp_vfs_new(vfs, path, &temps, e);
 

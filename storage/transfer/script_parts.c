@@ -24,8 +24,8 @@ void script_parts_put_head(struct buf *b, const struct rights *rights)
 struct source {
     sqlite3 *db;
     const struct load_command *step;
-    uint64_t parts;   /* that were read */
-    struct buf bytes; /* of these; those before AT are used */
+    uint64_t parts;   /* the number of parts read */
+    struct buf bytes; /* their bytes; those before AT are consumed */
     size_t at;
 };
 
@@ -34,8 +34,8 @@ static int malformed(struct error *e)
     return error_set(e, Q_INVALID, "the parts are not those of a script");
 }
 
-/* Reads parts until N bytes are there. */
-static int need(struct source *r, size_t n, struct error *e)
+/* Reads parts until N bytes are available. */
+static int read_at_least(struct source *r, size_t n, struct error *e)
 {
     if (r->at > 0 && r->bytes.len - r->at < n) {
         r->bytes.len -= r->at;
@@ -55,13 +55,13 @@ static int next_blob(void *ctx, struct cursor *ret_blob, struct error *e)
 {
     struct source *r = ctx;
 
-    TRY(need(r, LENGTH_BYTES, e));
+    TRY(read_at_least(r, LENGTH_BYTES, e));
     size_t n = get_le32(r->bytes.data + r->at);
     r->at += LENGTH_BYTES;
     if (n > DETERMINISM_LENGTH_MAX) {
         return malformed(e);
     }
-    TRY(need(r, n, e));
+    TRY(read_at_least(r, n, e));
     *ret_blob = cursor_of(r->bytes.data + r->at, n);
     r->at += n;
     return 0;
@@ -89,7 +89,7 @@ int script_parts_run(struct sql *w, const struct load_command *step, bool *ret_i
     struct buf kept = {.max = SIZE_MAX};
     struct command command;
     int rv = command_version_has(w->command_version, ABILITY_SCRIPT_IN_PARTS) && step->number > 0
-                 ? need(&r, 1, e)
+                 ? read_at_least(&r, 1, e)
                  : 0;
 
     *ret_is_script = rv == 0 && r.bytes.len > 0 && r.bytes.data[r.at++] == MARK;

@@ -11,9 +11,9 @@
 
 /* ---- schema order ----
  *
- * VACUUM writes the rows of sqlite_schema in another order: views, triggers and virtual tables
- * come last. A write that reads the schema would then give other rows on a node that has run it than on one
- * that has not. So the new file gets the order, and the rowids, of the old one. */
+ * VACUUM reorders the rows of sqlite_schema: views, triggers and virtual tables come last. A write that reads
+ * the schema would then give different rows on nodes that have and have not run VACUUM. So the new file gets
+ * the order and the rowids of the old file. */
 
 struct schema_order {
     int64_t version;
@@ -21,7 +21,7 @@ struct schema_order {
 };
 
 static const char version_sql[] = "PRAGMA main.schema_version";
-/* Rowids first go out of the way. */
+/* The rowids are first moved to an unused range, to avoid collisions. */
 static const char move_sql[] =
     "PRAGMA journal_mode = OFF; PRAGMA writable_schema = ON; BEGIN;"
     "UPDATE main.sqlite_schema SET rowid = rowid + 4611686018427387904;"
@@ -29,7 +29,8 @@ static const char move_sql[] =
     " WHERE p.type = s.type AND p.name = s.name);"
     "COMMIT; PRAGMA writable_schema = OFF; DROP TABLE temp.places";
 
-/* Right before VACUUM INTO. SQL's own printf() will not do: an extension may have replaced it. */
+/* Called right before VACUUM INTO. It avoids the SQL function printf(), which an extension may have
+ * replaced. */
 static int schema_order_read(sqlite3 *db, struct schema_order *order, struct error *e)
 {
     sqlite3_stmt *rows = NULL;
@@ -50,8 +51,8 @@ static int schema_order_read(sqlite3 *db, struct schema_order *order, struct err
     return buf_check(&order->places, "the schema", e);
 }
 
-/* VACUUM leaves out sqlite_sequence when no table uses it any more. SQLite creates it with the first that
- * does. */
+/* VACUUM omits sqlite_sequence if no table uses it any more. Creating a table with AUTOINCREMENT restores
+ * it. */
 static int restore_sequence(sqlite3 *made, struct error *e)
 {
     static const char lacks_sql[] =
@@ -69,8 +70,8 @@ static int restore_sequence(sqlite3 *made, struct error *e)
                           e);
 }
 
-/* MADE is open on the file that VACUUM INTO made, which no other connection uses yet. Errors: Q_BUSY the
- * schema has changed between the two; SQLite's; Q_NOMEM. */
+/* MADE is the only connection to the file that VACUUM INTO created. Errors: Q_BUSY if the schema changed
+ * between schema_order_read() and the VACUUM; SQLite's; Q_NOMEM. */
 static int schema_order_restore(sqlite3 *made, const struct schema_order *order, struct error *e)
 {
     static const char make_sql[] =
@@ -79,7 +80,7 @@ static int schema_order_restore(sqlite3 *made, const struct schema_order *order,
     int64_t version = 0;
 
     TRY(statement_ask(made, version_sql, NULL, &version, e));
-    if (version != order->version + 1) { /* which VACUUM adds */
+    if (version != order->version + 1) { /* VACUUM adds 1 */
         return error_set(e, Q_BUSY, "the schema changed when the copy began: try again");
     }
     TRY(statement_once(made, make_sql, e));
@@ -107,7 +108,7 @@ static int check_room(sqlite3 *db, uint64_t room, struct error *e)
 }
 
 /* Prefers errno to SQLite's code, because no VFS layer (vfs_layer.h) records failures of the new file. */
-static int explain(sqlite3 *db, int rc, const char *path, struct error *e)
+static int translate_error(sqlite3 *db, int rc, const char *path, struct error *e)
 {
     int failure = (rc & 0xff) == SQLITE_IOERR ? sqlite3_system_errno(db) : 0;
 
@@ -115,27 +116,27 @@ static int explain(sqlite3 *db, int rc, const char *path, struct error *e)
                         : sql_error(db, rc, "writing it anew", e);
 }
 
-/* The connection might write to its own file, though nothing here does: of a file that can only be read
- * SQLite leaves out each CHECK, then takes the new table for a different one, and counts its rowids anew. */
+/* DB is writable, although nothing here writes to it. For a read-only file, SQLite omits each CHECK, then
+ * treats the new table as a different table, and renumbers its rowids. */
 static int write_file(sqlite3 *db, const char *path, struct error *e)
 {
     sqlite3_stmt *vacuum;
 
-    sqlite3_limit(db, SQLITE_LIMIT_ATTACHED, 1); /* the new one, meanwhile */
+    sqlite3_limit(db, SQLITE_LIMIT_ATTACHED, 1); /* for the new file */
     TRY(statement_once(db, PAGE_NO_HOLES_SQL, e));
     TRY(statement_new(db, "VACUUM INTO ?1", &vacuum, e));
     int rc = sqlite3_bind_text(vacuum, 1, path, -1, SQLITE_STATIC);
     if (rc == SQLITE_OK) {
         rc = statement_run(vacuum);
     }
-    int rv = rc == SQLITE_OK ? 0 : explain(db, rc, path, e);
+    int rv = rc == SQLITE_OK ? 0 : translate_error(db, rc, path, e);
     sqlite3_finalize(vacuum);
     return rv;
 }
 
 /* SQLite runs no other statement during VACUUM, so the applied index is read from the new file. */
-static int vacuum_settle(const struct connection_place *made, const struct schema_order *order,
-                         uint64_t *ret_index, struct error *e)
+static int finish_copy(const struct connection_place *made, const struct schema_order *order,
+                       uint64_t *ret_index, struct error *e)
 {
     int64_t index = 0;
     sqlite3 *db;
@@ -177,7 +178,7 @@ int vacuum_into(const struct connection_place *place, const char *path, uint64_t
     }
     sqlite3_close(db);
     if (rv == 0) {
-        rv = vacuum_settle(&made, &order, ret_index, e);
+        rv = finish_copy(&made, &order, ret_index, e);
     }
     buf_close(&order.places);
     return rv;

@@ -1,4 +1,4 @@
-/* vacuum: a database written anew into a file of its own, without the pages that nothing uses any more. */
+/* vacuum: rewrites a database into a new file, without its unused pages. */
 #ifndef QUORATE_STORAGE_TRANSFER_VACUUM_H
 #define QUORATE_STORAGE_TRANSFER_VACUUM_H
 
@@ -6,11 +6,12 @@
 
 #include "storage/sqlite/connection.h"
 
-/* Writes the content of the database at PLACE, as it is now, to PATH, which must be empty or not exist,
- * through the same VFS. It gives up (Q_TIMEOUT) when STOPS returns not 0. RET_INDEX: of the last entry in
- * it. Rowids stay, also those of the schema. What is left at PATH after an error is the caller's to remove.
- * Blocking; PATH is not synced. Errors: Q_NO_SPACE it would take more than ROOM bytes; Q_BUSY the schema
- * changed when it began; SQLite's; Q_NOMEM. */
+/* Writes the current content of the database at PLACE to PATH, through the same VFS. PATH must be empty or
+ * not exist. Rowids are preserved, including those of the schema. *RET_INDEX is the index of the last entry
+ * in the copy. Blocking. PATH is not synced; after an error, the caller removes it.
+ *
+ * Errors: Q_TIMEOUT if STOPS returns nonzero; Q_NO_SPACE if the copy needs more than ROOM bytes; Q_BUSY if
+ * the schema changed when the copy began; SQLite's; Q_NOMEM. */
 int vacuum_into(const struct connection_place *place, const char *path, uint64_t room,
                 int (*stops)(void *ctx), void *ctx, uint64_t *ret_index, struct error *e);
 
