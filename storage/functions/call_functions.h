@@ -1,15 +1,15 @@
-/* call_functions: the SQL functions that procedures are made of. Every statement may use them while
- * COMMAND_VERSION_1 are in force.
+/* call_functions: the SQL functions that procedures are built from. From COMMAND_VERSION_1 on, every
+ * statement may use them.
  *
  *     now_ms()                        Unix time in ms: of the log entry in a write, of the machine in a read
  *     ms(VALUE)                       a duration such as '30s', '1.5h' or -250 in ms; NULL for NULL
- *     next_id()                       a number that is larger than all before it, in writes alone. It goes
- *                                     on growing when the content is restored elsewhere, and stays below 2^53
+ *     next_id()                       a number larger than all earlier ones; only in writes. It keeps
+ *                                     growing when the content is restored elsewhere, and stays below 2^53
  *     content_id(VALUE)               the SHA-256 of its bytes, in 64 lower case hexadecimal digits
  *     pseudonym(VALUE)                a name such as 'anon_5f0c...' that is always the same for VALUE, and
- *                                     does not show it; such a name stays as it is. In reads alone: its key
+ *                                     does not reveal it; such a name stays as it is. Only in reads: its key
  *                                     is not in the database, so other nodes get the result
- *     assert(CONDITION, CODE, TEXT)   NULL, or the request fails with "CODE: TEXT" and nothing of it is done
+ *     assert(CONDITION, CODE, TEXT)   NULL, or the request fails with "CODE: TEXT" and is rolled back
  */
 #ifndef QUORATE_STORAGE_FUNCTIONS_CALL_FUNCTIONS_H
 #define QUORATE_STORAGE_FUNCTIONS_CALL_FUNCTIONS_H
@@ -19,13 +19,13 @@
 #include "storage/command/store_types.h"
 #include "storage/sql/authorizer.h"
 
-/* Memory of the caller; its fields are private. Zeroed until attached. */
+/* The caller owns the memory; the fields are private. Zeroed until attached. */
 struct call_functions {
     unsigned magic;
     sqlite3 *db;
     struct authorizer *authorizer;
     sqlite3_stmt *last, *save;
-    uint64_t drawn; /* to be read: how many ids, also those that were taken back */
+    uint64_t drawn; /* public: the number of generated ids, including those rolled back */
 };
 
 /* Adds the functions to DB. F and AUTHORIZER are kept until call_functions_detach(), which comes before
@@ -36,8 +36,8 @@ int call_functions_attach(struct call_functions *f, sqlite3 *db, struct authoriz
 int call_functions_next_id(struct call_functions *f, int64_t *ret_id);
 /* On a zeroed or detached F it does nothing. */
 void call_functions_detach(struct call_functions *f);
-/* The same for a connection that only reads: next_id() fails there, and so does pseudonym() before the next
- * call. Errors: SQLite's. */
+/* Adds the functions to a read-only connection. next_id() fails there, and so does pseudonym() until
+ * call_functions_add_pseudonym(). Errors: SQLite's. */
 int call_functions_attach_reader(sqlite3 *db, struct error *e);
 
 /* Makes pseudonym() work. HASH and CTX are kept until sqlite3_close(). Errors: SQLite's. */

@@ -1,8 +1,10 @@
-/* determinism: makes one SQLite connection give the same rows on every replica: its clock is the entry's time
- * (vfs_layer.h), so datetime('now'), CURRENT_TIMESTAMP, column defaults and triggers all agree; random() and
- * randomblob() draw from a generator seeded by (seed, position of the command); its time zone is UTC; total
- * changes, changes and last_insert_rowid() start from 0 with each command; other functions are those of
- * functions.h; and what depends on the machine, the connection or the file is refused (authorizer.h). */
+/* determinism: makes one SQLite connection give the same rows on every replica:
+ * - Its clock is the entry's time (vfs_layer.h), so datetime('now'), CURRENT_TIMESTAMP, column defaults and
+ *   triggers all agree. Its time zone is UTC.
+ * - random() and randomblob() use a generator that is seeded by (seed, position of the command).
+ * - total_changes(), changes() and last_insert_rowid() start from 0 with each command.
+ * - Other functions are those of functions.h.
+ * - Whatever depends on the machine, the connection or the file is refused (authorizer.h). */
 #ifndef QUORATE_STORAGE_FUNCTIONS_DETERMINISM_H
 #define QUORATE_STORAGE_FUNCTIONS_DETERMINISM_H
 
@@ -16,46 +18,46 @@
 
 struct determinism;
 
-/* Bytes of one value, row or statement. */
+/* The maximum bytes of one value, row or statement. */
 enum { DETERMINISM_LENGTH_MAX = 64 * 1024 * 1024 };
 
-/* Makes the object and registers its clock VFS, which stands on UNDER (NULL: the default VFS). Open the
- * writer connection with determinism_vfs() as its VFS name, then attach. Objects are independent of each
- * other: any number in one process, each used by one thread at a time. Errors: Q_NOT_FOUND no VFS of that
- * name; Q_MISMATCH this SQLite cannot be told the time zone; Q_NOMEM. */
+/* Creates the object and registers its clock VFS on top of UNDER (NULL: the default VFS). Open the writer
+ * connection with determinism_vfs() as its VFS name, then attach. A process may have any number of
+ * independent objects, each used by one thread at a time. Errors: Q_NOT_FOUND if there is no VFS of that
+ * name; Q_MISMATCH if the time zone of this SQLite cannot be set; Q_NOMEM. */
 int determinism_new(const char *under, struct determinism **ret_determinism, struct error *e);
 const char *determinism_vfs(const struct determinism *d);
-/* Installs functions, authorizer, limits and defensive settings on DB. The same D must outlive DB. The
- * authorizer trusts all statements: while a client's run it must not (authorizer_trust()). */
+/* Installs functions, authorizer, limits and defensive settings on DB. D must outlive DB. The authorizer
+ * starts out trusting all statements; turn that off for a client's statements (authorizer_trust()). */
 int determinism_attach(struct determinism *d, sqlite3 *db, struct error *e);
-/* Finalizes D's own statements on DB: call it before sqlite3_close(). NULL is fine, twice is fine. */
+/* Finalizes D's own statements on DB. Call it before sqlite3_close(). D may be NULL or already detached. */
 void determinism_detach(struct determinism *d);
-/* Unregisters the VFS; the connection must be closed. NULL is fine. */
+/* Unregisters the VFS. The connection must be closed. D may be NULL. */
 void determinism_free(struct determinism *d);
 
-/* Before the BEGIN of each entry: makes the query planner see what a node that opens the file now would see,
- * for the order of rows depends on its plans. After an entry that changed the schema, which now has VERSION,
- * or ran ANALYZE, it reads the schema again. */
+/* Called before the BEGIN of each entry. Makes the query planner see what a node that opens the file now
+ * would see, because the order of rows depends on the plans. It reloads the schema after an entry that ran
+ * ANALYZE or changed the schema, which now has VERSION. */
 int determinism_refresh(struct determinism *d, int64_t version, struct error *e);
 /* Before each command: sets time (Unix ms) and randomness. */
 void determinism_begin(struct determinism *d, uint64_t time_ms, const uint8_t seed[16], uint32_t position);
-/* Before each command with SQL of a client: resets last_insert_rowid, changes, total_changes (the SQL
- * functions and, but for the last, the C functions). Inside the entry's transaction, before the command's
- * savepoint: it runs a statement of its own, for which it must be trusted. Errors are this node's, not the
- * command's. */
+/* Called before each command with SQL of a client. Resets the SQL functions last_insert_rowid(), changes()
+ * and total_changes(), and the C functions for the first two. Call it inside the entry's transaction, before
+ * the command's savepoint. It runs a statement, so the authorizer must trust the caller. Errors: failures of
+ * this node. */
 int determinism_count_anew(struct determinism *d, struct error *e);
 
-/* What last_insert_rowid(), changes() and total_changes() answer. */
+/* Returns the values of last_insert_rowid(), changes() and total_changes(). */
 struct command_counters determinism_counters(const struct determinism *d);
-/* Makes the first two answer as they did; from COMMAND_VERSION_2 on, inside the entry's transaction. The
- * authorizer must trust the caller. Returns SQLite's code. */
+/* Sets last_insert_rowid() and changes() to COUNTERS. From COMMAND_VERSION_2 on, inside the entry's
+ * transaction. The authorizer must trust the caller. Returns SQLite's code. */
 int determinism_restore_counters(struct determinism *d, const struct command_counters *counters);
-/* The same for all three. */
+/* As determinism_restore_counters(), but also sets total_changes(). */
 int determinism_set_counters(struct determinism *d, const struct command_counters *counters);
 
-/* Before a client's statement is compiled for the writer: refuses what the authorizer cannot see: REFERENCES
- * or RENAME TO a quorate_* table, for a foreign key would let a client's rows stop the store's own
- * statements. SQL is N bytes of UTF-8. Q_DENIED; the text is for the client. */
+/* Called before a client's statement is compiled for the writer. Refuses what the authorizer cannot see:
+ * REFERENCES or RENAME TO a quorate_* table. A foreign key would let a client's rows block the store's own
+ * statements. SQL is N bytes of UTF-8. Errors: Q_DENIED, with a text for the client. */
 int determinism_check(const char *sql, size_t n, struct error *e);
 
 /* Declares that the connection also runs reads, which may call functions of extensions. Call it before
@@ -67,14 +69,14 @@ int determinism_set_version(struct determinism *d, uint8_t command_version, stru
 
 /* As call_functions_next_id(). From COMMAND_VERSION_1 on. */
 int determinism_next_id(struct determinism *d, int64_t *ret_id);
-/* Grows with each id that is drawn. */
+/* Returns the number of ids generated so far. */
 uint64_t determinism_ids_drawn(const struct determinism *d);
 
-/* Judges the client's statements. */
+/* Returns the authorizer that checks the statements of clients. */
 struct authorizer *determinism_authorizer(struct determinism *d);
 
-/* The same authorizer and refusals, limits and time zone for a read-only connection, which keeps the
- * machine's clock and randomness. A is kept until DB is closed. */
+/* Installs the same authorizer, limits and time zone on a read-only connection, which keeps the machine's
+ * clock and randomness. A is kept until DB is closed. */
 int determinism_attach_reader(struct authorizer *a, sqlite3 *db, struct error *e);
 /* For a connection that runs only statements of the store's own: the authorizer trusts them. */
 int determinism_attach_own(struct authorizer *a, sqlite3 *db, struct error *e);

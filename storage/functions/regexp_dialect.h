@@ -8,17 +8,17 @@
 
 /* What the cost and the result of a match depend on. */
 struct regexp_traits {
-    bool uses_unicode;    /* \w, \d, \b or (?i): PCRE2's tables decide */
-    bool has_references;  /* to groups */
-    bool repeats_group;   /* PCRE2 needs memory for each repetition */
-    unsigned groups;      /* that capture */
+    bool uses_unicode;    /* True for \w, \d, \b or (?i), which depend on PCRE2's tables. */
+    bool has_references;  /* True if it has back references to groups. */
+    bool repeats_group;   /* True if a group repeats; PCRE2 needs memory for each repetition. */
+    unsigned groups;      /* the number of capturing groups */
     unsigned least_max;   /* the largest N of {N,M} */
-    unsigned class_bytes; /* of the items of the largest class, when compiled; at most */
+    unsigned class_bytes; /* an upper bound on the compiled items of the largest class */
 };
 
-/* PATTERN is N bytes of valid UTF-8 with a NUL behind them. Appends the translation to OUT. It is for the
- * options PCRE2_UTF, PCRE2_ALT_CIRCUMFLEX and PCRE2_EXTRA_ALLOW_SURROGATE_ESCAPES, and lines that end with
- * LF. Errors: Q_INVALID, with the cause and its position; those of OUT. */
+/* Appends the translation of PATTERN to OUT. PATTERN is N bytes of valid UTF-8, followed by a NUL. The
+ * translation assumes the options PCRE2_UTF, PCRE2_ALT_CIRCUMFLEX and PCRE2_EXTRA_ALLOW_SURROGATE_ESCAPES,
+ * and lines that end with LF. Errors: Q_INVALID, with the cause and its position; those of OUT. */
 int regexp_dialect_translate(const char *pattern, size_t n, struct buf *out, struct regexp_traits *ret_traits,
                              struct error *e);
 

@@ -1,20 +1,19 @@
-/* text_pattern: the patterns of LIKE and GLOB, matched in a time that grows with the length of the text, not
- * with its product with the pattern's. Which texts match is exactly as in SQLite, also for text that is no
- * UTF-8. */
+/* text_pattern: matches the patterns of LIKE and GLOB in a time that grows with the length of the text, not
+ * with the product of both lengths. It matches exactly the same texts as SQLite, even invalid UTF-8. */
 #ifndef QUORATE_STORAGE_FUNCTIONS_TEXT_PATTERN_H
 #define QUORATE_STORAGE_FUNCTIONS_TEXT_PATTERN_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Characters with a meaning; 0: there is none. SQLite reads the first three bytes when it looks for an index.
- */
+/* The special characters of a pattern; 0 for none. SQLite reads the first three bytes when it looks for an
+ * index. */
 struct text_wildcards {
     uint8_t all;     /* any number of characters */
     uint8_t one;     /* any character */
     uint8_t set;     /* begins a set, as [a-z] */
-    bool no_case;    /* ASCII letters match in both cases */
-    uint32_t escape; /* before a character that is meant itself */
+    bool no_case;    /* True if ASCII letters match in both cases. */
+    uint32_t escape; /* makes the next character literal */
 };
 
 struct text_pattern;
@@ -30,10 +29,11 @@ struct text_pattern *text_pattern_new(const struct text_wildcards *wildcards, co
 void text_pattern_free(void *pattern);
 /* TEXT ends with a NUL. */
 enum text_match text_pattern_match(const struct text_pattern *p, const uint8_t *text);
-/* What it was made with. */
+/* Returns the wildcards that P was created with. */
 const struct text_wildcards *text_pattern_wildcards(const struct text_pattern *p);
 
-/* The character at *at, which is moved behind it; 0 at the end. As SQLite reads it, also what is no UTF-8. */
+/* Returns the character at *AT, and moves *AT past it; 0 at the end. Decodes as SQLite does, even invalid
+ * UTF-8. */
 uint32_t text_next(const uint8_t **at);
 
 #endif
