@@ -58,6 +58,11 @@ static void on_entry_done(struct replica_request *request, const struct replica_
 {
     struct content_check *c = CONTAINER_OF(request, struct content_check, request);
 
+    assert(c->is_submitted);
+    c->is_submitted = false;
+    if (c->step == CORRECTION_IDLE) {
+        return; /* the correction has ended meanwhile, by a fence or a stop */
+    }
     c->index = answer->index;
     if (answer->error.code != Q_OK) {
         end_correction(c, REPLICA_CONTENT_OPEN, answer->error.text);
@@ -69,6 +74,8 @@ static void on_entry_done(struct replica_request *request, const struct replica_
 static void submit_entry(struct content_check *c, enum correction_step step)
 {
     assert(step == CORRECTION_RAISING || step == CORRECTION_COUNTING);
+    assert(!c->is_submitted);
+    c->is_submitted = true;
     c->step = step;
     buf_close(&c->command);
     buf_init(&c->command, 4096);
@@ -87,7 +94,9 @@ static void submit_entry(struct content_check *c, enum correction_step step)
 
 static void begin_correction(struct content_check *c)
 {
-    if (command_version_has(applier_position(c->context->applier)->command_version, ABILITY_RECOUNT)) {
+    if (c->is_submitted) {
+        end_correction(c, REPLICA_CONTENT_OPEN, "the entry of an earlier check has no answer yet");
+    } else if (command_version_has(applier_position(c->context->applier)->command_version, ABILITY_RECOUNT)) {
         submit_entry(c, CORRECTION_COUNTING);
     } else if (command_version_has(command_version_next(c->context), ABILITY_RECOUNT)) {
         submit_entry(c, CORRECTION_RAISING);

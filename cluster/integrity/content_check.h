@@ -68,6 +68,7 @@ struct content_check {
     struct replica_check *check; /* the check that waits for the verdict, or NULL */
     struct recount_command recount;
     char differing[STORE_CHECK_NAMES_MAX];
+    bool is_submitted; /* true while REQUEST and COMMAND are in use, which may outlast their correction */
     struct replica_request request;
     struct buf command;              /* freed by the owner */
     uint64_t index;                  /* of the submitted entry */

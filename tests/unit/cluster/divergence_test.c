@@ -354,6 +354,33 @@ CLUSTER_TEST(without_a_majority_a_scan_stops_nobody, set_up)
     expect_fenced_only(outvoted);
 }
 
+static void on_checked(struct replica_check *check, const struct error *failed)
+{
+    assert_null(failed);
+}
+
+CLUSTER_TEST(a_late_answer_to_a_recount_does_not_reopen_the_check_of_a_fenced_node, set_up)
+{
+    static struct replica_check check = {.done = on_checked};
+    struct error e;
+
+    start(3);
+    struct group_node *outvoted = cluster_follower(0);
+    change_behind_its_back(outvoted, wrong_sql);
+    assert_int_equal(replica_check(outvoted->replica, &check, &e), 0);
+    CLUSTER_UNTIL(outvoted->replica->check.step == CORRECTION_COUNTING);
+
+    fence_outvoted(outvoted->replica, &(struct divergence_verdict){.index = 2, .majority = true});
+    content_check_tick(&outvoted->replica->check);
+    assert_int_equal(check.verdict, REPLICA_CONTENT_WRONG);
+    assert_false(requests_idle(&outvoted->replica->requests));
+    CLUSTER_UNTIL(requests_idle(&outvoted->replica->requests));
+    cluster_run_ms(1000);
+
+    assert_int_equal(cluster_said(outvoted, "content_wrong", NULL), 1);
+    assert_int_equal(cluster_said(outvoted, "digest_unproven", NULL), 0);
+}
+
 /* As the first release left a cluster in which somebody had scanned. */
 CLUSTER_TEST(a_fence_that_only_a_scan_has_put_up_is_lifted, set_up)
 {
