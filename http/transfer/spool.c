@@ -38,7 +38,7 @@ static int write_out(void *x, struct error *e)
         TRY(env_open(env, s->path, ENV_CREATE | ENV_WRITE, &s->file, e));
     }
     TRY(env_space(env, s->path, &free_bytes, e));
-    if (free_bytes - (free_bytes == UINT64_MAX ? 0 : s->writing.len) < s->spare) {
+    if (free_bytes < s->spare + s->writing.len) {
         return error_set(e, Q_NO_SPACE, "%s: %" PRIu64 " bytes are free", no_room, free_bytes);
     }
     if (s->writing.len > 0) {

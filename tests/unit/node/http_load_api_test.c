@@ -1,6 +1,8 @@
 /* POST /db/load when the replica fails, and large bodies. The rest is in tests/sessions/route_copy.session.
  */
 #include "http/transfer/load_api.h"
+
+#include "base/env_layer.h"
 #include "tests/unit/node/copy_world.h"
 
 /* The file that SQL makes; the caller frees it. */
@@ -48,6 +50,26 @@ COPY_TEST(a_full_disk_refuses_before_the_body_comes)
 
     copy_world_expect(s, 507,
                       "the disk of this node has no room for the body of the request: free space on it\n");
+}
+
+static int report_100_free_bytes(struct env *env, const char *path, uint64_t *ret_free, struct error *e)
+{
+    *ret_free = 100;
+    return 0;
+}
+
+COPY_TEST(a_piece_of_a_body_that_is_larger_than_the_free_space_is_refused)
+{
+    static struct env_layer nearly_full;
+    env_layer_init(&nearly_full, s->w->api->config.env);
+    nearly_full.ops.space = report_100_free_bytes;
+    s->w->api->config.env = &nearly_full.env;
+    s->w->replica.status.disk_needed = 50;
+
+    post_file(s, "CREATE TABLE t (a)");
+
+    assert_int_equal(s->status, 507);
+    assert_int_equal(s->w->replica.submitted, 0);
 }
 
 COPY_TEST(without_a_leader_it_ends_after_a_while)
