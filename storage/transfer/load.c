@@ -808,7 +808,7 @@ static unsigned turn_of(const struct schema_object *o)
 
 static int drop_all(struct sql *w, struct error *e)
 {
-    struct schema_list old;
+    struct schema_list old = {.object = NULL};
     int rv = schema_list_read(w->db, &old, e);
 
     for (unsigned turn = 0; rv == 0 && turn < 3; turn++) { /* indexes go with their tables */
