@@ -9,7 +9,7 @@ bool vacuum_statement_is(struct cursor sql)
     struct token_statement first, second;
 
     return token_first_is(at, end, "vacuum") && token_next_statement(&at, end, &first) &&
-           (first.words == 1 || (first.words == 2 && token_begins(&first.word[1], "main"))) &&
+           (first.words == 1 || (first.words == 2 && token_names(&first.word[1], "main"))) &&
            !token_next_statement(&at, end, &second);
 }
 
