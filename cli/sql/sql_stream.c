@@ -295,18 +295,29 @@ static int take_answer(struct sql_stream *s, FILE *body, struct buf *result, str
 
 /* ---- statements ---- */
 
+static int send_and_take_answer(struct sql_stream *s, const char *body, bool has_outcome, struct buf *result,
+                                struct error *e)
+{
+    struct client_response response;
+
+    TRY(send_request(s, body, has_outcome, 0, &response, e));
+    int rv = take_answer(s, client_response_file(&response), result, e);
+    client_response_close(&response);
+    return rv;
+}
+
+/* True if RV, a code of send_and_take_answer(), gives the outcome of the statement. */
+static bool is_answered(int rv)
+{
+    return rv == 0 || rv == Q_SQL;
+}
+
 /* Sends BODY, which is taken. */
 static int exchange(struct sql_stream *s, char *body, enum sql_kind kind, bool has_outcome,
                     struct buf *result, struct error *e)
 {
-    struct client_response response;
-    int rv = send_request(s, body, has_outcome, 0, &response, e);
-
-    if (rv == 0) {
-        rv = take_answer(s, client_response_file(&response), result, e);
-        client_response_close(&response);
-    }
-    bool answered = rv == 0 || rv == Q_SQL;
+    int rv = send_and_take_answer(s, body, has_outcome, result, e);
+    bool answered = is_answered(rv);
 
     if (!answered && has_outcome && s->phase == SQL_OPEN) {
         unknown_outcome_after(COMMIT_ATTEMPT_UNCERTAIN, "the outcome is unknown", e);
@@ -328,15 +339,13 @@ static int exchange(struct sql_stream *s, char *body, enum sql_kind kind, bool h
 /* The last COMMIT again: the same request has the same outcome. */
 static int repeat_commit(struct sql_stream *s, struct buf *result, struct error *e)
 {
-    struct client_response response;
+    int rv = send_and_take_answer(s, s->commit, true, result, e);
 
-    if (send_request(s, s->commit, true, 0, &response, e) != 0) {
+    if (!is_answered(rv)) {
         unknown_outcome_after(COMMIT_ATTEMPT_UNCERTAIN, NULL, e);
         return (int)e->code;
     }
     replace(&s->commit, NULL);
-    int rv = take_answer(s, client_response_file(&response), result, e);
-    client_response_close(&response);
     return rv;
 }
 

@@ -6,6 +6,7 @@ foreach(test cell deb822 doctor history insert local moment parameters)
     quorate_test(cli_${test}_test LABEL unit SOURCES cli/${test}_test.c LINKS quorate_cli PkgConfig::JANSSON)
 endforeach()
 quorate_test(cli_loader_test LABEL unit SOURCES cli/loader_test.c cli/fake_node.c LINKS quorate_cli PkgConfig::JANSSON Threads::Threads)
+quorate_test(cli_sql_stream_test LABEL unit SOURCES cli/sql_stream_test.c cli/fake_node.c LINKS quorate_cli PkgConfig::JANSSON Threads::Threads)
 quorate_test(cli_wire_test LABEL unit SOURCES cli/wire_test.c cli/fake_node.c LINKS quorate_cli Threads::Threads ${CMAKE_DL_LIBS})
 quorate_test(cli_restore_race_test LABEL unit SOURCES cli/restore_race_test.c
     LINKS quorate_cli quorate_cluster PkgConfig::SQLITE)
