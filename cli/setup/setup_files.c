@@ -182,11 +182,11 @@ int setup_put_ca(struct setup_files *f, struct error *e)
 int setup_put_certificate(struct setup_files *f, const char *name, const char *key_name, mode_t key_mode,
                           struct tls_subject *subject, unsigned days, struct error *e)
 {
-    struct buf ca, ca_key;
-    int rv = setup_files_get(f, "ca.pem", &ca, e), rv_key = setup_files_get(f, "ca.key", &ca_key, e);
+    struct buf ca, ca_key = {.data = NULL};
+    int rv = setup_files_get(f, "ca.pem", &ca, e);
 
     if (rv == 0) {
-        rv = rv_key;
+        rv = setup_files_get(f, "ca.key", &ca_key, e);
     }
     if (rv == 0) {
         subject->ca = (const char *)ca.data;

@@ -1,4 +1,4 @@
-foreach(test args fields latencies progress process records reply text time_option)
+foreach(test args fields latencies progress process records reply setup_files text time_option)
     quorate_test(cli_${test}_test LABEL unit SOURCES cli/${test}_test.c LINKS quorate_cli)
 endforeach()
 quorate_test(cli_splitter_test LABEL unit SOURCES cli/splitter_test.c LINKS quorate_cli quorate_storage)
