@@ -180,11 +180,9 @@ static int members_decode(const uint8_t *p, size_t n, struct member **ret_all, u
 static int read_file(struct members *m, struct buf *bytes, struct error *e)
 {
     char path[WHOLE_FILE_PATH_MAX];
-    int rv = whole_file_path(m->dir, "members", path, e);
 
-    if (rv == 0) {
-        rv = whole_file_read(m->env, path, bytes, e);
-    }
+    TRY(whole_file_path(m->dir, "members", path, e));
+    int rv = whole_file_read(m->env, path, bytes, e);
     if (rv == 0 && bytes->len == 0) {
         return error_set(e, Q_CORRUPT, "it is empty");
     }
@@ -236,7 +234,7 @@ int members_open(struct env *env, const char *dir, const struct peers_member *fi
         rv = use_first_list(m, first, count, e);
     } else if (rv != 0 && e != NULL) {
         *e = m->damage;
-        error_wrap(e, "the list of members %.*s/members", PATH_BYTES - 32, m->dir);
+        error_wrap(e, "the list of members %.*s/members", ERROR_TEXT_MAX / 2, m->dir);
     }
     if (rv != 0) {
         members_free(m);

@@ -1,5 +1,6 @@
 #include "cluster/directory/members.h"
 
+#include "base/whole_file.h"
 #include "tests/lib/sim.h"
 #include "tests/unit/test.h"
 
@@ -291,4 +292,13 @@ TEST_CASE_WITH(the_next_id_is_above_all_that_were_used_but_for_huge_ones, set_up
     assert_int_equal(members_next_id(rig.members), MEMBER_ID_MAX + UINT64_C(1));
     assert_int_equal(members_set(rig.members, &above, 1, &rig.error), 0);
     assert_int_equal(members_next_id(rig.members), MEMBER_ID_MAX + UINT64_C(2));
+}
+
+TEST_CASE_WITH(a_path_that_is_too_long_is_not_reported_as_damage, set_up, tear_down)
+{
+    char dir[WHOLE_FILE_PATH_MAX - 4] = "";
+    memset(dir, 'd', sizeof dir - 1);
+
+    assert_int_equal(members_open(rig.env, dir, first, 3, &rig.members, &rig.error), Q_TOO_BIG);
+    assert_says(rig.error.text, "too long");
 }
