@@ -843,7 +843,9 @@ static int read_limits(struct changes *c, struct changes_table *t, struct error 
     free(t->limits);
     t->limits = NULL;
     if (statement_next(row, "reading log_limits", &rv, e)) {
-        t->limits = strdup((const char *)sqlite3_column_text(row, 0));
+        const char *limits = (const char *)sqlite3_column_text(row, 0);
+
+        t->limits = limits != NULL ? strdup(limits) : NULL;
         rv = t->limits != NULL ? 0 : out_of_memory(e);
     }
     sqlite3_finalize(row);

@@ -12,6 +12,12 @@
 
 enum { RECORD_HEADER = 5, VALUES_MAX = 32767, STATE_ROW = -1, KEPT_ROW = -2 };
 
+/* For a NULL from sqlite3_column_text(), of a column that always has a value. */
+static int out_of_memory(struct error *e)
+{
+    return error_set(e, Q_NOMEM, "out of memory for a name");
+}
+
 /* ---- rows of quorate_load ---- */
 
 static int keep_row(struct sql *w, int64_t number, const struct cursor *bytes, struct error *e)
@@ -196,8 +202,10 @@ static int find_twin(struct sql *w, struct cursor name, struct buf *twin, bool *
 
     *ret_found = statement_next(row, "reading the schema", &rv, e);
     if (*ret_found && twin != NULL) {
-        buf_put_bytes(twin, sqlite3_column_text(row, 0), (size_t)sqlite3_column_bytes(row, 0));
-        rv = buf_check(twin, "a name", e);
+        const unsigned char *text = sqlite3_column_text(row, 0);
+
+        buf_put_bytes(twin, text, text != NULL ? (size_t)sqlite3_column_bytes(row, 0) : 0);
+        rv = text != NULL ? buf_check(twin, "a name", e) : out_of_memory(e);
     }
     sqlite3_finalize(row);
     return rv;
@@ -214,9 +222,15 @@ static int swap_places(struct sql *w, sqlite3_stmt *pairs, struct error *e)
     int rv = 0;
 
     while (statement_next(pairs, "reading the schema", &rv, e)) {
-        if (strcmp((const char *)sqlite3_column_text(pairs, 0), "table") == 0) {
-            rv = digest_swap(w->digest, (const char *)sqlite3_column_text(pairs, 1),
-                             (const char *)sqlite3_column_text(pairs, 2), e);
+        const char *type = (const char *)sqlite3_column_text(pairs, 0);
+        const char *name = (const char *)sqlite3_column_text(pairs, 1);
+        const char *twin = (const char *)sqlite3_column_text(pairs, 2);
+
+        if (type == NULL || name == NULL || twin == NULL) {
+            return out_of_memory(e);
+        }
+        if (strcmp(type, "table") == 0) {
+            rv = digest_swap(w->digest, name, twin, e);
         }
         for (int i = 0; rv == 0 && i < 2; i++) {
             rv = statement_run_with(w->db, place_sql, "writing the schema", e, "ii",
@@ -831,7 +845,10 @@ static int check_foreign_keys(struct sql *w, struct error *e)
     int rv = statement_new(w->db, "PRAGMA main.foreign_key_check", &rows, e);
 
     if (statement_next(rows, "checking foreign keys", &rv, e)) {
-        rv = error_set(e, Q_INVALID, "table %s breaks a foreign key", sqlite3_column_text(rows, 0));
+        const unsigned char *table = sqlite3_column_text(rows, 0);
+
+        rv = table != NULL ? error_set(e, Q_INVALID, "table %s breaks a foreign key", table)
+                           : out_of_memory(e);
     }
     sqlite3_finalize(rows);
     return rv;
