@@ -14,7 +14,7 @@ struct job_memory {
     struct env_work work;
     /* Used only by the loop. */
     void (*done)(void *owner, const struct error *failed);
-    void *owner; /* NULL after archive_job_leave() */
+    void *owner; /* NULL after archive_job_detach() */
     struct archive_object last;
     /* Used only by the thread while the job is busy. */
     struct backup_target target;
@@ -60,7 +60,7 @@ static void run_archive_step(struct env_work *work)
     struct archive_job *job = &m->job;
 
     switch (job->step) {
-    case ARCHIVE_LOOK: m->rv = look_at_archive(m); break;
+    case ARCHIVE_OPEN: m->rv = look_at_archive(m); break;
     case ARCHIVE_PUT: m->rv = archive_writer_put(&job->writer, &job->object, &job->bytes, &m->failed); break;
     case ARCHIVE_CLOSE: close_archive_place(m); break;
     }
@@ -136,7 +136,7 @@ void archive_job_run(struct archive_job *job, enum archive_step step)
     env_run(m->env, &m->work);
 }
 
-void archive_job_leave(struct archive_job *job, struct archive_object *last)
+void archive_job_detach(struct archive_job *job, struct archive_object *last)
 {
     struct job_memory *m = memory_of_job(job);
 

@@ -9,7 +9,7 @@
 #include "backup/format/archive_writer.h"
 
 enum archive_step {
-    ARCHIVE_LOOK,  /* reopens the place and calls archive_writer_begin() */
+    ARCHIVE_OPEN,  /* reopens the place and calls archive_writer_begin() */
     ARCHIVE_PUT,   /* archive_writer_put() of OBJECT */
     ARCHIVE_CLOSE, /* closes the place; only the job itself runs this step */
 };
@@ -21,17 +21,17 @@ struct archive_job {
     struct archive_writer writer; /* the owner sets node and position */
     struct archive_object object;
     uint64_t bytes; /* written by the last step */
-    uint64_t ahead; /* after ARCHIVE_LOOK: backup_place_ahead() */
+    uint64_t ahead; /* after ARCHIVE_OPEN: backup_place_ahead() */
 };
 
 /* TARGET is copied. DONE is called after each step; FAILED is NULL on success. Returns NULL if out of
  * memory. */
 struct archive_job *archive_job_new(struct env *env, const struct backup_target *target,
                                     void (*done)(void *owner, const struct error *failed), void *owner);
-/* The job must not be busy. ARCHIVE_PUT requires an earlier ARCHIVE_LOOK, and no failure since. */
+/* The job must not be busy. ARCHIVE_PUT requires an earlier ARCHIVE_OPEN, and no failure since. */
 void archive_job_run(struct archive_job *job, enum archive_step step);
 /* Detaches the owner: DONE is not called again. The job finishes its step, writes LAST unless it is empty,
  * and frees itself. The memory of LAST is given. */
-void archive_job_leave(struct archive_job *job, struct archive_object *last);
+void archive_job_detach(struct archive_job *job, struct archive_object *last);
 
 #endif

@@ -337,7 +337,7 @@ static void start_look(struct archiver *a, const struct replica_status *status)
     a->job->writer.node = status->id;
     a->job->writer.owner = a->position;
     a->state = ARCHIVER_LOOKING;
-    run_step(a, ARCHIVE_LOOK);
+    run_step(a, ARCHIVE_OPEN);
 }
 
 /* Swaps the collected object with the job's, to reuse their memory. */
@@ -461,7 +461,7 @@ static void mark_log_end(struct archiver *a, const struct replica_status *status
 /* A purge of the log waits until the entries are copied, but not for a directory that fails. */
 static void keep_entries(struct archiver *a)
 {
-    bool is_copying = a->state == ARCHIVER_ARCHIVING && a->ahead == 0 && !archiver_fails(a);
+    bool is_copying = a->state == ARCHIVER_ARCHIVING && a->ahead == 0 && !archiver_is_failing(a);
 
     replica_keep_log(a->config.replica, a->kept, is_copying ? a->collected.last : UINT64_MAX);
 }
@@ -490,7 +490,7 @@ static void on_archiver_tick(void *owner)
     struct replica_status status;
 
     replica_status(a->config.replica, &status);
-    a->has_turn = backups_is_turn(a->config.replica, &status);
+    a->has_turn = backup_turn_is_ours(a->config.replica, &status);
     a->position = status.position;
     check_for_upgrade(a, &status);
     check_for_hang(a);
@@ -517,7 +517,7 @@ static void on_job_done(void *owner, const struct error *failed)
         fail_attempt(a, failed);
     } else {
         a->newest_backup = a->job->writer.newest_backup;
-        if (a->job->step == ARCHIVE_LOOK) {
+        if (a->job->step == ARCHIVE_OPEN) {
             after_archive_look(a);
         } else {
             after_archive_put(a);
@@ -576,20 +576,20 @@ void archiver_free(struct archiver *a)
     for (unsigned i = 0; i < ARCHIVER_METRICS && a->metrics[i].link.next != NULL; i++) {
         list_remove(&a->metrics[i].link);
     }
-    archive_job_leave(a->job, &a->collected);
+    archive_job_detach(a->job, &a->collected);
     env_timer_free(a->env, a->timer);
     a->magic = 0;
     free(a);
 }
 
-bool archiver_fails(const struct archiver *a)
+bool archiver_is_failing(const struct archiver *a)
 {
     return a->error[0] != '\0';
 }
 
 int archiver_check_history(const struct archiver *a, struct error *e)
 {
-    if (archiver_fails(a) && a->other_history && a->ahead == 0) {
+    if (archiver_is_failing(a) && a->other_history && a->ahead == 0) {
         return error_set(e, Q_MISMATCH, "%s", a->error);
     }
     return 0;

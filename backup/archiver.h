@@ -47,7 +47,7 @@ void archiver_finish(struct archiver *a);
 void archiver_free(struct archiver *a);
 
 /* True if the last attempt in this turn has failed, or is taking too long. */
-bool archiver_fails(const struct archiver *a);
+bool archiver_is_failing(const struct archiver *a);
 /* Errors: Q_MISMATCH the last attempt found that the log and the archive belong to different histories. */
 int archiver_check_history(const struct archiver *a, struct error *e);
 /* Returns the lowest index at which the archive needs a backup, or 0 if it needs none. The archive needs one

@@ -93,7 +93,7 @@ int backup_roles_attach(struct replica *r, enum backup_role role, struct error *
     return 0;
 }
 
-void backup_roles_pass(struct replica *r, bool declines)
+void backup_roles_decline(struct replica *r, bool declines)
 {
     struct backup_roles *roles = roles_of(replica_part(r, &part_type));
     struct replica_status status;

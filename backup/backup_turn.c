@@ -20,7 +20,7 @@ static enum rank rank_of(const struct replica_status *status, const struct repli
     return m->voter ? FOLLOWER : STANDBY;
 }
 
-bool backups_is_turn(const struct replica *r, const struct replica_status *status)
+bool backup_turn_is_ours(const struct replica *r, const struct replica_status *status)
 {
     enum rank lowest = UNABLE;
     uint64_t chosen = 0;
@@ -52,5 +52,5 @@ void backup_turn_tick(struct backup_turn *t, struct replica *r, const struct rep
 
     t->seconds_behind = is_behind(t, status, committed.last) ? t->seconds_behind + 1 : 0;
     t->leader_commit = committed.leader_commit;
-    backup_roles_pass(r, has_failed || status->fenced || t->seconds_behind >= BEHIND_SECONDS);
+    backup_roles_decline(r, has_failed || status->fenced || t->seconds_behind >= BEHIND_SECONDS);
 }

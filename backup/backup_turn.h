@@ -15,7 +15,7 @@
 #include "cluster/replica/replica_status.h"
 
 /* True if this node has the turn. STATUS is the status of R. */
-bool backups_is_turn(const struct replica *r, const struct replica_status *status);
+bool backup_turn_is_ours(const struct replica *r, const struct replica_status *status);
 
 /* Initialize with zeros. */
 struct backup_turn {

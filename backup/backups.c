@@ -215,7 +215,7 @@ static int copy_chunks(struct dir *d)
     unsigned left = STEP_CHUNKS;
     int rv = 0;
 
-    while (rv == 0 && left > 0 && backup_missing(d->backup, d->next_chunk, &d->next_chunk)) {
+    while (rv == 0 && left > 0 && backup_find_missing(d->backup, d->next_chunk, &d->next_chunk)) {
         rv = chunk_store_read(d->env, d->source, &d->manifest.chunk[d->next_chunk], &d->encoded, &d->failed);
         d->source_bad = chunk_store_is_damage(rv);
         if (rv == 0) {
@@ -603,12 +603,13 @@ static void on_tick(void *owner)
     env_timer_start(b->config.env, b->timer, env_now_us(b->config.env) + TICK_MS * UINT64_C(1000));
     check_for_hang(b, now);
     replica_status(b->config.replica, &status);
-    bool turn = backups_is_turn(b->config.replica, &status);
+    bool turn = backup_turn_is_ours(b->config.replica, &status);
     if (b->has_failed && !turn && status.ready) {
         clear_failure(b); /* another node has the turn now */
     }
     backup_turn_tick(&b->turn, b->config.replica, &status,
-                     b->has_failed || b->is_hanging || (b->archiver != NULL && archiver_fails(b->archiver)));
+                     b->has_failed || b->is_hanging ||
+                         (b->archiver != NULL && archiver_is_failing(b->archiver)));
     if (b->running) {
         return;
     }
@@ -705,7 +706,7 @@ void backups_put_status(const struct backups *b, struct json *j)
     replica_status(b->config.replica, &status);
     js_put_object(j, "backup");
     js_put_string(j, "dir", b->config.dir);
-    js_put_bool(j, "turn", backups_is_turn(b->config.replica, &status));
+    js_put_bool(j, "turn", backup_turn_is_ours(b->config.replica, &status));
     js_put_bool(j, "running", b->running);
     js_put_unsigned(j, "every_ms", b->config.every_ms);
     js_put_unsigned(j, "log_every_ms", b->config.log_every_ms);

@@ -56,7 +56,7 @@ const char *error_name(int reason)
     return is_public(reason) ? names[reason] : "unheard_of";
 }
 
-int error_named(const char *name)
+int error_from_name(const char *name)
 {
     for (int reason = 0; reason < REASONS_PUBLIC; reason++) {
         if (is_public(reason) && strcmp(names[reason], name) == 0) {

@@ -150,7 +150,7 @@ uint64_t error_number(const struct error *e);
  * static. */
 const char *error_name(int reason);
 /* The inverse of error_name(). Returns 0 for an unknown name. */
-int error_named(const char *name);
+int error_from_name(const char *name);
 /* Returns the reason for an HTTP response that has a status of 400 or more, and names no reason itself. */
 int error_of_status(int status);
 

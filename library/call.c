@@ -120,7 +120,7 @@ static int call_submit(struct call *call, struct error *e)
         error_because(e, QUORATE_CANCELLED, 0);
         return Q_TIMEOUT;
     }
-    return node_visit(call->node, &call->visit, e) ? 0 : Q_CLOSED;
+    return node_run_on_loop(call->node, &call->visit, e) ? 0 : Q_CLOSED;
 }
 
 static int wait_for_end(struct call *call, struct error *e)
@@ -130,7 +130,7 @@ static int wait_for_end(struct call *call, struct error *e)
 
     pthread_mutex_lock(&call->lock);
     while (!call->done && !cancelled && call_now_ms() < atomic_load(&call->leave_ms)) {
-        struct timespec look = call_next_look(atomic_load(&call->leave_ms));
+        struct timespec look = call_next_wakeup(atomic_load(&call->leave_ms));
         pthread_cond_timedwait(&call->over, &call->lock, &look);
         cancelled = !call->done && call_is_cancelled();
     }

@@ -141,7 +141,7 @@ static int copy_chunk(struct backup_job *job, struct error *e)
 static int copy_missing_and_commit(struct backup_job *job, struct error *e)
 {
     job->chunk = 0;
-    while (backup_missing(job->backup, job->chunk, &job->chunk)) {
+    while (backup_find_missing(job->backup, job->chunk, &job->chunk)) {
         TRY(copy_chunk(job, e));
     }
     return backup_commit(job->backup, e);

@@ -70,7 +70,7 @@ static void begin_next(struct quorate_queue *q)
     while (!q->runs && (link = list_pop(&q->waiting)) != NULL) {
         struct queued_call *c = CONTAINER_OF(link, struct queued_call, link);
 
-        q->runs = node_visit(q->node, &c->visit, &c->submission.error);
+        q->runs = node_run_on_loop(q->node, &c->visit, &c->submission.error);
         if (!q->runs) {
             list_push(&q->ended, link);
         }
@@ -139,7 +139,7 @@ static void on_call_ended(struct submission *s)
         replica_end_wait(&q->watch);
     }
     list_push(&q->gathered, &c->link);
-    if (first && !node_visit(q->node, &q->hand_over, &closed)) {
+    if (first && !node_run_on_loop(q->node, &q->hand_over, &closed)) {
         on_hand_over(&q->hand_over); /* the node stops, and its loop may have no next turn */
     }
 }
@@ -201,7 +201,7 @@ static void take_ended(struct quorate_queue *q, uint64_t deadline_ms, struct lis
 
     pthread_mutex_lock(&q->lock);
     while (list_empty(&q->ended) && !is_drained(q) && call_now_ms() < deadline_ms && !is_run_cancelled(q)) {
-        struct timespec look = call_next_look(deadline_ms);
+        struct timespec look = call_next_wakeup(deadline_ms);
         pthread_cond_timedwait(&q->changed, &q->lock, &look);
     }
     if (!list_empty(&q->ended) && q->fd >= 0) {
@@ -384,7 +384,7 @@ static int admit_call(struct quorate_queue *q, struct queued_call *c, struct err
     }
     if (q->runs) {
         list_push(&q->waiting, &c->link);
-    } else if (!node_visit(q->node, &c->visit, e)) {
+    } else if (!node_run_on_loop(q->node, &c->visit, e)) {
         return Q_CLOSED;
     }
     q->runs = (q->flags & QUORATE_QUEUE_ORDERED) != 0;

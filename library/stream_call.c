@@ -44,7 +44,7 @@ static bool put_rows(struct result_spill *spill, const void *p, size_t n, uint64
     c->has_spilled = true;
     c->reply.file_hash = XXH3_64bits_withSeed(p, n, c->reply.file_hash);
     if (spill->renews) {
-        call_prolong(&c->call, c->request.order.timeout_ms);
+        call_prolong(&c->call, c->request.body.timeout_ms);
     }
     return true;
 }
@@ -56,7 +56,7 @@ static bool stream_call_is_left(const struct stream_request *request)
 
 static void submit(struct stream_call *c)
 {
-    c->request.order.steps = cursor_of(c->steps.bytes.data, c->steps.bytes.len);
+    c->request.body.steps = cursor_of(c->steps.bytes.data, c->steps.bytes.len);
     replica_submit_stream(node_replica(c->call.node), &c->request);
 }
 
@@ -79,7 +79,7 @@ static bool roll_back(struct stream_call *c)
     if (c->steps.bytes.failed != Q_OK) {
         return false;
     }
-    c->request.order.stream = c->stream;
+    c->request.body.stream = c->stream;
     c->request.abandoned = NULL;
     submit(c);
     return true;
@@ -92,7 +92,7 @@ static void stream_call_done(struct stream_request *request, const struct stream
 
     c->call.error = answer->error;
     c->stream = answer->stream;
-    if (answered && request->order.stream.phase == STREAM_AUTOCOMMIT && c->stream.phase == STREAM_OPEN &&
+    if (answered && request->body.stream.phase == STREAM_AUTOCOMMIT && c->stream.phase == STREAM_OPEN &&
         stream_call_is_left(request) && roll_back(c)) {
         return;
     }
@@ -136,7 +136,7 @@ int stream_call_run(struct quorate *node, struct stream *stream, const struct st
     c->call.changes = order->changes;
     c->spill.put = order->spills ? put_rows : NULL;
     c->request = (struct stream_request){
-        .order = {.stream = *stream, .level = order->level, .timeout_ms = call_timeout_ms(node)},
+        .body = {.stream = *stream, .level = order->level, .timeout_ms = call_timeout_ms(node)},
         .done = stream_call_done,
         .abandoned = stream_call_is_left};
     int rv = call_wait(&c->call, e);

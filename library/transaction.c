@@ -137,9 +137,11 @@ static int begin(struct quorate *node, unsigned flags, struct quorate_transactio
     node_hold(node);
     t->node = node;
     randombytes_buf(t->stream.id, sizeof t->stream.id);
-    t->stream.settings.flags = (flags & QUORATE_FOREIGN_KEYS_ON) != 0    ? STREAM_FOREIGN_KEYS_ON
-                               : (flags & QUORATE_FOREIGN_KEYS_OFF) != 0 ? STREAM_FOREIGN_KEYS_OFF
-                                                                         : 0;
+    if ((flags & QUORATE_FOREIGN_KEYS_ON) != 0) {
+        t->stream.settings.flags = STREAM_FOREIGN_KEYS_ON;
+    } else if ((flags & QUORATE_FOREIGN_KEYS_OFF) != 0) {
+        t->stream.settings.flags = STREAM_FOREIGN_KEYS_OFF;
+    }
     struct steps steps = one_step(begin_sql(flags));
     if (transaction_run(t, &steps, NULL, e) != 0) {
         e->code = (t->sqlite_code & OUTCOME_PRIMARY) == CODE_BUSY ? Q_BUSY : e->code;
@@ -157,8 +159,12 @@ int quorate_begin(struct quorate *node, unsigned flags, struct quorate_transacti
     int rv = check_flags(flags, &e);
 
     *ret_transaction = NULL;
-    rv = rv == 0 ? call_check_node(node, &e) : rv;
-    rv = rv == 0 ? begin(node, flags, ret_transaction, &e) : rv;
+    if (rv == 0) {
+        rv = call_check_node(node, &e);
+    }
+    if (rv == 0) {
+        rv = begin(node, flags, ret_transaction, &e);
+    }
     return library_report(error, rv, &e);
 }
 
@@ -170,10 +176,12 @@ static int check_not_ended(const struct quorate_transaction *t, struct error *e)
     if (t->stream.phase != STREAM_AUTOCOMMIT && t->state != QUORATE_TRANSACTION_UNKNOWN) {
         return 0;
     }
+    if (t->state == QUORATE_TRANSACTION_UNKNOWN) {
+        return error_set(e, Q_INVALID,
+                         "the transaction has ended: call quorate_commit() again for its outcome");
+    }
     return error_set(e, Q_INVALID, "the transaction has ended: %s",
-                     t->state == QUORATE_TRANSACTION_COMMITTED ? "it is committed"
-                     : t->state == QUORATE_TRANSACTION_UNKNOWN ? "call quorate_commit() again for its outcome"
-                                                               : "it was rolled back");
+                     t->state == QUORATE_TRANSACTION_COMMITTED ? "it is committed" : "it was rolled back");
 }
 
 /* A step for each statement, which runs if the one before it succeeded. */
@@ -206,7 +214,9 @@ static int check_statements(const struct steps *steps, struct error *e)
     struct step step;
     int rv = buf_check(&steps->bytes, "the SQL with its parameters", e);
 
-    rv = rv == 0 ? steps_check(c, &summary, e) : rv;
+    if (rv == 0) {
+        rv = steps_check(c, &summary, e);
+    }
     while (rv == 0 && steps_next(&c, &step)) {
         if (step.kind == STEP_COMMIT || step.kind == STEP_ROLLBACK) {
             rv = error_set(e, Q_INVALID,
@@ -229,13 +239,19 @@ int quorate_transaction_execute(struct quorate_transaction *t, const char *sql,
         *ret_result = NULL;
     }
     t->sqlite_code = 0;
-    rv = rv == 0 ? check_not_ended(t, &e) : rv;
-    rv = rv == 0 ? library_check_sql(sql, parameters, count, &e) : rv;
+    if (rv == 0) {
+        rv = check_not_ended(t, &e);
+    }
+    if (rv == 0) {
+        rv = library_check_sql(sql, parameters, count, &e);
+    }
     if (rv == 0) {
         add_statements(&steps, sql, parameters, count);
         rv = check_statements(&steps, &e);
     }
-    rv = rv == 0 ? transaction_run(t, &steps, ret_result, &e) : rv;
+    if (rv == 0) {
+        rv = transaction_run(t, &steps, ret_result, &e);
+    }
     if (rv == Q_SQL && t->state != QUORATE_TRANSACTION_FAILED) {
         rv = library_explain_sql(sql, count, &e);
     }
@@ -271,9 +287,11 @@ static int commit(struct quorate_transaction *t, struct error *e)
     }
     rv = last_outcome(t, &raw, &outcome, e);
     free(raw.bytes);
-    t->state = rv == 0                          ? QUORATE_TRANSACTION_COMMITTED
-               : t->stream.phase == STREAM_OPEN ? QUORATE_TRANSACTION_OPEN
-                                                : QUORATE_TRANSACTION_FAILED;
+    if (rv == 0) {
+        t->state = QUORATE_TRANSACTION_COMMITTED;
+    } else {
+        t->state = t->stream.phase == STREAM_OPEN ? QUORATE_TRANSACTION_OPEN : QUORATE_TRANSACTION_FAILED;
+    }
     return rv;
 }
 
@@ -285,7 +303,9 @@ int quorate_commit(struct quorate_transaction *t, struct quorate_error *error)
     t->sqlite_code = 0;
     if (rv == 0 && t->state != QUORATE_TRANSACTION_COMMITTED) {
         rv = t->state == QUORATE_TRANSACTION_UNKNOWN ? 0 : check_not_ended(t, &e);
-        rv = rv == 0 ? commit(t, &e) : rv;
+        if (rv == 0) {
+            rv = commit(t, &e);
+        }
     }
     return library_report(error, rv, &e);
 }

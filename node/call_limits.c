@@ -19,7 +19,7 @@ uint64_t call_now_ms(void)
     return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 }
 
-struct timespec call_next_look(uint64_t deadline_ms)
+struct timespec call_next_wakeup(uint64_t deadline_ms)
 {
     uint64_t at = limits.cancel != NULL ? call_now_ms() + CALL_LOOK_MS : deadline_ms;
 

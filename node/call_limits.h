@@ -26,6 +26,6 @@ bool call_is_cancelled(void);
 uint64_t call_now_ms(void);
 /* For a wait that CALL_LOOK_MS may divide: the time that pthread_cond_timedwait() waits for, on the monotonic
  * clock. */
-struct timespec call_next_look(uint64_t deadline_ms);
+struct timespec call_next_wakeup(uint64_t deadline_ms);
 
 #endif

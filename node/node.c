@@ -1246,7 +1246,7 @@ static int wait_start(struct quorate *node, int give_up_fd, struct error *e)
 
     pthread_mutex_lock(&node->lock);
     while (!node->started) {
-        struct timespec wake_at = call_next_look(gave_up ? UINT64_MAX : until);
+        struct timespec wake_at = call_next_wakeup(gave_up ? UINT64_MAX : until);
         pthread_cond_timedwait(&node->changed, &node->lock, &wake_at);
         if (!gave_up && !node->started && (call_now_ms() >= until || call_is_cancelled())) {
             gave_up = write(give_up_fd, &one, sizeof one) == sizeof one;
@@ -1285,7 +1285,7 @@ static struct quorate *node_new(void)
     return node;
 }
 
-/* Closes everything except the state that node_visit() needs. */
+/* Closes everything except the state that node_run_on_loop() needs. */
 static void node_close(struct quorate *node)
 {
     if (node->lines != NULL) {
@@ -1402,7 +1402,7 @@ void node_stop(struct quorate *node)
         pthread_cond_wait(&node->changed, &node->lock);
     }
     pthread_mutex_unlock(&node->lock);
-    node_visit(node, &node->stop, &ignored);
+    node_run_on_loop(node, &node->stop, &ignored);
     pthread_join(node->thread, NULL);
     while (atomic_load(&node->callers) > 0) { /* these threads find the queue closed, and return */
         sched_yield();
@@ -1437,7 +1437,7 @@ int node_wait_end(struct quorate *node, uint64_t timeout_ms, struct error *ret_w
     pthread_mutex_lock(&node->lock);
     node->watchers++;
     while (!node->ended && !node->stopping && call_now_ms() < until && !call_is_cancelled()) {
-        struct timespec wake_at = call_next_look(until);
+        struct timespec wake_at = call_next_wakeup(until);
         pthread_cond_timedwait(&node->changed, &node->lock, &wake_at);
     }
     if (node->ended) {
@@ -1478,7 +1478,7 @@ uint64_t node_request_timeout_ms(const struct quorate *node)
     return (uint64_t)options_number(&node->options, OPTION_request_timeout);
 }
 
-bool node_visit(struct quorate *node, struct loop_queue_item *visit, struct error *e)
+bool node_run_on_loop(struct quorate *node, struct loop_queue_item *visit, struct error *e)
 {
     if (!is_own_process(node)) {
         node_explain_fork(e);

@@ -27,8 +27,8 @@ int node_start(const struct options *options, const struct node_hooks *hooks, st
                struct error *e);
 /* Stops the node, also after it has failed. Does nothing in a forked process or in a callback of a queue. */
 void node_stop(struct quorate *node);
-/* While a node is held, node_visit() and node_request_timeout_ms() may be called even after node_stop(). Any
- * thread. */
+/* While a node is held, node_run_on_loop() and node_request_timeout_ms() may be called even after
+ * node_stop(). Any thread. */
 void node_hold(struct quorate *node);
 void node_release(struct quorate *node);
 /* Waits until the node fails, and returns 0 with the reason in RET_WHY. Errors: Q_TIMEOUT; Q_CLOSED if
@@ -45,7 +45,7 @@ uint64_t node_request_timeout_ms(const struct quorate *node);
 
 /* From any thread: runs VISIT on the loop. False, and Q_CLOSED with the reason, if the node is stopping, has
  * ended, or belongs to the process that this one was forked from. */
-bool node_visit(struct quorate *node, struct loop_queue_item *visit, struct error *e);
+bool node_run_on_loop(struct quorate *node, struct loop_queue_item *visit, struct error *e);
 /* True if node_read_on_caller_thread() may succeed (option caller-reads). Any thread. */
 bool node_reads_on_callers(const struct quorate *node);
 /* These enclose a call that tries its own thread first and then the loop. node_stop() waits for such calls

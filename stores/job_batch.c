@@ -431,7 +431,7 @@ static bool repeats_other_work(const struct job_text *job, const struct write *l
     return has_other && total >= of_batch + JOB_BATCH;
 }
 
-bool job_batch_is(const struct job_batch_call *call, struct cursor rows)
+bool job_batch_detect(const struct job_batch_call *call, struct cursor rows)
 {
     struct job_text job = {.rows = rows, .changed = call->changed};
 

@@ -23,7 +23,7 @@
 
 enum { JOB_BATCH = 1000 }; /* a call whose last write changed fewer rows has left no work */
 
-/* Returns the input of job_batch_is() for the job ?1: the name and SQL of each procedure that the job may
+/* Returns the input of job_batch_detect() for the job ?1: the name and SQL of each procedure that the job may
  * call, and the name of each view with NULL. */
 #define JOB_BATCH_SQL                                                                                        \
     "WITH RECURSIVE used(name, body) AS ("                                                                   \
@@ -41,6 +41,6 @@ struct job_batch_call {
 };
 
 /* True if the job works in batches. ROWS are the result of JOB_BATCH_SQL (storage/command/result.h). */
-bool job_batch_is(const struct job_batch_call *call, struct cursor rows);
+bool job_batch_detect(const struct job_batch_call *call, struct cursor rows);
 
 #endif

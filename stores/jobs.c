@@ -324,7 +324,7 @@ static void pause_jobs(struct jobs *j, const struct outcome *outcome)
     uint64_t took_us = env_now_us(j->config->env) - j->since_us, most_us = outcome->ran_us + WAITED_US;
 
     took_us = took_us < most_us ? took_us : most_us;
-    j->paused_until_ms = now_ms(j) + (took_us + 999) / 1000 * JOBS_REST;
+    j->paused_until_ms = now_ms(j) + (took_us + 999) / 1000 * JOBS_PAUSE_FACTOR;
 }
 
 /* If a step of a rule failed for REASON, restarts the run after the next read of the table, and returns true.
@@ -404,7 +404,8 @@ static void on_sql_read(struct replica_request *request, const struct replica_an
     struct outcome outcome = take_answer(j, answer);
 
     if (!has_missed(j, &outcome)) {
-        continue_or_end_run(j, j->running, outcome.row.p != NULL && job_batch_is(&j->called, outcome.rows));
+        continue_or_end_run(j, j->running,
+                            outcome.row.p != NULL && job_batch_detect(&j->called, outcome.rows));
     }
 }
 

@@ -28,8 +28,8 @@
  * other columns are the parameters of the call. So a reader thread does the search, and the log entry only
  * names the rows that it found.
  *
- * After each call, all jobs pause for JOBS_REST times as long as the call took, so that other writes do not
- * wait. The time that a call waited for a majority counts as half a second at most.
+ * After each call, all jobs pause for JOBS_PAUSE_FACTOR times as long as the call took, so that other writes
+ * do not wait. The time that a call waited for a majority counts as half a second at most.
  *
  * Threads: loop only. */
 #ifndef QUORATE_STORES_JOBS_H
@@ -38,7 +38,7 @@
 #include "cluster/replica/replica.h"
 
 enum {
-    JOBS_REST = 9,
+    JOBS_PAUSE_FACTOR = 9,
     JOBS_MAX = 256,
     JOBS_VERSION_MAX = 64, /* bytes of a content_id() */
 };

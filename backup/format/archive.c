@@ -138,7 +138,7 @@ void archive_list_close(struct archive_list *list)
     *list = (struct archive_list){.objects = 0};
 }
 
-const struct archive_range *archive_list_behind(const struct archive_list *list, uint64_t index)
+const struct archive_range *archive_list_range_after(const struct archive_list *list, uint64_t index)
 {
     for (size_t i = 0; i < list->ranges; i++) {
         if (list->range[i].first - 1 <= index && index < list->range[i].last) {
@@ -262,7 +262,7 @@ int archive_load(struct env *env, const char *dir, const struct archive_name *na
     return rv;
 }
 
-void archive_expect(struct env *env, const char *dir, const struct archive_name *name)
+void archive_prefetch(struct env *env, const char *dir, const struct archive_name *name)
 {
     char path[WHOLE_FILE_PATH_MAX];
 
@@ -287,7 +287,7 @@ int archive_find_end(struct env *env, const char *dir, struct history_mark *ret_
             rv = error_copy(e, &why);
         }
     }
-    const struct archive_range *range = archive_list_behind(&list, mark.index - 1);
+    const struct archive_range *range = archive_list_range_after(&list, mark.index - 1);
     /* A hole may hide the last batch, so no earlier range counts. */
     if (mark.time_ms == 0 && range != NULL) {
         mark.time_ms = range->time_ms;
@@ -424,7 +424,7 @@ int archive_verify(struct env *env, const char *dir, struct archive_verify *veri
     verify->objects = verify->damaged = verify->entries = 0;
     for (size_t i = 0; rv == 0 && i < list.objects; i++) {
         for (; prefetched < list.objects && prefetched <= i + VERIFY_AHEAD; prefetched++) {
-            archive_expect(env, dir, &list.object[prefetched]);
+            archive_prefetch(env, dir, &list.object[prefetched]);
         }
         rv = verify_object(env, dir, &list.object[i], &o, verify, e);
         if (verify->progress != NULL) {

@@ -34,7 +34,7 @@ int archive_list_read(struct env *env, const char *dir, struct archive_list *ret
 void archive_list_close(struct archive_list *list); /* accepts a zeroed list */
 /* Returns the range with the entry INDEX + 1, or NULL. Its end is how far a backup at INDEX can be rolled
  * forward. */
-const struct archive_range *archive_list_behind(const struct archive_list *list, uint64_t index);
+const struct archive_range *archive_list_range_after(const struct archive_list *list, uint64_t index);
 
 /* ---- one object ---- */
 
@@ -55,7 +55,7 @@ int archive_load(struct env *env, const char *dir, const struct archive_name *na
 int archive_cut(struct env *env, const char *dir, struct archive_name *name, uint64_t index, uint64_t node,
                 struct error *e);
 /* Prefetches NAME for an archive_load() that follows soon (env_expect()). */
-void archive_expect(struct env *env, const char *dir, const struct archive_name *name);
+void archive_prefetch(struct env *env, const char *dir, const struct archive_name *name);
 
 /* ---- all objects ---- */
 

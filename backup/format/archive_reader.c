@@ -148,7 +148,7 @@ static void read_ahead(struct archive_reader *r)
         bool is_covered = r->prefetched > r->tried && name->last <= name[-1].last;
 
         if (name->last > r->index && !is_covered) {
-            archive_expect(r->env, r->dir, name);
+            archive_prefetch(r->env, r->dir, name);
         }
     }
 }

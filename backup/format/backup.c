@@ -237,7 +237,7 @@ int backup_begin(struct backup *b, const struct manifest *m, struct error *e)
     return manifest_copy(same ? old : m, &b->manifest, e);
 }
 
-bool backup_missing(const struct backup *b, uint32_t from, uint32_t *ret_chunk)
+bool backup_find_missing(const struct backup *b, uint32_t from, uint32_t *ret_chunk)
 {
     *ret_chunk = from;
     return find_missing(b, &b->manifest, ret_chunk);
@@ -303,7 +303,7 @@ static int commit_lockless(struct backup *b, struct error *e)
 
     TRY(chunk_store_list(b->chunks, e));
     TRY(claims_check(&b->claims, e));
-    if (backup_missing(b, 0, &chunk)) {
+    if (backup_find_missing(b, 0, &chunk)) {
         return error_set(e, Q_BUSY, "chunk %" PRIu32 " was removed from the object store meanwhile", chunk);
     }
     TRY(catalog_save(b->catalog, &b->manifest, e));
@@ -319,7 +319,7 @@ int backup_commit(struct backup *b, struct error *e)
 {
     uint32_t chunk;
 
-    if (backup_missing(b, 0, &chunk)) {
+    if (backup_find_missing(b, 0, &chunk)) {
         return error_set(e, Q_CONFLICT, "chunk %" PRIu32 " of backup %" PRIu64 "-%" PRIu64 " is missing",
                          chunk, b->manifest.index, b->manifest.term);
     }

@@ -67,7 +67,7 @@ void backup_close(struct backup *b); /* NULL is fine */
  * be read; Q_BUSY as claims_keep(); Q_NOMEM. */
 int backup_begin(struct backup *b, const struct manifest *m, struct error *e);
 /* Finds the first missing chunk at or after FROM. Returns false if there is none. */
-bool backup_missing(const struct backup *b, uint32_t from, uint32_t *ret_chunk);
+bool backup_find_missing(const struct backup *b, uint32_t from, uint32_t *ret_chunk);
 /* Stores a chunk, which is encoded or a delta. Ignores a chunk that is already stored. Errors, after which
  * the chunk is not stored: Q_CORRUPT it does not match the manifest; Q_CONFLICT the delta does not produce
  * the chunk, so fetch the whole chunk; Q_NO_SPACE, Q_IO, after which earlier chunks may be missing too;
@@ -80,8 +80,8 @@ bool backup_base_sums(struct backup *b, uint32_t chunk, uint8_t ret_sums[DELTA_S
  * another process has removed a chunk, so begin again; Q_NO_SPACE, Q_IO. */
 int backup_commit(struct backup *b, struct error *e);
 /* Call it after Q_NO_SPACE. Removes the chunks that interrupted attempts have left, which belong neither to a
- * backup nor to the backup in progress. Returns true if it removed some: then continue with backup_missing()
- * from chunk 0. */
+ * backup nor to the backup in progress. Returns true if it removed some: then continue with
+ * backup_find_missing() from chunk 0. */
 bool backup_make_room(struct backup *b);
 
 /* A prune removes all but the newest KEEP backups, and the backups made before BEFORE_MS (Unix time), but

@@ -351,7 +351,7 @@ static struct fetch *next_fetch(struct copy *c)
         }
         unused = !c->fetch[i].used ? &c->fetch[i] : unused;
     }
-    if (unused == NULL || !backup_missing(c->backup, c->next, &chunk)) {
+    if (unused == NULL || !backup_find_missing(c->backup, c->next, &chunk)) {
         return NULL;
     }
     c->next = chunk + 1;
@@ -404,7 +404,7 @@ static bool is_done(const struct copy *c)
             return false;
         }
     }
-    return !backup_missing(c->backup, c->next, &chunk);
+    return !backup_find_missing(c->backup, c->next, &chunk);
 }
 
 /* Fetches what the backup lacks of the manifest, several chunks at once. One that comes damaged is asked for
@@ -431,7 +431,7 @@ static int fetch_chunks(struct copy *c, struct error *e)
         rv = wire_new(&config, &c->wire, e);
     }
     progress_begin(&c->progress, "chunks", "copied");
-    for (uint32_t i = 0; backup_missing(c->backup, i, &i); i++) {
+    for (uint32_t i = 0; backup_find_missing(c->backup, i, &i); i++) {
         c->progress.facts.bytes_total += manifest_chunk_bytes(&c->manifest, i);
     }
     pace_init(&c->pace, c->config->rate, clock_us());

@@ -72,7 +72,7 @@ static uint64_t end_of_hole(const struct restore_source *s, uint64_t index)
 
 static uint64_t last_reached(const struct restore_source *s, const struct catalog_entry *backup)
 {
-    const struct archive_range *range = archive_list_behind(&s->log, backup->index);
+    const struct archive_range *range = archive_list_range_after(&s->log, backup->index);
 
     return range != NULL ? range->last : backup->index;
 }
@@ -227,7 +227,7 @@ static int judge_end(const struct restore_source *s, const struct search *found,
 {
     const struct restore_reach reach = restore_source_reach(s, backup);
     bool is_backup = backup->index == found->index;
-    bool has_log = archive_list_behind(&s->log, found->index - 1) != NULL;
+    bool has_log = archive_list_range_after(&s->log, found->index - 1) != NULL;
     bool log_follows = reach.hole_last != 0 && backup_up_to(s, reach.hole_last) == backup;
 
     if (is_backup && backup->mark.time_ms == found->at_ms) {

@@ -440,7 +440,7 @@ int client_reason(void *curl, const struct buf *body)
     char words[ERROR_TEXT_MAX];
 
     if (name != NULL || status_of(curl) < 500) {
-        return name != NULL ? error_named(name) : 0;
+        return name != NULL ? error_from_name(name) : 0;
     }
     client_words(body, words, sizeof words);
     return node_words_in(words, WORDS_NO_LEADER) ? Q_NO_LEADER : 0;

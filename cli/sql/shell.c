@@ -203,7 +203,7 @@ struct shell {
     History *history;
     char *names;                         /* of list_names(); NULL: to be asked for */
     struct sql_script script;            /* what was typed and not run yet */
-    bool gives_up;                       /* Ctrl-C was typed where it had no statement to drop */
+    bool is_cancelled;                   /* Ctrl-C was typed where it had no statement to drop */
     bool pastes;                         /* the terminal marks what is pasted */
     bool unsaved;                        /* the history has lines that its file has not */
     char history_path[HISTORY_PATH_MAX]; /* "": there is none */
@@ -309,7 +309,7 @@ static unsigned char drop_line(EditLine *line, int key)
     struct shell *shell = shell_of(line);
 
     (void)key;
-    shell->gives_up = el_line(line)->lastchar == el_line(line)->buffer && !is_within_statement(shell);
+    shell->is_cancelled = el_line(line)->lastchar == el_line(line)->buffer && !is_within_statement(shell);
     cancelled = 1;
     printf("^C\n");
     fflush(stdout);
@@ -446,7 +446,7 @@ static void read_lines(struct shell *shell)
         const char *line;
 
         cancelled = 0;
-        shell->gives_up = false;
+        shell->is_cancelled = false;
         el_set(shell->line, EL_PREP_TERM, 1); /* before the prompt: Ctrl-C is a key from now on */
         fputs(shell->pastes ? "\033[?2004h" : "", stdout);
         line = el_gets(shell->line, &n);
@@ -454,7 +454,7 @@ static void read_lines(struct shell *shell)
         fflush(stdout);
         if (cancelled) {
             shell->script.text.len = shell->script.held;
-            if (shell->gives_up) {
+            if (shell->is_cancelled) {
                 roll_back(shell, "");
             }
             continue;

@@ -283,9 +283,11 @@ static int take_answer(struct sql_stream *s, FILE *body, struct buf *result, str
         return error_set(e, Q_CORRUPT, "the answer is not that of a quorated node: it has no results");
     }
     replace(&s->baton, json_string_value(json_object_get(root, "baton")));
-    s->phase = json_is_true(autocommit)                    ? SQL_AUTOCOMMIT
-               : json_is_object(json_array_get(errors, 1)) ? SQL_FAILED
-                                                           : SQL_OPEN;
+    if (json_is_true(autocommit)) {
+        s->phase = SQL_AUTOCOMMIT;
+    } else {
+        s->phase = json_is_object(json_array_get(errors, 1)) ? SQL_FAILED : SQL_OPEN;
+    }
     rv = json_is_object(json_array_get(errors, 0))
              ? statement_error_of(e, answer_text(json_array_get(errors, 0), "message"))
              : put_item(result, body, json_array_get(json_object_get(batch, "step_results"), 0), e);

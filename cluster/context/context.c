@@ -27,5 +27,5 @@ int context_keep_wal_name(const struct context *c, struct error *e)
 
 int context_check(const struct context *c, struct error *e)
 {
-    return context_ends(c) ? error_set(e, Q_CLOSED, "this node is stopping") : 0;
+    return context_is_stopping(c) ? error_set(e, Q_CLOSED, "this node is stopping") : 0;
 }

@@ -73,7 +73,7 @@ struct context {
 };
 
 /* True if the node accepts no new work. */
-static inline bool context_ends(const struct context *c)
+static inline bool context_is_stopping(const struct context *c)
 {
     return c->stopping || c->dead;
 }

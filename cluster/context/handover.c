@@ -26,7 +26,7 @@ bool handover_may_begin(const struct context *c)
     return h->open == 0 || now - h->since_ms >= HANDOVER_WAIT_MS;
 }
 
-bool handover_holds(const struct context *c)
+bool handover_blocks_transactions(const struct context *c)
 {
     return was_asked_within(c, HANDOVER_TRANSFER_MS) &&
            env_now_ms(c->env) - c->handover->since_ms < HANDOVER_WAIT_MS + HANDOVER_TRANSFER_MS;

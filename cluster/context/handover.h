@@ -24,6 +24,6 @@ struct handover {
 /* Begins or continues a handover. True if the transfer may begin; else call it again at the next tick. */
 bool handover_may_begin(const struct context *c);
 /* True if a new transaction must wait. */
-bool handover_holds(const struct context *c);
+bool handover_blocks_transactions(const struct context *c);
 
 #endif

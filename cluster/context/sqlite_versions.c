@@ -327,7 +327,7 @@ static bool cluster_is_new(const struct sqlite_versions *v)
     return consensus_is_new(v->context->consensus) && consensus_leader(v->context->consensus) == 0;
 }
 
-bool sqlite_versions_hold_back(const struct sqlite_versions *v, struct error *ret_why)
+bool sqlite_versions_block_bootstrap(const struct sqlite_versions *v, struct error *ret_why)
 {
     char list[LIST_BYTES] = "";
 

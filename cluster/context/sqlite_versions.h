@@ -78,7 +78,7 @@ bool sqlite_versions_may_differ(const struct sqlite_versions *v);
 int sqlite_versions_check_leader(const struct sqlite_versions *v, uint64_t id, struct error *e);
 /* True if the cluster is new, and does not begin because versions differ. RET_WHY then gets "leader not
  * found: ...". */
-bool sqlite_versions_hold_back(const struct sqlite_versions *v, struct error *ret_why);
+bool sqlite_versions_block_bootstrap(const struct sqlite_versions *v, struct error *ret_why);
 /* True if versions differ in a cluster that has begun. RET_TEXT then lists the version of each member, and
  * the leading version. */
 bool sqlite_versions_describe(const struct sqlite_versions *v, char ret_text[ERROR_TEXT_MAX]);

@@ -44,7 +44,7 @@ void drain_run(struct drain *d, struct env_work *work)
     uint64_t now = env_now_us(d->context->env);
 
     if (d->open == 0 || d->waiting != NULL || d->running != NULL || now < d->not_before_us ||
-        context_ends(d->context)) {
+        context_is_stopping(d->context)) {
         env_run(d->context->env, work);
         return;
     }

@@ -465,7 +465,7 @@ void snapshots_tick(struct snapshots *s)
             drop_kept(s, &s->kept.of[i - 1]);
         }
     }
-    if (s->phase != SNAPSHOTS_IDLE || context_ends(s->context) || now < s->again_ms) {
+    if (s->phase != SNAPSHOTS_IDLE || context_is_stopping(s->context) || now < s->again_ms) {
         return;
     }
     if (s->wanted) {
@@ -483,7 +483,7 @@ void snapshots_tick(struct snapshots *s)
 
 void snapshots_request(struct snapshots *s)
 {
-    if (!snapshots_taking(s) && !context_ends(s->context)) {
+    if (!snapshots_taking(s) && !context_is_stopping(s->context)) {
         s->wanted = true;
         s->since_ms = env_now_ms(s->context->env);
         snapshots_tick(s);
@@ -498,7 +498,7 @@ bool snapshots_taking(const struct snapshots *s)
 
 int snapshots_lend(struct snapshots *s, struct file_loan *loan, struct error *e)
 {
-    if (context_ends(s->context)) {
+    if (context_is_stopping(s->context)) {
         return error_set(e, Q_CLOSED, "this node is stopping");
     }
     if (snapshots_taking(s)) {

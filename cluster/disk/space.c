@@ -251,7 +251,7 @@ static void on_job_done(struct env_work *work)
         s->context->fatal(s->context, &s->error);
         return;
     }
-    if (context_ends(s->context)) {
+    if (context_is_stopping(s->context)) {
         return;
     }
     publish_measurement(s);
@@ -280,7 +280,7 @@ static void on_job_done(struct env_work *work)
 
 void space_tick(struct space *s)
 {
-    if (context_ends(s->context) || s->busy) {
+    if (context_is_stopping(s->context) || s->busy) {
         return;
     }
     if (!s->full && lacks_room(s)) {

@@ -59,7 +59,7 @@ static void explain_superseded(const struct context *c, const struct bootstrap *
               by, id, c->config->dir, id, address_of(c, by), id, address_of(c, id), id);
 }
 
-bool replica_waits_to_begin(void *ctx, struct error *ret_why)
+bool operator_log_waits_to_begin(void *ctx, struct error *ret_why)
 {
     const struct context *c = ctx;
     const struct bootstrap *b = consensus_bootstrap(c->consensus);
@@ -68,7 +68,7 @@ bool replica_waits_to_begin(void *ctx, struct error *ret_why)
     const char *kind = restored ? "restored" : "new";
     char missing[LIST_BYTES];
 
-    if (!consensus_superseded(c->consensus) && sqlite_versions_hold_back(c->sqlite_versions, ret_why)) {
+    if (!consensus_superseded(c->consensus) && sqlite_versions_block_bootstrap(c->sqlite_versions, ret_why)) {
         return true;
     }
     if (!b->waits || consensus_removed(c->consensus)) {
@@ -108,7 +108,8 @@ void operator_log_bootstrap(struct bootstrap_log *l, struct context *c)
     uint64_t now = env_now_ms(c->env);
     struct error why;
 
-    if (!replica_waits_to_begin(c, &why) || c->stopping || (superseded && !c->membership->id_holder.asked)) {
+    if (!operator_log_waits_to_begin(c, &why) || c->stopping ||
+        (superseded && !c->membership->id_holder.asked)) {
         return;
     }
     if (l->next_ms == 0) { /* a normal start of all nodes takes less than a second, and is not logged */

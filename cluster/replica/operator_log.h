@@ -23,7 +23,7 @@ struct bootstrap_log {
 };
 
 /* Implements waits_to_begin of struct context, which is CTX. */
-bool replica_waits_to_begin(void *ctx, struct error *ret_why);
+bool operator_log_waits_to_begin(void *ctx, struct error *ret_why);
 /* Logs why this node waits: after a second, then once a minute, and when the reason changes. Call it at each
  * tick. */
 void operator_log_bootstrap(struct bootstrap_log *l, struct context *c);

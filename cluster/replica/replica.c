@@ -123,7 +123,7 @@ void replica_on_space_changed(void *ctx)
     capacity_changed(ctx);
 }
 
-void replica_consensus_sends(void *ctx, uint64_t to, const uint8_t *bytes, size_t n)
+void replica_on_consensus_send(void *ctx, uint64_t to, const uint8_t *bytes, size_t n)
 {
     context_send(ctx, to, PEERS_URGENT, FRAME_CONSENSUS, bytes, n);
 }
@@ -205,7 +205,7 @@ void replica_on_compacted(void *ctx, uint64_t index, const struct error *failed)
     }
 }
 
-void replica_on_hanging_try(void *ctx)
+void replica_on_trial_hung(void *ctx)
 {
     struct replica *r = replica_of(ctx);
     struct error e;
@@ -599,7 +599,7 @@ void replica_step_down(struct replica *r, void (*done)(void *ctx))
 {
     struct error ignored; /* replica_stop() tries again, and logs a failure */
 
-    if (context_ends(&r->context) || !consensus_leads(r->context.consensus) || other_voters(r) == 0 ||
+    if (context_is_stopping(&r->context) || !consensus_leads(r->context.consensus) || other_voters(r) == 0 ||
         membership_hand_over(&r->membership, 0, &ignored) != 0) {
         done(r->config.ctx);
         return;

@@ -107,14 +107,14 @@ static inline struct replica *replica_of(void *ctx)
 /* Callbacks of the modules. CTX is the replica. */
 void replica_on_fatal(void *ctx, const struct error *why);
 void replica_on_changed(void *ctx);
-void replica_consensus_sends(void *ctx, uint64_t to, const uint8_t *bytes, size_t n);
+void replica_on_consensus_send(void *ctx, uint64_t to, const uint8_t *bytes, size_t n);
 /* Gives the batcher and the applier the state of the cluster that they need, so that a write need not ask for
  * it. Call it when a member, or its vote, connection, command version, SQLite or disk space may have
  * changed. */
 void replica_update_writes(void *ctx);
 void replica_on_space_changed(void *ctx);
 void replica_on_compacted(void *ctx, uint64_t index, const struct error *failed);
-void replica_on_hanging_try(void *ctx);
+void replica_on_trial_hung(void *ctx);
 /* Starts consensus, or the recovery of a damaged log. The peer connections must be open. */
 int replica_run(void *ctx, struct error *e);
 void replica_on_advanced(void *ctx);

@@ -491,7 +491,7 @@ static int open_consensus(struct replica *r, struct error *e)
         .cache_bytes = r->config.cache_bytes,
         .swap = installer_finish,
         .applied = open_database,
-        .send = replica_consensus_sends,
+        .send = replica_on_consensus_send,
         .changed = replica_on_changed,
         .replaced = fence_replaced,
         .fetch = installer_fetch,
@@ -635,7 +635,7 @@ static int open_modules(struct replica *r, struct error *e)
     r->logged_version = applier_position(r->context.applier)->command_version;
     TRY(confirmations_open(&r->confirmations, e));
     TRY(rpc_new(&r->context, &r->context.rpc, e));
-    TRY(trials_new(&r->context, fence_apply_failed, replica_on_hanging_try, &r->context.trials, e));
+    TRY(trials_new(&r->context, fence_apply_failed, replica_on_trial_hung, &r->context.trials, e));
     TRY(turn_open(&r->turn, e));
     TRY(drain_open(&r->drain, e));
     TRY(requests_open(&r->requests, e));
@@ -656,7 +656,7 @@ static void link_modules(struct replica *r, struct env *env)
     r->context.config = &r->config;
     r->context.env = env;
     r->context.fatal = replica_on_fatal;
-    r->context.waits_to_begin = replica_waits_to_begin;
+    r->context.waits_to_begin = operator_log_waits_to_begin;
     r->context.requests = &r->requests;
     r->context.turn = &r->turn;
     r->context.handover = &r->handover;

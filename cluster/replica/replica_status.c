@@ -153,7 +153,7 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
     s->transaction.waiting = turn_waiting(&r->turn);
     s->voters = r->config.voters;
     s->removed = consensus_removed(r->context.consensus);
-    if (replica_waits_to_begin(r, &waits)) {
+    if (operator_log_waits_to_begin(r, &waits)) {
         snprintf(s->waits, sizeof s->waits, "%s", waits.text);
     }
     snprintf(s->reconciler, sizeof s->reconciler, "%s", r->membership.reconciler.waits);

@@ -70,7 +70,7 @@ void key_clock_tick(struct key_clock *k, struct context *context)
     }
     k->context = context;
     k->due_ms = now + KEY_CLOCK_INTERVAL_MS;
-    if (started && consensus_leads(context->consensus) && !context_ends(context) &&
+    if (started && consensus_leads(context->consensus) && !context_is_stopping(context) &&
         command_version_has(command_version_next(context), ABILITY_KEY_AGE)) {
         struct buf command = key_clock_command(
             k, COMMAND_SQL_QUERY, "SELECT 1 FROM quorate_answers WHERE key > zeroblob(16) LIMIT 1");

@@ -1135,7 +1135,7 @@ const char *requests_check_state(const struct requests *rs)
                 return "requests: a request is on the list of its phase";
             }
             if (q->phase == REQUEST_CATCHING_UP && q->answer.index <= applied(rs) &&
-                !context_ends(rs->context)) {
+                !context_is_stopping(rs->context)) {
                 return "requests: no read waits for an index that is applied";
             }
             if (q->phase == REQUEST_ASKING_HERE && list_empty(&q->asking.link)) {

@@ -646,7 +646,7 @@ static void thread_done(struct env_work *work)
     if (t->state == SNAPSHOT_FETCHING) {
         fetch_done(t);
     }
-    if (context_ends(t->context)) {
+    if (context_is_stopping(t->context)) {
         return;
     }
     if (t->rv == Q_IO) {
@@ -668,7 +668,7 @@ void snapshot_receiver_want(struct snapshot_receiver *t, uint64_t index)
 
     t->needed = true;
     t->at_least = more ? index : t->at_least;
-    if (context_ends(t->context)) {
+    if (context_is_stopping(t->context)) {
         return;
     }
     if (t->state == SNAPSHOT_IDLE) {
@@ -694,7 +694,7 @@ void snapshot_receiver_end(struct snapshot_receiver *t, bool clear)
     t->at_least = 0;
     t->reports_staged = false;
     t->clear = clear;
-    if (t->busy || context_ends(t->context)) {
+    if (t->busy || context_is_stopping(t->context)) {
         return;
     }
     fetch_end(t);
@@ -762,7 +762,7 @@ int snapshot_receiver_received(struct snapshot_receiver *t, uint64_t from, const
     struct snapshot_answer answer;
     int rv = snapshot_get_answer(body, n, &answer, e);
 
-    if (rv != 0 || context_ends(t->context) || answer.head.session != t->last.session) {
+    if (rv != 0 || context_is_stopping(t->context) || answer.head.session != t->last.session) {
         return rv;
     }
     metric_add(&t->counters[C_RECEIVED_BYTES], (int64_t)n);
@@ -797,7 +797,7 @@ const struct manifest *snapshot_receiver_tick(struct snapshot_receiver *t)
         t->rate_since_ms = now;
         t->rate_bytes = 0;
     }
-    if (context_ends(t->context) || t->busy || !t->needed || now < t->retry_at_ms) {
+    if (context_is_stopping(t->context) || t->busy || !t->needed || now < t->retry_at_ms) {
         return NULL;
     }
     if (t->state > SNAPSHOT_ASKING && t->state < SNAPSHOT_STAGED && now - t->last_log_ms >= PROGRESS_LOG_MS) {
@@ -889,7 +889,7 @@ static const char *check_fetching(const struct snapshot_receiver *t)
 
 const char *snapshot_receiver_check_state(const struct snapshot_receiver *t)
 {
-    if (t->state == SNAPSHOT_IDLE || context_ends(t->context)) {
+    if (t->state == SNAPSHOT_IDLE || context_is_stopping(t->context)) {
         return NULL;
     }
     if (!t->needed && !t->busy) {

@@ -180,7 +180,7 @@ static void read_done(struct env_work *work)
 
     assert(s->busy);
     s->busy = false;
-    if (context_ends(s->context)) {
+    if (context_is_stopping(s->context)) {
         return;
     }
     if (why.code == Q_OK) {
@@ -201,7 +201,7 @@ static void read_done(struct env_work *work)
 /* Starts to read the answer to the oldest question, if the rate limit allows. */
 static void serve_next(struct snapshot_sender *s)
 {
-    if (s->busy || context_ends(s->context) || s->count == 0 ||
+    if (s->busy || context_is_stopping(s->context) || s->count == 0 ||
         !pace_allows(&s->pace, env_now_us(s->context->env))) {
         return;
     }
@@ -292,7 +292,7 @@ int snapshot_sender_received(struct snapshot_sender *s, uint64_t from, const uin
     struct error why;
 
     TRY(snapshot_get_question(body, n, &q, e));
-    if (context_ends(s->context)) {
+    if (context_is_stopping(s->context)) {
         return 0;
     }
     int rv = fence_may_send_snapshot(s->context, from, &why);

@@ -6,17 +6,17 @@
 #include "cluster/requests/requests.h"
 #include "cluster/streams/skip_record.h"
 
-void attempt_init(struct attempt *a, struct context *context, const struct stream_request_body *order,
+void attempt_init(struct attempt *a, struct context *context, const struct stream_request_body *body,
                   const struct steps_summary *summary, size_t max)
 {
     a->context = context;
-    a->order = order;
+    a->body = body;
     a->summary = *summary;
-    a->hash = XXH3_64bits(order->steps.p, cursor_left(&order->steps));
+    a->hash = XXH3_64bits(body->steps.p, cursor_left(&body->steps));
     a->index = 0;
     a->may_have_written = false;
     a->replay = REPLAY_NONE;
-    stream_run_init(&a->run, &order->stream, order->steps, order->has_rights ? &order->rights : NULL,
+    stream_run_init(&a->run, &body->stream, body->steps, body->has_rights ? &body->rights : NULL,
                     store_foreign_keys(context->store), max);
     a->run.is_concurrent = context->config->concurrent;
     a->run.knows_concurrent = command_version_has(command_version_next(context), ABILITY_CHAIN);
@@ -41,9 +41,9 @@ static struct command_key key_of(const struct attempt *a, uint32_t step)
     uint8_t name[STREAM_ID_BYTES + 8 + 8 + 4];
     struct command_key key = {.only_rows = false};
 
-    memcpy(name, a->order->stream.id, STREAM_ID_BYTES);
-    put_le64(name + STREAM_ID_BYTES, a->order->account);
-    put_le64(name + STREAM_ID_BYTES + 8, a->order->stream.request);
+    memcpy(name, a->body->stream.id, STREAM_ID_BYTES);
+    put_le64(name + STREAM_ID_BYTES, a->body->account);
+    put_le64(name + STREAM_ID_BYTES + 8, a->body->stream.request);
     put_le32(name + STREAM_ID_BYTES + 16, step);
     XXH128_hash_t hash = XXH3_128bits(name, sizeof name);
     put_le64(key.name, hash.low64);
@@ -54,18 +54,18 @@ static struct command_key key_of(const struct attempt *a, uint32_t step)
 
 int attempt_seal(struct attempt *a, bool writes, uint32_t step, struct error *e)
 {
-    const struct stream_request_body *order = a->order;
+    const struct stream_request_body *body = a->body;
 
-    if (order->has_rights) {
-        command_set_rights(&a->command, &order->rights);
+    if (body->has_rights) {
+        command_set_rights(&a->command, &body->rights);
     }
     if (writes) {
         const struct command_key key = key_of(a, step);
 
         command_put_key(&a->command, &key);
     }
-    if (writes && cursor_left(&order->sender) > 0 && store_audits(a->context->store)) {
-        command_add_sender(&a->command, order->sender.p, cursor_left(&order->sender));
+    if (writes && cursor_left(&body->sender) > 0 && store_audits(a->context->store)) {
+        command_add_sender(&a->command, body->sender.p, cursor_left(&body->sender));
     }
     return buf_check(&a->command, "the command", e);
 }
@@ -134,7 +134,7 @@ static void read_answers(struct attempt *a, const struct command_key *key, bool 
     a->request = (struct replica_request){.command = a->command.data,
                                           .len = a->command.len,
                                           .level = READ_LINEARIZABLE,
-                                          .timeout_ms = a->order->timeout_ms,
+                                          .timeout_ms = a->body->timeout_ms,
                                           .only_index = only_index,
                                           .done = on_read};
     requests_submit(a->context->requests, &a->request);
@@ -165,7 +165,7 @@ static void on_key_taken(struct replica_request *request, const struct replica_a
     struct error e = answer->error;
 
     attempt_note_index(a, answer->index);
-    if (e.code == Q_UNKNOWN && !context_ends(a->context) && now < a->deadline_ms) {
+    if (e.code == Q_UNKNOWN && !context_is_stopping(a->context) && now < a->deadline_ms) {
         request->timeout_ms = a->deadline_ms - now;
         requests_submit(a->context->requests, request);
         return;
@@ -193,11 +193,11 @@ static void take_key(struct attempt *a, uint32_t step)
         return;
     }
     a->step = step;
-    a->deadline_ms = env_now_ms(a->context->env) + a->order->timeout_ms;
+    a->deadline_ms = env_now_ms(a->context->env) + a->body->timeout_ms;
     a->request = (struct replica_request){.command = a->command.data,
                                           .len = a->command.len,
                                           .level = READ_STRONG,
-                                          .timeout_ms = a->order->timeout_ms,
+                                          .timeout_ms = a->body->timeout_ms,
                                           .done = on_key_taken};
     requests_submit(a->context->requests, &a->request);
 }
@@ -238,7 +238,7 @@ void attempt_skip(struct attempt *a, uint32_t step, const struct stream_run_mark
 
 int attempt_take_skip(struct attempt *a, struct cursor record, struct error *e)
 {
-    return skip_record_take(record, a->order->steps, &a->run)
+    return skip_record_take(record, a->body->steps, &a->run)
                ? 0
                : error_set(e, Q_CONFLICT,
                            "an earlier attempt at this request has skipped a write, and its answer was too "

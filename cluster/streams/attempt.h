@@ -15,7 +15,7 @@
 /* The caller provides the memory. */
 struct attempt {
     struct context *context;
-    const struct stream_request_body *order;
+    const struct stream_request_body *body;
     struct steps_summary summary;
     uint64_t hash; /* of the steps */
     struct stream_run run;
@@ -31,8 +31,8 @@ struct attempt {
     void (*recalled)(struct attempt *a, const struct cursor *result, const struct error *failed);
 };
 
-/* ORDER is kept. SUMMARY describes its steps. MAX limits the bytes of the outcomes. */
-void attempt_init(struct attempt *a, struct context *context, const struct stream_request_body *order,
+/* BODY is kept. SUMMARY describes its steps. MAX limits the bytes of the outcomes. */
+void attempt_init(struct attempt *a, struct context *context, const struct stream_request_body *body,
                   const struct steps_summary *summary, size_t max);
 void attempt_close(struct attempt *a);
 void attempt_note_index(struct attempt *a, uint64_t index);

@@ -47,7 +47,7 @@ static void begin_round(struct leader_check *l)
 {
     static const char sql[] = "SELECT 1";
 
-    if (l->is_pending || l->wanted <= l->confirmed || context_ends(l->context)) {
+    if (l->is_pending || l->wanted <= l->confirmed || context_is_stopping(l->context)) {
         return;
     }
     l->command.max = SIZE_MAX;

@@ -176,7 +176,7 @@ static void on_key_settled(struct attempt *a, const struct cursor *result, const
     }
     if (own.phase == STREAM_OPEN && (failed != NULL || now->phase != STREAM_OPEN || now->term != own.term ||
                                      now->transaction != own.transaction)) {
-        transactions_fail_stream(a->context->transactions, a->order); /* the client will never learn of it */
+        transactions_fail_stream(a->context->transactions, a->body); /* the client will never learn of it */
     }
     r->may_differ = r->may_differ && r->passed.kind == PASSED_COMMAND;
     r->passed.kind = PASSED_NONE;
@@ -289,7 +289,7 @@ static void on_answer(struct replica_request *request, const struct replica_answ
     r->unknown = e.code == Q_UNKNOWN || (r->unknown && e.code != Q_OK);
     if (e.code == Q_OK) {
         take_answer(r, answer);
-    } else if (e.code == Q_UNKNOWN && !context_ends(a->context) &&
+    } else if (e.code == Q_UNKNOWN && !context_is_stopping(a->context) &&
                env_now_ms(a->context->env) < r->deadline_ms) {
         runner_submit(r); /* its key makes a repeat safe */
     } else if (answer->replay != REPLAY_NONE) {
@@ -353,13 +353,13 @@ static void send_steps(struct runner *r, struct cursor steps, uint32_t count, bo
     a->request = (struct replica_request){
         .command = a->command.data,
         .len = a->command.len,
-        .level = surely_writes ? READ_STRONG : a->order->level,
+        .level = surely_writes ? READ_STRONG : a->body->level,
         .spill = surely_writes ? NULL : r->spill,
         .abandoned = r->abandoned != NULL ? is_abandoned : NULL,
         .done = on_answer,
     };
     r->unknown = false;
-    r->deadline_ms = env_now_ms(a->context->env) + a->order->timeout_ms;
+    r->deadline_ms = env_now_ms(a->context->env) + a->body->timeout_ms;
     runner_submit(r);
 }
 
@@ -437,7 +437,7 @@ void runner_start(struct runner *r)
     r->may_differ = false;
     r->passed.kind = PASSED_NONE;
     if (a->run.stream.phase == STREAM_FAILED) {
-        transactions_fail_stream(a->context->transactions, a->order);
+        transactions_fail_stream(a->context->transactions, a->body);
     }
     if (a->run.stream.phase == STREAM_OPEN) {
         transactions_run(a->context->transactions, &r->part); /* even without steps, to count the request */

@@ -7,7 +7,7 @@
 /* The caller embeds a request, fills the first part, and does not touch it until DONE. DONE is called exactly
  * once, on the loop, and never inside replica_submit_stream(). */
 struct stream_request {
-    struct stream_request_body order; /* its cursors are kept until DONE */
+    struct stream_request_body body; /* its cursors are kept until DONE */
     /* Optional: takes the rows of large reads outside of transactions (result_spill.h). */
     struct result_spill *spill;
     void (*done)(struct stream_request *, const struct stream_answer *);

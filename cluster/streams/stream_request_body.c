@@ -2,38 +2,38 @@
 
 enum { TIMEOUT_MAX_MS = 31 * 24 * 3600 * 1000u };
 
-void stream_request_body_put(struct buf *b, const struct stream_request_body *order)
+void stream_request_body_put(struct buf *b, const struct stream_request_body *body)
 {
-    stream_put(b, &order->stream);
-    buf_put_u64(b, order->account);
-    buf_put_u8(b, order->has_rights);
-    buf_put_u32(b, order->rights.bits);
-    buf_put_blob(b, order->rights.calls.p, cursor_left(&order->rights.calls));
-    buf_put_blob(b, order->sender.p, cursor_left(&order->sender));
-    buf_put_u8(b, (uint8_t)order->level);
-    buf_put_u64(b, order->timeout_ms);
-    buf_put_bytes(b, order->steps.p, cursor_left(&order->steps));
+    stream_put(b, &body->stream);
+    buf_put_u64(b, body->account);
+    buf_put_u8(b, body->has_rights);
+    buf_put_u32(b, body->rights.bits);
+    buf_put_blob(b, body->rights.calls.p, cursor_left(&body->rights.calls));
+    buf_put_blob(b, body->sender.p, cursor_left(&body->sender));
+    buf_put_u8(b, (uint8_t)body->level);
+    buf_put_u64(b, body->timeout_ms);
+    buf_put_bytes(b, body->steps.p, cursor_left(&body->steps));
 }
 
 int stream_request_body_get(struct cursor bytes, struct stream_request_body *ret_order, struct error *e)
 {
-    struct stream_request_body order;
-    bool good = stream_get(&bytes, &order.stream);
+    struct stream_request_body body;
+    bool good = stream_get(&bytes, &body.stream);
 
-    order.account = cursor_u64(&bytes);
-    order.has_rights = cursor_u8(&bytes) != 0;
-    order.rights.bits = cursor_u32(&bytes);
-    order.rights.calls = cursor_blob(&bytes);
-    order.sender = cursor_blob(&bytes);
+    body.account = cursor_u64(&bytes);
+    body.has_rights = cursor_u8(&bytes) != 0;
+    body.rights.bits = cursor_u32(&bytes);
+    body.rights.calls = cursor_blob(&bytes);
+    body.sender = cursor_blob(&bytes);
     uint8_t level = cursor_u8(&bytes);
-    order.timeout_ms = cursor_u64(&bytes);
-    if (!good || bytes.bad || level > READ_STRONG || cursor_left(&order.rights.calls) > RIGHTS_CALLS_MAX) {
+    body.timeout_ms = cursor_u64(&bytes);
+    if (!good || bytes.bad || level > READ_STRONG || cursor_left(&body.rights.calls) > RIGHTS_CALLS_MAX) {
         return error_set(e, Q_CORRUPT, "the request of a stream does not follow its format");
     }
-    order.level = (enum read_level)level;
-    order.timeout_ms = order.timeout_ms < TIMEOUT_MAX_MS ? order.timeout_ms : TIMEOUT_MAX_MS;
-    order.steps = bytes;
-    *ret_order = order;
+    body.level = (enum read_level)level;
+    body.timeout_ms = body.timeout_ms < TIMEOUT_MAX_MS ? body.timeout_ms : TIMEOUT_MAX_MS;
+    body.steps = bytes;
+    *ret_order = body;
     return 0;
 }
 

@@ -47,7 +47,7 @@ struct stream_answer {
     uint64_t index;         /* the highest log index that it reflects */
 };
 
-void stream_request_body_put(struct buf *b, const struct stream_request_body *order);
+void stream_request_body_put(struct buf *b, const struct stream_request_body *body);
 /* RET_ORDER is borrowed from BYTES. Its steps are not checked. Errors: Q_CORRUPT. */
 int stream_request_body_get(struct cursor bytes, struct stream_request_body *ret_order, struct error *e);
 

@@ -30,8 +30,8 @@ struct served {
 struct run {
     struct runner runner;
     struct served *served;
-    struct stream_request_body order;
-    uint8_t bytes[]; /* ORDER points into these */
+    struct stream_request_body body;
+    uint8_t bytes[]; /* BODY points into these */
 };
 
 struct forwarded_stream {
@@ -137,8 +137,8 @@ static int decode_request(struct run *run, struct cursor bytes, struct steps_sum
                           struct error *e)
 {
     memcpy(run->bytes, bytes.p, cursor_left(&bytes));
-    TRY(stream_request_body_get(cursor_of(run->bytes, cursor_left(&bytes)), &run->order, e));
-    return steps_check(run->order.steps, ret_summary, e);
+    TRY(stream_request_body_get(cursor_of(run->bytes, cursor_left(&bytes)), &run->body, e));
+    return steps_check(run->body.steps, ret_summary, e);
 }
 
 static int stream_server_start(struct stream_server *s, struct cursor bytes, uint64_t hash,
@@ -162,11 +162,11 @@ static int stream_server_start(struct stream_server *s, struct cursor bytes, uin
     }
     assert(s->runs < RUNS_MAX);
     *served = (struct served){.owner = s,
-                              .account = run->order.account,
-                              .request = run->order.stream.request,
+                              .account = run->body.account,
+                              .request = run->body.stream.request,
                               .hash = hash,
                               .run = run};
-    memcpy(served->id, run->order.stream.id, sizeof served->id);
+    memcpy(served->id, run->body.stream.id, sizeof served->id);
     list_init(&served->waiters);
     buf_init(&served->answer, SIZE_MAX);
     list_push(&s->running, &served->link);
@@ -176,21 +176,21 @@ static int stream_server_start(struct stream_server *s, struct cursor bytes, uin
     run->served = served;
     run->runner.done = on_run;
     run->runner.abandoned = is_abandoned;
-    attempt_init(&run->runner.part.attempt, s->context, &run->order, &summary,
+    attempt_init(&run->runner.part.attempt, s->context, &run->body, &summary,
                  max < STREAM_REQUEST_BYTES_MAX ? (size_t)max : STREAM_REQUEST_BYTES_MAX);
     runner_start(&run->runner);
     return 0;
 }
 
-/* The newest request of ORDER's stream, or NULL. */
+/* The newest request of BODY's stream, or NULL. */
 static struct served *stream_server_find(const struct stream_server *s,
-                                         const struct stream_request_body *order)
+                                         const struct stream_request_body *body)
 {
-    LIST_EACH (&s->by_id[order->stream.id[0]], link) {
+    LIST_EACH (&s->by_id[body->stream.id[0]], link) {
         struct served *served = CONTAINER_OF(link, struct served, same_id);
 
-        if (!served->is_void && memcmp(served->id, order->stream.id, sizeof served->id) == 0 &&
-            served->account == order->account) {
+        if (!served->is_void && memcmp(served->id, body->stream.id, sizeof served->id) == 0 &&
+            served->account == body->account) {
             return served;
         }
     }
@@ -200,12 +200,12 @@ static struct served *stream_server_find(const struct stream_server *s,
 static int ask_stream_server(struct stream_server *s, struct cursor bytes, struct stream_waiter *waiter,
                              struct error *e)
 {
-    struct stream_request_body order;
+    struct stream_request_body body;
 
-    TRY(stream_request_body_get(bytes, &order, e));
-    uint64_t hash = XXH3_64bits(order.steps.p, cursor_left(&order.steps));
-    struct served *last = stream_server_find(s, &order);
-    if (last != NULL && last->request == order.stream.request && last->hash == hash) {
+    TRY(stream_request_body_get(bytes, &body, e));
+    uint64_t hash = XXH3_64bits(body.steps.p, cursor_left(&body.steps));
+    struct served *last = stream_server_find(s, &body);
+    if (last != NULL && last->request == body.stream.request && last->hash == hash) {
         if (last->run != NULL) {
             wait_for(last, waiter);
         } else {
@@ -215,9 +215,9 @@ static int ask_stream_server(struct stream_server *s, struct cursor bytes, struc
         }
         return 0;
     }
-    if (last != NULL && last->request >= order.stream.request) {
-        if (last->request == order.stream.request) { /* the client does not know what LAST did */
-            transactions_fail_stream(s->context->transactions, &order);
+    if (last != NULL && last->request >= body.stream.request) {
+        if (last->request == body.stream.request) { /* the client does not know what LAST did */
+            transactions_fail_stream(s->context->transactions, &body);
         }
         return error_set(e, Q_CONFLICT, STREAM_NUMBER_USED);
     }
@@ -233,12 +233,12 @@ static int ask_stream_server(struct stream_server *s, struct cursor bytes, struc
     return stream_server_start(s, bytes, hash, waiter, e);
 }
 
-void stream_server_ask(struct stream_server *s, struct cursor order, struct stream_waiter *waiter)
+void stream_server_ask(struct stream_server *s, struct cursor body, struct stream_waiter *waiter)
 {
     struct rpc_reply refused = {.result = NULL};
 
     waiter->served = NULL;
-    if (ask_stream_server(s, order, waiter, &refused.error)) {
+    if (ask_stream_server(s, body, waiter, &refused.error)) {
         waiter->done(waiter, &refused);
     }
 }

@@ -34,8 +34,8 @@ struct stream_waiter {
     struct served *served;
 };
 
-/* ORDER is an encoded request (stream_request_body.h), and is copied. */
-void stream_server_ask(struct stream_server *s, struct cursor order, struct stream_waiter *waiter);
+/* BODY is an encoded request (stream_request_body.h), and is copied. */
+void stream_server_ask(struct stream_server *s, struct cursor body, struct stream_waiter *waiter);
 /* DONE is not called any more. A request without waiters stops waiting for the turn. */
 void stream_server_leave(struct stream_waiter *waiter);
 bool stream_server_idle(const struct stream_server *s);

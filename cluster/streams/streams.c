@@ -103,12 +103,12 @@ static void wait_for_leader(struct routed_request *q, const struct error *why)
 {
     const struct context *c = q->owner->context;
     uint64_t seek_ms = (uint64_t)SEEK_ELECTIONS * c->config->election_ms,
-             timeout = q->request->order.timeout_ms;
+             timeout = q->request->body.timeout_ms;
 
     if (q->seek_until_ms == 0) {
         q->seek_until_ms = now_ms(q) + (seek_ms < timeout ? seek_ms : timeout);
     }
-    if (now_ms(q) >= q->seek_until_ms || context_ends(c)) {
+    if (now_ms(q) >= q->seek_until_ms || context_is_stopping(c)) {
         streams_fail(q, why);
     } else {
         q->state = SEEKING;
@@ -138,7 +138,7 @@ static void run_here(struct routed_request *q)
     q->runner.spill = q->request->spill;
     q->runner.done = on_run;
     q->runner.abandoned = runner_is_abandoned;
-    attempt_init(&q->runner.part.attempt, c, &q->request->order, &q->summary,
+    attempt_init(&q->runner.part.attempt, c, &q->request->body, &q->summary,
                  c->config->result_max + (q->runner.spill != NULL ? RESULT_ROW_MAX : 0));
     runner_start(&q->runner);
 }
@@ -146,7 +146,7 @@ static void run_here(struct routed_request *q)
 /* True if Q may write without a further request. Inside an open transaction, only a COMMIT does. */
 static bool may_write(const struct routed_request *q)
 {
-    return q->summary.commits || q->summary.count > 1 || q->request->order.stream.phase != STREAM_OPEN;
+    return q->summary.commits || q->summary.count > 1 || q->request->body.stream.phase != STREAM_OPEN;
 }
 
 static void on_reply(struct routed_request *q, const struct rpc_reply *reply)
@@ -188,13 +188,13 @@ static void send_to_leader(struct routed_request *q, uint64_t leader)
     struct error e;
 
     if (q->bytes.len == 0) {
-        stream_request_body_put(&q->bytes, &q->request->order);
+        stream_request_body_put(&q->bytes, &q->request->body);
     }
     if (buf_check(&q->bytes, "a request with an open transaction", &e)) {
         streams_fail(q, &e);
         return;
     }
-    q->deadline_ms = now_ms(q) + 2 * (q->request->order.timeout_ms + transactions_timeout_ms(c));
+    q->deadline_ms = now_ms(q) + 2 * (q->request->body.timeout_ms + transactions_timeout_ms(c));
     if (leader == c->id) {
         q->state = SERVED;
         q->waiter.done = on_served;
@@ -212,7 +212,7 @@ static void send_to_leader(struct routed_request *q, uint64_t leader)
  * leader once, if one is known, so that the transaction releases the turn. */
 static bool frees_turn(const struct routed_request *q, uint64_t leader)
 {
-    const struct stream *stream = &q->request->order.stream;
+    const struct stream *stream = &q->request->body.stream;
 
     return stream->phase == STREAM_FAILED && stream->failure == STREAM_LOST && leader != 0 &&
            q->seek_until_ms == 0;
@@ -253,9 +253,9 @@ static void route(struct routed_request *q)
     }
     /* An older node would mistake these flags for a count. */
     if (!command_version_has(command_version_next(c), ABILITY_MORE_FLAGS)) {
-        q->request->order.stream.settings.flags &= (uint16_t)~STREAM_MORE_FLAGS;
+        q->request->body.stream.settings.flags &= (uint16_t)~STREAM_MORE_FLAGS;
     }
-    if (q->summary.opens || q->request->order.stream.phase == STREAM_OPEN || frees_turn(q, leader)) {
+    if (q->summary.opens || q->request->body.stream.phase == STREAM_OPEN || frees_turn(q, leader)) {
         send_to_leader(q, leader);
     } else {
         run_here(q);
@@ -285,7 +285,7 @@ void streams_submit(struct streams *s, struct stream_request *request)
     q->submitting = true;
     buf_init(&q->bytes, STREAM_REQUEST_BYTES_MAX + 64 * 1024);
     list_push(&s->under_way, &q->link);
-    if (steps_check(request->order.steps, &q->summary, &e)) {
+    if (steps_check(request->body.steps, &q->summary, &e)) {
         streams_fail(q, &e);
     } else {
         route(q);

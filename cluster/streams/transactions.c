@@ -91,7 +91,7 @@ uint64_t transactions_timeout_ms(const struct context *c)
 
 static bool leads(const struct context *c)
 {
-    return consensus_leads(c->consensus) && !context_ends(c);
+    return consensus_leads(c->consensus) && !context_is_stopping(c);
 }
 
 static bool is_in_its_term(const struct led_transaction *t)
@@ -383,7 +383,7 @@ static bool complete_check(struct led_transaction *t, const struct batcher_answe
                                         : result_open(answer->result, answer->len, RESULT_SQL, &body, &why);
     bool done = rv == 0 && stream_result_next(&body, &result) && result.outcome.end == OUTCOME_DONE;
     bool again =
-        rv == Q_CONFLICT && is_in_its_term(t) && now_ms(t) - t->asked_ms < t->part->attempt.order->timeout_ms;
+        rv == Q_CONFLICT && is_in_its_term(t) && now_ms(t) - t->asked_ms < t->part->attempt.body->timeout_ms;
 
     metric_add(&t->owner->counters[C_CHECKED_AGAIN], again);
     commits_ended(&t->owner->commits, &t->check, done, again);
@@ -737,7 +737,7 @@ static bool is_held(struct led_transaction *t)
 {
     struct transactions *ts = t->owner;
 
-    return handover_holds(ts->context) ||
+    return handover_blocks_transactions(ts->context) ||
            (t->kind != READING && reruns_hold(&ts->reruns, ts->context, t->id));
 }
 
@@ -815,7 +815,7 @@ static int create_transaction(struct transaction_part *part, bool writes, struct
 {
     struct transactions *ts = part->owner;
     const struct context *c = ts->context;
-    const struct stream_request_body *order = part->attempt.order;
+    const struct stream_request_body *body = part->attempt.body;
     uint64_t entry = consensus_entry_max(c->consensus), room = entry > ENTRY_EXTRA ? entry - ENTRY_EXTRA : 0;
     uint64_t bytes = c->config->transaction_bytes > 0 ? c->config->transaction_bytes : BYTES_MAX;
     struct open_transaction_config config = {
@@ -837,9 +837,9 @@ static int create_transaction(struct transaction_part *part, bool writes, struct
     }
     t->owner = ts;
     t->part = part;
-    memcpy(t->id, order->stream.id, sizeof t->id);
-    t->account = order->account;
-    t->request = order->stream.request;
+    memcpy(t->id, body->stream.id, sizeof t->id);
+    t->account = body->account;
+    t->request = body->stream.request;
     t->term = consensus_term(c->consensus);
     t->number = ++ts->numbers;
     t->since_ms = env_now_ms(c->env);
@@ -853,8 +853,8 @@ static int create_transaction(struct transaction_part *part, bool writes, struct
     list_init(&t->blocked);
     t->ticket = (struct turn_ticket){.called = on_turn,
                                      .is_exclusive = true,
-                                     .party = order->account != 0 ? order->account
-                                                                  : XXH3_64bits(t->id, sizeof t->id) | 1};
+                                     .party = body->account != 0 ? body->account
+                                                                 : XXH3_64bits(t->id, sizeof t->id) | 1};
     list_push(&ts->all, &t->link);
     list_push(&ts->by_id[t->id[0]], &t->same_id);
     part->transaction = t;
@@ -960,7 +960,7 @@ void transactions_run(struct transactions *ts, struct transaction_part *part)
 {
     struct attempt *a = &part->attempt;
     const struct stream *stream = &a->run.stream;
-    struct led_transaction *t = transactions_find(ts, stream->id, a->order->account);
+    struct led_transaction *t = transactions_find(ts, stream->id, a->body->account);
     bool open = stream->phase == STREAM_OPEN;
     struct error e;
 
@@ -1013,11 +1013,11 @@ void transactions_abandon(struct transaction_part *part)
     }
 }
 
-void transactions_fail_stream(struct transactions *ts, const struct stream_request_body *order)
+void transactions_fail_stream(struct transactions *ts, const struct stream_request_body *body)
 {
-    struct led_transaction *t = transactions_find(ts, order->stream.id, order->account);
+    struct led_transaction *t = transactions_find(ts, body->stream.id, body->account);
 
-    if (t != NULL && t->state != WAITING && t->request <= order->stream.request + 1) {
+    if (t != NULL && t->state != WAITING && t->request <= body->stream.request + 1) {
         stop_transaction(t, STREAM_LOST);
     }
 }
@@ -1101,7 +1101,7 @@ static bool end_if_over(struct led_transaction *t)
 {
     const struct context *c = t->owner->context;
     uint64_t ms = now_ms(t) - t->since_ms;
-    bool is_late = t->part != NULL && now_ms(t) - t->asked_ms >= t->part->attempt.order->timeout_ms;
+    bool is_late = t->part != NULL && now_ms(t) - t->asked_ms >= t->part->attempt.body->timeout_ms;
 
     if (t->state == CONFIRMING) {
         return end_if_unconfirmed(t, is_late);
@@ -1120,7 +1120,7 @@ static bool end_if_over(struct led_transaction *t)
     }
     if (!is_in_its_term(t)) {
         stop_transaction(t, STREAM_OTHER_LEADER);
-    } else if (t->state == WAITING && ms >= t->part->attempt.order->timeout_ms) {
+    } else if (t->state == WAITING && ms >= t->part->attempt.body->timeout_ms) {
         refuse_waiting(t, ms);
     } else if (t->state != WAITING && now_ms(t) - t->renewed_ms >= transactions_timeout_ms(c)) {
         stop_transaction(t, STREAM_TIME_OVER);

@@ -88,8 +88,8 @@ int transactions_take_answer(struct transaction_part *part, struct cursor result
 bool transactions_has(const struct transactions *ts, const uint8_t id[STREAM_ID_BYTES], uint64_t account);
 /* Call when PART's client has left. If PART is waiting to begin, it ends now, with Q_TIMEOUT. */
 void transactions_abandon(struct transaction_part *part);
-/* Fails the transaction of ORDER's stream, because its client no longer knows the transaction's state. */
-void transactions_fail_stream(struct transactions *ts, const struct stream_request_body *order);
+/* Fails the transaction of BODY's stream, because its client no longer knows the transaction's state. */
+void transactions_fail_stream(struct transactions *ts, const struct stream_request_body *body);
 
 /* Call after entries were applied, and after a drain: resumes the blocked transactions that can continue. */
 void transactions_wake(struct context *c);

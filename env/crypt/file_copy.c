@@ -21,7 +21,7 @@ static int copy_piece(struct file_copy *c, uint64_t offset, uint8_t *buffer, siz
 {
     size_t n = 0;
 
-    if (c->gives_up != NULL && atomic_load(c->gives_up)) {
+    if (c->is_cancelled != NULL && atomic_load(c->is_cancelled)) {
         return error_set(e, Q_CLOSED, "this node is stopping");
     }
     TRY(env_read(c->env, c->source, offset, buffer, wanted, &n, e));

@@ -13,8 +13,8 @@
 
 /* Memory of the owner, which sets the first part; the rest begins as zeros. */
 struct file_copy {
-    struct env *env;             /* a crypt_env */
-    const atomic_bool *gives_up; /* may be NULL */
+    struct env *env;                 /* a crypt_env */
+    const atomic_bool *is_cancelled; /* may be NULL */
 
     /* Private. */
     char path[WHOLE_FILE_PATH_MAX], fresh[WHOLE_FILE_PATH_MAX];

@@ -350,7 +350,7 @@ int key_rotation_new(const struct key_rotation_config *config, struct key_rotati
     r->env = d->env;
     r->ring = d->ring;
     r->survey = (struct file_survey){.env = d->below, .ring = d->ring, .dir = d->dir, .at_start = true};
-    r->copy = (struct file_copy){.env = d->env, .gives_up = &r->stopped};
+    r->copy = (struct file_copy){.env = d->env, .is_cancelled = &r->stopped};
     pthread_mutex_init(&r->lock, NULL);
     r->pause = env_timer_new(r->env, begin_round, r);
     r->retry = env_timer_new(r->env, try_to_replace, r);

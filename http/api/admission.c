@@ -151,7 +151,7 @@ static bool renew_account(struct api *api, struct http_request *r)
     return true;
 }
 
-bool admission_lasts(struct api *api, struct http_request *r)
+bool admission_is_still_valid(struct api *api, struct http_request *r)
 {
     return !renew_account(api, r) || is_permitted(r, 0);
 }

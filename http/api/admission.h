@@ -25,11 +25,12 @@ void admission_deny(void *ctx, struct http_request *r, enum http_admission why);
 /* For people: ACCOUNT@ADDRESS, or the address alone. */
 void admission_name_client(const struct http_request *r, char *ret_text, size_t size);
 /* True if R, which was admitted, still is. It checks permissions only if R's account has changed since. */
-bool admission_lasts(struct api *api, struct http_request *r);
+bool admission_is_still_valid(struct api *api, struct http_request *r);
 /* Whether R, of a route for SQL, was admitted only because its account may call some procedures. Its handler
  * must then find out what its statements need (storage/command/statement_rights.h). */
 bool admission_is_by_name(struct http_request *r);
-/* admission_lasts(), and the account has the permissions of the route, or those NEEDED by R's statements. */
+/* admission_is_still_valid(), and the account has the permissions of the route, or those NEEDED by R's
+ * statements. */
 bool admission_covers(struct api *api, struct http_request *r, uint32_t needed);
 
 #endif

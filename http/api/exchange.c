@@ -345,7 +345,7 @@ static void on_client_left(void *ctx)
 
     atomic_store(&x->overflow.unwanted, true);
     if (x->waiting.woken != NULL) {
-        waiting_hurry(&x->waiting);
+        waiting_expire_now(&x->waiting);
     }
 }
 
@@ -505,7 +505,7 @@ static void refuse_oversized_answer(struct exchange *x, struct replica_answer an
     }
 }
 
-bool exchange_fails_match(struct exchange *x, const char *tag)
+bool exchange_refuse_if_mismatch(struct exchange *x, const char *tag)
 {
     const char *match = http_header(x->http, "If-Match"), *weak = etag_explain_weak(match);
     bool reads = http_method(x->http) == HTTP_METHOD_GET || http_method(x->http) == HTTP_METHOD_HEAD;
@@ -529,7 +529,7 @@ static void complete_exchange(struct exchange *x, const struct replica_answer *a
         exchange_refuse(x, &x->failed);
         return;
     }
-    if (exchange_fails_match(x, x->tag)) {
+    if (exchange_refuse_if_mismatch(x, x->tag)) {
         exchange_free(x);
         return;
     }
@@ -663,7 +663,7 @@ void exchange_submit(struct exchange *x)
      * 1. A client sends the head of a write, is admitted, and holds back the body.
      * 2. The operator removes its account, and reloads the file.
      * 3. The client sends the body, and the write is applied. */
-    if (!admission_lasts(x->api, x->http)) {
+    if (!admission_is_still_valid(x->api, x->http)) {
         admission_deny(x->api, x->http, HTTP_DENIED);
         exchange_free(x);
         return;

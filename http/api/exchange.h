@@ -118,7 +118,7 @@ void exchange_wait(struct exchange *x, uint64_t due_us, void (*again)(struct exc
 int exchange_read_condition(const struct http_request *r, enum kv_condition *ret_condition, struct error *e);
 /* If X is a GET or HEAD with an If-Match that does not list TAG, answers 412 and returns true. TAG is the
  * ETag of the answer, or "". The exchange makes this check itself for its field TAG. */
-bool exchange_fails_match(struct exchange *x, const char *tag);
+bool exchange_refuse_if_mismatch(struct exchange *x, const char *tag);
 /* Applies the parameters `level` and `wait` to the read X. Errors: Q_INVALID. */
 int exchange_begin_read(struct exchange *x, struct error *e);
 /* Sets the read level, which is initially READ_LINEARIZABLE. That level also uses the parameter

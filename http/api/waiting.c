@@ -353,7 +353,7 @@ void waiting_end(struct waiting_request *r, bool changed)
     r->all = NULL;
 }
 
-void waiting_hurry(struct waiting_request *r)
+void waiting_expire_now(struct waiting_request *r)
 {
     if (r->waits) {
         env_timer_start(r->all->env, r->timer, 0);

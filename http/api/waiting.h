@@ -21,7 +21,7 @@ enum {
 enum waiting_why {
     WAITING_CHANGED,    /* an entry has changed a table: read here */
     WAITING_LEADERLESS, /* this node has no leader, or must not answer: read as the client wants it */
-    WAITING_OVER,       /* UNTIL_US or DUE_US has come, or waiting_hurry() was called */
+    WAITING_OVER,       /* UNTIL_US or DUE_US has come, or waiting_expire_now() was called */
     WAITING_CLOSED,     /* the node stops */
 };
 
@@ -66,6 +66,6 @@ int waiting_begin(struct waiting *w, struct waiting_request *r, struct error *e)
  * waited. */
 void waiting_end(struct waiting_request *r, bool changed);
 /* R is woken soon, if it waits: its client has left. */
-void waiting_hurry(struct waiting_request *r);
+void waiting_expire_now(struct waiting_request *r);
 
 #endif

@@ -249,7 +249,7 @@ static bool is_admitted(struct follow_client *c)
 {
     struct api *api = c->api;
 
-    if (admission_lasts(api, c->http)) {
+    if (admission_is_still_valid(api, c->http)) {
         return true;
     }
     if (c->state == ASKED) {

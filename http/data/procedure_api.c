@@ -217,7 +217,7 @@ static void procedure_api_finish(struct exchange *x, const struct replica_answer
 {
     struct procedure_exchange *p = (struct procedure_exchange *)x;
 
-    if (exchange_fails_match(x, p->etag)) {
+    if (exchange_refuse_if_mismatch(x, p->etag)) {
         return;
     }
     if (p->etag[0] != '\0') {

@@ -290,7 +290,7 @@ static void settle(struct feed *feed)
     }
     feed->busy = false;
     if (list_empty(&feed->current) && feed->waits) {
-        waiting_hurry(&feed->waiting);
+        waiting_expire_now(&feed->waiting);
     } else if (list_empty(&feed->current) && !feed->news.runs) {
         waiting_end(&feed->waiting, false);
     }

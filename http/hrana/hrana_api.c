@@ -65,7 +65,7 @@ static size_t body_bytes(const struct hrana_request *h)
 
 static int render(struct hrana_request *h, struct error *e)
 {
-    bool was_autocommit = h->request.order.stream.phase == STREAM_AUTOCOMMIT;
+    bool was_autocommit = h->request.body.stream.phase == STREAM_AUTOCOMMIT;
 
     return pipeline_json_write(&h->body, &h->pipeline, was_autocommit, h->outcomes, &h->overflow, e);
 }
@@ -175,7 +175,7 @@ static void on_done(struct stream_request *request, const struct stream_answer *
     h->pipeline.baton.stream = answer->stream;
     h->outcomes = answer->outcomes;
     find_first_failure(answer->outcomes, &h->first_failure);
-    h->may_have_written = request->order.stream.phase != STREAM_AUTOCOMMIT || has_write(answer->outcomes);
+    h->may_have_written = request->body.stream.phase != STREAM_AUTOCOMMIT || has_write(answer->outcomes);
     if (h->x.api->closed) {
         on_rendered(h, ERROR_OF(Q_CLOSED, "this node is stopping"));
     } else if (n + body_bytes(h) <= ON_LOOP_MAX && !overflow_has_rows(&h->overflow)) {
@@ -222,7 +222,7 @@ static void hrana_api_submit(struct hrana_request *h)
         h->pipeline.baton.stream.settings.flags = STREAM_EXPECTS_FOREIGN_KEYS;
     }
     h->request = (struct stream_request){
-        .order = {.stream = h->pipeline.baton.stream,
+        .body = {.stream = h->pipeline.baton.stream,
                   .steps = cursor_of(h->pipeline.steps.bytes.data, h->pipeline.steps.bytes.len),
                   .account = h->pipeline.baton.account,
                   .has_rights = account != NULL,

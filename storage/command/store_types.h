@@ -60,7 +60,7 @@ static inline uint64_t store_now_ns(const struct store_config *config)
 
 /* State that the parts of a store share, from any thread. */
 struct store_shared {
-    atomic_bool gives_up;             /* store_cancel_scans() */
+    atomic_bool is_cancelled;         /* store_cancel_scans() */
     atomic_bool ends;                 /* store_end_reads() */
     atomic_bool saves_room;           /* store_save_room() */
     atomic_bool audits;               /* true if the audit is on */

@@ -191,7 +191,7 @@ static void interrupt_if_over(void *connection)
 {
     const struct private_connection *c = connection;
 
-    if (authorizer_ends(c->reads.authorizer)) {
+    if (authorizer_must_stop(c->reads.authorizer)) {
         sqlite3_interrupt(c->db);
     }
 }
@@ -217,7 +217,7 @@ int private_connection_run(struct private_connection *c, const struct command *c
     private_vfs_watch(c->vfs, NULL, NULL);
     authorizer_as_reader(authorizer, false);
     authorizer_trust(authorizer, true);
-    if (!reads && authorizer_ends(authorizer)) {
+    if (!reads && authorizer_must_stop(authorizer)) {
         authorizer->planner = true; /* FTS5 may have adopted a setting, and not yet written it */
     }
     if (rv != 0) {

@@ -905,7 +905,7 @@ static int scan_must_stop(void *ctx)
 {
     struct reading *reading = ctx;
 
-    return atomic_load(&reading->owner->shared->gives_up) || reading_stops(reading);
+    return atomic_load(&reading->owner->shared->is_cancelled) || reading_must_stop(reading);
 }
 
 /* Returns RV. If the scan failed because it was stopped, the error gives that reason. */
@@ -1006,7 +1006,7 @@ int store_vacuum(struct store *s, const char *path, uint64_t room, uint64_t *ret
 
 void store_cancel_scans(struct store *s)
 {
-    atomic_store(&s->shared.gives_up, true);
+    atomic_store(&s->shared.is_cancelled, true);
 }
 
 void store_end_reads(struct store *s)

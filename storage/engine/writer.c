@@ -561,7 +561,7 @@ static int run_command(struct writer *w, const struct cursor *bytes, struct erro
     }
     bool has_sql = command.op != COMMAND_KV_PUT && command.op != COMMAND_KV_DELETE;
     if (has_sql) {
-        TRY(determinism_count_anew(w->determinism, e));
+        TRY(determinism_reset_counters(w->determinism, e));
     }
     rv = dispatch_command(w, &command, e);
     if (rv == 0) {
@@ -787,7 +787,7 @@ static int record_history(struct writer *w, struct entry *entry, struct error *e
         return 0;
     }
     determinism_begin(w->determinism, entry->state.time_ms, entry->batch.seed, UINT32_MAX);
-    TRY(determinism_count_anew(w->determinism, e));
+    TRY(determinism_reset_counters(w->determinism, e));
     TRY(transaction_save(&w->transaction, e));
     int rv = changes_enter_history(&w->changes, entry->state.history.began, e);
     if (rv == 0) {
@@ -1180,7 +1180,8 @@ static int find_bounded(struct writer *w, const struct command *command, bool *r
     authorizer_trust(w->authorizer, false);
     *ret_bounded = bounded_command(w->db, command, sequence);
     authorizer_trust(w->authorizer, true);
-    authorizer_reason(w->authorizer); /* clears the reason, so that it does not explain another failure */
+    authorizer_take_reason(
+        w->authorizer); /* clears the reason, so that it does not explain another failure */
     return stream_settings_use(&w->sql.settings, 0, e);
 }
 

@@ -304,7 +304,7 @@ bool bounded_command(sqlite3 *db, const struct command *command, int sequence)
     return true;
 }
 
-bool bounded_not_by_time(sqlite3_stmt *statement)
+bool bounded_is_uninterruptible(sqlite3_stmt *statement)
 {
     char *text = NULL;
     sqlite3_stmt *explain = NULL;

@@ -24,7 +24,7 @@ int bounded_sequence(sqlite3 *db);
 
 /* True if STATEMENT reads a virtual table, or if that is unknown. SQLite cannot be interrupted while a module
  * searches for the next row, and FTS5 may compare the positions of many words in one long text. */
-bool bounded_not_by_time(sqlite3_stmt *statement);
+bool bounded_is_uninterruptible(sqlite3_stmt *statement);
 
 /* Returns a hash of what bounded_command() depends on besides the schema: the text of the statements without
  * their literals. Long texts are hashed with their literals. Never 0. */

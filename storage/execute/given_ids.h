@@ -55,7 +55,7 @@ void given_ids_close(struct given_ids *ids);
  * from TEXT, which is kept until the statement ends. Errors: failures of this node. */
 int given_ids_begin(struct given_ids *ids, struct command_sql *text, struct error *e);
 /* True if the current string is an INSERT that gets its ids from this module. */
-static inline bool given_ids_apply(const struct given_ids *ids)
+static inline bool given_ids_is_active(const struct given_ids *ids)
 {
     return ids->table != NULL;
 }

@@ -114,7 +114,7 @@ static void yield_if_due(struct reading *r)
     }
 }
 
-bool reading_stops(struct reading *r)
+bool reading_must_stop(struct reading *r)
 {
     r->stopped = r->stopped || atomic_load(&r->must_stop);
     if (!r->stopped && atomic_load(&r->owner->shared->changes) != r->changes) {

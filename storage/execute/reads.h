@@ -75,7 +75,7 @@ void reading_enter(struct reading *r);
 void reading_leave(struct reading *r);
 /* True if the read must stop. For SQLite's progress handler, where no mutex is held. May yield the
  * processor. */
-bool reading_stops(struct reading *r);
+bool reading_must_stop(struct reading *r);
 
 bool reads_any_long(struct reads *rs);
 /* Stops the long queries, and waits until they have left. Returns false if a query has not left within

@@ -43,7 +43,7 @@ int run_fail(struct run *run, struct error *e, const char *format, ...)
     return RUN_FAILED;
 }
 
-struct run *run_coded(struct run *run, int code)
+struct run *run_with_code(struct run *run, int code)
 {
     run->code = code;
     return run;
@@ -51,17 +51,17 @@ struct run *run_coded(struct run *run, int code)
 
 int run_refuse_write(struct run *run, struct error *e)
 {
-    return run_fail(run_coded(run, SQLITE_READONLY), e, SQL_WRITE_REFUSED);
+    return run_fail(run_with_code(run, SQLITE_READONLY), e, SQL_WRITE_REFUSED);
 }
 
 int run_fail_with(struct run *run, struct error *e)
 {
-    return run_fail(run_coded(run, sql_error_code(e->code)), e, "%s", e->text);
+    return run_fail(run_with_code(run, sql_error_code(e->code)), e, "%s", e->text);
 }
 
 int run_fail_budget(struct run *run, struct error *e)
 {
-    return run_fail(run_coded(run, SQLITE_INTERRUPT), e,
+    return run_fail(run_with_code(run, SQLITE_INTERRUPT), e,
                     "this takes more than %llu instructions of SQLite, the limit of one request (option "
                     "sql-instructions)",
                     (unsigned long long)run->s->budget->max);
@@ -70,7 +70,7 @@ int run_fail_budget(struct run *run, struct error *e)
 int run_fail_sqlite(struct run *run, int rc, struct error *e)
 {
     struct sql *s = run->s;
-    const char *reason = authorizer_reason(s->authorizer);
+    const char *reason = authorizer_take_reason(s->authorizer);
     int code = sql_error(s->db, rc, "statement", e);
 
     if (sql_error_is_node_failure((enum error_code)code)) {
@@ -95,6 +95,6 @@ int run_fail_sqlite(struct run *run, int rc, struct error *e)
 int run_check_foreign_keys(struct run *run, struct error *e)
 {
     return run->t != NULL && !run->s->stays_open && foreign_keys_are_unresolved(run->s->db)
-               ? run_fail(run_coded(run, SQLITE_CONSTRAINT_FOREIGNKEY), e, FOREIGN_KEYS_FAILED)
+               ? run_fail(run_with_code(run, SQLITE_CONSTRAINT_FOREIGNKEY), e, FOREIGN_KEYS_FAILED)
                : 0;
 }

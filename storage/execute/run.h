@@ -64,7 +64,7 @@ void run_put_write(const struct run *run);
 /* Records the message of a failed statement. Returns RUN_FAILED, or Q_NOMEM. */
 __attribute__((format(printf, 3, 4))) int run_fail(struct run *run, struct error *e, const char *format, ...);
 /* Sets SQLite's CODE for the next run_fail(), in place of SQLITE_ERROR. Returns RUN. */
-struct run *run_coded(struct run *run, int code);
+struct run *run_with_code(struct run *run, int code);
 /* run_fail() for a statement that writes where only reads are allowed. */
 int run_refuse_write(struct run *run, struct error *e);
 /* run_fail() with the text of E. */

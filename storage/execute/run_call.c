@@ -24,10 +24,10 @@ static int step_kept(struct run *run, sqlite3_stmt *statement, struct sql_bind *
     int rv = run_statement(run, statement, given, NULL, false, e);
     budget_ended(s->budget, statement);
     statement_end(statement);
-    authorizer_reason(s->authorizer);
+    authorizer_take_reason(s->authorizer);
     sql_trust(s, true);
     TRY(rv);
-    return wrote ? run_statement_follow(run, e) : 0;
+    return wrote ? run_statement_update_digest(run, e) : 0;
 }
 
 /* If the first statement at TEXT is a CALL, adds it to the cached statements of P. */

@@ -31,7 +31,7 @@ static int check_store(struct run *run, const struct token_statement *drop, stru
     if (name.n == 0) {
         return 0;
     }
-    return run_fail(run_coded(run, SQLITE_AUTH), e,
+    return run_fail(run_with_code(run, SQLITE_AUTH), e,
                     "%.*s is reserved: it is part of a built-in store or of the history of imports; if you "
                     "mean to drop it, write main.%.*s",
                     (int)name.n, name.p, (int)name.n, name.p);
@@ -62,7 +62,7 @@ static int check_rebuild(struct run *run, const struct token_statement *drop, st
     if (child[0] == '\0') {
         return 0;
     }
-    return run_fail(run_coded(run, SQLITE_CONSTRAINT_FOREIGNKEY), e,
+    return run_fail(run_with_code(run, SQLITE_CONSTRAINT_FOREIGNKEY), e,
                     "table %.*s was copied, and dropping it would delete or change the rows of %s that refer "
                     "to it: to keep them, run the migration in one connection after PRAGMA foreign_keys = "
                     "OFF; to cascade, after PRAGMA foreign_keys = ON",

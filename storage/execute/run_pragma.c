@@ -70,7 +70,7 @@ static int optimize(struct run *run, int mask, struct error *e)
 static int set_keys_default(struct run *run, enum foreign_keys_default keys, struct error *e)
 {
     if (run->rights != NULL && !rights_have(run->rights, RIGHT_ALL)) {
-        return run_fail(run_coded(run, SQLITE_AUTH), e,
+        return run_fail(run_with_code(run, SQLITE_AUTH), e,
                         "permission denied: PRAGMA " FOREIGN_KEYS_DEFAULT_PRAGMA " needs the permission all");
     }
     if (keys == KEYS_AS_OPTION) {

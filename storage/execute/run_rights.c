@@ -14,7 +14,7 @@ const struct rights *run_rights_of(const struct command *command)
 void run_rights_allow_own(const struct sql *s, bool owns)
 {
     if (s->transaction != NULL) {
-        authorizer_make_own(s->authorizer, owns);
+        authorizer_allow_own_names(s->authorizer, owns);
         sql_trust(s, true);
     }
 }
@@ -94,7 +94,7 @@ static bool may_call(const struct rights *rights, const char *name, size_t n)
 
 static int deny_call(struct run *run, const char *name, size_t n, const char *why, struct error *e)
 {
-    return run_fail(run_coded(run, SQLITE_AUTH), e, "permission denied for procedure %.*s%s",
+    return run_fail(run_with_code(run, SQLITE_AUTH), e, "permission denied for procedure %.*s%s",
                     (int)(n < PROCEDURES_NAME_MAX ? n : PROCEDURES_NAME_MAX), name, why);
 }
 

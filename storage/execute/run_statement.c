@@ -107,14 +107,15 @@ int run_statement_bind(struct run *run, struct sql_bind *given, sqlite3_stmt *st
             snprintf(which, sizeof which, " (statement %u)", run->statement);
         }
         name = sql_can(run->s, ABILITY_ERROR_PLACES) ? name : NULL;
-        return run_fail(run_coded(run, rc), e, "not enough args to execute query: want %d got %d%s%s%.100s",
-                        wanted, got, which, name != NULL ? ": no value for " : "", name != NULL ? name : "");
+        return run_fail(run_with_code(run, rc), e,
+                        "not enough args to execute query: want %d got %d%s%s%.100s", wanted, got, which,
+                        name != NULL ? ": no value for " : "", name != NULL ? name : "");
     }
     if (rc == SQLITE_NOMEM) {
         return error_set(e, Q_NOMEM, "out of memory");
     }
     if (rc == SQLITE_OK && run->streams && run->called == NULL && sql_bind_has_more(given)) {
-        return run_fail(run_coded(run, SQLITE_RANGE), e,
+        return run_fail(run_with_code(run, SQLITE_RANGE), e,
                         "too many args to execute query: want %d got %" PRIu32,
                         sqlite3_bind_parameter_count(statement), given->given.parameters);
     }
@@ -270,7 +271,7 @@ static void describe(const struct run *run, sqlite3_stmt *statement)
 static int refuse_vacuum(struct run *run, struct error *e)
 {
     if (run->rights != NULL && (run->rights->bits & (RIGHT_ALL | RIGHT_EXECUTE)) == 0) {
-        return run_fail(run_coded(run, SQLITE_AUTH), e,
+        return run_fail(run_with_code(run, SQLITE_AUTH), e,
                         "permission denied: VACUUM needs the permission execute");
     }
     return run_fail(
@@ -299,9 +300,9 @@ int run_statement(struct run *run, sqlite3_stmt *statement, struct sql_bind *giv
         return run_refuse_write(run, e);
     }
     if (!reads && run->may_only_read) {
-        return run_fail(run_coded(run, SQLITE_AUTH), e, "permission denied: this procedure writes");
+        return run_fail(run_with_code(run, SQLITE_AUTH), e, "permission denied: this procedure writes");
     }
-    if (s->brief_until_ns > 0 && !s->may_overrun && bounded_not_by_time(statement)) {
+    if (s->brief_until_ns > 0 && !s->may_overrun && bounded_is_uninterruptible(statement)) {
         s->is_long = true;
         return run_fail(run, e, "this may not end in time");
     }
@@ -340,7 +341,7 @@ int run_statement(struct run *run, sqlite3_stmt *statement, struct sql_bind *giv
     return 0;
 }
 
-int run_statement_follow(struct run *run, struct error *e)
+int run_statement_update_digest(struct run *run, struct error *e)
 {
     if (run->describes || digest_follow(run->s->digest, e) == 0) {
         return 0;

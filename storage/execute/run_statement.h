@@ -24,6 +24,6 @@ bool run_statement_reads(sqlite3_stmt *statement);
 int run_statement(struct run *run, sqlite3_stmt *statement, struct sql_bind *given,
                   const struct authorizer_pragma *pragma, bool followed, struct error *e);
 /* Brings the digest up to date after a statement that wrote. */
-int run_statement_follow(struct run *run, struct error *e);
+int run_statement_update_digest(struct run *run, struct error *e);
 
 #endif

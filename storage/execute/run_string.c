@@ -39,7 +39,7 @@ static int analyze_all(struct run *run, struct error *e)
         return run_fail_sqlite(run, rc, e);
     }
     run_put_write(run);
-    return run_statement_follow(run, e);
+    return run_statement_update_digest(run, e);
 }
 
 /* Runs the first statement at SQL if, under this command version, the store implements it instead of SQLite.
@@ -61,7 +61,7 @@ static int run_if_own_statement(struct run *run, struct cursor *sql, struct sql_
     /* A ROLLBACK as the last statement of a COMMAND_TRANSACTION. */
     bool undoes = writer && run->is_atomic && transaction_control_of(&first) == CONTROL_ROLLBACK &&
                   !is_followed(run, at, end);
-    *ret_ran = undoes || calls || (writer && analyzes && statistics_of_all(&first));
+    *ret_ran = undoes || calls || (writer && analyzes && statistics_covers_all(&first));
     if (!*ret_ran) {
         return 0;
     }
@@ -118,7 +118,7 @@ static int compile_with_ids(struct run *run, sqlite3_stmt **ret_statement, struc
                        ? sqlite3_prepare_v2(run->s->db, (const char *)text.data, -1, ret_statement, NULL)
                        : SQLITE_NOMEM;
         rv = code != SQLITE_OK ? sql_error(run->s->db, code, "statement", e) : 0;
-        authorizer_reason(run->s->authorizer);
+        authorizer_take_reason(run->s->authorizer);
     }
     buf_close(&text);
     return rv != 0 && sql_error_is_node_failure((enum error_code)rv) ? rv : 0;
@@ -153,7 +153,7 @@ static int run_next(struct run *run, struct cursor *sql, struct sql_bind *given,
     struct authorizer_pragma pragma = {.foreign_keys = -1};
     struct kept_key key;
 
-    s->authorizer->gives_ids = s->ids != NULL && given_ids_apply(s->ids) && !run->lists_schema;
+    s->authorizer->gives_ids = s->ids != NULL && given_ids_is_active(s->ids) && !run->lists_schema;
     bool has_key = find_key(run, *sql, &key), wrote = false;
     sqlite3_stmt *kept = has_key ? kept_statements_find(s->kept, &key) : NULL, *statement = kept;
     int rv = has_key ? 0 : run_if_own_statement(run, sql, given, ret_ran, e);
@@ -190,10 +190,10 @@ static int run_next(struct run *run, struct cursor *sql, struct sql_bind *given,
     }
     s->authorizer->pragma = NULL;
     s->authorizer->gives_ids = false;
-    authorizer_reason(s->authorizer); /* clears the reason, which would be stale */
+    authorizer_take_reason(s->authorizer); /* clears the reason, which would be stale */
     sql_trust(s, true);
     TRY(rv);
-    return wrote ? run_statement_follow(run, e) : 0;
+    return wrote ? run_statement_update_digest(run, e) : 0;
 }
 
 /* True if the text has more than one statement, or a comment before its only statement. */
@@ -272,7 +272,7 @@ static int run_checked(struct run *run, const struct command_sql *text, uint64_t
 
     run->statement = 0;
     if (run->t == NULL) { /* an earlier read may have timed out in an internal statement */
-        authorizer_reason(s->authorizer);
+        authorizer_take_reason(s->authorizer);
     }
     if (n >= INT_MAX) {
         return run_fail(run, e, "statement too long");

@@ -224,7 +224,7 @@ static int run_items(struct run *run, const struct command *command, uint64_t ti
     bool refused = false;
     if (!run->is_rolled_back && (savepoints || !any_failed)) {
         int rv = effect != command->recorded.effect
-                     ? run_fail(run_coded(run, SQLITE_ABORT), e, COMMIT_DIFFERS)
+                     ? run_fail(run_with_code(run, SQLITE_ABORT), e, COMMIT_DIFFERS)
                      : check_all_foreign_keys(run, e);
         if (rv > 0) {
             return rv;

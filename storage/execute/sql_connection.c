@@ -7,7 +7,7 @@ enum { PROGRESS_STEPS = 200 };
 bool sql_is_long(struct sql *s)
 {
     s->is_long = s->is_long || (s->brief_until_ns > 0 && store_now_ns(s->config) > s->brief_until_ns) ||
-                 (s->reading != NULL && reading_stops(s->reading));
+                 (s->reading != NULL && reading_must_stop(s->reading));
     return s->is_long;
 }
 

@@ -87,7 +87,7 @@ static bool check_strings(struct run *run, const struct command *command, bool r
         ok = sql != NULL && check_statements(run, cursor_of(sql, n), reads);
         free(sql);
     }
-    authorizer_reason(run->s->authorizer); /* clears the reason, which would be stale */
+    authorizer_take_reason(run->s->authorizer); /* clears the reason, which would be stale */
     return ok;
 }
 
@@ -157,10 +157,10 @@ static void add_tables(struct search *search, const char *text, size_t n)
             tables->any = tables->any || rc != SQLITE_ERROR;
             break;
         }
-        tables->any = tables->any || (statement != NULL && bounded_not_by_time(statement));
+        tables->any = tables->any || (statement != NULL && bounded_is_uninterruptible(statement));
         sqlite3_finalize(statement);
     }
-    authorizer_reason(search->s->authorizer); /* clears the reason, which would be stale */
+    authorizer_take_reason(search->s->authorizer); /* clears the reason, which would be stale */
     free(copy);
 }
 

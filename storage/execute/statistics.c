@@ -29,7 +29,7 @@ static const char state_sql[] =
 /* The same for a database without sqlite_stat1. */
 static const char new_state_sql[] = "SELECT (SELECT count(*) FROM pragma_index_list(?1)), 1, NULL";
 
-bool statistics_of_all(const struct token_statement *s)
+bool statistics_covers_all(const struct token_statement *s)
 {
     return s->words == 1 || (s->words == 2 && token_names(&s->word[1], "main"));
 }

@@ -24,7 +24,7 @@ enum {
 };
 
 /* True if the ANALYZE statement S covers all tables. */
-bool statistics_of_all(const struct token_statement *s);
+bool statistics_covers_all(const struct token_statement *s);
 
 /* Runs PRAGMA optimize if OPTIMIZES, otherwise ANALYZE. Called on the writer, in a transaction. Its
  * instructions count against the client's budget. Returns SQLite's code. */

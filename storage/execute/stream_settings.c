@@ -41,7 +41,7 @@ int stream_settings_use_for_read(struct stream_settings *s, unsigned flags, stru
     if (stream_settings_fit_read(s, flags)) {
         return 0;
     }
-    int rv = like_heed_case(s->db, (flags & STREAM_CASE_SENSITIVE_LIKE) != 0, e);
+    int rv = like_set_case_sensitive(s->db, (flags & STREAM_CASE_SENSITIVE_LIKE) != 0, e);
     s->like_failed = rv != 0;
     s->in_force =
         (s->in_force & ~(unsigned)STREAM_CASE_SENSITIVE_LIKE) | (flags & STREAM_CASE_SENSITIVE_LIKE);

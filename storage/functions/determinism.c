@@ -328,7 +328,7 @@ void determinism_begin(struct determinism *d, uint64_t time_ms, const uint8_t se
     d->rng.state[0] ^= mixed.high64;
 }
 
-int determinism_count_anew(struct determinism *d, struct error *e)
+int determinism_reset_counters(struct determinism *d, struct error *e)
 {
     sqlite3_step(d->no_change);
     int rc = sqlite3_reset(d->no_change);

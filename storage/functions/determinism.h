@@ -45,7 +45,7 @@ void determinism_begin(struct determinism *d, uint64_t time_ms, const uint8_t se
  * and total_changes(), and the C functions for the first two. Call it inside the entry's transaction, before
  * the command's savepoint. It runs a statement, so the authorizer must trust the caller. Errors: failures of
  * this node. */
-int determinism_count_anew(struct determinism *d, struct error *e);
+int determinism_reset_counters(struct determinism *d, struct error *e);
 
 /* Returns the values of last_insert_rowid(), changes() and total_changes(). */
 struct command_counters determinism_counters(const struct determinism *d);

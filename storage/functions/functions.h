@@ -26,7 +26,7 @@ bool like_is_replaced(void);
 /* As PRAGMA case_sensitive_like, if like_is_replaced(). SQLite's own PRAGMA cannot be undone: afterwards this
  * node alone would refuse LIKE in an index. The authorizer must trust the caller, and no statement may be
  * running. */
-int like_heed_case(sqlite3 *db, bool heeds, struct error *e);
+int like_set_case_sensitive(sqlite3 *db, bool heeds, struct error *e);
 /* json_patch(), which is an error if it would take more than a few seconds. UNESCAPES: keys that differ only
  * in their escapes are the same key, and the result has no more escapes in its keys than they need. */
 int json_patch_attach(sqlite3 *db, bool unescapes, struct error *e);

@@ -149,7 +149,7 @@ bool like_is_replaced(void)
 
 /* To replace the functions would fail while R-tree has a blob open. A change of any option makes SQLite
  * compile its statements again, whose plans may depend on the flag. */
-int like_heed_case(sqlite3 *db, bool heeds, struct error *e)
+int like_set_case_sensitive(sqlite3 *db, bool heeds, struct error *e)
 {
     if (!like_is_replaced()) {
         return 0;
@@ -170,5 +170,5 @@ int like_attach(sqlite3 *db, struct error *e)
         return 0;
     }
     TRY(function_list_add(db, replaced, sizeof replaced / sizeof replaced[0], FUNCTION_PURE, e));
-    return like_heed_case(db, false, e);
+    return like_set_case_sensitive(db, false, e);
 }

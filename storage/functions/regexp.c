@@ -111,7 +111,7 @@ static struct regexp *regexp_new(sqlite3_context *context, const char *pattern, 
 /* False: the statement must end. */
 static bool regexp_report(struct work *w)
 {
-    bool may_continue = budget_spend(w->steps - w->reported) && !authorizer_ends(w->authorizer);
+    bool may_continue = budget_spend(w->steps - w->reported) && !authorizer_must_stop(w->authorizer);
 
     w->reported = w->steps;
     return may_continue;

@@ -439,8 +439,8 @@ static int read_rows(struct digest_table *t, sqlite3_stmt *statement, struct buf
 int digest_table_scan(struct digest_table *t, sqlite3 *db, struct buf *row, struct error *e)
 {
     struct rows rows;
-    int rv = t->scan != NULL ? Q_OK
-                             : compile(t, db, NULL, t->sequence ? SQLITE_PREPARE_PERSISTENT : 0, &t->scan, e);
+    unsigned flags = t->sequence ? SQLITE_PREPARE_PERSISTENT : 0;
+    int rv = t->scan != NULL ? Q_OK : compile(t, db, NULL, flags, &t->scan, e);
 
     if (rv == Q_OK) {
         rv = read_rows(t, t->scan, row, &rows, e);

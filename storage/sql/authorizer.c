@@ -495,7 +495,7 @@ static int on_authorize(void *context, int action, const char *third, const char
     if (a->trusted) {
         return SQLITE_OK;
     }
-    if (authorizer_ends(a)) {
+    if (authorizer_must_stop(a)) {
         return authorizer_refuse(a, "compiling this statement", NULL, " takes too long");
     }
     if (a->checks_rights && check_rights(a, action, third, fourth, inside) != SQLITE_OK) {
@@ -573,7 +573,7 @@ void authorizer_watch(struct authorizer *a, bool (*ends)(void *ctx), void *ctx)
     a->ctx = ctx;
 }
 
-bool authorizer_ends(const struct authorizer *a)
+bool authorizer_must_stop(const struct authorizer *a)
 {
     return a->ends != NULL && a->ends(a->ctx);
 }
@@ -593,13 +593,13 @@ void authorizer_as_reader(struct authorizer *a, bool reads)
     a->writer = a->permits = !reads;
 }
 
-void authorizer_make_own(struct authorizer *a, bool owns)
+void authorizer_allow_own_names(struct authorizer *a, bool owns)
 {
     a->owns = owns;
     a->trusted = !owns;
 }
 
-const char *authorizer_reason(struct authorizer *a)
+const char *authorizer_take_reason(struct authorizer *a)
 {
     bool refused = a->refused;
 

@@ -86,7 +86,7 @@ void authorizer_guard(struct authorizer *a, const uint32_t *held);
  * calls ENDS, and refuses the statement if ENDS returns true. NULL removes the callback. */
 void authorizer_watch(struct authorizer *a, bool (*ends)(void *ctx), void *ctx);
 /* Calls ENDS. For a slow SQL function, which SQLite cannot interrupt either. */
-bool authorizer_ends(const struct authorizer *a);
+bool authorizer_must_stop(const struct authorizer *a);
 /* True if the running statement must give the same result on every node: on the writer, and in the store's
  * own statements. */
 bool authorizer_replicates(const struct authorizer *a);
@@ -97,10 +97,10 @@ void authorizer_trust(struct authorizer *a, bool trusted);
 void authorizer_as_reader(struct authorizer *a, bool reads);
 /* While OWNS is true, statements are checked as a client's, but may use the store's own names. When OWNS is
  * false, the authorizer trusts the caller. */
-void authorizer_make_own(struct authorizer *a, bool owns);
+void authorizer_allow_own_names(struct authorizer *a, bool owns);
 /* Returns the reason for the last refusal, and clears it. NULL if nothing was refused since the last call.
  * Call it when a statement has failed: with SQLITE_AUTH while compiling, or with SQLITE_ERROR for a function
  * or inside a virtual table. Borrowed until the next statement is compiled. */
-const char *authorizer_reason(struct authorizer *a);
+const char *authorizer_take_reason(struct authorizer *a);
 
 #endif

@@ -139,9 +139,9 @@ int connection_open_immutable(const char *path, const char *vfs, sqlite3 **ret_d
     return rv;
 }
 
-static int on_progress(void *gives_up)
+static int on_progress(void *is_cancelled)
 {
-    return atomic_load((atomic_bool *)gives_up);
+    return atomic_load((atomic_bool *)is_cancelled);
 }
 
 void connection_watch(sqlite3 *db, int (*stops)(void *ctx), void *ctx)
@@ -149,9 +149,9 @@ void connection_watch(sqlite3 *db, int (*stops)(void *ctx), void *ctx)
     sqlite3_progress_handler(db, PROGRESS_STEPS, stops, ctx);
 }
 
-void connection_may_give_up(sqlite3 *db, atomic_bool *gives_up)
+void connection_may_give_up(sqlite3 *db, atomic_bool *is_cancelled)
 {
-    connection_watch(db, on_progress, gives_up);
+    connection_watch(db, on_progress, is_cancelled);
 }
 
 void connection_keep_wal(sqlite3 *db)

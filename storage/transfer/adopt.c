@@ -48,7 +48,7 @@ static int check_module(sqlite3 *scratch, struct authorizer *authorizer, const c
 
     sqlite3_prepare_v2(scratch, create, -1, &statement, NULL);
     sqlite3_finalize(statement);
-    const char *refused = authorizer_reason(authorizer);
+    const char *refused = authorizer_take_reason(authorizer);
     return refused != NULL ? error_set(e, Q_MISMATCH, "%s", refused) : 0;
 }
 

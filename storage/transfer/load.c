@@ -161,15 +161,15 @@ static int run_twin(struct sql *w, const struct buf *sql, struct error *e)
     /* The digest may have a row to read back, or to refuse: a savepoint that is undone would forget it. */
     TRY(digest_follow(w->digest, e));
     TRY(transaction_save(w->transaction, e));
-    authorizer_make_own(w->authorizer, true);
+    authorizer_allow_own_names(w->authorizer, true);
     int rc = sqlite3_prepare_v2(w->db, (const char *)sql->data, (int)sql->len, &statement, NULL);
     if (rc == SQLITE_OK) {
         rc = sqlite3_step(statement);
     }
     int rv = rc == SQLITE_DONE ? 0 : sql_error(w->db, rc, "preparing a table of the load", e);
     sqlite3_finalize(statement);
-    authorizer_make_own(w->authorizer, false);
-    authorizer_reason(w->authorizer);
+    authorizer_allow_own_names(w->authorizer, false);
+    authorizer_take_reason(w->authorizer);
     if (rv == 0) {
         rv = digest_follow(w->digest, e);
     }
@@ -331,7 +331,7 @@ static int run_header(struct stream *s, struct cursor *c, struct error *e)
  * returned unchanged. */
 static int failed_load(struct stream *s, int rc, const char *sql, size_t n, struct error *e)
 {
-    const char *reason = authorizer_reason(s->w->authorizer);
+    const char *reason = authorizer_take_reason(s->w->authorizer);
     int shown = n < 80 ? (int)n : 80;
     int code = sql_error(s->w->db, rc, "statement", e);
 
@@ -368,7 +368,7 @@ static int run_schema(struct stream *s, struct cursor *c, struct error *e)
     }
     int rv = rc == SQLITE_DONE ? 0 : failed_load(s, rc, sql, n, e);
     sqlite3_finalize(statement);
-    authorizer_reason(s->w->authorizer);
+    authorizer_take_reason(s->w->authorizer);
     authorizer_trust(s->w->authorizer, true);
     c->p = c->end;
     TRY(rv);

@@ -74,12 +74,12 @@ static int check_not_in_wal(const struct load_source *s, struct error *e)
                      "programs that use it, or copy it with the backup command of sqlite3");
 }
 
-static int open_file(struct load_source *s, const char *path, const char *vfs, atomic_bool *gives_up,
+static int open_file(struct load_source *s, const char *path, const char *vfs, atomic_bool *is_cancelled,
                      struct error *e)
 {
     TRY(temp_vfs_new(vfs, path, &s->temps, e));
     TRY(connection_open_immutable(path, s->temps->name, &s->db, e));
-    connection_may_give_up(s->db, gives_up);
+    connection_may_give_up(s->db, is_cancelled);
     /* The file's CHECKs and generated columns run here, including those with JSON functions. That is safe:
      * nothing can be written, and no function of this connection acts outside of the database. */
     sqlite3_db_config(s->db, SQLITE_DBCONFIG_TRUSTED_SCHEMA, 1, NULL);
@@ -91,7 +91,7 @@ static int open_file(struct load_source *s, const char *path, const char *vfs, a
     return check_not_in_wal(s, e);
 }
 
-int load_source_open(const char *path, const char *vfs, atomic_bool *gives_up,
+int load_source_open(const char *path, const char *vfs, atomic_bool *is_cancelled,
                      struct load_source **ret_source, struct error *e)
 {
     struct load_source *s = calloc(1, sizeof *s);
@@ -99,7 +99,7 @@ int load_source_open(const char *path, const char *vfs, atomic_bool *gives_up,
     if (s == NULL) {
         return error_set(e, Q_NOMEM, "out of memory for a file");
     }
-    int rv = open_file(s, path, vfs, gives_up, e);
+    int rv = open_file(s, path, vfs, is_cancelled, e);
     if (rv != 0) {
         load_source_close(s);
         return blame_file(rv, e);

@@ -101,7 +101,7 @@ static int handle_failure(struct script_run *m, int rc, struct error *e)
         return code;
     }
     statement_error_of(e, text);
-    m->is_dump = authorizer_reason(&m->authorizer) == NULL && !statement_error_is_missing(e) &&
+    m->is_dump = authorizer_take_reason(&m->authorizer) == NULL && !statement_error_is_missing(e) &&
                  e->reason != REASON_UNSAFE_USE;
     return m->is_dump ? Q_SQL : 0;
 }
@@ -161,7 +161,7 @@ static int run_all(struct script_run *m, struct script_reader *script, struct er
 }
 
 int script_file_make(struct script_reader *script, const char *path, const char *vfs, const struct buf *taken,
-                     atomic_bool *gives_up, bool *ret_is_dump, struct error *e)
+                     atomic_bool *is_cancelled, bool *ret_is_dump, struct error *e)
 {
     struct script_run m = {.taken = taken, .is_dump = true};
     struct vfs_layer *temps = NULL;
@@ -175,7 +175,7 @@ int script_file_make(struct script_reader *script, const char *path, const char 
         rv = determinism_attach_own(&m.authorizer, m.db, e);
     }
     if (rv == 0) {
-        connection_may_give_up(m.db, gives_up);
+        connection_may_give_up(m.db, is_cancelled);
         rv = run_all(&m, script, e);
     }
     sqlite3_close(m.db);

@@ -16,6 +16,6 @@
  * Q_TIMEOUT when *GIVES_UP becomes true. Errors: Q_SQL with the line of a statement that would also fail in
  * the cluster; those of SCRIPT; Q_NO_SPACE, Q_IO, Q_NOMEM. */
 int script_file_make(struct script_reader *script, const char *path, const char *vfs, const struct buf *taken,
-                     atomic_bool *gives_up, bool *ret_is_dump, struct error *e);
+                     atomic_bool *is_cancelled, bool *ret_is_dump, struct error *e);
 
 #endif

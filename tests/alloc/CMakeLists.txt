@@ -16,6 +16,7 @@ target_link_options(alloc_test PRIVATE
     -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=strdup,--wrap=posix_memalign)
 quorate_nightly_test(alloc_all ${CMAKE_COMMAND} -E env ALLOC_STEP=1 $<TARGET_FILE:alloc_test>)
 
+quorate_nightly_test(alloc_load_all ${CMAKE_COMMAND} -E env ALLOC_STEP=1 $<TARGET_FILE:alloc_load_test>)
 quorate_test(alloc_load_test LABEL unit SOURCES load_test.c failing.c
     LINKS storage_kit PkgConfig::SQLITE PkgConfig::RAFT PkgConfig::CRYPTO)
 target_link_options(alloc_load_test PRIVATE

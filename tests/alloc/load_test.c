@@ -11,12 +11,12 @@ enum { STEP = 97 };
 static void put_stream(struct kit *k, struct buf *stream)
 {
     const char *path = kit_beside(k, "source");
-    atomic_bool gives_up = false;
+    atomic_bool is_cancelled = false;
     struct load_source *source;
     struct error e;
 
     plain_run_file(path, "CREATE TABLE t (a); INSERT INTO t VALUES ('new')");
-    must(load_source_open(path, NULL, &gives_up, &source, &e), &e);
+    must(load_source_open(path, NULL, &is_cancelled, &source, &e), &e);
     for (bool end = false; !end;) {
         must(load_source_read(source, LOAD_PIECE_MAX, stream, &end, &e), &e);
     }

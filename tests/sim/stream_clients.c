@@ -287,8 +287,8 @@ static void answered(struct stream_request *request, const struct stream_answer 
     bool awaited = c->awaited == a;
 
     group_say(g, "stream client %u: node %" PRIu64 " answers request %" PRIu64 "%s at index %" PRIu64 " %s",
-              c->number, a->node->id, request->order.stream.request, awaited ? "" : " too late",
-              answer->index, code != Q_OK ? answer->error.text : "");
+              c->number, a->node->id, request->body.stream.request, awaited ? "" : " too late", answer->index,
+              code != Q_OK ? answer->error.text : "");
     c->awaited = awaited ? NULL : c->awaited;
     if (t != NULL && may_come_late(a, answer)) {
         t->may_come_late = true;
@@ -342,13 +342,12 @@ static void send(struct client *c, struct group_node *node)
     } else {
         transaction_put_steps(c->transaction, c->from, c->to, &a->steps);
     }
-    a->request =
-        (struct stream_request){.order = {.stream = c->stream,
-                                          .steps = cursor_of(a->steps.bytes.data, a->steps.bytes.len),
-                                          .level = c->level,
-                                          .timeout_ms = REQUEST_MS},
-                                .done = answered,
-                                .abandoned = abandoned};
+    a->request = (struct stream_request){.body = {.stream = c->stream,
+                                                  .steps = cursor_of(a->steps.bytes.data, a->steps.bytes.len),
+                                                  .level = c->level,
+                                                  .timeout_ms = REQUEST_MS},
+                                         .done = answered,
+                                         .abandoned = abandoned};
     group_say(c->all->group, "stream client %u: request %" PRIu64 " to node %" PRIu64 ": statements %u to %u",
               c->number, c->stream.request, node->id, c->from, c->to);
     c->awaited = a;

@@ -192,7 +192,7 @@ static int get_chunks(struct vault *v, const struct manifest *m, struct error *e
     int rv = 0;
 
     buf_init(&bytes, SIZE_MAX);
-    while (rv == 0 && backup_missing(v->backup, 0, &chunk)) {
+    while (rv == 0 && backup_find_missing(v->backup, 0, &chunk)) {
         rv = chunk_store_read(v->asked->env, replica_snapshot_dir(v->asked->replica), &m->chunk[chunk],
                               &bytes, e);
         rv = rv == 0 ? backup_put(v->backup, chunk, false, bytes.data, bytes.len, e) : rv;

@@ -110,7 +110,7 @@ struct message {
     bool begun, put;      /* it was sent; the put was answered */
     bool kept;            /* it has a priority, and its outcome is kept: the negative of its id */
     bool acked;           /* somebody sent an ack */
-    bool gives_up;        /* its newest consumer did, or gave it back */
+    bool is_cancelled;    /* its newest consumer did, or gave it back */
     bool left;            /* it is there in the end */
     uint64_t finished_us; /* an ack was answered; 0: none */
     uint64_t taken_us;    /* the newest take that was answered */
@@ -228,7 +228,7 @@ static int64_t wall_ms(const struct worker *k)
 /* M is taken, and its consumer has not said that it is done with it. */
 static bool is_held(const struct worker *k, const struct message *m, int64_t now_ms)
 {
-    return !k->all->clocks_jump && m->taken_us != 0 && m->taken_us < k->began_us && !m->gives_up &&
+    return !k->all->clocks_jump && m->taken_us != 0 && m->taken_us < k->began_us && !m->is_cancelled &&
            now_ms < m->until_ms;
 }
 
@@ -265,7 +265,7 @@ static void took(struct worker *k, const struct row *row, int64_t now_ms)
         m->lease = lease;
         m->until_ms = now_ms + LEASE_MS;
         m->attempts = attempts;
-        m->gives_up = false;
+        m->is_cancelled = false;
     }
     m->id = row->column[0];
     k->message = body;
@@ -649,7 +649,7 @@ static void choose(struct worker *k, uint8_t command_version)
 
         k->argument[0] = m->id;
         k->argument[1] = k->lease;
-        m->gives_up = true;
+        m->is_cancelled = true;
         m->acked = m->acked || step != RETRY;
     } else if (step == TAKE) {
         k->message = 0; /* what it had, it forgets, as if it had died */

@@ -56,10 +56,10 @@ static struct streamer *send(struct streamer *s, struct group_node *node, const 
         steps_add_script(&steps, 0, cursor_of(at, strcspn(at, "|")));
     }
     memcpy(s->steps, steps.bytes.data, steps.bytes.len);
-    s->request = (struct stream_request){.order = {.stream = s->stream,
-                                                   .steps = cursor_of(s->steps, steps.bytes.len),
-                                                   .level = READ_LINEARIZABLE,
-                                                   .timeout_ms = s->request.order.timeout_ms},
+    s->request = (struct stream_request){.body = {.stream = s->stream,
+                                                  .steps = cursor_of(s->steps, steps.bytes.len),
+                                                  .level = READ_LINEARIZABLE,
+                                                  .timeout_ms = s->request.body.timeout_ms},
                                          .done = answered};
     buf_close(&steps.bytes);
     s->waits = true;
@@ -95,8 +95,8 @@ static int set_up(void **state)
     leader = cluster_settled();
     follower = cluster_follower(0);
     other = cluster_follower(1);
-    a = (struct streamer){.stream.id = {1}, .request.order.timeout_ms = TIMEOUT_MS};
-    b = (struct streamer){.stream.id = {2}, .request.order.timeout_ms = TIMEOUT_MS};
+    a = (struct streamer){.stream.id = {1}, .request.body.timeout_ms = TIMEOUT_MS};
+    b = (struct streamer){.stream.id = {2}, .request.body.timeout_ms = TIMEOUT_MS};
     assert_int_equal(run(&a, follower, "CREATE TABLE t (x UNIQUE); INSERT INTO t VALUES (1)"), 0);
     return 0;
 }
@@ -244,7 +244,7 @@ CLUSTER_TEST(a_write_that_got_no_turn_is_not_done_by_an_attempt_that_comes_late,
 {
     run(&b, follower, "BEGIN");
     copy = a;
-    a.request.order.timeout_ms = 1000;
+    a.request.body.timeout_ms = 1000;
     assert_int_equal(run(&a, follower, "UPDATE t SET x = 2"), SQLITE_BUSY);
     run(&b, follower, "ROLLBACK");
 
@@ -258,7 +258,7 @@ CLUSTER_TEST(a_repeat_that_gets_no_turn_tells_that_its_write_was_done, set_up)
     copy = a;
     run(&copy, other, "UPDATE t SET x = x + 1 RETURNING x");
     run(&b, follower, "BEGIN");
-    a.request.order.timeout_ms = 1000;
+    a.request.body.timeout_ms = 1000;
 
     assert_int_equal(run(&a, follower, "UPDATE t SET x = x + 1 RETURNING x"), 0);
 
@@ -377,7 +377,7 @@ CLUSTER_TEST(a_transaction_that_got_no_turn_is_not_done_late, set_up)
 {
     run(&b, follower, "BEGIN");
     copy = a;
-    a.request.order.timeout_ms = 1000;
+    a.request.body.timeout_ms = 1000;
     assert_int_equal(run(&a, follower, "BEGIN; DELETE FROM t; COMMIT"), SQLITE_BUSY);
     assert_int_equal(a.stream.phase, STREAM_AUTOCOMMIT);
     run(&b, follower, "ROLLBACK");
@@ -410,9 +410,9 @@ static uint32_t run_without_turn(const char *sql)
 {
     b.stream.id[1]++; /* a client that has made others wait would rest */
     run(&b, leader, "BEGIN");
-    a.request.order.timeout_ms = 200;
+    a.request.body.timeout_ms = 200;
     uint32_t code = run(&a, follower, sql);
-    a.request.order.timeout_ms = TIMEOUT_MS;
+    a.request.body.timeout_ms = TIMEOUT_MS;
     run(&b, leader, "ROLLBACK");
     return code;
 }
@@ -449,7 +449,7 @@ CLUSTER_TEST(a_leader_lets_keys_grow_old_while_no_writes_come, set_up_one)
 {
     static const char ticks[] = "SELECT count(*) FROM quorate_answers WHERE key = zeroblob(16)";
     leader = cluster_settled();
-    a = (struct streamer){.stream.id = {1}, .request.order.timeout_ms = TIMEOUT_MS};
+    a = (struct streamer){.stream.id = {1}, .request.body.timeout_ms = TIMEOUT_MS};
     run(&a, leader, "CREATE TABLE t (x)");
     expect_shown(ask_sql(&client.a, leader, COMMAND_SQL_QUERY, ticks), "rows 0");
 

@@ -133,7 +133,7 @@ static struct group_node *writer(void)
         struct group_node *node = &cluster.nodes[i];
         struct replica_status status;
 
-        if (group_alive(node) && (status = status_of(node), backups_is_turn(node->replica, &status))) {
+        if (group_alive(node) && (status = status_of(node), backup_turn_is_ours(node->replica, &status))) {
             return node;
         }
     }

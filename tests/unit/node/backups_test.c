@@ -57,7 +57,7 @@ enum backup_role backup_roles_of(const struct replica *r, uint64_t id)
     return r->roles[id - 1];
 }
 
-void backup_roles_pass(struct replica *r, bool passes)
+void backup_roles_decline(struct replica *r, bool passes)
 {
     r->passes = passes;
 }
@@ -338,7 +338,7 @@ TEST_CASE(the_lowest_follower_that_can_makes_them)
             replica.roles[k] = is == WITHOUT ? BACKUP_ROLE_NONE : role;
         }
         status.count = 3;
-        if (backups_is_turn(&replica, &status) != cases[i].turn) {
+        if (backup_turn_is_ours(&replica, &status) != cases[i].turn) {
             fail_msg("%s", cases[i].name);
         }
     }

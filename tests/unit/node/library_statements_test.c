@@ -445,7 +445,7 @@ static void stall_begin(struct connected *c, struct stall *stall)
 
     stall->visit.enter = stall_loop;
     sem_init(&stall->over, 0, 0);
-    assert_true(node_visit(c->n.node, &stall->visit, &e));
+    assert_true(node_run_on_loop(c->n.node, &stall->visit, &e));
     quorate_db_limit(c->db, 100, NULL);
 }
 

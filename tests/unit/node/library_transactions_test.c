@@ -228,7 +228,7 @@ TRANSACTION_TEST(a_commit_with_an_unknown_outcome_is_resolved_by_calling_again)
     struct error e;
     expect_ok(n, run(n, t, INSERT));
     sem_init(&stall.over, 0, 0);
-    assert_true(node_visit(n->node, &stall.visit, &e));
+    assert_true(node_run_on_loop(n->node, &stall.visit, &e));
 
     int first = quorate_commit_with(t, &brief, &n->e), statement = run(n, t, INSERT);
     int rollback = quorate_rollback(t, &n->e);

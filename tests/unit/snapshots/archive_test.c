@@ -171,10 +171,10 @@ SCENE_TEST(the_list_has_ranges_with_their_times_and_ignores_other_files)
     assert_int_equal(s->list.ranges, 2);
     assert_int_equal(s->list.range[0].last, 29);
     assert_int_equal(s->list.range[0].time_ms, FIRST_MS + 29);
-    assert_ptr_equal(archive_list_behind(&s->list, 0), &s->list.range[0]);
-    assert_null(archive_list_behind(&s->list, 29));
-    assert_ptr_equal(archive_list_behind(&s->list, 30), &s->list.range[1]);
-    assert_null(archive_list_behind(&s->list, 40));
+    assert_ptr_equal(archive_list_range_after(&s->list, 0), &s->list.range[0]);
+    assert_null(archive_list_range_after(&s->list, 29));
+    assert_ptr_equal(archive_list_range_after(&s->list, 30), &s->list.range[1]);
+    assert_null(archive_list_range_after(&s->list, 40));
 }
 
 SCENE_TEST(the_reader_ends_at_a_hole_and_names_it)

@@ -59,7 +59,7 @@ static void expect_missing(uint32_t from, uint32_t wanted)
 {
     uint32_t chunk;
 
-    assert_true(backup_missing(b, from, &chunk));
+    assert_true(backup_find_missing(b, from, &chunk));
     assert_int_equal(chunk, wanted);
 }
 

@@ -129,7 +129,7 @@ static int begin(struct process *p, struct backup *b, uint64_t index, uint64_t f
         chunk_name_of(&(uint8_t){(uint8_t)((from + i) % CONTENTS)}, 1, &names[i]);
     }
     int rv = backup_begin(b, &m, &p->e);
-    for (uint32_t i = 0; rv == 0 && backup_missing(b, i, &i); i++) {
+    for (uint32_t i = 0; rv == 0 && backup_find_missing(b, i, &i); i++) {
         rv = chunk_store_put(b->chunks, &names[i], "x", 1, &p->e);
     }
     return rv == 0 ? chunk_store_sync(b->chunks, &p->e) : rv;

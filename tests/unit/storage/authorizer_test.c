@@ -148,11 +148,11 @@ static void assert_refused(sqlite3 *db, struct authorizer *a, struct determinism
     if (plain_try(db, r->sql) == SQLITE_OK) {
         fail_msg("%s was allowed", r->sql);
     }
-    reason = d != NULL ? authorizer_reason(determinism_authorizer(d)) : authorizer_reason(a);
+    reason = d != NULL ? authorizer_take_reason(determinism_authorizer(d)) : authorizer_take_reason(a);
     if (r->reason != NULL && (reason == NULL || strstr(reason, r->reason) == NULL)) {
         fail_msg("%s: %s, but: %s", r->sql, reason != NULL ? reason : "(no reason)", sqlite3_errmsg(db));
     }
-    assert_null(d != NULL ? authorizer_reason(determinism_authorizer(d)) : authorizer_reason(a));
+    assert_null(d != NULL ? authorizer_take_reason(determinism_authorizer(d)) : authorizer_take_reason(a));
 }
 
 WRITER_TEST(what_depends_on_the_machine_or_the_connection_is_refused)
@@ -182,7 +182,7 @@ WRITER_TEST(what_describes_the_content_is_allowed)
     for (size_t i = 0; i < COUNT(allowed); i++) {
         plain_run(w->db, allowed[i]);
     }
-    assert_null(authorizer_reason(determinism_authorizer(w->d)));
+    assert_null(authorizer_take_reason(determinism_authorizer(w->d)));
 }
 
 WRITER_TEST(what_cannot_be_stored_from_one_node_alone)
@@ -236,7 +236,7 @@ WRITER_TEST(a_trigger_cannot_write_for_a_client_what_it_may_not)
     make_tables(w);
     plain_run(w->db, "CREATE TRIGGER x AFTER INSERT ON t BEGIN INSERT INTO quorate_kv VALUES(new.a); END");
     assert_int_equal(plain_try(w->db, "INSERT INTO t VALUES(1)"), SQLITE_AUTH);
-    assert_string_equal(authorizer_reason(determinism_authorizer(w->d)),
+    assert_string_equal(authorizer_take_reason(determinism_authorizer(w->d)),
                         "quorate_kv is reserved: names that begin with quorate_ are the store's own");
 }
 

@@ -11,7 +11,7 @@ struct scene {
     struct kit kit;
     char source[100];
     uint64_t load, pieces;
-    atomic_bool gives_up;
+    atomic_bool is_cancelled;
     bool restarts; /* before each step */
 };
 
@@ -54,7 +54,7 @@ static bool try_pieces(struct scene *s, size_t piece, const char *why)
     struct error e;
     bool end = false;
 
-    must(load_source_open(s->source, NULL, &s->gives_up, &source, &e), &e);
+    must(load_source_open(s->source, NULL, &s->is_cancelled, &source, &e), &e);
     buf_init(&stream, SIZE_MAX);
     s->pieces = 0;
     while (!end && taken) {
@@ -342,7 +342,7 @@ SCENE_TEST(a_stream_with_wrong_bytes_harms_nobody)
     unsigned refused = 0;
     make_source(s, nasty_sql);
     buf_init(&stream, SIZE_MAX);
-    assert_int_equal(load_source_open(s->source, NULL, &s->gives_up, &source, &e), 0);
+    assert_int_equal(load_source_open(s->source, NULL, &s->is_cancelled, &source, &e), 0);
     assert_int_equal(load_source_read(source, SIZE_MAX, &stream, &end, NULL), 0);
     load_source_close(source);
 
@@ -492,7 +492,7 @@ static void expect_no_source(struct scene *s, const char *text)
     struct load_source *source;
     struct error e;
 
-    must_fail(load_source_open(s->source, NULL, &s->gives_up, &source, &e), &e, Q_INVALID, text);
+    must_fail(load_source_open(s->source, NULL, &s->is_cancelled, &source, &e), &e, Q_INVALID, text);
 }
 
 SCENE_TEST(a_file_that_is_damaged_is_no_source)
@@ -556,7 +556,7 @@ SCENE_TEST(a_table_with_more_columns_than_can_be_read_is_refused_by_name)
 
     put_wide(&sql, 2000, "); INSERT INTO wide (c1999) VALUES (7)");
     make_source(s, (const char *)sql.data);
-    must(load_source_open(s->source, NULL, &s->gives_up, &source, &e), &e);
+    must(load_source_open(s->source, NULL, &s->is_cancelled, &source, &e), &e);
     must_fail(load_source_read(source, SIZE_MAX, &stream, &end, &e), &e, Q_INVALID, refusal);
     load_source_close(source);
     put_wide(&sql, 2000, ")");
@@ -576,9 +576,9 @@ SCENE_TEST(a_node_that_is_to_stop_does_not_check_a_file_to_its_end)
     make_source(s,
                 "CREATE TABLE t (a); WITH RECURSIVE c (x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c LIMIT "
                 "5000) INSERT INTO t SELECT x FROM c");
-    s->gives_up = true;
+    s->is_cancelled = true;
 
-    assert_int_equal(load_source_open(s->source, NULL, &s->gives_up, &source, &e), Q_TIMEOUT);
+    assert_int_equal(load_source_open(s->source, NULL, &s->is_cancelled, &source, &e), Q_TIMEOUT);
 }
 
 SCENE_TEST(text_of_another_encoding_becomes_utf_8)

@@ -51,7 +51,7 @@ static inline void writer_begin(struct writer *w, uint64_t time_ms, uint8_t seed
     }
     determinism_begin(w->d, time_ms, bytes, position);
     authorizer_trust(determinism_authorizer(w->d), true);
-    must(determinism_count_anew(w->d, &e), &e);
+    must(determinism_reset_counters(w->d, &e), &e);
     authorizer_trust(determinism_authorizer(w->d), false);
 }
 
