@@ -18,6 +18,7 @@ static void mark_dead(struct replica *r)
     r->context.dead = true;
     if (r->context.batcher != NULL) {
         batcher_halt(r->context.batcher);
+        applier_stop(r->context.applier); /* else the timer of a follower's pace applies entries */
         consensus_watch_applicable(r->context.consensus, NULL, NULL);
     }
 }

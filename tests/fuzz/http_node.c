@@ -429,7 +429,7 @@ void http_node_answer(unsigned which)
     if (p.request != NULL) {
         answer_request(p.request, &error, p.number + 10);
     } else if (p.stream != NULL) {
-        p.stream->done(p.stream, &(struct stream_answer){.error = error, .stream = p.stream->order.stream});
+        p.stream->done(p.stream, &(struct stream_answer){.error = error, .stream = p.stream->body.stream});
     } else if (p.wait != NULL) {
         p.wait->reached(p.wait, error.code != Q_OK ? &error : NULL);
     } else if (p.change != NULL) {
