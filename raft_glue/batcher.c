@@ -456,7 +456,7 @@ static bool submit_batch(struct batcher *b, const struct store_position *positio
 {
     struct consensus *consensus = b->config.consensus;
     uint32_t count = next_batch_size(b);
-    struct batcher_batch *sent = malloc(sizeof *sent + count * sizeof sent->commands[0]);
+    struct batcher_batch *sent = malloc(sizeof *sent + count * sizeof(struct batcher_command *));
     struct error e;
 
     assert(count > 0);

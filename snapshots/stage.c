@@ -213,7 +213,8 @@ static int read_stored(struct stage *s, uint32_t chunk, size_t *ret_n, struct er
     return rv == 0 ? 0 : Q_NOT_FOUND;
 }
 
-static int scan(struct stage *s, uint32_t chunk, struct error *e)
+/* Looks for CHUNK in the staged file, in this node's database and in its chunk store, in that order. */
+static int find_locally(struct stage *s, uint32_t chunk, struct error *e)
 {
     size_t n = manifest_chunk_bytes(&s->manifest, chunk);
     if (stage_has(s, chunk)) {
@@ -230,7 +231,7 @@ static int scan(struct stage *s, uint32_t chunk, struct error *e)
 int stage_step(struct stage *s, unsigned chunks_max, bool *ret_scanned, struct error *e)
 {
     for (unsigned i = 0; i < chunks_max && s->scanned < s->manifest.chunks; i++) {
-        TRY(scan(s, s->scanned, e));
+        TRY(find_locally(s, s->scanned, e));
         s->scanned++;
     }
     *ret_scanned = s->scanned == s->manifest.chunks;

@@ -422,7 +422,8 @@ static bool needs_to_write(const struct outcome *outcome)
            (outcome->code == SQLITE_READONLY || outcome->code == SQLITE_AUTH);
 }
 
-/* True if T would keep other COMMITs waiting for the head, or take more than its share of memory. */
+/* True if T would keep other COMMITs waiting for the head, or take more than its share of memory. That
+ * includes a transaction that has dropped its answers because they were too large. */
 static bool is_large(struct open_transaction *t, const struct step *next)
 {
     uint64_t share = share_of(t, CONCURRENT_ALL_BYTES, CONCURRENT_BYTES_MAX);

@@ -24,7 +24,8 @@ struct open_transaction;
 struct private_connection;
 struct private_pool;
 
-enum { OPEN_TRANSACTION_BULK_ROWS = 1000 }; /* rows from which a transaction is a bulk load */
+/* A transaction that has written this many rows, or has run this many writes, is a bulk load. */
+enum { OPEN_TRANSACTION_BULK_ROWS = 1000 };
 
 struct open_transaction_config {
     bool writes;                      /* if false, a statement that writes fails */

@@ -129,8 +129,10 @@ static bool is_expired(const struct idempotency *i, const struct end *last, sqli
            age < -IDEMPOTENCY_LONGEST_MS;
 }
 
-static void put_found(const struct idempotency *i, const struct command_key *key, const struct end *last,
-                      struct buf *result, bool *ret_found, bool *ret_changed)
+/* Answers a request whose key is known. The first half of the hash covers the command, the second half its
+ * rights. A request with another command is refused. */
+static void answer_or_refuse(const struct idempotency *i, const struct command_key *key,
+                             const struct end *last, struct buf *result, bool *ret_found, bool *ret_changed)
 {
     sqlite3_stmt *row = i->statement[FIND];
     struct cursor request = statement_bytes(row, 0), answer = statement_bytes(row, 4);
@@ -171,7 +173,7 @@ int idempotency_find(struct idempotency *i, const struct command_key *key, struc
     int rv = bound == SQLITE_OK ? 0 : idempotency_failed(i, bound, e);
     if (statement_next(find, "idempotency keys", &rv, e) &&
         (rv = read_end(i->statement[LAST], &last, e)) == 0) {
-        put_found(i, key, &last, result, ret_found, ret_changed);
+        answer_or_refuse(i, key, &last, result, ret_found, ret_changed);
     }
     statement_end(find);
     return rv;
