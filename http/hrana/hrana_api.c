@@ -223,13 +223,13 @@ static void hrana_api_submit(struct hrana_request *h)
     }
     h->request = (struct stream_request){
         .body = {.stream = h->pipeline.baton.stream,
-                  .steps = cursor_of(h->pipeline.steps.bytes.data, h->pipeline.steps.bytes.len),
-                  .account = h->pipeline.baton.account,
-                  .has_rights = account != NULL,
-                  .rights = account != NULL ? account->rights : (struct rights){.bits = 0},
-                  .sender = cursor_of(h->sender, exchange_name_sender(api, r, h->sender)),
-                  .level = READ_LINEARIZABLE,
-                  .timeout_ms = params_change_timeout_ms(r, api->config.request_timeout_ms)},
+                 .steps = cursor_of(h->pipeline.steps.bytes.data, h->pipeline.steps.bytes.len),
+                 .account = h->pipeline.baton.account,
+                 .has_rights = account != NULL,
+                 .rights = account != NULL ? account->rights : (struct rights){.bits = 0},
+                 .sender = cursor_of(h->sender, exchange_name_sender(api, r, h->sender)),
+                 .level = READ_LINEARIZABLE,
+                 .timeout_ms = params_change_timeout_ms(r, api->config.request_timeout_ms)},
         .done = on_done,
         .abandoned = is_abandoned,
     };
