@@ -169,7 +169,7 @@ int cluster_info_load(struct env *env, const char *dir, struct cluster_info *ret
 
 static int write_durably(struct env *env, const char *dir, const struct buf *b, struct error *e)
 {
-    TRY(buf_check(b, "the charter", e));
+    TRY(buf_check(b, "the name and settings of the cluster", e));
     TRY(whole_file_write(env, dir, file_name, b->data, b->len, e));
     return env_sync_dir(env, dir, e);
 }

@@ -89,7 +89,7 @@ struct divergence {
      * majority proves that its content is wrong. */
     bool has_last_copy;
     /* Read-only for other modules. */
-    bool suspect;  /* true if this node differs from the leader, and there is no verdict yet */
+    bool suspect;  /* true while this node differs from the leader, until a majority decides */
     bool disputed; /* true from the call of UNDECIDED until the dispute ends */
 
     /* Private. */

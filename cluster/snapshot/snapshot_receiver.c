@@ -17,7 +17,7 @@ enum {
     NO_SPACE_RETRY_MS = 1000, /* delay before a retry on a full disk */
     RATE_MS = 2000,
     PROGRESS_LOG_MS = 3000,
-    TROUBLE_MS = 30000,
+    LOG_WAIT_MS = 30000,
 };
 
 static const struct metric counter_table[SNAPSHOT_RECEIVER_COUNTERS] = {
@@ -32,13 +32,13 @@ static const struct metric counter_table[SNAPSHOT_RECEIVER_COUNTERS] = {
     [C_STAGED] = {METRIC_COUNTER, "quorate_ship_images_staged_total", NULL, "Snapshots received completely."},
 };
 
-/* Logs why the transfer waits. The same reason is logged at most once in TROUBLE_MS. */
-static void log_trouble(struct snapshot_receiver *t, const struct error *why)
+/* Logs why the transfer waits. The same reason is logged at most once in LOG_WAIT_MS. */
+static void log_wait(struct snapshot_receiver *t, const struct error *why)
 {
     uint64_t now = env_now_ms(t->context->env);
 
     t->last_log_ms = now;
-    if (strcmp(t->logged.text, why->text) != 0 || now - t->logged_ms >= TROUBLE_MS) {
+    if (strcmp(t->logged.text, why->text) != 0 || now - t->logged_ms >= LOG_WAIT_MS) {
         t->logged = *why;
         t->logged_ms = now;
         context_log(t->context, "ship_waits error=\"%s\"", why->text);
@@ -155,11 +155,11 @@ static void skip_member(struct snapshot_receiver *t)
 static void end_round(struct snapshot_receiver *t, unsigned n)
 {
     if (n == 0) {
-        error_set(&t->trouble, Q_NO_LEADER, "no other member is reached");
+        error_set(&t->ask_error, Q_NO_LEADER, "no other member is reached");
     }
     t->declined = 0;
     t->ask_deadline_ms = env_now_ms(t->context->env) + SNAPSHOT_AGAIN_MS;
-    log_trouble(t, &t->trouble);
+    log_wait(t, &t->ask_error);
 }
 
 static void ask_poll(struct snapshot_receiver *t)
@@ -174,7 +174,7 @@ static void ask_poll(struct snapshot_receiver *t)
         return;
     }
     if (t->asked != 0) {
-        error_set(&t->trouble, Q_TIMEOUT, "member %" PRIu64 " did not answer", t->asked);
+        error_set(&t->ask_error, Q_TIMEOUT, "member %" PRIu64 " did not answer", t->asked);
         skip_member(t);
     }
     unsigned n = snapshot_receiver_members(t->context, ids);
@@ -182,7 +182,7 @@ static void ask_poll(struct snapshot_receiver *t)
         uint64_t id = ids[t->next % n];
         const struct snapshot_source *source = snapshot_sources_find(&t->sources, id);
         if (source->avoid_until_ms > now) {
-            error_set(&t->trouble, Q_CONFLICT,
+            error_set(&t->ask_error, Q_CONFLICT,
                       "the last snapshot of member %" PRIu64 " was wrong: it is asked for another one later",
                       id);
         } else if (source->wait_until_ms <= now) {
@@ -230,9 +230,9 @@ static void take_manifest_bytes(struct snapshot_receiver *t)
             manifest_close(&m);
         }
         penalize_source(t, t->asked, &e);
-        t->trouble = e;
+        t->ask_error = e;
         skip_member(t);
-    } else if (snapshot_receiver_check(t->context, &m, &t->trouble) != 0 || m.index < t->at_least) {
+    } else if (snapshot_receiver_check(t->context, &m, &t->ask_error) != 0 || m.index < t->at_least) {
         manifest_close(&m);
         skip_member(t);
     } else {
@@ -252,7 +252,7 @@ static void ask_answered(struct snapshot_receiver *t, uint64_t from, const struc
         t->ask_deadline_ms = env_now_ms(t->context->env) + SNAPSHOT_BUSY_MS;
         return;
     }
-    t->trouble = answer->error;
+    t->ask_error = answer->error;
     if (answer->error.code != Q_OK) {
         skip_member(t);
     } else if (answer->kind != SNAPSHOT_MANIFEST || answer->offset != t->manifest_bytes.len ||
@@ -260,15 +260,15 @@ static void ask_answered(struct snapshot_receiver *t, uint64_t from, const struc
                answer->len > answer->bytes - answer->offset ||
                (t->part_index != 0 && (answer->index != t->part_index || answer->term != t->part_term ||
                                        answer->bytes != t->part_bytes))) {
-        error_set(&t->trouble, Q_CORRUPT, "a part of a manifest that contradicts the others");
-        penalize_source(t, from, &t->trouble);
+        error_set(&t->ask_error, Q_CORRUPT, "a part of a manifest that contradicts the others");
+        penalize_source(t, from, &t->ask_error);
         skip_member(t);
     } else {
         t->part_index = answer->index;
         t->part_term = answer->term;
         t->part_bytes = answer->bytes;
         buf_put_bytes(&t->manifest_bytes, answer->blob, answer->len);
-        if (buf_check(&t->manifest_bytes, "a manifest", &t->trouble) != 0) {
+        if (buf_check(&t->manifest_bytes, "a manifest", &t->ask_error) != 0) {
             skip_member(t);
         } else if (t->manifest_bytes.len == t->part_bytes) {
             take_manifest_bytes(t);
@@ -614,13 +614,13 @@ static void handle_failure(struct snapshot_receiver *t)
 {
     if (t->rv == Q_NO_SPACE || t->rv == Q_NOMEM) {
         t->retry_at_ms = env_now_ms(t->context->env) + NO_SPACE_RETRY_MS;
-        log_trouble(t, &t->error);
+        log_wait(t, &t->error);
     } else if (t->rv == Q_MISMATCH) { /* the snapshot itself is invalid, whichever member sends it */
         penalize_source(t, t->source, &t->error);
         snapshot_receiver_report_verified(t, false);
         ask_begin(t);
     } else if (t->state == SNAPSHOT_VERIFYING && (t->rv == Q_CORRUPT || t->rv == Q_CONFLICT)) {
-        log_trouble(t, &t->error); /* a chunk did not read back as written: scan again */
+        log_wait(t, &t->error); /* a chunk did not read back as written: scan again */
         run_work(t, SNAPSHOT_SCANNING);
     } else {
         t->context->fatal(t->context, &t->error);
@@ -731,7 +731,7 @@ void snapshot_receiver_connected(struct snapshot_receiver *t)
 void snapshot_receiver_disconnected(struct snapshot_receiver *t, uint64_t id)
 {
     if (t->state == SNAPSHOT_ASKING && t->asked == id) {
-        error_set(&t->trouble, Q_NO_LEADER, "the connection to member %" PRIu64 " broke", id);
+        error_set(&t->ask_error, Q_NO_LEADER, "the connection to member %" PRIu64 " broke", id);
         skip_member(t);
         ask_poll(t);
     } else if (t->state == SNAPSHOT_FETCHING) {

@@ -105,7 +105,7 @@ struct snapshot_receiver {
     unsigned next;                                 /* position in the list of members */
     unsigned declined;                             /* members that have declined in this round */
     uint64_t part_index, part_term, part_bytes;    /* of the manifest that is arriving in parts, or 0 */
-    struct error trouble;                          /* why there is no manifest yet */
+    struct error ask_error;                        /* why the last request for a manifest failed */
 
     struct manifest manifest;
     struct stage_progress staged; /* the loop's copy of SEEN */

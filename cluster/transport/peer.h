@@ -47,7 +47,7 @@ struct peer {
     struct env_timer *timer; /* WAITING: dial; up: ping */
     unsigned delay_ms;
     unsigned place;                  /* enum peer_place: where it is dialled next */
-    bool redial;                     /* true: dial at once when this session has ended */
+    bool redial;                     /* true if the next dial follows the close without a delay */
     struct send_queue send_queue[2]; /* by enum peers_queue */
 };
 

@@ -18,7 +18,7 @@ enum { HISTORY_ID_BYTES = 16, HISTORY_ID_TEXT_MAX = 96 };
 
 struct history_id {
     uint8_t bytes[HISTORY_ID_BYTES];
-    uint64_t since;         /* index of the entry that set the id; 0 if there is no id yet */
+    uint64_t since;         /* index of the entry that set the id; 0 until an entry sets it */
     uint64_t before_ms;     /* time of the last batch before that entry; 0: there was none */
     uint8_t before_version; /* command version before that entry */
     /* True if the cluster was restored, recovered or started empty. False if it ran under command version 1

@@ -177,8 +177,8 @@ bool store_wal_is_full(const struct store *s);
  * Q_TOO_BIG there are more than MAX. */
 int store_members(struct store *s, struct member *ret_members, unsigned max, unsigned *ret_count,
                   struct error *e);
-/* Increases when an entry changes a row of quorate_members, and when the database is replaced. It is 0 while
- * there is no database yet. */
+/* Increases when an entry changes a row of quorate_members, and when the database is replaced. It is 0 until
+ * the store has a database. */
 uint64_t store_members_version(const struct store *s);
 /* Deletes the cluster's members and ends its history at the applied index, so that a new cluster can start
  * with this content. No other call may be running. */

@@ -21,7 +21,7 @@ struct group_node {
     struct sim_node *machine;
     struct replica *replica;      /* NULL: switched off */
     struct env *env;              /* with which the replica was opened */
-    uint64_t id, boots;           /* id 0: it is no member yet, or no more */
+    uint64_t id, boots;           /* ID is 0 while the node is not a member */
     enum backup_role backup_role; /* for its next start */
     unsigned voters;              /* in the newest configuration that it had when it went off; 0: unknown */
     char address[32];             /* of its peer port */
