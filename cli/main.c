@@ -15,6 +15,7 @@
 #include "cli/common/progress.h"
 #include "cli/net/client.h"
 #include "cli/net/credentials.h"
+#include "cli/net/databases.h"
 #include "cli/net/trust.h"
 #include "env/descriptors.h"
 #include "env/output.h"
@@ -241,11 +242,16 @@ static int check_words(const struct command *c, const struct args *a, struct err
 /* The environment may name the files of a cluster that is gone. A local cluster has its own CA. */
 static int take_access(const struct command *c, const struct args *a, struct error *e)
 {
+    bool is_local = strncmp(c->name, "local ", strlen("local ")) == 0;
+
+    if (!is_local && strcmp(c->name, "setup") != 0) { /* these have the directory in their arguments */
+        TRY(databases_take(a, e));
+    }
     if (c->offline || c->files != NULL) {
         return 0;
     }
     int rv = trust_take(a, e);
-    if (rv != 0 && strncmp(c->name, "local ", strlen("local ")) != 0) {
+    if (rv != 0 && !is_local) {
         return rv;
     }
     return credentials_take(a, e);

@@ -2,29 +2,20 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/object.h"
 #include "cli/common/args.h"
-
-enum { DIRS_OPEN = 8 };
+#include "cli/common/local_files.h"
 
 static const int endings[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT};
 enum { ENDINGS = sizeof endings / sizeof endings[0] };
 
 static volatile sig_atomic_t remover;       /* the id of the child; 0: there is none */
 static volatile sig_atomic_t remover_waits; /* until this end of a pipe is closed */
-
-static int remove_one(const char *path, UNUSED const struct stat *st, UNUSED int type, UNUSED struct FTW *at)
-{
-    remove(path);
-    return 0;
-}
 
 static void run_remover(const char *dir, const int ends[2])
 {
@@ -33,7 +24,7 @@ static void run_remover(const char *dir, const int ends[2])
     close(ends[1]);
     while (read(ends[0], &nothing, 1) < 0 && errno == EINTR) {
     }
-    nftw(dir, remove_one, DIRS_OPEN, FTW_DEPTH | FTW_PHYS);
+    local_files_remove(dir);
     _exit(0);
 }
 

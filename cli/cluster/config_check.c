@@ -1,12 +1,15 @@
 #include "cli/cluster/config_check.h"
 
+#include <dirent.h>
 #include <errno.h>
+#include <limits.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "http/access/accounts.h"
 #include "node/certificates.h"
 #include "node/options/settings.h"
+#include "node/options/small.h"
 
 /* Whether this user may not read the file, which says nothing about the user of the node. */
 static bool is_hidden(const struct options *o, enum option option)
@@ -87,4 +90,43 @@ unsigned config_check(const char *path, struct error ret_reasons[CONFIG_CHECK_MA
     }
     options_close(&o);
     return count;
+}
+
+/* 0 if the file cannot be read. */
+static uint64_t memory_limits(const char *path)
+{
+    static const enum option limits[] = {OPTION_http_memory, OPTION_write_memory_max, OPTION_queue_bytes,
+                                         OPTION_cache_bytes};
+    struct options o;
+    uint64_t sum = 0;
+
+    options_init(&o);
+    if (options_file(&o, path, NULL) == 0 && small_set_options(&o, NULL) == 0) {
+        for (size_t i = 0; i < sizeof limits / sizeof limits[0]; i++) {
+            sum += (uint64_t)options_number(&o, limits[i]);
+        }
+    }
+    options_close(&o);
+    return sum;
+}
+
+uint64_t config_memory_limits(const char *path, unsigned *ret_nodes)
+{
+    const char *slash = strrchr(path, '/'), *file = slash != NULL ? slash + 1 : path;
+    char dir[PATH_MAX], other[2 * PATH_MAX];
+    uint64_t sum = 0;
+
+    *ret_nodes = 0;
+    snprintf(dir, sizeof dir, "%.*s.", (int)(file - path), path);
+    DIR *folders = opendir(dir);
+    for (const struct dirent *entry; folders != NULL && (entry = readdir(folders)) != NULL;) {
+        snprintf(other, sizeof other, "%s/%s/%s", dir, entry->d_name, file); /* the entry "." gives PATH */
+        uint64_t limits = strcmp(entry->d_name, "..") != 0 ? memory_limits(other) : 0;
+        sum += limits;
+        *ret_nodes += limits > 0;
+    }
+    if (folders != NULL) {
+        closedir(folders);
+    }
+    return sum;
 }

@@ -14,11 +14,13 @@
 #include <unistd.h>
 
 #include "base/env.h"
+#include "base/object.h"
 #include "cli/cluster/config_check.h"
 #include "cli/cluster/peer_probe.h"
 #include "cli/common/clock.h"
 #include "cli/common/command.h"
 #include "cli/common/memory.h"
+#include "cli/common/progress.h"
 #include "cli/net/answer.h"
 #include "cli/net/cluster_view.h"
 #include "cli/net/credentials.h"
@@ -105,6 +107,11 @@ static const struct {
                          "put the key there; without it, see docs/run/encryption.md"},
     [DOCTOR_KEY_DISK] = {"key-disk", "a stolen disk has both the encrypted files and their key",
                          "take the key from a TPM, a command or another disk: docs/run/encryption.md"},
+    [DOCTOR_LEADERS] = {"leaders",
+                        "a leader does most of the work, and its loss pauses all these databases at once",
+                        "quorate member transfer"},
+    [DOCTOR_MEMORY] = {"memory", "if all reach their limits, the kernel kills a node",
+                       "lower write-memory-max and http-memory: docs/run/databases.md"},
 };
 
 static const char cure_in_reason[] = "do what the reason says";
@@ -830,6 +837,14 @@ void doctor_config_look(const char *path, struct doctor *d)
     for (unsigned i = 0; i < count; i++) {
         add(d, DOCTOR_CONFIG, 0, NULL, "%s", reasons[i].text);
     }
+    unsigned databases;
+    uint64_t limits = config_memory_limits(path, &databases);
+    uint64_t memory = (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
+    if (databases > 1 && limits > memory) {
+        add(d, DOCTOR_MEMORY, 0, NULL,
+            "the limits of %u databases add up to %" PRIu64 " MiB, and this machine has %" PRIu64 " MiB",
+            databases, limits >> 20, memory >> 20);
+    }
 }
 
 /* ---- the command ---- */
@@ -941,6 +956,7 @@ static void doctor_ask(struct doctor *d, const struct node_view *view)
     struct error e;
 
     node->id = view->id;
+    node->votes = strcmp(view->role, "voter") == 0;
     snprintf(node->url, sizeof node->url, "%s", view->url);
     snprintf(node->peers, sizeof node->peers, "%s", view->address);
     node->asked_ms = wall_ms();
@@ -1029,19 +1045,135 @@ static void ask_peers(struct doctor *d, const json_t *machine)
     json_decref(root);
 }
 
+/* ---- the named databases ---- */
+
+struct survey {
+    struct doctor *doctor;
+    json_t
+        *voters;   /* {database, id, host, from}: each follower that could lead, and the host of its leader */
+    json_t *leads; /* for each host, how many databases it leads */
+    struct progress progress;
+};
+
+static json_int_t led_by(const struct survey *s, const char *host)
+{
+    return json_integer_value(json_object_get(s->leads, host));
+}
+
+static void count_lead(struct survey *s, const char *host, int change)
+{
+    json_object_set_new(s->leads, host, json_integer(led_by(s, host) + change));
+}
+
+static void note_leader(struct survey *s, const char *name, const struct doctor *d)
+{
+    char leader[ENDPOINT_MAX] = "", host[ENDPOINT_MAX], port[8];
+
+    for (const struct doctor_node *node = d->nodes; node < d->nodes + d->count; node++) {
+        if (strcmp(answer_text(own(node), "state"), "leader") == 0) {
+            endpoint_split(node->url, leader, port);
+        }
+    }
+    if (leader[0] == '\0') {
+        return;
+    }
+    count_lead(s, leader, 1);
+    for (const struct doctor_node *node = d->nodes; node < d->nodes + d->count; node++) {
+        if (strcmp(answer_text(own(node), "state"), "follower") == 0 && node->votes) {
+            endpoint_split(node->url, host, port);
+            json_array_append_new(s->voters, json_pack("{s:s,s:I,s:s,s:s}", "database", name, "id",
+                                                       (json_int_t)node->id, "host", host, "from", leader));
+        }
+    }
+}
+
+/* Elections leave small differences, which do no harm. */
+static void look_at_leaders(struct survey *s)
+{
+    const char *moved = "";
+    char fix[DOCTOR_FIX_MAX];
+    json_t *voter;
+    size_t i;
+
+    json_array_foreach(s->voters, i, voter)
+    {
+        const char *name = answer_text(voter, "database"), *from = answer_text(voter, "from"),
+                   *to = answer_text(voter, "host");
+
+        if (strcmp(name, moved) != 0 && led_by(s, from) > 2 * led_by(s, to) + 2) {
+            snprintf(fix, sizeof fix, "quorate member transfer %" PRIu64 " --database %s",
+                     answer_number(voter, "id"), name);
+            add(s->doctor, DOCTOR_LEADERS, 0, fix, "%s leads %lld databases, and %s leads %lld", from,
+                led_by(s, from), to, led_by(s, to));
+            count_lead(s, from, -1);
+            count_lead(s, to, 1);
+            moved = name;
+        }
+    }
+}
+
+static void doctor_free(struct doctor *d)
+{
+    for (unsigned i = 0; i < d->count; i++) {
+        json_decref(d->nodes[i].status);
+    }
+    free(d);
+}
+
+static int ask_named(void *ctx, const char *name, struct client *client, UNUSED struct error *e)
+{
+    struct survey *s = ctx;
+    struct doctor *all = s->doctor, *d = memory_or_end(calloc(1, sizeof *d));
+    struct error refused; /* it is a finding, too */
+
+    d->args = all->args;
+    d->client = client;
+    memcpy(d->ignored, all->ignored, sizeof d->ignored);
+    ask_all(d, &refused);
+    note_leader(s, name, d);
+    for (unsigned i = 0; i < d->found && all->found < DOCTOR_FINDINGS_MAX; i++) {
+        snprintf(d->finding[i].database, sizeof d->finding[i].database, "%s", name);
+        all->finding[all->found++] = d->finding[i];
+    }
+    all->other_nodes += d->count;
+    doctor_free(d);
+    progress_step(&s->progress, s->progress.facts.rows + 1, 0, 0);
+    return 0;
+}
+
+static int ask_databases(struct doctor *d, struct error *e)
+{
+    struct survey s = {.doctor = d, .voters = json_array(), .leads = json_object()};
+
+    note_leader(&s, DATABASE_DEFAULT, d);
+    progress_begin(&s.progress, "databases", "asked");
+    int rv = databases_visit(d->args, d->client, ask_named, &s, e);
+    progress_end(&s.progress);
+    look_at_leaders(&s);
+    json_decref(s.voters);
+    json_decref(s.leads);
+    return rv;
+}
+
+/* ---- the report ---- */
+
 static void print_findings(const struct doctor *d)
 {
     for (unsigned i = 0; i < d->found; i++) {
         const struct doctor_finding *finding = &d->finding[i];
 
         printf("%s: ", rows[finding->check].name);
+        if (finding->database[0] != '\0') {
+            printf("database %s: ", finding->database);
+        }
         if (finding->node != 0) {
             printf("node %" PRIu64 " ", finding->node);
         }
         printf("%s\n    why: %s\n    fix: %s\n", finding->what, rows[finding->check].why, finding->fix);
     }
     if (d->found == 0) {
-        printf("nothing found on %u node%s\n", d->count, d->count == 1 ? "" : "s");
+        unsigned count = d->count + d->other_nodes;
+        printf("nothing found on %u node%s\n", count, count == 1 ? "" : "s");
     }
 }
 
@@ -1052,11 +1184,13 @@ static void print_json(const struct doctor *d)
     for (unsigned i = 0; i < d->found; i++) {
         const struct doctor_finding *finding = &d->finding[i];
 
-        json_array_append_new(findings, json_pack("{s:s,s:I,s:s,s:s,s:s}", "check", rows[finding->check].name,
-                                                  "node", (json_int_t)finding->node, "what", finding->what,
-                                                  "why", rows[finding->check].why, "fix", finding->fix));
+        json_array_append_new(findings,
+                              json_pack("{s:s,s:s*,s:I,s:s,s:s,s:s}", "check", rows[finding->check].name,
+                                        "database", finding->database[0] != '\0' ? finding->database : NULL,
+                                        "node", (json_int_t)finding->node, "what", finding->what, "why",
+                                        rows[finding->check].why, "fix", finding->fix));
     }
-    answer_print(json_pack("{s:i,s:o}", "nodes", (int)d->count, "findings", findings));
+    answer_print(json_pack("{s:i,s:o}", "nodes", (int)(d->count + d->other_nodes), "findings", findings));
 }
 
 static int read_ignored(struct doctor *d, struct error *e)
@@ -1114,6 +1248,9 @@ static int examine(struct doctor *d, struct error *e)
         doctor_config_look(config, d);
     }
     json_decref(machine);
+    if (rv == 0) {
+        rv = ask_databases(d, e);
+    }
     if (rv == 0 || rv == Q_DENIED) {
         return rv;
     }
@@ -1134,18 +1271,15 @@ static int doctor_run(const struct args *a, struct error *e)
         }
         rv = d->found == 0 ? 0 : OUTCOME_SILENT;
     }
-    for (unsigned i = 0; i < d->count; i++) {
-        json_decref(d->nodes[i].status);
-    }
     client_free(d->client);
-    free(d);
+    doctor_free(d);
     return rv;
 }
 
 const struct command doctor_commands[] = {
     {"doctor", "", "find ordinary mistakes: clocks, disks, addresses, versions, backups, open ports",
      "Asks the endpoints and the nodes that they name. Each finding says why it matters, and what to do.\n"
-     "Exits with 1 if there is one.\n",
+     "Exits with 1 if there is one. Without --database and --endpoint, it looks at all databases.\n",
      COMMAND_OPTIONS(options), .run = doctor_run},
     {.name = NULL},
 };

@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "base/error.h"
+#include "cli/net/databases.h"
 #include "cli/net/endpoints.h"
 
 enum {
@@ -44,12 +45,15 @@ enum doctor_check {
     DOCTOR_KEY_AGE,
     DOCTOR_KEY_FILE,
     DOCTOR_KEY_DISK,
+    DOCTOR_LEADERS,
+    DOCTOR_MEMORY,
     DOCTOR_CHECKS
 };
 
 struct doctor_finding {
     enum doctor_check check;
-    uint64_t node; /* 0: the cluster, or this machine */
+    char database[DATABASE_NAME_MAX + 1]; /* "": the one that was asked */
+    uint64_t node;                        /* 0: the cluster, or this machine */
     char what[DOCTOR_WHAT_MAX], fix[DOCTOR_FIX_MAX];
 };
 
@@ -57,10 +61,11 @@ struct doctor_finding {
 struct doctor_node {
     uint64_t id; /* 0: an endpoint that no member names */
     char url[300], peers[260], error[ERROR_TEXT_MAX];
-    char told[ERROR_TEXT_MAX];        /* what is wrong at the URL that members tell clients; "": nothing */
-    json_t *status;                   /* of /status; NULL: no answer, and ERROR says why */
-    int reason;                       /* of ERROR; 0: none */
-    bool denied;                      /* it refused the login, which at least one other node accepts */
+    char told[ERROR_TEXT_MAX]; /* what is wrong at the URL that members tell clients; "": nothing */
+    json_t *status;            /* of /status; NULL: no answer, and ERROR says why */
+    int reason;                /* of ERROR; 0: none */
+    bool denied;               /* it refused the login, which at least one other node accepts */
+    bool votes;
     int64_t asked_ms, answered_ms;    /* this machine's clock around it, Unix time */
     uint64_t files_open, files_limit; /* 0: not known */
 };
@@ -70,6 +75,7 @@ struct doctor {
     struct client *client;
     unsigned count; /* nodes */
     struct doctor_node nodes[DOCTOR_NODES_MAX];
+    unsigned other_nodes;        /* of the named databases */
     bool ignored[DOCTOR_CHECKS]; /* not wanted */
     unsigned found;
     struct doctor_finding finding[DOCTOR_FINDINGS_MAX];

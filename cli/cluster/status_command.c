@@ -4,11 +4,14 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/object.h"
 #include "cli/common/clock.h"
 #include "cli/common/command.h"
+#include "cli/common/progress.h"
 #include "cli/common/table.h"
 #include "cli/net/answer.h"
 #include "cli/net/cluster_view.h"
+#include "cli/net/databases.h"
 #include "env/output.h"
 
 static const struct args_option options[] = {
@@ -273,7 +276,7 @@ static int print_table(const struct cluster_view *view, struct error *e)
     return 0;
 }
 
-static void print_json(const struct cluster_view *view)
+static json_t *json_of(const struct cluster_view *view)
 {
     const struct node_view *leader = cluster_view_leader(view);
     json_t *nodes = json_array(),
@@ -300,8 +303,8 @@ static void print_json(const struct cluster_view *view)
                       "accounts", answer_text(own, "accounts"), "refusal", n->refusal, "start",
                       json_object_get(own, "start"), "history", json_object_get(own, "history")));
     }
-    answer_print(json_pack("{s:I,s:I,s:o,s:O*}", "leader", (json_int_t)view->leader, "term",
-                           (json_int_t)view->term, "nodes", nodes, "transaction", transaction));
+    return json_pack("{s:I,s:I,s:o,s:O*}", "leader", (json_int_t)view->leader, "term", (json_int_t)view->term,
+                     "nodes", nodes, "transaction", transaction);
 }
 
 /* So that a check in cron notices. */
@@ -317,25 +320,90 @@ static int check_leader(const struct cluster_view *view, struct error *e)
     return view->leader != 0 ? 0 : client_explain_majority(answering, voters, e);
 }
 
+/* The named databases beside the one that was asked. */
+struct named {
+    uint64_t probe_ms;
+    json_t *rows;
+    struct table table;
+    struct progress progress;
+    struct error failure; /* of one that has no leader */
+};
+
+static int look_at_named(void *ctx, const char *name, struct client *client, UNUSED struct error *e)
+{
+    struct named *named = ctx;
+    struct cluster_view view;
+    struct error why;
+    unsigned ready = 0, members = 0;
+
+    if (cluster_view_fetch(client, named->probe_ms, &view, &why) != 0 || check_leader(&view, &why) != 0) {
+        error_wrap(&why, "database %s", name);
+        named->failure = why;
+    }
+    for (const struct node_view *n = view.nodes; n < view.nodes + view.count; n++) {
+        members += !n->removed;
+        ready += answer_flag(n->own, "ready");
+    }
+    table_add(&named->table, name);
+    table_addf(&named->table, view.leader != 0 ? "%" PRIu64 : "none", view.leader);
+    table_addf(&named->table, "%u of %u", ready, members);
+    table_add(&named->table, view.leader != 0 ? cluster_view_leader_url(&view) : client->endpoints.url[0]);
+    json_t *row = json_of(&view);
+    json_object_set_new(row, "database", json_string(name));
+    json_array_append_new(named->rows, row);
+    cluster_view_close(&view);
+    progress_step(&named->progress, json_array_size(named->rows), 0, 0);
+    return 0;
+}
+
+/* VIEW is NULL if no node of the database that was asked answers. */
+static int print_all(const struct args *a, const struct cluster_view *view, const struct named *named,
+                     struct error *e)
+{
+    bool has_named = json_array_size(named->rows) > 0;
+
+    if (args_flag(a, "json")) {
+        json_t *root = view != NULL ? json_of(view) : has_named ? json_object() : NULL;
+
+        if (has_named) {
+            json_object_set(root, "databases", named->rows);
+        }
+        return root != NULL ? answer_print(root) : 0;
+    }
+    TRY(view != NULL ? print_table(view, e) : 0);
+    printf("%s", has_named && view != NULL ? "\n" : "");
+    return has_named ? table_print(&named->table, stdout, e) : 0;
+}
+
 static int status_look(const struct args *a, struct client *client, bool clear, struct error *e)
 {
     int64_t timeout = args_number(a, "timeout");
+    struct named named = {.probe_ms =
+                              timeout < CLUSTER_VIEW_PROBE_MS ? (uint64_t)timeout : CLUSTER_VIEW_PROBE_MS,
+                          .rows = json_array()};
     struct cluster_view view;
-    int rv = cluster_view_fetch(
-        client, timeout < CLUSTER_VIEW_PROBE_MS ? (uint64_t)timeout : CLUSTER_VIEW_PROBE_MS, &view, e);
+    int asked = cluster_view_fetch(client, named.probe_ms, &view, e);
 
+    table_begin(&named.table, "database|>leader|ready|http");
+    progress_begin(&named.progress, "databases", "asked");
+    int rv = databases_visit(a, client, look_at_named, &named, e);
+    progress_end(&named.progress);
     if (clear) {
         fputs("\033[H\033[J", stdout); /* only now: asking takes time */
     }
-    if (rv == 0 && args_flag(a, "json")) {
-        print_json(&view);
-    } else if (rv == 0) {
-        rv = print_table(&view, e);
+    if (rv == 0) {
+        rv = print_all(a, asked == 0 ? &view : NULL, &named, e);
     }
     output_flush(stdout);
     if (rv == 0) {
-        rv = check_leader(&view, e);
+        rv = asked != 0 ? asked : check_leader(&view, e);
     }
+    if (rv == 0 && named.failure.code != Q_OK) {
+        *e = named.failure;
+        rv = (int)e->code;
+    }
+    table_close(&named.table);
+    json_decref(named.rows);
     cluster_view_close(&view);
     return rv;
 }
@@ -360,7 +428,8 @@ static int status_run(const struct args *a, struct client *client, struct error 
 
 const struct command status_commands[] = {
     {"status", "", "show each node: its role, how far it is, and whether it is ready",
-     "Asks the endpoints and every node that they know. Exits with 1 if there is no leader.\n",
+     "Asks the endpoints and every node that they know. Exits with 1 if there is no leader.\n"
+     "Without --database and --endpoint, each named database of the same directory gets a line, too.\n",
      COMMAND_OPTIONS(options), .ask = status_run},
     {.name = NULL},
 };

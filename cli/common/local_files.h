@@ -10,4 +10,7 @@ struct env *local_files_open(struct error *e);
 /* Everything that was opened there is closed. */
 void local_files_close(void);
 
+/* Deletes what it can of DIR and all that is in it. Follows no link, and needs no env. */
+void local_files_remove(const char *dir);
+
 #endif

@@ -16,12 +16,16 @@
 
 #include "cli/common/command.h"
 #include "cli/common/input.h"
+#include "cli/common/local_files.h"
 #include "cli/local/process.h"
 #include "cli/net/answer.h"
 #include "cli/net/credentials.h"
+#include "cli/net/databases.h"
 #include "cli/net/node_words.h"
 #include "cli/net/trust.h"
 #include "cli/setup/setup_files.h"
+
+#define LAST_CLUSTER ".quorate_local"
 
 enum {
     LOCAL_FILE_MAX = PATH_MAX + 16,
@@ -164,10 +168,10 @@ static json_t *flag(bool is_set)
     return is_set ? json_true() : NULL;
 }
 
-static int save(const struct local_cluster *c, struct error *e)
+int local_cluster_save(const struct local_cluster *c, struct error *e)
 {
     json_t *nodes = json_array(), *root;
-    char path[LOCAL_FILE_MAX], *text;
+    char path[LOCAL_FILE_MAX], urls[LOCAL_URLS_MAX], *text;
     int rv;
 
     for (unsigned i = 0; i < c->count; i++) {
@@ -186,7 +190,8 @@ static int save(const struct local_cluster *c, struct error *e)
     put_path(c, "cluster.json", path);
     rv = local_write_file(path, e, "%s", text);
     free(text);
-    return rv;
+    put_path(c, DATABASE_ENDPOINTS, path);
+    return rv == 0 ? local_write_file(path, e, "%s\n", local_cluster_urls(c, urls)) : rv;
 }
 
 static int plan_nodes(struct local_cluster *c, const struct local_plan *plan, struct error *e)
@@ -203,6 +208,7 @@ static int plan_nodes(struct local_cluster *c, const struct local_plan *plan, st
     for (size_t i = 0; rv == 0 && i < c->count; i++) {
         struct local_node *n = &c->nodes[i];
         n->id = (unsigned)i + 1;
+        n->joined = plan->is_copy && i > 0;
         n->http_port = plan->http_port != 0 ? plan->http_port + (unsigned)i : ports[2 * i];
         n->peer_port =
             plan->http_port != 0 || plan->peer_port != 0 ? first_peer + (unsigned)i : ports[2 * i + 1];
@@ -255,14 +261,14 @@ int local_cluster_create(const char *dir, const struct local_plan *plan, struct 
         TRY(make_certificates(c, e));
     }
     TRY(setup_put_random(&files, "secret", SECRET_BYTES, e));
-    return save(c, e);
+    return local_cluster_save(c, e);
 }
 
 void local_cluster_undo_create(const struct local_cluster *c)
 {
-    static const char *const names[] = {"cluster.json", "secret",   "ca.pem",        "ca.key",
-                                        "http.pem",     "http.key", "accounts.json", "admin/password",
-                                        "admin",        "env"};
+    static const char *const names[] = {
+        "cluster.json", "secret",        DATABASE_ENDPOINTS, "ca.pem", "ca.key", "http.pem",
+        "http.key",     "accounts.json", "admin/password",   "admin",  "env"};
     const struct setup_files files = {.dir = c->dir};
 
     for (unsigned i = 0; i < c->count; i++) {
@@ -274,9 +280,23 @@ void local_cluster_undo_create(const struct local_cluster *c)
         unlink(c->nodes[i].pid_file);
         unlink(c->nodes[i].program_file);
     }
-    for (size_t i = 0; i < (c->tls ? sizeof names / sizeof names[0] : 2); i++) {
+    for (size_t i = 0; i < (c->tls ? sizeof names / sizeof names[0] : 3); i++) {
         setup_files_delete(&files, names[i], NULL);
     }
+}
+
+int local_cluster_delete(const struct local_cluster *c, struct error *e)
+{
+    for (const struct local_node *n = c->nodes; n < c->nodes + c->count; n++) {
+        local_files_remove(n->dir);
+        if (access(n->dir, F_OK) == 0) {
+            return error_set(e, Q_IO, "cannot delete %.400s", n->dir);
+        }
+        unlink(n->log);
+    }
+    local_cluster_undo_create(c);
+    rmdir(c->dir);
+    return 0;
 }
 
 /* ---- cluster.json ---- */
@@ -393,7 +413,7 @@ int local_cluster_add(struct local_cluster *c, unsigned id, struct local_node **
     c->count++;
     int rv = set_paths(c, e);
     if (rv == 0) {
-        rv = save(c, e);
+        rv = local_cluster_save(c, e);
     }
     if (rv != 0) {
         c->count--;
@@ -406,7 +426,7 @@ int local_cluster_add(struct local_cluster *c, unsigned id, struct local_node **
 int local_cluster_undo_add(struct local_cluster *c, struct error *e)
 {
     c->count--;
-    return save(c, e);
+    return local_cluster_save(c, e);
 }
 
 int local_cluster_mark_removed(struct local_cluster *c, unsigned id, struct error *e)
@@ -414,7 +434,7 @@ int local_cluster_mark_removed(struct local_cluster *c, unsigned id, struct erro
     for (unsigned i = 0; i < c->count; i++) {
         c->nodes[i].removed = c->nodes[i].removed || c->nodes[i].id == id;
     }
-    return save(c, e);
+    return local_cluster_save(c, e);
 }
 
 int local_cluster_node(const struct local_cluster *c, int64_t id, const struct local_node **ret_node,
@@ -456,6 +476,19 @@ void local_cluster_endpoints(const struct local_cluster *c, const struct local_n
     if (last != NULL) {
         local_node_url(c, last, ret_endpoints->url[ret_endpoints->count++]);
     }
+}
+
+const char *local_cluster_urls(const struct local_cluster *c, char urls[LOCAL_URLS_MAX])
+{
+    struct endpoints list;
+    size_t n = 0;
+
+    urls[0] = '\0';
+    local_cluster_endpoints(c, NULL, &list);
+    for (unsigned i = 0; i < list.count; i++) {
+        n += (size_t)snprintf(urls + n, LOCAL_URLS_MAX - n, "%s%s", i > 0 ? "," : "", list.url[i]);
+    }
+    return urls;
 }
 
 int local_write_file(const char *path, struct error *e, const char *format, ...)
@@ -715,17 +748,17 @@ int local_access_take(const struct local_cluster *c, struct error *e)
     return rv;
 }
 
-static bool home_file(char path[PATH_MAX])
+static bool home_file(const char *name, char path[PATH_MAX])
 {
     const char *home = getenv("HOME");
 
-    return home != NULL && home[0] == '/' && snprintf(path, PATH_MAX, "%s/.quorate_local", home) < PATH_MAX;
+    return home != NULL && home[0] == '/' && snprintf(path, PATH_MAX, "%s/%s", home, name) < PATH_MAX;
 }
 
 static bool read_last(char dir[PATH_MAX])
 {
     char path[PATH_MAX];
-    return home_file(path) && input_line(path, dir, PATH_MAX);
+    return home_file(LAST_CLUSTER, path) && input_line(path, dir, PATH_MAX);
 }
 
 void local_access_find(const struct args *a, struct endpoints *ret_endpoints)
@@ -747,7 +780,7 @@ void local_access_remember(const struct local_cluster *c)
 {
     char path[PATH_MAX];
 
-    if (!home_file(path)) {
+    if (!home_file(LAST_CLUSTER, path)) {
         return;
     }
     if (c->tls) {
@@ -757,11 +790,20 @@ void local_access_remember(const struct local_cluster *c)
     }
 }
 
+void local_access_remember_databases(const char *dir)
+{
+    char path[PATH_MAX], real[PATH_MAX];
+
+    if (home_file(DATABASES_LAST, path) && realpath(dir, real) != NULL) {
+        local_write_file(path, NULL, "%s\n", real);
+    }
+}
+
 void local_access_forget(const struct local_cluster *c)
 {
     char path[PATH_MAX], dir[PATH_MAX];
 
-    if (read_last(dir) && strcmp(dir, c->dir) == 0 && home_file(path)) {
+    if (read_last(dir) && strcmp(dir, c->dir) == 0 && home_file(LAST_CLUSTER, path)) {
         unlink(path);
     }
 }

@@ -9,6 +9,7 @@
  *                    joined from elsewhere. "joined":true marks those that are not among the first members,
  *                    "removed":true those that are members no more: they keep their line, as ids are not
  *                    used twice
+ *     endpoints      and the folders @NAME, each of which is such a directory: databases.h
  *     secret         what the nodes prove to each other, mode 0600
  *     ca.*, http.*, accounts.json, admin/password, env
  *                    with HTTPS: as quorate setup makes them (setup_files.h)
@@ -33,6 +34,7 @@ enum {
     LOCAL_ID_MAX = 1000000,
     LOCAL_FLAGS_MAX = 64,
     LOCAL_WHY_MAX = 320,
+    LOCAL_URLS_MAX = LOCAL_NODES_MAX * 40,
 };
 
 struct local_node {
@@ -61,6 +63,7 @@ struct local_plan {
     unsigned peer_port; /* of node 1; 0: http_port + 1000, or free ones */
     const char *quorated;
     bool tls;      /* with HTTPS, and an administrator */
+    bool is_copy;  /* node 1 gets a backup, and the others join it */
     bool chosen;   /* always this program, also after an upgrade */
     json_t *flags; /* an array of texts; borrowed */
 };
@@ -72,9 +75,14 @@ int local_cluster_create(const char *dir, const struct local_plan *plan, struct 
 /* It did not come to that: removes what create() made, so that it may be called again, unless a node has made
  * its directory. */
 void local_cluster_undo_create(const struct local_cluster *c);
+/* Deletes the files of a cluster that is stopped. Other files, such as backups, stay. Errors: Q_IO. */
+int local_cluster_delete(const struct local_cluster *c, struct error *e);
 /* Errors: Q_NOT_FOUND (no cluster there), Q_CORRUPT (cluster.json). */
 int local_cluster_load(const char *dir, struct local_cluster *ret_cluster, struct error *e);
 void local_cluster_close(struct local_cluster *c);
+
+/* Writes cluster.json and endpoints. Errors: Q_IO, Q_INVALID. */
+int local_cluster_save(const struct local_cluster *c, struct error *e);
 
 /* Whether FLAGS for quorated make a temporary node, which has no nodeN/ and is the only one. */
 bool local_flags_are_temporary(const json_t *flags);
@@ -96,6 +104,8 @@ const char *local_node_url(const struct local_cluster *c, const struct local_nod
 /* Those of all nodes that are not removed. LAST, if not NULL, is behind the others. */
 void local_cluster_endpoints(const struct local_cluster *c, const struct local_node *last,
                              struct endpoints *ret_endpoints);
+/* The same with commas between them. Returns URLS. */
+const char *local_cluster_urls(const struct local_cluster *c, char urls[LOCAL_URLS_MAX]);
 
 /* The node's process, verified. Errors: Q_NOT_FOUND (it does not run). RET_FD, if not NULL, is a pidfd to be
  * closed by the caller. */
@@ -121,6 +131,8 @@ void local_access_find(const struct args *a, struct endpoints *ret_endpoints);
 /* C was started: it is found from now on. One without HTTPS is found at the default endpoint, if it has that.
  */
 void local_access_remember(const struct local_cluster *c);
+/* --database looks into DIR from now on. */
+void local_access_remember_databases(const char *dir);
 /* C was stopped. */
 void local_access_forget(const struct local_cluster *c);
 

@@ -5,43 +5,56 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/object.h"
 #include "cli/common/clock.h"
 #include "cli/common/command.h"
+#include "cli/common/progress.h"
 #include "cli/common/table.h"
 #include "cli/local/local_cluster.h"
 #include "cli/local/process.h"
 #include "cli/net/answer.h"
 #include "cli/net/cluster_view.h"
+#include "cli/net/credentials.h"
+#include "cli/net/databases.h"
 #include "cli/setup/setup_files.h"
 
-#define RESTART_OPTIONS                                                                                      \
+#define DIR_OPTIONS                                                                                          \
     {"dir", ARGS_TEXT, "DIR", .help = "directory of the cluster"},                                           \
+    {                                                                                                        \
+        "database", ARGS_TEXT, "NAME", .help = "this database in DIR, which is a cluster of its own"         \
+    }
+
+#define RESTART_OPTIONS                                                                                      \
+    DIR_OPTIONS,                                                                                             \
     {                                                                                                        \
         "timeout", ARGS_TIME, "TIME", "30s", 1, 86400000,                                                    \
             "give up if the nodes are not ready after this long"                                             \
     }
 
-static const struct args_option dir_options[] = {
-    {"dir", ARGS_TEXT, "DIR", .help = "directory of the cluster"},
-};
+static const struct args_option dir_options[] = {DIR_OPTIONS};
 static const struct args_option restart_options[] = {RESTART_OPTIONS};
 static const struct args_option start_options[] = {
     RESTART_OPTIONS,
-    {"nodes", ARGS_NUMBER, "N", "3", 1, LOCAL_FIRST_MAX, "number of nodes"},
+    {"nodes", ARGS_NUMBER, "N", "3", 1, LOCAL_FIRST_MAX, "number of nodes; with --restore, 1 by default"},
     {"http-port", ARGS_NUMBER, "PORT", "4001", 0, 65535,
-     "HTTP port of node 1; the others have the next ones; 0: any free ports"},
+     "HTTP port of node 1; the others have the next ones; 0: any free ports, as for a named database"},
     {"peer-port", ARGS_NUMBER, "PORT", "0", 0, 65535,
      "peer port of node 1; 0: the HTTP port + 1000, or any free port"},
     {"tls", .help = "with HTTPS, and an account for an administrator"},
     {"temporary", .help = "for tests: one node, whose data is deleted when it stops"},
     {"quorated", ARGS_TEXT, "PATH", .help = "path of quorated (default: beside this program)"},
+    {"restore", ARGS_TEXT, "DIR|FILE", .help = "the new database is a copy of this backup"},
+    {"at", ARGS_TEXT, "TIME", .help = "with --restore: the state at this time, as for quorate restore"},
+    {"before", ARGS_TEXT, "INDEX", .help = "with --restore: the state before this entry"},
+    {"index", ARGS_TEXT, "BACKUP", .help = "with --restore: exactly this backup"},
 };
 
 /* ---- what the commands share ---- */
 
+enum { FLOOR_MIB = 64 }; /* the default of space-min-bytes */
 enum { SAY_AFTER_MS = 2000, STOP_MS = 10000, KILL_MS = 5000, LOOK_EVERY_MS = 5 };
 
 /* The path of the quorated beside this program. */
@@ -59,14 +72,42 @@ static int find_program(char path[PATH_MAX], struct error *e)
                : error_set(e, Q_INVALID, "the path is too long");
 }
 
-/* The cluster in --dir, to be closed also after an error. Its nodes start with that program, unless
- * --quorated chose one. */
-static int local_load(const struct args *a, struct local_cluster *ret_cluster, struct error *e)
+/* The directory of the database NAME in --dir; of the default one if that is NULL. */
+static int find_dir(const struct args *a, const char *name, char dir[PATH_MAX], struct error *e)
 {
-    const char *dir = args_text(a, "dir");
-    char program[PATH_MAX], real[PATH_MAX];
-    int rv = dir != NULL ? local_cluster_load(dir, ret_cluster, e)
-                         : error_set(e, Q_INVALID, "--dir is missing: the directory of the cluster");
+    const char *top = args_text(a, "dir");
+
+    if (top == NULL) {
+        return error_set(e, Q_INVALID, "--dir is missing: the directory of the cluster");
+    }
+    TRY(databases_check_name(name, e));
+    return snprintf(dir, PATH_MAX, "%s%s%s", top, name != NULL ? "/@" : "", name != NULL ? name : "") <
+                   PATH_MAX
+               ? 0
+               : error_set(e, Q_INVALID, "the path is too long");
+}
+
+static bool has_database(const struct args *a, const char *name)
+{
+    char dir[PATH_MAX];
+
+    return find_dir(a, name, dir, NULL) == 0 &&
+           setup_files_has(&(struct setup_files){.dir = dir}, "cluster.json");
+}
+
+/* That database, to be closed also after an error. Its nodes start with that program, unless --quorated
+ * chose one. */
+static int local_load(const struct args *a, const char *name, struct local_cluster *ret_cluster,
+                      struct error *e)
+{
+    char dir[PATH_MAX], program[PATH_MAX], real[PATH_MAX];
+
+    TRY(find_dir(a, name, dir, e));
+    if (name != NULL && !has_database(a, name)) {
+        return error_set(e, Q_NOT_FOUND, "%.300s has no database \"%s\": quorate local list shows them",
+                         args_text(a, "dir"), name);
+    }
+    int rv = local_cluster_load(dir, ret_cluster, e);
 
     /* After an upgrade the daemon beside this program is the new one. */
     if (rv == 0 && !ret_cluster->chosen && find_program(program, NULL) == 0 &&
@@ -76,7 +117,48 @@ static int local_load(const struct args *a, struct local_cluster *ret_cluster, s
     if (rv != 0) {
         return rv;
     }
+    if (name != NULL && !args_given(a, "user") && !args_given(a, "token-file")) {
+        credentials_forget(); /* those of the environment are for another database */
+    }
     return local_access_take(ret_cluster, e);
+}
+
+/* Calls VISIT for each named database in --dir, unless --database chooses one. */
+static int visit_named(const struct args *a,
+                       int (*visit)(void *ctx, const char *name, struct local_cluster *c, struct error *e),
+                       void *ctx, struct error *e)
+{
+    struct database_folders folders;
+    int rv = 0;
+
+    if (args_given(a, "database") || !args_given(a, "dir")) {
+        return 0;
+    }
+    databases_scan(args_text(a, "dir"), false, &folders);
+    for (unsigned i = 0; rv == 0 && i < folders.count; i++) {
+        const char *name = folders.entry[i]->d_name + 1;
+        struct local_cluster c = {0};
+
+        if (has_database(a, name) && (rv = local_load(a, name, &c, e)) == 0) {
+            rv = visit(ctx, name, &c, e);
+        }
+        local_cluster_close(&c);
+    }
+    databases_close(&folders);
+    return rv;
+}
+
+static unsigned count_running(const struct local_cluster *c, unsigned *ret_members)
+{
+    unsigned running = 0;
+    pid_t pid;
+
+    *ret_members = 0;
+    for (const struct local_node *n = c->nodes; n < c->nodes + c->count; n++) {
+        *ret_members += !n->removed;
+        running += !n->removed && local_node_find(c, n, &pid, NULL, NULL) == 0;
+    }
+    return running;
 }
 
 /* The caller closes C, also after an error. */
@@ -94,7 +176,7 @@ static int load_and_run(const struct command *command, const struct args *a, str
                              a->words[0]);
         }
     }
-    TRY(local_load(a, c, e));
+    TRY(local_load(a, databases_chosen(a), c, e));
     if (end != NULL) {
         TRY(local_cluster_node(c, id, &node, e));
     }
@@ -190,12 +272,87 @@ static int start_node(struct local_cluster *c, const struct local_node *node, ui
 
 /* ---- start ---- */
 
-static int local_create(const struct args *a, struct local_cluster *ret_cluster, struct error *e)
+/* The value of the option NAME among the flags for quorated; NULL: it is not there. */
+static const char *flag_value(const struct args *a, const char *name)
+{
+    size_t n = strlen(name);
+
+    for (unsigned i = a->tail; i < a->word_count; i++) {
+        if (strncmp(a->words[i], name, n) == 0 && a->words[i][n] == '=') {
+            return a->words[i] + n + 1;
+        }
+        if (strcmp(a->words[i], name) == 0) {
+            return i + 1 < a->word_count ? a->words[i + 1] : "";
+        }
+    }
+    return NULL;
+}
+
+/* A named database has HTTPS if the default one has, and stops writing before that one does. */
+static void plan_named(const struct args *a, struct local_plan *plan)
+{
+    struct local_cluster first;
+
+    mkdir(args_text(a, "dir"), 0700);
+    if (local_cluster_load(args_text(a, "dir"), &first, NULL) == 0) {
+        plan->tls |= first.tls;
+        local_cluster_save(&first, NULL); /* an older release wrote no endpoints */
+    }
+    local_cluster_close(&first);
+    plan->http_port = args_given(a, "http-port") ? plan->http_port : 0;
+    if (flag_value(a, "--space-min-bytes") == NULL && a->word_count < LOCAL_FLAGS_MAX - 1) {
+        json_array_append_new(plan->flags,
+                              json_sprintf("--space-min-bytes=%dM", FLOOR_MIB + DATABASE_HEADROOM_MIB));
+    }
+}
+
+/* Runs quorate restore for the first node of C, with a low priority: the source may run on this machine. */
+static int restore_first(const struct args *a, const struct local_cluster *c, struct error *e)
+{
+    static const char *const moments[] = {"--at", "--before", "--index"};
+    static const char *const flags[] = {"--key-file", "--cluster-name", "--sql-instructions"};
+    char own[32], members[32];
+    const char *argv[32] = {
+        "nice", own, "restore",   "--from", args_text(a, "restore"), "--dir", c->nodes[0].dir,
+        "--id", "1", "--members", members};
+    unsigned n = 0;
+
+    if (local_flags_are_temporary(c->flags)) {
+        return error_set(e, Q_INVALID, "--temporary does not go with --restore");
+    }
+    snprintf(own, sizeof own, "/proc/%d/exe", (int)getpid());
+    snprintf(members, sizeof members, "1=127.0.0.1:%u", c->nodes[0].peer_port);
+    while (argv[n] != NULL) {
+        n++;
+    }
+    for (size_t i = 0; i < sizeof moments / sizeof moments[0]; i++) {
+        if (args_given(a, moments[i] + 2)) {
+            argv[n++] = moments[i];
+            argv[n++] = args_text(a, moments[i] + 2);
+        }
+    }
+    for (size_t i = 0; i < sizeof flags / sizeof flags[0]; i++) {
+        if (flag_value(a, flags[i]) != NULL) {
+            argv[n++] = flags[i];
+            argv[n++] = flag_value(a, flags[i]);
+        }
+    }
+    argv[n] = flag_value(a, "--foreign-keys") != NULL ? "--foreign-keys" : NULL;
+    if (process_run((char *const *)argv, NULL) != 0) {
+        rmdir(c->nodes[0].dir);
+        return error_set(e, Q_IO, "cannot restore %.300s", args_text(a, "restore"));
+    }
+    return 0;
+}
+
+static int local_create(const struct args *a, const char *dir, struct local_cluster *ret_cluster,
+                        struct error *e)
 {
     char quorated[PATH_MAX];
     int rv = 0;
     struct local_plan plan = {
-        .nodes = (unsigned)args_number(a, "nodes"),
+        .nodes = args_given(a, "restore") && !args_given(a, "nodes") ? 1 : (unsigned)args_number(a, "nodes"),
+        .is_copy = args_given(a, "restore"),
         .http_port = (unsigned)args_number(a, "http-port"),
         .peer_port = (unsigned)args_number(a, "peer-port"),
         .tls = args_flag(a, "tls"),
@@ -206,6 +363,10 @@ static int local_create(const struct args *a, struct local_cluster *ret_cluster,
 
     if (plan.quorated == NULL && (rv = find_program(quorated, e)) == 0) {
         plan.quorated = quorated;
+    }
+    if (databases_chosen(a) != NULL) {
+        plan_named(a, &plan);
+        credentials_forget();
     }
     for (unsigned i = a->tail; i < a->word_count;
          i++) { /* one that is not UTF-8 is refused by local_create() */
@@ -222,7 +383,7 @@ static int local_create(const struct args *a, struct local_cluster *ret_cluster,
         plan.nodes = 1;
     }
     if (rv == 0) {
-        rv = local_cluster_create(args_text(a, "dir"), &plan, ret_cluster, e);
+        rv = local_cluster_create(dir, &plan, ret_cluster, e);
     }
     json_decref(plan.flags);
     return rv;
@@ -231,8 +392,8 @@ static int local_create(const struct args *a, struct local_cluster *ret_cluster,
 /* What is there decides; options that say otherwise are a mistake. */
 static int check_existing(const struct args *a, const struct local_cluster *c, struct error *e)
 {
-    static const char *const fixed[] = {"nodes", "http-port", "peer-port", "quorated"};
-    const char *dir = args_text(a, "dir");
+    static const char *const fixed[] = {"nodes", "http-port", "peer-port", "quorated", "restore"};
+    const char *dir = c->dir;
 
     for (unsigned i = 0; i < sizeof fixed / sizeof fixed[0]; i++) {
         if (args_given(a, fixed[i])) {
@@ -260,16 +421,20 @@ static int check_existing(const struct args *a, const struct local_cluster *c, s
 /* It can be used from now on. */
 static int announce(const struct args *a, const struct local_cluster *c, struct error *e)
 {
-    struct setup_files files = {.dir = c->dir};
-    char urls[LOCAL_NODES_MAX * 40] = "", url[ENDPOINT_MAX];
+    const char *name = databases_chosen(a);
+    struct setup_files files = {.dir = c->dir, .top = args_text(a, "dir")};
+    char urls[LOCAL_URLS_MAX], url[ENDPOINT_MAX];
     json_t *all = json_array();
     struct endpoints list;
-    size_t n = 0;
 
-    local_access_remember(c);
+    if (name != NULL) {
+        local_access_remember_databases(args_text(a, "dir"));
+    } else {
+        local_access_remember(c);
+    }
+    local_cluster_urls(c, urls);
     local_cluster_endpoints(c, NULL, &list);
     for (unsigned i = 0; i < list.count; i++) {
-        n += (size_t)snprintf(urls + n, sizeof urls - n, "%s%s", i > 0 ? "," : "", list.url[i]);
         json_array_append_new(all, json_string(list.url[i]));
     }
     json_t *root = json_pack("{s:s,s:o}", "dir", c->dir, "endpoints", all);
@@ -287,7 +452,9 @@ static int announce(const struct args *a, const struct local_cluster *c, struct 
             printf("  node %u  %s\n", node->id, local_node_url(c, node, url));
         }
     }
-    if (c->tls) {
+    if (name != NULL) {
+        printf("Use it with: quorate --database %s COMMAND\n", name);
+    } else if (c->tls) {
         printf("quorate logs in there by itself. Variables for other programs: . %s/env\n", c->dir);
     } else {
         printf("export QUORATE_ENDPOINT=%s\n", urls);
@@ -297,17 +464,13 @@ static int announce(const struct args *a, const struct local_cluster *c, struct 
 
 static int start_all(struct local_cluster *c, uint64_t limit_ms, struct error *e)
 {
-    bool off[LOCAL_NODES_MAX] = {false}, any = false;
+    bool off[LOCAL_NODES_MAX] = {false};
     int rv = 0;
 
     for (unsigned i = 0; rv == 0 && i < c->count; i++) { /* the ports of all, before the first one begins */
         pid_t pid;
         off[i] = !c->nodes[i].removed && local_node_find(c, &c->nodes[i], &pid, NULL, NULL) != 0;
-        any |= off[i];
         rv = off[i] ? local_node_check_ports(&c->nodes[i], e) : 0;
-    }
-    if (rv == 0 && !any) {
-        return error_set(e, Q_CONFLICT, "the cluster in %s is already running", c->dir);
     }
     for (unsigned i = 0; rv == 0 && i < c->count; i++) {
         rv = off[i] ? local_node_start(c, &c->nodes[i], e) : 0;
@@ -326,56 +489,181 @@ static int start_all(struct local_cluster *c, uint64_t limit_ms, struct error *e
     return rv;
 }
 
-static int start_and_announce(const struct args *a, struct local_cluster *c, bool existed, struct error *e)
+struct starting {
+    const struct args *args;
+    unsigned started;
+};
+
+static int start_named(void *ctx, const char *name, struct local_cluster *c, struct error *e)
 {
-    TRY(existed ? check_existing(a, c, e) : local_access_take(c, e));
-    TRY(start_all(c, (uint64_t)args_number(a, "timeout"), e));
-    return announce(a, c, e);
+    struct starting *s = ctx;
+    unsigned members;
+
+    if (count_running(c, &members) == members) {
+        return 0;
+    }
+    TRY(start_all(c, (uint64_t)args_number(s->args, "timeout"), e));
+    local_access_remember_databases(args_text(s->args, "dir"));
+    progress_note("started the database %s", name);
+    s->started++;
+    return 0;
+}
+
+/* Without --database, also the named databases that do not run. */
+static int start_again(const struct args *a, struct local_cluster *c, struct error *e)
+{
+    struct starting others = {.args = a};
+    unsigned members;
+
+    TRY(local_load(a, databases_chosen(a), c, e));
+    TRY(check_existing(a, c, e));
+    bool was_running = count_running(c, &members) == members;
+    TRY(was_running ? 0 : start_all(c, (uint64_t)args_number(a, "timeout"), e));
+    TRY(visit_named(a, start_named, &others, e));
+    return was_running && others.started == 0
+               ? error_set(e, Q_CONFLICT, "the cluster in %s is already running", c->dir)
+               : 0;
+}
+
+static int start_new(const struct args *a, const char *dir, struct local_cluster *c, struct error *e)
+{
+    bool restores = args_given(a, "restore");
+
+    TRY(local_create(a, dir, c, e));
+    int rv = restores ? restore_first(a, c, e) : 0;
+    if (rv == 0) {
+        rv = local_access_take(c, e);
+    }
+    if (rv == 0) { /* the nodes of a copy need as long as its size says */
+        rv = start_all(
+            c, restores && !args_given(a, "timeout") ? UINT64_MAX : (uint64_t)args_number(a, "timeout"), e);
+    }
+    if (rv != 0) {
+        local_cluster_undo_create(c);
+    }
+    return rv;
 }
 
 static int local_start(const struct args *a, struct error *e)
 {
-    const char *dir = args_text(a, "dir");
-    char settings[PATH_MAX + 16];
     struct local_cluster c = {0};
+    char dir[PATH_MAX];
+    int rv = find_dir(a, databases_chosen(a), dir, e);
 
-    if (dir == NULL || a->tail > 0) {
-        error_set(e, Q_INVALID,
-                  dir == NULL ? "--dir is missing: the directory of the cluster"
-                              : "flags for quorated stand behind --");
-        return OUTCOME_USAGE;
+    if (rv == 0 && a->tail > 0) {
+        rv = error_set(e, Q_INVALID, "flags for quorated stand behind --");
     }
-    snprintf(settings, sizeof settings, "%s/cluster.json", dir);
-    bool exists = access(settings, F_OK) == 0;
-    int rv = exists ? local_load(a, &c, e) : local_create(a, &c, e);
-    bool created = !exists && rv == 0;
+    if (rv == 0 && !args_given(a, "restore") &&
+        (args_given(a, "at") || args_given(a, "before") || args_given(a, "index"))) {
+        rv = error_set(e, Q_INVALID, "--at, --before and --index go with --restore DIR");
+    }
     if (rv == 0) {
-        rv = start_and_announce(a, &c, exists, e);
+        rv = has_database(a, databases_chosen(a)) ? start_again(a, &c, e) : start_new(a, dir, &c, e);
     }
-    if (rv != 0 && created) {
-        local_cluster_undo_create(&c);
+    if (rv == 0) {
+        rv = announce(a, &c, e);
     }
     local_cluster_close(&c);
     return rv == Q_INVALID ? OUTCOME_USAGE : rv;
 }
 
-/* ---- the others ---- */
+/* ---- all databases ---- */
 
-static int stop(const struct args *a, struct local_cluster *c, const struct local_node *node UNUSED,
-                struct error *e)
+/* Calls VISIT for the database of --database, or else for all. The default one need not exist beside others.
+ */
+static int visit_all(const struct args *a,
+                     int (*visit)(void *ctx, const char *name, struct local_cluster *c, struct error *e),
+                     void *ctx, struct error *e)
+{
+    const char *name = databases_chosen(a);
+    struct database_folders folders = {.count = 0};
+    struct local_cluster c = {0};
+    int rv = 0;
+
+    if (!args_given(a, "database") && args_given(a, "dir")) {
+        databases_scan(args_text(a, "dir"), false, &folders);
+    }
+    if ((folders.count == 0 || has_database(a, NULL)) && (rv = local_load(a, name, &c, e)) == 0) {
+        rv = visit(ctx, name != NULL ? name : DATABASE_DEFAULT, &c, e);
+    }
+    databases_close(&folders);
+    local_cluster_close(&c);
+    rv = rv == 0 ? visit_named(a, visit, ctx, e) : rv;
+    return rv == Q_INVALID ? OUTCOME_USAGE : rv;
+}
+
+static int stop_database(void *stopped, UNUSED const char *name, struct local_cluster *c, struct error *e)
+{
+    for (unsigned i = 0; i < c->count; i++) {
+        TRY(stop_node(c, &c->nodes[i], stopped, e));
+    }
+    local_access_forget(c);
+    return 0;
+}
+
+static int stop(const struct args *a, struct error *e)
 {
     unsigned stopped = 0;
 
-    for (unsigned i = 0; i < c->count; i++) {
-        TRY(stop_node(c, &c->nodes[i], &stopped, e));
-    }
-    local_access_forget(c);
+    TRY(visit_all(a, stop_database, &stopped, e));
     json_t *root = json_pack("{s:i}", "stopped", (int)stopped);
     if (stopped == 0) {
         return answer_tell(a, root, "nothing was running");
     }
     return answer_tell(a, root, "%u node%s stopped", stopped, stopped == 1 ? "" : "s");
 }
+
+static int add_to_list(void *rows, const char *name, struct local_cluster *c, UNUSED struct error *e)
+{
+    char urls[LOCAL_URLS_MAX];
+    unsigned members, running = count_running(c, &members);
+
+    json_array_append_new(rows, json_pack("{s:s,s:i,s:i,s:s}", "database", name, "nodes", (int)members,
+                                          "running", (int)running, "endpoints", local_cluster_urls(c, urls)));
+    return 0;
+}
+
+static int list(const struct args *a, struct error *e)
+{
+    json_t *rows = json_array(), *row;
+    int rv = visit_all(a, add_to_list, rows, e);
+    struct table t;
+    size_t i;
+
+    if (rv == 0 && args_flag(a, "json")) {
+        return answer_print(rows);
+    }
+    if (rv == 0) {
+        table_begin(&t, "database|>nodes|>running|endpoints");
+        json_array_foreach(rows, i, row)
+        {
+            table_add(&t, answer_text(row, "database"));
+            table_addf(&t, "%" PRIu64, answer_number(row, "nodes"));
+            table_addf(&t, "%" PRIu64, answer_number(row, "running"));
+            table_add(&t, answer_text(row, "endpoints"));
+        }
+        rv = table_end(&t, e);
+    }
+    json_decref(rows);
+    return rv;
+}
+
+static int drop(const struct args *a, struct local_cluster *c, const struct local_node *node UNUSED,
+                struct error *e)
+{
+    const char *name = databases_chosen(a);
+
+    if (name == NULL) {
+        return error_set(e, Q_INVALID,
+                         "local drop needs --database NAME; the default database cannot be dropped");
+    }
+    TRY(stop_database(NULL, name, c, e));
+    TRY(local_cluster_delete(c, e));
+    return answer_tell(a, json_pack("{s:s,s:b}", "database", name, "dropped", true),
+                       "the database %s is dropped", name);
+}
+
+/* ---- the others ---- */
 
 static int status(const struct args *a, struct local_cluster *c, const struct local_node *node UNUSED,
                   struct error *e)
@@ -458,7 +746,7 @@ static int restart(const struct args *a, struct local_cluster *c, const struct l
 enum { TARGET_MAX = 96, ASK_MS = 10000 };
 
 #define MEMBER_OPTIONS                                                                                       \
-    {"dir", ARGS_TEXT, "DIR", .help = "directory of the cluster"},                                           \
+    DIR_OPTIONS,                                                                                             \
     {                                                                                                        \
         "wait", ARGS_TIME, "TIME", "5m", 1, INT64_C(7) * 86400000,                                           \
             "give up if the change is not done after this long"                                              \
@@ -660,9 +948,15 @@ static int remove_node(const struct args *a, struct local_cluster *c, const stru
 const struct command local_commands[] = {
     {"local start", "--dir DIR [-- FLAGS]", "start a cluster on this machine",
      "Creates the directory the first time; later it starts the nodes that do not run. FLAGS are\n"
-     "options for each quorated. Returns when the nodes are ready.\n",
+     "options for each quorated. Returns when the nodes are ready. With --database, it creates or\n"
+     "starts another database in the same directory: docs/run/databases.md.\n",
      COMMAND_OPTIONS(start_options), .words_max = LOCAL_FLAGS_MAX, .run = local_start},
-    {"local stop", "--dir DIR", "stop all nodes of the cluster", COMMAND_OPTIONS(dir_options), .local = stop},
+    {"local stop", "--dir DIR", "stop all nodes, or those of --database", COMMAND_OPTIONS(dir_options),
+     .run = stop},
+    {"local list", "--dir DIR", "list the databases in the directory", COMMAND_OPTIONS(dir_options),
+     .run = list},
+    {"local drop", "--database NAME --dir DIR", "stop a named database, and delete its data",
+     COMMAND_OPTIONS(dir_options), .local = drop},
     {"local status", "--dir DIR", "show the processes of the cluster", COMMAND_OPTIONS(dir_options),
      .local = status},
     {"local kill", "N --dir DIR", "kill node N at once (SIGKILL)", COMMAND_OPTIONS(dir_options),

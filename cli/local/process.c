@@ -69,6 +69,25 @@ int process_spawn(char *const argv[], const char *log, pid_t *ret_pid, struct er
     return 0;
 }
 
+int process_run(char *const argv[], struct error *e)
+{
+    posix_spawn_file_actions_t files;
+    int status = -1;
+    pid_t pid;
+
+    posix_spawn_file_actions_init(&files);
+    posix_spawn_file_actions_adddup2(&files, STDERR_FILENO, STDOUT_FILENO);
+    signal(SIGCHLD, SIG_DFL); /* otherwise its status could be lost */
+    int failed = posix_spawnp(&pid, argv[0], &files, NULL, argv, environ);
+    posix_spawn_file_actions_destroy(&files);
+    if (failed != 0) {
+        return error_errno(e, failed, "starting %s", argv[0]);
+    }
+    while (waitpid(pid, &status, 0) < 0 && errno == EINTR) {
+    }
+    return status == 0 ? 0 : error_set(e, Q_IO, "%s failed", argv[0]);
+}
+
 /* FIRST: only the name that it was started with counts. */
 static bool has_argument(pid_t pid, const char *argument, bool first)
 {

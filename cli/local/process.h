@@ -17,6 +17,9 @@
  * Errors: Q_IO, Q_NOT_FOUND (no such program). */
 int process_spawn(char *const argv[], const char *log, pid_t *ret_pid, struct error *e);
 
+/* Runs ARGV[0] to its end, with its output on standard error. Errors: those of the start; Q_IO it failed. */
+int process_run(char *const argv[], struct error *e);
+
 /* Errors: Q_NOT_FOUND if there is no such process or it is not ours; Q_IO. RET_FD is to be closed with
  * close(). */
 int process_open(pid_t pid, const char *exe, const char *mark, int *ret_fd, struct error *e);

@@ -20,6 +20,12 @@ const char *credentials_header(void)
     return header;
 }
 
+void credentials_forget(void)
+{
+    free(header);
+    header = NULL;
+}
+
 /* ---- the header ---- */
 
 /* SCHEME and N bytes, in base64 if ENCODED. */

@@ -143,6 +143,22 @@ int setup_put_random(struct setup_files *f, const char *name, size_t n, struct e
     return rv;
 }
 
+int setup_put_line(struct setup_files *f, const char *name, const char *line, struct error *e)
+{
+    struct buf text;
+
+    buf_init(&text, SETUP_TEXT_MAX);
+    buf_printf(&text, "%s\n", line);
+    int rv = setup_files_put(f, name, SETUP_OWNER, true, &text, e);
+    buf_close(&text);
+    return rv;
+}
+
+static struct setup_files top_of(const struct setup_files *f)
+{
+    return (struct setup_files){.dir = f->top != NULL ? f->top : f->dir};
+}
+
 static int put_pair(struct setup_files *f, const char *name, const char *key_name, mode_t key_mode,
                     bool replaces, struct tls_subject *subject, unsigned days, struct error *e)
 {
@@ -171,7 +187,16 @@ static int put_pair(struct setup_files *f, const char *name, const char *key_nam
 int setup_put_ca(struct setup_files *f, struct error *e)
 {
     struct tls_subject subject = {.common_name = "Quorate CA", .is_ca = true};
+    const struct setup_files top = top_of(f);
 
+    if (strcmp(top.dir, f->dir) != 0) {
+        struct buf ca;
+        int rv = setup_files_get(&top, "ca.pem", &ca, e);
+
+        rv = rv == 0 ? setup_files_put(f, "ca.pem", SETUP_GROUP, true, &ca, e) : rv;
+        buf_close(&ca);
+        return rv;
+    }
     if (setup_files_has(f, "ca.pem")) {
         f->kept += 2;
         return 0;
@@ -183,10 +208,11 @@ int setup_put_certificate(struct setup_files *f, const char *name, const char *k
                           struct tls_subject *subject, unsigned days, struct error *e)
 {
     struct buf ca, ca_key = {.data = NULL};
-    int rv = setup_files_get(f, "ca.pem", &ca, e);
+    const struct setup_files top = top_of(f);
+    int rv = setup_files_get(&top, "ca.pem", &ca, e);
 
     if (rv == 0) {
-        rv = setup_files_get(f, "ca.key", &ca_key, e);
+        rv = setup_files_get(&top, "ca.key", &ca_key, e);
     }
     if (rv == 0) {
         subject->ca = (const char *)ca.data;
@@ -317,10 +343,10 @@ static void put_quoted_path(struct buf *text, const char *dir, const char *name)
 int setup_put_env(struct setup_files *f, const char *name, const char *endpoints, const char *ca,
                   struct error *e)
 {
-    char path[PATH_MAX];
+    char path[PATH_MAX], top[PATH_MAX];
     struct buf text;
 
-    if (realpath(f->dir, path) == NULL) {
+    if (realpath(f->dir, path) == NULL || realpath(top_of(f).dir, top) == NULL) {
         return error_set(e, Q_IO, "cannot find %s", f->dir);
     }
     buf_init(&text, SETUP_TEXT_MAX);
@@ -328,7 +354,9 @@ int setup_put_env(struct setup_files *f, const char *name, const char *endpoints
     put_quoted_path(&text, path, ca);
     buf_put_text(&text, "\nexport QUORATE_USER=admin\nQUORATE_PASSWORD=$(cat ");
     put_quoted_path(&text, path, "admin/password");
-    buf_put_text(&text, ")\nexport QUORATE_PASSWORD\n");
+    buf_put_text(&text, ")\nexport QUORATE_PASSWORD\nexport QUORATE_DIRECTORY=");
+    shell_put_quoted(&text, top);
+    buf_put_u8(&text, '\n');
     if (setup_files_has(f, "backup.key")) {
         buf_put_text(&text, "export QUORATE_BACKUP_KEY_FILE=");
         put_quoted_path(&text, path, "backup.key");

@@ -16,6 +16,7 @@ enum { SETUP_TEXT_MAX = 64 * 1024 };
 
 struct setup_files {
     const char *dir;
+    const char *top; /* has the CA and all databases; NULL: DIR */
     unsigned written, kept;
 };
 
@@ -37,7 +38,9 @@ enum {
 
 /* N random bytes, 32 at most, as a line in base64. The errors are those of setup_files_put(). */
 int setup_put_random(struct setup_files *f, const char *name, size_t n, struct error *e);
-/* ca.pem and ca.key. */
+/* Replaces the file. */
+int setup_put_line(struct setup_files *f, const char *name, const char *line, struct error *e);
+/* ca.pem and ca.key; in a folder of TOP, a copy of its ca.pem. */
 int setup_put_ca(struct setup_files *f, struct error *e);
 /* Signed by that CA; replaces files. KEY_MODE: of the key's file. Of SUBJECT, only the names count. Errors:
  * also Q_INVALID, for a name. */

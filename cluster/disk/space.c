@@ -290,12 +290,16 @@ void space_tick(struct space *s)
     }
 }
 
+uint64_t space_floor(uint64_t space_min_bytes, uint64_t segment_bytes)
+{
+    return space_min_bytes > 0 ? space_min_bytes : 2 * segment_bytes + LOW_BYTES;
+}
+
 int space_open(struct space *s, struct error *e)
 {
     const struct replica_config *config = s->context->config;
 
-    s->low_bytes =
-        config->space_min_bytes > 0 ? config->space_min_bytes : 2 * config->segment_bytes + LOW_BYTES;
+    s->low_bytes = space_floor(config->space_min_bytes, config->segment_bytes);
     s->wal_before = UINT64_MAX;
     s->work = (struct env_work){.run = space_run, .done = on_job_done, .thread = ENV_WORKER};
     memcpy(s->gauges, gauge_table, sizeof gauge_table);

@@ -62,6 +62,9 @@ struct space {
     struct metric gauges[SPACE_GAUGES];
 };
 
+/* The free bytes below which a node with these options refuses writes. */
+uint64_t space_floor(uint64_t space_min_bytes, uint64_t segment_bytes);
+
 /* Blocks while it measures the disk. If the disk is nearly full, deletes the ballast at once, so that the
  * parts that are opened next find room. Errors: Q_IO, Q_NOMEM. */
 int space_open(struct space *s, struct error *e);

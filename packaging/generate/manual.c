@@ -209,24 +209,28 @@ static const char tool_synopsis[] =
     "\\- as a file or value is standard input or output.\n"
     ".SH OPTIONS OF EVERY COMMAND\n";
 
-static const char tool_rest[] = ".SH ENVIRONMENT\n"
-                                ".TP\n"
-                                ".B QUORATE_ENDPOINT\n"
-                                "HTTP addresses of nodes, separated by commas, for commands without "
-                                "\\fB\\-\\-endpoint\\fR.\n"
-                                ".SH FILES\n"
-                                ".TP\n"
-                                ".I /usr/share/doc/quorate\\-client\n"
-                                "The pages that messages name, such as docs/run/repair.md.\n"
-                                "docs/README.md lists all.\n"
-                                ".SH EXIT STATUS\n"
-                                "0: done.\n"
-                                "1: failed.\n"
-                                "2: wrong usage.\n"
-                                "11 and above: failed, with \\fB\\-\\-exit\\-codes\\fR.\n"
-                                "The reason is on standard error.\n"
-                                ".SH SEE ALSO\n"
-                                ".BR quorated (8)\n";
+static const char tool_rest[] =
+    ".SH ENVIRONMENT\n"
+    ".TP\n"
+    ".B QUORATE_ENDPOINT\n"
+    "HTTP addresses of nodes, separated by commas, for commands without "
+    "\\fB\\-\\-endpoint\\fR.\n"
+    ".TP\n"
+    ".B QUORATE_DIRECTORY\n"
+    "The directory of quorate setup or quorate local, in which \\fB\\-\\-database\\fR looks.\n"
+    ".SH FILES\n"
+    ".TP\n"
+    ".I /usr/share/doc/quorate\\-client\n"
+    "The pages that messages name, such as docs/run/repair.md.\n"
+    "docs/README.md lists all.\n"
+    ".SH EXIT STATUS\n"
+    "0: done.\n"
+    "1: failed.\n"
+    "2: wrong usage.\n"
+    "11 and above: failed, with \\fB\\-\\-exit\\-codes\\fR.\n"
+    "The reason is on standard error.\n"
+    ".SH SEE ALSO\n"
+    ".BR quorated (8)\n";
 
 static void put_options(FILE *to, const struct args_option *table, unsigned count)
 {

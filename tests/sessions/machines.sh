@@ -33,7 +33,8 @@ install_cluster() {
 machine() { mkdir -p "$HOME/db${1##*[!0-9]}/etc" && echo "$HOME/db${1##*[!0-9]}"; }
 on_machine() { sed "s|/etc/quorate|$(machine "$1")/etc|g; s|/var/lib/quorate|$(machine "$1")/data|g; s|/etc/systemd|$(machine "$1")/systemd|g"; }
 
-ssh() { MACHINE=$(machine "$1") bash -e -c "$(on_machine "$1" <<<"${*:2}")"; }
+# A machine with the file "away" does not answer.
+ssh() { [ ! -e "$(machine "$1")/away" ] && MACHINE=$(machine "$1") env -u QUORATE_BACKUP_KEY_FILE bash -e -c "$(on_machine "$1" <<<"${*:2}")"; }
 
 scp() {
     local word words=()
@@ -47,16 +48,19 @@ scp() {
     cp "${words[@]}"
 }
 
-# The node holds the lock on the file "running" until it ends.
+# A node holds the lock on the file "running" until it ends. The files of the unit quorated@NAME have -NAME in their names.
 systemctl() {
-    case $* in
-    'start quorated' | 'enable --now quorated')
-        on_machine "$MACHINE" <"$MACHINE/etc/quorated.ini" | sed "s/0\.0\.0\.0/127.0.0.${MACHINE##*db}/" >"$MACHINE/node.ini"
-        { flock -n 9 && { quorated --config "$MACHINE/node.ini" >>"$MACHINE/node.log" 2>&1 & echo $! >"$MACHINE/pid"; }; } 9>"$MACHINE/running"
+    local unit=${*: -1} name
+    name=${unit#quorated} && name=${name#@}
+    local at=$MACHINE/node${name:+-$name} running=$MACHINE/running${name:+-$name} pid=$MACHINE/pid${name:+-$name}
+    case ${*/--no-block/} in
+    start\ *quorated* | enable\ --now\ *quorated*)
+        on_machine "$MACHINE" <"$MACHINE/etc/$name/quorated.ini" | sed "s/0\.0\.0\.0/127.0.0.${MACHINE##*db}/" >"$at.ini"
+        { flock -n 9 && { quorated --config "$at.ini" >>"$at.log" 2>&1 & echo $! >"$pid"; }; } 9>"$running"
         ;;
-    'stop quorated') flock -n "$MACHINE/running" true || { kill "$(cat "$MACHINE/pid")" && flock "$MACHINE/running" true; } ;;
-    'restart quorated') systemctl stop quorated && systemctl start quorated ;;
-    'enable quorated' | daemon-reload) ;;
+    stop\ quorated* | disable\ --now\ quorated*) flock -n "$running" true || { kill "$(cat "$pid")" && flock "$running" true; } ;;
+    restart\ quorated*) systemctl stop "$unit" && systemctl start "$unit" ;;
+    enable\ quorated* | daemon-reload) ;;
     *) return 1 ;;
     esac
 }
@@ -64,7 +68,16 @@ systemctl() {
 # There is no user quorate: the files must only exist.
 chgrp() { ls "${@:2}" >/dev/null; }
 chown() { ls "${@: -1}" >/dev/null; }
-export -f machine on_machine ssh scp systemctl chgrp chown
+install() { if [ "$*" = "-d -o quorate ${*: -1}" ]; then mkdir -p "${@: -1}"; else command install "$@"; fi; }
+export -f machine on_machine ssh scp systemctl chgrp chown install
+
+# programs_on_path: makes programs of these functions, for the sh of quorate setup --run.
+programs_on_path() {
+    mkdir -p "$HOME/bin" && PATH=$HOME/bin:$PATH || return
+    for name in ssh scp; do
+        printf '#!/bin/bash\n. %q\n%s "$@"\n' "$SOURCE/tests/sessions/machines.sh" $name >"$HOME/bin/$name" && chmod +x "$HOME/bin/$name"
+    done
+}
 
 # reread N...: saves the 10 seconds after which the nodes read their files again. lose N...: the machines die with their disks.
 reread() { for n; do kill -HUP "$(cat "db$n/pid")" || return; done; }

@@ -1,0 +1,234 @@
+#include "cli/net/databases.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/common/input.h"
+#include "cli/common/memory.h"
+#include "cli/net/credentials.h"
+#include "cli/net/trust.h"
+
+enum { FILE_PATH_MAX = PATH_MAX + NAME_MAX + 32, URLS_MAX = ENDPOINTS_MAX * ENDPOINT_MAX };
+
+const char *databases_chosen(const struct args *a)
+{
+    const char *name = args_text(a, "database");
+
+    return name != NULL && strcmp(name, DATABASE_DEFAULT) != 0 ? name : NULL;
+}
+
+int databases_check_name(const char *name, struct error *e)
+{
+    if (name == NULL) {
+        return 0;
+    }
+    size_t n = strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789_-");
+    if (name[0] < 'a' || name[n] != '\0' || n > DATABASE_NAME_MAX) {
+        return error_set(
+            e, Q_INVALID,
+            "invalid database name \"%.100s\": use up to %d lower-case letters, digits, \"_\" and "
+            "\"-\", with a letter first",
+            name, DATABASE_NAME_MAX);
+    }
+    if (strcmp(name, "secret") == 0 || strcmp(name, "key") == 0) {
+        return error_set(e, Q_INVALID, "invalid database name \"%s\": /etc/quorate has a file of that name",
+                         name);
+    }
+    return 0;
+}
+
+/* ---- the directory ---- */
+
+static int is_any_folder(const struct dirent *entry)
+{
+    return entry->d_name[0] == '@';
+}
+
+static int is_live_folder(const struct dirent *entry)
+{
+    return entry->d_name[0] == '@' && databases_check_name(entry->d_name + 1, NULL) == 0;
+}
+
+void databases_scan(const char *dir, bool dropped_too, struct database_folders *ret_folders)
+{
+    *ret_folders = (struct database_folders){.entry = NULL};
+    int count = scandir(dir, &ret_folders->entry, dropped_too ? is_any_folder : is_live_folder, alphasort);
+    ret_folders->count = count > 0 ? (unsigned)count : 0;
+}
+
+void databases_close(struct database_folders *folders)
+{
+    for (unsigned i = 0; i < folders->count; i++) {
+        free(folders->entry[i]);
+    }
+    free(folders->entry);
+}
+
+/* NAME is NULL for the default database. Returns PATH. */
+static const char *path_of(const char *dir, const char *name, const char *file, char path[FILE_PATH_MAX])
+{
+    snprintf(path, FILE_PATH_MAX, "%s/%s%s%s%s", dir, name != NULL ? "@" : "", name != NULL ? name : "",
+             name != NULL ? "/" : "", file);
+    return path;
+}
+
+static bool read_endpoints(const char *dir, const char *name, char urls[URLS_MAX])
+{
+    char path[FILE_PATH_MAX];
+
+    return input_line(path_of(dir, name, DATABASE_ENDPOINTS, path), urls, URLS_MAX);
+}
+
+static bool has_one_of(const char *dir, const char *name, const struct endpoints *others)
+{
+    struct endpoints own = {0};
+    char urls[URLS_MAX];
+    bool found = false;
+
+    if (read_endpoints(dir, name, urls) && endpoints_add(&own, urls, NULL) == 0) {
+        for (unsigned i = 0; i < others->count; i++) {
+            found |= endpoints_has(&own, others->url[i]);
+        }
+    }
+    return found;
+}
+
+static bool find_directory(char dir[PATH_MAX])
+{
+    const char *set = args_variable("QUORATE_DIRECTORY"), *home = args_variable("HOME");
+    char path[FILE_PATH_MAX];
+
+    if (set != NULL) {
+        return snprintf(dir, PATH_MAX, "%s", set) < PATH_MAX;
+    }
+    return home != NULL && input_line(path_of(home, NULL, DATABASES_LAST, path), dir, PATH_MAX);
+}
+
+/* Otherwise a command for the cluster in QUORATE_ENDPOINT would go to a database of another cluster. */
+static int check_directory(const char *dir, struct error *e)
+{
+    const char *set = args_variable("QUORATE_ENDPOINT");
+    struct database_folders folders;
+    struct endpoints given = {0};
+
+    if (set == NULL) {
+        return 0;
+    }
+    TRY(endpoints_add(&given, set, e));
+    bool belongs = has_one_of(dir, NULL, &given);
+    databases_scan(dir, false, &folders);
+    for (unsigned i = 0; i < folders.count; i++) {
+        belongs = belongs || has_one_of(dir, folders.entry[i]->d_name + 1, &given);
+    }
+    databases_close(&folders);
+    return belongs ? 0
+                   : error_set(e, Q_INVALID,
+                               "QUORATE_ENDPOINT names no node of %.300s: for --database, unset it, or read "
+                               "admin/env of your cluster again",
+                               dir);
+}
+
+/* ---- reaching one ---- */
+
+/* A NULL VALUE removes it. */
+static void set_variable(const char *name, const char *value)
+{
+    done_or_end((value != NULL ? setenv(name, value, 1) : unsetenv(name)) == 0);
+}
+
+static int set_variables(const char *dir, const char *name, struct error *e)
+{
+    char urls[URLS_MAX], path[FILE_PATH_MAX], password[CREDENTIALS_TEXT_MAX];
+
+    if (!read_endpoints(dir, name, urls)) {
+        return error_set(e, Q_NOT_FOUND, "%.300s has no database \"%s\"", dir,
+                         name != NULL ? name : DATABASE_DEFAULT);
+    }
+    bool has_login = input_line(path_of(dir, name, "admin/password", path), password, sizeof password);
+    set_variable("QUORATE_ENDPOINT", urls);
+    set_variable("QUORATE_TOKEN", NULL);
+    set_variable("QUORATE_USER", has_login ? "admin" : NULL);
+    set_variable("QUORATE_PASSWORD", has_login ? password : NULL);
+    explicit_bzero(password, sizeof password);
+    set_variable("QUORATE_CA_CERT", access(path_of(dir, name, "ca.pem", path), F_OK) == 0 ? path : NULL);
+    if (access(path_of(dir, name, "backup.key", path), F_OK) == 0) {
+        set_variable("QUORATE_BACKUP_KEY_FILE", path);
+    }
+    return 0;
+}
+
+int databases_take(const struct args *a, struct error *e)
+{
+    char dir[PATH_MAX];
+
+    if (!args_given(a, "database")) {
+        return 0;
+    }
+    TRY(databases_check_name(databases_chosen(a), e));
+    if (!find_directory(dir)) {
+        return error_set(e, Q_NOT_FOUND,
+                         "--database needs the directory of quorate setup or quorate local: run . "
+                         "DIR/admin/env, or set QUORATE_DIRECTORY");
+    }
+    TRY(check_directory(dir, e));
+    return set_variables(dir, databases_chosen(a), e);
+}
+
+/* All requests of this process have the login of that database from now on. */
+static int log_in(const char *dir, const char *name, struct error *e)
+{
+    char path[FILE_PATH_MAX], password[CREDENTIALS_TEXT_MAX];
+
+    credentials_forget();
+    if (!input_line(path_of(dir, name, "admin/password", path), password, sizeof password)) {
+        return 0;
+    }
+    int rv = credentials_use("admin", password, e);
+    explicit_bzero(password, sizeof password);
+    return rv == 0 ? trust_use(path_of(dir, name, "ca.pem", path), e) : rv;
+}
+
+static int connect_to(const struct args *a, const char *dir, const char *name, struct client **ret_client,
+                      struct error *e)
+{
+    struct endpoints list = {0};
+    char urls[URLS_MAX];
+
+    if (!read_endpoints(dir, name, urls)) {
+        return 0; /* it is being created or dropped */
+    }
+    TRY(endpoints_add(&list, urls, e));
+    TRY(log_in(dir, name, e));
+    return client_new(&list, (uint64_t)args_number(a, "timeout"), ret_client, e);
+}
+
+int databases_visit(const struct args *a, const struct client *client,
+                    int (*visit)(void *ctx, const char *name, struct client *client, struct error *e),
+                    void *ctx, struct error *e)
+{
+    struct database_folders folders;
+    char dir[PATH_MAX];
+    int rv = 0;
+
+    if (args_given(a, "database") || a->endpoint_count > 0 || args_given(a, "user") ||
+        args_given(a, "token-file") || !find_directory(dir) || !has_one_of(dir, NULL, &client->endpoints)) {
+        return 0;
+    }
+    databases_scan(dir, false, &folders);
+    for (unsigned i = 0; rv == 0 && i < folders.count; i++) {
+        const char *name = folders.entry[i]->d_name + 1;
+        struct client *own = NULL;
+
+        rv = connect_to(a, dir, name, &own, e);
+        if (own != NULL) {
+            rv = visit(ctx, name, own, e);
+        }
+        client_free(own);
+    }
+    if (rv == 0 && folders.count > 0) {
+        rv = log_in(dir, NULL, e);
+    }
+    databases_close(&folders);
+    return rv;
+}

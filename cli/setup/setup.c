@@ -1,0 +1,811 @@
+#include "cli/setup/setup.h"
+
+#include <inttypes.h>
+#include <sodium.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/object.h"
+#include "cli/common/input.h"
+#include "cluster/disk/space.h"
+#include "cluster/transport/node_identity.h"
+#include "env/address.h"
+#include "env/crypt/master_key.h"
+#include "env/ini.h"
+
+enum {
+    JOIN_MAX = 16, /* addresses in the option join */
+    SECRET_BYTES = 32,
+};
+
+static bool is_named(const struct setup *s)
+{
+    return s->database[0] != '\0';
+}
+
+/* ---- the nodes ---- */
+
+/* Takes the next word of a line; "" at its end. */
+static const char *next_word(char **rest)
+{
+    char *word = strtok_r(NULL, " ", rest);
+
+    return word != NULL ? word : "";
+}
+
+/* Behind the nodes, "ID removed" has the last id, if its node was removed. */
+static int read_nodes(struct setup *s, struct error *e)
+{
+    struct buf text;
+    int rv = setup_files_get(&s->files, "nodes", &text, e);
+    char *lines = NULL;
+
+    for (char *line = rv == 0 ? strtok_r((char *)text.data, "\n", &lines) : NULL;
+         line != NULL && rv == 0 && s->count < SETUP_NODES_MAX; line = strtok_r(NULL, "\n", &lines)) {
+        struct setup_node *node = &s->node[s->count++];
+        char *rest = line;
+
+        node->id = (unsigned)strtoul(next_word(&rest), NULL, 10);
+        snprintf(node->name, sizeof node->name, "%s", next_word(&rest));
+        snprintf(node->host, sizeof node->host, "%s", next_word(&rest));
+        node->peer_port = (unsigned)strtoul(next_word(&rest), NULL, 10);
+        node->http_port = (unsigned)strtoul(next_word(&rest), NULL, 10);
+        node->joins = strcmp(next_word(&rest), "joins") == 0;
+        s->last_id = node->id > s->last_id ? node->id : s->last_id;
+        if (strcmp(node->name, "removed") == 0 && node->host[0] == '\0') {
+            *node = (struct setup_node){.id = 0};
+            s->count--;
+        } else if (node->id == 0 || node->peer_port == 0 || node->http_port == 0) {
+            rv = error_set(e, Q_CORRUPT,
+                           "%s/nodes: line %u is not ID NAME HOST PEER_PORT HTTP_PORT first|joins",
+                           s->files.dir, s->count);
+        }
+    }
+    buf_close(&text);
+    return rv == Q_NOT_FOUND ? 0 : rv;
+}
+
+int setup_read_word(const char *word, struct setup_node *ret_node, struct error *e)
+{
+    size_t n = strcspn(word, "=");
+    const char *host = word[n] == '=' ? word + n + 1 : word;
+    struct setup_node node = {.added = true};
+    bool number = strchr(host, ':') != NULL && host[0] != '['; /* an IPv6 address as people write it */
+    char url[SETUP_HOST_BYTES + 8];
+    struct sockaddr_storage ignored;
+    struct address address;
+
+    if (n == 0 || n > SETUP_NAME_BYTES || word[0] == '.' || word[0] == '-' ||
+        strspn(word, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_") != n ||
+        strcmp(word, "admin") == 0 || strncmp(word, "admin=", 6) == 0) {
+        return error_set(
+            e, Q_INVALID,
+            "\"%s\" is no name for a node: use letters, digits, \".\", \"-\", \"_\" (not \"admin\")", word);
+    }
+    if (strlen(host) + 2 > SETUP_HOST_BYTES) {
+        return error_set(e, Q_INVALID, "the host of node \"%.*s\" is longer than %d bytes", (int)n, word,
+                         SETUP_HOST_BYTES - 2);
+    }
+    snprintf(node.name, sizeof node.name, "%.*s", (int)n, word);
+    snprintf(node.host, sizeof node.host, number ? "[%s]" : "%s", host);
+    snprintf(url, sizeof url, "%s:1", node.host);
+    if (address_dialable(url, NULL) != 0 || address_parse(url, &address, NULL) != 0 ||
+        (number && !address_numeric(&address, &ignored))) {
+        return error_set(e, Q_INVALID,
+                         "\"%.200s\" is no host name or IP address by which other machines reach node %s",
+                         host, node.name);
+    }
+    *ret_node = node;
+    return 0;
+}
+
+static int check_host(const struct setup *s, const struct setup_node *node, struct error *e)
+{
+    for (unsigned i = 0; i < s->count; i++) {
+        if (strcmp(s->node[i].host, node->host) == 0 && strcmp(s->node[i].name, node->name) != 0) {
+            return error_set(e, Q_CONFLICT,
+                             "nodes \"%s\" and \"%s\" have the same host: for a new disk or machine, use "
+                             "quorate setup %.200s --replace %s",
+                             s->node[i].name, node->name, s->files.top, s->node[i].name);
+        }
+    }
+    return 0;
+}
+
+static int add_node(struct setup *s, struct setup_node node, struct error *e)
+{
+    TRY(check_host(s, &node, e));
+    if (s->count == SETUP_NODES_MAX) {
+        return error_set(e, Q_TOO_BIG, "a cluster has at most %d nodes", SETUP_NODES_MAX);
+    }
+    node.id = ++s->last_id;
+    s->node[s->count++] = node;
+    return 0;
+}
+
+/* NODE is in S, and then behind the others. */
+static void take_out(struct setup *s, struct setup_node *node)
+{
+    struct setup_node out = *node;
+
+    s->count--;
+    memmove(node, node + 1, (size_t)(&s->node[s->count] - node) * sizeof *node);
+    s->node[s->count] = out;
+}
+
+/* The option is for one database: that of --database, or else the default one. */
+static unsigned port_of(const struct setup *s, const char *option, unsigned used)
+{
+    bool is_meant = args_given(s->args, option) && (!is_named(s) || args_given(s->args, "database"));
+
+    return is_meant || used == 0 ? (unsigned)args_number(s->args, option) : used;
+}
+
+static int replace_node(struct setup *s, struct setup_node *old, struct setup_node node, struct error *e)
+{
+    if (node.peer_port != old->peer_port || node.http_port != old->http_port) {
+        return error_set(e, Q_INVALID, "the new machine keeps the ports of the old one, %u and %u",
+                         old->http_port, old->peer_port);
+    }
+    node.replaces = old->id;
+    node.renewed = true;
+    take_out(s, old);
+    return add_node(s, node, e);
+}
+
+/* The id is all that the messages of nodes know. */
+struct setup_node *setup_find(struct setup *s, const char *name, bool by_id)
+{
+    struct setup_node *with_id = NULL;
+    char id[16];
+
+    for (struct setup_node *node = s->node; node < s->node + s->count; node++) {
+        if (strcmp(node->name, name) == 0) {
+            return node;
+        }
+        snprintf(id, sizeof id, "%u", node->id);
+        with_id = by_id && strcmp(id, name) == 0 ? node : with_id;
+    }
+    return with_id;
+}
+
+int setup_take(struct setup *s, struct setup_node node, bool has_host, struct error *e)
+{
+    bool replaces = args_flag(s->args, "replace"), removes = args_flag(s->args, "remove");
+    bool renews = args_flag(s->args, "renew");
+    struct setup_node *old = setup_find(s, node.name, false);
+
+    /* Only the first node of a copy restores: the archive grows, so others could get another moment. */
+    node.joins = s->state == SETUP_EXISTS || (s->is_copy && s->count > 0);
+    node.peer_port = port_of(s, "peer-port", old != NULL ? old->peer_port : s->peer_port);
+    node.http_port = port_of(s, "http-port", old != NULL ? old->http_port : s->http_port);
+    if (old == NULL) {
+        return add_node(s, node, e);
+    }
+    if ((replaces || removes) && s->count == 1) {
+        return error_set(e, Q_CONFLICT, "\"%s\" is the only machine of the %s%s", node.name,
+                         is_named(s) ? "database " : "cluster", s->database);
+    }
+    if (!has_host) {
+        snprintf(node.host, sizeof node.host, "%s", old->host);
+    }
+    if (replaces) {
+        return replace_node(s, old, node, e);
+    }
+    old->moved = strcmp(old->host, node.host) != 0;
+    if (old->moved && !renews) {
+        return error_set(e, Q_CONFLICT,
+                         "node \"%s\" is at %s already: for a new address, use quorate setup %.200s --renew "
+                         "%s=%s",
+                         old->name, old->host, s->files.top, old->name, node.host);
+    }
+    TRY(check_host(s, &node, e));
+    memcpy(old->host, node.host, sizeof old->host);
+    old->renewed = renews;
+    if (removes) {
+        take_out(s, old);
+        s->removed++;
+    }
+    return 0;
+}
+
+static int write_nodes(struct setup *s, struct error *e)
+{
+    bool has_last = false;
+    struct buf text;
+
+    buf_init(&text, SETUP_TEXT_MAX);
+    for (unsigned i = 0; i < s->count; i++) {
+        const struct setup_node *node = &s->node[i];
+        buf_printf(&text, "%u %s %s %u %u %s\n", node->id, node->name, node->host, node->peer_port,
+                   node->http_port, node->joins ? "joins" : "first");
+        has_last |= node->id == s->last_id;
+    }
+    if (!has_last) {
+        buf_printf(&text, "%u removed\n", s->last_id);
+    }
+    int rv = setup_files_put(&s->files, "nodes", SETUP_OWNER, true, &text, e);
+    buf_close(&text);
+    return rv;
+}
+
+/* ---- what all have ---- */
+
+static int setup_copy(struct setup *s, const char *from, const char *to, mode_t mode, struct error *e)
+{
+    struct buf text;
+    int rv = setup_files_get(&s->files, from, &text, e);
+
+    if (rv == 0) {
+        rv = setup_files_put(&s->files, to, mode, true, &text, e);
+    }
+    buf_wipe(&text);
+    return rv;
+}
+
+/* Which member NODE is, and how it finds the others. */
+static void put_identity(const struct setup *s, const struct setup_node *node, struct buf *text)
+{
+    const char *between = "";
+
+    buf_printf(text, "id = %u\n%s", node->id, node->joins ? "join = " : "members = ");
+    for (const struct setup_node *other = s->node; other < s->node + s->count; other++) {
+        if (!node->joins && !other->joins) {
+            buf_printf(text, "%s%u=%s:%u", between, other->id, other->host, other->peer_port);
+        } else if (node->joins && other->id < node->id && other < s->node + JOIN_MAX) {
+            buf_printf(text, "%s%s:%u", between, other->host, other->peer_port);
+        } else {
+            continue;
+        }
+        between = ", ";
+    }
+    if (node->replaces != 0) {
+        buf_printf(text, "\nreplace = %u", node->replaces);
+    }
+    buf_printf(text, "\nadvertise = %s:%u\nhttp-advertise = %s:%u\n", node->host, node->peer_port, node->host,
+               node->http_port);
+}
+
+/* Whether put_identity() decides the option whose name is the first N bytes of NAME. */
+static bool is_identity(const char *name, size_t n)
+{
+    static const char *const own[] = {"id", "members", "join", "replace", "advertise", "http-advertise"};
+    bool found = false;
+
+    for (size_t i = 0; i < sizeof own / sizeof own[0]; i++) {
+        found |= strlen(own[i]) == n && strncmp(own[i], name, n) == 0;
+    }
+    return found;
+}
+
+/* The configuration OLD, of NODE at another address or of the one that it replaces, with what a person has
+ * changed in it. */
+static void put_changed(const struct setup *s, const struct setup_node *node, const char *old,
+                        struct buf *text)
+{
+    bool done = false;
+
+    for (size_t n; *old != '\0'; old += n) {
+        n = strcspn(old, "\n") + 1;
+        n -= old[n - 1] == '\0';
+        if (!is_identity(old, strcspn(old, " \t=\n"))) {
+            buf_put_bytes(text, old, n);
+        } else if (!done) {
+            put_identity(s, node, text);
+            done = true;
+        }
+    }
+    if (!done) {
+        buf_put_u8(text, '\n');
+        put_identity(s, node, text);
+    }
+}
+
+static int put_new(const struct setup *s, const struct setup_node *node, struct buf *text, struct error *e)
+{
+    const char *any = node->host[0] == '[' ? "[::]" : "0.0.0.0";
+    char real[PATH_MAX], etc[PATH_MAX + SETUP_NAME_BYTES + 2];
+
+    snprintf(etc, sizeof etc, "%s", s->etc);
+    if (s->trial && realpath(s->files.dir, real) == NULL) {
+        return error_set(e, Q_IO, "cannot find %s", s->files.dir);
+    }
+    if (s->trial) {
+        any = node->host;
+        snprintf(etc, sizeof etc, "%s/%s", real, node->name);
+    }
+    buf_put_text(text,
+                 "# Written by quorate setup, which does not write it again. All options: man quorated\n\n");
+    put_identity(s, node, text);
+    if (is_named(s)) {
+        buf_printf(text, "cluster-name = %s\n", s->cluster);
+    }
+    buf_printf(text,
+               "dir = %s%s\nlisten = %s:%u\nsecret-file = %s/secret\nsecret-file-2 = "
+               "%s/secret.new\npeer-security = tls\n",
+               s->trial ? etc : "", s->trial ? "/data" : s->data, any, node->peer_port, etc, etc);
+    if (s->certified) {
+        buf_printf(text, "node-cert = %s/http.pem\nnode-key = %s/http.key\nnode-ca-cert = %s/ca.pem\n", etc,
+                   etc, etc);
+    }
+    buf_printf(text,
+               "\nhttp = %s:%u\nhttp-cert = %s/http.pem\nhttp-key = %s/http.key\nauth = %s/accounts.json\n\n"
+               "# Do not start with a port open to other machines that lacks encryption or accounts.\nsecure "
+               "= true\n",
+               any, node->http_port, etc, etc, etc);
+    return 0;
+}
+
+int setup_options(const struct setup *s, const struct setup_node *node, struct options *ret_options,
+                  struct error *e)
+{
+    char path[PATH_MAX];
+
+    snprintf(path, sizeof path, "%s/%s/quorated.ini", s->files.dir, node->name);
+    options_init(ret_options);
+    return options_file(ret_options, path, e);
+}
+
+static bool sets(const struct buf *text, const char *option)
+{
+    char line[SETUP_NAME_BYTES + 4];
+    int n = snprintf(line, sizeof line, "\n%.*s =", SETUP_NAME_BYTES, option);
+
+    return text->failed != Q_OK || memmem(text->data, text->len, line, (size_t)n) != NULL;
+}
+
+static void put_line(struct buf *text, const char *option, const char *value)
+{
+    buf_printf(text, strpbrk(value, "#;") != NULL ? "%s = \"%s\"\n" : "%s = %s\n", option, value);
+}
+
+/* The options of one database that another must not get. `small` would limit its transactions, and a copy
+ * makes no backups. */
+static bool is_private(const struct setup *s, const char *option)
+{
+    static const char *const own[] = {"small",      "key",        "key-file",
+                                      "key-file-2", "backup-dir", "backup-key-file"};
+    bool found = s->is_copy && strncmp(option, "backup-", strlen("backup-")) == 0;
+
+    for (size_t i = 0; i < sizeof own / sizeof own[0]; i++) {
+        found |= strcmp(own[i], option) == 0;
+    }
+    return found;
+}
+
+struct heir {
+    const struct setup *setup;
+    struct buf *text;
+    bool of_model;
+};
+
+static int inherit_line(void *ctx, const struct ini_pair *pair, UNUSED struct error *e)
+{
+    const struct heir *heir = ctx;
+    char option[SETUP_NAME_BYTES + 1];
+
+    snprintf(option, sizeof option, "%s", pair->name);
+    for (char *sign = option; (sign = strchr(sign, '_')) != NULL;) {
+        *sign = '-';
+    }
+    /* How a node proves its identity depends on the files that it gets. */
+    bool is_proof = strncmp(option, "node-", strlen("node-")) == 0 || strcmp(option, "secret") == 0;
+    if (!is_identity(option, strlen(option)) && !is_proof && !sets(heir->text, option) &&
+        !(heir->of_model && is_private(heir->setup, option))) {
+        put_line(heir->text, option, pair->value);
+    }
+    return 0;
+}
+
+/* Adds the options that a person has added for the machines of FROM, such as backup-every. */
+static int inherit(const struct setup *s, const struct setup *from, struct buf *text, struct error *e)
+{
+    struct heir heir = {.setup = s, .text = text, .of_model = from != s};
+    char path[PATH_MAX];
+    int rv = 0;
+
+    for (const struct setup_node *other = from->node; rv == 0 && other < from->node + from->count; other++) {
+        snprintf(path, sizeof path, "%s/%s/quorated.ini", from->files.dir, other->name);
+        rv = access(path, F_OK) == 0 ? ini_read(path, inherit_line, &heir, e) : 0;
+    }
+    return rv;
+}
+
+/* The options of a new named database. Its backups are in a folder of the model's, so on the same disk. */
+static int follow_model(const struct setup *s, struct buf *text, struct error *e)
+{
+    char dir[PATH_MAX];
+    struct options o;
+    int rv = setup_options(s->model, s->model->node, &o, e);
+    const char *backups = options_text(&o, OPTION_backup_dir);
+    uint64_t floor = space_floor((uint64_t)options_number(&o, OPTION_space_min_bytes),
+                                 (uint64_t)options_number(&o, OPTION_segment_bytes));
+
+    buf_printf(text,
+               "\n# Higher than that of the default database, which goes on if this one fills the disk.\n"
+               "space-min-bytes = %" PRIu64 "M\n\n",
+               (floor >> 20) + (is_named(s->model) ? 0 : DATABASE_HEADROOM_MIB));
+    if (backups[0] != '\0' && !s->is_copy) {
+        snprintf(dir, sizeof dir, "%s%s%s", backups, backups[strlen(backups) - 1] == '/' ? "" : "/",
+                 s->cluster);
+        put_line(text, "backup-dir", dir);
+    }
+    options_close(&o);
+    return rv == 0 ? inherit(s, s->model, text, e) : rv;
+}
+
+static int put_configuration(struct setup *s, const struct setup_node *node, const char *name,
+                             struct error *e)
+{
+    bool replaces = (node->replaces != 0 || node->moved) && setup_files_has(&s->files, name);
+    struct buf text, old;
+    int rv = 0;
+
+    buf_init(&text, SETUP_TEXT_MAX);
+    if (replaces) {
+        rv = setup_files_get(&s->files, name, &old, e);
+        if (rv == 0) {
+            put_changed(s, node, (const char *)old.data, &text);
+        }
+        buf_close(&old);
+    } else if (!setup_files_has(&s->files, name)) {
+        rv = put_new(s, node, &text, e);
+        if (rv == 0 && s->model != NULL) {
+            rv = follow_model(s, &text, e);
+        } else if (rv == 0 && node->joins) {
+            rv = inherit(s, s, &text, e);
+        }
+    }
+    if (rv == 0) {
+        rv = setup_files_put(&s->files, name, SETUP_GROUP, replaces, &text, e);
+    }
+    buf_close(&text);
+    return rv;
+}
+
+/* For clients, by its name, its host, and on the machine itself; and for the other nodes, by the name of
+ * the cluster and its id: one CA signs for all databases. */
+static int put_node_certificate(struct setup *s, const struct setup_node *node, const char *name,
+                                const char *key_name, struct error *e)
+{
+    char by_name[SETUP_NAME_BYTES + 8], by_host[SETUP_HOST_BYTES + 8], with_port[SETUP_HOST_BYTES + 8];
+    char identity[SETUP_PLACE_BYTES + 32];
+    const char *names[] = {by_name, by_host, "DNS:localhost", "IP:127.0.0.1", "IP:::1", identity};
+    struct tls_subject subject = {
+        .common_name = node->name, .names = names, .name_count = sizeof names / sizeof names[0]};
+    struct sockaddr_storage ignored;
+    struct address address;
+
+    snprintf(with_port, sizeof with_port, "%s:1", node->host);
+    TRY(address_parse(with_port, &address, e));
+    snprintf(identity, sizeof identity, "URI:" NODE_IDENTITY_PREFIX "%s/%u", s->cluster, node->id);
+    snprintf(by_name, sizeof by_name, "DNS:%s", node->name);
+    snprintf(by_host, sizeof by_host, "%s:%.*s", address_numeric(&address, &ignored) ? "IP" : "DNS",
+             SETUP_HOST_BYTES, address.host);
+    return setup_put_certificate(&s->files, name, key_name, SETUP_GROUP, &subject,
+                                 (unsigned)args_number(s->args, "days"), e);
+}
+
+/* ---- master keys ---- */
+
+const char *const setup_key_files[SETUP_KEYS] = {[SETUP_NODE_KEY] = "key", [SETUP_BACKUP_KEY] = "backup.key"};
+
+static bool has_option(const struct options *o, enum option option)
+{
+    return options_text(o, option)[0] != '\0';
+}
+
+bool setup_node_has(const struct setup *s, const struct setup_node *node, const char *file)
+{
+    char name[SETUP_NAME_BYTES + NAME_MAX + 2];
+
+    snprintf(name, sizeof name, "%s/%s", node->name, file);
+    return setup_files_has(&s->files, name);
+}
+
+bool setup_encrypts(const struct setup *s)
+{
+    struct options o;
+    bool encrypts = args_flag(s->args, "encrypt");
+
+    if (s->model != NULL) {
+        encrypts |= setup_files_has(&s->model->files, setup_key_files[SETUP_NODE_KEY]);
+        setup_options(s->model, s->model->node, &o, NULL);
+        encrypts |= has_option(&o, OPTION_key_file) || has_option(&o, OPTION_key) ||
+                    has_option(&o, OPTION_backup_key_file);
+        options_close(&o);
+    }
+    return encrypts;
+}
+
+/* A key that was lost here must not be replaced by one that the machines lack, and no machine goes without
+ * it. */
+static int check_not_lost(const struct setup *s, const char *file, struct error *e)
+{
+    char copy[SETUP_NAME_BYTES + 32];
+
+    for (unsigned i = 0; i < s->count && !setup_files_has(&s->files, file); i++) {
+        snprintf(copy, sizeof copy, "%s/%s", s->node[i].name, file);
+        if (setup_files_has(&s->files, copy)) {
+            return error_set(e, Q_NOT_FOUND, "%.150s/%s is missing: copy it from %.150s/%s", s->files.dir,
+                             file, s->files.dir, copy);
+        }
+    }
+    return 0;
+}
+
+/* All machines must have the same key for backups, so a new one would not do. */
+static int check_backup_key_is_new(const struct setup *s, struct error *e)
+{
+    int rv = 0;
+
+    for (unsigned i = 0;
+         rv == 0 && i < s->count && !setup_files_has(&s->files, setup_key_files[SETUP_BACKUP_KEY]); i++) {
+        struct options o;
+
+        if (setup_options(s, &s->node[i], &o, NULL) == 0 && has_option(&o, OPTION_backup_key_file)) {
+            rv = error_set(e, Q_NOT_FOUND, "%.150s/backup.key is missing: copy it from %.150s of %s",
+                           s->files.dir, options_text(&o, OPTION_backup_key_file), s->node[i].name);
+        }
+        options_close(&o);
+    }
+    return rv;
+}
+
+int setup_check_keys(const struct setup *s, struct error *e)
+{
+    bool encrypts = setup_encrypts(s);
+
+    for (size_t i = 0; i < SETUP_KEYS; i++) {
+        bool is_needed = encrypts;
+
+        for (const struct setup_node *node = s->node; node < s->node + s->count; node++) {
+            is_needed |= node->added && !setup_node_has(s, node, setup_key_files[i]);
+        }
+        if (is_needed) {
+            TRY(check_not_lost(s, setup_key_files[i], e));
+        }
+    }
+    if (encrypts) {
+        return check_backup_key_is_new(s, e);
+    }
+    return 0;
+}
+
+/* Unlike the secret, a key of a machine is never overwritten: it may be the only copy. */
+static int copy_keys(struct setup *s, const struct setup_node *node, struct error *e)
+{
+    char copy[SETUP_NAME_BYTES + 32];
+    int rv = 0;
+
+    for (size_t i = 0; rv == 0 && !s->trial && i < SETUP_KEYS; i++) {
+        snprintf(copy, sizeof copy, "%s/%s", node->name, setup_key_files[i]);
+        if (setup_files_has(&s->files, setup_key_files[i]) && !setup_files_has(&s->files, copy)) {
+            rv = setup_copy(s, setup_key_files[i], copy, SETUP_GROUP, e);
+        }
+    }
+    return rv;
+}
+
+/* Appends the options that O, of NODE, lacks. The keys are in the directory KEYS. */
+static void put_key_options(struct setup_node *node, const struct options *o, const char *keys,
+                            struct buf *text)
+{
+    node->got_key[SETUP_NODE_KEY] =
+        !has_option(o, OPTION_key_file) && !has_option(o, OPTION_key) && !has_option(o, OPTION_key_command);
+    node->got_key[SETUP_BACKUP_KEY] = !has_option(o, OPTION_backup_key_file);
+    if (node->got_key[SETUP_NODE_KEY]) {
+        buf_printf(text, "\nkey-file = %s/key\n", keys);
+        if (!has_option(o, OPTION_key_file_2)) {
+            buf_printf(text, "key-file-2 = %s/key.new\n", keys);
+        }
+    }
+    if (node->got_key[SETUP_BACKUP_KEY]) {
+        buf_printf(text, "\nbackup-key-file = %s/backup.key\n", keys);
+    }
+}
+
+static int configure_keys(struct setup *s, struct setup_node *node, struct error *e)
+{
+    char name[SETUP_NAME_BYTES + 32], keys[PATH_MAX];
+    struct options o;
+    struct buf text;
+
+    snprintf(keys, sizeof keys, "%s", s->etc);
+    if (s->trial && realpath(s->files.dir, keys) == NULL) {
+        return error_set(e, Q_IO, "cannot find %s", s->files.dir);
+    }
+    snprintf(name, sizeof name, "%s/quorated.ini", node->name);
+    int rv = setup_files_get(&s->files, name, &text, e);
+    size_t before = text.len;
+    if (rv == 0) {
+        rv = setup_options(s, node, &o, e);
+        put_key_options(node, &o, keys, &text);
+        options_close(&o);
+    }
+    if (rv == 0 && text.len > before) {
+        rv = setup_files_put(&s->files, name, SETUP_GROUP, true, &text, e);
+    }
+    buf_wipe(&text);
+    return rv;
+}
+
+/* After the configurations are written. A machine that is added later inherits the options. */
+static int put_keys(struct setup *s, struct error *e)
+{
+    bool encrypts = setup_encrypts(s);
+
+    for (size_t i = 0; encrypts && i < SETUP_KEYS; i++) {
+        TRY(setup_put_random(&s->files, setup_key_files[i], CRYPT_KEY_BYTES, e));
+    }
+    for (unsigned i = 0; i < s->count; i++) {
+        TRY(copy_keys(s, &s->node[i], e));
+        if (encrypts) {
+            TRY(configure_keys(s, &s->node[i], e));
+        }
+    }
+    return 0;
+}
+
+/* ---- the files of a machine ---- */
+
+static int put_node(struct setup *s, const struct setup_node *node, struct error *e)
+{
+    static const char *const shared[] = {"secret", "accounts.json", "ca.pem"};
+    size_t count = sizeof shared / sizeof shared[0] - (s->certified ? 0 : 1);
+    char name[SETUP_NAME_BYTES + 32], key_name[SETUP_NAME_BYTES + 32];
+
+    for (size_t i = 0; i < count; i++) {
+        snprintf(name, sizeof name, "%s/%s", node->name, shared[i]);
+        TRY(setup_copy(s, shared[i], name, SETUP_GROUP, e));
+    }
+    snprintf(name, sizeof name, "%s/http.pem", node->name);
+    snprintf(key_name, sizeof key_name, "%s/http.key", node->name);
+    if (node->renewed || !setup_files_has(&s->files, name)) {
+        TRY(put_node_certificate(s, node, name, key_name, e));
+    }
+    snprintf(name, sizeof name, "%s/quorated.ini", node->name);
+    return put_configuration(s, node, name, e);
+}
+
+static int delete_node(struct setup *s, const struct setup_node *node, struct error *e)
+{
+    static const char *const names[] = {"/quorated.ini",  "/http.pem", "/http.key",   "/ca.pem", "/secret",
+                                        "/accounts.json", "/key",      "/backup.key", ""};
+    char name[SETUP_NAME_BYTES + 32];
+    int rv = 0;
+
+    for (size_t i = 0; rv == 0 && i < sizeof names / sizeof names[0]; i++) {
+        snprintf(name, sizeof name, "%s%s", node->name, names[i]);
+        rv = setup_files_delete(&s->files, name, e);
+    }
+    return rv;
+}
+
+int setup_write_admin(struct setup *s, struct error *e)
+{
+    struct buf urls;
+    int rv = setup_copy(s, "ca.pem", "admin/ca.pem", SETUP_OWNER, e);
+
+    buf_init(&urls, SETUP_TEXT_MAX);
+    for (unsigned i = 0; i < s->count; i++) {
+        buf_printf(&urls, "%shttps://%s:%u", i > 0 ? "," : "", s->node[i].host, s->node[i].http_port);
+    }
+    buf_put_u8(&urls, 0);
+    if (rv == 0) {
+        rv = buf_check(&urls, "the list of endpoints", e);
+    }
+    if (rv == 0) {
+        rv = setup_put_env(&s->files, "admin/env", (const char *)urls.data, "admin/ca.pem", e);
+    }
+    if (rv == 0) { /* last: a named database exists from now on */
+        rv = setup_put_line(&s->files, DATABASE_ENDPOINTS, (const char *)urls.data, e);
+    }
+    buf_close(&urls);
+    return rv;
+}
+
+/* ---- the database ---- */
+
+/* Whether all nodes that have a configuration also have the CA, which older releases gave to none. */
+static bool know_ca(const struct setup *s)
+{
+    char configuration[SETUP_NAME_BYTES + 32], ca[SETUP_NAME_BYTES + 32];
+
+    for (unsigned i = 0; i < s->count; i++) {
+        snprintf(configuration, sizeof configuration, "%s/quorated.ini", s->node[i].name);
+        snprintf(ca, sizeof ca, "%s/ca.pem", s->node[i].name);
+        if (setup_files_has(&s->files, configuration) && !setup_files_has(&s->files, ca)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void read_name(struct setup *s, const char *folder)
+{
+    char path[PATH_MAX + 16];
+
+    snprintf(s->database, sizeof s->database, "%.*s", (int)strcspn(folder + 1, "."), folder + 1);
+    snprintf(s->etc, sizeof s->etc, SETUP_ETC "/%s", s->database);
+    snprintf(s->data, sizeof s->data, "/var/lib/quorate-%s", s->database);
+    snprintf(s->unit, sizeof s->unit, "quorated@%s", s->database);
+    snprintf(path, sizeof path, "%s/cluster", s->dir);
+    if (!input_line(path, s->cluster, sizeof s->cluster)) {
+        snprintf(s->cluster, sizeof s->cluster, "%s.%08" PRIx32, s->database, randombytes_random());
+    }
+}
+
+int setup_read(struct setup *s, const struct args *a, const char *folder, struct error *e)
+{
+    const struct setup_files top = {.dir = a->words[0]};
+
+    *s = (struct setup){.args = a,
+                        .files = {.dir = s->dir, .top = top.dir},
+                        .cluster = "quorate",
+                        .etc = SETUP_ETC,
+                        .data = "/var/lib/quorate",
+                        .unit = "quorated",
+                        .trial = args_flag(a, "trial") || setup_files_has(&top, "trial")};
+    snprintf(s->dir, sizeof s->dir, "%s%s%s", top.dir, folder != NULL ? "/" : "",
+             folder != NULL ? folder : "");
+    if (folder != NULL) {
+        read_name(s, folder);
+    }
+    TRY(read_nodes(s, e));
+    s->certified = know_ca(s);
+    s->http_port = s->node[0].http_port;
+    s->peer_port = s->node[0].peer_port;
+    if (folder != NULL && setup_files_has(&s->files, "dropping")) {
+        s->state = strchr(folder, '.') != NULL ? SETUP_DROPPED : SETUP_DROPPING;
+    } else if (folder != NULL ? setup_files_has(&s->files, DATABASE_ENDPOINTS) : s->count > 0) {
+        s->state = SETUP_EXISTS;
+    }
+    for (unsigned i = 0; s->state == SETUP_NEW && i < s->count; i++) {
+        s->node[i].added = true; /* by a run that was interrupted */
+    }
+    return 0;
+}
+
+/* The files that come before those of the machines. */
+static int put_common(struct setup *s, struct error *e)
+{
+    const struct args *a = s->args;
+
+    TRY(setup_put_random(&s->files, "secret", SECRET_BYTES, e));
+    TRY(setup_put_ca(&s->files, e));
+    TRY(setup_put_accounts(&s->files, e));
+    if (args_given(a, "account")) {
+        return setup_add_account(&s->files, args_text(a, "account"), args_text(a, "perms"), e);
+    }
+    return 0;
+}
+
+int setup_write(struct setup *s, struct error *e)
+{
+    bool is_repeated = args_flag(s->args, "replace") || args_flag(s->args, "renew");
+
+    for (unsigned i = s->count; i < s->count + s->removed; i++) {
+        TRY(delete_node(s, &s->node[i], e));
+    }
+    if (is_named(s)) {
+        TRY(setup_put_line(&s->files, "cluster", s->cluster, e));
+    } else if (s->trial) {
+        TRY(setup_put_line(&s->files, "trial", "All nodes run on this machine.", e));
+    }
+    /* First, so that a run which ends early is known to have begun. One that replaces or moves a node is
+     * repeated as a whole, with the same id. */
+    if (!is_repeated) {
+        TRY(write_nodes(s, e));
+    }
+    TRY(put_common(s, e));
+    for (unsigned i = 0; i < s->count; i++) {
+        TRY(put_node(s, &s->node[i], e));
+    }
+    TRY(put_keys(s, e));
+    if (is_repeated) {
+        TRY(write_nodes(s, e));
+    }
+    return setup_write_admin(s, e);
+}

@@ -1,0 +1,578 @@
+#include "cli/setup/steps.h"
+
+#include <dirent.h>
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "backup/backup_place.h"
+#include "cli/common/memory.h"
+#include "cli/common/progress.h"
+#include "cli/setup/shell.h"
+#include "env/crypt/master_key.h"
+
+#define UNITS "/etc/systemd/system"
+
+/* ---- commands ---- */
+
+struct word {
+    char text[4 * PATH_MAX];
+};
+
+/* TEXT as one word of a shell. */
+static struct word word(const char *text)
+{
+    struct buf quoted = {.max = SIZE_MAX};
+    struct word result;
+
+    shell_put_word(&quoted, text);
+    done_or_end(quoted.failed == Q_OK);
+    snprintf(result.text, sizeof result.text, "%.*s", (int)quoted.len, (const char *)quoted.data);
+    buf_close(&quoted);
+    return result;
+}
+
+static const char *text_of(struct buf *b)
+{
+    buf_put_u8(b, 0);
+    done_or_end(b->failed == Q_OK);
+    return (const char *)b->data;
+}
+
+/* Prints a command for this machine. */
+__attribute__((format(printf, 2, 3))) static void here(struct steps *t, const char *format, ...)
+{
+    char *command;
+    va_list args;
+
+    va_start(args, format);
+    done_or_end(vasprintf(&command, format, args) >= 0);
+    va_end(args);
+    printf("  %s\n", command);
+    buf_put_bytes(&t->commands, command, strlen(command) + 1);
+    free(command);
+}
+
+/* Prints COMMAND for the machine of NODE, and closes it. BEHIND follows it, for this machine. */
+static void there(struct steps *t, const struct setup *s, const struct setup_node *node, struct buf *command,
+                  const char *behind)
+{
+    const char *host = node->host + (node->host[0] == '[');
+    struct buf quoted = {.max = SIZE_MAX};
+
+    if (s->trial) {
+        here(t, "%s%s", text_of(command), behind);
+    } else {
+        shell_put_quoted(&quoted, text_of(command));
+        here(t, "ssh root@%.*s %s%s", (int)strcspn(host, "]"), host, text_of(&quoted), behind);
+    }
+    buf_close(&quoted);
+    buf_close(command);
+}
+
+int steps_run(const struct steps *t, bool goes_on, struct error *e)
+{
+    const char *command = (const char *)t->commands.data;
+    int rv = buf_check(&t->commands, "the commands", e);
+
+    fflush(stdout);
+    for (size_t at = 0; at < t->commands.len && (rv == 0 || goes_on); at += strlen(command + at) + 1) {
+        progress_note("running %s", command + at);
+        if (system(command + at) != 0) { /* NOLINT(cert-env33-c): these are commands for a shell */
+            rv = error_set(e, Q_IO, "a command failed: correct the cause, then run it%s: %.300s",
+                           goes_on ? "" : " and those that follow", command + at);
+        }
+    }
+    return rv;
+}
+
+static void put_option(struct buf *command, const char *name, const char *value)
+{
+    buf_printf(command, " --%s %s", name, word(value).text);
+}
+
+static void print_trial_start(struct steps *t, const struct setup *s, const struct setup_node *node)
+{
+    const struct word dir = word(s->dir);
+
+    /* admin/env names the key of the default database, and a variable wins over the file. */
+    here(t, "%squorated --config %s/%s/quorated.ini 2>>%s/%s/log &",
+         s->database[0] != '\0' ? "env -u QUORATE_BACKUP_KEY_FILE " : "", dir.text, node->name, dir.text,
+         node->name);
+}
+
+/* ---- restore ---- */
+
+/* The option of this setup, or else that of the node. An empty one counts where admin/env may name a key. */
+static void put_file_option(const struct setup *s, const struct options *o, enum option option,
+                            struct buf *command)
+{
+    const char *name = options_name(option);
+    const char *file = args_given(s->args, name) ? args_text(s->args, name) : options_text(o, option);
+
+    if (file[0] != '\0' || (s->trial && args_given(s->args, name))) {
+        put_option(command, name, file);
+    }
+}
+
+/* With the ids that the certificates have, and the options O that decide results. SOURCE has the options that
+ * open the backups. */
+static void put_restore(const struct steps *t, const struct setup *s, const struct setup_node *node,
+                        const struct options *o, const struct options *source, struct buf *command)
+{
+    const struct setup_node *end = s->node + (s->is_copy ? 1 : s->count);
+
+    buf_printf(command, "quorate restore --from %s --dir %s%s --id %u --members ",
+               word(args_text(s->args, "restore")).text, word(options_text(o, OPTION_dir)).text,
+               s->is_copy ? "" : ".new", node->id);
+    for (const struct setup_node *m = s->node; m < end; m++) {
+        buf_printf(command, "%s%u=%s:%u", m > s->node ? "," : "", m->id, m->host, m->peer_port);
+    }
+    if (o->source[OPTION_cluster_name] == FROM_FILE) {
+        put_option(command, "cluster-name", options_text(o, OPTION_cluster_name));
+    }
+    if (options_number(o, OPTION_foreign_keys) != 0) {
+        buf_put_text(command, " --foreign-keys");
+    }
+    if (o->source[OPTION_sql_instructions] == FROM_FILE) {
+        buf_printf(command, " --sql-instructions %" PRId64, options_number(o, OPTION_sql_instructions));
+    }
+    buf_put_text(command, t->moment);
+    if (options_text(o, OPTION_key_file)[0] != '\0' && options_number(o, OPTION_encrypt) != 0) {
+        put_option(command, "key-file", options_text(o, OPTION_key_file));
+    }
+    put_file_option(s, source, OPTION_backup_key_file, command);
+    if (backup_place_is_object_store(args_text(s->args, "restore"))) {
+        put_file_option(s, source, OPTION_backup_credentials, command);
+    }
+}
+
+static int print_first_of_copy(struct steps *t, const struct setup *s, struct error *e)
+{
+    struct buf command = {.max = SIZE_MAX};
+    struct options o, source;
+    int rv = setup_options(s->model, s->model->node, &source, e);
+
+    if (setup_options(s, s->node, &o, e) == 0 && rv == 0) {
+        buf_put_text(&command, "nice ");
+        put_restore(t, s, s->node, &o, &source, &command);
+        if (!s->trial) {
+            buf_printf(&command, " && chown -R quorate: %s", s->data);
+        }
+        there(t, s, s->node, &command, "");
+    } else {
+        rv = (int)e->code;
+    }
+    options_close(&o);
+    options_close(&source);
+    return rv;
+}
+
+/* The old directory stays in its place until the restore has succeeded: the backup may lie in it. */
+static void print_restore_command(struct steps *t, const struct setup *s, const struct setup_node *node,
+                                  const struct options *o)
+{
+    struct buf command = {.max = SIZE_MAX};
+    const struct word dir = word(options_text(o, OPTION_dir));
+    const char *data = dir.text;
+
+    put_restore(t, s, node, o, o, &command);
+    /* The old directory may be lost, and an earlier restore may have left its own. */
+    buf_printf(&command, " && mkdir -p %s && mv -T --backup=numbered %s %s.old && mv -T %s.new %s", data,
+               data, data, data, data);
+    if (!s->trial) {
+        buf_printf(&command, " && chown -R quorate: %s && systemctl start --no-block %s", data, s->unit);
+    }
+    there(t, s, node, &command, "");
+}
+
+int steps_restore(struct steps *t, const struct setup *s, struct error *e)
+{
+    const struct setup_node *end = s->node + s->count;
+    const char *from = args_text(s->args, "restore");
+    int rv = 0;
+
+    printf("Stop all nodes%s\n", s->trial ? "." : ":");
+    for (const struct setup_node *node = s->node; !s->trial && node < end; node++) {
+        struct buf command = {.max = SIZE_MAX};
+
+        buf_printf(&command, "systemctl stop %s", s->unit);
+        there(t, s, node, &command, "");
+    }
+    printf("\n");
+    if (!backup_place_is_object_store(from)) {
+        printf("Each machine needs the same %s. If its quorated.ini has backup-dir, set that to a new "
+               "directory. ",
+               from);
+    }
+    printf("%sThen:\n", t->moment[0] == '\0' ? "For an earlier moment, add --at or --before. " : "");
+    for (const struct setup_node *node = s->node; rv == 0 && node < end; node++) {
+        struct options o;
+
+        rv = setup_options(s, node, &o, e);
+        if (rv == 0) {
+            print_restore_command(t, s, node, &o);
+        }
+        if (rv == 0 && s->trial) {
+            print_trial_start(t, s, node);
+        }
+        options_close(&o);
+    }
+    return rv;
+}
+
+/* ---- install ---- */
+
+/* As a unit of systemd takes it, and with its end. */
+static void put_writable_path(const char *dir, struct buf *line)
+{
+    const char *quote = strpbrk(dir, " \t\"'\\") != NULL ? "\"" : "";
+
+    buf_printf(line, "ReadWritePaths=%s", quote);
+    for (const char *p = dir; *p != '\0'; p++) {
+        if (*p == '%') {
+            buf_put_u8(line, '%');
+        } else if (*p == '"' || *p == '\\') {
+            buf_put_u8(line, '\\');
+        }
+        buf_put_u8(line, (uint8_t)*p);
+    }
+    buf_printf(line, "%s%c", quote, '\0');
+    done_or_end(line->failed == Q_OK);
+}
+
+/* The systemd unit lets a node write to its state directory only. */
+static void print_backup_rights(struct steps *t, const struct setup *s, const struct setup_node *node)
+{
+    struct options o;
+    struct error ignored;
+    const char *dir = setup_options(s, node, &o, &ignored) == 0 ? options_text(&o, OPTION_backup_dir) : "";
+
+    if (dir[0] == '/') {
+        struct buf command = {.max = SIZE_MAX}, line = {.max = SIZE_MAX};
+
+        put_writable_path(dir, &line);
+        buf_printf(&command,
+                   "install -d -o quorate %s && mkdir -p " UNITS
+                   "/%s.service.d && printf \"[Service]\\n%%s\\n\" "
+                   "%s >" UNITS "/%s.service.d/backup.conf && systemctl daemon-reload",
+                   word(dir).text, s->unit, word((const char *)line.data).text, s->unit);
+        there(t, s, node, &command, "");
+        buf_close(&line);
+    }
+    options_close(&o);
+}
+
+static void print_heading(const struct setup *s)
+{
+    bool replaces = args_flag(s->args, "replace");
+
+    if (args_flag(s->args, "renew")) {
+        printf("\n%sThe nodes read certificates within 10 seconds%s\n",
+               s->trial ? "" : "Copy the new files to the machines. ", s->trial ? "." : ":");
+    } else if (s->trial) {
+        printf("\n%s the nodes:\n",
+               replaces ? "Stop the old nodes, and move their directories data away. Then start" : "Start");
+    } else {
+        printf("\nInstall the package quorate-server on each machine. ");
+        if (s->database[0] != '\0') {
+            printf("Open the ports %u for clients and %u between the machines. ", s->node[0].http_port,
+                   s->node[0].peer_port);
+        }
+        if (replaces) {
+            printf("If it has an old %s, move that away:\n  systemctl stop %s; mv %s %s.old\n", s->data,
+                   s->unit, s->data, s->data);
+        }
+        printf("Then:\n");
+    }
+}
+
+static int is_no_key(const struct dirent *entry)
+{
+    const char *name = entry->d_name;
+
+    return name[0] != '.' && strcmp(name, setup_key_files[SETUP_NODE_KEY]) != 0 &&
+           strncmp(name, "key.", strlen("key.")) != 0 && strcmp(name, setup_key_files[SETUP_BACKUP_KEY]) != 0;
+}
+
+/* A machine with data keeps its master keys: they may have changed there, and no other key opens the data. */
+static void print_files_but_keys(struct steps *t, const struct setup *s, const struct setup_node *node)
+{
+    struct buf command = {.max = SIZE_MAX};
+    struct dirent **entries = NULL;
+    char path[PATH_MAX];
+
+    snprintf(path, sizeof path, "%s/%s", s->files.dir, node->name);
+    int count = scandir(path, &entries, is_no_key, alphasort);
+    buf_put_text(&command, "scp");
+    for (int i = 0; i < count; i++) {
+        buf_printf(&command, " %s/%s/", word(s->dir).text, node->name);
+        shell_put_word(&command, entries[i]->d_name);
+        free(entries[i]);
+    }
+    free(entries);
+    here(t, "%s root@%s:%s/", text_of(&command), node->host, s->etc);
+    buf_close(&command);
+}
+
+/* This command asks no node, so it cannot know whether a key has been retired. */
+static void print_given_key(const struct setup *s, const struct setup_node *node)
+{
+    struct master_key *key = NULL;
+    char path[PATH_MAX], id[KEY_ID_TEXT];
+
+    snprintf(path, sizeof path, "%s/%s/%s", s->files.dir, node->name, setup_key_files[SETUP_NODE_KEY]);
+    if (master_key_read(&(struct master_key_source){.file = path}, &key, NULL) == 0) {
+        printf(
+            "  # It gets the master key %s. If quorate status shows another, first copy the present key to "
+            "%s/key and %s/%s/key\n",
+            key_id_text(&key->id, id), word(s->dir).text, word(s->dir).text, node->name);
+    }
+    if (key != NULL && node->replaces != 0) {
+        printf("  # If you keep its old directory, first save %s/key, which opens that\n", s->etc);
+    }
+    master_key_free(key);
+}
+
+/* The files that a person has put on the other machines. */
+static void print_lacking_files(const struct setup *s, const struct setup_node *node)
+{
+    static const enum option files[] = {OPTION_key_file, OPTION_backup_key_file, OPTION_backup_credentials};
+    struct options o;
+    bool is_read = setup_options(s, node, &o, NULL) == 0;
+
+    for (size_t i = 0; is_read && i < sizeof files / sizeof files[0]; i++) {
+        const char *path = options_text(&o, files[i]);
+        size_t n = strlen(s->etc);
+        bool is_copied =
+            strncmp(path, s->etc, n) == 0 && path[n] == '/' && setup_node_has(s, node, path + n + 1);
+
+        if (path[0] != '\0' && !is_copied && strncmp(path, "role:", strlen("role:")) != 0) {
+            printf("  # It also needs %s (%s): copy that from another machine\n", path,
+                   options_name(files[i]));
+        }
+    }
+    options_close(&o);
+}
+
+static void print_copying(struct steps *t, const struct setup *s, const struct setup_node *node)
+{
+    const struct word shown = word(s->dir);
+    const char *dir = shown.text;
+
+    if (node->added && node->joins && s->state == SETUP_EXISTS) {
+        print_given_key(s, node);
+        print_lacking_files(s, node);
+    }
+    if ((node->added || node->moved) && s->database[0] != '\0') {
+        struct buf command = {.max = SIZE_MAX};
+
+        buf_printf(&command, "mkdir -p -m 0750 %s && chgrp quorate %s", s->etc, s->etc);
+        there(t, s, node, &command, "");
+    }
+    if (node->moved && (setup_node_has(s, node, setup_key_files[SETUP_NODE_KEY]) ||
+                        setup_node_has(s, node, setup_key_files[SETUP_BACKUP_KEY]))) {
+        printf("  # It keeps its master keys. A new machine needs key and backup.key of the old %s, too\n",
+               s->etc);
+        print_files_but_keys(t, s, node);
+    } else if (node->added || node->moved) {
+        here(t, "scp %s/%s/* root@%s:%s/", dir, node->name, node->host, s->etc);
+    } else if (s->certified) {
+        here(t, "scp %s/%s/http.* %s/%s/ca.pem root@%s:%s/", dir, node->name, dir, node->name, node->host,
+             s->etc);
+    } else {
+        here(t, "scp %s/%s/http.* root@%s:%s/", dir, node->name, node->host, s->etc);
+    }
+}
+
+static void print_start(struct steps *t, const struct setup *s, const struct setup_node *node)
+{
+    /* A first member is ready only when the others run. */
+    bool waits = s->model == NULL || s->is_copy || node == s->node + s->count - 1;
+    struct buf command = {.max = SIZE_MAX};
+
+    buf_printf(&command, "chgrp quorate %s/*", s->etc);
+    if (node->replaces != 0 || node->moved) {
+        buf_printf(&command, " && systemctl enable %s && systemctl restart %s", s->unit, s->unit);
+    } else if (node->added) {
+        buf_printf(&command, " && systemctl enable --now %s%s", waits ? "" : "--no-block ", s->unit);
+    }
+    there(t, s, node, &command, "");
+}
+
+static int print_installation(struct steps *t, const struct setup *s, const struct setup_node *node,
+                              struct error *e)
+{
+    bool starts = node->added || node->moved;
+
+    if (node->replaces != 0) {
+        printf("  # %s becomes member %u in place of member %u\n", node->name, node->id, node->replaces);
+    } else if (node->added) {
+        printf("  # %s becomes member %u\n", node->name, node->id);
+    } else if (node->moved) {
+        printf("  # %s has a new address. On a new machine, it first needs its old %s\n", node->name,
+               s->data);
+    }
+    if (!s->trial) {
+        print_copying(t, s, node);
+    }
+    if (!s->trial && starts) {
+        print_backup_rights(t, s, node);
+    }
+    if (s->is_copy && node == s->node) {
+        TRY(print_first_of_copy(t, s, e));
+    }
+    if (!s->trial) {
+        print_start(t, s, node);
+    } else if (starts) {
+        print_trial_start(t, s, node);
+    }
+    return 0;
+}
+
+static void print_account(struct steps *t, const struct setup *s, const char *name)
+{
+    const struct word shown = word(s->dir);
+    const char *dir = shown.text;
+
+    printf(
+        "\nThe account %s has the password in %s/admin/%s.password. The nodes read it within 10 seconds%s\n",
+        name, dir, name, s->trial ? "." : " after:");
+    for (const struct setup_node *node = s->node; !s->trial && node < s->node + s->count; node++) {
+        here(t, "scp %s/%s/accounts.json root@%s:%s/", dir, node->name, node->host, s->etc);
+    }
+}
+
+/* For machines that ran without encryption. A key that a machine already uses is not copied over. */
+static void print_switch(struct steps *t, const struct setup *s)
+{
+    const struct word shown = word(s->dir);
+    const char *dir = shown.text;
+    bool any = false;
+
+    for (const struct setup_node *node = s->node; node < s->node + s->count; node++) {
+        if ((!node->got_key[SETUP_NODE_KEY] && !node->got_key[SETUP_BACKUP_KEY]) || node->added) {
+            continue;
+        }
+        if (!any) {
+            printf(
+                "\nEncrypted backups need a new directory: if quorated.ini has backup-dir, change it. Then "
+                "restart the nodes, one at a time%s\n",
+                s->trial ? "." : ":");
+        }
+        any = true;
+        if (!s->trial) {
+            struct buf keys = {.max = SIZE_MAX}, command = {.max = SIZE_MAX};
+
+            for (size_t i = 0; i < SETUP_KEYS; i++) {
+                if (node->got_key[i]) {
+                    buf_printf(&keys, " %s/%s/%s", dir, node->name, setup_key_files[i]);
+                }
+            }
+            here(t, "scp%s %s/%s/quorated.ini root@%s:%s/", text_of(&keys), dir, node->name, node->host,
+                 s->etc);
+            buf_close(&keys);
+            print_backup_rights(t, s, node);
+            buf_printf(&command, "chgrp quorate %s/* && systemctl restart %s", s->etc, s->unit);
+            there(t, s, node, &command, "");
+        }
+    }
+    if (any) {
+        printf("Their present files stay plain until you run: quorate key rotate\n");
+    }
+}
+
+static void print_keys(const struct setup *s)
+{
+    printf(
+        "Keep a copy of %s/key and backup.key in another place: without them, the data and the backups are "
+        "lost.\n",
+        s->files.dir);
+    if (!s->trial) {
+        printf("A stolen disk also has %s/key. To bind the key to a machine's TPM, run there (more: "
+               "docs/run/encryption.md):\n"
+               "    systemd-creds encrypt --with-key=tpm2 --name=quorate.key %s/key %s/key.cred\n"
+               "  and add with systemctl edit %s:\n"
+               "    [Service]\n"
+               "    LoadCredentialEncrypted=quorate.key:%s/key.cred\n"
+               "    Environment=QUORATE_KEY_FILE=%%d/quorate.key\n"
+               "  Then delete %s/key, and the lines key-file and key-file-2 of quorated.ini.\n",
+               s->etc, s->etc, s->etc, s->unit, s->etc, s->etc);
+    }
+}
+
+int steps_install(struct steps *t, const struct setup *s, struct error *e)
+{
+    bool any = false;
+
+    printf("%s: %u files written, %u kept\n", s->dir, s->files.written, s->files.kept);
+    for (const struct setup_node *node = s->node; node < s->node + s->count; node++) {
+        if (node->added || node->renewed) {
+            if (!any) {
+                print_heading(s);
+            }
+            any = true;
+            TRY(print_installation(t, s, node, e));
+        }
+    }
+    if (s->is_copy) {
+        printf("The copy runs the jobs and retention rules of its source. It makes no backups.\n");
+    }
+    if (args_given(s->args, "account")) {
+        print_account(t, s, args_text(s->args, "account"));
+    }
+    print_switch(t, s);
+    return 0;
+}
+
+void steps_use(const struct setup *s, struct setup *const *all, unsigned count)
+{
+    const struct word dir = word(s->dir), top = word(s->files.top);
+
+    printf("\nUse the cluster from this machine:\n  . %s/admin/env\n  quorate status%s%s\n", top.text,
+           s->database[0] != '\0' ? " --database " : "", s->database);
+    for (struct setup *const *d = all; d < all + count; d++) {
+        for (unsigned i = (*d)->count; i < (*d)->count + (*d)->removed; i++) {
+            printf("  quorate member remove %u%s%s    # %s, if it is still a member\n", (*d)->node[i].id,
+                   (*d)->database[0] != '\0' ? " --database " : "", (*d)->database, (*d)->node[i].name);
+        }
+    }
+    printf("\nStatus page: https://%s:%u/ui, as admin with the password in %s/admin/password. The browser "
+           "must trust %s/ca.pem.\n",
+           s->node[0].host, s->node[0].http_port, dir.text, top.text);
+    printf("Keep %s/ca.key, secret and admin/ safe: who has them controls the cluster.\n", top.text);
+    if (setup_encrypts(s)) {
+        print_keys(s);
+    }
+}
+
+/* ---- drop ---- */
+
+void steps_drop(struct steps *t, const struct setup *s)
+{
+    printf("\n%sEach command deletes the database %s on one machine, and confirms that. For a machine that "
+           "is lost for good, run only the part behind the last &&:\n",
+           s->trial ? "Stop its nodes. " : "", s->database);
+    for (const struct setup_node *node = s->node; node < s->node + s->count; node++) {
+        struct buf command = {.max = SIZE_MAX}, confirmation = {.max = SIZE_MAX};
+        struct options o;
+
+        if (setup_node_has(s, node, "dropped")) {
+            continue;
+        }
+        bool is_read = setup_options(s, node, &o, NULL) == 0 && options_text(&o, OPTION_dir)[0] == '/';
+        const struct word data = word(is_read ? options_text(&o, OPTION_dir) : s->data);
+        options_close(&o);
+        if (s->trial) { /* a node that runs holds the lock */
+            buf_printf(&command, "mkdir -p %s && flock -n %s/lock rm -r %s", data.text, data.text, data.text);
+        } else {
+            buf_printf(&command, "systemctl disable --now %s && rm -rf %s %s " UNITS "/%s.service.d", s->unit,
+                       data.text, s->etc, s->unit);
+        }
+        buf_printf(&confirmation, " && quorate setup %s --database %s --drop %s", word(s->files.top).text,
+                   s->database, node->name);
+        there(t, s, node, &command, text_of(&confirmation));
+        buf_close(&confirmation);
+    }
+}
