@@ -1,17 +1,10 @@
 #include "env/crypt/master_key.h"
 
-#include <errno.h>
-#include <fcntl.h>
-#include <poll.h>
-#include <signal.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/wait.h>
-#include <time.h>
-#include <unistd.h>
 
 #include "base/base64.h"
+#include "env/shell_command.h"
 #include "env/text_file.h"
 
 enum { KEY_TEXT_MAX = 1024 }; /* bytes that are read; a longer text is no key */
@@ -96,93 +89,6 @@ void master_key_free(struct master_key *key)
     key_memory_free(key, sizeof *key);
 }
 
-/* ---- key-command ---- */
-
-/* In a process group of its own, so that a kill reaches its children. Returns errno. */
-static int spawn_shell(const char *command, int output, pid_t *ret_pid)
-{
-    const char *argv[] = {"sh", "-c", command, NULL};
-    posix_spawn_file_actions_t files;
-    posix_spawnattr_t how;
-    sigset_t none, all;
-
-    sigemptyset(&none);
-    sigfillset(&all);
-    posix_spawn_file_actions_init(&files);
-    posix_spawn_file_actions_adddup2(&files, output, STDOUT_FILENO);
-    posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-    posix_spawnattr_init(&how);
-    posix_spawnattr_setsigmask(&how, &none);
-    posix_spawnattr_setsigdefault(&how, &all);
-    posix_spawnattr_setflags(&how, POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
-    int failure = posix_spawn(ret_pid, "/bin/sh", &files, &how, (char *const *)(uintptr_t)argv, environ);
-    posix_spawnattr_destroy(&how);
-    posix_spawn_file_actions_destroy(&files);
-    return failure;
-}
-
-static time_t monotonic_seconds(void)
-{
-    struct timespec now;
-
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return now.tv_sec;
-}
-
-/* Reads FD, which does not block, until the process PID ends. A child of it may keep the pipe open, so the
- * end of the output does not tell. False: the time is over, or TEXT is full. */
-static bool collect_output(pid_t pid, int fd, struct buf *text, int *ret_status)
-{
-    time_t deadline = monotonic_seconds() + KEY_COMMAND_SECONDS;
-    struct pollfd output = {.fd = fd, .events = POLLIN};
-    bool ended = false;
-
-    while (!ended && text->len < text->max && monotonic_seconds() < deadline) {
-        poll(&output, 1, 10);
-        /* -1: the program that embeds the node has collected the status. */
-        ended = waitpid(pid, ret_status, WNOHANG) != 0;
-        ssize_t n = read(fd, text->data + text->len, text->max - text->len);
-        text->len += n > 0 ? (size_t)n : 0;
-        output.fd = n == 0 ? -1 : fd;
-    }
-    return ended;
-}
-
-/* Errors do not show COMMAND: it may contain a token. */
-static int run_key_command(const char *command, struct buf *ret_text, struct error *e)
-{
-    int ends[2], status = 0;
-    pid_t pid;
-
-    if (buf_reserve(ret_text, ret_text->max) == NULL) {
-        return buf_check(ret_text, "a key", e);
-    }
-    if (pipe2(ends, O_CLOEXEC) != 0) {
-        return error_errno(e, errno, "cannot run key-command");
-    }
-    fcntl(ends[0], F_SETFL, O_NONBLOCK);
-    int failure = spawn_shell(command, ends[1], &pid);
-    close(ends[1]);
-    bool ended = failure == 0 && collect_output(pid, ends[0], ret_text, &status);
-    close(ends[0]);
-    if (failure != 0) {
-        return error_set(e, Q_INVALID, "cannot run key-command with /bin/sh: %s", strerror(failure));
-    }
-    if (!ended) {
-        kill(-pid, SIGKILL);
-        waitpid(pid, NULL, 0);
-        return ret_text->len == ret_text->max
-                   ? refuse_key("the output of key-command", "is too long", e)
-                   : error_set(e, Q_INVALID, "key-command did not end within %d s", KEY_COMMAND_SECONDS);
-    }
-    if (WIFSIGNALED(status)) {
-        return error_set(e, Q_INVALID, "key-command was ended by signal %d", WTERMSIG(status));
-    }
-    return WEXITSTATUS(status) == 0
-               ? 0
-               : error_set(e, Q_INVALID, "key-command failed with exit status %d", WEXITSTATUS(status));
-}
-
 /* ---- sources ---- */
 
 static bool is_given(const char *value)
@@ -219,7 +125,7 @@ int master_key_read(const struct master_key_source *source, struct master_key **
     }
     buf_init(&text, KEY_TEXT_MAX);
     if (is_given(source->command)) {
-        rv = run_key_command(source->command, &text, e);
+        rv = shell_command_run("key-command", source->command, KEY_COMMAND_SECONDS, &text, e);
     } else if (looks_like_key(source->file)) {
         rv = error_set(e, Q_INVALID, "a key was given in place of the path of a key file");
     } else {

@@ -1,4 +1,7 @@
 /* Where a master key comes from, and which texts are refused. */
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -98,4 +101,26 @@ TEST_CASE(a_command_gives_the_key_only_if_it_succeeds)
     assert_refused((struct master_key_source){.command = "kill -9 $$"}, Q_INVALID, "signal 9");
     assert_refused((struct master_key_source){.command = "true"}, Q_INVALID, "empty");
     assert_refused((struct master_key_source){.command = "yes"}, Q_INVALID, "too long");
+}
+
+TEST_CASE(a_failed_command_is_noticed_in_a_program_that_ignores_sigchld)
+{
+    sighandler_t before = signal(SIGCHLD, SIG_IGN);
+
+    assert_is_key_a(read_key((struct master_key_source){.command = "echo " KEY_A}));
+    assert_refused((struct master_key_source){.command = "echo " KEY_A "; exit 3"}, Q_INVALID, "status 3");
+    assert_refused((struct master_key_source){.command = "echo " KEY_A "; kill 0"}, Q_INVALID, "signal");
+    signal(SIGCHLD, before);
+}
+
+TEST_CASE(a_command_gets_no_descriptor_of_the_program)
+{
+    char command[160];
+    int low = open("/dev/null", O_RDONLY), high = fcntl(low, F_DUPFD, 40);
+
+    snprintf(command, sizeof command, "[ ! -e /proc/$$/fd/3 ] && [ ! -e /proc/$$/fd/%d ] && echo " KEY_A,
+             high);
+    assert_is_key_a(read_key((struct master_key_source){.command = command}));
+    close(low);
+    close(high);
 }

@@ -1,0 +1,19 @@
+/* shell_command: runs a command of the operator that prints a secret, and collects its output.
+ *
+ * The command gets the environment and the standard error of the process, and no other descriptor. It is
+ * killed, with its process group, if it exceeds a limit or if the process ends. The result does not depend on
+ * how the program that embeds the node handles SIGCHLD.
+ *
+ * Threads: any thread; blocks. */
+#ifndef QUORATE_ENV_SHELL_COMMAND_H
+#define QUORATE_ENV_SHELL_COMMAND_H
+
+#include "base/buf.h"
+
+/* Runs COMMAND with /bin/sh for at most SECONDS. RET_OUTPUT is empty, and the output must be shorter than its
+ * maximum. Errors show NAME, and neither COMMAND nor its output: Q_INVALID the command cannot be started,
+ * fails or exceeds a limit; Q_IO, Q_NOMEM. */
+int shell_command_run(const char *name, const char *command, unsigned seconds, struct buf *ret_output,
+                      struct error *e);
+
+#endif
