@@ -34,7 +34,7 @@ void credentials_watch(struct reload *reload, const char *file)
         .ctx = (void *)(uintptr_t)file,
     };
 
-    if (file[0] != '\0') {
+    if (file[0] != '\0' && !credentials_is_role(file)) {
         reload_add(reload, &set);
     }
 }

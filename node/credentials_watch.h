@@ -7,7 +7,7 @@
 
 #include "node/reload.h"
 
-/* FILE is kept as the paths of a reload_set are; "": there is none. */
+/* FILE is kept as the paths of a reload_set are; "" or a role: there is none. */
 void credentials_watch(struct reload *reload, const char *file);
 
 #endif

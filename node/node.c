@@ -16,6 +16,7 @@
 
 #include "backup/backup_place.h"
 #include "backup/backups.h"
+#include "backup/s3/credentials.h"
 #include "base/log_line.h"
 #include "base/object.h"
 #include "base/whole_file.h"
@@ -1151,6 +1152,9 @@ static int make_path_absolute(struct options *o, enum option option, struct erro
     if (path[0] == '\0' || path[0] == '/' ||
         (option == OPTION_backup_dir && backup_place_is_object_store(path))) {
         return 0;
+    }
+    if (option == OPTION_backup_credentials && credentials_is_role(path)) {
+        return credentials_check_role(path, e) == 0 ? 0 : error_wrap(e, "option backup-credentials");
     }
     if (option == OPTION_backup_dir && backup_place_check_name(path, e) != 0) {
         return error_wrap(e, "option backup-dir");

@@ -35,7 +35,7 @@ static const struct field {
 
 enum { FIELDS = sizeof fields / sizeof fields[0] };
 
-static const char *variable(const char *name)
+const char *credentials_variable(const char *name)
 {
     const char *value = name != NULL ? getenv(name) : NULL;
 
@@ -74,7 +74,7 @@ static int set_timeout(struct credentials *c, const char *value, struct error *e
 
 static const char *profile(void)
 {
-    const char *name = variable("AWS_PROFILE");
+    const char *name = credentials_variable("AWS_PROFILE");
 
     return name != NULL ? name : "default";
 }
@@ -123,6 +123,10 @@ static int on_setting(void *ctx, const struct ini_pair *pair, struct error *e)
             return set_field(ctx, field, field->name, pair->value, e);
         }
     }
+    if (is_spelling(pair->name, "credential_process")) {
+        return set_field(ctx, &(struct field){"", {NULL}, PATH, FIELD(process)}, "credential_process",
+                         pair->value, e);
+    }
     return strcasecmp(pair->name, "timeout") == 0 ? set_timeout(ctx, pair->value, e) : 0;
 }
 
@@ -136,7 +140,10 @@ static int read_credentials_file(const char *file, struct credentials *c, struct
         rv = ini_parse(&text, file, on_setting, c, e);
     }
     buf_wipe(&text);
-    if (rv == 0 && (c->key_id[0] == '\0' || c->secret[0] == '\0')) {
+    if (c->key_id[0] != '\0') { /* keys take precedence, as with AWS tools */
+        c->process[0] = '\0';
+    }
+    if (rv == 0 && c->process[0] == '\0' && (c->key_id[0] == '\0' || c->secret[0] == '\0')) {
         rv = error_set(e, Q_INVALID,
                        "credentials file %s has no %s in its section [%s] (AWS_PROFILE names another)", file,
                        fields[c->key_id[0] != '\0'].name, profile());
@@ -147,7 +154,8 @@ static int read_credentials_file(const char *file, struct credentials *c, struct
 static int read_variables(bool with_keys, struct credentials *c, struct error *e)
 {
     for (const struct field *field = fields; field < fields + FIELDS; field++) {
-        const char *name = field->variables[variable(field->variables[0]) == NULL], *value = variable(name);
+        const char *name = field->variables[credentials_variable(field->variables[0]) == NULL],
+                   *value = credentials_variable(name);
 
         if (value != NULL && (with_keys || field->kind != KEY) && ((char *)c)[field->offset] == '\0') {
             TRY(set_field(c, field, name, value, e));
@@ -207,14 +215,14 @@ static bool find_aws_config(const char *file, char ret_path[PATH_MAX])
 {
     static const char tail[] = "/.aws/credentials";
     char whole[PATH_MAX] = "";
-    const char *home = variable("HOME");
+    const char *home = credentials_variable("HOME");
 
     if (file != NULL) {
         snprintf(whole, sizeof whole, "%s%s", file[0] == '/' ? "" : "./", file);
     }
     size_t n = strlen(whole), folder = n >= strlen(tail) ? n - strlen(tail) : 0;
-    if (variable("AWS_CONFIG_FILE") != NULL) {
-        snprintf(ret_path, PATH_MAX, "%s", variable("AWS_CONFIG_FILE"));
+    if (credentials_variable("AWS_CONFIG_FILE") != NULL) {
+        snprintf(ret_path, PATH_MAX, "%s", credentials_variable("AWS_CONFIG_FILE"));
     } else if (file != NULL && strcmp(whole + folder, tail) == 0) {
         snprintf(ret_path, PATH_MAX, "%.*s/.aws/config", (int)folder, whole);
     } else if (file == NULL && home != NULL) {
@@ -247,21 +255,38 @@ static int read_aws_config(const char *file, struct credentials *c, struct error
     return rv;
 }
 
+bool credentials_is_role(const char *file)
+{
+    return file != NULL && strncmp(file, "role:", 5) == 0;
+}
+
+int credentials_check_role(const char *role, struct error *e)
+{
+    return strcmp(role, "role:eks") == 0 || strcmp(role, "role:ecs") == 0 || strcmp(role, "role:ec2") == 0
+               ? 0
+               : error_set(e, Q_INVALID, "unknown role \"%.40s\" (known: role:eks, role:ecs, role:ec2)",
+                           role);
+}
+
 int credentials_read(const char *file, struct credentials *ret_credentials, struct error *e)
 {
     struct credentials *c = ret_credentials;
-    bool has_file = file != NULL && file[0] != '\0';
+    bool is_role = credentials_is_role(file), has_file = !is_role && file != NULL && file[0] != '\0';
 
     *c = (struct credentials){.timeout_s = CREDENTIALS_TIMEOUT_S};
-    if (has_file) {
+    if (is_role) {
+        TRY(credentials_check_role(file, e));
+        snprintf(c->role, sizeof c->role, "%s", file);
+    } else if (has_file) {
         TRY(read_credentials_file(file, c, e));
     }
-    TRY(read_variables(!has_file, c, e));
+    TRY(read_variables(!has_file && !is_role, c, e));
     TRY(read_aws_config(has_file ? file : NULL, c, e));
-    if (c->key_id[0] == '\0' || c->secret[0] == '\0') {
+    if (!has_file && !is_role && (c->key_id[0] == '\0' || c->secret[0] == '\0')) {
         return error_set(e, Q_INVALID,
                          "no keys for the object store: give --backup-credentials FILE, such as "
-                         "~/.aws/credentials, or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
+                         "~/.aws/credentials, or role:eks, role:ecs or role:ec2, or set AWS_ACCESS_KEY_ID "
+                         "and AWS_SECRET_ACCESS_KEY");
     }
     return 0;
 }

@@ -1,5 +1,6 @@
 /* credentials: reads the keys and settings for an object store, from a file in the format of
- * ~/.aws/credentials or from the AWS_ variables. It uses no other source, such as a cloud's metadata service.
+ * ~/.aws/credentials or from the AWS_ variables. It only notes a role or a credential_process; temporary_keys
+ * gets their keys. A role is never a default, and a process comes only from the file.
  *
  * In a file, it reads the lines before any section, and the section that AWS_PROFILE names, or [default].
  * Unknown names are ignored. With a file, the keys and the token come only from that file; a variable fills
@@ -16,15 +17,17 @@
 
 enum {
     CREDENTIALS_KEY_MAX = 256,
+    CREDENTIALS_PROCESS_MAX = 4096,
     CREDENTIALS_REGION_MAX = 64,
     CREDENTIALS_TOKEN_MAX = 8192,
     CREDENTIALS_TIMEOUT_S = 20,
     CREDENTIALS_TIMEOUT_MAX_S = 120,
 };
 
-/* "" means not set. All strings but CA_FILE are printable ASCII without blanks. */
+/* "" means not set. All strings but CA_FILE and PROCESS are printable ASCII without blanks. */
 struct credentials {
     char key_id[CREDENTIALS_KEY_MAX], secret[CREDENTIALS_KEY_MAX], token[CREDENTIALS_TOKEN_MAX];
+    char role[16], process[CREDENTIALS_PROCESS_MAX]; /* at most one is set, and then no key is */
     char region[CREDENTIALS_REGION_MAX], endpoint[512], ca_file[4096];
     /* From .aws/config. A region in the host name takes precedence. */
     char configured_region[CREDENTIALS_REGION_MAX];
@@ -33,9 +36,16 @@ struct credentials {
     unsigned timeout_s;                 /* time without a response before an attempt fails */
 };
 
-/* FILE may be NULL or "". Errors: Q_INVALID a key is missing, a value is malformed, or the file cannot be
- * opened; Q_DENIED other users can read it; Q_IO, Q_NOMEM. The caller wipes RET_CREDENTIALS, also after a
- * failure. */
+/* True if FILE, the value of backup-credentials, is meant as a role, such as role:ec2, and not as a path. */
+bool credentials_is_role(const char *file);
+/* Errors: Q_INVALID the role is unknown. */
+int credentials_check_role(const char *role, struct error *e);
+/* Returns the environment variable NAME, or NULL if it is not set or is empty. */
+const char *credentials_variable(const char *name);
+
+/* FILE may be NULL, "" or a role. Opens no connection and runs no command. Errors: Q_INVALID a key is
+ * missing, a value is malformed, or the file cannot be opened; Q_DENIED other users can read it; Q_IO,
+ * Q_NOMEM. The caller wipes RET_CREDENTIALS, also after a failure. */
 int credentials_read(const char *file, struct credentials *ret_credentials, struct error *e);
 
 #endif

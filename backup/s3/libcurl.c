@@ -18,7 +18,7 @@ static const struct {
     {FUNCTION(easy_cleanup)},        {FUNCTION(slist_append)},  {FUNCTION(slist_free_all)},
     {FUNCTION(multi_init)},          {FUNCTION(multi_setopt)},  {FUNCTION(multi_add_handle)},
     {FUNCTION(multi_remove_handle)}, {FUNCTION(multi_perform)}, {FUNCTION(multi_poll)},
-    {FUNCTION(multi_info_read)},     {FUNCTION(multi_cleanup)},
+    {FUNCTION(multi_info_read)},     {FUNCTION(multi_cleanup)}, {FUNCTION(easy_perform)},
 };
 
 static_assert(sizeof functions / sizeof functions[0] == sizeof(struct libcurl) / sizeof(void *),
@@ -58,4 +58,31 @@ const struct libcurl *libcurl_load(struct error *e)
     const struct libcurl *result = loaded ? &table : NULL;
     pthread_mutex_unlock(&mutex);
     return result;
+}
+
+static size_t on_answer_bytes(const char *p, size_t size, size_t n, void *ctx)
+{
+    struct buf *answer = ctx;
+
+    buf_put_bytes(answer, p, size * n);
+    return answer->failed == Q_OK ? size * n : 0;
+}
+
+void libcurl_set_up(const struct libcurl *curl, CURL *easy, const char *ca_file, bool uses_proxy,
+                    struct buf *answer)
+{
+    __typeof__(curl->easy_setopt) set = curl->easy_setopt;
+
+    set(easy, CURLOPT_NOSIGNAL, 1L);
+    set(easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
+    set(easy, CURLOPT_USERAGENT, "quorate");
+    set(easy, CURLOPT_WRITEFUNCTION, on_answer_bytes);
+    set(easy, CURLOPT_WRITEDATA, answer);
+    if (ca_file[0] != '\0') {
+        set(easy, CURLOPT_CAINFO, ca_file);
+        set(easy, CURLOPT_CAPATH, NULL);
+    }
+    if (!uses_proxy) {
+        set(easy, CURLOPT_PROXY, "");
+    }
 }

@@ -1,5 +1,5 @@
-/* libcurl: the functions of libcurl that s3_client needs, loaded by dlopen() at the first use. So a node that
- * uses no object store needs no libcurl, and neither does a program that embeds one.
+/* libcurl: the functions of libcurl that this folder needs, loaded by dlopen() at the first use. So a node
+ * that uses no object store needs no libcurl, and neither does a program that embeds one.
  *
  * Threads: any thread. */
 #ifndef QUORATE_BACKUP_S3_LIBCURL_H
@@ -7,12 +7,13 @@
 
 #include <curl/curl.h>
 
-#include "base/error.h"
+#include "base/buf.h"
 
 struct libcurl {
     __typeof__(curl_global_init) *global_init;
     __typeof__(curl_easy_init) *easy_init;
     __typeof__(curl_easy_setopt) *easy_setopt;
+    __typeof__(curl_easy_perform) *easy_perform;
     __typeof__(curl_easy_getinfo) *easy_getinfo;
     __typeof__(curl_easy_header) *easy_header;
     __typeof__(curl_easy_strerror) *easy_strerror;
@@ -32,5 +33,9 @@ struct libcurl {
 /* Returns a static table, or NULL with Q_IO if the library is not installed or is too old. A later call tries
  * again. */
 const struct libcurl *libcurl_load(struct error *e);
+/* Sets the options that all requests share. The response's body goes to ANSWER, which is kept; the transfer
+ * fails when it is full. CA_FILE is "" for the system's CAs. Without USES_PROXY, https_proxy is ignored. */
+void libcurl_set_up(const struct libcurl *curl, CURL *easy, const char *ca_file, bool uses_proxy,
+                    struct buf *answer);
 
 #endif

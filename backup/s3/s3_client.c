@@ -7,6 +7,7 @@
 #include "backup/s3/libcurl.h"
 #include "backup/s3/s3_failure.h"
 #include "backup/s3/signature.h"
+#include "backup/s3/temporary_keys.h"
 #include "base/rng.h"
 
 enum {
@@ -70,14 +71,6 @@ static struct s3_request *request_of(struct list *item)
 }
 
 /* ---- one attempt ---- */
-
-static size_t on_answer_bytes(const char *p, size_t size, size_t n, void *ctx)
-{
-    struct buf *answer = ctx;
-
-    buf_put_bytes(answer, p, size * n);
-    return answer->failed == Q_OK ? size * n : 0;
-}
 
 /* A temporary key may be renewed while a backup runs. While the file is being replaced, the old key stays in
  * use. */
@@ -186,13 +179,9 @@ static void set_options(struct s3_client *c, struct s3_request *r)
     CURL *easy = r->attempt->easy;
     long timeout_s = c->credentials.timeout_s;
 
+    libcurl_set_up(c->curl, easy, c->credentials.ca_file, !c->is_local, &r->answer);
     set(easy, CURLOPT_PRIVATE, r);
-    set(easy, CURLOPT_NOSIGNAL, 1L);
-    set(easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
-    set(easy, CURLOPT_USERAGENT, "quorate");
     set(easy, CURLOPT_ERRORBUFFER, r->attempt->error);
-    set(easy, CURLOPT_WRITEFUNCTION, on_answer_bytes);
-    set(easy, CURLOPT_WRITEDATA, &r->answer);
     set(easy, CURLOPT_CONNECTTIMEOUT, timeout_s);
     set(easy, CURLOPT_LOW_SPEED_LIMIT, (long)SILENCE_BYTES_PER_S);
     set(easy, CURLOPT_LOW_SPEED_TIME, timeout_s);
@@ -202,13 +191,6 @@ static void set_options(struct s3_client *c, struct s3_request *r)
     if (r->method == S3_PUT) {
         set(easy, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)r->body.len);
         set(easy, CURLOPT_POSTFIELDS, r->body.len > 0 ? (const char *)r->body.data : "");
-    }
-    if (c->credentials.ca_file[0] != '\0') {
-        set(easy, CURLOPT_CAINFO, c->credentials.ca_file);
-        set(easy, CURLOPT_CAPATH, NULL);
-    }
-    if (c->is_local) { /* overrides https_proxy */
-        set(easy, CURLOPT_PROXY, "");
     }
 }
 
@@ -239,8 +221,22 @@ static void finish_request(struct s3_client *c, struct s3_request *r, const stru
     }
 }
 
+static void note_unattended(struct s3_client *c)
+{
+    uint64_t now = monotonic_ms();
+
+    LIST_EACH (&c->running, item) {
+        request_of(item)->attempt->unattended |= now - c->advanced_ms > UNATTENDED_MS;
+    }
+    c->advanced_ms = now;
+}
+
 static int begin_attempt(struct s3_client *c, struct s3_request *r, struct error *e)
 {
+    renew_credentials(c);
+    int rv = temporary_keys_fill(&c->credentials, c->bucket.region, wall_s(), e);
+    note_unattended(c); /* the keys may have taken long */
+    TRY(rv);
     r->attempt = calloc(1, sizeof *r->attempt);
     c->running_count += r->attempt != NULL;
     if (r->attempt == NULL || (r->attempt->easy = c->curl->easy_init()) == NULL) {
@@ -250,7 +246,6 @@ static int begin_attempt(struct s3_client *c, struct s3_request *r, struct error
     list_push(&c->running, &r->in_client);
     r->attempts++;
     buf_clear(&r->answer);
-    renew_credentials(c);
     set_options(c, r);
     TRY(set_target(c, r, e));
     if (c->curl->multi_add_handle(c->multi, r->attempt->easy) != CURLM_OK) {
@@ -358,16 +353,6 @@ static void begin_due(struct s3_client *c)
             finish_request(c, r, &e);
         }
     }
-}
-
-static void note_unattended(struct s3_client *c)
-{
-    uint64_t now = monotonic_ms();
-
-    LIST_EACH (&c->running, item) {
-        request_of(item)->attempt->unattended |= now - c->advanced_ms > UNATTENDED_MS;
-    }
-    c->advanced_ms = now;
 }
 
 /* Does not wait. Returns true if an attempt has ended. */

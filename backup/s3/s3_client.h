@@ -42,7 +42,8 @@ struct s3_request {
 };
 
 /* NAME: bucket.h. CREDENTIALS_FILE is copied, may be NULL, and is read again every few seconds. Sends
- * nothing. Errors: those of credentials_read(), bucket_parse() and libcurl_load(). */
+ * nothing, and asks for no temporary keys before the first request. Errors: those of credentials_read(),
+ * bucket_parse() and libcurl_load(). */
 int s3_client_new(const char *name, const char *credentials_file, struct s3_client **ret_client,
                   struct error *e);
 /* Free its requests first. Accepts NULL. */

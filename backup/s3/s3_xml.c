@@ -97,6 +97,11 @@ static bool element_text(struct cursor in, const char *name, char *ret_text, siz
     return true;
 }
 
+bool s3_xml_text(const void *p, size_t n, const char *name, char *ret_text, size_t room)
+{
+    return element_text(cursor_of(p, n), name, ret_text, room);
+}
+
 static bool is_file_name(const char *name)
 {
     return name[0] != '\0' && strlen(name) <= NAME_MAX && strchr(name, '/') == NULL &&

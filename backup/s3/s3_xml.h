@@ -21,6 +21,8 @@ struct s3_refusal {
 };
 
 void s3_xml_refusal(const void *p, size_t n, struct s3_refusal *ret_refusal);
+/* Copies the text of the first element NAME. Returns false if there is none, or if it does not fit. */
+bool s3_xml_text(const void *p, size_t n, const char *name, char *ret_text, size_t room);
 /* Replaces each character of TEXT that is not safe in a log line or on a terminal. */
 void s3_xml_make_printable(char *text);
 

@@ -12,7 +12,8 @@
      .help = "master key of encrypted backups (or set QUORATE_BACKUP_KEY_FILE)"},                            \
     {                                                                                                        \
         "backup-credentials", ARGS_TEXT, "FILE",                                                             \
-            .help = "keys for an object store (or set AWS_ACCESS_KEY_ID and so on)"                          \
+            .help = "keys for an object store, or role:eks, role:ecs or role:ec2 (or set AWS_ACCESS_KEY_ID " \
+                    "and so on)"                                                                             \
     }
 
 /* For the table of each command that calls place_check_plain(). */

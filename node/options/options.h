@@ -198,7 +198,9 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
     X(backup_key_file, "backup-key-file", OPTION_TEXT, "", 0, 4000,                                          \
       "file with the master key that encrypts the backups", "")                                              \
     X(backup_credentials, "backup-credentials", OPTION_TEXT, "", 0, 4000,                                    \
-      "file with the keys for an object store (default: AWS_ACCESS_KEY_ID and so on)", "")
+      "file with the keys for an object store, or role:eks, role:ecs or role:ec2 (default: "                 \
+      "AWS_ACCESS_KEY_ID and so on)",                                                                        \
+      "")
 
 #define OPTIONS_FIELD(field, name, kind, default_, min, max, help, change) OPTION_##field,
 enum option { OPTIONS(OPTIONS_FIELD) OPTION_COUNT };

@@ -1,10 +1,12 @@
 /* Names of buckets, credentials and listings. No request is sent: tests/sessions/object_store.session does
  * that. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "backup/s3/aws_role.h"
 #include "backup/s3/bucket.h"
 #include "backup/s3/s3_xml.h"
 #include "tests/unit/errors.h"
@@ -205,6 +207,102 @@ TEST_CASE(missing_or_malformed_credentials_are_named_and_not_shown)
     must_fail(read_credentials(NULL, (char *[]){"AWS_SESSION_TOKEN=hidden\r\nx: y", NULL}), &e, Q_INVALID,
               "AWS_SESSION_TOKEN");
     assert_null(strstr(e.text, "hidden"));
+}
+
+TEST_CASE(a_role_is_never_a_default_and_takes_no_keys_from_variables)
+{
+    char *variables[] = {"AWS_ACCESS_KEY_ID=a", "AWS_SESSION_TOKEN=t",           "AWS_REGION=r",
+                         "AWS_ROLE_ARN=arn",    "AWS_WEB_IDENTITY_TOKEN_FILE=f", NULL},
+         **before = environ;
+
+    must_fail(read_credentials(NULL, variables), &e, Q_INVALID, "no keys");
+    assert_string_equal(credentials.role, "");
+
+    environ = variables;
+    int rv = credentials_read("role:eks", &credentials, &e);
+    environ = before;
+    must(rv, &e);
+    assert_string_equal(credentials.token, "");
+    assert_string_equal(credentials.region, "r");
+}
+
+TEST_CASE(a_process_counts_only_in_a_file_without_keys)
+{
+    must(read_credentials("credential_process = \"/my keys\" --for 'a b'", (char *[]){NULL}), &e);
+    assert_string_equal(credentials.process, "\"/my keys\" --for 'a b'");
+    must(read_credentials("credential_process = x\naws_access_key_id = a\naws_secret_access_key = s",
+                          (char *[]){NULL}),
+         &e);
+    assert_string_equal(credentials.process, "");
+}
+
+#define RELATIVE "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI="
+#define FULL     "AWS_CONTAINER_CREDENTIALS_FULL_URI="
+#define WEB      "AWS_WEB_IDENTITY_TOKEN_FILE=f"
+#define INSTANCE "AWS_EC2_METADATA_SERVICE_ENDPOINT="
+
+/* Only computes the text of the endpoint. ROW has a role, a region and two variables. */
+static int locate(char *const *row, struct aws_role_endpoint *ret_endpoint)
+{
+    for (char **variable = environ; *variable != NULL;) {
+        if (strncmp(*variable, "AWS_", 4) == 0) {
+            char *name = strndup(*variable, strcspn(*variable, "="));
+
+            assert_int_equal(unsetenv(name), 0);
+            free(name);
+        } else {
+            variable++;
+        }
+    }
+    for (int i = 2; i < 4 && row[i] != NULL; i++) {
+        putenv(row[i]);
+    }
+    return aws_role_locate(row[0], row[1], ret_endpoint, &e);
+}
+
+TEST_CASE(the_variables_give_the_endpoint_of_a_role_and_only_sts_is_behind_a_proxy)
+{
+    static char *const rows[][6] = {
+        {"role:ec2", "", NULL, NULL, "http://169.254.169.254/latest/"},
+        {"role:ec2", "", INSTANCE "http://[fd00:ec2::254]/", NULL, "http://[fd00:ec2::254]/latest/"},
+        {"role:ecs", "", RELATIVE "/v2/c", FULL "http://localhost/", "http://169.254.170.2/v2/c"},
+        {"role:ecs", "", WEB, FULL "https://agent.example/c", "https://agent.example/c"},
+        {"role:eks", "", FULL "http://169.254.170.23/v1/c", NULL, "http://169.254.170.23/v1/c"},
+        {"role:eks", "", FULL "http://[fd00:ec2::23]/v1/c", NULL, "http://[fd00:ec2::23]/v1/c"},
+        {"role:eks", "eu-west-1", WEB, FULL "http://localhost/", "https://sts.eu-west-1.amazonaws.com",
+         "proxy"},
+        {"role:eks", "cn-north-1", WEB, NULL, "https://sts.cn-north-1.amazonaws.com.cn", "proxy"},
+        {"role:eks", "", WEB, "AWS_ENDPOINT_URL=https://store.example", "https://store.example", "proxy"},
+        {"role:eks", "", WEB, "AWS_ENDPOINT_URL_STS=http://[::1]:9", "http://[::1]:9"},
+    };
+    struct aws_role_endpoint endpoint;
+
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        must(locate(rows[i], &endpoint), &e);
+        assert_string_equal(endpoint.url, rows[i][4]);
+        assert_int_equal(endpoint.uses_proxy, rows[i][5] != NULL);
+    }
+}
+
+TEST_CASE(a_missing_or_unsafe_endpoint_of_a_role_is_refused_and_its_path_is_not_shown)
+{
+    static char *const rows[][5] = {
+        {"role:ecs", "", NULL, NULL, "neither AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"},
+        {"role:eks", "", NULL, NULL, "neither AWS_WEB_IDENTITY_TOKEN_FILE"},
+        {"role:ecs", "", RELATIVE ".example/hidden", NULL, "slash"},
+        {"role:ecs", "", FULL "http://agent.example/hidden", NULL, "needs https"},
+        {"role:ecs", "", FULL "http://127.0.0.1.example/hidden", NULL, "needs https"},
+        {"role:ecs", "", FULL "https://hidden@agent.example/", NULL, "no URL"},
+        {"role:ecs", "", FULL "file:///hidden", NULL, "no URL"},
+        {"role:ec2", "", INSTANCE "localhost", NULL, "no URL"},
+        {"role:ec2", "", "AWS_EC2_METADATA_DISABLED=True", NULL, "DISABLED"},
+    };
+    struct aws_role_endpoint endpoint;
+
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        must_fail(locate(rows[i], &endpoint), &e, Q_INVALID, rows[i][4]);
+        assert_null(strstr(e.text, "hidden"));
+    }
 }
 
 static char names[200], token[S3_TOKEN_MAX];
