@@ -13,13 +13,16 @@
 
 #include "env/descriptors.h"
 
-enum { STATUS_FD = 3, SIGNALED = 128 /* a shell adds it to the number of a signal */ };
+enum {
+    STATUS_FD = 9 /* the highest that sh can name */,
+    SIGNALED = 128 /* a shell adds it to the number of a signal */
+};
 
 /* waitpid() gives no status to a program that ignores SIGCHLD or collects all children itself. So an outer
  * shell writes the status to a socket. Its background job kills the group when that socket is closed. */
-static const char outer_shell[] = "{ read -r _ <&3; kill -s KILL 0; } & "
-                                  "/bin/sh -c \"$1\" sh 3>&-; status=$?; "
-                                  "kill -s KILL $!; wait $! 2>/dev/null; echo $status >&3";
+static const char outer_shell[] = "{ read -r _ <&9; kill -s KILL 0; } & "
+                                  "/bin/sh -c \"$1\" sh 9>&-; status=$?; "
+                                  "exec 2>/dev/null; kill -s KILL $!; wait $!; echo $status >&9";
 
 /* In a process group of its own. Returns errno. */
 static int spawn_shell(const char *command, int output, int status, pid_t *ret_pid)
@@ -34,7 +37,6 @@ static int spawn_shell(const char *command, int output, int status, pid_t *ret_p
     posix_spawn_file_actions_init(&files);
     posix_spawn_file_actions_adddup2(&files, output, STDOUT_FILENO);
     posix_spawn_file_actions_adddup2(&files, status, STATUS_FD);
-    posix_spawn_file_actions_addclosefrom_np(&files, STATUS_FD + 1);
     posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
     posix_spawnattr_init(&how);
     posix_spawnattr_setsigmask(&how, &none);

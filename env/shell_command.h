@@ -1,8 +1,8 @@
 /* shell_command: runs a command of the operator that prints a secret, and collects its output.
  *
- * The command gets the environment and the standard error of the process, and no other descriptor. It is
- * killed, with its process group, if it exceeds a limit or if the process ends. The result does not depend on
- * how the program that embeds the node handles SIGCHLD.
+ * The command gets the environment, the standard error and the inheritable descriptors of the process, but 9.
+ * It is killed, with its process group, if it exceeds a limit or if the process ends. The result does not
+ * depend on how the program that embeds the node handles SIGCHLD.
  *
  * Threads: any thread; blocks. */
 #ifndef QUORATE_ENV_SHELL_COMMAND_H

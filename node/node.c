@@ -54,6 +54,7 @@
 #include "node/version.h"
 #include "storage/engine/gate.h"
 #include "storage/sql/build.h"
+#include "storage/sqlite/memory_watch.h"
 #include "storage/sqlite/vfs_layer.h"
 
 enum {
@@ -1363,6 +1364,7 @@ int node_start(const struct options *options, const struct node_hooks *hooks, st
         return error_set(e, Q_NOMEM, "out of memory for a node");
     }
     pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
+    memory_watch_install();
     rv = start(node, options, hooks, e);
     if (rv != 0) {
         node_close(node);

@@ -51,7 +51,7 @@ void take_free(struct take *t)
 
 static int store_chunk(struct take *t, const struct chunk_name *name, size_t n, struct error *e)
 {
-    if (chunk_store_has(t->config.store, name)) {
+    if (t->config.store == NULL || chunk_store_has(t->config.store, name)) {
         return 0;
     }
     buf_clear(&t->encoded);

@@ -18,10 +18,11 @@
 
 struct take_config {
     struct env *env;
-    const char *path;          /* kept */
-    uint64_t bytes;            /* bytes to read from the file: whole pages */
-    struct chunk_store *store; /* kept */
-    struct manifest manifest;  /* copied: all but page_bytes, snapshot_bytes, chunks and hash */
+    const char *path; /* kept */
+    uint64_t bytes;   /* bytes to read from the file: whole pages */
+    struct chunk_store
+        *store; /* kept; NULL: the take only names the chunks, and is not finished (in_place.h) */
+    struct manifest manifest; /* copied: all but page_bytes, snapshot_bytes, chunks and hash */
 };
 
 struct take_progress {

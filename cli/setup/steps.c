@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "backup/backup_place.h"
+#include "backup/s3/credentials.h"
 #include "cli/common/memory.h"
 #include "cli/common/progress.h"
 #include "cli/setup/shell.h"
@@ -348,7 +349,7 @@ static void print_lacking_files(const struct setup *s, const struct setup_node *
         bool is_copied =
             strncmp(path, s->etc, n) == 0 && path[n] == '/' && setup_node_has(s, node, path + n + 1);
 
-        if (path[0] != '\0' && !is_copied && strncmp(path, "role:", strlen("role:")) != 0) {
+        if (path[0] != '\0' && !is_copied && !credentials_is_role(path)) {
             printf("  # It also needs %s (%s): copy that from another machine\n", path,
                    options_name(files[i]));
         }

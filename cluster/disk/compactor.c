@@ -19,6 +19,17 @@ static uint64_t index_before_tail(struct compactor *c, uint64_t bytes)
     return consensus_index_within(c->context->consensus, bytes) - 1;
 }
 
+/* Lowers INDEX towards NEEDED, as far as the log after it has at most BYTES. */
+static uint64_t lower_to(struct compactor *c, uint64_t index, uint64_t needed, uint64_t bytes)
+{
+    if (needed >= index) {
+        return index;
+    }
+    uint64_t most = index_before_tail(c, bytes);
+    needed = most > needed ? most : needed;
+    return needed < index ? needed : index;
+}
+
 /* The index up to which no member needs the entries any more, or keeping them costs too much. */
 static uint64_t removable_index(struct compactor *c)
 {
@@ -26,11 +37,11 @@ static uint64_t removable_index(struct compactor *c)
     uint64_t spare = c->floor < limit ? c->floor : limit;
 
     if (consensus_log_bytes(c->context->consensus) > c->keep_bytes) {
+        uint64_t bytes = 0, connected = c->connected_floor(c->context, &bytes);
         uint64_t within = index_before_tail(c, c->keep_bytes);
-        if (limit < within) {
-            uint64_t most = index_before_tail(c, 2 * c->keep_bytes);
-            within = most > limit ? most : limit;
-        }
+
+        within = lower_to(c, within, limit, 2 * c->keep_bytes);
+        within = lower_to(c, within, connected, bytes);
         spare = within > spare ? within : spare;
     }
     return spare < last ? spare : last;

@@ -1,8 +1,9 @@
 /* compactor: limits the size of the database's WAL and of the log, which a start has to read. When either has
  * grown enough, a checkpoint on the worker thread makes the database durable. Then the log entries are
  * removed that the database contains and that every member has. An absent member cannot fill the disk: beyond
- * KEEP_BYTES of log, entries are removed although it lacks them, and it will need a snapshot. Nothing is
- * copied.
+ * KEEP_BYTES of log, entries are removed although it lacks them, and it will need a snapshot. For a connected
+ * member more is kept: otherwise, under load, each snapshot would be too old before it is installed. Nothing
+ * is copied.
  *
  * Threads: loop only; the checkpoint runs on the worker thread. */
 #ifndef QUORATE_CLUSTER_DISK_COMPACTOR_H
@@ -29,6 +30,9 @@ struct compactor {
      * them. LAST is never exceeded: this node itself needs the entries after it. */
     uint64_t (*limit)(void *ctx);
     uint64_t (*last)(void *ctx);
+    /* The highest index that all connected members have; UINT64_MAX: none needs this node's log. The entries
+     * after it stay, up to *RET_BYTES of log. */
+    uint64_t (*connected_floor)(void *ctx, uint64_t *ret_bytes);
     /* Called after each compaction. If FAILED is set, the disk has failed and the process must stop. */
     void (*done)(void *ctx, uint64_t index, const struct error *failed);
 

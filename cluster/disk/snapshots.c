@@ -34,17 +34,27 @@ static const struct metric counter_table[SNAPSHOTS_COUNTERS] = {
 
 /* Kept snapshots. */
 
-const struct kept_snapshot *snapshots_find(const struct snapshots *s, uint64_t index)
+static const struct kept_snapshot *find_newest(const struct snapshots *s, uint64_t index, bool only_stored)
 {
     const struct kept_snapshot *best = NULL;
 
     for (const struct kept_snapshot *i = s->kept.of; i < s->kept.of + s->kept.count; i++) {
         if (i->index >= index && i->index + 1 >= consensus_first(s->context->consensus) &&
-            (best == NULL || i->index > best->index)) {
+            !(only_stored && i->is_in_place) && (best == NULL || i->index > best->index)) {
             best = i;
         }
     }
     return best;
+}
+
+const struct kept_snapshot *snapshots_find(const struct snapshots *s, uint64_t index)
+{
+    return find_newest(s, index, false);
+}
+
+const struct kept_snapshot *snapshots_find_stored(const struct snapshots *s, uint64_t index)
+{
+    return find_newest(s, index, true);
 }
 
 struct kept_snapshot *snapshots_find_exact(struct snapshots *s, uint64_t index, uint64_t term)
@@ -71,6 +81,7 @@ bool snapshots_keep(struct snapshots *s, uint64_t index, uint64_t term, uint64_t
 {
     struct kept_snapshot *snapshot = snapshots_find_exact(s, index, term);
 
+    snapshot = snapshot != NULL && !snapshot->is_in_place ? snapshot : NULL;
     if (snapshot != NULL) {
         snapshot->keep_ms = keep_ms > snapshot->keep_ms ? keep_ms : snapshot->keep_ms;
         uint64_t until = env_now_ms(s->context->env) + snapshot->keep_ms;
@@ -92,12 +103,17 @@ static void drop_kept(struct snapshots *s, struct kept_snapshot *snapshot)
     s->unswept = true;
 }
 
-/* Does nothing if a snapshot with the same index and term is already kept. */
+/* Of two snapshots with the same index and term, the stored one stays. */
 static void snapshots_add(struct snapshots *s, const struct kept_snapshot *snapshot)
 {
-    struct kept_snapshot *first = s->kept.of;
+    struct kept_snapshot *first = s->kept.of,
+                         *same = snapshots_find_exact(s, snapshot->index, snapshot->term);
 
-    if (snapshots_find_exact(s, snapshot->index, snapshot->term) != NULL) {
+    if (same != NULL) {
+        s->unswept = s->unswept || same->is_in_place != snapshot->is_in_place;
+        same->is_in_place = same->is_in_place && snapshot->is_in_place;
+        same->kept_until_ms =
+            snapshot->kept_until_ms > same->kept_until_ms ? snapshot->kept_until_ms : same->kept_until_ms;
         return;
     }
     if (s->kept.count == SNAPSHOTS_KEPT_MAX) {
@@ -115,6 +131,8 @@ void snapshots_damaged(struct snapshots *s, uint64_t index, uint64_t term, const
     struct kept_snapshot *snapshot = snapshots_find_exact(s, index, term);
 
     metric_add(&s->counters[C_DAMAGED], 1);
+    name = snapshot != NULL && snapshot->is_in_place ? NULL
+                                                     : name; /* a file of that name is another snapshot's */
     if (snapshot != NULL) {
         drop_kept(s, snapshot);
     }
@@ -170,11 +188,28 @@ static int check_room(struct snapshots *s)
 
 static int copy_on_thread(struct snapshots *s)
 {
-    TRY(check_room(s));
+    if (s->stores) {
+        TRY(check_room(s));
+    }
     if (s->take == NULL) {
         TRY(take_new(&s->take_config, &s->take, &s->error));
     }
-    return take_step(s->take, STEP_CHUNKS, &s->copied, &s->error);
+    TRY(take_step(s->take, STEP_CHUNKS, &s->copied, &s->error));
+    /* While the file is held, so that no page changes without being saved. */
+    return s->copied && !s->stores
+               ? in_place_add(s->in_place, s->held.path, &s->take->config.manifest, s->spare, &s->error)
+               : 0;
+}
+
+static bool keeps_in_place(void *ctx, uint64_t index, uint64_t term)
+{
+    const struct snapshots *s = ctx;
+    bool keep = false;
+
+    for (const struct kept_snapshot *i = s->keep.of; i < s->keep.of + s->keep.count; i++) {
+        keep = keep || (i->is_in_place && i->index == index && i->term == term);
+    }
+    return keep;
 }
 
 static bool should_keep(const struct snapshots *s, const struct catalog_entry *entry)
@@ -183,7 +218,8 @@ static bool should_keep(const struct snapshots *s, const struct catalog_entry *e
 
     for (unsigned i = 0; i < s->keep.count; i++) {
         const struct kept_snapshot *snapshot = &s->keep.of[i];
-        keep = keep || (snapshot->index == entry->index && snapshot->term == entry->term && !s->lost[i]);
+        keep = keep || (snapshot->index == entry->index && snapshot->term == entry->term &&
+                        !snapshot->is_in_place && !s->lost[i]);
     }
     return keep;
 }
@@ -192,9 +228,13 @@ static void sweep_on_thread(struct snapshots *s)
 {
     struct sweep sweep = {.store = s->chunks, .whole = true};
 
+    in_place_sweep(s->in_place, keeps_in_place, s);
     s->rv = 0;
     for (unsigned i = 0; i < s->keep.count && s->rv == 0; i++) {
         struct manifest m;
+        if (s->keep.of[i].is_in_place) {
+            continue;
+        }
         s->rv = catalog_load(s->catalog, s->keep.of[i].index, s->keep.of[i].term, &m, &s->error);
         s->lost[i] = chunk_store_is_damage(s->rv);
         if (s->rv == 0) {
@@ -231,7 +271,7 @@ static void on_thread(struct env_work *work)
     case SNAPSHOTS_LENT: break;
     case SNAPSHOTS_HOLDING: hold_on_thread(s); break;
     case SNAPSHOTS_COPYING: s->rv = copy_on_thread(s); break;
-    case SNAPSHOTS_FINISHING: s->rv = take_finish(s->take, s->catalog, &s->error); break;
+    case SNAPSHOTS_FINISHING: s->rv = s->stores ? take_finish(s->take, s->catalog, &s->error) : 0; break;
     case SNAPSHOTS_SWEEPING: sweep_on_thread(s); break;
     }
 }
@@ -361,8 +401,10 @@ static void begin_copying(struct snapshots *s)
         snapshots_fail(s);
         return;
     }
-    *config = (struct take_config){
-        .env = s->context->env, .path = s->held.path, .bytes = s->held.bytes, .store = s->chunks};
+    *config = (struct take_config){.env = s->context->env,
+                                   .path = s->held.path,
+                                   .bytes = s->held.bytes,
+                                   .store = s->stores ? s->chunks : NULL};
     memcpy(m->cluster_id, s->context->cluster_id, sizeof m->cluster_id);
     m->history = at->history;
     m->index = at->index;
@@ -393,6 +435,7 @@ static void on_taken(struct snapshots *s)
                                              .term = m->term,
                                              .bytes = m->snapshot_bytes,
                                              .chunks = m->chunks,
+                                             .is_in_place = !s->stores,
                                              .kept_until_ms = now + SNAPSHOTS_SEND_MS});
     metric_add(&s->counters[C_CHUNKS_NEW], (int64_t)progress->chunks_new);
     context_log(s->context,
@@ -481,13 +524,24 @@ void snapshots_tick(struct snapshots *s)
     }
 }
 
-void snapshots_request(struct snapshots *s)
+static void request(struct snapshots *s, bool stores)
 {
     if (!snapshots_taking(s) && !context_is_stopping(s->context)) {
+        s->stores = stores;
         s->wanted = true;
         s->since_ms = env_now_ms(s->context->env);
         snapshots_tick(s);
     }
+}
+
+void snapshots_request(struct snapshots *s)
+{
+    request(s, true);
+}
+
+void snapshots_request_in_place(struct snapshots *s)
+{
+    request(s, false);
 }
 
 bool snapshots_taking(const struct snapshots *s)
@@ -540,9 +594,10 @@ void snapshots_cancel(struct snapshots *s, bool everything)
             s->config.done(s->context, &off);
         }
     }
-    if (everything && s->kept.count > 0) {
-        s->kept.count = 0;
-        s->unswept = true;
+    for (unsigned i = s->kept.count; i > 0; i--) {
+        if (everything || s->kept.of[i - 1].is_in_place) {
+            drop_kept(s, &s->kept.of[i - 1]);
+        }
     }
 }
 
@@ -576,10 +631,14 @@ int snapshots_open(const struct snapshots_config *config, struct snapshots **ret
     if (rv == 0) {
         rv = catalog_open(s->context->env, s->context->config->dir, false, &s->catalog, e);
     }
+    if (rv == 0) {
+        rv = in_place_new(s->context->env, s->context->config->dir, &s->in_place, e);
+    }
     if (rv != 0) {
         snapshots_free(s);
         return rv;
     }
+    store_watch_pages(s->context->store, in_place_before_write, s->in_place);
     keep_found_snapshots(s);
     *ret_snapshots = s;
     return 0;
@@ -588,6 +647,8 @@ int snapshots_open(const struct snapshots_config *config, struct snapshots **ret
 void snapshots_free(struct snapshots *s)
 {
     if (s != NULL) {
+        store_watch_pages(s->context->store, NULL, NULL);
+        in_place_free(s->in_place);
         take_free(s->take);
         catalog_close(s->catalog);
         chunk_store_close(s->chunks);

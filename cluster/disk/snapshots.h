@@ -11,6 +11,9 @@
  *      |
  *      +-- a snapshot has expired or is damaged --> SWEEPING --> IDLE
  *
+ * A snapshot for a backup is stored as chunk files. One for a member stays in the database file
+ * (snapshots/in_place.h): COPYING only names its chunks.
+ *
  * After snapshots_lend(), HOLDING leads to LENT: the borrower reads the database file itself, until
  * snapshots_return().
  *
@@ -30,6 +33,7 @@
 #include "cluster/context/context.h"
 #include "raft_glue/member/consensus.h"
 #include "snapshots/catalog.h"
+#include "snapshots/in_place.h"
 #include "snapshots/take.h"
 #include "storage/engine/store.h"
 
@@ -43,6 +47,7 @@ enum {
 struct kept_snapshot {
     uint64_t index, term, bytes;
     uint32_t chunks;
+    bool is_in_place;
     /* Private. */
     uint64_t sent_until_ms, kept_until_ms;
     uint64_t keep_ms; /* how far snapshots_keep() extends the expiry */
@@ -92,7 +97,8 @@ struct snapshots {
     /* Read-only. When the node stops, wait until PHASE is IDLE and WANTED is false. */
     enum snapshots_phase phase;
     bool wanted;
-    struct chunk_store *chunks;    /* used on the worker thread */
+    struct chunk_store *chunks; /* used on the worker thread */
+    struct in_place *in_place;
     struct take_progress progress; /* as of the last copy step */
     struct metric counters[SNAPSHOTS_COUNTERS];
     /* Private. */
@@ -102,6 +108,7 @@ struct snapshots {
     struct kept_snapshots kept;
 
     bool is_cancelled;
+    bool stores;            /* true if the wanted snapshot is to be stored */
     struct file_loan *loan; /* the pending or active loan, or NULL */
     bool unswept;           /* true if the disk may have files of snapshots that are not kept */
     uint64_t again_ms, since_ms;
@@ -130,8 +137,11 @@ int snapshots_open(const struct snapshots_config *config, struct snapshots **ret
 /* S must be idle, unless the simulator has crashed the node. Accepts NULL. */
 void snapshots_free(struct snapshots *s);
 
-/* Takes a snapshot of the applied state, unless one is already being taken. DONE is called at its end. */
+/* Takes a stored snapshot of the applied state, unless a snapshot is already being taken. DONE is called at
+ * its end. */
 void snapshots_request(struct snapshots *s);
+/* The same for one that stays in place. */
+void snapshots_request_in_place(struct snapshots *s);
 bool snapshots_taking(const struct snapshots *s); /* also true during a loan */
 /* Lends the database file. LOAN is kept until the loan ends. Errors (READY is not called): Q_BUSY a snapshot
  * is being taken or the file is already lent; Q_CLOSED. */
@@ -141,17 +151,20 @@ void snapshots_return(struct snapshots *s, struct file_loan *loan);
 /* The newest kept snapshot that is not older than INDEX and from which this node's log continues, or NULL.
  * Borrowed until the next call. */
 const struct kept_snapshot *snapshots_find(const struct snapshots *s, uint64_t index);
+/* The same among the stored ones. */
+const struct kept_snapshot *snapshots_find_stored(const struct snapshots *s, uint64_t index);
 struct kept_snapshot *snapshots_find_exact(struct snapshots *s, uint64_t index, uint64_t term);
 /* Extend the expiry of a snapshot: for a transfer, to SNAPSHOTS_SEND_MS from now; or to KEEP_MS from now (0:
- * the same duration as before). They return false if the snapshot is not kept. */
+ * the same duration as before). They return false if the snapshot is not kept, or for the second, not stored.
+ */
 bool snapshots_send(struct snapshots *s, uint64_t index, uint64_t term);
 bool snapshots_keep(struct snapshots *s, uint64_t index, uint64_t term, uint64_t keep_ms);
 /* Drops a snapshot whose manifest is damaged or, if NAME is set, whose chunk is. That chunk is deleted, so
  * that it no longer counts as stored. */
 void snapshots_damaged(struct snapshots *s, uint64_t index, uint64_t term, const struct chunk_name *name,
                        const struct error *why);
-/* Cancels the snapshot that is being taken, because the database is wrong or about to be replaced. With
- * EVERYTHING, also drops all kept snapshots. */
+/* Cancels the snapshot that is being taken, because the database is wrong or about to be replaced. Drops
+ * those that are in place, and with EVERYTHING all kept snapshots. */
 void snapshots_cancel(struct snapshots *s, bool everything);
 /* Drops all kept snapshots. A snapshot that is being taken continues. Returns true if their files are
  * gone. */

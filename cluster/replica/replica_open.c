@@ -517,6 +517,10 @@ static int transfer_leadership(void *ctx, struct error *e)
 
 /* ---- how much of the log a compaction keeps ---- */
 
+/* The log for a connected member may have this size if the database is smaller, and takes at most one of so
+ * many parts of the free disk. */
+enum { CATCH_UP_BYTES = 1024 * 1024 * 1024, CATCH_UP_DISK_PARTS = 4 };
+
 /* While the database waits to be replaced, the log must continue where the incoming snapshot ends. */
 static uint64_t keep_last(void *ctx)
 {
@@ -548,6 +552,33 @@ static uint64_t keep_limit(void *ctx)
     /* During a dispute, an absent member must catch up from the log. A snapshot would replace its content,
      * and its digest could then not decide the dispute. */
     return r->divergence.disputed && floor < limit ? floor : limit;
+}
+
+/* More log than the database has bytes is slower to apply than another snapshot. */
+static uint64_t keep_for_connected(void *ctx, uint64_t *ret_bytes)
+{
+    const struct replica *r = replica_of(ctx);
+    const struct context *c = &r->context;
+    struct consensus_member members[PEERS_MAX];
+    uint64_t floor = UINT64_MAX, database = c->snapshots->progress.bytes_all;
+
+    if (consensus_role(c->consensus) != CONSENSUS_LEADER || r->space.full) {
+        return floor;
+    }
+    unsigned count = consensus_members(c->consensus, members, PEERS_MAX);
+    for (const struct consensus_member *m = members; m < members + count; m++) {
+        uint64_t match = consensus_match(c->consensus, m->id);
+
+        if (m->id != c->id && m->role != CONSENSUS_SPARE && peers_connected(c->peers, m->id) &&
+            match < floor) {
+            floor = match;
+        }
+    }
+    uint64_t most = database > CATCH_UP_BYTES ? database : CATCH_UP_BYTES;
+    uint64_t room =
+        r->space.free / CATCH_UP_DISK_PARTS + consensus_log_bytes(c->consensus) / CATCH_UP_DISK_PARTS;
+    *ret_bytes = most < room ? most : room;
+    return floor;
 }
 
 /* ---- the other modules ---- */
@@ -605,6 +636,7 @@ static void configure_modules(struct replica *r)
         .keep_bytes = r->config.log_keep_bytes > 0 ? r->config.log_keep_bytes : UINT64_MAX,
         .limit = keep_limit,
         .last = keep_last,
+        .connected_floor = keep_for_connected,
         .done = replica_on_compacted,
     };
     r->divergence = (struct divergence){

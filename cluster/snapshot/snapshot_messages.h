@@ -28,8 +28,7 @@
 enum snapshot_kind { SNAPSHOT_MANIFEST = 1, SNAPSHOT_CHUNK = 2, SNAPSHOT_DELTA = 3 };
 
 enum {
-    SNAPSHOT_PART_BYTES = 256 * 1024, /* of a manifest in one answer */
-    SNAPSHOT_MANIFEST_MAX = 20 * 1024 * 1024,
+    SNAPSHOT_PART_BYTES = 256 * 1024,             /* of a manifest in one answer */
     SNAPSHOT_BLOB_MAX = CHUNK_ENCODED_MAX + 1024, /* of a chunk or a delta */
     SNAPSHOT_FRAME_MAX = SNAPSHOT_BLOB_MAX + 1024,
 };

@@ -205,9 +205,13 @@ static void use_manifest(struct snapshot_receiver *t, struct manifest *m)
     manifest_close(&t->manifest);
     t->manifest = *m;
     t->source = t->asked;
+    t->manifest_length = t->manifest_bytes.len;
+    t->reminded_ms = env_now_ms(t->context->env);
     t->logged.text[0] = '\0';
     t->staged = t->seen = (struct stage_progress){.chunks_all = t->manifest.chunks};
     forget_question(t);
+    buf_close(&t->manifest_bytes); /* up to 128 MiB */
+    buf_init(&t->manifest_bytes, MANIFEST_BYTES_MAX);
     t->reopen = true;
     run_work(t, SNAPSHOT_SCANNING);
     t->last_log_ms = env_now_ms(t->context->env);
@@ -256,7 +260,7 @@ static void ask_answered(struct snapshot_receiver *t, uint64_t from, const struc
     if (answer->error.code != Q_OK) {
         skip_member(t);
     } else if (answer->kind != SNAPSHOT_MANIFEST || answer->offset != t->manifest_bytes.len ||
-               answer->len == 0 || answer->bytes > SNAPSHOT_MANIFEST_MAX ||
+               answer->len == 0 || answer->bytes > MANIFEST_BYTES_MAX ||
                answer->len > answer->bytes - answer->offset ||
                (t->part_index != 0 && (answer->index != t->part_index || answer->term != t->part_term ||
                                        answer->bytes != t->part_bytes))) {
@@ -591,6 +595,22 @@ static void finish_staging(struct snapshot_receiver *t)
     metric_add(&t->counters[C_FETCHED], t->staged.chunks_fetched);
 }
 
+/* The scan of a large database lasts longer than the source keeps a snapshot that nobody asks about. So this
+ * asks for the end of the manifest, and ignores the empty answer. */
+static void remind_source(struct snapshot_receiver *t)
+{
+    struct snapshot_question q = {.kind = SNAPSHOT_MANIFEST,
+                                  .index = t->manifest.index,
+                                  .term = t->manifest.term,
+                                  .offset = t->manifest_length};
+    uint64_t now = env_now_ms(t->context->env);
+
+    if (t->state == SNAPSHOT_SCANNING && now - t->reminded_ms >= SNAPSHOT_REMIND_MS) {
+        t->reminded_ms = now;
+        send_question(t, t->source, &q);
+    }
+}
+
 static void advance(struct snapshot_receiver *t)
 {
     assert(t->rv == 0);
@@ -606,6 +626,7 @@ static void advance(struct snapshot_receiver *t)
     } else if (t->state == SNAPSHOT_FETCHING) {
         fetch_poll(t);
     } else {
+        remind_source(t);
         run_work(t, t->state);
     }
 }
@@ -915,7 +936,7 @@ int snapshot_receiver_new(struct context *context, struct snapshot_receiver **re
     t->context = context;
     t->work = (struct env_work){.run = on_thread, .done = thread_done, .thread = ENV_WORKER};
     buf_init(&t->question, SNAPSHOT_FRAME_MAX);
-    buf_init(&t->manifest_bytes, SNAPSHOT_MANIFEST_MAX);
+    buf_init(&t->manifest_bytes, MANIFEST_BYTES_MAX);
     for (unsigned i = 0; i < SNAPSHOT_FETCHES_MAX; i++) {
         buf_init(&t->fetches[i].bytes, SNAPSHOT_BLOB_MAX);
     }

@@ -42,6 +42,7 @@ enum {
     SNAPSHOT_BUSY_MS = 200,     /* delay before a busy member is asked again */
     SNAPSHOT_AGAIN_MS = 1000,   /* delay before a new round, after all members have declined */
     SNAPSHOT_SILENT_MS = 10000, /* a member that sends no chunk for this long is not asked for more */
+    SNAPSHOT_REMIND_MS = SNAPSHOTS_SEND_MS / 3,
     SNAPSHOT_WRONG_MS = 15000,
     /* After this time, the source no longer keeps the invalid snapshot. */
     SNAPSHOT_AVOID_MS = 2 * SNAPSHOTS_SEND_MS,
@@ -110,6 +111,8 @@ struct snapshot_receiver {
     struct manifest manifest;
     struct stage_progress staged; /* the loop's copy of SEEN */
     uint64_t source;              /* the member that sent the manifest */
+    uint64_t manifest_length;     /* its bytes */
+    uint64_t reminded_ms;         /* when SOURCE was last asked about this snapshot */
     bool had_manifest;            /* True if this transfer has had a manifest. */
 
     /* These belong to the worker thread while BUSY. */

@@ -90,8 +90,10 @@ static int load_manifest(struct snapshot_sender *s, const struct snapshot_questi
         return 0;
     }
     manifest_close(m);
-    return catalog_read(s->context->env, s->context->config->dir, q->index, q->term, &s->manifest_bytes, m,
-                        e);
+    int rv = in_place_manifest(s->context->snapshots->in_place, q->index, q->term, &s->manifest_bytes, m, e);
+    return rv != Q_NOT_FOUND ? rv
+                             : catalog_read(s->context->env, s->context->config->dir, q->index, q->term,
+                                            &s->manifest_bytes, m, e);
 }
 
 static int read_manifest(struct snapshot_sender *s, const struct snapshot_question *q, struct error *e)
@@ -113,15 +115,27 @@ static int read_manifest(struct snapshot_sender *s, const struct snapshot_questi
     return 0;
 }
 
+/* Fills PLAIN and ENCODED. */
+static int load_chunk(struct snapshot_sender *s, const struct snapshot_question *q, size_t *ret_n,
+                      struct error *e)
+{
+    int rv = in_place_read(s->context->snapshots->in_place, q->index, q->term, q->chunk, &q->name, s->plain,
+                           ret_n, e);
+
+    if (rv != Q_NOT_FOUND) {
+        buf_clear(&s->encoded);
+        return rv == 0 ? chunk_encode(s->plain, *ret_n, &s->encoded, e) : rv;
+    }
+    TRY(chunk_store_read(s->context->env, s->context->config->dir, &q->name, &s->encoded, e));
+    return chunk_decode(s->encoded.data, s->encoded.len, &q->name, s->plain, ret_n, e);
+}
+
 static int read_chunk(struct snapshot_sender *s, const struct snapshot_question *q, struct error *e)
 {
     bool as_delta = q->has_base;
     size_t n;
-    int rv = chunk_store_read(s->context->env, s->context->config->dir, &q->name, &s->encoded, e);
+    int rv = load_chunk(s, q, &n, e);
 
-    if (rv == 0) {
-        rv = chunk_decode(s->encoded.data, s->encoded.len, &q->name, s->plain, &n, e);
-    }
     buf_clear(&s->delta);
     if (rv == 0 && as_delta) {
         rv = delta_encode(s->plain, n, &q->name, q->base, &s->delta, e);
@@ -279,9 +293,8 @@ static int choose_snapshot(struct snapshot_sender *s, struct snapshot_question *
     }
     if (!snapshots_taking(c->snapshots)) {
         TRY(fence_may_copy_at(c, q->at_least, e));
-        TRY(takes_check_room(c->takes, e));
     }
-    snapshots_request(c->snapshots);
+    snapshots_request_in_place(c->snapshots);
     return error_set(e, Q_BUSY, "a snapshot is being taken");
 }
 
@@ -321,5 +334,10 @@ void snapshot_sender_tick(struct snapshot_sender *s)
         s->rate_bytes = 0;
     }
     s->progress.role = s->asked_ms != 0 && now - s->asked_ms < SNAPSHOT_SENDER_OPEN_MS ? "source" : "";
+    if (!s->busy && s->manifest.chunks > 0 && now - s->asked_ms >= SNAPSHOTS_SEND_MS) { /* up to 256 MiB */
+        manifest_close(&s->manifest);
+        buf_close(&s->manifest_bytes);
+        buf_init(&s->manifest_bytes, MANIFEST_BYTES_MAX);
+    }
     serve_next(s);
 }

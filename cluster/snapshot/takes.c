@@ -12,7 +12,8 @@ enum {
     FULL_KEEP_MS = 60000,
 };
 
-int takes_check_room(const struct takes *t, struct error *e)
+/* Returns Q_NO_SPACE if a recent snapshot did not fit on the disk. */
+static int check_room(const struct takes *t, struct error *e)
 {
     if (env_now_ms(t->context->env) >= t->no_room_until_ms) {
         return 0;
@@ -25,8 +26,8 @@ int takes_ask(struct takes *t, struct replica_take *take, struct error *e)
 {
     take->at_least = applier_position(t->context->applier)->index;
     TRY(fence_may_copy(t->context, e));
-    if (snapshots_find(t->context->snapshots, take->at_least) == NULL) {
-        TRY(takes_check_room(t, e));
+    if (snapshots_find_stored(t->context->snapshots, take->at_least) == NULL) {
+        TRY(check_room(t, e));
     }
     list_push(&t->waiting, &take->link);
     return 0;
@@ -70,7 +71,7 @@ void takes_tick(struct takes *t)
     list_take(&requests, &t->waiting);
     while ((link = list_pop(&requests)) != NULL) {
         struct replica_take *take = CONTAINER_OF(link, struct replica_take, link);
-        const struct kept_snapshot *snapshot = snapshots_find(snapshots, take->at_least);
+        const struct kept_snapshot *snapshot = snapshots_find_stored(snapshots, take->at_least);
         bool full = t->context->capacity->space->full;
         if (snapshot == NULL) {
             list_push(&t->waiting, link);

@@ -1,4 +1,4 @@
-/* takes: queues requests for a snapshot of this node's database, for backups and for other members. A
+/* takes: queues requests for a stored snapshot of this node's database, which backups need. A
  * snapshot that was taken since the last change satisfies all requests. Otherwise cluster/disk/snapshots.h
  * takes a new one.
  *
@@ -44,8 +44,6 @@ struct takes {
 
 /* Implements replica_take(). */
 int takes_ask(struct takes *t, struct replica_take *take, struct error *e);
-/* Returns 0 if a snapshot may be taken now, or Q_NO_SPACE if a recent one did not fit on the disk. */
-int takes_check_room(const struct takes *t, struct error *e);
 /* The callback done() of struct snapshots_config. */
 void takes_ended(void *ctx, const struct error *failed);
 void takes_tick(struct takes *t); /* about every 50 ms */

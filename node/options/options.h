@@ -168,7 +168,7 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
     X(compact_bytes, "compact-bytes", OPTION_SIZE, "32M", 65536, INT64_C(1) << 40,                           \
       "bytes of new log after which the log is compacted", "")                                               \
     X(log_keep_bytes, "log-keep-bytes", OPTION_SIZE, "256M", 0, INT64_C(1) << 40,                            \
-      "log kept for members that lack it; beyond that they get a snapshot; 0: no limit",                     \
+      "log kept for members that are away; beyond that they get a snapshot; 0: no limit",                     \
       "Raise it if members of a large database are away for long.")                                          \
     X(ballast_bytes, "ballast-bytes", OPTION_SIZE, "64M", 0, INT64_C(1) << 40,                               \
       "disk space to reserve, and to free when the disk is full; 0: none", "Lower it on a small disk.")      \

@@ -30,7 +30,7 @@
 #include "storage/command/history_id.h"
 
 enum {
-    MANIFEST_CHUNKS_MAX = 512 * 1024, /* 128 GiB */
+    MANIFEST_CHUNKS_MAX = 4 * 1024 * 1024, /* 1 TiB */
     MANIFEST_CONFIGURATION_MAX = 4096,
     MANIFEST_SQLITE_MAX = 4096,
     MANIFEST_NAME_MAX = 256,

@@ -24,14 +24,13 @@ bool private_run_is_over(struct private_run *r)
     return r->is_late || private_run_is_stopped(r);
 }
 
-/* Cached pages count for the whole transaction. SQLite's other memory is known only for the whole process, so
- * it counts only while one statement runs. */
+/* Cached pages count for the whole transaction. SQLite's other memory counts only while one statement runs.
+ */
 static bool must_stop(void *ctx)
 {
     struct private_run *r = ctx;
 
-    if (private_connection_memory(r->connection) > r->memory_max ||
-        sqlite3_memory_used() - r->memory_before > (int64_t)r->memory_max) {
+    if (private_connection_memory(r->connection) > r->memory_max || memory_watch_is_exceeded(&r->memory)) {
         private_run_stop(r, STREAM_TOO_MUCH_MEMORY);
     }
     return private_run_is_over(r);
@@ -58,10 +57,11 @@ int private_run_once(struct private_run *r, struct private_connection *c, const 
     r->result.max = item->room;
     r->connection = c;
     budget_limit(&c->budget, instructions);
-    r->memory_before = sqlite3_memory_used();
+    memory_watch_begin(&r->memory, r->memory_max);
     private_connection_watch(c, must_stop, r);
     int rv = private_connection_run(c, &command, &item->record, r->seed, &r->result, e);
     private_connection_watch(c, NULL, NULL);
+    memory_watch_end(&r->memory);
     if (r->is_late && (rv == 0 || !sql_error_is_node_failure((enum error_code)rv))) {
         *ret_result = (struct stream_result){.outcome.end = OUTCOME_SKIPPED};
         return 0;

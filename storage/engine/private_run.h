@@ -8,6 +8,7 @@
 
 #include "storage/engine/stream_run.h"
 #include "storage/engine/trail.h"
+#include "storage/sqlite/memory_watch.h"
 
 enum { PRIVATE_NOT_STOPPED = -1 };
 
@@ -25,7 +26,7 @@ struct private_run {
 
     /* Private. */
     struct private_connection *connection;
-    int64_t memory_before; /* SQLite's memory in this process before the statement */
+    struct memory_watch memory; /* of the statement that runs */
     struct buf result;
 };
 

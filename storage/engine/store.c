@@ -1221,6 +1221,11 @@ void store_release(struct store *s)
     s->held = false;
 }
 
+void store_watch_pages(struct store *s, void (*watch)(void *ctx, uint64_t offset), void *ctx)
+{
+    page_vfs_watch(s->pages, watch, ctx);
+}
+
 int store_open_beside(const struct store *s, const char *path, struct store **ret_store, struct error *e)
 {
     struct store_config config = s->config;

@@ -154,6 +154,8 @@ struct store_snapshot {
 int store_hold(struct store *s, bool force, struct store_snapshot *ret_snapshot, struct error *e);
 /* Ends the hold, so that checkpoints copy again. Does nothing if the file is not held. */
 void store_release(struct store *s);
+/* As page_vfs_watch(). Call it while no checkpoint runs. */
+void store_watch_pages(struct store *s, void (*watch)(void *ctx, uint64_t offset), void *ctx);
 
 /* Replaces the database, in the same struct store. It stops the running queries and blocks new reads, closes
  * every connection without a checkpoint (the WAL would be copied over the new file), calls SWAP, which may

@@ -18,6 +18,7 @@
 #include "storage/execute/stream_settings.h"
 #include "storage/functions/functions.h"
 #include "storage/integrity/state_sum.h"
+#include "storage/sqlite/memory_watch.h"
 #include "storage/sqlite/page_sum.h"
 #include "storage/sqlite/statement.h"
 #include "storage/sqlite/wal_sums.h"
@@ -1082,7 +1083,7 @@ struct watch {
     struct writer *w;
     const struct trial_limits *limits;
     uint64_t began_ns;
-    int64_t memory_before;
+    struct memory_watch memory;
     enum { RUNNING, TOO_LONG, TOO_MUCH_MEMORY, CANCELLED } end;
 };
 
@@ -1096,7 +1097,7 @@ static bool trial_must_stop(void *ctx)
     }
     if (limits->ends != NULL && atomic_load(limits->ends)) {
         watch->end = CANCELLED;
-    } else if (sqlite3_memory_used() - watch->memory_before > (int64_t)limits->memory) {
+    } else if (memory_watch_is_exceeded(&watch->memory)) {
         watch->end = TOO_MUCH_MEMORY;
     } else if (store_now_ns(watch->w->sql.config) - watch->began_ns > limits->elapsed_ns) {
         watch->end = TOO_LONG;
@@ -1185,12 +1186,11 @@ static int find_bounded(struct writer *w, const struct command *command, bool *r
     return stream_settings_use(&w->sql.settings, 0, e);
 }
 
-int writer_try(struct writer *w, const struct trial_limits *limits, const void *p, size_t n,
-               struct trial *ret_trial, struct error *e)
+static int try_watched(struct watch *watch, const void *p, size_t n, struct trial *ret_trial, struct error *e)
 {
+    struct writer *w = watch->w;
+    const struct trial_limits *limits = watch->limits;
     const struct store_config *config = w->sql.config;
-    struct watch watch = {
-        .w = w, .limits = limits, .began_ns = store_now_ns(config), .memory_before = sqlite3_memory_used()};
     struct cursor bytes = cursor_of(p, n);
     struct command command;
 
@@ -1207,14 +1207,14 @@ int writer_try(struct writer *w, const struct trial_limits *limits, const void *
     if (prepare_transaction(w, w->state.command_version,
                             limits->saves && command_version_has(w->state.command_version, ABILITY_BUDGET),
                             e)) {
-        return judge_trial(&watch, (int)e->code, false, ret_trial, e);
+        return judge_trial(watch, (int)e->code, false, ret_trial, e);
     }
-    authorizer_watch(w->authorizer, trial_must_stop, &watch);
+    authorizer_watch(w->authorizer, trial_must_stop, watch);
     bool bounded = false;
     if (!limits->always && command.op != COMMAND_LOAD && (command.flags & COMMAND_RECORDED) == 0 &&
         find_bounded(w, &command, &bounded, e)) {
         authorizer_watch(w->authorizer, NULL, NULL);
-        return judge_trial(&watch, (int)e->code, false, ret_trial, e);
+        return judge_trial(watch, (int)e->code, false, ret_trial, e);
     }
     if (bounded) {
         authorizer_watch(w->authorizer, NULL, NULL);
@@ -1222,8 +1222,8 @@ int writer_try(struct writer *w, const struct trial_limits *limits, const void *
     }
     ret_trial->end = TRIAL_PASSED;
     budget_limit(&w->budget, w->instructions_max);
-    budget_watch(&w->budget, w->db, trial_must_stop, &watch);
-    write_quota_begin(limits->bytes, trial_must_stop, &watch);
+    budget_watch(&w->budget, w->db, trial_must_stop, watch);
+    write_quota_begin(limits->bytes, trial_must_stop, watch);
     w->is_in_trial = true;
     int rv = run_trial(w, limits, &bytes, e);
     w->is_in_trial = false;
@@ -1244,12 +1244,23 @@ int writer_try(struct writer *w, const struct trial_limits *limits, const void *
     }
     /* Under every command version the schema is reloaded, because the other nodes know nothing of a trial.
      * FTS5 adopts a setting before it writes it. */
-    if (digest_take_settings(w->digest) || watch.end != RUNNING || over) {
+    if (digest_take_settings(w->digest) || watch->end != RUNNING || over) {
         w->authorizer->planner = true;
     }
     if (ret_trial->bytes > (limits->exact ? 0 : TRIAL_WAL_KEPT_BYTES)) {
         shorten_wal(w);
     }
-    ret_trial->elapsed_ns = store_now_ns(config) - watch.began_ns;
-    return judge_trial(&watch, rv, over, ret_trial, e);
+    ret_trial->elapsed_ns = store_now_ns(config) - watch->began_ns;
+    return judge_trial(watch, rv, over, ret_trial, e);
+}
+
+int writer_try(struct writer *w, const struct trial_limits *limits, const void *p, size_t n,
+               struct trial *ret_trial, struct error *e)
+{
+    struct watch watch = {.w = w, .limits = limits, .began_ns = store_now_ns(w->sql.config)};
+
+    memory_watch_begin(&watch.memory, limits->memory);
+    int rv = try_watched(&watch, p, n, ret_trial, e);
+    memory_watch_end(&watch.memory);
+    return rv;
 }

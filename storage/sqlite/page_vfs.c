@@ -27,6 +27,8 @@ struct page_vfs {
     atomic_uint wal_users; /* open files */
     _Atomic uint64_t bad_pages;
     atomic_bool malformed;
+    void (*watch)(void *ctx, uint64_t offset);
+    void *watch_ctx;
     pthread_mutex_t lock; /* guards LAST_BAD */
     char last_bad[PAGE_VFS_TEXT_MAX];
 };
@@ -171,6 +173,13 @@ static int write_wal(struct page_file *f, const void *p, int n, sqlite3_int64 of
     return wal_sums_written(&f->vfs->wal, (uint64_t)offset, p, (size_t)n) ? SQLITE_OK : SQLITE_IOERR_NOMEM;
 }
 
+static void announce_change(const struct page_vfs *v, sqlite3_int64 from, sqlite3_int64 to)
+{
+    for (sqlite3_int64 at = from; v->watch != NULL && at < to; at += PAGE_BYTES) {
+        v->watch(v->watch_ctx, (uint64_t)at);
+    }
+}
+
 /* SQLite writes whole pages to a database file. */
 static int page_write(sqlite3_file *file, const void *p, int n, sqlite3_int64 offset)
 {
@@ -185,6 +194,7 @@ static int page_write(sqlite3_file *file, const void *p, int n, sqlite3_int64 of
     if (n % PAGE_BYTES != 0 || offset % PAGE_BYTES != 0) {
         return SQLITE_IOERR_WRITE;
     }
+    announce_change(f->vfs, offset, offset + n);
     for (int at = 0; at < n && rc == SQLITE_OK; at += PAGE_BYTES) {
         memcpy(page, (const uint8_t *)p + at, PAGE_BYTES);
         page_sum_set(page, (uint64_t)(offset + at) / PAGE_BYTES + 1);
@@ -202,9 +212,12 @@ static int page_truncate(sqlite3_file *file, sqlite3_int64 size)
 {
     struct page_file *f = self(file);
     int rc = flush_frames(f);
+    sqlite3_int64 end;
 
     if (f->is_wal) {
         wal_sums_cut(&f->vfs->wal, (uint64_t)size);
+    } else if (f->file.below->pMethods->xFileSize(f->file.below, &end) == SQLITE_OK) {
+        announce_change(f->vfs, size - size % PAGE_BYTES, end);
     }
     if (rc != SQLITE_OK) {
         return rc;
@@ -316,6 +329,12 @@ void page_vfs_free(struct page_vfs *v)
 const char *page_vfs_name(const struct page_vfs *v)
 {
     return v->layer.name;
+}
+
+void page_vfs_watch(struct page_vfs *v, void (*watch)(void *ctx, uint64_t offset), void *ctx)
+{
+    v->watch = watch;
+    v->watch_ctx = ctx;
 }
 
 uint64_t page_vfs_bad_pages(const struct page_vfs *v)

@@ -28,6 +28,9 @@ void page_vfs_free(struct page_vfs *v);
 
 /* For sqlite3_open_v2(); lives as long as V. */
 const char *page_vfs_name(const struct page_vfs *v);
+/* From now on WATCH is called, on the writing thread, before a page of the database file is overwritten or
+ * cut off. NULL ends that. No connection may write meanwhile. */
+void page_vfs_watch(struct page_vfs *v, void (*watch)(void *ctx, uint64_t offset), void *ctx);
 /* How often a page was found bad. Any thread. */
 uint64_t page_vfs_bad_pages(const struct page_vfs *v);
 

@@ -100,6 +100,7 @@ static struct scene {
     struct store store;
     struct context context;
     struct compactor compactor;
+    uint64_t connected;
     uint64_t log_bytes, keep_bytes; /* of the configuration */
     uint64_t limit, last;
     unsigned done, failures, finished;
@@ -132,6 +133,12 @@ static void on_finished(void *ctx)
     scene.finished++;
 }
 
+static uint64_t connected_floor(void *ctx, uint64_t *ret_bytes)
+{
+    *ret_bytes = 7 * LOG_BYTES;
+    return scene.connected;
+}
+
 static void renew(void)
 {
     scene.context = (struct context){
@@ -143,6 +150,7 @@ static void renew(void)
         .keep_bytes = scene.keep_bytes,
         .limit = limit,
         .last = last,
+        .connected_floor = connected_floor,
         .done = on_done,
     };
 }
@@ -152,7 +160,7 @@ static int set_up(void **state)
     scene = (struct scene){.sim = sim_new(1)};
     scene.node = sim_node_new(scene.sim, "n");
     scene.log_bytes = LOG_BYTES;
-    scene.keep_bytes = scene.limit = scene.last = UINT64_MAX;
+    scene.keep_bytes = scene.limit = scene.last = scene.connected = UINT64_MAX;
     scene.consensus.per_index = 100;
     sim_node_boot(scene.node);
     renew();
@@ -458,6 +466,21 @@ TEST_CASE_WITH(a_snapshot_keeps_twice_as_much_log_and_not_more, set_up, tear_dow
     scene.consensus.bytes = 9 * LOG_BYTES;
     poll_and_settle(100);
     assert_int_equal(scene.consensus.compacted, 110); /* the last 40 entries take twice what may be kept */
+}
+
+TEST_CASE_WITH(a_connected_member_keeps_more_log_but_not_all, set_up, tear_down)
+{
+    scene.keep_bytes = 2 * LOG_BYTES;
+    scene.connected = 40;
+    renew();
+    scene.consensus.bytes = 9 * LOG_BYTES;
+    poll_and_settle(10);
+    assert_int_equal(scene.consensus.compacted, 40);
+
+    scene.consensus.applicable = scene.store.applied = 150;
+    scene.consensus.bytes = 14 * LOG_BYTES;
+    poll_and_settle(10);
+    assert_int_equal(scene.consensus.compacted, 80); /* the last 70 entries take what may be kept */
 }
 
 TEST_CASE_WITH(what_this_node_needs_itself_stays_however_long_it_is, set_up, tear_down)

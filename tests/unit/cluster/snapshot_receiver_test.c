@@ -3,6 +3,7 @@
 #include "cluster/snapshot/snapshot_receiver.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 
 #include "cluster/directory/members.h"
 #include "snapshots/chunks/delta.h"
@@ -190,13 +191,16 @@ static int tear_down(void **state)
 /* As whoever has the snapshot answers. */
 static void answer_with(enum snapshot_kind kind, const struct buf *bytes)
 {
-    struct snapshot_answer answer = {.head = scene.waiting.head,
-                                     .kind = kind,
-                                     .index = INDEX,
-                                     .term = 1,
-                                     .bytes = bytes->len,
-                                     .blob = bytes->data,
-                                     .len = bytes->len};
+    size_t offset = kind == SNAPSHOT_MANIFEST ? scene.waiting.offset : 0, left = bytes->len - offset;
+    struct snapshot_answer answer = {
+        .head = scene.waiting.head,
+        .kind = kind,
+        .index = INDEX,
+        .term = 1,
+        .bytes = bytes->len,
+        .offset = offset,
+        .blob = bytes->data + offset,
+        .len = kind == SNAPSHOT_MANIFEST && left > SNAPSHOT_PART_BYTES ? SNAPSHOT_PART_BYTES : left};
     struct buf body;
     struct error e;
 
@@ -331,4 +335,34 @@ TEST_CASE_WITH(a_snapshot_with_a_bad_page_is_given_up_and_another_one_asked_for_
     make_manifest();
     run();
     assert_int_equal(scene.manifests, 3);
+}
+
+TEST_CASE_WITH(the_manifest_of_a_tebibyte_is_accepted_and_its_source_is_reminded_during_the_scan, set_up,
+               tear_down)
+{
+    struct manifest m = {
+        .index = INDEX, .term = 1, .page_bytes = PAGE_BYTES, .snapshot_bytes = UINT64_C(1) << 40};
+    struct error e;
+
+    m.chunks = (uint32_t)manifest_chunks_of(m.snapshot_bytes);
+    m.chunk = malloc(m.chunks * sizeof *m.chunk);
+    assert_non_null(m.chunk);
+    memset(m.chunk, 7, m.chunks * sizeof *m.chunk);
+    buf_clear(&scene.manifest);
+    must(manifest_encode(&m, &scene.manifest, &e), &e);
+    manifest_close(&m);
+
+    snapshot_receiver_want(scene.target, INDEX);
+    step();
+    unsigned parts = scene.manifests;
+
+    assert_int_equal(snapshot_receiver_progress(scene.target).bytes_all, UINT64_C(1) << 40);
+    while (sim_now_us(scene.sim) / 1000 < SNAPSHOTS_SEND_MS - 1000) {
+        step();
+    }
+    assert_string_equal(snapshot_receiver_progress(scene.target).state, "scanning");
+    assert_int_equal(scene.manifests, parts + 2);
+    assert_int_equal(scene.wrong, 0);
+    snapshot_receiver_end(scene.target, true);
+    sim_run_until(scene.sim, sim_now_us(scene.sim) + 1000000);
 }

@@ -58,7 +58,7 @@ bool snapshots_taking(const struct snapshots *s)
     return false;
 }
 
-void snapshots_request(struct snapshots *s)
+void snapshots_request_in_place(struct snapshots *s)
 {
     scene.wanted++;
 }
@@ -94,11 +94,6 @@ int fence_may_send_snapshot(void *ctx, uint64_t to, struct error *e)
 }
 
 int fence_may_copy_at(void *ctx, uint64_t index, struct error *e)
-{
-    return 0;
-}
-
-int takes_check_room(const struct takes *t, struct error *e)
 {
     *e = scene.may_take;
     return (int)scene.may_take.code;
@@ -144,6 +139,7 @@ static int set_up(void **state)
     scene.context = (struct context){.config = &config, .env = scene.env, .snapshots = &scene.snapshots};
     must(env_make_dir(scene.env, "/n", &e), &e);
     keep_snapshot();
+    must(in_place_new(scene.env, "/n", &scene.snapshots.in_place, &e), &e);
     must(snapshot_sender_new(&scene.context, &scene.source, &e), &e);
     return 0;
 }
@@ -152,6 +148,7 @@ static int tear_down(void **state)
 {
     sim_node_kill(scene.node);
     snapshot_sender_free(scene.source);
+    in_place_free(scene.snapshots.in_place);
     sim_free(scene.sim);
     return 0;
 }

@@ -90,22 +90,69 @@ CLUSTER_TEST(only_what_differs_travels, snapshot_set_up)
     assert_true(snapshot_number(line, "reused") * 10 > snapshot_number(line, "chunks") * 6);
 }
 
-CLUSTER_TEST(a_snapshot_is_kept_for_as_long_as_somebody_needs_it, snapshot_set_up)
+CLUSTER_TEST(pages_that_change_during_a_transfer_are_sent_as_they_were, snapshot_set_up)
 {
-    const char *line;
+    struct group_node *away = snapshot_under_way(4000, 128 * 1024, 1), *leader = cluster_leader();
 
-    snapshot_start(3);
-    struct group_node *away = snapshot_send_away();
-    group_boot(away);
+    snapshot_write(3001, 1000, 9);
+    replica_compact(leader->replica);
+    CLUSTER_UNTIL(snapshot_files(leader, "/node/spool/pages-") == 1);
+    assert_int_equal(status_of(away).installs, 0);
+
     snapshot_installed(away);
-    struct group_node *leader = cluster_leader();
-    assert_int_equal(cluster_said(leader, "image_taken", &line), 1);
-    assert_int_equal(cluster_said(leader, "swept", NULL), 0);
-    cluster_run_ms(SNAPSHOTS_SEND_MS + 2000);
-    assert_int_equal(cluster_said(leader, "swept", NULL), 1);
+    snapshot_scanned(away);
+    assert_int_equal(cluster_said(leader, "image_taken", NULL), 1);
     assert_int_equal(snapshot_files(leader, "/node/chunks/"), 0);
-    assert_int_equal(snapshot_files(leader, "/node/manifests/"), 0);
+
+    cluster_run_ms(SNAPSHOTS_SEND_MS + 2000);
+    assert_int_equal(snapshot_files(leader, "/node/spool/pages-"), 0);
     assert_int_equal(snapshot_files(away, "/node/stage/db"), 0);
+}
+
+CLUSTER_TEST(a_snapshot_whose_pages_cannot_be_saved_is_taken_again, snapshot_set_up)
+{
+    struct group_node *away = snapshot_under_way(4000, 256 * 1024, 1), *leader = cluster_leader();
+    struct env *env = sim_node_env(leader->machine);
+    struct env_file *in_the_way;
+
+    assert_int_equal(env_open(env, "/node/spool", ENV_CREATE, &in_the_way, NULL), 0);
+    env_close(env, in_the_way);
+
+    snapshot_write(3001, 1000, 9);
+    replica_compact(leader->replica);
+    CLUSTER_UNTIL(cluster_said(leader, "image_damaged", NULL) == 1);
+    assert_int_equal(env_unlink(env, "/node/spool", NULL), 0);
+
+    snapshot_installed(away);
+    snapshot_scanned(away);
+}
+
+CLUSTER_TEST(a_member_catches_up_though_much_more_than_the_kept_log_is_written_meanwhile, snapshot_set_up)
+{
+    scene.keep_bytes = 128 * 1024;
+    struct group_node *away = snapshot_under_way(4000, 128 * 1024, 1), *leader = cluster_leader();
+
+    for (unsigned i = 0; i < 400; i++) {
+        snapshot_write(1, 1, i); /* each takes 4 KiB of the log */
+    }
+    assert_int_equal(status_of(away).installs, 0);
+
+    snapshot_installed(away);
+    assert_int_equal(cluster_said(leader, "image_taken", NULL), 1);
+    assert_int_equal(cluster_said(away, "installed", NULL), 1);
+}
+
+CLUSTER_TEST(a_backup_during_a_transfer_gets_a_stored_snapshot, snapshot_set_up)
+{
+    struct group_node *away = snapshot_under_way(4000, 256 * 1024, 1), *leader = cluster_leader();
+    struct replica_take take;
+    struct error e;
+
+    assert_int_equal(snapshot_take(leader, &take, &e), 0);
+
+    assert_int_equal(snapshot_files(leader, "/node/manifests/"), 1);
+    snapshot_installed(away);
+    assert_int_equal(cluster_said(away, "ship_resumed", NULL), 0);
 }
 
 CLUSTER_TEST(the_leader_may_change_in_the_middle, snapshot_set_up)
@@ -194,7 +241,7 @@ static void limit(struct group_node *node, uint64_t free)
     sim_disk_capacity(node->machine, sim_disk_used(sim_node_disk(node->machine)) + free);
 }
 
-CLUSTER_TEST(a_snapshot_that_does_not_fit_is_seldom_tried_and_stops_no_write, snapshot_set_up)
+CLUSTER_TEST(a_disk_without_room_for_a_copy_refuses_a_backup_but_sends_a_snapshot, snapshot_set_up)
 {
     struct replica_take take;
     struct error e;
@@ -211,20 +258,15 @@ CLUSTER_TEST(a_snapshot_that_does_not_fit_is_seldom_tried_and_stops_no_write, sn
         }
     }
     group_boot(away);
-    for (unsigned i = 0; i < 40; i++) {
-        snapshot_write(1, 10, i);
-        cluster_run_ms(500);
-        assert_false(status_of(leader).disk_full);
-    }
-    assert_in_range(cluster_said(leader, "take_failed", NULL), 1, 3);
-    assert_true(cluster_said(away, "ship_waits", NULL) > 0);
-    for (unsigned i = 0; i < 2; i++) { /* the first time it may be time to try again */
+    snapshot_installed(away);
+
+    for (unsigned i = 0; i < 3; i++) {
         assert_int_equal(snapshot_take(leader, &take, &e), Q_NO_SPACE);
+        snapshot_write(1, 10, i);
     }
     assert_says(e.text, "has no room");
-
-    limit(leader, 1 << 30);
-    snapshot_installed(away);
+    assert_int_equal(cluster_said(leader, "take_failed", NULL), 1); /* it is seldom tried */
+    assert_false(status_of(leader).disk_full);
 }
 
 /* A leader that is far away says late that a snapshot is needed. */

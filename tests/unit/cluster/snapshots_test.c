@@ -80,6 +80,10 @@ void store_release(struct store *s)
     scene.held_bytes = scene.snapshots->progress.bytes_done;
 }
 
+void store_watch_pages(struct store *s, void (*watch)(void *ctx, uint64_t offset), void *ctx)
+{
+}
+
 static void on_done(void *ctx, const struct error *failed)
 {
     assert_false(scene.store.held);
@@ -468,4 +472,41 @@ TEST_CASE_WITH(the_log_is_kept_for_shipments_alone, set_up, tear_down)
     snapshots_damaged(scene.snapshots, 30, 3, NULL, &why);
     assert_int_equal(snapshots_log_limit(scene.snapshots), UINT64_MAX);
     assert_non_null(snapshots_find_exact(scene.snapshots, 20, 3));
+}
+
+/* Announces a change of the first PAGES pages, and reads the first chunk of the snapshot in place. */
+static int change_and_read(unsigned pages)
+{
+    static uint8_t plain[CHUNK_BYTES];
+    struct buf bytes = {.max = MANIFEST_BYTES_MAX};
+    struct manifest m;
+    struct error e;
+    size_t n;
+
+    for (unsigned i = 0; i < pages; i++) {
+        in_place_before_write(scene.snapshots->in_place, (uint64_t)i * PAGE_BYTES);
+    }
+    assert_int_equal(in_place_manifest(scene.snapshots->in_place, 70, 3, &bytes, &m, &e), 0);
+    int rv = in_place_read(scene.snapshots->in_place, 70, 3, 0, &m.chunk[0], plain, &n, &e);
+    manifest_close(&m);
+    buf_close(&bytes);
+    return rv;
+}
+
+TEST_CASE_WITH(a_snapshot_in_place_takes_no_room_and_leaves_what_writes_need, set_up, tear_down)
+{
+    struct sim_disk *disk = sim_node_disk(scene.node);
+
+    restart(1024 * 1024);
+    uint64_t before = sim_disk_used(disk);
+    sim_disk_capacity(scene.node, before + 3 * 1024 * 1024 + 100000);
+    snapshots_request_in_place(scene.snapshots);
+    run_ms(2000);
+
+    assert_true(snapshots_find(scene.snapshots, 70)->is_in_place);
+    assert_null(snapshots_find_stored(scene.snapshots, 70));
+    assert_int_equal(sim_disk_used(disk), before);
+    assert_int_equal(change_and_read(400), 0);
+    assert_int_equal(change_and_read(600), Q_NO_SPACE);
+    assert_int_equal(sim_disk_used(disk), before);
 }

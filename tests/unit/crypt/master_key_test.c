@@ -1,5 +1,4 @@
 /* Where a master key comes from, and which texts are refused. */
-#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <sys/stat.h>
@@ -113,14 +112,15 @@ TEST_CASE(a_failed_command_is_noticed_in_a_program_that_ignores_sigchld)
     signal(SIGCHLD, before);
 }
 
-TEST_CASE(a_command_gets_no_descriptor_of_the_program)
+TEST_CASE(a_command_may_read_a_descriptor_that_the_program_has_inherited)
 {
-    char command[160];
-    int low = open("/dev/null", O_RDONLY), high = fcntl(low, F_DUPFD, 40);
+    char command[40];
+    int ends[2];
 
-    snprintf(command, sizeof command, "[ ! -e /proc/$$/fd/3 ] && [ ! -e /proc/$$/fd/%d ] && echo " KEY_A,
-             high);
+    assert_int_equal(pipe(ends), 0);
+    dprintf(ends[1], KEY_A);
+    close(ends[1]);
+    snprintf(command, sizeof command, "cat /dev/fd/%d", ends[0]);
     assert_is_key_a(read_key((struct master_key_source){.command = command}));
-    close(low);
-    close(high);
+    close(ends[0]);
 }

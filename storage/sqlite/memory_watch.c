@@ -1,0 +1,86 @@
+#include "storage/sqlite/memory_watch.h"
+
+#include <pthread.h>
+#include <sqlite3.h>
+#include <stdatomic.h>
+
+#define LIMIT_MAX (INT64_C(1) << 50) /* so that sums of limits do not overflow */
+
+static sqlite3_mem_methods below;
+static _Thread_local int64_t allocated; /* by this thread, less what it has freed */
+static atomic_bool counts;              /* true if SQLite has used the functions of this module */
+static _Atomic int64_t allowed;         /* the sum of the limits of all watches */
+
+static void *counted_malloc(int n)
+{
+    void *p = below.xMalloc(n);
+
+    allocated += p != NULL ? below.xSize(p) : 0;
+    return p;
+}
+
+static void counted_free(void *p)
+{
+    allocated -= below.xSize(p);
+    below.xFree(p);
+}
+
+static void *counted_realloc(void *old, int n)
+{
+    int before = below.xSize(old);
+    void *p = below.xRealloc(old, n);
+
+    allocated += p != NULL ? below.xSize(p) - before : 0;
+    return p;
+}
+
+static int counted_init(void *data)
+{
+    atomic_store(&counts, true);
+    return below.xInit(data);
+}
+
+static void counted_shutdown(void *data)
+{
+    atomic_store(&counts, false); /* the host may set another allocator now */
+    below.xShutdown(data);
+}
+
+static void install(void)
+{
+    if (sqlite3_config(SQLITE_CONFIG_GETMALLOC, &below) == SQLITE_OK) {
+        sqlite3_mem_methods counted = {counted_malloc, counted_free, counted_realloc,  below.xSize,
+                                       below.xRoundup, counted_init, counted_shutdown, below.pAppData};
+
+        sqlite3_config(SQLITE_CONFIG_MALLOC, &counted);
+    }
+    sqlite3_initialize();
+}
+
+void memory_watch_install(void)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+
+    pthread_once(&once, install);
+}
+
+static int64_t used(void)
+{
+    return atomic_load(&counts) ? allocated : sqlite3_memory_used();
+}
+
+void memory_watch_begin(struct memory_watch *w, uint64_t max)
+{
+    *w = (struct memory_watch){.before = used(), .max = max < LIMIT_MAX ? (int64_t)max : LIMIT_MAX};
+    atomic_fetch_add(&allowed, w->max);
+}
+
+bool memory_watch_is_exceeded(const struct memory_watch *w)
+{
+    return used() - w->before > (atomic_load(&counts) ? w->max : atomic_load(&allowed));
+}
+
+void memory_watch_end(const struct memory_watch *w)
+{
+    atomic_fetch_sub(&allowed, w->max);
+}

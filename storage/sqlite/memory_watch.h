@@ -1,0 +1,26 @@
+/* memory_watch: whether one statement makes SQLite allocate more than its limit, whatever other nodes and
+ * threads of the process allocate meanwhile.
+ *
+ * SQLite counts only the memory of the whole process. So this module puts a counter for each thread around
+ * SQLite's allocator. That is possible only before SQLite is initialized. If the host program has done that,
+ * a watch takes the count of the process, and allows for the limits of the other watches that run.
+ *
+ * Threads: any thread; a watch stays on one. */
+#ifndef QUORATE_STORAGE_SQLITE_MEMORY_WATCH_H
+#define QUORATE_STORAGE_SQLITE_MEMORY_WATCH_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct memory_watch {
+    int64_t before, max;
+};
+
+/* Call before any other use of SQLite. It stays installed until the process ends. */
+void memory_watch_install(void);
+
+void memory_watch_begin(struct memory_watch *w, uint64_t max);
+bool memory_watch_is_exceeded(const struct memory_watch *w);
+void memory_watch_end(const struct memory_watch *w);
+
+#endif
