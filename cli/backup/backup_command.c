@@ -6,10 +6,10 @@
 #include <unistd.h>
 
 #include "backup/format/backup.h"
+#include "backup/restore_point.h"
 #include "base/object.h"
 #include "cli/backup/place.h"
 #include "cli/backup/pruning.h"
-#include "cli/backup/restore_point.h"
 #include "cli/backup/time_option.h"
 #include "cli/common/clock.h"
 #include "cli/common/command.h"

@@ -6,9 +6,9 @@
 #include <stdlib.h>
 
 #include "backup/format/archive_reader.h"
+#include "backup/restore_point.h"
 #include "cli/backup/backup_log_text.h"
 #include "cli/backup/place.h"
-#include "cli/backup/restore_point.h"
 #include "cli/backup/time_option.h"
 #include "cli/common/command.h"
 #include "cli/common/memory.h"

@@ -6,7 +6,7 @@
 #ifndef QUORATE_CLI_BACKUP_RESTORE_H
 #define QUORATE_CLI_BACKUP_RESTORE_H
 
-#include "cli/backup/restore_database.h"
+#include "backup/restore_database.h"
 #include "cluster/transport/peers.h"
 #include "env/crypt/crypt_dir.h"
 

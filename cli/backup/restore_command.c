@@ -60,6 +60,7 @@ struct job {
     struct backup_place *place;
     struct restore_database database;
     struct restore_notes notes;
+    struct progress progress;
     uint64_t started_us;
 };
 
@@ -176,6 +177,22 @@ static int open_source(struct job *job, struct error *e)
 }
 
 /* ---- what is told ---- */
+
+static void show_phase(void *progress, const char *unit, const char *done)
+{
+    if (unit != NULL) {
+        progress_begin(progress, unit, done);
+    } else {
+        progress_end(progress);
+    }
+}
+
+static int show_step(void *progress, uint64_t units, uint64_t bytes, uint64_t bytes_total,
+                     UNUSED struct error *e)
+{
+    progress_step(progress, units, bytes, bytes_total);
+    return 0;
+}
 
 static double seconds_of(const struct job *job)
 {
@@ -426,7 +443,9 @@ static int restore_command_run(const struct args *a, struct env *env, struct err
         .args = a,
         .env = env,
         .from = args_text(a, "from"),
-        .database = {.ignores_digests = args_flag(a, "ignore-digests"), .notes = &job.notes},
+        .database = {.ignores_digests = args_flag(a, "ignore-digests"),
+                     .notes = &job.notes,
+                     .progress = {show_phase, show_step, &job.progress}},
         .started_us = clock_us(),
     };
 

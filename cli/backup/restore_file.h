@@ -2,7 +2,7 @@
 #ifndef QUORATE_CLI_BACKUP_RESTORE_FILE_H
 #define QUORATE_CLI_BACKUP_RESTORE_FILE_H
 
-#include "cli/backup/restore_database.h"
+#include "backup/restore_database.h"
 
 /* Whether PATH can become a new database. Errors: Q_CONFLICT it exists, or the WAL or journal of an earlier
  * file of that name, which SQLite would lay over the new one; Q_INVALID it is no name for a file. */

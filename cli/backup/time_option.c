@@ -169,16 +169,3 @@ int time_option(const struct args *a, const char *name, uint64_t now_ms, uint64_
     }
     return 0;
 }
-
-struct time_text time_text(uint64_t unix_ms)
-{
-    struct time_text t;
-
-    clock_date(unix_ms, t.text);
-    size_t n = strlen(t.text);
-    if (n == 0) {
-        return (struct time_text){"an unknown time"};
-    }
-    snprintf(t.text + n - 1, sizeof t.text - n + 1, ".%03uZ", (unsigned)(unix_ms % 1000));
-    return t;
-}

@@ -1,4 +1,4 @@
-/* time_option: a point in time as an operator types it, and as commands print it back.
+/* time_option: a point in time as an operator types it.
  *
  *     2026-03-05[ 14:03[:10[.25]]][Z | UTC | +01 | +0100 | +01:00]     T may stand for the blank
  *     today, yesterday, each with or without [ 14:03[:10[.25]]][zone]
@@ -9,6 +9,7 @@
 #ifndef QUORATE_CLI_BACKUP_TIME_OPTION_H
 #define QUORATE_CLI_BACKUP_TIME_OPTION_H
 
+#include "backup/time_text.h"
 #include "cli/common/args.h"
 #include "cli/common/clock.h"
 
@@ -18,12 +19,5 @@ int time_option_read(const char *text, uint64_t now_ms, uint64_t *ret_ms, bool *
 /* The same for the option NAME; 0 if it is not given. Prints a note if the time has no zone and this
  * machine's zone is not UTC. */
 int time_option(const struct args *a, const char *name, uint64_t now_ms, uint64_t *ret_ms, struct error *e);
-
-struct time_text {
-    char text[CLOCK_DATE_MAX];
-};
-
-/* "2026-03-05T14:03:10.250Z"; "an unknown time" for 0. */
-struct time_text time_text(uint64_t unix_ms);
 
 #endif

@@ -4,11 +4,10 @@
  *     restore_database_open    finds the moment, and writes nothing
  *     restore_database_make
  *     restore_database_close */
-#ifndef QUORATE_CLI_BACKUP_RESTORE_DATABASE_H
-#define QUORATE_CLI_BACKUP_RESTORE_DATABASE_H
+#ifndef QUORATE_BACKUP_RESTORE_DATABASE_H
+#define QUORATE_BACKUP_RESTORE_DATABASE_H
 
-#include "cli/backup/restore_point.h"
-#include "cli/common/progress.h"
+#include "backup/restore_point.h"
 
 #define RESTORE_DATABASE_NAME "db.sqlite"
 
@@ -23,11 +22,21 @@ struct restore_notes {
 };
 void restore_note(struct restore_notes *notes, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
+/* Each function may be NULL. */
+struct restore_progress {
+    /* A phase begins, such as "chunks", "restored". Both texts are static; they are NULL when it ends. */
+    void (*phase)(void *ctx, const char *unit, const char *done);
+    /* Called after a few chunks, and after each entry. An error ends the restore. */
+    int (*step)(void *ctx, uint64_t units, uint64_t bytes, uint64_t bytes_total, struct error *e);
+    void *ctx;
+};
+
 struct restore_database {
     /* Set by the caller. */
     struct restore_target target;
     bool ignores_digests;        /* a digest that differs from the leader's does not end the replay */
     struct restore_notes *notes; /* kept */
+    struct restore_progress progress;
     /* To be read after restore_database_make(). */
     struct restore_point point;
     struct manifest manifest; /* of the backup that it began with */
@@ -37,7 +46,6 @@ struct restore_database {
     } at; /* the last entry in the database, and the digest after it */
     /* Private. */
     struct restore_source source;
-    struct progress progress;
 };
 
 /* PLACE is kept. Errors: those of restore_source_open() and restore_point_find(). To be closed also then. */
@@ -46,7 +54,8 @@ int restore_database_open(struct restore_database *d, const struct backup_place 
  * the backup is damaged, an older one and more of the log stand in for it. What is in DIR after an error is
  * the caller's to remove. Errors, where possible with the last moment that can be restored: Q_CORRUPT damage;
  * Q_MISMATCH a digest differs, or an entry is of a newer release; Q_NOT_FOUND something was pruned
- * meanwhile; Q_CONFLICT the time is ambiguous, as a leader's clock went back; Q_NO_SPACE, Q_IO, Q_NOMEM. */
+ * meanwhile; Q_CONFLICT the time is ambiguous, as a leader's clock went back; Q_NO_SPACE, Q_IO, Q_NOMEM;
+ * those of progress.step(). */
 int restore_database_make(struct restore_database *d, struct env *env, const char *vfs, const char *dir,
                           struct error *e);
 void restore_database_close(struct restore_database *d);

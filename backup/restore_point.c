@@ -1,9 +1,9 @@
-#include "cli/backup/restore_point.h"
+#include "backup/restore_point.h"
 
 #include <inttypes.h>
 
 #include "backup/format/archive_reader.h"
-#include "cli/backup/time_option.h"
+#include "backup/time_text.h"
 
 /* ---- what a directory has ---- */
 

@@ -1,7 +1,7 @@
 /* restore_point: the log index that a restore ends at, and how far each backup can be brought. It reads a
  * directory of backups, and writes nothing. */
-#ifndef QUORATE_CLI_BACKUP_RESTORE_POINT_H
-#define QUORATE_CLI_BACKUP_RESTORE_POINT_H
+#ifndef QUORATE_BACKUP_RESTORE_POINT_H
+#define QUORATE_BACKUP_RESTORE_POINT_H
 
 #include "backup/backup_place.h"
 #include "backup/format/archive.h"

@@ -1,11 +1,12 @@
-#include "cli/backup/restore_database.h"
+#include "backup/restore_database.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "backup/format/archive_reader.h"
-#include "cli/backup/time_option.h"
+#include "backup/time_text.h"
 #include "cluster/directory/replay.h"
 #include "cluster/directory/seed.h"
 #include "snapshots/stage.h"
@@ -35,6 +36,19 @@ void restore_database_close(struct restore_database *d)
 {
     manifest_close(&d->manifest);
     restore_source_close(&d->source);
+}
+
+static void tell_phase(const struct restore_database *d, const char *unit, const char *done)
+{
+    if (d->progress.phase != NULL) {
+        d->progress.phase(d->progress.ctx, unit, done);
+    }
+}
+
+static int tell_step(const struct restore_database *d, uint64_t units, uint64_t bytes, uint64_t bytes_total,
+                     struct error *e)
+{
+    return d->progress.step != NULL ? d->progress.step(d->progress.ctx, units, bytes, bytes_total, e) : 0;
 }
 
 /* ---- the backup ---- */
@@ -70,13 +84,16 @@ static int assemble(struct restore_database *d, struct env *env, const char *dir
     if (rv != 0) {
         return rv;
     }
-    progress_begin(&d->progress, "chunks", "restored");
+    tell_phase(d, "chunks", "restored");
     while (rv == 0 && !scanned) {
         rv = stage_step(stage, STEP_CHUNKS, &scanned, e);
-        progress_step(&d->progress, stage->progress.chunks_reused,
-                      (uint64_t)stage->progress.chunks_reused * CHUNK_BYTES, m->snapshot_bytes);
+        if (rv == 0) {
+            uint64_t chunks = stage->progress.chunks_reused;
+
+            rv = tell_step(d, chunks, chunks * CHUNK_BYTES, m->snapshot_bytes, e);
+        }
     }
-    progress_end(&d->progress);
+    tell_phase(d, NULL, NULL);
     if (rv == 0) {
         rv = check_complete(d, stage, e);
     }
@@ -125,12 +142,12 @@ struct replaying {
     uint64_t bytes;
 };
 
-static void show_progress(struct replaying *r)
+static int show_progress(const struct replaying *r, struct error *e)
 {
-    struct restore_database *d = r->database;
+    const struct restore_database *d = r->database;
     uint64_t done = r->index - d->manifest.index, all = d->point.index - d->manifest.index;
 
-    progress_step(&d->progress, done, r->bytes, (uint64_t)((double)r->bytes / (double)done * (double)all));
+    return tell_step(d, done, r->bytes, (uint64_t)((double)r->bytes / (double)done * (double)all), e);
 }
 
 static int read_entry(struct replaying *r, struct archive_entry *ret_entry, struct error *e)
@@ -194,9 +211,9 @@ static int apply_entries(struct replaying *r, struct error *e)
 
     while (rv == 0 && r->index < r->database->point.index) {
         TRY(read_entry(r, &entry, e));
+        TRY(show_progress(r, e));
         rv = replay_add(r->replay, entry.index, entry.term, entry.data,
                         entry.type == ARCHIVE_COMMANDS ? entry.len : 0, e);
-        show_progress(r);
     }
     if (rv == 0) {
         rv = replay_finish(r->replay, e);
@@ -241,12 +258,12 @@ static int apply_archive(struct restore_database *d, const char *vfs, const char
     struct store *store = NULL;
 
     cluster_semantics_read(d->manifest.semantics, &config.foreign_keys, &config.instructions_max);
-    progress_begin(&d->progress, "entries", "applied");
+    tell_phase(d, "entries", "applied");
     int rv = replay_archive(&r, &from, &config, &store, e);
     if (rv == 0) {
         take_position(d, store);
     }
-    progress_end(&d->progress);
+    tell_phase(d, NULL, NULL);
     replay_free(r.replay);
     store_close(store);
     archive_reader_close(r.reader);
