@@ -600,6 +600,12 @@ uint64_t archiver_wanted_backup(const struct archiver *a)
     return a->state == ARCHIVER_ARCHIVING && a->wanted_backup > a->newest_backup ? a->wanted_backup : 0;
 }
 
+bool archiver_reaches(const struct archiver *a, uint64_t index)
+{
+    return a->state == ARCHIVER_ARCHIVING && archiver_wanted_backup(a) == 0 &&
+           (a->newest_backup >= index || (uint64_t)metric_get(&a->metrics[M_INDEX]) >= index);
+}
+
 void archiver_note_backup(struct archiver *a, uint64_t index)
 {
     a->newest_backup = index > a->newest_backup ? index : a->newest_backup;

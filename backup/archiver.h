@@ -54,6 +54,8 @@ int archiver_check_history(const struct archiver *a, struct error *e);
  * if there is no backup, if a hole follows the newest backup, or if the command version or SQLite has changed
  * since that backup. */
 uint64_t archiver_wanted_backup(const struct archiver *a);
+/* True if the archive needs no backup, and it or a backup has the entry INDEX. */
+bool archiver_reaches(const struct archiver *a, uint64_t index);
 /* Records that the directory has a backup at INDEX. */
 void archiver_note_backup(struct archiver *a, uint64_t index);
 

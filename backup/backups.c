@@ -694,6 +694,34 @@ void backups_free(struct backups *b)
     free(b);
 }
 
+const struct backup_target *backups_target(const struct backups *b)
+{
+    return &b->dir->target;
+}
+
+bool backups_archive_log(const struct backups *b)
+{
+    return b->archiver != NULL;
+}
+
+enum backups_reach backups_reach(const struct backups *b, uint64_t index)
+{
+    if (b->running) {
+        return BACKUPS_BEHIND;
+    }
+    if (b->archiver != NULL ? archiver_reaches(b->archiver, index)
+                            : metric_get(&b->counters[G_LAST_MS]) != 0) {
+        return BACKUPS_REACHED;
+    }
+    return b->has_failed || (b->archiver != NULL && archiver_is_failing(b->archiver)) ? BACKUPS_FAILING
+                                                                                      : BACKUPS_BEHIND;
+}
+
+void backups_note_answer(struct backups *b, uint64_t at_ms)
+{
+    b->dir->began_ms = at_ms > b->dir->began_ms ? at_ms : b->dir->began_ms;
+}
+
 static void put_counter(const struct backups *b, struct json *j, const char *key, enum counter at)
 {
     js_put_unsigned(j, key, (uint64_t)metric_get(&b->counters[at]));

@@ -26,6 +26,7 @@
 #ifndef QUORATE_BACKUP_BACKUPS_H
 #define QUORATE_BACKUP_BACKUPS_H
 
+#include "backup/backup_target.h"
 #include "base/metrics.h"
 #include "cluster/replica/replica.h"
 #include "storage/command/json.h"
@@ -49,6 +50,25 @@ int backups_new(const struct backups_config *config, struct backups **ret_backup
 /* May be called in any state, while the replica runs. A step in progress in DIR ends by itself. Accepts
  * NULL. */
 void backups_free(struct backups *b);
+
+/* ---- for the restore test, which shares ENV_BACKUP ---- */
+
+/* Borrowed. */
+const struct backup_target *backups_target(const struct backups *b);
+bool backups_archive_log(const struct backups *b);
+
+enum backups_reach {
+    BACKUPS_BEHIND,  /* a backup is running or missing, or the archive has not reached the index */
+    BACKUPS_REACHED, /* without an archive, any backup counts */
+    BACKUPS_FAILING,
+};
+/* Whether INDEX should be restorable, as far as the node that has the turn knows. */
+enum backups_reach backups_reach(const struct backups *b, uint64_t index);
+/* Records that the directory answered at AT_MS (monotonic). A step that waits for the thread does not count
+ * as hanging before that. */
+void backups_note_answer(struct backups *b, uint64_t at_ms);
+
+/* ---- status ---- */
 
 /* Adds the key "backup" with an object: whether this node has the turn, the backups that it has made since
  * its start, and the last error. */

@@ -6,8 +6,11 @@
 #include "base/whole_file.h"
 #include "cluster/directory/recovery.h"
 
-const char *const own_folders[] = {"chunks", "log",   "log.new",    "log.mended",  "log.damaged", "manifests",
-                                   "spool",  "stage", RECOVERY_NEW, RECOVERY_DONE, RECOVERY_OLD,  NULL};
+const char *const own_folders[] = {"chunks",       "log",         "log.new",
+                                   "log.mended",   "log.damaged", "manifests",
+                                   "spool",        "stage",       "restore-test/stage",
+                                   "restore-test", RECOVERY_NEW,  RECOVERY_DONE,
+                                   RECOVERY_OLD,   NULL};
 
 static bool is_own_folder(const char *name, size_t n)
 {

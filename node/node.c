@@ -16,6 +16,7 @@
 
 #include "backup/backup_place.h"
 #include "backup/backups.h"
+#include "backup/restore_test.h"
 #include "base/log_line.h"
 #include "base/object.h"
 #include "base/whole_file.h"
@@ -793,6 +794,7 @@ static void put_status(void *ctx, struct json *j)
     start_figures_put_status(node_start_figures(node), j);
     if (node->backups != NULL) {
         backups_put_status(node->backups, j);
+        restore_test_put_status(node->replica, j);
     }
     for (unsigned i = 0; i < PORTS; i++) {
         if (node->certificates[i] != NULL) {
@@ -814,6 +816,11 @@ static void put_metric_history(void *ctx, struct json *j)
 static int rotate_key(void *ctx, struct error *e)
 {
     return encryption_rotate(node_of(ctx)->encryption, NULL, e);
+}
+
+static bool drop_copies(void *ctx)
+{
+    return restore_test_cancel(node_of(ctx)->replica);
 }
 
 static void put_events(void *ctx, struct json *j, uint64_t after)
@@ -901,6 +908,8 @@ static int open_backups(struct quorate *node, struct error *e)
         backups_metrics(node->backups, &node->metrics);
         credentials_watch(node->reload, config.credentials_file);
     }
+    restore_test_start(node->replica, node->backups, (uint64_t)options_number(o, OPTION_backup_test_every),
+                       &node->metrics);
     return 0;
 }
 
@@ -1064,6 +1073,7 @@ static int open_api(struct quorate *node, struct error *e)
         .put_events = put_events,
         .put_metric_history = put_metric_history,
         .rotate_key = rotate_key,
+        .drop_copies = drop_copies,
         .ctx = node,
     };
 

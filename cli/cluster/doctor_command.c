@@ -13,6 +13,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "backup/time_text.h"
 #include "base/env.h"
 #include "cli/cluster/config_check.h"
 #include "cli/cluster/peer_probe.h"
@@ -35,6 +36,7 @@ enum {
     SYNC_MS = 20,          /* that a disk may take to sync a block */
     TRANSACTION_MS = 1000, /* that a transaction may be open while writes wait */
     BACKUP_MS = 86400000,  /* age of the newest backup */
+    TEST_MS = 3600000,     /* that a restore test may be later than two intervals */
     CERTIFICATE_MS = 14 * 86400000,
 };
 #define DATA_KEY_MS (365 * UINT64_C(86400000))
@@ -521,6 +523,49 @@ static void look_at_archive(const struct doctor_node *node, const struct doctor_
     }
 }
 
+/* The restore test of the node that knows the newest result; NULL: no node has the option. */
+static const json_t *restore_test_of(const struct doctor *d)
+{
+    const json_t *newest = NULL;
+
+    for (unsigned i = 0; i < d->count; i++) {
+        const json_t *test = json_object_get(own(&d->nodes[i]), "restore_test");
+
+        if (newest == NULL || answer_number(test, "last_ms") > answer_number(newest, "last_ms")) {
+            newest = test;
+        }
+    }
+    return newest;
+}
+
+/* Unix time up to which the archive is complete; 0: no node knows. */
+static uint64_t archived_ms(const struct doctor *d)
+{
+    uint64_t newest = 0;
+
+    for (unsigned i = 0; i < d->count; i++) {
+        uint64_t ms = answer_number(json_object_get(backup_of(&d->nodes[i]), "log"), "complete_ms");
+
+        newest = ms > newest ? ms : newest;
+    }
+    return newest;
+}
+
+static void look_at_restore_test(uint64_t now_ms, struct doctor *d)
+{
+    const json_t *test = restore_test_of(d);
+    uint64_t success_ms = answer_number(test, "last_success_ms");
+
+    if (answer_text(test, "error")[0] != '\0') {
+        add(d, DOCTOR_BACKUP, answer_number(test, "last_node"),
+            "see docs/run/backup.md, \"Test the restore\"", "failed the restore test: %s",
+            answer_text(test, "error"));
+    } else if (test != NULL && success_ms + 2 * answer_number(test, "every_ms") + TEST_MS < now_ms) {
+        add(d, DOCTOR_BACKUP, 0, "set backup-test-every on all nodes, and wait for the test: quorate events",
+            "%s", success_ms == 0 ? "no restore test has succeeded yet" : "the restore test is overdue");
+    }
+}
+
 static void look_at_backups(uint64_t now_ms, struct doctor *d)
 {
     const struct doctor_node *first = NULL, *failing = NULL, *end = d->nodes + d->count;
@@ -551,6 +596,7 @@ static void look_at_backups(uint64_t now_ms, struct doctor *d)
             look_at_archive(node, first, d);
         }
     }
+    look_at_restore_test(now_ms, d);
 }
 
 static const json_t *encryption_of(const struct doctor_node *node)
@@ -1043,6 +1089,13 @@ static void print_findings(const struct doctor *d)
     if (d->found == 0) {
         printf("nothing found on %u node%s\n", d->count, d->count == 1 ? "" : "s");
     }
+    uint64_t tested_ms = answer_number(restore_test_of(d), "last_success_ms");
+    if (tested_ms != 0) {
+        printf("the restore test last succeeded at %s\n", time_text(tested_ms).text);
+    }
+    if (archived_ms(d) != 0) {
+        printf("the archive is complete until %s\n", time_text(archived_ms(d)).text);
+    }
 }
 
 static void print_json(const struct doctor *d)
@@ -1056,7 +1109,10 @@ static void print_json(const struct doctor *d)
                                                   "node", (json_int_t)finding->node, "what", finding->what,
                                                   "why", rows[finding->check].why, "fix", finding->fix));
     }
-    answer_print(json_pack("{s:i,s:o}", "nodes", (int)d->count, "findings", findings));
+    answer_print(json_pack("{s:i,s:o,s:I,s:I}", "nodes", (int)d->count, "findings", findings,
+                           "restore_tested_ms",
+                           (json_int_t)answer_number(restore_test_of(d), "last_success_ms"),
+                           "archive_complete_ms", (json_int_t)archived_ms(d)));
 }
 
 static int read_ignored(struct doctor *d, struct error *e)

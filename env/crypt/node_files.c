@@ -24,6 +24,7 @@ static const struct node_file files[] = {
     {"joining", FILE_SEALED, RENEW_COPY},
     {"events", FILE_SEALED, RENEW_COPY},
     {"curves", FILE_SEALED, RENEW_COPY},
+    {"restore-result", FILE_SEALED, RENEW_COPY},
     {"stage/*.ready", FILE_SEALED, RENEW_COPY},
     {"stage/*.done", FILE_SEALED, RENEW_COPY},
     {"stage/db.sqlite", FILE_BLOCKS, RENEW_COPY},
@@ -166,6 +167,24 @@ static int walk_node(const struct node_files_walk *w, const char *dir, bool in_u
     return 0;
 }
 
+static int visit_temporary(void *ctx, const char *path, UNUSED enum file_renewal renewal, bool in_use,
+                           struct error *e)
+{
+    const struct node_files_walk *w = ctx;
+
+    return w->each(w->ctx, path, RENEW_TEMPORARY, in_use, e);
+}
+
+/* The files of a restore test have the names of a node's. With `meta`, the folder is another node's. */
+static int walk_restore_test(struct node_files_walk w, const char *dir, struct error *e)
+{
+    const struct node_files_walk temporary = {w.env, w.chunks, w.syncs, visit_temporary, &w};
+    char path[WHOLE_FILE_PATH_MAX];
+
+    TRY(whole_file_path(dir, "restore-test", path, e));
+    return whole_file_is_there(w.env, path, "meta") ? 0 : walk_node(&temporary, path, true, e);
+}
+
 int node_files_walk(const struct node_files_walk *walk, const char *dir, struct error *e)
 {
     char path[WHOLE_FILE_PATH_MAX];
@@ -175,5 +194,5 @@ int node_files_walk(const struct node_files_walk *walk, const char *dir, struct 
         TRY(whole_file_path(dir, recoveries[i], path, e));
         TRY(walk_node(walk, path, false, e));
     }
-    return 0;
+    return walk_restore_test(*walk, dir, e);
 }

@@ -45,6 +45,8 @@ struct api_config {
     void (*put_metric_history)(void *ctx, struct json *j);
     /* Begins the rotation of the node's data key. NULL: it has none. */
     int (*rotate_key)(void *ctx, struct error *e);
+    /* Begins to delete the owner's copies of the database; true if none is left. NULL: it makes none. */
+    bool (*drop_copies)(void *ctx);
     void *ctx; /* the owner's; see api_owner() */
     /* Web pages that may use the node: origin.h. Kept; NULL: none but its own. */
     const char *allow_origin;

@@ -241,6 +241,9 @@ static void drop_all(struct api *api, struct http_request *r)
     struct buf body;
     struct json j;
 
+    if (api->config.drop_copies != NULL && !api->config.drop_copies(api->config.ctx)) {
+        dropped = false;
+    }
     api_begin_json(r, &body, &j);
     js_put_bool(&j, "deleted", dropped);
     api_respond_json(r, dropped ? 200 : 202, &j);

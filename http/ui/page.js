@@ -204,6 +204,8 @@ function findingsOf(overview) {
         if (q.backup?.error) say("warn", `Backup on node ${node.id}: ${q.backup.error}`);
         if (q.backup?.log?.error) say("warn", `Node ${node.id} cannot archive the log: ${q.backup.log.error}`);
     }
+    const [test] = overview.nodes.flatMap((n) => n.report?.status.quorate.restore_test ?? []).sort((a, b) => b.last_ms - a.last_ms);
+    if (test?.error) say("bad", `The restore test failed on node ${test.last_node}: ${test.error}`);
     const versions = new Set(overview.nodes.map((n) => n.report && `${n.report.status.quorate.version}, SQLite ${n.report.status.quorate.sqlite}`).filter(Boolean));
     if (versions.size > 1) say("warn", `The nodes run different versions: ${[...versions].join("; ")}. Upgrade the others.`);
     const accounts = new Set(overview.nodes.map((n) => n.report?.status.quorate.accounts).filter(Boolean));
@@ -283,16 +285,24 @@ function archiveOf(q) {
     return ms ? `${timeOf(ms)}, ${duration(Math.max(0, q.time_ms - ms))} ago` : q.backup.turn ? "not yet" : "another node's turn";
 }
 
+function restoreTestOf(q) {
+    const test = q.restore_test, ms = test?.last_success_ms;
+    if (!test) return "no test";
+    const last = ms ? `${timeOf(ms)}, ${duration(Math.max(0, q.time_ms - ms))} ago` : "not yet";
+    return test.phase === "idle" ? last : `${last}; now: ${test.phase}${test.percent ? ` ${test.percent} %` : ""}`;
+}
+
 function showBackups(overview) {
     const rows = [];
     for (const node of overview.nodes) {
         const backup = node.report?.status.quorate.backup;
         if (backup) {
             rows.push([`Node ${node.id}`, backup.dir, backup.last_success_ms ? timeOf(backup.last_success_ms) : "none yet",
-                archiveOf(node.report.status.quorate), duration(backup.every_ms), backup.running ? "running" : backup.error || "idle"]);
+                archiveOf(node.report.status.quorate), restoreTestOf(node.report.status.quorate), duration(backup.every_ms),
+                backup.running ? "running" : backup.error || "idle"]);
         }
     }
-    showTable("backups", ["Node", "Directory", "Newest backup", "Archive complete until", "Every", "State"], rows);
+    showTable("backups", ["Node", "Directory", "Newest backup", "Archive complete until", "Restore tested", "Every", "State"], rows);
 }
 
 const events = new Map(); // by node and id

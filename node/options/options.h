@@ -195,6 +195,8 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
       "make the backups on the leader, not on a follower", "")                                               \
     X(backup_log_every, "backup-log-every", OPTION_TIME, "10s", 0, 86400000,                                 \
       "interval at which new log entries are archived beside the backups; 0: never", "")                     \
+    X(backup_test_every, "backup-test-every", OPTION_TIME, "0", 0, INT64_C(31) * 86400000,                   \
+      "interval at which a node restores the backups aside, to test them; 0: never", "")                     \
     X(backup_key_file, "backup-key-file", OPTION_TEXT, "", 0, 4000,                                          \
       "file with the master key that encrypts the backups", "")                                              \
     X(backup_credentials, "backup-credentials", OPTION_TEXT, "", 0, 4000,                                    \

@@ -282,6 +282,11 @@ static int settings_check(const struct options *o, struct settings *s, struct er
     if (options_number(o, OPTION_backup_every) != 0 && !is_given(o, OPTION_backup_dir)) {
         return error_set(e, Q_INVALID, "option backup-every needs backup-dir, where the backups go");
     }
+    if (options_number(o, OPTION_backup_test_every) != 0 && options_number(o, OPTION_backup_every) == 0) {
+        return error_set(
+            e, Q_INVALID,
+            "option backup-test-every needs backup-every: it tests the backups that the nodes make");
+    }
     if (backup_place_check_name(options_text(o, OPTION_backup_dir), e) != 0) {
         return error_wrap(e, "option backup-dir");
     }

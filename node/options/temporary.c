@@ -59,6 +59,8 @@ static const char *const own_files[] = {"ballast",
                                         "members.new",
                                         "meta",
                                         "meta.new",
+                                        "restore-result",
+                                        "restore-result.new",
                                         "sqlite-versions",
                                         "sqlite-versions.new"};
 

@@ -222,6 +222,7 @@ static struct quorate *start_node(const char *dir)
         {"http-key", key},
         {"backup-dir", backups},
         {"backup-every", "31d"},
+        {"backup-test-every", "31d"},
         {"ballast-bytes", "0"},
         {"segment-bytes", "64K"},
     };

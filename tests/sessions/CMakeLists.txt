@@ -41,6 +41,7 @@ long_session(log "the log is compacted while clients write")
 long_session(object_store "though requests fail")
 long_session(permissions "on a leader and a follower")
 long_session(restore_table "tables of each kind")
+long_session(restore_test "fires the alert")
 long_session(sqlite_versions "one machine after another")
 
 add_executable(library_backup library_backup.c)

@@ -179,16 +179,19 @@ class ThePast(Cluster):
                              [["", None], ["bad", "full"], ["warn", "late"], ["warn", "old"]])
             self.picture(page, "stand-out")
 
-    def test_the_backups_show_up_to_when_the_archive_is_complete(self):
+    def test_the_backups_show_the_restore_test_and_up_to_when_the_archive_is_complete(self):
         overview = self.overview()
         own = overview["nodes"][0]["report"]["status"]["quorate"]
         own["backup"] = {"dir": "/backups", "every_ms": 3600000, "log": {"complete_ms": own["time_ms"] - 42000, "error": "no space"}}
+        own["restore_test"] = {"phase": "chunks", "percent": 7, "last_success_ms": own["time_ms"] - 51000, "last_node": 2, "error": "a hole"}
         with Browser(1280, 900) as page:
             page.open(self.url[1] + "/ui")
             page.wait(f"{STATE}.className == 'good'")
             page.value(f"ask = async () => {json.dumps(json.dumps(overview))}")
             page.wait("document.getElementById('backups').innerText.includes('42 s ago')")
+            self.assertIn("51 s ago; now: chunks 7 %", page.value("document.getElementById('backups').innerText"))
             self.assertIn("no space", page.value("document.getElementById('findings').innerText"))
+            self.assertIn("restore test failed on node 2: a hole", page.value("document.getElementById('findings').innerText"))
 
 
 class Queries(Cluster):

@@ -298,6 +298,31 @@ SCENE_TEST(the_newest_backup_of_all_nodes_counts)
     expect_none(s);
 }
 
+static void set_restore_test(struct scene *s, unsigned i, json_int_t last_ms, json_int_t success_ms,
+                             const char *error)
+{
+    json_object_set_new(s->own[i], "restore_test",
+                        json_pack("{s:i,s:I,s:I,s:i,s:s}", "every_ms", DAY_MS, "last_ms", last_ms,
+                                  "last_success_ms", success_ms, "last_node", 2, "error", error));
+}
+
+SCENE_TEST(the_newest_restore_test_of_all_nodes_counts)
+{
+    const json_int_t long_ago = NOW_MS - 3 * (json_int_t)DAY_MS;
+
+    set_restore_test(s, 0, 0, 0, "");
+    expect_one(s, DOCTOR_BACKUP, 0, "no restore test has succeeded");
+
+    set_restore_test(s, 0, long_ago, long_ago, "");
+    expect_one(s, DOCTOR_BACKUP, 0, "overdue");
+
+    set_restore_test(s, 2, NOW_MS - 2, long_ago, "a hole");
+    expect_one(s, DOCTOR_BACKUP, 2, "a hole");
+
+    set_restore_test(s, 1, NOW_MS - 1, NOW_MS - 1, "");
+    expect_none(s);
+}
+
 SCENE_TEST(different_settings_for_backups_are_found)
 {
     json_object_set_new(json_object_get(s->own[0], "backup"), "keep", json_integer(24));

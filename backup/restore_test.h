@@ -1,0 +1,32 @@
+/* restore_test: at an interval, the node that has the turn (backup_turn.h) checks that its backups restore.
+ *
+ *            due, and this node's turn:              the backups and the archive reach that index,
+ *            it notes its index and digest           or they fail
+ *     IDLE --------------------------------> WAITING ----------------------------------------------> RUNNING
+ *      ^                                                                                 (restore_job.h) |
+ *      +-------------------------------------------------------------------------------------------------+
+ *
+ * Each node stores the newest result that it knows (restore_result.h), and sends it on each connection as
+ * FRAME_RESTORE_RESULT. So all nodes report the same, and a restart or another turn changes neither the
+ * report nor the schedule.
+ *
+ * Threads: loop only. */
+#ifndef QUORATE_BACKUP_RESTORE_TEST_H
+#define QUORATE_BACKUP_RESTORE_TEST_H
+
+#include "backup/backups.h"
+
+enum { FRAME_RESTORE_RESULT = 17 };
+
+/* As replica_attach(). Call it also on a node that tests nothing. Errors: Q_NOMEM. */
+int restore_test_attach(struct replica *r, struct error *e);
+/* Deletes what an interrupted test has left, and begins the schedule unless EVERY_MS is 0. Blocks. BACKUPS is
+ * kept until replica_stop() or replica_abandon(), and may be NULL if EVERY_MS is 0. */
+void restore_test_start(struct replica *r, struct backups *backups, uint64_t every_ms,
+                        struct metrics *metrics);
+/* Cancels a running test, which is repeated later. Returns true if the node has no files of a test. */
+bool restore_test_cancel(struct replica *r);
+/* Adds the key "restore_test" with an object, if the node has a schedule. */
+void restore_test_put_status(const struct replica *r, struct json *j);
+
+#endif
