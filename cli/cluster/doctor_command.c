@@ -13,6 +13,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "backup/time_text.h"
 #include "base/env.h"
 #include "base/object.h"
 #include "cli/cluster/config_check.h"
@@ -37,6 +38,7 @@ enum {
     SYNC_MS = 20,          /* that a disk may take to sync a block */
     TRANSACTION_MS = 1000, /* that a transaction may be open while writes wait */
     BACKUP_MS = 86400000,  /* age of the newest backup */
+    TEST_MS = 3600000,     /* that a restore test may be later than two intervals */
     CERTIFICATE_MS = 14 * 86400000,
 };
 #define DATA_KEY_MS (365 * UINT64_C(86400000))
@@ -528,6 +530,56 @@ static void look_at_archive(const struct doctor_node *node, const struct doctor_
     }
 }
 
+/* The restore test of the node that knows the newest result; NULL: no node has the option. */
+static const json_t *restore_test_of(const struct doctor *d)
+{
+    const json_t *newest = NULL;
+
+    for (unsigned i = 0; i < d->count; i++) {
+        const json_t *test = json_object_get(own(&d->nodes[i]), "restore_test");
+
+        if (newest == NULL || answer_number(test, "last_ms") > answer_number(newest, "last_ms")) {
+            newest = test;
+        }
+    }
+    return newest;
+}
+
+/* Unix time up to which the archive is complete; 0: no node knows. */
+static uint64_t archived_ms(const struct doctor *d)
+{
+    uint64_t newest = 0;
+
+    for (unsigned i = 0; i < d->count; i++) {
+        uint64_t ms = answer_number(json_object_get(backup_of(&d->nodes[i]), "log"), "complete_ms");
+
+        newest = ms > newest ? ms : newest;
+    }
+    return newest;
+}
+
+static json_t *backup_times(const struct doctor *d)
+{
+    return json_pack("{s:I,s:I}", "restore_tested_ms",
+                     (json_int_t)answer_number(restore_test_of(d), "last_success_ms"), "archive_complete_ms",
+                     (json_int_t)archived_ms(d));
+}
+
+static void look_at_restore_test(uint64_t now_ms, struct doctor *d)
+{
+    const json_t *test = restore_test_of(d);
+    uint64_t success_ms = answer_number(test, "last_success_ms");
+
+    if (answer_text(test, "error")[0] != '\0') {
+        add(d, DOCTOR_BACKUP, answer_number(test, "last_node"),
+            "see docs/run/backup.md, \"Test the restore\"", "failed the restore test: %s",
+            answer_text(test, "error"));
+    } else if (test != NULL && success_ms + 2 * answer_number(test, "every_ms") + TEST_MS < now_ms) {
+        add(d, DOCTOR_BACKUP, 0, "set backup-test-every on all nodes, and wait for the test: quorate events",
+            "%s", success_ms == 0 ? "no restore test has succeeded yet" : "the restore test is overdue");
+    }
+}
+
 static void look_at_backups(uint64_t now_ms, struct doctor *d)
 {
     const struct doctor_node *first = NULL, *failing = NULL, *end = d->nodes + d->count;
@@ -558,6 +610,7 @@ static void look_at_backups(uint64_t now_ms, struct doctor *d)
             look_at_archive(node, first, d);
         }
     }
+    look_at_restore_test(now_ms, d);
 }
 
 static const json_t *encryption_of(const struct doctor_node *node)
@@ -1117,6 +1170,7 @@ static void doctor_free(struct doctor *d)
     for (unsigned i = 0; i < d->count; i++) {
         json_decref(d->nodes[i].status);
     }
+    json_decref(d->named);
     free(d);
 }
 
@@ -1136,6 +1190,7 @@ static int ask_named(void *ctx, const char *name, struct client *client, UNUSED 
         all->finding[all->found++] = d->finding[i];
     }
     all->other_nodes += d->count;
+    json_object_set_new(all->named, name, backup_times(d));
     doctor_free(d);
     progress_step(&s->progress, s->progress.facts.rows + 1, 0, 0);
     return 0;
@@ -1145,6 +1200,7 @@ static int ask_databases(struct doctor *d, struct error *e)
 {
     struct survey s = {.doctor = d, .voters = json_array(), .leads = json_object()};
 
+    d->named = json_object();
     note_leader(&s, DATABASE_DEFAULT, d);
     progress_begin(&s.progress, "databases", "asked");
     int rv = databases_visit(d->args, d->client, ask_named, &s, e);
@@ -1156,6 +1212,19 @@ static int ask_databases(struct doctor *d, struct error *e)
 }
 
 /* ---- the report ---- */
+
+static void print_backup_times(const char *prefix, const json_t *times)
+{
+    uint64_t tested_ms = answer_number(times, "restore_tested_ms"),
+             complete_ms = answer_number(times, "archive_complete_ms");
+
+    if (tested_ms != 0) {
+        printf("%sthe restore test last succeeded at %s\n", prefix, time_text(tested_ms).text);
+    }
+    if (complete_ms != 0) {
+        printf("%sthe archive is complete until %s\n", prefix, time_text(complete_ms).text);
+    }
+}
 
 static void print_findings(const struct doctor *d)
 {
@@ -1175,6 +1244,17 @@ static void print_findings(const struct doctor *d)
         unsigned count = d->count + d->other_nodes;
         printf("nothing found on %u node%s\n", count, count == 1 ? "" : "s");
     }
+    json_t *times = backup_times(d);
+    print_backup_times("", times);
+    json_decref(times);
+    const char *name;
+    json_object_foreach(d->named, name, times)
+    {
+        char prefix[DATABASE_NAME_MAX + 16];
+
+        snprintf(prefix, sizeof prefix, "database %s: ", name);
+        print_backup_times(prefix, times);
+    }
 }
 
 static void print_json(const struct doctor *d)
@@ -1190,7 +1270,10 @@ static void print_json(const struct doctor *d)
                                         "node", (json_int_t)finding->node, "what", finding->what, "why",
                                         rows[finding->check].why, "fix", finding->fix));
     }
-    answer_print(json_pack("{s:i,s:o}", "nodes", (int)(d->count + d->other_nodes), "findings", findings));
+    json_t *root = json_pack("{s:i,s:o,s:O*}", "nodes", (int)(d->count + d->other_nodes), "findings",
+                             findings, "databases", json_object_size(d->named) > 0 ? d->named : NULL);
+    json_object_update_new(root, backup_times(d));
+    answer_print(root);
 }
 
 static int read_ignored(struct doctor *d, struct error *e)

@@ -168,7 +168,7 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
     X(compact_bytes, "compact-bytes", OPTION_SIZE, "32M", 65536, INT64_C(1) << 40,                           \
       "bytes of new log after which the log is compacted", "")                                               \
     X(log_keep_bytes, "log-keep-bytes", OPTION_SIZE, "256M", 0, INT64_C(1) << 40,                            \
-      "log kept for members that are away; beyond that they get a snapshot; 0: no limit",                     \
+      "log kept for members that are away; beyond that they get a snapshot; 0: no limit",                    \
       "Raise it if members of a large database are away for long.")                                          \
     X(ballast_bytes, "ballast-bytes", OPTION_SIZE, "64M", 0, INT64_C(1) << 40,                               \
       "disk space to reserve, and to free when the disk is full; 0: none", "Lower it on a small disk.")      \
@@ -195,6 +195,8 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
       "make the backups on the leader, not on a follower", "")                                               \
     X(backup_log_every, "backup-log-every", OPTION_TIME, "10s", 0, 86400000,                                 \
       "interval at which new log entries are archived beside the backups; 0: never", "")                     \
+    X(backup_test_every, "backup-test-every", OPTION_TIME, "0", 0, INT64_C(31) * 86400000,                   \
+      "interval at which a node restores the backups aside, to test them; 0: never", "")                     \
     X(backup_key_file, "backup-key-file", OPTION_TEXT, "", 0, 4000,                                          \
       "file with the master key that encrypts the backups", "")                                              \
     X(backup_credentials, "backup-credentials", OPTION_TEXT, "", 0, 4000,                                    \
