@@ -66,14 +66,9 @@ static int write_piece(struct space *s, struct env_file *file, struct error *e)
 {
     uint64_t left = s->context->config->ballast_bytes - s->seen_ballast;
     size_t n = left < PIECE_BYTES ? (size_t)left : PIECE_BYTES;
-    uint8_t *zeros = calloc(1, n);
+    static uint8_t zeros[PIECE_BYTES]; /* never written, so it takes no memory */
 
-    if (zeros == NULL) {
-        return error_set(e, Q_NOMEM, "out of memory for a piece of %s", s->path);
-    }
-    int rv = env_write(s->context->env, file, s->seen_ballast, zeros, n, e);
-    free(zeros);
-    TRY(rv);
+    TRY(env_write(s->context->env, file, s->seen_ballast, zeros, n, e));
     TRY(env_sync(s->context->env, file, e)); /* many file systems allocate the blocks only now */
     s->seen_ballast += n;
     return 0;

@@ -333,6 +333,10 @@ static void replica_on_received(void *ctx, uint64_t from, uint8_t type, const ui
     if (rv != 0) {
         replica_log(r, "frame_refused from=%" PRIu64 " error=\"%s\"", from, e.text);
     }
+    if (r->idle.tick_us != 0 && env_now_us(r->config.env) >= r->idle.tick_us) {
+        r->idle.tick_us = 0;
+        env_timer_start(r->config.env, r->tick, 0);
+    }
 }
 
 static void on_peer_moved(void *ctx, uint64_t id, const char *address)
@@ -611,13 +615,30 @@ void replica_step_down(struct replica *r, void (*done)(void *ctx))
 
 /* ---- tick ---- */
 
+/* A wake-up costs more than a tick. So an idle replica sets its timer later, and ticks when a heartbeat has woken it
+ * anyway. */
+static void schedule_tick(struct replica *r)
+{
+    enum { IDLE_AFTER_US = 1000000 };
+    uint64_t now = env_now_us(r->config.env), last = consensus_last(r->context.consensus);
+
+    if (last != r->idle.last_index || consensus_leader(r->context.consensus) == 0 || r->context.stopping) {
+        r->idle.last_index = last;
+        r->idle.since_us = now;
+    }
+    bool is_idle = now - r->idle.since_us >= IDLE_AFTER_US;
+    r->idle.tick_us = is_idle ? now + UINT64_C(1000) * REPLICA_TICK_MS : 0;
+    env_timer_start(r->config.env, r->tick,
+                    operator_log_clock_tick(&r->clock, &r->context, is_idle ? REPLICA_IDLE_TICK_MS : REPLICA_TICK_MS));
+}
+
 void replica_on_tick(void *owner)
 {
     struct replica *r = replica_of(owner);
     if (r->context.dead) {
         return;
     }
-    env_timer_start(r->config.env, r->tick, operator_log_clock_tick(&r->clock, &r->context, REPLICA_TICK_MS));
+    schedule_tick(r);
     rpc_tick(r->context.rpc, consensus_leader(r->context.consensus));
     capacity_tick(&r->capacity);
     requests_tick(&r->requests);

@@ -30,7 +30,7 @@
 #include "cluster/snapshot/snapshot_sender.h"
 #include "raft_glue/applier.h"
 
-enum { REPLICA_MAGIC = 0x51c0de06, REPLICA_TICK_MS = 50 };
+enum { REPLICA_MAGIC = 0x51c0de06, REPLICA_TICK_MS = 50, REPLICA_IDLE_TICK_MS = 100 };
 
 struct replica {
     struct context context; /* first, so that the CTX of a callback points to both structs */
@@ -71,6 +71,10 @@ struct replica {
     struct installer installer;
     struct takes takes;
     struct env_timer *tick;
+    struct {
+        uint64_t last_index, since_us; /* the log has had this end, and a leader, since then */
+        uint64_t tick_us;              /* from then on a frame causes the next tick; 0: none does */
+    } idle;
     struct list waits; /* struct replica_wait */
 
     struct bootstrap_log bootstrap_log;
