@@ -7,15 +7,21 @@ python3 -c 'import yaml' || { echo "needs python3-yaml"; return 77; }
 python3 -c 'import json, sys, yaml; json.dump({o["kind"]: o for o in yaml.safe_load_all(sys.stdin)}, sys.stdout)' <"$SOURCE/packaging/kubernetes.yml" >objects
 pod_spec() { jq -r ".StatefulSet.spec.template.spec | $1" objects; }
 address() { echo "127.0.0.$((${1#quorate-} + 1))"; }
-start_pod() {
-    local words
+# pod_command POD [WORD...]: sets $words to this command, or that of the manifest, with the environment and the paths of that pod.
+pod_command() {
+    local command
+    command=$(if [ $# -gt 1 ]; then printf '%s\n' "${@:2}"; else pod_spec '"quorated", .containers[0].args[]'; fi)
     mapfile -t words < <({
         grep -oP 'QUORATE_\w+=\S+' "$SOURCE/packaging/Containerfile" && echo "QUORATE_LISTEN=0.0.0.0:7001" &&
-            pod_spec '.containers[0] | (.env[] | select(.value) | "\(.name)=\(.value)"), "quorated", .args[]'
+            pod_spec '.containers[0].env[] | select(.value) | "\(.name)=\(.value)"' && echo "$command"
     } | sed "s/\$(POD)/$1/g; s/0\.0\.0\.0:4001/$(address "$1"):$PORT/; s/0\.0\.0\.0:7001/$(address "$1"):$((PORT + 1))/
         s|/etc/quorate|$HOME/mounted|; s|/var/lib/quorate|$HOME/data-$1|")
-    mkdir -p "data-$1/lost+found"
-    env -u QUORATE_ENDPOINT -u QUORATE_CA_CERT -u QUORATE_USER -u QUORATE_PASSWORD "${words[@]}" >>"$1.log" 2>&1 &
+    words=(env -u QUORATE_ENDPOINT -u QUORATE_CA_CERT -u QUORATE_USER -u QUORATE_PASSWORD -u QUORATE_BACKUP_KEY_FILE "${words[@]}")
+}
+start_pod() {
+    local words
+    pod_command "$1" && mkdir -p "data-$1/lost+found"
+    "${words[@]}" >>"$1.log" 2>&1 &
     echo $! >"$1.pid"
 }
 stop_pod() { kill "$(cat "$1.pid")" && wait "$(cat "$1.pid")"; }
@@ -28,7 +34,7 @@ mount_secret() {
     for file in "$1"/*; do
         sed "s|/etc/quorate|$HOME/mounted|" "$file" | install -m "$(printf %o "$(pod_spec '.volumes[0].secret.defaultMode')")" /dev/stdin "$version/${file##*/}"
     done
-    ln -sf "$version"/* mounted
+    ln -sf "$version"/* mounted && find mounted -type l ! -lname "$version/*" -delete
 }
 kubectl() {
     case $* in
@@ -37,15 +43,30 @@ kubectl() {
     'apply -f packaging/kubernetes.yml') start_pod quorate-0 ;;
     'delete pvc/'*) stop_pod "${3#pod/}" && rm -r "${2#pvc/}" && start_pod "${3#pod/}" ;;
     'delete statefulset '*) for pod in quorate-*.pid; do [ ! -e "$pod" ] || { stop_pod "${pod%.pid}" && rm "$pod"; } || return; done ;;
-    'exec '*)
-        local words=("${@:4}")
-        words=("${words[@]//\/etc\/quorate/$HOME/mounted}") && "${words[@]//\/var\/lib\/quorate/$HOME/data-$2}"
-        ;;
+    'rollout restart statefulset quorate') for pod in quorate-{2,1,0}; do stop_pod $pod && start_pod $pod && all_ready || return; done ;;
+    'rollout status statefulset quorate') all_ready ;;
+    'exec '*) local words && pod_command "$2" "${@:4}" && "${words[@]}" ;;
     *) return 1 ;;
     esac
 }
-all_ready() { for pod in quorate-{0,1,2}; do eventually "probe $pod readiness" || return; done; }
+all_ready() { local pod && for pod in quorate-{0,1,2}; do eventually "probe $pod readiness" || return; done; }
 
 # pod_block TEXT: that block of the page, with the addresses of the pods. first_block [OPTION]: the one with quorate setup, which gets OPTION.
 pod_block() { block containers "$1" | sed -E "s/quorate-0.quorate.default.svc:/127.0.0.1:/"; }
 first_block() { block containers 'kubectl apply' | sed -E "1s/=quorate-([0-9])[^ ]*/=\$(address \1)/g; 1s/$/ --http-port $PORT --peer-port $((PORT + 1)) ${1:-}/"; }
+
+# install_pods [OPTION]: all three run, with the row PLANTED_row in the table t.
+install_pods() {
+    # shellcheck source=/dev/null
+    eval "$(first_block "$@")" && start_pod quorate-1 && start_pod quorate-2 && all_ready && . cluster/admin/env &&
+        eventually "quorate sql \"CREATE TABLE IF NOT EXISTS t AS SELECT 'PLANTED_row' AS x\""
+}
+
+# pod_rows: the table t as each pod has it.
+pod_rows() { for n in 1 2 3; do eventually "quorate sql --endpoint https://127.0.0.$n:$PORT --level none --list --no-header 'SELECT x FROM t'" || return; done | xargs; }
+
+# plain_pods: those whose volume shows that row.
+plain_pods() { { grep -rslaF PLANTED_row data-quorate-* || echo none; } | sed 's/^data-//; s|/.*||' | sort -u | xargs; }
+
+# rejoin: the last step of a restore or a recovery.
+rejoin() { eval "$(pod_block 'for pod in')" && start_pod quorate-1 && start_pod quorate-2 && members_are '1 voter 4 voter 5 voter' && all_ready; }
