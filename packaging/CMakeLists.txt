@@ -30,11 +30,17 @@ install(FILES ${CMAKE_CURRENT_BINARY_DIR}/quorate.pc DESTINATION ${CMAKE_INSTALL
 install(EXPORT quorateTargets NAMESPACE quorate:: DESTINATION ${CMAKE_INSTALL_LIBDIR}/cmake/quorate)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/quorateConfig.cmake ${CMAKE_CURRENT_BINARY_DIR}/quorateConfigVersion.cmake
     DESTINATION ${CMAKE_INSTALL_LIBDIR}/cmake/quorate)
+
+function(install_unit UNIT UNIT_ETC UNIT_STATE UNIT_PRIVATE_USERS UNIT_DESCRIPTION)
+    configure_file(quorated.service.in ${UNIT}.service @ONLY)
+    install(FILES ${CMAKE_CURRENT_BINARY_DIR}/${UNIT}.service DESTINATION lib/systemd/system COMPONENT server)
+endfunction()
+
 if(QUORATE_PROGRAMS)
     install(TARGETS quorated COMPONENT server)
     install(TARGETS quorate COMPONENT client)
-    configure_file(quorated.service.in quorated.service @ONLY)
-    install(FILES ${CMAKE_CURRENT_BINARY_DIR}/quorated.service DESTINATION lib/systemd/system COMPONENT server)
+    install_unit(quorated /etc/quorate quorate no "Quorate node")
+    install_unit(quorated@ /etc/quorate/%i quorate-%i yes "Quorate node of the database %i")
     # The pages that messages name, with the files that they link to. Either package can be installed alone.
     foreach(component server client)
         install(CODE "set(PAGES_DIR \"${CMAKE_INSTALL_DATADIR}/doc/quorate-${component}\")" COMPONENT ${component})

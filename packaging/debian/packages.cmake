@@ -20,7 +20,7 @@ set(CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS "adduser, debconf (>= 0.5) | debconf-2.0
 set(CPACK_DEBIAN_SERVER_PACKAGE_RECOMMENDS "quorate-client, libcurl4, ca-certificates")
 set(CPACK_DEBIAN_SERVER_DESCRIPTION "node of a replicated SQLite database
 Quorate keeps one SQLite database identical on several machines through a Raft
-log. This package has the daemon quorated and its systemd unit.")
+log. This package has the daemon quorated and its systemd units.")
 foreach(script postinst prerm postrm templates)
     list(APPEND CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_SOURCE_DIR}/debian/${script})
 endforeach()
