@@ -43,7 +43,7 @@ kubectl() {
     'apply -f packaging/kubernetes.yml') start_pod quorate-0 ;;
     'delete pvc/'*) stop_pod "${3#pod/}" && rm -r "${2#pvc/}" && start_pod "${3#pod/}" ;;
     'delete statefulset '*) for pod in quorate-*.pid; do [ ! -e "$pod" ] || { stop_pod "${pod%.pid}" && rm "$pod"; } || return; done ;;
-    'rollout restart statefulset quorate') for pod in quorate-{2,1,0}; do stop_pod $pod && start_pod $pod && all_ready || return; done ;;
+    'rollout restart statefulset quorate') for pod in quorate-{2,1,0}; do stop_pod "$pod" && start_pod "$pod" && all_ready || return; done ;;
     'rollout status statefulset quorate') all_ready ;;
     'exec '*) local words && pod_command "$2" "${@:4}" && "${words[@]}" ;;
     *) return 1 ;;
