@@ -16,6 +16,7 @@
 
 #include "backup/backup_place.h"
 #include "backup/backups.h"
+#include "backup/restore_test.h"
 #include "backup/s3/credentials.h"
 #include "base/log_line.h"
 #include "base/object.h"
@@ -54,6 +55,7 @@
 #include "node/version.h"
 #include "storage/engine/gate.h"
 #include "storage/sql/build.h"
+#include "storage/sqlite/memory_watch.h"
 #include "storage/sqlite/vfs_layer.h"
 
 enum {
@@ -794,6 +796,7 @@ static void put_status(void *ctx, struct json *j)
     start_figures_put_status(node_start_figures(node), j);
     if (node->backups != NULL) {
         backups_put_status(node->backups, j);
+        restore_test_put_status(node->replica, j);
     }
     for (unsigned i = 0; i < PORTS; i++) {
         if (node->certificates[i] != NULL) {
@@ -815,6 +818,11 @@ static void put_metric_history(void *ctx, struct json *j)
 static int rotate_key(void *ctx, struct error *e)
 {
     return encryption_rotate(node_of(ctx)->encryption, NULL, e);
+}
+
+static bool drop_copies(void *ctx)
+{
+    return restore_test_cancel(node_of(ctx)->replica);
 }
 
 static void put_events(void *ctx, struct json *j, uint64_t after)
@@ -902,6 +910,8 @@ static int open_backups(struct quorate *node, struct error *e)
         backups_metrics(node->backups, &node->metrics);
         credentials_watch(node->reload, config.credentials_file);
     }
+    restore_test_start(node->replica, node->backups, (uint64_t)options_number(o, OPTION_backup_test_every),
+                       &node->metrics);
     return 0;
 }
 
@@ -1065,6 +1075,7 @@ static int open_api(struct quorate *node, struct error *e)
         .put_events = put_events,
         .put_metric_history = put_metric_history,
         .rotate_key = rotate_key,
+        .drop_copies = drop_copies,
         .ctx = node,
     };
 
@@ -1363,6 +1374,7 @@ int node_start(const struct options *options, const struct node_hooks *hooks, st
         return error_set(e, Q_NOMEM, "out of memory for a node");
     }
     pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
+    memory_watch_install();
     rv = start(node, options, hooks, e);
     if (rv != 0) {
         node_close(node);

@@ -76,6 +76,7 @@ struct doctor {
     unsigned count; /* nodes */
     struct doctor_node nodes[DOCTOR_NODES_MAX];
     unsigned other_nodes;        /* of the named databases */
+    json_t *named;               /* for each of them, the times of its restore test and its archive */
     bool ignored[DOCTOR_CHECKS]; /* not wanted */
     unsigned found;
     struct doctor_finding finding[DOCTOR_FINDINGS_MAX];
