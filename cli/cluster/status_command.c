@@ -362,13 +362,16 @@ static int print_all(const struct args *a, const struct cluster_view *view, cons
 {
     bool has_named = json_array_size(named->rows) > 0;
 
+    if (view == NULL && !has_named) {
+        return 0;
+    }
     if (args_flag(a, "json")) {
-        json_t *root = view != NULL ? json_of(view) : has_named ? json_object() : NULL;
+        json_t *root = view != NULL ? json_of(view) : json_object();
 
         if (has_named) {
             json_object_set(root, "databases", named->rows);
         }
-        return root != NULL ? answer_print(root) : 0;
+        return answer_print(root);
     }
     TRY(view != NULL ? print_table(view, e) : 0);
     printf("%s", has_named && view != NULL ? "\n" : "");

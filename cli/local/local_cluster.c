@@ -190,8 +190,9 @@ int local_cluster_save(const struct local_cluster *c, struct error *e)
     put_path(c, "cluster.json", path);
     rv = local_write_file(path, e, "%s", text);
     free(text);
+    TRY(rv);
     put_path(c, DATABASE_ENDPOINTS, path);
-    return rv == 0 ? local_write_file(path, e, "%s\n", local_cluster_urls(c, urls)) : rv;
+    return local_write_file(path, e, "%s\n", local_cluster_urls(c, urls));
 }
 
 static int plan_nodes(struct local_cluster *c, const struct local_plan *plan, struct error *e)

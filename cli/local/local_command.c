@@ -588,7 +588,9 @@ static int visit_all(const struct args *a,
     }
     databases_close(&folders);
     local_cluster_close(&c);
-    rv = rv == 0 ? visit_named(a, visit, ctx, e) : rv;
+    if (rv == 0) {
+        rv = visit_named(a, visit, ctx, e);
+    }
     return rv == Q_INVALID ? OUTCOME_USAGE : rv;
 }
 

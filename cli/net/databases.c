@@ -186,7 +186,8 @@ static int log_in(const char *dir, const char *name, struct error *e)
     }
     int rv = credentials_use("admin", password, e);
     explicit_bzero(password, sizeof password);
-    return rv == 0 ? trust_use(path_of(dir, name, "ca.pem", path), e) : rv;
+    TRY(rv);
+    return trust_use(path_of(dir, name, "ca.pem", path), e);
 }
 
 static int connect_to(const struct args *a, const char *dir, const char *name, struct client **ret_client,

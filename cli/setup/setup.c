@@ -432,7 +432,8 @@ static int follow_model(const struct setup *s, struct buf *text, struct error *e
         put_line(text, "backup-dir", dir);
     }
     options_close(&o);
-    return rv == 0 ? inherit(s, s->model, text, e) : rv;
+    TRY(rv);
+    return inherit(s, s->model, text, e);
 }
 
 static int put_configuration(struct setup *s, const struct setup_node *node, const char *name,

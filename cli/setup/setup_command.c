@@ -94,9 +94,11 @@ static int check_port(const struct run *r, const struct setup *s, unsigned port,
     if (port > UINT16_MAX) {
         return error_set(e, Q_TOO_BIG, "no higher port is left: use --http-port and --peer-port");
     }
-    return owner == NULL ? 0
-                         : error_set(e, Q_CONFLICT, "port %u belongs to the %sdatabase %s", port,
-                                     owner->state == SETUP_DROPPED ? "dropped " : "", name_of(owner));
+    if (owner == NULL) {
+        return 0;
+    }
+    return error_set(e, Q_CONFLICT, "port %u belongs to the %sdatabase %s", port,
+                     owner->state == SETUP_DROPPED ? "dropped " : "", name_of(owner));
 }
 
 /* The database whose nodes write their backups to FROM; else the default one. */

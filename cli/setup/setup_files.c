@@ -193,7 +193,9 @@ int setup_put_ca(struct setup_files *f, struct error *e)
         struct buf ca;
         int rv = setup_files_get(&top, "ca.pem", &ca, e);
 
-        rv = rv == 0 ? setup_files_put(f, "ca.pem", SETUP_GROUP, true, &ca, e) : rv;
+        if (rv == 0) {
+            rv = setup_files_put(f, "ca.pem", SETUP_GROUP, true, &ca, e);
+        }
         buf_close(&ca);
         return rv;
     }

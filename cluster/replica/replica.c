@@ -615,8 +615,8 @@ void replica_step_down(struct replica *r, void (*done)(void *ctx))
 
 /* ---- tick ---- */
 
-/* A wake-up costs more than a tick. So an idle replica sets its timer later, and ticks when a heartbeat has woken it
- * anyway. */
+/* A wake-up costs more than a tick. So an idle replica sets its timer later, and ticks when a heartbeat has
+ * woken it anyway. */
 static void schedule_tick(struct replica *r)
 {
     enum { IDLE_AFTER_US = 1000000 };
@@ -628,8 +628,9 @@ static void schedule_tick(struct replica *r)
     }
     bool is_idle = now - r->idle.since_us >= IDLE_AFTER_US;
     r->idle.tick_us = is_idle ? now + UINT64_C(1000) * REPLICA_TICK_MS : 0;
-    env_timer_start(r->config.env, r->tick,
-                    operator_log_clock_tick(&r->clock, &r->context, is_idle ? REPLICA_IDLE_TICK_MS : REPLICA_TICK_MS));
+    env_timer_start(
+        r->config.env, r->tick,
+        operator_log_clock_tick(&r->clock, &r->context, is_idle ? REPLICA_IDLE_TICK_MS : REPLICA_TICK_MS));
 }
 
 void replica_on_tick(void *owner)

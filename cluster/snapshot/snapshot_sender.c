@@ -123,8 +123,9 @@ static int load_chunk(struct snapshot_sender *s, const struct snapshot_question 
                            ret_n, e);
 
     if (rv != Q_NOT_FOUND) {
+        TRY(rv);
         buf_clear(&s->encoded);
-        return rv == 0 ? chunk_encode(s->plain, *ret_n, &s->encoded, e) : rv;
+        return chunk_encode(s->plain, *ret_n, &s->encoded, e);
     }
     TRY(chunk_store_read(s->context->env, s->context->config->dir, &q->name, &s->encoded, e));
     return chunk_decode(s->encoded.data, s->encoded.len, &q->name, s->plain, ret_n, e);

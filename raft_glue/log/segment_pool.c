@@ -46,9 +46,10 @@ void *segment_memory(size_t bytes)
     return posix_memalign(&p, ENV_BLOCK, bytes) == 0 ? p : NULL;
 }
 
-static int fill_with_zeros(struct env *env, struct env_file *file, const uint8_t *zeros, uint64_t bytes,
-                           struct error *e)
+static int fill_with_zeros(struct env *env, struct env_file *file, uint64_t bytes, struct error *e)
 {
+    static uint8_t zeros[ZERO_CHUNK]; /* never written, so it takes no memory */
+
     for (uint64_t at = 0; at < bytes; at += ZERO_CHUNK) {
         size_t n = bytes - at < ZERO_CHUNK ? (size_t)(bytes - at) : ZERO_CHUNK;
         TRY(env_write(env, file, at, zeros, n, e));
@@ -58,17 +59,10 @@ static int fill_with_zeros(struct env *env, struct env_file *file, const uint8_t
 
 static int write_zeros(struct env *env, const char *path, uint64_t bytes, struct error *e)
 {
-    uint8_t *zeros = calloc(1, ZERO_CHUNK);
     struct env_file *file;
-    if (zeros == NULL) {
-        return error_set(e, Q_NOMEM, "out of memory for a zero-filled segment");
-    }
-    int rv = env_open(env, path, ENV_CREATE | ENV_WRITE, &file, e);
-    if (rv == 0) {
-        rv = fill_with_zeros(env, file, zeros, bytes, e);
-        env_close(env, file);
-    }
-    free(zeros);
+    TRY(env_open(env, path, ENV_CREATE | ENV_WRITE, &file, e));
+    int rv = fill_with_zeros(env, file, bytes, e);
+    env_close(env, file);
     return rv;
 }
 
