@@ -142,8 +142,8 @@ class Browser:
     def type(self, text: str) -> None:
         self.call("Input.insertText", text=text)
 
-    def picture(self, path: str) -> None:
-        height = self.value("document.documentElement.scrollHeight")
+    def picture(self, path: str, height: int = 0) -> None:
+        height = height or self.value("document.documentElement.scrollHeight")
         width = self.value("document.documentElement.clientWidth")
         data = self.call("Page.captureScreenshot", captureBeyondViewport=True,
                          clip={"x": 0, "y": 0, "width": width, "height": height, "scale": 1})["data"]
