@@ -95,6 +95,14 @@ static bool has_database(const struct args *a, const char *name)
            setup_files_has(&(struct setup_files){.dir = dir}, "cluster.json");
 }
 
+static int take_access(const struct args *a, const char *name, const struct local_cluster *c, struct error *e)
+{
+    if (name != NULL && c->tls && !args_given(a, "user") && !args_given(a, "token-file")) {
+        free(credentials_replace(NULL)); /* the login in the environment is for another database */
+    }
+    return local_access_take(c, e);
+}
+
 /* That database, to be closed also after an error. Its nodes start with that program, unless --quorated
  * chose one. */
 static int local_load(const struct args *a, const char *name, struct local_cluster *ret_cluster,
@@ -117,10 +125,7 @@ static int local_load(const struct args *a, const char *name, struct local_clust
     if (rv != 0) {
         return rv;
     }
-    if (name != NULL && !args_given(a, "user") && !args_given(a, "token-file")) {
-        credentials_forget(); /* those of the environment are for another database */
-    }
-    return local_access_take(ret_cluster, e);
+    return take_access(a, name, ret_cluster, e);
 }
 
 /* Calls VISIT for each named database in --dir, unless --database chooses one. */
@@ -366,7 +371,6 @@ static int local_create(const struct args *a, const char *dir, struct local_clus
     }
     if (databases_chosen(a) != NULL) {
         plan_named(a, &plan);
-        credentials_forget();
     }
     for (unsigned i = a->tail; i < a->word_count;
          i++) { /* one that is not UTF-8 is refused by local_create() */
@@ -532,7 +536,7 @@ static int start_new(const struct args *a, const char *dir, struct local_cluster
     TRY(local_create(a, dir, c, e));
     int rv = restores ? restore_first(a, c, e) : 0;
     if (rv == 0) {
-        rv = local_access_take(c, e);
+        rv = take_access(a, databases_chosen(a), c, e);
     }
     if (rv == 0) { /* the nodes of a copy need as long as its size says */
         rv = start_all(

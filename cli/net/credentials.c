@@ -20,10 +20,12 @@ const char *credentials_header(void)
     return header;
 }
 
-void credentials_forget(void)
+char *credentials_replace(char *next)
 {
-    free(header);
-    header = NULL;
+    char *earlier = header;
+
+    header = next;
+    return earlier;
 }
 
 /* ---- the header ---- */

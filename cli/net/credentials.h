@@ -26,7 +26,8 @@ int credentials_ask(const char *prompt, bool twice, char ret_text[CREDENTIALS_TE
 
 /* These from now on. Errors: as credentials_take(). */
 int credentials_use(const char *name, const char *password, struct error *e);
-/* None from now on. */
-void credentials_forget(void);
+/* From now on the header is NEXT, which is given; NULL: there is none. Returns the earlier one, to be freed.
+ */
+char *credentials_replace(char *next);
 
 #endif

@@ -145,13 +145,14 @@ static int set_variables(const char *dir, const char *name, struct error *e)
         return error_set(e, Q_NOT_FOUND, "%.300s has no database \"%s\"", dir,
                          name != NULL ? name : DATABASE_DEFAULT);
     }
-    bool has_login = input_line(path_of(dir, name, "admin/password", path), password, sizeof password);
     set_variable("QUORATE_ENDPOINT", urls);
-    set_variable("QUORATE_TOKEN", NULL);
-    set_variable("QUORATE_USER", has_login ? "admin" : NULL);
-    set_variable("QUORATE_PASSWORD", has_login ? password : NULL);
-    explicit_bzero(password, sizeof password);
-    set_variable("QUORATE_CA_CERT", access(path_of(dir, name, "ca.pem", path), F_OK) == 0 ? path : NULL);
+    if (input_line(path_of(dir, name, "admin/password", path), password, sizeof password)) {
+        set_variable("QUORATE_TOKEN", NULL);
+        set_variable("QUORATE_USER", "admin");
+        set_variable("QUORATE_PASSWORD", password);
+        set_variable("QUORATE_CA_CERT", path_of(dir, name, "ca.pem", path));
+        explicit_bzero(password, sizeof password);
+    }
     if (access(path_of(dir, name, "backup.key", path), F_OK) == 0) {
         set_variable("QUORATE_BACKUP_KEY_FILE", path);
     }
@@ -180,7 +181,7 @@ static int log_in(const char *dir, const char *name, struct error *e)
 {
     char path[FILE_PATH_MAX], password[CREDENTIALS_TEXT_MAX];
 
-    credentials_forget();
+    free(credentials_replace(NULL));
     if (!input_line(path_of(dir, name, "admin/password", path), password, sizeof password)) {
         return 0;
     }
@@ -216,6 +217,7 @@ int databases_visit(const struct args *a, const struct client *client,
         args_given(a, "token-file") || !find_directory(dir) || !has_one_of(dir, NULL, &client->endpoints)) {
         return 0;
     }
+    char *login = credentials_replace(NULL);
     databases_scan(dir, false, &folders);
     for (unsigned i = 0; rv == 0 && i < folders.count; i++) {
         const char *name = folders.entry[i]->d_name + 1;
@@ -228,8 +230,9 @@ int databases_visit(const struct args *a, const struct client *client,
         client_free(own);
     }
     if (rv == 0 && folders.count > 0) {
-        rv = log_in(dir, NULL, e);
+        rv = log_in(dir, NULL, e); /* for its CA */
     }
+    free(credentials_replace(login));
     databases_close(&folders);
     return rv;
 }
