@@ -1,6 +1,5 @@
 /* account hash, account token: values for the file of accounts. */
 #include <jansson.h>
-#include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,8 +10,6 @@
 #include "cli/net/credentials.h"
 #include "cli/setup/setup_files.h"
 #include "http/access/accounts.h"
-
-enum { TOKEN_BYTES = 32 };
 
 static int run_hash(const struct args *a, struct error *e)
 {
@@ -65,8 +62,7 @@ static int list_permissions(const struct args *a, char **ret_json, struct error 
 static int run_token(const struct args *a, struct error *e)
 {
     const char *name = a->words[0];
-    unsigned char bytes[TOKEN_BYTES], digest[crypto_hash_sha256_BYTES];
-    char token[2 * sizeof bytes], hash[2 * sizeof digest + 1];
+    char token[ACCOUNT_TOKEN_MAX], hash[ACCOUNT_HASH_MAX];
     char *permissions = NULL;
     struct stat st;
 
@@ -74,16 +70,10 @@ static int run_token(const struct args *a, struct error *e)
         error_set(e, Q_INVALID, "the name of an account has no colon, quote or backslash");
         return OUTCOME_USAGE;
     }
-    if (sodium_init() < 0) {
-        return error_set(e, Q_IO, "there are no random numbers");
-    }
+    TRY(account_token(token, hash, e));
     if (list_permissions(a, &permissions, e) != 0) {
         return e->code == Q_INVALID ? OUTCOME_USAGE : (int)e->code;
     }
-    randombytes_buf(bytes, sizeof bytes);
-    sodium_bin2base64(token, sizeof token, bytes, sizeof bytes, sodium_base64_VARIANT_URLSAFE_NO_PADDING);
-    crypto_hash_sha256(digest, (const unsigned char *)token, strlen(token));
-    sodium_bin2hex(hash, sizeof hash, digest, sizeof digest);
     if (fstat(STDOUT_FILENO, &st) == 0 && S_ISREG(st.st_mode)) {
         fchmod(STDOUT_FILENO, SETUP_OWNER); /* as --token-file demands it; which says so if this fails */
     }

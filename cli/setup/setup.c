@@ -778,7 +778,8 @@ static int put_common(struct setup *s, struct error *e)
     TRY(setup_put_ca(&s->files, e));
     TRY(setup_put_accounts(&s->files, e));
     if (args_given(a, "account")) {
-        return setup_add_account(&s->files, args_text(a, "account"), args_text(a, "perms"), e);
+        return setup_add_account(&s->files, args_text(a, "account"), args_text(a, "perms"),
+                                 args_flag(a, "token"), e);
     }
     return 0;
 }

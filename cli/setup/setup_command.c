@@ -382,8 +382,9 @@ static int check_options(const struct args *a, struct error *e)
             e, Q_INVALID,
             "use only one of --account, --drop, --list, --remove, --renew, --replace and --restore");
     }
-    if (args_given(a, "perms") && !args_given(a, "account")) {
-        return error_set(e, Q_INVALID, "--perms goes with --account NAME");
+    if ((args_given(a, "perms") || args_flag(a, "token")) && !args_given(a, "account")) {
+        return error_set(e, Q_INVALID, "%s goes with --account NAME",
+                         args_flag(a, "token") ? "--token" : "--perms");
     }
     if (!restores && (args_given(a, "backup-key-file") || args_given(a, "backup-credentials"))) {
         return error_set(e, Q_INVALID, "--backup-key-file and --backup-credentials go with --restore");
@@ -560,6 +561,7 @@ static const struct args_option options[] = {
      .help = "with --restore: these keys of an object store in place of those in quorated.ini"},
     {"encrypt", .help = "write master keys, and the options that encrypt the nodes' files and the backups"},
     {"account", ARGS_TEXT, "NAME", .help = "add an account with a new password"},
+    {"token", .help = "that account gets a token in place of a password, in DIR/admin/NAME.token"},
     {"perms", ARGS_LIST, "LIST", "query,status,ui",
      .help = "permissions of that account; by default it can only read"},
     {"trial", .help = "all nodes run on this machine, at 127.0.0.1, 127.0.0.2, ..., with their data in DIR"},

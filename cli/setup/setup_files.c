@@ -127,7 +127,7 @@ int setup_files_delete(const struct setup_files *f, const char *name, struct err
 
 /* ---- what they hold ---- */
 
-enum { RANDOM_MAX = 32, PASSWORD_BYTES = 15, CA_DAYS = 3650, DAY_S = 86400 };
+enum { RANDOM_MAX = 32, PASSWORD_BYTES = 15, TOKEN_BYTES = 32, CA_DAYS = 3650, DAY_S = 86400 };
 
 int setup_put_random(struct setup_files *f, const char *name, size_t n, struct error *e)
 {
@@ -267,13 +267,13 @@ int setup_put_accounts(struct setup_files *f, struct error *e)
 }
 
 /* TEXT becomes the accounts OLD with one more in the first line; the others stay as they are written. */
-static void put_with_account(struct buf *text, const char *old, const char *name, const char *hash,
-                             const char *perms)
+static void put_with_account(struct buf *text, const char *old, const char *name, const char *field,
+                             const char *hash, const char *perms)
 {
     const char *rest = old + strcspn(old, "[") + 1;
 
     buf_clear(text);
-    buf_printf(text, "[\n  {\"username\": \"%s\", \"password\": \"%s\", \"perms\": [", name, hash);
+    buf_printf(text, "[\n  {\"username\": \"%s\", \"%s\": \"%s\", \"perms\": [", name, field, hash);
     for (const char *between = ""; *(perms += strspn(perms, ", ")) != '\0'; between = ", ") {
         int n = (int)strcspn(perms, ", ");
         buf_printf(text, "%s\"%.*s\"", between, n, perms);
@@ -298,28 +298,46 @@ static int check_accounts(const struct buf *text, const char *absent, struct err
     return rv;
 }
 
-/* OLD is the text of accounts.json, and TEXT receives the new one. FILE is the name of the password file. */
-static int write_account(struct setup_files *f, const char *name, const char *perms, const char *file,
-                         const struct buf *old, struct buf *text, struct error *e)
+/* Replaces the file: an account that was deleted and is added again must not get its old token back. */
+static int put_token(struct setup_files *f, const char *file, char ret_hash[ACCOUNT_HASH_MAX],
+                     struct error *e)
+{
+    char token[ACCOUNT_TOKEN_MAX];
+
+    TRY(account_token(token, ret_hash, e));
+    return setup_put_line(f, file, token, e);
+}
+
+/* OLD is the text of accounts.json, and TEXT receives the new one. FILE receives the password or the token.
+ */
+static int write_account(struct setup_files *f, const char *name, const char *perms, bool has_token,
+                         const char *file, const struct buf *old, struct buf *text, struct error *e)
 {
     char hash[ACCOUNT_HASH_MAX];
 
     TRY(check_accounts(old, name, e));
-    put_with_account(text, (const char *)old->data, name, "none yet", perms);
+    put_with_account(text, (const char *)old->data, name, "password", "none yet", perms);
     TRY(check_accounts(text, NULL, e)); /* before a password is written */
-    TRY(setup_put_random(f, file, PASSWORD_BYTES, e));
-    TRY(hash_password_file(f, file, hash, e));
-    put_with_account(text, (const char *)old->data, name, hash, perms);
+    if (has_token) {
+        TRY(put_token(f, file, hash, e));
+    } else {
+        TRY(setup_put_random(f, file, PASSWORD_BYTES, e));
+        TRY(hash_password_file(f, file, hash, e));
+    }
+    put_with_account(text, (const char *)old->data, name, has_token ? "token_sha256" : "password", hash,
+                     perms);
     return setup_files_put(f, "accounts.json", SETUP_GROUP, true, text, e);
 }
 
-int setup_add_account(struct setup_files *f, const char *name, const char *perms, struct error *e)
+int setup_add_account(struct setup_files *f, const char *name, const char *perms, bool has_token,
+                      struct error *e)
 {
     char file[NAME_MAX];
     struct buf old, text;
 
     if (name[0] == '\0' || strpbrk(name, "\"\\:/* ") != NULL || strpbrk(perms, "\"\\") != NULL ||
-        snprintf(file, sizeof file, "admin/%s.password", name) >= (int)sizeof file) {
+        snprintf(file, sizeof file, "admin/%s.%s", name, has_token ? "token" : "password") >=
+            (int)sizeof file) {
         return error_set(
             e, Q_INVALID,
             "invalid account \"%.100s\" or permissions: use letters, digits, \".\", \"-\", \"_\"", name);
@@ -327,7 +345,7 @@ int setup_add_account(struct setup_files *f, const char *name, const char *perms
     buf_init(&text, SETUP_TEXT_MAX);
     int rv = setup_files_get(f, "accounts.json", &old, e);
     if (rv == 0) {
-        rv = write_account(f, name, perms, file, &old, &text, e);
+        rv = write_account(f, name, perms, has_token, file, &old, &text, e);
     }
     buf_close(&old);
     buf_close(&text);
@@ -383,4 +401,19 @@ int account_hash(const char *password, char ret_hash[ACCOUNT_HASH_MAX], struct e
                                                    HASH_BYTES_OF_MEMORY) == 0
                ? 0
                : error_set(e, Q_NOMEM, "out of memory for a hash");
+}
+
+int account_token(char ret_token[ACCOUNT_TOKEN_MAX], char ret_hash[ACCOUNT_HASH_MAX], struct error *e)
+{
+    unsigned char bytes[TOKEN_BYTES], digest[crypto_hash_sha256_BYTES];
+
+    if (sodium_init() < 0) {
+        return error_set(e, Q_IO, "there are no random numbers");
+    }
+    randombytes_buf(bytes, sizeof bytes);
+    sodium_bin2base64(ret_token, ACCOUNT_TOKEN_MAX, bytes, sizeof bytes,
+                      sodium_base64_VARIANT_URLSAFE_NO_PADDING);
+    crypto_hash_sha256(digest, (const unsigned char *)ret_token, strlen(ret_token));
+    sodium_bin2hex(ret_hash, ACCOUNT_HASH_MAX, digest, sizeof digest);
+    return 0;
 }

@@ -50,16 +50,21 @@ int setup_put_certificate(struct setup_files *f, const char *name, const char *k
  * nodes know. */
 int setup_put_accounts(struct setup_files *f, struct error *e);
 /* Adds the account NAME to accounts.json, with PERMS, a list with commas, and the password in
- * admin/NAME.password. Errors: also Q_INVALID, for the name or a permission; Q_CONFLICT it is there. */
-int setup_add_account(struct setup_files *f, const char *name, const char *perms, struct error *e);
+ * admin/NAME.password, or with HAS_TOKEN a new token in admin/NAME.token. Errors: also Q_INVALID, for the
+ * name or a permission; Q_CONFLICT it is there. */
+int setup_add_account(struct setup_files *f, const char *name, const char *perms, bool has_token,
+                      struct error *e);
 /* NAME is a file for a shell with what the administrator needs for ENDPOINTS; CA is the file with the CA.
  * Replaces it. */
 int setup_put_env(struct setup_files *f, const char *name, const char *endpoints, const char *ca,
                   struct error *e);
 
-enum { ACCOUNT_HASH_MAX = 128 };
+enum { ACCOUNT_HASH_MAX = 128, ACCOUNT_TOKEN_MAX = 64 };
 
 /* The Argon2id hash of PASSWORD, terminated. Takes about 50 ms. Errors: Q_NOMEM. */
 int account_hash(const char *password, char ret_hash[ACCOUNT_HASH_MAX], struct error *e);
+/* A new token that needs no quotes in a URL, and its SHA-256 in hexadecimal, both terminated. Errors: Q_IO.
+ */
+int account_token(char ret_token[ACCOUNT_TOKEN_MAX], char ret_hash[ACCOUNT_HASH_MAX], struct error *e);
 
 #endif

@@ -436,10 +436,10 @@ static void print_account(struct steps *t, const struct setup *s, const char *na
 {
     const struct word shown = word(s->dir);
     const char *dir = shown.text;
+    const char *kind = args_flag(s->args, "token") ? "token" : "password";
 
-    printf(
-        "\nThe account %s has the password in %s/admin/%s.password. The nodes read it within 10 seconds%s\n",
-        name, dir, name, s->trial ? "." : " after:");
+    printf("\nThe account %s has the %s in %s/admin/%s.%s. The nodes read it within 10 seconds%s\n", name,
+           kind, dir, name, kind, s->trial ? "." : " after:");
     for (const struct setup_node *node = s->node; !s->trial && node < s->node + s->count; node++) {
         here(t, "scp %s/%s/accounts.json root@%s:%s/", dir, node->name, node->host, s->etc);
     }
