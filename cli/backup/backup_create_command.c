@@ -15,7 +15,8 @@
 
 static const struct args_option create_options[] = {
     COMMAND_QUIET,
-    {"to", ARGS_TEXT, "DIR", .help = "directory for the backups, created if need be; or s3://BUCKET/PREFIX"},
+    {"to", ARGS_TEXT, "DIR",
+     .help = "directory for the backups, which is created if its parent exists; or s3://BUCKET/PREFIX"},
     {"from", ARGS_TEXT, "WHOM", "any", 0, 0,
      "node to copy from: any (a follower, else the leader), follower, leader or a URL"},
     RATE_OPTION,

@@ -203,9 +203,7 @@ int steps_restore(struct steps *t, const struct setup *s, struct error *e)
     }
     printf("\n");
     if (!backup_place_is_object_store(from)) {
-        printf("Each machine needs the same %s. If its quorated.ini has backup-dir, set that to a new "
-               "directory. ",
-               from);
+        printf("Each machine needs the same %s. ", from);
     }
     printf("%sThen:\n", t->moment[0] == '\0' ? "For an earlier moment, add --at or --before. " : "");
     for (const struct setup_node *node = s->node; rv == 0 && node < end; node++) {
@@ -436,10 +434,10 @@ static void print_account(struct steps *t, const struct setup *s, const char *na
 {
     const struct word shown = word(s->dir);
     const char *dir = shown.text;
+    const char *kind = args_flag(s->args, "token") ? "token" : "password";
 
-    printf(
-        "\nThe account %s has the password in %s/admin/%s.password. The nodes read it within 10 seconds%s\n",
-        name, dir, name, s->trial ? "." : " after:");
+    printf("\nThe account %s has the %s in %s/admin/%s.%s. The nodes read it within 10 seconds%s\n", name,
+           kind, dir, name, kind, s->trial ? "." : " after:");
     for (const struct setup_node *node = s->node; !s->trial && node < s->node + s->count; node++) {
         here(t, "scp %s/%s/accounts.json root@%s:%s/", dir, node->name, node->host, s->etc);
     }

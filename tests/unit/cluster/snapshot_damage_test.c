@@ -6,8 +6,14 @@
 
 CLUSTER_TEST(a_chunk_that_is_damaged_at_its_source_is_found_and_taken_again, snapshot_set_up)
 {
-    struct group_node *away = snapshot_under_way(2000, 300 * 1024, 1);
-    struct group_node *source = &cluster.nodes[status_of(away).snapshot_transfer.peer - 1];
+    struct replica_take stored; /* as for a backup; a member gets this one, too */
+    struct error e;
+
+    scene.rows = 2000;
+    snapshot_start(3);
+    struct group_node *away = snapshot_send_away(), *source = cluster_leader();
+    assert_int_equal(snapshot_take(source, &stored, &e), 0);
+    group_boot(away);
     snapshot_flip(source, "/node/chunks/", 5000);
     snapshot_installed(away);
     assert_true(cluster_said(source, "image_damaged", NULL) >= 1);
