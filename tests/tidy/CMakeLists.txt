@@ -14,6 +14,8 @@ foreach(rule advice alerts containers figures functions links lists messages tab
     add_test(NAME tidy_${rule} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/documents ${rule} ${CMAKE_SOURCE_DIR})
     set_tests_properties(tidy_${rule} PROPERTIES LABELS tidy TIMEOUT 300)
 endforeach()
+add_test(NAME tidy_blocks COMMAND ${CMAKE_SOURCE_DIR}/tests/scripts/page_commands ${CMAKE_SOURCE_DIR})
+set_tests_properties(tidy_blocks PROPERTIES LABELS tidy TIMEOUT 300)
 foreach(rule abilities conditionals core layers names public reasons rings)
     add_test(NAME tidy_${rule} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/structure ${rule} ${CMAKE_SOURCE_DIR})
     set_tests_properties(tidy_${rule} PROPERTIES LABELS tidy TIMEOUT 300)
