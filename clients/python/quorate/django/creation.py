@@ -4,18 +4,13 @@ from __future__ import annotations
 
 import atexit
 import contextlib
-import os
-import re
-import shutil
-import subprocess
 import sys
-import tempfile
 
 from django.core.exceptions import ImproperlyConfigured
 from django.db.backends.sqlite3 import creation
 
 import quorate
-from quorate import endpoints
+from quorate import endpoints, testing
 
 # A TestCase is one transaction.
 _NODE_FLAGS = ("--transaction-timeout", "1h")
@@ -74,23 +69,11 @@ def _addresses(name: str) -> set[tuple[str | None, int | None]]:
 
 def _start_temporary_node(alias: str) -> str:
     """Returns its URL. The node ends with this process."""
-    program = shutil.which("quorate")
-    if not program:
-        raise ImproperlyConfigured(f'tests need a cluster of their own: put the program quorate on the PATH, or set DATABASES["{alias}"]["TEST"]["NAME"]')
-    directory = tempfile.mkdtemp(prefix="quorate-django.")
-    environment = {name: value for name, value in os.environ.items() if not name.startswith("QUORATE_")} | {"QUORATE_BALLAST_BYTES": "0"}
-
-    def local(action: str, *options: str) -> subprocess.CompletedProcess[str]:
-        return subprocess.run([program or "", "local", action, "--dir", f"{directory}/cluster", *options], env=environment, capture_output=True, text=True)
-
-    def stop(owner: int) -> None:
-        if owner == os.getpid():
-            local("stop")
-            shutil.rmtree(directory)
-
-    atexit.register(stop, os.getpid())
-    started = local("start", "--nodes", "1", "--http-port", "0", "--", *_NODE_FLAGS)
-    url = re.search(r"http://[\d.:]+", started.stdout)
-    if started.returncode != 0 or not url:
-        raise ImproperlyConfigured(f"cannot start a node for the tests: {started.stderr.strip()}")
-    return url[0]
+    stack = contextlib.ExitStack()
+    atexit.register(stack.close)
+    try:
+        return stack.enter_context(testing.temporary_node(*_NODE_FLAGS))
+    except FileNotFoundError:
+        raise ImproperlyConfigured(f'tests need a cluster of their own: put the program quorate on the PATH, or set DATABASES["{alias}"]["TEST"]["NAME"]') from None
+    except RuntimeError as failure:
+        raise ImproperlyConfigured(str(failure)) from None
