@@ -31,7 +31,7 @@ static void remove_file(const struct world *w, const char *name)
 
 static void close_world(struct world *w)
 {
-    static const char *const files[] = {"cluster.json", "secret"};
+    static const char *const files[] = {"cluster.json", "endpoints", "secret"};
 
     for (unsigned i = 0; i < sizeof files / sizeof files[0]; i++) {
         remove_file(w, files[i]);
