@@ -677,7 +677,9 @@ static void why_not_ready(const struct local_node *node, const struct error *ref
 {
     const char *line = strrchr(refused->text, '\n');
 
-    if (line != NULL && line[1] == '[' && strlen(line) > 4) {
+    if (node_words_in(refused->text, WORDS_ADVISES_MOVE)) { /* a local node never has a new address */
+        snprintf(why, LOCAL_WHY_MAX, "no leader is elected yet");
+    } else if (line != NULL && line[1] == '[' && strlen(line) > 4) {
         snprintf(why, LOCAL_WHY_MAX, "%.*s", LOCAL_WHY_MAX - 1, line + 4);
     } else {
         why_not_joined(node, why);

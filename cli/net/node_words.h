@@ -11,6 +11,7 @@ enum node_words {
     WORDS_NO_LEADER,
     /* /readyz, which is text. */
     WORDS_REMOVED,
+    WORDS_ADVISES_MOVE,
     /* Why a member refuses a connection: the handshake carries a code and a text. */
     WORDS_ADVISES_REPLACE,
     WORDS_ENDED_EARLY,
