@@ -48,7 +48,8 @@ static void help(void)
           "Exit status: 0 stopped by a signal, 1 failed, 2 an option is missing or wrong. The reason is on\n"
           "standard error.\n"
           "\n"
-          "Pages that messages name, such as docs/run/repair.md, are in /usr/share/doc/quorate-server.\n"
+          "Pages that messages name, such as docs/run/repair.md, are in /usr/share/doc/quorate-server,\n"
+          "or in share/doc/quorate of the archive.\n"
           "\n",
           stdout);
     options_help(stdout);
