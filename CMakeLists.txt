@@ -23,6 +23,7 @@ add_subdirectory(node)
 add_subdirectory(library)
 if(QUORATE_PROGRAMS)
     add_subdirectory(daemon)
+    add_subdirectory(clients)
     add_subdirectory(cli)
 endif()
 

@@ -39,6 +39,7 @@ endfunction()
 if(QUORATE_PROGRAMS)
     install(TARGETS quorated COMPONENT server)
     install(TARGETS quorate COMPONENT client)
+    install(TARGETS quorate_file DESTINATION lib/quorate COMPONENT client)
     install_unit(quorated /etc/quorate quorate no "Quorate node")
     install_unit(quorated@ /etc/quorate/%i quorate-%i yes "Quorate node of the database %i")
     # The pages that messages name, with the files that they link to. Either package can be installed alone.

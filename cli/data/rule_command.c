@@ -8,6 +8,7 @@
 #include "cli/common/command.h"
 #include "cli/common/progress.h"
 #include "cli/data/purge.h"
+#include "cli/file/file_store.h"
 #include "cli/net/answer.h"
 
 static const struct args_option add_options[] = {
@@ -158,6 +159,7 @@ static int rule_add(const struct args *a, struct client *client, struct error *e
     json_t *added = json_array_get(json_object_get(root, "rows"), 0);
     rv = show_rule(a, client, name, added, e);
     tell_result(a, name, added);
+    file_store_warn(client, "a rule");
     json_decref(root);
     return rv;
 }
@@ -347,6 +349,9 @@ static int rule_forget(const struct args *a, struct client *client, struct error
     if ((purges || has_rules(root)) && args_flag(a, "json")) {
         answer_print(json_incref(root));
     }
+    if (root != NULL) {
+        file_store_warn(client, "forget");
+    }
     json_decref(root);
     return rv;
 }
@@ -357,7 +362,8 @@ const struct command rule_commands[] = {
      "quorate rule add events --time created_at:iso --after 30d --delete\n"
      "quorate rule add visits --time at:ms --after 90d --hash person_id --remove device_id\n"
      "--hash, --remove, --round and --replace may be repeated. A new or changed rule is off until\n"
-     "`quorate rule confirm`, unless --confirm is given. The same rule again changes nothing.\n",
+     "`quorate rule confirm`, unless --confirm is given. The same rule again changes nothing.\n"
+     "No rule reaches the rows in the files of `quorate file list`.\n",
      COMMAND_OPTIONS(add_options), .words_min = 1, .ask = rule_add},
     {"rule list", "", "list the rules for how long rows stay, with their state and runs", .ask = rule_list},
     {"rule show", "NAME", "show what a rule would do now", .words_min = 1, .ask = show},
@@ -365,7 +371,8 @@ const struct command rule_commands[] = {
     {"rule delete", "NAME", "delete a rule", .words_min = 1, .ask = delete_rule},
     {"forget", "SUBJECT", "apply all rules with a subject to the rows of SUBJECT now, however new they are",
      "Only confirmed rules count. It fails if no row has this subject, or after all other rules if one is\n"
-     "broken. `quorate call rule.subject` says whose keys, messages and records are.\n"
+     "broken. `quorate call rule.subject` says whose keys, messages and records are. It does not reach\n"
+     "the rows in the files of `quorate file list`.\n"
      "\n"
      "--purge writes up to 5 segments of log to replace the old ones, vacuums each node, and deletes\n"
      "snapshots and kept answers. It needs all members, and may be repeated. Backups and the archived\n"

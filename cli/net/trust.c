@@ -93,6 +93,11 @@ bool trust_shows_certificate(void)
     return cert_file != NULL;
 }
 
+const char *trust_file(unsigned i)
+{
+    return (const char *[]){ca_file, cert_file, key_file}[i];
+}
+
 void trust_set(void *curl, const char *url)
 {
     failure[0] = '\0';

@@ -19,6 +19,8 @@ int trust_take(const struct args *a, struct error *e);
 bool trust_shows_certificate(void);
 /* From now on the certificates of CA, a file, are accepted, and no others. Errors: as trust_take(). */
 int trust_use(const char *ca, struct error *e);
+/* The file in use: 0 the CA's certificate, 1 ours, 2 its key. Borrowed; NULL: none. */
+const char *trust_file(unsigned i);
 /* For a handle of libcurl that is about to ask URL. */
 void trust_set(void *curl, const char *url);
 /* For connections of our own: borrowed, for the life of the process. Errors: Q_NOMEM. */

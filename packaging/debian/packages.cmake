@@ -29,10 +29,12 @@ set(CPACK_DEBIAN_CLIENT_PACKAGE_NAME quorate-client)
 set(CPACK_DEBIAN_CLIENT_PACKAGE_SECTION database)
 set(CPACK_DEBIAN_CLIENT_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_CLIENT_PACKAGE_RECOMMENDS ca-certificates)
+set(CPACK_DEBIAN_CLIENT_PACKAGE_SUGGESTS sqlite3)
 set(CPACK_DEBIAN_CLIENT_DESCRIPTION "command line of a replicated SQLite database
 Quorate keeps one SQLite database identical on several machines through a Raft
 log. This package has the command quorate: SQL shell, import and export,
-backups, members, and clusters for tests on one machine.")
+backups, members, and clusters for tests on one machine. Its library lets
+unchanged SQLite programs keep their database in a cluster.")
 
 set(CPACK_DEBIAN_LIBRARY_PACKAGE_NAME libquorate0)
 set(CPACK_DEBIAN_LIBRARY_PACKAGE_SECTION libs)

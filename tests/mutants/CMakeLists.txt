@@ -8,7 +8,7 @@ if(NOT QUORATE_MUTANTS)
 endif()
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
-set(folders base storage snapshots raft_glue cluster env stores backup http node library daemon cli)
+set(folders base storage snapshots raft_glue cluster env stores backup http node library daemon clients cli)
 set(copies ${PROJECT_BINARY_DIR}/mutants)
 set(files)
 foreach(folder ${folders})

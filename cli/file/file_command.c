@@ -1,0 +1,122 @@
+/* file link, import, export, shell, list, delete: the SQLite databases of `quorate run`. */
+#include <errno.h>
+#include <unistd.h>
+
+#include "cli/common/command.h"
+#include "cli/file/file_copy.h"
+#include "cli/file/file_store.h"
+#include "cli/file/run_command.h"
+#include "cli/net/answer.h"
+#include "clients/file/calls.h"
+#include "clients/file/vfs.h"
+
+static int check_name(const struct args *a, struct error *e)
+{
+    return calls_check_name(a->words[0], e) == 0 ? 0 : OUTCOME_USAGE;
+}
+
+static int file_link(const struct args *a, struct client *client, struct error *e)
+{
+    const char *name = a->words[0], *path = a->words[1];
+    bool is_new = false;
+
+    TRY(check_name(a, e));
+    FILE *to = fopen(path, "wxe");
+    if (to == NULL) {
+        return error_errno(e, errno, "cannot create %s", path);
+    }
+    fprintf(to,
+            VFS_LINK "%s\n\nThis is only a link. It has NO DATA, and a copy of it is NO BACKUP.\n"
+                     "The SQLite database is in a Quorate cluster, and in that cluster's backups.\n\n"
+                     "To use it:            quorate run -- PROGRAM\n"
+                     "To get a plain copy:  quorate file export %s copy.db\n",
+            name, name);
+    int rv = fflush(to) == 0 && fsync(fileno(to)) == 0 ? file_store_create(client, name, &is_new, e)
+                                                       : error_errno(e, errno, "%s", path);
+    fclose(to);
+    if (rv != 0) {
+        unlink(path);
+        return rv;
+    }
+    return answer_tell(a, json_pack("{s:b}", "created", is_new), "%s is a link to the %sfile %s", path,
+                       is_new ? "new, empty " : "", name);
+}
+
+static int file_import(const struct args *a, struct client *client, struct error *e)
+{
+    int64_t bytes;
+
+    TRY(check_name(a, e));
+    TRY(run_pass_settings(a, &client->endpoints, e));
+    TRY(file_copy_in(client, a->words[0], a->words[1], &bytes, e));
+    command_print_bytes(a, a->words[0], (uint64_t)bytes);
+    return 0;
+}
+
+static int file_export(const struct args *a, struct client *client, struct error *e)
+{
+    int64_t bytes;
+
+    TRY(check_name(a, e));
+    TRY(run_pass_settings(a, &client->endpoints, e));
+    TRY(file_copy_out(a->words[0], args_text(a, "from"), a->words[1], &bytes, e));
+    command_print_bytes(a, a->words[1], (uint64_t)bytes);
+    return 0;
+}
+
+static int file_shell(const struct args *a, struct client *client, struct error *e)
+{
+    char library[PATH_MAX], load[PATH_MAX + 10], open[2 * CALLS_NAME_MAX + 50];
+
+    TRY(check_name(a, e));
+    TRY(file_store_find(client, a->words[0], e));
+    TRY(run_find_library(library, e));
+    TRY(run_pass_settings(a, &client->endpoints, e));
+    snprintf(load, sizeof load, ".load '%s'", library);
+    snprintf(open, sizeof open, ".open file:%s?quorate=%s", a->words[0], a->words[0]);
+    const char *sql = a->word_count > 1 ? a->words[1] : NULL,
+               *mode = args_flag(a, "json") ? "-json" : "-list";
+    const char *words[] = {"sqlite3", "-bail",          "-cmd", load,       "-cmd", open,
+                           "-cmd",    ".timeout 10000", mode,   ":memory:", sql,    NULL};
+    return run_execute(words, e);
+}
+
+static int file_list(const struct args *a, struct client *client, struct error *e)
+{
+    json_t *files;
+
+    TRY(file_store_list(client, &files, e));
+    return answer_print_member(a, json_pack("{s:o}", "files", files), "files", "changed_at", "", e);
+}
+
+static int file_delete(const struct args *a, struct client *client, struct error *e)
+{
+    TRY(check_name(a, e));
+    TRY(file_store_delete(client, a->words[0], e));
+    return answer_tell(a, json_pack("{s:b}", "deleted", true), "deleted %s", a->words[0]);
+}
+
+static const struct args_option quiet[] = {COMMAND_QUIET};
+
+static const struct args_option export_options[] = {
+    COMMAND_QUIET,
+    {"from", ARGS_TEXT, "FILE", .help = "read this file of quorate restore --file, and not the cluster"},
+};
+
+const struct command file_commands[] = {
+    {"file link", "NAME PATH", "write the small file that a program opens in place of its database",
+     "If the cluster has no file NAME, an empty one is created. PATH must not exist.\n",
+     COMMAND_OPTIONS(quiet), .words_min = 2, .ask = file_link},
+    {"file import", "NAME PATH", "copy an SQLite database into the cluster, for quorate run",
+     "The file NAME must be new or empty. It gets one state of PATH, whole or not at all.\n",
+     COMMAND_OPTIONS(quiet), .words_min = 2, .ask = file_import},
+    {"file export", "NAME PATH", "write one state of a file as a plain SQLite database",
+     "Programs may write meanwhile. PATH must not exist, and gets the mode 0600.\n",
+     COMMAND_OPTIONS(export_options), .words_min = 2, .ask = file_export},
+    {"file shell", "NAME [SQL]", "open a file in the program sqlite3", .words_min = 1, .words_max = 2,
+     .ask = file_shell},
+    {"file list", "", "list the files, with their size and last commit", .ask = file_list},
+    {"file delete", "NAME", "delete a file with all its pages; its links stay", COMMAND_OPTIONS(quiet),
+     .words_min = 1, .ask = file_delete},
+    {.name = NULL},
+};

@@ -1,0 +1,180 @@
+#include "cli/file/file_copy.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <libgen.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "cli/backup/restore_file.h"
+#include "cli/backup/scratch.h"
+#include "cli/common/progress.h"
+#include "cli/file/file_store.h"
+#include "clients/file/pages.h"
+#include "clients/file/vfs.h"
+
+static struct error reported; /* by the VFS */
+
+static void keep_report(const char *name, const struct error *e)
+{
+    error_set(&reported, e->code, "file %s: %s", name, e->text);
+}
+
+static int explain(sqlite3 *db, const char *what, struct error *e)
+{
+    return reported.code != Q_OK ? error_copy(e, &reported)
+                                 : error_set(e, Q_INVALID, "%s: %s", what, sqlite3_errmsg(db));
+}
+
+static int take_number(void *ret_number, UNUSED int columns, char **values, UNUSED char **names)
+{
+    *(int64_t *)ret_number = strtoll(values[0], NULL, 10);
+    return SQLITE_OK;
+}
+
+/* Opens PATH, and runs SQL, whose last value is RET_NUMBER. RET_DB is to be closed also after an error. */
+static int open_with(const char *path, int flags, const char *sql, sqlite3 **ret_db, int64_t *ret_number,
+                     struct error *e)
+{
+    bool is_open = sqlite3_open_v2(path, ret_db, flags, NULL) == SQLITE_OK &&
+                   sqlite3_busy_timeout(*ret_db, 10000) == SQLITE_OK &&
+                   sqlite3_exec(*ret_db, sql, take_number, ret_number, NULL) == SQLITE_OK;
+
+    return is_open ? 0 : explain(*ret_db, path, e);
+}
+
+/* DB gets the two connections. The exclusive mode keeps other writers out from the check on. */
+static int copy_in(struct client *client, const char *name, const char *path, sqlite3 *db[2],
+                   int64_t *ret_bytes, struct error *e)
+{
+    char uri[CALLS_NAME_MAX + 30];
+    struct progress progress;
+    int64_t pages;
+    bool is_new;
+    int rc = SQLITE_OK;
+
+    TRY(open_with(path, SQLITE_OPEN_READONLY,
+                  "BEGIN; SELECT page_count * page_size FROM pragma_page_count, pragma_page_size", &db[0],
+                  ret_bytes, e));
+    TRY(file_store_create(client, name, &is_new, e));
+    snprintf(uri, sizeof uri, "file:/-?quorate=%s", name);
+    TRY(open_with(uri, SQLITE_OPEN_READWRITE | SQLITE_OPEN_URI,
+                  "PRAGMA locking_mode = EXCLUSIVE; PRAGMA page_count", &db[1], &pages, e));
+    if (pages > 0) {
+        return error_set(e, Q_CONFLICT, "the file %s is not empty: use another name, or delete it", name);
+    }
+    sqlite3_backup *backup = sqlite3_backup_init(db[1], "main", db[0], "main");
+    progress_begin(&progress, "pages", "copied");
+    while (backup != NULL && (rc = sqlite3_backup_step(backup, PAGES_PART)) == SQLITE_OK) {
+        pages += PAGES_PART;
+        progress_step(&progress, (uint64_t)pages,
+                      (uint64_t)(*ret_bytes / sqlite3_backup_pagecount(backup) * pages),
+                      (uint64_t)*ret_bytes);
+    }
+    progress_end(&progress);
+    sqlite3_backup_finish(backup);
+    return rc == SQLITE_DONE ? 0 : explain(db[1], name, e);
+}
+
+int file_copy_in(struct client *client, const char *name, const char *path, int64_t *ret_bytes,
+                 struct error *e)
+{
+    sqlite3 *db[2] = {NULL, NULL};
+
+    setenv("QUORATE_FILE_CACHE_BYTES", "0", 1); /* nothing is read again */
+    vfs_install(&(struct vfs_host){sqlite3_vfs_find(NULL), sqlite3_mprintf, sqlite3_uri_parameter,
+                                   sqlite3_filename_journal, sqlite3_filename_wal, keep_report});
+    int rv = copy_in(client, name, path, db, ret_bytes, e);
+    sqlite3_close(db[1]);
+    sqlite3_close(db[0]);
+    return rv;
+}
+
+struct source {
+    struct pages *pages; /* NULL: it is a dump */
+    sqlite3 *dump;
+    sqlite3_stmt *select;
+    int64_t size;
+};
+
+static int open_source(struct source *s, const char *name, const char *dump, struct error *e)
+{
+    static const char sql[] =
+        "SELECT size, (SELECT data FROM stored_file_pages WHERE name = ?1 AND page = ?2 AND "
+        "version <= f.version ORDER BY version DESC) FROM stored_files f WHERE name = ?1 AND format = 1";
+
+    if (dump == NULL) {
+        TRY(pages_new(name, 0, &s->pages, e));
+        TRY(pages_begin(s->pages, 0, e));
+        s->size = s->pages->size;
+        return 0;
+    }
+    TRY(open_with(dump, SQLITE_OPEN_READONLY, "BEGIN; PRAGMA page_count", &s->dump, &s->size, e));
+    if (sqlite3_prepare_v2(s->dump, sql, -1, &s->select, NULL) != SQLITE_OK ||
+        sqlite3_bind_text(s->select, 1, name, -1, SQLITE_STATIC) != SQLITE_OK ||
+        sqlite3_step(s->select) != SQLITE_ROW) {
+        return error_set(e, Q_NOT_FOUND, "%s has no file %s", dump, name);
+    }
+    s->size = sqlite3_column_int64(s->select, 0);
+    return 0;
+}
+
+static int read_page(const struct source *s, int64_t at, uint8_t to[PAGES_BYTES], struct error *e)
+{
+    if (s->pages != NULL) {
+        return pages_read(s->pages, to, PAGES_BYTES, at, e);
+    }
+    sqlite3_reset(s->select);
+    sqlite3_bind_int64(s->select, 2, at / PAGES_BYTES);
+    if (sqlite3_step(s->select) != SQLITE_ROW || sqlite3_column_bytes(s->select, 1) != PAGES_BYTES) {
+        return error_set(e, Q_CORRUPT, "the page %" PRId64 " is missing", at / PAGES_BYTES);
+    }
+    memcpy(to, sqlite3_column_blob(s->select, 1), PAGES_BYTES);
+    return 0;
+}
+
+static int write_file(const struct source *s, const char *path, struct error *e)
+{
+    char copy[PATH_MAX], dir[PATH_MAX], part[PATH_MAX + 10];
+    uint8_t page[PAGES_BYTES];
+    struct progress progress;
+
+    snprintf(copy, sizeof copy, "%s", path);
+    const char *parent = dirname(copy);
+    TRY(scratch_make(parent, dir, e));
+    snprintf(part, sizeof part, "%s/part", dir);
+    int to = open(part, O_WRONLY | O_CREAT | O_CLOEXEC, 0600), folder = open(parent, O_RDONLY | O_CLOEXEC);
+    int rv = to >= 0 ? 0 : error_errno(e, errno, "%s", path);
+    progress_begin(&progress, "pages", "copied");
+    for (int64_t at = 0; rv == 0 && at < s->size; at += PAGES_BYTES) {
+        rv = read_page(s, at, page, e);
+        errno = ENOSPC; /* for a short write */
+        if (rv == 0 && write(to, page, PAGES_BYTES) != PAGES_BYTES) {
+            rv = error_errno(e, errno, "%s", path);
+        }
+        progress_step(&progress, (uint64_t)at / PAGES_BYTES, (uint64_t)at, (uint64_t)s->size);
+    }
+    progress_end(&progress);
+    if (rv == 0 &&
+        (ftruncate(to, s->size) != 0 || fsync(to) != 0 || link(part, path) != 0 || fsync(folder) != 0)) {
+        rv = error_errno(e, errno, "%s", path);
+    }
+    close(folder);
+    close(to);
+    scratch_remove();
+    return rv;
+}
+
+int file_copy_out(const char *name, const char *dump, const char *path, int64_t *ret_bytes, struct error *e)
+{
+    struct source s = {.size = 0};
+
+    TRY(restore_file_check(path, e));
+    int rv = open_source(&s, name, dump, e) == 0 ? write_file(&s, path, e) : (int)e->code;
+    *ret_bytes = s.size;
+    pages_free(s.pages);
+    sqlite3_finalize(s.select);
+    sqlite3_close(s.dump);
+    return rv;
+}

@@ -1,0 +1,117 @@
+#include "cli/file/run_command.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <signal.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "cli/common/command.h"
+#include "cli/common/memory.h"
+#include "cli/net/credentials.h"
+#include "cli/net/trust.h"
+
+__attribute__((format(printf, 2, 3))) static void set_variable(const char *name, const char *format, ...)
+{
+    va_list args;
+    char *value;
+
+    va_start(args, format);
+    done_or_end(vasprintf(&value, format, args) >= 0 && setenv(name, value, 1) == 0);
+    va_end(args);
+    free(value);
+}
+
+int run_pass_settings(const struct args *a, const struct endpoints *endpoints, struct error *e)
+{
+    static const char *const files[] = {"QUORATE_CA_CERT", "QUORATE_CERT", "QUORATE_CERT_KEY"};
+    static const char *const numbers[][2] = {{"timeout", "QUORATE_FILE_TIMEOUT_MS"},
+                                             {"max-age", "QUORATE_FILE_MAX_AGE_MS"},
+                                             {"cache", "QUORATE_FILE_CACHE_BYTES"}};
+    char here[PATH_MAX];
+
+    for (unsigned i = 0; i < 3; i++) {
+        const char *file = trust_file(i);
+
+        if (file != NULL && file[0] != '/' && getcwd(here, sizeof here) == NULL) {
+            return error_errno(e, errno, "%s", file);
+        }
+        if (file != NULL) { /* the program may change its directory */
+            set_variable(files[i], "%s%s%s", file[0] != '/' ? here : "", file[0] != '/' ? "/" : "", file);
+        }
+        if (args_knows(a, numbers[i][0]) && args_given(a, numbers[i][0])) {
+            set_variable(numbers[i][1], "%" PRId64, args_number(a, numbers[i][0]));
+        }
+    }
+    set_variable("QUORATE_ENDPOINT", "%s", endpoints->url[0]);
+    for (unsigned i = 1; i < endpoints->count; i++) {
+        set_variable("QUORATE_ENDPOINT", "%s,%s", getenv("QUORATE_ENDPOINT"), endpoints->url[i]);
+    }
+    set_variable("QUORATE_FILE_LOGIN", "%s", credentials_header() != NULL ? credentials_header() : "");
+    return 0;
+}
+
+int run_find_library(char ret_path[PATH_MAX], struct error *e)
+{
+    char self[PATH_MAX], path[PATH_MAX + 100];
+
+    if (realpath("/proc/self/exe", self) == NULL) {
+        return error_errno(e, errno, "/proc/self/exe");
+    }
+    snprintf(path, sizeof path, "%.*s/../lib/quorate/" QUORATE_FILE_LIBRARY, (int)(strrchr(self, '/') - self),
+             self);
+    if (realpath(path, ret_path) == NULL) {
+        return error_errno(e, errno, "%s", path);
+    }
+    if (strpbrk(ret_path, " :'") != NULL) {
+        return error_set(e, Q_INVALID, "cannot load %s: its path has a blank, a colon or a quote", ret_path);
+    }
+    return 0;
+}
+
+int run_execute(const char *const *words, struct error *e)
+{
+    signal(SIGPIPE, SIG_DFL); /* main() ignores them */
+    signal(SIGXFSZ, SIG_DFL);
+    execvp(words[0], (char *const *)words);
+    return error_errno(e, errno, "cannot run %s", words[0]);
+}
+
+static int run_program(const struct args *a, struct error *e)
+{
+    const char *before = args_variable("LD_PRELOAD");
+    struct endpoints endpoints;
+    char library[PATH_MAX];
+
+    if (command_endpoints(a, &endpoints, e) != 0) {
+        return OUTCOME_USAGE;
+    }
+    TRY(run_find_library(library, e));
+    TRY(run_pass_settings(a, &endpoints, e));
+    set_variable("LD_PRELOAD", "%s%s%s", before != NULL ? before : "", before != NULL ? ":" : "", library);
+    const char **words = memory_or_end(calloc(a->word_count + 1, sizeof *words));
+    memcpy((void *)words, (const void *)a->words, a->word_count * sizeof *words);
+    int rv = run_execute(words, e);
+    free((void *)words);
+    return rv;
+}
+
+static const struct args_option options[] = {
+    {"max-age", ARGS_TIME, "TIME", NULL, 0, 3600000,
+     "reads may be this old, and then need no request (default: they see each commit)"},
+    {"cache", ARGS_SIZE, "BYTES", "64M", 2 << 20, INT64_C(64) << 30,
+     "memory for the pages of each connection"},
+    {"timeout", ARGS_TIME, "TIME", "60s", 1, INT64_C(86400000),
+     "how long a statement waits for the cluster before it fails"},
+};
+
+const struct command run_commands[] = {
+    {"run", "-- PROGRAM [WORD...]", "run an unchanged SQLite program with its database in the cluster",
+     "quorate file link shop shop.db\n"
+     "quorate run -- sqlite3 shop.db\n"
+     "Where the program or its children open a file of `quorate file link`, they use the cluster. Their\n"
+     "other databases stay local. The exit status is the program's. See docs/use/files.md.\n",
+     COMMAND_OPTIONS(options), .words_min = 1, .words_max = UINT_MAX, .run = run_program},
+    {.name = NULL},
+};

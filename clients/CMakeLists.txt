@@ -1,0 +1,13 @@
+set(library libquorate-file.so)
+quorate_constants(store file file/store.sql)
+quorate_folder(clients EXCEPT file/entry.c GENERATED ${store} LINKS quorate_base PRIVATE quorate_backup Threads::Threads)
+# The library takes SQLite's header, and never its code.
+target_include_directories(quorate_clients PUBLIC $<TARGET_PROPERTY:PkgConfig::SQLITE,INTERFACE_INCLUDE_DIRECTORIES>)
+target_compile_definitions(quorate_clients PUBLIC QUORATE_FILE_LIBRARY="${library}")
+
+# `quorate run` finds it in ../lib/quorate. It needs only the C library, shows only its entry point, and stays loaded for its threads.
+add_library(quorate_file MODULE file/entry.c)
+set_target_properties(quorate_file PROPERTIES PREFIX "" SUFFIX "" OUTPUT_NAME ${library} LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/lib/quorate)
+target_compile_definitions(quorate_file PRIVATE _GNU_SOURCE)
+target_link_libraries(quorate_file PRIVATE quorate_clients quorate_warnings)
+target_link_options(quorate_file PRIVATE -Wl,--as-needed,--exclude-libs=ALL,-z,nodelete)

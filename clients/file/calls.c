@@ -1,0 +1,278 @@
+#include "clients/file/calls.h"
+
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "backup/s3/libcurl.h"
+#include "base/base64.h"
+#include "base/object.h"
+#include "clients/file/process.h"
+
+/* A node is left after ATTEMPT_MS and 2 s for each MB sent. That doubles when all nodes were so slow. */
+enum { ATTEMPT_MS = 1500, PAUSE_MS = 50, SEEK_MS = 5000, BYTES_MAX = 8 << 20 };
+
+static const struct libcurl *_Atomic curl;
+static atomic_int last_node = -1; /* that has answered this process; a new connection begins there */
+
+int calls_check_name(const char *name, struct error *e)
+{
+    size_t n = strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789_-");
+
+    /* Without dots, the permission call:file.NAME.* covers no other file. */
+    if (n == 0 || n > CALLS_NAME_MAX || name[n] != '\0') {
+        return error_set(e, Q_INVALID, "invalid file name \"%.80s\": use 1 to %d of a-z, 0-9, _ and -", name,
+                         CALLS_NAME_MAX);
+    }
+    return 0;
+}
+
+void calls_init(struct calls *c, const char *name)
+{
+    *c = (struct calls){.request = {.max = BYTES_MAX}, .answer = {.max = BYTES_MAX}, .row = ""};
+    snprintf(c->name, sizeof c->name, "%s", name);
+}
+
+/* A child leaves its parent's handle alone: to close it would end the parent's TLS sessions. */
+void calls_close(struct calls *c)
+{
+    if (c->generation == process_generation()) {
+        curl->easy_cleanup(c->easy);
+    }
+    buf_close(&c->request);
+    buf_close(&c->answer);
+}
+
+static int on_socket(UNUSED void *ctx, curl_socket_t fd, UNUSED curlsocktype purpose)
+{
+    fcntl(fd, F_SETFD, FD_CLOEXEC);
+    return CURL_SOCKOPT_OK;
+}
+
+static int make_handle(struct calls *c, const struct process_settings *s, struct error *e)
+{
+    if (s->wrong.code != Q_OK) {
+        return error_copy(e, &s->wrong);
+    }
+    if (curl == NULL) {
+        process_lock();
+        curl = libcurl_load(e);
+        process_unlock();
+    }
+    if (curl == NULL || (c->easy = curl->easy_init()) == NULL) {
+        return error_set(e, Q_IO, "cannot use libcurl 7.84 or later (apt install libcurl4)");
+    }
+    c->generation = process_generation();
+    c->node = last_node < 0 ? 0 : (unsigned)last_node;
+    libcurl_set_up(curl, c->easy, s->ca_file != NULL ? s->ca_file : "", false, &c->answer);
+    curl->easy_setopt(c->easy, CURLOPT_PROTOCOLS_STR, "http,https");
+    curl->easy_setopt(c->easy, CURLOPT_SOCKOPTFUNCTION, on_socket);
+    curl->easy_setopt(c->easy, CURLOPT_HTTPAUTH, s->token != NULL ? CURLAUTH_BEARER : CURLAUTH_BASIC);
+    curl->easy_setopt(c->easy, CURLOPT_XOAUTH2_BEARER, s->token);
+    curl->easy_setopt(c->easy, CURLOPT_USERNAME, s->user);
+    curl->easy_setopt(c->easy, CURLOPT_PASSWORD, s->password);
+    curl->easy_setopt(c->easy, CURLOPT_SSLCERT, s->cert_file);
+    curl->easy_setopt(c->easy, CURLOPT_SSLKEY, s->key_file);
+    return 0;
+}
+
+static CURLcode transfer(struct calls *c, const char *url, uint64_t timeout_ms)
+{
+    c->row = "";
+    buf_clear(&c->answer);
+    curl->easy_setopt(c->easy, CURLOPT_URL, url);
+    curl->easy_setopt(c->easy, CURLOPT_TIMEOUT_MS, (long)timeout_ms);
+    CURLcode code = curl->easy_perform(c->easy);
+    buf_put_u8(&c->answer, 0);
+    return c->answer.failed == Q_OK ? code : CURLE_OUT_OF_MEMORY;
+}
+
+static const char *header(const struct calls *c, const char *name)
+{
+    struct curl_header *h;
+
+    return curl->easy_header(c->easy, name, 0, CURLH_HEADER, -1, &h) == CURLHE_OK ? h->value : "";
+}
+
+/* A URL without its scheme and login. */
+static const char *address_of(const char *url)
+{
+    const char *scheme = strstr(url, "://"), *host = scheme != NULL ? scheme + 3 : url;
+
+    return strchr(host, '@') != NULL ? strrchr(host, '@') + 1 : host;
+}
+
+/* Q_UNKNOWN: another attempt may succeed. */
+static int refusal(const struct calls *c, long status, int reason, struct error *e)
+{
+    const char *text = (const char *)c->answer.data, *error = strstr(text, "\"error\":\"");
+    bool may_pass = status == 408 || status == 429 || (status >= 500 && status <= 504) ||
+                    error_is_retryable_if_idempotent(&(struct error){.code = (enum error_code)reason});
+
+    if (status == 401 || reason == Q_DENIED) {
+        return error_set(e, Q_DENIED, "the login is missing or wrong, or lacks call:file.%s.*", c->name);
+    }
+    if (reason == Q_NOT_FOUND) {
+        return error_set(e, Q_NOT_FOUND, "the cluster has no file %s (quorate file list)", c->name);
+    }
+    if (reason == REASON_NOT_NULL) {
+        return error_set(e, Q_IO, "the transaction has lost its lease, by a pause of 10 s or a restore");
+    }
+    text = error != NULL ? error + strlen("\"error\":\"") : text;
+    enum error_code code = reason == Q_NO_SPACE ? Q_NO_SPACE : Q_IO;
+    return error_set(e, may_pass ? Q_UNKNOWN : code, "%.*s (status %ld)", (int)strcspn(text, "\"\n"), text,
+                     status);
+}
+
+/* Now and then it asks for a redirect, and goes to the leader if that is one of the endpoints. Errors:
+ * Q_NO_LEADER the request has not left; those of a refusal. */
+static int attempt(struct calls *c, const char *target, uint64_t timeout_ms, struct error *e)
+{
+    const struct process_settings *s = process_settings();
+    bool seeks = process_now_ms() >= c->seek_ms;
+    curl_off_t sent_us = 0;
+    char url[1024];
+    long status = 0;
+
+    snprintf(url, sizeof url, "%s%s%s", s->node[c->node], target, seeks ? "&redirect" : "");
+    CURLcode code = transfer(c, url, timeout_ms);
+    if (code != CURLE_OK) {
+        curl->easy_getinfo(c->easy, CURLINFO_PRETRANSFER_TIME_T, &sent_us);
+        return error_set(e, sent_us == 0 && code != CURLE_OPERATION_TIMEDOUT ? Q_NO_LEADER : Q_UNKNOWN,
+                         "%s: %s", address_of(s->node[c->node]), curl->easy_strerror(code));
+    }
+    last_node = (int)c->node;
+    curl->easy_getinfo(c->easy, CURLINFO_RESPONSE_CODE, &status);
+    c->seek_ms = seeks ? process_now_ms() + SEEK_MS : c->seek_ms;
+    if (seeks && status == 301) {
+        for (unsigned i = 0; i < s->nodes; i++) {
+            snprintf(url, sizeof url, "//%s/", address_of(s->node[i]));
+            c->node = strstr(header(c, "Location"), url) != NULL ? i : c->node;
+        }
+        return attempt(c, target, timeout_ms, e);
+    }
+    const char *reason = header(c, "X-Quorate-Reason"), *body = (const char *)c->answer.data;
+    if (status != 200 || reason[0] != '\0' || strstr(body, "\"results\":") == NULL) {
+        return refusal(c, status, error_from_name(reason), e);
+    }
+    while ((body = strstr(body, "\"rows\":[")) != NULL) {
+        c->row = ++body;
+    }
+    return 0;
+}
+
+static int repeat(struct calls *c, const char *target, long bytes, uint64_t timeout_ms, struct error *e)
+{
+    uint64_t end_ms = process_now_ms() + timeout_ms, limit_ms = ATTEMPT_MS + (uint64_t)bytes / 500;
+    unsigned nodes = process_settings()->nodes, slow = 0, refused = 0;
+
+    for (unsigned tried = 1;; tried++) {
+        uint64_t began_ms = process_now_ms(), left_ms = end_ms > began_ms ? end_ms - began_ms : 1;
+        int rv = attempt(c, target, left_ms < limit_ms ? left_ms : limit_ms, e);
+
+        if (rv != Q_UNKNOWN && rv != Q_NO_LEADER) {
+            return rv;
+        }
+        refused += rv == Q_NO_LEADER;
+        if (refused == nodes && tried == nodes && last_node < 0) { /* more likely a setting than a failure */
+            return error_wrap(e, "cannot connect to any node of QUORATE_ENDPOINT");
+        }
+        if (process_now_ms() >= end_ms) {
+            e->code = Q_UNKNOWN;
+            return error_wrap(e, "no answer within %" PRIu64 " ms", timeout_ms);
+        }
+        limit_ms *= process_now_ms() - began_ms >= limit_ms && ++slow % nodes == 0 ? 2 : 1;
+        c->node = (c->node + 1) % nodes;
+        process_pause(tried % nodes == 0 ? PAUSE_MS : 0);
+    }
+}
+
+/* An account with only permissions call:... may use only /db/request, which takes longer. */
+int calls_send(struct calls *c, bool writes, uint64_t timeout_ms, struct error *e)
+{
+    static const char *const targets[] = {"/db/query?associative&level=linearizable",
+                                          "/db/execute?associative&transaction",
+                                          "/db/request?associative&level=linearizable&transaction"};
+    static atomic_bool is_refused[2];
+    const struct process_settings *s = process_settings();
+    char key[64] = "Idempotency-Key:"; /* libcurl sends no header without a value, not even its own */
+    struct curl_slist login = {s->login, NULL}, third = {key, s->login != NULL ? &login : NULL};
+    struct curl_slist second = {"Expect:", &third}, headers = {"Content-Type: application/json", &second};
+
+    buf_put_text(&c->request, "}]]");
+    long bytes = (long)c->request.len;
+    int rv = buf_check(&c->request, "the request", e);
+    buf_clear(&c->request); /* the bytes stay */
+    TRY(rv);
+    TRY(c->generation == process_generation() ? 0 : make_handle(c, s, e));
+    if (writes) {
+        snprintf(key, sizeof key, "Idempotency-Key: %" PRIx64 "-%" PRIx64, process_random(),
+                 process_random());
+    }
+    curl->easy_setopt(c->easy, CURLOPT_HTTPHEADER, &headers);
+    curl->easy_setopt(c->easy, CURLOPT_POSTFIELDSIZE, bytes);
+    curl->easy_setopt(c->easy, CURLOPT_POSTFIELDS, c->request.data);
+    rv = is_refused[writes] ? Q_DENIED : repeat(c, targets[writes], bytes, timeout_ms, e);
+    if (rv == Q_DENIED) {
+        rv = repeat(c, targets[2], bytes, timeout_ms, e);
+        is_refused[writes] = rv != Q_DENIED;
+    }
+    return rv;
+}
+
+void calls_add(struct calls *c, const char *procedure, const char *names, const int64_t *values)
+{
+    buf_printf(&c->request, "%s[\"CALL \\\"file.%s.%s\\\"\",{", c->request.len > 0 ? "}]," : "[", c->name,
+               procedure);
+    for (size_t i = 0; *names != '\0'; i++) {
+        size_t n = strcspn(names, " ");
+
+        buf_printf(&c->request, "%s\"%.*s\":%" PRId64, i > 0 ? "," : "", (int)n, names, values[i]);
+        names += n + (names[n] == ' ');
+    }
+}
+
+void calls_add_data(struct calls *c, const uint8_t *p, size_t n)
+{
+    static const uint8_t digits[] = "0123456789abcdef";
+
+    buf_put_text(&c->request, ",\"data\":\"x'");
+    uint8_t *to = buf_reserve(&c->request, 2 * n);
+    for (size_t i = 0; to != NULL && i < n; i++) {
+        to[2 * i] = digits[p[i] >> 4];
+        to[2 * i + 1] = digits[p[i] & 15];
+    }
+    c->request.len += to != NULL ? 2 * n : 0;
+    buf_put_text(&c->request, "'\"");
+}
+
+/* The values are numbers, base64 and lists of numbers, so none looks like a key. */
+const char *calls_value(const struct calls *c, const char *column)
+{
+    size_t n = strlen(column);
+
+    for (const char *at = c->row; (at = strstr(at, column)) != NULL; at++) {
+        if (at[-1] == '"' && at[n] == '"' && at[n + 1] == ':') {
+            return at + n + 2;
+        }
+    }
+    return "";
+}
+
+int64_t calls_number(const struct calls *c, const char *column)
+{
+    return strtoll(calls_value(c, column), NULL, 10);
+}
+
+bool calls_next_data(struct calls *c, struct buf *to)
+{
+    const char *text = calls_value(c, "data"), *end = text[0] == '"' ? strchr(text + 1, '"') : NULL;
+
+    if (end == NULL) {
+        return false;
+    }
+    c->row = end;
+    return base64_put_decoded(to, text + 1, (size_t)(end - text) - 1) && to->failed == Q_OK;
+}

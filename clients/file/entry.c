@@ -1,0 +1,59 @@
+/* The two ways into a program: as a preloaded library, and as an extension of SQLite. The library links no
+ * SQLite, so that it serves the program's own. */
+#include <dlfcn.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define SQLITE_CORE /* for the struct of sqlite3ext.h, without its macros */
+#include <sqlite3ext.h>
+
+#include "base/object.h"
+#include "clients/file/vfs.h"
+
+static void report(const char *name, const struct error *e)
+{
+    fprintf(stderr, "quorate: file %s: %s\n", name, e->text);
+}
+
+int sqlite3_extension_init(sqlite3 *db, char **ret_error, const sqlite3_api_routines *api);
+
+int sqlite3_extension_init(UNUSED sqlite3 *db, char **ret_error, const sqlite3_api_routines *api)
+{
+    if (api->libversion_number() < 3031000 ||
+        !vfs_install(&(struct vfs_host){api->vfs_find(NULL), api->mprintf, api->uri_parameter,
+                                        api->filename_journal, api->filename_wal, report})) {
+        *ret_error = api->mprintf("quorate: needs SQLite 3.31 or later, and at most 8 copies of it");
+        return SQLITE_ERROR;
+    }
+    return SQLITE_OK_LOAD_PERMANENTLY;
+}
+
+#define FIND(library, name) ((__typeof__(name) *)dlsym(library, #name))
+
+/* A program may load SQLite later, and then gets the copy that is loaded here. To find the VFS initializes
+ * SQLite, after which the program's sqlite3_config() would fail: so it is shut down again. */
+__attribute__((constructor)) static void enter_preloaded(void)
+{
+    const char *preloaded = getenv("LD_PRELOAD");
+    void *sqlite = RTLD_DEFAULT;
+    sqlite3_mem_methods unused;
+
+    if (preloaded == NULL || strstr(preloaded, QUORATE_FILE_LIBRARY) == NULL) {
+        return;
+    }
+    if (FIND(sqlite, sqlite3_filename_wal) == NULL) {
+        sqlite = dlopen("libsqlite3.so.0", RTLD_LAZY | RTLD_LOCAL);
+    }
+    if (FIND(sqlite, sqlite3_filename_wal) == NULL) {
+        return; /* SQLite will refuse a link: "file is not a database" */
+    }
+    bool is_unused = FIND(sqlite, sqlite3_config)(SQLITE_CONFIG_GETMALLOC, &unused) == SQLITE_OK;
+    vfs_install(&(struct vfs_host){FIND(sqlite, sqlite3_vfs_find)(NULL), FIND(sqlite, sqlite3_mprintf),
+                                   FIND(sqlite, sqlite3_uri_parameter),
+                                   FIND(sqlite, sqlite3_filename_journal), FIND(sqlite, sqlite3_filename_wal),
+                                   report});
+    if (is_unused) {
+        FIND(sqlite, sqlite3_shutdown)();
+    }
+}

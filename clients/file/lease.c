@@ -1,0 +1,187 @@
+#include "clients/file/lease.h"
+
+#include <signal.h>
+
+#include "clients/file/process.h"
+
+enum { RENEW_MS = 2000, KEEP_MS = 50, YIELD_MS = 20, RENEW_TIMEOUT_MS = 5000, POLL_MAX_MS = 128 };
+
+static void renew(struct calls *c, int64_t owner, int64_t tag, bool ends)
+{
+    struct error ignored; /* a lease that is lost fails the next write */
+
+    calls_add(c, "renew", "owner tag ends", (int64_t[]){owner, tag, ends});
+    calls_send(c, true, RENEW_TIMEOUT_MS, &ignored);
+}
+
+static void wait_until(struct lease *l, uint64_t wake_ms, uint64_t now_ms)
+{
+    struct timespec at;
+
+    clock_gettime(CLOCK_MONOTONIC, &at);
+    uint64_t ns = (uint64_t)at.tv_nsec + (wake_ms - now_ms) * 1000000;
+    at = (struct timespec){at.tv_sec + (time_t)(ns / 1000000000), (long)(ns % 1000000000)};
+    l->wake_ms = wake_ms;
+    pthread_cond_clockwait(&l->changed, &l->mutex, CLOCK_MONOTONIC, &at);
+}
+
+static void *run_thread(void *arg)
+{
+    struct lease *l = arg;
+    struct calls calls;
+
+    calls_init(&calls, l->calls->name);
+    pthread_mutex_lock(&l->mutex);
+    while (!l->stops || l->is_kept) {
+        uint64_t now_ms = process_now_ms();
+        int64_t owner = l->owner, tag = l->tag;
+        bool ends = l->is_kept;
+
+        if (!l->stops && (owner == 0 || now_ms < l->due_ms)) {
+            wait_until(l, owner == 0 ? now_ms + 3600000 : l->due_ms, now_ms);
+            continue;
+        }
+        l->owner = ends ? 0 : owner;
+        l->is_kept = false;
+        l->due_ms = now_ms + RENEW_MS;
+        pthread_mutex_unlock(&l->mutex);
+        renew(&calls, owner, tag, ends);
+        pthread_mutex_lock(&l->mutex);
+    }
+    l->runs = false;
+    pthread_mutex_unlock(&l->mutex);
+    calls_close(&calls);
+    return NULL;
+}
+
+static void lock(struct lease *l)
+{
+    if (l->generation != process_generation()) {
+        *l = (struct lease){.calls = l->calls,
+                            .generation = process_generation(),
+                            .mutex = PTHREAD_MUTEX_INITIALIZER,
+                            .changed = PTHREAD_COND_INITIALIZER};
+    }
+    pthread_mutex_lock(&l->mutex);
+}
+
+/* Returns the owner as it was. */
+static int64_t set(struct lease *l, int64_t owner, int64_t tag, bool is_kept)
+{
+    lock(l);
+    int64_t before = l->owner;
+    l->owner = owner;
+    l->tag = tag;
+    l->is_kept = is_kept;
+    l->due_ms = process_now_ms() + (is_kept ? KEEP_MS : RENEW_MS);
+    if (owner != 0 && l->due_ms < l->wake_ms) {
+        pthread_cond_signal(&l->changed);
+    }
+    pthread_mutex_unlock(&l->mutex);
+    return before;
+}
+
+/* The program's signals go to its own threads. */
+static int start_thread(struct lease *l)
+{
+    sigset_t all, before;
+
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &before);
+    l->stops = false;
+    int rc = pthread_create(&l->thread, NULL, run_thread, l);
+    l->runs = rc == 0;
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    return rc;
+}
+
+/* A lease that is kept or overdue is waited for: it may have no transaction, and then SQLite is not busy. */
+static int ask(struct lease *l, int64_t tag, struct error *e)
+{
+    uint64_t timeout_ms = process_settings()->timeout_ms, end_ms = process_now_ms() + timeout_ms;
+    int64_t before = l->last;
+
+    l->last = process_random();
+    for (uint64_t pause_ms = 2;; pause_ms = pause_ms < POLL_MAX_MS ? 2 * pause_ms : pause_ms) {
+        calls_add(l->calls, "lease", "owner tag before", (int64_t[]){l->last, tag, before});
+        TRY(calls_send(l->calls, true, timeout_ms, e));
+        if (calls_number(l->calls, "taken")) {
+            return 0;
+        }
+        if (!calls_number(l->calls, "newest")) {
+            return error_set(e, Q_CONFLICT, "another writer has committed");
+        }
+        bool sweeps = calls_number(l->calls, "sweeps") != 0; /* the last writer has left parts */
+        if (!(sweeps || calls_number(l->calls, "soon")) || process_now_ms() >= end_ms) {
+            return error_set(e, Q_BUSY, "another writer has a transaction");
+        }
+        if (sweeps) {
+            calls_add(l->calls, "sweep", "", NULL);
+        } else {
+            process_pause(pause_ms);
+        }
+    }
+}
+
+int lease_take(struct lease *l, int64_t tag, struct error *e)
+{
+    lock(l);
+    uint64_t now_ms = process_now_ms();
+    int rc = l->runs ? 0 : start_thread(l);
+    bool has_it = l->is_kept && l->tag == tag && now_ms <= l->due_ms;
+    l->is_kept = l->is_kept && !has_it;
+    pthread_mutex_unlock(&l->mutex);
+    if (rc != 0) {
+        return error_errno(e, rc, "starting the thread that renews leases");
+    }
+    l->taken_ms = now_ms;
+    l->advice = now_ms <= l->ended_ms + KEEP_MS ? LEASE_KEEP : LEASE_END;
+    if (!has_it) {
+        process_pause(l->yield_ms > now_ms ? l->yield_ms - now_ms : 0);
+        TRY(ask(l, tag, e));
+        set(l, l->last, tag, false);
+    }
+    return 0;
+}
+
+bool lease_is_kept(struct lease *l)
+{
+    lock(l);
+    bool is_kept = l->is_kept;
+    pthread_mutex_unlock(&l->mutex);
+    return is_kept;
+}
+
+/* Other writers poll. They find the lease free often enough if a busy one pauses after its transaction. */
+void lease_committed(struct lease *l, enum lease_keep asked, int64_t tag)
+{
+    bool stays = calls_number(l->calls, "kept") != 0;
+
+    l->ended_ms = process_now_ms();
+    uint64_t most_ms = l->ended_ms - l->taken_ms < YIELD_MS ? l->ended_ms - l->taken_ms + 1 : YIELD_MS;
+    l->yield_ms =
+        calls_number(l->calls, "wanted") ? l->ended_ms + 1 + (uint64_t)process_random() % most_ms : 0;
+    set(l, stays ? l->last : 0, tag, stays && asked == LEASE_KEEP);
+}
+
+void lease_end(struct lease *l)
+{
+    int64_t owner = set(l, 0, 0, false);
+
+    if (owner != 0) {
+        renew(l->calls, owner, 0, true);
+    }
+}
+
+void lease_stop(struct lease *l)
+{
+    lock(l);
+    bool joins = l->runs && !l->stops;
+    pthread_t thread = l->thread;
+    l->stops = true;
+    pthread_cond_signal(&l->changed);
+    pthread_mutex_unlock(&l->mutex);
+    if (joins) {
+        pthread_join(thread, NULL);
+    }
+}

@@ -1,0 +1,437 @@
+#include "clients/file/pages.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "clients/file/process.h"
+
+enum {
+    CHANGED_MAX = 10000, /* pages that read.head lists */
+    GAP_MAX = 8,         /* pages that a scan may skip */
+    COOKIE_AT = 40,      /* in page 0 */
+    SWEEP_LEAST = 64,    /* old pages in excess that are worth a call */
+    KEPT_MS = 100,
+    SLOTS_LEAST = 2 * PAGES_PART,
+    SLOTS_MAX = 1 << 24,
+};
+
+struct cached_page {
+    int64_t number; /* -1: the slot is empty */
+    uint8_t bytes[PAGES_BYTES];
+};
+
+static const uint8_t zeros[PAGES_BYTES];
+
+static int64_t pages_in(int64_t bytes)
+{
+    return (bytes + PAGES_BYTES - 1) / PAGES_BYTES;
+}
+
+int pages_new(const char *name, uint64_t cache_bytes, struct pages **ret_pages, struct error *e)
+{
+    size_t slots = cache_bytes / PAGES_BYTES < SLOTS_MAX ? cache_bytes / PAGES_BYTES : SLOTS_MAX;
+
+    TRY(calls_check_name(name, e));
+    slots = slots > SLOTS_LEAST ? slots : SLOTS_LEAST;
+    struct pages *p = calloc(1, sizeof *p);
+    if (p == NULL || (p->cache = calloc(slots, sizeof(struct cached_page *))) == NULL) {
+        free(p);
+        return error_set(e, Q_NOMEM, "out of memory for the cache");
+    }
+    p->slots = slots;
+    p->lease.calls = &p->calls;
+    calls_init(&p->calls, name);
+    buf_init(&p->written, (size_t)PAGES_PART * PAGES_BYTES);
+    *ret_pages = p;
+    return 0;
+}
+
+/* ---- the cache ---- */
+
+/* No other page takes the place of page 0. */
+static struct cached_page **slot_of(const struct pages *p, int64_t number)
+{
+    return &p->cache[number == 0 ? 0 : 1 + (size_t)number % (p->slots - 1)];
+}
+
+static struct cached_page *cached(const struct pages *p, int64_t number)
+{
+    struct cached_page *page = number >= 0 ? *slot_of(p, number) : NULL;
+
+    return page != NULL && page->number == number ? page : NULL;
+}
+
+/* Without memory the slot stays empty. */
+static void remember(struct pages *p, int64_t number, const uint8_t *bytes)
+{
+    struct cached_page **slot = slot_of(p, number);
+
+    if (*slot != NULL || (*slot = malloc(sizeof **slot)) != NULL) {
+        (*slot)->number = number;
+        memcpy((*slot)->bytes, bytes, PAGES_BYTES);
+    }
+}
+
+static void forget_all(struct pages *p)
+{
+    for (size_t i = 0; i < p->slots; i++) {
+        free(p->cache[i]);
+        p->cache[i] = NULL;
+    }
+}
+
+/* LIST: a JSON string of numbers with commas, or null. False: it may lack some. */
+static bool forget_changed(struct pages *p, const char *list)
+{
+    unsigned count = 0;
+
+    for (char *end; *list == (count == 0 ? '"' : ','); list = end, count++) {
+        struct cached_page *page = cached(p, strtoll(list + 1, &end, 10));
+
+        if (page != NULL) {
+            page->number = -1;
+        }
+    }
+    return count < CHANGED_MAX;
+}
+
+/* Caches COUNT pages of the answer. */
+static int take_pages(struct pages *p, int64_t first, int64_t count, struct error *e)
+{
+    struct buf bytes = {.max = PAGES_BYTES};
+    int rv = 0;
+
+    for (int64_t number = first; rv == 0 && number < first + count; number++) {
+        buf_clear(&bytes);
+        if (calls_next_data(&p->calls, &bytes) && bytes.len == PAGES_BYTES) {
+            remember(p, number, bytes.data);
+        } else {
+            rv = error_set(e, Q_CORRUPT, "the page %" PRId64 " is missing in stored_file_pages", number);
+        }
+    }
+    buf_close(&bytes);
+    return rv;
+}
+
+void pages_disown(struct pages *p)
+{
+    pages_roll_back(p);
+    lease_end(&p->lease);
+    lease_stop(&p->lease);
+    p->is_in_use = false;
+    p->failed.code = Q_OK;
+}
+
+void pages_free(struct pages *p)
+{
+    if (p != NULL) {
+        pages_disown(p);
+        forget_all(p);
+        calls_close(&p->calls);
+        buf_close(&p->written);
+        free((void *)p->cache);
+        free(p);
+    }
+}
+
+/* ---- reading ---- */
+
+/* BASE: the tag that the cluster has for OLD's version; 0: it has none. If that is too long ago to tell, the
+ * connection can go on with an empty cache, unless SQLite would take another schema for the one it knows. */
+static bool is_other_history(const struct pages_state *old, const struct pages_state *new, int64_t base)
+{
+    return new->version <= old->version || (base != 0 && base != old->tag) ||
+           (base == 0 && new->cookie == old->cookie &&new->cookie_tag != old->cookie_tag);
+}
+
+static int read_head(struct pages *p, struct error *e)
+{
+    struct calls *c = &p->calls;
+
+    calls_add(c, "read.head", "version tag", (int64_t[]){p->state.version, p->state.tag});
+    TRY(calls_send(c, false, process_settings()->timeout_ms, e));
+    if (calls_number(c, "format") != PAGES_FORMAT) {
+        return error_set(e, Q_INVALID,
+                         "the file is deleted, or has a format that this release does not know");
+    }
+    p->excess = calls_number(c, "excess");
+    if (calls_number(c, "tag") == p->state.tag) {
+        return 0;
+    }
+    const struct pages_state new = {calls_number(c, "version"), calls_number(c, "tag"),
+                                    calls_number(c, "size"), calls_number(c, "cookie"),
+                                    calls_number(c, "cookie_tag")};
+    int64_t base = calls_number(c, "base");
+    if (p->is_in_use && is_other_history(&p->state, &new, base)) {
+        return error_set(e, Q_MISMATCH,
+                         "the file was restored or replaced while this connection was open: open it again");
+    }
+    if (base != p->state.tag || !forget_changed(p, calls_value(c, "changed"))) {
+        forget_all(p);
+    }
+    p->state = new;
+    return take_pages(p, 0, new.size > 0, e);
+}
+
+int pages_begin(struct pages *p, uint64_t max_age_ms, struct error *e)
+{
+    uint64_t now_ms = process_now_ms();
+
+    if (p->failed.code == Q_MISMATCH) {
+        return error_copy(e, &p->failed);
+    }
+    p->failed.code = Q_OK;
+    if (max_age_ms < KEPT_MS && lease_is_kept(&p->lease)) { /* no other writer gets it within 3 s */
+        max_age_ms = KEPT_MS;
+    }
+    if (p->checked_ms == 0 || now_ms - p->checked_ms >= max_age_ms) {
+        if (read_head(p, e) != 0) {
+            return error_copy(&p->failed, e);
+        }
+        p->checked_ms = now_ms;
+    }
+    p->size = p->state.size;
+    p->is_in_use = true;
+    return 0;
+}
+
+static uint8_t *written(const struct pages *p, int64_t number)
+{
+    for (size_t i = p->written.len / PAGES_BYTES; i-- > 0;) {
+        if (p->number[i] == number) {
+            return p->written.data + i * PAGES_BYTES;
+        }
+    }
+    return NULL;
+}
+
+/* How many pages to fetch beyond NUMBER, in the direction STEP: as many as a scan has left in the cache on
+ * the other side. So the requests of a scan double in size, and a lookup fetches one page. */
+static int64_t count_ahead(const struct pages *p, int64_t number, int64_t step)
+{
+    int64_t behind = number - step, count = 0;
+
+    for (unsigned gap = 0; gap < GAP_MAX && cached(p, behind) == NULL; gap++) {
+        behind -= step;
+    }
+    for (int64_t next = number + step;
+         count + 1 < PAGES_PART && next >= 0 && next < pages_in(p->size) && cached(p, behind) != NULL &&
+         cached(p, next) == NULL && !written(p, next);
+         next += step, behind -= step) {
+        count++;
+    }
+    return count;
+}
+
+static int fetch(struct pages *p, int64_t number, struct error *e)
+{
+    int64_t after = count_ahead(p, number, 1), before = after == 0 ? count_ahead(p, number, -1) : 0;
+
+    calls_add(&p->calls, "read.pages", "version tag first count owner parts",
+              (int64_t[]){p->state.version, p->state.tag, number - before, before + 1 + after, p->lease.last,
+                          p->parts});
+    TRY(calls_send(&p->calls, false, process_settings()->timeout_ms, e));
+    TRY(take_pages(p, number - before, before + 1 + after, e));
+    return cached(p, number) != NULL ? 0 : error_set(e, Q_NOMEM, "out of memory for a page");
+}
+
+/* Passes RV on. An error ends a transaction that writes, and the next one asks for the newest state. */
+static int note(struct pages *p, int rv, const struct error *e)
+{
+    p->checked_ms = rv != 0 ? 0 : p->checked_ms;
+    if (rv != 0 && p->writer != 0) {
+        error_copy(&p->failed, e);
+    }
+    return rv;
+}
+
+static int check(struct pages *p, struct error *e)
+{
+    if (p->writer != 0 && p->writer != process_generation()) {
+        return note(p, error_set(e, Q_IO, "a transaction that writes stays with the parent of a fork()"), e);
+    }
+    return p->failed.code != Q_OK ? error_copy(e, &p->failed) : 0;
+}
+
+/* The page is borrowed until the next call. */
+static int find(struct pages *p, int64_t number, const uint8_t **ret_bytes, struct error *e)
+{
+    *ret_bytes = number < pages_in(p->size) ? written(p, number) : zeros;
+    if (*ret_bytes == NULL) {
+        if (cached(p, number) == NULL) {
+            TRY(note(p, fetch(p, number, e), e));
+        }
+        *ret_bytes = cached(p, number)->bytes;
+    }
+    return 0;
+}
+
+/* How many of N bytes from AT on are in one page. */
+static size_t piece(int64_t at, size_t n)
+{
+    size_t room = PAGES_BYTES - (size_t)(at % PAGES_BYTES);
+
+    return n < room ? n : room;
+}
+
+int pages_read(struct pages *p, void *to, size_t n, int64_t at, struct error *e)
+{
+    TRY(check(p, e));
+    for (size_t done = 0, len; done < n; done += len, at += (int64_t)len) {
+        const uint8_t *bytes;
+
+        len = piece(at, n - done);
+        TRY(find(p, at / PAGES_BYTES, &bytes, e));
+        memcpy((uint8_t *)to + done, bytes + at % PAGES_BYTES, len);
+    }
+    return 0;
+}
+
+/* ---- writing ---- */
+
+int pages_reserve(struct pages *p, struct error *e)
+{
+    TRY(check(p, e));
+    if (p->writer == 0) {
+        TRY(note(p, lease_take(&p->lease, p->state.tag, e), e));
+        p->writer = process_generation();
+    }
+    return 0;
+}
+
+/* Each commit changes two counters in page 0. Only this connection's SQLite needs them (vfs.c). */
+static bool changes_only_counters(const struct pages *p, const uint8_t *first)
+{
+    const uint8_t *old = cached(p, 0) != NULL && p->state.size > 0 ? cached(p, 0)->bytes : NULL;
+
+    return old != NULL && memcmp(old, first, 24) == 0 && memcmp(old + 28, first + 28, 64) == 0 &&
+           memcmp(old + 96, first + 96, PAGES_BYTES - 96) == 0;
+}
+
+static void add_part(struct pages *p)
+{
+    if (p->excess >= SWEEP_LEAST) {
+        calls_add(&p->calls, "sweep", "", NULL);
+    }
+    calls_add(&p->calls, "part", "owner tag parts", (int64_t[]){p->lease.last, p->state.tag, p->parts++});
+    for (size_t i = 0; i < p->written.len / PAGES_BYTES; i++) {
+        const uint8_t *page = p->written.data + i * PAGES_BYTES;
+
+        if (p->number[i] != 0 || !changes_only_counters(p, page)) {
+            calls_add(&p->calls, "page", "version page", (int64_t[]){p->state.version + 1, p->number[i]});
+            calls_add_data(&p->calls, page, PAGES_BYTES);
+        }
+    }
+}
+
+static int send_part(struct pages *p, struct error *e)
+{
+    TRY(note(p, calls_send(&p->calls, true, process_settings()->timeout_ms, e), e));
+    for (size_t i = 0; i < p->written.len / PAGES_BYTES; i++) {
+        remember(p, p->number[i], p->written.data + i * PAGES_BYTES);
+    }
+    buf_clear(&p->written);
+    p->excess = calls_number(&p->calls, "excess");
+    return 0;
+}
+
+/* Writes N bytes into one page, which is in the file or the next behind it. */
+static int write_piece(struct pages *p, const void *bytes, size_t n, int64_t at, struct error *e)
+{
+    int64_t number = at / PAGES_BYTES;
+    uint8_t *page = written(p, number);
+
+    if (page == NULL) {
+        const uint8_t *old = bytes;
+
+        if (p->written.len == p->written.max) {
+            add_part(p);
+            TRY(send_part(p, e));
+        }
+        if (n < PAGES_BYTES) {
+            TRY(find(p, number, &old, e));
+        }
+        p->number[p->written.len / PAGES_BYTES] = number;
+        buf_put_bytes(&p->written, old, PAGES_BYTES);
+        TRY(note(p, buf_check(&p->written, "a part", e), e));
+        page = written(p, number);
+    }
+    memcpy(page + at % PAGES_BYTES, bytes, n);
+    p->size = at + (int64_t)n > p->size ? at + (int64_t)n : p->size;
+    return 0;
+}
+
+/* Each page gets a row, so that a missing one is an error, and none from before a truncation shows. */
+static int grow(struct pages *p, int64_t size, struct error *e)
+{
+    while (p->size < size) {
+        TRY(write_piece(p, zeros, piece(p->size, (size_t)(size - p->size)), p->size, e));
+    }
+    return 0;
+}
+
+int pages_write(struct pages *p, const void *bytes, size_t n, int64_t at, struct error *e)
+{
+    TRY(pages_reserve(p, e));
+    TRY(grow(p, at, e));
+    for (size_t done = 0, len; done < n; done += len, at += (int64_t)len) {
+        len = piece(at, n - done);
+        TRY(write_piece(p, (const uint8_t *)bytes + done, len, at, e));
+    }
+    return 0;
+}
+
+int pages_truncate(struct pages *p, int64_t size, struct error *e)
+{
+    TRY(pages_reserve(p, e));
+    TRY(grow(p, size, e));
+    p->size = size;
+    p->is_cut = true;
+    return 0;
+}
+
+int pages_commit(struct pages *p, bool holds, struct error *e)
+{
+    TRY(check(p, e));
+    if (p->written.len == 0 && p->parts == 0 && p->size == p->state.size) {
+        return 0;
+    }
+    enum lease_keep keep = holds ? LEASE_HOLD : p->lease.advice;
+    uint64_t now_ms = process_now_ms();
+    const uint8_t *first;
+
+    TRY(find(p, 0, &first, e));
+    struct pages_state new = {p->state.version + 1, process_random(), p->size, get_le32(first + COOKIE_AT),
+                              p->state.cookie_tag};
+    add_part(p);
+    if (p->is_cut) {
+        calls_add(&p->calls, "cut", "version pages", (int64_t[]){new.version, pages_in(p->size)});
+    }
+    calls_add(&p->calls, "commit", "version base tag size cookie keep",
+              (int64_t[]){new.version, p->state.tag, new.tag, new.size, new.cookie, keep});
+    if (send_part(p, e) != 0) {
+        return e->code == Q_UNKNOWN ? error_append(e, "; the commit may or may not have been done")
+                                    : (int)e->code;
+    }
+    lease_committed(&p->lease, keep, new.tag);
+    new.cookie_tag = new.cookie != p->state.cookie ? new.tag : new.cookie_tag;
+    p->state = new;
+    p->checked_ms = now_ms;
+    p->parts = p->is_cut = 0;
+    p->writer = holds ? p->writer : 0;
+    return 0;
+}
+
+void pages_roll_back(struct pages *p)
+{
+    if (p->parts > 0) {
+        forget_all(p);
+    }
+    if (p->writer != 0) {
+        lease_end(&p->lease);
+    }
+    buf_clear(&p->written);
+    p->size = p->state.size;
+    p->writer = 0;
+    p->parts = p->is_cut = 0;
+}

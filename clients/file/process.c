@@ -1,0 +1,119 @@
+#include "clients/file/process.h"
+
+#include <errno.h>
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+static struct process_settings settings;
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+static unsigned generation = 1;
+
+void process_lock(void)
+{
+    pthread_mutex_lock(&mutex);
+}
+
+void process_unlock(void)
+{
+    pthread_mutex_unlock(&mutex);
+}
+
+static void begin_child(void)
+{
+    generation++;
+    process_unlock();
+}
+
+unsigned process_generation(void)
+{
+    return generation;
+}
+
+bool process_read_number(const char *text, uint64_t *ret_number)
+{
+    size_t n = strspn(text, "0123456789");
+
+    if (n == 0 || n > 15 || text[n] != '\0') {
+        return false;
+    }
+    *ret_number = strtoull(text, NULL, 10);
+    return true;
+}
+
+/* Returns a copy that is never freed. */
+static char *text_of(const char *variable)
+{
+    const char *value = getenv(variable);
+
+    return value != NULL && value[0] != '\0' ? strdup(value) : NULL;
+}
+
+static uint64_t number_of(const char *variable, uint64_t number)
+{
+    const char *value = getenv(variable);
+
+    if (value != NULL && value[0] != '\0' && !process_read_number(value, &number)) {
+        error_set(&settings.wrong, Q_INVALID, "%s must be a whole number, not \"%.40s\"", variable, value);
+    }
+    return number;
+}
+
+static void read_settings(void)
+{
+    char *rest = text_of("QUORATE_ENDPOINT"), *url = NULL;
+
+    while (rest != NULL && (url = strtok_r(rest, ", \t\n", &rest)) != NULL && settings.nodes < 32) {
+        url[strlen(url) - (url[strlen(url) - 1] == '/')] = '\0';
+        settings.node[settings.nodes++] = url;
+    }
+    if (settings.nodes == 0 || url != NULL) {
+        error_set(&settings.wrong, Q_INVALID, "QUORATE_ENDPOINT must name 1 to 32 nodes");
+    }
+    settings.login = text_of("QUORATE_FILE_LOGIN");
+    settings.token = text_of("QUORATE_TOKEN");
+    settings.user = text_of("QUORATE_USER");
+    settings.password = text_of("QUORATE_PASSWORD");
+    settings.ca_file = text_of("QUORATE_CA_CERT");
+    settings.cert_file = text_of("QUORATE_CERT");
+    settings.key_file = text_of("QUORATE_CERT_KEY");
+    settings.timeout_ms = number_of("QUORATE_FILE_TIMEOUT_MS", 60000);
+    settings.max_age_ms = number_of("QUORATE_FILE_MAX_AGE_MS", 0);
+    settings.cache_bytes = number_of("QUORATE_FILE_CACHE_BYTES", 64 << 20);
+    if (pthread_atfork(process_lock, process_unlock, begin_child) != 0) {
+        error_set(&settings.wrong, Q_NOMEM, "out of memory for a handler of fork()");
+    }
+}
+
+const struct process_settings *process_settings(void)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+
+    pthread_once(&once, read_settings);
+    return &settings;
+}
+
+uint64_t process_now_ms(void)
+{
+    struct timespec now;
+
+    clock_gettime(CLOCK_BOOTTIME, &now);
+    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
+void process_pause(uint64_t ms)
+{
+    struct timespec left = {.tv_sec = (time_t)(ms / 1000), .tv_nsec = (long)(ms % 1000) * 1000000};
+
+    while (clock_nanosleep(CLOCK_MONOTONIC, 0, &left, &left) == EINTR) {
+    }
+}
+
+int64_t process_random(void)
+{
+    uint64_t bits;
+
+    arc4random_buf(&bits, sizeof bits);
+    return (int64_t)(bits >> 2) + 1;
+}

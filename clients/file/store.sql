@@ -1,0 +1,137 @@
+-- Files: SQLite databases of programs, as pages of 4096 bytes, whatever the page size of the database. Format 1.
+-- `quorate file` creates these tables, and for each file its own procedures, with its name in place of {name}. Times are ms since 1970.
+-- {now} stands for now_ms(). A small commit uses neither that function, nor assert(), nor a loop: the leader would try it first (storage/execute/bounded.h).
+--
+-- Each commit raises the version of its file by 1, and gives it a random tag. After a restore a version comes again, but its tag does not.
+-- A page of the state V is its row with the highest version up to V. Rows above the file's version are parts of a commit that has not ended.
+CREATE TABLE IF NOT EXISTS stored_files(
+  name       TEXT PRIMARY KEY,
+  format     INTEGER NOT NULL,           -- 0: the file is being deleted
+  tag        INTEGER NOT NULL,
+  at         INTEGER NOT NULL,           -- of the last commit
+  version    INTEGER NOT NULL DEFAULT 0,
+  size       INTEGER NOT NULL DEFAULT 0, -- bytes
+  cookie     INTEGER NOT NULL DEFAULT 0, -- SQLite's schema cookie
+  cookie_tag INTEGER NOT NULL DEFAULT 0, -- of the commit that set the cookie
+  changes    INTEGER NOT NULL DEFAULT 0, -- rows in stored_file_changes
+  owner      INTEGER,                    -- of the lease, drawn by the writer
+  lease      TEXT,                       -- 'held'; 'kept' for the writer's next transaction; 'overdue'
+  until      INTEGER NOT NULL DEFAULT 0,
+  parts      INTEGER NOT NULL DEFAULT 0, -- of a commit that has not ended
+  wanted_at  INTEGER NOT NULL DEFAULT 0, -- when a writer last had to wait
+  -- Old pages may take as much room as the file and 4 MiB, and 12 MiB in any case.
+  excess     INTEGER AS (changes - 256 * parts - max(3072, size / 4096 + 1024)) STORED
+) STRICT, WITHOUT ROWID;
+CREATE TABLE IF NOT EXISTS stored_file_pages(name TEXT NOT NULL, page INTEGER NOT NULL, version INTEGER NOT NULL, data BLOB NOT NULL,
+  CHECK(length(data) = 4096), UNIQUE(name, page, version)) STRICT;
+-- The pages that each commit wrote or cut off, and a row for the page -1, with the time and the tag of the state before the commit.
+-- Rows are deleted in the order of the key, each with the older versions of its page. So the state V is whole while the row (V + 1, -1) exists.
+CREATE TABLE IF NOT EXISTS stored_file_changes(name TEXT, version INTEGER, page INTEGER, base INTEGER, at INTEGER,
+  PRIMARY KEY(name, version, page)) STRICT, WITHOUT ROWID;
+
+-- procedure file.{name}.read.head(version number, tag number)
+-- The newest state. For a reader that has another one: the tag that its version has here, up to 10000 pages that changed since, and page 0.
+SELECT format, version, tag, size, cookie, cookie_tag, excess,
+  iif(tag = :tag, NULL, (SELECT base FROM stored_file_changes WHERE name = '{name}' AND version = :version + 1 AND page = -1)) AS base,
+  iif(tag = :tag OR :tag = 0, NULL, (SELECT group_concat(page) FROM (SELECT page FROM stored_file_changes c
+    WHERE name = '{name}' AND c.version > :version AND c.version <= f.version AND page >= 0 LIMIT 10000))) AS changed,
+  iif(tag = :tag, NULL, (SELECT data FROM stored_file_pages p WHERE name = '{name}' AND page = 0 AND p.version <= f.version ORDER BY p.version DESC LIMIT 1)) AS data
+FROM stored_files f WHERE name = '{name}';
+
+-- procedure file.{name}.read.pages(version number, tag number, first number, count number, owner number, parts number)
+-- Up to 256 pages of a state. With parts, the owner of the lease sees what it has sent.
+WITH RECURSIVE wanted(page) AS (SELECT :first UNION ALL SELECT page + 1 FROM wanted LIMIT max(0, min(:count, 256)))
+SELECT (SELECT data FROM stored_file_pages p WHERE name = '{name}' AND p.page = wanted.page AND version <= :version + (:parts > 0) ORDER BY version DESC LIMIT 1) AS data
+FROM wanted WHERE assert(EXISTS(SELECT 1 FROM stored_files WHERE name = '{name}' AND tag = :tag AND (:parts = 0 OR owner = :owner AND parts = :parts))
+    OR :parts = 0 AND EXISTS(SELECT 1 FROM stored_file_changes WHERE name = '{name}' AND version = :version + 1 AND page = -1 AND base = :tag),
+  'gone', 'the state that this transaction reads is gone: too much was written since it began, or the cluster was restored') IS NULL;
+
+-- procedure file.{name}.lease(owner number, tag number, before number)
+-- Takes the lease, if the state is the newest. before: the caller's last lease. A lease whose time is over gets 3 s more when a writer first
+-- asks for it: its owner could not renew it while the cluster had no leader.
+UPDATE stored_files SET owner = iif(lease = 'overdue' OR owner = :before, NULL, owner), lease = 'overdue', until = {now} + 3000
+  WHERE name = '{name}' AND owner NOT NULL AND (owner = :before OR until - {now} NOT BETWEEN 0 AND 20000);
+UPDATE stored_files SET owner = :owner, lease = 'held', until = {now} + 7000 WHERE name = '{name}' AND owner IS NULL AND tag = :tag AND parts = 0;
+UPDATE stored_files SET wanted_at = {now} WHERE name = '{name}' AND owner IS NOT :owner;
+SELECT owner IS :owner AS taken, tag = :tag AS newest, owner IS NULL AS sweeps, lease <> 'held' AS soon FROM stored_files WHERE name = '{name}';
+
+-- procedure file.{name}.renew(owner number, tag number, ends number)
+UPDATE stored_files SET owner = iif(:ends, NULL, owner), lease = 'held', until = {now} + 7000 WHERE name = '{name}' AND owner = :owner AND (:ends OR tag = :tag);
+
+-- procedure file.{name}.part(owner number, tag number, parts number)
+-- Comes before the pages of each request, and fails it with NOT NULL unless the sender has the lease, the newest state, and all its earlier parts here.
+UPDATE stored_files SET parts = iif(owner = :owner AND tag = :tag AND parts = :parts, parts + 1, NULL), lease = 'held', until = {now} + 7000 WHERE name = '{name}';
+SELECT excess FROM stored_files WHERE name = '{name}';
+
+-- procedure file.{name}.page(version number, page number, data)
+REPLACE INTO stored_file_pages VALUES ('{name}', :page, :version, :data);
+INSERT OR IGNORE INTO stored_file_changes VALUES ('{name}', :version, :page, NULL, NULL);
+UPDATE stored_files SET changes = changes + changes() WHERE name = '{name}';
+
+-- procedure file.{name}.cut(version number, pages number)
+-- The commit leaves the file so many pages.
+DELETE FROM stored_file_pages WHERE name = '{name}' AND page >= :pages AND version = :version;
+INSERT OR IGNORE INTO stored_file_changes SELECT name, :version, page, NULL, NULL FROM stored_file_pages
+  WHERE name = '{name}' AND page >= :pages AND page < (SELECT (size + 4095) / 4096 FROM stored_files WHERE name = '{name}');
+UPDATE stored_files SET changes = changes + changes() WHERE name = '{name}';
+
+-- procedure file.{name}.commit(version number, base number, tag number, size number, cookie number, keep number)
+-- keep 1: the lease stays for a moment, unless another writer wants it; 2: it stays.
+INSERT INTO stored_file_changes VALUES ('{name}', :version, -1, :base, {now});
+UPDATE stored_files SET version = :version, tag = :tag, size = :size, at = {now}, parts = 0, changes = changes + 1,
+    cookie = :cookie, cookie_tag = iif(cookie = :cookie, cookie_tag, :tag),
+    owner = iif(:keep = 2 OR :keep = 1 AND abs({now} - wanted_at) > 1000, owner, NULL),
+    lease = iif(:keep = 2, 'held', 'kept'), until = {now} + iif(:keep = 2, 7000, 500)
+  WHERE name = '{name}';
+SELECT owner NOT NULL AS kept, abs(at - wanted_at) < 200 AS wanted, excess FROM stored_files WHERE name = '{name}';
+
+-- procedure file.{name}.sweep()
+CALL file.sweep('{name}');
+
+-- procedure file.sweep(name, age=600000)
+-- Deletes a few of the parts that no writer will end, and of the pages that are in excess or were replaced 10 minutes ago.
+-- every: 1m
+UPDATE stored_files SET owner = NULL WHERE name = :name AND until <= now_ms() - :age;
+DELETE FROM stored_file_pages WHERE name = :name AND (page, version) IN (SELECT page, version FROM stored_file_changes
+  WHERE name = :name AND version > (SELECT version FROM stored_files WHERE name = :name AND owner IS NULL) ORDER BY version, page LIMIT 400);
+DELETE FROM stored_file_changes WHERE name = :name AND (version, page) IN (SELECT version, page FROM stored_file_changes
+  WHERE name = :name AND version > (SELECT version FROM stored_files WHERE name = :name AND owner IS NULL) ORDER BY version, page LIMIT 400);
+UPDATE stored_files AS f SET changes = changes - changes(),
+    parts = iif(owner IS NULL AND NOT EXISTS(SELECT 1 FROM stored_file_changes c WHERE name = :name AND c.version > f.version), 0, parts)
+  WHERE name = :name;
+CALL file.sweep.count(:name, :age) INTO :count;
+DELETE FROM stored_file_pages WHERE rowid IN (SELECT p.rowid FROM (SELECT version, page FROM stored_file_changes WHERE name = :name
+  ORDER BY version, page LIMIT :count) c CROSS JOIN stored_file_pages p ON p.name = :name AND p.page = c.page AND p.version < c.version);
+DELETE FROM stored_file_changes WHERE name = :name AND (version, page) IN (SELECT version, page FROM stored_file_changes WHERE name = :name
+  ORDER BY version, page LIMIT :count);
+UPDATE stored_files SET changes = changes - changes() WHERE name = :name;
+SELECT 1 AS more;
+
+-- procedure file.sweep.count(name, age number)
+WITH oldest AS (SELECT version, at FROM stored_file_changes WHERE name = :name AND version <= (SELECT version FROM stored_files WHERE name = :name)
+  ORDER BY version, page LIMIT 400)
+SELECT max(min(count(*), ifnull((SELECT excess FROM stored_files WHERE name = :name), 0)),
+  count(*) FILTER (WHERE version < (SELECT ifnull(min(version), 9e18) FROM oldest WHERE at > now_ms() - :age))) FROM oldest;
+
+-- procedure file.sweep.ready(name=null, age=600000)
+SELECT due, name FROM (SELECT name, iif(parts > 0, iif(owner IS NULL, 0, until + :age),
+    (SELECT ifnull(c.at + :age, 0) FROM stored_file_changes c WHERE c.name = f.name ORDER BY c.version, page LIMIT 1)) AS due FROM stored_files f)
+  WHERE due NOT NULL ORDER BY due LIMIT 1;
+
+-- procedure file.create(name)
+INSERT OR IGNORE INTO stored_files(name, format, tag, at) VALUES (:name, 1, 1 + abs(random() / 4), now_ms());
+SELECT assert(format <> 0, 'conflict', 'the file is half deleted: quorate file delete ends that') FROM stored_files WHERE name = :name;
+
+-- procedure file.list()
+SELECT name, size AS bytes, version AS commits, at AS changed_at,
+  CASE WHEN format = 0 THEN 'half deleted' WHEN owner NOT NULL AND until > now_ms() THEN 'writing' ELSE 'idle' END AS state FROM stored_files ORDER BY name;
+
+-- procedure file.delete(name)
+-- Fences the writer, leaves the readers no state, and deletes some pages. The last call deletes the file.
+SELECT assert(EXISTS(SELECT 1 FROM stored_files WHERE name = :name), 'not_found', 'there is no file ' || :name);
+UPDATE stored_files SET format = 0, tag = -1, owner = NULL WHERE name = :name;
+DELETE FROM stored_file_changes WHERE name = :name AND (version, page) IN (SELECT version, page FROM stored_file_changes WHERE name = :name LIMIT 1000);
+DELETE FROM stored_file_pages WHERE rowid IN (SELECT rowid FROM stored_file_pages WHERE name = :name LIMIT 250);
+DELETE FROM stored_files WHERE name = :name AND NOT EXISTS(SELECT 1 FROM stored_file_pages WHERE name = :name)
+  AND NOT EXISTS(SELECT 1 FROM stored_file_changes WHERE name = :name);
+SELECT EXISTS(SELECT 1 FROM stored_files WHERE name = :name) AS more;

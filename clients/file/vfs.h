@@ -1,0 +1,36 @@
+/* vfs: makes an SQLite open links as files of the cluster. A link is a text file whose first line is
+ * "quorate-file 1 NAME". The URI parameter quorate=NAME does the same without a link. All other files stay
+ * with the default VFS, which is changed in place: it outlasts sqlite3_shutdown(), and no symbol is replaced.
+ *
+ *     SQLite                       pages.h
+ *     SHARED lock                  begin
+ *     RESERVED lock or higher      reserve
+ *     second phase of a commit     commit
+ *     back to SHARED or none       roll back
+ *
+ * The journal is a temporary file: only its own connection ever needs it. Any thread. */
+#ifndef QUORATE_CLIENTS_FILE_VFS_H
+#define QUORATE_CLIENTS_FILE_VFS_H
+
+#include <sqlite3.h>
+
+#include "base/error.h"
+
+#define VFS_LINK "quorate-file 1 " /* the name follows */
+
+/* One of the copies of SQLite that a process may have. */
+struct vfs_host {
+    sqlite3_vfs *vfs; /* its default */
+    __typeof__(sqlite3_mprintf) *mprintf;
+    __typeof__(sqlite3_uri_parameter) *uri_parameter;
+    __typeof__(sqlite3_filename_journal) *filename_journal;
+    __typeof__(sqlite3_filename_wal) *filename_wal;
+    /* Gets the cause of an error, for which SQLite has only a code. */
+    void (*report)(const char *name, const struct error *e);
+};
+
+/* HOST is copied. A second call for its VFS does nothing. False: the process has too many copies of SQLite.
+ */
+bool vfs_install(const struct vfs_host *host);
+
+#endif

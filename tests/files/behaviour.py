@@ -1,0 +1,304 @@
+"""behaviour.py NODE [TEST...]: what a program sees of a file. The last of QUORATE_ENDPOINT is a proxy to NODE, in this process."""
+
+import http.client
+import http.server
+import json
+import os
+import signal
+import sqlite3
+import subprocess
+import sys
+import threading
+import time
+import traceback
+import unittest
+
+NODE = sys.argv.pop(1).removeprefix("http://")
+FILL = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT ?) INSERT INTO t SELECT i, zeroblob(3900) FROM n"  # a page for each row
+seen, losses = [], []  # the bodies of requests; for the next commits, what happens in place of their answer
+
+
+class Proxy(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+
+    def do_POST(self):
+        body = self.rfile.read(int(self.headers["Content-Length"]))
+        seen.append(body)
+        node = http.client.HTTPConnection(NODE)
+        node.request("POST", self.path, body, dict(self.headers))
+        answer = node.getresponse()
+        data = answer.read()
+        node.close()
+        if b".commit" in body and losses:
+            self.close_connection = True
+            return losses.pop()()
+        self.send_response_only(answer.status)
+        for header in answer.getheaders():
+            self.send_header(*header)
+        self.end_headers()
+        self.wfile.write(data)
+
+
+def quorate(*words):
+    return subprocess.run(["quorate", "--endpoint", NODE, *words], check=True, stdout=subprocess.PIPE, text=True).stdout
+
+
+def cluster_sql(sql):
+    node = http.client.HTTPConnection(NODE)
+    node.request("POST", "/db/request", json.dumps([sql]))
+    result = json.load(node.getresponse())["results"][0]
+    node.close()
+    assert "error" not in result, result
+    return result.get("values", [[None]])[0][0]
+
+
+def one(db, sql):
+    return db.execute(sql).fetchall()[0][0]
+
+
+def wait_for(condition):
+    end = time.monotonic() + 60
+    while not condition():
+        assert time.monotonic() < end
+        time.sleep(0.02)
+
+
+def in_child(work):
+    """Returns the id of a child process, whose status is 0 if WORK returns."""
+    if (pid := os.fork()) == 0:
+        try:
+            work()
+            os._exit(0)
+        except BaseException:
+            traceback.print_exc()
+            os._exit(1)
+    return pid
+
+
+class Files(unittest.TestCase):
+    def setUp(self):
+        self.name = self._testMethodName[5:60]
+        quorate("file", "link", self.name, self.name)
+        self.db = self.connect()
+        self.db.execute("CREATE TABLE t(k INTEGER PRIMARY KEY, v)")
+
+    def connect(self, path=None, timeout=0):
+        db = sqlite3.connect(path or self.name, timeout=timeout, isolation_level=None, check_same_thread=False)
+        self.addCleanup(db.close)
+        return db
+
+    def fails(self, code, db, sql):
+        with self.assertRaises(sqlite3.Error) as caught:
+            db.execute(sql).fetchall()
+        self.assertEqual(caught.exception.sqlite_errorname, f"SQLITE_{code}")
+
+    def head(self, column):
+        return cluster_sql(f"SELECT {column} FROM stored_files WHERE name = '{self.name}'")
+
+    def stored_pages(self):
+        return cluster_sql(f"SELECT count(*) FROM stored_file_pages WHERE name = '{self.name}'")
+
+    def sweep(self):
+        while self.head("changes") > 0:
+            cluster_sql(f"CALL file.sweep('{self.name}', 0)")
+
+    def requests(self, word, db, sql):
+        seen.clear()
+        db.execute(sql).fetchall()
+        return sum(word.encode() in body for body in seen)
+
+    def test_wal_is_answered_and_readers_do_not_wait_for_the_writer(self):
+        reader = self.connect()
+        self.assertEqual([one(self.db, "PRAGMA journal_mode = WAL"), one(reader, "PRAGMA journal_mode")], ["wal", "wal"])
+        self.db.executescript("BEGIN EXCLUSIVE; INSERT INTO t VALUES (1, 1)")
+        reader.execute("BEGIN")
+        self.assertEqual(one(reader, "SELECT count(*) FROM t"), 0)
+        self.fails("BUSY", reader, "INSERT INTO t VALUES (2, 2)")
+
+        self.db.execute("COMMIT")
+
+        self.assertEqual(one(reader, "SELECT count(*) FROM t"), 0)
+        self.fails("BUSY_SNAPSHOT", reader, "INSERT INTO t VALUES (2, 2)")
+        reader.execute("COMMIT")
+        self.assertEqual([one(reader, "SELECT count(*) FROM t"), one(reader, "PRAGMA journal_mode = MEMORY")], [1, "memory"])
+
+    def test_exclusive_mode_commits_and_keeps_other_writers_out(self):
+        other = self.connect()
+        self.assertEqual([one(self.db, "PRAGMA locking_mode = EXCLUSIVE"), one(self.db, "PRAGMA journal_mode = WAL")], ["exclusive", "wal"])
+        for n in (1, 2, 3):
+            self.db.executescript(f"BEGIN; INSERT INTO t VALUES (9, 9); ROLLBACK; INSERT INTO t VALUES ({n}, 1)")
+
+            self.assertEqual(one(other, "SELECT count(*) FROM t"), n)
+            self.fails("BUSY", other, "DELETE FROM t")
+        self.db.executescript("PRAGMA locking_mode = NORMAL; SELECT * FROM t")
+        other.execute("DELETE FROM t")
+
+    def test_a_commit_without_an_answer_is_repeated_and_done_once(self):
+        losses.append(lambda: subprocess.run(["sqlite3", self.name, "UPDATE t SET v = v + 10"], check=True))
+
+        self.connect().execute("INSERT INTO t(v) VALUES (1)")
+
+        wait_for(lambda: one(self.db, "SELECT max(v) FROM t") == 11)
+        self.assertEqual(one(self.db, "SELECT count(*) FROM t"), 1)
+
+    def test_a_lease_is_renewed_and_fences_a_writer_that_stood_still(self):
+        def write():
+            db = self.connect()
+            db.executescript("BEGIN; INSERT INTO t VALUES (1, 'slept')")
+            until = self.head("until")
+            wait_for(lambda: self.head("until") > until)
+            os.kill(os.getpid(), signal.SIGSTOP)
+            self.fails("IOERR_FSYNC", db, "COMMIT")
+            self.assertEqual(one(db, "SELECT count(*) FROM t"), 0)
+
+        child = in_child(write)
+        self.assertTrue(os.WIFSTOPPED(os.waitpid(child, os.WUNTRACED)[1]))
+        cluster_sql("UPDATE stored_files SET until = 0, lease = 'overdue'")
+        self.db.executescript("BEGIN; INSERT INTO t VALUES (2, 'awake')")
+
+        os.kill(child, signal.SIGCONT)
+
+        self.assertEqual(os.waitpid(child, 0)[1], 0)
+        self.db.execute("COMMIT")
+        self.assertEqual(self.connect().execute("SELECT * FROM t").fetchall(), [(2, "awake")])
+
+    def test_a_child_uses_the_connection_but_not_the_transaction_of_its_parent(self):
+        self.assertEqual(os.waitpid(in_child(lambda: (self.db.execute("INSERT INTO t VALUES (1, 'child')"), self.db.close())), 0)[1], 0)
+        self.db.executescript("BEGIN; INSERT INTO t VALUES (2, 'parent')")
+
+        child = in_child(lambda: (self.fails("IOERR_LOCK", self.db, "COMMIT"), self.db.close()))
+
+        self.assertEqual(os.waitpid(child, 0)[1], 0)
+        self.assertEqual(one(self.connect(), "SELECT group_concat(v) FROM t"), "child")
+        self.db.execute("COMMIT")
+        self.assertEqual(one(self.connect(), "SELECT group_concat(v) FROM t"), "child,parent")
+
+    def test_threads_add_to_one_counter(self):
+        self.db.execute("INSERT INTO t VALUES (1, 0)")
+        threads = [threading.Thread(target=self.connect(timeout=60).executescript, args=["UPDATE t SET v = v + 1;" * 15]) for _ in range(4)]
+
+        for thread in threads:
+            thread.start()
+        for thread in threads:
+            thread.join()
+
+        self.assertEqual(one(self.db, "SELECT v FROM t"), 60)
+
+    def test_a_local_database_keeps_its_locks_and_commits_with_an_attached_file(self):
+        local = self.connect("local.db")
+        local.executescript(f"CREATE TABLE l(x); ATTACH '{self.name}' AS far; BEGIN; INSERT INTO l VALUES (1); INSERT INTO t VALUES (1, 1)")
+        self.connect("local.db").close()
+
+        other = subprocess.run(["sqlite3", "local.db", "INSERT INTO l VALUES (2)"], capture_output=True, text=True)
+
+        self.assertIn("locked", other.stderr)
+        self.assertTrue(os.path.exists("local.db-journal"))
+        local.execute("COMMIT")
+        self.assertEqual([one(local, "SELECT sum(x) FROM l"), one(self.db, "SELECT count(*) FROM t"), one(local, "PRAGMA main.journal_mode = WAL")], [1, 1, "wal"])
+        local.execute("DELETE FROM l")
+        self.assertTrue(os.path.exists("local.db-wal"))
+
+    def test_a_copy_of_a_database_in_wal_mode_can_be_used(self):
+        source = self.connect("wal.db")
+        source.executescript("PRAGMA journal_mode = WAL; CREATE TABLE w(x)")
+
+        source.backup(self.db)
+
+        self.db.execute("INSERT INTO w VALUES (7)")
+        self.assertEqual(one(self.connect(), "SELECT x FROM w"), 7)
+
+    def test_large_commits_go_in_parts_scans_read_ahead_and_pages_stay_cached(self):
+        reader = self.connect()
+        self.assertEqual(self.requests(".part", self.db, FILL.replace("?", "600")), 3)
+        self.assertLess(self.requests("read.pages", reader, "SELECT max(v) FROM t"), 20)
+
+        self.db.execute("UPDATE t SET v = x'01' WHERE k = 300")
+
+        self.assertLess(self.requests("read.pages", reader, "SELECT max(v) FROM t"), 4)
+        self.assertEqual(one(reader, "SELECT max(v) FROM t"), b"\1")
+
+    def test_the_parts_of_a_transaction_that_is_rolled_back_never_show(self):
+        self.db.execute(FILL, [300])
+        self.db.executescript("PRAGMA journal_mode = OFF; PRAGMA cache_size = 2; BEGIN; UPDATE t SET v = randomblob(3900); ROLLBACK")
+        self.assertEqual(self.head("parts"), 1)
+
+        self.connect().execute("UPDATE t SET v = NULL WHERE k = 300")
+
+        self.assertEqual([one(db, "SELECT count(*) FROM t WHERE v = zeroblob(3900)") for db in (self.db, self.connect())], [299, 299])
+
+    def test_old_reads_need_no_request(self):
+        reader = self.connect()
+        self.assertEqual([one(reader, "PRAGMA quorate_max_age = 3600000"), one(reader, "SELECT count(*) FROM t")], ["3600000", 0])
+
+        self.db.execute("INSERT INTO t VALUES (1, 1)")
+
+        self.assertEqual([self.requests("read.", reader, "SELECT * FROM t"), one(reader, "SELECT count(*) FROM t")], [0, 0])
+        reader.executescript("PRAGMA busy_timeout = 60000; INSERT INTO t SELECT max(k) + 1, 2 FROM t")
+        self.assertEqual(one(reader, "SELECT sum(k) FROM t"), 3)
+        self.fails("ERROR", reader, "PRAGMA quorate_max_age = soon")
+
+    def test_old_pages_are_deleted_and_a_reader_behind_them_fails(self):
+        self.db.execute(FILL, [20])
+        self.sweep()
+        early, late = self.connect(), self.connect()
+        for reader in (early, late):
+            reader.executescript("BEGIN; SELECT * FROM t WHERE k = 1")
+        self.db.executescript("UPDATE t SET v = randomblob(3900); DELETE FROM t WHERE k > 15; VACUUM")
+        cluster_sql(f"CALL file.sweep('{self.name}')")
+        self.assertEqual(one(early, "SELECT count(*) FROM t WHERE v = zeroblob(3900)"), 20)
+
+        self.sweep()
+
+        self.assertEqual(self.stored_pages(), one(self.db, "PRAGMA page_count"))
+        self.fails("IOERR_READ", late, "SELECT v FROM t WHERE k = 10")
+        self.assertEqual(one(late, "SELECT count(*) FROM t WHERE v <> zeroblob(3900)"), 15)
+
+    def test_a_writer_deletes_the_old_pages_that_are_in_excess(self):
+        self.db.executescript("INSERT INTO t VALUES (1, 0);" + "UPDATE t SET v = v + 1;" * 40)
+        cluster_sql(f"UPDATE stored_files SET changes = changes + 4000 WHERE name = '{self.name}'")
+
+        self.connect().execute("UPDATE t SET v = v + 1")
+
+        self.assertEqual([self.stored_pages(), one(self.db, "SELECT v FROM t")], [3, 41])
+
+    def restore_after(self, lost, later):
+        """Sets the cluster back to before LOST, which self.db does. Then a new connection does LATER."""
+        quorate("dump", f"{self.name}.dump")
+        self.db.executescript(lost)
+        quorate("load", "--replace", f"{self.name}.dump")
+        cluster_sql("UPDATE stored_files SET owner = NULL")
+        self.connect().executescript(later)
+
+    def test_a_restore_fails_open_connections(self):
+        self.restore_after("INSERT INTO t VALUES (1, 'lost')", "INSERT INTO t VALUES (2, 'new'); INSERT INTO t VALUES (3, 'new')")
+
+        for _ in range(2):
+            self.fails("IOERR_LOCK", self.db, "SELECT * FROM t")
+        self.db.close()
+        self.assertEqual(one(self.connect(), "SELECT sum(k) FROM t"), 5)
+
+    def test_a_restore_fails_a_commit_that_has_lost_parts(self):
+        self.db.executescript("PRAGMA cache_size = 2; BEGIN IMMEDIATE")
+        quorate("dump", "begun.dump")
+        self.db.execute(FILL, [300])
+        quorate("load", "--replace", "begun.dump")
+
+        self.fails("IOERR_FSYNC", self.db, "COMMIT")
+
+        self.assertEqual(one(self.connect(), "SELECT count(*) FROM t"), 0)
+
+    def test_a_restore_too_long_ago_to_tell_leaves_no_old_page_or_schema(self):
+        self.restore_after("INSERT INTO t VALUES (1, 'lost')", "INSERT INTO t VALUES (1, 'new'); UPDATE t SET v = 'newer'")
+        self.sweep()
+        self.assertEqual(one(self.db, "SELECT v FROM t"), "newer")
+
+        os.remove(f"{self.name}.dump")
+        self.restore_after("CREATE TABLE lost(x)", "CREATE TABLE new(y); INSERT INTO new VALUES (1)")
+        self.sweep()
+        self.fails("IOERR_LOCK", self.db, "SELECT * FROM lost")
+
+
+proxy = http.server.ThreadingHTTPServer(("127.0.0.1", int(os.environ["QUORATE_ENDPOINT"].rsplit(":", 1)[1])), Proxy)
+threading.Thread(target=proxy.serve_forever, daemon=True).start()
+unittest.main(verbosity=2)

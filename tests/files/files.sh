@@ -1,0 +1,80 @@
+# shellcheck shell=bash
+# Functions for the sessions of `quorate run` and `quorate file`.
+export FILES=$SOURCE/tests/files LIBRARY=$PROGRAMS/../lib/quorate/libquorate-file.so PYTHONDONTWRITEBYTECODE=1
+
+# sanitized COMMAND...: a library that has AddressSanitizer needs it as the first library of the program.
+sanitized() { LD_PRELOAD=$(ldd "$LIBRARY" | awk '/libasan/ { print $3 }') ASAN_OPTIONS=detect_leaks=0 "$@"; }
+
+# run WORD...: quorate run. lite FILE SQL...: the shell of SQLite, run in that way.
+run() { sanitized quorate run "$@"; }
+lite() { run -- sqlite3 -bail -cmd '.timeout 60000' "$@"; }
+
+# ends_within SECONDS: waits for the command in the background, which may take longer than one command of a session.
+ends_within() { timeout "$1" tail --pid $! -f /dev/null || true; }
+
+# stored_bytes: what the tables of the files take in the database of the cluster.
+stored_bytes() { quorate dump --quiet stored.db && sqlite3 stored.db "SELECT sum(pgsize) FROM dbstat WHERE name LIKE '%stored_file%'" && rm stored.db; }
+
+# debian_programs: makes Ruby, PHP, Perl's DBI and Trac usable. They are unpacked, and not installed.
+debian_programs() {
+    local place=${XDG_CACHE_HOME:-$PROGRAMS/..}/debian-programs
+    # shellcheck source=scripts/lib/debian_programs.sh
+    . "$SOURCE/scripts/lib/debian_programs.sh"
+    if [ ! -d "$place/root" ]; then
+        download_packages "$place" ruby ruby-activerecord ruby-sqlite3 php-cli php-sqlite3 libdbd-sqlite3-perl trac &&
+            unpack_packages "$place" "$place/new" && mv "$place/new" "$place/root" || return
+    fi
+    DEBIAN=$(realpath "$place/root/usr")
+    # paths PATTERN...: those that exist, among the unpacked files or on the machine.
+    paths() { for pattern; do compgen -G "$DEBIAN/$pattern"; compgen -G "/usr/$pattern"; done | paste -sd:; }
+    LD_LIBRARY_PATH=$(paths 'lib/*-linux-gnu') PERL5LIB=$(paths 'lib/*/perl5/5*') PYTHONPATH=$(paths lib/python3/dist-packages)
+    RUBYLIB=$(paths lib/ruby/vendor_ruby 'lib/*/ruby/vendor_ruby/3*' 'lib/ruby/3*' 'lib/*-gnu/ruby/3*' 'share/rubygems-integration/all/gems/*/lib' \
+        'share/rubygems-integration/all/gems/*/lib/concurrent-ruby' 'lib/*/rubygems-integration/3*/gems/*/lib' 'lib/*/rubygems-integration/3*/extensions/*/*/*')
+    GEM_PATH=$(paths 'lib/ruby/gems/3*' share/rubygems-integration/all 'share/rubygems-integration/3*' 'lib/*/rubygems-integration/3*')
+    export LD_LIBRARY_PATH PERL5LIB PYTHONPATH RUBYLIB GEM_PATH
+    RUBY=$(paths 'bin/ruby3*') PHP=$(paths 'bin/php8*') PHP_MODULES=$(paths 'lib/php/2*')
+    RUBY=${RUBY%%:*} PHP="${PHP%%:*} -n -d extension_dir=${PHP_MODULES%%:*} -d extension=pdo -d extension=pdo_sqlite"
+}
+
+# cpython_source: unpacks Debian's source of its Python as ./cpython. No binary package has the tests of sqlite3.
+cpython_source() {
+    local release apt=(apt-get -qq -o Dir::Etc::SourceList=/dev/null -o Dir::Etc::SourceParts="$PWD" -o Dir::State::Lists="$PWD/lists" -o Dir::Cache="$PWD"
+        -o APT::Sandbox::User="$(id -un)")
+    # shellcheck source=/dev/null
+    . "$SOURCE/scripts/lib/apt.sh" && release=$(. /etc/os-release && echo "$VERSION_CODENAME") && mkdir -p lists/partial &&
+        derive_source "$release" "$release" | sed 's/^Types: deb$/Types: deb-src/' >python.sources && "${apt[@]}" update &&
+        "${apt[@]}" source --only-source "$(basename "$(realpath /usr/bin/python3)")" >/dev/null && mv python3.*/ cpython
+}
+
+# disturb SECONDS: kills and pauses the leader in turn. A round ends when both programs of `twice` have committed again.
+disturb() {
+    local end=$((SECONDS + $1)) leader rounds=0
+    while ((SECONDS < end)); do
+        leader=$(leading) || return
+        if ((rounds++ % 2)); then
+            signal_nodes STOP "$leader" && both_go_on && signal_nodes CONT "$leader" && ready "$leader" || return
+        else
+            kill_nodes "$leader" && both_go_on && start_nodes "$leader" || return
+        fi
+        both_go_on || return
+    done
+    echo "$rounds rounds" >&2
+}
+both_go_on() { eventually "[ \$(wc -l <a.told) -gt $(($(wc -l <a.told) + 3)) ] && [ \$(wc -l <b.told) -gt $(($(wc -l <b.told) + 3)) ]" || ! cat a.log b.log; }
+
+# twice SECONDS COMMAND...: runs COMMAND a and COMMAND b while the leaders are disturbed. Each prints a line for each of its commits, repeats what
+# fails with SQLITE_BUSY, and ends when ./over exists. Any other error ends it with a message.
+twice() {
+    local a b
+    run -- "${@:2}" a >a.told 2>a.log & a=$!
+    run -- "${@:2}" b >b.told 2>b.log & b=$!
+    both_go_on && disturb "$1" && touch over && wait $a && wait $b && ! grep '' a.log b.log && wc -l a.told b.told >&2 && return
+    cat a.log b.log
+    false
+}
+
+# counted FILE SELECT: the numbers that the programs were told are 1, 2, 3 and so on, and SELECT finds the same lines.
+counted() {
+    diff <(seq "$(cat a.told b.told | wc -l)") <(sort -n a.told b.told | cut -d' ' -f1) && diff <(sort -n a.told b.told) <(lite "$1" "$2") &&
+        lite "$1" 'PRAGMA integrity_check'
+}
