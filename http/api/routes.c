@@ -132,7 +132,7 @@ static const struct http_route routes[] = {
      "[Events](../use/changes.md#procedures) have no 410 and no 5xx"},
     {"/v1/forget", POST, RIGHT_PRIVACY, forget_api_forget,
      .help = "apply all confirmed rules with a `subject` to the rows of this one now, and to the recorded "
-             "changes; may be repeated",
+             "changes, but not to the files of `quorate run`; may be repeated",
      "redirect" OF_ALL,
      "`{\"subject\":TEXT}`, or a number; with `\"dry_run\":true` rows are only counted; with "
      "`\"answers\":true` the answers kept for retries that contain the subject are dropped, too",

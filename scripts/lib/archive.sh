@@ -12,7 +12,7 @@ owner() {
 bundle_libraries() {
     local top=$1 licences=$1/share/licences needed library package
     needed=$(env -u LD_LIBRARY_PATH ldd "$top"/bin/* "$top/lib/libquorate.so" | awk '$2 == "=>" { print $3 }' | sort -u)
-    mkdir "$top/lib/quorate" "$licences"
+    mkdir "$licences"
     for library in $needed; do
         package=$(owner "$library")
         [ "$package" != libc6 ] || continue
@@ -38,6 +38,7 @@ build_archive() {
     cmake --install "$1" --prefix "$all" --strip >/dev/null
     mkdir -p "$top"/{lib,share/doc}
     mv "$all"/{bin,include} "$top"
+    mv "$all/lib/quorate" "$top/lib" # with the library of `quorate run`, which must load none of the copies into a program
     mv "$all/share/man" "$top/share"
     mv "$all/share/doc/quorate-client" "$top/share/doc/quorate"
     find "$all" -name 'libquorate.so*' -exec mv {} "$top/lib" ';'
