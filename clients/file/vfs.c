@@ -317,7 +317,7 @@ static int open_remote(struct host *h, const char *path, const char *name, sqlit
 static int open_database(struct host *h, sqlite3_vfs *vfs, const char *path, sqlite3_file *f, int flags,
                          int *ret_flags)
 {
-    char line[sizeof VFS_LINK + CALLS_NAME_MAX + 1] = "";
+    char line[3 + sizeof VFS_LINK + CALLS_NAME_MAX + 1] = "";
     const char *name = h->sqlite.uri_parameter(path, "quorate");
 
     if (name != NULL) {
@@ -328,12 +328,14 @@ static int open_database(struct host *h, sqlite3_vfs *vfs, const char *path, sql
     }
     TRY(h->local.xOpen(vfs, path, f, flags, ret_flags));
     f->pMethods->xRead(f, line, sizeof line - 1, 0);
-    if (strncmp(line, VFS_LINK, strlen(VFS_LINK)) != 0) {
+    const char *text =
+        line + (strncmp(line, "\xef\xbb\xbf", 3) == 0 ? 3 : 0); /* an editor's byte order mark */
+    if (strncmp(text, VFS_LINK, strlen(VFS_LINK)) != 0) {
         return SQLITE_OK;
     }
     f->pMethods->xClose(f);
     line[strcspn(line, "\r\n")] = '\0';
-    return open_remote(h, path, line + strlen(VFS_LINK), f);
+    return open_remote(h, path, text + strlen(VFS_LINK), f);
 }
 
 static int open_journal(struct host *h, sqlite3_vfs *vfs, sqlite3_file *f, int *ret_flags)
