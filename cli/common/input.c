@@ -87,6 +87,28 @@ static bool counts(const char *path)
     return yes;
 }
 
+int input_check_whole(const char *path, struct error *e)
+{
+    static const char magic[] = "SQLite format 3";
+    uint8_t head[32];
+    struct stat st;
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    bool is_database = fd >= 0 && fstat(fd, &st) == 0 && pread(fd, head, sizeof head, 0) == sizeof head &&
+                       memcmp(head, magic, sizeof magic) == 0;
+
+    if (fd >= 0) {
+        close(fd);
+    }
+    if (!is_database) { /* who opens it names the cause */
+        return 0;
+    }
+    int64_t page_bytes = head[16] << 8 | head[17] << 16; /* 1 stands for 65,536 */
+    int64_t pages = (int64_t)head[28] << 24 | head[29] << 16 | head[30] << 8 | head[31]; /* 0: not known */
+    bool is_cut =
+        page_bytes > 0 && st.st_size % page_bytes != 0 && (pages == 0 || st.st_size < pages * page_bytes);
+    return is_cut ? error_set(e, Q_INVALID, "%s is truncated: it ends inside a page", path) : 0;
+}
+
 int input_check_alone(const char *path, struct error *e)
 {
     static const char *const endings[] = {"-wal", "-journal"};
@@ -109,5 +131,5 @@ int input_check_alone(const char *path, struct error *e)
     if (stat(real, &st) != 0) {
         return error_errno(e, errno, "cannot read %s", path);
     }
-    return st.st_size > 0 ? 0 : error_set(e, Q_INVALID, "%s is empty", path);
+    return st.st_size > 0 ? input_check_whole(path, e) : error_set(e, Q_INVALID, "%s is empty", path);
 }

@@ -9,6 +9,7 @@
 
 #include "cli/backup/restore_file.h"
 #include "cli/backup/scratch.h"
+#include "cli/common/input.h"
 #include "cli/common/progress.h"
 #include "cli/file/file_store.h"
 #include "clients/file/pages.h"
@@ -54,6 +55,7 @@ static int copy_in(struct client *client, const char *name, const char *path, sq
     bool is_new;
     int rc = SQLITE_OK;
 
+    TRY(input_check_whole(path, e));
     TRY(open_with(path, SQLITE_OPEN_READONLY,
                   "BEGIN; SELECT page_count * page_size FROM pragma_page_count, pragma_page_size", &db[0],
                   ret_bytes, e));
@@ -110,6 +112,7 @@ static int open_source(struct source *s, const char *name, const char *dump, str
         s->size = s->pages->size;
         return 0;
     }
+    TRY(input_check_whole(dump, e));
     TRY(open_with(dump, SQLITE_OPEN_READONLY, "BEGIN; PRAGMA page_count", &s->dump, &s->size, e));
     if (sqlite3_prepare_v2(s->dump, sql, -1, &s->select, NULL) != SQLITE_OK ||
         sqlite3_bind_text(s->select, 1, name, -1, SQLITE_STATIC) != SQLITE_OK ||
