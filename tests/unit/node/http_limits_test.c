@@ -316,6 +316,7 @@ HTTP_TEST(clients_over_the_limit_wait_their_turn)
     for (unsigned i = 0; i < 10; i++) {
         world_say(w, fds[i], GET("/echo"));
     }
+    WORLD_UNTIL(w, f->handled >= 2); /* over HTTPS, other threads make the handshakes */
     world_settle(w);
     assert_int_equal(f->handled, 2);
     for (unsigned i = 0; i < 10; i++) {

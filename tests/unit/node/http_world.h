@@ -25,7 +25,7 @@ void world_stop(struct http_world *w);
 void world_close(struct http_world *w);
 /* One turn of the loop; waits up to a millisecond for something to happen. */
 void world_turn(struct http_world *w);
-/* Some turns: enough for all that comes of what was sent. */
+/* Some turns, to see that nothing more comes. Wait for what must come with WORLD_UNTIL. */
 void world_settle(struct http_world *w);
 uint64_t world_ms(void);
 /* Turns until CONDITION is true. */
