@@ -2,8 +2,8 @@
 # Functions for the sessions of `quorate run` and `quorate file`.
 export FILES=$SOURCE/tests/files LIBRARY=$PROGRAMS/../lib/quorate/libquorate-file.so PYTHONDONTWRITEBYTECODE=1
 
-# sanitized COMMAND...: a library that has AddressSanitizer needs it as the first library of the program.
-sanitized() { LD_PRELOAD=$(ldd "$LIBRARY" | awk '/libasan/ { print $3 }') ASAN_OPTIONS=detect_leaks=0 "$@"; }
+# sanitized COMMAND...: a library that has ASan or TSan needs its runtime as the first library of the program.
+sanitized() { LD_PRELOAD=$(ldd "$LIBRARY" | awk '/lib[at]san/ { print $3 }') ASAN_OPTIONS=detect_leaks=0 "$@"; }
 
 # run WORD...: quorate run. lite FILE SQL...: the shell of SQLite, run in that way.
 run() { sanitized quorate run "$@"; }
