@@ -162,7 +162,7 @@ static int clean_files(struct rewrite *w, UNUSED struct error *e)
     w->old = NULL;
     stage_unlink_database(env, w->path, true, NULL);
     if (w->why.code == Q_OK && env_open(env, w->context->database, ENV_DATABASE, &file, NULL) == 0) {
-        env_size(env, file, &w->report.after, NULL);
+        env_size(env, file, &w->final_bytes, NULL);
         env_close(env, file);
     }
     return 0;
@@ -246,6 +246,7 @@ static void start_cleanup(struct rewrite *w)
         w->lent = false;
         snapshots_return(w->context->snapshots, &w->loan);
     }
+    w->final_bytes = w->report.after;
     start_step(w, REWRITE_CLEANING);
 }
 
@@ -262,6 +263,7 @@ static void rewrite_finish(struct rewrite *w)
     metric_set(&w->metrics[G_RUNNING], 0);
     metric_add(&w->metrics[failed ? C_FAILED : C_DONE], 1);
     report->state = failed ? VACUUM_FAILED : VACUUM_DONE;
+    report->after = w->final_bytes;
     if (failed) {
         snprintf(report->why, sizeof report->why, "%s", w->why.text);
         context_log(w->context, "vacuum_failed error=\"%s\"", w->why.text);

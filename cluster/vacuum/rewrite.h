@@ -77,6 +77,7 @@ struct rewrite {
     struct store_check found;
     struct env_file *old; /* the old file, open during the swap; closing it frees its blocks */
     uint64_t spare;       /* bytes of the disk that stay free */
+    uint64_t final_bytes; /* CLEANING: the file's size. The loop reads REPORT meanwhile */
     uint64_t last;        /* STOPPING: the entry at which both databases stop */
     uint64_t since_ms, wait_until_ms, retry_at_ms, stop_us, pause_us;
     unsigned rounds, tries;

@@ -300,6 +300,25 @@ CLUSTER_TEST(the_new_file_waits_while_a_reader_keeps_pages_in_its_wal, set_up)
     snapshot_scanned(node);
 }
 
+/* The loop sends the report at any moment, so no other thread may write it. */
+CLUSTER_TEST(the_final_size_enters_the_report_only_with_the_end_of_the_rewrite, set_up)
+{
+    struct group_node *node = &cluster.nodes[0];
+    struct waiting w;
+
+    start(1);
+    const struct rewrite *rewrite = node->replica->context.vacuum->rewrite;
+    begin(node, &w);
+    CLUSTER_UNTIL(rewrite->step == REWRITE_CLEANING);
+    uint64_t so_far = rewrite->report.after;
+
+    CLUSTER_UNTIL(rewrite->report.after != so_far);
+
+    assert_int_equal(rewrite->report.state, VACUUM_DONE);
+    assert_int_equal(rewrite->report.after, file_bytes(node));
+    CLUSTER_UNTIL(w.done == 1);
+}
+
 CLUSTER_TEST(a_stop_in_the_middle_leaves_a_whole_database, set_up)
 {
     struct group_node *node = &cluster.nodes[0];
