@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "env/descriptors.h"
+#include "env/env_thread.h"
 #include "env/output.h"
 #include "library/call.h"
 #include "node/node.h"
@@ -244,5 +245,8 @@ int main(int argc, char **argv)
     }
     notify("STOPPING=1\nSTATUS=stopping");
     node_stop(node);
+    if (thread_any_left()) {
+        _exit(0); /* exit() would free the libraries of TLS while a thread of backups may be in them */
+    }
     return 0;
 }

@@ -2,11 +2,14 @@
 
 #include <errno.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 
 #include "env/thread_state.h"
 
 enum { THREAD_MAGIC = 0x1a7e0001 };
+
+static atomic_uint left_threads; /* of the process, that still run */
 
 /* On the brief thread: until the others leave work waiting, as all of them are at something long. As long as
  * they go on taking items, one more thread would only take processor time from them. With the lock. */
@@ -92,6 +95,7 @@ static void go(struct thread *l)
     }
     destroy(l);
     l->config.gone(l->config.owner);
+    atomic_fetch_sub(&left_threads, 1);
 }
 
 static void serve_all(struct thread *l, bool brief)
@@ -351,11 +355,17 @@ void thread_finish(struct thread *l, struct list *item)
 
 static void env_thread_leave(struct thread *l)
 {
+    atomic_fetch_add(&left_threads, 1);
     pthread_detach(l->threads[0]);
     pthread_mutex_lock(&l->lock);
     l->stop = l->is_left = true;
     pthread_cond_broadcast(&l->work);
     pthread_mutex_unlock(&l->lock);
+}
+
+bool thread_any_left(void)
+{
+    return atomic_load(&left_threads) > 0;
 }
 
 void thread_close(struct thread *l, uv_close_cb closed)

@@ -111,5 +111,7 @@ void thread_again(struct thread *l, struct list *item);
  * instead, unless nothing is in flight. CLOSED gets a handle later whose DATA is the owner; the memory is the
  * user's then, unless the thread was left. */
 void thread_close(struct thread *l, uv_close_cb closed);
+/* True while a thread of this process that thread_close() has left still runs. */
+bool thread_any_left(void);
 
 #endif

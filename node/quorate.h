@@ -201,7 +201,8 @@ int quorate_start(const struct quorate_options *options, struct quorate **ret_no
 /* Transfers leadership, makes everything durable, ends the threads and frees NODE. Calls that other threads
  * are in end first, with their result, QUORATE_CLOSED or QUORATE_UNKNOWN, and so do the calls of queues.
  * Results, transactions and queues stay valid, and are still to be freed. A thread that hangs in the backup
- * directory is not waited for: it and what it uses go when the directory answers. NULL is fine.
+ * directory is not waited for: it and what it uses go when the directory answers. With an object store that
+ * thread may still be in libcurl, whose libraries exit() frees: _exit() is safe. NULL is fine.
  *
  * A program may exit() without this call: for the data that is like a kill. If the program itself uses
  * OpenSSL before quorate_start(), it must first call OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL), or
