@@ -6,7 +6,7 @@ computing_jobs=$(($(nproc) + 1)) waiting_jobs=$(($(nproc) * 3))
 # Less freed memory waits before it is used again: a tenth of the time went into fresh pages.
 export ASAN_OPTIONS=quarantine_size_mb=32
 
-stage_rows=() failures=() test_count=0
+stage_rows=() failures=() causes=() test_count=0
 
 # stage NAME COMMAND...: runs the command, and records its time and verdict. It counts as one test, unless it calls run_ctest.
 # `set -e` does not act inside the command.
@@ -37,13 +37,27 @@ run_ctest() {
     while read -r name; do
         failures+=("$name in $1")
     done < <(tac "$log" | sed '/^[0-9]*% tests passed/q' | tac | sed -nE '/^The following tests FAILED:/,$ s/^\t *[0-9]+ - ([^ ]+ \([^)]*\)).*/\1/p')
+    # The lines in which sanitizers, assertions, cmocka and sessions name a failure.
+    [ $status = 0 ] || mapfile -t -O ${#causes[@]} causes < <(grep -aE '\*\*\*(Failed|Timeout|Exception)|^SUMMARY: |runtime error:|Assertion .* failed|^\[ +(ERROR|LINE|FAILED) +\]|^failed |\.session:[0-9]+: ' "$log" | cut -c1-240 | head -n 20)
     rm -f "$log"
     return $status
 }
 
-# summary: prints the time of each stage, and the totals in the form of ctest. Fails if a stage has failed.
+# fixed_addresses: prints the command that starts a program with ThreadSanitizer. It needs a memory layout that kernels with more than 28
+# random bits give it only by chance, unless they are told not to randomize. Containers may forbid that: the status is 77 then.
+fixed_addresses() {
+    if setarch -R true 2>/dev/null; then
+        echo setarch -R
+    elif [ "$(cat /proc/sys/vm/mmap_rnd_bits)" -gt 28 ]; then
+        echo "ThreadSanitizer cannot run here: addresses are random, and setarch -R is not permitted" >&2
+        return 77
+    fi
+}
+
+# summary: repeats the causes of failures, then prints the time of each stage, and the totals in the form of ctest. Fails if a stage has failed.
 summary() {
     local failed=${#failures[@]}
+    [ ${#causes[@]} -eq 0 ] || { step "what has failed" && printf '%s\n' "${causes[@]}"; }
     step "summary"
     printf '%s\n' "${stage_rows[@]}"
     printf '\n%d%% tests passed, %d tests failed out of %d\n' $((test_count > 0 ? (test_count - failed) * 100 / test_count : 100)) "$failed" $test_count

@@ -51,13 +51,16 @@ add_executable(library_backup library_backup.c)
 target_compile_definitions(library_backup PRIVATE _GNU_SOURCE)
 target_link_libraries(library_backup PRIVATE libquorate quorate_warnings)
 
-# It is loaded before the sanitizers of a program.
-add_library(wrong_clock MODULE wrong_clock.c)
-set_target_properties(wrong_clock PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-target_compile_definitions(wrong_clock PRIVATE _GNU_SOURCE)
-target_compile_options(wrong_clock PRIVATE -fno-sanitize=all)
-target_link_options(wrong_clock PRIVATE -fno-sanitize=all)
-target_link_libraries(wrong_clock PRIVATE quorate_warnings)
+# They are loaded before the sanitizers of a program.
+foreach(name wrong_clock late_wakeups)
+    add_library(${name} MODULE ${name}.c)
+    set_target_properties(${name} PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+    target_compile_definitions(${name} PRIVATE _GNU_SOURCE)
+    target_compile_options(${name} PRIVATE -fno-sanitize=all)
+    target_link_options(${name} PRIVATE -fno-sanitize=all)
+    target_link_libraries(${name} PRIVATE quorate_warnings)
+endforeach()
+target_include_directories(late_wakeups PRIVATE ${UV_INCLUDE_DIRS})
 
 add_library(twice MODULE twice.c)
 set_target_properties(twice PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
