@@ -287,6 +287,7 @@ struct chain {
     struct env_work work;
     struct world *w;
     unsigned left, done;
+    bool is_awaited; /* True if it avoids the threads that the end waits for only for a time. */
 };
 
 static void run_link(struct env_work *work)
@@ -301,7 +302,9 @@ static void on_link_done(struct env_work *work)
     assert_int_equal(c->w->closed, 0);
     c->done++;
     if (c->left > 0) {
-        c->work.thread = c->left % ENV_THREADS;
+        unsigned next = c->left % ENV_THREADS;
+
+        c->work.thread = c->is_awaited && env_may_abandon(next) ? ENV_WORKER : next;
         env_run(c->w->env, &c->work);
     }
 }
@@ -316,7 +319,8 @@ WORLD_TEST(done_may_give_the_same_work_to_another_thread)
 
 WORLD_TEST(the_end_waits_for_work_and_for_what_its_done_starts)
 {
-    struct chain c = {.work = {.run = run_link, .done = on_link_done, .left = on_left}, .w = w, .left = 50};
+    struct chain c = {
+        .work = {.run = run_link, .done = on_link_done}, .w = w, .left = 50, .is_awaited = true};
     static struct job jobs[100];
     unsigned done = 0;
 
