@@ -2,6 +2,7 @@
 
 import json
 import os
+import time
 
 from kit import Application, scene
 
@@ -25,6 +26,9 @@ def django_loads_a_fixture(nodes):
     with open(nodes.directory / "sites.jsonl", "w") as fixture:
         for key in range(1, ROWS + 1):
             print(json.dumps({"model": "sites.site", "pk": key, "fields": {"domain": f"site{key}.example", "name": f"Site {key}"}}), file=fixture)
-    app.run("export DJANGO_SETTINGS_MODULE=settings && python -m django migrate && python -m django loaddata sites.jsonl")
+    app.run("DJANGO_SETTINGS_MODULE=settings python -m django migrate")
+    began = time.monotonic()
+    app.run("DJANGO_SETTINGS_MODULE=settings python -m django loaddata sites.jsonl")
+    print(f"loaddata: {ROWS / (time.monotonic() - began):.0f} objects a second")
     nodes.settle()
     assert nodes.leader().query("SELECT count(*) FROM django_site WHERE name = 'Site ' || id") == [[ROWS]]
