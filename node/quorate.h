@@ -55,9 +55,9 @@ extern "C" {
 
 /* Of this header. Minor versions add functions, codes and options, and change none. */
 #define QUORATE_VERSION_MAJOR 0
-#define QUORATE_VERSION_MINOR 3
+#define QUORATE_VERSION_MINOR 4
 #define QUORATE_VERSION_PATCH 0
-/* Of the library that runs: "0.3.0". */
+/* Of the library that runs: "0.4.0". */
 const char *quorate_version(void);
 
 enum quorate_code {

@@ -14,8 +14,9 @@ enum command_version {
     COMMAND_VERSION_0, /* the first release */
     COMMAND_VERSION_1, /* the second */
     COMMAND_VERSION_2, /* the third */
-    COMMAND_VERSION_3,
-    COMMAND_VERSION_MAX = COMMAND_VERSION_3,
+    COMMAND_VERSION_3, /* the fourth */
+    COMMAND_VERSION_4,
+    COMMAND_VERSION_MAX = COMMAND_VERSION_4,
 };
 
 /* The value of each ability is the first command version that has it. It never changes after a release. */
