@@ -1,6 +1,9 @@
 # shellcheck shell=bash
 # For sessions: content in all stores, and clients that write to them. All of it works with the release fc6d3a2, whose command line is in $OLD.
 
+# shellcheck disable=SC2034 # the sessions use it
+NEWEST_RULES=4
+
 old() { "$OLD/quorate" "$@"; }
 
 # calls PROCEDURE JSON...: calls each procedure with its parameters. The key makes it safe to ask again after an election.
