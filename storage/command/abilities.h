@@ -80,6 +80,8 @@ enum ability {
     ABILITY_REVISED_STORES = COMMAND_VERSION_3,     /* newer store procedures than rules_2/ */
     ABILITY_SETTLED_STATEMENTS = COMMAND_VERSION_3, /* no state of a connection outlives its statement */
     ABILITY_STATE_SUM = COMMAND_VERSION_3,          /* quorate_state has a checksum of its own */
+
+    ABILITY_SIGNED_WAL = COMMAND_VERSION_4, /* no commit leaves unsigned frames (wal_chain.h) */
 };
 
 static inline bool command_version_has(unsigned command_version, enum ability ability)
