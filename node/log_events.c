@@ -241,6 +241,8 @@ static const struct log_event events[] = {
     {"vacuum_failed", "warn", LOG_ALWAYS, "the database file was not rewritten", NULL},
     {"vacuum_started", "info", LOG_ALWAYS, "the database file is being rewritten", NULL},
     {"vacuumed", "info", LOG_ALWAYS, "the database file was rewritten", NULL},
+    {"wal_rescued", "warn", LOG_ALWAYS,
+     "an earlier release left commits without checksums in the WAL; the content is right", NULL},
     {"write_hangs", "warn", LOG_ALWAYS, "a write takes long and cannot be stopped; another node is to lead",
      NULL},
 };

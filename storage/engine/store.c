@@ -24,6 +24,7 @@
 #include "storage/integrity/page_check.h"
 #include "storage/integrity/page_scan.h"
 #include "storage/integrity/state.h"
+#include "storage/integrity/wal_rescue.h"
 #include "storage/sqlite/page_sum.h"
 #include "storage/sqlite/page_vfs.h"
 #include "storage/sqlite/statement.h"
@@ -481,6 +482,7 @@ static int fill_blank_pages(struct store *s, struct error *e)
 /* Checks the file if it is in doubt, converts it if needed, and opens it. */
 static int check_and_open(struct store *s, const struct connection_place *plain, struct error *e)
 {
+    TRY(wal_rescue(plain, &s->config, e));
     if (s->config.doubted) {
         TRY(page_check(plain, &s->config, e));
         s->config.doubted = false;

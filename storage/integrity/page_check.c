@@ -162,7 +162,7 @@ static int compare_digest(const struct check *c, sqlite3 *db, struct error *e)
     struct buf names = {.max = SIZE_MAX};
     int64_t format;
 
-    TRY(statement_ask(db, "SELECT value FROM quorate_state WHERE key = 'format'", NULL, &format, e));
+    TRY(statement_ask(db, STATE_FORMAT_SQL, NULL, &format, e));
     int rv = state_check_content(db, found, &names, &difference, e);
     if (rv == 0 && names.len > 0 && !(format == 1 && difference.miscounted)) {
         rv = error_set(e, Q_CORRUPT,
@@ -207,7 +207,6 @@ static int check_content(const struct check *c, sqlite3 *db, struct error *e)
 {
     char value[VALUE_MAX];
 
-    TRY(check_page_layout(c, db, e));
     TRY(statement_ask_text(db, "PRAGMA integrity_check(1)", NULL, value, VALUE_MAX, e));
     if (strcmp(value, "ok") != 0) {
         return error_set(e, Q_CORRUPT, "%s is damaged: %s", c->place->name, value);
@@ -295,6 +294,9 @@ int page_check(const struct connection_place *plain, const struct store_config *
     }
     int rv = open_content(&c, &authorizer, &db, e);
     if (rv == 0) {
+        rv = check_page_layout(&c, db, e);
+    }
+    if (rv == 0) {
         rv = check_content(&c, db, e);
     }
     if (rv == 0 && c.bad.count > 0) {
@@ -321,6 +323,16 @@ int page_check(const struct connection_place *plain, const struct store_config *
         return error_wrap(e, "page %" PRIu64 " of %s fails its checksum", c.bad.first, plain->name);
     }
     return rv;
+}
+
+int page_check_content(sqlite3 *db, const struct connection_place *plain, struct authorizer *authorizer,
+                       struct error *e)
+{
+    const struct check c = {.place = plain};
+
+    TRY(determinism_attach_own(authorizer, db, e));
+    TRY(check_content(&c, db, e));
+    return check_rest(&c, db, e);
 }
 
 int page_check_find(const struct connection_place *plain, struct page_check_pages *ret_pages, struct error *e)
@@ -366,9 +378,10 @@ int page_check_wal(const struct connection_place *plain, uint64_t index, struct 
 {
     uint64_t copied = index_in_file(plain);
 
-    return copied <= index ? 0
-                           : error_set(e, Q_CORRUPT,
-                                       "%s-wal is damaged: it ends at index %" PRIu64
-                                       ", and the file has pages of index %" PRIu64 "; " ADVICE,
-                                       plain->name, index, copied);
+    return copied <= index
+               ? 0
+               : error_set(e, Q_CORRUPT,
+                           "%s-wal is damaged: it ends at index %" PRIu64
+                           ", and the file has pages of index %" PRIu64 "; " PAGE_CHECK_WAL_ADVICE,
+                           plain->name, index, copied);
 }

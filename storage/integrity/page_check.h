@@ -22,10 +22,20 @@
 #include "storage/command/store_types.h"
 #include "storage/sqlite/connection.h"
 
+struct authorizer;
+
 /* Reads the whole database, which no process may have open. Blocking. PLAIN is the place without a page_vfs.
  * Of CONFIG it uses DOUBTED, HAS_PEERS and SAY, which gets a log line at the start and one when checksums are
  * written. Errors: Q_CORRUPT the database is damaged; Q_MISMATCH it is not a store's; SQLite's. */
 int page_check(const struct connection_place *plain, const struct store_config *config, struct error *e);
+
+/* Step 2 alone, on DB, a new connection to PLAIN. Writes nothing. AUTHORIZER is kept until DB is closed.
+ * Errors: Q_CORRUPT; SQLite's. */
+int page_check_content(sqlite3 *db, const struct connection_place *plain, struct authorizer *authorizer,
+                       struct error *e);
+
+#define PAGE_CHECK_WAL_ADVICE                                                                                \
+    "the other members have the right content; without them, restore a backup (docs/run/repair.md)"
 
 /* Detects a WAL that has lost its end. SQLite treats a damaged frame as the end of the WAL. If a checkpoint
  * has copied later frames, the database then mixes pages of two states, each with a valid checksum. INDEX is

@@ -58,7 +58,8 @@ int state_check_names(sqlite3 *db, struct error *e);
 int state_check_content(sqlite3 *db, uint8_t ret_found[DIGEST_BYTES], struct buf *names,
                         struct digest_difference *ret_difference, struct error *e);
 
-#define STATE_INDEX_SQL "SELECT value FROM quorate_state WHERE key = 'index'"
+#define STATE_FORMAT_SQL "SELECT value FROM quorate_state WHERE key = 'format'"
+#define STATE_INDEX_SQL  "SELECT value FROM quorate_state WHERE key = 'index'"
 /* Steps INDEX, a statement of STATE_INDEX_SQL, to its row. Until it is reset, other statements see the
  * database as of that index. Errors: Q_CORRUPT; SQLite's. */
 int state_index(sqlite3_stmt *index, uint64_t *ret_index, struct error *e);

@@ -14,8 +14,8 @@
 
 enum { FRAME_BUFFER_FRAMES = 31 /* SQLite's own VFS writes at most 128 KiB - 1 at once */ };
 
-/* A zeroed struct is empty. The owner may use BYTES, USED and AT: USED bytes are buffered for offset AT of
- * the file. The other fields are private. */
+/* A zeroed struct is empty. The owner may use BYTES, USED, AT and END: USED bytes are buffered for offset AT
+ * of the file. The other fields are private. */
 struct frame_buffer {
     uint8_t *bytes;
     size_t used;

@@ -9,6 +9,7 @@
 #include "storage/sqlite/frame_buffer.h"
 #include "storage/sqlite/page_sum.h"
 #include "storage/sqlite/vfs_layer.h"
+#include "storage/sqlite/wal_chain.h"
 #include "storage/sqlite/wal_sums.h"
 #include "storage/sqlite/write_quota.h"
 
@@ -129,12 +130,28 @@ static int read_wal(struct page_file *f, void *p, int n, sqlite3_int64 offset)
     return rc;
 }
 
+/* SQLite reads the checksum of a frame alone only in a commit: it has appended the last frame, and signs the
+ * frames after the one that it reads. Unsigned frames up to that one are signed here. Otherwise:
+ * 1. A large write fails, and is rolled back to its savepoint. The commit leaves unsigned frames
+ *    (wal_chain.h).
+ * 2. A checkpoint copies them and later frames, the log is compacted, and the node crashes.
+ * 3. The recovery ends before the unsigned frames, and lays the older ones over the newer file.
+ * If the commit ends before that frame, SQLite gets the checksum of the last frame, because its next
+ * transaction continues the chain from there. */
+static int read_chain_sum(struct page_file *f, void *p, sqlite3_int64 offset)
+{
+    uint64_t asked = wal_frame_at((uint64_t)offset), last = wal_frame_at(f->frames.end - 1);
+
+    return wal_chain_complete(&f->file.base, asked < last ? asked : last, p);
+}
+
 static int page_read(sqlite3_file *file, void *p, int n, sqlite3_int64 offset)
 {
     struct page_file *f = self(file);
 
     if (f->is_wal) {
-        return read_wal(f, p, n, offset);
+        return wal_chain_is_sum((uint64_t)offset, (size_t)n) ? read_chain_sum(f, p, offset)
+                                                             : read_wal(f, p, n, offset);
     }
     if (offset + n <= HEADER_BYTES) {
         return f->file.below->pMethods->xRead(f->file.below, p, n, offset);

@@ -1,7 +1,7 @@
 /* page_vfs: an SQLite VFS for one database that detects damaged pages. On its way to the file each page gets
  * its checksum (page_sum.h), and each page that is read, from the file or from the WAL (wal_sums.h), is
  * verified: for a damaged page SQLite gets no bytes, but SQLITE_IOERR_DATA. The frames of a transaction reach
- * the WAL in one write (frame_buffer.h).
+ * the WAL in one write (frame_buffer.h), and its commit leaves none of them unsigned (wal_chain.h).
  *
  * The database has pages of PAGE_BYTES with PAGE_SUM_BYTES reserved at the end of each. The header, which
  * SQLite reads by itself before it knows whether the WAL has a newer one, is not verified; SQLite then reads
