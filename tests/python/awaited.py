@@ -1,7 +1,11 @@
 """The driver, the client and the dialect for asyncio, on the cluster of QUORATE_ENDPOINT."""
 
 import asyncio
+import os
 import sqlite3
+import subprocess
+import sys
+import threading
 import unittest
 
 import sqlalchemy as sa
@@ -67,6 +71,35 @@ class Driver(unittest.IsolatedAsyncioTestCase):
         await self.db.commit()
         self.assertEqual(await self.committed(), [])
 
+    async def test_a_rollback_that_is_cancelled_behind_another_call_is_done(self):
+        await self.db.execute("INSERT INTO t (x) VALUES (1)")
+        goes_on = threading.Event()
+        calls = [asyncio.ensure_future(call) for call in (self.db.run(goes_on.wait), self.db.rollback())]
+        await asyncio.sleep(0)
+        for call in calls:
+            call.cancel()
+        await asyncio.wait(calls)
+        goes_on.set()
+        await self.db.commit()
+        self.assertEqual(await self.committed(), [])
+
+    async def test_a_child_process_can_use_a_client_and_a_connection_that_is_busy_in_the_parent(self):
+        async def use():
+            return (await client.query("SELECT 3 AS n"))[0]["n"] + (await (await self.db.execute("SELECT 4")).fetchone())[0]
+
+        def run_child():
+            if (child := os.fork()) == 0:
+                try:
+                    os._exit(asyncio.run(asyncio.wait_for(use(), 60)))
+                finally:
+                    os._exit(1)
+            return os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
+
+        client = aio.Client()
+        await use()
+        with self.db.blocking._lock:
+            self.assertEqual(await asyncio.to_thread(run_child), 7)
+
     async def test_the_end_of_a_block_rolls_back_and_closes(self):
         async with aio.connect() as db:
             await db.execute("INSERT INTO t (x) VALUES (1)")
@@ -99,6 +132,18 @@ class Client(unittest.IsolatedAsyncioTestCase):
         await self.client.close()
         self.assertEqual(await self.client.query("SELECT 1 AS one"), [{"one": 1}])
 
+    def test_cancelled_waits_do_not_keep_python_from_ending(self):
+        program = """if True:
+            import asyncio
+            from quorate import aio
+
+            async def main():
+                client = aio.Client()
+                changes = await client.follow(queue="idle")
+                await asyncio.wait(map(asyncio.ensure_future, [client.queue.take(queue="idle", wait="1h"), changes.read("1h")]), timeout=0.2)
+            asyncio.run(main())"""
+        self.assertEqual(subprocess.run([sys.executable, "-c", program], capture_output=True, timeout=100, check=True).stderr, b"")
+
     async def test_a_subscription_loses_no_change_if_its_task_is_cancelled(self):
         await self.client.log.append(log="events", body="first")
         changes = await self.client.follow(log="events")
@@ -129,6 +174,11 @@ class Dialect(unittest.IsolatedAsyncioTestCase):
 
         failures = await asyncio.gather(*map(place, ["tea", "milk", "tea"]), return_exceptions=True)
         self.assertEqual(([type(each) for each in failures if each], await self.names()), ([sa.exc.IntegrityError], ["milk", "tea"]))
+
+    async def test_a_connection_streams_rows(self):
+        async with self.engine.connect() as connection:
+            await connection.execute(sa.insert(Order), [{"name": "tea"}, {"name": "milk"}])
+            self.assertEqual([name async for name, in await connection.stream(sa.select(Order.name).order_by(Order.id))], ["tea", "milk"])
 
     async def test_autocommit_ends_when_the_connection_returns_to_the_pool(self):
         async with self.engine.execution_options(isolation_level="AUTOCOMMIT").connect() as connection:

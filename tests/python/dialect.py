@@ -62,6 +62,18 @@ class Dialect(unittest.TestCase):
                 third.commit()
         self.assertEqual((self.names(), quorate.is_conflict(raised.exception)), (["tea", "milk"], True))
 
+    def test_a_failed_commit_does_not_fail_the_next_user_of_its_connection(self):
+        engine = sa.create_engine("quorate://?transactions=concurrent", future=True)
+        self.addCleanup(engine.dispose)
+        with engine.connect() as connection:
+            connection.execute(sa.insert(Order), {"name": "tea"})
+            with self.engine.begin() as other:
+                other.execute(sa.insert(Order), {"name": "tea"})
+            self.assertRaises(sa.exc.OperationalError, connection.commit)
+            self.assertRaises((sa.exc.InvalidRequestError, AssertionError), connection.commit)  # the second in SQLAlchemy 1.4
+        with engine.begin() as connection:
+            connection.execute(sa.select(Order))
+
     def test_tables_are_reflected(self):
         table = sa.Table("orders", sa.MetaData(), autoload_with=self.engine)
         self.assertEqual([(column.name, str(column.type)) for column in table.columns][:2], [("id", "INTEGER"), ("name", "VARCHAR(20)")])

@@ -155,6 +155,68 @@ class DriverWithOneNode(Driver):
         yield
         self.proxy.lose, db._stream._transport._timeout = None, 30
 
+    def lose_a_request(self, db):
+        with self.no_answers(db):
+            self.fails("SQLITE_CANTOPEN", db.execute, "SELECT 1")
+        db.rollback()
+
+    def test_the_pragmas_that_have_taken_effect_hold_after_a_request_without_an_answer(self):
+        db = self.connect(self.proxy.url)
+        script = "SELECT ';PRAGMA query_only = 1;'; /* ; */ pragma main.'foreign_keys'(1); wrong; PRAGMA query_only = ON"
+        self.fails("SQLITE_ERROR", db.executescript, script)
+        db.executescript("BEGIN; PRAGMA foreign_keys = OFF; PRAGMA legacy_alter_table = ON")
+        db.execute("PRAGMA recursive_triggers = ON")
+        db.rollback()
+        db.batch(["PRAGMA case_sensitive_like = ON", "PRAGMA foreign_keys = OFF"])
+        self.lose_a_request(db)
+        reads = "PRAGMA foreign_keys", "PRAGMA legacy_alter_table", "PRAGMA recursive_triggers", "PRAGMA query_only", "SELECT 'a' LIKE 'A'"
+        self.assertEqual([db.execute(sql).fetchone()[0] for sql in reads], [1, 1, 1, 0, 0])
+
+    def test_no_other_last_insert_rowid_is_stored_after_a_request_without_an_answer(self):
+        db = self.connect(self.proxy.url, isolation_level=None)
+        db.execute("INSERT INTO t VALUES (7)")
+        self.lose_a_request(db)
+        self.fails("SQLITE_ERROR", db.execute, "INSERT INTO t VALUES (last_insert_rowid())")
+        db.execute("INSERT INTO t VALUES (8)")
+        db.execute("INSERT INTO t VALUES (last_insert_rowid())")
+        self.assertEqual(self.committed(), [7, 8, 2])
+
+    def meet_a_conflict(self, db, end):
+        db.execute("INSERT INTO t SELECT count(*) FROM t RETURNING x")
+        self.other.execute("INSERT INTO t VALUES (-1)")
+        self.fails("SQLITE_BUSY_SNAPSHOT", end)
+
+    def test_a_commit_that_has_lost_its_transaction_fails_until_a_rollback_or_new_work(self):
+        for options in {}, {"autocommit": False}:
+            db = self.connect(self.nodes, transactions="concurrent", **options)
+            self.meet_a_conflict(db, db.commit)
+            db.execute("SELECT 1")
+            self.assertNotIn("locked", str(self.fails("SQLITE_ABORT", db.commit)))
+            self.fails("SQLITE_ABORT", db.execute, "END")
+            self.fails("SQLITE_ABORT", db.__exit__, None)
+            db.commit()
+            self.meet_a_conflict(db, lambda: db.execute("COMMIT TRANSACTION t"))
+            self.fails("SQLITE_ABORT", db.commit)
+            db.execute("INSERT INTO t VALUES (100)")
+            db.commit()
+        self.assertEqual(self.committed(), [-1, -1, 100] * 2)
+
+    def test_a_commit_does_not_succeed_after_a_release_or_a_script_has_lost_the_transaction(self):
+        db = self.connect(self.nodes, transactions="concurrent", autocommit=True)
+        for end in lambda: db.execute("RELEASE s"), lambda: db.executescript("COMMIT"):
+            db.execute("SAVEPOINT s")
+            self.meet_a_conflict(db, end)
+            self.fails("SQLITE_ABORT", db.commit)
+
+    def test_a_repeated_commit_has_the_unknown_outcome_of_the_first(self):
+        db = self.connect(self.proxy.url)
+        db.execute("INSERT INTO t VALUES (1)")
+        with self.no_answers(db):
+            self.fails("SQLITE_IOERR", db.commit)
+        self.assertIsInstance(self.fails("SQLITE_IOERR", db.commit), quorate.OutcomeUnknown)
+        db.execute("ROLLBACK")
+        db.commit()
+
     def test_a_transaction_that_does_not_get_its_turn_stays_open(self):
         db = self.connect(self.nodes, isolation_level=None)
         self.other.execute("BEGIN IMMEDIATE")
@@ -246,6 +308,19 @@ class DriverWithThreeNodes(Driver):
         db.commit()
         self.assertEqual(self.committed(), [1, 2])
 
+    def test_a_transaction_runs_again_with_the_counters_and_pragmas_from_before_its_begin(self):
+        db = self.at_leader(isolation_level=None)
+        db.execute("INSERT INTO t (rowid, x) VALUES (7, 0)")
+        db.execute("BEGIN")
+        db.execute("INSERT OR IGNORE INTO t (rowid) VALUES (7)")
+        db.execute("INSERT INTO t VALUES (last_insert_rowid())")
+        db.execute("INSERT INTO t VALUES (total_changes()), ('a' LIKE 'A')")
+        db.execute("PRAGMA case_sensitive_like = ON")
+        subprocess.run(["quorate", "member", "transfer"], check=True, stdout=subprocess.DEVNULL)
+        db.execute("INSERT INTO t VALUES ('a' LIKE 'A')")
+        db.commit()
+        self.assertEqual(self.committed(), [0, 7, 2, 1, 0])
+
     def test_a_commit_that_the_dead_leader_never_got_is_done_once_by_the_next(self):
         db = self.at_leader()
         db.execute("INSERT INTO t VALUES (1)")
@@ -269,7 +344,8 @@ class DriverWithThreeNodes(Driver):
         db = self.at_leader()
         db.execute("INSERT INTO t VALUES (random()) RETURNING x")
         self.kill_leader()
-        self.fails("SQLITE_ABORT", db.commit)
+        for _ in range(2):
+            self.fails("SQLITE_ABORT", db.commit)
         self.assertEqual((db.in_transaction, self.committed()), (False, []))
 
     def test_the_driver_moves_to_the_leader_if_that_is_one_of_its_endpoints(self):

@@ -1,21 +1,23 @@
 """The driver and the client for asyncio. Their calls run on threads, so they behave as those of connect() and Client do, and never block the event loop.
 
-A call whose task is cancelled goes on to its end, and its result is dropped. Later calls of its connection wait for it.
+A call of a connection runs to its end also if its task is cancelled, behind the earlier calls and before the later ones. Its result is dropped.
+A cancelled call of a client ends early if it has not begun, or waits for a change.
 """
 
 from __future__ import annotations
 
 import asyncio
 import collections
+import contextlib
 import functools
 import itertools
 import sqlite3
 import threading
 from collections.abc import AsyncIterator, Awaitable, Callable, Generator, Iterable, Sequence
-from concurrent.futures import Executor, Future, ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Any, Generic, TypeVar
 
-from . import connection, cursor
+from . import connection, cursor, forks, transport
 from .client import client, follow
 from .client.encoding import Duration
 from .errors import is_conflict, misuse
@@ -23,14 +25,49 @@ from .values import Description, Parameters
 
 _CLIENT_CALLS = 256  # that one client runs at a time; further ones wait
 _LISTED_AT_ONCE = 1000
-_FOLLOW_WAIT = "2s"  # a task that is cancelled keeps a thread for so long
+_FOLLOW_WAIT = "20s"  # of each request: proxies close connections that are silent for long
 
 Returned = TypeVar("Returned")
 Closed = TypeVar("Closed", "Connection", "Cursor")
 
 
-async def _run(threads: Executor, function: Callable[..., Returned], /, *arguments: Any, **options: Any) -> Returned:
-    return await asyncio.wrap_future(threads.submit(function, *arguments, **options))
+class _Threads:
+    def __init__(self, count: int) -> None:
+        self._count = count
+        self._renew()
+        forks.renew_in_child(self)
+
+    def _renew(self) -> None:
+        self._executor = ThreadPoolExecutor(self._count, "quorate")
+
+    def start(self, call: Callable[[], Returned], unwanted: threading.Event | None = None) -> Future[Returned]:
+        """The future cannot be cancelled. Once UNWANTED is set, a call that has not begun or that waits for a change ends with transport.Unwanted."""
+        future: Future[Returned] = Future()
+        future.set_running_or_notify_cancel()
+
+        def run() -> None:
+            transport.caller.unwanted = unwanted
+            try:
+                if unwanted and unwanted.is_set():
+                    raise transport.Unwanted
+                future.set_result(call())
+            except BaseException as failure:
+                future.set_exception(failure)
+
+        self._executor.submit(run)
+        return future
+
+    def stop(self) -> None:
+        self._executor.shutdown(wait=False)
+
+
+async def _run(threads: _Threads, function: Callable[..., Returned], /, *arguments: Any, **options: Any) -> Returned:
+    """A call of a client."""
+    unwanted = threading.Event()
+    try:
+        return await asyncio.wrap_future(threads.start(functools.partial(function, *arguments, **options), unwanted))
+    finally:
+        unwanted.set()
 
 
 class _Opening(Generic[Closed]):
@@ -78,8 +115,8 @@ class Cursor:
 class Connection:
     """Made by connect(). BLOCKING is the connection of the driver: set row_factory and the like there."""
 
-    def __init__(self, thread: Executor, blocking: connection.Connection) -> None:
-        self._thread: Executor | None = thread
+    def __init__(self, thread: _Threads, blocking: connection.Connection) -> None:
+        self._thread: _Threads | None = thread
         self.blocking = blocking
 
     @property
@@ -90,7 +127,7 @@ class Connection:
         """Calls FUNCTION on the thread of the connection, behind its earlier calls."""
         if self._thread is None:
             raise misuse("Cannot operate on a closed database.")
-        return await _run(self._thread, function, *arguments, **options)
+        return await asyncio.wrap_future(self._thread.start(functools.partial(function, *arguments, **options)))
 
     async def _result_of(self, function: Callable[..., cursor.Cursor], *arguments: Any) -> Cursor:
         return Cursor(await self.run(function, *arguments))
@@ -126,7 +163,7 @@ class Connection:
             await self.execute("COMMIT")
             return result
         finally:
-            await asyncio.shield(self.run(self.blocking._end_concurrent))
+            await self.run(self.blocking._end_concurrent)
 
     async def commit(self) -> None:
         await self.run(self.blocking.commit)
@@ -139,21 +176,22 @@ class Connection:
         thread, self._thread = self._thread, None
         if thread is None:
             return None
-        closed = thread.submit(self.blocking.close)
-        thread.shutdown(wait=False)
+        closed = thread.start(self.blocking.close)
+        thread.stop()
         return closed
 
     async def close(self) -> None:
         """Rolls back an open transaction."""
         if closed := self.close_soon():
-            await asyncio.shield(asyncio.wrap_future(closed))
+            await asyncio.wrap_future(closed)
 
 
 def connect(*arguments: Any, **options: Any) -> _Opening[Connection]:
     """Connects to a cluster. The arguments are those of quorate.connect()."""
     async def open_connection() -> Connection:
-        thread = ThreadPoolExecutor(1, "quorate")
-        return Connection(thread, await _run(thread, connection.connect, *arguments, **{**options, "check_same_thread": False}))
+        thread = _Threads(1)
+        opened = thread.start(functools.partial(connection.connect, *arguments, **{**options, "check_same_thread": False}))
+        return Connection(thread, await asyncio.wrap_future(opened))
 
     return _Opening(open_connection())
 
@@ -161,7 +199,7 @@ def connect(*arguments: Any, **options: Any) -> _Opening[Connection]:
 class _Calls:
     """The methods of a part of the client, as coroutine functions. Its list() is an asynchronous iterator."""
 
-    def __init__(self, threads: Executor, find: Callable[[], Any]) -> None:
+    def __init__(self, threads: _Threads, find: Callable[[], Any]) -> None:
         self._threads, self._find = threads, find
 
     def __getattr__(self, name: str) -> Any:
@@ -185,20 +223,33 @@ class _Listing(_Calls):
 class Subscription:
     """An `async for` over it gets each change once and in order, also if its task is cancelled in between. For one task at a time."""
 
-    def __init__(self, threads: Executor, blocking: follow.Subscription) -> None:
+    def __init__(self, threads: _Threads, blocking: follow.Subscription) -> None:
         self._threads, self._blocking = threads, blocking
-        self._reading: asyncio.Future[list[follow.Change]] | None = None
+        self._reading: Future[list[follow.Change]] | None = None  # stays after a cancelled call, whose changes the next call takes
         self._unread: collections.deque[follow.Change] = collections.deque()
         self._position = blocking.position
+        forks.renew_in_child(self)
+
+    def _renew(self) -> None:
+        if self._reading and not self._reading.done():
+            self._reading = None
 
     @property
     def position(self) -> int:
         return int(self._unread[0].get("position", 0)) if self._unread else self._position
 
     async def _fetch(self, wait: Duration | None) -> None:
-        self._reading = self._reading or asyncio.wrap_future(self._threads.submit(self._blocking.read, wait))
-        await asyncio.wait([self._reading])
-        reading, self._reading = self._reading, None
+        unwanted = threading.Event()
+        try:
+            while True:
+                reading = self._reading = self._reading or self._threads.start(functools.partial(self._blocking.read, wait), unwanted)
+                with contextlib.suppress(Exception):
+                    await asyncio.wrap_future(reading)
+                self._reading = None
+                if not isinstance(reading.exception(), transport.Unwanted):
+                    break
+        finally:
+            unwanted.set()
         self._unread.extend(reading.result())
         self._position = self._blocking.position
 
@@ -220,13 +271,17 @@ class Client(_Calls):
     """quorate.Client, whose calls are awaited. Tasks can share it. It connects at its first call."""
 
     def __init__(self, *arguments: Any, **options: Any) -> None:
-        super().__init__(ThreadPoolExecutor(_CLIENT_CALLS, "quorate"), self._connected)
+        super().__init__(_Threads(_CLIENT_CALLS), self._connected)
         self._connect = functools.partial(client.Client, *arguments, **options)
         self._blocking: client.Client | None = None
-        self._lock = threading.Lock()
+        self._renew()
+        forks.renew_in_child(self)
         self.kv, self.blob = (_Listing(self._threads, functools.partial(self._part, name)) for name in ("kv", "blob"))
         self.queue, self.log, self.task, self.usage, self.rule, self.changes, self.job, self.audit = (
             _Calls(self._threads, functools.partial(self._part, name)) for name in ("queue", "log", "task", "usage", "rule", "changes", "job", "audit"))
+
+    def _renew(self) -> None:
+        self._lock = threading.Lock()
 
     def _connected(self) -> client.Client:
         with self._lock:

@@ -13,11 +13,11 @@ import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any, NoReturn, TypeVar, overload
 
-from . import endpoints, look_alike, values
+from . import endpoints, forks, look_alike, values
 from .cursor import AnyCursor, Cursor, RowFactory
 from .endpoints import File
-from .errors import error, from_answer, is_conflict, misuse
-from .statement import Statement, parse
+from .errors import OutcomeUnknown, error, from_answer, is_conflict, is_of_statement, misuse
+from .statement import Statement, parse, script_parts
 from .stream import Stream, chain, transaction_steps
 from .transport import Transport
 from .values import Json, Parameters
@@ -37,6 +37,7 @@ def _unsupported(name: str, advice: str) -> Callable[..., NoReturn]:
 
 
 _MISSING = re.compile(r"no such (?:function|collation sequence): (\w+)")
+_MAY_BEGIN = re.compile(r"\b(BEGIN|SAVEPOINT)\b", re.IGNORECASE)
 _IN_NODES = "statements run in the nodes; use their functions and collations (docs/use/sql.md), or compute the value in Python"
 
 
@@ -68,11 +69,14 @@ class Connection(look_alike.Connection):
         self.total_changes = 0
         self._detect_types = detect_types
         self._thread = threading.get_ident() if check_same_thread else None
-        self._lock = threading.RLock()
+        self._renew()
+        forks.renew_in_child(self)
         self._autocommit = LEGACY_TRANSACTION_CONTROL
         self._begin_is_deferred = False  # the program has executed BEGIN, and the cluster has not
         self._began_with_savepoint = False
+        self._failed_commit: tuple[str, bool] | None = None  # its error, and whether it may have been done; until a rollback or new work
         self._last_rowid = 0
+        self._restarts_at_rowid = 0  # those of the stream at the last INSERT
         self._registered: set[str] = set()  # names of functions and collations
         nodes = endpoints.resolve(database, user=user, password=password, token=token, ca_cert=ca_cert, cert=cert, cert_key=cert_key)
         self._stream = Stream(Transport(nodes, timeout or _NO_WAIT_SECONDS))
@@ -83,7 +87,10 @@ class Connection(look_alike.Connection):
             self._stream.settings["FOREIGN_KEYS"] = f"PRAGMA foreign_keys = {'ON' if foreign_keys else 'OFF'}"
         if transactions is not None:
             self._stream.settings["TRANSACTIONS"] = f"PRAGMA transactions = {transactions}"
-        self._stream.send([], commits=False)
+        self._stream.open()
+
+    def _renew(self) -> None:
+        self._lock = threading.RLock()
 
     @property
     def in_transaction(self) -> bool:
@@ -144,6 +151,9 @@ class Connection(look_alike.Connection):
         with self._lock:
             self._check_no_transaction("batch")
             response, = self._stream.send([{"type": "batch", "batch": {"steps": steps}}], commits=True)
+            for (statement, _), result in zip(pairs, response["result"]["step_results"][1:]):
+                if result:
+                    self._keep_setting(statement, in_transaction=True)
             cursors = [self.cursor() for _ in pairs]
             for cursor, (statement, _), result in zip(cursors, pairs, _results(response)[1:]):
                 self._count(statement, result)
@@ -178,6 +188,7 @@ class Connection(look_alike.Connection):
         self.execute("BEGIN CONCURRENT")
 
     def _end_concurrent(self) -> None:
+        self._failed_commit = None
         if self.in_transaction:
             self.execute("ROLLBACK")
         self._keep_transaction_open()
@@ -260,7 +271,7 @@ class Connection(look_alike.Connection):
         with self._lock:
             self._check()
             try:
-                if self.in_transaction and self._autocommit is not True:
+                if self._failed_commit or (self.in_transaction and self._autocommit is not True):
                     self._execute(parse(sql), [{}])
             finally:
                 self._keep_transaction_open()
@@ -270,12 +281,16 @@ class Connection(look_alike.Connection):
         with self._lock:
             if not statement.keyword:
                 return []
+            if self._failed_commit and statement.keyword in ("COMMIT", "END", "RELEASE"):
+                raise _repeated_commit(*self._failed_commit)
             if statement.is_deferred_begin and not self.in_transaction:
-                self._begin_is_deferred = True
+                self._begin_is_deferred, self._failed_commit = True, None
                 return []
-            if statement.ends_transaction and self.in_transaction:
+            if statement.ends_transaction and (self.in_transaction or self._failed_commit):
                 self._end_transaction(statement)
                 return []
+            if self._last_rowid and self._restarts_at_rowid != self._stream.restarts and not self._stream.lost and _reads_rowid(statement):
+                raise error("SQLITE_ERROR", "last_insert_rowid() is lost, because a request has failed since the last INSERT: use lastrowid of its cursor")
             if statement.is_several:
                 raise misuse("You can only execute one statement at a time: use executescript()")
             outside = not self.in_transaction
@@ -285,32 +300,47 @@ class Connection(look_alike.Connection):
             commits = statement.may_write and not begins if outside else self._began_with_savepoint and statement.keyword == "RELEASE"
             try:
                 results = self._send(statement, rows, begins, commits)
-            except sqlite3.OperationalError as failure:
-                self._explain(failure)
+            except BaseException as failure:
+                if commits and not outside:
+                    self._note_failed_commit(failure)
+                if isinstance(failure, sqlite3.OperationalError):
+                    self._explain(failure)
                 raise
-            if statement.setting and outside:
-                self._stream.settings[statement.setting] = statement.sql
+            finally:
+                if self._failed_commit and self.in_transaction and not self._stream.lost and (statement.is_dml or statement.keyword in ("BEGIN", "SAVEPOINT")):
+                    self._failed_commit = None
+            self._keep_setting(statement, in_transaction=not outside)
             return results
+
+    def _keep_setting(self, statement: Statement, in_transaction: bool) -> None:
+        """As in SQLite, a rollback undoes no PRAGMA, and foreign_keys does not change inside a transaction."""
+        if statement.setting and not (in_transaction and statement.setting == "FOREIGN_KEYS"):
+            self._stream.settings[statement.setting] = statement.sql
+
+    def _note_failed_commit(self, failure: BaseException) -> None:
+        """In SQLite the transaction would still be open, so a program may repeat its COMMIT. That must not pass for a commit of nothing."""
+        if self._stream.lost or not self._stream.in_transaction:
+            self._failed_commit = str(failure) or type(failure).__name__, isinstance(failure, OutcomeUnknown) or not isinstance(failure, sqlite3.Error)
 
     def _is_legacy(self) -> bool:
         return self._autocommit == LEGACY_TRANSACTION_CONTROL
 
     def _send(self, statement: Statement, rows: list[Json], begins: bool, commits: bool) -> list[Json]:
-        sql, inserts = statement.sql, statement.may_insert
+        sql = statement.sql
         if len(rows) == 1 and not begins:
             request: Json = {"type": "execute", "stmt": {"sql": sql, **rows[0]}}
             if self._began_with_savepoint and (not self._stream.in_transaction or request == self._stream.unanswered_savepoint):
                 return [self._stream.open_savepoint(request)["result"]]
-            result = self._stream.send([request], commits, inserts)[0]["result"]
+            result = self._stream.send([request], commits)[0]["result"]
             self._count(statement, result)
             return [result]
         source: Json = {"sql": sql} if len(rows) == 1 else {"sql_id": 1}
         steps = chain([{"sql": "BEGIN"}] * begins + [{**source, **row} for row in rows])
         batch = {"type": "batch", "batch": {"steps": steps}}
         if len(rows) == 1:
-            response, = self._stream.send([batch], commits, inserts)
+            response, = self._stream.send([batch], commits)
         else:
-            _, response, _ = self._stream.send([{"type": "store_sql", "sql_id": 1, "sql": sql}, batch, {"type": "close_sql", "sql_id": 1}], commits, inserts)
+            _, response, _ = self._stream.send([{"type": "store_sql", "sql_id": 1, "sql": sql}, batch, {"type": "close_sql", "sql_id": 1}], commits)
         done = response["result"]["step_results"]
         if begins and done[0]:
             self._begin_is_deferred = False
@@ -319,30 +349,62 @@ class Connection(look_alike.Connection):
         return _results(response)[begins:]
 
     def _end_transaction(self, statement: Statement) -> None:
-        if self._begin_is_deferred:
-            self._begin_is_deferred = False
+        commits = statement.keyword != "ROLLBACK"
+        self._begin_is_deferred, self._failed_commit = False, None
+        if not self._stream.in_transaction:
             return
         try:
-            self._stream.send([{"type": "execute", "stmt": {"sql": statement.sql}}], commits=statement.keyword != "ROLLBACK")
-        except sqlite3.Error:
-            if statement.keyword != "ROLLBACK" or not self._stream.lost:  # nobody can commit a lost transaction
+            self._stream.send([{"type": "execute", "stmt": {"sql": statement.sql}}], commits)
+        except BaseException as failure:
+            if commits:
+                self._note_failed_commit(failure)
+            if commits or not self._stream.lost or not isinstance(failure, sqlite3.Error):  # nobody can commit a lost transaction
                 raise
         finally:
             self._stream.forget_lost_transaction()
 
     def _execute_script(self, script: Statement) -> None:
+        """A setting goes in a request of its own, which shows whether it has taken effect."""
         with self._lock:
-            if self._is_legacy():
+            if self._is_legacy() and self.in_transaction:
                 self.commit()
             if self._begin_is_deferred:
                 self._execute(parse("SELECT 1"), [{}])
-            self._stream.send([{"type": "sequence", "sql": script.sql}], commits=True)
+            for part in script_parts(script.sql):
+                if isinstance(part, Statement):
+                    self._execute(part, [{}])
+                else:
+                    self._send_script(part)
+
+    def _send_script(self, sql: str) -> None:
+        was_open, was_lost, may_begin = self._stream.in_transaction, self._stream.lost, bool(_MAY_BEGIN.search(sql))
+        self._began_with_savepoint |= may_begin
+        try:
+            self._stream.send([{"type": "sequence", "sql": sql}], commits=True)
+        except BaseException as failure:
+            if (was_open or may_begin) and not was_lost and not is_of_statement(failure):
+                self._note_failed_commit(failure)
+            raise
+        self._failed_commit, self._restarts_at_rowid = None, self._stream.restarts
 
     def _count(self, statement: Statement, result: Json) -> None:
+        if result["last_insert_rowid"] is not None:  # a write: the program has begun new work
+            self._failed_commit = None
         if statement.is_dml or statement.keyword == "WITH":
             self.total_changes += result["affected_row_count"]
         if statement.may_insert and result["affected_row_count"] and result["last_insert_rowid"] is not None:
-            self._last_rowid = int(result["last_insert_rowid"])
+            self._last_rowid, self._restarts_at_rowid = int(result["last_insert_rowid"]), self._stream.restarts
+
+
+def _reads_rowid(statement: Statement) -> bool:
+    return statement.keyword not in ("CREATE", "ALTER") and re.search(r"\blast_insert_rowid\s*\(", statement.sql, re.IGNORECASE) is not None
+
+
+def _repeated_commit(first_error: str, may_be_done: bool) -> sqlite3.Error:
+    """The text for a lost transaction lacks the first error: a program would take "database is locked" as a reason to repeat its COMMIT for ever."""
+    if may_be_done:
+        return error("SQLITE_IOERR", f"the outcome of the last commit is still unknown ({first_error}): call rollback(), and query the data", OutcomeUnknown)
+    return error("SQLITE_ABORT", "the transaction was rolled back when its commit failed: call rollback() and repeat it")
 
 
 def _results(response: Json) -> list[Json]:

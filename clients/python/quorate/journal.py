@@ -12,28 +12,25 @@ from .values import Json
 BYTES_MAX = 64 << 20  # a longer transaction is not run again
 
 _LOST = re.compile("the transaction was rolled back because the leader (has changed|no longer has it)")
-_READS_COUNTERS = re.compile(rb"(last_insert_rowid|changes)\s*\(", re.IGNORECASE)
 
 
 class Exchange(NamedTuple):
     requests: bytes  # the JSON array
     answer: bytes  # the whole body
-    skipped: int  # results at its beginning, of the PRAGMAs that open a stream
-    inserts: bool  # the program has learnt a row id
 
     def is_answered_by(self, results: list[Json]) -> bool:
-        return bool(self._seen(json.loads(self.answer)["results"][self.skipped:]) == self._seen(results))
+        return bool(_seen(json.loads(self.answer)["results"]) == _seen(results))
 
-    def _seen(self, part: Any) -> Any:
-        """What a program can learn of a part of an answer. A write that inserts nothing repeats an older row id."""
-        if isinstance(part, list):
-            return [self._seen(each) for each in part]
-        if not isinstance(part, dict):
-            return part
-        if "rows" not in part:
-            return {name: self._seen(each) for name, each in part.items()}
-        has_id = self.inserts and part["affected_row_count"] > 0
-        return part["cols"], json.dumps(part["rows"]), part["affected_row_count"], part["last_insert_rowid"] if has_id else None
+
+def _seen(part: Any) -> Any:
+    """What a program can learn of a part of an answer."""
+    if isinstance(part, list):
+        return [_seen(each) for each in part]
+    if not isinstance(part, dict):
+        return part
+    if "rows" not in part:
+        return {name: _seen(each) for name, each in part.items()}
+    return part["cols"], json.dumps(part["rows"]), part["affected_row_count"], part["last_insert_rowid"]
 
 
 def is_lost(results: list[Json]) -> bool:
@@ -46,7 +43,8 @@ def is_lost(results: list[Json]) -> bool:
 
 
 class Journal:
-    def __init__(self) -> None:
+    def __init__(self, baton: str | None, request: int) -> None:
+        self.baton, self.request = baton, request  # of the stream before the transaction
         self._exchanges: list[Exchange] | None = []  # None: the transaction cannot run again
         self._bytes = 0
 
@@ -60,16 +58,8 @@ class Journal:
     def give_up(self) -> None:
         self._exchanges = None
 
-    def can_repeat(self, pending: bytes) -> bool:
-        """Before the first INSERT, last_insert_rowid() and changes() would now tell of the lost attempt, and a write could store that unseen."""
-        if not self._exchanges:
-            return False
-        for exchange in self._exchanges:
-            if _READS_COUNTERS.search(exchange.requests):
-                return False
-            if exchange.inserts:
-                return True
-        return not _READS_COUNTERS.search(pending)
+    def can_repeat(self) -> bool:
+        return bool(self._exchanges)
 
     def __iter__(self) -> Iterator[Exchange]:
         return iter(self._exchanges or ())

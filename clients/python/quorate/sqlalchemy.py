@@ -71,6 +71,15 @@ class QuorateDialect(SQLiteDialect_pysqlite):
         connection.isolation_level = None if level == "AUTOCOMMIT" else ""
         (_read_uncommitted.add if level == "READ UNCOMMITTED" else _read_uncommitted.discard)(connection)
 
+    def do_commit(self, dbapi_connection: Any) -> None:
+        """SQLAlchemy itself refuses to repeat a commit, but may return the connection to its pool without a rollback."""
+        try:
+            dbapi_connection.commit()
+        except quorate.Error:
+            if _unwrap(dbapi_connection)._failed_commit:
+                dbapi_connection.rollback()
+            raise
+
     def is_disconnect(self, error: Exception, connection: Any, cursor: Any) -> bool:
         """Only a closed connection is of no use: any other finds a node again."""
         return bool(getattr(_unwrap(connection), "_closed", False))

@@ -7,6 +7,7 @@ from typing import Any
 
 import sqlalchemy
 from sqlalchemy import pool
+from sqlalchemy.dialects.sqlite.base import SQLiteExecutionContext
 from sqlalchemy.engine import AdaptedConnection
 from sqlalchemy.util import await_only
 
@@ -84,7 +85,15 @@ class _Driver:
         return _Connection(await_only(open_connection()))
 
 
+class _ExecutionContext(SQLiteExecutionContext):
+    def create_server_side_cursor(self) -> Any:
+        """For stream(). This cursor has all rows in memory, too."""
+        return self._dbapi_connection.cursor()
+
+
 class QuorateAsyncDialect(QuorateDialect):
+    execution_ctx_cls = _ExecutionContext
+    supports_server_side_cursors = True
     is_async = True
     has_terminate = True
     supports_statement_cache = True

@@ -4,18 +4,21 @@ from __future__ import annotations
 
 import functools
 import re
+from collections.abc import Iterator
 from typing import NamedTuple
 
 from .errors import misuse
 
 _COMMENT = r"--[^\n]*|/\*.*?(?:\*/|\Z)"
 _TOKEN = re.compile(rf"""{_COMMENT}|([:@$][\w$]+|\?\d*|[\w$]+|'[^']*'|"[^"]*"|`[^`]*`|\[[^]]*]|[^\s;])""", re.DOTALL)
+_SEMICOLON = re.compile(rf"""{_COMMENT}|'[^']*'|"[^"]*"|`[^`]*`|\[[^]]*]|(;|\Z)""", re.DOTALL)
 _DEFERRED_BEGIN = re.compile("BEGIN( DEFERRED)?( TRANSACTION)?")
-_END = re.compile("(COMMIT|END|ROLLBACK)( TRANSACTION)?")
-_SETTING = re.compile(r"PRAGMA (?:MAIN \. )?(CASE_SENSITIVE_LIKE|FOREIGN_KEYS|LEGACY_ALTER_TABLE|QUERY_ONLY|RECURSIVE_TRIGGERS|TRANSACTIONS) [=(].*")
+_END = re.compile(r"(COMMIT|END|ROLLBACK)( TRANSACTION( (?!TO$)\w+)?)?")
+_SETTING = re.compile(r"PRAGMA (?:\S+ \. )?\W?(CASE_SENSITIVE_LIKE|FOREIGN_KEYS|LEGACY_ALTER_TABLE|QUERY_ONLY|RECURSIVE_TRIGGERS|TRANSACTIONS)\W? [=(].*", re.DOTALL)
+_PRAGMA = re.compile("pragma", re.IGNORECASE)
 _DML = ("INSERT", "UPDATE", "DELETE", "REPLACE")
 _HEAD_TOKENS = 6
-_PARAMETERS_MAX = 32766
+PARAMETERS_MAX = 32766
 
 
 class Statement(NamedTuple):
@@ -62,6 +65,20 @@ def _parse(sql: str) -> Statement:
     return Statement(sql, keyword, bool(_DEFERRED_BEGIN.fullmatch(head)), bool(_END.fullmatch(head)), is_several, setting[1] if setting else None)
 
 
+def script_parts(script: str) -> Iterator[str | Statement]:
+    """Each statement of SCRIPT that is a setting, and the texts between them."""
+    rest = start = 0
+    for end in (found.end() for found in _SEMICOLON.finditer(script) if found[1] is not None) if _PRAGMA.search(script) else ():
+        if _PRAGMA.search(script, start, end) and (statement := _parse(script[start:end])).setting:
+            if rest < start:
+                yield script[rest:start]
+            yield statement
+            rest = end
+        start = end
+    if script[rest:].strip():
+        yield script[rest:]
+
+
 def _has_second_statement(sql: str) -> bool:
     end = None  # of the last token or comment
     has_ended = False
@@ -82,7 +99,7 @@ def parameter_names(sql: str) -> tuple[str | None, ...]:
     names: list[str | None] = []
     seen: set[str] = set()
     for token in _TOKEN.findall(sql):
-        if token[1:].isdigit() and token[0] == "?" and 0 < (number := int(token[1:])) <= _PARAMETERS_MAX:
+        if token[1:].isdigit() and token[0] == "?" and 0 < (number := int(token[1:])) <= PARAMETERS_MAX:
             names += [None] * (number - len(names))
             names[number - 1] = names[number - 1] or token
         elif token == "?" or (token.startswith((":", "@", "$")) and token not in seen):

@@ -4,7 +4,8 @@ Nodes do a request once however often it comes: they recognize it by its baton, 
 After a request without results the baton is worthless. The next request then opens a new stream with the same settings. An open transaction is lost,
 and refuses all statements until the caller ends it: otherwise its second half would be committed alone.
 
-If a new leader says that it does not have the transaction, the stream runs that again, and goes on if all answers are the same.
+If a new leader says that it does not have the transaction, the stream returns to its state before BEGIN, runs the transaction again, and goes on if all
+answers are the same.
 """
 
 from __future__ import annotations
@@ -22,7 +23,7 @@ _to_json = json.JSONEncoder(ensure_ascii=False, separators=(",", ":"), check_cir
 
 _DIFFERS = "the leader has changed, and the new one gave other answers"
 _RERUNS = 3  # for one request
-_ROLLBACK = b'[{"type":"execute","stmt":{"sql":"ROLLBACK"}},{"type":"get_autocommit"}]'
+_NOTHING = b'[{"type":"get_autocommit"}]'
 
 
 def chain(statements: list[Json]) -> list[Json]:
@@ -36,58 +37,86 @@ def transaction_steps(statements: list[Json]) -> list[Json]:
     return [*steps, {"stmt": {"sql": "ROLLBACK"}, "condition": {"type": "not", "cond": {"type": "ok", "step": len(steps) - 1}}}]
 
 
+def _encode(requests: list[Json]) -> bytes:
+    return _to_json([*requests, {"type": "get_autocommit"}]).encode()
+
+
+def _responses(results: list[Json]) -> list[Any]:
+    responses = [result.get("response") for result in results]
+    if None in responses:
+        raise from_answer(results[responses.index(None)]["error"])
+    return responses[:-1]
+
+
 class Stream:
     def __init__(self, transport: Transport) -> None:
         self.in_transaction = False
         self.lost: str | None = None  # why the open transaction is lost
         self.unanswered_savepoint: Json | None = None  # the request that was to open it
         self.settings: dict[str, str] = {}  # the statement that set each PRAGMA
+        self.restarts = 0  # how often the baton was given up, and with it last_insert_rowid()
         self._transport = transport
         self._baton: str | None = None
+        self._request = 0  # counts the answers, as the baton does
         self._process = os.getpid()
-        self._journal = Journal()
+        self._journal = Journal(None, 0)
 
-    def send(self, requests: list[Json], commits: bool, inserts: bool = False) -> list[Any]:
-        """Returns the response to each request, or raises the first error. COMMITS says whether the requests can change the database for good, and
-        INSERTS whether the program learns row ids from them."""
+    def open(self) -> None:
+        """Gets a baton that has the settings. No statement runs without them."""
+        results, _ = self._exchange(_encode([{"type": "execute", "stmt": {"sql": sql}} for sql in self.settings.values()]), commits=False)
+        try:
+            _responses(results)
+        except BaseException:
+            self._baton = None
+            raise
+
+    def send(self, requests: list[Json], commits: bool) -> list[Any]:
+        """Returns the response to each request, or raises the first error. COMMITS says whether the requests can change the database for good."""
         self._leave_parents_stream()
         if self.lost:
             raise error("SQLITE_ABORT", f"the transaction was rolled back: {self.lost}; call rollback() and repeat it")
-        was_open = self.in_transaction
-        opening = [] if self._baton else [{"type": "execute", "stmt": {"sql": sql}} for sql in self.settings.values()]
-        own = _to_json([*requests, {"type": "get_autocommit"}]).encode()
+        was_open, own = self.in_transaction, _encode(requests)
+        if not self._baton:
+            self.open()
         if any(request["type"] == "sequence" for request in requests):  # a script can end one transaction and begin another
             self._journal.give_up()
         elif not was_open:
-            self._journal = Journal()
-        results, answer = self._exchange(_to_json(opening)[:-1].encode() + b"," + own[1:] if opening else own, commits)
+            self._journal = Journal(self._baton, self._request)
+        results, answer = self._exchange(own, commits)
+        is_whole = True
         for _ in range(_RERUNS):
-            if not (was_open and is_lost(results) and self._journal.can_repeat(own)):
+            if not (was_open and is_lost(results) and self._journal.can_repeat()):
                 break
-            if self._run_again():
+            if is_whole := self._run_again():
                 results, answer = self._exchange(own, commits)
+        if not is_whole:  # the baton lacks the PRAGMAs of the rest
+            self._abandon("the leader has changed again and again")
         if self.in_transaction:
-            self._journal.add(Exchange(own, answer, len(opening), inserts))
-        responses = [result.get("response") for result in results]
-        if None in responses:
-            raise from_answer(results[responses.index(None)]["error"])
-        return responses[len(opening):-1]
+            self._journal.add(Exchange(own, answer))
+        return _responses(results)
+
+    def _return_to_begin(self) -> None:
+        """The baton from before BEGIN has the PRAGMAs, last_insert_rowid() and changes() of that time. It also has a request number, which the lost
+        attempt has used. Requests without statements move it to the first unused number."""
+        unused = self._request
+        self._baton, self._request = self._journal.baton, self._journal.request
+        while self._request < unused:
+            self._exchange(_NOTHING, commits=False)
 
     def _run_again(self) -> bool:
         """False: this leader has lost the transaction, too. Raises SQLITE_ABORT if an answer differs."""
         try:
-            if self.in_transaction:
-                self._exchange(_ROLLBACK, commits=False)
+            self._return_to_begin()
             for exchange in self._journal:
                 results, _ = self._exchange(exchange.requests, commits=False)
                 if is_lost(results):
                     return False
                 if not exchange.is_answered_by(results):
                     self._roll_back()
-                    self._abandon(_DIFFERS)
                     raise error("SQLITE_ABORT", f"the transaction was rolled back because {_DIFFERS}: run it again")
         except BaseException:
-            self.in_transaction, self.lost = True, self.lost or _DIFFERS  # the program is still inside it
+            self.in_transaction = True  # the program is still inside it
+            self._abandon(self.lost or _DIFFERS)
             raise
         return True
 
@@ -97,7 +126,7 @@ class Stream:
         try:
             answer = self._transport.post(body, "" if self._baton else f"Idempotency-Key: {os.urandom(16).hex()}\r\n")
             results = answer.json["results"]
-            self._baton = answer.json["baton"]
+            self._baton, self._request = answer.json["baton"], self._request + 1
             self.in_transaction = not results[-1].get("response", {}).get("is_autocommit", not self.in_transaction)
         except RequestFailed as failure:
             if self.in_transaction and failure.code != "SQLITE_CANTOPEN":  # a node can be reached
@@ -149,4 +178,5 @@ class Stream:
     def _abandon(self, reason: str) -> None:
         self._transport.disconnect()
         self._baton = None
+        self.restarts += 1
         self.lost = reason if self.in_transaction else None

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import socket
+import threading
 import time
 from typing import NamedTuple
 
@@ -21,6 +22,17 @@ _CODES = {401: "SQLITE_AUTH", 403: "SQLITE_AUTH", 413: "SQLITE_TOOBIG", 507: "SQ
 # For each list of endpoints, the index of the one to ask first: a new connection does not wait for a dead node again.
 _preferred: dict[tuple[Endpoint, ...], int] = {}
 _avoided_until: dict[Endpoint, float] = {}
+
+
+class _Caller(threading.local):
+    unwanted: threading.Event | None = None  # is set when nobody waits for the thread's call any more
+
+
+caller = _Caller()
+
+
+class Unwanted(Exception):
+    """A request that waits for a change was given up, because nobody waits for its answer."""
 
 
 class Request(NamedTuple):
@@ -63,6 +75,7 @@ class Transport:
         self._http: HttpConnection | None = None
         self._worth_waiting = reached  # false while all endpoints may be wrong ones
         self._deadline = 0.0
+        self._unwanted: threading.Event | None = None
 
     def disconnect(self) -> None:
         if self._http:
@@ -85,7 +98,9 @@ class Transport:
         problems: dict[Endpoint, str] = {}
         may_have_run = False
         attempts = 0
+        self._unwanted = caller.unwanted if request.wait else None
         while True:
+            self._check_wanted()
             endpoint, reused = self._endpoints[self._current], self._http is not None
             rounds = attempts // len(self._endpoints)
             try:
@@ -160,8 +175,13 @@ class Transport:
         self._worth_waiting |= status >= 300
         return f"status {status}: {message}"
 
+    def _check_wanted(self) -> None:
+        if self._unwanted and self._unwanted.is_set():
+            raise Unwanted
+
     def _keep_waiting(self) -> bool:
         """A long statement and a node that hangs are both silent. Only the former lets the node answer on a second connection."""
+        self._check_wanted()
         if time.monotonic() >= self._deadline:
             return False
         if len(self._endpoints) == 1:

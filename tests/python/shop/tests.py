@@ -18,6 +18,11 @@ class Queries(TestCase):
             self.assertEqual(list(found), [(placed, decimal.Decimal("9.90"), True)])
         self.assertIn("'^a'", logged[0]["sql"])
 
+    def test_a_filter_has_more_values_than_a_statement_has_parameters(self):
+        ada, bob = (Customer.objects.create(name=name) for name in ("it's 100%s", "Bob"))
+        found = Customer.objects.filter(id__gt=0, id__in=range(-20_000, 20_000), name__in=["a\0", ada.name, bob.name]).exclude(name="Bob")
+        self.assertEqual(list(found), [ada])
+
     def test_placeholders_are_those_of_django(self):
         with connection.cursor() as cursor:
             self.assertEqual(cursor.execute("SELECT %s, '%%s', 7 %% 4", [1]).fetchone(), (1, "%s", 3))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import itertools
 import os
 import re
 import sqlite3
@@ -17,12 +18,14 @@ from django.utils.asyncio import async_unsafe
 from django.utils.functional import cached_property
 
 import quorate
+from quorate.statement import PARAMETERS_MAX
 from quorate.values import Parameters
 
 from .creation import DatabaseCreation
 from .zones import ZoneOperations
 
 _PLACEHOLDER = re.compile(r"%(?:%|s|\((\w+)\)s)")
+_IN_LIST = re.compile(r"( IN \(%s(?:, %s)*\))")
 _QUOTES_TEST = "model_fields.test_jsonfield.TestQuerying.test_lookups_special_chars_double_quotes"
 _AUTO_FIELDS = ("AutoField", "BigAutoField", "SmallAutoField")
 _RANGE_TESTS = ("save", "max_value_lookups") if django.VERSION >= (5, 0) else ()
@@ -35,8 +38,33 @@ def _convert(sql: str) -> str:
     return _PLACEHOLDER.sub(lambda found: "%" if found[0] == "%%" else f":{found[1]}" if found[1] else "?", sql)
 
 
+def _literal(value: object) -> str | None:
+    if type(value) is int and abs(value) < 2**63:
+        return str(value)
+    return "'" + value.replace("'", "''").replace("%", "%%") + "'" if type(value) is str and "\0" not in value else None
+
+
+def _inline_lists(sql: str, parameters: Sequence[Any]) -> tuple[str, Sequence[Any]]:
+    """Writes the integers and texts of the lists of IN into SQL, where they have the same meaning. Returns it with the other parameters."""
+    parts = _IN_LIST.split(sql)
+    counts = [sum(found[0] == "%s" for found in _PLACEHOLDER.finditer(part)) for part in parts]
+    if sum(counts) != len(parameters):
+        return sql, parameters
+    unused, others = iter(parameters), []
+    for number, count in enumerate(counts):
+        own = list(itertools.islice(unused, count))
+        if number % 2:
+            literals = list(map(_literal, own))
+            parts[number] = f" IN ({', '.join(literal or '%s' for literal in literals)})"
+            own = [value for value, literal in zip(own, literals) if not literal]
+        others += own
+    return "".join(parts), others
+
+
 class Cursor(quorate.Cursor):
     def execute(self, sql: str, parameters: Parameters | None = None, /) -> Cursor:
+        if isinstance(parameters, (list, tuple)) and len(parameters) > PARAMETERS_MAX:  # Django does not split the list of filter(x__in=...)
+            sql, parameters = _inline_lists(sql, parameters)
         return super().execute(sql) if parameters is None else super().execute(_convert(sql), parameters)
 
     def executemany(self, sql: str, parameters: Iterable[Parameters], /) -> Cursor:
