@@ -81,7 +81,10 @@ enum ability {
     ABILITY_SETTLED_STATEMENTS = COMMAND_VERSION_3, /* no state of a connection outlives its statement */
     ABILITY_STATE_SUM = COMMAND_VERSION_3,          /* quorate_state has a checksum of its own */
 
-    ABILITY_SIGNED_WAL = COMMAND_VERSION_4, /* no commit leaves unsigned frames (wal_chain.h) */
+    ABILITY_SIGNED_WAL = COMMAND_VERSION_4,        /* no commit leaves unsigned frames (wal_chain.h) */
+    ABILITY_AUDITED_RETURNING = COMMAND_VERSION_4, /* the audit counts the rows of a write with RETURNING */
+    ABILITY_PROTECTED_FILES = COMMAND_VERSION_4,   /* schema tools and loads spare the stored files */
+    ABILITY_STORE_IDENTITY = COMMAND_VERSION_4,    /* a store's table is known by its definition */
 };
 
 static inline bool command_version_has(unsigned command_version, enum ability ability)

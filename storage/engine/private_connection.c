@@ -235,7 +235,10 @@ int private_connection_effect(struct private_connection *c, unsigned flags,
 int private_connection_find_use(struct private_connection *c, struct cursor sql, bool writes,
                                 struct store_use *ret_use, struct error *e)
 {
-    TRY(store_names_update(&c->names, c->db, digest_schema_sum(c->digest), e));
+    /* The entries after the snapshot may be older than the transaction's version, but not than the pin's. */
+    bool base_covers_namesakes = command_version_has(c->pin->command_version, ABILITY_STORE_IDENTITY);
+
+    TRY(store_names_update(&c->names, c->db, c->digest, base_covers_namesakes, e));
     *ret_use = store_names_find(&c->names, sql, writes);
     return 0;
 }

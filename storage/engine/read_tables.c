@@ -4,7 +4,7 @@
 
 #include "storage/command/token.h"
 #include "storage/sqlite/statement.h"
-#include "storage/stores/stores.h"
+#include "storage/stores/store_tables.h"
 
 enum { OPCODE = 1, ROOT_PAGE = 3 }; /* columns of EXPLAIN */
 
@@ -17,9 +17,11 @@ static void add_unknown(struct read_tables *read)
  * quorate_state, so those count as any table. */
 static int add_root(sqlite3 *db, int64_t root, struct read_tables *read, struct error *e)
 {
+    static const char sql[] =
+        "SELECT t.name, t.sql FROM main.sqlite_schema AS t WHERE t.type = 'table' AND t.name ="
+        " (SELECT tbl_name FROM main.sqlite_schema WHERE rootpage = ?1)";
     sqlite3_stmt *row = NULL;
-    int rv =
-        statement_with(db, "SELECT tbl_name FROM main.sqlite_schema WHERE rootpage = ?1", &row, e, "i", root);
+    int rv = statement_with(db, sql, &row, e, "i", root);
     const char *name =
         statement_next(row, "reading the schema", &rv, e) ? (const char *)sqlite3_column_text(row, 0) : NULL;
 
@@ -28,7 +30,8 @@ static int add_root(sqlite3 *db, int64_t root, struct read_tables *read, struct 
     } else {
         touched_add_table(&read->tables, name);
         read->tables.any = read->tables.any || strcmp(name, "quorate_state") == 0;
-        read->of_clients = read->of_clients || !stores_has_name(name);
+        read->of_clients =
+            read->of_clients || !store_tables_has(name, (const char *)sqlite3_column_text(row, 1));
     }
     sqlite3_finalize(row);
     return rv;

@@ -35,9 +35,16 @@ static bool is_same(const struct store_use *a, const struct store_use *b)
            a->tables.any == b->tables.any && a->tables.count == b->tables.count;
 }
 
+/* A table that does not exist counts too: its store may be created at any time. */
+static bool is_of_store(const struct store_names *names, const char *table)
+{
+    return stores_has_name(table) &&
+           !(names->base_covers_namesakes && digest_is_namesake(names->digest, table));
+}
+
 /* Adds WORD to USE if it names a table of the stores, the schema or a header field. All such names have an
  * underscore. */
-static void add_own_name(const struct token *word, struct store_use *use)
+static void add_own_name(const struct store_names *names, const struct token *word, struct store_use *use)
 {
     char name[STORES_NAME_MAX];
 
@@ -48,7 +55,7 @@ static void add_own_name(const struct token *word, struct store_use *use)
         name[i] = (char)(word->p[i] >= 'A' && word->p[i] <= 'Z' ? word->p[i] - 'A' + 'a' : word->p[i]);
     }
     name[word->n] = '\0';
-    if (stores_has_name(name)) {
+    if (is_of_store(names, name)) {
         use->stores = true;
         use->tables.any = use->tables.any || strcmp(name, "quorate_state") == 0; /* each entry changes it */
         touched_add_table(&use->tables, name);
@@ -74,7 +81,7 @@ struct store_use store_names_find(const struct store_names *names, struct cursor
             continue;
         }
         const struct token word = token_unquoted(t);
-        add_own_name(&word, &use);
+        add_own_name(names, &word, &use);
         for (const struct store_name *n = names->name; n != NULL && n < names->name + names->count; n++) {
             if ((writes || !n->by_trigger) && token_is(&word, n->name)) {
                 store_use_add(&use, &n->use);
@@ -120,7 +127,7 @@ static int add_objects(struct store_names *names, sqlite3_stmt *objects, bool *r
         const char *name = (const char *)sqlite3_column_text(objects, 0);
         bool by_trigger = sqlite3_column_int(objects, 1) != 0;
 
-        if (name != NULL && by_trigger && stores_has_name(name)) {
+        if (name != NULL && by_trigger && is_of_store(names, name)) {
             continue;
         }
         const struct store_use use = store_names_find(names, statement_bytes(objects, 2), by_trigger);
@@ -138,14 +145,18 @@ static int add_objects(struct store_names *names, sqlite3_stmt *objects, bool *r
     return rv;
 }
 
-int store_names_update(struct store_names *names, sqlite3 *db, uint64_t schema, struct error *e)
+int store_names_update(struct store_names *names, sqlite3 *db, const struct digest *digest,
+                       bool base_covers_namesakes, struct error *e)
 {
+    uint64_t schema = digest_schema_sum(digest);
     sqlite3_stmt *objects = NULL;
 
-    if (names->known && names->schema == schema) {
+    if (names->known && names->schema == schema && names->base_covers_namesakes == base_covers_namesakes) {
         return 0;
     }
     store_names_close(names);
+    names->digest = digest;
+    names->base_covers_namesakes = base_covers_namesakes;
     int rv = statement_new(
         db, "SELECT tbl_name, type = 'trigger', sql FROM main.sqlite_schema WHERE ifnull(rootpage, 0) = 0",
         &objects, e);

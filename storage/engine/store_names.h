@@ -11,6 +11,7 @@
 
 #include "base/buf.h"
 #include "storage/command/touched.h"
+#include "storage/integrity/digest.h"
 
 /* The objects that statements may use and that the base (state.h) does not cover. */
 struct store_use {
@@ -27,14 +28,17 @@ void store_use_add(struct store_use *use, const struct store_use *more);
 struct store_names {
     struct store_name *name;
     size_t count, cap;
-    bool known;
+    bool known, base_covers_namesakes;
     uint64_t schema;
+    const struct digest *digest;
 };
 
 void store_names_close(struct store_names *names);
-/* Reads the schema of DB, unless SCHEMA, its hash, is the same as in the last call. Errors: SQLite's;
- * Q_NOMEM. */
-int store_names_update(struct store_names *names, sqlite3 *db, uint64_t schema, struct error *e);
+/* Reads the schema of DB, unless it is the same as in the last call. DIGEST is that of DB, and is kept. If
+ * BASE_COVERS_NAMESAKES is false, a client's table with the name of a store's counts as the store's. Errors:
+ * SQLite's; Q_NOMEM. */
+int store_names_update(struct store_names *names, sqlite3 *db, const struct digest *digest,
+                       bool base_covers_namesakes, struct error *e);
 /* Returns what the statement SQL may use. WRITES is true if it may fire triggers. */
 struct store_use store_names_find(const struct store_names *names, struct cursor sql, bool writes);
 

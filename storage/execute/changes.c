@@ -154,10 +154,25 @@ static int changes_add(struct changes *c, const char *name, struct changes_table
     return 0;
 }
 
+/* True if the tables of the logs are the store's, and not a client's of the same names. One of them may have
+ * been altered. */
+static bool has_own_tables(const struct changes *c)
+{
+    return digest_is_of_store(c->digest, FOLLOWED) || digest_is_of_store(c->digest, "log_ends");
+}
+
+/* A number that changes with the list of the followed tables; 0: none is followed. */
+static uint64_t version_of_followed(const struct changes *c)
+{
+    uint64_t version = digest_table_version(c->digest, FOLLOWED);
+
+    return version != 0 && has_own_tables(c) ? version : 0;
+}
+
 /* Tables that are no longer followed stay: notes may name them. NEW_ONES begin with a reset. */
 static int read_tables(struct changes *c, bool new_ones, struct error *e)
 {
-    uint64_t version = digest_table_version(c->digest, FOLLOWED);
+    uint64_t version = version_of_followed(c);
     sqlite3_stmt *rows;
     int rv = 0;
 
@@ -205,7 +220,7 @@ static void drop_tables(struct changes *c)
 
 static int refresh_tables(struct changes *c, struct error *e)
 {
-    if (digest_table_version(c->digest, FOLLOWED) == c->version && !c->old) {
+    if (version_of_followed(c) == c->version && !c->old) {
         return 0;
     }
     drop_tables(c);
@@ -739,7 +754,7 @@ static int adopt_feeds(struct changes *c, struct error *e)
 static bool has_store(const struct changes *c)
 {
     static const char *const tables[] = {FOLLOWED, "log_ends", "log_records", "log_groups"};
-    bool has = true;
+    bool has = has_own_tables(c);
 
     for (size_t i = 0; has && i < sizeof tables / sizeof tables[0]; i++) {
         has = digest_table_made(c->digest, tables[i]) != 0;
@@ -820,7 +835,7 @@ int changes_end(struct changes *c, struct error *e)
     if (loaded != 0) { /* by the SQL of a dump */
         return adopt_feeds(c, e);
     }
-    if (digest_table_version(c->digest, FOLLOWED) != c->version) {
+    if (version_of_followed(c) != c->version) {
         c->old = altered = true;
         TRY(read_tables(c, true, e));
     }

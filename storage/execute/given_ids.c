@@ -6,7 +6,6 @@
 #include "base/object.h"
 #include "storage/sql/function_list.h"
 #include "storage/sqlite/statement.h"
-#include "storage/stores/stores.h"
 
 /* A table that statements insert into. */
 struct id_table {
@@ -60,7 +59,7 @@ static bool inserts_into(struct cursor sql, const char *table)
 /* Sets the name of T. It stays NULL if the table has a trigger and a trigger inserts into it: that could take
  * an id that the statement is about to use. A full-text table with its own content keeps its rows in another
  * table. */
-static int find_name(sqlite3 *db, struct id_table *t, struct error *e)
+static int find_name(sqlite3 *db, const struct digest *digest, struct id_table *t, struct error *e)
 {
     sqlite3_stmt *rows = NULL;
     bool has_trigger = false, is_filled = false;
@@ -80,7 +79,7 @@ static int find_name(sqlite3 *db, struct id_table *t, struct error *e)
         } else if (sqlite3_column_int(rows, 1) != 0) {
             has_trigger = has_trigger || is_target;
             is_filled = is_filled || inserts_into(sql, t->spelled);
-        } else if (is_target && t->name == NULL && !stores_has_name(name) &&
+        } else if (is_target && t->name == NULL && !digest_is_of_store(digest, name) &&
                    !(is_virtual && token_holds((const char *)sql.p, cursor_left(&sql), "content"))) {
             t->name = sqlite3_mprintf(is_virtual ? "%s_content" : "%s", name);
             rv = t->name == NULL ? no_memory(e) : 0;
@@ -155,7 +154,7 @@ static int compile_highest(sqlite3 *db, struct id_table *t, struct error *e)
 static int describe_table(const struct given_ids *ids, struct id_table *t, struct error *e)
 {
     buf_init(&t->columns, SIZE_MAX);
-    TRY(find_name(ids->db, t, e));
+    TRY(find_name(ids->db, ids->digest, t, e));
     t->target.rowid = t->name != NULL ? digest_table_rowid(ids->digest, t->name) : NULL;
     if (t->target.rowid == NULL) {
         return 0;
@@ -176,9 +175,11 @@ void given_ids_close(struct given_ids *ids)
 static int find_table(struct given_ids *ids, const struct token *name, struct id_table **ret_table,
                       struct error *e)
 {
-    if (ids->schema != digest_schema_sum(ids->digest)) {
+    uint64_t schema = digest_schema_sum(ids->digest) + digest_command_version(ids->digest); /* both decide */
+
+    if (ids->schema != schema) {
         given_ids_close(ids);
-        ids->schema = digest_schema_sum(ids->digest);
+        ids->schema = schema;
     }
     for (unsigned i = 0; i < GIVEN_IDS_TABLES; i++) {
         if (ids->known[i] != NULL && token_is(name, ids->known[i]->spelled)) {

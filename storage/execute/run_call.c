@@ -405,6 +405,14 @@ static int create_store(struct run *run, const struct call_statement *call, stru
     return rv;
 }
 
+/* True if P is a store's procedure, and would write a client's tables that have the names of its own. One
+ * table of a store may have been altered. */
+static bool would_write_namesakes(const struct run *run, const struct procedure *p)
+{
+    return run->t != NULL && p->made && !digest_is_of_store(run->s->digest, p->tables[0]) &&
+           !digest_is_of_store(run->s->digest, p->tables[1]);
+}
+
 /* Returns RUN_FAILED if the procedure does not exist, its parameter list is invalid, or run.called cannot
  * call it. */
 static int find_procedure(struct run *run, const struct call_statement *call,
@@ -419,6 +427,10 @@ static int find_procedure(struct run *run, const struct call_statement *call,
         if (rv == 0) {
             rv = procedures_find(all, call->name, call->name_len, ret_procedure, e);
         }
+    }
+    if (rv == 0 && sql_can(run->s, ABILITY_STORE_IDENTITY) && would_write_namesakes(run, *ret_procedure)) {
+        return run_fail(run, e, "conflict: the store of %s cannot be made: table %s already exists",
+                        (*ret_procedure)->name, (*ret_procedure)->tables[0]);
     }
     return rv == Q_NOT_FOUND || rv == Q_SQL ? run_fail_with(run, e) : rv;
 }

@@ -24,10 +24,11 @@ static int end_trust(struct run *run, int rv, struct error *e)
  * drops them. */
 static int check_store(struct run *run, const struct token_statement *drop, struct error *e)
 {
+    bool with_files = sql_can(run->s, ABILITY_PROTECTED_FILES);
     struct token name;
 
     sql_trust(run->s, true);
-    TRY(end_trust(run, store_tables_find_dropped(run->s->db, drop, &name, e), e));
+    TRY(end_trust(run, store_tables_find_dropped(run->s->db, drop, with_files, &name, e), e));
     if (name.n == 0) {
         return 0;
     }

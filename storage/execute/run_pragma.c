@@ -62,7 +62,7 @@ static int optimize(struct run *run, int mask, struct error *e)
     if ((mask & AUTHORIZER_OPTIMIZE_ANALYZE) == 0) {
         return 0;
     }
-    int rc = statistics_run(run->s->db, run->s->authorizer, run->s->budget, true);
+    int rc = statistics_run(run->s, true);
     return rc == SQLITE_OK ? 0 : run_fail_sqlite(run, rc, e);
 }
 

@@ -34,7 +34,7 @@ static int analyze_all(struct run *run, struct error *e)
         return run_fail_budget(run, e);
     }
     run->writes = true;
-    int rc = statistics_run(s->db, s->authorizer, s->budget, false);
+    int rc = statistics_run(s, false);
     if (rc != SQLITE_OK) {
         return run_fail_sqlite(run, rc, e);
     }

@@ -108,9 +108,9 @@ static int optimize(const struct work *w, sqlite3_stmt *state, const char *table
     return *left >= 0 ? analyze(w, table) : SQLITE_OK;
 }
 
-int statistics_run(sqlite3 *db, struct authorizer *authorizer, struct budget *budget, bool optimizes)
+int statistics_run(const struct sql *s, bool optimizes)
 {
-    const struct work all = {.db = db, .authorizer = authorizer, .budget = budget}, *w = &all;
+    const struct work all = {.db = s->db, .authorizer = s->authorizer, .budget = s->budget}, *w = &all;
     int64_t left = STATISTICS_ROWS_MAX, analyzed = 0;
     sqlite3_stmt *state = NULL;
     struct buf names = {.max = SIZE_MAX};
@@ -126,7 +126,8 @@ int statistics_run(sqlite3 *db, struct authorizer *authorizer, struct budget *bu
     for (size_t at = 0; rc == SQLITE_OK && at < names.len && left >= 0;) {
         const char *name = (const char *)names.data + at;
 
-        if (!stores_has_table(name)) {
+        bool is_namesake = sql_can(s, ABILITY_STORE_IDENTITY) && digest_is_namesake(s->digest, name);
+        if (is_namesake || !stores_has_table(name)) {
             rc = optimizes ? optimize(w, state, name, &left) : analyze(w, name);
         }
         at += strlen(name) + 1;

@@ -15,8 +15,7 @@
 #define QUORATE_STORAGE_EXECUTE_STATISTICS_H
 
 #include "storage/command/token.h"
-#include "storage/sql/authorizer.h"
-#include "storage/sqlite/budget.h"
+#include "storage/execute/sql_connection.h"
 
 enum {
     STATISTICS_ROWS_SMALL = 10 * 1000,
@@ -28,7 +27,7 @@ bool statistics_covers_all(const struct token_statement *s);
 
 /* Runs PRAGMA optimize if OPTIMIZES, otherwise ANALYZE. Called on the writer, in a transaction. Its
  * instructions count against the client's budget. Returns SQLite's code. */
-int statistics_run(sqlite3 *db, struct authorizer *authorizer, struct budget *budget, bool optimizes);
+int statistics_run(const struct sql *s, bool optimizes);
 
 /* Changes the schema, which makes other connections reload the statistics. */
 #define STATISTICS_PUBLISH_SQL "CREATE VIEW quorate_statistics AS SELECT 1; DROP VIEW quorate_statistics"

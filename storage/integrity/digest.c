@@ -7,6 +7,7 @@
 #include "base/object.h"
 #include "storage/integrity/digest_table.h"
 #include "storage/sqlite/statement.h"
+#include "storage/stores/store_tables.h"
 #include "storage/stores/stores.h"
 
 enum {
@@ -32,7 +33,7 @@ struct mark {
     size_t changes; /* number of undo records when it was opened */
     uint64_t serial;
     digest_sum schema;
-    uint64_t clients_schema, clients_rows;
+    uint64_t clients_schema, namesakes_schema, clients_rows;
     int64_t version;
 };
 
@@ -45,10 +46,11 @@ struct digest {
     sqlite3 *db;
     struct digest_table **table; /* sorted by name */
     size_t count, cap;
-    digest_sum schema;       /* of the schema's rows */
-    uint64_t clients_schema; /* the same without those of the stores */
-    int64_t version;         /* PRAGMA schema_version that the sums reflect */
-    uint64_t clients_rows;   /* digest_clients_rows() */
+    digest_sum schema;         /* of the schema's rows */
+    uint64_t clients_schema;   /* the same without those that have the name of a store's table */
+    uint64_t namesakes_schema; /* of the rows that have such a name, but are a client's */
+    int64_t version;           /* PRAGMA schema_version that the sums reflect */
+    uint64_t clients_rows;     /* digest_clients_rows() */
     struct change *change;
     size_t changes, change_cap;
     struct mark *mark;
@@ -162,6 +164,7 @@ int digest_savepoint(struct digest *d, struct error *e)
                                         .serial = d->serial,
                                         .schema = d->schema,
                                         .clients_schema = d->clients_schema,
+                                        .namesakes_schema = d->namesakes_schema,
                                         .clients_rows = d->clients_rows,
                                         .version = d->version};
     return Q_OK;
@@ -214,6 +217,7 @@ void digest_rollback(struct digest *d)
     }
     d->schema = mark->schema;
     d->clients_schema = mark->clients_schema;
+    d->namesakes_schema = mark->namesakes_schema;
     d->clients_rows = mark->clients_rows;
     d->version = mark->version;
     d->settings |= d->had_settings; /* the rollback may undo the schema change, but not the settings */
@@ -341,10 +345,15 @@ static int check_names(struct digest *d, const struct digest_table *t, struct er
     return Q_OK;
 }
 
+static bool knows_namesakes(const struct digest *d)
+{
+    return command_version_has(d->command_version, ABILITY_STORE_IDENTITY);
+}
+
 /* Handles a schema row of a table that has rows of its own: keeps the table if it is known and unchanged, and
  * adds it otherwise. */
-static int follow_table(struct digest *d, const char *name, digest_sum schema, const struct saved *saved,
-                        struct error *e)
+static int follow_table(struct digest *d, const char *name, const char *sql, digest_sum schema,
+                        const struct saved *saved, struct error *e)
 {
     struct digest_table *t = digest_find(d, name);
 
@@ -362,16 +371,31 @@ static int follow_table(struct digest *d, const char *name, digest_sum schema, c
     }
     t->seen = true;
     t->made = ++d->made;
-    t->of_store = stores_has_name(name);
+    t->is_namesake = stores_has_name(name) && !store_tables_has(name, sql);
+    t->of_store = t->is_namesake ? !knows_namesakes(d) : stores_has_name(name);
     digest_table_use_version(t, d->command_version);
     TRY(saved->tables != NULL ? find_saved(saved, t, e) : scan_changed(d, t, e));
     return d->hooked && !d->blind ? check_names(d, t, e) : Q_OK;
 }
 
+/* True if a schema row is a client's, although its TABLE has the name of a store's. The row of a table comes
+ * before those of its indexes and triggers. */
+static bool is_of_namesake(const struct digest *d, const char *type, const char *table, const char *sql)
+{
+    if (stores_owns(table)) {
+        return false;
+    }
+    const struct digest_table *t = digest_find(d, table);
+    if (t != NULL && t->seen) {
+        return t->is_namesake;
+    }
+    return strcmp(type, "view") != 0 || !store_tables_has(table, sql);
+}
+
 static int read_schema(struct digest *d, sqlite3_stmt *rows, const struct saved *saved, struct error *e)
 {
     digest_sum sum = 0;
-    uint64_t clients = 0;
+    uint64_t clients = 0, namesakes = 0;
     int rv = Q_OK;
 
     while (statement_next(rows, "reading the schema", &rv, e)) {
@@ -388,14 +412,19 @@ static int read_schema(struct digest *d, sqlite3_stmt *rows, const struct saved 
         }
         digest_sum hash = digest_schema_hash(type, name, table, sql);
         sum += hash;
-        clients += stores_has_name(table) ? 0 : (uint64_t)hash;
         if (strcmp(type, "table") == 0 && sqlite3_column_int64(rows, 4) > 0) {
-            rv = follow_table(d, name, hash, saved, e);
+            rv = follow_table(d, name, sql, hash, saved, e);
+        }
+        if (!stores_has_name(table)) {
+            clients += (uint64_t)hash;
+        } else if (is_of_namesake(d, type, table, sql)) {
+            namesakes += (uint64_t)hash;
         }
     }
     if (rv == Q_OK) {
         d->schema = sum;
         d->clients_schema = clients;
+        d->namesakes_schema = namesakes;
     }
     return rv;
 }
@@ -673,11 +702,17 @@ int digest_use_version(struct digest *d, uint8_t command_version, struct buf *wr
         struct digest_table *t = d->table[i];
 
         digest_table_use_version(t, command_version);
+        t->of_store = t->is_namesake ? !knows_namesakes(d) : t->of_store;
         if (wrong != NULL && t->source == DIGEST_BY_GROUP) {
             TRY(recount_table(d, t, wrong, e));
         }
     }
     return Q_OK;
+}
+
+uint8_t digest_command_version(const struct digest *d)
+{
+    return d->command_version;
 }
 
 static bool is_among(uint64_t seed, const uint64_t *tables, unsigned count)
@@ -835,12 +870,28 @@ uint64_t digest_table_version(const struct digest *d, const char *name)
 
 uint64_t digest_clients_version(const struct digest *d)
 {
-    uint64_t version = d->clients_schema;
+    uint64_t version = d->clients_schema + (knows_namesakes(d) ? d->namesakes_schema : 0);
 
     for (size_t i = 0; i < d->count; i++) {
         version += d->table[i]->of_store ? 0 : (uint64_t)d->table[i]->sum;
     }
     return version;
+}
+
+bool digest_is_of_store(const struct digest *d, const char *name)
+{
+    if (!knows_namesakes(d)) {
+        return stores_has_name(name);
+    }
+    const struct digest_table *t = digest_find(d, name);
+    return t != NULL ? t->of_store : stores_owns(name);
+}
+
+bool digest_is_namesake(const struct digest *d, const char *name)
+{
+    const struct digest_table *t = digest_find(d, name);
+
+    return t != NULL && t->is_namesake;
 }
 
 uint64_t digest_clients_rows(const struct digest *d)

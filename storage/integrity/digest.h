@@ -59,6 +59,8 @@ int digest_new_blind(sqlite3 *db, struct digest **ret_digest, struct error *e);
  * the tables that older versions may have miscounted are scanned, and WRONG gets the names of those that were
  * wrong, as in digest_check(). Errors: as digest_recount(). */
 int digest_use_version(struct digest *d, uint8_t command_version, struct buf *wrong, struct error *e);
+/* The version of the last digest_use_version(). */
+uint8_t digest_command_version(const struct digest *d);
 /* Recomputes the sum of the schema, and the sums of the tables whose names have a hash (XXH3-64) in TABLES,
  * or of all tables if COUNT is 0. WRONG gets the names of those whose sum changes, as in digest_check().
  * Errors: SQLite's; Q_NOMEM. */
@@ -123,8 +125,13 @@ uint64_t digest_schema_sum(const struct digest *d);
 /* A number that changes with the rows of this table; 0 if there is no such table. */
 uint64_t digest_table_version(const struct digest *d, const char *name);
 /* A number that changes with the rows and the schema of clients' tables, which are all but those of the
- * stores (stores_has_name()). */
+ * stores (digest_is_of_store()). */
 uint64_t digest_clients_version(const struct digest *d);
+/* True if NAME is a table of a store (store_tables_has()). Without ABILITY_STORE_IDENTITY the name alone
+ * decides. */
+bool digest_is_of_store(const struct digest *d, const char *name);
+/* True if NAME is a client's table that has the name of a store's, under any command version. */
+bool digest_is_namesake(const struct digest *d, const char *name);
 /* The number of rows of clients' tables that were written and not rolled back, without the indexes of virtual
  * tables. It also counts a change from 2 to 2.0, which leaves the digest as it is. */
 uint64_t digest_clients_rows(const struct digest *d);

@@ -67,7 +67,8 @@ struct digest_table {
     enum digest_source source;
     enum digest_shadow shadow;
     bool misread;            /* needs DIGEST_BY_GROUP, which COMMAND_VERSION_0 does not know */
-    bool of_store;           /* stores_has_name(); set by the digest */
+    bool of_store;           /* digest_is_of_store(); set by the digest */
+    bool is_namesake;        /* digest_is_namesake(); set by the digest */
     bool sequence;           /* it is sqlite_sequence */
     const char *rowid;       /* SQL's name for the rowid; NULL if there is none or columns hide it. Static */
     char *columns_sql;       /* the stored columns, quoted, each after a comma */

@@ -1,5 +1,6 @@
 #include "storage/stores/store_tables.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "storage/sqlite/statement.h"
@@ -11,9 +12,18 @@ static const char imports_sql[] =
     "CREATE TABLE _import_files (tbl TEXT COLLATE NOCASE, n INTEGER, digest TEXT, time TEXT, owner INTEGER);"
     "CREATE TABLE _import_rows (tbl TEXT COLLATE NOCASE, n INTEGER, first INTEGER, last INTEGER);";
 
-/* A position in the SQL of all stores. Zeroed: before the first statement. */
+/* The first columns of the tables of clients/file/store.sql. */
+static const char files_sql[] =
+    "CREATE TABLE stored_files(\n  name       TEXT PRIMARY KEY,\n  format     INTEGER NOT NULL);"
+    "CREATE TABLE stored_file_pages(name TEXT NOT NULL, page INTEGER NOT NULL, version INTEGER NOT NULL);"
+    "CREATE TABLE stored_file_changes(name TEXT, version INTEGER, page INTEGER, base INTEGER);";
+
+/* The texts with definitions, in the order in which they are read. */
+enum source { SOURCE_FILES, SOURCE_IMPORTS, SOURCE_FIRST_STORE };
+
+/* A position in the SQL of all stores. */
 struct definitions {
-    unsigned store;
+    unsigned source; /* the next one to read */
     const char *at, *end;
 };
 
@@ -27,10 +37,12 @@ static bool next_store(struct definitions *all)
 {
     struct stores_text sql = {imports_sql, sizeof imports_sql - 1};
 
-    if (all->store > 0 && !stores_schema(all->store - 1, &sql)) {
+    if (all->source == SOURCE_FILES) {
+        sql = (struct stores_text){files_sql, sizeof files_sql - 1};
+    } else if (all->source >= SOURCE_FIRST_STORE && !stores_schema(all->source - SOURCE_FIRST_STORE, &sql)) {
         return false;
     }
-    *all = (struct definitions){.store = all->store + 1, .at = sql.p, .end = sql.p + sql.n};
+    *all = (struct definitions){.source = all->source + 1, .at = sql.p, .end = sql.p + sql.n};
     return true;
 }
 
@@ -72,9 +84,47 @@ static const char *end_of_columns(const struct definition *table)
     return table->end;
 }
 
-void store_tables_put_select(struct buf *sql)
+/* True if SQL, a statement of sqlite_schema, begins as D does. SQLite stores "CREATE KIND " and then the text
+ * from the name on. */
+static bool defines(const struct definition *d, const char *sql)
 {
-    struct definitions all = {.store = 0};
+    const char *end = token_is(&d->kind, "table") ? end_of_columns(d) : d->end;
+    char create[sizeof "CREATE TABLE "];
+    size_t n = (size_t)snprintf(create, sizeof create, "CREATE %.*s ", (int)d->kind.n, d->kind.p);
+
+    return strncmp(sql, create, n) == 0 && strncmp(sql + n, d->name.p, (size_t)(end - d->name.p)) == 0;
+}
+
+/* True if the first definition of NAME from the text FIRST on matches SQL. */
+static bool is_defined(enum source first, const char *name, const char *sql)
+{
+    struct definitions all = {.source = first};
+    struct definition d;
+
+    while (sql != NULL && next_definition(&all, &d)) {
+        if (token_is(&d.name, name) && token_is_one_of(&d.kind, "table view")) {
+            return defines(&d, sql);
+        }
+    }
+    return false;
+}
+
+bool store_tables_has(const char *name, const char *sql)
+{
+    return stores_owns(name) || (stores_has_name(name) && is_defined(SOURCE_FIRST_STORE, name, sql));
+}
+
+bool store_tables_has_with_files(const char *name, const char *sql)
+{
+    static const char prefix[] = "stored_file";
+
+    return strncmp(name, prefix, sizeof prefix - 1) == 0 ? is_defined(SOURCE_FILES, name, sql)
+                                                         : store_tables_has(name, sql);
+}
+
+static void put_select(enum source first, struct buf *sql)
+{
+    struct definitions all = {.source = first};
     struct definition d;
 
     buf_printf(sql, "SELECT name FROM main.sqlite_schema WHERE CASE name");
@@ -92,6 +142,16 @@ void store_tables_put_select(struct buf *sql)
         buf_printf(sql, "')");
     }
     buf_printf(sql, " END");
+}
+
+void store_tables_put_select(struct buf *sql)
+{
+    put_select(SOURCE_FILES, sql);
+}
+
+void store_tables_put_select_without_files(struct buf *sql)
+{
+    put_select(SOURCE_IMPORTS, sql);
 }
 
 static bool is_same(const struct token *a, const struct token *b)
@@ -119,11 +179,11 @@ static int is_in_database(sqlite3 *db, const struct definition *d, bool *ret_is,
     return rv;
 }
 
-int store_tables_find_dropped(sqlite3 *db, const struct token_statement *statement, struct token *ret_name,
-                              struct error *e)
+int store_tables_find_dropped(sqlite3 *db, const struct token_statement *statement, bool with_files,
+                              struct token *ret_name, struct error *e)
 {
     unsigned words = statement->words;
-    struct definitions all = {.store = 0};
+    struct definitions all = {.source = with_files ? SOURCE_FILES : SOURCE_IMPORTS};
     struct definition d;
 
     *ret_name = (struct token){.n = 0};

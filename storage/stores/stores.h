@@ -70,7 +70,8 @@ bool stores_schema(unsigned i, struct stores_text *ret_sql);
 /* True if a store has a table of this name. ANALYZE skips these tables: with statistics of a short queue,
  * SQLite would scan a long queue for each message. */
 bool stores_has_table(const char *name);
-/* True if NAME is a table or view of a store, or one of the database's own tables. */
+/* True if a store has a table or view of this name, or NAME is one of the database's own tables. A client may
+ * have a table of such a name too: store_tables.h tells them apart. */
 bool stores_has_name(const char *name);
 
 #endif

@@ -131,3 +131,84 @@ KIT_TEST(entries_of_rules_2_list_and_drop_the_tables_of_stores, kit_open_file)
     expect_answer(k, REQUEST(TABLES), "... | 'task_owners,task_states,stored_task_leases'");
     RUN(k, "DROP TABLE task_states");
 }
+
+/* ---- tables of clients that have the names of a store's ---- */
+
+#define BASE "SELECT value FROM quorate_state WHERE key = 'base'"
+
+static bool moves_base(struct kit *k, const char *sql)
+{
+    char before[100];
+
+    snprintf(before, sizeof before, "%s", kit_query(k, BASE));
+    RUN(k, sql);
+    return strcmp(before, kit_query(k, BASE)) != 0;
+}
+
+KIT_TEST(only_a_change_of_a_clients_table_moves_the_base_whatever_its_name, kit_open_file)
+{
+    k->command_version = COMMAND_VERSION_3;
+    RUN(k, "CREATE TABLE t(n)");
+    assert_false(moves_base(k, "CREATE TABLE usage_records(n)"));
+    assert_false(moves_base(k, "INSERT INTO usage_records VALUES (1)"));
+
+    k->command_version = COMMAND_VERSION_4;
+
+    assert_false(moves_base(k, "CALL queue.put('mail', 'hello')"));
+    assert_false(moves_base(k, "CALL log.append('l', 'a')"));
+    assert_false(moves_base(k, "CALL queue.cancel(1)"));
+    assert_true(moves_base(k, "UPDATE usage_records SET n = 2"));
+    assert_true(moves_base(k, "CREATE INDEX mine ON usage_records(n)"));
+    assert_true(moves_base(k, "CREATE VIEW task_states AS SELECT 1"));
+    kit_reopen(k);
+    assert_true(moves_base(k, "UPDATE usage_records SET n = 3"));
+    assert_false(moves_base(k, "CALL blob.sweep()"));
+}
+
+KIT_TEST(a_clients_table_log_changes_is_no_list_of_feeds, kit_open_file)
+{
+    RUN(k, "CREATE TABLE log_changes(what)", "INSERT INTO log_changes VALUES ('x')", "CREATE TABLE t(n)");
+
+    expect_read(k, "SELECT what FROM log_changes", "... | 'x'");
+}
+
+KIT_TEST(a_store_does_not_write_the_tables_of_a_client, kit_open_file)
+{
+    RUN(k, "CREATE TABLE task_owners(task PRIMARY KEY, agent, token, until, version DEFAULT 0)",
+        "CREATE TABLE task_states(task, version, agent, at, data)");
+
+    expect_write(k, "CALL task.claim('t', 'a')", "error conflict: ...task_owners already exists");
+    expect_read(k, "SELECT count(*) FROM task_owners", "... | 0");
+}
+
+KIT_TEST(a_clients_table_is_analyzed_whatever_its_name, kit_open_file)
+{
+    RUN(k, "CALL queue.put('mail', 'hello')", "CREATE TABLE usage_records(n)",
+        "INSERT INTO usage_records VALUES (1)", "ANALYZE");
+
+    expect_read(k, "SELECT tbl FROM sqlite_stat1", "rows tbl | 'usage_records'");
+}
+
+/* ---- the stored files ---- */
+
+KIT_TEST(the_tables_of_the_files_are_hidden_and_guarded_from_rules_4_on, kit_open_file)
+{
+    static const char tables[] = "CREATE TABLE IF NOT EXISTS stored_files(\n  name       TEXT PRIMARY KEY,\n "
+                                 " format     INTEGER NOT NULL, tag);"
+                                 "CREATE TABLE IF NOT EXISTS stored_file_pages(name TEXT NOT NULL, page "
+                                 "INTEGER NOT NULL, version INTEGER NOT NULL, data);"
+                                 "CREATE TABLE IF NOT EXISTS stored_file_changes(name TEXT, version INTEGER, "
+                                 "page INTEGER, base INTEGER, at);";
+    k->command_version = COMMAND_VERSION_3;
+    RUN(k, tables, "DROP TABLE stored_file_changes", tables);
+    expect_answer(k, REQUEST(TABLES), "... | 'stored_files,stored_file_pages,stored_file_changes'");
+
+    k->command_version = COMMAND_VERSION_4;
+
+    expect_both(k, "SELECT count(*) FROM sqlite_master", "... | 0");
+    expect_write(k, "DROP TABLE stored_files", "error ...is reserved...");
+    expect_write(k, "DROP TABLE IF EXISTS `stored_file_pages`", "error ...is reserved...");
+    expect_write(k, "DROP TABLE stored_file_changes", "error ...is reserved...");
+    RUN(k, "DROP TABLE main.stored_files", "CREATE TABLE stored_files(name TEXT PRIMARY KEY)");
+    expect_both(k, TABLES, "... | 'stored_files'");
+}
