@@ -37,8 +37,11 @@ static uint64_t now_ms(const struct membership *m)
 bool membership_is_close(const struct membership *m, uint64_t id)
 {
     struct consensus *consensus = m->context->consensus;
+    uint64_t match = consensus_match(consensus, id);
+    /* A short log says nothing about the size of the database, as after a restore. */
+    bool follows_log = match > 0 && match + 1 >= consensus_first(consensus);
 
-    return id == m->context->id || consensus_match(consensus, id) + CLOSE_ENTRIES > consensus_last(consensus);
+    return id == m->context->id || (follows_log && match + CLOSE_ENTRIES > consensus_last(consensus));
 }
 
 /* Returns how long a member may be silent and still count as answering. For a request this is two pings and

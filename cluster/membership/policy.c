@@ -35,17 +35,26 @@ static unsigned count_voters(const struct policy_view *view)
     return n;
 }
 
-/* True if a majority of the voters other than ID answers. COUNTS_ALL: include voters that are about to lose
- * their vote. */
-static bool majority_answers_without(const struct policy_view *view, uint64_t id, bool counts_all,
+static bool keeps_vote(const struct policy_member *m)
+{
+    return !is_leaving(m) && m->wanted != MEMBER_STANDBY;
+}
+
+static bool is_ready(const struct policy_member *m)
+{
+    return m->answers && m->close;
+}
+
+/* True if a majority of the voters other than ID answers. A request counts only the voters that keep their
+ * vote. A step (FOR_STEP) counts all, but one that is far behind commits nothing, and counts as silent. */
+static bool majority_answers_without(const struct policy_view *view, uint64_t id, bool for_step,
                                      unsigned *ret_voters, unsigned *ret_answer)
 {
     *ret_voters = *ret_answer = 0;
     for (EACH(m, view)) {
-        bool stays = counts_all || (m->wanted != MEMBER_LEAVING && m->wanted != MEMBER_STANDBY);
-        if (m->role == ROLE_VOTER && m->id != id && stays) {
+        if (m->role == ROLE_VOTER && m->id != id && (for_step || keeps_vote(m))) {
             (*ret_voters)++;
-            *ret_answer += m->answers;
+            *ret_answer += for_step ? is_ready(m) : m->answers;
         }
     }
     return *ret_answer > *ret_voters / 2;
@@ -240,11 +249,14 @@ static int check_add(struct check *c, uint64_t id, uint64_t replaced, struct err
     if (m == NULL && c->view->count - (replaced != 0) >= c->view->max) {
         return error_set(e, Q_CONFLICT, "a cluster has at most %u members: remove one first", c->view->max);
     }
+    /* A voter that answers waits for a successor that is to vote, also while that node is still starting. */
+    const struct policy_member *old = policy_find(c->view, replaced);
+    bool takes_vote = old != NULL && old->role == ROLE_VOTER && old->answers;
     c->plan.changes[c->plan.count++] = (struct member_change){
         .kind = MEMBER_ADMIT,
         .id = c->plan.id,
         .incarnation = request->incarnation,
-        .state = MEMBER_AUTO,
+        .state = takes_vote ? MEMBER_VOTER : MEMBER_AUTO,
         .address = cursor_of(request->address, strlen(request->address)),
     };
     return 0;
@@ -386,6 +398,9 @@ static int check_replace(struct check *c, uint64_t old, uint64_t with, struct er
         return check_add(c, with, old, e);
     }
     if (m->role != ROLE_VOTER && m->wanted != MEMBER_VOTER) {
+        if (policy_find(c->view, old)->role == ROLE_VOTER) {
+            TRY(check_voters_answer(c, old, e));
+        }
         add_change(c, MEMBER_STATE, m, MEMBER_VOTER, m->address);
     }
     return 0;
@@ -474,36 +489,84 @@ const struct policy_member *policy_next_leader(const struct policy_view *view)
     return best;
 }
 
-/* Returns a member that is catching up and may then replace a voter, or NULL. */
-static const struct policy_member *find_catching_up(const struct policy_view *view)
+/* True if M has no vote, and should get one when N voters count towards the target. */
+static bool should_vote(const struct policy_view *view, const struct policy_member *m, unsigned n)
+{
+    return m->role != ROLE_VOTER &&
+           (m->wanted == MEMBER_VOTER || (m->wanted == MEMBER_AUTO && n < view->target));
+}
+
+/* Returns how many voters count towards the target. A voter that is about to lose its vote leaves room for a
+ * standby, unless an operator has named its successor. */
+static unsigned count_towards_target(const struct policy_view *view)
+{
+    unsigned voters = count_voters(view), planned = 0;
+
+    for (EACH(m, view)) {
+        planned += m->role == ROLE_VOTER ? keeps_vote(m) : m->wanted == MEMBER_VOTER;
+    }
+    return planned < voters ? planned : voters;
+}
+
+static const struct policy_member *find_silent_voter(const struct policy_view *view)
 {
     for (EACH(m, view)) {
-        bool may_vote = m->wanted == MEMBER_AUTO || m->wanted == MEMBER_VOTER;
-        bool is_coming = m->role == ROLE_OUT || (m->role == ROLE_STANDBY && m->answers && !m->close);
-        if (may_vote && is_coming) {
+        if (m->role == ROLE_VOTER && !m->answers) {
             return m;
         }
     }
     return NULL;
 }
 
+/* Returns a member that is about to become a voter, or NULL. A standby that does not answer counts only if it
+ * was named for a vote. */
+static const struct policy_member *find_successor(const struct policy_view *view)
+{
+    unsigned n = count_towards_target(view);
+
+    for (EACH(m, view)) {
+        if (should_vote(view, m, n) && (m->role == ROLE_OUT || m->answers || m->wanted == MEMBER_VOTER)) {
+            return m;
+        }
+    }
+    return NULL;
+}
+
+static void wait_for_successor(const struct policy_view *view, const struct policy_member *m,
+                               const struct policy_member *successor, struct policy_step *step)
+{
+    const struct policy_member *silent = successor->answers ? find_silent_voter(view) : successor;
+
+    if (silent != NULL) {
+        wait_for(step,
+                 "node %" PRIu64 " stays a voter until node %" PRIu64 " votes: start or remove node %" PRIu64
+                 ", which does not answer",
+                 m->id, successor->id, silent->id);
+    } else {
+        wait_for(step, "node %" PRIu64 " stays a voter until node %" PRIu64 " has caught up", m->id,
+                 successor->id);
+    }
+}
+
 /* Chooses the step that takes the vote from M: KIND, or first a transfer if M is the leader. A voter that
- * answers stays until its successor has caught up. Otherwise:
- * 1. Of the voters A, B and C, an operator replaces B and C at the same time.
- * 2. B and C are removed while their successors are still empty.
- * 3. The disk of A fails, and no member has the data. */
+ * answers stays until its successor votes. Otherwise:
+ * 1. Of the voters A, B and C, an operator replaces C by D.
+ * 2. C is removed, and A dies before D is promoted.
+ * 3. B is one of two voters, and the cluster stops although three of four nodes run. */
 static void end_vote(const struct policy_view *view, const struct policy_member *m,
                      enum policy_step_kind kind, struct policy_step *step)
 {
+    const struct policy_member *successor = find_successor(view);
     unsigned voters, answer;
 
     assert(m->role == ROLE_VOTER);
     if (!majority_answers_without(view, m->id, true, &voters, &answer)) {
-        wait_for(step, "node %" PRIu64 " stays a voter as long as only %u of the other %u answer", m->id,
-                 answer, voters);
-    } else if (m->answers && find_catching_up(view) != NULL) {
-        wait_for(step, "node %" PRIu64 " stays a voter until node %" PRIu64 " has caught up", m->id,
-                 find_catching_up(view)->id);
+        wait_for(step,
+                 "node %" PRIu64
+                 " stays a voter as long as only %u of the other %u answer and are up to date",
+                 m->id, answer, voters);
+    } else if (m->answers && successor != NULL) {
+        wait_for_successor(view, m, successor, step);
     } else if (m->id != view->leader) {
         set_step(step, kind, m->id);
     } else if (policy_next_leader(view) != NULL) {
@@ -513,30 +576,34 @@ static void end_vote(const struct policy_view *view, const struct policy_member 
     }
 }
 
-/* Removal order: standbys, voters that do not answer, voters that answer, the leader. */
-static unsigned removal_order(const struct policy_view *view, const struct policy_member *m)
+/* The member that the cluster needs least goes first. */
+enum removal_order { GOES_STANDBY, GOES_SILENT, GOES_BEHIND, GOES_READY, GOES_LEADER };
+
+static enum removal_order removal_order(const struct policy_view *view, const struct policy_member *m)
 {
     if (m->role == ROLE_STANDBY) {
-        return 0;
+        return GOES_STANDBY;
     }
     if (m->id == view->leader) {
-        return 3;
+        return GOES_LEADER;
     }
-    return m->answers ? 2 : 1;
+    if (!m->answers) {
+        return GOES_SILENT;
+    }
+    return m->close ? GOES_READY : GOES_BEHIND;
 }
 
-static void remove_leaving(const struct policy_view *view, struct policy_step *step)
+static void remove_or_demote(const struct policy_view *view, struct policy_step *step)
 {
-    for (unsigned order = 0; order <= 3; order++) {
+    for (enum removal_order order = GOES_STANDBY; order <= GOES_LEADER; order++) {
         for (EACH(m, view)) {
-            if (!is_leaving(m) || m->role == ROLE_OUT || removal_order(view, m) != order ||
-                step->kind != POLICY_NO_STEP) {
+            if (removal_order(view, m) != order || step->kind != POLICY_NO_STEP) {
                 continue;
             }
-            if (m->role == ROLE_STANDBY) {
+            if (m->role == ROLE_STANDBY && is_leaving(m)) {
                 set_step(step, POLICY_REMOVE, m->id);
-            } else {
-                end_vote(view, m, POLICY_REMOVE, step);
+            } else if (m->role == ROLE_VOTER && !keeps_vote(m)) {
+                end_vote(view, m, is_leaving(m) ? POLICY_REMOVE : POLICY_DEMOTE, step);
             }
         }
     }
@@ -550,18 +617,6 @@ static void add_new(const struct policy_view *view, struct policy_step *step)
             return;
         }
     }
-}
-
-/* True if M is a standby that should become a voter when the cluster has N voters. */
-static bool should_vote(const struct policy_view *view, const struct policy_member *m, unsigned n)
-{
-    return m->role == ROLE_STANDBY &&
-           (m->wanted == MEMBER_VOTER || (m->wanted == MEMBER_AUTO && n < view->target));
-}
-
-static bool is_ready(const struct policy_member *m)
-{
-    return m->answers && m->close;
 }
 
 /* Returns a ready standby other than EXCLUDED that should vote, or NULL. Prefers a standby that an operator
@@ -580,20 +635,10 @@ static const struct policy_member *next_voter(const struct policy_view *view, un
     return next;
 }
 
-static const struct policy_member *find_silent_voter(const struct policy_view *view)
-{
-    for (EACH(m, view)) {
-        if (m->role == ROLE_VOTER && !m->answers) {
-            return m;
-        }
-    }
-    return NULL;
-}
-
 static void promote(const struct policy_view *view, struct policy_step *step)
 {
     const struct policy_member *silent = find_silent_voter(view);
-    unsigned n = count_voters(view);
+    unsigned n = count_towards_target(view);
     const struct policy_member *next = next_voter(view, n, NULL);
 
     for (EACH(m, view)) {
@@ -607,7 +652,9 @@ static void promote(const struct policy_view *view, struct policy_step *step)
     if (next == NULL || silent != NULL) {
         return;
     }
-    if (n == 1 && next_voter(view, n + 1, next) == NULL) {
+    const struct policy_member *third = next_voter(view, n + 1, next);
+    bool is_alone = count_voters(view) == 1;
+    if (is_alone && third == NULL) {
         wait_for(
             step,
             "node %" PRIu64 " waits for a third, since a cluster of two voters stops when either fails: %s",
@@ -615,22 +662,16 @@ static void promote(const struct policy_view *view, struct policy_step *step)
             has_other_standby(view, next->id) ? "promote another standby, too" : "let another machine join");
         return;
     }
-    set_step(step, next->caught_up ? POLICY_PROMOTE : POLICY_CATCH_UP, next->id);
-}
-
-static void demote(const struct policy_view *view, struct policy_step *step)
-{
-    for (EACH(m, view)) {
-        if (m->wanted == MEMBER_STANDBY && m->role == ROLE_VOTER && step->kind == POLICY_NO_STEP) {
-            end_vote(view, m, POLICY_DEMOTE, step);
-        }
+    if (is_alone && next->caught_up && !third->caught_up) {
+        next = third; /* then two voters last for one entry only */
     }
+    set_step(step, next->caught_up ? POLICY_PROMOTE : POLICY_CATCH_UP, next->id);
 }
 
 void policy_next_step(const struct policy_view *view, struct policy_step *ret_step)
 {
     void (*const stages[])(const struct policy_view *,
-                           struct policy_step *) = {record_removed, remove_leaving, add_new, promote, demote};
+                           struct policy_step *) = {record_removed, remove_or_demote, add_new, promote};
     struct policy_step step = {.kind = POLICY_NO_STEP};
 
     for (unsigned i = 0; i < sizeof stages / sizeof stages[0] && step.kind == POLICY_NO_STEP; i++) {

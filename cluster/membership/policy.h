@@ -6,14 +6,13 @@
  * without a majority; the error names the safe order. Otherwise it returns the table changes to write.
  *
  * policy_next_step() returns one step at a time, in this order: record members that have left the
- * configuration, remove those that are leaving (dead ones first, which makes room), add new ones as standbys,
- * promote, demote. A leader that is leaving transfers leadership first, and its successor removes it. No step
- * may cost the majority:
+ * configuration, remove and demote (dead members first, which makes room), add new ones as standbys, promote.
+ * A leader that is leaving transfers leadership first, and its successor removes it. No step may cost the
+ * majority, or lead through a state that survives fewer deaths than the first and the last one:
  * - No member becomes a voter while another voter does not answer.
- * - One voter never becomes two unless a third is ready, because two voters tolerate no failure.
- * - A voter stays if the other voters that answer would not be a majority.
- * - A voter that answers and is leaving stays until its successor, if there is one, has caught up: two
- *   replacements at once do not leave the data on one machine. */
+ * - One voter never becomes two unless a third has caught up, because two voters tolerate no failure.
+ * - A voter stays if the other voters that answer and are up to date would not be a majority.
+ * - A voter that answers stays until its successor, if there is one, votes. */
 #ifndef QUORATE_CLUSTER_MEMBERSHIP_POLICY_H
 #define QUORATE_CLUSTER_MEMBERSHIP_POLICY_H
 
@@ -35,7 +34,7 @@ struct policy_member {
     enum member_state wanted;
     uint64_t changed; /* index of the entry that changed WANTED or the address; 0: the first member list */
     bool answers;     /* true for the leader, and for a member that sent a frame recently */
-    bool close;       /* true if its log lacks at most the leader's last entries */
+    bool close;       /* true if its log lacks at most the leader's last entries, and it needs no snapshot */
     bool caught_up;   /* true if consensus_catch_up() has finished */
     uint64_t match;
     bool other_sqlite; /* true if its SQLite version may not lead (cluster/context/sqlite_versions.h) */

@@ -128,6 +128,44 @@ NEWCOMERS_TEST(one_node_becomes_three_and_never_two_voters)
     expect_all_keys();
 }
 
+NEWCOMERS_TEST(a_new_member_without_data_is_not_ready_although_the_log_is_short)
+{
+    newcomers_start(23, 1);
+    struct replica *leader = machine(1)->replica;
+
+    machine_join(machine(2), machine(1), 0, 0);
+    CLUSTER_UNTIL(members_count(leader->context.members) == 2);
+
+    assert_int_equal(consensus_match(leader->context.consensus, 2), 0);
+    assert_false(membership_is_close(&leader->membership, 2));
+    CLUSTER_UNTIL(membership_is_close(&leader->membership, 2));
+}
+
+static unsigned fewest_voters;
+
+static bool has_removed(uint64_t id)
+{
+    unsigned voters = 0;
+
+    for (uint64_t i = 1; i <= 4; i++) {
+        voters += consensus_is_voter(machine(1)->replica->context.consensus, i);
+    }
+    fewest_voters = voters < fewest_voters ? voters : fewest_voters;
+    return reconciler_role(machine(1)->replica->context.consensus, id) == ROLE_OUT;
+}
+
+NEWCOMERS_TEST(a_running_voter_is_replaced_by_a_new_machine_without_two_voters_in_between)
+{
+    newcomers_start(24, 3);
+    fewest_voters = 3;
+
+    machine_join(machine(4), machine(1), 0, 3);
+    CLUSTER_UNTIL(has_removed(3));
+
+    assert_int_equal(fewest_voters, 3);
+    expect_members("1V 2V 4V");
+}
+
 NEWCOMERS_TEST(three_nodes_become_five_and_three_again)
 {
     newcomers.voters = 5;

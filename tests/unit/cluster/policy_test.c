@@ -162,9 +162,10 @@ TEST_CASE(one_voter_becomes_three_and_not_two)
     expect_next("1Va* 2Sa+ 3Sa~", "rest: node 3 is catching up");
     expect_next("1Va* 2Sa+ 3Ss", "rest: node 2 waits for a third, since a cluster of two voters stops when "
                                  "either fails: promote another standby, too");
-    expect_next("1Va* 2Sv+ 3Sv", "promote 2");
+    expect_next("1Va* 2Sv+ 3Sv+", "promote 2");
     expect_next("1Va* 2Sa 3Sa", "catch up 2");
-    expect_next("1Va* 2Sa+ 3Sa", "promote 2");
+    expect_next("1Va* 2Sa+ 3Sa", "catch up 3");
+    expect_next("1Va* 2Sa+ 3Sa+", "promote 2");
     expect_next("1Va* 2Va 3Sa", "catch up 3");
     expect_next("1Va* 2Va 3Sa+", "promote 3");
 }
@@ -193,11 +194,21 @@ TEST_CASE(who_leaves_goes_before_anybody_comes)
     expect_next("1Va* 2Va* 3Va* 4Sr", "remove 4"); /* as if somebody had put it back */
 }
 
-TEST_CASE(a_voter_that_answers_stays_until_its_successor_has_what_it_has)
+TEST_CASE(a_voter_that_answers_stays_until_its_successor_votes)
 {
     expect_next("1Va* 2Va* 3Vl 4Oa", "add 4");
     expect_next("1Va* 2Va* 3Vl 4Sa~", "rest: node 3 stays a voter until node 4 has caught up");
-    expect_next("1Va* 2Va* 3Vl 4Sa", "remove 3");
+    expect_next("1Va* 2Va* 3Vl 4Sa", "catch up 4");
+    expect_next("1Va* 2Va* 3Vl 4Sa+", "promote 4");
+    expect_next("1Va* 2Va* 3Vs 4Sa+", "promote 4");
+    expect_next("1Va* 2Va* 3Vl 4Va 5Sa+", "remove 3");
+    expect_next("1Va* 2Va* 3Vl 4Sa+ 5Sv~", "rest: node 3 stays a voter until node 5 has caught up");
+    expect_next(
+        "1Va* 2Va* 3Vl 4Sv!",
+        "rest: node 3 stays a voter until node 4 votes: start or remove node 4, which does not answer");
+    expect_next(
+        "1Va 2Va 3Va 4Vl 5Va! 6Sv+",
+        "rest: node 4 stays a voter until node 6 votes: start or remove node 5, which does not answer");
     expect_next("1Va* 2Va* 3Vl 4Sa!", "remove 3");  /* who does not answer is not waited for */
     expect_next("1Va* 2Va* 3Vl! 4Sa~", "remove 3"); /* nor does the dead wait */
     expect_next("1Vl 2Va* 3Va* 4Sa~", "rest: node 1 stays a voter until node 4 has caught up");
@@ -206,9 +217,14 @@ TEST_CASE(a_voter_that_answers_stays_until_its_successor_has_what_it_has)
 
 TEST_CASE(no_voter_goes_whom_the_rest_needs)
 {
-    expect_next("1Va* 2Vl 3Va*!", "rest: node 2 stays a voter as long as only 1 of the other 2 answer");
-    expect_next("1Va* 2Vs 3Va*!", "rest: node 2 stays a voter as long as only 1 of the other 2 answer");
-    expect_next("1Vl", "rest: node 1 stays a voter as long as only 0 of the other 0 answer");
+    expect_next("1Va* 2Vl 3Va*!",
+                "rest: node 2 stays a voter as long as only 1 of the other 2 answer and are up to date");
+    expect_next("1Va* 2Vs 3Va*!",
+                "rest: node 2 stays a voter as long as only 1 of the other 2 answer and are up to date");
+    expect_next("1Vl",
+                "rest: node 1 stays a voter as long as only 0 of the other 0 answer and are up to date");
+    expect_next("1Va* 2Vl 3Va*~",
+                "rest: node 2 stays a voter as long as only 1 of the other 2 answer and are up to date");
     expect_next("1Va* 2Vl", "remove 2");
     expect_next("1Va* 2Vl!", "remove 2");
 }
@@ -217,9 +233,10 @@ TEST_CASE(a_leader_that_has_to_go_hands_over_to_the_most_advanced)
 {
     expect_next("1Vl 2Va* 3Va*", "hand over 3");
     expect_next("1Vs 2Va* 3Va*", "hand over 3");
-    expect_next("1Vl 2Va* 3Va*!", "rest: node 1 stays a voter as long as only 1 of the other 2 answer");
-    expect_next("1Vl 2Va* 3Va* 4Vs 5Vl", "remove 5");
-    expect_next("1Vl 2Va* 3Va* 4Vs", "hand over 3"); /* not to one that is to have no vote */
+    expect_next("1Vl 2Va* 3Va*!",
+                "rest: node 1 stays a voter as long as only 1 of the other 2 answer and are up to date");
+    expect_next("1Vl 2Va* 3Va* 4Vs 5Vl~", "remove 5");
+    expect_next("1Vl 2Va* 3Va* 4Vs", "demote 4");
 }
 
 TEST_CASE(a_voter_that_is_to_be_a_standby_loses_its_vote_last)
@@ -294,6 +311,50 @@ TEST_CASE(whatever_is_wanted_the_steps_end_and_there_is_always_a_majority)
             do_step(&c, &step);
             unsigned now = count_voters(&c, &answering);
             assert_true(answering > now / 2);
+        }
+    }
+}
+
+/* How many more voters may die; negative if the cluster commits nothing. */
+static int deaths_survived(const struct scene *c)
+{
+    int voters = 0, working = 0;
+
+    for (const struct policy_member *m = c->members; m < c->members + c->view.members_count; m++) {
+        voters += m->role == ROLE_VOTER;
+        working += m->role == ROLE_VOTER && m->answers && m->close;
+    }
+    return working - (voters / 2 + 1);
+}
+
+TEST_CASE(no_step_leads_through_a_state_that_survives_fewer_deaths_than_the_first_and_the_last)
+{
+    uint32_t random = 54321;
+
+    for (unsigned seed = 0; seed < 50000; seed++) {
+        struct scene c;
+        struct policy_step step;
+
+        init(&c, "1Va 2Oa 3Oa 4Oa 5Oa 6Oa 7Oa 8Oa");
+        c.view.members_count = 3 + seed % 6;
+        c.view.target = seed % 7 < 4 ? 3 : 5;
+        for (unsigned i = 0; i < c.view.members_count; i++) {
+            random = random * 1664525 + 1013904223;
+            c.members[i].role = i == 0 || (random >> 8) % 2 == 0 ? ROLE_VOTER : ROLE_STANDBY;
+            c.members[i].wanted = (enum member_state)(1 + (random >> 12) % 4);
+            c.members[i].answers = i == 0 || (random >> 16) % 7 != 0;
+            c.members[i].close = i == 0 || (random >> 22) % 7 != 0;
+        }
+        int first = deaths_survived(&c), fewest = first;
+
+        for (policy_next_step(&c.view, &step); step.kind != POLICY_NO_STEP;
+             policy_next_step(&c.view, &step)) {
+            do_step(&c, &step);
+            fewest = deaths_survived(&c) < fewest ? deaths_survived(&c) : fewest;
+        }
+
+        if (fewest < first && fewest < deaths_survived(&c)) {
+            fail_msg("seed %u: from %d through %d to %d", seed, first, fewest, deaths_survived(&c));
         }
     }
 }
@@ -490,7 +551,8 @@ TEST_CASE(who_answers_stays_until_somebody_is_there_to_take_its_place)
            "conflict: node 3 answers, and node 4, which is to take its place, is no member yet: let it join "
            "first");
     expect("1Va* 2Va* 3Va* 4Sa", REPLACE(3, 4, ""), "leaving 3 h3:1 and voter 4 h4:1");
-    expect(three, JOIN_FOR(3, 0, "d:1"), "leaving 3 h3:1 and admit 4/77 auto d:1");
+    expect(three, JOIN_FOR(3, 0, "d:1"), "leaving 3 h3:1 and admit 4/77 voter d:1");
+    expect("1Va 2Va 3Va 4Va 5Va! 6Sa", REPLACE(4, 6, ""), "conflict: voter 5 does not answer");
 }
 
 TEST_CASE(only_a_member_that_has_no_vote_takes_anothers_place)
