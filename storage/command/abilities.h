@@ -85,6 +85,7 @@ enum ability {
     ABILITY_AUDITED_RETURNING = COMMAND_VERSION_4, /* the audit counts the rows of a write with RETURNING */
     ABILITY_PROTECTED_FILES = COMMAND_VERSION_4,   /* schema tools and loads spare the stored files */
     ABILITY_STORE_IDENTITY = COMMAND_VERSION_4,    /* a store's table is known by its definition */
+    ABILITY_ATTEMPT_REPORTS = COMMAND_VERSION_4,   /* members say whether a client's request runs */
 };
 
 static inline bool command_version_has(unsigned command_version, enum ability ability)
