@@ -45,6 +45,20 @@ static int open_with(const char *path, int flags, const char *sql, sqlite3 **ret
     return is_open ? 0 : explain(*ret_db, path, e);
 }
 
+/* DB is the target of BACKUP. An exclusive connection that has lost its lease goes on with a newer state. */
+static bool is_still_empty(sqlite3_backup *backup, sqlite3 *db, int *ret_rc)
+{
+    sqlite3_file *f = NULL;
+    sqlite3_int64 size = 0;
+
+    *ret_rc = backup != NULL ? sqlite3_backup_step(backup, 0) : SQLITE_ERROR;
+    if (*ret_rc == SQLITE_OK &&
+        sqlite3_file_control(db, "main", SQLITE_FCNTL_FILE_POINTER, (void *)&f) == SQLITE_OK) {
+        f->pMethods->xFileSize(f, &size);
+    }
+    return size == 0;
+}
+
 /* DB gets the two connections. The exclusive mode keeps other writers out from the check on. */
 static int copy_in(struct client *client, const char *name, const char *path, sqlite3 *db[2],
                    int64_t *ret_bytes, struct error *e)
@@ -63,12 +77,13 @@ static int copy_in(struct client *client, const char *name, const char *path, sq
     snprintf(uri, sizeof uri, "file:/-?quorate=%s", name);
     TRY(open_with(uri, SQLITE_OPEN_READWRITE | SQLITE_OPEN_URI,
                   "PRAGMA locking_mode = EXCLUSIVE; PRAGMA page_count", &db[1], &pages, e));
-    if (pages > 0) {
+    sqlite3_backup *backup = pages > 0 ? NULL : sqlite3_backup_init(db[1], "main", db[0], "main");
+    if (pages > 0 || !is_still_empty(backup, db[1], &rc)) {
+        sqlite3_backup_finish(backup);
         return error_set(e, Q_CONFLICT, "the file %s is not empty: use another name, or delete it", name);
     }
-    sqlite3_backup *backup = sqlite3_backup_init(db[1], "main", db[0], "main");
     progress_begin(&progress, "pages", "copied");
-    while (backup != NULL && (rc = sqlite3_backup_step(backup, PAGES_PART)) == SQLITE_OK) {
+    while (rc == SQLITE_OK && (rc = sqlite3_backup_step(backup, PAGES_PART)) == SQLITE_OK) {
         pages += PAGES_PART;
         progress_step(&progress, (uint64_t)pages,
                       (uint64_t)(*ret_bytes / sqlite3_backup_pagecount(backup) * pages),
@@ -85,8 +100,9 @@ int file_copy_in(struct client *client, const char *name, const char *path, int6
     sqlite3 *db[2] = {NULL, NULL};
 
     setenv("QUORATE_FILE_CACHE_BYTES", "0", 1); /* nothing is read again */
-    vfs_install(&(struct vfs_host){sqlite3_vfs_find(NULL), sqlite3_mprintf, sqlite3_uri_parameter,
-                                   sqlite3_filename_journal, sqlite3_filename_wal, keep_report});
+    vfs_install(&(struct vfs_host){sqlite3_vfs_find, sqlite3_db_config, sqlite3_exec, sqlite3_mprintf,
+                                   sqlite3_uri_parameter, sqlite3_filename_journal, sqlite3_filename_wal,
+                                   keep_report, .is_import = true});
     int rv = copy_in(client, name, path, db, ret_bytes, e);
     sqlite3_close(db[1]);
     sqlite3_close(db[0]);

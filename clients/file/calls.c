@@ -5,6 +5,7 @@
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 
 #include "backup/s3/libcurl.h"
 #include "base/base64.h"
@@ -13,9 +14,11 @@
 
 /* A node is left after ATTEMPT_MS and 2 s for each MB sent. That doubles when all nodes were so slow. */
 enum { ATTEMPT_MS = 1500, PAUSE_MS = 50, SEEK_MS = 5000, BYTES_MAX = 8 << 20 };
+enum { WRONG_LOGIN_MS = 4000 }; /* so long a node may delay its refusal */
 
 static const struct libcurl *_Atomic curl;
 static atomic_int last_node = -1; /* that has answered this process; a new connection begins there */
+static atomic_bool was_denied;    /* the last answer to this process was a refusal of its login */
 
 int calls_check_name(const char *name, struct error *e)
 {
@@ -35,10 +38,42 @@ void calls_init(struct calls *c, const char *name)
     snprintf(c->name, sizeof c->name, "%s", name);
 }
 
-/* A child leaves its parent's handle alone: to close it would end the parent's TLS sessions. */
+/* 0: FD is no socket. */
+static uint64_t inode_of(int fd)
+{
+    struct stat st;
+
+    return fstat(fd, &st) == 0 && S_ISSOCK(st.st_mode) ? st.st_ino : 0;
+}
+
+/* A child leaves its parent's handle alone: to close it would end the parent's TLS sessions. So does a
+ * program that has closed the handle's descriptors: their numbers may be those of its own files now. */
+static bool has_handle(struct calls *c)
+{
+    if (c->resting_inode != 0 && c->resting_inode != inode_of(c->resting_fd)) {
+        c->generation = 0;
+    }
+    c->resting_inode = 0;
+    return c->generation == process_generation();
+}
+
+void calls_rest(struct calls *c)
+{
+    if (!has_handle(c)) {
+        return;
+    }
+    c->resting_fd = CURL_SOCKET_BAD;
+    curl->easy_getinfo(c->easy, CURLINFO_ACTIVESOCKET, &c->resting_fd);
+    c->resting_inode = inode_of(c->resting_fd);
+    if (c->resting_inode == 0) {
+        curl->easy_cleanup(c->easy);
+        c->generation = 0;
+    }
+}
+
 void calls_close(struct calls *c)
 {
-    if (c->generation == process_generation()) {
+    if (has_handle(c)) {
         curl->easy_cleanup(c->easy);
     }
     buf_close(&c->request);
@@ -126,8 +161,15 @@ static int refusal(const struct calls *c, long status, int reason, struct error 
                      status);
 }
 
+static bool is_wrong_setting(CURLcode code)
+{
+    return code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE ||
+           code == CURLE_SSL_CERTPROBLEM || code == CURLE_URL_MALFORMAT || code == CURLE_UNSUPPORTED_PROTOCOL;
+}
+
 /* Now and then it asks for a redirect, and goes to the leader if that is one of the endpoints. Errors:
- * Q_NO_LEADER the request has not left; those of a refusal. */
+ * Q_INVALID a certificate or the URL is wrong; Q_NO_LEADER the request has not left for another reason; those
+ * of a refusal. */
 static int attempt(struct calls *c, const char *target, uint64_t timeout_ms, struct error *e)
 {
     const struct process_settings *s = process_settings();
@@ -140,8 +182,9 @@ static int attempt(struct calls *c, const char *target, uint64_t timeout_ms, str
     CURLcode code = transfer(c, url, timeout_ms);
     if (code != CURLE_OK) {
         curl->easy_getinfo(c->easy, CURLINFO_PRETRANSFER_TIME_T, &sent_us);
-        return error_set(e, sent_us == 0 && code != CURLE_OPERATION_TIMEDOUT ? Q_NO_LEADER : Q_UNKNOWN,
-                         "%s: %s", address_of(s->node[c->node]), curl->easy_strerror(code));
+        enum error_code cause = sent_us == 0 && code != CURLE_OPERATION_TIMEDOUT ? Q_NO_LEADER : Q_UNKNOWN;
+        return error_set(e, is_wrong_setting(code) ? Q_INVALID : cause, "%s: %s",
+                         address_of(s->node[c->node]), curl->easy_strerror(code));
     }
     last_node = (int)c->node;
     curl->easy_getinfo(c->easy, CURLINFO_RESPONSE_CODE, &status);
@@ -163,23 +206,29 @@ static int attempt(struct calls *c, const char *target, uint64_t timeout_ms, str
     return 0;
 }
 
+/* A program may start before its nodes or its network, so only wrong settings end the attempts early. */
 static int repeat(struct calls *c, const char *target, long bytes, uint64_t timeout_ms, struct error *e)
 {
     uint64_t end_ms = process_now_ms() + timeout_ms, limit_ms = ATTEMPT_MS + (uint64_t)bytes / 500;
-    unsigned nodes = process_settings()->nodes, slow = 0, refused = 0;
+    unsigned nodes = process_settings()->nodes, slow = 0, wrong = 0, unsent = 0;
 
+    limit_ms += was_denied ? WRONG_LOGIN_MS : 0;
     for (unsigned tried = 1;; tried++) {
         uint64_t began_ms = process_now_ms(), left_ms = end_ms > began_ms ? end_ms - began_ms : 1;
         int rv = attempt(c, target, left_ms < limit_ms ? left_ms : limit_ms, e);
 
-        if (rv != Q_UNKNOWN && rv != Q_NO_LEADER) {
+        if (rv != Q_UNKNOWN && rv != Q_NO_LEADER && rv != Q_INVALID) {
+            was_denied = rv == Q_DENIED;
             return rv;
         }
-        refused += rv == Q_NO_LEADER;
-        if (refused == nodes && tried == nodes && last_node < 0) { /* more likely a setting than a failure */
+        wrong += rv == Q_INVALID;
+        unsent += rv != Q_UNKNOWN;
+        bool is_late = process_now_ms() >= end_ms;
+        if (unsent == tried && (is_late || (wrong == nodes && tried == nodes && last_node < 0))) {
+            e->code = Q_NO_LEADER;
             return error_wrap(e, "cannot connect to any node of QUORATE_ENDPOINT");
         }
-        if (process_now_ms() >= end_ms) {
+        if (is_late) {
             e->code = Q_UNKNOWN;
             return error_wrap(e, "no answer within %" PRIu64 " ms", timeout_ms);
         }
@@ -206,7 +255,7 @@ int calls_send(struct calls *c, bool writes, uint64_t timeout_ms, struct error *
     int rv = buf_check(&c->request, "the request", e);
     buf_clear(&c->request); /* the bytes stay */
     TRY(rv);
-    TRY(c->generation == process_generation() ? 0 : make_handle(c, s, e));
+    TRY(has_handle(c) ? 0 : make_handle(c, s, e));
     if (writes) {
         snprintf(key, sizeof key, "Idempotency-Key: %" PRIx64 "-%" PRIx64, process_random(),
                  process_random());

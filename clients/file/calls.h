@@ -15,7 +15,9 @@ struct calls {
     /* Private. */
     void *easy;
     unsigned generation, node;
-    uint64_t seek_ms; /* when to ask next which node leads */
+    int resting_fd;         /* of the connection, after calls_rest() */
+    uint64_t resting_inode; /* 0: it does not rest */
+    uint64_t seek_ms;       /* when to ask next which node leads */
     struct buf request, answer;
     const char *row; /* in ANSWER */
 };
@@ -24,6 +26,8 @@ struct calls {
 int calls_check_name(const char *name, struct error *e);
 void calls_init(struct calls *c, const char *name);
 void calls_close(struct calls *c);
+/* The program has closed its database, and may close all descriptors before the next call. */
+void calls_rest(struct calls *c);
 
 /* Adds a call to the next request. NAMES: those of its parameters, with blanks between; each has an int64_t.
  */

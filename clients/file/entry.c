@@ -21,8 +21,9 @@ int sqlite3_extension_init(sqlite3 *db, char **ret_error, const sqlite3_api_rout
 int sqlite3_extension_init(UNUSED sqlite3 *db, char **ret_error, const sqlite3_api_routines *api)
 {
     if (api->libversion_number() < 3031000 ||
-        !vfs_install(&(struct vfs_host){api->vfs_find(NULL), api->mprintf, api->uri_parameter,
-                                        api->filename_journal, api->filename_wal, report})) {
+        !vfs_install(&(struct vfs_host){api->vfs_find, api->db_config, api->exec, api->mprintf,
+                                        api->uri_parameter, api->filename_journal, api->filename_wal,
+                                        .report = report})) {
         *ret_error = api->mprintf("quorate: needs SQLite 3.31 or later, and at most 8 copies of it");
         return SQLITE_ERROR;
     }
@@ -49,10 +50,10 @@ __attribute__((constructor)) static void enter_preloaded(void)
         return; /* SQLite will refuse a link: "file is not a database" */
     }
     bool is_unused = FIND(sqlite, sqlite3_config)(SQLITE_CONFIG_GETMALLOC, &unused) == SQLITE_OK;
-    vfs_install(&(struct vfs_host){FIND(sqlite, sqlite3_vfs_find)(NULL), FIND(sqlite, sqlite3_mprintf),
-                                   FIND(sqlite, sqlite3_uri_parameter),
-                                   FIND(sqlite, sqlite3_filename_journal), FIND(sqlite, sqlite3_filename_wal),
-                                   report});
+    vfs_install(&(struct vfs_host){
+        FIND(sqlite, sqlite3_vfs_find), FIND(sqlite, sqlite3_db_config), FIND(sqlite, sqlite3_exec),
+        FIND(sqlite, sqlite3_mprintf), FIND(sqlite, sqlite3_uri_parameter),
+        FIND(sqlite, sqlite3_filename_journal), FIND(sqlite, sqlite3_filename_wal), .report = report});
     if (is_unused) {
         FIND(sqlite, sqlite3_shutdown)();
     }

@@ -4,6 +4,7 @@
 
 #include "clients/file/process.h"
 
+enum { SURE_MS = 2000 }; /* another writer waits 3 s for a lease, whatever the clocks do */
 enum { RENEW_MS = 2000, KEEP_MS = 50, YIELD_MS = 20, RENEW_TIMEOUT_MS = 5000, POLL_MAX_MS = 128 };
 
 static void renew(struct calls *c, int64_t owner, int64_t tag, bool ends)
@@ -103,9 +104,12 @@ static int ask(struct lease *l, int64_t tag, struct error *e)
 
     l->last = process_random();
     for (uint64_t pause_ms = 2;; pause_ms = pause_ms < POLL_MAX_MS ? 2 * pause_ms : pause_ms) {
+        uint64_t sent_ms = process_now_ms();
+
         calls_add(l->calls, "lease", "owner tag before", (int64_t[]){l->last, tag, before});
         TRY(calls_send(l->calls, true, timeout_ms, e));
         if (calls_number(l->calls, "taken")) {
+            l->sure_ms = sent_ms + SURE_MS;
             return 0;
         }
         if (!calls_number(l->calls, "newest")) {
@@ -128,7 +132,8 @@ int lease_take(struct lease *l, int64_t tag, struct error *e)
     lock(l);
     uint64_t now_ms = process_now_ms();
     int rc = l->runs ? 0 : start_thread(l);
-    bool has_it = l->is_kept && l->tag == tag && now_ms <= l->due_ms;
+    bool is_held = l->owner != 0 && !l->is_kept;
+    bool has_it = l->owner != 0 && l->tag == tag && now_ms <= (is_held ? l->sure_ms : l->due_ms);
     l->is_kept = l->is_kept && !has_it;
     pthread_mutex_unlock(&l->mutex);
     if (rc != 0) {
@@ -138,18 +143,22 @@ int lease_take(struct lease *l, int64_t tag, struct error *e)
     l->advice = now_ms <= l->ended_ms + KEEP_MS ? LEASE_KEEP : LEASE_END;
     if (!has_it) {
         process_pause(l->yield_ms > now_ms ? l->yield_ms - now_ms : 0);
-        TRY(ask(l, tag, e));
+        int rv = ask(l, tag, e);
+        if (rv != 0 && is_held) { /* the thread would renew it, and no later call would name its owner */
+            lease_end(l);
+        }
+        TRY(rv);
         set(l, l->last, tag, false);
     }
     return 0;
 }
 
-bool lease_is_kept(struct lease *l)
+bool lease_is_sure(struct lease *l)
 {
     lock(l);
-    bool is_kept = l->is_kept;
+    bool is_sure = l->is_kept || (l->owner != 0 && process_now_ms() <= l->sure_ms);
     pthread_mutex_unlock(&l->mutex);
-    return is_kept;
+    return is_sure;
 }
 
 /* Other writers poll. They find the lease free often enough if a busy one pauses after its transaction. */

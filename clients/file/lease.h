@@ -23,6 +23,7 @@ struct lease {
     enum lease_keep advice; /* to be read: LEASE_KEEP if its transaction closely follows a commit */
     unsigned generation;
     uint64_t taken_ms, ended_ms, yield_ms; /* no lease is asked for before YIELD_MS */
+    uint64_t sure_ms;                      /* until when a lease that is held needs no confirmation */
     pthread_t thread;
     pthread_mutex_t mutex; /* for the rest */
     pthread_cond_t changed;
@@ -31,10 +32,11 @@ struct lease {
     uint64_t due_ms, wake_ms; /* when to renew or end it; until when the thread waits */
 };
 
-/* For a transaction on the state TAG. Errors: Q_BUSY another writer has it; Q_CONFLICT there is a newer
- * state; those of calls_send(). */
+/* For a transaction on the state TAG. A lease that is still held is confirmed, or ends. Errors: Q_BUSY
+ * another writer has it; Q_CONFLICT there is a newer state; those of calls_send(). */
 int lease_take(struct lease *l, int64_t tag, struct error *e);
-bool lease_is_kept(struct lease *l);
+/* True if the lease is kept, or held and lately confirmed. */
+bool lease_is_sure(struct lease *l);
 /* After the commit of TAG, whose answer CALLS still has. */
 void lease_committed(struct lease *l, enum lease_keep asked, int64_t tag);
 /* Ends a lease that is held or kept. If no node answers, it runs out. */

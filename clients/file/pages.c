@@ -27,6 +27,11 @@ static int64_t pages_in(int64_t bytes)
     return (bytes + PAGES_BYTES - 1) / PAGES_BYTES;
 }
 
+bool pages_is_plain(const uint8_t *header)
+{
+    return memcmp(header, "SQLite format 3", 16) == 0;
+}
+
 int pages_new(const char *name, uint64_t cache_bytes, struct pages **ret_pages, struct error *e)
 {
     size_t slots = cache_bytes / PAGES_BYTES < SLOTS_MAX ? cache_bytes / PAGES_BYTES : SLOTS_MAX;
@@ -115,9 +120,10 @@ static int take_pages(struct pages *p, int64_t first, int64_t count, struct erro
 
 void pages_disown(struct pages *p)
 {
-    pages_roll_back(p);
+    pages_roll_back(p, false);
     lease_end(&p->lease);
     lease_stop(&p->lease);
+    calls_rest(&p->calls);
     p->is_in_use = false;
     p->failed.code = Q_OK;
 }
@@ -170,7 +176,12 @@ static int read_head(struct pages *p, struct error *e)
         forget_all(p);
     }
     p->state = new;
-    return take_pages(p, 0, new.size > 0, e);
+    /* The answer has page 0 as text if it is valid UTF-8. It is then fetched like any other page. */
+    struct error ignored;
+    if (take_pages(p, 0, new.size > 0, &ignored) != 0 && cached(p, 0) != NULL) {
+        cached(p, 0)->number = -1;
+    }
+    return 0;
 }
 
 int pages_begin(struct pages *p, uint64_t max_age_ms, struct error *e)
@@ -181,7 +192,7 @@ int pages_begin(struct pages *p, uint64_t max_age_ms, struct error *e)
         return error_copy(e, &p->failed);
     }
     p->failed.code = Q_OK;
-    if (max_age_ms < KEPT_MS && lease_is_kept(&p->lease)) { /* no other writer gets it within 3 s */
+    if (max_age_ms < KEPT_MS && lease_is_sure(&p->lease)) { /* no other writer gets it within 3 s */
         max_age_ms = KEPT_MS;
     }
     if (p->checked_ms == 0 || now_ms - p->checked_ms >= max_age_ms) {
@@ -304,8 +315,8 @@ static bool changes_only_counters(const struct pages *p, const uint8_t *first)
 {
     const uint8_t *old = cached(p, 0) != NULL && p->state.size > 0 ? cached(p, 0)->bytes : NULL;
 
-    return old != NULL && memcmp(old, first, 24) == 0 && memcmp(old + 28, first + 28, 64) == 0 &&
-           memcmp(old + 96, first + 96, PAGES_BYTES - 96) == 0;
+    return old != NULL && pages_is_plain(first) && memcmp(old, first, 24) == 0 &&
+           memcmp(old + 28, first + 28, 64) == 0 && memcmp(old + 96, first + 96, PAGES_BYTES - 96) == 0;
 }
 
 static void add_part(struct pages *p)
@@ -422,13 +433,20 @@ int pages_commit(struct pages *p, bool holds, struct error *e)
     return 0;
 }
 
-void pages_roll_back(struct pages *p)
+void pages_roll_back(struct pages *p, bool holds)
 {
+    bool has_lease = p->writer != 0 || p->holds;
+    struct error ignored; /* the next transaction asks again */
+
+    p->holds = holds && has_lease && p->failed.code == Q_OK;
     if (p->parts > 0) {
         forget_all(p);
     }
-    if (p->writer != 0) {
+    if (has_lease && (!p->holds || p->parts > 0)) { /* only then the cluster deletes the parts */
         lease_end(&p->lease);
+    }
+    if (p->holds && p->parts > 0 && p->writer == process_generation()) {
+        lease_take(&p->lease, p->state.tag, &ignored);
     }
     buf_clear(&p->written);
     p->size = p->state.size;

@@ -25,6 +25,7 @@ struct pages {
     bool is_in_use;      /* the connection has seen STATE */
     unsigned writer;     /* the generation of the process whose transaction writes; 0: none */
     bool is_cut;         /* that transaction has truncated the file */
+    bool holds;          /* the lease has outlasted the last transaction */
     struct error failed;
     struct cached_page **cache; /* each page has one slot that it can be in */
     size_t slots;
@@ -33,6 +34,9 @@ struct pages {
     int64_t number[PAGES_PART]; /* of the pages in WRITTEN, which are not sent yet */
     struct buf written;
 };
+
+/* HEADER: 16 bytes. False: the file is encrypted, or no database, and no byte has a known meaning. */
+bool pages_is_plain(const uint8_t *header);
 
 /* Sends no request. Errors: Q_INVALID the name, Q_NOMEM. */
 int pages_new(const char *name, uint64_t cache_bytes, struct pages **ret_pages, struct error *e);
@@ -52,7 +56,8 @@ int pages_write(struct pages *p, const void *bytes, size_t n, int64_t at, struct
 int pages_truncate(struct pages *p, int64_t size, struct error *e);
 /* With HOLDS, the next transaction that writes has begun. Errors: Q_UNKNOWN it may have been done. */
 int pages_commit(struct pages *p, bool holds, struct error *e);
-/* Drops what is not committed, and the lease that was held for it. The state can still be read. */
-void pages_roll_back(struct pages *p);
+/* Drops what is not committed. The state can still be read. Its lease ends, too, unless it HOLDS and has not
+ * failed. */
+void pages_roll_back(struct pages *p, bool holds);
 
 #endif

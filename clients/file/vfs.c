@@ -5,11 +5,13 @@
 
 #include "base/list.h"
 #include "base/object.h"
+#include "clients/file/pager.h"
 #include "clients/file/pages.h"
 #include "clients/file/process.h"
 
 enum { HOSTS_MAX = 8 };
-enum { VERSIONS_AT = 18, COUNTER_AT = 24, COUNTER_BYTES = 16 }; /* in the header of a database */
+/* In the header of a database. */
+enum { VERSIONS_AT = 18, RESERVED_AT = 20, COUNTER_AT = 24, COUNTER_BYTES = 16 };
 
 struct host {
     struct vfs_host sqlite;
@@ -21,11 +23,13 @@ struct connection {
     struct list link;
     struct host *host;
     struct pages *pages;
-    const char *journal, *wal; /* SQLite passes these very pointers as names */
+    const char *path, *journal, *wal; /* SQLite passes these very pointers as names */
+    sqlite3 **db;                     /* NULL: SQLite has not told it yet, */
+    struct pager *pager;              /* or has another layout */
     uint64_t max_age_ms;
     int lock;
     int64_t seen_tag; /* the state that SQLite has in its own cache; 0: it must drop that */
-    bool has_moved, was_wal, is_exclusive, has_own_mode, has_reported;
+    bool has_moved, was_wal, is_exclusive, only_reads, has_own_mode, has_no_journal, has_reported;
 };
 
 struct file {
@@ -53,6 +57,9 @@ static int fail(struct connection *c, const struct error *e, int code)
     }
     c->has_reported = true;
     c->seen_tag = 0;
+    if (e->code == Q_DENIED && (code & 0xff) == SQLITE_IOERR) {
+        return SQLITE_IOERR_AUTH;
+    }
     return e->code == Q_NO_SPACE ? SQLITE_FULL : code;
 }
 
@@ -92,14 +99,24 @@ static int file_read(sqlite3_file *f, void *to, int n, sqlite3_int64 at)
     return at + n > c->pages->size ? SQLITE_IOERR_SHORT_READ : SQLITE_OK;
 }
 
+/* A copy of a database in WAL mode has no WAL here, so its header must leave that mode. No other byte is ever
+ * changed. Room at the end of each page may be for a checksum, which would then be wrong. */
 static int file_write(sqlite3_file *f, const void *bytes, int n, sqlite3_int64 at)
 {
     struct connection *c = connection_of(f);
+    const uint8_t *header = bytes;
+    bool is_wal = at == 0 && n > RESERVED_AT && pages_is_plain(header) && header[VERSIONS_AT] == 2;
     struct error e;
-    int rv = pages_write(c->pages, bytes, (size_t)n, at, &e);
 
-    if (rv == 0 && at == 0 && n > VERSIONS_AT && ((const uint8_t *)bytes)[VERSIONS_AT] == 2) {
-        c->was_wal = true; /* a copy of a database in WAL mode has no WAL here */
+    if (is_wal && header[RESERVED_AT] != 0 && !c->host->sqlite.is_import) {
+        error_set(&e, Q_INVALID,
+                  "a database in WAL mode with reserved bytes cannot be copied into a file: give it "
+                  "journal_mode = DELETE first");
+        return fail(c, &e, SQLITE_IOERR_WRITE);
+    }
+    int rv = pages_write(c->pages, bytes, (size_t)n, at, &e);
+    if (rv == 0 && is_wal) {
+        c->was_wal = true;
         rv = pages_write(c->pages, "\1\1", 2, VERSIONS_AT, &e);
     }
     return rv == 0 ? SQLITE_OK : fail(c, &e, SQLITE_IOERR_WRITE);
@@ -113,16 +130,31 @@ static int file_truncate(sqlite3_file *f, sqlite3_int64 size)
     return pages_truncate(c->pages, size, &e) == 0 ? SQLITE_OK : fail(c, &e, SQLITE_IOERR_TRUNCATE);
 }
 
-/* Without a lock, the size makes SQLite read, which says why it cannot. */
+/* With nolock=1, the size makes SQLite read, which says why it cannot. VACUUM INTO asks between two locks. */
 static int file_size(sqlite3_file *f, sqlite3_int64 *ret_size)
 {
     const struct connection *c = connection_of(f);
 
-    *ret_size = c->lock != SQLITE_LOCK_NONE ? c->pages->size : PAGES_BYTES;
+    *ret_size = c->lock != SQLITE_LOCK_NONE || c->seen_tag != 0 ? c->pages->size : PAGES_BYTES;
     return SQLITE_OK;
 }
 
-/* With locking_mode = EXCLUSIVE, SQLite never gives up its first lock, so no other writer may commit. */
+/* Called at both ends of a transaction. During one, SQLite is in normal mode, so that it gives up its lock.
+ * It has a journal unless the file has heard journal_mode = OFF last: it may not hear the WAL that ends it.
+ */
+static void set_modes(const struct connection *c, bool begins)
+{
+    if (c->pager == NULL) {
+        return;
+    }
+    c->pager->is_exclusive = c->is_exclusive && !begins;
+    if (c->has_no_journal && begins) {
+        c->pager->journal_mode = PAGER_JOURNAL_OFF;
+    } else if (c->pager->journal_mode == PAGER_JOURNAL_OFF) {
+        c->pager->journal_mode = PAGER_JOURNAL_DELETE;
+    }
+}
+
 static int file_lock(sqlite3_file *f, int level)
 {
     struct connection *c = connection_of(f);
@@ -132,14 +164,16 @@ static int file_lock(sqlite3_file *f, int level)
 
     if (begins) {
         c->has_reported = false;
+        c->is_exclusive = c->pager != NULL ? c->pager->is_exclusive : c->is_exclusive;
         rv = pages_begin(c->pages, c->is_exclusive ? 0 : c->max_age_ms, &e);
     }
-    if (rv == 0 && (level >= SQLITE_LOCK_RESERVED || c->is_exclusive)) {
+    if (rv == 0 && (level >= SQLITE_LOCK_RESERVED || (c->is_exclusive && !c->only_reads))) {
         if (!atomic_flag_test_and_set(&has_written)) {
             atexit(stop_leases); /* OpenSSL is loaded by now, so its own handler runs later */
         }
         rv = pages_reserve(c->pages, &e);
-        rv = rv == Q_DENIED && level == SQLITE_LOCK_SHARED ? 0 : rv; /* an account may only read */
+        c->only_reads = rv == Q_DENIED;
+        rv = c->only_reads && level == SQLITE_LOCK_SHARED ? 0 : rv;
     }
     switch (rv) {
     case 0: break;
@@ -152,6 +186,7 @@ static int file_lock(sqlite3_file *f, int level)
         c->has_moved = c->seen_tag != c->pages->state.tag || c->was_wal;
         c->seen_tag = c->pages->state.tag;
         c->was_wal = false;
+        set_modes(c, true);
     }
     c->lock = level > c->lock ? level : c->lock;
     return SQLITE_OK;
@@ -161,7 +196,10 @@ static int file_unlock(sqlite3_file *f, int level)
 {
     struct connection *c = connection_of(f);
 
-    pages_roll_back(c->pages);
+    pages_roll_back(c->pages, c->is_exclusive);
+    if (level == SQLITE_LOCK_NONE && c->lock != SQLITE_LOCK_NONE) {
+        set_modes(c, false);
+    }
     c->lock = level < c->lock ? level : c->lock;
     return SQLITE_OK;
 }
@@ -178,7 +216,65 @@ static int commit(struct connection *c, bool is_last_phase)
     return SQLITE_OK;
 }
 
-/* WORDS: the answer, the name, and the value or NULL. SQLITE_NOTFOUND leaves the PRAGMA to SQLite. */
+/* For all PRAGMAs, WORDS has the answer, the name, and the value or NULL. SQLITE_NOTFOUND leaves it to
+ * SQLite. */
+static int answer(const struct connection *c, char **words, const char *text)
+{
+    words[0] = c->host->sqlite.mprintf("%s", text);
+    return SQLITE_OK;
+}
+
+/* SQLite may set the mode only where the next lock finds it. */
+static int pragma_locking_mode(struct connection *c, char **words)
+{
+    const char *value = words[2] != NULL ? words[2] : "";
+    bool sets = strcasecmp(value, "exclusive") == 0 || strcasecmp(value, "normal") == 0;
+
+    c->is_exclusive = sets ? strcasecmp(value, "exclusive") == 0 : c->is_exclusive;
+    if (!c->is_exclusive || (c->pager != NULL && c->lock == SQLITE_LOCK_NONE)) {
+        return SQLITE_NOTFOUND;
+    }
+    return answer(c, words, "exclusive");
+}
+
+/* Readers and the writer do not wait for each other, as in WAL mode. SQLite never gets WAL, so it must not
+ * get OFF: the attached databases would keep that mode. */
+static int pragma_journal_mode(struct connection *c, char **words)
+{
+    const char *value = words[2];
+    int is_defensive = 0; /* SQLite then ignores OFF */
+
+    if (value != NULL) {
+        bool is_wal = strncasecmp(value, "w", 1) == 0;
+
+        if (is_wal && c->lock != SQLITE_LOCK_NONE && c->pager != NULL &&
+            c->pager->journal_mode == PAGER_JOURNAL_OFF) {
+            answer(c, words, "cannot change into wal mode from within a transaction");
+            return SQLITE_ERROR;
+        }
+        if (c->db != NULL) {
+            c->host->sqlite.db_config(*c->db, SQLITE_DBCONFIG_DEFENSIVE, -1, &is_defensive);
+        }
+        c->has_own_mode = !is_wal;
+        c->has_no_journal = strncasecmp(value, "o", 1) == 0 && !is_defensive;
+    }
+    if (c->has_no_journal) {
+        return answer(c, words, "off");
+    }
+    return c->has_own_mode ? SQLITE_NOTFOUND : answer(c, words, "wal");
+}
+
+/* Before its first lock SQLite has not seen the header, and would answer its default. ATTACH takes a lock, so
+ * this is the main database. An encrypted one may have no key yet. */
+static int pragma_page_size(const struct connection *c, char **words)
+{
+    if (words[2] != NULL || c->db == NULL || c->lock != SQLITE_LOCK_NONE || c->seen_tag != 0) {
+        return SQLITE_NOTFOUND;
+    }
+    int rc = c->host->sqlite.exec(*c->db, "PRAGMA main.schema_version", NULL, NULL, NULL);
+    return rc == SQLITE_OK || rc == SQLITE_NOTADB ? SQLITE_NOTFOUND : rc;
+}
+
 static int pragma(struct connection *c, char **words)
 {
     const char *name = words[1], *value = words[2];
@@ -191,19 +287,22 @@ static int pragma(struct connection *c, char **words)
         words[0] = c->host->sqlite.mprintf("%llu", (unsigned long long)c->max_age_ms);
         return SQLITE_OK;
     }
-    if (strcasecmp(name, "locking_mode") == 0 && value != NULL) {
-        c->is_exclusive =
-            strcasecmp(value, "exclusive") == 0 || (c->is_exclusive && strcasecmp(value, "normal") != 0);
+    if (strcasecmp(name, "locking_mode") == 0) {
+        return pragma_locking_mode(c, words);
     }
-    if (strcasecmp(name, "journal_mode") != 0) {
-        return SQLITE_NOTFOUND;
+    if (strcasecmp(name, "journal_mode") == 0) {
+        return pragma_journal_mode(c, words);
     }
-    /* Readers and the writer do not wait for each other, as in WAL mode. */
-    c->has_own_mode = value != NULL ? strncasecmp(value, "w", 1) != 0 : c->has_own_mode;
-    if (c->has_own_mode) {
-        return SQLITE_NOTFOUND;
-    }
-    words[0] = c->host->sqlite.mprintf("wal");
+    return strcasecmp(name, "page_size") == 0 ? pragma_page_size(c, words) : SQLITE_NOTFOUND;
+}
+
+/* SQLite tells its connection once, when the pager is complete. */
+static int meet_connection(sqlite3_file *f, sqlite3 **db)
+{
+    struct connection *c = connection_of(f);
+
+    c->db = db;
+    c->pager = pager_find(c->host->sqlite.vfs_find(NULL), c->path, f);
     return SQLITE_OK;
 }
 
@@ -215,6 +314,7 @@ static int file_control(sqlite3_file *f, int op, void *arg)
     case SQLITE_FCNTL_SYNC: return arg != NULL ? commit(connection_of(f), false) : SQLITE_OK;
     case SQLITE_FCNTL_COMMIT_PHASETWO: return commit(connection_of(f), true);
     case SQLITE_FCNTL_PRAGMA: return pragma(connection_of(f), arg);
+    case SQLITE_FCNTL_PDB: return meet_connection(f, arg);
     default: return SQLITE_NOTFOUND;
     }
 }
@@ -262,7 +362,7 @@ static struct host *host_of(const sqlite3_vfs *vfs)
 
     process_lock();
     for (struct host *h = hosts; h < hosts + HOSTS_MAX; h++) {
-        found = h->sqlite.vfs != NULL && h->local.xRandomness == vfs->xRandomness ? h : found;
+        found = h->local.xOpen != NULL && h->local.xRandomness == vfs->xRandomness ? h : found;
     }
     process_unlock();
     return found;
@@ -303,6 +403,7 @@ static int open_remote(struct host *h, const char *path, const char *name, sqlit
         return SQLITE_CANTOPEN;
     }
     c->host = h;
+    c->path = path;
     c->journal = h->sqlite.filename_journal(path);
     c->wal = h->sqlite.filename_wal(path);
     c->max_age_ms = process_settings()->max_age_ms;
@@ -381,18 +482,19 @@ static int vfs_access(sqlite3_vfs *vfs, const char *path, int flags, int *ret_ha
 
 bool vfs_install(const struct vfs_host *host)
 {
+    sqlite3_vfs *vfs = host->vfs_find(NULL);
     struct host *h = hosts;
 
     process_settings();
     process_lock();
-    while (h < hosts + HOSTS_MAX && h->sqlite.vfs != NULL && h->local.xRandomness != host->vfs->xRandomness) {
+    while (h < hosts + HOSTS_MAX && h->local.xOpen != NULL && h->local.xRandomness != vfs->xRandomness) {
         h++;
     }
-    if (h < hosts + HOSTS_MAX && h->sqlite.vfs == NULL) {
-        *h = (struct host){.sqlite = *host, .local = *host->vfs};
-        host->vfs->xOpen = vfs_open;
-        host->vfs->xDelete = vfs_delete;
-        host->vfs->xAccess = vfs_access;
+    if (h < hosts + HOSTS_MAX && h->local.xOpen == NULL) {
+        *h = (struct host){.sqlite = *host, .local = *vfs};
+        vfs->xOpen = vfs_open;
+        vfs->xDelete = vfs_delete;
+        vfs->xAccess = vfs_access;
     }
     process_unlock();
     return h < hosts + HOSTS_MAX;

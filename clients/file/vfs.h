@@ -8,6 +8,9 @@
  *     second phase of a commit     commit
  *     back to SHARED or none       roll back
  *
+ * SQLite holds no lock between transactions, also with locking_mode = EXCLUSIVE: it would read its own cache
+ * without a call, though the lease was lost. In that mode the connection keeps the lease in place of a lock.
+ *
  * The journal is a temporary file: only its own connection ever needs it. Any thread. */
 #ifndef QUORATE_CLIENTS_FILE_VFS_H
 #define QUORATE_CLIENTS_FILE_VFS_H
@@ -20,16 +23,19 @@
 
 /* One of the copies of SQLite that a process may have. */
 struct vfs_host {
-    sqlite3_vfs *vfs; /* its default */
+    __typeof__(sqlite3_vfs_find) *vfs_find;
+    __typeof__(sqlite3_db_config) *db_config;
+    __typeof__(sqlite3_exec) *exec;
     __typeof__(sqlite3_mprintf) *mprintf;
     __typeof__(sqlite3_uri_parameter) *uri_parameter;
     __typeof__(sqlite3_filename_journal) *filename_journal;
     __typeof__(sqlite3_filename_wal) *filename_wal;
     /* Gets the cause of an error, for which SQLite has only a code. */
     void (*report)(const char *name, const struct error *e);
+    bool is_import; /* no layer lies between SQLite and the VFS */
 };
 
-/* HOST is copied. A second call for its VFS does nothing. False: the process has too many copies of SQLite.
+/* HOST is copied. A second call for it does nothing. False: the process has too many copies of SQLite.
  */
 bool vfs_install(const struct vfs_host *host);
 

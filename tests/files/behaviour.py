@@ -1,5 +1,6 @@
 """behaviour.py NODE [TEST...]: what a program sees of a file. The last of QUORATE_ENDPOINT is a proxy to NODE, in this process."""
 
+import ctypes
 import http.client
 import http.server
 import json
@@ -133,6 +134,103 @@ class Files(unittest.TestCase):
             self.fails("BUSY", other, "DELETE FROM t")
         self.db.executescript("PRAGMA locking_mode = NORMAL; SELECT * FROM t")
         other.execute("DELETE FROM t")
+
+    def test_exclusive_mode_reads_no_old_state_after_it_lost_its_lease(self):
+        self.db.executescript("PRAGMA locking_mode = EXCLUSIVE; INSERT INTO t VALUES (1, 'old'); SELECT * FROM t")
+        cluster_sql("UPDATE stored_files SET owner = NULL")
+        other = self.connect()
+
+        other.execute("UPDATE t SET v = 'new'")
+
+        wait_for(lambda: one(self.db, "SELECT v FROM t") == "new")
+        self.fails("BUSY", other, "DELETE FROM t")
+
+    def test_exclusive_mode_holds_for_an_attached_file_and_after_a_large_rollback(self):
+        exclusive, attach = "PRAGMA locking_mode = EXCLUSIVE", f"ATTACH '{self.name}' AS far"
+        for first in (f"{exclusive}; {attach}", f"{attach}; {exclusive}", f"{attach}; BEGIN; SELECT * FROM t; PRAGMA far.locking_mode = EXCLUSIVE; END"):
+            db = self.connect(":memory:")
+            db.executescript(f"{first}; SELECT * FROM t")
+            self.fails("BUSY", self.db, "INSERT INTO t VALUES (1, 1)")
+
+            db.executescript("PRAGMA locking_mode = NORMAL; SELECT * FROM t")
+
+            self.connect().execute("DELETE FROM t")
+        self.db.executescript(f"{exclusive}; PRAGMA cache_size = 2; BEGIN; {FILL.replace('?', '300')}; ROLLBACK")
+        self.fails("BUSY", db, "INSERT INTO t VALUES (1, 1)")
+        self.db.execute("INSERT INTO t VALUES (1, 1)")
+
+    def test_exclusive_mode_works_again_after_a_failed_commit(self):
+        self.db.executescript("PRAGMA locking_mode = EXCLUSIVE; BEGIN; INSERT INTO t VALUES (1, 1)")
+        cluster_sql("UPDATE stored_files SET owner = NULL")
+        self.fails("IOERR_FSYNC", self.db, "COMMIT")
+
+        self.db.execute("INSERT INTO t VALUES (2, 2)")
+
+        self.assertEqual(one(self.connect(), "SELECT sum(k) FROM t"), 2)
+
+    def test_wal_after_off_has_a_journal_again(self):
+        self.db.execute("ATTACH 'beside.db' AS near")
+        self.db.executescript("CREATE TABLE near.n AS SELECT 1; INSERT INTO t VALUES (1, 1)")
+        attaching = self.connect("attaching.db")
+        attaching.execute(f"ATTACH '{self.name}' AS far")
+        for db, table in ((self.db, "t"), (self.db, "n"), (attaching, "t")):
+            self.assertEqual(one(db, "PRAGMA journal_mode = OFF"), "off")
+            db.execute("UPDATE t SET v = v + 1")
+            self.assertEqual(one(db, "PRAGMA journal_mode = WAL"), "wal")
+
+            db.executescript(f"BEGIN IMMEDIATE; SAVEPOINT a; DELETE FROM {table}; ROLLBACK TO a; COMMIT")
+
+            self.assertEqual(one(db, f"SELECT count(*) FROM {table}"), 1)
+
+    def test_bytes_without_the_header_of_sqlite_are_stored_as_written(self):
+        class Methods(ctypes.Structure):
+            _fields_ = [("version", ctypes.c_int), ("functions", ctypes.c_void_p * 10)]
+
+        def call(number, *arguments):
+            function = ctypes.cast(file, ctypes.POINTER(ctypes.POINTER(Methods)))[0][0].functions[number]
+            self.assertEqual(ctypes.CFUNCTYPE(ctypes.c_int, *[ctypes.c_void_p] * (1 + len(arguments)))(function)(file, *arguments), 0)
+
+        library, db, file = ctypes.CDLL("libsqlite3.so.0"), ctypes.c_void_p(), ctypes.c_void_p()
+        write, lock, unlock, control, commit = 2, 6, 7, 9, 22
+        library.sqlite3_open(self.name.encode(), ctypes.byref(db))
+        self.addCleanup(library.sqlite3_close, db)
+        library.sqlite3_file_control(db, b"main", 7, ctypes.byref(file))
+        for page in (b"\2" * 4096, b"\2" * 24 + b"\3" + b"\2" * 4071):  # byte 18 would mean WAL; byte 24 would be a counter
+            call(lock, 2)
+            call(write, page, 4096, 0)
+            call(control, commit, None)
+            call(unlock, 0)
+
+            self.assertEqual(cluster_sql(f"SELECT hex(data) FROM stored_file_pages WHERE name = '{self.name}' AND page = 0 ORDER BY version DESC"), page.hex())
+
+    def test_a_first_page_that_is_valid_text_is_read(self):
+        quorate("file", "link", "bare", "bare.db")
+        writer, reader = self.connect("bare.db"), self.connect("bare.db")
+        for version in (7, 8):
+            writer.execute(f"PRAGMA user_version = {version}")
+
+            self.assertEqual(one(reader, "PRAGMA user_version"), version)
+        quorate("file", "export", "bare", "bare.copy")
+
+    def test_vacuum_into_fills_an_empty_file_whose_page_size_is_then_answered(self):
+        quorate("file", "link", "target", "target.db")
+        source = self.connect("source.db")
+
+        source.executescript("PRAGMA page_size = 16384; CREATE TABLE s AS SELECT 7; VACUUM INTO 'target.db'")
+
+        self.assertEqual([one(self.connect("target.db"), sql) for sql in ("PRAGMA page_size", "SELECT * FROM s")], [16384, 7])
+        self.fails("ERROR", source, "VACUUM INTO 'target.db'")
+
+    def test_a_daemon_keeps_the_files_that_it_opens_after_closing_all_descriptors(self):
+        subprocess.run([sys.executable, "-c", """if True:
+            import os, sqlite3, sys
+            db = sqlite3.connect(sys.argv[1])
+            db.execute("SELECT * FROM t")
+            db.close()
+            os.closerange(3, 100)
+            files = [os.open("daemon.log", os.O_WRONLY | os.O_CREAT | os.O_APPEND) for _ in range(10)]
+            sqlite3.connect(sys.argv[1]).execute("SELECT * FROM t")
+            assert [os.write(file, b"x") for file in files] and open("daemon.log").read() == "x" * 10""", self.name], check=True)
 
     def test_a_commit_without_an_answer_is_repeated_and_done_once(self):
         losses.append(lambda: subprocess.run(["sqlite3", self.name, "UPDATE t SET v = v + 10"], check=True))

@@ -1,0 +1,32 @@
+#include "clients/file/pager.h"
+
+#include <stdbool.h>
+#include <string.h>
+
+enum { NEAR_BYTES = 4096, JOURNAL_MODES = 6 };
+
+static bool is_just_before(const void *first, const void *second)
+{
+    return (uintptr_t)second - (uintptr_t)first - 32 < NEAR_BYTES;
+}
+
+/* One block of memory has the pager, its files, a pointer to the pager, four zeros and the path. */
+struct pager *pager_find(const sqlite3_vfs *vfs, const char *path, const sqlite3_file *f)
+{
+    void *start;
+
+    if (!is_just_before(f, path) || memcmp(path - 4, "\0\0\0", 4) != 0) {
+        return NULL;
+    }
+    memcpy((void *)&start, path - 4 - sizeof start, sizeof start);
+    if (!is_just_before(start, f)) {
+        return NULL;
+    }
+    struct pager *p = start;
+    while (vfs != NULL && vfs != p->vfs) {
+        vfs = vfs->pNext;
+    }
+    return vfs != NULL && p->is_exclusive <= 1 && p->journal_mode < JOURNAL_MODES && p->uses_journal == 1
+               ? p
+               : NULL;
+}
