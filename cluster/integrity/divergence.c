@@ -370,6 +370,36 @@ static void on_ask(struct divergence *d, uint64_t index, const struct member_dig
     }
 }
 
+static void on_idle_answer(struct divergence *d, const struct member_digest *reported)
+{
+    struct member_digest own;
+
+    if (d->idle.is_answered || d->is_open || d->disputed) {
+        return;
+    }
+    d->idle.is_answered = reported->known != NOT_YET;
+    get_own_digest(d, d->idle.index, &own);
+    if (has_digest(&own) && has_digest(reported) && !is_same_digest(&own, reported)) {
+        divergence_differs(d, d->idle.index);
+    }
+}
+
+/* No header follows the last entry, so a follower asks the leader about it. */
+static void compare_when_idle(struct divergence *d)
+{
+    const struct context *c = d->context;
+    uint64_t now = env_now_ms(c->env), index = applier_position(c->applier)->index;
+    uint64_t leader = consensus_leader(c->consensus);
+
+    if (index != d->idle.index || index == 0 || leader == 0 || leader == c->id || d->fenced) {
+        d->idle = (struct idle_comparison){.index = index, .since_ms = now};
+    } else if (!d->idle.is_answered && !d->is_open && !d->disputed &&
+               now - d->idle.since_ms >= DIVERGENCE_IDLE_MS) {
+        d->idle.since_ms = now;
+        divergence_ask(d, leader, index);
+    }
+}
+
 int divergence_received(struct divergence *d, uint64_t from, const uint8_t *body, size_t n, struct error *e)
 {
     struct cursor c = cursor_of(body, n);
@@ -394,12 +424,15 @@ int divergence_received(struct divergence *d, uint64_t from, const uint8_t *body
         on_ask(d, index, &reported);
     } else if (d->is_open && index == d->index) {
         record_answer(d, &reported);
+    } else if (index == d->idle.index && from == consensus_leader(d->context->consensus)) {
+        on_idle_answer(d, &reported);
     }
     return 0;
 }
 
 void divergence_tick(struct divergence *d)
 {
+    compare_when_idle(d);
     if (d->is_open && env_now_ms(d->context->env) - d->asked_ms >= DIVERGENCE_REPEAT_MS) {
         ask_members(d);
         decide(d);

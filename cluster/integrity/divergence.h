@@ -20,6 +20,9 @@
  * disputed, a node vouches only after it has also checked all its other tables; until then it answers "not
  * yet".
  *
+ * No header follows the last entry. So a follower that has applied nothing for DIVERGENCE_IDLE_MS sends an
+ * ASK to the leader alone, and treats the answer as a header.
+ *
  * A fenced node does not report a digest that differs from the asker's, so that it starts no dispute.
  *
  * A node keeps digests for some time, and not over a restart; it answers "not known" for an older index. That
@@ -43,6 +46,7 @@ enum {
     DIVERGENCE_PATIENCE_MS = 5000,
     DIVERGENCE_REPEAT_MS = 200,
     DIVERGENCE_RENEW_MS = 1000, /* disputed: the members are asked about a newer index */
+    DIVERGENCE_IDLE_MS = 1000,
     DIVERGENCE_FRAME_BYTES = 27,
     DIVERGENCE_COUNTERS = 4,
 };
@@ -103,6 +107,10 @@ struct divergence {
     /* One for each node that was a member when the inquiry was opened. This node is first. */
     struct member_digest digests[PEERS_MAX];
     unsigned count;
+    struct idle_comparison {
+        uint64_t index, since_ms; /* the last applied entry; when it was applied, or last asked about */
+        bool is_answered;
+    } idle;
     struct metric counters[DIVERGENCE_COUNTERS];
 };
 

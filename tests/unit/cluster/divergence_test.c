@@ -167,6 +167,31 @@ CLUSTER_TEST(a_leader_with_a_wrong_row_hands_over_and_fences_itself, set_up)
     }
 }
 
+static void expect_fence_after_the_last_write(bool leads)
+{
+    start(3);
+    struct group_node *outvoted = cluster_follower(0);
+    change_behind_its_back(outvoted, wrong_sql);
+    if (leads) {
+        lead(outvoted);
+    }
+
+    write_sql("UPDATE t SET x = x || '!' WHERE id = 1");
+    cluster_run_ms(3 * DIVERGENCE_IDLE_MS);
+
+    expect_fenced_only(outvoted);
+}
+
+CLUSTER_TEST(a_follower_that_differs_in_the_last_entry_is_fenced_though_nobody_writes, set_up)
+{
+    expect_fence_after_the_last_write(false);
+}
+
+CLUSTER_TEST(a_leader_that_differs_in_the_last_entry_is_fenced_though_nobody_writes, set_up)
+{
+    expect_fence_after_the_last_write(true);
+}
+
 CLUSTER_TEST(the_fence_outlasts_a_restart, set_up)
 {
     start(3);
