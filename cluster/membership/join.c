@@ -15,6 +15,7 @@
 #include "cluster/transport/session.h"
 #include "cluster/transport/transport.h"
 #include "raft_glue/member/consensus.h"
+#include "storage/sql/build.h"
 
 enum {
     JOIN_MAGIC = 0x51c0de21,
@@ -329,6 +330,14 @@ static int check_fits(const struct join_server *s, const struct join_ask *ask, s
             "this cluster works with %s, the node that wants to join with %s: it has to be started with "
             "the same options",
             s->context->info.semantics, ask->semantics);
+    }
+    const char *architecture = join_ask_architecture(ask);
+    if (architecture != NULL && strcmp(architecture, build_own_architecture()) != 0) {
+        return error_set(
+            e, Q_MISMATCH,
+            "this cluster runs on %s, and the node that wants to join on %.40s: SQLite reads some "
+            "decimals differently there, so all members need processors of one architecture",
+            build_own_architecture(), architecture);
     }
     if (join_ask_command_version(ask) < command_version_next(s->context)) {
         return error_set(

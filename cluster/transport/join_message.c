@@ -6,8 +6,11 @@
 
 #include "cluster/transport/hello.h"
 #include "storage/command/batch.h"
+#include "storage/sql/build.h"
 
 enum { JOIN_VERSION = 1 };
+
+#define ARCHITECTURE ",architecture="
 
 static void put_string(struct buf *out, const char *text)
 {
@@ -16,7 +19,15 @@ static void put_string(struct buf *out, const char *text)
 
 void join_ask_set_command_version(struct join_ask *ask, uint8_t command_version)
 {
-    snprintf(ask->command_version, sizeof ask->command_version, "rules=%u", command_version);
+    snprintf(ask->command_version, sizeof ask->command_version, "rules=%u" ARCHITECTURE "%s", command_version,
+             build_own_architecture());
+}
+
+const char *join_ask_architecture(const struct join_ask *ask)
+{
+    const char *at = strstr(ask->command_version, ARCHITECTURE);
+
+    return at != NULL ? at + strlen(ARCHITECTURE) : NULL;
 }
 
 uint8_t join_ask_command_version(const struct join_ask *ask)

@@ -4,7 +4,8 @@
  * {u32 length, bytes}:
  *
  *   JOIN     u8 version (1), u64 id, u64 incarnation, u64 id of the member that it replaces, string address,
- *            string "rules=N" with the highest command version that it knows (storage/command/batch.h),
+ *            string "rules=N,architecture=NAME" with the highest command version that it knows
+ *            (storage/command/batch.h); older releases send and read only "rules=N";
  *            string cluster's name, string semantics
  *   JOINED   u8 version (1), u16 error code, string text of the error, u64 id, 16 bytes cluster id,
  *            string cluster's name, u32 number of members, and of each
@@ -52,9 +53,12 @@ struct join_answer {
     struct member members[PEERS_MAX];
 };
 
+/* Also names the architecture of this program. */
 void join_ask_set_command_version(struct join_ask *ask, uint8_t command_version);
 /* Returns COMMAND_VERSION_0 for a node of the first release. */
 uint8_t join_ask_command_version(const struct join_ask *ask);
+/* Borrowed from ASK. Returns NULL for a node of an older release. */
+const char *join_ask_architecture(const struct join_ask *ask);
 
 /* Append a body to OUT. Failure is sticky in OUT. */
 void join_ask_put(struct buf *out, const struct join_ask *ask);

@@ -161,6 +161,27 @@ struct build_id build_id_of(const char *text)
     return id;
 }
 
+const char *build_own_architecture(void)
+{
+    return build_architecture + strlen(ARCHITECTURE);
+}
+
+const char *build_other_architecture(struct build_id other, struct build_id own)
+{
+    static const char *const words[] = {
+        ARCHITECTURE "x86_64", ARCHITECTURE "aarch64", ARCHITECTURE "i386",  ARCHITECTURE "arm",
+        ARCHITECTURE "riscv",  ARCHITECTURE "ppc64",   ARCHITECTURE "s390x", ARCHITECTURE "loongarch",
+    };
+    uint64_t rest = own.options - XXH3_64bits(build_architecture, strlen(build_architecture));
+
+    for (size_t i = 0; i < sizeof words / sizeof words[0] && other.options != own.options; i++) {
+        if (other.options == rest + XXH3_64bits(words[i], strlen(words[i]))) {
+            return words[i] + strlen(ARCHITECTURE);
+        }
+    }
+    return NULL;
+}
+
 int build_id_compare(struct build_id a, struct build_id b)
 {
     return a.number != b.number ? (a.number > b.number) - (a.number < b.number)

@@ -39,6 +39,11 @@ struct build_id {
 
 /* A text without an architecture is taken to have this program's. */
 struct build_id build_id_of(const char *text);
+/* Returns a name such as "x86_64". */
+const char *build_own_architecture(void);
+/* Returns the architecture of OTHER if its options differ only in that from OWN, which is this program's id.
+ * Otherwise NULL. */
+const char *build_other_architecture(struct build_id other, struct build_id own);
 /* As strcmp(): the older version comes first. */
 int build_id_compare(struct build_id a, struct build_id b);
 

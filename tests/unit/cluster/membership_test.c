@@ -298,6 +298,17 @@ NEWCOMERS_TEST(a_node_of_another_cluster_or_other_semantics_is_refused)
     assert_int_equal(status_of(cluster_leader()).count, 3);
 }
 
+NEWCOMERS_TEST(a_node_of_another_architecture_is_refused)
+{
+    newcomers_start(10, 3);
+
+    snprintf(joining_of(machine(4))->ask.command_version, PEERS_ADDRESS_MAX, "rules=%d,architecture=vax",
+             COMMAND_VERSION_MAX);
+    machine_join(machine(4), machine(1), 0, 0);
+
+    expect_refused(machine(4), Q_MISMATCH, "the node that wants to join on vax");
+}
+
 NEWCOMERS_TEST(a_node_of_the_first_release_is_refused_by_an_upgraded_cluster)
 {
     newcomers_start(10, 3);

@@ -17,6 +17,16 @@ TEST_CASE(this_sqlite_equals_itself)
     assert_int_equal(build_compare(text, text, &e), 0);
 }
 
+TEST_CASE(the_id_of_a_build_tells_another_architecture_from_other_options)
+{
+    const struct build_id own = build_id_of("3.40 SOUNDEX");
+
+    assert_string_equal(build_other_architecture(build_id_of("3.40 SOUNDEX ARCHITECTURE=s390x"), own),
+                        "s390x");
+    assert_null(build_other_architecture(build_id_of("3.40"), own));
+    assert_null(build_other_architecture(own, own));
+}
+
 /* As a program may do before it opens its first database. */
 static void configure(int threads)
 {
