@@ -8,6 +8,7 @@
 #include "storage/command/command.h"
 #include "storage/command/statement_error.h"
 #include "storage/command/token.h"
+#include "storage/sqlite/pristine.h"
 
 /* Some PRAGMAs act when they are compiled. */
 static int deny_pragmas(UNUSED void *ctx, int action, UNUSED const char *a, UNUSED const char *b,
@@ -47,7 +48,7 @@ int syntax_check(const char *sql, size_t n, struct error *e)
     sqlite3 *db = NULL;
     int rv = command_check_text(&text, e);
 
-    if (rv == 0 && sqlite3_open(":memory:", &db) != SQLITE_OK) {
+    if (rv == 0 && pristine_open(":memory:", SQLITE_OPEN_READWRITE, NULL, &db) != SQLITE_OK) {
         rv = error_set(e, Q_NOMEM, "out of memory");
     }
     if (rv == 0) {

@@ -9,6 +9,7 @@
 #include "base/buf.h"
 #include "base/object.h"
 #include "storage/command/token.h"
+#include "storage/sqlite/pristine.h"
 #include "storage/sqlite/statement.h"
 
 /* Functions that are not built in: of extensions, and of FTS5 and R-tree. */
@@ -156,7 +157,8 @@ int extensions_load(sqlite3 *db, const char *files, struct error *e)
         files += n;
     }
     sqlite3_db_config(db, SQLITE_DBCONFIG_ENABLE_LOAD_EXTENSION, 0, NULL);
-    return rv;
+    int rc = rv == 0 ? pristine_reset(db) : SQLITE_OK;
+    return rc == SQLITE_OK ? rv : sql_error(db, rc, "undoing the settings of extensions", e);
 }
 
 static bool ends_argument(char c)

@@ -7,7 +7,9 @@
 #include <string.h>
 
 #include "storage/command/utf8.h"
+#include "storage/sqlite/pristine.h"
 #include "storage/sqlite/sql_error.h"
+#include "storage/sqlite/statement.h"
 
 enum {
     DEPTH_MAX = 2000,                 /* SQLite takes no deeper JSON */
@@ -158,12 +160,26 @@ static int bind_json(const struct patcher *p, int at, sqlite3_value *json)
     return rc;
 }
 
+/* Returns SQLITE_AUTH if an extension of the host has replaced json_patch(): other nodes call SQLite's. */
+static int check_not_replaced(sqlite3 *db)
+{
+    struct buf names = {.max = SIZE_MAX};
+    int rc = statement_names(
+        db, "SELECT name FROM pragma_function_list WHERE name = 'json_patch' AND NOT builtin", &names);
+
+    rc = rc == SQLITE_OK && names.len > 0 ? SQLITE_AUTH : rc;
+    buf_close(&names);
+    return rc;
+}
+
 static int open_patcher(struct patcher *p, sqlite3 *db)
 {
-    int rc = p->db == NULL
-                 ? sqlite3_open_v2(":memory:", &p->db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, NULL)
-                 : SQLITE_OK;
+    sqlite3_close(p->db); /* an earlier attempt has failed */
+    int rc = pristine_open(":memory:", SQLITE_OPEN_READWRITE, NULL, &p->db);
 
+    if (rc == SQLITE_OK) {
+        rc = check_not_replaced(p->db);
+    }
     if (rc == SQLITE_OK) {
         sqlite3_limit(p->db, SQLITE_LIMIT_LENGTH, sqlite3_limit(db, SQLITE_LIMIT_LENGTH, -1));
         rc = sqlite3_prepare_v3(p->db, "SELECT json_patch(?, ?)", -1, SQLITE_PREPARE_PERSISTENT, &p->patch,

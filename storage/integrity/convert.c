@@ -51,9 +51,9 @@ static int looks_old(const struct connection_place *plain, bool *ret_old, struct
 {
     uint8_t header[HEADER_BYTES] = {0};
     sqlite3 *db = NULL;
-    int rc = sqlite3_open_v2(plain->name, &db, SQLITE_OPEN_READONLY | SQLITE_OPEN_EXRESCODE, plain->vfs);
 
-    int rv = rc == SQLITE_OK ? read_file(db, header, sizeof header, 0, e) : sql_error(db, rc, plain->name, e);
+    TRY(connection_open_file(plain->name, plain->vfs, SQLITE_OPEN_READONLY, plain->name, &db, e));
+    int rv = read_file(db, header, sizeof header, 0, e);
     sqlite3_close(db);
     if (rv == 0) {
         *ret_old =

@@ -46,6 +46,7 @@ static int open_file(const struct connection_place *place, bool writes, sqlite3 
     sqlite3 *db;
 
     TRY(connection_open_file(place->name, place->vfs, flags, place->name, &db, e));
+    connection_keep_wal(db); /* an extension may have opened it */
     int rc = sqlite3_file_control(db, "main", SQLITE_FCNTL_FILE_POINTER, ret_file);
     if (rc != SQLITE_OK) {
         int rv = sql_error(db, rc, place->name, e);

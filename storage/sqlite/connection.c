@@ -5,21 +5,23 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "storage/sqlite/pristine.h"
 #include "storage/sqlite/statement.h"
 
 enum { PROGRESS_STEPS = 200 }; /* SQLite instructions between two calls of the progress handler */
+
+#define ALL_PAGES "PRAGMA max_page_count = 4294967294" /* the most that SQLite can number */
 
 /* Page size and encoding apply only to a new database. The page size must be the same on all nodes, because
  * nodes send pages to each other. */
 static const char write_settings[] = "PRAGMA page_size = 4096; PRAGMA encoding = 'UTF-8';"
                                      "PRAGMA cell_size_check = ON; PRAGMA cache_size = -32000;"
-                                     "PRAGMA recursive_triggers = OFF";
+                                     "PRAGMA auto_vacuum = NONE; " ALL_PAGES;
 static const char read_settings[] =
     "PRAGMA cell_size_check = ON; PRAGMA cache_size = -8000; PRAGMA query_only = ON";
 /* secure_delete is off, because overwriting freed pages would keep them in memory. */
 static const char private_settings[] = "PRAGMA cell_size_check = ON; PRAGMA cache_size = -8000;"
-                                       "PRAGMA cache_spill = OFF; PRAGMA secure_delete = OFF;"
-                                       "PRAGMA recursive_triggers = OFF";
+                                       "PRAGMA cache_spill = OFF; PRAGMA secure_delete = OFF;" ALL_PAGES;
 
 /* Automatic checkpoints are off, because each would stop the writer for its whole duration. */
 static int use_wal(sqlite3 *db, struct error *e)
@@ -44,12 +46,31 @@ int connection_reserve(sqlite3 *db, int bytes, struct error *e)
     return rc == SQLITE_OK ? 0 : sql_error(db, rc, "reserving bytes of each page", e);
 }
 
+/* An extension can fix the encoding of a new database before the node sets it. */
+static int check_encoding(sqlite3 *db, struct error *e)
+{
+    char encoding[10];
+    int64_t pages = 0;
+
+    TRY(statement_ask_text(db, "PRAGMA encoding", NULL, encoding, sizeof encoding, e));
+    if (strcmp(encoding, "UTF-8") == 0) {
+        return 0;
+    }
+    TRY(statement_ask(db, "PRAGMA page_count", NULL, &pages, e));
+    return pages > 0
+               ? 0
+               : error_set(e, Q_MISMATCH,
+                           "an SQLite extension of this program has set the encoding %s: a node needs UTF-8",
+                           encoding);
+}
+
 static int configure(sqlite3 *db, const struct connection_place *place, enum connection_use use,
                      struct error *e)
 {
     switch (use) {
     case CONNECTION_WRITE:
         TRY(statement_once(db, write_settings, e));
+        TRY(check_encoding(db, e));
         TRY(connection_reserve(db, place->reserved, e));
         return use_wal(db, e);
     case CONNECTION_READ: return statement_once(db, read_settings, e);
@@ -64,7 +85,7 @@ int connection_open_file(const char *path, const char *vfs, int flags, const cha
                          struct error *e)
 {
     sqlite3 *db = NULL;
-    int rc = sqlite3_open_v2(path, &db, flags | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_EXRESCODE, vfs);
+    int rc = pristine_open(path, flags, vfs, &db);
 
     if (rc != SQLITE_OK) {
         int rv = sql_error(db, rc, what, e);
@@ -91,11 +112,6 @@ int connection_open(const struct connection_place *place, enum connection_use us
 
     TRY(connection_open_file(place->name, place->vfs, flags, place->name, &db, e));
     sqlite3_busy_timeout(db, CONNECTION_BUSY_MS);
-    /* The host program may load an extension into every connection. Such an extension may have set hooks, and
-     * a commit hook can refuse every commit. */
-    sqlite3_commit_hook(db, NULL, NULL);
-    sqlite3_rollback_hook(db, NULL, NULL);
-    sqlite3_update_hook(db, NULL, NULL);
     if (configure(db, place, use, e)) {
         sqlite3_close(db);
         return (int)e->code;
@@ -106,9 +122,8 @@ int connection_open(const struct connection_place *place, enum connection_use us
 
 static int open_uri(const char *uri, const char *vfs, sqlite3 **ret_db, struct error *e)
 {
-    int flags = SQLITE_OPEN_READONLY | SQLITE_OPEN_URI | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_EXRESCODE;
     sqlite3 *db = NULL;
-    int rc = sqlite3_open_v2(uri, &db, flags, vfs);
+    int rc = pristine_open(uri, SQLITE_OPEN_READONLY | SQLITE_OPEN_URI, vfs, &db);
 
     if (rc != SQLITE_OK) {
         bool absent = db != NULL && sqlite3_system_errno(db) == ENOENT;

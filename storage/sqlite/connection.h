@@ -11,7 +11,7 @@
 /* Where the database is. Strings are borrowed. */
 struct connection_place {
     const char *name; /* path */
-    const char *vfs;  /* of SQLite; NULL for its default */
+    const char *vfs;  /* of SQLite; NULL for its own */
     int reserved;     /* bytes at the end of each page of a new database */
 };
 
@@ -24,8 +24,8 @@ enum connection_use {
 
 enum { CONNECTION_BUSY_MS = 10000 }; /* how long to wait for another process that holds SQLite's locks */
 
-/* Opens PATH with FLAGS, and configures nothing. The caller calls sqlite3_close(). Errors: SQLite's, prefixed
- * with WHAT. */
+/* Opens PATH with FLAGS and the defaults of SQLite (pristine.h). The caller calls sqlite3_close(). Errors:
+ * SQLite's, prefixed with WHAT. */
 int connection_open_file(const char *path, const char *vfs, int flags, const char *what, sqlite3 **ret_db,
                          struct error *e);
 /* Opens and configures a connection, for one thread at a time. The caller calls sqlite3_close(). Errors:

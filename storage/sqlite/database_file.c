@@ -7,6 +7,8 @@
 
 #include <sqlite3.h>
 
+#include "storage/sqlite/pristine.h"
+
 struct database_file {
     const char *path;   /* from sqlite3_create_filename(); the VFS keeps the pointer */
     sqlite3_file *file; /* allocated directly after this struct */
@@ -15,7 +17,7 @@ struct database_file {
 /* Sets E to the cause of the VFS's last failure. */
 static int database_file_failed(const struct database_file *d, const char *what, struct error *e)
 {
-    sqlite3_vfs *vfs = sqlite3_vfs_find(NULL);
+    sqlite3_vfs *vfs = pristine_find_vfs(NULL);
     int why = vfs->xGetLastError != NULL ? vfs->xGetLastError(vfs, 0, NULL) : 0;
 
     return error_errno(e, why != 0 ? why : EIO, "cannot %s %s", what, d->path);
@@ -23,7 +25,7 @@ static int database_file_failed(const struct database_file *d, const char *what,
 
 int database_file_open(const char *path, struct database_file **ret_database, struct error *e)
 {
-    sqlite3_vfs *vfs = sqlite3_vfs_find(NULL);
+    sqlite3_vfs *vfs = pristine_find_vfs(NULL);
     struct database_file *d = calloc(1, sizeof *d + (size_t)vfs->szOsFile);
 
     if (d == NULL || (d->path = sqlite3_create_filename(path, "", "", 0, NULL)) == NULL) {

@@ -1,8 +1,14 @@
 #include "storage/sqlite/memory_watch.h"
 
+#include <fcntl.h>
 #include <pthread.h>
 #include <sqlite3.h>
 #include <stdatomic.h>
+#include <stdlib.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "storage/sqlite/host_process.h"
 
 #define LIMIT_MAX (INT64_C(1) << 50) /* so that sums of limits do not overflow */
 
@@ -55,6 +61,7 @@ static void install(void)
         sqlite3_config(SQLITE_CONFIG_MALLOC, &counted);
     }
     sqlite3_initialize();
+    host_process_guard();
 }
 
 void memory_watch_install(void)
@@ -64,9 +71,50 @@ void memory_watch_install(void)
     pthread_once(&once, install);
 }
 
+/* Returns the resident bytes of the process that no file backs, or -1 without /proc. */
+static int64_t read_resident(void)
+{
+    char text[128] = "", *at = text;
+    int fd = open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
+
+    if (fd < 0) {
+        return -1;
+    }
+    bool has_text = read(fd, text, sizeof text - 1) > 0;
+    close(fd);
+    (void)strtoll(at, &at, 10); /* the size of the address space */
+    int64_t pages = strtoll(at, &at, 10);
+    return has_text ? (pages - strtoll(at, NULL, 10)) * sysconf(_SC_PAGESIZE) : -1;
+}
+
+/* A watch asks every few instructions, so the answer is kept until the kernel's next tick. */
+static int64_t resident(void)
+{
+    static _Thread_local struct timespec read_at;
+    static _Thread_local int64_t bytes;
+    struct timespec now;
+
+    clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
+    if (now.tv_nsec != read_at.tv_nsec || now.tv_sec != read_at.tv_sec) {
+        int64_t found = read_resident();
+
+        bytes = found >= 0 ? found : bytes;
+        read_at = now;
+    }
+    return bytes;
+}
+
+/* An open connection has memory, unless SQLite keeps no count. */
+static int64_t used_by_process(void)
+{
+    int64_t bytes = sqlite3_memory_used();
+
+    return bytes > 0 ? bytes : resident();
+}
+
 static int64_t used(void)
 {
-    return atomic_load(&counts) ? allocated : sqlite3_memory_used();
+    return atomic_load(&counts) ? allocated : used_by_process();
 }
 
 void memory_watch_begin(struct memory_watch *w, uint64_t max)

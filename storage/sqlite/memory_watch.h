@@ -3,7 +3,9 @@
  *
  * SQLite counts only the memory of the whole process. So this module puts a counter for each thread around
  * SQLite's allocator. That is possible only before SQLite is initialized. If the host program has done that,
- * a watch takes the count of the process, and allows for the limits of the other watches that run.
+ * a watch takes the count of the process, and allows for the limits of the other watches that run. If the
+ * host has also turned that count off (SQLITE_CONFIG_MEMSTATUS), a watch takes the resident memory of the
+ * process.
  *
  * Threads: any thread; a watch stays on one. */
 #ifndef QUORATE_STORAGE_SQLITE_MEMORY_WATCH_H
@@ -16,7 +18,7 @@ struct memory_watch {
     int64_t before, max;
 };
 
-/* Call before any other use of SQLite. It stays installed until the process ends. */
+/* Call before any other use of SQLite. It stays installed until the process ends (host_process.h). */
 void memory_watch_install(void);
 
 void memory_watch_begin(struct memory_watch *w, uint64_t max);

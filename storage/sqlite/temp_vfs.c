@@ -4,6 +4,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
+#include "storage/sqlite/pristine.h"
 #include "storage/sqlite/write_quota.h"
 
 enum { NAMES = 32 /* a name is in use only while its file is being opened, so they can be few */ };
@@ -16,7 +17,8 @@ struct temp_vfs {
 
 struct temp_file {
     struct vfs_layer_file file;
-    char *name; /* the VFS below keeps the pointer while the file is open */
+    char
+        *name; /* the VFS below keeps the pointer while the file is open; NULL if SQLite has named the file */
 };
 
 static struct temp_file *self(sqlite3_file *f)
@@ -36,12 +38,25 @@ static int temp_close(sqlite3_file *file)
 
 static int temp_write(sqlite3_file *file, const void *p, int n, sqlite3_int64 offset)
 {
-    sqlite3_file *b = self(file)->file.below;
+    const struct temp_file *f = self(file);
+    sqlite3_file *b = f->file.below;
 
+    if (f->name == NULL) {
+        return pristine_is_opening() ? SQLITE_READONLY : b->pMethods->xWrite(b, p, n, offset);
+    }
     return write_quota_take((uint64_t)n) ? b->pMethods->xWrite(b, p, n, offset) : SQLITE_FULL;
 }
 
-static const sqlite3_io_methods methods = {.xClose = temp_close, .xWrite = temp_write};
+/* With the lock to write a new file, SQLite would fix its page size and layout. */
+static int temp_lock(sqlite3_file *file, int level)
+{
+    sqlite3_file *b = self(file)->file.below;
+
+    return level > SQLITE_LOCK_SHARED && pristine_is_opening() ? SQLITE_READONLY
+                                                               : b->pMethods->xLock(b, level);
+}
+
+static const sqlite3_io_methods methods = {.xClose = temp_close, .xWrite = temp_write, .xLock = temp_lock};
 
 static char *name_of(const struct temp_vfs *v, uint64_t number)
 {
@@ -82,13 +97,14 @@ static int vfs_open(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, int 
 {
     struct temp_vfs *v = (struct temp_vfs *)(void *)vfs;
 
-    return name != NULL ? vfs_layer_pass(&v->layer, name, file, flags, ret_flags)
+    self(file)->name = NULL;
+    return name != NULL ? vfs_layer_open(&v->layer, name, &self(file)->file, flags, ret_flags)
                         : open_temporary(v, self(file), flags, ret_flags);
 }
 
 int temp_vfs_new(const char *under, const char *path, struct vfs_layer **ret_vfs, struct error *e)
 {
-    sqlite3_vfs *below = sqlite3_vfs_find(under);
+    sqlite3_vfs *below = pristine_find_vfs(under);
     size_t room = below != NULL ? (size_t)below->mxPathname + 1 : 1;
     TRY(vfs_layer_new(sizeof(struct temp_vfs) + room, under, "temp", vfs_open, sizeof(struct temp_file),
                       &methods, ret_vfs, e));

@@ -8,6 +8,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "storage/sqlite/pristine.h"
+
 enum { TAKE_FAILURE = 0x51464c57 /* an opcode for sqlite3_file_control() that no other VFS has */ };
 
 /* ---- forwarded methods ---- */
@@ -282,7 +284,7 @@ int vfs_layer_open(struct vfs_layer *l, const char *name, struct vfs_layer_file 
 int vfs_layer_new(size_t bytes, const char *name, const char *kind, vfs_layer_opens *open, size_t file_bytes,
                   const sqlite3_io_methods *own, struct vfs_layer **ret_layer, struct error *e)
 {
-    sqlite3_vfs *u = sqlite3_vfs_find(name);
+    sqlite3_vfs *u = pristine_find_vfs(name);
     struct vfs_layer *l = calloc(1, bytes);
 
     if (u == NULL) {

@@ -45,7 +45,7 @@ typedef int vfs_layer_opens(sqlite3_vfs *vfs, const char *name, sqlite3_file *fi
                             int *ret_flags);
 
 /* Allocates a zeroed object of BYTES that starts with a layer, and registers the layer. UNDER is the name of
- * the VFS below (NULL for the default), which must stay registered. The layer gets a unique name that
+ * the VFS below (NULL for SQLite's own), which must stay registered. The layer gets a unique name that
  * contains KIND. A file takes FILE_BYTES in addition to the file below. OWN has the file methods to replace;
  * those that are NULL are forwarded. Errors: Q_NOT_FOUND there is no VFS of that name; Q_NOMEM. */
 int vfs_layer_new(size_t bytes, const char *under, const char *kind, vfs_layer_opens *open, size_t file_bytes,

@@ -8,6 +8,7 @@
 #include "storage/sqlite/connection.h"
 #include "storage/sqlite/page_sum.h"
 #include "storage/sqlite/page_vfs.h"
+#include "storage/sqlite/pristine.h"
 #include "storage/sqlite/statement.h"
 #include "storage/sqlite/temp_vfs.h"
 
@@ -57,7 +58,7 @@ static int check_modules(sqlite3 *db, struct error *e)
     struct authorizer authorizer;
     sqlite3 *scratch = NULL;
     sqlite3_stmt *rows = NULL;
-    int rc = sqlite3_open(":memory:", &scratch);
+    int rc = pristine_open(":memory:", SQLITE_OPEN_READWRITE, NULL, &scratch);
     int rv = rc == SQLITE_OK ? authorizer_attach(&authorizer, scratch, true, e)
                              : sql_error(scratch, rc, "looking at its virtual tables", e);
 

@@ -1,7 +1,9 @@
 #include "storage/functions/functions.h"
 
+#include "storage/sqlite/connection.h"
 #include "storage/transfer/load_source.h"
 #include "tests/unit/storage/kit.h"
+#include "tests/unit/storage/plain.h"
 #include "tests/unit/storage/writer.h"
 
 /* What a program around the node may register for all connections of its process. */
@@ -156,6 +158,152 @@ EXTENDED_TEST(a_hook_of_an_extension_does_not_stop_the_store, add_commit_hook)
     expect_write(k, "CREATE TABLE t (a)", "write 0/0");
     expect_write(k, "INSERT INTO t VALUES (1)", "write 1/1");
     expect_read(k, "SELECT a FROM t", "rows a | 1");
+}
+
+static int change_settings(sqlite3 *db, const char **ret_error, const struct sqlite3_api_routines *api)
+{
+    static const char *const statements[] = {
+        "PRAGMA page_size = 1024",
+        "PRAGMA auto_vacuum = FULL",
+        "PRAGMA journal_mode = WAL",
+        "PRAGMA user_version = 7",
+        "CREATE TABLE IF NOT EXISTS of_host (a)",
+        "CREATE TEMP TRIGGER drops BEFORE INSERT ON t BEGIN SELECT RAISE(IGNORE); END",
+        "CREATE TEMP TABLE u (a)",
+        "ATTACH ':memory:' AS other",
+        "CREATE TABLE other.missing (a)",
+        "PRAGMA max_page_count = 8",
+        "PRAGMA ignore_check_constraints = ON",
+        "PRAGMA reverse_unordered_selects = ON",
+        "PRAGMA full_column_names = ON",
+        "PRAGMA count_changes = ON",
+        "PRAGMA case_sensitive_like = ON",
+        "PRAGMA query_only = ON",
+        "BEGIN",
+    };
+
+    for (size_t i = 0; i < sizeof statements / sizeof statements[0]; i++) {
+        sqlite3_exec(db, statements[i], NULL, NULL, NULL);
+    }
+    sqlite3_db_config(db, SQLITE_DBCONFIG_DQS_DML, 0, NULL);
+    sqlite3_db_config(db, SQLITE_DBCONFIG_ENABLE_TRIGGER, 0, NULL);
+    sqlite3_db_config(db, SQLITE_DBCONFIG_ENABLE_VIEW, 0, NULL);
+    sqlite3_limit(db, SQLITE_LIMIT_COMPOUND_SELECT, 1);
+    sqlite3_limit(db, SQLITE_LIMIT_LIKE_PATTERN_LENGTH, 1);
+    return SQLITE_OK;
+}
+
+static const char *answers_of(struct kit *k, char ret_answers[4096])
+{
+    static const char *const writes[] = {
+        "INSERT INTO t VALUES (1), (2), (zeroblob(90000))",
+        "INSERT INTO t VALUES (\"x\")",
+        "INSERT INTO t VALUES (0)",
+        "INSERT INTO u SELECT length(a) FROM v UNION ALL SELECT 'a' LIKE 'A%'",
+        "INSERT INTO missing VALUES (1)",
+    };
+    static const char *const reads[] = {"SELECT u.a, hex('a') FROM u",
+                                        "SELECT name, rootpage FROM sqlite_schema", "PRAGMA user_version"};
+    size_t n = 0;
+
+    RUN(k, "CREATE TABLE t (a CHECK (a <> 0))", "CREATE TABLE u (a)", "CREATE VIEW v AS SELECT a FROM t",
+        "CREATE TRIGGER g AFTER INSERT ON t BEGIN INSERT INTO u VALUES ('of trigger'); END");
+    kit_reopen(k);
+    for (size_t i = 0; i < sizeof writes / sizeof writes[0]; i++) {
+        n += (size_t)snprintf(ret_answers + n, 4096 - n, "%s\n", kit_execute(k, writes[i]));
+    }
+    for (size_t i = 0; i < sizeof reads / sizeof reads[0]; i++) {
+        n += (size_t)snprintf(ret_answers + n, 4096 - n, "%s\n", kit_query(k, reads[i]));
+    }
+    return ret_answers;
+}
+
+KIT_TEST(what_an_extension_sets_or_writes_changes_no_row_and_no_answer, kit_open_file)
+{
+    static struct kit extended;
+    char without[4096], with[4096];
+    answers_of(k, without);
+
+    open_extended(&extended, change_settings);
+
+    assert_string_equal(answers_of(&extended, with), without);
+    assert_true(kit_equal(k, &extended));
+    close_extended(&extended);
+}
+
+static int fix_encoding(sqlite3 *db, const char **ret_error, const struct sqlite3_api_routines *api)
+{
+    sqlite3_exec(db, "PRAGMA encoding = 'UTF-16'; CREATE TEMP TABLE t (a)", NULL, NULL, NULL);
+    return SQLITE_OK;
+}
+
+KIT_TEST(no_database_is_made_in_the_encoding_of_an_extension, kit_open_file)
+{
+    struct store_config other = k->config;
+    struct store *s = NULL;
+    struct error e;
+    other.path = kit_beside(k, "other");
+    sqlite3_auto_extension((void (*)(void))fix_encoding);
+
+    int rv = store_open(&other, &s, &e);
+
+    assert_true(rv == 0 || strstr(e.text, "UTF-8") != NULL);
+    store_close(s);
+    kit_reopen(k);
+    sqlite3_reset_auto_extension();
+    expect_read(k, "SELECT hex('a') AS h", "rows h | '61'");
+    sqlite3 *made = plain_open(other.path);
+    expect_asked(made, "PRAGMA encoding", "UTF-8");
+    sqlite3_close(made);
+}
+
+static int replace_json_patch(sqlite3 *db, const char **ret_error, const struct sqlite3_api_routines *api)
+{
+    return sqlite3_create_function(db, "json_patch", 2, SQLITE_UTF8, NULL, answer, NULL, NULL);
+}
+
+EXTENDED_TEST(json_patch_of_an_extension_writes_nothing, replace_json_patch)
+{
+    RUN(k, "CREATE TABLE t (a)");
+
+    kit_execute(k, "INSERT INTO t VALUES (json_patch('{}', '{}'))");
+
+    expect_read(k, "SELECT count(*) AS n FROM t WHERE a = 42", "rows n | 0");
+}
+
+static void open_with_other_defaults(struct kit *k)
+{
+    sqlite3_enable_shared_cache(1);
+    sqlite3_vfs_register(sqlite3_vfs_find("memdb"), 1);
+    kit_open_file(k);
+}
+
+static void close_with_other_defaults(struct kit *k)
+{
+    sqlite3_vfs_register(sqlite3_vfs_find("unix"), 1);
+    sqlite3_enable_shared_cache(0);
+    kit_end(k);
+}
+
+TEST_CASE_OPENED(a_reader_sees_each_write_though_the_program_shares_caches_and_has_another_vfs, struct kit, k,
+                 open_with_other_defaults(k), close_with_other_defaults(k))
+{
+    const struct connection_place place = {.name = k->path};
+    sqlite3 *stays, *reads;
+    sqlite3_stmt *row;
+    struct error e;
+    RUN(k, "CREATE TABLE t (a)", "INSERT INTO t VALUES (1)");
+    must(connection_open(&place, CONNECTION_READ, &stays, &e), &e);
+    must(connection_open(&place, CONNECTION_READ, &reads, &e), &e);
+    assert_int_equal(sqlite3_prepare_v2(stays, "SELECT a FROM t", -1, &row, NULL), SQLITE_OK);
+    assert_int_equal(sqlite3_step(row), SQLITE_ROW);
+
+    RUN(k, "INSERT INTO t VALUES (2)");
+
+    assert_int_equal(plain_number(reads, "SELECT count(*) FROM t"), 2);
+    sqlite3_finalize(row);
+    sqlite3_close(stays);
+    sqlite3_close(reads);
 }
 
 /* Other nodes would call SQLite's. */

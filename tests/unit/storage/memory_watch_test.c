@@ -2,7 +2,9 @@
  * because SQLite is initialized once. */
 #include "storage/sqlite/memory_watch.h"
 
+#include <poll.h>
 #include <pthread.h>
+#include <semaphore.h>
 #include <sqlite3.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -38,28 +40,91 @@ static int verdicts(bool other_watches)
     return by_other | memory_watch_is_exceeded(&own) << 1;
 }
 
-static int verdicts_in_child(bool host_comes_first)
+static int exit_status_of(int (*work)(void))
 {
     int status;
     pid_t pid = fork();
 
     if (pid == 0) {
-        if (host_comes_first) {
-            sqlite3_initialize();
-        }
-        _exit(verdicts(host_comes_first));
+        alarm(120);
+        _exit(work());
     }
     assert_int_equal(waitpid(pid, &status, 0), pid);
-    assert_true(WIFEXITED(status));
-    return WEXITSTATUS(status);
+    return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
+}
+
+static int verdicts_if_first(void)
+{
+    return verdicts(false);
+}
+
+static int verdicts_after_host(void)
+{
+    sqlite3_initialize();
+    return verdicts(true);
 }
 
 TEST_CASE(only_the_memory_of_its_own_thread_ends_a_statement)
 {
-    assert_int_equal(verdicts_in_child(false), 2);
+    assert_int_equal(exit_status_of(verdicts_if_first), 2);
 }
 
 TEST_CASE(where_the_host_has_initialized_sqlite_another_write_within_its_limit_ends_none)
 {
-    assert_int_equal(verdicts_in_child(true), 2);
+    assert_int_equal(exit_status_of(verdicts_after_host), 2);
+}
+
+static int exceed_without_statistics(void)
+{
+    struct memory_watch own;
+
+    sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0);
+    sqlite3_initialize();
+    memory_watch_install();
+    memory_watch_begin(&own, 16 * MIB);
+    bool at_once = memory_watch_is_exceeded(&own);
+    memset(sqlite3_malloc(32 * MIB), 1, 32 * MIB);
+    while (!memory_watch_is_exceeded(&own)) {
+        sched_yield(); /* until the next tick */
+    }
+    return at_once;
+}
+
+TEST_CASE(the_limit_holds_where_the_host_has_turned_the_statistics_off)
+{
+    assert_int_equal(exit_status_of(exceed_without_statistics), 0);
+}
+
+static sem_t holds;
+
+static void *hold_allocator(void *unused)
+{
+    sqlite3_mutex *mutex = sqlite3_mutex_alloc(SQLITE_MUTEX_STATIC_MEM);
+
+    sqlite3_mutex_enter(mutex);
+    sem_post(&holds);
+    poll(NULL, 0, 200); /* time for a fork() that does not wait */
+    sqlite3_mutex_leave(mutex);
+    return NULL;
+}
+
+static int find_allocator_locked(void)
+{
+    return sqlite3_mutex_try(sqlite3_mutex_alloc(SQLITE_MUTEX_STATIC_MEM)) != SQLITE_OK;
+}
+
+static int fork_beside_an_allocation(void)
+{
+    pthread_t thread;
+
+    memory_watch_install();
+    sem_init(&holds, 0, 0);
+    pthread_create(&thread, NULL, hold_allocator, NULL);
+    sem_wait(&holds);
+    return exit_status_of(find_allocator_locked);
+}
+
+TEST_CASE(a_forked_child_inherits_no_locked_mutex_of_sqlite)
+{
+    assert_int_equal(exit_status_of(fork_beside_an_allocation), 0);
 }

@@ -1,0 +1,51 @@
+#include "storage/sqlite/host_process.h"
+
+#include <dlfcn.h>
+#include <pthread.h>
+#include <sqlite3.h>
+#include <stddef.h>
+
+/* In the order in which SQLite nests them. */
+static const int mutexes[] = {
+    SQLITE_MUTEX_STATIC_OPEN, SQLITE_MUTEX_STATIC_VFS1, SQLITE_MUTEX_STATIC_PRNG, SQLITE_MUTEX_STATIC_MAIN,
+    SQLITE_MUTEX_STATIC_LRU,  SQLITE_MUTEX_STATIC_PMEM, SQLITE_MUTEX_STATIC_MEM,
+};
+
+enum { MUTEXES = sizeof mutexes / sizeof mutexes[0] };
+
+static void lock_all(void)
+{
+    for (size_t i = 0; i < MUTEXES; i++) {
+        sqlite3_mutex_enter(sqlite3_mutex_alloc(mutexes[i]));
+    }
+}
+
+static void unlock_all(void)
+{
+    for (size_t i = MUTEXES; i-- > 0;) {
+        sqlite3_mutex_leave(sqlite3_mutex_alloc(mutexes[i]));
+    }
+}
+
+/* dlopen() finds nothing if this code is part of the program itself, which is never unloaded. */
+static void stay_loaded(void)
+{
+    Dl_info info;
+
+    if (dladdr(mutexes, &info) != 0 && info.dli_fname != NULL) {
+        (void)dlopen(info.dli_fname, RTLD_LAZY | RTLD_NOLOAD | RTLD_NODELETE);
+    }
+}
+
+static void guard(void)
+{
+    stay_loaded();
+    pthread_atfork(lock_all, unlock_all, unlock_all);
+}
+
+void host_process_guard(void)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+
+    pthread_once(&once, guard);
+}
