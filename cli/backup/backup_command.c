@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <sodium.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "backup/format/backup.h"
@@ -11,6 +12,7 @@
 #include "cli/backup/place.h"
 #include "cli/backup/pruning.h"
 #include "cli/backup/time_option.h"
+#include "cli/backup/whose.h"
 #include "cli/common/clock.h"
 #include "cli/common/command.h"
 #include "cli/common/progress.h"
@@ -24,12 +26,49 @@ static uint64_t made_ms_of(const struct restore_source *s, const struct catalog_
                                                                                           : entry->made_ms;
 }
 
-static int list_table(const struct restore_source *s, struct error *e)
+/* The backups that a command works on. */
+struct opened {
+    struct backup_place *place;
+    struct restore_source source;
+    struct whose whose; /* by the newest one */
+};
+
+/* O is zeroed, and is to be closed also after an error. */
+static int open_backups(const struct args *a, struct env *env, enum backup_use use, struct opened *o,
+                        struct error *e)
 {
+    TRY(place_open(a, env, a->words[0], use, &o->place, e));
+    TRY(restore_source_open(o->place, use, &o->source, e));
+    TRY(whose_read(o->place, NULL, &o->whose, e));
+    return whose_check(&o->whose, a, a->words[0], use, e);
+}
+
+static void close_backups(struct opened *o)
+{
+    restore_source_close(&o->source);
+    backup_place_close(o->place);
+}
+
+/* The backups of several databases may have been copied into one directory. */
+static struct whose whose_entry(const struct opened *o, const struct catalog_entry *entry)
+{
+    struct whose whose = o->whose;
+    struct error e;
+
+    if (entry->damaged || (memcmp(entry->mark.cluster_id, whose.cluster_id, sizeof whose.cluster_id) != 0 &&
+                           whose_read(o->place, entry, &whose, &e) != 0)) {
+        return (struct whose){.database = "-"};
+    }
+    return whose;
+}
+
+static int list_table(const struct opened *o, struct error *e)
+{
+    const struct restore_source *s = &o->source;
     const struct catalog *catalog = s->backup->catalog;
     struct table t;
 
-    table_begin(&t, "BACKUP|MADE|>NODE|>MB|>CHUNKS|LAST WRITE");
+    table_begin(&t, "BACKUP|MADE|>NODE|>MB|>CHUNKS|LAST WRITE|DATABASE");
     for (unsigned i = 0; i < catalog->count; i++) {
         const struct catalog_entry *entry = &catalog->entry[i];
         char date[CLOCK_DATE_MAX];
@@ -42,6 +81,8 @@ static int list_table(const struct restore_source *s, struct error *e)
         table_addf(&t, entry->damaged ? "-" : "%" PRIu32, entry->chunks);
         clock_date(entry->time_ms, date);
         table_add(&t, entry->mark.time_ms == 0 ? "-" : date);
+        const struct whose whose = whose_entry(o, entry);
+        table_add(&t, whose.database);
     }
     return table_end(&t, e);
 }
@@ -101,8 +142,9 @@ static void put_content(const struct restore_source *s, const struct catalog_ent
                                             : json_null());
 }
 
-static void list_json(const struct restore_source *s)
+static void list_json(const struct opened *o)
 {
+    const struct restore_source *s = &o->source;
     const struct catalog *catalog = s->backup->catalog;
     json_t *all = json_array();
 
@@ -114,7 +156,10 @@ static void list_json(const struct restore_source *s)
                                 (json_int_t)entry->snapshot_bytes, "chunks", (json_int_t)entry->chunks);
 
         if (!entry->damaged) {
+            const struct whose whose = whose_entry(o, entry);
+
             put_content(s, entry, row);
+            whose_put_json(&whose, row);
         }
         json_array_append_new(all, row);
     }
@@ -123,23 +168,21 @@ static void list_json(const struct restore_source *s)
 
 static int run_list(const struct args *a, struct env *env, struct error *e)
 {
-    struct restore_source source = {.backup = NULL};
-    struct backup_place *place = NULL;
-    int rv = place_open(a, env, a->words[0], BACKUP_READ, &place, e);
+    struct opened o = {.place = NULL};
+    int rv = open_backups(a, env, BACKUP_READ, &o, e);
 
-    if (rv == 0) {
-        rv = restore_source_open(place, BACKUP_READ, &source, e);
+    if (rv == 0 || rv == Q_NOT_FOUND || rv == Q_MISMATCH) {
+        place_note_databases(a, env, a->words[0]);
     }
     if (rv == 0 && args_flag(a, "json")) {
-        list_json(&source);
+        list_json(&o);
     } else if (rv == 0) {
-        rv = list_table(&source, e);
+        rv = list_table(&o, e);
         if (rv == 0) {
-            list_moments(&source);
+            list_moments(&o.source);
         }
     }
-    restore_source_close(&source);
-    backup_place_close(place);
+    close_backups(&o);
     return rv;
 }
 
@@ -208,15 +251,15 @@ static int verify_log(const struct backup_place *place, const struct catalog *ca
     return rv;
 }
 
-static void tell_verified(const struct findings *f, const struct backup_verify *v)
+static void tell_verified(const struct findings *f, const struct backup_verify *v, const struct whose *whose)
 {
     if (f->damages == NULL && v->being_made) {
         puts("the first backup is being made: there is none yet that could be verified");
         return;
     }
     if (f->damages == NULL) {
-        printf("%u backups, %u of them damaged; read %" PRIu64 " chunks, %.1f MB\n", v->backups,
-               v->damaged_backups, v->chunks_read, (double)v->bytes_read / 1e6);
+        printf("%u backups, %u of them damaged; read %" PRIu64 " chunks, %.1f MB, of %s\n", v->backups,
+               v->damaged_backups, v->chunks_read, (double)v->bytes_read / 1e6, whose->text);
         if (f->log.objects > 0) {
             printf("archived log: %" PRIu64 " files, %" PRIu64 " damaged; read %" PRIu64 " entries\n",
                    f->log.objects, f->log.damaged, f->log.entries);
@@ -229,13 +272,15 @@ static void tell_verified(const struct findings *f, const struct backup_verify *
         }
         return;
     }
-    answer_print(json_pack("{s:i,s:i,s:I,s:I,s:I,s:I,s:O,s:O,s:I,s:I,s:I}", "backups", (int)v->backups,
-                           "damaged_backups", (int)v->damaged_backups, "chunks_read",
-                           (json_int_t)v->chunks_read, "bytes_read", (json_int_t)v->bytes_read,
-                           "chunks_damaged", (json_int_t)v->chunks_damaged, "chunks_removed",
-                           (json_int_t)v->chunks_removed, "damages", f->damages, "each", f->each, "log_files",
-                           (json_int_t)f->log.objects, "log_files_damaged", (json_int_t)f->log.damaged,
-                           "log_entries", (json_int_t)f->log.entries));
+    json_t *root =
+        json_pack("{s:i,s:i,s:I,s:I,s:I,s:I,s:O,s:O,s:I,s:I,s:I}", "backups", (int)v->backups,
+                  "damaged_backups", (int)v->damaged_backups, "chunks_read", (json_int_t)v->chunks_read,
+                  "bytes_read", (json_int_t)v->bytes_read, "chunks_damaged", (json_int_t)v->chunks_damaged,
+                  "chunks_removed", (json_int_t)v->chunks_removed, "damages", f->damages, "each", f->each,
+                  "log_files", (json_int_t)f->log.objects, "log_files_damaged", (json_int_t)f->log.damaged,
+                  "log_entries", (json_int_t)f->log.entries);
+    whose_put_json(whose, root);
+    answer_print(root);
 }
 
 static int run_verify(const struct args *a, struct env *env, struct error *e)
@@ -247,30 +292,24 @@ static int run_verify(const struct args *a, struct env *env, struct error *e)
                               .progress = on_progress,
                               .ctx = &f,
                               .remove_damaged = args_flag(a, "remove-damaged")};
-    enum backup_use use = v.remove_damaged ? BACKUP_WRITE : BACKUP_READ;
-    struct restore_source source = {.backup = NULL};
-    struct backup_place *place = NULL;
-    int rv = place_open(a, env, a->words[0], use, &place, e);
+    struct opened o = {.place = NULL};
+    int rv = open_backups(a, env, v.remove_damaged ? BACKUP_WRITE : BACKUP_READ, &o, e);
 
     if (rv == 0) {
-        rv = restore_source_open(place, use, &source, e);
-    }
-    if (rv == 0) {
         progress_begin(&f.progress, "chunks", "verified");
-        rv = backup_verify(source.backup, &v, e);
+        rv = backup_verify(o.source.backup, &v, e);
         progress_end(&f.progress);
     }
     if (rv == 0) {
-        rv = verify_log(place, source.backup->catalog, &f, e);
+        rv = verify_log(o.place, o.source.backup->catalog, &f, e);
     }
     if (rv == 0) {
-        tell_verified(&f, &v);
+        tell_verified(&f, &v, &o.whose);
     }
     if (rv == 0 && f.told == 0 && !args_flag(a, "json")) {
-        list_moments(&source);
+        list_moments(&o.source);
     }
-    restore_source_close(&source);
-    backup_place_close(place);
+    close_backups(&o);
     json_decref(f.damages);
     json_decref(f.each);
     if (rv == 0 && (v.damaged_backups > 0 || f.told > 0)) {
@@ -282,8 +321,7 @@ static int run_verify(const struct args *a, struct env *env, struct error *e)
 static int run_prune(const struct args *a, struct env *env, struct error *e)
 {
     struct backup_prune prune = {.keep = (unsigned)args_number(a, "keep")};
-    struct backup_place *place = NULL;
-    struct backup *backup = NULL;
+    struct opened o = {.place = NULL};
 
     if (!args_given(a, "keep") && !args_given(a, "older-than")) {
         error_set(e, Q_INVALID,
@@ -294,36 +332,37 @@ static int run_prune(const struct args *a, struct env *env, struct error *e)
         uint64_t now = env_wall_ms(env), age = (uint64_t)args_number(a, "older-than");
         prune.before_ms = now > age ? now - age : 1;
     }
-    int rv = place_open(a, env, a->words[0], BACKUP_WRITE, &place, e);
+    int rv = open_backups(a, env, BACKUP_WRITE, &o, e);
     if (rv == 0) {
-        rv = backup_open(place->env, place->dir, BACKUP_WRITE, &backup, e);
+        rv = pruning_run(o.source.backup, &prune, e);
     }
-    if (rv == 0) {
-        rv = pruning_run(backup, &prune, e);
-    }
-    backup_close(backup);
-    backup_place_close(place);
+    close_backups(&o);
     if (rv != 0) {
         return rv;
     }
     if (args_flag(a, "json")) {
-        printf("{\"removed\":%u,\"kept\":%u,\"chunks\":%" PRIu64 ",\"bytes\":%" PRIu64 ",\"damaged\":%u}\n",
-               prune.backups, prune.kept, prune.chunks, prune.bytes, prune.damaged);
+        json_t *root = json_pack("{s:i,s:i,s:I,s:I,s:i}", "removed", (int)prune.backups, "kept",
+                                 (int)prune.kept, "chunks", (json_int_t)prune.chunks, "bytes",
+                                 (json_int_t)prune.bytes, "damaged", (int)prune.damaged);
+
+        whose_put_json(&o.whose, root);
+        answer_print(root);
     } else {
         printf("removed %u backups and %" PRIu64 " chunks", prune.backups, prune.chunks);
         if (prune.bytes > 0 || prune.chunks == 0) { /* an object store does not say how many */
             printf(", %.1f MB", (double)prune.bytes / 1e6);
         }
-        printf("; %u backups are left\n", prune.kept);
+        printf("; %u backups are left, of %s\n", prune.kept, o.whose.text);
     }
     return 0;
 }
 
-static const struct args_option list_options[] = {PLACE_OPTIONS};
+static const struct args_option list_options[] = {WHOSE_OPTION, PLACE_OPTIONS};
 
 static const struct args_option verify_options[] = {
     COMMAND_QUIET,
     {"remove-damaged", .help = "remove damaged chunks; the next backup copies what it needs of them"},
+    WHOSE_OPTION,
     PLACE_OPTIONS,
 };
 
@@ -332,6 +371,7 @@ static const struct args_option prune_options[] = {
     {"keep", ARGS_NUMBER, "N", NULL, 1, 1000000, "keep the newest N backups, remove the others"},
     {"older-than", ARGS_TIME, "TIME", NULL, 0, INT64_C(3650) * 86400000,
      "remove backups that are older than this, but never the newest"},
+    WHOSE_OPTION,
     PLACE_OPTIONS,
 };
 

@@ -580,6 +580,7 @@ static void put_made(const struct copy *c, uint64_t started_us, struct backup_ma
                                      .elapsed_us = clock_us() - started_us,
                                      .totals = c->totals,
                                      .prune = c->prune};
+    whose_of(&c->manifest, &ret_made->whose);
     memcpy(ret_made->dir, c->place->dir, sizeof ret_made->dir);
 }
 
@@ -609,8 +610,8 @@ int backup_copy_run(const struct backup_copy *config, struct backup_made *ret_ma
             "until you delete them (quorate backup list names them)",
             config->dir);
     } else if (rv == 0 && c.place->has_others && strlen(c.place->dir) > strlen(config->dir)) {
-        progress_note("the backup is in %s, because %s has those of another history", c.place->dir,
-                      config->dir);
+        progress_note("the backup is in %s, because %s has those of another history or database",
+                      c.place->dir, config->dir);
     }
     backup_close(c.backup);
     backup_place_close(c.place);
@@ -626,11 +627,11 @@ void backup_made_print(const struct backup_made *made)
     const struct backup_prune *prune = &made->prune;
 
     printf("backup %" PRIu64 "-%" PRIu64 " from node %" PRIu64 "%s: %.1f MB in %" PRIu32 " chunks, %" PRIu32
-           " of them new (%.1f MB fetched, %.1f MB stored), %" PRIu32 " reused, in %.1f s\n",
+           " of them new (%.1f MB fetched, %.1f MB stored), %" PRIu32 " reused, in %.1f s, of %s\n",
            made->index, made->term, made->node, made->from_leader ? " (the leader)" : "",
            (double)made->snapshot_bytes / 1e6, totals->chunks_all, totals->chunks_new,
            (double)made->fetched_bytes / 1e6, (double)totals->bytes_new / 1e6,
-           totals->chunks_all - totals->chunks_new, (double)made->elapsed_us / 1e6);
+           totals->chunks_all - totals->chunks_new, (double)made->elapsed_us / 1e6, made->whose.text);
     if (prune->backups > 0 || prune->purge) {
         printf("removed %u older backups, %" PRIu64 " chunks", prune->backups, prune->chunks);
         if (prune->bytes > 0) {
@@ -656,14 +657,17 @@ json_t *backup_made_json(const struct backup_made *made)
 {
     const struct backup_totals *totals = &made->totals;
     uint64_t ms = made->elapsed_us / 1000;
+    json_t *root =
+        json_pack("{s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:f,s:I,s:o*,s:b,s:b}", "index",
+                  (json_int_t)made->index, "term", (json_int_t)made->term, "node", (json_int_t)made->node,
+                  "bytes", (json_int_t)made->snapshot_bytes, "chunks", (json_int_t)totals->chunks_all,
+                  "chunks_new", (json_int_t)totals->chunks_new, "bytes_new", (json_int_t)totals->bytes_new,
+                  "chunks_reused", (json_int_t)(totals->chunks_all - totals->chunks_new), "bytes_fetched",
+                  (json_int_t)made->fetched_bytes, "pruned", (json_int_t)made->prune.backups, "seconds",
+                  (double)ms / 1e3, "pruned_log_objects", (json_int_t)made->prune.log_objects, "dir",
+                  json_string(made->dir), "old_versions_stay", made->keeps_versions, "other_histories",
+                  made->has_others);
 
-    return json_pack("{s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:f,s:I,s:o*,s:b,s:b}", "index",
-                     (json_int_t)made->index, "term", (json_int_t)made->term, "node", (json_int_t)made->node,
-                     "bytes", (json_int_t)made->snapshot_bytes, "chunks", (json_int_t)totals->chunks_all,
-                     "chunks_new", (json_int_t)totals->chunks_new, "bytes_new", (json_int_t)totals->bytes_new,
-                     "chunks_reused", (json_int_t)(totals->chunks_all - totals->chunks_new), "bytes_fetched",
-                     (json_int_t)made->fetched_bytes, "pruned", (json_int_t)made->prune.backups, "seconds",
-                     (double)ms / 1e3, "pruned_log_objects", (json_int_t)made->prune.log_objects, "dir",
-                     json_string(made->dir), "old_versions_stay", made->keeps_versions, "other_histories",
-                     made->has_others);
+    whose_put_json(&made->whose, root);
+    return root;
 }

@@ -4,6 +4,7 @@
 #define QUORATE_CLI_BACKUP_BACKUP_COPY_H
 
 #include "backup/format/backup.h"
+#include "cli/backup/whose.h"
 #include "cli/common/args.h"
 #include "cli/net/client.h"
 
@@ -23,6 +24,7 @@ struct backup_copy {
 
 struct backup_made {
     char dir[WHOLE_FILE_PATH_MAX]; /* may be a folder below DIR */
+    struct whose whose;
     uint64_t index, term, node;
     bool from_leader;
     bool has_others;     /* as in struct backup_place */

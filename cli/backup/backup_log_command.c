@@ -10,6 +10,7 @@
 #include "cli/backup/backup_log_text.h"
 #include "cli/backup/place.h"
 #include "cli/backup/time_option.h"
+#include "cli/backup/whose.h"
 #include "cli/common/command.h"
 #include "cli/common/memory.h"
 #include "cli/common/progress.h"
@@ -25,6 +26,7 @@ static const struct args_option options[] = {
     {"since", ARGS_TEXT, "TIME", .help = "only from this time on: \"2026-03-05 14:00\" (UTC), \"2h ago\""},
     {"until", ARGS_TEXT, "TIME", .help = "only up to this time"},
     {"full", .help = "do not shorten long statements"},
+    WHOSE_OPTION,
     PLACE_OPTIONS,
 };
 
@@ -32,6 +34,7 @@ struct listing {
     const char *find; /* NULL: all */
     uint64_t since_ms, until_ms;
     bool json, full;
+    struct whose whose;
     struct archive_entry entry; /* the one that is being told */
     uint64_t printed, bytes;
     bool damaged;
@@ -142,6 +145,7 @@ static void print_json(struct listing *l, const struct logged_write *write)
         json_object_set_new(row, "sender", json_stringn((const char *)l->line.data, l->line.len));
     }
     putchar(l->printed == 0 ? '[' : ',');
+    whose_put_json(&l->whose, row);
     json_dumpf(row, stdout, JSON_COMPACT);
     json_decref(row);
 }
@@ -255,6 +259,9 @@ static int list_source(struct listing *l, const struct restore_source *s, struct
                          "backup-dir (see backup-log-every)",
                          s->dir);
     }
+    if (!l->json) {
+        progress_note("the archived log of %s", l->whose.text);
+    }
     bound_entries(l, &s->log, &first, &last);
     int rv = first <= last ? list_entries(l, s, first, last, e) : 0;
     if (rv == 0 && l->json) {
@@ -290,6 +297,12 @@ static int run_backup_log(const struct args *a, struct env *env, struct error *e
     int rv = place_open(a, env, a->words[0], BACKUP_READ, &place, e);
     if (rv == 0) {
         rv = restore_source_open(place, BACKUP_READ, &source, e);
+    }
+    if (rv == 0) {
+        rv = whose_read(place, NULL, &l.whose, e);
+    }
+    if (rv == 0) {
+        rv = whose_check(&l.whose, a, a->words[0], BACKUP_READ, e);
     }
     if (rv == 0) {
         rv = list_source(&l, &source, e);

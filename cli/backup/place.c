@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cli/backup/whose.h"
 #include "cli/common/clock.h"
 #include "cli/net/answer.h"
 
@@ -70,12 +71,15 @@ int place_check_plain(const struct cluster_view *view, const char *dir, struct e
 static void note_folder(UNUSED void *ctx, const char *dir, const struct manifest *newest)
 {
     char date[CLOCK_DATE_MAX];
+    struct whose whose;
 
     fprintf(stderr, "note: another history, such as a restored or an emptied cluster, has its backups in %s",
             dir);
     if (newest != NULL) {
         clock_date(catalog_entry_of(newest).time_ms, date);
-        fprintf(stderr, ", the newest from %s with %.1f MB", date, (double)newest->snapshot_bytes / 1e6);
+        whose_of(newest, &whose);
+        fprintf(stderr, ", the newest from %s with %.1f MB, of %s", date,
+                (double)newest->snapshot_bytes / 1e6, whose.text);
     }
     fputs("; they are not used here\n", stderr);
 }
@@ -83,6 +87,35 @@ static void note_folder(UNUSED void *ctx, const char *dir, const struct manifest
 int place_note_folders(const struct backup_place_config *config, struct error *e)
 {
     return backup_place_list_folders(config, note_folder, NULL, e);
+}
+
+static const char *credentials_file(const struct args *a)
+{
+    return option_or_variable(a, "backup-credentials", "QUORATE_BACKUP_CREDENTIALS");
+}
+
+static void note_database(void *ctx, const char *name)
+{
+    const struct backup_place *place = ctx;
+    char database[DATABASE_CLUSTER_MAX];
+
+    if (databases_of_cluster(name, database)) {
+        fprintf(stderr, "note: the database %s has its backups in %s/%s; they are not used here\n", database,
+                place->dir, name);
+    }
+}
+
+void place_note_databases(const struct args *a, struct env *env, const char *dir)
+{
+    const struct backup_place_config config = {
+        .env = env, .dir = dir, .credentials_file = credentials_file(a), .as_stored = true};
+    struct backup_place *place = NULL;
+    struct error ignored;
+
+    if (backup_place_open(&config, BACKUP_READ, &place, &ignored) == 0) {
+        env_list_dir(place->env, place->dir, note_database, place, &ignored);
+    }
+    backup_place_close(place);
 }
 
 struct history_mark place_owner(const json_t *own)
@@ -108,7 +141,7 @@ int place_open_for(const struct args *a, struct env *env, const char *dir, const
     const struct backup_place_config config = {
         .env = env,
         .dir = dir,
-        .credentials_file = option_or_variable(a, "backup-credentials", "QUORATE_BACKUP_CREDENTIALS"),
+        .credentials_file = credentials_file(a),
         .key_file = is_plain ? NULL : key_file(a),
         .owner = owner,
     };

@@ -34,6 +34,9 @@ int place_open(const struct args *a, struct env *env, const char *dir, enum back
 /* The same note alone. */
 int place_note_folders(const struct backup_place_config *config, struct error *e);
 
+/* Names the folders of named databases in DIR on standard error, as far as it can be read. */
+void place_note_databases(const struct args *a, struct env *env, const char *dir);
+
 /* The position of the node that has answered with the status OWN. An older release does not tell it. */
 struct history_mark place_owner(const json_t *own);
 /* For a command that works on the backups of a running cluster: it gets the folder that the nodes use, and no

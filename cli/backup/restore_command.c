@@ -15,6 +15,7 @@
 #include "cli/backup/restore_table.h"
 #include "cli/backup/scratch.h"
 #include "cli/backup/time_option.h"
+#include "cli/backup/whose.h"
 #include "cli/common/command.h"
 #include "cli/common/memory.h"
 #include "cli/common/node_directory.h"
@@ -47,6 +48,7 @@ static const struct args_option options[] = {
     {"sql-instructions", ARGS_NUMBER, "N", NULL, 100000, INT64_C(1) << 50, "the same option of quorated"},
     {"no-scan", .help = "do not read the new database again to compare it with its digest"},
     {"ignore-digests", .help = "go on where the applied log gives other data than the leader had"},
+    WHOSE_OPTION,
     NODE_KEY_OPTION,
     PLACE_OPTIONS,
 };
@@ -58,6 +60,7 @@ struct job {
     const char *from;
     bool of_backups; /* else FROM is an SQLite file */
     struct backup_place *place;
+    struct whose whose;
     struct restore_database database;
     struct restore_notes notes;
     struct progress progress;
@@ -149,7 +152,29 @@ static int take_target(struct job *job, struct error *e)
 
 /* ---- where from ---- */
 
-static int open_source(struct job *job, struct error *e)
+static int check_whose(const struct job *job, struct client *client, struct error *e)
+{
+    int rv = client != NULL ? whose_check_cluster(&job->whose, job->args, job->from, client, e)
+                            : whose_check(&job->whose, job->args, job->from, BACKUP_READ, e);
+
+    if (rv == Q_MISMATCH) {
+        place_note_databases(job->args, job->env, job->from);
+    }
+    return rv;
+}
+
+static int open_backups(struct job *job, struct client *client, struct error *e)
+{
+    const struct restore_database *d = &job->database;
+
+    TRY(place_open(job->args, job->env, job->from, BACKUP_READ, &job->place, e));
+    TRY(restore_database_open(&job->database, job->place, e));
+    TRY(whose_read(job->place, &d->source.backup->catalog->entry[d->point.backup], &job->whose, e));
+    return check_whose(job, client, e);
+}
+
+/* CLIENT: of the cluster that gets the data; NULL: none does. */
+static int open_source(struct job *job, struct client *client, struct error *e)
 {
     const struct args *a = job->args;
     struct stat st = {.st_mode = S_IFDIR};
@@ -160,8 +185,7 @@ static int open_source(struct job *job, struct error *e)
     }
     job->of_backups = S_ISDIR(st.st_mode);
     if (job->of_backups) {
-        TRY(place_open(a, job->env, job->from, BACKUP_READ, &job->place, e));
-        return restore_database_open(&job->database, job->place, e);
+        return open_backups(job, client, e);
     }
     if (args_given(a, "file") || *first_given(a, moments) != NULL) {
         error_set(e, Q_INVALID, "%s is a file, and --%s needs a directory of backups", job->from,
@@ -208,6 +232,7 @@ static int tell_json(const struct job *job, json_t *object)
     if (job->of_backups) {
         sodium_bin2hex(digest, sizeof digest, d->at.digest, sizeof d->at.digest);
         json_object_set_new(object, "digest", json_string(digest));
+        whose_put_json(&job->whose, object);
         json_object_update_missing_new(
             object,
             json_pack("{s:I,s:I,s:I,s:s,s:I,s:I,s:I,s:b}", "index", (json_int_t)d->at.index, "term",
@@ -234,7 +259,7 @@ static void tell_moment(const struct job *job)
         if (d->at.index > d->manifest.index) {
             printf(" and the archived log up to index %" PRIu64, d->at.index);
         }
-        printf(".\n");
+        printf(".\nIt comes from %s.\n", job->whose.text);
     }
     fflush(stdout);
     for (const char *line = job->notes.text; *line != '\0';) {
@@ -264,7 +289,7 @@ static int to_file(struct job *job, struct error *e)
     if (rv != 0) {
         return rv == Q_INVALID ? OUTCOME_USAGE : rv;
     }
-    TRY(open_source(job, e));
+    TRY(open_source(job, NULL, e));
     TRY(restore_file(&job->database, job->env, path, &bytes, e));
     note_decrypted(job, path, "");
     if (args_flag(job->args, "json")) {
@@ -317,7 +342,7 @@ static int to_table(struct job *job, struct error *e)
         table.count++;
     }
     table.tables = names;
-    int rv = open_source(job, e);
+    int rv = open_source(job, table.client, e);
     if (rv == 0) {
         rv = restore_table_check(&table, e);
     }
@@ -417,7 +442,7 @@ static int to_node(struct job *job, struct error *e)
         .scan = !args_flag(a, "no-scan"),
         .notes = &job->notes,
     };
-    int rv = take_members(a, members, &r, e) == 0 ? open_source(job, e) : OUTCOME_USAGE;
+    int rv = take_members(a, members, &r, e) == 0 ? open_source(job, NULL, e) : OUTCOME_USAGE;
 
     r.database = job->of_backups ? &job->database : NULL;
     if (rv == 0) {

@@ -580,27 +580,42 @@ static void look_at_restore_test(uint64_t now_ms, struct doctor *d)
     }
 }
 
+/* A copy needs no backups. */
+static void add_no_backups(const struct doctor_node *node, struct doctor *d)
+{
+    char name[DATABASE_CLUSTER_MAX], source[DATABASE_CLUSTER_MAX], fix[DOCTOR_FIX_MAX];
+    bool is_named = databases_of_cluster(answer_text(own(node), "cluster_name"), name);
+
+    snprintf(
+        fix, sizeof fix,
+        "set up backups for the default database, then run quorate setup DIR --database %.32s; if quorate "
+        "backup create or another program makes the backups, leave out this check: --ignore backup",
+        name);
+    if (!is_named || !databases_read(name, DATABASE_SOURCE, source)) {
+        add(d, DOCTOR_BACKUP, 0, is_named ? fix : NULL, "the nodes make no backups, and know of no others");
+    }
+}
+
 static void look_at_backups(uint64_t now_ms, struct doctor *d)
 {
-    const struct doctor_node *first = NULL, *failing = NULL, *end = d->nodes + d->count;
+    const struct doctor_node *first = NULL, *failing = NULL, *any = NULL, *end = d->nodes + d->count;
     uint64_t newest = 0;
-    bool any = false;
 
     for (const struct doctor_node *node = d->nodes; node < end; node++) {
         const json_t *backup = backup_of(node);
         uint64_t last = answer_number(backup, "last_success_ms");
 
-        any = any || own(node) != NULL;
+        any = own(node) != NULL ? node : any;
         first = first == NULL && backup != NULL ? node : first;
         newest = last > newest ? last : newest;
         failing = answer_flag(backup, "turn") && answer_text(backup, "error")[0] != '\0' ? node : failing;
     }
-    if (any && first == NULL) {
-        add(d, DOCTOR_BACKUP, 0, NULL, "the nodes make no backups, and know of no others");
+    if (any != NULL && first == NULL) {
+        add_no_backups(any, d);
     } else if (failing != NULL) {
         add(d, DOCTOR_BACKUP, failing->id, cure_in_reason, "cannot make backups: %s",
             answer_text(backup_of(failing), "error"));
-    } else if (any && newest + BACKUP_MS < now_ms) {
+    } else if (any != NULL && newest + BACKUP_MS < now_ms) {
         add(d, DOCTOR_BACKUP, 0, "read the reason: quorate events", "%s",
             newest == 0 ? "no backup has been made yet" : "the newest backup is older than a day");
     }
@@ -1103,8 +1118,9 @@ static void ask_peers(struct doctor *d, const json_t *machine)
 struct survey {
     struct doctor *doctor;
     json_t
-        *voters;   /* {database, id, host, from}: each follower that could lead, and the host of its leader */
-    json_t *leads; /* for each host, how many databases it leads */
+        *voters; /* {database, id, host, from}: each follower that could lead, and the host of its leader */
+    json_t *places; /* for each backup-dir, the first database that has it */
+    json_t *leads;  /* for each host, how many databases it leads */
     struct progress progress;
 };
 
@@ -1165,6 +1181,30 @@ static void look_at_leaders(struct survey *s)
     }
 }
 
+/* D is of the database NAME. One of two databases in a place would get a folder that looks like a later
+ * history of the other one. */
+static void note_backup_dir(struct survey *s, const char *name, struct doctor *d)
+{
+    for (const struct doctor_node *node = d->nodes; node < d->nodes + d->count; node++) {
+        const char *dir = answer_text(backup_of(node), "dir");
+        size_t n = strlen(dir);
+
+        while (n > 0 && dir[n - 1] == '/') {
+            n--;
+        }
+        const char *other = json_string_value(json_object_getn(s->places, dir, n));
+        if (other != NULL && strcmp(other, name) != 0) {
+            add(d, DOCTOR_BACKUP, node->id,
+                "give each database a backup-dir of its own: see docs/run/databases.md, \"Backups\"",
+                "has the backup-dir of the database %s, %s", other, dir);
+            return;
+        }
+        if (n > 0) {
+            json_object_setn_new(s->places, dir, n, json_string(name));
+        }
+    }
+}
+
 static void doctor_free(struct doctor *d)
 {
     for (unsigned i = 0; i < d->count; i++) {
@@ -1185,6 +1225,7 @@ static int ask_named(void *ctx, const char *name, struct client *client, UNUSED 
     memcpy(d->ignored, all->ignored, sizeof d->ignored);
     ask_all(d, &refused);
     note_leader(s, name, d);
+    note_backup_dir(s, name, d);
     for (unsigned i = 0; i < d->found && all->found < DOCTOR_FINDINGS_MAX; i++) {
         snprintf(d->finding[i].database, sizeof d->finding[i].database, "%s", name);
         all->finding[all->found++] = d->finding[i];
@@ -1198,15 +1239,17 @@ static int ask_named(void *ctx, const char *name, struct client *client, UNUSED 
 
 static int ask_databases(struct doctor *d, struct error *e)
 {
-    struct survey s = {.doctor = d, .voters = json_array(), .leads = json_object()};
+    struct survey s = {.doctor = d, .voters = json_array(), .places = json_object(), .leads = json_object()};
 
     d->named = json_object();
     note_leader(&s, DATABASE_DEFAULT, d);
+    note_backup_dir(&s, DATABASE_DEFAULT, d);
     progress_begin(&s.progress, "databases", "asked");
     int rv = databases_visit(d->args, d->client, ask_named, &s, e);
     progress_end(&s.progress);
     look_at_leaders(&s);
     json_decref(s.voters);
+    json_decref(s.places);
     json_decref(s.leads);
     return rv;
 }

@@ -284,6 +284,10 @@ void local_cluster_undo_create(const struct local_cluster *c)
     for (size_t i = 0; i < (c->tls ? sizeof names / sizeof names[0] : 3); i++) {
         setup_files_delete(&files, names[i], NULL);
     }
+    if (strrchr(c->dir, '/') != NULL && strrchr(c->dir, '/')[1] == '@') {
+        setup_files_delete(&files, DATABASE_CLUSTER, NULL);
+        setup_files_delete(&files, DATABASE_SOURCE, NULL);
+    }
 }
 
 int local_cluster_delete(const struct local_cluster *c, struct error *e)

@@ -11,6 +11,7 @@
 #include "base/object.h"
 #include "cli/common/clock.h"
 #include "cli/common/command.h"
+#include "cli/common/input.h"
 #include "cli/common/progress.h"
 #include "cli/common/table.h"
 #include "cli/local/local_cluster.h"
@@ -293,8 +294,9 @@ static const char *flag_value(const struct args *a, const char *name)
     return NULL;
 }
 
-/* A named database has HTTPS if the default one has, and stops writing before that one does. */
-static void plan_named(const struct args *a, struct local_plan *plan)
+/* A named database has HTTPS if the default one has, and stops writing before that one does. CLUSTER gets the
+ * name of its cluster, unless the flags have one. */
+static void plan_named(const struct args *a, struct local_plan *plan, char cluster[DATABASE_CLUSTER_MAX])
 {
     struct local_cluster first;
 
@@ -309,6 +311,10 @@ static void plan_named(const struct args *a, struct local_plan *plan)
         json_array_append_new(plan->flags,
                               json_sprintf("--space-min-bytes=%dM", FLOOR_MIB + DATABASE_HEADROOM_MIB));
     }
+    if (flag_value(a, "--cluster-name") == NULL && a->word_count < LOCAL_FLAGS_MAX - 2) {
+        databases_name_cluster(databases_chosen(a), cluster, DATABASE_CLUSTER_MAX);
+        json_array_append_new(plan->flags, json_sprintf("--cluster-name=%s", cluster));
+    }
 }
 
 /* Runs quorate restore for the first node of C, with a low priority: the source may run on this machine. */
@@ -316,7 +322,7 @@ static int restore_first(const struct args *a, const struct local_cluster *c, st
 {
     static const char *const moments[] = {"--at", "--before", "--index"};
     static const char *const flags[] = {"--key-file", "--cluster-name", "--sql-instructions"};
-    char own[32], members[32];
+    char own[32], members[32], path[PATH_MAX + 16], cluster[DATABASE_CLUSTER_MAX];
     const char *argv[32] = {
         "nice", own, "restore",   "--from", args_text(a, "restore"), "--dir", c->nodes[0].dir,
         "--id", "1", "--members", members};
@@ -342,6 +348,11 @@ static int restore_first(const struct args *a, const struct local_cluster *c, st
             argv[n++] = flag_value(a, flags[i]);
         }
     }
+    snprintf(path, sizeof path, "%s/" DATABASE_CLUSTER, c->dir);
+    if (databases_chosen(a) != NULL && input_line(path, cluster, sizeof cluster)) {
+        argv[n++] = "--cluster-name";
+        argv[n++] = cluster;
+    }
     argv[n] = flag_value(a, "--foreign-keys") != NULL ? "--foreign-keys" : NULL;
     if (process_run((char *const *)argv, NULL) != 0) {
         rmdir(c->nodes[0].dir);
@@ -350,10 +361,19 @@ static int restore_first(const struct args *a, const struct local_cluster *c, st
     return 0;
 }
 
+/* Writes the files that tell the backups of a named database from others (cli/backup/whose.h). */
+static int put_names(const struct local_cluster *c, const char *cluster, bool is_copy, struct error *e)
+{
+    struct setup_files files = {.dir = c->dir};
+
+    TRY(cluster[0] != '\0' ? setup_put_line(&files, DATABASE_CLUSTER, cluster, e) : 0);
+    return is_copy ? setup_put_line(&files, DATABASE_SOURCE, DATABASE_ANY_SOURCE, e) : 0;
+}
+
 static int local_create(const struct args *a, const char *dir, struct local_cluster *ret_cluster,
                         struct error *e)
 {
-    char quorated[PATH_MAX];
+    char quorated[PATH_MAX], cluster[DATABASE_CLUSTER_MAX] = "";
     int rv = 0;
     struct local_plan plan = {
         .nodes = args_given(a, "restore") && !args_given(a, "nodes") ? 1 : (unsigned)args_number(a, "nodes"),
@@ -370,7 +390,7 @@ static int local_create(const struct args *a, const char *dir, struct local_clus
         plan.quorated = quorated;
     }
     if (databases_chosen(a) != NULL) {
-        plan_named(a, &plan);
+        plan_named(a, &plan, cluster);
     }
     for (unsigned i = a->tail; i < a->word_count;
          i++) { /* one that is not UTF-8 is refused by local_create() */
@@ -388,6 +408,9 @@ static int local_create(const struct args *a, const char *dir, struct local_clus
     }
     if (rv == 0) {
         rv = local_cluster_create(dir, &plan, ret_cluster, e);
+    }
+    if (rv == 0 && databases_chosen(a) != NULL) {
+        rv = put_names(ret_cluster, cluster, plan.is_copy, e);
     }
     json_decref(plan.flags);
     return rv;

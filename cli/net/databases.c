@@ -1,5 +1,8 @@
 #include "cli/net/databases.h"
 
+#include <fnmatch.h>
+#include <inttypes.h>
+#include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -36,6 +39,27 @@ int databases_check_name(const char *name, struct error *e)
                          name);
     }
     return 0;
+}
+
+void databases_name_cluster(const char *name, char *ret_cluster, size_t max)
+{
+    snprintf(ret_cluster, max, "%s.%08" PRIx32, name, randombytes_random());
+}
+
+bool databases_of_cluster(const char *cluster, char ret_name[DATABASE_CLUSTER_MAX])
+{
+    enum { SUFFIX_DIGITS = 8 };
+    size_t n = strcspn(cluster, ".");
+
+    snprintf(ret_name, DATABASE_CLUSTER_MAX, "%.*s", (int)n, cluster);
+    if (strlen(cluster) == n + 1 + SUFFIX_DIGITS &&
+        strspn(cluster + n + 1, "0123456789abcdef") == SUFFIX_DIGITS &&
+        databases_check_name(ret_name, NULL) == 0) {
+        return true;
+    }
+    snprintf(ret_name, DATABASE_CLUSTER_MAX, "%s",
+             strcmp(cluster, "quorate") == 0 ? DATABASE_DEFAULT : cluster);
+    return false;
 }
 
 /* ---- the directory ---- */
@@ -129,12 +153,53 @@ static int check_directory(const char *dir, struct error *e)
                                dir);
 }
 
+bool databases_read(const char *name, const char *file, char ret_line[DATABASE_CLUSTER_MAX])
+{
+    char dir[PATH_MAX], path[FILE_PATH_MAX];
+
+    return find_directory(dir) && input_line(path_of(dir, name, file, path), ret_line, DATABASE_CLUSTER_MAX);
+}
+
+bool databases_of_shell(const struct args *a, char ret_name[DATABASE_NAME_MAX + 1])
+{
+    const char *set = args_variable("QUORATE_ENDPOINT");
+    struct database_folders folders;
+    struct endpoints given = {0};
+    char dir[PATH_MAX];
+    bool found = false;
+
+    if (a->endpoint_count > 0 || set == NULL || !find_directory(dir) ||
+        endpoints_add(&given, set, NULL) != 0) {
+        return false;
+    }
+    databases_scan(dir, false, &folders);
+    for (unsigned i = 0; !found && i < folders.count; i++) {
+        snprintf(ret_name, DATABASE_NAME_MAX + 1, "%.*s", DATABASE_NAME_MAX, folders.entry[i]->d_name + 1);
+        found = has_one_of(dir, ret_name, &given);
+    }
+    databases_close(&folders);
+    return found;
+}
+
 /* ---- reaching one ---- */
 
 /* A NULL VALUE removes it. */
 static void set_variable(const char *name, const char *value)
 {
     done_or_end((value != NULL ? setenv(name, value, 1) : unsetenv(name)) == 0);
+}
+
+/* Whether FILE, which may be NULL, is the key of a database in DIR, and no key that the user has chosen. */
+static bool is_key_in(const char *dir, const char *file)
+{
+    char top[PATH_MAX], key[PATH_MAX];
+
+    if (file == NULL || realpath(dir, top) == NULL || realpath(file, key) == NULL ||
+        strncmp(key, top, strlen(top)) != 0) {
+        return false;
+    }
+    const char *rest = key + strlen(top);
+    return strcmp(rest, "/backup.key") == 0 || fnmatch("/@*/backup.key", rest, FNM_PATHNAME) == 0;
 }
 
 static int set_variables(const char *dir, const char *name, struct error *e)
@@ -155,6 +220,8 @@ static int set_variables(const char *dir, const char *name, struct error *e)
     }
     if (access(path_of(dir, name, "backup.key", path), F_OK) == 0) {
         set_variable("QUORATE_BACKUP_KEY_FILE", path);
+    } else if (is_key_in(dir, args_variable("QUORATE_BACKUP_KEY_FILE"))) {
+        set_variable("QUORATE_BACKUP_KEY_FILE", NULL);
     }
     return 0;
 }

@@ -1,7 +1,6 @@
 #include "cli/setup/setup.h"
 
 #include <inttypes.h>
-#include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -347,6 +346,19 @@ int setup_options(const struct setup *s, const struct setup_node *node, struct o
     return options_file(ret_options, path, e);
 }
 
+const char *setup_backup_dir(const struct setup *s, const struct setup_node *node, char dir[PATH_MAX])
+{
+    struct options o;
+
+    snprintf(dir, PATH_MAX, "%s",
+             setup_options(s, node, &o, NULL) == 0 ? options_text(&o, OPTION_backup_dir) : "");
+    options_close(&o);
+    for (size_t n = strlen(dir); n > 1 && dir[n - 1] == '/'; n--) {
+        dir[n - 1] = '\0';
+    }
+    return dir;
+}
+
 static bool sets(const struct buf *text, const char *option)
 {
     char line[SETUP_NAME_BYTES + 4];
@@ -360,13 +372,18 @@ static void put_line(struct buf *text, const char *option, const char *value)
     buf_printf(text, strpbrk(value, "#;") != NULL ? "%s = \"%s\"\n" : "%s = %s\n", option, value);
 }
 
+static bool is_of_backups(const char *option)
+{
+    return strncmp(option, "backup-", strlen("backup-")) == 0;
+}
+
 /* The options of one database that another must not get. `small` would limit its transactions, and a copy
  * makes no backups. */
 static bool is_private(const struct setup *s, const char *option)
 {
     static const char *const own[] = {"small",      "key",        "key-file",
                                       "key-file-2", "backup-dir", "backup-key-file"};
-    bool found = s->is_copy && strncmp(option, "backup-", strlen("backup-")) == 0;
+    bool found = s->is_copy && is_of_backups(option);
 
     for (size_t i = 0; i < sizeof own / sizeof own[0]; i++) {
         found |= strcmp(own[i], option) == 0;
@@ -377,7 +394,7 @@ static bool is_private(const struct setup *s, const char *option)
 struct heir {
     const struct setup *setup;
     struct buf *text;
-    bool of_model;
+    bool of_model, only_backups;
 };
 
 static int inherit_line(void *ctx, const struct ini_pair *pair, UNUSED struct error *e)
@@ -389,6 +406,9 @@ static int inherit_line(void *ctx, const struct ini_pair *pair, UNUSED struct er
     for (char *sign = option; (sign = strchr(sign, '_')) != NULL;) {
         *sign = '-';
     }
+    if (heir->only_backups && !is_of_backups(option)) {
+        return 0;
+    }
     /* How a node proves its identity depends on the files that it gets. */
     bool is_proof = strncmp(option, "node-", strlen("node-")) == 0 || strcmp(option, "secret") == 0;
     if (!is_identity(option, strlen(option)) && !is_proof && !sets(heir->text, option) &&
@@ -398,10 +418,14 @@ static int inherit_line(void *ctx, const struct ini_pair *pair, UNUSED struct er
     return 0;
 }
 
-/* Adds the options that a person has added for the machines of FROM, such as backup-every. */
+/* Adds the options that a person has added for the machines of FROM, such as backup-every. A database that
+ * exists gets only those for backups from another one. */
 static int inherit(const struct setup *s, const struct setup *from, struct buf *text, struct error *e)
 {
-    struct heir heir = {.setup = s, .text = text, .of_model = from != s};
+    struct heir heir = {.setup = s,
+                        .text = text,
+                        .of_model = from != s,
+                        .only_backups = from != s && s->state == SETUP_EXISTS};
     char path[PATH_MAX];
     int rv = 0;
 
@@ -412,13 +436,20 @@ static int inherit(const struct setup *s, const struct setup *from, struct buf *
     return rv;
 }
 
-/* The options of a new named database. Its backups are in a folder of the model's, so on the same disk. */
+/* The backups of S are in a folder of the model's, so on the same disk. False: the model makes none. */
+static bool name_backup_folder(const struct setup *s, const struct setup *model, char ret_dir[PATH_MAX])
+{
+    size_t n = strlen(setup_backup_dir(model, model->node, ret_dir));
+
+    return n > 0 && (size_t)snprintf(ret_dir + n, PATH_MAX - n, "/%s", s->cluster) < PATH_MAX - n;
+}
+
+/* The options of a new named database. */
 static int follow_model(const struct setup *s, struct buf *text, struct error *e)
 {
     char dir[PATH_MAX];
     struct options o;
     int rv = setup_options(s->model, s->model->node, &o, e);
-    const char *backups = options_text(&o, OPTION_backup_dir);
     uint64_t floor = space_floor((uint64_t)options_number(&o, OPTION_space_min_bytes),
                                  (uint64_t)options_number(&o, OPTION_segment_bytes));
 
@@ -426,14 +457,50 @@ static int follow_model(const struct setup *s, struct buf *text, struct error *e
                "\n# Higher than that of the default database, which goes on if this one fills the disk.\n"
                "space-min-bytes = %" PRIu64 "M\n\n",
                (floor >> 20) + (is_named(s->model) ? 0 : DATABASE_HEADROOM_MIB));
-    if (backups[0] != '\0' && !s->is_copy) {
-        snprintf(dir, sizeof dir, "%s%s%s", backups, backups[strlen(backups) - 1] == '/' ? "" : "/",
-                 s->cluster);
+    if (!s->is_copy && name_backup_folder(s, s->model, dir)) {
         put_line(text, "backup-dir", dir);
     }
     options_close(&o);
     TRY(rv);
     return inherit(s, s->model, text, e);
+}
+
+static int add_backup_options(struct setup *s, struct setup_node *node, const struct setup *model,
+                              const char *dir, struct error *e)
+{
+    char name[SETUP_NAME_BYTES + 32];
+    struct buf text;
+
+    snprintf(name, sizeof name, "%s/quorated.ini", node->name);
+    int rv = setup_files_get(&s->files, name, &text, e);
+    if (rv == 0) {
+        buf_put_u8(&text, '\n');
+        put_line(&text, "backup-dir", dir);
+        rv = inherit(s, model, &text, e);
+    }
+    if (rv == 0) {
+        rv = setup_files_put(&s->files, name, SETUP_GROUP, true, &text, e);
+    }
+    node->got_backups = rv == 0;
+    buf_wipe(&text);
+    return rv;
+}
+
+int setup_add_backups(struct setup *s, const struct setup *model, struct error *e)
+{
+    struct setup_node *end = s->node + s->count;
+    char dir[PATH_MAX], own[PATH_MAX];
+    bool adds = s->source[0] == '\0' && name_backup_folder(s, model, dir);
+
+    for (const struct setup_node *node = s->node; adds && node < end; node++) {
+        adds = setup_backup_dir(s, node, own)[0] == '\0' || strcmp(own, dir) == 0;
+    }
+    for (struct setup_node *node = s->node; adds && node < end; node++) {
+        if (setup_backup_dir(s, node, own)[0] == '\0') {
+            TRY(add_backup_options(s, node, model, dir, e));
+        }
+    }
+    return 0;
 }
 
 static int put_configuration(struct setup *s, const struct setup_node *node, const char *name,
@@ -732,10 +799,12 @@ static void read_name(struct setup *s, const char *folder)
     snprintf(s->etc, sizeof s->etc, SETUP_ETC "/%s", s->database);
     snprintf(s->data, sizeof s->data, "/var/lib/quorate-%s", s->database);
     snprintf(s->unit, sizeof s->unit, "quorated@%s", s->database);
-    snprintf(path, sizeof path, "%s/cluster", s->dir);
+    snprintf(path, sizeof path, "%s/" DATABASE_CLUSTER, s->dir);
     if (!input_line(path, s->cluster, sizeof s->cluster)) {
-        snprintf(s->cluster, sizeof s->cluster, "%s.%08" PRIx32, s->database, randombytes_random());
+        databases_name_cluster(s->database, s->cluster, sizeof s->cluster);
     }
+    snprintf(path, sizeof path, "%s/" DATABASE_SOURCE, s->dir);
+    input_line(path, s->source, sizeof s->source);
 }
 
 int setup_read(struct setup *s, const struct args *a, const char *folder, struct error *e)
@@ -792,7 +861,8 @@ int setup_write(struct setup *s, struct error *e)
         TRY(delete_node(s, &s->node[i], e));
     }
     if (is_named(s)) {
-        TRY(setup_put_line(&s->files, "cluster", s->cluster, e));
+        TRY(setup_put_line(&s->files, DATABASE_CLUSTER, s->cluster, e));
+        TRY(s->is_copy ? setup_put_line(&s->files, DATABASE_SOURCE, s->source, e) : 0);
     } else if (s->trial) {
         TRY(setup_put_line(&s->files, "trial", "All nodes run on this machine.", e));
     }

@@ -101,25 +101,87 @@ static int check_port(const struct run *r, const struct setup *s, unsigned port,
                      owner->state == SETUP_DROPPED ? "dropped " : "", name_of(owner));
 }
 
-/* The database whose nodes write their backups to FROM; else the default one. */
-static const struct setup *source_of(const struct run *r, const char *from)
+/* ---- whose backups --restore names ---- */
+
+/* The database NAME, if it exists; else NULL. */
+static const struct setup *find_database(const struct run *r, const char *name)
 {
-    const struct setup *source = r->all[0];
-    size_t n = strlen(from);
-
-    n -= n > 1 && from[n - 1] == '/';
     for (struct setup **d = r->all; d < r->all + r->count; d++) {
-        struct options o;
-        bool is_read = setup_options(*d, (*d)->node, &o, NULL) == 0 && (*d)->state == SETUP_EXISTS;
-        const char *dir = options_text(&o, OPTION_backup_dir);
-
-        if (is_read && strncmp(dir, from, n) == 0 && (dir[n] == '\0' || strcmp(dir + n, "/") == 0)) {
-            source = *d;
+        if ((*d)->state == SETUP_EXISTS &&
+            (strcmp(name_of(*d), name) == 0 || strcmp((*d)->cluster, name) == 0)) {
+            return *d;
         }
-        options_close(&o);
     }
-    return source;
+    return NULL;
 }
+
+/* Whether FROM is the backup-dir of S, or the folder of a history in it. */
+static bool backs_up_to(const struct setup *s, const char *from)
+{
+    enum { HISTORY_DIGITS = 8 };
+    char dir[PATH_MAX];
+    size_t n = strlen(setup_backup_dir(s, s->node, dir));
+
+    if (s->state != SETUP_EXISTS || n == 0 || strncmp(from, dir, n) != 0) {
+        return false;
+    }
+    const char *rest = from + n + strspn(from + n, "/");
+    if (rest > from + n && strspn(rest, "0123456789abcdef") == HISTORY_DIGITS) {
+        rest += HISTORY_DIGITS;
+    }
+    return rest[strspn(rest, "/")] == '\0';
+}
+
+/* The database that --backups-of names, or else the only one whose nodes write to the place of --restore.
+ * NULL: it is not known. */
+static const struct setup *source_of(const struct run *r)
+{
+    const struct setup *source = NULL;
+    unsigned count = 0;
+
+    if (args_given(r->args, "backups-of")) {
+        return find_database(r, args_text(r->args, "backups-of"));
+    }
+    for (struct setup **d = r->all; d < r->all + r->count; d++) {
+        if (backs_up_to(*d, args_text(r->args, "restore"))) {
+            source = *d;
+            count++;
+        }
+    }
+    return count == 1 ? source : NULL;
+}
+
+/* Decides whose backups the database that exists is restored from. This command cannot read them, so the
+ * printed commands check that. */
+static int choose_backups(const struct run *r, struct steps *t, struct error *e)
+{
+    const struct setup *s = r->chosen, *source = source_of(r);
+    const char *from = args_text(r->args, "restore");
+    bool is_copy = s->source[0] != '\0';
+
+    if (t->backups_of != NULL) {
+        t->source = source != NULL ? source : s;
+        return 0;
+    }
+    if (source == NULL && is_copy) { /* as at its creation */
+        source = find_database(r, s->source);
+        t->source = source != NULL ? source : r->all[0];
+        return 0;
+    }
+    t->source = source != NULL ? source : s;
+    t->backups_of = name_of(t->source);
+    if (t->source == s || strcmp(s->source, DATABASE_ANY_SOURCE) == 0 ||
+        find_database(r, s->source) == source) {
+        return 0;
+    }
+    return error_set(
+        e, Q_MISMATCH,
+        "%.200s has the backups of the database %s, not of %s: name another directory (--list shows "
+        "them), or confirm with --backups-of %s",
+        from, t->backups_of, name_of(s), t->backups_of);
+}
+
+/* ---- a new database ---- */
 
 /* Prepares the chosen database, which is a new and named one. */
 static int begin_database(struct run *r, struct error *e)
@@ -129,7 +191,13 @@ static int begin_database(struct run *r, struct error *e)
     struct options o;
 
     s->is_copy = args_given(r->args, "restore");
-    s->model = s->is_copy ? source_of(r, args_text(r->args, "restore")) : first;
+    const struct setup *source = s->is_copy ? source_of(r) : NULL;
+    s->model = source != NULL ? source : first;
+    if (s->is_copy) {
+        const char *name = source != NULL ? name_of(source) : args_text(r->args, "backups-of");
+
+        snprintf(s->source, sizeof s->source, "%s", name != NULL ? name : DATABASE_ANY_SOURCE);
+    }
     int rv = setup_options(s->model, s->model->node, &o, e);
     options_close(&o);
     if (s->count == 0) {
@@ -217,6 +285,15 @@ static int check_changed(const struct run *r, struct setup *s, struct error *e)
     return setup_check_keys(s, e);
 }
 
+/* Whether the request only names a named database that exists. */
+static bool adds_backups(const struct run *r)
+{
+    const struct args *a = r->args;
+
+    return r->chosen != r->all[0] && r->chosen->state == SETUP_EXISTS && a->word_count == 1 &&
+           !args_flag(a, "renew") && !args_given(a, "account");
+}
+
 static int change(struct run *r, struct error *e)
 {
     const struct args *a = r->args;
@@ -243,6 +320,9 @@ static int change(struct run *r, struct error *e)
     for (unsigned i = 0; i < r->changed_count; i++) {
         TRY(setup_write(r->changed[i], e));
     }
+    if (adds_backups(r)) {
+        TRY(setup_add_backups(r->chosen, r->all[0], e));
+    }
     /* The admin/env of an older release does not name the directory. */
     return r->chosen != r->all[0] ? setup_write_admin(r->all[0], e) : 0;
 }
@@ -256,7 +336,7 @@ static int list(const struct run *r, struct error *e)
     json_t *rows = json_array();
     struct table t;
 
-    table_begin(&t, "database|state|>http|>peers|machines");
+    table_begin(&t, "database|state|>http|>peers|machines|backups");
     for (struct setup **d = r->all; d < r->all + r->count; d++) {
         const struct setup *s = *d;
         if (s->state == SETUP_DROPPED || s->count == 0) {
@@ -264,6 +344,7 @@ static int list(const struct run *r, struct error *e)
         }
         struct buf names = {.max = SIZE_MAX};
         json_t *machines = json_array();
+        char dir[PATH_MAX];
 
         for (const struct setup_node *node = s->node; node < s->node + s->count; node++) {
             if (!setup_node_has(s, node, "dropped")) {
@@ -277,9 +358,11 @@ static int list(const struct run *r, struct error *e)
         table_addf(&t, "%u", s->peer_port);
         table_add_bytes(&t, names.data, names.len);
         buf_close(&names);
-        json_array_append_new(rows, json_pack("{s:s,s:s,s:i,s:i,s:o}", "database", name_of(s), "state",
+        table_add(&t, setup_backup_dir(s, s->node, dir));
+        json_array_append_new(rows, json_pack("{s:s,s:s,s:i,s:i,s:o,s:o*}", "database", name_of(s), "state",
                                               states[s->state], "http", (int)s->http_port, "peers",
-                                              (int)s->peer_port, "machines", machines));
+                                              (int)s->peer_port, "machines", machines, "backup_dir",
+                                              json_string(dir)));
     }
     if (args_flag(r->args, "json")) {
         table_close(&t);
@@ -386,8 +469,10 @@ static int check_options(const struct args *a, struct error *e)
         return error_set(e, Q_INVALID, "%s goes with --account NAME",
                          args_flag(a, "token") ? "--token" : "--perms");
     }
-    if (!restores && (args_given(a, "backup-key-file") || args_given(a, "backup-credentials"))) {
-        return error_set(e, Q_INVALID, "--backup-key-file and --backup-credentials go with --restore");
+    if (!restores && (args_given(a, "backup-key-file") || args_given(a, "backup-credentials") ||
+                      args_given(a, "backups-of"))) {
+        return error_set(e, Q_INVALID,
+                         "--backups-of, --backup-key-file and --backup-credentials go with --restore");
     }
     if (args_flag(a, "list") && (a->word_count > 1 || args_given(a, "database") || args_flag(a, "encrypt"))) {
         return error_set(e, Q_INVALID, "--list takes only the directory");
@@ -462,7 +547,7 @@ static int check_directory(const struct run *r, struct error *e)
     return 0;
 }
 
-static void print_json(const struct setup *s)
+static void print_json(const struct setup *s, const struct steps *t)
 {
     json_t *nodes = json_array();
 
@@ -471,9 +556,10 @@ static void print_json(const struct setup *s)
                                                s->node[i].name, "host", s->node[i].host, "added",
                                                (int)s->node[i].added));
     }
-    answer_print(json_pack("{s:s,s:s,s:i,s:i,s:i,s:i,s:o}", "dir", s->files.dir, "database", name_of(s),
+    answer_print(json_pack("{s:s,s:s,s:i,s:i,s:i,s:i,s:o,s:s*}", "dir", s->files.dir, "database", name_of(s),
                            "http", (int)s->node[0].http_port, "peers", (int)s->node[0].peer_port, "written",
-                           (int)s->files.written, "kept", (int)s->files.kept, "nodes", nodes));
+                           (int)s->files.written, "kept", (int)s->files.kept, "nodes", nodes, "backups_of",
+                           t->backups_of));
 }
 
 static int perform(struct run *r, struct steps *t, struct error *e)
@@ -492,9 +578,9 @@ static int perform(struct run *r, struct steps *t, struct error *e)
         return drop(r, t, e);
     }
     bool only_prints = args_given(a, "restore") && r->chosen->state == SETUP_EXISTS;
-    TRY(only_prints ? 0 : change(r, e));
+    TRY(only_prints ? choose_backups(r, t, e) : change(r, e));
     if (args_flag(a, "json")) {
-        print_json(r->chosen);
+        print_json(r->chosen, t);
         return 0;
     }
     if (only_prints) {
@@ -511,7 +597,8 @@ static int perform(struct run *r, struct steps *t, struct error *e)
 static int setup_run(const struct args *a, struct error *e)
 {
     struct run r = {.args = a};
-    struct steps t = {.moment = r.moment, .commands = {.max = SIZE_MAX}};
+    struct steps t = {
+        .moment = r.moment, .backups_of = args_text(a, "backups-of"), .commands = {.max = SIZE_MAX}};
     int lock = open(a->words[0], O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
     if (lock >= 0) {
@@ -536,7 +623,7 @@ static int setup_run(const struct args *a, struct error *e)
 static const struct args_option options[] = {
     {"database", ARGS_TEXT, "NAME",
      .help = "create this database beside the default one, or change only this one (default: all)"},
-    {"list", .help = "list the databases, with their ports and machines"},
+    {"list", .help = "list the databases, with their ports, machines and backups"},
     {"drop", .help = "print the commands that delete --database; with names: these machines have done it"},
     {"run", .help = "with a new --database or with --drop: also run the printed commands"},
     {"http-port", ARGS_NUMBER, "PORT", "4001", 1, 65535,
@@ -555,6 +642,8 @@ static const struct args_option options[] = {
     {"at", ARGS_TEXT, "TIME", .help = "with --restore: the state at this time, as for quorate restore"},
     {"before", ARGS_NUMBER, "INDEX", NULL, 2, INT64_MAX, "with --restore: the state before this entry"},
     {"index", ARGS_TEXT, "BACKUP", .help = "with --restore: exactly this backup"},
+    {"backups-of", ARGS_TEXT, "NAME",
+     .help = "with --restore: the backups must be of this database; needed if another one is restored"},
     {"backup-key-file", ARGS_TEXT, "FILE",
      .help = "with --restore: this key in place of that in quorated.ini; \"\" for plain backups"},
     {"backup-credentials", ARGS_TEXT, "FILE",

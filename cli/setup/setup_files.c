@@ -370,7 +370,12 @@ int setup_put_env(struct setup_files *f, const char *name, const char *endpoints
         return error_set(e, Q_IO, "cannot find %s", f->dir);
     }
     buf_init(&text, SETUP_TEXT_MAX);
-    buf_printf(&text, "# For a shell: . env\nexport QUORATE_ENDPOINT=%s\nexport QUORATE_CA_CERT=", endpoints);
+    /* The key that the file of another database has set goes. A key that the user has chosen stays. */
+    buf_put_text(&text,
+                 "# For a shell: . env\ncase ${QUORATE_BACKUP_KEY_FILE-} in "
+                 "\"${QUORATE_DIRECTORY:-none}\"/backup.key | \"${QUORATE_DIRECTORY:-none}\"/@*/backup.key) "
+                 "unset QUORATE_BACKUP_KEY_FILE ;; esac\n");
+    buf_printf(&text, "export QUORATE_ENDPOINT=%s\nexport QUORATE_CA_CERT=", endpoints);
     put_quoted_path(&text, path, ca);
     buf_put_text(&text, "\nexport QUORATE_USER=admin\nQUORATE_PASSWORD=$(cat ");
     put_quoted_path(&text, path, "admin/password");

@@ -93,12 +93,14 @@ static void put_option(struct buf *command, const char *name, const char *value)
     buf_printf(command, " --%s %s", name, word(value).text);
 }
 
-static void print_trial_start(struct steps *t, const struct setup *s, const struct setup_node *node)
+/* BEFORE precedes it in its line. */
+static void print_trial_start(struct steps *t, const struct setup *s, const struct setup_node *node,
+                              const char *before)
 {
     const struct word dir = word(s->dir);
 
     /* admin/env names the key of the default database, and a variable wins over the file. */
-    here(t, "%squorated --config %s/%s/quorated.ini 2>>%s/%s/log &",
+    here(t, "%s%squorated --config %s/%s/quorated.ini 2>>%s/%s/log &", before,
          s->database[0] != '\0' ? "env -u QUORATE_BACKUP_KEY_FILE " : "", dir.text, node->name, dir.text,
          node->name);
 }
@@ -117,12 +119,26 @@ static void put_file_option(const struct setup *s, const struct options *o, enum
     }
 }
 
-/* With the ids that the certificates have, and the options O that decide results. SOURCE has the options that
- * open the backups. */
-static void put_restore(const struct steps *t, const struct setup *s, const struct setup_node *node,
-                        const struct options *o, const struct options *source, struct buf *command)
+/* What opens the backups, by the options SOURCE, and whose they must be. */
+static void put_source(const struct steps *t, const struct setup *s, const struct options *source,
+                       struct buf *command)
 {
-    const struct setup_node *end = s->node + (s->is_copy ? 1 : s->count);
+    put_file_option(s, source, OPTION_backup_key_file, command);
+    if (backup_place_is_object_store(args_text(s->args, "restore"))) {
+        put_file_option(s, source, OPTION_backup_credentials, command);
+    }
+    if (t->backups_of != NULL) {
+        put_option(command, "backups-of", t->backups_of);
+    }
+}
+
+/* For a cluster of the first MEMBERS nodes, with the ids that the certificates have, and the options O that
+ * decide results. */
+static void put_restore(const struct steps *t, const struct setup *s, const struct setup_node *node,
+                        unsigned members, const struct options *o, const struct options *source,
+                        struct buf *command)
+{
+    const struct setup_node *end = s->node + members;
 
     buf_printf(command, "quorate restore --from %s --dir %s%s --id %u --members ",
                word(args_text(s->args, "restore")).text, word(options_text(o, OPTION_dir)).text,
@@ -132,6 +148,8 @@ static void put_restore(const struct steps *t, const struct setup *s, const stru
     }
     if (o->source[OPTION_cluster_name] == FROM_FILE) {
         put_option(command, "cluster-name", options_text(o, OPTION_cluster_name));
+    } else if (args_given(s->args, "backups-of")) { /* or it would get the name of that database */
+        put_option(command, "cluster-name", s->cluster);
     }
     if (options_number(o, OPTION_foreign_keys) != 0) {
         buf_put_text(command, " --foreign-keys");
@@ -143,10 +161,7 @@ static void put_restore(const struct steps *t, const struct setup *s, const stru
     if (options_text(o, OPTION_key_file)[0] != '\0' && options_number(o, OPTION_encrypt) != 0) {
         put_option(command, "key-file", options_text(o, OPTION_key_file));
     }
-    put_file_option(s, source, OPTION_backup_key_file, command);
-    if (backup_place_is_object_store(args_text(s->args, "restore"))) {
-        put_file_option(s, source, OPTION_backup_credentials, command);
-    }
+    put_source(t, s, source, command);
 }
 
 static int print_first_of_copy(struct steps *t, const struct setup *s, struct error *e)
@@ -157,7 +172,7 @@ static int print_first_of_copy(struct steps *t, const struct setup *s, struct er
 
     if (setup_options(s, s->node, &o, e) == 0 && rv == 0) {
         buf_put_text(&command, "nice ");
-        put_restore(t, s, s->node, &o, &source, &command);
+        put_restore(t, s, s->node, 1, &o, &source, &command);
         if (!s->trial) {
             buf_printf(&command, " && chown -R quorate: %s", s->data);
         }
@@ -170,30 +185,136 @@ static int print_first_of_copy(struct steps *t, const struct setup *s, struct er
     return rv;
 }
 
+/* The old directory may be lost, and an earlier restore may have left its own. */
+static void put_move_away(const char *data, struct buf *command)
+{
+    buf_printf(command, "mkdir -p %s && mv -T --backup=numbered %s %s.old", data, data, data);
+}
+
+static void print_restart(struct steps *t, const struct setup *s, const struct setup_node *node,
+                          const char *data, struct buf *command)
+{
+    if (!s->trial) {
+        buf_printf(command, " && chown -R quorate: %s && systemctl start --no-block %s", data, s->unit);
+    }
+    there(t, s, node, command, "");
+    if (s->trial) {
+        print_trial_start(t, s, node, "");
+    }
+}
+
 /* The old directory stays in its place until the restore has succeeded: the backup may lie in it. */
 static void print_restore_command(struct steps *t, const struct setup *s, const struct setup_node *node,
-                                  const struct options *o)
+                                  unsigned members, const struct options *o, const struct options *source)
 {
     struct buf command = {.max = SIZE_MAX};
     const struct word dir = word(options_text(o, OPTION_dir));
-    const char *data = dir.text;
 
-    put_restore(t, s, node, o, o, &command);
-    /* The old directory may be lost, and an earlier restore may have left its own. */
-    buf_printf(&command, " && mkdir -p %s && mv -T --backup=numbered %s %s.old && mv -T %s.new %s", data,
-               data, data, data, data);
-    if (!s->trial) {
-        buf_printf(&command, " && chown -R quorate: %s && systemctl start --no-block %s", data, s->unit);
+    put_restore(t, s, node, members, o, source, &command);
+    buf_put_text(&command, " && ");
+    put_move_away(dir.text, &command);
+    buf_printf(&command, " && mv -T %s.new %s", dir.text, dir.text);
+    print_restart(t, s, node, dir.text, &command);
+}
+
+/* NODE begins without data, and gets them from the first one. */
+static void print_join_command(struct steps *t, const struct setup *s, const struct setup_node *node,
+                               const struct options *o)
+{
+    struct buf command = {.max = SIZE_MAX};
+    const struct word dir = word(options_text(o, OPTION_dir));
+
+    put_move_away(dir.text, &command);
+    if (s->trial) {
+        buf_put_text(&command, "; ");
+        print_trial_start(t, s, node, text_of(&command));
+        buf_close(&command);
+    } else {
+        buf_printf(&command, " && mkdir -m 0700 %s", dir.text);
+        print_restart(t, s, node, dir.text, &command);
     }
-    there(t, s, node, &command, "");
+}
+
+/* Whether all nodes but the first join it when their directories are empty. */
+static bool others_join(const struct setup *s)
+{
+    bool join = true;
+
+    for (const struct setup_node *node = s->node + 1; join && node < s->node + s->count; node++) {
+        struct options o;
+
+        join = setup_options(s, node, &o, NULL) == 0 && node->joins && o.source[OPTION_replace] != FROM_FILE;
+        options_close(&o);
+    }
+    return join;
+}
+
+/* The options with which NODE opens the backups. They are to be closed also after an error. */
+static int source_options(const struct steps *t, const struct setup *s, const struct setup_node *node,
+                          struct options *ret_options, struct error *e)
+{
+    return setup_options(t->source, t->source == s ? node : t->source->node, ret_options, e);
+}
+
+/* Backups that cannot be read, or are of another database, are found while the nodes still run. */
+static int print_check(struct steps *t, const struct setup *s, struct error *e)
+{
+    const char *from = args_text(s->args, "restore");
+    struct buf command = {.max = SIZE_MAX};
+    struct options source;
+    int rv = source_options(t, s, s->node, &source, e);
+
+    if (rv == 0) {
+        printf("Check the backups%s%s. Go on only if this succeeds:\n",
+               t->backups_of != NULL ? ", which must be those of the database " : "",
+               t->backups_of != NULL ? t->backups_of : "");
+        if (!backup_place_is_object_store(from)) {
+            buf_printf(&command, "test -f %s || ", word(from).text);
+        }
+        buf_printf(&command, "quorate backup list %s", word(from).text);
+        put_source(t, s, &source, &command);
+        there(t, s, s->node, &command, "");
+        printf("\n");
+    }
+    options_close(&source);
+    return rv;
+}
+
+/* The first MEMBERS nodes restore, and the others join them. */
+static int print_restore_of(struct steps *t, const struct setup *s, const struct setup_node *node,
+                            unsigned members, struct error *e)
+{
+    struct options o, source;
+    int rv = source_options(t, s, node, &source, e);
+
+    if (setup_options(s, node, &o, e) != 0 || rv != 0) {
+        rv = (int)e->code;
+    } else if (node < s->node + members) {
+        print_restore_command(t, s, node, members, &o, &source);
+    } else {
+        print_join_command(t, s, node, &o);
+    }
+    options_close(&o);
+    options_close(&source);
+    return rv;
 }
 
 int steps_restore(struct steps *t, const struct setup *s, struct error *e)
 {
     const struct setup_node *end = s->node + s->count;
     const char *from = args_text(s->args, "restore");
-    int rv = 0;
+    /* The archive of another database grows, so each machine could get another moment. */
+    bool grows = t->source != s;
+    unsigned members = grows && others_join(s) ? 1 : s->count;
 
+    if (grows && members > 1 && t->backups_of != NULL && t->moment[0] == '\0') {
+        return error_set(
+            e, Q_INVALID,
+            "another database still writes to %.300s, and all machines must restore the same moment: "
+            "add --at, --before or --index",
+            from);
+    }
+    TRY(print_check(t, s, e));
     printf("Stop all nodes%s\n", s->trial ? "." : ":");
     for (const struct setup_node *node = s->node; !s->trial && node < end; node++) {
         struct buf command = {.max = SIZE_MAX};
@@ -202,23 +323,16 @@ int steps_restore(struct steps *t, const struct setup *s, struct error *e)
         there(t, s, node, &command, "");
     }
     printf("\n");
-    if (!backup_place_is_object_store(from)) {
+    if (members < s->count) {
+        printf("The first machine restores; go on only if that succeeds. The others get the data from it. ");
+    } else if (!backup_place_is_object_store(from)) {
         printf("Each machine needs the same %s. ", from);
     }
     printf("%sThen:\n", t->moment[0] == '\0' ? "For an earlier moment, add --at or --before. " : "");
-    for (const struct setup_node *node = s->node; rv == 0 && node < end; node++) {
-        struct options o;
-
-        rv = setup_options(s, node, &o, e);
-        if (rv == 0) {
-            print_restore_command(t, s, node, &o);
-        }
-        if (rv == 0 && s->trial) {
-            print_trial_start(t, s, node);
-        }
-        options_close(&o);
+    for (const struct setup_node *node = s->node; node < end; node++) {
+        TRY(print_restore_of(t, s, node, members, e));
     }
-    return rv;
+    return 0;
 }
 
 /* ---- install ---- */
@@ -425,7 +539,7 @@ static int print_installation(struct steps *t, const struct setup *s, const stru
     if (!s->trial) {
         print_start(t, s, node);
     } else if (starts) {
-        print_trial_start(t, s, node);
+        print_trial_start(t, s, node, "");
     }
     return 0;
 }
@@ -482,6 +596,32 @@ static void print_switch(struct steps *t, const struct setup *s)
     }
 }
 
+/* For machines that ran without backups. */
+static void print_new_backups(struct steps *t, const struct setup *s)
+{
+    char dir[PATH_MAX];
+    bool any = false;
+
+    for (const struct setup_node *node = s->node; node < s->node + s->count; node++) {
+        if (node->got_backups && !any) {
+            printf("\nThe database %s gets backups in %s%s. Restart its nodes, one at a time%s\n",
+                   s->database, setup_backup_dir(s, node, dir),
+                   setup_files_has(&s->files, setup_key_files[SETUP_BACKUP_KEY]) ? ""
+                                                                                 : ", without encryption",
+                   s->trial ? "." : ":");
+            any = true;
+        }
+        if (node->got_backups && !s->trial) {
+            struct buf command = {.max = SIZE_MAX};
+
+            here(t, "scp %s/%s/quorated.ini root@%s:%s/", word(s->dir).text, node->name, node->host, s->etc);
+            print_backup_rights(t, s, node);
+            buf_printf(&command, "systemctl restart %s", s->unit);
+            there(t, s, node, &command, "");
+        }
+    }
+}
+
 static void print_keys(const struct setup *s)
 {
     printf(
@@ -516,12 +656,16 @@ int steps_install(struct steps *t, const struct setup *s, struct error *e)
         }
     }
     if (s->is_copy) {
-        printf("The copy runs the jobs and retention rules of its source. It makes no backups.\n");
+        bool is_known = strcmp(s->source, DATABASE_ANY_SOURCE) != 0;
+
+        printf("The copy runs the jobs and retention rules of its source%s%s. It makes no backups.\n",
+               is_known ? ", the database " : "", is_known ? s->source : "");
     }
     if (args_given(s->args, "account")) {
         print_account(t, s, args_text(s->args, "account"));
     }
     print_switch(t, s);
+    print_new_backups(t, s);
     return 0;
 }
 
