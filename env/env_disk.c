@@ -61,6 +61,7 @@ void env_disk_init(struct env_disk *d, unsigned kept)
     atomic_init(&d->cut, false);
     atomic_init(&d->loop, pthread_self());
     descriptors_init(&d->descriptors, kept);
+    disk_calls_init(&d->calls);
 }
 
 void env_disk_cut(struct env_disk *d)
@@ -164,6 +165,7 @@ int env_disk_open(struct env *env, const char *path, unsigned flags, struct env_
         return error_set(e, Q_NOMEM, "cannot open %s: out of memory", path);
     }
     f->disk = disk_of(env);
+    f->watched_as = f->disk != NULL ? disk_calls_file(&f->disk->calls, path) : DISK_OTHER;
     if (flags & (ENV_CREATE | ENV_WRITE) && env_disk_check(f->disk, "open", path, e) != 0) {
         env_disk_close(f);
         return Q_CLOSED;
@@ -223,7 +225,14 @@ int env_disk_size(struct env_file *f, uint64_t *ret_size, struct error *e)
     return 0;
 }
 
-int env_disk_read(struct env_file *f, uint64_t offset, void *p, size_t n, size_t *ret_n, struct error *e)
+/* Until disk_call_remove(). Several threads may use F at once, so each call has a place of its own. */
+static void begin_call(const struct env_file *f, struct disk_call *call, enum disk_verb verb, size_t n)
+{
+    disk_call_add(call, f->disk != NULL ? &f->disk->calls : NULL, f->watched_as);
+    disk_call_begin(call, verb, n);
+}
+
+static int read_fully(struct env_file *f, uint64_t offset, void *p, size_t n, size_t *ret_n, struct error *e)
 {
     size_t got = 0;
 
@@ -249,17 +258,26 @@ int env_disk_read(struct env_file *f, uint64_t offset, void *p, size_t n, size_t
     return 0;
 }
 
+int env_disk_read(struct env_file *f, uint64_t offset, void *p, size_t n, size_t *ret_n, struct error *e)
+{
+    struct disk_call call;
+
+    begin_call(f, &call, DISK_READ, n);
+    int rv = read_fully(f, offset, p, n, ret_n, e);
+    disk_call_remove(&call);
+    return rv;
+}
+
 int env_disk_write_error(const struct env_file *f, uint64_t offset, size_t n, int errno_value,
                          struct error *e)
 {
     return error_errno(e, errno_value, "write of %zu bytes at offset %" PRIu64 " of %s", n, offset, f->path);
 }
 
-int env_disk_write(struct env_file *f, uint64_t offset, const void *p, size_t n, struct error *e)
+static int write_fully(struct env_file *f, uint64_t offset, const void *p, size_t n, struct error *e)
 {
     size_t put = 0;
 
-    TRY(env_disk_check(f->disk, "write to", f->path, e));
     while (put < n) {
         ssize_t r = pwrite(f->fd, (const char *)p + put, n - put, (off_t)(offset + put));
 
@@ -274,6 +292,17 @@ int env_disk_write(struct env_file *f, uint64_t offset, const void *p, size_t n,
     return 0;
 }
 
+int env_disk_write(struct env_file *f, uint64_t offset, const void *p, size_t n, struct error *e)
+{
+    struct disk_call call;
+
+    TRY(env_disk_check(f->disk, "write to", f->path, e));
+    begin_call(f, &call, DISK_WRITE, n);
+    int rv = write_fully(f, offset, p, n, e);
+    disk_call_remove(&call);
+    return rv;
+}
+
 int env_disk_write_fd(const struct env_file *f, const void *data, size_t len, uint64_t offset)
 {
     bool aligned = (uintptr_t)data % ENV_BLOCK == 0 && len % ENV_BLOCK == 0 && offset % ENV_BLOCK == 0;
@@ -284,9 +313,14 @@ int env_disk_write_fd(const struct env_file *f, const void *data, size_t len, ui
 
 int env_disk_sync(struct env_file *f, struct error *e)
 {
+    struct disk_call call;
+
     TRY(env_disk_check(f->disk, "sync", f->path, e));
+    begin_call(f, &call, DISK_SYNC, 0);
     /* Also writes the metadata that is needed to read the data back, such as a new size. */
-    return fdatasync(f->fd) == 0 ? 0 : error_errno(e, errno, "cannot sync %s", f->path);
+    int rv = fdatasync(f->fd) == 0 ? 0 : error_errno(e, errno, "cannot sync %s", f->path);
+    disk_call_remove(&call);
+    return rv;
 }
 
 int env_disk_rename(struct env *env, const char *from, const char *to, struct error *e)
@@ -416,6 +450,16 @@ struct disk_vfs {
     struct env_disk *disk;
 };
 
+struct disk_vfs_file {
+    struct vfs_layer_file layer;
+    struct disk_call call;
+};
+
+static struct disk_call *call_of(sqlite3_file *f)
+{
+    return &((struct disk_vfs_file *)(void *)f)->call;
+}
+
 static sqlite3_file *below(sqlite3_file *f)
 {
     return ((struct vfs_layer_file *)(void *)f)->below;
@@ -431,10 +475,30 @@ static bool file_is_cut(sqlite3_file *f)
     return cut;
 }
 
+static int file_close(sqlite3_file *f)
+{
+    disk_call_remove(call_of(f));
+    return below(f)->pMethods->xClose(below(f));
+}
+
+static int file_read(sqlite3_file *f, void *p, int n, sqlite3_int64 offset)
+{
+    sqlite3_file *b = below(f);
+
+    disk_call_begin(call_of(f), DISK_READ, (uint64_t)n);
+    int rc = b->pMethods->xRead(b, p, n, offset);
+    disk_call_end(call_of(f));
+    return rc;
+}
+
 static int file_write(sqlite3_file *f, const void *p, int n, sqlite3_int64 offset)
 {
     sqlite3_file *b = below(f);
-    return file_is_cut(f) ? SQLITE_IOERR_WRITE : b->pMethods->xWrite(b, p, n, offset);
+
+    disk_call_begin(call_of(f), call_of(f)->file == DISK_WAL ? DISK_COMMIT : DISK_WRITE, (uint64_t)n);
+    int rc = file_is_cut(f) ? SQLITE_IOERR_WRITE : b->pMethods->xWrite(b, p, n, offset);
+    disk_call_end(call_of(f));
+    return rc;
 }
 
 static int file_truncate(sqlite3_file *f, sqlite3_int64 size)
@@ -446,7 +510,11 @@ static int file_truncate(sqlite3_file *f, sqlite3_int64 size)
 static int file_sync(sqlite3_file *f, int flags)
 {
     sqlite3_file *b = below(f);
-    return file_is_cut(f) ? SQLITE_IOERR_FSYNC : b->pMethods->xSync(b, flags);
+
+    disk_call_begin(call_of(f), DISK_SYNC, 0);
+    int rc = file_is_cut(f) ? SQLITE_IOERR_FSYNC : b->pMethods->xSync(b, flags);
+    disk_call_end(call_of(f));
+    return rc;
 }
 
 static int file_control(sqlite3_file *f, int op, void *p)
@@ -470,6 +538,8 @@ static int file_shm_unmap(sqlite3_file *f, int delete_flag)
 }
 
 static const sqlite3_io_methods methods = {
+    .xClose = file_close,
+    .xRead = file_read,
     .xWrite = file_write,
     .xTruncate = file_truncate,
     .xSync = file_sync,
@@ -493,6 +563,9 @@ static int vfs_open(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, int 
         errno = 0;
         rc = vfs_layer_open(&v->layer, name, f, flags, ret_flags);
     } while (rc != SQLITE_OK && f->base.pMethods == NULL && env_disk_wait(v->disk, errno));
+    disk_call_add(call_of(file), &v->disk->calls,
+                  rc == SQLITE_OK && name != NULL ? disk_calls_sqlite_file(&v->disk->calls, name)
+                                                  : DISK_OTHER);
     return rc;
 }
 
@@ -509,8 +582,8 @@ static int vfs_delete(sqlite3_vfs *vfs, const char *name, int sync_dir)
 
 int env_disk_open_vfs(struct env_disk *d, struct error *e)
 {
-    TRY(vfs_layer_new(sizeof(struct disk_vfs), NULL, "node", vfs_open, sizeof(struct vfs_layer_file),
-                      &methods, &d->vfs, e));
+    TRY(vfs_layer_new(sizeof(struct disk_vfs), NULL, "node", vfs_open, sizeof(struct disk_vfs_file), &methods,
+                      &d->vfs, e));
     d->vfs->vfs.xDelete = vfs_delete;
     ((struct disk_vfs *)(void *)d->vfs)->disk = d;
     return 0;
@@ -523,4 +596,5 @@ void env_disk_end(struct env_disk *d)
     }
     vfs_layer_free(d->vfs);
     descriptors_close(&d->descriptors);
+    disk_calls_close(&d->calls);
 }

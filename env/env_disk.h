@@ -20,6 +20,7 @@
 #include "base/env.h"
 #include "base/object.h"
 #include "env/descriptors.h"
+#include "env/disk_calls.h"
 
 struct vfs_layer;
 
@@ -29,6 +30,7 @@ struct env_disk {
     atomic_bool cut;
     _Atomic pthread_t loop; /* the thread that must not wait */
     struct descriptors descriptors;
+    struct disk_calls calls;
     struct vfs_layer *vfs; /* NULL: not open */
     char writes_by[128];   /* how durable writes are made: "io_uring", or "thread (io_uring: <why not>)" */
     /* Frees a layer above, in env_disk_end(): no thread uses a file any more. May be NULL. */
@@ -42,6 +44,7 @@ struct env_file {
     int fd;
     int direct_fd; /* -1: none */
     bool durable, is_lock;
+    enum disk_file watched_as;
     struct database_file *database; /* not NULL: it reads, and there is no descriptor */
     size_t writes_in_flight;        /* counted by env_uv; loop only */
     char path[];

@@ -31,6 +31,12 @@ enum { WRITER = NET_TLS_THREAD + 1, THREADS };
 /* RUNNING --env_uv_close()--> DRAINING --nothing in flight--> CLOSING --last handle--> freed */
 enum env_uv_state { ENV_UV_RUNNING, ENV_UV_DRAINING, ENV_UV_CLOSING };
 
+/* A write that the kernel has. */
+struct ring_place {
+    struct env_write *write; /* NULL: the place is free */
+    struct disk_call call;
+};
+
 struct env_uv {
     struct env_disk disk; /* begins with the env */
     OBJECT_MAGIC;
@@ -54,6 +60,8 @@ struct env_uv {
     uv_poll_t ring_readable;
     uv_timer_t ring_retry;    /* when the kernel had no memory for a submission */
     struct list ring_waiting; /* for a place in the ring */
+    struct ring_place ring_places[RING_DEPTH];
+    struct disk_call writer_call; /* of the thread that writes without a ring */
     unsigned in_kernel;
     size_t ring_writes; /* submitted and not yet done */
 };
@@ -224,7 +232,7 @@ static void complete(struct env_write *write)
 
 /* On the thread: one system call for the first of TAKEN, and for those behind it that are its neighbours on
  * the disk. */
-static void write_neighbours(const struct list *taken)
+static void write_neighbours(struct disk_call *call, const struct list *taken)
 {
     struct iovec parts[WRITE_PARTS_MAX];
     const struct env_write *first = CONTAINER_OF(taken->next, struct env_write, link);
@@ -242,8 +250,10 @@ static void write_neighbours(const struct list *taken)
         }
         total += parts[n++].iov_len;
     }
+    disk_call_begin(call, DISK_COMMIT, total);
     result = env_disk_is_cut(first->file->disk) ? -ECANCELED : pwritev(fd, parts, n, (off_t)begin);
     result = result == -1 ? -errno : result;
+    disk_call_end(call);
     for (struct list *item = taken->next; n > 0; n--, item = item->next) {
         struct env_write *write = CONTAINER_OF(item, struct env_write, link);
         int64_t share = result < (int64_t)left(write) ? result : (int64_t)left(write);
@@ -258,8 +268,10 @@ static void write_neighbours(const struct list *taken)
 
 static void serve_writes(struct thread *thread, struct list *taken, UNUSED unsigned brief_ms)
 {
+    struct env_uv *u = CAST(struct env_uv, thread->config.owner, ENV_UV_MAGIC);
+
     while (!list_empty(taken)) {
-        write_neighbours(taken);
+        write_neighbours(&u->writer_call, taken);
         while (!list_empty(taken) && is_over(CONTAINER_OF(taken->next, struct env_write, link))) {
             thread_finish(thread, list_pop(taken));
         }
@@ -295,6 +307,7 @@ static void feed_ring(struct env_uv *u)
     while (u->in_kernel < RING_DEPTH && !list_empty(&u->ring_waiting)) {
         struct env_write *write = CONTAINER_OF(list_pop(&u->ring_waiting), struct env_write, link);
         struct io_uring_sqe *sqe = io_uring_get_sqe(&u->ring);
+        struct ring_place *place = u->ring_places;
         struct iovec part;
         uint64_t offset;
         int fd = next_part(write, &part, &offset);
@@ -306,7 +319,12 @@ static void feed_ring(struct env_uv *u)
         } else {
             io_uring_prep_write(sqe, fd, part.iov_base, (unsigned)part.iov_len, offset);
         }
-        io_uring_sqe_set_data(sqe, write);
+        while (place->write != NULL) {
+            place++;
+        }
+        place->write = write;
+        disk_call_begin(&place->call, DISK_COMMIT, part.iov_len);
+        io_uring_sqe_set_data(sqe, place);
         u->in_kernel++;
     }
     if (io_uring_sq_ready(&u->ring) > 0) {
@@ -326,8 +344,11 @@ static void on_ring_readable(uv_poll_t *readable, int status, UNUSED int events)
         uv_poll_start(readable, UV_READABLE, on_ring_readable);
     }
     for (unsigned n = io_uring_cq_ready(&u->ring); n > 0 && io_uring_peek_cqe(&u->ring, &cqe) == 0; n--) {
-        struct env_write *write = io_uring_cqe_get_data(cqe);
+        struct ring_place *place = io_uring_cqe_get_data(cqe);
+        struct env_write *write = place->write;
 
+        place->write = NULL;
+        disk_call_end(&place->call);
         advance(write, cqe->res);
         io_uring_cqe_seen(&u->ring, cqe);
         u->in_kernel--;
@@ -691,6 +712,10 @@ int env_uv_new(const struct env_uv_config *config, struct env_uv **ret, struct e
     list_init(&u->timers);
     list_init(&u->listeners);
     list_init(&u->ring_waiting);
+    disk_call_add(&u->writer_call, &u->disk.calls, DISK_LOG);
+    for (unsigned i = 0; i < RING_DEPTH; i++) {
+        disk_call_add(&u->ring_places[i].call, &u->disk.calls, DISK_LOG);
+    }
     u->net.loop = config->loop;
     u->net.disk = &u->disk;
     u->net.connect_timeout_ms =
@@ -736,6 +761,20 @@ void env_uv_certify(struct env_uv *u, struct tls_context *context)
 struct env_disk *env_uv_disk(struct env_uv *u)
 {
     return &u->disk;
+}
+
+struct disk_wait env_uv_disk_wait(struct env_uv *u)
+{
+    struct io_uring_cqe *cqe;
+    unsigned head;
+
+    if (u->in_kernel > 0) { /* a write that is complete waits for the loop, not for the disk */
+        io_uring_for_each_cqe(&u->ring, head, cqe)
+        {
+            disk_call_end(&((struct ring_place *)io_uring_cqe_get_data(cqe))->call);
+        }
+    }
+    return disk_calls_look(&u->disk.calls);
 }
 
 void env_uv_on_quiet(struct env_uv *u, void (*quiet)(void *owner))

@@ -300,6 +300,8 @@ static void library_tell(struct told *t)
         .ready = from->ready,
         .fenced = from->fenced,
         .disk_full = from->disk_full,
+        .disk_hangs = from->disk_hangs,
+        .disk_slow = from->disk_slow,
         .disk_free = from->disk_free,
         .disk_needed = from->disk_needed,
         .count = from->count,

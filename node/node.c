@@ -437,6 +437,11 @@ static void node_report(void *ctx, uint64_t after, struct buf *to)
     }
 }
 
+static void node_disk_wait(void *ctx, struct disk_wait *ret_wait)
+{
+    *ret_wait = env_uv_disk_wait(node_of(ctx)->env);
+}
+
 /* Checks for a restore first: a running restore holds the directory's lock, and restoring_check() gives a
  * better message than the failed lock. */
 static int open_encryption(struct quorate *node, struct error *e)
@@ -471,6 +476,7 @@ static int open_replica(struct quorate *node, struct error *e)
     config.log = on_log;
     config.fatal = on_fatal;
     config.report = node_report;
+    config.disk_wait = node_disk_wait;
     config.ctx = node;
     TRY(replica_open(&config, &node->replica, e));
     node->settings.replica.id = replica_id(node->replica);
@@ -1048,6 +1054,7 @@ static int open_env(struct quorate *node, struct error *e)
     };
     TRY(build_check_threads(e));
     TRY(env_uv_new(&config, &node->env, e));
+    disk_calls_watch(&env_uv_disk(node->env)->calls, node->settings.replica.dir);
     node->tick = env_timer_new(env_uv_env(node->env), on_tick, node);
     node->failure_timer = env_timer_new(env_uv_env(node->env), shut_down_after_failure, node);
     node->reload = reload_new(env_uv_env(node->env), on_log, node);

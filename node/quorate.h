@@ -262,6 +262,9 @@ struct quorate_status {
     uint64_t start_ready_ms;         /* from quorate_start() until it was ready; 0: it has not been yet */
     uint64_t start_replayed_entries; /* of its own log, which it applied at its start */
     int start_after_crash;           /* the run before ended without quorate_stop() */
+    int disk_hangs;                  /* a call to its log or database does not return; it is not ready */
+    int disk_slow; /* its disk is far slower than those of the other voters, so it leaves leadership to them
+                    */
 };
 
 /* A copy, with all that it points to. It needs no leader. */

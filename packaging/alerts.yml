@@ -29,6 +29,15 @@ groups:
         expr: quorate_disk_full == 1
         labels: {severity: critical}
         annotations: {summary: "The disk of {{ $labels.instance }}{{ with $labels.database }}/{{ . }}{{ end }} is full"}
+      - alert: QuorateDiskHangs
+        expr: quorate_disk_hangs == 1
+        labels: {severity: critical}
+        annotations: {summary: "The disk of {{ $labels.instance }}{{ with $labels.database }}/{{ . }}{{ end }} hangs"}
+      - alert: QuorateDiskSlow
+        expr: quorate_disk_slow == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "The disk of {{ $labels.instance }}{{ with $labels.database }}/{{ . }}{{ end }} is far slower than the others"}
       - alert: QuorateWrongData
         expr: quorate_fenced == 1
         labels: {severity: critical}

@@ -163,6 +163,19 @@ static const char *quarantine_suffix(const struct node_view *n)
     return answer_flag(n->own, "disputed") ? " (disputed)" : "";
 }
 
+static const char *disk_suffix(const struct node_view *n)
+{
+    const json_t *disk = json_object_get(n->own, "disk");
+
+    if (answer_flag(disk, "hangs")) {
+        return " (disk hangs)";
+    }
+    if (answer_flag(disk, "full")) {
+        return " (disk full)";
+    }
+    return answer_flag(disk, "slow") ? " (disk slow)" : "";
+}
+
 static void add_row(struct table *t, const struct node_view *n)
 {
     static const char *const numbers[] = {"term", "commit", "applied"};
@@ -173,8 +186,7 @@ static void add_row(struct table *t, const struct node_view *n)
         table_addf(t, "%s (%" PRIu64 " lost)", answer_text(n->own, "state"), lost);
     } else if (n->answered) {
         table_addf(t, "%s%s%s%s", answer_text(n->own, "state"),
-                   strcmp(n->role, "standby") == 0 ? " (standby)" : "", quarantine_suffix(n),
-                   answer_flag(json_object_get(n->own, "disk"), "full") ? " (disk full)" : "");
+                   strcmp(n->role, "standby") == 0 ? " (standby)" : "", quarantine_suffix(n), disk_suffix(n));
     }
     for (unsigned i = 0; i < 3 && n->answered; i++) {
         table_addf(t, "%" PRIu64, answer_number(n->own, numbers[i]));
@@ -288,20 +300,22 @@ static json_t *json_of(const struct cluster_view *view)
 
         json_array_append_new(
             nodes,
-            json_pack("{s:I,s:s,s:s,s:b,s:b,s:b,s:b,s:b,s:b,s:I,s:I,s:I,s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:s,"
-                      "s:O*,s:O*}",
-                      "id", (json_int_t)n->id, "role",
-                      n->answered ? answer_text(own, "state") : "unreachable", "membership", n->role,
-                      "removed", n->removed, "reachable", n->answered, "ready", answer_flag(own, "ready"),
-                      "fenced", answer_flag(own, "fenced"), "disputed", answer_flag(own, "disputed"),
-                      "disk_full", answer_flag(json_object_get(own, "disk"), "full"), "term",
-                      (json_int_t)answer_number(own, "term"), "commit",
-                      (json_int_t)answer_number(own, "commit"), "applied",
-                      (json_int_t)answer_number(own, "applied"), "digest", answer_text(own, "digest"), "http",
-                      n->url, "peers", n->address, "version", answer_text(own, "version"), "sqlite",
-                      answer_text(own, "sqlite"), "encryption", n->encryption, "disk", cluster_view_disk(own),
-                      "accounts", answer_text(own, "accounts"), "refusal", n->refusal, "start",
-                      json_object_get(own, "start"), "history", json_object_get(own, "history")));
+            json_pack(
+                "{s:I,s:s,s:s,s:b,s:b,s:b,s:b,s:b,s:b,s:b,s:b,s:I,s:I,s:I,s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:"
+                "s,"
+                "s:O*,s:O*}",
+                "id", (json_int_t)n->id, "role", n->answered ? answer_text(own, "state") : "unreachable",
+                "membership", n->role, "removed", n->removed, "reachable", n->answered, "ready",
+                answer_flag(own, "ready"), "fenced", answer_flag(own, "fenced"), "disputed",
+                answer_flag(own, "disputed"), "disk_full", answer_flag(json_object_get(own, "disk"), "full"),
+                "disk_hangs", answer_flag(json_object_get(own, "disk"), "hangs"), "disk_slow",
+                answer_flag(json_object_get(own, "disk"), "slow"), "term",
+                (json_int_t)answer_number(own, "term"), "commit", (json_int_t)answer_number(own, "commit"),
+                "applied", (json_int_t)answer_number(own, "applied"), "digest", answer_text(own, "digest"),
+                "http", n->url, "peers", n->address, "version", answer_text(own, "version"), "sqlite",
+                answer_text(own, "sqlite"), "encryption", n->encryption, "disk", cluster_view_disk(own),
+                "accounts", answer_text(own, "accounts"), "refusal", n->refusal, "start",
+                json_object_get(own, "start"), "history", json_object_get(own, "history")));
     }
     return json_pack("{s:I,s:I,s:o,s:O*}", "leader", (json_int_t)view->leader, "term", (json_int_t)view->term,
                      "nodes", nodes, "transaction", transaction);

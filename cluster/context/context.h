@@ -22,6 +22,7 @@ enum frame_type {
     FRAME_SNAPSHOT_ANSWER = 9,
     FRAME_COMMAND_VERSION = 10,
     FRAME_SQLITE = 12,
+    FRAME_FITNESS = 13,
 };
 
 struct context {
@@ -51,6 +52,8 @@ struct context {
     struct requests *requests;
     struct member_versions *versions;
     struct sqlite_versions *sqlite_versions;
+    struct fitness *fitness;
+    struct disk_watch *disk_watch;
     struct confirmations *confirmations;
     struct divergence *divergence;
     struct content_check *check;

@@ -6,6 +6,7 @@
 #include "base/env.h"
 #include "cluster/transport/peers_config.h"
 
+struct disk_wait;
 struct join_answer;
 
 enum { REPLICA_DIR_MAX = 4096 };
@@ -71,6 +72,8 @@ struct replica_config {
     void (*fatal)(void *ctx, const struct error *why);
     /* Writes this node's report for another member to display; see replica_contact(). May be NULL. */
     void (*report)(void *ctx, uint64_t after, struct buf *to);
+    /* Tells how long the calls to the log and the database wait now. NULL: the disk is not watched. */
+    void (*disk_wait)(void *ctx, struct disk_wait *ret_wait);
     void *ctx;
 };
 

@@ -7,6 +7,7 @@
 
 #include "base/crc32c.h"
 #include "base/whole_file.h"
+#include "cluster/context/fitness.h"
 #include "cluster/directory/members.h"
 #include "storage/transfer/adopt.h"
 
@@ -457,7 +458,7 @@ void sqlite_versions_tick(struct sqlite_versions *v)
         v->leaderless_ms = env_now_ms(c->env);
     }
     enum consensus_claim claim = claim_of(v);
-    consensus_set_claim(c->consensus, claim);
+    fitness_limit_claim(c->fitness, claim);
     log_state(v);
     if (leader == 0 || !has_waited_since(v, v->transfer_ms)) {
         return;

@@ -2,12 +2,15 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
+#include "cluster/context/fitness.h"
 #include "cluster/disk/compactor.h"
 #include "cluster/disk/wal_flush.h"
 #include "raft_glue/applier.h"
 #include "storage/command/command.h"
 #include "storage/command/token.h"
+#include "storage/stores/procedures.h"
 
 enum {
     SPACE_FRAME_BYTES = 9,    /* u8 full, u64 bytes that deletes may use */
@@ -22,29 +25,55 @@ enum {
 enum removal {
     REMOVAL_NONE, /* the command may write new data, or is too large */
     REMOVAL_KEY,  /* deletes one key */
-    REMOVAL_ROWS, /* SQL: each statement begins with DELETE or DROP */
+    REMOVAL_ROWS, /* SQL: a statement deletes, and the others only go with it */
 };
 
-/* True for a statement that deletes, and for the transaction control around it. */
-static bool is_delete_statement(const struct token *first)
-{
-    static const char *const words[] = {"DELETE", "DROP", "BEGIN", "COMMIT", "END"};
+/* Procedures of the stores and of `quorate file` that delete. The leader tries a call like any DELETE, so the
+ * reserve is safe even if a client has given such a name to another procedure. */
+static const char *const deleting_procedures[] = {
+    "audit.sweep", "blob.delete",  "blob.sweep",   "changes.disable*", "changes.forget",
+    "file.delete", "file.sweep",   "job.prune",    "kv.delete",        "kv.sweep",
+    "log.delete*", "log.sweep",    "log.trim",     "queue.cancel",     "queue.delete",
+    "queue.drop",  "queue.sweep*", "rule.delete",  "rule.forget_*",    "rule:*",
+    "task.delete", "task.forget",  "usage.delete", "usage.sweep",      NULL,
+};
+/* It records the run of a retention rule. */
+static const char *const recording_procedures[] = {"rule.ran", NULL};
 
-    for (unsigned i = 0; i < sizeof words / sizeof words[0]; i++) {
-        if (token_is(first, words[i])) {
+/* True if STATEMENT calls one of NAMES. A name that ends in '*' is a prefix. */
+static bool calls_one_of(const struct token_statement *statement, const char *const *names)
+{
+    struct call_statement call;
+
+    if (!token_is(&statement->word[0], "call") || !call_statement_read(statement, &call)) {
+        return false;
+    }
+    for (; *names != NULL; names++) {
+        size_t n = strcspn(*names, "*");
+
+        if (((*names)[n] == '*' ? call.name_len >= n : call.name_len == n) &&
+            memcmp(call.name, *names, n) == 0) {
             return true;
         }
     }
     return false;
 }
 
-static bool only_deletes(struct cursor text)
+/* Returns false if a statement of TEXT may write new data. Sets *DELETES if one deletes. */
+static bool adds_nothing(struct cursor text, bool *deletes)
 {
     const char *sql = (const char *)text.p, *end = sql + cursor_left(&text);
-    struct token_statement statement;
+    struct token_statement s;
 
-    while (token_next_statement(&sql, end, &statement)) {
-        if (!is_delete_statement(&statement.word[0])) {
+    if (cursor_left(&text) == strlen(PROCEDURES_TABLE_SQL) &&
+        memcmp(sql, PROCEDURES_TABLE_SQL, cursor_left(&text)) == 0) {
+        return true; /* each change of a procedure begins with it */
+    }
+    while (token_next_statement(&sql, end, &s)) {
+        if (token_is_one_of(&s.word[0], "delete drop") || calls_one_of(&s, deleting_procedures)) {
+            *deletes = true;
+        } else if (!token_is_one_of(&s.word[0], "begin commit end select") &&
+                   !calls_one_of(&s, recording_procedures)) {
             return false;
         }
     }
@@ -55,6 +84,7 @@ static enum removal removal_of(const uint8_t *command, size_t n)
 {
     struct command c;
     struct error ignored;
+    bool deletes = false;
 
     if (n > REMOVAL_BYTES_MAX || command_decode(command, n, &c, &ignored) != 0) {
         return REMOVAL_NONE;
@@ -66,13 +96,11 @@ static enum removal removal_of(const uint8_t *command, size_t n)
         return REMOVAL_NONE;
     }
     for (uint32_t i = 0; i < c.statements; i++) {
-        struct command_sql statement = command_statement(&c.statement);
-
-        if (!only_deletes(statement.sql)) {
+        if (!adds_nothing(command_statement(&c.statement).sql, &deletes)) {
             return REMOVAL_NONE;
         }
     }
-    return REMOVAL_ROWS;
+    return deletes ? REMOVAL_ROWS : REMOVAL_NONE;
 }
 
 /* The bytes that no delete may use. */
@@ -121,6 +149,8 @@ static void announce_to_all(struct capacity *c)
     c->told_ms = env_now_ms(c->context->env);
 }
 
+static void update_fitness(struct capacity *c);
+
 void capacity_changed(void *ctx)
 {
     struct capacity *c = ((struct context *)ctx)->capacity;
@@ -137,6 +167,7 @@ void capacity_changed(void *ctx)
         context_log(c->context, "disk_ok free=%" PRIu64, c->space->free);
     }
     announce_to_all(c);
+    update_fitness(c);
 }
 
 void capacity_on_connected(struct capacity *c, uint64_t id)
@@ -205,13 +236,32 @@ static unsigned count_voters_with_room(const struct capacity *c, uint64_t cost, 
     return with_room;
 }
 
+/* A disk counts before it is full: else the leader could refuse each write for lack of room, and so never
+ * fill it. It counts until it has twice that margin. Another leader helps only if a majority has room. */
+static void update_fitness(struct capacity *c)
+{
+    bool counted = (c->context->fitness->own.reasons & UNFIT_DISK_FULL) != 0;
+    uint64_t enough = space_spare_bytes(c->space) + reserve(c) * (counted ? 2 : 1);
+    bool is_short = c->space->full || c->space->free < enough;
+    unsigned voters = 0, with_room = is_short ? count_voters_with_room(c, UINT64_MAX, &voters) : 0;
+
+    fitness_set(c->context->fitness, UNFIT_DISK_FULL, with_room > voters / 2);
+}
+
+bool capacity_hands_over(const struct capacity *c)
+{
+    const struct fitness *f = c->context->fitness;
+
+    return (f->own.reasons & UNFIT_DISK_FULL) != 0 && f->successor != 0;
+}
+
 int capacity_refuses(void *ctx, const struct batcher_command *command, struct error *e)
 {
     struct capacity *c = ((struct context *)ctx)->capacity;
     unsigned voters, with_room = count_voters_with_room(c, UINT64_MAX, &voters);
     char remedy[256];
 
-    if (!c->space->full && with_room > voters / 2) {
+    if ((!c->space->full || capacity_hands_over(c)) && with_room > voters / 2) {
         return 0;
     }
     enum removal removal = command != NULL ? removal_of(command->bytes, command->len) : REMOVAL_NONE;
@@ -222,7 +272,7 @@ int capacity_refuses(void *ctx, const struct batcher_command *command, struct er
         }
     }
     snprintf(remedy, sizeof remedy, "%s. Free room there, or start with a smaller --space-min-bytes",
-             removal == REMOVAL_NONE ? "reads, deletes, dumps and backups go on"
+             removal == REMOVAL_NONE ? "reads, deletes (not inside a linked file), dumps and backups go on"
                                      : "this delete needs more than that: delete less at once");
     if (c->space->full && c->space->free >= space_needed_bytes(c->space)) {
         return error_set(e, Q_NO_SPACE,
@@ -250,31 +300,28 @@ uint64_t capacity_for_write(void *ctx, bool *ret_full)
     uint64_t room = free > keep ? free - keep : 0, max = c->context->config->write_disk_max;
 
     *ret_full = capacity_refuses(ctx, NULL, NULL) != 0;
-    room = c->space->full ? room_for_deletes(c) : room;
+    if (capacity_hands_over(c)) {
+        room = free + c->space->ballast; /* a follower, too, uses all of its disk */
+    } else if (c->space->full) {
+        room = room_for_deletes(c);
+    }
     return max > 0 && max < room ? max : room;
-}
-
-/* Transfers leadership to a member that has room. That helps only if a majority has room. */
-static void transfer_leadership(struct capacity *c)
-{
-    unsigned voters, with_room = count_voters_with_room(c, UINT64_MAX, &voters);
-    bool helps = consensus_leads(c->context->consensus) && with_room > voters / 2;
-    uint64_t to = helps ? c->next_leader(c->context) : 0;
-    struct error e;
-
-    if (to == 0 || capacity_member_is_full(c, to)) {
-        return;
-    }
-    if (consensus_transfer(c->context->consensus, to, &e) == 0) {
-        context_log(c->context, "transfer to=%" PRIu64 " because=disk_full", to);
-    } else {
-        context_log(c->context, "transfer_failed to=%" PRIu64 " error=\"%s\"", to, e.text);
-    }
 }
 
 uint64_t capacity_spare_bytes(const struct capacity *c, bool saves)
 {
     return c->space->full && saves ? reserve(c) : space_spare_bytes(c->space);
+}
+
+/* A vacuum gives its space back, and more: where space is short, it may use half of what is left. */
+uint64_t capacity_spare_for_vacuum(const struct capacity *c)
+{
+    uint64_t spare = space_spare_bytes(c->space), half = c->space->free / 2;
+
+    if (!c->space->full && c->space->free >= spare) {
+        return spare;
+    }
+    return half < reserve(c) ? half : reserve(c);
 }
 
 static bool is_any_member_full(struct capacity *c)
@@ -302,12 +349,12 @@ static uint64_t wal_max(const struct capacity *c)
 void capacity_tick(struct capacity *c)
 {
     space_tick(c->space);
+    update_fitness(c);
     store_limit_wal(c->context->store, wal_max(c));
     store_save_room(c->context->store, is_any_member_full(c));
     if (c->space->full && !c->context->stopping &&
         env_now_ms(c->context->env) >= c->told_ms + SPACE_ANNOUNCE_MS) {
         announce_to_all(c);
-        transfer_leadership(c);
         if (store_wal_bytes(c->context->store) > WAL_IDLE_BYTES) {
             compactor_make_room(c->context->compactor, applier_floor(c->context->applier));
         }

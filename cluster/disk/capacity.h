@@ -1,7 +1,8 @@
 /* capacity: decides whether the disks of a majority have room for writes. While its own disk is full
  * (space.h), a node announces that once a second (FRAME_SPACE: u8 1 if full, u64 bytes that deletes may use).
- * A leader with a full disk refuses writes, and transfers leadership to a member that has room. Reads, votes
- * and forwarding continue, and writes that were accepted earlier wait for room.
+ * If a majority has room, a node with a full or nearly full disk is unfit to lead
+ * (cluster/context/fitness.h), and refuses no write until another node has taken over. Otherwise the leader
+ * refuses writes. Reads, votes and forwarding continue, and writes that were accepted earlier wait for room.
  *
  * Deletes continue in the space that the ballast has freed. The leader tries them (trials.h), and accepts
  * those that leave the reserve free, which is half of the space that writes need: there must always be room
@@ -22,7 +23,6 @@
 struct capacity {
     struct context *context;
     struct space *space;
-    uint64_t (*next_leader)(void *ctx); /* the target of a leadership transfer; 0: none */
 
     /* Private. */
     uint64_t told_ms; /* when this node last announced the state of its disk */
@@ -38,6 +38,8 @@ void capacity_on_connected(struct capacity *c, uint64_t id); /* member ID has co
 /* Handles a FRAME_SPACE. Errors: Q_CORRUPT. */
 int capacity_received(struct capacity *c, uint64_t from, const uint8_t *body, size_t n, struct error *e);
 
+/* True if this node's disk is full or nearly so, and a voter that has room takes over. */
+bool capacity_hands_over(const struct capacity *c);
 bool capacity_member_is_full(const struct capacity *c, uint64_t id);
 /* The refuses() of struct batcher_config. Returns 0 or Q_NO_SPACE. A NULL COMMAND stands for any write. */
 int capacity_refuses(void *ctx, const struct batcher_command *command, struct error *e);
@@ -46,5 +48,7 @@ uint64_t capacity_for_write(void *ctx, bool *ret_full);
 /* The bytes of the disk that a copy of the database must leave free. On a full disk no writes need them, so a
  * copy that an operator requests to save the data (SAVES) may use the space that the ballast has freed. */
 uint64_t capacity_spare_bytes(const struct capacity *c, bool saves);
+/* The same for the new file of a vacuum. */
+uint64_t capacity_spare_for_vacuum(const struct capacity *c);
 
 #endif

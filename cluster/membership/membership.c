@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster/context/fitness.h"
 #include "cluster/context/handover.h"
 #include "cluster/context/sqlite_versions.h"
 #include "cluster/disk/capacity.h"
@@ -84,6 +85,12 @@ static uint64_t incarnation_of(const struct membership *m, const struct member *
     return member->id == m->context->id ? own.incarnation : seen.incarnation;
 }
 
+/* A member of an older release announces only a full disk. */
+static unsigned unfit_reasons(const struct context *c, uint64_t id)
+{
+    return fitness_of(c->fitness, id) | (capacity_member_is_full(c->capacity, id) ? UNFIT_DISK_FULL : 0);
+}
+
 static void add_to_view(struct membership *m, const struct member *member, uint64_t silent_ms)
 {
     struct consensus *consensus = m->context->consensus;
@@ -105,7 +112,7 @@ static void add_to_view(struct membership *m, const struct member *member, uint6
         .match = consensus_match(consensus, member->id),
         .other_sqlite = sqlite_versions_check_leader(m->context->sqlite_versions, member->id, NULL) != 0,
         .agrees = fence_agrees(m->context->fence, member->id),
-        .has_room = !capacity_member_is_full(m->context->capacity, member->id),
+        .unfit = unfit_reasons(m->context, member->id),
     };
 }
 
@@ -157,6 +164,15 @@ uint64_t membership_next_leader(void *ctx)
     return next != NULL ? next->id : 0;
 }
 
+uint64_t membership_fitter_voter(void *ctx)
+{
+    struct membership *m = membership_of(ctx);
+    const struct policy_member *next = policy_next_leader(make_view(m, NULL, patience_ms(m, true)));
+
+    return next != NULL && next->agrees && next->unfit < unfit_reasons(m->context, m->context->id) ? next->id
+                                                                                                   : 0;
+}
+
 static int check_successor(struct membership *m, uint64_t to, struct error *e)
 {
     if (!consensus_is_voter(m->context->consensus, to)) {
@@ -188,6 +204,10 @@ int membership_hand_over(struct membership *m, uint64_t to, struct error *e)
     bool can_transfer = consensus_leads(c->consensus) && next != c->id &&
                         consensus_is_voter(c->consensus, next) && check_successor(m, next, e) == 0;
 
+    if (can_transfer && fitness_of(c->fitness, next) > fitness_of(c->fitness, c->id)) {
+        return error_set(e, Q_CONFLICT, "node %" PRIu64 " cannot lead now: %s", next,
+                         fitness_explain(fitness_of(c->fitness, next)));
+    }
     if (!can_transfer || handover_may_begin(c)) {
         return membership_transfer(m, to, e);
     }

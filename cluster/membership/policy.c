@@ -466,8 +466,8 @@ static bool is_better_leader(const struct policy_view *view, const struct policy
     if (m->agrees != than->agrees) {
         return m->agrees;
     }
-    if (m->has_room != than->has_room) {
-        return m->has_room;
+    if (m->unfit != than->unfit) {
+        return m->unfit < than->unfit;
     }
     if (m->match != than->match) {
         return m->match > than->match;

@@ -39,7 +39,7 @@ struct policy_member {
     uint64_t match;
     bool other_sqlite; /* true if its SQLite version may not lead (cluster/context/sqlite_versions.h) */
     bool agrees;       /* true unless its content is known to be wrong */
-    bool has_room;     /* true if its disk has room for writes */
+    unsigned unfit;    /* why it should not lead: enum unfit_reason (cluster/context/fitness.h) */
 };
 
 struct policy_view {
@@ -103,11 +103,11 @@ struct policy_step {
 void policy_next_step(const struct policy_view *view, struct policy_step *ret_step);
 
 /* Chooses the next leader for every leadership transfer: an operator's request, a stop, a removal, wrong
- * content, a full disk, a write that hangs. A candidate is a voter that answers, keeps its vote and has a
+ * content, a bad disk, a write that hangs. A candidate is a voter that answers, keeps its vote and has a
  * SQLite version that may lead. Returns NULL if there is none. Among several candidates, the first criterion
  * that differs decides:
  *     1. Its content agrees with the majority's.
- *     2. Its disk has room.
+ *     2. Its disk and its clock are fitter.
  *     3. Its log is the longest.
  *     4. Its id follows the leader's, so trouble that moves with leadership does not return at once. */
 const struct policy_member *policy_next_leader(const struct policy_view *view);

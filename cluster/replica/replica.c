@@ -105,7 +105,8 @@ static struct batcher_conditions write_conditions(struct replica *r)
 {
     return (struct batcher_conditions){.command_version = command_version_common(&r->context, NULL),
                                        .keys_by_client = store_begins_keys_by_client(r->context.store),
-                                       .short_of_room = capacity_refuses(r, NULL, NULL) != 0};
+                                       .short_of_room =
+                                           r->space.full || capacity_refuses(r, NULL, NULL) != 0};
 }
 
 void replica_update_writes(void *ctx)
@@ -297,6 +298,7 @@ static int dispatch_frame(struct replica *r, uint64_t from, uint8_t type, const 
     case FRAME_REPAIR_ANSWER: return repair_received(&r->repair, from, type, body, n, e);
     case FRAME_DIGEST: return divergence_received(&r->divergence, from, body, n, e);
     case FRAME_SPACE: return capacity_received(&r->capacity, from, body, n, e);
+    case FRAME_FITNESS: return fitness_received(&r->fitness, from, body, n, e);
     case FRAME_SNAPSHOT_QUESTION: return snapshot_sender_received(r->snapshot_sender, from, body, n, e);
     case FRAME_SNAPSHOT_ANSWER: return snapshot_receiver_received(r->installer.receiver, from, body, n, e);
     case FRAME_COMMAND_VERSION:
@@ -365,6 +367,7 @@ static void on_peer_up(void *ctx, uint64_t id)
     if (!r->config.first_release) {
         peers_send(r->context.peers, id, PEERS_URGENT, FRAME_COMMAND_VERSION, &r->versions.own, 1);
         sqlite_versions_up(&r->sqlite_versions, id);
+        fitness_up(&r->fitness, id);
     }
     capacity_on_connected(&r->capacity, id);
     EACH_PART(r, connected, id);
@@ -387,6 +390,7 @@ static void on_peer_reconnected(void *ctx, uint64_t id)
 {
     struct replica *r = replica_of(ctx);
     command_version_forget(&r->versions, id);
+    fitness_forget(&r->fitness, id);
     sqlite_versions_down(&r->sqlite_versions, id);
     replica_update_writes(r);
     EACH_PART(r, reconnected, id);
@@ -642,6 +646,8 @@ void replica_on_tick(void *owner)
     schedule_tick(r);
     rpc_tick(r->context.rpc, consensus_leader(r->context.consensus));
     capacity_tick(&r->capacity);
+    disk_watch_tick(&r->disk_watch);
+    fitness_tick(&r->fitness);
     requests_tick(&r->requests);
     EACH_PART(r, tick);
     turn_poll(&r->turn);
@@ -771,7 +777,8 @@ void replica_permit_reads(struct replica *r)
 {
     struct error ignored;
 
-    atomic_store(&r->readable, requests_check(&r->context, &ignored) == 0 && fence_may_answer(r, &ignored));
+    atomic_store(&r->readable, requests_check(&r->context, &ignored) == 0 && fence_may_answer(r, &ignored) &&
+                                   !fitness_disk_hangs(&r->fitness));
 }
 
 static bool is_read_only(enum command_op op)

@@ -10,10 +10,12 @@
 #include "base/object.h"
 #include "cluster/context/command_version.h"
 #include "cluster/context/context.h"
+#include "cluster/context/fitness.h"
 #include "cluster/context/handover.h"
 #include "cluster/context/sqlite_versions.h"
 #include "cluster/disk/capacity.h"
 #include "cluster/disk/compactor.h"
+#include "cluster/disk/disk_watch.h"
 #include "cluster/disk/drain.h"
 #include "cluster/disk/space.h"
 #include "cluster/disk/wal_flush.h"
@@ -54,6 +56,8 @@ struct replica {
     struct member_versions versions;
     uint8_t logged_version; /* the command version that was logged last */
     struct sqlite_versions sqlite_versions;
+    struct fitness fitness;
+    struct disk_watch disk_watch;
     struct confirmations confirmations;
     struct log_limit {
         uint64_t wanted, needed;

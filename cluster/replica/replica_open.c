@@ -648,11 +648,8 @@ static void configure_modules(struct replica *r)
         .heard = confirmations_heard,
     };
     divergence_init(&r->divergence);
-    r->capacity = (struct capacity){
-        .context = &r->context,
-        .space = &r->space,
-        .next_leader = membership_next_leader,
-    };
+    r->capacity = (struct capacity){.context = &r->context, .space = &r->space};
+    disk_watch_init(&r->disk_watch);
 }
 
 static int open_modules(struct replica *r, struct error *e)
@@ -706,6 +703,10 @@ static void link_modules(struct replica *r, struct env *env)
     r->context.sqlite_versions = &r->sqlite_versions;
     r->sqlite_versions =
         (struct sqlite_versions){.context = &r->context, .next_leader = membership_next_leader};
+    r->context.fitness = &r->fitness;
+    r->fitness = (struct fitness){.context = &r->context, .fitter_voter = membership_fitter_voter};
+    r->context.disk_watch = &r->disk_watch;
+    r->disk_watch = (struct disk_watch){.context = &r->context};
     r->context.confirmations = &r->confirmations;
     r->confirmations = (struct confirmations){.context = &r->context};
     r->context.divergence = &r->divergence;

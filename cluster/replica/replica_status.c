@@ -130,9 +130,12 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
         s->behind = "its database was rebuilt, and is older than before";
     }
     s->foreign_keys = store_foreign_keys(r->context.store) == KEYS_ON;
+    s->disk_hangs = fitness_disk_hangs(&r->fitness);
+    s->disk_slow = (r->fitness.own.reasons & UNFIT_DISK_SLOW) != 0;
+    disk_watch_describe(&r->disk_watch, s->disk_trouble);
     /* A node that receives a snapshot is not ready: the log cannot bring it up to date. */
     s->ready = s->leader != 0 && s->behind == NULL && at->term == s->term && !r->fence.raised &&
-               !r->divergence.suspect && !r->context.stopping &&
+               !r->divergence.suspect && !r->context.stopping && !s->disk_hangs &&
                strcmp(s->snapshot_transfer.role, "target") != 0;
     s->term_changes = r->role_log.term_changes;
     s->leader_changes = r->role_log.leader_changes;
@@ -226,6 +229,7 @@ void replica_metrics(struct replica *r, struct metrics *metrics)
     rpc_metrics(r->context.rpc, metrics);
     peers_metrics(r->context.peers, metrics);
     metrics_register(metrics, r->space.gauges, SPACE_GAUGES);
+    metrics_register(metrics, r->disk_watch.gauges, DISK_WATCH_GAUGES);
     metrics_register(metrics, r->repair.counters, REPAIR_COUNTERS);
     metrics_register(metrics, &r->sqlite_versions.gauge, 1);
     metrics_register(metrics, &r->clock.behind, 1);

@@ -3,6 +3,7 @@
 #define QUORATE_CLUSTER_REPLICA_REPLICA_STATUS_H
 
 #include "cluster/directory/members.h"
+#include "cluster/disk/disk_watch.h"
 #include "cluster/membership/policy.h"
 #include "cluster/replica/replica.h"
 #include "cluster/snapshot/takes.h"
@@ -58,6 +59,8 @@ struct replica_status {
     struct replica_dispute dispute;
     bool disk_full;                                /* true if it refuses writes while it leads */
     uint64_t disk_free, disk_needed, disk_ballast; /* bytes; UINT64_MAX free: no limit is known */
+    bool disk_hangs, disk_slow;                    /* see cluster/disk/disk_watch.h; a hang clears READY */
+    char disk_trouble[DISK_WATCH_TEXT_MAX];        /* says more about either; else "" */
     /* While recovering: how many entries of the log are lost, between which indexes (0: none), and the first
      * damage. */
     uint64_t log_lost, log_lost_first, log_lost_last;

@@ -7,6 +7,7 @@
 
 #include "base/object.h"
 #include "cluster/context/command_version.h"
+#include "cluster/context/fitness.h"
 #include "cluster/directory/members.h"
 #include "cluster/requests/large.h"
 #include "cluster/requests/split.h"
@@ -211,11 +212,21 @@ static void read_done(struct env_work *work)
     }
 }
 
+static bool send_to_leader(struct replica_request *q);
+
+static bool disk_hangs(const struct requests *rs)
+{
+    return fitness_disk_hangs(rs->context->fitness);
+}
+
 static void start_reading(struct replica_request *q)
 {
     struct requests *rs = q->owner;
     struct error why;
 
+    if (disk_hangs(rs) && send_to_leader(q)) {
+        return;
+    }
     list_remove(&q->link);
     list_push(&rs->under_way, &q->link);
     if (!may_answer(rs, &why)) {
@@ -318,14 +329,14 @@ static bool send_to_leader(struct replica_request *q)
     return sent;
 }
 
-/* Q is CATCHING_UP. If this node has lagged for long, sends Q to the leader. If that is not possible and the
- * disk is full, fails Q. */
+/* Q is CATCHING_UP. If this node has lagged for long, or its disk hangs, sends Q to the leader. If that is
+ * not possible and the disk is full, fails Q. */
 static void redirect_if_behind(struct replica_request *q)
 {
     const struct requests *rs = q->owner;
     struct error why;
 
-    if (behind_ms(rs) >= REQUESTS_BEHIND_MS && !send_to_leader(q) && waits_for_room(rs)) {
+    if ((behind_ms(rs) >= REQUESTS_BEHIND_MS || disk_hangs(rs)) && !send_to_leader(q) && waits_for_room(rs)) {
         error_set(&why, Q_BUSY,
                   "node %" PRIu64
                   " cannot apply the latest writes because its disk is full: free room there, ask "
@@ -366,13 +377,15 @@ void requests_advanced(struct requests *rs)
     }
 }
 
-/* Nothing was done for Q. It waits for a leader: an election is short, and the client does not notice it. */
+/* Nothing was done for Q. It waits for a leader: an election is short, and the client does not notice it. The
+ * time in which an unfit leader passes its log on does not count. */
 static void wait_for_leader(struct replica_request *q)
 {
     struct requests *rs = q->owner;
     uint64_t now = env_now_ms(rs->context->env);
 
-    if (q->seek_until_ms == 0) {
+    if (q->seek_until_ms == 0 ||
+        fitness_of(rs->context->fitness, consensus_leader(rs->context->consensus)) != 0) {
         q->seek_until_ms = now + 2 * (uint64_t)rs->context->config->election_ms;
     }
     if (now >= q->seek_until_ms) {
@@ -457,7 +470,7 @@ static void read_early(struct replica_request *q)
     struct error why;
 
     if (rs->count == 1 && !q->early.begun && q->format == NULL && !q->only_index && may_answer(rs, &why) &&
-        applied(rs) >= consensus_commit(rs->context->consensus)) {
+        applied(rs) >= consensus_commit(rs->context->consensus) && !disk_hangs(rs)) {
         q->early.begun = true;
         q->early.asking = q->phase;
         q->phase = REQUEST_READING;
@@ -892,6 +905,13 @@ static void on_classified(struct env_work *work)
     route(q);
 }
 
+/* To find out whether a request only reads, a node needs its database. A follower whose disk hangs leaves the
+ * whole request to the leader. */
+static bool can_classify(const struct requests *rs)
+{
+    return !disk_hangs(rs) || consensus_role(rs->context->consensus) == CONSENSUS_LEADER;
+}
+
 void requests_submit(struct requests *rs, struct replica_request *q)
 {
     bool was_deferring = rs->defers_answers; /* calls nest: a request in parts submits its parts */
@@ -924,7 +944,8 @@ void requests_submit(struct requests *rs, struct replica_request *q)
         finish_code(q, Q_INVALID, "a change of members is no client command");
     } else if ((q->decoded.flags & COMMAND_DRY) == 0 && vacuum_statement_works(&q->decoded)) {
         send_split(q);
-    } else if (q->decoded.op == COMMAND_SQL_REQUEST && (q->level != READ_STRONG || q->spill != NULL)) {
+    } else if (q->decoded.op == COMMAND_SQL_REQUEST && (q->level != READ_STRONG || q->spill != NULL) &&
+               can_classify(rs)) {
         q->phase = REQUEST_CLASSIFY;
         q->work = (struct env_work){.run = classify_on_thread, .done = on_classified, .thread = ENV_REQUEST};
         env_run(rs->context->env, &q->work);

@@ -7,7 +7,9 @@
 
 #include "base/object.h"
 #include "cluster/context/command_version.h"
+#include "cluster/context/fitness.h"
 #include "cluster/disk/capacity.h"
+#include "cluster/disk/disk_watch.h"
 #include "raft_glue/applier.h"
 #include "storage/execute/bounded.h"
 #include "storage/execute/idempotency.h"
@@ -51,6 +53,7 @@ struct trials_run {
     bool is_long; /* true if the run is one long trial */
     unsigned count;
     atomic_uint tried; /* set by the thread: how many commands it has tried */
+    uint64_t began_ms;
     uint64_t until_ms; /* after this time, the run counts as hanging */
     struct {
         struct trials_command *command; /* NULL if it was withdrawn */
@@ -381,6 +384,12 @@ static void explain_too_long(const struct trials *t, const struct trials_command
 {
     uint64_t minutes = 20 * c->allowed_ms / MINUTE_MS; /* ten times its timeout */
 
+    if (t->context->disk_watch->stalled_ms > t->run.began_ms) {
+        error_set(ret_why, Q_TIMEOUT,
+                  "the disk of node %" PRIu64 " did not answer in time: nothing was done, try again",
+                  t->context->id);
+        return;
+    }
     if (c->allowed_ms == t->context->config->write_time_max_ms) {
         error_set(ret_why, Q_SQL,
                   "this write takes more than %" PRIu64
@@ -433,6 +442,8 @@ static void trials_settle(struct trials *t, struct trials_command *c, const stru
         e = trial->why;
         if (trial->too_long) {
             explain_too_long(t, c, &e);
+        } else if (e.code == Q_NO_SPACE && capacity_hands_over(t->context->capacity)) {
+            error_set(&e, Q_NOT_LEADER, "the disk of this node is full, and another node is about to lead");
         }
         trials_fail(t, c, &e);
         return;
@@ -533,6 +544,7 @@ static void start_run(struct trials *t, struct list *waiting)
     assert(!run->on_thread);
     run->is_long = waiting == &t->waiting_long;
     run->count = 0;
+    run->began_ms = env_now_ms(t->context->env);
     run->until_ms = 0;
     run->rv = 0;
     atomic_store(&run->tried, 0);
@@ -564,15 +576,34 @@ static bool blocks_other_writes(const struct trials *t, unsigned at)
     return waits;
 }
 
+/* Ends the run for its commands, which go to the next leader. Callbacks may withdraw other commands. */
+static void leave_run(struct trials *t)
+{
+    for (unsigned i = 0; i < t->run.count; i++) {
+        struct trials_command *c = t->run.of[i].command;
+
+        if (c != NULL) {
+            t->run.of[i].command = NULL;
+            atomic_store(&t->run.of[i].ends, true);
+            trials_fail(t, c, ERROR_OF(Q_NOT_LEADER, "this node does not lead any more"));
+        }
+    }
+}
+
 /* A trial can hang in a single long instruction of SQLite, or while it is rolled back. Its caller gets a
- * definite refusal, so that the write is not tried on another node. */
+ * definite refusal, so that the write is not tried on another node. If the trial waits for the disk, the
+ * write is not to blame. */
 void trials_tick(struct trials *t)
 {
     struct trials_run *run = &t->run;
     struct error why;
+    bool leads = consensus_leads(t->context->consensus);
 
-    if (!run->on_thread || env_now_ms(t->context->env) < run->until_ms ||
-        !consensus_leads(t->context->consensus)) {
+    if (run->on_thread && !leads && fitness_disk_hangs(t->context->fitness)) {
+        leave_run(t);
+    }
+    if (!run->on_thread || env_now_ms(t->context->env) < run->until_ms || !leads ||
+        disk_watch_is_stalled(t->context->disk_watch)) {
         return;
     }
     unsigned at = atomic_load(&run->tried);

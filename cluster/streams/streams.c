@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "cluster/context/command_version.h"
+#include "cluster/context/fitness.h"
 #include "cluster/requests/requests.h"
 #include "cluster/streams/runner.h"
 #include "storage/command/result_spill.h"
@@ -296,7 +297,7 @@ void streams_submit(struct streams *s, struct stream_request *request)
 
 /* ---- deadlines ---- */
 
-static void abort_request(struct routed_request *q, const struct error *why)
+static void stop_waiting(struct routed_request *q)
 {
     if (q->state == FORWARDED) {
         rpc_withdraw(q->owner->context->rpc, &q->call);
@@ -305,7 +306,21 @@ static void abort_request(struct routed_request *q, const struct error *why)
         stream_server_leave(&q->waiter);
     }
     q->may_have_written = q->may_have_written || (q->state != SEEKING && may_write(q));
+}
+
+static void abort_request(struct routed_request *q, const struct error *why)
+{
+    stop_waiting(q);
     streams_fail(q, why);
+}
+
+/* True if Q runs here, on a disk that hangs, and another node leads by now. */
+static bool is_left_behind(const struct routed_request *q)
+{
+    const struct context *c = q->owner->context;
+    uint64_t leader = consensus_leader(c->consensus);
+
+    return q->state == SERVED && fitness_disk_hangs(c->fitness) && leader != 0 && leader != c->id;
 }
 
 /* Calls EACH for every request that waits for a leader. Callbacks may end other requests, and add new
@@ -333,6 +348,9 @@ static void tick(struct routed_request *q)
         abort_request(q, &late);
     } else if (q->state == SEEKING) {
         route(q);
+    } else if (is_left_behind(q)) {
+        stop_waiting(q); /* as a request from another node, which is repeated at the next leader */
+        wait_for_leader(q, &not_found);
     }
 }
 

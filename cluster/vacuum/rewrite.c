@@ -561,7 +561,7 @@ int rewrite_begin(struct rewrite *w, uint64_t run, struct error *e)
     w->tries = 0;
     w->measure_at_ms = w->since_ms + MEASURE_MS;
     snprintf(w->path, sizeof w->path, "%s-vacuum", c->database);
-    w->spare = capacity_spare_bytes(c->capacity, true);
+    w->spare = capacity_spare_for_vacuum(c->capacity);
     w->step = REWRITE_WAITING;
     metric_set(&w->metrics[G_RUNNING], 1);
     context_log(c, "vacuum_started");

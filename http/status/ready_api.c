@@ -13,6 +13,7 @@
 #define READY_NODE "[+]node ok"
 #define READY_ALL  READY_NODE "\n[+]leader ok\n[+]store ok\n[+]db ok"
 #define DISK_FULL  "\n[-]disk full: writes are refused unless the leader and a majority have room"
+#define DISK_SLOW  "\n[-]disk slow: this node leads only if no other voter can"
 #define DISPUTED   "\n[-]content disputed: another member has other content, see /status"
 
 /* A client that waits for this node to catch up: a linearizable read learns the index, then we wait until it
@@ -83,6 +84,8 @@ static bool put_trouble(const struct replica_status *status, char *text, size_t 
 
     if (status->removed) {
         snprintf(text, size, "[-]removed: this node is no member of the cluster any more");
+    } else if (status->disk_hangs) {
+        snprintf(text, size, "[-]disk hangs: %s", status->disk_trouble);
     } else if (status->log_damage[0] != 0) {
         snprintf(text, size,
                  "[-]log damaged: %" PRIu64 " entries between %" PRIu64 " and %" PRIu64
@@ -144,8 +147,8 @@ void ready_api_readyz(void *ctx, struct http_request *r)
         sync(api, r);
     } else {
         /* Ready all the same: it reads, votes and forwards, and a restart would help nobody. */
-        snprintf(text, sizeof text, READY_ALL "%s%s", status.disk_full ? DISK_FULL : "",
-                 status.dispute.open ? DISPUTED : "");
+        snprintf(text, sizeof text, READY_ALL "%s%s%s", status.disk_full ? DISK_FULL : "",
+                 status.disk_slow ? DISK_SLOW : "", status.dispute.open ? DISPUTED : "");
         http_respond_text(r, 200, text);
     }
 }

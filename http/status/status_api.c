@@ -105,6 +105,9 @@ static void put_disk(struct json *j, const struct replica_status *status)
 {
     js_put_object(j, "disk");
     js_put_bool(j, "full", status->disk_full);
+    js_put_bool(j, "hangs", status->disk_hangs);
+    js_put_bool(j, "slow", status->disk_slow);
+    js_put_string(j, "trouble", status->disk_trouble);
     put_finite(j, "free_bytes", status->disk_free);
     js_put_unsigned(j, "needed_bytes", status->disk_needed);
     js_put_unsigned(j, "ballast_bytes", status->disk_ballast);

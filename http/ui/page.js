@@ -167,7 +167,7 @@ function troublesOf(node, overview) {
     const q = node.report?.status.quorate, all = overview.nodes.map((n) => n.report?.status.quorate).filter(Boolean);
     if (!q) return node.reachable ? ["old"] : [];
     const isNewer = (other) => other.version.localeCompare(q.version, "en", { numeric: true }) > 0 || other.rules_wait_for_member === node.id;
-    return [q.disk.full && "full", q.applied < appliedBefore && "late", all.some(isNewer) && "old"].filter(Boolean);
+    return [q.disk.full && "full", q.disk.hangs && "hangs", q.disk.slow && "slow", q.applied < appliedBefore && "late", all.some(isNewer) && "old"].filter(Boolean);
 }
 
 /* ---- what is wrong, and what to do ---- */
@@ -195,6 +195,7 @@ function findingsOf(overview) {
         if (!q) continue;
         if (q.fenced) say("bad", `Node ${node.id} has wrong data and answers no requests: ${q.fence.reason}. It repairs itself from the others.`);
         if (q.disputed) say("bad", `Node ${node.id} and others have different data, and no majority can say which is right. Start the missing nodes.`);
+        if (q.disk.trouble) say(q.disk.hangs ? "bad" : "warn", `The disk of node ${node.id} ${q.disk.hangs ? "hangs" : "is slow"}: ${q.disk.trouble}.`);
         if (q.disk.full) say("bad", `The disk of node ${node.id} is full: ${bytes(q.disk.free_bytes)} free, ${bytes(q.disk.needed_bytes)} needed. Writes are refused while it leads.`);
         if (q.files_missing) say("bad", `Files of node ${node.id} were deleted or moved: it loses its data when it stops. Move them back, or replace the node.`);
         if (q.recovery) say("warn", `The log of node ${node.id} is damaged: ${q.recovery.lost} entries are being repaired.`);
@@ -325,7 +326,7 @@ function takeEvents(overview) {
 // The reason that explains most: what the old leader did or saw, then its silence.
 function causeOf(election, losses, all) {
     const before = (e) => e.time_ms <= election.time_ms && e.time_ms > election.time_ms - CAUSE_MS && e.node === election.replaces;
-    const acts = { stopping: "was stopped", transfer: "has a full disk", transfer_begun: "handed over", hand_over: "gives up its vote" };
+    const acts = { stopping: "was stopped", transfer: "has trouble with its disk or clock", transfer_begun: "handed over", hand_over: "gives up its vote" };
     const act = Object.keys(acts).find((name) => all.some((e) => before(e) && (e.event === name || e.evidence?.step === name)));
     if (act) return `node ${election.replaces} ${acts[act]}`;
     const loss = losses.find((e) => e.cause.startsWith("no message")) ?? losses.find((e) => e.node !== election.replaces) ?? losses[0];

@@ -25,7 +25,7 @@ static void flag(struct policy_member *m, char c)
     case '+': m->caught_up = true; break;
     case '*': m->changed = 0; break;
     case '#': m->agrees = false; break;
-    case '%': m->has_room = false; break;
+    case '%': m->unfit = 1; break;
     case '=': m->match = 0; break;
     default: fail_msg("flag %c", c);
     }
@@ -41,7 +41,7 @@ static void init(struct scene *c, const char *text)
         unsigned i = c->view.members_count++;
         struct policy_member *m = &c->members[i];
 
-        *m = (struct policy_member){.answers = true, .close = true, .agrees = true, .has_room = true};
+        *m = (struct policy_member){.answers = true, .close = true, .agrees = true};
         m->id = strtoull(text, (char **)&text, 10);
         m->role = (enum member_role)(strchr(roles, *text++) - roles);
         m->wanted = (enum member_state)(strchr(member_requests, *text++) - member_requests);

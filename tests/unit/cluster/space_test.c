@@ -159,6 +159,34 @@ TEST_CASE_WITH(a_full_leader_hands_over_to_a_member_that_has_room, set_up, tear_
     expect_shown(ask_get(&client.a, leader, "key"), "v1 x");
 }
 
+TEST_CASE_WITH(a_full_leader_fails_no_write, set_up, tear_down)
+{
+    start(3);
+    struct group_node *leader = cluster_leader();
+    expect_done(ask_sql(&client.a, leader, COMMAND_SQL_EXECUTE, "CREATE TABLE t (a)"));
+
+    limit(leader, 0);
+    for (unsigned i = 0; cluster_leader() == leader || i % 3 != 0; i++) {
+        expect_done(ask_sql(&client.a, &cluster.nodes[i % 3], COMMAND_SQL_EXECUTE, "UPDATE t SET a = 1"));
+        cluster_run_ms(5);
+    }
+
+    assert_true(full(leader));
+}
+
+TEST_CASE_WITH(a_leader_that_has_little_room_left_fails_no_write, set_up, tear_down)
+{
+    start(3);
+    struct group_node *leader = cluster_leader();
+    expect_done(ask_sql(&client.a, leader, COMMAND_SQL_EXECUTE, "CREATE TABLE t (a)"));
+
+    limit(leader, LOW + 80 * KIB);
+    cluster_run_ms(2100);
+
+    assert_false(full(leader));
+    expect_done(ask_sql(&client.a, leader, COMMAND_SQL_EXECUTE, "INSERT INTO t SELECT zeroblob(90000)"));
+}
+
 TEST_CASE_WITH(full_followers_stop_nobody_while_a_majority_has_room, set_up, tear_down)
 {
     start(3);
@@ -255,6 +283,21 @@ TEST_CASE_WITH(full_disks_take_deletes_as_long_as_there_is_room_for_them, set_up
     expect_sql("DROP TABLE t", Q_NO_SPACE);
     ask_delete("key");
     assert_int_equal(client.a.code, Q_NO_SPACE);
+}
+
+TEST_CASE_WITH(full_disks_take_the_deletes_of_stores, set_up, tear_down)
+{
+    start(1);
+    expect_sql("CALL queue.put('q', 'm'); CALL log.append('l', 'r')", Q_OK);
+    limit_all(LOW - 1);
+    CLUSTER_UNTIL(all_full_are(true));
+    cluster_run_ms(2100);
+
+    expect_sql("CALL queue.put('q', 'm')", Q_NO_SPACE);
+    expect_sql("CALL queue.drop('q'); CALL log.append('l', 'r')", Q_NO_SPACE);
+    expect_sql("CALL queue.dropped()", Q_NO_SPACE);
+    expect_sql("CALL queue.drop('q')", Q_OK);
+    expect_sql("CALL \"log.delete\"('l')", Q_OK);
 }
 
 /* DELETE with a condition writes each page that it changes; DROP TABLE only a list of them. */

@@ -2,7 +2,9 @@
 #include "cluster/requests/trials.h"
 
 #include "cluster/context/command_version.h"
+#include "cluster/context/fitness.h"
 #include "cluster/disk/capacity.h"
+#include "cluster/disk/disk_watch.h"
 #include "raft_glue/applier.h"
 #include "storage/execute/row_ids.h"
 #include "tests/unit/test.h"
@@ -54,7 +56,9 @@ static struct scene {
     struct write write[WRITES];
     uint64_t now_us;
     uint64_t room;
-    bool full;
+    bool full, hands_over;
+    struct fitness fitness;
+    struct disk_watch disk_watch;
     unsigned hangs;
     uint8_t next_version;
     struct store_position at;
@@ -169,6 +173,11 @@ uint64_t capacity_for_write(void *ctx, bool *ret_full)
     return scene.room;
 }
 
+bool capacity_hands_over(const struct capacity *c)
+{
+    return scene.hands_over;
+}
+
 const struct store_position *applier_position(const struct applier *a)
 {
     return &scene.at;
@@ -195,6 +204,8 @@ static int set_up(void **state)
                                      .consensus = &scene.consensus,
                                      .batcher = &scene.batcher,
                                      .store = &scene.store,
+                                     .fitness = &scene.fitness,
+                                     .disk_watch = &scene.disk_watch,
                                      .turn = &scene.turn};
     scene.turn.context = &scene.context;
     assert_int_equal(turn_open(&scene.turn, &e),
@@ -487,6 +498,47 @@ TEST_CASE_WITH(a_try_that_hangs_costs_the_leadership_only_when_another_write_wai
     scene.now_us += TRIALS_HANG_MS * 1000;
     trials_tick(scene.trials);
     assert_int_equal(scene.hangs, 1);
+}
+
+TEST_CASE_WITH(a_try_that_waits_for_the_disk_is_not_blamed_and_goes_to_the_next_leader, set_up, tear_down)
+{
+    push(0, "UPDATE t SET a = 1");
+    fire();
+    scene.disk_watch.late_looks = 1;
+    scene.now_us += (5000 + TRIALS_HANG_MS) * 1000;
+    trials_tick(scene.trials);
+    assert_int_equal(scene.write[0].answers, 0);
+
+    scene.fitness.own.reasons = UNFIT_DISK_HANGS;
+    scene.consensus.leads = false;
+    trials_tick(scene.trials);
+    assert_int_equal(scene.write[0].said.code, Q_NOT_LEADER);
+    finish_run();
+    assert_int_equal(scene.write[0].answers, 1);
+}
+
+TEST_CASE_WITH(a_try_that_the_disk_has_made_too_long_may_be_repeated, set_up, tear_down)
+{
+    push(0, "UPDATE t SET a = 1");
+    fire();
+    scene.now_us += 9990 * 1000;
+    scene.disk_watch.stalled_ms = scene.now_us / 1000;
+    scene.store.next = (struct trial){.end = TRIAL_REFUSED, .too_long = true};
+    finish_run();
+
+    assert_int_equal(scene.write[0].said.code, Q_TIMEOUT);
+    assert_non_null(strstr(scene.write[0].said.text, "disk"));
+}
+
+TEST_CASE_WITH(a_write_without_room_goes_to_the_leader_that_is_about_to_take_over, set_up, tear_down)
+{
+    scene.hands_over = true;
+    scene.store.next = (struct trial){.end = TRIAL_REFUSED, .why.code = Q_NO_SPACE};
+    push(0, "UPDATE t SET a = 1");
+    try_all();
+    finish_run(); /* with BATCH_SAVES */
+
+    assert_int_equal(scene.write[0].said.code, Q_NOT_LEADER);
 }
 
 TEST_CASE_WITH(who_leaves_while_it_is_tried_ends_the_try, set_up, tear_down)

@@ -1,0 +1,226 @@
+#include "cluster/context/fitness.h"
+
+#include <inttypes.h>
+
+#include "cluster/context/handover.h"
+#include "cluster/directory/members.h"
+#include "raft_glue/applier.h"
+
+enum {
+    FITNESS_FRAME_BYTES = 5,
+    /* Disks that hang on the same entry are found within this time, so none of them is taken for fit. */
+    HANG_SPREAD_MS = 500,
+    /* In election timeouts. */
+    LEADERLESS_ELECTIONS = 4, /* then an unfit node campaigns */
+    RETRY_ELECTIONS = 3,      /* between two transfers; one that fails takes one */
+
+    TAKES_NO_WRITES = UNFIT_DISK_HANGS | UNFIT_CLOCK,
+};
+
+/* The worst reason comes first. */
+static const struct reason_words {
+    enum unfit_reason reason;
+    const char *name, *text;
+} reason_words[] = {
+    {UNFIT_DISK_HANGS, "disk_hangs", "its disk hangs"},
+    {UNFIT_CLOCK, "clock", "its clock is far from that of the majority"},
+    {UNFIT_DISK_FULL, "disk_full", "its disk is full, or nearly so"},
+    {UNFIT_DISK_SLOW, "disk_slow", "its disk is far slower than the others"},
+    {0, "unfit", "it reports that it is unfit to lead"},
+};
+
+static const struct reason_words *words_for(unsigned reasons)
+{
+    const struct reason_words *words = reason_words;
+
+    while (words->reason != 0 && (reasons & words->reason) == 0) {
+        words++;
+    }
+    return words;
+}
+
+const char *fitness_explain(unsigned reasons)
+{
+    return words_for(reasons)->text;
+}
+
+/* ---- The other members ---- */
+
+/* Returns PEERS_MAX if no slot has that ID. */
+static unsigned fitness_slot(const struct fitness *f, uint64_t id)
+{
+    unsigned i = 0;
+
+    while (i < PEERS_MAX && f->members[i].id != id) {
+        i++;
+    }
+    return i;
+}
+
+const struct member_fitness *fitness_announced(const struct fitness *f, uint64_t id)
+{
+    unsigned i = fitness_slot(f, id);
+
+    return id != 0 && i < PEERS_MAX && peers_connected(f->context->peers, id) ? &f->members[i] : NULL;
+}
+
+unsigned fitness_of(const struct fitness *f, uint64_t id)
+{
+    const struct member_fitness *m = id == f->context->id ? &f->own : fitness_announced(f, id);
+
+    return m != NULL ? m->reasons : 0;
+}
+
+void fitness_up(struct fitness *f, uint64_t id)
+{
+    uint8_t body[FITNESS_FRAME_BYTES] = {(uint8_t)f->own.reasons};
+
+    put_le32(body + 1, f->own.disk_wait_ms);
+    context_send(f->context, id, PEERS_URGENT, FRAME_FITNESS, body, sizeof body);
+}
+
+void fitness_forget(struct fitness *f, uint64_t id)
+{
+    unsigned i = fitness_slot(f, id);
+
+    if (i < PEERS_MAX) {
+        f->members[i].id = 0;
+    }
+}
+
+int fitness_received(struct fitness *f, uint64_t from, const uint8_t *body, size_t n, struct error *e)
+{
+    unsigned i = fitness_slot(f, from);
+
+    if (n < FITNESS_FRAME_BYTES) {
+        return error_set(e, Q_CORRUPT, "a frame of %zu bytes about the fitness to lead is not understood", n);
+    }
+    if (i == PEERS_MAX) {
+        fitness_up(f, from); /* it has missed the changes since the connection came up */
+    }
+    for (unsigned k = 0; i == PEERS_MAX && k < PEERS_MAX; k++) {
+        i = members_find_active(f->context->members, f->members[k].id) == NULL ? k : i;
+    }
+    if (i < PEERS_MAX) {
+        f->members[i] = (struct member_fitness){from, body[0], get_le32(body + 1)};
+    }
+    return 0;
+}
+
+static void announce_change(struct fitness *f)
+{
+    for (unsigned i = 0; i < PEERS_MAX; i++) {
+        if (f->members[i].id != 0) {
+            fitness_up(f, f->members[i].id);
+        }
+    }
+}
+
+/* ---- This node ---- */
+
+static bool has_lasted(const struct fitness *f, uint64_t since_ms, unsigned elections)
+{
+    return env_now_ms(f->context->env) - since_ms >= elections * (uint64_t)f->context->config->election_ms;
+}
+
+static enum consensus_claim own_claim(const struct fitness *f)
+{
+    if (f->successor == 0) {
+        return CONSENSUS_MAY_LEAD;
+    }
+    if (consensus_role(f->context->consensus) == CONSENSUS_LEADER) {
+        return (f->own.reasons & TAKES_NO_WRITES) != 0 ? CONSENSUS_FOLLOWS_ONLY : CONSENSUS_MAY_LEAD;
+    }
+    return f->leaderless_ms != 0 && has_lasted(f, f->leaderless_ms, LEADERLESS_ELECTIONS)
+               ? CONSENSUS_REPLICATES_ONLY
+               : CONSENSUS_FOLLOWS_ONLY;
+}
+
+void fitness_limit_claim(struct fitness *f, enum consensus_claim limit)
+{
+    enum consensus_claim claim = own_claim(f);
+
+    f->limit = limit;
+    consensus_set_claim(f->context->consensus, claim > limit ? claim : limit);
+}
+
+static void find_successor(struct fitness *f)
+{
+    struct context *c = f->context;
+    bool waits_for_others =
+        f->own.reasons == UNFIT_DISK_HANGS && env_now_ms(c->env) - f->changed_ms < HANG_SPREAD_MS;
+
+    f->successor = f->own.reasons == 0 || waits_for_others || c->peers == NULL ? 0 : f->fitter_voter(c);
+    fitness_limit_claim(f, f->limit);
+}
+
+void fitness_set(struct fitness *f, enum unfit_reason reason, bool applies)
+{
+    if (((f->own.reasons & reason) != 0) == applies) {
+        return;
+    }
+    f->own.reasons ^= reason;
+    f->changed_ms = env_now_ms(f->context->env);
+    announce_change(f);
+    find_successor(f);
+}
+
+void fitness_set_disk_wait(struct fitness *f, uint32_t ms)
+{
+    if (ms != f->own.disk_wait_ms) {
+        f->own.disk_wait_ms = ms;
+        announce_change(f);
+    }
+}
+
+/* Open transactions get time to end. So do writes that wait for the room of the ballast: after a transfer,
+ * this node could not tell their outcome. */
+static bool may_transfer_now(const struct fitness *f)
+{
+    const struct context *c = f->context;
+    bool writes_wait = (applier_lacks_room(c->applier) || consensus_lacks_room(c->consensus)) &&
+                       env_now_ms(c->env) - f->changed_ms < HANDOVER_WAIT_MS;
+
+    return (f->own.reasons & TAKES_NO_WRITES) != 0 || (handover_may_begin(c) && !writes_wait);
+}
+
+static void leave_to_successor(struct fitness *f)
+{
+    struct context *c = f->context;
+    bool has_tried = f->transfer_term == consensus_term(c->consensus);
+    uint64_t to = f->successor;
+    struct error e;
+
+    if ((has_tried && !has_lasted(f, f->transfer_ms, RETRY_ELECTIONS)) || !may_transfer_now(f)) {
+        return;
+    }
+    /* A transfer needs the whole log on the successor, and a change of members is sent only when it is
+     * durable here. */
+    if (has_tried && fitness_disk_hangs(f) &&
+        consensus_durable(c->consensus) < consensus_last(c->consensus)) {
+        consensus_step_down(c->consensus);
+        return;
+    }
+    f->transfer_term = consensus_term(c->consensus);
+    f->transfer_ms = env_now_ms(c->env);
+    if (consensus_transfer(c->consensus, to, &e) == 0) {
+        context_log(c, "transfer to=%" PRIu64 " because=%s", to, words_for(f->own.reasons)->name);
+    } else if (e.code != Q_BUSY) {
+        context_log(c, "transfer_failed to=%" PRIu64 " error=\"%s\"", to, e.text);
+    }
+}
+
+void fitness_tick(struct fitness *f)
+{
+    const struct context *c = f->context;
+
+    if (consensus_leader(c->consensus) != 0) {
+        f->leaderless_ms = 0;
+    } else if (f->leaderless_ms == 0) {
+        f->leaderless_ms = env_now_ms(c->env);
+    }
+    find_successor(f);
+    if (f->successor != 0 && !c->stopping && consensus_role(c->consensus) == CONSENSUS_LEADER) {
+        leave_to_successor(f);
+    }
+}

@@ -1,0 +1,81 @@
+/* fitness: keeps leadership away from a node whose disk or clock is worse than that of another voter.
+ *
+ * Other modules find the reasons why this node is unfit to lead, and the node announces them. While a fitter
+ * voter answers:
+ *
+ *   - As a leader, the node transfers leadership to that voter. With a disk that hangs or a wrong clock, it
+ *     accepts no write meanwhile. Otherwise it first gives its open transactions time to end (handover.h).
+ *   - As a follower, it does not campaign. If no other node is elected, because this node has entries that
+ *     they lack, it campaigns, and transfers leadership when its log is replicated.
+ *
+ * Without a fitter voter it leads as usual. Leadership only moves to a lower sum of reasons, so it never
+ * moves in a circle.
+ *
+ * FRAME_FITNESS, little-endian: u8 reasons, u32 disk_wait_ms; further bytes are ignored. A node sends it on
+ * each new connection, and after each change to the members that have sent one. A member of an older release
+ * sends none, and counts as fit.
+ *
+ * Threads: loop only. */
+#ifndef QUORATE_CLUSTER_CONTEXT_FITNESS_H
+#define QUORATE_CLUSTER_CONTEXT_FITNESS_H
+
+#include "cluster/context/context.h"
+
+/* Bits. Of two sums, the higher one is worse. */
+enum unfit_reason {
+    UNFIT_DISK_SLOW = 1,
+    UNFIT_DISK_FULL = 2, /* or nearly so, while a majority has room */
+    UNFIT_CLOCK = 4,
+    UNFIT_DISK_HANGS = 8,
+};
+
+struct member_fitness {
+    uint64_t id; /* 0: a free slot */
+    unsigned reasons;
+    uint32_t disk_wait_ms; /* see cluster/disk/disk_watch.h */
+};
+
+/* The owner provides the memory, which starts zeroed, and sets the first two fields. */
+struct fitness {
+    struct context *context;
+    uint64_t (*fitter_voter)(void *ctx); /* the next leader, if it is fitter than this node; else 0 */
+
+    /* Read-only for other modules. */
+    struct member_fitness own;
+    uint64_t successor; /* the voter to which this node leaves leadership; 0: none */
+    /* Private. */
+    struct member_fitness members[PEERS_MAX];
+    enum consensus_claim limit;
+    uint64_t changed_ms;    /* when the reasons last changed */
+    uint64_t leaderless_ms; /* since when this node knows no leader; 0: it knows one */
+    uint64_t transfer_term; /* of the last transfer, which began at TRANSFER_MS */
+    uint64_t transfer_ms;
+};
+
+/* Sets or clears a reason of this node. */
+void fitness_set(struct fitness *f, enum unfit_reason reason, bool applies);
+void fitness_set_disk_wait(struct fitness *f, uint32_t ms);
+/* This node leads at most to the extent of LIMIT, however fit it is. */
+void fitness_limit_claim(struct fitness *f, enum consensus_claim limit);
+void fitness_tick(struct fitness *f); /* call about every 50 ms */
+
+/* The reasons of member ID, which may be this node. */
+unsigned fitness_of(const struct fitness *f, uint64_t id);
+/* What another member has announced; NULL if it has not, or is not connected. */
+const struct member_fitness *fitness_announced(const struct fitness *f, uint64_t id);
+/* The worst of REASONS, which is not 0, as the end of a sentence: "its disk hangs". */
+const char *fitness_explain(unsigned reasons);
+
+static inline bool fitness_disk_hangs(const struct fitness *f)
+{
+    return (f->own.reasons & UNFIT_DISK_HANGS) != 0;
+}
+
+/* Sends this node's state to member ID, whose connection has come up. */
+void fitness_up(struct fitness *f, uint64_t id);
+/* Call it for a new connection from member ID, which may have restarted. */
+void fitness_forget(struct fitness *f, uint64_t id);
+/* Handles a FRAME_FITNESS. Errors: Q_CORRUPT. */
+int fitness_received(struct fitness *f, uint64_t from, const uint8_t *body, size_t n, struct error *e);
+
+#endif

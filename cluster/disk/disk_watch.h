@@ -1,0 +1,57 @@
+/* disk_watch: finds out that this node's log or database hangs, or is far slower than those of the other
+ * voters, and makes the node unfit to lead (cluster/context/fitness.h). It judges single calls to the disk
+ * (base/disk_wait.h), never the time of an entry or of a checkpoint.
+ *
+ * The disk hangs while a call is late by 2.5 s.
+ *
+ * The disk wait of a node is the mean age of its oldest write to the log or the WAL over half a second; a
+ * moment without a write counts as 0. Writes of 120 ms without a pause give 60 ms. All nodes write the same
+ * entries, and announce their wait. A period is slow if the writes are late by 20 ms on average, and the wait
+ * is eight times that of a majority of the voters. The disk is slow after six such periods with several slow
+ * writes. That ends after 2 s of normal writes, or 15 s without a slow one.
+ *
+ * Threads: loop only. */
+#ifndef QUORATE_CLUSTER_DISK_DISK_WATCH_H
+#define QUORATE_CLUSTER_DISK_DISK_WATCH_H
+
+#include "base/disk_wait.h"
+#include "base/metrics.h"
+#include "cluster/context/context.h"
+
+enum { DISK_WATCH_GAUGES = 3, DISK_WATCH_TEXT_MAX = 96 };
+
+/* The owner provides the memory, which starts zeroed, and sets the first field. */
+struct disk_watch {
+    struct context *context;
+
+    /* Read-only for other modules. */
+    struct metric gauges[DISK_WATCH_GAUGES];
+    uint64_t stalled_ms; /* when a call was last seen to be late by a second; 0: never */
+    /* Private. */
+    uint64_t late_looks;   /* in a row, at which a call was late by a second */
+    struct disk_wait hang; /* the last look at a disk that hung */
+    uint64_t counted_us;   /* when a slow write was last counted */
+    struct {
+        uint64_t since_ms, durable;                /* at its beginning */
+        uint64_t looks, commit_us, commit_late_us; /* sums */
+    } period;
+    struct {
+        unsigned periods, writes;
+        bool has_missed;  /* true if the last period was not slow */
+        uint64_t applied; /* after its first period */
+    } streak;             /* of slow periods */
+    uint64_t slow_ms;     /* when a slow disk was last seen to be slow */
+    unsigned normal_periods;
+};
+
+void disk_watch_init(struct disk_watch *w);
+void disk_watch_tick(struct disk_watch *w); /* call about every 50 ms */
+/* True if a call is late by a second or more. */
+static inline bool disk_watch_is_stalled(const struct disk_watch *w)
+{
+    return w->late_looks > 0;
+}
+/* Why the disk counts as hanging or slow, for an operator; else "". */
+void disk_watch_describe(const struct disk_watch *w, char ret_text[DISK_WATCH_TEXT_MAX]);
+
+#endif

@@ -1,0 +1,63 @@
+/* disk_calls: the reads, writes and syncs of a node's log and database that are in progress, so that the loop
+ * can see a call that does not return. A call costs its thread a few stores, and no lock.
+ *
+ * The kernel does not tell how far a call has come. So a call is due when its bytes would be done at
+ * DISK_CALLS_BYTES_PER_SECOND; those of a sync are all that were written to its file since the last one. A
+ * call that begins during another one may have to wait for it, and is not due before that one.
+ *
+ * Threads: any, unless a function says otherwise. One thread at a time uses a struct disk_call. */
+#ifndef QUORATE_ENV_DISK_CALLS_H
+#define QUORATE_ENV_DISK_CALLS_H
+
+#include <pthread.h>
+#include <stdatomic.h>
+
+#include "base/disk_wait.h"
+#include "base/list.h"
+
+enum { DISK_CALLS_BYTES_PER_SECOND = 4 * 1024 * 1024, DISK_CALLS_PATH_MAX = 4096 };
+
+enum disk_file { DISK_OTHER /* not watched */, DISK_LOG, DISK_DATABASE, DISK_WAL, DISK_FILES };
+enum disk_verb { DISK_READ, DISK_WRITE, DISK_COMMIT /* a write for which a commit waits */, DISK_SYNC };
+
+struct disk_calls {
+    char dir[DISK_CALLS_PATH_MAX]; /* of the node; "": no file is watched */
+    _Atomic uint64_t looked_us;    /* time of the last disk_calls_look(); a read takes it for its beginning */
+    _Atomic uint64_t unsynced[DISK_FILES];
+    pthread_mutex_t lock; /* guards ALL */
+    struct list all;
+};
+
+/* The place for one call at a time. Private, but for FILE. */
+struct disk_call {
+    struct disk_calls *owner; /* NULL: its file is not watched */
+    struct list link;
+    enum disk_file file;
+    _Atomic uint64_t began_us; /* 0: no call is in progress */
+    _Atomic uint64_t bytes;
+    _Atomic enum disk_verb verb;
+    uint64_t seen_us, due_us; /* of disk_calls_look(): BEGAN_US as it was seen last, and when that is due */
+};
+
+void disk_calls_init(struct disk_calls *calls);
+void disk_calls_close(struct disk_calls *calls);
+/* Names the node's directory, which is copied. Call it before another thread opens a file. */
+void disk_calls_watch(struct disk_calls *calls, const char *dir);
+/* PATH begins with the directory as it was named. */
+enum disk_file disk_calls_file(const struct disk_calls *calls, const char *path);
+/* The same for an existing file of SQLite, which has resolved the symbolic links of its PATH. Blocking. */
+enum disk_file disk_calls_sqlite_file(const struct disk_calls *calls, const char *path);
+/* Loop only; call it about every 50 ms. */
+struct disk_wait disk_calls_look(struct disk_calls *calls);
+
+/* CALL is kept until disk_call_remove(). CALLS may be NULL if FILE is DISK_OTHER. */
+void disk_call_add(struct disk_call *call, struct disk_calls *calls, enum disk_file file);
+void disk_call_remove(struct disk_call *call); /* also ends it */
+void disk_call_begin(struct disk_call *call, enum disk_verb verb, uint64_t bytes);
+
+static inline void disk_call_end(struct disk_call *call)
+{
+    atomic_store_explicit(&call->began_us, 0, memory_order_relaxed);
+}
+
+#endif
