@@ -9,6 +9,7 @@
 #include "cluster/requests/request.h"
 #include "storage/command/result.h"
 #include "storage/command/statement_error.h"
+#include "storage/execute/audit.h"
 #include "storage/sql/own_tables.h"
 #include "storage/stores/procedures.h"
 #include "storage/stores/retention.h"
@@ -312,9 +313,19 @@ static struct outcome take_answer(struct jobs *j, const struct replica_answer *a
 
 /* ---- calls ---- */
 
+/* The log has no values of rows, so it gets no quoted text, and of "CODE: MESSAGE" from assert() only the
+ * code. stored_jobs has the whole error. */
 static void log_failure(const struct jobs *j, const struct job *job, const char *error)
 {
-    log_line(j->config->log, j->config->ctx, "job_failed procedure=%s error=\"%s\"", job->name, error);
+    size_t word = strcspn(error, ": ");
+    struct buf text = {.max = SIZE_MAX};
+
+    buf_printf(&text, error[word] == ':' ? "%.*s: ?" : "%.*s",
+               (int)(error[word] == ':' ? word : strlen(error)), error);
+    audit_hide_quoted(&text);
+    log_line(j->config->log, j->config->ctx, "job_failed procedure=%s error=\"%.*s\"", job->name,
+             (int)text.len, text.len > 0 ? (const char *)text.data : "");
+    buf_close(&text);
 }
 
 /* Pauses all jobs after a call. Time spent waiting for a majority, or in a stopped process, has delayed no

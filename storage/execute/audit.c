@@ -146,9 +146,7 @@ static void put_result(struct buf *out, struct cursor result)
     }
 }
 
-/* Replaces the quoted part of RESULT with a question mark. Errors quote values, which may contain further
- * quotes. */
-static void hide_quoted(struct buf *result)
+void audit_hide_quoted(struct buf *result)
 {
     size_t from = 0, to = result->len;
 
@@ -245,7 +243,7 @@ int audit_write(struct audit *a, const void *bytes, size_t n, const struct curso
     } else {
         put_description(&what, &command);
         put_result(&result, *answer);
-        hide_quoted(&result);
+        audit_hide_quoted(&result);
     }
     int rv = buf_check(&what, "the audit", e);
     if (rv == 0) {

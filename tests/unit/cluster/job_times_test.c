@@ -159,6 +159,22 @@ CLUSTER_TEST(a_call_that_fails_says_why_and_the_next_one_comes_at_the_next_time,
     expect("SELECT error IS NULL FROM stored_jobs", "rows 1");
 }
 
+CLUSTER_TEST(the_log_has_no_value_from_the_error_of_a_job, one_node)
+{
+    const char *line = "";
+    execute("CALL job.set('note', cron => '* * * * *')");
+    execute("UPDATE stored_procedures SET body = 'SELECT json_set(''{}'', ''Ada'', 1)'");
+    run_until(14, 30);
+    assert_int_equal(cluster_said(NULL, "job_failed", &line), 1);
+    assert_null(strstr(line, "Ada"));
+    execute("UPDATE stored_procedures SET body = 'SELECT assert(0, ''late'', ''Ada has not paid'')'");
+    run_until(15, 30);
+
+    expect("SELECT error FROM stored_jobs", "rows late: Ada has not paid");
+    assert_int_equal(cluster_said(NULL, "job_failed", &line), 2);
+    assert_non_null(strstr(line, "error=\"late: ?\""));
+}
+
 CLUSTER_TEST(a_time_at_which_nothing_is_ready_passes_without_a_call, one_node)
 {
     execute("CALL job.deploy('note.ready', 'SELECT unix_ms(''2023-11-14T22:14:30'')')");
