@@ -1,7 +1,6 @@
 #include "cli/backup/restore_table.h"
 
 #include <assert.h>
-#include <ctype.h>
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -17,7 +16,7 @@
 #include "storage/command/command.h"
 #include "storage/command/statement_error.h"
 #include "storage/command/utf8.h"
-#include "storage/stores/stores.h"
+#include "storage/stores/store_tables.h"
 
 /* The staging table of table T is _restore_RUN_T. Each run has its own, so two runs never mix their rows. */
 #define STAGING_PREFIX "_restore_"
@@ -30,7 +29,6 @@ enum {
     BATCH_MS = 60 * 1000,
     LONG_WRITE_MS = 3600 * 1000, /* of a write whose time grows with the table */
     MANY_ROWS = 100000,          /* copying or indexing them takes a second or more */
-    STORE_NAME_MAX = 64,
 };
 
 struct cluster_schema {
@@ -197,14 +195,16 @@ static bool is_reserved(const char *name)
            sqlite3_strnicmp(name, "sqlite_", sizeof "sqlite_" - 1) == 0;
 }
 
-static bool is_of_store(const char *name)
+/* NAME and SQL are those of a table in the file or in the cluster. */
+static int check_not_of_store(const char *name, const char *sql, struct error *e)
 {
-    char lower[STORE_NAME_MAX] = "";
-
-    for (size_t i = 0; name[i] != '\0' && i < sizeof lower - 1; i++) {
-        lower[i] = (char)tolower((unsigned char)name[i]);
+    if (store_tables_has_with_files(name, sql)) {
+        return error_set(e, Q_INVALID,
+                         "%s is a table of a built-in store, and must match the store's other tables: "
+                         "restore it under another name with --as NAME",
+                         name);
     }
-    return stores_has_name(lower);
+    return 0;
 }
 
 static int check_names(const char *table, const char *name, struct error *e)
@@ -222,12 +222,6 @@ static int check_names(const char *table, const char *name, struct error *e)
         return error_set(e, Q_INVALID, "--as %s: names that begin with quorate_ or sqlite_ are reserved",
                          name);
     }
-    if (is_of_store(name)) {
-        return error_set(e, Q_INVALID,
-                         "%s is a table of a built-in store, and must match the store's other tables: "
-                         "restore it under another name with --as NAME",
-                         name);
-    }
     return 0;
 }
 
@@ -235,6 +229,9 @@ static int check_free(const struct cluster_schema *schema, const char *name, boo
 {
     const json_t *object = find_object(schema, name, false);
 
+    if (object != NULL) {
+        TRY(check_not_of_store(object_text(object, OBJECT_NAME), object_text(object, OBJECT_SQL), e));
+    }
     if (object != NULL && strcmp(object_text(object, OBJECT_TYPE), "table") != 0) {
         return error_set(e, Q_CONFLICT, "%s %s exists in the cluster: drop it, or use --as with another name",
                          object_text(object, OBJECT_TYPE), name);
@@ -903,6 +900,9 @@ static int add_run(struct runs *all, const char *path, const char *table, struct
     }
     if (rv == 0) {
         rv = check_table(all->r, &all->cluster, table, e);
+    }
+    if (rv == 0 && !run->is_copy) {
+        rv = check_not_of_store(run->source.table->name, run->source.table->sql, e);
     }
     if (rv == 0 && *end == NULL) {
         *end = run;

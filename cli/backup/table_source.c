@@ -10,7 +10,7 @@
 #include "storage/sql/sql_bind.h"
 #include "storage/sqlite/connection.h"
 #include "storage/sqlite/statement.h"
-#include "storage/stores/stores.h"
+#include "storage/stores/store_tables.h"
 
 enum {
     LISTED_BYTES = 250, /* of names in an error */
@@ -21,7 +21,8 @@ enum {
 
 static bool is_listed(const struct schema_object *o)
 {
-    return (o->kind == SCHEMA_TABLE || o->kind == SCHEMA_VIRTUAL) && !stores_has_name(o->name);
+    return (o->kind == SCHEMA_TABLE || o->kind == SCHEMA_VIRTUAL) &&
+           !store_tables_has_with_files(o->name, o->sql);
 }
 
 static int refuse_unknown(const struct schema_list *l, const char *name, struct error *e)

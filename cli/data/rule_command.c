@@ -309,7 +309,7 @@ static int rule_forget(const struct args *a, struct client *client, struct error
 {
     bool purges = args_flag(a, "purge");
     json_t *root = NULL;
-    struct error later;
+    struct error later, unswept;
 
     if (purges && args_flag(a, "dry-run")) {
         error_set(e, Q_INVALID, "--purge has no --dry-run");
@@ -325,8 +325,15 @@ static int rule_forget(const struct args *a, struct client *client, struct error
         return OUTCOME_USAGE;
     }
     int rv = purges ? purge_check(a, client, e) : 0;
+    /* First, so that each backup from the index of the answer on is without the old pages. */
+    bool keeps_pages = purges && rv == 0 && file_store_sweep(client, &unswept) != 0;
     if (rv == 0) {
         rv = ask_to_forget(a, client, &root, e);
+    }
+    if (keeps_pages && json_object_get(root, "warning") != NULL) {
+        progress_note(
+            "warning: the old pages of the stored files stay for 10 minutes, so repeat the purge then: %s",
+            unswept.text);
     }
     if (has_rules(root) && !args_flag(a, "json")) {
         print_forgotten(a, root);

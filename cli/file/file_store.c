@@ -1,5 +1,6 @@
 #include "cli/file/file_store.h"
 
+#include "cli/common/clock.h"
 #include "cli/common/memory.h"
 #include "cli/common/progress.h"
 #include "cli/net/answer.h"
@@ -17,13 +18,29 @@ static int post(struct client *client, const char *target, json_t *body, bool re
     return answer_fetch(client, &request, ret_root, e);
 }
 
+static json_t *first_row(const json_t *root)
+{
+    return json_array_get(json_object_get(root, "rows"), 0);
+}
+
+/* True if a call has failed because a tool has dropped a table of the files, and left their procedures. */
+static bool lacks_table(int rv, const struct error *e)
+{
+    return rv != 0 && e->reason == REASON_NO_SUCH_TABLE;
+}
+
 int file_store_find(struct client *client, const char *name, struct error *e)
 {
     char target[200];
+    json_t *root = NULL;
 
     snprintf(target, sizeof target, "/v1/call/file.%s.read.head?level=linearizable", name);
-    int rv = post(client, target, json_pack("{s:i,s:i}", "version", 0, "tag", 0), true, NULL, e);
-    return rv == Q_NOT_FOUND ? error_set(e, Q_NOT_FOUND, "there is no file %s", name) : rv;
+    int rv = post(client, target, json_pack("{s:i,s:i}", "version", 0, "tag", 0), true, &root, e);
+    bool is_missing =
+        rv == Q_NOT_FOUND || lacks_table(rv, e) || (rv == 0 && answer_number(first_row(root), "format") == 0);
+
+    json_decref(root);
+    return is_missing ? error_set(e, Q_NOT_FOUND, "there is no file %s", name) : rv;
 }
 
 /* The text from FROM to END, with the values of {name} and {now}. */
@@ -42,37 +59,55 @@ static json_t *text_for(const char *name, const char *from, const char *end)
     return string;
 }
 
-int file_store_create(struct client *client, const char *name, bool *ret_is_new, struct error *e)
+/* Deploys the procedures of the file NAME, or if it is NULL those that all files share. */
+static int deploy(struct client *client, const char *name, struct error *e)
 {
-    const char *at = strstr(file_store_sql, heading);
-    int rv = file_store_find(client, name, e);
+    const char *own = name != NULL ? name : "";
+    json_t *procedures = json_array();
 
-    *ret_is_new = rv == Q_NOT_FOUND;
-    if (!*ret_is_new) {
-        return rv;
-    }
-    /* If this fails with status 200, the procedures do not compile. */
-    TRY(post(client, "/db/execute?transaction", json_pack("[o]", text_for("", file_store_sql, at)), false,
-             NULL, e));
-    json_t *own = json_array(), *shared = json_array();
-    for (const char *next; at != NULL; at = next) {
+    for (const char *at = strstr(file_store_sql, heading), *next; at != NULL; at = next) {
         const char *called = at + strlen(heading), *open = strchr(at, '('), *body = strchr(open, '\n');
 
         next = strstr(body, heading);
-        json_array_append_new(strncmp(called, "file.{name}.", 12) == 0 ? own : shared,
-                              json_pack("{s:o,s:o,s:o}", "name", text_for(name, called, open), "parameters",
-                                        text_for(name, open + 1, body - 1), "body",
-                                        text_for(name, body + 1, next != NULL ? next : strchr(body, '\0'))));
+        if ((strncmp(called, "file.{name}.", 12) == 0) == (name != NULL)) {
+            json_array_append_new(
+                procedures, json_pack("{s:o,s:o,s:o}", "name", text_for(own, called, open), "parameters",
+                                      text_for(own, open + 1, body - 1), "body",
+                                      text_for(own, body + 1, next != NULL ? next : strchr(body, '\0'))));
+        }
     }
-    rv = post(client, "/v1/procedures", shared, false, NULL, e);
-    if (rv == 0) {
-        rv = post(client, "/v1/call/file.create", json_pack("{s:s}", "name", name), false, NULL, e);
+    return post(client, "/v1/procedures", procedures, false, NULL, e);
+}
+
+/* Creates the tables that are missing, and deploys the shared procedures. */
+static int install(struct client *client, struct error *e)
+{
+    json_t *tables = text_for("", file_store_sql, strstr(file_store_sql, heading));
+
+    /* If this fails with status 200, the procedures do not compile. */
+    TRY(post(client, "/db/execute?transaction", json_pack("[o]", tables), false, NULL, e));
+    return deploy(client, NULL, e);
+}
+
+int file_store_create(struct client *client, const char *name, bool *ret_is_new, struct error *e)
+{
+    json_t *root = NULL;
+    int rv = file_store_find(client, name, e);
+
+    *ret_is_new = false;
+    if (rv != Q_NOT_FOUND) {
+        return rv;
     }
-    if (rv == 0) { /* last: with them the file can be found */
-        rv = post(client, "/v1/procedures", json_incref(own), false, NULL, e);
+    if (strcmp(name, "sweep") == 0) {
+        return error_set(e, Q_INVALID,
+                         "the name sweep is reserved: the permission call:file.sweep.* covers the procedures "
+                         "of all files");
     }
-    json_decref(own);
-    return rv;
+    TRY(install(client, e));
+    TRY(post(client, "/v1/call/file.create", json_pack("{s:s}", "name", name), false, &root, e));
+    *ret_is_new = answer_number(first_row(root), "version") == 0;
+    json_decref(root);
+    return deploy(client, name, e); /* last: with them the file can be found */
 }
 
 int file_store_list(struct client *client, json_t **ret_files, struct error *e)
@@ -80,7 +115,7 @@ int file_store_list(struct client *client, json_t **ret_files, struct error *e)
     json_t *root = NULL;
     int rv = post(client, "/v1/call/file.list?level=linearizable", json_object(), true, &root, e);
 
-    if (rv != 0 && rv != Q_NOT_FOUND) { /* else no file was ever created */
+    if (rv != 0 && rv != Q_NOT_FOUND && !lacks_table(rv, e)) { /* else there is no file */
         return rv;
     }
     *ret_files = rv == 0 ? json_incref(json_object_get(root, "rows")) : json_array();
@@ -106,12 +141,48 @@ int file_store_delete(struct client *client, const char *name, struct error *e)
         json_t *root = NULL;
 
         rv = post(client, "/v1/call/file.delete", json_pack("{s:s}", "name", name), false, &root, e);
-        more = answer_number(json_array_get(json_object_get(root, "rows"), 0), "more");
+        more = answer_number(first_row(root), "more");
+        if (pages == 0 && lacks_table(rv, e)) {
+            rv = install(client, e);
+            more = 1;
+        }
         json_decref(root);
         progress_step(&progress, pages, 0, 0);
     }
     progress_end(&progress);
     return rv == Q_NOT_FOUND ? error_set(e, Q_NOT_FOUND, "there is no file %s", name) : rv;
+}
+
+/* Deletes the old pages of NAME that were replaced before SINCE_MS, a time of clock_ms(). */
+static int sweep_file(struct client *client, const char *name, uint64_t since_ms, struct error *e)
+{
+    for (;;) {
+        json_int_t age = (json_int_t)(clock_ms() - since_ms);
+        json_t *root = NULL;
+
+        TRY(post(client, "/v1/call/file.sweep.count?level=linearizable",
+                 json_pack("{s:s,s:I}", "name", name, "age", age), true, &root, e));
+        json_int_t count = json_integer_value(json_object_iter_value(json_object_iter(first_row(root))));
+        json_decref(root);
+        if (count == 0) {
+            return 0;
+        }
+        TRY(post(client, "/v1/call/file.sweep", json_pack("{s:s,s:I}", "name", name, "age", age), false, NULL,
+                 e));
+    }
+}
+
+int file_store_sweep(struct client *client, struct error *e)
+{
+    uint64_t since_ms = clock_ms();
+    json_t *files = NULL;
+    int rv = file_store_list(client, &files, e);
+
+    for (size_t i = 0; rv == 0 && i < json_array_size(files); i++) {
+        rv = sweep_file(client, answer_text(json_array_get(files, i), "name"), since_ms, e);
+    }
+    json_decref(files);
+    return rv;
 }
 
 void file_store_warn(struct client *client, const char *what)

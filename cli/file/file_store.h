@@ -1,5 +1,5 @@
 /* file_store: creates, lists and deletes the files of clients/file/store.sql. Their tables and procedures are
- * ordinary ones, so the nodes need no code for them. */
+ * ordinary ones, which the nodes only hide and guard. */
 #ifndef QUORATE_CLI_FILE_FILE_STORE_H
 #define QUORATE_CLI_FILE_FILE_STORE_H
 
@@ -13,6 +13,9 @@ int file_store_create(struct client *client, const char *name, bool *ret_is_new,
 int file_store_list(struct client *client, json_t **ret_files, struct error *e);
 /* In many small writes. If it is interrupted, the file is unusable, and a second call ends the work. */
 int file_store_delete(struct client *client, const char *name, struct error *e);
+/* Deletes the old pages of all files, as of the start of this call. Transactions that began earlier may fail.
+ */
+int file_store_sweep(struct client *client, struct error *e);
 /* If the cluster has files, warns that WHAT does not reach their rows. */
 void file_store_warn(struct client *client, const char *what);
 

@@ -19,9 +19,10 @@
 #include "cli/sql/sql_result.h"
 #include "storage/command/statement_error.h"
 #include "storage/command/token.h"
+#include "storage/stores/store_tables.h"
 #include "storage/transfer/dump.h"
 
-enum { PATH_LONGEST = 4096, TARGET_LONGEST = 1000, ANSWER_LONGEST = 64 * 1024 };
+enum { PATH_LONGEST = 4096, TARGET_LONGEST = 1000, ANSWER_LONGEST = 64 * 1024, FILE_NAMES_MAX = 256 };
 
 static const struct args_option dump_options[] = {
     COMMAND_QUIET,
@@ -34,6 +35,7 @@ static const struct args_option dump_options[] = {
 static const struct args_option load_options[] = {
     COMMAND_QUIET,
     {"replace", .help = "replace the database even if it has tables"},
+    {"replace-files", .help = "as --replace, and also replace the files of quorate run by those in FILE"},
 };
 
 /* What every SQLite file begins with. */
@@ -212,12 +214,21 @@ static int open_source(const char *path, FILE **ret_from, uint64_t *ret_bytes, s
     return 0;
 }
 
-/* Tables and views, without those that the cluster keeps for itself. */
-static int count_tables(const struct args *a, int64_t *ret_count, struct error *e)
+static const json_t *first_value(const json_t *root, size_t statement)
+{
+    const json_t *result = json_array_get(json_object_get(root, "results"), statement);
+
+    return json_array_get(json_array_get(json_object_get(result, "values"), 0), 0);
+}
+
+/* Tables and views, without those that the cluster keeps for itself. RET_FILES: the first names of the stored
+ * files; "": none. */
+static int count_tables(const struct args *a, int64_t *ret_count, char ret_files[FILE_NAMES_MAX],
+                        struct error *e)
 {
     static const char body[] = "[\"SELECT count(*) FROM sqlite_schema WHERE type IN ('table', 'view') AND "
                                "name NOT LIKE 'sqlite\\\\_%' ESCAPE '\\\\' AND name NOT LIKE 'quorate\\\\_%' "
-                               "ESCAPE '\\\\'\"]";
+                               "ESCAPE '\\\\'\", \"" STORE_TABLES_FILES_SQL "\"]";
     struct client_request request = {.method = "POST",
                                      .target = "/db/query?level=linearizable",
                                      .body = body,
@@ -233,8 +244,9 @@ static int count_tables(const struct args *a, int64_t *ret_count, struct error *
     }
     client_free(client);
     if (rv == 0) {
-        const json_t *first = json_array_get(json_object_get(root, "results"), 0);
-        const json_t *count = json_array_get(json_array_get(json_object_get(first, "values"), 0), 0);
+        const json_t *count = first_value(root, 0), *files = first_value(root, 1);
+
+        snprintf(ret_files, FILE_NAMES_MAX, "%s", json_is_string(files) ? json_string_value(files) : "");
         *ret_count = json_integer_value(count);
         rv = json_is_integer(count)
                  ? 0
@@ -244,28 +256,40 @@ static int count_tables(const struct args *a, int64_t *ret_count, struct error *
     return rv;
 }
 
-/* What a file of the whole content would take the place of. */
+/* What a file of the whole content would take the place of. The nodes check for stored files too, but only at
+ * the end of the load, and only from command version 4 on. */
 static int check_content(const struct args *a, int64_t *ret_tables, struct error *e)
 {
-    int rv = count_tables(a, ret_tables, e);
+    char files[FILE_NAMES_MAX];
 
-    if (rv == 0 && *ret_tables > 0 && !args_flag(a, "replace")) {
-        rv = error_set(
+    TRY(count_tables(a, ret_tables, files, e));
+    if (args_flag(a, "replace-files")) {
+        return 0;
+    }
+    if (files[0] != '\0') {
+        return error_set(e, Q_CONFLICT,
+                         "the load would delete the stored files (%s): use --replace-files to replace them "
+                         "too, or quorate import FILE to add its tables",
+                         files);
+    }
+    if (*ret_tables > 0 && !args_flag(a, "replace")) {
+        return error_set(
             e, Q_CONFLICT,
             "the database has %" PRId64
             " table%s, and an SQLite file replaces all: use --replace to delete what is there, or quorate "
             "import FILE to add its tables",
             *ret_tables, *ret_tables == 1 ? "" : "s");
     }
-    return rv;
+    return 0;
 }
 
 static void print_load(const struct args *a, uint64_t bytes, int64_t before)
 {
     struct error ignored;
+    char files[FILE_NAMES_MAX];
     int64_t after;
 
-    if (before == 0 || count_tables(a, &after, &ignored) != 0) {
+    if (before == 0 || count_tables(a, &after, files, &ignored) != 0) {
         command_print_bytes(a, a->words[0], bytes);
     } else if (args_flag(a, "json")) {
         printf("{\"bytes\":%" PRIu64 ",\"tables_before\":%" PRId64 ",\"tables\":%" PRId64 "}\n", bytes,
@@ -380,7 +404,8 @@ static void add_advice(FILE *from, struct error *e)
 }
 
 /* Sends FROM and reads what SQLite says. TIMEOUT_MS 0: the node's own. */
-static int post(const struct args *a, FILE *from, uint64_t bytes, int64_t timeout_ms, struct error *e)
+static int post(const struct args *a, FILE *from, uint64_t bytes, int64_t timeout_ms, bool replaces_files,
+                struct error *e)
 {
     char target[TARGET_LONGEST] = "/db/load";
     struct transfer_config config;
@@ -388,7 +413,10 @@ static int post(const struct args *a, FILE *from, uint64_t bytes, int64_t timeou
     struct buf answer;
 
     if (timeout_ms != 0) {
-        snprintf(target, sizeof target, "/db/load?timeout=%" PRId64 "ms", timeout_ms);
+        snprintf(target, sizeof target, "/db/load?timeout=%" PRId64 "ms%s", timeout_ms,
+                 replaces_files ? "&replace_files" : "");
+    } else if (replaces_files) {
+        snprintf(target, sizeof target, "/db/load?replace_files");
     }
     buf_init(&answer, ANSWER_LONGEST);
     int rv = config_of(a, target, &endpoints, &config, e);
@@ -463,9 +491,11 @@ static int run_load(const struct args *a, struct error *e)
         rv = check_content(a, &before, e);
     } else if (rv == 0 && (rv = check_sql(a->words[0], head, e)) == 0) {
         command_warn_unused(a, "replace", "with SQL, which runs beside the tables that are there");
+        command_warn_unused(a, "replace-files", "with SQL, which runs beside the tables that are there");
     }
     if (rv == 0) {
-        rv = post(a, from, bytes, args_given(a, "timeout") ? args_number(a, "timeout") : 0, e);
+        rv = post(a, from, bytes, args_given(a, "timeout") ? args_number(a, "timeout") : 0,
+                  args_flag(a, "replace-files"), e);
     }
     fclose(from);
     if (rv == 0) {
@@ -483,9 +513,10 @@ const struct command copy_commands[] = {
      COMMAND_OPTIONS(dump_options), .words_min = 1, .run = run_dump},
     {"load", "FILE", "load an SQLite file in place of all tables, or run a file of SQL",
      "An SQLite file replaces all tables, on all nodes at the same moment; if that fails, the old\n"
-     "ones stay. Keys and values stay as they are. Any other file is SQL that runs as one\n"
-     "transaction. FILE - is standard input. SQL of up to 16 MiB must end within --timeout; other\n"
-     "files may take longer while they make progress.\n",
+     "ones stay. Keys and values stay as they are. If the cluster has files of quorate run, the\n"
+     "load needs --replace-files. Any other file is SQL that runs as one transaction. FILE - is\n"
+     "standard input. SQL of up to 16 MiB must end within --timeout; other files may take longer\n"
+     "while they make progress.\n",
      COMMAND_OPTIONS(load_options), .words_min = 1, .run = run_load},
     {.name = NULL},
 };
@@ -499,13 +530,13 @@ int import_sql(const struct args *a, FILE *from, uint64_t *ret_bytes, struct err
 
     if (ftello(from) == 0 && fstat(fileno(from), &st) == 0 && S_ISREG(st.st_mode) && st.st_size > 0) {
         *ret_bytes = (uint64_t)st.st_size;
-        return post(a, from, *ret_bytes, args_number(a, "timeout"), e);
+        return post(a, from, *ret_bytes, args_number(a, "timeout"), false, e);
     }
     int rv = keep(from, a->words[0], &file, ret_bytes, e);
     if (rv != 0) {
         return rv;
     }
-    rv = post(a, file, *ret_bytes, args_number(a, "timeout"), e);
+    rv = post(a, file, *ret_bytes, args_number(a, "timeout"), false, e);
     fclose(file);
     return rv;
 }
@@ -529,7 +560,7 @@ int import_sqlite(const struct args *a, const char *path, const char *tables,
     }
     *ret_bytes = (uint64_t)ftello(out.ctx);
     if (rv == 0) {
-        rv = post(a, out.ctx, *ret_bytes, args_number(a, "timeout"), e);
+        rv = post(a, out.ctx, *ret_bytes, args_number(a, "timeout"), false, e);
     }
     fclose(out.ctx);
     return rv;

@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "cli/common/memory.h"
+#include "cli/common/progress.h"
 #include "storage/transfer/file_rows.h"
 
 struct rows {
@@ -53,13 +54,27 @@ static int sqlite_records_list(const char *path, const char *format, const char 
     return buf_check(names, "the names", e);
 }
 
+/* A merge would mix the pages of two states of a stored file. */
+#define HAS_FILES "EXISTS(SELECT 1 FROM pragma_table_info('stored_files') WHERE name = 'cookie_tag')"
+
 int sqlite_records_list_tables(const char *path, struct buf *names, struct error *e)
 {
+    struct buf found = {.max = SIZE_MAX};
+    int rv = sqlite_records_list(path, "SELECT 'files' WHERE " HAS_FILES, NULL, &found, e);
+
+    if (found.len > 0) {
+        progress_note(
+            "the stored files are left out: use quorate file export --from, and quorate file import");
+    }
+    buf_close(&found);
+    TRY(rv);
     return sqlite_records_list(
         path,
         "WITH RECURSIVE own AS (SELECT name FROM pragma_table_list WHERE schema = 'main' AND type IN "
         "('table', 'virtual') AND name NOT GLOB 'sqlite_*' AND name NOT GLOB 'quorate_*' AND name NOT "
-        "IN ('_imports', '_import_files', '_import_rows')), refers AS MATERIALIZED (SELECT own.name AS "
+        "IN ('_imports', '_import_files', '_import_rows') AND NOT (name IN ('stored_files', "
+        "'stored_file_pages', 'stored_file_changes') AND " HAS_FILES
+        ")), refers AS MATERIALIZED (SELECT own.name AS "
         "child, k.\"table\" AS parent FROM own, pragma_foreign_key_list(own.name) AS k WHERE parent <> "
         "child COLLATE NOCASE), level(name, n) AS (SELECT name, 0 FROM own UNION SELECT child, n + 1 FROM "
         "level, refers WHERE parent = name COLLATE NOCASE AND n < (SELECT count(*) FROM refers)) SELECT "

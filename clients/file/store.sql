@@ -2,6 +2,8 @@
 -- `quorate file` creates these tables, and for each file its own procedures, with its name in place of {name}. Times are ms since 1970.
 -- {now} stands for now_ms(). A small commit uses neither that function, nor assert(), nor a loop: the leader would try it first (storage/execute/bounded.h).
 --
+-- storage/stores/store_tables.c knows the tables by their first columns, so that text never changes.
+--
 -- Each commit raises the version of its file by 1, and gives it a random tag. After a restore a version comes again, but its tag does not.
 -- A page of the state V is its row with the highest version up to V. Rows above the file's version are parts of a commit that has not ended.
 CREATE TABLE IF NOT EXISTS stored_files(
@@ -111,16 +113,20 @@ SELECT 1 AS more;
 WITH oldest AS (SELECT version, at FROM stored_file_changes WHERE name = :name AND version <= (SELECT version FROM stored_files WHERE name = :name)
   ORDER BY version, page LIMIT 400)
 SELECT max(min(count(*), ifnull((SELECT excess FROM stored_files WHERE name = :name), 0)),
-  count(*) FILTER (WHERE version < (SELECT ifnull(min(version), 9e18) FROM oldest WHERE at > now_ms() - :age))) FROM oldest;
+  count(*) FILTER (WHERE version < (SELECT ifnull(min(version), 1e19) FROM oldest WHERE at > now_ms() - :age))) FROM oldest;
 
 -- procedure file.sweep.ready(name=null, age=600000)
-SELECT due, name FROM (SELECT name, iif(parts > 0, iif(owner IS NULL, 0, until + :age),
-    (SELECT ifnull(c.at + :age, 0) FROM stored_file_changes c WHERE c.name = f.name ORDER BY c.version, page LIMIT 1)) AS due FROM stored_files f)
+-- A file is due only when a sweep would change it. Rows above its version stay while it has an owner.
+SELECT due, name FROM (SELECT name, CASE WHEN parts > 0 OR oldest > version THEN iif(owner IS NULL, 0, until + :age) WHEN oldest NOT NULL
+    THEN ifnull((SELECT c.at + :age FROM stored_file_changes c WHERE c.name = f.name AND c.version = f.oldest AND page = -1), 0) END AS due
+  FROM (SELECT *, (SELECT min(c.version) FROM stored_file_changes c WHERE c.name = s.name) AS oldest FROM stored_files s) f)
   WHERE due NOT NULL ORDER BY due LIMIT 1;
 
 -- procedure file.create(name)
-INSERT OR IGNORE INTO stored_files(name, format, tag, at) VALUES (:name, 1, 1 + abs(random() / 4), now_ms());
-SELECT assert(format <> 0, 'conflict', 'the file is half deleted: quorate file delete ends that') FROM stored_files WHERE name = :name;
+-- Pages without their file are left if a tool has dropped stored_files. They must not become pages of the new file.
+INSERT OR IGNORE INTO stored_files(name, format, tag, at) VALUES (:name, NOT EXISTS(SELECT 1 FROM stored_file_pages WHERE name = :name)
+  AND NOT EXISTS(SELECT 1 FROM stored_file_changes WHERE name = :name), 1 + abs(random() / 4), now_ms());
+SELECT assert(format <> 0, 'conflict', 'the file is half deleted: quorate file delete ends that'), version FROM stored_files WHERE name = :name;
 
 -- procedure file.list()
 SELECT name, size AS bytes, version AS commits, at AS changed_at,
@@ -128,6 +134,8 @@ SELECT name, size AS bytes, version AS commits, at AS changed_at,
 
 -- procedure file.delete(name)
 -- Fences the writer, leaves the readers no state, and deletes some pages. The last call deletes the file.
+INSERT OR IGNORE INTO stored_files(name, format, tag, at) SELECT :name, 0, -1, now_ms()
+  WHERE EXISTS(SELECT 1 FROM stored_file_pages WHERE name = :name) OR EXISTS(SELECT 1 FROM stored_file_changes WHERE name = :name);
 SELECT assert(EXISTS(SELECT 1 FROM stored_files WHERE name = :name), 'not_found', 'there is no file ' || :name);
 UPDATE stored_files SET format = 0, tag = -1, owner = NULL WHERE name = :name;
 DELETE FROM stored_file_changes WHERE name = :name AND (version, page) IN (SELECT version, page FROM stored_file_changes WHERE name = :name LIMIT 1000);

@@ -167,6 +167,11 @@ bool params_flag(const struct http_request *r, const char *name)
     return path_form_is_v1(r) ? is_on(text) : text != NULL;
 }
 
+bool params_replace_files(const struct http_request *r)
+{
+    return is_on(http_param(r, "replace_files"));
+}
+
 bool params_dry_run(const struct http_request *r)
 {
     return is_on(http_param(r, "dry_run")) || is_on(http_param(r, "dry-run"));

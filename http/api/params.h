@@ -15,6 +15,8 @@ int params_check(const struct http_request *r, struct error *e);
 bool params_flag(const struct http_request *r, const char *name);
 /* Whether nothing is to be done: off as under /v1/, and also spelled as on the command line. */
 bool params_dry_run(const struct http_request *r);
+/* As params_dry_run(), it is off with the values false, 0, no and off, on any route. */
+bool params_replace_files(const struct http_request *r);
 /* A duration such as 1m30s or 250ms, in milliseconds, rounded up; OTHERWISE if it is not there, or not more
  * than 0, which is how clients say that they set no limit. It must have passed params_check(). */
 uint64_t params_duration_ms(const struct http_request *r, const char *name, uint64_t otherwise);

@@ -8,6 +8,7 @@
 #include "http/api/exchange.h"
 #include "http/api/routes.h"
 #include "storage/stores/procedures.h"
+#include "storage/stores/store_tables.h"
 #include "stores/call_sql.h"
 #include "stores/json_input.h"
 
@@ -16,6 +17,9 @@ enum { RULES_MAX = 200, SUBJECT_MAX = 1000, FORMS_MAX = 3, FAILURE_MAX = 200 };
 /* Of each rule in turn: FINDING rows on a reader, some at a time, and CHANGING those, unless it is a dry run.
  * Then the same with each of the places. */
 enum forget_step { LISTING, FINDING, CHANGING };
+
+/* The statements of LISTING. */
+enum listing { LIST_RULES, LIST_SUBJECTS, LIST_FILES, LISTS };
 
 /* What has copies besides the tables of rules, in the order of the work: a deletion is a recorded change. */
 enum place { KEYS, MESSAGES, RESULTS, RECORDS, CHANGES, CHANGED_KEYS, ANSWERS, PLACES };
@@ -46,7 +50,7 @@ struct forget_exchange {
     /* A column without a type keeps 42, '42' and x'3432' apart: the subject as each of them, text first. */
     struct value form[FORMS_MAX];
     unsigned forms;
-    bool dry;
+    bool dry, has_files;
     struct forget_rule rule[RULES_MAX + PLACES]; /* COUNT rules, then the places */
     unsigned count, at;
     bool searches[PLACES];
@@ -128,6 +132,28 @@ static void take_stores(struct forget_exchange *f, struct cursor *body, uint32_t
     f->searches[CHANGED_KEYS] = f->searches[CHANGES] || f->searches[KEYS];
 }
 
+/* A statement fails if no rule or no file was ever made. */
+static int take_list(struct forget_exchange *f, enum listing list, const struct result_sql *item,
+                     struct cursor *body, struct error *e)
+{
+    if (item->item != RESULT_ROWS) {
+        return 0;
+    }
+    if (list == LIST_RULES) {
+        return take_names(f, body, e);
+    }
+    if (list == LIST_SUBJECTS) {
+        take_stores(f, body, item->columns);
+        return 0;
+    }
+    while (result_next_row(body)) {
+        struct value names = value_get(body);
+
+        f->has_files = names.type == VALUE_TEXT && cursor_left(&names.bytes) > 0;
+    }
+    return 0;
+}
+
 /* The columns of the one row of rule:NAME.ready. */
 enum { FOUND_AT, FOUND_KEYS, FOUND_FORGET, FOUND_POSITION, FOUND_MORE, FOUND };
 
@@ -188,9 +214,8 @@ static bool choose_rows(struct forget_exchange *f, const json_t *all)
     return good;
 }
 
-/* Ends the current rule after an error; the next rule follows. These errors are not failures: the table is
- * missing because no rule was ever made, the store of a place is unused, or the command version lacks its
- * procedure. */
+/* Ends the current rule after an error; the next rule follows. These errors are not failures: the store of a
+ * place is unused, or the command version lacks its procedure. */
 static void take_failure(struct forget_exchange *f, const struct cursor *why)
 {
     char *failed = f->rule[f->at].failed;
@@ -199,7 +224,7 @@ static void take_failure(struct forget_exchange *f, const struct cursor *why)
     statement_error(&e, *why);
     snprintf(failed, FAILURE_MAX, "%.*s", (int)cursor_left(why), (const char *)why->p);
     bool is_unused = e.reason == Q_NOT_FOUND || (f->step == FINDING && e.reason == REASON_NO_SUCH_TABLE);
-    if (f->step == LISTING || (f->at >= f->count && is_unused)) {
+    if (f->at >= f->count && is_unused) {
         failed[0] = '\0';
     }
     f->more = false;
@@ -216,7 +241,11 @@ static int render(struct exchange *x, const uint8_t *result, size_t n, struct er
 
     buf_clear(&x->body);
     f->more = f->more && f->step == CHANGING;
-    while (rv == 0 && result_next_item(&body, &item)) {
+    for (unsigned i = 0; rv == 0 && result_next_item(&body, &item); i++) {
+        if (f->step == LISTING) {
+            rv = take_list(f, (enum listing)i, &item, &body, e);
+            continue;
+        }
         if (item.item == RESULT_STATEMENT_ERROR) {
             take_failure(f, &item.text);
             json_array_clear(found);
@@ -224,10 +253,6 @@ static int render(struct exchange *x, const uint8_t *result, size_t n, struct er
         }
         if (item.item == RESULT_WRITE) {
             f->rule[f->at].rows += item.rows_affected;
-        } else if (item.item == RESULT_ROWS && f->step == LISTING && item.columns == 1) {
-            rv = take_names(f, &body, e);
-        } else if (item.item == RESULT_ROWS && f->step == LISTING) {
-            take_stores(f, &body, item.columns);
         } else if (item.item == RESULT_ROWS) {
             has_memory = take_found(f, &body, item.columns, found) && has_memory;
         }
@@ -344,6 +369,9 @@ static void forget_api_finish(struct exchange *x, const struct replica_answer *a
     }
     js_put_bool(j, "found", rows > 0);
     js_put_unsigned(j, "index", answer->index);
+    if (f->has_files) {
+        js_put_string(j, "warning", "forget does not reach the rows in files (quorate file list)");
+    }
     exchange_respond(x, failed ? 400 : 200);
 }
 
@@ -430,8 +458,9 @@ void forget_api_forget(void *ctx, struct http_request *r)
     f->x.finish = forget_api_finish;
     f->x.continues = continues;
     f->x.unkeyed = true; /* repeating it is harmless */
-    command_put_sql(&f->x.command, COMMAND_SQL_QUERY, 0, 2);
+    command_put_sql(&f->x.command, COMMAND_SQL_QUERY, 0, LISTS);
     command_put_statement(&f->x.command, rules, strlen(rules), 0);
     command_put_statement(&f->x.command, subjects, strlen(subjects), 0);
+    command_put_statement(&f->x.command, STORE_TABLES_FILES_SQL, strlen(STORE_TABLES_FILES_SQL), 0);
     exchange_submit(&f->x);
 }

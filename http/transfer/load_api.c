@@ -21,6 +21,7 @@
 #include "storage/command/transaction_control.h"
 #include "storage/functions/determinism.h"
 #include "storage/sql/own_tables.h"
+#include "storage/transfer/load.h"
 #include "storage/transfer/load_source.h"
 #include "storage/transfer/script_file.h"
 #include "storage/transfer/script_parts.h"
@@ -549,6 +550,12 @@ static void begin_check(struct load *r)
     r->load |= 1; /* 0 is none */
     deferred_on_close(&r->x, on_close);
     r->x.thread = ENV_SCAN;
+    if (r->kind == KIND_FILE && params_replace_files(r->x.http) &&
+        command_version_has(r->command_version, ABILITY_PROTECTED_FILES)) {
+        buf_put_u8(&r->stream,
+                   LOAD_FILES); /* a record without a body; reading the source checks the buffer */
+        buf_put_u32(&r->stream, 0);
+    }
     if (r->kind == KIND_FILE) {
         deferred_run(&r->x, open_file, source_used);
         return;

@@ -1,11 +1,12 @@
 /* load_api: POST /db/load, as rqlite's clients know it; and /boot, which takes an SQLite file alone, on a
  * cluster of one node.
  *
- * An SQLite file, of any size that the disk has room for, replaces all that is not the store's own. The
- * content changes in one entry of the log, so all readers of all nodes see all of the old content up to it
- * and all of the new one from it on; an error leaves the old one. While that entry is being applied, which
- * takes about as long as making the tables and indexes does, writes wait. The file is looked at, then its
- * stream (storage/transfer/load.h) is cut into pieces, a few of which are on their way at once:
+ * An SQLite file, of any size that the disk has room for, replaces all that is not the store's own. If that
+ * includes stored files, it needs the parameter replace_files. The content changes in one entry of the log,
+ * so all readers of all nodes see all of the old content up to it and all of the new one from it on; an error
+ * leaves the old one. While that entry is being applied, which takes about as long as making the tables and
+ * indexes does, writes wait. The file is looked at, then its stream (storage/transfer/load.h) is cut into
+ * pieces, a few of which are on their way at once:
  *
  *     CHECK -> BEGIN -> PIECES -> FINISH -> done
  *                  `------`---------`-> ABORT -> done, failed

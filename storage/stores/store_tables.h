@@ -9,6 +9,13 @@
 #include "base/buf.h"
 #include "storage/command/token.h"
 
+/* Selects the first names of the stored files as one text, which is empty if there is none. It does not
+ * compile if the table is missing, or is a client's. */
+#define STORE_TABLES_FILES_SQL                                                                               \
+    "SELECT ifnull(group_concat(iif(n > 3, '...', substr(name, 1, 64)), ', '), '') FROM (SELECT name, "      \
+    "row_number() OVER (ORDER BY name) AS n"                                                                 \
+    " FROM main.stored_files WHERE format <> 0 AND cookie_tag NOT NULL ORDER BY name LIMIT 4)"
+
 /* True if the table or view NAME, whose statement in sqlite_schema is SQL, belongs to a store of stores.h, or
  * is one of the database's own tables. SQL may be NULL. */
 bool store_tables_has(const char *name, const char *sql);

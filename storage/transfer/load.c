@@ -9,8 +9,9 @@
 #include "storage/sql/sql_bind.h"
 #include "storage/sqlite/foreign_keys.h"
 #include "storage/sqlite/statement.h"
+#include "storage/stores/store_tables.h"
 
-enum { RECORD_HEADER = 5, VALUES_MAX = 32767, STATE_ROW = -1, KEPT_ROW = -2 };
+enum { RECORD_HEADER = 5, VALUES_MAX = 32767, STATE_ROW = -1, KEPT_ROW = -2, FILE_NAMES_MAX = 256 };
 
 /* For a NULL from sqlite3_column_text(), of a column that always has a value. */
 static int out_of_memory(struct error *e)
@@ -479,6 +480,9 @@ static int run_row(struct stream *s, struct cursor *c, struct error *e)
 
 static int run_record(struct stream *s, uint8_t kind, struct cursor *c, struct error *e)
 {
+    if (kind == LOAD_FILES && !s->begun && cursor_left(c) == 0 && sql_can(s->w, ABILITY_PROTECTED_FILES)) {
+        return 0;
+    }
     if (s->ended || (kind != LOAD_HEADER && !s->begun)) {
         return malformed(e);
     }
@@ -837,6 +841,44 @@ static int drop_all(struct sql *w, struct error *e)
     return rv;
 }
 
+/* Sets RET_NAMES to the first names of the stored files; "" if there are none. */
+static int find_files(struct sql *w, char ret_names[FILE_NAMES_MAX], struct error *e)
+{
+    char definition[200];
+
+    ret_names[0] = '\0';
+    TRY(statement_ask_text(
+        w->db, "SELECT (SELECT sql FROM main.sqlite_schema WHERE type = 'table' AND name = 'stored_files')",
+        "reading the schema", definition, sizeof definition, e));
+    if (!store_tables_has_with_files("stored_files", definition)) {
+        return 0;
+    }
+    return statement_ask_text(w->db, STORE_TABLES_FILES_SQL, "listing the files", ret_names, FILE_NAMES_MAX,
+                              e);
+}
+
+/* The stored files are the databases of other programs, so only a stream that begins with FILES may delete
+ * them. */
+static int check_files(struct sql *w, struct error *e)
+{
+    char names[FILE_NAMES_MAX];
+    struct buf first = {.max = SIZE_MAX};
+    bool there = false;
+
+    TRY(find_files(w, names, e));
+    int rv = names[0] != '\0' ? read_row(w, KEPT_ROW, &first, &there, e) : 0;
+    bool may_delete = names[0] == '\0' || (first.len > 0 && first.data[0] == LOAD_FILES);
+
+    buf_close(&first);
+    if (rv != 0 || may_delete) {
+        return rv;
+    }
+    return error_set(e, Q_INVALID,
+                     "the load would delete the stored files (%s): nothing was changed. To replace them too, "
+                     "use the parameter replace_files, or quorate load --replace-files",
+                     names);
+}
+
 /* ---- steps ---- */
 
 static int check_foreign_keys(struct sql *w, struct error *e)
@@ -937,6 +979,9 @@ static int run_step(struct sql *w, const struct load_command *command, bool fore
         return put_piece(w, command->number, &command->bytes, e);
     }
     TRY(check_pieces(w, command->number, &staged, e));
+    if (command->step == LOAD_FINISH && sql_can(w, ABILITY_PROTECTED_FILES)) {
+        TRY(check_files(w, e));
+    }
     TRY(load_finish(w, command->step == LOAD_ADD, staged, foreign_keys, e));
     return make_table(w, command->load, true, e);
 }

@@ -6,17 +6,18 @@
  *     PIECE   stores a piece there; in any order, and possibly twice. From COMMAND_VERSION_1 on, its rows
  *             are written at once, to tables that no client sees
  *     FINISH  drops the old tables, indexes, views and triggers, and installs the new content, all in one
- *             entry. If that fails, nothing changes
- *     ADD     in place of FINISH, from COMMAND_VERSION_2 on: drops nothing, so the names must be new.
- *             sqlite_sequence keeps its rows, and a setting that is 0 in the HEADER keeps its value
- *     ABORT   discards the pieces
+ *             entry. If that fails, nothing changes. With ABILITY_PROTECTED_FILES it fails if the database
+ * has stored files, unless the stream begins with FILES ADD     in place of FINISH, from COMMAND_VERSION_2
+ * on: drops nothing, so the names must be new. sqlite_sequence keeps its rows, and a setting that is 0 in the
+ * HEADER keeps its value ABORT   discards the pieces
  *
  * So readers see either the whole old content or the whole new content. Every step may be sent again if its
  * outcome is unknown. The load that begins later wins: the next step of the earlier load fails with
  * Q_CONFLICT.
  *
  * The concatenated pieces are a stream of records. Each has u8 kind, u32 length, and that many bytes:
- *     HEADER  the first record: u8 version 1, u32 user_version, u32 application_id
+ *     FILES   empty; only before HEADER, from COMMAND_VERSION_4 on: FINISH may delete the stored files
+ *     HEADER  the first of the others: u8 version 1, u32 user_version, u32 application_id
  *     SCHEMA  text: one statement that begins with CREATE
  *     TABLE   blob name, u8 name of the rowid (0 none, 1 rowid, 2 _rowid_, 3 oid), u16 columns, for each a
  *             blob with its name. The table is emptied, and receives the rows that follow
@@ -44,7 +45,14 @@
 
 enum { LOAD_STREAM_VERSION = 1, LOAD_RECORD_MAX = DETERMINISM_LENGTH_MAX + 1024 * 1024 };
 
-enum load_record { LOAD_HEADER = 1, LOAD_SCHEMA = 2, LOAD_TABLE = 3, LOAD_ROW = 4, LOAD_END = 5 };
+enum load_record {
+    LOAD_HEADER = 1,
+    LOAD_SCHEMA = 2,
+    LOAD_TABLE = 3,
+    LOAD_ROW = 4,
+    LOAD_END = 5,
+    LOAD_FILES = 6
+};
 
 /* Runs a step of a COMMAND_LOAD, except the steps of parts.h, on the writer W. The caller sets and settles a
  * savepoint around it. As with sql_run(), the transaction may be lost on return. *RET_CHANGED is false if the

@@ -13,6 +13,7 @@ import quorate
 from quorate import endpoints, testing
 
 # A TestCase is one transaction.
+_KEPT_TABLES = {"stored_procedures", "stored_procedure_versions", "stored_jobs", "stored_job_times", "stored_rules", "stored_rule_status", "stored_rule_subjects"}
 _NODE_FLAGS = ("--transaction-timeout", "1h")
 
 
@@ -55,7 +56,7 @@ class DatabaseCreation(creation.DatabaseCreation):
             # With the condition on quorate_*, the list has the tables of the stores. Procedures, jobs and rules stay.
             listed = connection.execute(r"SELECT type, name FROM pragma_table_list WHERE schema = 'main' AND type != 'shadow' "
                                         r"AND name NOT LIKE 'sqlite\_%' ESCAPE '\' AND name NOT LIKE 'quorate\_%' ESCAPE '\'").fetchall()
-            objects = [(kind, table) for kind, table in listed if not table.startswith(("stored_procedure", "stored_job", "stored_rule"))]
+            objects = [(kind, table) for kind, table in listed if table not in _KEPT_TABLES]
             question = f'The test cluster for "{self.connection.alias}" has {len(objects)} tables and views. Type "yes" to delete them: '
             if objects and ask and input(question) != "yes":
                 self.log("Tests cancelled.")
