@@ -276,11 +276,29 @@ bool sqlite_versions_may_differ(const struct sqlite_versions *v)
     return !v->context->config->first_release && (any_differs(v, false) || s.reported <= s.all / 2);
 }
 
-/* Formats a version. The hash of the compile options distinguishes builds of the same version. */
+/* True if a connected member is known to have another architecture than this node. */
+static bool any_has_other_architecture(const struct sqlite_versions *v)
+{
+    for (unsigned i = 0; i < PEERS_MAX; i++) {
+        if (v->rows[i].heard && build_other_architecture(v->rows[i].build, v->own) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Formats a version. The architecture, or else the hash of the compile options, distinguishes builds of the
+ * same version. */
 static const char *name_of(const struct sqlite_versions *v, struct build_id build, char ret_name[NAME_BYTES])
 {
     int n = snprintf(ret_name, NAME_BYTES, "%u.%u", build.number / 1000, build.number % 1000);
+    const char *architecture =
+        build.options == v->own.options ? build_own_architecture() : build_other_architecture(build, v->own);
 
+    if (architecture != NULL && any_has_other_architecture(v)) {
+        snprintf(ret_name + n, NAME_BYTES - (size_t)n, " on %s", architecture);
+        return ret_name;
+    }
     for (unsigned i = 0; i < members_count(v->context->members); i++) {
         struct build_id other = version_of(v, members_at(v->context->members, i)->id).build;
 
@@ -334,6 +352,14 @@ bool sqlite_versions_block_bootstrap(const struct sqlite_versions *v, struct err
 
     if (!cluster_is_new(v) || !any_differs(v, true)) {
         return false;
+    }
+    if (any_has_other_architecture(v)) {
+        error_set(ret_why, Q_NO_LEADER,
+                  "leader not found: a new cluster does not begin on different architectures, where SQLite "
+                  "reads some decimals differently (%s): "
+                  "use processors of one architecture",
+                  list_members(v, true, list));
+        return true;
     }
     error_set(ret_why, Q_NO_LEADER,
               "leader not found: a new cluster does not begin with different versions of SQLite (%s): "
