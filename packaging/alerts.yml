@@ -53,10 +53,10 @@ groups:
         labels: {severity: info}
         annotations: {summary: "{{ $labels.instance }}{{ with $labels.database }}/{{ . }}{{ end }} has another version of SQLite than other nodes"}
       - alert: QuorateClockWrong
-        expr: quorate_clock_behind_seconds > 5
+        expr: quorate_clock_wrong == 1 or quorate_clock_behind_seconds > 5
         for: 1m
         labels: {severity: warning}
-        annotations: {summary: "The clock of {{ $labels.instance }}{{ with $labels.database }}/{{ . }}{{ end }} is behind that of the leader"}
+        annotations: {summary: "The clock of {{ $labels.instance }}{{ with $labels.database }}/{{ . }}{{ end }} differs from those of the other nodes"}
       - alert: QuorateFewFileDescriptors
         expr: process_open_fds{job=~"quorate.*"} / process_max_fds > 0.8
         for: 1m

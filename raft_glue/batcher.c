@@ -411,7 +411,7 @@ static void encode_batch(struct batcher *b, const struct store_position *positio
     struct batch batch = {
         .term = sent->term,
         .index = sent->index,
-        .time_ms = env_wall_ms(b->config.env),
+        .time_ms = b->config.time_ms != NULL ? b->config.time_ms(b->config.ctx) : env_wall_ms(b->config.env),
         .durable_index = consensus_floor(b->config.consensus),
         .digest_index = position->index,
         .command_version = position->command_version,

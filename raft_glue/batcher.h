@@ -67,6 +67,7 @@ struct batcher_config {
     /* Called only while disk space is short. Returns 0, or the error with which COMMAND is refused now. With
      * COMMAND NULL, returns an error if some commands may be refused. */
     int (*refuses)(void *ctx, const struct batcher_command *command, struct error *e);
+    uint64_t (*time_ms)(void *ctx); /* returns the Unix time of the next entry; NULL: env_wall_ms() */
     void *ctx;
 };
 

@@ -517,6 +517,10 @@ static void on_ready_queried(struct replica_request *request, const struct repli
     struct outcome found = take_answer(j, answer);
     struct job *job = j->running;
 
+    if (replica_clock_is_wrong(j->replica)) { /* a read uses the clock of this machine */
+        j->leads = false;
+        return;
+    }
     job->reports_more = found.has_more_column;
     job->is_scanning = found.more;
     job->position = found.position;
@@ -740,7 +744,7 @@ static void on_tick(struct replica_part *part)
 {
     struct jobs *j = CONTAINER_OF(part, struct jobs, part);
 
-    if (!role_of(j).accepts_writes ||
+    if (!role_of(j).accepts_writes || replica_clock_is_wrong(j->replica) ||
         !command_version_has(replica_next_command_version(j->replica), ABILITY_PROCEDURES)) {
         j->leads = false;
         rule_metrics_clear(&j->rule_metrics);

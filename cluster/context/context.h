@@ -23,6 +23,7 @@ enum frame_type {
     FRAME_COMMAND_VERSION = 10,
     FRAME_SQLITE = 12,
     FRAME_FITNESS = 13,
+    FRAME_CLOCK = 14,
 };
 
 struct context {
@@ -53,6 +54,7 @@ struct context {
     struct member_versions *versions;
     struct sqlite_versions *sqlite_versions;
     struct fitness *fitness;
+    struct clocks *clocks;
     struct disk_watch *disk_watch;
     struct confirmations *confirmations;
     struct divergence *divergence;

@@ -96,6 +96,11 @@ struct context *replica_context(struct replica *r)
 
 /* ---- events ---- */
 
+bool replica_clock_is_wrong(const struct replica *r)
+{
+    return clocks_is_wrong(&r->clocks);
+}
+
 uint8_t replica_next_command_version(const struct replica *r)
 {
     return command_version_next(&r->context);
@@ -299,6 +304,7 @@ static int dispatch_frame(struct replica *r, uint64_t from, uint8_t type, const 
     case FRAME_DIGEST: return divergence_received(&r->divergence, from, body, n, e);
     case FRAME_SPACE: return capacity_received(&r->capacity, from, body, n, e);
     case FRAME_FITNESS: return fitness_received(&r->fitness, from, body, n, e);
+    case FRAME_CLOCK: return clocks_received(&r->clocks, from, body, n, e);
     case FRAME_SNAPSHOT_QUESTION: return snapshot_sender_received(r->snapshot_sender, from, body, n, e);
     case FRAME_SNAPSHOT_ANSWER: return snapshot_receiver_received(r->installer.receiver, from, body, n, e);
     case FRAME_COMMAND_VERSION:
@@ -368,6 +374,7 @@ static void on_peer_up(void *ctx, uint64_t id)
         peers_send(r->context.peers, id, PEERS_URGENT, FRAME_COMMAND_VERSION, &r->versions.own, 1);
         sqlite_versions_up(&r->sqlite_versions, id);
         fitness_up(&r->fitness, id);
+        clocks_report(&r->clocks, id);
     }
     capacity_on_connected(&r->capacity, id);
     EACH_PART(r, connected, id);
@@ -647,6 +654,7 @@ void replica_on_tick(void *owner)
     rpc_tick(r->context.rpc, consensus_leader(r->context.consensus));
     capacity_tick(&r->capacity);
     disk_watch_tick(&r->disk_watch);
+    clocks_tick(&r->clocks);
     fitness_tick(&r->fitness);
     requests_tick(&r->requests);
     EACH_PART(r, tick);

@@ -150,6 +150,8 @@ void replica_role(struct replica *r, struct replica_role *ret_role);
 /* The command version (storage/command/batch.h) of an entry that is written now, as far as this node knows.
  */
 uint8_t replica_next_command_version(const struct replica *r);
+/* True if this node's clock is far from the majority's. Nothing may then be deleted by its age. */
+bool replica_clock_is_wrong(const struct replica *r);
 
 /* Registers all counters and histograms of the replica and of its parts. METRICS is kept. */
 void replica_metrics(struct replica *r, struct metrics *metrics);

@@ -8,6 +8,7 @@
 #include <stdatomic.h>
 
 #include "base/object.h"
+#include "cluster/context/clocks.h"
 #include "cluster/context/command_version.h"
 #include "cluster/context/context.h"
 #include "cluster/context/fitness.h"
@@ -57,6 +58,7 @@ struct replica {
     uint8_t logged_version; /* the command version that was logged last */
     struct sqlite_versions sqlite_versions;
     struct fitness fitness;
+    struct clocks clocks;
     struct disk_watch disk_watch;
     struct confirmations confirmations;
     struct log_limit {

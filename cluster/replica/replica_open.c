@@ -592,6 +592,11 @@ static int open_snapshots(struct replica *r, struct error *e)
     return snapshot_receiver_new(&r->context, &r->installer.receiver, e);
 }
 
+static uint64_t time_of_entry(void *ctx)
+{
+    return clocks_time_ms(&replica_of(ctx)->clocks);
+}
+
 static int open_batcher_and_applier(struct replica *r, struct error *e)
 {
     struct env *env = r->config.env;
@@ -604,6 +609,7 @@ static int open_batcher_and_applier(struct replica *r, struct error *e)
         .queue_commands = r->config.queue_commands,
         .grace_ms = r->config.election_ms / 2,
         .refuses = capacity_refuses,
+        .time_ms = time_of_entry,
         .ctx = r,
     };
     struct applier_config applier = {
@@ -703,6 +709,8 @@ static void link_modules(struct replica *r, struct env *env)
     r->context.sqlite_versions = &r->sqlite_versions;
     r->sqlite_versions =
         (struct sqlite_versions){.context = &r->context, .next_leader = membership_next_leader};
+    r->context.clocks = &r->clocks;
+    clocks_init(&r->clocks, &r->context);
     r->context.fitness = &r->fitness;
     r->fitness = (struct fitness){.context = &r->context, .fitter_voter = membership_fitter_voter};
     r->context.disk_watch = &r->disk_watch;

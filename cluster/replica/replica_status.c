@@ -232,6 +232,7 @@ void replica_metrics(struct replica *r, struct metrics *metrics)
     metrics_register(metrics, r->disk_watch.gauges, DISK_WATCH_GAUGES);
     metrics_register(metrics, r->repair.counters, REPAIR_COUNTERS);
     metrics_register(metrics, &r->sqlite_versions.gauge, 1);
+    metrics_register(metrics, &r->clocks.gauge, 1);
     metrics_register(metrics, &r->clock.behind, 1);
     metrics_register(metrics, &r->clock.delay, 1);
     metrics_register(metrics, r->context.snapshots->counters, SNAPSHOTS_COUNTERS);

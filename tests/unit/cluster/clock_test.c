@@ -1,5 +1,7 @@
-/* Clocks that differ: what a node tells of them. */
+/* Clocks that differ: what a node tells of them, and whose time counts. */
 #include "tests/unit/cluster/newcomers.h"
+
+#include "cluster/replica/replica_status.h"
 
 static int64_t behind_ms(const struct group_node *h)
 {
@@ -12,19 +14,128 @@ NEWCOMERS_TEST(a_clock_that_differs_from_the_leaders_is_told)
     struct group_node *leader = cluster_leader(), *follower = cluster_follower(0);
     assert_int_equal(cluster_said(follower, "clock_behind", NULL), 0);
 
-    sim_node_wall_jump(leader->machine, 3600 * 1000);
+    sim_node_wall_jump(leader->machine, 6000);
     put_key(leader);
     CLUSTER_UNTIL(members_settled());
     assert_true(cluster_said(follower, "clock_behind leader=", NULL) > 0);
-    assert_in_range(behind_ms(follower), 3500 * 1000, 3600 * 1000 + 1000);
+    assert_in_range(behind_ms(follower), 5000, 6000);
     assert_int_equal(cluster_said(leader, "clock_behind", NULL), 0);
     assert_int_equal(cluster_said(leader, "clock_went_back", NULL), 0);
 
-    sim_node_wall_jump(leader->machine, -3600 * 1000);
+    sim_node_wall_jump(leader->machine, -6000);
     put_key(leader);
     CLUSTER_UNTIL(members_settled());
     assert_true(cluster_said(follower, "clock_went_back", NULL) > 0);
     assert_in_range(behind_ms(follower), 0, 1000);
+}
+
+#define DAY_MS INT64_C(86400000)
+
+static void write_sql(struct group_node *node, const char *sql)
+{
+    expect_done(ask_sql(&client.a, node, COMMAND_SQL_EXECUTE, sql));
+    assert_null(strstr(client.a.shown, "error"));
+}
+
+/* A row and a key of today, which stay for a week. */
+static void start_with_data(unsigned nodes)
+{
+    newcomers_start(5, nodes);
+    CLUSTER_UNTIL(status_of(cluster_leader()).command_version == COMMAND_VERSION_MAX);
+    write_sql(cluster_leader(), "CREATE TABLE events(at INTEGER); INSERT INTO events VALUES (now_ms())");
+    write_sql(cluster_leader(), "CALL kv.put('n', 'k', 'v', ttl => '7d')");
+    write_sql(cluster_leader(),
+              "CALL rule.add('old', 'events', 'at', 'ms', '7d', confirm => 1, every => '10s')");
+}
+
+static void expect_rows_and_keys(const char *shown)
+{
+    cluster_run_ms(25000);
+    expect_shown(ask_sql(&client.a, cluster_leader(), COMMAND_SQL_QUERY,
+                         "SELECT (SELECT count(*) FROM events) + (SELECT count(*) FROM quorate_kv_expiry)"),
+                 shown);
+}
+
+/* The clock of NODE jumps, and a write follows before any tick. */
+static void expect_right_time_after_jump(struct group_node *node, int64_t ms)
+{
+    uint64_t before_ms = status_of(node).position.time_ms;
+
+    sim_node_wall_jump(node->machine, ms);
+    put_key(node);
+
+    assert_in_range(status_of(node).position.time_ms, before_ms, before_ms + 60000);
+}
+
+static void expect_leader_to_give_way(int64_t jump_ms)
+{
+    struct group_node *wrong = cluster_leader();
+
+    expect_right_time_after_jump(wrong, jump_ms);
+
+    CLUSTER_UNTIL(cluster_leader() != NULL && cluster_leader() != wrong);
+    expect_rows_and_keys("rows 2");
+    struct error refused = cluster_transfer(cluster_leader(), machine_id(wrong));
+    assert_says(refused.text, "clock");
+    assert_int_equal(cluster_said(wrong, "clock_wrong", NULL), 1);
+    assert_int_equal(cluster_said(NULL, "clock_wrong", NULL), 1);
+    assert_int_equal(cluster_said(cluster_leader(), "clock_behind", NULL), 0);
+
+    sim_node_wall_jump(wrong->machine, -jump_ms);
+    cluster_run_ms(1000);
+    assert_int_equal(cluster_transfer(cluster_leader(), machine_id(wrong)).code, Q_OK);
+}
+
+NEWCOMERS_TEST(a_leader_whose_clock_jumps_ahead_deletes_nothing_and_hands_over)
+{
+    start_with_data(3);
+    expect_leader_to_give_way(400 * DAY_MS);
+}
+
+NEWCOMERS_TEST(a_leader_whose_clock_jumps_back_hands_over)
+{
+    start_with_data(3);
+    expect_leader_to_give_way(-400 * DAY_MS);
+}
+
+/* Two nodes run, and know nothing of the clock of the third. */
+static void restart_two(void)
+{
+    for (unsigned i = 1; i <= 3; i++) {
+        machine_kill(machine(i));
+    }
+    machine_restart(machine(1));
+    machine_restart(machine(2));
+    CLUSTER_UNTIL(cluster_leader() != NULL);
+    put_key(cluster_leader());
+}
+
+NEWCOMERS_TEST(of_two_clocks_the_earlier_one_counts)
+{
+    start_with_data(3);
+    restart_two();
+    expect_leader_to_give_way(400 * DAY_MS);
+}
+
+NEWCOMERS_TEST(of_two_clocks_none_counts_that_is_far_before_the_log)
+{
+    start_with_data(3);
+    restart_two();
+    expect_leader_to_give_way(-400 * DAY_MS);
+}
+
+NEWCOMERS_TEST(clocks_that_jump_together_are_right)
+{
+    start_with_data(3);
+    struct group_node *leader = cluster_leader();
+
+    for (unsigned i = 1; i <= 3; i++) {
+        sim_node_wall_jump(machine(i)->machine, 400 * DAY_MS);
+    }
+
+    expect_rows_and_keys("rows 0");
+    assert_ptr_equal(cluster_leader(), leader);
+    assert_int_equal(cluster_said(NULL, "clock_wrong", NULL), 0);
 }
 
 NEWCOMERS_TEST(a_node_that_was_held_up_counts_for_how_long)
