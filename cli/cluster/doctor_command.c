@@ -64,6 +64,9 @@ static const struct {
                       "set the clock on that machine: timedatectl set-ntp true"},
     [DOCTOR_DISK_SPACE] = {"disk-space", "a node with a full disk refuses writes",
                            "delete other files, or shrink the database: quorate vacuum"},
+    [DOCTOR_DISK_WAIT] =
+        {"disk-wait", "the node leaves leadership to others, and writes wait for it if another node fails",
+         "look at that disk (iostat -x, dmesg); if it is failing, replace the machine: docs/run/machines.md"},
     [DOCTOR_DISK_SYNC] = {"disk-sync", "each write waits until a majority of disks has synced it",
                           "move dir to a local SSD"},
     [DOCTOR_OPEN_FILES] = {"open-files", "connections are refused when no file descriptor is left",
@@ -344,6 +347,10 @@ static void look_at_disk(const struct doctor_node *node, struct doctor *d)
     const json_t *disk = json_object_get(own(node), "disk");
     uint64_t free = answer_number(disk, "free_bytes");
 
+    if (answer_flag(disk, "hangs") || answer_flag(disk, "slow")) {
+        add(d, DOCTOR_DISK_WAIT, node->id, NULL, "has a %s: %s",
+            answer_flag(disk, "hangs") ? "disk that hangs" : "slow disk", answer_text(disk, "trouble"));
+    }
     if (answer_flag(disk, "full")) {
         add(d, DOCTOR_DISK_SPACE, node->id, NULL, "has a full disk: writes are refused while it leads");
     } else if (json_is_integer(json_object_get(disk, "free_bytes")) && free < FREE_BYTES) {

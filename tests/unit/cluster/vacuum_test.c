@@ -241,6 +241,18 @@ CLUSTER_TEST(without_room_for_the_new_file_nothing_happens_and_the_missing_bytes
     expect_shrunk(&vacuum(node)->nodes[0]);
 }
 
+CLUSTER_TEST(a_full_disk_whose_rows_are_deleted_is_vacuumed_in_its_reserve, set_up)
+{
+    struct group_node *node = &cluster.nodes[0];
+
+    start(1);
+    sim_disk_capacity(node->machine, sim_disk_used(sim_node_disk(node->machine)) + 4000000);
+    node->replica->space.low_bytes = 64000000;
+    CLUSTER_UNTIL(node->replica->space.full);
+
+    expect_shrunk(&vacuum(node)->nodes[0]);
+}
+
 CLUSTER_TEST(power_may_go_at_any_step, set_up)
 {
     struct group_node *node = &cluster.nodes[0];

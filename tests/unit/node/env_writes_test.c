@@ -1,6 +1,8 @@
 #include "tests/unit/node/world.h"
 
+#include <fcntl.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include "base/object.h"
 #include "env/env_disk.h"
@@ -103,6 +105,63 @@ static void assert_block(struct fixture *f, unsigned at, unsigned i)
     assert_int_equal(env_read(f->w.env, f->file, (uint64_t)at * ENV_BLOCK, got, sizeof got, &n, NULL), 0);
     assert_int_equal(n, ENV_BLOCK);
     assert_memory_equal(got, f->data + i * ENV_BLOCK, ENV_BLOCK);
+}
+
+/* A full pipe takes no write, as a disk that hangs. */
+TEST_CASE_OPENED(a_write_that_hangs_in_the_ring_is_late, struct fixture, f, open_fixture(f, false),
+                 close_fixture(f))
+{
+    char drained[ENV_BLOCK];
+    int ends[2];
+
+    if (strcmp(env_uv_disk(f->w.u)->writes_by, "io_uring") != 0) {
+        return;
+    }
+    make_file(f, 0);
+    assert_int_equal(pipe(ends), 0);
+    int bytes = fcntl(ends[1], F_SETPIPE_SZ, ENV_BLOCK);
+    assert_int_equal(write(ends[1], f->data, (size_t)bytes), bytes);
+    assert_int_equal(dup2(ends[1], f->file->fd), f->file->fd);
+
+    submit(f, 0, ENV_BLOCK, 0);
+    while (env_uv_disk_wait(f->w.u).commit_late_us == 0) {
+        usleep(1000);
+    }
+    assert_string_equal(env_uv_disk_wait(f->w.u).file, "log");
+
+    for (int i = 0; i < bytes / ENV_BLOCK; i++) {
+        assert_int_equal(read(ends[0], drained, sizeof drained), sizeof drained);
+    }
+    while (env_uv_disk_wait(f->w.u).late_us > 0) { /* although the loop has not taken the completion */
+        usleep(1000);
+    }
+    while (f->done == 0) {
+        uv_run(&f->w.loop, UV_RUN_ONCE);
+    }
+    close(ends[0]);
+    close(ends[1]);
+}
+
+TEST_CASE(a_sync_gets_time_for_its_bytes_and_so_do_the_calls_that_begin_meanwhile)
+{
+    static struct disk_calls calls;
+    struct disk_call sync, commit;
+
+    disk_calls_init(&calls);
+    disk_call_add(&sync, &calls, DISK_DATABASE);
+    disk_call_add(&commit, &calls, DISK_LOG);
+    disk_call_begin(&sync, DISK_WRITE, UINT64_C(3600) * DISK_CALLS_BYTES_PER_SECOND);
+    disk_call_begin(&sync, DISK_SYNC, 0);
+    disk_call_begin(&commit, DISK_COMMIT, 1);
+    usleep(2000);
+    assert_int_equal(disk_calls_look(&calls).late_us, 0);
+
+    disk_call_end(&sync);
+    assert_int_equal(disk_calls_look(&calls).late_us, 0);
+    disk_call_begin(&sync, DISK_SYNC, 0);
+    usleep(2000);
+    assert_string_equal(disk_calls_look(&calls).call, "sync");
+    disk_calls_close(&calls);
 }
 
 WRITES_TEST(the_back_end_is_told)
