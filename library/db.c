@@ -123,7 +123,7 @@ char *db_copy_message(struct quorate_db *db)
  * rollback of a BEGIN whose caller has left, cannot meet it. */
 static void renew_stream(struct quorate_db *db)
 {
-    db->stream = (struct stream){.settings = db->stream.settings};
+    db->stream = (struct stream){.settings = db->stream.settings, .begins = db->stream.begins};
     db->stream.settings.flags &= (uint16_t)~STREAM_DEFER_FOREIGN_KEYS;
     randombytes_buf(db->stream.id, sizeof db->stream.id);
     db->unknown = false;

@@ -351,10 +351,17 @@ static int repeat_commit(struct sql_stream *s, struct buf *result, struct error 
     return rv;
 }
 
-static void keep_setting(struct sql_stream *s, const struct cursor *sql)
+/* As in SQLite, a rollback undoes no PRAGMA but defer_foreign_keys, and foreign_keys changes only OUTSIDE of
+ * a transaction. */
+static void keep_setting(struct sql_stream *s, const struct cursor *sql, bool outside)
 {
+    struct step_setting setting;
     char *all;
 
+    if (!step_setting_of(*sql, &setting) ||
+        (!outside && (setting.flag & (STREAM_FOREIGN_KEYS_ON | STREAM_DEFER_FOREIGN_KEYS)) != 0)) {
+        return;
+    }
     done_or_end(asprintf(&all, "%s%.*s\n;", s->settings != NULL ? s->settings : "", (int)cursor_left(sql),
                          (const char *)sql->p) >= 0);
     free(s->settings);
@@ -396,8 +403,8 @@ static int run_sql_stream(struct sql_stream *s, const struct command_sql *statem
         sql_stream_drop(s);
         s->phase = SQL_FAILED;
     }
-    if (rv == 0 && outside && kind == SQL_SETTING && !reads) {
-        keep_setting(s, &statement->sql);
+    if (rv == 0 && kind == SQL_SETTING && !reads) {
+        keep_setting(s, &statement->sql, outside);
     }
     return rv;
 }

@@ -570,6 +570,16 @@ CONNECTED_TEST(a_bind_that_succeeds_clears_the_error_and_exec_counts_parameters_
     exec_ok(c->db, "SELECT ?, :a, :a, ?5, $x::y(z), @v, #w, $x::y(z), $x(?)");
 }
 
+CONNECTED_TEST(pragma_transactions_holds_after_a_rollback)
+{
+    exec_ok(c->db, "PRAGMA transactions = concurrent; BEGIN; " INSERT "; ROLLBACK");
+
+    struct quorate_stmt *s = prepare(c->db, "PRAGMA transactions");
+    assert_int_equal(quorate_step(s), QUORATE_DB_ROW);
+    assert_string_equal(quorate_column_text(s, 0), "concurrent");
+    quorate_finalize(s);
+}
+
 /* ---- lifetimes and misuse ---- */
 
 CONNECTED_TEST(statements_may_outlive_their_node_and_their_connection)
