@@ -404,9 +404,9 @@ static void explain_too_long(const struct trials *t, const struct trials_command
               "this write takes more than %" PRIu64
               " ms, half of its timeout, and applying it takes as long again: "
               "nothing was done. Write less at once, or give it a longer timeout: --timeout %" PRIu64
-              "m on the command line, ?timeout=%" PRIu64 "m in HTTP, quorate_limit_calls(%" PRIu64
-              ", NULL) in C",
-              c->allowed_ms, minutes, minutes, minutes * MINUTE_MS);
+              "m on the command line, ?timeout=%" PRIu64 "m in HTTP, connect(timeout=%" PRIu64
+              ") in Python, quorate_limit_calls(%" PRIu64 ", NULL) in C",
+              c->allowed_ms, minutes, minutes, minutes * MINUTE_MS / 1000, minutes * MINUTE_MS);
 }
 
 /* Answers a dry run with the result of its trial. */
