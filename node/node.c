@@ -33,6 +33,7 @@
 #include "http/api/admission.h"
 #include "http/server/server.h"
 #include "http/service.h"
+#include "http/status/health_api.h"
 #include "http/status/status_api.h"
 #include "node/call_limits.h"
 #include "node/caller_files.h"
@@ -432,6 +433,8 @@ static void node_report(void *ctx, uint64_t after, struct buf *to)
 
     if (after == LEADER_LATENCY_ASK) {
         metric_history_put_latencies(&node->metric_history, to);
+    } else if (health_api_is_question(after)) {
+        health_api_report(node->http, after, to);
     } else if (can_read_metrics(node)) {
         status_api_report(node->api, after, to);
     }

@@ -24,6 +24,7 @@ enum {
     TURN_MS = 100,
     RETRY_MS = 100,
     SILENCE_MS = 10000,
+    QUIET_MS = 1000,    /* without a chunk, until the node is asked whether it is alive */
     GIVE_UP_MS = 30000, /* of a node that gives chunks, if no other one can */
     TRIES = 4,
     TRY_AGAIN_MS = 1000,
@@ -53,7 +54,7 @@ struct copy {
     struct wire *wire;
     struct fetch fetch[FETCHES];
     uint32_t next; /* the first chunk that was not looked at yet */
-    uint64_t answered_ms, try_at_ms;
+    uint64_t answered_ms, try_at_ms, checked_ms;
     struct pace pace;
     struct progress progress;
     struct error failed; /* code Q_OK while it goes on */
@@ -191,6 +192,7 @@ static int backup_create_ask(const struct copy *c, const char *method, const cha
                                            .target = target,
                                            .policy = CLIENT_PROBE,
                                            .endpoint = c->url,
+                                           .has_spare = c->has_spare,
                                            .timeout_ms = timeout_ms};
     return client_call(c->config->client, &request, ret_response, e);
 }
@@ -407,6 +409,22 @@ static bool is_done(const struct copy *c)
     return !backup_find_missing(c->backup, c->next, &chunk);
 }
 
+/* A node that hangs is left early if another one can give the backup. */
+static void check_alive(struct copy *c)
+{
+    uint64_t now = clock_ms();
+    struct silence silence = {0};
+
+    if (!c->has_spare || now - c->answered_ms < QUIET_MS || now - c->checked_ms < QUIET_MS) {
+        return;
+    }
+    if (silence_node_hangs(&silence, c->url)) {
+        error_set(&c->failed, Q_UNKNOWN, "node %" PRIu64 " is lost: %s does not respond", c->id, c->url);
+    }
+    silence_close(&silence);
+    c->checked_ms = clock_ms();
+}
+
 /* Fetches what the backup lacks of the manifest, several chunks at once. One that comes damaged is asked for
  * again. Errors: Q_CORRUPT it stays so; Q_NOT_FOUND the node does not keep the snapshot any more;
  * Q_NO_LEADER, Q_UNKNOWN the node does not answer; as backup_put(). */
@@ -440,6 +458,7 @@ static int fetch_chunks(struct copy *c, struct error *e)
         if (rv == 0) {
             rv = wire_poll(c->wire, TURN_MS, e);
         }
+        check_alive(c);
         progress_show(&c->progress, clock_us());
     }
     progress_end(&c->progress);

@@ -79,14 +79,11 @@ static int call(const struct args *a, struct client *client, struct error *e)
     percent_add(&target, "/v1/call/", a->words[0]);
     buf_printf(&target, "?level=%s%s", args_text(a, "level"), args_flag(a, "dry-run") ? "&dry_run" : "");
     int64_t wait_ms = args_given(a, "wait") ? args_number(a, "wait") : 0;
-    if (wait_ms > 0) {
-        buf_printf(&target, "&wait=%" PRId64 "ms", wait_ms);
-    }
     const struct client_request request = {.method = "POST",
                                            .path = &target,
                                            .named = "the name",
                                            .json = parameters,
-                                           .timeout_ms = client->timeout_ms + (uint64_t)wait_ms,
+                                           .wait_ms = (uint64_t)wait_ms,
                                            .policy = CLIENT_KEYED,
                                            .key = args_text(a, "idempotency-key")};
     TRY(answer_fetch(client, &request, &root, e));

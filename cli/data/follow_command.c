@@ -11,7 +11,7 @@
 #include "cli/common/json_text.h"
 #include "cli/net/answer.h"
 
-enum { TARGET_MAX = 64 * 1024, WAIT_S = 20, AT_ONCE = 1000 };
+enum { TARGET_MAX = 64 * 1024, WAIT_MS = 20000, AT_ONCE = 1000 };
 
 static const struct args_option options[] = {
     {"enable", .help = "begin to record the changes of the table, or of the namespace"},
@@ -78,9 +78,6 @@ static int read_changes(struct follow *f, json_t **ret_root, struct error *e)
     buf_init(&target, TARGET_MAX);
     percent_add(&target, f->kind == TABLE && !f->latest ? "/v1/changes/" : kinds[f->kind].path, f->name);
     buf_printf(&target, "?max=%d", AT_ONCE);
-    if (waits) {
-        buf_printf(&target, "&wait=%ds", WAIT_S);
-    }
     if (f->latest) {
         buf_printf(&target, "&from=latest");
     } else if (f->from != 0) {
@@ -92,8 +89,7 @@ static int read_changes(struct follow *f, json_t **ret_root, struct error *e)
                                            .path = &target,
                                            .named = f->kind == TABLE ? "the name of the table" : "the name",
                                            .policy = CLIENT_REPEATABLE,
-                                           .timeout_ms = (uint64_t)args_number(f->args, "timeout") +
-                                                         (waits ? WAIT_S * 1000 : 0)};
+                                           .wait_ms = waits ? WAIT_MS : 0};
     int rv = answer_fetch(f->client, &request, ret_root, e);
     if (rv != 0 && error_reason(e) == REASON_GONE && error_number(e) != 0) {
         *ret_root = reset_of(e);

@@ -28,13 +28,13 @@ enum {
     MAJORITY_LOOK_MS = 500,     /* without a leader, until it is asked whether there can be one */
     MAJORITY_MISSING_MS = 2000, /* how long nodes have to come back */
     PROBE_MS = 500,
+    SECOND_OPINIONS = 3, /* at least: one endpoint may be a load balancer */
     QUESTION_MAX = 64,
     OUTCOME_BODY_MAX = 4096, /* an answer that says "unknown" is short */
     NOT_MODIFIED = 304,
     REDIRECTS_MAX = 4,
     WAIT_PIECE_MS =
         20000, /* of one request that waits: a connection through a proxy may end after a minute */
-    TARGET_MAX = 65536,
     MEMORY_MAX = 4 * 1024 * 1024, /* bytes of a large answer that need no file */
     PATIENT_MS = 3600 * 1000,
     SHOW_AFTER_MS = 2000,
@@ -76,13 +76,12 @@ int client_wait(struct client *c, const struct client_request *request, const ch
                 struct client_response *ret_response, struct error *e)
 {
     uint64_t until_ms = clock_ms() + wait_ms, left_ms = wait_ms;
-    char header[sizeof ret_response->etag + 20], target[TARGET_MAX];
+    char header[sizeof ret_response->etag + 20];
     int rv;
 
     snprintf(header, sizeof header, "If-None-Match: %s", tag);
     while (true) {
         struct client_request one = *request;
-        uint64_t piece_ms = left_ms < WAIT_PIECE_MS ? left_ms : WAIT_PIECE_MS;
 
         if (tag[0] != '\0') {
             unsigned n = 0;
@@ -92,12 +91,7 @@ int client_wait(struct client *c, const struct client_request *request, const ch
             }
             one.headers[n] = header;
         }
-        if (snprintf(target, sizeof target, "%s&wait=%" PRIu64 "ms", request->target, piece_ms) >=
-            (int)sizeof target) {
-            return error_set(e, Q_TOO_BIG, "the request is longer than %d bytes", TARGET_MAX);
-        }
-        one.target = target;
-        one.timeout_ms = (request->timeout_ms != 0 ? request->timeout_ms : c->timeout_ms) + piece_ms;
+        one.wait_ms = left_ms < WAIT_PIECE_MS ? left_ms : WAIT_PIECE_MS;
         rv = client_call(c, &one, ret_response, e);
         left_ms = until_ms > clock_ms() ? until_ms - clock_ms() : 0;
         if (rv != 0 || ret_response->status != NOT_MODIFIED || left_ms == 0) {
@@ -180,13 +174,14 @@ static long status_of(CURL *curl)
     return status == 403 ? 401 : status;
 }
 
-/* SECRET: with the credentials. */
-static struct curl_slist *make_headers(const struct client_request *request, bool secret)
+/* For a new attempt. SECRET: with the credentials. */
+static struct curl_slist *make_headers(struct client *c, const struct client_request *request, bool secret)
 {
     char key[IDEMPOTENCY_KEY_MAX + 32];
     /* Without "Expect:" curl asks for permission to send a large body, and waits for it. */
-    const char *lines[CLIENT_HEADERS_MAX + 5] = {"Expect:", "X-Requested-With: quorate"};
-    unsigned n = 2;
+    const char *lines[CLIENT_HEADERS_MAX + 6] = {"Expect:", "X-Requested-With: quorate",
+                                                 silence_name_attempt(&c->silence)};
+    unsigned n = 3;
     bool typed = false;
     struct curl_slist *list = NULL;
 
@@ -235,21 +230,29 @@ static void client_prepare(CURL *curl, const struct client_request *request, con
                      (long)(timeout_ms + (request->policy != CLIENT_PROBE ? LATE_MS : 0)));
     /* curl sends a request again, unasked, when a kept connection turns out to be closed. */
     curl_easy_setopt(curl, CURLOPT_FRESH_CONNECT, request->policy == CLIENT_ONCE ? 1L : 0L);
+    curl_easy_setopt(curl, CURLOPT_DNS_CACHE_TIMEOUT, 1L); /* a node may get a new address */
     curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_bytes);
     curl_easy_setopt(curl, CURLOPT_WRITEDATA, response);
 }
 
+/* The next request gets a new connection. */
+static void drop_connections(struct client *c)
+{
+    curl_easy_cleanup(c->curl);
+    c->curl = memory_or_end(curl_easy_init());
+}
+
 /* A short question to ENDPOINT, of which nothing else depends. NULL: no answer that is JSON. */
-static json_t *inquire(struct client *c, const char *endpoint, const char *target)
+static json_t *inquire(struct client *c, const char *endpoint, const char *target, uint64_t timeout_ms)
 {
     const struct client_request request = {.method = "GET", .policy = CLIENT_PROBE};
-    struct curl_slist *headers = make_headers(&request, true);
+    struct curl_slist *headers = make_headers(c, &request, true);
     char url[ENDPOINT_MAX + QUESTION_MAX];
     json_t *root = NULL;
     struct client_response response = {.body = {.max = CLIENT_BODY_MAX}};
 
     snprintf(url, sizeof url, "%s%s", endpoint, target);
-    client_prepare(c->curl, &request, url, headers, PROBE_MS, &response);
+    client_prepare(c->curl, &request, url, headers, timeout_ms, &response);
     if (curl_easy_perform(c->curl) == CURLE_OK) {
         c->answered = true;
         root = json_loadb((const char *)response.body.data, response.body.len, JSON_DECODE_ANY, NULL);
@@ -299,7 +302,8 @@ static bool has_choice(const struct client *c, const struct client_request *requ
 
 static bool is_patient(const struct client *c, const struct client_request *request)
 {
-    return c->patient && request->large && request->timeout_ms == 0 && only_reads(request);
+    return c->patient && request->large && request->timeout_ms == 0 && request->wait_ms == 0 &&
+           only_reads(request);
 }
 
 /* Nothing has left this machine for the node: the request cannot have been done. */
@@ -334,17 +338,20 @@ static CURLcode perform(struct client *c, const struct client_request *request, 
 {
     enum { SHARE = 4 };
     uint64_t brief_ms = timeout_ms / SHARE < SILENCE_BRIEF_MS ? timeout_ms / SHARE : SILENCE_BRIEF_MS;
-    bool patient = is_patient(c, request),
-         moves = request->policy == CLIENT_REPEATABLE && has_choice(c, request);
+    bool patient = is_patient(c, request), repeats = request->policy == CLIENT_REPEATABLE,
+         moves = request->has_spare || (repeats && has_choice(c, request));
 
-    if (moves) {
+    c->silence.stays = repeats && !moves && !patient;
+    if (moves || c->silence.stays) {
         c->silence.patience_ms = brief_ms;
-    } else if (patient) {
-        c->silence.patience_ms = timeout_ms;
     } else {
-        c->silence.patience_ms = 0;
+        c->silence.patience_ms = patient ? timeout_ms : 0;
     }
-    c->silence.stall_ms = patient ? c->timeout_ms : timeout_ms / 2;
+    if (c->silence.stays) {
+        c->silence.stall_ms = UINT64_MAX;
+    } else {
+        c->silence.stall_ms = patient ? c->timeout_ms : timeout_ms / 2;
+    }
     if (patient) {
         curl_easy_setopt(c->curl, CURLOPT_TIMEOUT_MS, (long)PATIENT_MS);
     }
@@ -366,12 +373,15 @@ static CURLcode perform(struct client *c, const struct client_request *request, 
 /* ENDPOINT and target, and how long the node may take. To be freed by the caller. */
 static char *make_url(const struct client_request *request, const char *endpoint, uint64_t timeout_ms)
 {
-    enum { PARAMETERS_MAX = 100, SHARE = 20 };
+    enum { PARAMETERS_MAX = 128, SHARE = 20 };
     size_t max = strlen(endpoint) + strlen(request->target) + PARAMETERS_MAX;
     uint64_t node_ms = timeout_ms - timeout_ms / SHARE;
     char *url = memory_or_end(malloc(max));
     int n = snprintf(url, max, "%s%s", endpoint, request->target);
 
+    if (request->wait_ms > 0) {
+        n += snprintf(url + n, max - (size_t)n, "&wait=%" PRIu64 "ms", request->wait_ms);
+    }
     if (request->policy != CLIENT_PROBE && !request->own_time) {
         n += snprintf(url + n, max - (size_t)n, "%ctimeout=%" PRIu64 "ms",
                       strchr(request->target, '?') != NULL ? '&' : '?', node_ms);
@@ -481,7 +491,7 @@ static bool is_member(struct client *c, const char *endpoint, const char *url)
     if (found) {
         return true;
     }
-    root = inquire(c, endpoint, "/v1/cluster/members");
+    root = inquire(c, endpoint, "/v1/cluster/members", PROBE_MS);
     json_array_foreach(json_object_get(root, "members"), i, one)
     {
         found = found || begins_at(url, json_string_value(json_object_get(one, "api_address")));
@@ -508,7 +518,7 @@ static CURLcode follow(struct client *c, const struct client_request *request, c
             free(to);
             return CURLE_UNSUPPORTED_PROTOCOL; /* as libcurl says it, see trust_set() */
         }
-        struct curl_slist *headers = make_headers(request, is_member(c, endpoint, to));
+        struct curl_slist *headers = make_headers(c, request, is_member(c, endpoint, to));
         client_prepare(c->curl, request, to, headers, timeout_ms, response);
         code = perform(c, request, timeout_ms);
         curl_slist_free_all(headers);
@@ -522,7 +532,7 @@ static int attempt(struct client *c, const struct client_request *request, const
                    uint64_t timeout_ms, struct client_response *response, uint64_t *ret_retry_after_ms,
                    struct error *e)
 {
-    struct curl_slist *headers = make_headers(request, true);
+    struct curl_slist *headers = make_headers(c, request, true);
     char *url = make_url(request, endpoint, timeout_ms);
     char reason[CURL_REASON_MAX];
     int rv = 0;
@@ -546,6 +556,9 @@ static int attempt(struct client *c, const struct client_request *request, const
 
         rv = error_set(e, nothing_sent(c->curl, code) ? Q_NO_LEADER : Q_UNKNOWN, "%s: %s", endpoint, reason);
         error_because(e, why, 0);
+    }
+    if (code == CURLE_ABORTED_BY_CALLBACK) {
+        drop_connections(c); /* what has silenced one may have silenced all */
     }
     c->code = code;
     curl_slist_free_all(headers);
@@ -653,9 +666,27 @@ static bool lacks_majority(const json_t *root, struct error *ret_why)
     return true;
 }
 
+/* Whether a node at some endpoint sees a majority. A node that is cut off from the others sees none. */
+static bool majority_is_elsewhere(struct client *c)
+{
+    bool found = false;
+    struct error ignored;
+
+    for (unsigned i = 1; !found && !is_cancelled(c) && (i <= c->endpoints.count || i <= SECOND_OPINIONS);
+         i++) {
+        drop_connections(c);
+        json_t *root =
+            inquire(c, c->endpoints.url[(c->current + i) % c->endpoints.count], "/status", CONNECT_MS);
+        found = json_object_get(root, "quorate") != NULL && !lacks_majority(root, &ignored);
+        json_decref(root);
+    }
+    return found;
+}
+
 /* Asks ENDPOINT, which at ASKED_MS knew no leader, whether there can be one. False: there cannot, for long
  * enough now that nobody should wait. */
-static bool may_find_leader(struct client *c, struct round *round, const char *endpoint, uint64_t asked_ms)
+static bool may_find_leader(struct client *c, const struct client_request *request, struct round *round,
+                            const char *endpoint, uint64_t asked_ms)
 {
     uint64_t now = clock_ms();
 
@@ -666,8 +697,9 @@ static bool may_find_leader(struct client *c, struct round *round, const char *e
     if (now < round->majority_ms) {
         return true;
     }
-    json_t *root = inquire(c, endpoint, "/status");
-    if (!lacks_majority(root, &round->missing)) {
+    json_t *root = inquire(c, endpoint, "/status", PROBE_MS);
+    if (!lacks_majority(root, &round->missing) || (now - round->leaderless_ms >= MAJORITY_MISSING_MS &&
+                                                   request->endpoint == NULL && majority_is_elsewhere(c))) {
         round->leaderless_ms = now;
         round->missing.code = Q_OK;
     }
@@ -788,7 +820,8 @@ static int call(struct client *c, const struct client_request *asked, struct cli
 {
     char key[CLIENT_KEY_MAX];
     struct client_request sent = *asked, *request = &sent;
-    uint64_t timeout_ms = request->timeout_ms != 0 ? request->timeout_ms : c->timeout_ms, now = clock_ms();
+    uint64_t timeout_ms = (request->timeout_ms != 0 ? request->timeout_ms : c->timeout_ms) + request->wait_ms;
+    uint64_t now = clock_ms(), wait_until_ms = now + request->wait_ms;
     struct client_response response = {0};
     struct round round = {.deadline_ms = now + timeout_ms, .pause_ms = PAUSE_FIRST_MS};
     struct error last = {.code = Q_OK};
@@ -804,6 +837,9 @@ static int call(struct client *c, const struct client_request *asked, struct cli
         response.status = 0;
         rv = client_settle(c, asked, endpoint, left, key, request, &last);
         left = clock_ms() - now > ATTEMPT_LEAST_MS ? time_left(&round, clock_ms()) : left;
+        if (request->wait_ms > 0) {
+            request->wait_ms = wait_until_ms > now ? wait_until_ms - now : 1;
+        }
         c->resent = false;
         if (rv == 0) {
             rv = attempt(c, request, endpoint, left, &response, &retry_after, &last);
@@ -825,9 +861,12 @@ static int call(struct client *c, const struct client_request *asked, struct cli
         if (response.status != 0) {
             round.reason = last;
         }
+        if (says_no_leader(&response) && c->endpoints.count == 1) {
+            drop_connections(c); /* a load balancer may choose another node for a new one */
+        }
         again = !is_cancelled(c) && request->policy != CLIENT_PROBE &&
                 (rv == Q_NO_LEADER || request->policy == CLIENT_REPEATABLE) &&
-                (!says_no_leader(&response) || may_find_leader(c, &round, endpoint, now)) &&
+                (!says_no_leader(&response) || may_find_leader(c, request, &round, endpoint, now)) &&
                 !nobody_there(c, request, &round) && client_go_on(c, request, &round, retry_after);
         now = clock_ms();
     }

@@ -21,7 +21,8 @@
  * "next": the next endpoint, after a pause that grows once all of them were tried, until the timeout. UNKNOWN
  * is an error that says so; it is also what a repeatable request ends with if the time runs out after an
  * attempt of unknown outcome. A request that reads has no outcome: it ends with Q_TIMEOUT or Q_NO_LEADER. If
- * so few voters answer that there can be no leader, the client gives up after two seconds. */
+ * so few voters answer that there can be no leader, and no endpoint says otherwise, the client gives up after
+ * two seconds. */
 #ifndef QUORATE_CLI_NET_CLIENT_H
 #define QUORATE_CLI_NET_CLIENT_H
 
@@ -80,7 +81,10 @@ struct client_request {
     bool large;           /* the answer may have any size: read it with client_response_file() */
     bool own_time;        /* timeout= means something else to this path, or is in TARGET already */
     const char *endpoint; /* only this one; NULL: any */
+    bool has_spare;       /* the caller can turn to another endpoint: a silent one is left early */
     uint64_t timeout_ms;  /* 0: the client's */
+    uint64_t
+        wait_ms; /* for a change, besides the timeout; a repetition waits for the rest. TARGET has a query */
 };
 
 struct client_response {

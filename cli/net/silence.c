@@ -1,6 +1,8 @@
 #include "cli/net/silence.h"
 
 #include <curl/curl.h>
+#include <inttypes.h>
+#include <sodium.h>
 #include <string.h>
 
 #include "base/object.h"
@@ -9,18 +11,36 @@
 #include "cli/net/trust.h"
 
 enum {
-    QUIET_MS = 900, /* until the first question; an idle libcurl calls back once a second */
-    AGAIN_MS = 2900 /* from an answer to the next question */
+    QUIET_MS = 900,  /* until the first question; an idle libcurl calls back once a second */
+    AGAIN_MS = 1900, /* from an answer to the next question */
+    DOUBLINGS_MAX = 4,
 };
 
 static struct endpoints were_silent;
 
+char *silence_name_attempt(struct silence *s)
+{
+    uint64_t attempt;
+
+    randombytes_buf(&attempt, sizeof attempt);
+    snprintf(s->header, sizeof s->header, "Quorate-Attempt: %015" PRIx64, attempt >> 4);
+    return s->header;
+}
+
+static void note_progress(struct silence *s, uint64_t bytes)
+{
+    s->bytes = bytes;
+    s->misses = 0;
+    s->moved_ms = clock_ms();
+    s->ask_ms = s->moved_ms + QUIET_MS;
+}
+
 void silence_begin(struct silence *s, void *curl)
 {
     s->request = curl;
-    s->bytes = 0;
-    s->moved_ms = clock_ms();
-    s->ask_ms = s->moved_ms + QUIET_MS;
+    s->losses = s->is_lost ? s->losses + (s->losses < DOUBLINGS_MAX) : 0;
+    s->is_lost = false;
+    note_progress(s, 0);
 }
 
 void silence_close(struct silence *s)
@@ -46,33 +66,53 @@ static void remember(const char *url)
     endpoints_add(&were_silent, endpoint, &ignored);
 }
 
-static size_t discard(char *p UNUSED, size_t size, size_t n, void *ctx UNUSED)
+static size_t on_finding(char *p, size_t size, size_t n, void *ret_is_missed)
 {
+    *(bool *)ret_is_missed = size * n == strlen("lost\n") && memcmp(p, "lost\n", size * n) == 0;
     return size * n;
 }
 
-/* Any status will do. The route needs no account. */
-static CURLcode silence_ask(struct silence *s, const char *url, uint64_t timeout_ms)
+/* Any status will do. The route needs no account. RET_IS_MISSED: no node has the attempt. */
+static CURLcode silence_ask(struct silence *s, const char *url, uint64_t timeout_ms, bool *ret_is_missed)
 {
-    char health[ENDPOINT_MAX + sizeof "/healthz"];
+    char health[ENDPOINT_MAX + sizeof "/healthz"], find[sizeof s->header + sizeof "Find-"];
+    struct curl_slist header = {.data = find};
 
+    *ret_is_missed = false;
     s->question = s->question != NULL ? s->question : memory_or_end(curl_easy_init());
     snprintf(health, sizeof health, "%.*s/healthz", endpoint_length(url), url);
+    snprintf(find, sizeof find, "Quorate-Find-%s", s->header + strlen("Quorate-"));
     curl_easy_setopt(s->question, CURLOPT_URL, health);
     trust_set(s->question, health);
+    curl_easy_setopt(s->question, CURLOPT_HTTPHEADER, s->header[0] != '\0' ? &header : NULL);
+    /* A kept connection may be silent, too, and the name may have a new address. */
+    curl_easy_setopt(s->question, CURLOPT_FORBID_REUSE, 1L);
+    curl_easy_setopt(s->question, CURLOPT_DNS_CACHE_TIMEOUT, 0L);
     curl_easy_setopt(s->question, CURLOPT_TIMEOUT_MS, (long)timeout_ms);
-    curl_easy_setopt(s->question, CURLOPT_WRITEFUNCTION, discard);
+    curl_easy_setopt(s->question, CURLOPT_WRITEFUNCTION, on_finding);
+    curl_easy_setopt(s->question, CURLOPT_WRITEDATA, ret_is_missed);
     return curl_easy_perform(s->question);
+}
+
+/* The node has answered the question. After one miss, the request or its answer may be on its way. The
+ * patience grows with each lost attempt: a proxy may only hold bytes back. */
+static bool take_finding(struct silence *s, bool is_missed)
+{
+    s->misses = is_missed ? s->misses + 1 : 0;
+    s->ask_ms = clock_ms() + (is_missed ? QUIET_MS : AGAIN_MS);
+    s->is_lost = s->misses > 1U << s->losses;
+    return s->is_lost;
 }
 
 bool silence_lasts(struct silence *s, uint64_t sent, uint64_t received)
 {
-    uint64_t now = clock_ms(), until_ms = s->ask_ms + s->patience_ms;
+    uint64_t now = clock_ms(), until_ms = s->ask_ms + s->patience_ms,
+             question_ms = s->patience_ms < SILENCE_BRIEF_MS ? s->patience_ms + 1 : SILENCE_BRIEF_MS;
     char *url = NULL;
+    bool is_missed;
 
     if (sent + received != s->bytes) {
-        silence_begin(s, s->request);
-        s->bytes = sent + received;
+        note_progress(s, sent + received);
         return false;
     }
     curl_easy_getinfo(s->request, CURLINFO_EFFECTIVE_URL, &url); /* behind a redirect it is another node */
@@ -80,22 +120,21 @@ bool silence_lasts(struct silence *s, uint64_t sent, uint64_t received)
         return false;
     }
     bool stalled = received > 0 && now - s->moved_ms >= s->stall_ms;
-    bool last = now + SILENCE_BRIEF_MS >= until_ms;
-    if (!stalled &&
-        silence_ask(s, url, s->patience_ms < SILENCE_BRIEF_MS ? s->patience_ms + 1 : SILENCE_BRIEF_MS) ==
-            CURLE_OK) {
-        s->ask_ms = clock_ms() + AGAIN_MS;
-        return false;
+    bool last = !s->stays && now + SILENCE_BRIEF_MS >= until_ms;
+    if (!stalled && silence_ask(s, url, question_ms, &is_missed) == CURLE_OK) {
+        return take_finding(s, is_missed);
     }
     if (stalled || last) {
         remember(url);
+    } else if (s->stays) {
+        s->ask_ms = clock_ms() + QUIET_MS;
     }
     return stalled || last;
 }
 
 bool silence_node_hangs(struct silence *s, const char *url)
 {
-    bool silent = silence_ask(s, url, SILENCE_BRIEF_MS) == CURLE_OPERATION_TIMEDOUT;
+    bool ignored, silent = silence_ask(s, url, SILENCE_BRIEF_MS, &ignored) == CURLE_OPERATION_TIMEDOUT;
 
     if (silent) {
         remember(url);

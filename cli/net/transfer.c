@@ -18,7 +18,7 @@
 #include "cli/net/silence.h"
 #include "cli/net/trust.h"
 
-enum { SHOW_US = 200000, STATUS_OK = 200, ANSWER_MAX = 65536, TARGET_MAX = 8192 };
+enum { SHOW_US = 200000, STATUS_OK = 200, LOSSES_MAX = 3, ANSWER_MAX = 65536, TARGET_MAX = 8192 };
 
 struct transfer {
     const struct transfer_config *config;
@@ -33,9 +33,10 @@ struct transfer {
     XXH3_state_t *of_written, *of_received; /* hashes; the second ends where the first began this attempt */
     bool differs;                           /* they are not equal */
     struct silence silence;
-    int disk_failed;   /* errno; 0: it did not */
-    struct buf answer; /* of a refusal, or of a post */
-    bool shows;        /* its progress */
+    struct curl_slist attempt; /* its header, before the others */
+    int disk_failed;           /* errno; 0: it did not */
+    struct buf answer;         /* of a refusal, or of a post */
+    bool shows;                /* its progress */
     uint64_t shown_us;
 };
 
@@ -70,7 +71,7 @@ static int on_progress(void *ctx, curl_off_t all_down, curl_off_t down UNUSED, c
     show(t, (uint64_t)(t->from != NULL ? all_up : all_down), false);
     t->silence.patience_ms = brief ? SILENCE_BRIEF_MS : timeout_ms;
     t->silence.stall_ms = timeout_ms;
-    return silence_lasts(&t->silence, (uint64_t)up, t->received);
+    return silence_lasts(&t->silence, (uint64_t)up + t->sent, t->received);
 }
 
 /* 0 while there is no answer: "100 Continue" is none. */
@@ -194,6 +195,7 @@ static bool start_over(struct transfer *t)
     buf_clear(&t->answer);
     t->sent = t->received = 0;
     XXH3_64bits_reset(t->of_received);
+    t->attempt.data = silence_name_attempt(&t->silence);
     silence_begin(&t->silence, t->curl);
     if (t->truncates && t->written > 0) {
         t->written = 0;
@@ -256,6 +258,10 @@ static int ask_in_turn(struct transfer *t, struct error *e)
         if (all->count > 1 && attempts == all->count && why.code != Q_NO_LEADER) {
             attempts *= 2; /* the others may have been electing a leader in place of this node */
         }
+        if (all->count == 1 && t->silence.is_lost && attempts < LOSSES_MAX &&
+            (t->from == NULL || ftello(t->from) >= 0)) {
+            attempts++; /* on a new connection; a pipe cannot be read again */
+        }
     }
     return (int)e->code;
 }
@@ -294,7 +300,8 @@ static int transfer_run(struct transfer *t, uint64_t bytes, struct error *e)
     if (credentials_header() != NULL) {
         headers = curl_slist_append(headers, credentials_header());
     }
-    curl_easy_setopt(t->curl, CURLOPT_HTTPHEADER, headers);
+    t->attempt.next = headers;
+    curl_easy_setopt(t->curl, CURLOPT_HTTPHEADER, &t->attempt);
     curl_easy_setopt(t->curl, CURLOPT_PATH_AS_IS, 1L); /* a blob may be called ".." */
     curl_easy_setopt(t->curl, CURLOPT_TCP_KEEPALIVE, 1L);
     curl_easy_setopt(t->curl, CURLOPT_CONNECTTIMEOUT_MS, (long)config->connect_ms);

@@ -3,7 +3,7 @@
 
 const REPEATED_STATUSES = new Set([408, 429, 502, 503, 504]);
 const PAUSES_MS = [20, 50, 100, 200]; // after each round of all nodes
-const SILENCE_MS = 1000; // then a second request checks that the node is alive
+const SILENCE_MS = 1000; // then a second request asks whether the first still runs
 const AVOID_MS = 60_000; // after a failure: followers may reach a leader that this process cannot
 
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
@@ -17,16 +17,23 @@ function parseNodes(urls) {
   return texts.map((url) => ({ base: new URL(url).href.replace(/\/$/, ""), avoidedUntil: 0 }));
 }
 
-// A long statement and a node that hangs are both silent. Only the first lets the node answer another request.
-function watch(send, node, attempt) {
+// A long statement, a node that hangs and a connection that loses its bytes are all silent. A question on a second connection tells them apart.
+// After one miss, the request or its answer may be on its way. The patience grows with each lost attempt: a proxy may only hold bytes back.
+function watch(send, node, attempt, call) {
   let timer;
   const probe = async () => {
     try {
-      await (await send(`${node.base}/v3`, { signal: AbortSignal.timeout(SILENCE_MS), redirect: "manual" })).arrayBuffer();
-      if (timer) timer = setTimeout(probe, SILENCE_MS);
+      const init = { headers: new Headers({ "quorate-find-attempt": attempt.name }), signal: AbortSignal.timeout(SILENCE_MS), redirect: "manual" };
+      const finding = await (await send(`${node.base}/healthz`, init)).text();
+      attempt.misses = finding === "lost\n" ? attempt.misses + 1 : 0;
     } catch {
-      attempt.abort(new Error("the node hangs"));
+      if (timer && call.hasOthers) attempt.control.abort(new Error("the node hangs"));
     }
+    if (timer && attempt.misses > 2 ** call.losses) {
+      call.losses++;
+      attempt.control.abort(new Error("the connection is silent"));
+    }
+    if (timer) timer = setTimeout(probe, SILENCE_MS);
   };
   timer = setTimeout(probe, SILENCE_MS);
   return () => {
@@ -36,19 +43,31 @@ function watch(send, node, attempt) {
 }
 
 // The body is read here, so that an answer which breaks off is repeated, too.
-async function ask(send, node, path, init, deadline, hasOthers) {
-  const attempt = new AbortController();
-  const timer = setTimeout(() => attempt.abort(new Error("no answer in time")), deadline - Date.now());
-  const unwatch = hasOthers ? watch(send, node, attempt) : () => {};
+async function ask(send, node, path, init, call) {
+  const attempt = { name: crypto.randomUUID().replaceAll("-", "").slice(-15), control: new AbortController(), misses: 0 };
+  const timer = setTimeout(() => attempt.control.abort(new Error("no answer in time")), call.deadline - Date.now());
+  const unwatch = watch(send, node, attempt, call);
   try {
-    const signal = init.signal ? AbortSignal.any([init.signal, attempt.signal]) : attempt.signal;
-    const answer = await send(node.base + path, { ...init, signal, redirect: "manual" });
-    const body = await answer.arrayBuffer();
-    return new Response(body.byteLength > 0 ? body : null, answer);
+    const signal = init.signal ? AbortSignal.any([init.signal, attempt.control.signal]) : attempt.control.signal;
+    const headers = new Headers([...init.headers, ["quorate-attempt", attempt.name]]);
+    const answer = await send(node.base + path, { ...init, headers, signal, redirect: "manual" });
+    const parts = [];
+    for await (const part of answer.body ?? []) {
+      parts.push(part);
+      attempt.misses = 0;
+    }
+    return new Response(parts.length > 0 ? await new Blob(parts).arrayBuffer() : null, answer);
   } finally {
     clearTimeout(timer);
     unwatch();
   }
+}
+
+// fetch would send the next attempt on the kept connection. For a new one, a load balancer may choose another node.
+async function closeKeptConnection(send, node) {
+  const init = { headers: new Headers({ connection: "close" }), signal: AbortSignal.timeout(SILENCE_MS), redirect: "manual" };
+  await sleep(1); // until the connection is free
+  await send(`${node.base}/healthz`, init).then((answer) => answer.text()).catch(() => {});
 }
 
 // A node names a reason in each refusal, and says if the outcome is unknown. A proxy that fails cannot know.
@@ -75,20 +94,21 @@ export function clusterFetch(urls, { timeout = 30_000, fetch: send = globalThis.
     if (!headers.has("idempotency-key")) headers.set("idempotency-key", crypto.randomUUID());
     const body = request.method === "POST" ? await request.arrayBuffer() : undefined;
     const init = { method: request.method, headers, body, signal: request.signal };
-    const deadline = Date.now() + timeout;
+    const call = { deadline: Date.now() + timeout, hasOthers: nodes.length > 1, losses: 0 };
     const problems = new Map();
     let mayHaveRun = false;
 
     for (let attempts = 1, at = preferred; ; attempts++, at = (at + 1) % nodes.length) {
       const node = nodes[at];
       try {
-        const answer = await ask(send, node, path, init, deadline, nodes.length > 1);
+        const answer = await ask(send, node, path, init, call);
         if (!REPEATED_STATUSES.has(answer.status)) {
           moveToLeader(answer);
           return answer;
         }
         mayHaveRun ||= leavesDoubt(answer);
         problems.set(node.base, `status ${answer.status}: ${(await answer.text()).slice(0, 300)}`);
+        if (!call.hasOthers && answer.headers.get("x-quorate-reason") === "no_leader") await closeKeptConnection(send, node);
       } catch (error) {
         request.signal?.throwIfAborted();
         mayHaveRun ||= error.cause?.code !== "ECONNREFUSED";
@@ -97,7 +117,7 @@ export function clusterFetch(urls, { timeout = 30_000, fetch: send = globalThis.
       node.avoidedUntil = Date.now() + AVOID_MS;
       if (preferred === at) preferred = (at + 1) % nodes.length;
       if (attempts % nodes.length === 0) await sleep(PAUSES_MS[Math.min(attempts / nodes.length, PAUSES_MS.length) - 1]);
-      if (Date.now() >= deadline) {
+      if (Date.now() >= call.deadline) {
         const causes = [...problems].map(([base, problem]) => `${base}: ${problem}`).join("; ");
         const error = new Error(`no node served the request within ${timeout} ms${mayHaveRun ? ", and its outcome is unknown" : ""} (${causes})`);
         throw Object.assign(error, { code: mayHaveRun ? "OUTCOME_UNKNOWN" : "UNAVAILABLE" });

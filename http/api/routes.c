@@ -209,8 +209,9 @@ static const struct http_route routes[] = {
     {"/readyz", GET, RIGHT_READY, ready_api_readyz, .help = "say whether the node serves requests",
      "sync noleader timeout", NULL, "200 or 503, and lines of text that say why", .prefix = true,
      .group = "State of a node"},
-    {"/healthz", GET, NEEDS_NOTHING, status_api_healthz, .help = "say that the process runs", NULL, NULL,
-     "`ok`"},
+    {"/healthz", GET, NEEDS_NOTHING, health_api_healthz, .help = "say that the process runs", NULL, NULL,
+     "`ok`; with the header `Quorate-Find-Attempt` also [`running` or "
+     "`lost`](../use/failover.md#silent-connections)"},
     {"/status", GET, RIGHT_STATUS, status_api_status, .help = "show the state of the node and the cluster",
      "key pretty", NULL, "JSON; `quorate` in it has what `quorate status` shows", .prefix = true},
     {"/v1/events", GET, RIGHT_STATUS, status_api_events,

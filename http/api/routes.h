@@ -13,7 +13,7 @@ api_handler call_api_call, call_api_rules, call_api_rule, call_api_changes, call
 api_handler procedure_api_list, procedure_api_show, deploy_api_put, deploy_api_post, deploy_api_delete;
 api_handler follow_api_table, follow_api_keys, follow_api_log, follow_api_queue;
 api_handler forget_api_forget, kv_api_handle, blob_api_handle, blob_api_list;
-api_handler ready_api_readyz, status_api_healthz, status_api_status, status_api_events, status_api_metrics;
+api_handler ready_api_readyz, health_api_healthz, status_api_status, status_api_events, status_api_metrics;
 api_handler status_api_vars, licences_handle, ui_api_handle;
 api_handler cluster_api_list, cluster_api_change, cluster_api_transfer, cluster_api_leader,
     cluster_api_remove, members_api_nodes, members_api_leader, members_api_overview;

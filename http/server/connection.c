@@ -30,6 +30,9 @@ struct connection {
     uint8_t *rest;                 /* those that had to be kept because the line is full */
     size_t rest_len;
 
+    uint64_t attempt; /* of the last request; 0: it has named none */
+    uint64_t read_ms; /* when bytes came last */
+
     void *kept; /* http_keep() */
     void (*kept_release)(void *kept);
 
@@ -425,6 +428,13 @@ static bool begin_body(struct connection *c, int status, const char *why)
     return status == 503 ? refuse_body(c) : connection_refuse(c, status, why);
 }
 
+uint64_t http_attempt_in(const struct http_request *r, const char *name)
+{
+    const char *text = http_header(r, name);
+
+    return text != NULL ? strtoull(text, NULL, 16) & HTTP_ATTEMPT_MAX : 0;
+}
+
 static bool on_head(void *ctx, const struct parser_head *head)
 {
     struct connection *c = ctx;
@@ -432,6 +442,7 @@ static bool on_head(void *ctx, const struct parser_head *head)
     const char *why = "";
     int status = http_request_finish_head(c->incoming, head->method, head->major, head->minor, &why);
 
+    c->attempt = status == 0 ? http_attempt_in(c->incoming, "Quorate-Attempt") : 0;
     c->incoming->close = !head->keep_alive;
     c->arrive_ms = connection_now(c) + config->body_ms;
     if (status == 0 && config->admit != NULL) {
@@ -759,6 +770,36 @@ unsigned http_connections_max(const struct http_request *r)
     return r->config->connections_max;
 }
 
+const struct connections *http_connections_of(const struct http_request *r)
+{
+    return r->connection->all;
+}
+
+static bool works_on_last_request(const struct connection *c)
+{
+    if (c->closing || c->eof || list_empty(&c->line.requests)) {
+        return false;
+    }
+    const struct http_request *r = CONTAINER_OF(c->line.requests.prev, struct http_request, link);
+
+    if (r->state == HTTP_RECEIVING) {
+        return !c->reading || connection_now(c) - c->read_ms < CONNECTION_STALL_MS;
+    }
+    return r->state == HTTP_UNDER_WAY || r->state == HTTP_STREAMING;
+}
+
+bool http_connections_have_attempt(const struct connections *all, uint64_t attempt)
+{
+    for (struct list *link = all->list.next; link != &all->list; link = link->next) {
+        const struct connection *c = connection_of(link);
+
+        if (c->attempt == attempt && works_on_last_request(c)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool http_is_local(const struct http_request *r)
 {
     return r->connection != NULL && r->connection->local;
@@ -828,6 +869,7 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *room)
         return;
     } else {
         metric_add(&c->all->metrics[CONNECTIONS_RECEIVED], n);
+        c->read_ms = connection_now(c);
         if (awaits_tls(c) && n > 0) {
             tls_stream_receive(c->tls, room->base, (size_t)n);
             look_at_tls(c);

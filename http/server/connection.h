@@ -22,7 +22,8 @@ struct connection;
 enum {
     CONNECTION_READ_MAX = 64 * 1024, /* bytes taken from the socket at once */
     CONNECTION_LINGER_MS = 1000,
-    CONNECTION_IDLE_MS = 1000, /* without a request, until a client can be replaced */
+    CONNECTION_STALL_MS = 1500, /* without a byte, until a request no longer counts as arriving */
+    CONNECTION_IDLE_MS = 1000,  /* without a request, until a client can be replaced */
 };
 
 enum {
@@ -60,6 +61,16 @@ int http_connection_accept(struct connections *all, uv_stream_t *listener);
 bool http_connections_make_place(struct connections *all);
 /* No further requests: each closes once those under way are answered, or NOW. */
 void http_connections_end(struct connections *all, bool now);
+
+/* A client may name its attempt at a request in the header Quorate-Attempt, by 15 hexadecimal digits. */
+#define HTTP_ATTEMPT_MAX ((UINT64_C(1) << 60) - 1)
+/* The attempt that R's header NAME has; 0: none. */
+uint64_t http_attempt_in(const struct http_request *r, const char *name);
+/* Whether bytes of ATTEMPT still arrive, or its handler has it. An answer that only waits for the network
+ * does not count: its client sees whether bytes come. */
+bool http_connections_have_attempt(const struct connections *all, uint64_t attempt);
+/* Those of R's server. Its client must not have left. */
+const struct connections *http_connections_of(const struct http_request *r);
 
 /* How many connections the server of R takes. Its client must not have left. */
 unsigned http_connections_max(const struct http_request *r);

@@ -251,6 +251,11 @@ int http_server_port(const struct http_server *s)
                                                : ((const struct sockaddr_in *)&address)->sin_port);
 }
 
+bool http_server_has_attempt(const struct http_server *s, uint64_t attempt)
+{
+    return http_connections_have_attempt(&s->all, attempt);
+}
+
 static void on_grace(uv_timer_t *timer)
 {
     struct http_server *s = CAST(struct http_server, timer->data, SERVER_MAGIC);

@@ -27,6 +27,8 @@ int http_server_open(const struct http_server_config *config, struct http_server
 void http_server_set_tls(struct http_server *s, struct tls_context *context);
 /* The port that is listened on. */
 int http_server_port(const struct http_server *s);
+/* As http_connections_have_attempt(). */
+bool http_server_has_attempt(const struct http_server *s, uint64_t attempt);
 /* Stops accepting; connections close after the answers that are under way, or after GRACE_MS. CLOSED comes
  * once, then the object is freed. */
 void http_server_close(struct http_server *s, uint64_t grace_ms, void (*closed)(void *ctx));

@@ -568,8 +568,3 @@ void status_api_events(void *ctx, struct http_request *r)
     }
     api_respond_json(r, 200, &j);
 }
-
-void status_api_healthz(UNUSED void *ctx, struct http_request *r)
-{
-    http_respond_text(r, 200, "ok");
-}

@@ -1,10 +1,10 @@
-/* status_api: what the node says of itself to a person or a monitor: /status, /metrics, /healthz. It asks the
+/* status_api: what the node says of itself to a person or a monitor: /status and /metrics. It asks the
  * replica and changes nothing.
  *
  * /status has the shape that rqlite's clients read (store.leader, store.node_id, store.nodes, store.raft,
  * http.queue); node ids are strings in it. What is ours stands under "quorate", with ids as numbers; the
  * incarnation is 16 hexadecimal digits, and last_leader_contact_ms null if no leader was ever heard of.
- * key=a.b.c selects a part, {} if there is none. /healthz says that the process answers, nothing more. */
+ * key=a.b.c selects a part, {} if there is none. */
 #ifndef QUORATE_HTTP_STATUS_STATUS_API_H
 #define QUORATE_HTTP_STATUS_STATUS_API_H
 

@@ -56,6 +56,8 @@ class Relay(http.server.BaseHTTPRequestHandler):
     disable_nagle_algorithm = True
 
     def do_POST(self):
+        if self.path == "/healthz":  # only a slow machine causes this question
+            return self.wfile.write(scripted(200, None, "ok"))
         self.server.requests += 1
         with contextlib.closing(http.client.HTTPConnection(self.server.node.removeprefix("http://"))) as node:
             node.request(self.command, self.path, self.rfile.read(int(self.headers["Content-Length"])), dict(self.headers))

@@ -62,6 +62,7 @@ class HttpConnection:
         self._path = endpoint.path
         self._headers = f"Host: {endpoint.authority}\r\n" + (f"Authorization: {endpoint.authorization}\r\n" if endpoint.authorization else "")
         self._received = bytearray()
+        self.moved = 0  # bytes that were sent and received
         self._closes = False  # the last answer says so
 
     def close(self) -> None:
@@ -79,7 +80,8 @@ class HttpConnection:
         unsent = memoryview(head.encode() + body)
         try:
             while unsent:
-                unsent = unsent[_patiently(self._socket.send, unsent, keep_waiting):]
+                sent = _patiently(self._socket.send, unsent, keep_waiting)
+                unsent, self.moved = unsent[sent:], self.moved + sent
         except ConnectionError:
             pass  # a node that refuses a large request answers before it closes
         return self._read_answer(keep_waiting)
@@ -132,6 +134,7 @@ class HttpConnection:
     def _receive(self, keep_waiting: Callable[[], bool]) -> bool:
         part = _patiently(self._socket.recv, 65536, keep_waiting)
         self._received += part
+        self.moved += len(part)
         return bool(part)
 
 

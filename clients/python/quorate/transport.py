@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import contextlib
+import functools
+import os
 import socket
 import threading
 import time
@@ -12,7 +14,7 @@ from .endpoints import Endpoint
 from .http import Answer, HttpConnection
 
 _CONNECT_SECONDS = 2.0  # doubles with each round of all endpoints
-_SILENCE_SECONDS = 1.0  # then the driver checks that the node is alive
+_SILENCE_SECONDS = 1.0  # then the driver asks whether its request still runs
 _NODE_SHARE = 0.9  # of the time that is left: the node gives up before the driver, and says why
 _PAUSE_SECONDS = (0.02, 0.05, 0.1, 0.2)  # after each round
 _AVOID_SECONDS = 60.0  # after a failure: followers may reach a leader that this process cannot
@@ -33,6 +35,24 @@ caller = _Caller()
 
 class Unwanted(Exception):
     """A request that waits for a change was given up, because nobody waits for its answer."""
+
+
+class _ConnectionSilent(OSError):
+    """A node answers on a new connection, and no node has the request."""
+
+
+class _Attempt:
+    def __init__(self, losses: int) -> None:
+        """After one miss, the request or its answer may be on its way. The patience grows with the LOSSES of earlier attempts: a proxy may only hold bytes back."""
+        self.name = os.urandom(8).hex()[1:]
+        self._misses_max = 1 + 2**losses
+        self._misses = self._moved = 0
+
+    def take_finding(self, is_missed: bool, moved: int) -> None:
+        self._misses = (self._misses + 1 if moved == self._moved else 1) if is_missed else 0
+        self._moved = moved
+        if self._misses >= self._misses_max:
+            raise _ConnectionSilent("the connection is silent")
 
 
 class Request(NamedTuple):
@@ -97,7 +117,7 @@ class Transport:
         self._follow_others()
         problems: dict[Endpoint, str] = {}
         may_have_run = False
-        attempts = 0
+        attempts = losses = 0
         self._unwanted = caller.unwanted if request.wait else None
         while True:
             self._check_wanted()
@@ -105,12 +125,13 @@ class Transport:
             rounds = attempts // len(self._endpoints)
             try:
                 self._http = self._http or self._connect(_CONNECT_SECONDS * 2 ** min(rounds, 3))
-                answer = self._exchange(self._http, request)
+                answer = self._exchange(self._http, request, _Attempt(losses))
             except OSError as failure:
                 may_have_run |= self._http is not None
-                self._worth_waiting |= isinstance(failure, socket.timeout)
+                self._worth_waiting |= isinstance(failure, (socket.timeout, _ConnectionSilent))
+                losses += isinstance(failure, _ConnectionSilent)
                 problems[endpoint] = failure.strerror or str(failure)
-                if reused and not isinstance(failure, socket.timeout):  # the node may only have closed an idle connection
+                if reused and not isinstance(failure, socket.timeout):  # only this connection may have failed
                     self.disconnect()
                     continue
             else:
@@ -157,13 +178,14 @@ class Transport:
         left = max(self._deadline - time.monotonic(), 0.01)
         return HttpConnection(self._endpoints[self._current], min(seconds, left), min(_SILENCE_SECONDS, self._timeout))
 
-    def _exchange(self, http: HttpConnection, request: Request) -> Answer:
+    def _exchange(self, http: HttpConnection, request: Request, attempt: _Attempt) -> Answer:
         """A repeated request waits only for the rest of its time."""
         left = self._deadline - time.monotonic()
         query = f"timeout={max(int(min(left, self._timeout) * _NODE_SHARE * 1000), 1)}ms"
         if request.wait:
             query += f"&wait={max(int((left - self._timeout) * 1000), 1)}ms"
-        return http.request(request.method, f"{request.path}{'&' if '?' in request.path else '?'}{query}", request.headers, request.body, self._keep_waiting)
+        return http.request(request.method, f"{request.path}{'&' if '?' in request.path else '?'}{query}", f"{request.headers}Quorate-Attempt: {attempt.name}\r\n",
+                            request.body, functools.partial(self._keep_waiting, http, attempt))
 
     def _problem(self, answer: Answer, may_have_run: bool) -> str:
         """Describes an answer without results. Raises if another attempt would end in the same way."""
@@ -179,16 +201,15 @@ class Transport:
         if self._unwanted and self._unwanted.is_set():
             raise Unwanted
 
-    def _keep_waiting(self) -> bool:
-        """A long statement and a node that hangs are both silent. Only the former lets the node answer on a second connection."""
+    def _keep_waiting(self, http: HttpConnection, attempt: _Attempt) -> bool:
+        """A long statement, a node that hangs and a connection that loses its bytes are all silent. A question on a second connection tells them apart."""
         self._check_wanted()
         if time.monotonic() >= self._deadline:
             return False
-        if len(self._endpoints) == 1:
-            return True
         try:
             with contextlib.closing(self._connect(_SILENCE_SECONDS)) as probe:
-                probe.request("GET", "/v3", "", b"", lambda: False)
+                finding = probe.request("GET", "/healthz", f"Quorate-Find-Attempt: {attempt.name}\r\n", b"", lambda: False)
         except OSError:
-            return False
+            return len(self._endpoints) == 1
+        attempt.take_finding(finding.body == b"lost\n", http.moved)
         return True

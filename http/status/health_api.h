@@ -1,0 +1,27 @@
+/* health_api: /healthz says that the process answers. It also tells a long request from a silent connection
+ * (docs/internals/decisions/0045-silent-connections.md).
+ *
+ * A client names each attempt at a request in the header Quorate-Attempt. While it gets no answer, it asks
+ * /healthz on another connection, with that name in Quorate-Find-Attempt:
+ *
+ *     running    a node receives the request, or works on it
+ *     lost       no node that can be reached does: the request has not arrived, or its answer has left
+ *     ok         it is not known
+ *
+ * Behind a load balancer the question reaches any node. So a node that does not have the attempt asks the
+ * others, with a report request (replica_contact()) whose event id is a question.
+ *
+ * Threads: loop only. */
+#ifndef QUORATE_HTTP_STATUS_HEALTH_API_H
+#define QUORATE_HTTP_STATUS_HEALTH_API_H
+
+#include "base/buf.h"
+
+struct http_server;
+
+/* Whether the event id AFTER of a report request is such a question. */
+bool health_api_is_question(uint64_t after);
+/* Writes the report for it. SERVER may be NULL. */
+void health_api_report(const struct http_server *server, uint64_t question, struct buf *to);
+
+#endif
