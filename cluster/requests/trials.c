@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/object.h"
+#include "cluster/context/clocks.h"
 #include "cluster/context/command_version.h"
 #include "cluster/context/fitness.h"
 #include "cluster/disk/capacity.h"
@@ -521,7 +522,7 @@ static void trials_add(struct trials *t, struct trials_run *run, struct trials_c
     run->of[i].len = c->len;
     run->of[i].trial = (struct trial){.end = TRIAL_BOUNDED};
     atomic_store(&run->of[i].ends, false);
-    run->of[i].limits = (struct trial_limits){.time_ms = env_wall_ms(t->context->env),
+    run->of[i].limits = (struct trial_limits){.time_ms = clocks_time_ms(t->context->clocks),
                                               .elapsed_ns = time_ms * 1000000,
                                               .memory = t->context->config->write_memory_max > 0
                                                             ? t->context->config->write_memory_max
