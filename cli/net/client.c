@@ -669,18 +669,19 @@ static bool lacks_majority(const json_t *root, struct error *ret_why)
 /* Whether a node at some endpoint sees a majority. A node that is cut off from the others sees none. */
 static bool majority_is_elsewhere(struct client *c)
 {
-    bool found = false;
+    unsigned at = c->current,
+             left = c->endpoints.count > SECOND_OPINIONS ? c->endpoints.count : SECOND_OPINIONS;
+    bool is_seen = false;
     struct error ignored;
 
-    for (unsigned i = 1; !found && !is_cancelled(c) && (i <= c->endpoints.count || i <= SECOND_OPINIONS);
-         i++) {
+    for (; left > 0 && !is_seen && !is_cancelled(c); left--) {
+        at = at + 1 < c->endpoints.count ? at + 1 : 0;
         drop_connections(c);
-        json_t *root =
-            inquire(c, c->endpoints.url[(c->current + i) % c->endpoints.count], "/status", CONNECT_MS);
-        found = json_object_get(root, "quorate") != NULL && !lacks_majority(root, &ignored);
+        json_t *root = inquire(c, c->endpoints.url[at], "/status", CONNECT_MS);
+        is_seen = json_object_get(root, "quorate") != NULL && !lacks_majority(root, &ignored);
         json_decref(root);
     }
-    return found;
+    return is_seen;
 }
 
 /* Asks ENDPOINT, which at ASKED_MS knew no leader, whether there can be one. False: there cannot, for long

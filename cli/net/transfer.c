@@ -243,7 +243,7 @@ static int ask_in_turn(struct transfer *t, struct error *e)
 {
     const struct endpoints *all = t->config->endpoints;
     unsigned first = silence_first_endpoint(all), attempts = all->count;
-    bool again = true, heard = false;
+    bool again = true, heard = false, is_alone = all->count == 1;
     struct error why;
 
     for (unsigned i = 0; i < attempts && again; i++) {
@@ -258,7 +258,7 @@ static int ask_in_turn(struct transfer *t, struct error *e)
         if (all->count > 1 && attempts == all->count && why.code != Q_NO_LEADER) {
             attempts *= 2; /* the others may have been electing a leader in place of this node */
         }
-        if (all->count == 1 && t->silence.is_lost && attempts < LOSSES_MAX &&
+        if (is_alone && t->silence.is_lost && attempts < LOSSES_MAX &&
             (t->from == NULL || ftello(t->from) >= 0)) {
             attempts++; /* on a new connection; a pipe cannot be read again */
         }
