@@ -1,0 +1,17 @@
+BEGIN CONCURRENT;
+INSERT INTO stamped (x) VALUES (3), (4);
+INSERT INTO stamped (x) SELECT 5 UNION SELECT 6.5;
+INSERT INTO loose (a, b) VALUES (changes(), last_insert_rowid());
+COMMIT;
+BEGIN CONCURRENT;
+INSERT INTO pages (title, content) VALUES ('tea', 'milk');
+INSERT INTO areas (low, high) VALUES (1, 2);
+SAVEPOINT s;
+INSERT INTO stamped (x) VALUES (7);
+ROLLBACK TO s;
+CALL queue.put('side', 'x');
+COMMIT;
+BEGIN;
+INSERT INTO loose (a) SELECT count(*) FROM sqlite_schema;
+UPDATE task_states SET mine = mine + 1 RETURNING id;
+COMMIT;

@@ -1,0 +1,87 @@
+# shellcheck shell=bash
+# For sessions, behind stores.sh: the steps with the data and the nodes of the release in $OLD, from 5aa4fa1 on.
+# shellcheck source=tests/files/files.sh
+. "$SOURCE/tests/files/files.sh"
+
+# ---- its data
+
+# store FILL FLAG...: a node of that release makes a backup, archives the writes of fill and of FILL behind it, and is killed. ./before has its content.
+store() {
+    PATH=$OLD:$PATH cluster 1 -- --backup-dir "$HOME/backups" --backup-every 1h --backup-log-every 1s "${@:2}" && fill && "$1" &&
+        old sql "INSERT INTO word VALUES ('the last write', 0)" && list_tables && content >before &&
+        eventually "old backup log backups --find 'the last write' | grep INSERT" && old local kill 1 --dir c
+}
+
+# start DIR FLAG...: one node of today on that directory. stop ends it.
+start() {
+    quorated --dir "$1" --http "127.0.0.1:$PORT" --secret-file c/secret --ballast-bytes 0 "${@:2}" 2>>node1.log &
+    started_node=$!
+    eventually "curl -sf $(url 1)/readyz"
+}
+stop() { kill "$started_node" && wait "$started_node"; }
+restore() { quorate restore --from backups --dir restored --id 1 --members "1=127.0.0.1:$((PORT + 10))"; }
+
+# ---- its nodes beside today's
+
+lead() { eventually "quorate member transfer $1 && curl -s $(url "$1")/status | grep -qE '\"state\": ?\"Leader\"'" && more_rounds; }
+
+# statements NAME: sends each line of NAME.sql as a write, and NAME_transactions.sql through a connection. They may fail.
+statements() {
+    python3 -c 'import json, sys; print(json.dumps(sys.stdin.read().splitlines()))' <"$SOURCE/tests/upgrade/$1.sql" >statements.json &&
+        answers 1 200 /db/execute -d @statements.json >answer && { quorate sql --interactive <"$SOURCE/tests/upgrade/$1_transactions.sql" || true; }
+}
+
+# has_once FILE: the input has each line of FILE, and none twice. Prints the others.
+has_once() { sort >found && [ -s "$1" ] && ! { sort "$1" | comm -13 found -; uniq -d found; } | grep ''; }
+has_rounds_once() { value "SELECT body FROM log_records WHERE log = 'rounds'" | has_once acknowledged; }
+
+never_differed() { quorate verify && ! grep -E 'digests_differ|diverged|fenced' c/node?.log; }
+
+# ---- what 4be7cd9 has added
+
+# with_file RELEASE SQL...: runs SQL on the link shop.db, with the library of "old" or of "quorate".
+with_file() {
+    local runtime=()
+    [ "$1" = old ] || runtime=(sanitized)
+    "${runtime[@]}" "$1" run -- sqlite3 -bail -cmd '.timeout 60000' shop.db "${@:2}"
+}
+
+# fill_fourth: behind fill; also fill_third. The concurrent transaction that is rolled back leaves a gap in the ids.
+fill_fourth() {
+    fill_third && old sql "CREATE TABLE tickets (id INTEGER PRIMARY KEY, round INTEGER)" &&
+        printf 'BEGIN CONCURRENT;\nINSERT INTO tickets (round) VALUES (0);\n%s;\n' COMMIT ROLLBACK COMMIT | old sql --interactive &&
+        old file link shop shop.db && with_file old "CREATE TABLE orders (round INTEGER, note)" "INSERT INTO orders VALUES (0, zeroblob(20000))"
+} >fill_fourth.log
+
+# goes_on_fourth: the link of that release works with its library and with today's, and ids go on behind the highest.
+goes_on_fourth() {
+    goes_on_third && with_file quorate "INSERT INTO orders VALUES (-1, 'new')" && with_file old "INSERT INTO orders VALUES (-1, 'old')" &&
+        [ "$(with_file quorate "SELECT sum(length(note)) FROM orders WHERE round <= 0" "PRAGMA integrity_check" | xargs)" = "20006 ok" ] &&
+        printf 'BEGIN CONCURRENT;\nINSERT INTO tickets (round) VALUES (-1);\nCOMMIT;\n' | quorate sql --interactive &&
+        [ "$(value "SELECT round FROM tickets ORDER BY id DESC LIMIT 1")" = -1 ]
+}
+
+# write_tickets NODE: concurrent transactions with reserved ids, until there is a file ./stop. ./tickets gets "ID|ROUND" of each that has committed.
+write_tickets() {
+    local round=$(($1 * 1000000)) id
+    while [ ! -e stop ]; do
+        round=$((round + 1))
+        if id=$(printf 'BEGIN CONCURRENT;\nINSERT INTO tickets (round) VALUES (%s) RETURNING id;\nCOMMIT;\n' $round |
+            quorate sql --interactive --list --no-header --endpoint "$(url "$1")" 2>"ticket$1.error") && [ ! -s "ticket$1.error" ]; then
+            echo "$id|$round" >>tickets
+        fi
+        sleep 0.1
+    done
+}
+
+# write_orders: commits to the file with the library of that release, until there is a file ./stop. ./orders gets the round of each.
+write_orders() {
+    local round=0
+    while [ ! -e stop ]; do
+        round=$((round + 1))
+        if with_file old "INSERT INTO orders VALUES ($round, randomblob(3000))" 2>>orders.error; then
+            echo $round >>orders
+        fi
+        sleep 0.2
+    done
+}
