@@ -7,6 +7,7 @@
 #include "cli/common/json_outline.h"
 #include "cli/common/memory.h"
 #include "cli/net/answer.h"
+#include "storage/command/abilities.h"
 #include "storage/command/json.h"
 #include "storage/command/result.h"
 #include "storage/command/statement_error.h"
@@ -51,11 +52,15 @@ static int sql_stream_ask(const struct sql_stream *s, const char *target, long *
 bool sql_stream_is_offered(struct sql_stream *s)
 {
     long old_member = 0; /* stays 0 for an account that may not see the status */
+    long version = 0;
     int status = s->offered ? 0 : sql_stream_ask(s, "/v3", NULL);
 
     if (status == STATUS_OK) {
         sql_stream_ask(s, "/status?key=quorate.rules_wait_for_member", &old_member);
-        s->offered = old_member == 0;
+        if (old_member != 0) { /* its release may have open transactions, too */
+            sql_stream_ask(s, "/status?key=quorate.rules_next", &version);
+        }
+        s->offered = old_member == 0 || command_version_has((unsigned)version, ABILITY_STREAMS);
     }
     return s->offered || status == 0; /* without a node, the statement fails and says why */
 }
