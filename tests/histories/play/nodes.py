@@ -27,8 +27,12 @@ def kill(world: World, step: Step) -> None:
 
 @verb
 def lead(world: World, step: Step) -> None:
+    """Does nothing if the node's clock may count as wrong. The clock of an older release does not count."""
+    node, clocks = world.cluster.node(step.words[0]), world.cluster.clocks
+    near = [other for other in clocks if abs(clocks[other] - clocks[node]) < 10]
     world.nodes.start()
-    world.nodes.lead(world.cluster.node(step.words[0]))
+    if len(near) == len(clocks) or sum(other not in world.cluster.old for other in near) > len(clocks) / 2:
+        world.nodes.lead(node)
 
 
 @verb

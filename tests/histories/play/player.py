@@ -28,7 +28,8 @@ class Failure:
 def after_step(world: World, number: int) -> None:
     leader = world.nodes.leader()
     term = leader.status()["term"]
-    if world.cluster.clocks[leader] or (term > world.term + 1 and any(world.cluster.clocks.values())):
+    wrong = sum(seconds != 0 for seconds in world.cluster.clocks.values())
+    if world.cluster.clocks[leader] or wrong > 1 or (wrong and (term > world.term + 1 or world.cluster.old)):
         world.wrong_times.add(world.history)
     world.term = term
     for stream in world.streams.values():
