@@ -104,6 +104,7 @@ struct quorate {
     struct env_timer *tick, *failure_timer;
     bool has_failed, http_closing, lost_rights;
     uint64_t refusals, refusals_logged_ms; /* of descriptors, as of the last log line */
+    unsigned left_behind_ticks;            /* in a row; see drop_stuck_clients() */
     uint64_t tick_ms;                      /* monotonic time of the last tick; 0: none yet */
     bool files_missing;
     uid_t user; /* the user that opened the files */
@@ -742,6 +743,21 @@ static void check_stall(struct quorate *node, uint64_t now_ms)
     node->tick_ms = now_ms;
 }
 
+/* A request that is inside a call to a disk that hangs cannot be ended, but its client can try again. Once
+ * another node leads, all other requests go there, and have had a tick to end. */
+static void drop_stuck_clients(struct quorate *node)
+{
+    struct replica_role role = {.left_behind = false};
+
+    if (node->http != NULL && can_read_metrics(node)) {
+        replica_role(node->replica, &role);
+    }
+    node->left_behind_ticks = role.left_behind ? node->left_behind_ticks + 1 : 0;
+    if (node->left_behind_ticks == 2) {
+        http_server_drop_waiting(node->http, TICK_MS);
+    }
+}
+
 /* Periodic housekeeping, and checks of the system resources that the node needs. */
 static void on_tick(void *ctx)
 {
@@ -768,6 +784,7 @@ static void on_tick(void *ctx)
     check_permissions(node);
     check_files_exist(node);
     check_stall(node, env_now_ms(env));
+    drop_stuck_clients(node);
     if (refusals != node->refusals && env_now_ms(env) >= node->refusals_logged_ms + REPEAT_LOG_MS) {
         descriptors_count(&open, &limit);
         say(node,

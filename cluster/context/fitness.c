@@ -24,7 +24,8 @@ static const struct reason_words {
 } reason_words[] = {
     {UNFIT_DISK_HANGS, "disk_hangs", "its disk hangs"},
     {UNFIT_CLOCK, "clock", "its clock is far from that of the majority"},
-    {UNFIT_DISK_FULL, "disk_full", "its disk is full, or nearly so"},
+    {UNFIT_DISK_FULL, "disk_full", "its disk is full"},
+    {UNFIT_DISK_NEARLY_FULL, "disk_nearly_full", "its disk is nearly full"},
     {UNFIT_DISK_SLOW, "disk_slow", "its disk is far slower than the others"},
     {0, "unfit", "it reports that it is unfit to lead"},
 };
@@ -117,6 +118,13 @@ static void announce_change(struct fitness *f)
 }
 
 /* ---- This node ---- */
+
+bool fitness_is_left_behind(const struct fitness *f)
+{
+    uint64_t leader = consensus_leader(f->context->consensus);
+
+    return fitness_disk_hangs(f) && leader != 0 && leader != f->context->id;
+}
 
 static bool has_lasted(const struct fitness *f, uint64_t since_ms, unsigned elections)
 {

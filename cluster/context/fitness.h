@@ -24,9 +24,10 @@
 /* Bits. Of two sums, the higher one is worse. */
 enum unfit_reason {
     UNFIT_DISK_SLOW = 1,
-    UNFIT_DISK_FULL = 2, /* or nearly so, while a majority has room */
-    UNFIT_CLOCK = 4,
-    UNFIT_DISK_HANGS = 8,
+    UNFIT_DISK_NEARLY_FULL = 2, /* this and the next only while a majority has room */
+    UNFIT_DISK_FULL = 4,
+    UNFIT_CLOCK = 8,
+    UNFIT_DISK_HANGS = 16,
 };
 
 struct member_fitness {
@@ -70,6 +71,9 @@ static inline bool fitness_disk_hangs(const struct fitness *f)
 {
     return (f->own.reasons & UNFIT_DISK_HANGS) != 0;
 }
+
+/* True if this node's disk hangs, and another node leads. */
+bool fitness_is_left_behind(const struct fitness *f);
 
 /* Sends this node's state to member ID, whose connection has come up. */
 void fitness_up(struct fitness *f, uint64_t id);

@@ -240,19 +240,21 @@ static unsigned count_voters_with_room(const struct capacity *c, uint64_t cost, 
  * fill it. It counts until it has twice that margin. Another leader helps only if a majority has room. */
 static void update_fitness(struct capacity *c)
 {
-    bool counted = (c->context->fitness->own.reasons & UNFIT_DISK_FULL) != 0;
+    bool counted = (c->context->fitness->own.reasons & UNFIT_DISK_NEARLY_FULL) != 0;
     uint64_t enough = space_spare_bytes(c->space) + reserve(c) * (counted ? 2 : 1);
     bool is_short = c->space->full || c->space->free < enough;
     unsigned voters = 0, with_room = is_short ? count_voters_with_room(c, UINT64_MAX, &voters) : 0;
+    bool helps = with_room > voters / 2;
 
-    fitness_set(c->context->fitness, UNFIT_DISK_FULL, with_room > voters / 2);
+    fitness_set(c->context->fitness, UNFIT_DISK_FULL, helps && c->space->full);
+    fitness_set(c->context->fitness, UNFIT_DISK_NEARLY_FULL, helps);
 }
 
 bool capacity_hands_over(const struct capacity *c)
 {
     const struct fitness *f = c->context->fitness;
 
-    return (f->own.reasons & UNFIT_DISK_FULL) != 0 && f->successor != 0;
+    return (f->own.reasons & UNFIT_DISK_NEARLY_FULL) != 0 && f->successor != 0;
 }
 
 int capacity_refuses(void *ctx, const struct batcher_command *command, struct error *e)

@@ -12,6 +12,9 @@ enum {
     HANG_US = 2500 * 1000,
     HANG_LOOKS = 5, /* after a pause of the whole process, each call is late for a moment */
 
+    STRAINED_US = 80 * 1000,
+    STRAINED_MS = 2000,
+
     PERIOD_MS = 500,
     SLOW_US = 20 * 1000,
     SLOW_FACTOR = 8,
@@ -171,12 +174,20 @@ void disk_watch_tick(struct disk_watch *w)
     c->config->disk_wait(c->config->ctx, &wait);
     judge_hang(w, &wait);
     count_slow_write(w, &wait);
+    if (wait.commit_late_us >= STRAINED_US || disk_watch_is_stalled(w)) {
+        w->strained_until_ms = env_now_ms(c->env) + STRAINED_MS;
+    }
     w->period.looks++;
     w->period.commit_us += wait.commit_us;
     w->period.commit_late_us += wait.commit_late_us;
     if (env_now_ms(c->env) - w->period.since_ms >= PERIOD_MS) {
         end_period(w);
     }
+}
+
+bool disk_watch_is_strained(const struct disk_watch *w)
+{
+    return env_now_ms(w->context->env) < w->strained_until_ms;
 }
 
 void disk_watch_describe(const struct disk_watch *w, char ret_text[DISK_WATCH_TEXT_MAX])

@@ -40,7 +40,8 @@ struct disk_watch {
         bool has_missed;  /* true if the last period was not slow */
         uint64_t applied; /* after its first period */
     } streak;             /* of slow periods */
-    uint64_t slow_ms;     /* when a slow disk was last seen to be slow */
+    uint64_t strained_until_ms;
+    uint64_t slow_ms; /* when a slow disk was last seen to be slow */
     unsigned normal_periods;
 };
 
@@ -51,6 +52,8 @@ static inline bool disk_watch_is_stalled(const struct disk_watch *w)
 {
     return w->late_looks > 0;
 }
+/* True if writes have just waited for long, whatever they do on the other nodes. */
+bool disk_watch_is_strained(const struct disk_watch *w);
 /* Why the disk counts as hanging or slow, for an operator; else "". */
 void disk_watch_describe(const struct disk_watch *w, char ret_text[DISK_WATCH_TEXT_MAX]);
 

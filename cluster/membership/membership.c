@@ -88,7 +88,9 @@ static uint64_t incarnation_of(const struct membership *m, const struct member *
 /* A member of an older release announces only a full disk. */
 static unsigned unfit_reasons(const struct context *c, uint64_t id)
 {
-    return fitness_of(c->fitness, id) | (capacity_member_is_full(c->capacity, id) ? UNFIT_DISK_FULL : 0);
+    bool is_full = capacity_member_is_full(c->capacity, id);
+
+    return fitness_of(c->fitness, id) | (is_full ? UNFIT_DISK_FULL | UNFIT_DISK_NEARLY_FULL : 0);
 }
 
 static void add_to_view(struct membership *m, const struct member *member, uint64_t silent_ms)

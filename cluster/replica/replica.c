@@ -8,9 +8,10 @@
 #include "cluster/replica/replica_impl.h"
 
 enum {
-    FOLLOWER_PACE_US = 10 * 1000, /* see applier_pace() */
-    STOP_MS = 2000,               /* how long a stop waits for the leadership transfer and for requests */
-    SAVE_PEER_STATE_MS = 5000,    /* interval of save_peer_state(), which blocks the loop briefly */
+    FOLLOWER_PACE_US = 10 * 1000,    /* see applier_pace() */
+    STOP_MS = 2000,                  /* how long a stop waits for the leadership transfer and for requests */
+    SAVE_PEER_STATE_MS = 5000,       /* interval of save_peer_state(), which blocks the loop briefly */
+    SAVE_PEER_STATE_SLOW_MS = 60000, /* the same while the disk is so slow that this could cost an election */
 };
 
 static void mark_dead(struct replica *r)
@@ -668,7 +669,8 @@ void replica_on_tick(void *owner)
     repair_poll(&r->repair);
     divergence_tick(&r->divergence);
     confirmations_tick(&r->confirmations);
-    if (env_now_ms(r->config.env) - r->peer_state_saved_ms >= SAVE_PEER_STATE_MS) {
+    if (env_now_ms(r->config.env) - r->peer_state_saved_ms >=
+        (disk_watch_is_strained(&r->disk_watch) ? SAVE_PEER_STATE_SLOW_MS : SAVE_PEER_STATE_MS)) {
         save_peer_state(r);
     }
     fence_tick(&r->fence);

@@ -142,6 +142,7 @@ uint64_t replica_id(const struct replica *r);
 struct replica_role {
     bool leads, fenced, removed;
     bool accepts_writes;     /* it leads, and neither transfers leadership nor stops */
+    bool left_behind;        /* its disk hangs, and another node leads */
     bool audits;             /* commands must name their sender (storage/execute/audit.h) */
     uint8_t command_version; /* as in struct replica_status */
     uint64_t term, leader, last, commit, applied;

@@ -74,6 +74,7 @@ void replica_role(struct replica *r, struct replica_role *ret_role)
         .accepts_writes = !r->context.stopping && consensus_leads(r->context.consensus),
         .fenced = r->fence.raised,
         .removed = consensus_removed(r->context.consensus),
+        .left_behind = fitness_is_left_behind(&r->fitness),
         .audits = store_audits(r->context.store),
         .command_version = applier_position(r->context.applier)->command_version,
         .term = consensus_term(r->context.consensus),

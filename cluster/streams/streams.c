@@ -314,15 +314,6 @@ static void abort_request(struct routed_request *q, const struct error *why)
     streams_fail(q, why);
 }
 
-/* True if Q runs here, on a disk that hangs, and another node leads by now. */
-static bool is_left_behind(const struct routed_request *q)
-{
-    const struct context *c = q->owner->context;
-    uint64_t leader = consensus_leader(c->consensus);
-
-    return q->state == SERVED && fitness_disk_hangs(c->fitness) && leader != 0 && leader != c->id;
-}
-
 /* Calls EACH for every request that waits for a leader. Callbacks may end other requests, and add new
  * ones. */
 static void for_each_waiting(struct streams *s, void (*each)(struct routed_request *q))
@@ -348,7 +339,7 @@ static void tick(struct routed_request *q)
         abort_request(q, &late);
     } else if (q->state == SEEKING) {
         route(q);
-    } else if (is_left_behind(q)) {
+    } else if (q->state == SERVED && fitness_is_left_behind(q->owner->context->fitness)) {
         stop_waiting(q); /* as a request from another node, which is repeated at the next leader */
         wait_for_leader(q, &not_found);
     }

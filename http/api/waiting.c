@@ -184,7 +184,8 @@ static bool is_leaderless(struct waiting *w, const struct replica_role *role)
     if (role->leader != 0) {
         w->led_us = w->looked_us;
     }
-    return role->fenced || role->removed || w->looked_us - w->led_us > REPLICA_LEADERLESS_MS * UINT64_C(1000);
+    return role->fenced || role->removed || role->left_behind ||
+           w->looked_us - w->led_us > REPLICA_LEADERLESS_MS * UINT64_C(1000);
 }
 
 static void look_at(struct waiting *w, struct waiting_group *g, bool leaderless)

@@ -1082,6 +1082,20 @@ void http_connections_end(struct connections *all, bool now)
     }
 }
 
+void http_connections_drop_waiting(struct connections *all, uint64_t ms)
+{
+    LIST_EACH (&all->list, link) {
+        struct connection *c = connection_of(link);
+        const struct http_request *r = list_empty(&c->line.requests)
+                                           ? NULL
+                                           : CONTAINER_OF(c->line.requests.next, struct http_request, link);
+
+        if (r != NULL && r->state == HTTP_UNDER_WAY && (uv_hrtime() - r->whole_ns) / 1000000 > ms) {
+            close_now(c);
+        }
+    }
+}
+
 int http_connection_accept(struct connections *all, uv_stream_t *listener)
 {
     struct connection *c = calloc(1, sizeof *c);

@@ -61,6 +61,8 @@ int http_connection_accept(struct connections *all, uv_stream_t *listener);
 bool http_connections_make_place(struct connections *all);
 /* No further requests: each closes once those under way are answered, or NOW. */
 void http_connections_end(struct connections *all, bool now);
+/* Closes each one whose next answer has been with its handler for more than MS. */
+void http_connections_drop_waiting(struct connections *all, uint64_t ms);
 
 /* A client may name its attempt at a request in the header Quorate-Attempt, by 15 hexadecimal digits. */
 #define HTTP_ATTEMPT_MAX ((UINT64_C(1) << 60) - 1)

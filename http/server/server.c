@@ -256,6 +256,11 @@ bool http_server_has_attempt(const struct http_server *s, uint64_t attempt)
     return http_connections_have_attempt(&s->all, attempt);
 }
 
+void http_server_drop_waiting(struct http_server *s, uint64_t ms)
+{
+    http_connections_drop_waiting(&s->all, ms);
+}
+
 static void on_grace(uv_timer_t *timer)
 {
     struct http_server *s = CAST(struct http_server, timer->data, SERVER_MAGIC);

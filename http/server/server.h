@@ -29,6 +29,8 @@ void http_server_set_tls(struct http_server *s, struct tls_context *context);
 int http_server_port(const struct http_server *s);
 /* As http_connections_have_attempt(). */
 bool http_server_has_attempt(const struct http_server *s, uint64_t attempt);
+/* As http_connections_drop_waiting(). */
+void http_server_drop_waiting(struct http_server *s, uint64_t ms);
 /* Stops accepting; connections close after the answers that are under way, or after GRACE_MS. CLOSED comes
  * once, then the object is freed. */
 void http_server_close(struct http_server *s, uint64_t grace_ms, void (*closed)(void *ctx));

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/uio.h>
+#include <time.h>
 #include <unistd.h>
 
 enum { STEP_MS = 10 };
@@ -28,7 +29,7 @@ static void delay(char call, int fd)
         return;
     }
     for (long ms = strtol(line + end, NULL, 10); ms > 0 && access(control, F_OK) == 0; ms -= STEP_MS) {
-        usleep(STEP_MS * 1000);
+        nanosleep(&(struct timespec){.tv_nsec = STEP_MS * 1000000L}, NULL);
     }
 }
 

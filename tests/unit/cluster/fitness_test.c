@@ -5,6 +5,8 @@
 #include "tests/unit/cluster/cluster.h"
 
 #define HANGS UINT64_MAX
+/* No module sets or clears it. */
+#define UNFIT_OTHERWISE ((enum unfit_reason)128)
 
 /* Since SINCE_US the node writes without a pause, and each write takes WRITE_US. */
 static struct disk {
@@ -161,7 +163,7 @@ CLUSTER_TEST(neither_one_stall_nor_writes_without_entries_make_a_disk_slow, set_
 CLUSTER_TEST(an_unfit_node_is_not_elected_while_a_fitter_one_can_be, set_up)
 {
     struct group_node *sick = cluster_follower(0);
-    fitness_set(&sick->replica->fitness, UNFIT_CLOCK, true);
+    fitness_set(&sick->replica->fitness, UNFIT_OTHERWISE, true);
     uint64_t sick_id = sick->id;
 
     for (unsigned i = 0; i < 10; i++) {
@@ -177,7 +179,7 @@ CLUSTER_TEST(an_unfit_node_is_not_elected_while_a_fitter_one_can_be, set_up)
 CLUSTER_TEST(an_unfit_node_that_has_the_longest_log_passes_it_on, set_up)
 {
     struct group_node *leader = cluster_leader(), *sick = cluster_follower(0), *behind = cluster_follower(1);
-    fitness_set(&sick->replica->fitness, UNFIT_CLOCK, true);
+    fitness_set(&sick->replica->fitness, UNFIT_OTHERWISE, true);
     group_kill(behind);
     expect_done(ask_put(&client.a, leader, "key", "x"));
 

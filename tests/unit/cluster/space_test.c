@@ -187,6 +187,21 @@ TEST_CASE_WITH(a_leader_that_has_little_room_left_fails_no_write, set_up, tear_d
     expect_done(ask_sql(&client.a, leader, COMMAND_SQL_EXECUTE, "INSERT INTO t SELECT zeroblob(90000)"));
 }
 
+TEST_CASE_WITH(a_full_leader_hands_over_to_a_member_that_is_only_nearly_full, set_up, tear_down)
+{
+    start(3);
+    struct group_node *leader = cluster_leader();
+    limit(cluster_follower(0), LOW + 80 * KIB);
+    limit(cluster_follower(1), LOW + 80 * KIB);
+    cluster_run_ms(2100);
+
+    limit(leader, LOW - 1);
+    CLUSTER_UNTIL(full(leader));
+
+    put(leader, "key", "x");
+    CLUSTER_UNTIL(cluster_leader() != NULL && cluster_leader() != leader);
+}
+
 TEST_CASE_WITH(full_followers_stop_nobody_while_a_majority_has_room, set_up, tear_down)
 {
     start(3);

@@ -125,7 +125,7 @@ TEST_CASE_OPENED(a_write_that_hangs_in_the_ring_is_late, struct fixture, f, open
 
     submit(f, 0, ENV_BLOCK, 0);
     while (env_uv_disk_wait(f->w.u).commit_late_us == 0) {
-        usleep(1000);
+        uv_sleep(1);
     }
     assert_string_equal(env_uv_disk_wait(f->w.u).file, "log");
 
@@ -133,7 +133,7 @@ TEST_CASE_OPENED(a_write_that_hangs_in_the_ring_is_late, struct fixture, f, open
         assert_int_equal(read(ends[0], drained, sizeof drained), sizeof drained);
     }
     while (env_uv_disk_wait(f->w.u).late_us > 0) { /* although the loop has not taken the completion */
-        usleep(1000);
+        uv_sleep(1);
     }
     while (f->done == 0) {
         uv_run(&f->w.loop, UV_RUN_ONCE);
@@ -153,13 +153,13 @@ TEST_CASE(a_sync_gets_time_for_its_bytes_and_so_do_the_calls_that_begin_meanwhil
     disk_call_begin(&sync, DISK_WRITE, UINT64_C(3600) * DISK_CALLS_BYTES_PER_SECOND);
     disk_call_begin(&sync, DISK_SYNC, 0);
     disk_call_begin(&commit, DISK_COMMIT, 1);
-    usleep(2000);
+    uv_sleep(2);
     assert_int_equal(disk_calls_look(&calls).late_us, 0);
 
     disk_call_end(&sync);
     assert_int_equal(disk_calls_look(&calls).late_us, 0);
     disk_call_begin(&sync, DISK_SYNC, 0);
-    usleep(2000);
+    uv_sleep(2);
     assert_string_equal(disk_calls_look(&calls).call, "sync");
     disk_calls_close(&calls);
 }

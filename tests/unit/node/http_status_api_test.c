@@ -50,12 +50,14 @@ API_TEST(status_tells_of_the_room_on_the_disk)
     s->disk_free = UINT64_MAX;
     s->disk_needed = 200;
     expect(get(w, "/status?key=quorate.disk"), 200,
-           "{\"full\":false,\"free_bytes\":null,\"needed_bytes\":200,\"ballast_bytes\":0}");
+           "{\"full\":false,\"hangs\":false,\"slow\":false,\"trouble\":\"\","
+           "\"free_bytes\":null,\"needed_bytes\":200,\"ballast_bytes\":0}");
     s->disk_full = s->members[0].disk_full = true;
     s->disk_free = 100;
     s->disk_ballast = 50;
     expect(get(w, "/status?key=quorate.disk"), 200,
-           "{\"full\":true,\"free_bytes\":100,\"needed_bytes\":200,\"ballast_bytes\":50}");
+           "{\"full\":true,\"hangs\":false,\"slow\":false,\"trouble\":\"\","
+           "\"free_bytes\":100,\"needed_bytes\":200,\"ballast_bytes\":50}");
     assert_says(get(w, "/status?key=quorate.members").body, "\"disk_full\":true");
 }
 
@@ -184,6 +186,10 @@ API_TEST(readyz_says_what_is_missing)
     expect(get(w, "/readyz"), 200,
            "[+]node ok\n[+]leader ok\n[+]store ok\n[+]db ok\n[-]disk full: writes are refused unless the "
            "leader and a majority have room\n");
+    s->disk_hangs = true;
+    snprintf(s->disk_trouble, sizeof s->disk_trouble, "a sync of log");
+    expect(get(w, "/readyz"), 503, "[+]node ok\n[-]disk hangs: a sync of log\n");
+    s->disk_hangs = false;
     s->removed = true;
     expect(get(w, "/readyz"), 503,
            "[+]node ok\n[-]removed: this node is no member of the cluster any more\n");
