@@ -24,7 +24,9 @@ static int check_room(const struct takes *t, struct error *e)
 
 int takes_ask(struct takes *t, struct replica_take *take, struct error *e)
 {
-    take->at_least = applier_position(t->context->applier)->index;
+    if (take->at_least == 0) {
+        take->at_least = applier_position(t->context->applier)->index;
+    }
     TRY(fence_may_copy(t->context, e));
     if (snapshots_find_stored(t->context->snapshots, take->at_least) == NULL) {
         TRY(check_room(t, e));

@@ -8,15 +8,15 @@
 
 #include "cluster/context/context.h"
 
-/* A request for a snapshot that contains all changes applied so far. The snapshot stays in DIR/manifests and
- * DIR/chunks (snapshots/catalog.h, chunk_store.h) for KEEP_MS after it is ready or was last touched. */
+/* A request for a snapshot. The snapshot stays in DIR/manifests and DIR/chunks (snapshots/catalog.h,
+ * chunk_store.h) for KEEP_MS after it is ready or was last touched. */
 struct replica_take {
+    uint64_t at_least; /* an applied index that the snapshot must have; 0 is replaced by the last one */
     uint64_t keep_ms;
     /* Called once, never inside replica_take(). If FAILED is NULL, INDEX and TERM are set. */
     void (*done)(struct replica_take *, const struct error *failed);
     uint64_t index, term;
     /* Private. */
-    uint64_t at_least;
     struct list link;
 };
 

@@ -181,6 +181,8 @@ static void begin_take(struct api *api, struct http_request *r)
     if (t == NULL) {
         return;
     }
+    /* A client that asks again after a 202 gets the snapshot that its first request has begun. */
+    t->take.at_least = index;
     t->take.keep_ms = KEEP_MS;
     t->take.done = on_taken;
     deferred_start_timer(&t->x, timeout_ms);
