@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "backup/s3/libcurl.h"
+#include "backup/s3/s3_failure.h"
 #include "backup/s3/s3_xml.h"
 #include "backup/s3/signature.h"
 #include "env/address.h"
@@ -15,7 +16,7 @@
 
 enum {
     REQUEST_S = 5,
-    ATTEMPTS = 3, /* of a request that gets status 429 or 5xx */
+    ATTEMPTS = 3, /* of a request that may_retry() */
     PAUSE_MS = 200,
     TOKEN_MAX = 20 * 1024,
     FORM_MAX = 4 * TOKEN_MAX,
@@ -123,6 +124,27 @@ struct exchange {
     char token[TOKEN_MAX];
 };
 
+static bool is_accepted(const struct exchange *x, long status)
+{
+    return status == 200 && !s3_xml_is_refusal(x->answer->data, x->answer->len);
+}
+
+/* A silent service is not asked again: the caller has waited for it already. */
+static bool may_retry(const struct exchange *x, CURLcode code, long status)
+{
+    struct s3_refusal refusal;
+    struct error ignored;
+
+    if (code != CURLE_OK) {
+        return code != CURLE_OPERATION_TIMEDOUT && s3_failure_of_transfer((int)code, "", &ignored);
+    }
+    if (is_accepted(x, status)) {
+        return false;
+    }
+    s3_xml_refusal(x->answer->data, x->answer->len, &refusal);
+    return status >= 500 || s3_failure_is_retryable(status, refusal.code);
+}
+
 /* Shows only the code of a refusal: its message may repeat the token. */
 static int check_answer(const struct exchange *x, CURLcode code, long status, struct error *e)
 {
@@ -133,7 +155,7 @@ static int check_answer(const struct exchange *x, CURLcode code, long status, st
         return error_set(e, Q_IO, "request to %s failed: %s", x->endpoint->host,
                          x->curl->easy_strerror(code));
     }
-    if (status == 200) {
+    if (is_accepted(x, status)) {
         return 0;
     }
     s3_xml_refusal(x->answer->data, x->answer->len, &refusal);
@@ -167,7 +189,7 @@ static int request(struct exchange *x, const char *method, const char *path, con
         buf_clear(x->answer);
         code = x->curl->easy_perform(x->easy);
         x->curl->easy_getinfo(x->easy, CURLINFO_RESPONSE_CODE, &status);
-        if (code != CURLE_OK || (status != 429 && status < 500) || attempt == ATTEMPTS) {
+        if (attempt == ATTEMPTS || !may_retry(x, code, status)) {
             break;
         }
         poll(NULL, 0, attempt * PAUSE_MS);

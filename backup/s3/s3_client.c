@@ -312,7 +312,9 @@ static void handle_attempt_result(struct s3_client *c, struct s3_request *r, CUR
 
     c->curl->easy_getinfo(r->attempt->easy, CURLINFO_RESPONSE_CODE, &answer.status);
     c->has_answered = c->has_answered || answer.status != 0;
-    bool accepted = answer.status == 200 || (answer.status == 204 && r->method == S3_DELETE);
+    /* S3 may send the status 200 before it knows that the request fails. */
+    bool accepted = (answer.status == 200 && !s3_xml_is_refusal(r->answer.data, r->answer.len)) ||
+                    (answer.status == 204 && r->method == S3_DELETE);
     if (accepted && code == CURLE_OK) {
         c->keeps_versions = c->keeps_versions || shows_versions(c, r);
         finish_request(c, r, NULL);

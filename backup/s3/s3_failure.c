@@ -18,10 +18,20 @@ static const struct {
      "and a policy of the bucket may demand server_side_encryption"},
 };
 
-static bool is_retryable(long status, const char *code)
+bool s3_failure_is_retryable(long status, const char *code)
 {
-    return status == 408 || status == 429 || status == 500 || status == 502 || status == 503 ||
-           status == 504 || strcmp(code, "RequestTimeout") == 0 || strcmp(code, "OperationAborted") == 0;
+    /* Parts of codes that come with other statuses, mostly 400. */
+    static const char *const passing[] = {"Throttl",          "SlowDown",       "TooManyRequests",
+                                          "LimitExceeded",    "RequestTimeout", "PriorRequestNotComplete",
+                                          "OperationAborted", "BadDigest",      "IDPCommunicationError"};
+
+    for (size_t i = 0; i < sizeof passing / sizeof passing[0]; i++) {
+        if (strstr(code, passing[i]) != NULL) {
+            return true;
+        }
+    }
+    return status == 200 || status == 408 || status == 429 || status == 500 || status == 502 ||
+           status == 503 || status == 504;
 }
 
 static void explain_clock(const char *date, time_t now, struct error *e)
@@ -57,7 +67,7 @@ static void explain_refusal(const struct bucket *bucket, const struct s3_answer 
                   bucket->name, refusal->region, bucket->region);
     } else if (is_redirect) {
         error_set(e, Q_IO, "it redirects to another address: check https, host and region");
-    } else if (refusal->code[0] == '\0' && !is_retryable(answer->status, "")) {
+    } else if (refusal->code[0] == '\0' && !s3_failure_is_retryable(answer->status, "")) {
         error_set(e, Q_IO, "its answer is not one of S3: check https, host and port");
     } else {
         error_set(e, Q_IO, "%s", refusal->message[0] != '\0' ? refusal->message : "the request failed");
@@ -79,7 +89,7 @@ bool s3_failure_of_answer(const struct bucket *bucket, const struct s3_answer *a
     }
     explain_refusal(bucket, answer, &refusal, e);
     error_append(e, " (status %ld%s%s)", answer->status, refusal.code[0] != '\0' ? ", " : "", refusal.code);
-    return is_retryable(answer->status, refusal.code);
+    return s3_failure_is_retryable(answer->status, refusal.code);
 }
 
 bool s3_failure_of_transfer(int code, const char *text, struct error *e)

@@ -17,6 +17,9 @@ struct s3_answer {
     time_t now;                /* on this machine */
 };
 
+/* True if a request that has failed with this status and error code, which may be "", may be retried. */
+bool s3_failure_is_retryable(long status, const char *code);
+
 /* Both functions set E, and return true if the request may be retried. Q_NOT_FOUND means only that the object
  * does not exist; all other failures are Q_IO. */
 bool s3_failure_of_answer(const struct bucket *bucket, const struct s3_answer *answer, struct error *e);

@@ -1,5 +1,6 @@
 #include "backup/s3/s3_xml.h"
 
+#include <ctype.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -159,6 +160,26 @@ void s3_xml_make_printable(char *text)
             *text = ' ';
         }
     }
+}
+
+/* Skips white space. Returns true if TEXT follows. */
+static bool continues_with(struct cursor *in, const char *text)
+{
+    while (cursor_left(in) > 0 && isspace(*in->p)) {
+        in->p++;
+    }
+    return cursor_left(in) >= strlen(text) && memcmp(in->p, text, strlen(text)) == 0;
+}
+
+bool s3_xml_is_refusal(const void *p, size_t n)
+{
+    struct cursor in = cursor_of(p, n);
+    const uint8_t *end = continues_with(&in, "<?xml") ? find_text(&in, "?>") : NULL;
+
+    if (end != NULL) {
+        in.p = end + strlen("?>");
+    }
+    return continues_with(&in, "<Error");
 }
 
 void s3_xml_refusal(const void *p, size_t n, struct s3_refusal *ret_refusal)

@@ -20,6 +20,8 @@ struct s3_refusal {
     char code[64], message[160], region[64];
 };
 
+/* True if the root element is that of an error response. No file of a backup begins like that. */
+bool s3_xml_is_refusal(const void *p, size_t n);
 void s3_xml_refusal(const void *p, size_t n, struct s3_refusal *ret_refusal);
 /* Copies the text of the first element NAME. Returns false if there is none, or if it does not fit. */
 bool s3_xml_text(const void *p, size_t n, const char *name, char *ret_text, size_t room);

@@ -64,6 +64,19 @@ static int parse_expiration(const char *text, time_t *ret_time, struct error *e)
     return 0;
 }
 
+/* The metadata service names a failure in an answer with the status 200. Its message may repeat a token. */
+static int append_code(const struct document *d, struct error *e)
+{
+    char code[64];
+    struct error ignored;
+
+    if (take_field(d, "Code", true, code, sizeof code, &ignored) != 0) {
+        return Q_IO;
+    }
+    s3_xml_make_printable(code);
+    return error_append(e, ", and has the code %s", code);
+}
+
 /* Only a process may give keys that have no token and do not expire. */
 static int take_keys(const struct document *d, bool is_role, struct keys *k, struct error *e)
 {
@@ -72,7 +85,9 @@ static int take_keys(const struct document *d, bool is_role, struct keys *k, str
     if (!is_role && json_integer_value(json_object_get(d->json, "Version")) != 1) {
         return error_set(e, Q_IO, "the answer has no \"Version\": 1");
     }
-    TRY(take_field(d, "AccessKeyId", true, k->id, sizeof k->id, e));
+    if (take_field(d, "AccessKeyId", true, k->id, sizeof k->id, e) != 0) {
+        return append_code(d, e);
+    }
     TRY(take_field(d, "SecretAccessKey", true, k->secret, sizeof k->secret, e));
     TRY(take_field(d, is_role && d->json != NULL ? "Token" : "SessionToken", is_role, k->token,
                    sizeof k->token, e));
