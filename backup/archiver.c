@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "backup/archive_job.h"
 #include "backup/backup_turn.h"
@@ -23,7 +24,9 @@ enum {
     AHEAD_MS = 10000,          /* a follower learns of each commit much sooner */
     TAKE_OVER_MS = 50000,      /* out of turn, the log keeps entries for this time plus one interval */
     NEW_NODE_MS = 60000,       /* a new node gets its cluster's command version within this time */
-    IDLE_INTERVALS = 30,       /* after so many without a write, check that the archive still exists */
+    FILL_MS = 15000,           /* the other nodes get so long to archive an entry that this node lacks */
+    DIGEST_WAIT_MS = 1000,     /* an object waits at most so long for the digest after its last entry */
+    DIGEST_POLL_MS = 10,
     MARKS = 64,
     /* The most that the loop copies before it serves clients again: the log may have to read from disk. */
     STEP_ENTRIES = 256,
@@ -58,6 +61,8 @@ struct archiver {
     struct archive_job *job;
     enum archiver_state state;
     bool has_turn, is_hanging;
+    bool has_peers;               /* true if another member is reachable */
+    bool trusts_digest;           /* false while the members may have different data */
     struct history_mark position; /* of the node, as of the last tick */
     /* An entry at or after the one that draws the history id; 0: none is known. */
     uint64_t drawing_index;
@@ -74,6 +79,12 @@ struct archiver {
     bool needs_final_put;          /* true after an object: archive_writer_put() requires another call */
     uint64_t collected_ms, put_ms; /* Unix times at which COLLECTED and the job's object were up to date */
     uint64_t unreadable;           /* index of an entry that could not be read from the log */
+    uint64_t digest_until_ms;      /* monotonic; if not 0, COLLECTED takes no more entries, and waits */
+    /* The log lacks the entry after LACKS_AFTER, and the other nodes have until then to archive it; 0: no. */
+    uint64_t fill_until_ms, lacks_after;
+    uint64_t range_first; /* the first entry after the last hole */
+    bool knows_range;     /* true if RANGE_FIRST is of this turn */
+    bool has_damage;      /* archiver_note_damage() */
     /* The log keeps the entries after KEPT. MARKS is a ring of the applied indexes of about the last
      * minute. */
     uint64_t kept, marks[MARKS], marked_ms;
@@ -119,14 +130,21 @@ static void become_idle(struct archiver *a, uint64_t for_ms)
 {
     a->state = ARCHIVER_IDLE;
     a->due_ms = env_now_ms(a->env) + for_ms;
+    a->digest_until_ms = 0;
     archive_object_close(&a->collected);
+}
+
+static void retry_soon(struct archiver *a)
+{
+    become_idle(a, MIN(a->config.every_ms, ARCHIVER_RETRY_MS));
 }
 
 /* Drops the collected entries. The log still has them. */
 static void fail_attempt(struct archiver *a, const struct error *why)
 {
     report_failure(a, why);
-    become_idle(a, a->config.every_ms < ARCHIVER_RETRY_MS ? a->config.every_ms : ARCHIVER_RETRY_MS);
+    a->fill_until_ms = 0;
+    retry_soon(a);
 }
 
 static void check_for_hang(struct archiver *a)
@@ -146,6 +164,16 @@ static void check_for_hang(struct archiver *a)
 static void want_backup(struct archiver *a, uint64_t index)
 {
     a->wanted_backup = index > a->wanted_backup ? index : a->wanted_backup;
+}
+
+static bool can_restore_end(const struct archiver *a)
+{
+    return a->newest_backup != 0 && a->newest_backup + 1 >= a->range_first && !a->has_damage;
+}
+
+static void set_complete(struct archiver *a, uint64_t ms)
+{
+    metric_set(&a->metrics[M_COMPLETE], can_restore_end(a) ? (int64_t)ms : 0);
 }
 
 /* After a crash the node applies its log again. A command version that is in the log already is no
@@ -203,16 +231,34 @@ static bool needs_id(const struct archive_entry *entry)
            command_version_has(batch.command_version, ABILITY_HISTORY);
 }
 
+static void report_hole(struct archiver *a, uint64_t first, uint64_t last)
+{
+    a->hole_first = first;
+    a->hole_last = last;
+    metric_add(&a->metrics[M_HOLES], 1);
+    log_event(a, "archive_hole first=%" PRIu64 " last=%" PRIu64 " dir=\"%s\"", first, last,
+              a->config.target.dir);
+}
+
+/* Call it when the log lacks the next entry. True while another node may still archive that entry. */
+static bool waits_for_others(struct archiver *a)
+{
+    uint64_t now = env_now_ms(a->env);
+
+    if (a->fill_until_ms == 0 || a->collected.last > a->lacks_after) {
+        a->fill_until_ms = now + FILL_MS;
+        a->lacks_after = a->collected.last;
+    }
+    return !a->has_turn || (a->has_entries && a->has_peers && now < a->fill_until_ms);
+}
+
 /* Skips the entries up to INDEX, which the archive will lack. COLLECTED must be empty. */
 static void leave_hole(struct archiver *a, uint64_t index)
 {
     if (a->has_entries) {
-        a->hole_first = a->collected.last + 1;
-        a->hole_last = index;
-        metric_add(&a->metrics[M_HOLES], 1);
-        log_event(a, "archive_hole first=%" PRIu64 " last=%" PRIu64 " dir=\"%s\"", a->hole_first,
-                  a->hole_last, a->config.target.dir);
+        report_hole(a, a->collected.last + 1, index);
     }
+    a->range_first = index + 1;
     want_backup(a, index);
     archive_object_begin(&a->collected, index, 0);
 }
@@ -279,8 +325,8 @@ static bool is_before_hole(const struct archiver *a, const struct replica_commit
 
 static bool can_collect(const struct archiver *a, const struct replica_committed *log)
 {
-    return a->ahead == 0 && a->collected.last < log->last && !is_full(&a->collected) &&
-           !is_before_hole(a, log);
+    return a->ahead == 0 && a->digest_until_ms == 0 && a->collected.last < log->last &&
+           !is_full(&a->collected) && !is_before_hole(a, log);
 }
 
 static int copy_entries(struct archiver *a, const struct replica_committed *log, struct error *e)
@@ -307,7 +353,7 @@ static int copy_entries(struct archiver *a, const struct replica_committed *log,
     return rv;
 }
 
-/* Collects at most STEP_ENTRIES entries, or about STEP_BYTES. */
+/* Collects at most STEP_ENTRIES entries, or about STEP_BYTES. The archiver may be IDLE afterwards. */
 static int collect_entries(struct archiver *a, const struct replica_committed *log, struct error *e)
 {
     TRY(check_history(a, log, e));
@@ -315,13 +361,43 @@ static int collect_entries(struct archiver *a, const struct replica_committed *l
         return 0;
     }
     if (is_before_hole(a, log) && archive_object_is_empty(&a->collected)) {
+        if (waits_for_others(a)) {
+            retry_soon(a);
+            return 0;
+        }
         leave_hole(a, a->collected.last < log->before ? log->before : a->unreadable);
     }
+    a->fill_until_ms = 0;
     TRY(copy_entries(a, log, e));
     if (a->has_turn && a->collected.last == replica_committed(a->config.replica).last) {
         a->collected_ms = env_wall_ms(a->env);
     }
     return 0;
+}
+
+/* True while a due object waits for the node to apply its last entry. A full object that more entries follow
+ * does not wait: it is not the end of the archive. */
+static bool waits_for_digest(struct archiver *a, const struct replica_committed *log)
+{
+    const struct archive_object *o = &a->collected;
+    uint64_t now = env_now_ms(a->env);
+
+    if (archive_object_is_empty(o) || a->position.index >= o->last || (is_full(o) && o->last < log->last)) {
+        return false;
+    }
+    if (a->digest_until_ms == 0) {
+        a->digest_until_ms = now + DIGEST_WAIT_MS;
+    }
+    return now < a->digest_until_ms;
+}
+
+static void add_digest(struct archiver *a)
+{
+    uint8_t digest[DIGEST_BYTES];
+
+    if (a->trusts_digest && replica_digest(a->config.replica, a->collected.last, digest)) {
+        a->collected.end_sum = archive_digest_sum(digest);
+    }
 }
 
 /* ---- the steps of the job ---- */
@@ -345,6 +421,8 @@ static void start_put(struct archiver *a)
 {
     struct archive_object spare = a->job->object;
 
+    add_digest(a);
+    a->digest_until_ms = 0;
     a->job->object = a->collected;
     a->collected = spare;
     archive_object_begin(&a->collected, a->job->object.last, 0);
@@ -360,6 +438,20 @@ static void note_archived(struct archiver *a, uint64_t index)
 {
     metric_set(&a->metrics[M_INDEX], (int64_t)index);
     a->kept = index > 0 ? index - 1 : 0; /* the last entry stays for check_history() */
+}
+
+/* Reports a hole that has appeared during this turn, or that no backup follows. The node that has left an
+ * older one has reported it. */
+static void note_range(struct archiver *a, uint64_t first)
+{
+    const struct archive_writer *w = &a->job->writer;
+    uint64_t expected = a->knows_range ? MAX(a->range_first, w->oldest_backup + 1) : w->newest_backup + 1;
+
+    if (w->newest_backup != 0 && first > expected && first - 1 != a->hole_last) {
+        report_hole(a, w->hole_first, first - 1);
+    }
+    a->range_first = first;
+    a->knows_range = true;
 }
 
 static void after_archive_look(struct archiver *a)
@@ -380,6 +472,10 @@ static void after_archive_look(struct archiver *a)
         /* Another node may have written an archive since this node started, and a prune emptied it. */
         a->has_entries = a->has_entries || w->range.last > 0 || w->oldest_backup > a->log_last_at_start;
         want_backup(a, has_range && w->range.first > 1 ? w->range.first - 1 : 1);
+        note_range(a, has_range ? w->range.first : last + 1);
+        if (!can_restore_end(a) || last < (uint64_t)metric_get(&a->metrics[M_INDEX])) {
+            set_complete(a, 0);
+        }
         note_archived(a, last);
     }
 }
@@ -391,7 +487,7 @@ static void after_archive_put(struct archiver *a)
     a->has_entries = true;
     metric_add(&a->metrics[M_OBJECTS], job->bytes > 0);
     metric_add(&a->metrics[M_BYTES], (int64_t)job->bytes);
-    metric_set(&a->metrics[M_COMPLETE], (int64_t)a->put_ms);
+    set_complete(a, a->put_ms);
     note_archived(a, job->object.last);
     report_success(a);
 }
@@ -408,7 +504,8 @@ static bool is_put_due(const struct archiver *a, const struct replica_committed 
     if (archive_object_is_empty(&a->collected)) {
         return a->needs_final_put && is_time;
     }
-    return is_time || !a->has_turn || is_full(&a->collected) || is_before_hole(a, log);
+    return is_time || a->digest_until_ms != 0 || !a->has_turn || is_full(&a->collected) ||
+           is_before_hole(a, log);
 }
 
 /* Returns true if more entries can be collected at once. */
@@ -422,10 +519,16 @@ static bool archive_some(struct archiver *a)
         a->other_history = e.code == Q_MISMATCH;
         return false;
     }
+    if (a->state != ARCHIVER_ARCHIVING) {
+        return false;
+    }
     if (a->job->busy) {
         return can_collect(a, &log);
     }
     if (is_put_due(a, &log)) {
+        if (waits_for_digest(a, &log)) {
+            return false;
+        }
         start_put(a);
         if (!a->has_turn) {
             become_idle(a, 0);
@@ -433,11 +536,8 @@ static bool archive_some(struct archiver *a)
     } else if (archive_object_is_empty(&a->collected) && !a->has_turn) {
         become_idle(a, 0);
     } else if (archive_object_is_empty(&a->collected) && a->ahead == 0 && a->collected.last == log.last) {
-        metric_set(&a->metrics[M_COMPLETE], (int64_t)a->collected_ms);
+        set_complete(a, a->collected_ms);
         report_success(a);
-        if (env_now_ms(a->env) - a->step_ms >= IDLE_INTERVALS * a->config.every_ms) {
-            become_idle(a, 0);
-        }
     }
     return a->state == ARCHIVER_ARCHIVING && can_collect(a, &log);
 }
@@ -469,10 +569,11 @@ static void keep_entries(struct archiver *a)
 static void continue_archiving(struct archiver *a)
 {
     bool more = a->state == ARCHIVER_ARCHIVING && archive_some(a);
+    uint64_t pause_ms = a->digest_until_ms != 0 ? DIGEST_POLL_MS : tick_ms_of(a);
 
     keep_entries(a);
     /* Waits at least a millisecond, so that the loop polls its sockets in between. */
-    env_timer_start(a->env, a->timer, env_now_us(a->env) + (more ? 1 : tick_ms_of(a)) * 1000);
+    env_timer_start(a->env, a->timer, env_now_us(a->env) + (more ? 1 : pause_ms) * 1000);
 }
 
 /* True if the node knows more of its history than at the last LOOK, so that another folder may be right. */
@@ -484,6 +585,16 @@ static bool needs_new_look(const struct archiver *a)
            (a->ahead != 0 && a->position.index != then->index);
 }
 
+static void note_status(struct archiver *a, const struct replica_status *status)
+{
+    a->position = status->position;
+    a->trusts_digest = !status->fenced && !status->dispute.open && status->sqlite_differs[0] == '\0';
+    a->has_peers = false;
+    for (const struct replica_member *m = status->members; m < status->members + status->count; m++) {
+        a->has_peers = a->has_peers || (m->reachable && m->id != status->id);
+    }
+}
+
 static void on_archiver_tick(void *owner)
 {
     struct archiver *a = CAST(struct archiver, owner, ARCHIVER_MAGIC);
@@ -491,7 +602,7 @@ static void on_archiver_tick(void *owner)
 
     replica_status(a->config.replica, &status);
     a->has_turn = backup_turn_is_ours(a->config.replica, &status);
-    a->position = status.position;
+    note_status(a, &status);
     check_for_upgrade(a, &status);
     check_for_hang(a);
     mark_log_end(a, &status);
@@ -503,6 +614,8 @@ static void on_archiver_tick(void *owner)
             start_look(a, &status);
         } else if (!a->has_turn && status.ready) {
             a->error[0] = '\0'; /* another node has the turn now */
+            a->fill_until_ms = 0;
+            a->knows_range = false;
         }
     }
     continue_archiving(a);
@@ -559,13 +672,15 @@ void archiver_finish(struct archiver *a)
     struct error ignored;
 
     replica_status(a->config.replica, &status);
-    a->position = status.position;
+    note_status(a, &status);
+    a->digest_until_ms = 0;
     struct replica_committed log = archivable(a);
     bool can_copy = a->state == ARCHIVER_ARCHIVING && check_history(a, &log, &ignored) == 0;
     while (can_copy && can_collect(a, &log)) {
         can_copy = copy_entries(a, &log, &ignored) == 0;
         log = archivable(a);
     }
+    add_digest(a);
 }
 
 void archiver_free(struct archiver *a)
@@ -585,6 +700,11 @@ void archiver_free(struct archiver *a)
 bool archiver_is_failing(const struct archiver *a)
 {
     return a->error[0] != '\0';
+}
+
+bool archiver_declines(const struct archiver *a)
+{
+    return archiver_is_failing(a) || a->fill_until_ms != 0;
 }
 
 int archiver_check_history(const struct archiver *a, struct error *e)
@@ -609,6 +729,36 @@ bool archiver_reaches(const struct archiver *a, uint64_t index)
 void archiver_note_backup(struct archiver *a, uint64_t index)
 {
     a->newest_backup = index > a->newest_backup ? index : a->newest_backup;
+}
+
+bool archiver_has_open_hole(const struct archiver *a)
+{
+    return a->has_turn && a->knows_range && a->newest_backup != 0 && a->newest_backup + 1 < a->range_first;
+}
+
+struct archive_range archiver_range(const struct archiver *a)
+{
+    if (a->state != ARCHIVER_ARCHIVING || a->ahead != 0) {
+        return (struct archive_range){.first = 0};
+    }
+    return (struct archive_range){.first = a->range_first,
+                                  .last = (uint64_t)metric_get(&a->metrics[M_INDEX])};
+}
+
+void archiver_note_loss(struct archiver *a, const struct error *why)
+{
+    if (a->state == ARCHIVER_ARCHIVING) {
+        fail_attempt(a, why);
+        keep_entries(a);
+    }
+}
+
+void archiver_note_damage(struct archiver *a, bool is_damaged)
+{
+    a->has_damage = is_damaged;
+    if (is_damaged) {
+        set_complete(a, 0);
+    }
 }
 
 static void put_metric(const struct archiver *a, struct json *j, const char *key, enum archiver_metric metric)

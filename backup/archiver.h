@@ -9,12 +9,14 @@
  *
  * While ARCHIVING, the loop copies new entries, a few at a time, mostly from the log's cache. The first
  * object of a turn is written at once. Later objects are written at most once an interval, or when they are
- * full.
+ * full. An object waits a moment until the node has applied its last entry, because it carries the digest
+ * after that entry.
  *
  * The log keeps the entries that this node has not archived. While another node has the turn, the log keeps
  * the entries that the other node may not have archived yet. If the log cannot keep them
- * (replica_keep_log()), the archive gets a hole. The archiver logs and counts the hole, and requests a
- * backup. No failure of the directory stops or delays a client's write.
+ * (replica_keep_log()), or begins after a snapshot, the node declines the turn, so that another node archives
+ * them. If none does, the archive gets a hole. The archiver logs and counts the hole, also one that it finds,
+ * and requests a backup. No failure of the directory stops or delays a client's write.
  *
  * The directory may hang forever. The archiver accesses it only on a thread of its own, ENV_ARCHIVE, so that
  * no backup or prune delays the archive. Call all functions on the loop. */
@@ -22,6 +24,7 @@
 #define QUORATE_BACKUP_ARCHIVER_H
 
 #include "backup/backup_target.h"
+#include "backup/format/archive.h"
 #include "base/metrics.h"
 #include "cluster/replica/replica.h"
 #include "storage/command/json.h"
@@ -48,6 +51,8 @@ void archiver_free(struct archiver *a);
 
 /* True if the last attempt in this turn has failed, or is taking too long. */
 bool archiver_is_failing(const struct archiver *a);
+/* True if another node should take the turn: this one fails, or its log lacks the next entry. */
+bool archiver_declines(const struct archiver *a);
 /* Errors: Q_MISMATCH the last attempt found that the log and the archive belong to different histories. */
 int archiver_check_history(const struct archiver *a, struct error *e);
 /* Returns the lowest index at which the archive needs a backup, or 0 if it needs none. The archive needs one
@@ -58,9 +63,20 @@ uint64_t archiver_wanted_backup(const struct archiver *a);
 bool archiver_reaches(const struct archiver *a, uint64_t index);
 /* Records that the directory has a backup at INDEX. */
 void archiver_note_backup(struct archiver *a, uint64_t index);
+/* True if this node has the turn, and no backup follows the last hole yet. */
+bool archiver_has_open_hole(const struct archiver *a);
+
+/* The archiver reads back only its last object. Its owner checks the rest of the directory now and then. */
+/* Returns the entries since the last hole that the archive must have; FIRST is 0 if they are not known. */
+struct archive_range archiver_range(const struct archiver *a);
+/* Reports WHY as a failure, and makes the archiver look for the end of the archive again. */
+void archiver_note_loss(struct archiver *a, const struct error *why);
+/* Records whether the newest backup is damaged. The archive does not count as complete meanwhile. */
+void archiver_note_damage(struct archiver *a, bool is_damaged);
 
 /* Adds the key "log" with an object. Its complete_ms is the last time, by this node's clock, at which the
- * archive had every entry that this node knew to be committed. It also advances while no client writes. */
+ * archive had every entry that this node knew to be committed. It also advances while no client writes. It is
+ * 0 while the end of the archive cannot be restored. */
 void archiver_put_status(const struct archiver *a, struct json *j);
 /* Registers the metrics. archiver_free() unregisters them. */
 void archiver_metrics(struct archiver *a, struct metrics *metrics);

@@ -4,9 +4,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "backup/archiver.h"
 #include "backup/backup_turn.h"
+#include "backup/format/archive_writer.h"
 #include "backup/format/backup.h"
 #include "base/log_line.h"
 #include "base/object.h"
@@ -23,6 +25,11 @@ enum {
     SNAPSHOT_KEEP_MS = 10 * 60 * 1000,
     HANGS_MS = 5 * 60 * 1000, /* a longer step is logged; pruning a large directory takes a while */
     STEP_CHUNKS = 8,          /* 2 MiB; the snapshot is touched between steps, and a stop waits for one */
+    /* A CHECK is due after an interval of the archive, or CHECK_MS without one, and at least CHECK_PAUSES
+     * times as long as the last one took. An object store charges for requests, and gets fewer. */
+    CHECK_MS = 10000,
+    CHECK_PAUSES = 20,
+    CHECK_STORE_FACTOR = 6,
 };
 
 #define log_event(b, ...) log_line((b)->config.log, (b)->config.ctx, __VA_ARGS__)
@@ -60,6 +67,7 @@ static const struct metric counter_table[COUNTERS] = {
 
 enum backup_step {
     PEEK,  /* out of turn: reads NEWEST_MS, and changes nothing; always succeeds */
+    CHECK, /* in turn: looks for lost files, and changes nothing; sets CHECKED; always succeeds */
     LOOK,  /* opens and locks the place of POSITION, and reads NEWEST_MS */
     BEGIN, /* begins a backup of the snapshot INDEX-TERM in SOURCE; sets MANIFEST and EXISTS */
     COPY,  /* copies some missing chunks; after the last one, commits the backup and sets COMPLETE */
@@ -96,6 +104,12 @@ struct dir {
     uint64_t oldest_index, newest_index; /* of the backups; 0: there is none */
     bool has_others;                     /* as in struct backup_place */
     struct backup_prune prune;
+    struct archive_range range; /* for a CHECK: archiver_range() */
+    struct {
+        struct error backup,
+            archive; /* code Q_OK: nothing is lost; Q_NOT_FOUND: files are; else: not known */
+        uint64_t took_ms;
+    } checked;
     int rv; /* of the last step */
     struct error failed;
 };
@@ -107,10 +121,12 @@ struct backups {
     bool running;        /* true unless IDLE; DIR is then busy, or a snapshot is being taken */
     uint64_t next_ms;    /* monotonic: when the next backup is due */
     uint64_t peek_ms;    /* monotonic: when the next PEEK is due */
+    uint64_t check_ms;   /* monotonic: when the next CHECK is due */
     uint64_t began_ms;   /* monotonic: when the backup under way began */
     bool is_hanging;     /* true if the current step has been logged as hanging */
     bool is_backing_off; /* true after a failure: the archive's requests wait until NEXT_MS */
     bool has_failed;     /* true after a failure in this turn that another node may not have */
+    bool is_requested;   /* true if a backup is due however fresh the newest one is */
     struct backup_turn turn;
     struct archiver *archiver; /* NULL: none */
     struct replica_take take;
@@ -120,6 +136,7 @@ struct backups {
     uint64_t last_index, last_bytes_new, oldest_index;
     bool has_others;
     char error[ERROR_TEXT_MAX];
+    char damage[ERROR_TEXT_MAX]; /* what the last CHECK found wrong with the newest backup */
 };
 
 /* ---- on the thread ---- */
@@ -192,6 +209,38 @@ static int peek(struct dir *d)
 {
     open_and_find_newest(d, BACKUP_READ);
     close_backup_dir(d);
+    return 0;
+}
+
+/* The archiver knows the backups only by their names, so it takes a damaged manifest for a backup. */
+static int check_newest_backup(const struct dir *d, struct error *e)
+{
+    uint64_t index;
+
+    TRY(backup_check_newest(d->place->env, d->place->dir, &index, e));
+    if (index + 1 < d->range.first) {
+        return error_set(e, Q_NOT_FOUND, "%s has no backup that the archive continues", d->place->dir);
+    }
+    return 0;
+}
+
+static int check_files(struct dir *d)
+{
+    uint64_t began_ms = env_now_ms(d->env);
+    struct error *backup = &d->checked.backup, *archive = &d->checked.archive;
+
+    backup->code = archive->code = Q_OK;
+    if (backup_target_open(&d->target, &d->position, BACKUP_READ, &d->place, backup) != 0) {
+        *archive = *backup;
+    } else {
+        backup->code = (enum error_code)check_newest_backup(d, backup);
+        if (d->range.first != 0) {
+            archive->code =
+                (enum error_code)archive_writer_check(d->place->env, d->place->dir, &d->range, archive);
+        }
+    }
+    close_backup_dir(d);
+    d->checked.took_ms = env_now_ms(d->env) - began_ms;
     return 0;
 }
 
@@ -268,8 +317,8 @@ static struct dir *dir_of(struct env_work *work)
 static void on_thread(struct env_work *work)
 {
     static int (*const steps[])(struct dir *) = {
-        [PEEK] = peek,        [LOOK] = look_at_dir, [BEGIN] = begin_backup,
-        [COPY] = copy_chunks, [PRUNE] = prune,      [CLOSE] = close_all};
+        [PEEK] = peek,        [CHECK] = check_files, [LOOK] = look_at_dir, [BEGIN] = begin_backup,
+        [COPY] = copy_chunks, [PRUNE] = prune,       [CLOSE] = close_all};
     struct dir *d = dir_of(work);
 
     d->rv = steps[d->step](d);
@@ -449,6 +498,47 @@ static void after_peek(struct backups *b)
     }
 }
 
+/* TEXT is "" if there is none. */
+static void set_damage(struct backups *b, const char *text)
+{
+    snprintf(b->damage, sizeof b->damage, "%s", text);
+    if (b->archiver != NULL) {
+        archiver_note_damage(b->archiver, text[0] != '\0');
+    }
+}
+
+static void start_check(struct backups *b)
+{
+    b->dir->range = b->archiver != NULL ? archiver_range(b->archiver) : (struct archive_range){.first = 0};
+    start_looking(b, CHECK);
+}
+
+/* Damage that outlasts its backup gets no second one: each backup makes a prune remove an older one. */
+static void after_check(struct backups *b)
+{
+    const struct dir *d = b->dir;
+    const struct error *backup = &d->checked.backup;
+    uint64_t pause_ms =
+        MAX(b->archiver != NULL ? b->config.log_every_ms : CHECK_MS, CHECK_PAUSES * d->checked.took_ms);
+
+    b->check_ms = env_now_ms(b->config.env) +
+                  pause_ms * (backup_place_is_object_store(b->config.dir) ? CHECK_STORE_FACTOR : 1);
+    if (d->range.first != 0 && d->checked.archive.code != Q_OK) {
+        archiver_note_loss(b->archiver, &d->checked.archive);
+    }
+    if (backup->code == Q_NOT_FOUND && b->damage[0] == '\0') {
+        b->is_requested = true;
+        set_damage(b, backup->text);
+        metric_add(&b->counters[C_FAILURES], 1);
+        log_event(b, "backup_damaged error=\"%s\"", b->damage);
+    } else if (backup->code == Q_OK) {
+        set_damage(b, "");
+    }
+    if (b->running) {
+        start_looking(b, LOOK);
+    }
+}
+
 /* Takes a snapshot if the newest backup is old enough. A clock that was set back must not stop backups. */
 static void after_look(struct backups *b)
 {
@@ -461,7 +551,7 @@ static void after_look(struct backups *b)
     }
     set_time(b, G_LAST_MS, newest);
     note_backup_at(b, b->dir->newest_index);
-    if (newest != 0 && apart < b->config.every_ms && !archive_needs_backup(b)) {
+    if (newest != 0 && apart < b->config.every_ms && !archive_needs_backup(b) && !b->is_requested) {
         clear_failure(b);
         become_idle(b, b->config.every_ms - (now > newest ? apart : 0));
         return;
@@ -480,6 +570,8 @@ static void record_backup(struct backups *b)
     if (!d->exists) {
         totals = d->backup->totals;
     }
+    b->is_requested = false;
+    b->check_ms = b->damage[0] != '\0' ? 0 : b->check_ms;
     b->last_index = d->index;
     b->last_bytes_new = totals.bytes_new;
     clear_failure(b);
@@ -546,6 +638,7 @@ static void on_step_done(struct backups *b)
     }
     switch (d->step) {
     case PEEK: after_peek(b); break;
+    case CHECK: after_check(b); break;
     case LOOK: after_look(b); break;
     case BEGIN:
     case COPY: after_copy(b); break;
@@ -572,7 +665,7 @@ static void start_backup(struct backups *b, uint64_t now)
     b->began_ms = now;
     b->is_backing_off = false;
     set_running(b, true);
-    if (!b->dir->busy) { /* else after_peek() continues */
+    if (!b->dir->busy) { /* else after_peek() or after_check() continues */
         start_looking(b, LOOK);
     }
 }
@@ -591,7 +684,13 @@ static bool is_backup_due(const struct backups *b, const struct replica_status *
         return true;
     }
     return b->is_backing_off ? has_begun_since(&b->dir->position, &status->position)
-                             : archive_needs_backup(b);
+                             : b->is_requested || archive_needs_backup(b);
+}
+
+/* Before the first backup there is nothing to lose, and a failed backup is tried again anyway. */
+static bool is_check_due(const struct backups *b, uint64_t now)
+{
+    return now >= b->check_ms && metric_get(&b->counters[G_LAST_MS]) != 0 && !b->is_backing_off;
 }
 
 static void on_tick(void *owner)
@@ -607,14 +706,20 @@ static void on_tick(void *owner)
     if (b->has_failed && !turn && status.ready) {
         clear_failure(b); /* another node has the turn now */
     }
+    if (!turn && status.ready) {
+        b->is_requested = false;
+        set_damage(b, "");
+    }
     backup_turn_tick(&b->turn, b->config.replica, &status,
                      b->has_failed || b->is_hanging ||
-                         (b->archiver != NULL && archiver_is_failing(b->archiver)));
+                         (b->archiver != NULL && archiver_declines(b->archiver)));
     if (b->running) {
         return;
     }
     if (turn && is_backup_due(b, &status, now)) {
         start_backup(b, now);
+    } else if (turn && is_check_due(b, now) && !b->dir->busy) {
+        start_check(b);
     } else if (!turn && now >= b->peek_ms && !b->dir->busy) {
         start_looking(b, PEEK);
     }
@@ -706,7 +811,7 @@ bool backups_archive_log(const struct backups *b)
 
 enum backups_reach backups_reach(const struct backups *b, uint64_t index)
 {
-    if (b->running) {
+    if (b->running || (b->is_requested && !b->is_backing_off)) {
         return BACKUPS_BEHIND;
     }
     if (b->archiver != NULL ? archiver_reaches(b->archiver, index)
@@ -715,6 +820,11 @@ enum backups_reach backups_reach(const struct backups *b, uint64_t index)
     }
     return b->has_failed || (b->archiver != NULL && archiver_is_failing(b->archiver)) ? BACKUPS_FAILING
                                                                                       : BACKUPS_BEHIND;
+}
+
+void backups_request(struct backups *b)
+{
+    b->is_requested = true;
 }
 
 void backups_note_answer(struct backups *b, uint64_t at_ms)
@@ -749,6 +859,10 @@ void backups_put_status(const struct backups *b, struct json *j)
     js_put_unsigned(j, "last_index", b->last_index);
     js_put_unsigned(j, "last_bytes_new", b->last_bytes_new);
     js_put_string(j, "error", b->error);
+    js_put_string(j, "damage",
+                  b->archiver != NULL && archiver_has_open_hole(b->archiver)
+                      ? "no backup follows the hole in the archive yet"
+                      : b->damage);
     if (b->archiver != NULL) {
         archiver_put_status(b->archiver, j);
     }

@@ -18,7 +18,9 @@
  *
  * The node that has the turn (backup_turn.h) makes the backups, and archives the log in between (archiver.h).
  * It makes a backup at once when the archive needs one. The other nodes read the time of the newest backup
- * when they start and once an interval. A failure is logged, counted and retried; it never stops the node.
+ * when they start and once an interval. While IDLE, the node with the turn checks now and then that the files
+ * of the newest backup and of the archive are still there, and makes a backup if some are lost. A failure is
+ * logged, counted and retried; it never stops the node.
  *
  * The directory may be a remote disk that hangs forever, so it is accessed one step at a time on a thread of
  * its own, ENV_BACKUP. A hang is logged after some minutes, and the node runs and shuts down without waiting
@@ -64,6 +66,8 @@ enum backups_reach {
 };
 /* Whether INDEX should be restorable, as far as the node that has the turn knows. */
 enum backups_reach backups_reach(const struct backups *b, uint64_t index);
+/* Makes a backup at once, if this node has the turn. */
+void backups_request(struct backups *b);
 /* Records that the directory answered at AT_MS (monotonic). A step that waits for the thread does not count
  * as hanging before that. */
 void backups_note_answer(struct backups *b, uint64_t at_ms);
@@ -71,7 +75,7 @@ void backups_note_answer(struct backups *b, uint64_t at_ms);
 /* ---- status ---- */
 
 /* Adds the key "backup" with an object: whether this node has the turn, the backups that it has made since
- * its start, and the last error. */
+ * its start, the last error, and the damage that keeps the newest writes from being restored. */
 void backups_put_status(const struct backups *b, struct json *j);
 /* Registers the metrics. backups_free() unregisters them. */
 void backups_metrics(struct backups *b, struct metrics *metrics);

@@ -10,6 +10,7 @@
 #include "cluster/directory/replay.h"
 #include "cluster/directory/seed.h"
 #include "snapshots/stage.h"
+#include "storage/sql/build.h"
 
 enum { STEP_CHUNKS = 16 };
 
@@ -137,8 +138,12 @@ static int put_whole_backup(struct restore_database *d, struct env *env, const c
 struct replaying {
     struct restore_database *database;
     struct archive_reader *reader;
+    struct store *store;
     struct replayer *replay;
     uint64_t index, time_ms; /* of the last entry that was read */
+    uint32_t end_sum;        /* of the digest after that entry, if an object ends with it; else 0 */
+    uint64_t batch_index;    /* of the last entry that can have changed data */
+    uint32_t sqlite_version; /* of the object with that entry */
     uint64_t bytes;
 };
 
@@ -168,11 +173,17 @@ static int read_entry(struct replaying *r, struct archive_entry *ret_entry, stru
     r->index = ret_entry->index;
     r->time_ms = ret_entry->time_ms != 0 ? ret_entry->time_ms : r->time_ms;
     r->bytes += ret_entry->len;
+    const struct archive_object *object = archive_reader_object(r->reader);
+    r->end_sum = object->last == r->index ? object->end_sum : 0;
+    if (ret_entry->type == ARCHIVE_COMMANDS) {
+        r->batch_index = r->index;
+        r->sqlite_version = object->sqlite_version;
+    }
     return 0;
 }
 
 /* The digests of the last applied entries are in those behind them, as far as these can be read. */
-static int confirm_end(struct replaying *r, struct error *e)
+static int compare_later_entries(struct replaying *r, struct error *e)
 {
     struct batch batch = {.digest_index = 0};
     struct archive_entry entry;
@@ -188,18 +199,85 @@ static int confirm_end(struct replaying *r, struct error *e)
     return rv;
 }
 
+/* True if the cluster may compute other results than this program. RET_HOW then names the difference. */
+static bool find_difference(const struct replaying *r, struct error *ret_how)
+{
+    const char *recorded = r->database->manifest.sqlite, *own_architecture = strchr(build_architecture, '=');
+    const char *architecture = strstr(recorded, " ARCHITECTURE=");
+    uint32_t own = build_id_of(build_sqlite()).number, version = r->sqlite_version;
+    bool differs = build_check(recorded, ret_how) == Q_MISMATCH;
+
+    if (differs && build_id_of(recorded).number != own) {
+        version = build_id_of(recorded).number;
+    }
+    if (version != 0 && version != own) {
+        error_set(ret_how, Q_MISMATCH,
+                  "the cluster had another SQLite than this program (%" PRIu32 ".%" PRIu32 ", not %s)",
+                  version / 1000, version % 1000, build_sqlite());
+        return true;
+    }
+    if (architecture != NULL && strcmp(strchr(architecture, '='), own_architecture) != 0) {
+        error_set(ret_how, Q_MISMATCH,
+                  "the cluster ran SQLite on another architecture than this program (%s, not %s)",
+                  strchr(architecture, '=') + 1, own_architecture + 1);
+    } else if (differs) {
+        error_set(ret_how, Q_MISMATCH,
+                  "the cluster had an SQLite with other compile options than this program");
+    }
+    return differs;
+}
+
+static bool has_end_sum(const struct replaying *r)
+{
+    struct store_position at;
+
+    store_position(r->store, &at);
+    return archive_digest_sum(at.digest) == r->end_sum;
+}
+
+/* The leader's digests come first. The digest in an object is that of the node which wrote it. Without any,
+ * only the cluster's own SQLite is known to give the cluster's data. */
+static int confirm_end(struct replaying *r, struct error *e)
+{
+    const struct restore_database *d = r->database;
+    struct error how;
+
+    TRY(compare_later_entries(r, e));
+    uint64_t confirmed = replay_confirmed(r->replay)->index;
+    if (confirmed >= r->batch_index || (r->end_sum != 0 && has_end_sum(r))) {
+        return 0;
+    }
+    if (d->ignores_digests) {
+        if (find_difference(r, &how)) {
+            restore_note(d->notes, "%s: the entries %" PRIu64 " to %" PRIu64 " may have given other data",
+                         how.text, confirmed + 1, r->batch_index);
+        }
+        return 0;
+    }
+    if (r->end_sum != 0) {
+        return error_set(e, Q_MISMATCH,
+                         "at index %" PRIu64 " the restored rows have another digest than the cluster",
+                         r->index);
+    }
+    if (r->index != d->compared_index && find_difference(r, &how)) {
+        return error_set(e, Q_MISMATCH,
+                         "no digest confirms the entries %" PRIu64 " to %" PRIu64
+                         ", which may give other data here (--ignore-digests accepts that)",
+                         confirmed + 1, r->batch_index);
+    }
+    return 0;
+}
+
 static int explain_replay(const struct replaying *r, struct error *e)
 {
     const struct store_position *confirmed = replay_confirmed(r->replay);
-    struct error other;
+    struct error how;
 
     if (e->code != Q_MISMATCH && e->code != Q_CORRUPT) {
         return (int)e->code;
     }
-    if (build_check(r->database->manifest.sqlite, &other) == Q_MISMATCH) {
-        error_append(e, "; the cluster had another SQLite than this program (%.*s, not %s)",
-                     (int)strcspn(r->database->manifest.sqlite, " "), r->database->manifest.sqlite,
-                     build_sqlite());
+    if (find_difference(r, &how)) {
+        error_append(e, "; %s", how.text);
     }
     return restore_point_advise(confirmed->index, confirmed->time_ms, e);
 }
@@ -235,17 +313,17 @@ static void take_position(struct restore_database *d, struct store *store)
     memcpy(d->at.digest, at.digest, sizeof d->at.digest);
 }
 
-/* The caller closes the store, and the reader and the replay of R, also after an error. */
+/* The caller closes the store, the reader and the replay of R, also after an error. */
 static int replay_archive(struct replaying *r, const struct archive_reader_config *from,
-                          const struct seed_config *config, struct store **ret_store, struct error *e)
+                          const struct seed_config *config, struct error *e)
 {
     uint64_t durable;
 
     TRY(archive_reader_open(from, &r->reader, e));
-    TRY(seed_open_store(config, false, ret_store, e));
-    TRY(replay_new(*ret_store, !r->database->ignores_digests, &r->replay, e));
+    TRY(seed_open_store(config, false, &r->store, e));
+    TRY(replay_new(r->store, !r->database->ignores_digests, &r->replay, e));
     TRY(apply_entries(r, e));
-    return store_checkpoint(*ret_store, &durable, e);
+    return store_checkpoint(r->store, &durable, e);
 }
 
 /* By the options of the cluster that wrote the log, whatever those of a new one are. */
@@ -255,17 +333,16 @@ static int apply_archive(struct restore_database *d, const char *vfs, const char
         .env = d->source.env, .dir = d->source.dir, .backup = &d->manifest};
     struct seed_config config = {.dir = dir, .vfs = vfs, .result_max = RESTORE_RESULT_MAX};
     struct replaying r = {.database = d, .index = d->at.index, .time_ms = d->at.time_ms};
-    struct store *store = NULL;
 
     cluster_semantics_read(d->manifest.semantics, &config.foreign_keys, &config.instructions_max);
     tell_phase(d, "entries", "applied");
-    int rv = replay_archive(&r, &from, &config, &store, e);
+    int rv = replay_archive(&r, &from, &config, e);
     if (rv == 0) {
-        take_position(d, store);
+        take_position(d, r.store);
     }
     tell_phase(d, NULL, NULL);
     replay_free(r.replay);
-    store_close(store);
+    store_close(r.store);
     archive_reader_close(r.reader);
     return rv;
 }

@@ -35,6 +35,7 @@ struct restore_database {
     /* Set by the caller. */
     struct restore_target target;
     bool ignores_digests;        /* a digest that differs from the leader's does not end the replay */
+    uint64_t compared_index;     /* the caller compares the digest if the restore ends here; 0: nowhere */
     struct restore_notes *notes; /* kept */
     struct restore_progress progress;
     /* To be read after restore_database_make(). */
@@ -53,7 +54,8 @@ int restore_database_open(struct restore_database *d, const struct backup_place 
 /* Writes DIR/db.sqlite, which needs no file beside it, through ENV and the SQLite VFS, which may be NULL. If
  * the backup is damaged, an older one and more of the log stand in for it. What is in DIR after an error is
  * the caller's to remove. Errors, where possible with the last moment that can be restored: Q_CORRUPT damage;
- * Q_MISMATCH a digest differs, or an entry is of a newer release; Q_NOT_FOUND something was pruned
+ * Q_MISMATCH a digest differs, the cluster had another SQLite and no digest confirms the last entries, or an
+ * entry is of a newer release; Q_NOT_FOUND something was pruned
  * meanwhile; Q_CONFLICT the time is ambiguous, as a leader's clock went back; Q_NO_SPACE, Q_IO, Q_NOMEM;
  * those of progress.step(). */
 int restore_database_make(struct restore_database *d, struct env *env, const char *vfs, const char *dir,

@@ -241,6 +241,7 @@ int restore_job_start(const struct restore_job_config *config, struct restore_jo
     job->config = *config;
     snprintf(job->dir, sizeof job->dir, "%s", config->dir);
     job->database.notes = &job->notes;
+    job->database.compared_index = config->index;
     job->database.progress = (struct restore_progress){on_phase, on_step, job};
     atomic_init(&job->phase, "listing");
     atomic_init(&job->answered_ms, env_now_ms(config->env));

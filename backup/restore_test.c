@@ -38,7 +38,8 @@ struct restore_test {
     uint64_t every_ms;
     struct restore_result last;
     struct metric metrics[TEST_METRICS];
-    uint64_t next_ms; /* monotonic: no test begins earlier */
+    uint64_t next_ms;   /* monotonic: no test begins earlier */
+    bool has_requested; /* true if a backup was requested since this node's last successful test */
     /* The test under way. */
     bool is_waiting;
     uint64_t began_ms; /* monotonic */
@@ -152,6 +153,18 @@ static void postpone(struct restore_test *t)
     t->next_ms = env_now_ms(t->node->env) + at_most_interval(t, RETRY_MS);
 }
 
+/* A new backup needs nothing of the archive before it. It is requested once, because each backup makes a
+ * prune remove an older one, which may be the last that can be restored. */
+static void request_backup(struct restore_test *t, const struct error *failed)
+{
+    bool is_damage = failed->code == Q_CORRUPT || failed->code == Q_NOT_FOUND || failed->code == Q_MISMATCH;
+
+    if (is_damage && !t->has_requested) {
+        t->has_requested = true;
+        backups_request(t->backups);
+    }
+}
+
 static void on_job_done(void *owner, uint64_t index, const struct error *failed)
 {
     struct restore_test *t = owner;
@@ -159,6 +172,7 @@ static void on_job_done(void *owner, uint64_t index, const struct error *failed)
     t->job = NULL;
     postpone(t);
     if (failed == NULL) {
+        t->has_requested = false;
         log_event(t, "restore_tested index=%" PRIu64 " ms=%" PRIu64, index,
                   env_now_ms(t->node->env) - t->began_ms);
     } else if (failed->code == Q_CLOSED) {
@@ -166,6 +180,7 @@ static void on_job_done(void *owner, uint64_t index, const struct error *failed)
     } else {
         log_event(t, "restore_test_failed error=\"%s\" retry_ms=%" PRIu64, failed->text,
                   at_most_interval(t, RETRY_MS));
+        request_backup(t, failed);
     }
     publish_result(t, index, failed);
 }

@@ -309,6 +309,19 @@ static int sync_log_dir(struct env *env, const char *dir, struct error *e)
     return env_sync_dir(env, path, e);
 }
 
+static int write_and_read_back(struct env *env, const char *dir, struct archive_object *o, uint64_t node,
+                               struct error *e)
+{
+    const struct archive_name name = archive_object_name(o, node);
+    struct error why;
+
+    TRY(archive_write(env, dir, o, node, NULL, e));
+    if (archive_load(env, dir, &name, o, &why) != 0) {
+        return error_set(e, why.code == Q_NOMEM ? Q_NOMEM : Q_IO, "cannot read back %s", why.text);
+    }
+    return 0;
+}
+
 int archive_cut(struct env *env, const char *dir, struct archive_name *name, uint64_t index, uint64_t node,
                 struct error *e)
 {
@@ -321,7 +334,7 @@ int archive_cut(struct env *env, const char *dir, struct archive_name *name, uin
     archive_object_cut(&o, index);
     if (!archive_object_is_empty(&o)) {
         rest = archive_object_name(&o, node);
-        rv = archive_write(env, dir, &o, node, NULL, e);
+        rv = write_and_read_back(env, dir, &o, node, e);
     }
     archive_object_close(&o);
     if (rv != 0) {

@@ -49,8 +49,8 @@ int archive_write(struct env *env, const char *dir, const struct archive_object 
 int archive_load(struct env *env, const char *dir, const struct archive_name *name, struct archive_object *o,
                  struct error *e);
 /* Removes the entries up to INDEX from the object *NAME, which must have some of them. First writes the later
- * entries as a new object of NODE, and sets *NAME to that object. If there are no later entries, or if the
- * object is damaged or missing, *NAME is zeroed. Errors: Q_NO_SPACE, Q_IO, Q_NOMEM; Q_MISMATCH an unknown
+ * entries as a new object of NODE, reads it back, and sets *NAME to it. If there are no later entries, or if
+ * the object is damaged or missing, *NAME is zeroed. Errors: Q_NO_SPACE, Q_IO, Q_NOMEM; Q_MISMATCH an unknown
  * version. */
 int archive_cut(struct env *env, const char *dir, struct archive_name *name, uint64_t index, uint64_t node,
                 struct error *e);

@@ -8,9 +8,11 @@
 #include <string.h>
 #include <xxhash.h>
 
+#include "base/crc32c.h"
 #include "storage/command/batch.h"
 
 static const char archive_magic[7] = "QRTARCH";
+static const uint32_t end_sum_bit = UINT32_C(1) << 31;
 
 enum {
     VERSION_WITHOUT_ID = '1',
@@ -80,6 +82,7 @@ void archive_object_begin(struct archive_object *o, uint64_t index, uint64_t ter
     o->last = index;
     o->before_term = o->last_term = term;
     o->time_ms = 0;
+    o->end_sum = 0;
     if (o->records.max == 0) {
         buf_init(&o->records, ARCHIVE_RECORDS_MAX);
     }
@@ -111,6 +114,7 @@ int archive_object_add(struct archive_object *o, const struct archive_entry *ent
     buf_put_u64(&o->records, entry->term);
     buf_put_blob(&o->records, entry->data, entry->len);
     count_entry(o, entry->term, time_of_entry(entry));
+    o->end_sum = 0;
     return 0;
 }
 
@@ -120,6 +124,11 @@ void archive_sum(const void *p, size_t n, uint8_t ret_sum[ARCHIVE_SUM_BYTES])
 
     XXH128_canonicalFromHash(&sum, XXH3_128bits(p, n));
     memcpy(ret_sum, sum.digest, ARCHIVE_SUM_BYTES);
+}
+
+uint32_t archive_digest_sum(const uint8_t digest[MANIFEST_DIGEST_BYTES])
+{
+    return crc32c(0, digest, MANIFEST_DIGEST_BYTES) | end_sum_bit;
 }
 
 static void put_version_and_ids(const struct archive_object *o, struct buf *out)
@@ -147,7 +156,7 @@ int archive_object_encode(const struct archive_object *o, struct buf *out, struc
     buf_put_u64(out, o->first);
     buf_put_u64(out, o->last);
     buf_put_u64(out, o->before_term);
-    buf_put_u32(out, o->sqlite_version);
+    buf_put_u32(out, o->end_sum != 0 ? o->end_sum : o->sqlite_version);
     buf_put_u32(out, (uint32_t)o->records.len);
     buf_put_u32(out, 0);
     uint8_t *block = buf_reserve(out, (size_t)room + sizeof sum);
@@ -302,7 +311,7 @@ static int decode_fields(struct cursor *c, struct archive_object *o, struct erro
     uint64_t first = cursor_u64(c);
     uint64_t last = cursor_u64(c);
     uint64_t before_term = cursor_u64(c);
-    uint32_t sqlite_version = cursor_u32(c);
+    uint32_t sum_or_version = cursor_u32(c);
     uint32_t plain = cursor_u32(c);
     struct cursor block = cursor_blob(c);
 
@@ -312,7 +321,8 @@ static int decode_fields(struct cursor *c, struct archive_object *o, struct erro
     archive_object_begin(o, first - 1, before_term);
     memcpy(o->cluster_id, cluster_id, sizeof o->cluster_id);
     o->history = history;
-    o->sqlite_version = sqlite_version;
+    o->end_sum = (sum_or_version & end_sum_bit) != 0 ? sum_or_version : 0;
+    o->sqlite_version = o->end_sum == 0 ? sum_or_version : 0;
     TRY(unpack_records(block, plain, &o->records, e));
     return count_records(o, last, e);
 }

@@ -9,7 +9,9 @@
  *    blob     only in version 2, which a history with an id writes: that id (storage/command/history_id.h)
  *    u64 u64  indexes of the first and of the last entry
  *    u64      term of the entry before the first
- *    u32      SQLite of the node that wrote it: 3040 for 3.40
+ *    u32      with the highest bit: 31 bits of the CRC32C of the database's digest after the last entry.
+ *             Else the SQLite of the node that wrote it, 3040 for 3.40. Releases up to 0.3.0 write only the
+ *             latter, and copy the field without looking at it
  *    u32 u32  length of the records, and of the block that follows
  *             the records, as one LZ4 block. A record is: u8 type, u64 term, u32 length, payload
  *   16 bytes  XXH3-128 of all before it, in its canonical form; in every version
@@ -54,8 +56,9 @@ struct archive_entry {
 struct archive_object {
     uint8_t cluster_id[MANIFEST_CLUSTER_ID_BYTES];
     struct history_id history;
-    uint32_t sqlite_version;
-    uint64_t first, last; /* last = first - 1: it is empty */
+    uint32_t sqlite_version; /* of the writer; 0: unknown. It is stored only if END_SUM is 0 */
+    uint32_t end_sum;        /* archive_digest_sum() of the digest after the last entry; 0: unknown */
+    uint64_t first, last;    /* last = first - 1: it is empty */
     uint64_t before_term, last_term;
     uint64_t time_ms; /* as in the name */
     struct buf records;
@@ -75,6 +78,8 @@ struct archive_name archive_object_name(const struct archive_object *o, uint64_t
 struct history_mark archive_object_mark(const struct archive_object *o);
 /* Computes the checksum that follows the first N bytes of a file. */
 void archive_sum(const void *p, size_t n, uint8_t ret_sum[ARCHIVE_SUM_BYTES]);
+/* Never 0. */
+uint32_t archive_digest_sum(const uint8_t digest[MANIFEST_DIGEST_BYTES]);
 /* Appends the file's bytes to OUT. O is not empty. Errors: Q_TOO_BIG, Q_NOMEM. */
 int archive_object_encode(const struct archive_object *o, struct buf *out, struct error *e);
 /* Replaces the content of O; after an error O is empty. Errors: Q_CORRUPT; Q_MISMATCH an unknown version;

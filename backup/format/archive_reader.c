@@ -79,6 +79,11 @@ void archive_reader_close(struct archive_reader *r)
     }
 }
 
+const struct archive_object *archive_reader_object(const struct archive_reader *r)
+{
+    return &r->object;
+}
+
 const struct archive_list *archive_reader_list(const struct archive_reader *r)
 {
     return &r->list;

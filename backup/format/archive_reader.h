@@ -35,6 +35,8 @@ int archive_reader_next(struct archive_reader *r, struct archive_entry *ret_entr
 /* Continues after one of the first three errors, to inspect entries: moves to the next object that begins
  * after the unreadable entry. Returns false if there is none. */
 bool archive_reader_skip(struct archive_reader *r);
+/* Returns the object with the entry that was returned last, borrowed until the next archive_reader_next(). */
+const struct archive_object *archive_reader_object(const struct archive_reader *r);
 /* Returns the reader's list of objects, borrowed until the next archive_reader_next(). */
 const struct archive_list *archive_reader_list(const struct archive_reader *r);
 

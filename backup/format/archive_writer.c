@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/crc32c.h"
 #include "snapshots/catalog.h"
@@ -95,6 +96,7 @@ static int check_last_object(struct archive_writer *w, const struct archive_list
     struct error why;
 
     w->range = list->range[list->ranges - 1];
+    w->hole_first = list->ranges > 1 ? list->range[list->ranges - 2].last + 1 : 0;
     while (name->last != w->range.last) {
         name--;
     }
@@ -136,6 +138,7 @@ int archive_writer_begin(struct archive_writer *w, struct error *e)
     uint64_t term = 0;
 
     w->other_sqlite = false;
+    w->hole_first = 0;
     w->range = (struct archive_range){.first = 0};
     w->last_entry = (struct archive_mark){.index = 0};
     w->last_object = (struct archive_name){.first = 0};
@@ -149,19 +152,45 @@ int archive_writer_begin(struct archive_writer *w, struct error *e)
     }
     TRY(archive_prepare(w->env, w->dir, w->node, e));
     TRY(find_end(w, e));
+    /* A prune removes backups before entries, so after this listing no pruned entry looks like a hole. */
+    TRY(list_backups(w, &term, e));
+    w->hole_first = MAX(w->hole_first, w->oldest_backup + 1);
+    return cut_last_object(w, e);
+}
+
+static int load_last_object(const struct archive_writer *w, struct error *e)
+{
+    struct archive_object o = {.first = 0};
+    int rv = w->last_object.first != 0 ? archive_load(w->env, w->dir, &w->last_object, &o, e) : 0;
+
+    archive_object_close(&o);
+    return rv;
+}
+
+/* The previous object may be gone only if a prune has cut or removed it. */
+static int check_previous(struct archive_writer *w, struct error *e)
+{
+    struct error why;
+    uint64_t term;
+    int rv = load_last_object(w, &why);
+
+    if (rv != 0 && rv != Q_NOT_FOUND && rv != Q_CORRUPT) {
+        return error_copy(e, &why);
+    }
+    TRY(list_backups(w, &term, e));
+    if (rv != 0 && w->last_object.first > w->oldest_backup) {
+        return error_set(e, Q_IO, "the archive has lost its last file, as if its storage was away: %s",
+                         why.text);
+    }
     return cut_last_object(w, e);
 }
 
 int archive_writer_put(struct archive_writer *w, struct archive_object *o, uint64_t *ret_bytes,
                        struct error *e)
 {
-    uint64_t term;
-    int rv = list_backups(w, &term, e);
+    int rv = check_previous(w, e);
 
     *ret_bytes = 0;
-    if (rv == 0) {
-        rv = cut_last_object(w, e);
-    }
     archive_object_cut(o, w->oldest_backup);
     if (rv != 0 || archive_object_is_empty(o)) {
         return rv;
@@ -170,4 +199,22 @@ int archive_writer_put(struct archive_writer *w, struct archive_object *o, uint6
     o->sqlite_version = build_id_of(build_sqlite()).number;
     w->last_object = archive_object_name(o, w->node);
     return archive_write(w->env, w->dir, o, w->node, ret_bytes, e);
+}
+
+int archive_writer_check(struct env *env, const char *dir, const struct archive_range *range, struct error *e)
+{
+    struct archive_writer w = {.env = env, .dir = dir};
+    struct archive_list list;
+    uint64_t term;
+
+    TRY(archive_list_read(env, dir, &list, e));
+    int rv = list_backups(&w, &term, e);
+    uint64_t after = MAX(range->first - 1, w.oldest_backup);
+    const struct archive_range *found = archive_list_range_after(&list, after);
+    uint64_t last = found != NULL ? found->last : after;
+    archive_list_close(&list);
+    if (rv == 0 && last < range->last) {
+        return error_set(e, Q_NOT_FOUND, "the archive in %s has lost the entry %" PRIu64, dir, last + 1);
+    }
+    return rv;
 }

@@ -3,6 +3,7 @@
  *
  * A purge may remove old backups at any moment, and the writer has no lock. So each archive_writer_put()
  * lists the backups first, and also cuts the previous object, which may have arrived just after the purge.
+ * It reads that object back, too: storage that was away, or was set back, has lost it.
  *
  * Threads: any thread, one at a time per writer; calls block. */
 #ifndef QUORATE_BACKUP_FORMAT_ARCHIVE_WRITER_H
@@ -21,6 +22,7 @@ struct archive_writer {
     /* After archive_writer_begin(). */
     bool other_sqlite;          /* true if another SQLite than this process's made the newest backup */
     struct archive_range range; /* the last range, without a damaged last object; zeros: there is none */
+    uint64_t hole_first;        /* the first entry that no earlier range and no oldest backup has */
     struct archive_mark {
         uint64_t index, term; /* index 0: there is none */
         uint32_t sum;
@@ -37,8 +39,14 @@ struct archive_mark archive_mark_of(const struct archive_entry *entry);
 int archive_writer_begin(struct archive_writer *w, struct error *e);
 /* Drops the entries up to the oldest backup from O, and writes the remaining entries, if any. O must have the
  * id of its history. *RET_BYTES: the size of the file, or 0. After the last object, call it once more with an
- * empty object. Errors: as archive_write(); then call archive_writer_begin() again. */
+ * empty object. Errors, after which you call archive_writer_begin() again: Q_IO also if the previous object
+ * is lost; those of archive_write(). */
 int archive_writer_put(struct archive_writer *w, struct archive_object *o, uint64_t *ret_bytes,
                        struct error *e);
+
+/* Checks by the names of the files that DIR still has the entries of RANGE that follow its oldest backup.
+ * Errors: Q_NOT_FOUND it lacks some; Q_IO, Q_NOMEM. */
+int archive_writer_check(struct env *env, const char *dir, const struct archive_range *range,
+                         struct error *e);
 
 #endif

@@ -167,9 +167,9 @@ static int check_history(struct backup *b, const struct manifest *m, struct erro
 }
 
 /* Advances *CHUNK to the first missing chunk of M. Returns false if there is none. */
-static bool find_missing(const struct backup *b, const struct manifest *m, uint32_t *chunk)
+static bool find_missing(const struct chunk_store *chunks, const struct manifest *m, uint32_t *chunk)
 {
-    while (*chunk < m->chunks && chunk_store_has(b->chunks, &m->chunk[*chunk])) {
+    while (*chunk < m->chunks && chunk_store_has(chunks, &m->chunk[*chunk])) {
         ++*chunk;
     }
     return *chunk < m->chunks;
@@ -205,7 +205,7 @@ static int check_new(struct backup *b, const struct manifest *m, struct error *e
     }
     bool same = memcmp(there.digest, m->digest, sizeof m->digest) == 0;
     uint32_t first = 0;
-    bool whole = !find_missing(b, &there, &first);
+    bool whole = !find_missing(b->chunks, &there, &first);
     manifest_close(&there);
     if (!same) {
         const struct history_mark own = history_mark_of(m);
@@ -240,7 +240,7 @@ int backup_begin(struct backup *b, const struct manifest *m, struct error *e)
 bool backup_find_missing(const struct backup *b, uint32_t from, uint32_t *ret_chunk)
 {
     *ret_chunk = from;
-    return find_missing(b, &b->manifest, ret_chunk);
+    return find_missing(b->chunks, &b->manifest, ret_chunk);
 }
 
 /* Loads the previous backup's chunk at position CHUNK into b->base. */
@@ -295,18 +295,35 @@ int backup_put(struct backup *b, uint32_t chunk, bool is_delta, const void *p, s
     return 0;
 }
 
-/* Lists the chunks again, to notice those that the store's lifecycle rules or an operator have removed.
- * Checks the claim again after writing the manifest: if the claim is gone, a prune may have missed both. */
-static int commit_lockless(struct backup *b, struct error *e)
+/* Lists the chunks again, to notice those that the store's lifecycle rules or an operator have removed, and
+ * those that went to an empty mount point. Then writes the manifest, and reads it back. */
+static int save_manifest(struct backup *b, struct error *e)
 {
+    const struct manifest *m = &b->manifest;
+    struct manifest stored = {.chunks = 0};
+    struct error why;
     uint32_t chunk;
 
     TRY(chunk_store_list(b->chunks, e));
-    TRY(claims_check(&b->claims, e));
     if (backup_find_missing(b, 0, &chunk)) {
-        return error_set(e, Q_BUSY, "chunk %" PRIu32 " was removed from the object store meanwhile", chunk);
+        return error_set(e, Q_BUSY, "chunk %" PRIu32 " was removed from %s meanwhile", chunk, b->dir);
     }
     TRY(catalog_save(b->catalog, &b->manifest, e));
+    int rv = catalog_load(b->catalog, m->index, m->term, &stored, &why);
+    manifest_close(&stored);
+    if (rv == Q_NOT_FOUND || rv == Q_CORRUPT) {
+        TRY(catalog_remove(b->catalog, m->index, m->term, e));
+        rv = Q_BUSY;
+    }
+    return rv == 0 ? 0
+                   : error_set(e, (enum error_code)rv, "the new manifest cannot be read back: %s", why.text);
+}
+
+/* Checks the claim again after writing the manifest: if the claim is gone, a prune may have missed both. */
+static int commit_lockless(struct backup *b, struct error *e)
+{
+    TRY(claims_check(&b->claims, e));
+    TRY(save_manifest(b, e));
     int rv = claims_check(&b->claims, e);
     if (rv == Q_BUSY) {
         TRY(catalog_remove(b->catalog, b->manifest.index, b->manifest.term, e));
@@ -324,7 +341,65 @@ int backup_commit(struct backup *b, struct error *e)
                          chunk, b->manifest.index, b->manifest.term);
     }
     TRY(chunk_store_sync(b->chunks, e));
-    return is_lockless(b) ? commit_lockless(b, e) : catalog_save(b->catalog, &b->manifest, e);
+    return is_lockless(b) ? commit_lockless(b, e) : save_manifest(b, e);
+}
+
+/* ---- looking for lost chunks ---- */
+
+static int has_chunks(struct chunk_store *chunks, const struct manifest *m, bool *ret_has, struct error *e)
+{
+    uint32_t first = 0;
+
+    TRY(chunks->listed ? 0 : chunk_store_list(chunks, e));
+    *ret_has = !find_missing(chunks, m, &first);
+    return 0;
+}
+
+int backup_has_chunks(struct backup *b, const struct catalog_entry *entry, bool *ret_has, struct error *e)
+{
+    struct manifest m;
+    struct error why;
+
+    if (catalog_load(b->catalog, entry->index, entry->term, &m, &why) != 0) {
+        *ret_has = false;
+        return why.code == Q_NOT_FOUND ? 0 : error_copy(e, &why);
+    }
+    int rv = has_chunks(b->chunks, &m, ret_has, e);
+    manifest_close(&m);
+    return rv;
+}
+
+/* A prune removes the manifest before the chunks. */
+static bool is_pruned(struct env *env, const char *dir, const struct manifest *m)
+{
+    struct manifest again = {.chunks = 0};
+    int rv = catalog_read(env, dir, m->index, m->term, NULL, &again, NULL);
+
+    manifest_close(&again);
+    return rv == Q_NOT_FOUND;
+}
+
+int backup_check_newest(struct env *env, const char *dir, uint64_t *ret_index, struct error *e)
+{
+    struct chunk_store *chunks = NULL;
+    struct manifest m;
+    bool has = false;
+
+    TRY(catalog_read_newest(env, dir, &m, e));
+    int rv = chunk_store_open(env, dir, true, &chunks, e);
+    if (rv == 0) {
+        rv = has_chunks(chunks, &m, &has, e);
+    }
+    if (rv == 0 && !has && !is_pruned(env, dir, &m)) {
+        rv = error_set(e, Q_NOT_FOUND, "backup %" PRIu64 "-%" PRIu64 " in %s has lost chunks", m.index,
+                       m.term, dir);
+    }
+    if (rv == 0) {
+        *ret_index = m.index;
+    }
+    chunk_store_close(chunks);
+    manifest_close(&m);
+    return rv;
 }
 
 /* ---- pruning ---- */
@@ -495,15 +570,35 @@ static int prune_archive(struct backup *b, struct backup_prune *prune, struct er
     return rv == 0 ? 0 : error_wrap(e, "old entries of the log are left until a prune succeeds");
 }
 
+static int read_back(struct backup *b, unsigned old, bool *ret_gone, struct error *e);
+
+/* Counts the backups to remove, and reads back the oldest one that stays. If its manifest is gone, the
+ * catalog forgets it, and another backup has to stay. */
+static int choose_old(struct backup *b, const struct backup_prune *prune, unsigned *ret_old, struct error *e)
+{
+    bool gone = true;
+
+    while (gone && (*ret_old = count_old(b, prune)) > 0) {
+        const struct catalog_entry *successor = &b->catalog->entry[*ret_old];
+
+        TRY(read_back(b, *ret_old, &gone, e));
+        if (gone) {
+            TRY(catalog_remove(b->catalog, successor->index, successor->term, e));
+        }
+    }
+    return 0;
+}
+
 int backup_prune(struct backup *b, struct backup_prune *prune, struct error *e)
 {
-    unsigned old = count_old(b, prune);
+    unsigned old = 0;
 
     prune->backups = prune->kept = 0;
     prune->chunks = prune->bytes = prune->log_objects = 0;
     if (catalog_check_one_history(b->catalog, e) != 0) {
         return error_append(e, "; nothing was removed: move the manifests of one of them away");
     }
+    TRY(choose_old(b, prune, &old, e));
     for (; old > 0; old--) {
         const struct catalog_entry *entry = &b->catalog->entry[0];
         bool damaged = entry->damaged;
@@ -714,6 +809,57 @@ static int verify_backup(struct run *r, const struct catalog_entry *entry, struc
     manifest_close(&r->last.manifest);
     free(r->last.bad);
     r->last = next;
+    return rv;
+}
+
+static void note_first_damage(void *ctx, const struct error *what)
+{
+    struct error *first = ctx;
+
+    if (first->code == Q_OK) {
+        *first = *what;
+    }
+}
+
+/* Leaves in SHARED the names of the chunks that backup I has at the same position. */
+static void keep_shared(struct backup *b, unsigned i, struct manifest *shared)
+{
+    struct manifest m = {.chunks = 0}; /* a manifest that cannot be read shares nothing */
+
+    catalog_load(b->catalog, b->catalog->entry[i].index, b->catalog->entry[i].term, &m, NULL);
+    for (uint32_t k = 0; k < shared->chunks; k++) {
+        if (k >= m.chunks || !chunk_name_equal(&m.chunk[k], &shared->chunk[k])) {
+            shared->chunk[k] = (struct chunk_name){.sha256 = {0}};
+        }
+    }
+    manifest_close(&m);
+}
+
+/* Verifies the backup that follows the OLD oldest ones. Skips the chunks that all of these have, too: if such
+ * a chunk is damaged, none of them can be restored either. */
+static int read_back(struct backup *b, unsigned old, bool *ret_gone, struct error *e)
+{
+    const struct catalog_entry *oldest = b->catalog->entry;
+    struct error damage = {.code = Q_OK};
+    struct backup_verify verify = {.damage = note_first_damage, .ctx = &damage};
+    struct run r = {.backup = b, .verify = &verify};
+
+    catalog_load(b->catalog, oldest->index, oldest->term, &r.last.manifest, NULL);
+    for (unsigned i = 1; i < old; i++) {
+        keep_shared(b, i, &r.last.manifest);
+    }
+    r.last.bad = calloc(r.last.manifest.chunks + 1, sizeof *r.last.bad);
+    int rv = r.last.bad != NULL ? verify_backup(&r, oldest + old, e)
+                                : error_set(e, Q_NOMEM, "out of memory to verify a backup");
+    manifest_close(&r.last.manifest);
+    free(r.last.bad);
+    *ret_gone = r.pruned;
+    if (rv == 0 && !r.pruned && damage.code != Q_OK) {
+        return error_set(e, Q_CORRUPT,
+                         "no backup was removed, because the oldest one that would stay is damaged: run "
+                         "quorate backup verify --remove-damaged, and make a backup (%s)",
+                         damage.text);
+    }
     return rv;
 }
 

@@ -76,17 +76,28 @@ int backup_put(struct backup *b, uint32_t chunk, bool is_delta, const void *p, s
 /* Computes the sums of the base for a delta of CHUNK (delta.h). The base is the chunk at the same position in
  * the previous backup. Returns false if there is no base, or it is damaged: then fetch the whole chunk. */
 bool backup_base_sums(struct backup *b, uint32_t chunk, uint8_t ret_sums[DELTA_SUMS_BYTES]);
-/* Completes the backup and makes it durable. Errors: Q_CONFLICT a chunk is missing; Q_BUSY without locks,
- * another process has removed a chunk, so begin again; Q_NO_SPACE, Q_IO. */
+/* Completes the backup, makes it durable, and reads its manifest back. Errors: Q_CONFLICT a chunk is missing;
+ * Q_BUSY a chunk or the manifest has been removed or was not stored, so begin again; Q_NO_SPACE, Q_IO,
+ * Q_NOMEM. */
 int backup_commit(struct backup *b, struct error *e);
 /* Call it after Q_NO_SPACE. Removes the chunks that interrupted attempts have left, which belong neither to a
  * backup nor to the backup in progress. Returns true if it removed some: then continue with
  * backup_find_missing() from chunk 0. */
 bool backup_make_room(struct backup *b);
 
+/* The next two functions look for chunks by their names, and read none. */
+/* *RET_HAS is false if the backup ENTRY lacks a chunk, or is gone. Errors: Q_IO, Q_NOMEM, Q_TOO_BIG. */
+int backup_has_chunks(struct backup *b, const struct catalog_entry *entry, bool *ret_has, struct error *e);
+/* Checks the newest backup in DIR whose manifest can be read, and no other manifest. Errors: Q_NOT_FOUND
+ * there is none, or it lacks a chunk; Q_IO, Q_NOMEM, Q_TOO_BIG. */
+int backup_check_newest(struct env *env, const char *dir, uint64_t *ret_index, struct error *e);
+
 /* A prune removes all but the newest KEEP backups, and the backups made before BEFORE_MS (Unix time), but
  * never the newest backup. A damaged manifest does not count as a backup, and is removed with the older
- * backups. While a damaged manifest remains, its chunks are unknown, so no chunk is removed. */
+ * backups. While a damaged manifest remains, its chunks are unknown, so no chunk is removed.
+ *
+ * Before a prune removes a backup, it verifies the oldest backup that stays, except for the chunks that all
+ * removed backups have, too. */
 struct backup_prune {
     unsigned keep;      /* 0: no limit */
     uint64_t before_ms; /* 0: no limit */
@@ -106,8 +117,8 @@ struct backup_prune {
 };
 /* Afterwards the directory durably has only the chunks that the remaining backups name (rebase.h), and only
  * the log entries after the oldest backup. After an error some files may have been removed: repeat the call
- * to continue. Errors: Q_MISMATCH the backups belong to two histories, and none is removed; Q_NO_SPACE, Q_IO,
- * Q_NOMEM, Q_CORRUPT. */
+ * to continue. Errors: Q_MISMATCH the backups belong to two histories, and none is removed; Q_CORRUPT, also
+ * if the oldest backup that would stay is damaged, and none is removed; Q_NO_SPACE, Q_IO, Q_NOMEM. */
 int backup_prune(struct backup *b, struct backup_prune *prune, struct error *e);
 
 /* backup_verify() reads all backups of a directory, and reports damage. It changes nothing, unless

@@ -28,6 +28,11 @@ int replica_entry(struct replica *r, uint64_t index, struct log_entry *ret_entry
     return consensus_entry(r->context.consensus, index, ret_entry, e);
 }
 
+bool replica_digest(const struct replica *r, uint64_t index, uint8_t ret_digest[DIGEST_BYTES])
+{
+    return applier_digest(r->context.applier, index, ret_digest);
+}
+
 void replica_keep_log(struct replica *r, uint64_t wanted, uint64_t needed)
 {
     struct log_limit *limit = &r->log_limit;

@@ -5,6 +5,7 @@
 #define QUORATE_CLUSTER_REPLICA_COMMITTED_LOG_H
 
 #include "raft_glue/log/log_format.h"
+#include "storage/command/batch.h"
 
 struct replica;
 
@@ -19,6 +20,8 @@ struct replica_committed replica_committed(const struct replica *r);
 uint64_t replica_entry_term(const struct replica *r, uint64_t index);
 /* As consensus_entry(), for any entry of the log. It blocks if the entry is no longer in memory. */
 int replica_entry(struct replica *r, uint64_t index, struct log_entry *ret_entry, struct error *e);
+/* As applier_digest(). */
+bool replica_digest(const struct replica *r, uint64_t index, uint8_t ret_digest[DIGEST_BYTES]);
 
 /* Makes compactions keep the entries after WANTED, up to twice log-keep-bytes. A compaction for an operator
  * or a purge keeps only the entries after NEEDED, and a compaction on a full disk keeps none. UINT64_MAX, the

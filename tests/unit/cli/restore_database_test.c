@@ -6,6 +6,7 @@
 
 #include "cli/common/local_files.h"
 #include "snapshots/take.h"
+#include "storage/sql/build.h"
 #include "tests/unit/node/scratch.h"
 #include "tests/unit/storage/kit.h"
 
@@ -20,7 +21,7 @@ struct scene {
     struct archive_object object;   /* the entries that are not archived yet */
     struct archive_name name;       /* of the last object */
     struct manifest last_backup;
-    bool archives_other_history;
+    bool archives_other_history, archives_digest;
     /* Of the last restore. */
     unsigned restores;
     bool ignores_digests;
@@ -81,6 +82,9 @@ static void archive_up_to(struct scene *s, uint64_t last)
     write_up_to(s, last);
     s->object.history = kit_position(&s->kit).history;
     s->object.history.bytes[0] ^= s->archives_other_history;
+    if (s->archives_digest) {
+        s->object.end_sum = archive_digest_sum(kit_position(&s->kit).digest) ^ (last == s->wrong_digest);
+    }
     s->name = (struct archive_name){s->object.first, s->object.last, s->object.time_ms, 1};
     assert_int_equal(archive_prepare(s->place.env, s->place.dir, 1, &e), 0);
     assert_int_equal(archive_write(s->place.env, s->place.dir, &s->object, 1, NULL, &e), 0);
@@ -357,6 +361,66 @@ SCENE(another_sqlite_is_named_only_if_it_gives_other_data)
 
     expect_restored(s, BEFORE(17), 16, RESTORE_EXACT);
     expect_refused(s, NEWEST, Q_MISMATCH, "(3.7, not 3.");
+}
+
+SCENE(the_end_of_the_archive_is_compared_with_the_digest_in_its_object)
+{
+    s->sqlite = "3.7";
+    s->archives_digest = true;
+    archive_up_to(s, 12);
+    back_up(s);
+    archive_up_to(s, 15);
+
+    expect_restored(s, NEWEST, 15, RESTORE_EXACT);
+    assert_string_equal(s->notes.text, "");
+
+    s->wrong_digest = 20;
+    archive_up_to(s, 20);
+
+    expect_refused(s, NEWEST, Q_MISMATCH, "--before 20");
+    expect_refused(s, AT(60000), Q_MISMATCH, "(3.7, not 3.");
+    expect_refused(s, BEFORE(21), Q_MISMATCH, "another digest");
+
+    s->wrong_digest = UINT64_MAX; /* the leader's digest in the next entry counts for more */
+    archive_up_to(s, 21);
+
+    expect_restored(s, BEFORE(21), 20, RESTORE_EXACT);
+}
+
+SCENE(entries_that_no_digest_confirms_need_the_sqlite_of_the_cluster)
+{
+    char own[BUILD_TEXT_MAX], other[BUILD_TEXT_MAX + 40];
+
+    assert_int_equal(build_text(own, COMMAND_VERSION_MAX, &s->error), 0);
+    s->sqlite = own;
+    archive_up_to(s, 12);
+    back_up(s);
+    archive_up_to(s, 15);
+    expect_restored(s, NEWEST, 15, RESTORE_EXACT);
+
+    s->object.sqlite_version = 3007; /* the nodes got it after their backup */
+    archive_up_to(s, 16);
+    expect_refused(s, NEWEST, Q_MISMATCH, "(3.7, not 3.");
+    s->object.sqlite_version = 0;
+
+    s->sqlite = other;
+    *strrchr(own, ' ') = '\0';
+    snprintf(other, sizeof other, "%s ARCHITECTURE=vax", own);
+    back_up(s);
+    archive_up_to(s, 20);
+    expect_refused(s, NEWEST, Q_MISMATCH, "architecture than this program (vax, not ");
+    expect_refused(s, AT(60000), Q_MISMATCH, "entries 20 to 20");
+    expect_restored(s, BEFORE(20), 19, RESTORE_EXACT);
+    expect_restored(s, (struct restore_target){.index = 16}, 16, RESTORE_EXACT);
+
+    snprintf(other, sizeof other, "%s OMIT_ALL %s", own, build_architecture);
+    back_up(s);
+    archive_up_to(s, 25);
+    expect_refused(s, NEWEST, Q_MISMATCH, "compile options");
+
+    s->ignores_digests = true;
+    expect_restored(s, NEWEST, 25, RESTORE_EXACT);
+    assert_non_null(strstr(s->notes.text, "entries 21 to 25"));
 }
 
 SCENE(a_time_that_two_leaders_had_is_ambiguous)

@@ -264,6 +264,141 @@ ARCHIVER_TEST(an_idle_cluster_notices_that_its_backups_are_gone)
     assert_int_equal(cluster_said(NULL, "backup_made", NULL), 2);
 }
 
+static void move(const char *from, const char *to)
+{
+    must(env_rename(scene.env, from, to, &scene.e), &scene.e);
+}
+
+/* Removes the object that AFTER others follow. */
+static void lose_object(size_t after)
+{
+    char name[ARCHIVE_NAME_MAX], path[100];
+    struct archive_list list;
+
+    must(archive_list_read(scene.env, "/b", &list, &scene.e), &scene.e);
+    assert_true(list.objects > after);
+    archive_name_text(&list.object[list.objects - 1 - after], name);
+    archive_list_close(&list);
+    snprintf(path, sizeof path, "/b/log/%s", name);
+    must(env_unlink(scene.env, path, &scene.e), &scene.e);
+}
+
+static void expect_no_hole(uint64_t last)
+{
+    cluster_run_ms(LOG_EVERY_MS + 2000);
+    assert_int_equal(contents_of("/b").reach, last);
+    assert_int_equal(contents_of("/b").ranges, 1);
+}
+
+ARCHIVER_TEST(what_an_empty_mount_point_took_is_archived_again_when_the_storage_is_back)
+{
+    begin_with_backup();
+    write_for_seconds(12, 10);
+    move("/b", "/mounted");
+    must(env_make_dir(scene.env, "/b", &scene.e), &scene.e);
+    write_for_seconds(25, 10);
+    move("/b", "/local");
+    move("/mounted", "/b");
+
+    expect_no_hole(write_for_seconds(15, 10));
+}
+
+ARCHIVER_TEST(storage_that_is_set_back_gets_its_entries_again_also_while_nobody_writes)
+{
+    begin_with_backup();
+    write_for_seconds(25, 10);
+    lose_object(0);
+    uint64_t last = write_for_seconds(15, 10);
+    expect_no_hole(last);
+
+    cluster_run_ms(3 * LOG_EVERY_MS);
+    lose_object(0);
+    cluster_run_ms(LOG_EVERY_MS);
+    expect_no_hole(last);
+    assert_int_equal(contents_of("/b").backups, 1);
+}
+
+ARCHIVER_TEST(a_file_that_is_deleted_from_the_archive_is_named_as_a_hole_and_a_backup_follows)
+{
+    begin_with_backup();
+    write_for_seconds(35, 10);
+    lose_object(1);
+
+    uint64_t last = write_for_seconds(20, 10);
+    cluster_run_ms(LOG_EVERY_MS);
+    assert_true(cluster_said(NULL, "archive_hole", NULL) > 0);
+    assert_int_equal(contents_of("/b").backups, 2);
+    assert_int_equal(contents_of("/b").reach, last);
+}
+
+ARCHIVER_TEST(deleted_chunks_and_manifests_are_replaced_by_one_backup_each)
+{
+    uint64_t index;
+
+    begin_with_backup();
+    write_for_seconds(2, 10);
+    move("/b/chunks", "/chunks");
+    cluster_run_ms(3 * LOG_EVERY_MS);
+    must(backup_check_newest(scene.env, "/b", &index, &scene.e), &scene.e);
+    assert_int_equal(cluster_said(NULL, "backup_damaged", NULL), 1);
+
+    move("/b/manifests", "/manifests");
+    cluster_run_ms(3 * LOG_EVERY_MS);
+    must(backup_check_newest(scene.env, "/b", &index, &scene.e), &scene.e);
+    assert_int_equal(cluster_said(NULL, "backup_made", NULL), 3);
+}
+
+ARCHIVER_TEST(a_node_that_returns_by_a_snapshot_leaves_no_hole)
+{
+    begin_with_backup();
+    write_for_seconds(2, 10);
+    struct group_node *away = writer();
+    crash(away);
+    for (unsigned i = 0; i < 300; i++) {
+        put(VALUE_BYTES);
+        cluster_run_ms(250);
+    }
+
+    boot(away);
+    for (unsigned i = 0; i < 60; i++) {
+        put(10);
+        cluster_run_ms(30);
+    }
+
+    expect_no_hole(write_for_seconds(5, 10));
+    assert_true(status_of(away).installs > 0);
+    assert_ptr_equal(writer(), away);
+    assert_int_equal(cluster_said(NULL, "archive_hole", NULL), 0);
+    assert_int_equal(contents_of("/b").backups, 1);
+}
+
+ARCHIVER_TEST(each_object_has_the_digest_after_its_last_entry_while_clients_write)
+{
+    struct archive_object o = {.first = 0};
+    struct archive_list list;
+
+    scene.keep_bytes = 16 * KEEP_BYTES;
+    begin_with_backup();
+    for (unsigned i = 0; i < 3; i++) {
+        cluster_run_ms(LOG_EVERY_MS + 1000);
+        for (uint64_t end_us = sim_now_us(cluster.sim) + SECOND * 6 / 10; sim_now_us(cluster.sim) < end_us;) {
+            put(10 + client.a.index % 2);
+            cluster_run_ms(3);
+        }
+    }
+    cluster_run_ms(LOG_EVERY_MS + 1000);
+
+    must(archive_list_read(scene.env, "/b", &list, &scene.e), &scene.e);
+    for (size_t i = 0; i < list.objects; i++) {
+        must(archive_load(scene.env, "/b", &list.object[i], &o, &scene.e), &scene.e);
+        assert_int_not_equal(o.end_sum, 0);
+    }
+    assert_int_equal(o.last, client.a.index);
+    assert_int_equal(o.end_sum, archive_digest_sum(status_of(cluster_leader()).digest));
+    archive_object_close(&o);
+    archive_list_close(&list);
+}
+
 ARCHIVER_TEST(power_losses_of_leader_and_writer_leave_no_hole_and_cost_15_seconds_at_most)
 {
     enum { SECONDS = 85 };
@@ -353,7 +488,7 @@ ARCHIVER_TEST(after_ten_minutes_without_the_directory_the_hole_is_named_and_a_ba
     assert_true(status_of(cluster_leader()).log_first > client.a.index / 3);
 
     scene.store.away = false;
-    write_for_seconds(35, 10); /* a backup that met the lock of another node is tried again */
+    write_for_seconds(55, 10); /* a backup that met the lock of another node is tried again */
     cluster_run_ms(LOG_EVERY_MS);
     struct contents c = contents_of("/b");
     assert_int_equal(c.ranges, 2);

@@ -78,6 +78,11 @@ int replica_entry(struct replica *r, uint64_t index, struct log_entry *ret_entry
     return error_set(e, Q_NOT_FOUND, "no log");
 }
 
+bool replica_digest(const struct replica *r, uint64_t index, uint8_t ret_digest[DIGEST_BYTES])
+{
+    return false;
+}
+
 void replica_keep_log(struct replica *r, uint64_t wanted, uint64_t needed)
 {
 }

@@ -353,6 +353,39 @@ RIG_TEST(all_but_the_newest_few_go)
     assert_true(backups_restore(r, 40, &snapshot));
 }
 
+RIG_TEST(no_backup_is_removed_while_its_successor_is_damaged)
+{
+    struct backup_prune p = {.keep = 1};
+
+    make_some(r, 2);
+    rig_flip(r, rig_chunk_path("backups", &m.chunk[0]), 100, 0);
+    backups_make(r, &snapshot, 30); /* it has the damaged chunk of 20 */
+
+    b = backups_open(r);
+    must_fail(backup_prune(b, &p, &e), &e, Q_CORRUPT, "backup 30-1");
+    end();
+    assert_int_equal(backups_count(r, "manifests"), 3);
+
+    snapshot_change(&snapshot, 1, 4);
+    backups_make(r, &snapshot, 40);
+    assert_int_equal(prune(r, 1, 0).backups, 3);
+}
+
+RIG_TEST(a_backup_stays_if_the_manifest_of_its_successor_is_lost_before_the_prune)
+{
+    struct backup_prune p = {.keep = 1};
+
+    make_some(r, 2);
+    b = backups_open(r);
+    rig_unlink(r, "backups/manifests/20-1.manifest");
+
+    must(backup_prune(b, &p, &e), &e);
+    end();
+    assert_int_equal(p.backups, 0);
+    snapshot_change(&snapshot, 1, 1);
+    assert_true(backups_restore(r, 10, &snapshot));
+}
+
 RIG_TEST(those_that_are_older_go_but_never_the_newest)
 {
     make_some(r, 4);

@@ -3,9 +3,10 @@
 #include <ucontext.h>
 
 #include "base/env_layer.h"
+#include "storage/sqlite/page_sum.h"
 #include "tests/unit/snapshots/backup_kit.h"
 
-enum { CHUNKS = 3, CONTENTS = 7, PROCESSES = 4, ROUNDS = 1000, STACK_BYTES = 256 * 1024, PATH_BYTES = 200 };
+enum { CHUNKS = 2, CONTENTS = 5, PROCESSES = 4, ROUNDS = 1000, STACK_BYTES = 256 * 1024, PATH_BYTES = 200 };
 
 /* ---- a process, and the directory as an object store shows it ---- */
 
@@ -104,7 +105,34 @@ static void set_up(struct rig *r)
 
 #define RIG_TEST(name) TEST_CASE_OPENED(name, struct rig, r, set_up(r), rig_done(r))
 
-/* ---- backups of chunks that are one byte ---- */
+/* ---- backups of a blank chunk and a page, of which a byte varies ---- */
+
+struct stored_chunk {
+    struct chunk_name name;
+    size_t n;
+    uint8_t encoded[CHUNK_BYTES / 100];
+};
+
+static const struct stored_chunk *chunk_at(uint32_t position, uint64_t content)
+{
+    static struct stored_chunk all[CHUNKS][CONTENTS];
+    static uint8_t plain[CHUNK_BYTES];
+    struct stored_chunk *chunk = &all[position][content % CONTENTS];
+    size_t n = position + 1 < CHUNKS ? CHUNK_BYTES : PAGE_BYTES;
+    struct buf encoded = {.max = CHUNK_ENCODED_MAX};
+
+    if (chunk->n == 0) {
+        plain[0] = (uint8_t)(content % CONTENTS);
+        page_sum_set(plain, position * CHUNK_PAGES + 1);
+        chunk_name_of(plain, n, &chunk->name);
+        must(chunk_encode(plain, n, &encoded, &rig->error), &rig->error);
+        assert_true(encoded.len <= sizeof chunk->encoded);
+        chunk->n = encoded.len;
+        memcpy(chunk->encoded, encoded.data, encoded.len);
+        buf_close(&encoded);
+    }
+    return chunk;
+}
 
 static struct backup *open_as(struct process *p, enum backup_use use)
 {
@@ -114,23 +142,23 @@ static struct backup *open_as(struct process *p, enum backup_use use)
     return b;
 }
 
-/* Begins backup INDEX of the chunks FROM, FROM + 1 and so on, and puts those that are missing. */
+/* Begins backup INDEX of the chunks with the content FROM, and puts those that are missing. */
 static int begin(struct process *p, struct backup *b, uint64_t index, uint64_t from)
 {
     struct chunk_name names[CHUNKS];
     struct manifest m = {.index = index,
                          .term = 1,
                          .page_bytes = PAGE_BYTES,
-                         .snapshot_bytes = CHUNKS * CHUNK_BYTES,
+                         .snapshot_bytes = (CHUNKS - 1) * CHUNK_BYTES + PAGE_BYTES,
                          .chunks = CHUNKS,
                          .chunk = names};
 
     for (unsigned i = 0; i < CHUNKS; i++) {
-        chunk_name_of(&(uint8_t){(uint8_t)((from + i) % CONTENTS)}, 1, &names[i]);
+        names[i] = chunk_at(i, from)->name;
     }
     int rv = backup_begin(b, &m, &p->e);
     for (uint32_t i = 0; rv == 0 && backup_find_missing(b, i, &i); i++) {
-        rv = chunk_store_put(b->chunks, &names[i], "x", 1, &p->e);
+        rv = chunk_store_put(b->chunks, &names[i], chunk_at(i, from)->encoded, chunk_at(i, from)->n, &p->e);
     }
     return rv == 0 ? chunk_store_sync(b->chunks, &p->e) : rv;
 }
@@ -170,13 +198,13 @@ static void expect_whole_backups(void)
 
 /* ---- one after the other ---- */
 
-RIG_TEST(a_backup_and_a_prune_read_no_chunk_and_leave_no_claim)
+RIG_TEST(a_backup_and_a_prune_read_each_new_chunk_once_and_leave_no_claim)
 {
     must(create(first, 10, 0), &first->e);
     must(create(first, 20, 1), &first->e);
     must(prune(first, false), &first->e);
 
-    assert_int_equal(first->chunks_opened, 0);
+    assert_int_equal(first->chunks_opened, CHUNKS);
     assert_int_equal(backups_count(r, "chunks"), CHUNKS);
     assert_int_equal(backups_count(r, "claims"), 0);
     expect_whole_backups();
@@ -217,7 +245,7 @@ RIG_TEST(a_prune_that_broke_off_holds_up_only_backups_of_its_chunks_and_only_for
 {
     must(create(first, 10, 0), &first->e);
     must(create(first, 20, CHUNKS), &first->e);
-    second->refused = "chunks/";
+    second->refused = rig_chunk_path("backups", &chunk_at(0, 0)->name);
     assert_int_equal(prune(second, false), Q_IO);
 
     assert_int_equal(create(first, 30, CHUNKS + 1), 0);
