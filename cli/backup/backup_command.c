@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <sodium.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -15,6 +16,7 @@
 #include "cli/backup/whose.h"
 #include "cli/common/clock.h"
 #include "cli/common/command.h"
+#include "cli/common/memory.h"
 #include "cli/common/progress.h"
 #include "cli/common/table.h"
 #include "cli/net/answer.h"
@@ -31,6 +33,7 @@ struct opened {
     struct backup_place *place;
     struct restore_source source;
     struct whose whose; /* by the newest one */
+    bool *has_chunks;   /* by the place in the catalog; NULL: all backups have theirs */
 };
 
 /* O is zeroed, and is to be closed also after an error. */
@@ -45,6 +48,7 @@ static int open_backups(const struct args *a, struct env *env, enum backup_use u
 
 static void close_backups(struct opened *o)
 {
+    free(o->has_chunks);
     restore_source_close(&o->source);
     backup_place_close(o->place);
 }
@@ -60,6 +64,19 @@ static struct whose whose_entry(const struct opened *o, const struct catalog_ent
         return (struct whose){.database = "-"};
     }
     return whose;
+}
+
+static int look_for_chunks(struct opened *o, struct error *e)
+{
+    const struct catalog *catalog = o->source.backup->catalog;
+
+    o->has_chunks = memory_or_end(calloc(catalog->count + 1, sizeof *o->has_chunks));
+    for (unsigned i = 0; i < catalog->count; i++) {
+        if (!catalog->entry[i].damaged) {
+            TRY(backup_has_chunks(o->source.backup, &catalog->entry[i], &o->has_chunks[i], e));
+        }
+    }
+    return 0;
 }
 
 static int list_table(const struct opened *o, struct error *e)
@@ -94,13 +111,20 @@ static bool has_hole(const struct restore_source *s, const struct restore_reach 
 }
 
 /* Each stretch of the log once, from the oldest backup that it follows. */
-static void list_moments(const struct restore_source *s)
+static void list_moments(const struct opened *o)
 {
+    const struct restore_source *s = &o->source;
     const struct catalog *catalog = s->backup->catalog;
     uint64_t told = 0;
 
     for (const struct catalog_entry *b = catalog->entry; b < catalog->entry + catalog->count; b++) {
-        if (b->damaged || b->index <= told) {
+        bool has_chunks = o->has_chunks != NULL ? o->has_chunks[b - catalog->entry] : !b->damaged;
+
+        if (!b->damaged && !has_chunks) {
+            printf("backup %" PRIu64 "-%" PRIu64 " lacks chunks, and cannot be restored\n", b->index,
+                   b->term);
+        }
+        if (!has_chunks || b->index <= told) {
             continue;
         }
         const struct restore_reach reach = restore_source_reach(s, b);
@@ -159,6 +183,7 @@ static void list_json(const struct opened *o)
             const struct whose whose = whose_entry(o, entry);
 
             put_content(s, entry, row);
+            json_object_set_new(row, "lacks_chunks", json_boolean(!o->has_chunks[i]));
             whose_put_json(&whose, row);
         }
         json_array_append_new(all, row);
@@ -174,12 +199,15 @@ static int run_list(const struct args *a, struct env *env, struct error *e)
     if (rv == 0 || rv == Q_NOT_FOUND || rv == Q_MISMATCH) {
         place_note_databases(a, env, a->words[0]);
     }
+    if (rv == 0) {
+        rv = look_for_chunks(&o, e);
+    }
     if (rv == 0 && args_flag(a, "json")) {
         list_json(&o);
     } else if (rv == 0) {
         rv = list_table(&o, e);
         if (rv == 0) {
-            list_moments(&o.source);
+            list_moments(&o);
         }
     }
     close_backups(&o);
@@ -307,7 +335,7 @@ static int run_verify(const struct args *a, struct env *env, struct error *e)
         tell_verified(&f, &v, &o.whose);
     }
     if (rv == 0 && f.told == 0 && !args_flag(a, "json")) {
-        list_moments(&o.source);
+        list_moments(&o);
     }
     close_backups(&o);
     json_decref(f.damages);

@@ -525,7 +525,12 @@ static void look_at_archive(const struct doctor_node *node, const struct doctor_
     const json_t *its = json_object_get(backup_of(node), "log_every_ms");
     const json_t *other = json_object_get(backup_of(first), "log_every_ms");
     const char *error = answer_text(json_object_get(backup_of(node), "log"), "error");
+    const char *damage = answer_text(backup_of(node), "damage");
 
+    if (damage[0] != '\0') {
+        add(d, DOCTOR_BACKUP, node->id, "wait for the node's next backup, or make one: quorate backup create",
+            "finds that the newest writes cannot be restored: %s", damage);
+    }
     /* One cause, such as a missing directory, is one finding. */
     if (error[0] != '\0' && answer_text(backup_of(node), "error")[0] == '\0') {
         add(d, DOCTOR_BACKUP, node->id, cure_in_reason, "cannot archive the log: %s", error);
@@ -552,17 +557,19 @@ static const json_t *restore_test_of(const struct doctor *d)
     return newest;
 }
 
-/* Unix time up to which the archive is complete; 0: no node knows. */
+/* Unix time up to which the archive is complete; 0: no node knows, or it cannot be restored. */
 static uint64_t archived_ms(const struct doctor *d)
 {
+    bool is_damaged = answer_text(restore_test_of(d), "error")[0] != '\0';
     uint64_t newest = 0;
 
     for (unsigned i = 0; i < d->count; i++) {
         uint64_t ms = answer_number(json_object_get(backup_of(&d->nodes[i]), "log"), "complete_ms");
 
         newest = ms > newest ? ms : newest;
+        is_damaged = is_damaged || answer_text(backup_of(&d->nodes[i]), "damage")[0] != '\0';
     }
-    return newest;
+    return is_damaged ? 0 : newest;
 }
 
 static json_t *backup_times(const struct doctor *d)

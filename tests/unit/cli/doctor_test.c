@@ -341,6 +341,12 @@ static void add_fields(struct scene *s, unsigned i, const char *object, const ch
                      0);
 }
 
+SCENE_TEST(backups_that_have_lost_files_are_found)
+{
+    add_fields(s, 1, "backup", "{\"damage\":\"lost chunks\"}");
+    expect_one(s, DOCTOR_BACKUP, 2, "cannot be restored: lost chunks");
+}
+
 SCENE_TEST(an_archive_that_fails_or_has_other_options_is_found)
 {
     add_fields(s, 0, "backup", "{\"log_every_ms\":10000}");
