@@ -1,14 +1,11 @@
-/* file link, import, export, shell, list, delete: the SQLite databases of `quorate run`. */
-#include <errno.h>
-#include <unistd.h>
-
+/* file link, unlink, import, export, shell, list, delete: the SQLite databases of `quorate run`. */
 #include "cli/common/command.h"
 #include "cli/file/file_copy.h"
+#include "cli/file/file_link.h"
 #include "cli/file/file_store.h"
 #include "cli/file/run_command.h"
 #include "cli/net/answer.h"
 #include "clients/file/calls.h"
-#include "clients/file/vfs.h"
 
 static int check_name(const struct args *a, struct error *e)
 {
@@ -21,25 +18,16 @@ static int file_link(const struct args *a, struct client *client, struct error *
     bool is_new = false;
 
     TRY(check_name(a, e));
-    FILE *to = fopen(path, "wxe");
-    if (to == NULL) {
-        return error_errno(e, errno, "cannot create %s", path);
-    }
-    fprintf(to,
-            VFS_LINK "%s\n\nThis is only a link. It has NO DATA, and a copy of it is NO BACKUP.\n"
-                     "The SQLite database is in a Quorate cluster, and in that cluster's backups.\n\n"
-                     "To use it:            quorate run -- PROGRAM\n"
-                     "To get a plain copy:  quorate file export %s copy.db\n",
-            name, name);
-    int rv = fflush(to) == 0 && fsync(fileno(to)) == 0 ? file_store_create(client, name, &is_new, e)
-                                                       : error_errno(e, errno, "%s", path);
-    fclose(to);
-    if (rv != 0) {
-        unlink(path);
-        return rv;
-    }
+    TRY(file_link_make(client, name, path, &is_new, e));
     return answer_tell(a, json_pack("{s:b}", "created", is_new), "%s is a link to the %sfile %s", path,
                        is_new ? "new, empty " : "", name);
+}
+
+static int file_unlink(const struct args *a, struct error *e)
+{
+    TRY(file_link_remove(a->words[0], e));
+    return answer_tell(a, json_pack("{s:b}", "unlinked", true), "%s can be a local database now",
+                       a->words[0]);
 }
 
 static int file_import(const struct args *a, struct client *client, struct error *e)
@@ -108,8 +96,12 @@ static const struct args_option export_options[] = {
 
 const struct command file_commands[] = {
     {"file link", "NAME PATH", "write the small file that a program opens in place of its database",
-     "If the cluster has no file NAME, an empty one is created. PATH must not exist.\n",
+     "If the cluster has no file NAME, an empty one is created. A link works only at its PATH.\n"
+     "PATH must not exist, or be a link to NAME: that renews an old link, or one that was moved.\n",
      COMMAND_OPTIONS(quiet), .words_min = 2, .ask = file_link},
+    {"file unlink", "PATH", "remove a link and its mark, so that PATH can be a local database",
+     "The file stays in the cluster. A database that has replaced the link stays, too.\n",
+     COMMAND_OPTIONS(quiet), .words_min = 1, .offline = true, .run = file_unlink},
     {"file import", "NAME PATH", "copy an SQLite database into the cluster, for quorate run",
      "The file NAME must be new or empty. It gets one state of PATH, whole or not at all.\n",
      COMMAND_OPTIONS(quiet), .words_min = 2, .ask = file_import},

@@ -11,6 +11,7 @@
 #include "cli/backup/scratch.h"
 #include "cli/common/input.h"
 #include "cli/common/progress.h"
+#include "cli/file/file_link.h"
 #include "cli/file/file_store.h"
 #include "clients/file/pages.h"
 #include "clients/file/vfs.h"
@@ -65,12 +66,14 @@ static int copy_in(struct client *client, const char *name, const char *path, sq
 {
     char uri[CALLS_NAME_MAX + 30];
     struct progress progress;
-    int64_t pages;
+    int64_t pages = 0;
     bool is_new;
     int rc = SQLITE_OK;
 
     TRY(input_check_whole(path, e));
-    TRY(open_with(path, SQLITE_OPEN_READONLY,
+    /* For writing, so that SQLite ends a WAL or a journal that a program has left. PATH is then whole alone.
+     */
+    TRY(open_with(path, SQLITE_OPEN_READWRITE,
                   "BEGIN; SELECT page_count * page_size FROM pragma_page_count, pragma_page_size", &db[0],
                   ret_bytes, e));
     TRY(file_store_create(client, name, &is_new, e));
@@ -106,6 +109,9 @@ int file_copy_in(struct client *client, const char *name, const char *path, int6
     int rv = copy_in(client, name, path, db, ret_bytes, e);
     sqlite3_close(db[1]);
     sqlite3_close(db[0]);
+    if (rv == 0 && file_link_is_in_use(path)) {
+        progress_note("warning: a program has %s open, and its later commits do not reach the cluster", path);
+    }
     return rv;
 }
 

@@ -89,6 +89,7 @@ static int run_program(const struct args *a, struct error *e)
     }
     TRY(run_find_library(library, e));
     TRY(run_pass_settings(a, &endpoints, e));
+    set_variable("QUORATE_FILE_TELLS_LOCAL", "%d", !args_flag(a, "local-ok"));
     set_variable("LD_PRELOAD", "%s%s%s", before != NULL ? before : "", before != NULL ? ":" : "", library);
     const char **words = memory_or_end(calloc(a->word_count + 1, sizeof *words));
     memcpy((void *)words, (const void *)a->words, a->word_count * sizeof *words);
@@ -104,6 +105,7 @@ static const struct args_option options[] = {
      "memory for the pages of each connection"},
     {"timeout", ARGS_TIME, "TIME", "60s", 1, INT64_C(86400000),
      "how long a statement waits for the cluster before it fails"},
+    {"local-ok", .help = "do not name the local databases that a process opens before any link"},
 };
 
 const struct command run_commands[] = {

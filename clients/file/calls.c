@@ -224,7 +224,7 @@ static int repeat(struct calls *c, const char *target, long bytes, uint64_t time
         wrong += rv == Q_INVALID;
         unsent += rv != Q_UNKNOWN;
         bool is_late = process_now_ms() >= end_ms;
-        if (unsent == tried && (is_late || (wrong == nodes && tried == nodes && last_node < 0))) {
+        if (last_node < 0 && unsent == tried && (is_late || (wrong == nodes && tried == nodes))) {
             e->code = Q_NO_LEADER;
             return error_wrap(e, "cannot connect to any node of QUORATE_ENDPOINT");
         }

@@ -1,7 +1,7 @@
 /* pager: two modes of SQLite's pager, for which a VFS has no call. A PRAGMA without a schema sets them in all
  * attached databases, and only the file of the main one hears of it.
  *
- * This is the only use of SQLite's private memory. The layout is the same in all releases from 3.32 to 3.53,
+ * This is the only use of SQLite's private memory. The layout is the same in all releases from 3.32 to 3.54,
  * and pager_find() checks it. Only in a call from that pager. */
 #ifndef QUORATE_CLIENTS_FILE_PAGER_H
 #define QUORATE_CLIENTS_FILE_PAGER_H

@@ -81,6 +81,7 @@ static void read_settings(void)
     settings.timeout_ms = number_of("QUORATE_FILE_TIMEOUT_MS", 60000);
     settings.max_age_ms = number_of("QUORATE_FILE_MAX_AGE_MS", 0);
     settings.cache_bytes = number_of("QUORATE_FILE_CACHE_BYTES", 64 << 20);
+    settings.tells_local = number_of("QUORATE_FILE_TELLS_LOCAL", 0) != 0;
     if (pthread_atfork(process_lock, process_unlock, begin_child) != 0) {
         error_set(&settings.wrong, Q_NOMEM, "out of memory for a handler of fork()");
     }

@@ -11,6 +11,7 @@ struct process_settings {
     /* NULL: not set. LOGIN is a line of the head from `quorate run`, which libcurl prefers to the others. */
     char *login, *token, *user, *password, *ca_file, *cert_file, *key_file;
     uint64_t timeout_ms, max_age_ms, cache_bytes;
+    bool tells_local;   /* under `quorate run`, without --local-ok */
     struct error wrong; /* code Q_OK: the settings can be used */
 };
 

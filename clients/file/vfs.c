@@ -1,15 +1,19 @@
 #include "clients/file/vfs.h"
 
 #include <stdatomic.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/list.h"
 #include "base/object.h"
+#include "clients/file/link.h"
 #include "clients/file/pager.h"
 #include "clients/file/pages.h"
 #include "clients/file/process.h"
 
-enum { HOSTS_MAX = 8 };
+enum { HOSTS_MAX = 8, PATHS_MAX = 16 };
 /* In the header of a database. */
 enum { VERSIONS_AT = 18, RESERVED_AT = 20, COUNTER_AT = 24, COUNTER_BYTES = 16 };
 
@@ -39,10 +43,15 @@ struct file {
 
 /* Under process_lock(). Hosts are only added, each before its VFS is changed. */
 static struct host hosts[HOSTS_MAX];
+static char *linked[PATHS_MAX],
+    *told[PATHS_MAX]; /* the first paths that were links; that were named as local */
 static struct list connections = {&connections, &connections};
 /* The cache and the TLS session of the connection that was closed last: PHP opens one for each request. */
 static struct pages *_Atomic idle;
 static atomic_flag has_written;
+static atomic_bool has_opened_link;
+/* The name that SQLite is opening, if that is a symbolic link: xOpen() gets only its target. */
+static _Thread_local char symbolic[LINK_PATH_MAX];
 
 static struct connection *connection_of(sqlite3_file *f)
 {
@@ -75,11 +84,21 @@ static void stop_leases(void)
 
 /* ---- an open file ---- */
 
+/* A PRAGMA that the file does not hear may have set the exclusive mode during the transaction. */
+static void notice_exclusive(struct connection *c)
+{
+    if (c->pager != NULL && c->lock != SQLITE_LOCK_NONE && c->pager->is_exclusive) {
+        c->is_exclusive = true;
+        c->pager->is_exclusive = false;
+    }
+}
+
 static int file_read(sqlite3_file *f, void *to, int n, sqlite3_int64 at)
 {
     struct connection *c = connection_of(f);
     struct error e;
 
+    notice_exclusive(c);
     if (c->lock == SQLITE_LOCK_NONE && at == 0 && n < 512) { /* SQLite reads the header again under a lock */
         memset(to, 0, (size_t)n);
         return SQLITE_IOERR_SHORT_READ;
@@ -162,6 +181,7 @@ static int file_lock(sqlite3_file *f, int level)
     struct error e;
     int rv = 0;
 
+    notice_exclusive(c);
     if (begins) {
         c->has_reported = false;
         c->is_exclusive = c->pager != NULL ? c->pager->is_exclusive : c->is_exclusive;
@@ -209,6 +229,7 @@ static int commit(struct connection *c, bool is_last_phase)
 {
     struct error e;
 
+    notice_exclusive(c);
     if (pages_commit(c->pages, !is_last_phase || c->is_exclusive, &e) != 0) {
         return fail(c, &e, SQLITE_IOERR_FSYNC);
     }
@@ -402,6 +423,7 @@ static int open_remote(struct host *h, const char *path, const char *name, sqlit
         free(c);
         return SQLITE_CANTOPEN;
     }
+    has_opened_link = true;
     c->host = h;
     c->path = path;
     c->journal = h->sqlite.filename_journal(path);
@@ -414,12 +436,98 @@ static int open_remote(struct host *h, const char *path, const char *name, sqlit
     return SQLITE_OK;
 }
 
+static int refuse(const struct host *h, const char *path, const struct error *e, sqlite3_file *f)
+{
+    h->sqlite.report(path, e);
+    f->pMethods = NULL;
+    return SQLITE_CANTOPEN;
+}
+
+/* With ADDS, a new PATH is put into PATHS. If they are full, it counts as one of them. */
+static bool is_among(char *paths[PATHS_MAX], const char *path, bool adds)
+{
+    unsigned i = 0;
+
+    process_lock();
+    while (i < PATHS_MAX && paths[i] != NULL && strcmp(paths[i], path) != 0) {
+        i++;
+    }
+    bool is_found = i < PATHS_MAX ? paths[i] != NULL : adds;
+    if (!is_found && adds) {
+        paths[i] = strdup(path);
+    }
+    process_unlock();
+    return is_found;
+}
+
+/* A wrong path has no mark, nor has one in a folder that was replaced. So a process names the local databases
+ * that it opens before any link, or in the place of one. */
+static void tell_local(const struct host *h, const char *path)
+{
+    struct error e;
+
+    if (process_settings()->tells_local && (!has_opened_link || is_among(linked, path, false)) &&
+        !is_among(told, path, true)) {
+        error_set(&e, Q_INVALID,
+                  "it is no link, so this database is local (if that is right: quorate run --local-ok)");
+        h->sqlite.report(path, &e);
+    }
+}
+
+/* A link that was copied to its path from another machine gets its mark here, and so does a symbolic link to
+ * it. Where that fails, the program cannot rename or delete it either. */
+static int open_link(struct host *h, const char *path, const struct link *l, sqlite3_file *f)
+{
+    struct error e;
+
+    if (l->path != NULL) {
+        if (link_check_path(l, path, &e) != 0 || link_check_alone(path, &e) != 0) {
+            return refuse(h, path, &e, f);
+        }
+        link_add_mark(path, &e);
+        if (symbolic[0] != '\0') {
+            link_add_mark(symbolic, &e);
+        }
+    }
+    is_among(linked, path, true);
+    return open_remote(h, path, l->name, f);
+}
+
 /* The default VFS reads the link: to close a descriptor of our own would drop the locks of the process. */
+static int open_path(struct host *h, sqlite3_vfs *vfs, const char *path, sqlite3_file *f, int flags,
+                     int *ret_flags)
+{
+    const char *marked = link_has_mark(path) ? path : NULL;
+    char text[LINK_BYTES] = "";
+    struct link l;
+    struct error e;
+
+    marked = symbolic[0] != '\0' && link_has_mark(symbolic) ? symbolic : marked;
+    marked = h->sqlite.is_import ? NULL : marked;
+    if (marked == NULL || access(path, F_OK) == 0) {
+        TRY(h->local.xOpen(vfs, path, f, marked != NULL ? flags & ~SQLITE_OPEN_CREATE : flags, ret_flags));
+        f->pMethods->xRead(f, text, sizeof text - 1, 0);
+        bool is_link = link_parse(text, &l);
+        if (!is_link && marked == NULL) {
+            tell_local(h, path);
+            return SQLITE_OK;
+        }
+        f->pMethods->xClose(f);
+        if (is_link) {
+            return open_link(h, path, &l, f);
+        }
+    }
+    error_set(&e, Q_MISMATCH,
+              "the link at this path was deleted or replaced: quorate file link makes it again, and quorate "
+              "file unlink allows a local database");
+    return refuse(h, marked, &e, f);
+}
+
 static int open_database(struct host *h, sqlite3_vfs *vfs, const char *path, sqlite3_file *f, int flags,
                          int *ret_flags)
 {
-    char line[3 + sizeof VFS_LINK + CALLS_NAME_MAX + 1] = "";
     const char *name = h->sqlite.uri_parameter(path, "quorate");
+    struct error e;
 
     if (name != NULL) {
         if (ret_flags != NULL) {
@@ -427,16 +535,11 @@ static int open_database(struct host *h, sqlite3_vfs *vfs, const char *path, sql
         }
         return open_remote(h, path, name, f);
     }
-    TRY(h->local.xOpen(vfs, path, f, flags, ret_flags));
-    f->pMethods->xRead(f, line, sizeof line - 1, 0);
-    const char *text =
-        line + (strncmp(line, "\xef\xbb\xbf", 3) == 0 ? 3 : 0); /* an editor's byte order mark */
-    if (strncmp(text, VFS_LINK, strlen(VFS_LINK)) != 0) {
-        return SQLITE_OK;
+    if (!h->sqlite.is_import && (strstr(path, "?quorate=") != NULL || strstr(path, "&quorate=") != NULL)) {
+        error_set(&e, Q_INVALID, "SQLite has not read this name as a URI: open a link (quorate file link)");
+        return refuse(h, path, &e, f);
     }
-    f->pMethods->xClose(f);
-    line[strcspn(line, "\r\n")] = '\0';
-    return open_remote(h, path, text + strlen(VFS_LINK), f);
+    return open_path(h, vfs, path, f, flags, ret_flags);
 }
 
 static int open_journal(struct host *h, sqlite3_vfs *vfs, sqlite3_file *f, int *ret_flags)
@@ -460,7 +563,9 @@ static int vfs_open(sqlite3_vfs *vfs, const char *path, sqlite3_file *f, int fla
     struct host *h = host_of(vfs);
 
     if (path != NULL && (flags & SQLITE_OPEN_MAIN_DB) != 0) {
-        return open_database(h, vfs, path, f, flags, ret_flags);
+        int rc = open_database(h, vfs, path, f, flags, ret_flags);
+        symbolic[0] = '\0';
+        return rc;
     }
     if (!is_side_file(path)) {
         return h->local.xOpen(vfs, path, f, flags, ret_flags);
@@ -480,6 +585,29 @@ static int vfs_access(sqlite3_vfs *vfs, const char *path, int flags, int *ret_ha
     return is_side_file(path) ? SQLITE_OK : host_of(vfs)->local.xAccess(vfs, path, flags, ret_has);
 }
 
+static int vfs_full_path(sqlite3_vfs *vfs, const char *name, int n, char *ret_path)
+{
+    struct stat st;
+    bool is_symbolic = strlen(name) < sizeof symbolic && lstat(name, &st) == 0 && S_ISLNK(st.st_mode);
+
+    snprintf(symbolic, sizeof symbolic, "%s", is_symbolic ? name : "");
+    return host_of(vfs)->local.xFullPathname(vfs, name, n, ret_path);
+}
+
+/* Those like unix-excl differ from the default only in their locks. */
+static void change_all(sqlite3_vfs *first, const sqlite3_vfs *like)
+{
+    for (sqlite3_vfs *vfs = first; vfs != NULL; vfs = vfs->pNext) {
+        if (vfs->xOpen == like->xOpen && vfs->xDelete == like->xDelete && vfs->xAccess == like->xAccess &&
+            vfs->xFullPathname == like->xFullPathname && vfs->xRandomness == like->xRandomness) {
+            vfs->xOpen = vfs_open;
+            vfs->xDelete = vfs_delete;
+            vfs->xAccess = vfs_access;
+            vfs->xFullPathname = vfs_full_path;
+        }
+    }
+}
+
 bool vfs_install(const struct vfs_host *host)
 {
     sqlite3_vfs *vfs = host->vfs_find(NULL);
@@ -492,9 +620,7 @@ bool vfs_install(const struct vfs_host *host)
     }
     if (h < hosts + HOSTS_MAX && h->local.xOpen == NULL) {
         *h = (struct host){.sqlite = *host, .local = *vfs};
-        vfs->xOpen = vfs_open;
-        vfs->xDelete = vfs_delete;
-        vfs->xAccess = vfs_access;
+        change_all(vfs, &h->local);
     }
     process_unlock();
     return h < hosts + HOSTS_MAX;

@@ -1,5 +1,5 @@
-/* vfs: makes an SQLite open links as files of the cluster. A link is a text file whose first line is
- * "quorate-file 1 NAME". The URI parameter quorate=NAME does the same without a link. All other files stay
+/* vfs: makes an SQLite open the links of link.h as files of the cluster.
+ * The URI parameter quorate=NAME does the same without a link. All other files stay
  * with the default VFS, which is changed in place: it outlasts sqlite3_shutdown(), and no symbol is replaced.
  *
  *     SQLite                       pages.h
@@ -19,8 +19,6 @@
 
 #include "base/error.h"
 
-#define VFS_LINK "quorate-file 1 " /* the name follows */
-
 /* One of the copies of SQLite that a process may have. */
 struct vfs_host {
     __typeof__(sqlite3_vfs_find) *vfs_find;
@@ -32,7 +30,7 @@ struct vfs_host {
     __typeof__(sqlite3_filename_wal) *filename_wal;
     /* Gets the cause of an error, for which SQLite has only a code. */
     void (*report)(const char *name, const struct error *e);
-    bool is_import; /* no layer lies between SQLite and the VFS */
+    bool is_import; /* no layer lies between SQLite and the VFS, and any path may be a local database */
 };
 
 /* HOST is copied. A second call for it does nothing. False: the process has too many copies of SQLite.

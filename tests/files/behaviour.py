@@ -147,7 +147,8 @@ class Files(unittest.TestCase):
 
     def test_exclusive_mode_holds_for_an_attached_file_and_after_a_large_rollback(self):
         exclusive, attach = "PRAGMA locking_mode = EXCLUSIVE", f"ATTACH '{self.name}' AS far"
-        for first in (f"{exclusive}; {attach}", f"{attach}; {exclusive}", f"{attach}; BEGIN; SELECT * FROM t; PRAGMA far.locking_mode = EXCLUSIVE; END"):
+        for first in (f"{exclusive}; {attach}", f"{attach}; {exclusive}", f"{attach}; BEGIN; DELETE FROM t; {exclusive}; END",
+                      f"{attach}; BEGIN; SELECT * FROM t; PRAGMA far.locking_mode = EXCLUSIVE; END"):
             db = self.connect(":memory:")
             db.executescript(f"{first}; SELECT * FROM t")
             self.fails("BUSY", self.db, "INSERT INTO t VALUES (1, 1)")

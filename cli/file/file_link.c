@@ -1,0 +1,159 @@
+#include "cli/file/file_link.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cli/file/file_store.h"
+#include "clients/file/link.h"
+
+struct place {
+    char folder[PATH_MAX], path[LINK_PATH_MAX]; /* without symbolic links */
+    bool exists;
+    struct stat owner; /* of the link that is there, or else of the folder */
+};
+
+static bool read_link(const char *path, char text[LINK_BYTES], struct link *ret_link)
+{
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    ssize_t n = fd >= 0 ? read(fd, text, LINK_BYTES - 1) : 0;
+
+    if (fd >= 0) {
+        close(fd);
+    }
+    text[n > 0 ? n : 0] = '\0';
+    return link_parse(text, ret_link);
+}
+
+bool file_link_is_in_use(const char *path)
+{
+    struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
+    char real[PATH_MAX], name[PATH_MAX + 8];
+
+    snprintf(name, sizeof name, "%s-shm", realpath(path, real) != NULL ? real : path);
+    int fd = open(name, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (fd < 0) {
+        return false;
+    }
+    bool is_locked = fcntl(fd, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
+    close(fd);
+    return is_locked;
+}
+
+static int find_place(const char *path, struct place *p, struct error *e)
+{
+    char whole[PATH_MAX];
+
+    p->exists = lstat(path, &p->owner) == 0;
+    if (!p->exists || realpath(path, whole) == NULL) {
+        snprintf(whole, sizeof whole, "%s", path);
+    }
+    char name[PATH_MAX];
+    snprintf(name, sizeof name, "%s", strrchr(whole, '/') != NULL ? strrchr(whole, '/') + 1 : whole);
+    if (realpath(dirname(whole), p->folder) == NULL) {
+        return error_errno(e, errno, "cannot create %s", path);
+    }
+    int n = snprintf(p->path, sizeof p->path, "%s/%s", p->folder[1] != '\0' ? p->folder : "", name);
+    if (name[0] == '\0' || n >= (int)sizeof p->path || strpbrk(p->path, "\r\n") != NULL) {
+        return error_set(e, Q_INVALID,
+                         "a link needs the path of a file, of less than %d bytes and without a line break",
+                         LINK_PATH_MAX);
+    }
+    return stat(p->exists ? p->path : p->folder, &p->owner) == 0 ? 0
+                                                                 : error_errno(e, errno, "%s exists", path);
+}
+
+/* SQLite opens a link for writing only if its mode allows that, so root gives it to the folder's owner. */
+static int write_text(int fd, const char *name, const struct place *p, struct error *e)
+{
+    if (fchown(fd, p->owner.st_uid, p->exists || geteuid() == 0 ? p->owner.st_gid : (gid_t)-1) != 0 &&
+        p->exists) {
+        return error_errno(e, errno, "cannot keep the owner of %s", p->path);
+    }
+    bool is_done =
+        (!p->exists || fchmod(fd, p->owner.st_mode & 0777) == 0) &&
+        dprintf(fd,
+                LINK_NAME "%s\n" LINK_PATH
+                          "%s\n\nThis is only a link. It has NO DATA, and a copy of it is NO BACKUP.\n"
+                          "The SQLite database is in a Quorate cluster, and in that cluster's backups.\n\n"
+                          "To use it:            quorate run -- PROGRAM\n"
+                          "To get a plain copy:  quorate file export %s copy.db\n",
+                name, p->path, name) > 0 &&
+        fsync(fd) == 0;
+    return is_done ? 0 : error_errno(e, errno, "%s", p->path);
+}
+
+/* A link that exists is replaced at once: programs may be opening it. */
+static int write_link(const char *name, const struct place *p, struct error *e)
+{
+    char new[LINK_PATH_MAX + 8];
+
+    snprintf(new, sizeof new, "%s%s", p->path, p->exists ? ".XXXXXX" : "");
+    int fd = p->exists ? mkostemp(new, O_CLOEXEC) : open(new, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
+    if (fd < 0) {
+        return error_errno(e, errno, "cannot create %s", p->path);
+    }
+    int rv = write_text(fd, name, p, e);
+    close(fd);
+    if (rv == 0) {
+        rv = link_add_mark(p->path, e);
+    }
+    if (rv == 0 && p->exists && rename(new, p->path) != 0) {
+        rv = error_errno(e, errno, "cannot replace %s", p->path);
+    }
+    if (rv != 0) {
+        unlink(new);
+        return rv;
+    }
+    fd = open(p->folder, O_RDONLY | O_CLOEXEC);
+    if (fd >= 0) {
+        rv = fsync(fd) == 0 ? 0 : error_errno(e, errno, "%s", p->folder);
+        close(fd);
+    }
+    return rv;
+}
+
+int file_link_make(struct client *client, const char *name, const char *path, bool *ret_is_new,
+                   struct error *e)
+{
+    char text[LINK_BYTES];
+    struct link old = {NULL, NULL};
+    struct place p;
+
+    TRY(find_place(path, &p, e));
+    if (p.exists && !(read_link(p.path, text, &old) && strcmp(old.name, name) == 0)) {
+        return error_set(e, Q_CONFLICT, "%s exists, and is no link to the file %s: move it away first", path,
+                         name);
+    }
+    if (file_link_is_in_use(p.path)) {
+        return error_set(
+            e, Q_CONFLICT,
+            "a program still uses a local database at %s: stop it, and import that database again", path);
+    }
+    TRY(link_check_alone(p.path, e));
+    bool is_right = old.path != NULL && strcmp(old.path, p.path) == 0;
+    if (!is_right && access(p.folder, W_OK) != 0) { /* before the cluster gets a file */
+        return error_errno(e, errno, "cannot create %s", path);
+    }
+    TRY(file_store_create(client, name, ret_is_new, e));
+    return is_right ? link_add_mark(p.path, e) : write_link(name, &p, e);
+}
+
+int file_link_remove(const char *path, struct error *e)
+{
+    char text[LINK_BYTES];
+    struct link l;
+    bool is_link = read_link(path, text, &l);
+
+    if (!is_link && !link_has_mark(path)) {
+        return error_set(e, Q_NOT_FOUND, "%s is no link, and has no mark of one", path);
+    }
+    if (is_link && unlink(path) != 0) {
+        return error_errno(e, errno, "cannot remove %s", path);
+    }
+    return link_remove_mark(path, e);
+}
