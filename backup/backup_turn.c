@@ -6,7 +6,7 @@
 enum { BEHIND_SECONDS = 3 }; /* longer than an election or a start takes */
 
 /* The member with the lowest rank makes the backups. */
-enum rank { CHOSEN_LEADER, FOLLOWER, LEADER, STANDBY, UNABLE };
+enum rank { CHOSEN_LEADER, FOLLOWER, LEADER, STANDBY, WRONG_CLOCK, UNABLE };
 
 static enum rank rank_of(const struct replica_status *status, const struct replica_member *m,
                          enum backup_role role)
@@ -31,6 +31,9 @@ bool backup_turn_is_ours(const struct replica *r, const struct replica_status *s
     for (const struct replica_member *m = status->members; m < status->members + status->count; m++) {
         enum rank rank = rank_of(status, m, backup_roles_of(r, m->id));
 
+        if (m->id == status->id && rank != UNABLE && replica_clock_is_wrong(r)) {
+            rank = WRONG_CLOCK;
+        }
         if (rank < lowest || (rank == lowest && m->id < chosen)) {
             lowest = rank;
             chosen = m->id;
@@ -52,5 +55,6 @@ void backup_turn_tick(struct backup_turn *t, struct replica *r, const struct rep
 
     t->seconds_behind = is_behind(t, status, committed.last) ? t->seconds_behind + 1 : 0;
     t->leader_commit = committed.leader_commit;
-    backup_roles_decline(r, has_failed || status->fenced || t->seconds_behind >= BEHIND_SECONDS);
+    backup_roles_decline(r, has_failed || status->fenced || replica_clock_is_wrong(r) ||
+                                t->seconds_behind >= BEHIND_SECONDS);
 }

@@ -7,6 +7,7 @@
  *
  * A node whose attempts fail, or that lags, declines the turn: the other nodes skip it, so the next candidate
  * has the turn. The node does not skip itself, so it keeps trying, and gets the turn back when it succeeds.
+ * A node whose clock is wrong declines, too, and takes the turn only if no other node can.
  *
  * Threads: loop only. */
 #ifndef QUORATE_BACKUP_BACKUP_TURN_H

@@ -595,6 +595,10 @@ static void after_copy(struct backups *b)
     }
     if (b->dir->exists || b->dir->complete) {
         record_backup(b);
+        if (replica_clock_is_wrong(b->config.replica)) { /* it would take running backups for abandoned */
+            become_idle(b, b->config.every_ms);
+            return;
+        }
         b->dir->prune.keep = b->config.keep;
         run_step(b->dir, PRUNE);
     } else if (replica_touch_snapshot(b->config.replica, b->dir->index, b->dir->term)) {

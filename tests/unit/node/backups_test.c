@@ -62,6 +62,11 @@ void backup_roles_decline(struct replica *r, bool passes)
     r->passes = passes;
 }
 
+bool replica_clock_is_wrong(const struct replica *r)
+{
+    return false;
+}
+
 /* It has no log: archiver_test.c has the archive. */
 struct replica_committed replica_committed(const struct replica *r)
 {
