@@ -63,6 +63,8 @@ struct archiver {
     bool has_turn, is_hanging;
     bool has_peers;               /* true if another member is reachable */
     bool trusts_digest;           /* false while the members may have different data */
+    bool knows_range;             /* true if RANGE_FIRST is of this turn */
+    bool has_damage;              /* archiver_note_damage() */
     struct history_mark position; /* of the node, as of the last tick */
     /* An entry at or after the one that draws the history id; 0: none is known. */
     uint64_t drawing_index;
@@ -83,8 +85,6 @@ struct archiver {
     /* The log lacks the entry after LACKS_AFTER, and the other nodes have until then to archive it; 0: no. */
     uint64_t fill_until_ms, lacks_after;
     uint64_t range_first; /* the first entry after the last hole */
-    bool knows_range;     /* true if RANGE_FIRST is of this turn */
-    bool has_damage;      /* archiver_note_damage() */
     /* The log keeps the entries after KEPT. MARKS is a ring of the applied indexes of about the last
      * minute. */
     uint64_t kept, marks[MARKS], marked_ms;

@@ -518,11 +518,10 @@ static void after_check(struct backups *b)
 {
     const struct dir *d = b->dir;
     const struct error *backup = &d->checked.backup;
-    uint64_t pause_ms =
-        MAX(b->archiver != NULL ? b->config.log_every_ms : CHECK_MS, CHECK_PAUSES * d->checked.took_ms);
+    uint64_t pause_ms = b->archiver != NULL ? b->config.log_every_ms : CHECK_MS;
 
-    b->check_ms = env_now_ms(b->config.env) +
-                  pause_ms * (backup_place_is_object_store(b->config.dir) ? CHECK_STORE_FACTOR : 1);
+    pause_ms *= backup_place_is_object_store(b->config.dir) ? CHECK_STORE_FACTOR : 1;
+    b->check_ms = env_now_ms(b->config.env) + MAX(pause_ms, CHECK_PAUSES * d->checked.took_ms);
     if (d->range.first != 0 && d->checked.archive.code != Q_OK) {
         archiver_note_loss(b->archiver, &d->checked.archive);
     }
