@@ -132,7 +132,8 @@ static const struct http_route routes[] = {
      "[Events](../use/changes.md#procedures) have no 410 and no 5xx"},
     {"/v1/forget", POST, RIGHT_PRIVACY, forget_api_forget,
      .help = "apply all confirmed rules with a `subject` to the rows of this one now, and to the recorded "
-             "changes, but not to the files of `quorate run`; may be repeated",
+             "changes, but not to the files of `quorate run`, of which the answer then has a `warning`; may "
+             "be repeated",
      "redirect" OF_ALL,
      "`{\"subject\":TEXT}`, or a number; with `\"dry_run\":true` rows are only counted; with "
      "`\"answers\":true` the answers kept for retries that contain the subject are dropped, too",
@@ -270,11 +271,12 @@ static const struct http_route routes[] = {
      "fmt tables vacuum compress noleader redirect", NULL, "an SQLite file, or SQL", .prefix = true,
      .group = "The whole database"},
     {"/db/load", POST, RIGHT_LOAD, load_api_load,
-     .help = "replace the database by an SQLite file, or run SQL as one transaction", "timeout", "the file",
-     "`{\"results\":[]}`; 503 if another load is running", .prefix = true, .takes = HTTP_BODY_FILE},
-    {"/boot", POST, RIGHT_LOAD, load_api_boot,
-     .help = "the same with an SQLite file, for a cluster of one node", "timeout", "the file", "",
+     .help = "replace the database by an SQLite file, or run SQL as one transaction", "replace_files timeout",
+     "the file", "`{\"results\":[]}`; 503 if another load is running", .prefix = true,
      .takes = HTTP_BODY_FILE},
+    {"/boot", POST, RIGHT_LOAD, load_api_boot,
+     .help = "the same with an SQLite file, for a cluster of one node", "replace_files timeout", "the file",
+     "", .takes = HTTP_BODY_FILE},
     {"/v1/verify", POST, RIGHT_SNAPSHOT, verify_api_handle,
      .help = "compare the content of the node with its digest, or decide about disputed content",
      "content pretty", NULL,
@@ -373,6 +375,8 @@ static const struct route_parameter parameters[] = {
     {"queue", "answer `{\"results\":[],\"sequence_number\":N}` in place of results, when the write is done"},
     {"raft_index", "the answer has the log index of the write"},
     {"redirect", "if another node leads, answer 301 with its URL, and forward nothing"},
+    {"replace_files", "an SQLite file also replaces the [files](../use/files.md) of `quorate run`. Without "
+                      "it, the load gets 400 if there are any"},
     {"since", "only writes since this Unix time in ms, or of the last `2h`"},
     {"snapshot", "`INDEX-TERM` of the snapshot that has the chunk, so that it is kept"},
     {"sync", "wait until the node has all that was committed at the request"},
