@@ -103,7 +103,7 @@ static int open_connection(struct private_connection *c, struct error *e)
     c->writes.transaction = &c->transaction;
     c->writes.budget = &c->budget;
     c->writes.stays_open = true;
-    stream_settings_init(&c->writes.settings, c->db, c->pin->keys);
+    stream_settings_init(&c->writes.settings, c->db, c->digest, c->pin->keys);
     return 0;
 }
 
@@ -206,6 +206,7 @@ int private_connection_run(struct private_connection *c, const struct command *c
     assert(c->transaction.depth > 0);
     if (reads) {
         TRY(stream_settings_use_for_read(&c->writes.settings, command->stream.flags, e));
+        c->reads.settings.in_force = command->stream.flags & STREAM_CASE_SENSITIVE_LIKE;
     }
     determinism_begin(c->determinism, record->time_ms, seed, record->number);
     if (!reads) {

@@ -274,7 +274,7 @@ static int open_reader(struct store *s, struct reader *r, struct error *e)
         .config = config,
         .ends = &s->shared.ends,
     };
-    stream_settings_init(&r->sql.settings, r->db, store_foreign_keys(s));
+    stream_settings_init(&r->sql.settings, r->db, NULL, store_foreign_keys(s));
     procedures_init(&r->procedures, r->db);
     sql_allow_timeouts(&r->sql);
     return 0;

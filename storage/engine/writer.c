@@ -138,7 +138,7 @@ static int open_writer(struct writer *w, const struct store_config *config, cons
         .changes = &w->changes,
         .config = config,
     };
-    stream_settings_init(&w->sql.settings, w->db,
+    stream_settings_init(&w->sql.settings, w->db, w->digest,
                          foreign_keys_default_or(w->state.keys, config->foreign_keys));
     procedures_init(&w->procedures, w->db);
     w->idempotency.w = w->audit.w = &w->sql;

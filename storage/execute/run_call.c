@@ -419,13 +419,14 @@ static int find_procedure(struct run *run, const struct call_statement *call,
                           struct procedure **ret_procedure, struct error *e)
 {
     struct procedures *all = run->s->procedures;
+    unsigned settings = stream_settings_key(&run->s->settings, run->s->db);
 
     TRY(check_nesting(run, call, e));
-    int rv = procedures_find(all, call->name, call->name_len, ret_procedure, e);
+    int rv = procedures_find(all, call->name, call->name_len, settings, ret_procedure, e);
     if (rv == Q_NOT_FOUND) {
         rv = create_store(run, call, e);
         if (rv == 0) {
-            rv = procedures_find(all, call->name, call->name_len, ret_procedure, e);
+            rv = procedures_find(all, call->name, call->name_len, settings, ret_procedure, e);
         }
     }
     if (rv == 0 && sql_can(run->s, ABILITY_STORE_IDENTITY) && would_write_namesakes(run, *ret_procedure)) {

@@ -98,8 +98,8 @@ static bool find_key(const struct run *run, struct cursor sql, struct kept_key *
         .schema_version = (uint64_t)digest_schema_version(s->digest),
         .schema_sum = digest_schema_sum(s->digest),
         .settings = (uint64_t)a->held << 32 | (uint64_t)s->command_version << 24 |
-                    (uint64_t)s->settings.in_force << 8 | (uint64_t)a->checks_rights << 2 |
-                    (uint64_t)a->gives_ids << 1 | a->writer,
+                    (uint64_t)stream_settings_key(&s->settings, s->db) << 8 |
+                    (uint64_t)a->checks_rights << 2 | (uint64_t)a->gives_ids << 1 | a->writer,
     };
     *ret_key = kept_key_of(sql, &conditions);
     return true;

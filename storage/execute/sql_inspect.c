@@ -176,7 +176,8 @@ static void add_tables_of_call(struct search *search, const struct token_stateme
         tables->any = true;
         return;
     }
-    if (procedures_find(search->s->procedures, call.name, call.name_len, &p, &e) == 0) {
+    if (procedures_find(search->s->procedures, call.name, call.name_len,
+                        stream_settings_key(&search->s->settings, search->s->db), &p, &e) == 0) {
         add_tables(search, p->body, (size_t)(p->body_end - p->body));
     }
     if (call.arguments_len > 0) {

@@ -1,38 +1,45 @@
 #include "storage/execute/stream_settings.h"
 
-#include <stdio.h>
-
 #include "base/object.h"
 #include "storage/functions/functions.h"
 #include "storage/sqlite/statement.h"
 
 static const struct {
     enum stream_flags flag;
-    const char *name;
+    enum compile_flag compiles;
 } pragmas[] = {
-    {STREAM_DEFER_FOREIGN_KEYS, "defer_foreign_keys"},
-    {STREAM_LEGACY_ALTER_TABLE, "legacy_alter_table"},
-    {STREAM_RECURSIVE_TRIGGERS, "recursive_triggers"},
+    {STREAM_LEGACY_ALTER_TABLE, COMPILE_LEGACY_ALTER_TABLE},
+    {STREAM_RECURSIVE_TRIGGERS, COMPILE_RECURSIVE_TRIGGERS},
 };
 
-/* The PRAGMA does nothing inside a transaction. */
-static void set_foreign_keys(const struct stream_settings *s, unsigned flags)
-{
-    sqlite3_db_config(s->db, SQLITE_DBCONFIG_ENABLE_FKEY, foreign_keys_default_enforces(s->keys, flags),
-                      NULL);
-}
+#define IS_SHADOW(name)                                                                                      \
+    "lower(" name ") IN (SELECT lower(v.name) || '_' || column1 FROM main.sqlite_schema AS v, (VALUES "      \
+    "('config'), ('content'), ('data'), ('docsize'), ('idx'), ('node'), ('parent'), ('rowid'), ('segdir'), " \
+    "('segments'), ('stat')) WHERE v.type = 'table' AND v.rootpage = 0)"
 
-void stream_settings_init(struct stream_settings *s, sqlite3 *db, enum foreign_keys_default keys)
+/* Finds a trigger on a table in which a virtual table keeps its rows, or a foreign key that refers to one. */
+static const char shadows_sql[] =
+    "SELECT EXISTS (SELECT 1 FROM main.sqlite_schema WHERE type = 'table' AND rootpage = 0)"
+    " AND EXISTS (SELECT 1 FROM main.sqlite_schema AS m WHERE (m.type = 'trigger' AND " IS_SHADOW(
+        "m.tbl_name") ")"
+                      " OR (m.type = 'table' AND m.rootpage > 0 AND EXISTS (SELECT 1 FROM "
+                      "pragma_foreign_key_list(m.name) WHERE " IS_SHADOW("\"table\"") ")))";
+
+void stream_settings_init(struct stream_settings *s, sqlite3 *db, const struct digest *digest,
+                          enum foreign_keys_default keys)
 {
-    *s = (struct stream_settings){.db = db};
+    *s = (struct stream_settings){.db = db, .digest = digest};
     stream_settings_use_default(s, keys);
 }
 
+/* The store's own statements run under the default, and are not kept by their flags. So they expire. */
 void stream_settings_use_default(struct stream_settings *s, enum foreign_keys_default keys)
 {
     if (keys != s->keys) {
         s->keys = keys;
-        set_foreign_keys(s, s->in_force);
+        sqlite3_db_config(s->db, SQLITE_DBCONFIG_ENABLE_FKEY,
+                          foreign_keys_default_enforces(keys, s->in_force), NULL);
+        compile_flags_expire(s->db);
     }
 }
 
@@ -48,31 +55,72 @@ int stream_settings_use_for_read(struct stream_settings *s, unsigned flags, stru
     return rv;
 }
 
-int stream_settings_use(struct stream_settings *s, unsigned flags, struct error *e)
+/* A virtual table keeps its own statements, whatever the flags were when it compiled them. If the flags
+ * matter for these statements, they must expire. Otherwise:
+ * 1. A table refers to the content of a full-text table. A client with foreign keys deletes from that one.
+ * 2. Node 1 restarts. A client without foreign keys deletes from it, too.
+ * 3. Node 1 compiles the deletion anew, and does it. Node 2 runs the old statement, and refuses it.
+ * The schema is examined only at the beginning of a command, when the digest has followed it. */
+static int expire_if_needed(struct stream_settings *s, bool begins, struct error *e)
 {
-    TRY(stream_settings_use_for_read(s, flags, e));
-    if (flags == s->in_force) {
-        return 0;
-    }
-    for (size_t i = 0; i < sizeof pragmas / sizeof pragmas[0]; i++) {
-        char sql[40];
+    uint64_t schema = digest_schema_sum(s->digest);
 
-        if (((flags ^ s->in_force) & pragmas[i].flag) != 0) {
-            snprintf(sql, sizeof sql, "PRAGMA %s = %d", pragmas[i].name, (flags & pragmas[i].flag) != 0);
-            int rv = statement_once(s->db, sql, e);
-            if (rv != 0) {
-                s->in_force |= flags; /* some may be on: a call with 0 turns them off */
-                return rv;
-            }
+    if (begins && !(s->is_examined && s->examined == schema)) {
+        int64_t matters = 1;
+
+        TRY(statement_ask(s->db, shadows_sql, "reading the schema", &matters, e));
+        s->is_examined = true;
+        s->examined = schema;
+        s->flags_matter = matters != 0;
+    }
+    if (!s->is_examined || s->examined != schema || s->flags_matter) {
+        compile_flags_expire(s->db);
+    }
+    return 0;
+}
+
+static int set_flags(struct stream_settings *s, unsigned flags, struct error *e)
+{
+    unsigned changed = flags ^ s->in_force;
+
+    for (size_t i = 0; i < sizeof pragmas / sizeof pragmas[0]; i++) {
+        if ((changed & pragmas[i].flag) != 0) {
+            TRY(compile_flags_set(&s->compile, s->db, pragmas[i].compiles, (flags & pragmas[i].flag) != 0,
+                                  e));
         }
     }
-    set_foreign_keys(s, flags);
-    s->in_force = flags;
-    return 0;
+    if ((changed & STREAM_DEFER_FOREIGN_KEYS) != 0) {
+        TRY(statement_once(s->db,
+                           (flags & STREAM_DEFER_FOREIGN_KEYS) != 0 ? "PRAGMA defer_foreign_keys = 1"
+                                                                    : "PRAGMA defer_foreign_keys = 0",
+                           e));
+    }
+    return compile_flags_set(&s->compile, s->db, COMPILE_FOREIGN_KEYS,
+                             foreign_keys_default_enforces(s->keys, flags), e);
+}
+
+int stream_settings_use(struct stream_settings *s, unsigned flags, struct error *e)
+{
+    if (flags == s->in_force && !s->like_failed) {
+        return 0;
+    }
+    TRY(expire_if_needed(s, flags != 0, e));
+    TRY(stream_settings_use_for_read(s, flags, e));
+    int rv = set_flags(s, flags, e);
+    s->in_force = rv == 0 ? flags : s->in_force | flags; /* some may be on: a call with 0 turns them off */
+    return rv;
+}
+
+unsigned stream_settings_key(const struct stream_settings *s, sqlite3 *db)
+{
+    return compile_flags_key(db) << 1 | ((s->in_force & STREAM_CASE_SENSITIVE_LIKE) != 0);
 }
 
 void stream_settings_rolled_back(struct stream_settings *s)
 {
+    if ((s->in_force & STREAM_DEFER_FOREIGN_KEYS) != 0) {
+        compile_flags_expire(s->db);
+    }
     s->in_force &= ~(unsigned)STREAM_DEFER_FOREIGN_KEYS;
 }
 

@@ -24,8 +24,8 @@ int text_functions_attach(sqlite3 *db, struct error *e);
 int like_attach(sqlite3 *db, struct error *e);
 bool like_is_replaced(void);
 /* As PRAGMA case_sensitive_like, if like_is_replaced(). SQLite's own PRAGMA cannot be undone: afterwards this
- * node alone would refuse LIKE in an index. The authorizer must trust the caller, and no statement may be
- * running. */
+ * node alone would refuse LIKE in an index. Compiled statements keep their plans, which may depend on the
+ * setting. The authorizer must trust the caller, and no statement may be running. */
 int like_set_case_sensitive(sqlite3 *db, bool heeds, struct error *e);
 /* json_patch(), which is an error if it would take more than a few seconds. UNESCAPES: keys that differ only
  * in their escapes are the same key, and the result has no more escapes in its keys than they need. */

@@ -147,16 +147,13 @@ bool like_is_replaced(void)
     return sqlite3_libversion_number() >= OLDEST_KNOWN && sqlite3_libversion_number() <= NEWEST_KNOWN;
 }
 
-/* To replace the functions would fail while R-tree has a blob open. A change of any option makes SQLite
- * compile its statements again, whose plans may depend on the flag. */
+/* To replace the functions would fail while R-tree has a blob open. */
 int like_set_case_sensitive(sqlite3 *db, bool heeds, struct error *e)
 {
     if (!like_is_replaced()) {
         return 0;
     }
     heeds = heeds || sqlite3_compileoption_used("CASE_SENSITIVE_LIKE");
-    sqlite3_db_config(db, SQLITE_DBCONFIG_TRIGGER_EQP, 1, NULL);
-    sqlite3_db_config(db, SQLITE_DBCONFIG_TRIGGER_EQP, 0, NULL);
     return set_flags(db, heeds ? &of_exact_like : &of_like, e);
 }
 

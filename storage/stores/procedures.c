@@ -286,15 +286,16 @@ static uint64_t eviction_rank(const struct procedure *one)
     return one->runs ? UINT64_MAX : one->last_call + 1;
 }
 
-/* Returns the slot of the procedure NAME, or else an empty slot, or else the least recently used one. */
-static struct procedure **find_slot(struct procedures *p, const char *name, size_t n)
+/* Returns the slot of the procedure NAME with SETTINGS, or else an empty slot, or else the least recently
+ * used one. */
+static struct procedure **find_slot(struct procedures *p, const char *name, size_t n, unsigned settings)
 {
     struct procedure **place = &p->kept[0];
 
     for (size_t i = 0; i < PROCEDURES_KEPT; i++) {
         struct procedure **one = &p->kept[i];
 
-        if (has_name(*one, name, n)) {
+        if (has_name(*one, name, n) && (*one)->settings == settings) {
             return one;
         }
         if (eviction_rank(*one) < eviction_rank(*place)) {
@@ -478,11 +479,16 @@ static int find_in_table(struct procedures *p, const char *name, size_t n, struc
     return rv;
 }
 
-int procedures_find(struct procedures *p, const char *name, size_t n, struct procedure **ret_procedure,
-                    struct error *e)
+int procedures_find(struct procedures *p, const char *name, size_t n, unsigned settings,
+                    struct procedure **ret_procedure, struct error *e)
 {
-    struct procedure **place = find_slot(p, name, n);
+    struct procedure **place = find_slot(p, name, n, settings);
     struct stores_procedure one;
+
+    if (*place != NULL && (*place)->settings != settings) { /* evicted, and perhaps of the same name */
+        procedures_forget_statements(*place);
+        (*place)->settings = settings;
+    }
     bool is_there = is_cached_from_store(*place, name, n);
     bool of_store = is_there || stores_find_by_version(name, n, p->command_version, &one);
 
@@ -491,6 +497,7 @@ int procedures_find(struct procedures *p, const char *name, size_t n, struct pro
                  : find_in_table(p, name, n, place, e));
     /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): a search that succeeds has filled the place */
     (*place)->last_call = ++p->calls;
+    (*place)->settings = settings;
     *ret_procedure = *place;
     return 0;
 }

@@ -85,6 +85,7 @@ struct procedure {
     bool null_is_default;            /* True if a NULL argument selects the default. */
     bool made;                       /* True if the store existed when the statements were compiled. */
     bool guarded;                    /* True if they were compiled with permission checks. */
+    unsigned settings;               /* of procedures_find() */
     bool runs;                       /* Set by the caller of procedures_find(); prevents eviction. */
     struct procedure *caller;        /* while it runs; NULL: a client */
 };
@@ -107,12 +108,13 @@ void procedures_use_version(struct procedures *p, uint8_t command_version);
 /* A zeroed struct may be closed. */
 void procedures_close(struct procedures *p);
 
-/* Finds the current text of the procedure NAME. It is borrowed until the next search, or while it runs. No
- * procedure of this name may be running. The authorizer must trust the caller. Errors: Q_NOT_FOUND, with the
- * nearest name, or the tables of its store or their additions do not exist yet; Q_SQL its parameters are
- * wrong; SQLite's. */
-int procedures_find(struct procedures *p, const char *name, size_t n, struct procedure **ret_procedure,
-                    struct error *e);
+/* Finds the current text of the procedure NAME. Its statements are kept apart for each value of SETTINGS,
+ * which stands for all else that compiling depends on. It is borrowed until the next search, or while it
+ * runs. No procedure of this name may be running. The authorizer must trust the caller. Errors: Q_NOT_FOUND,
+ * with the nearest name, or the tables of its store or their additions do not exist yet; Q_SQL its parameters
+ * are wrong; SQLite's. */
+int procedures_find(struct procedures *p, const char *name, size_t n, unsigned settings,
+                    struct procedure **ret_procedure, struct error *e);
 /* Returns the SQL that creates what the database lacks for a store's procedure: the tables with their
  * additions, or only the additions. */
 struct stores_text procedures_missing_schema(const struct procedures *p, const struct stores_procedure *one);
