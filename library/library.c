@@ -111,6 +111,7 @@ int quorate_sqlite_code(const struct quorate_error *error)
     case REASON_CONSTRAINT: return 19;
     case REASON_WRONG_ROWID: return 20;
     case Q_TOO_BIG: return 18;
+    case REASON_ROLLED_BACK: return statement_error_is_conflict(&e) ? 517 : 1;
     default: return 1;
     }
 }

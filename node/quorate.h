@@ -134,8 +134,8 @@ const char *quorate_errstr(int code);
 int quorate_may_retry(int code);
 /* SQLite's extended result code (sqlite.org/rescode.html), as far as the text of a QUORATE_SQL error tells
  * it: 2067 a value that must be unique (or a primary key) is there, 1299 NOT NULL, 787 a foreign key, 275 a
- * CHECK, 3091 a type in a STRICT table, 19 another constraint, 20 a rowid, 18 a value that is too large, 1
- * any other. 0: it is no error of SQL. */
+ * CHECK, 3091 a type in a STRICT table, 19 another constraint, 20 a rowid, 18 a value that is too large, 517
+ * a conflict of a concurrent transaction, 1 any other. 0: it is no error of SQL. */
 int quorate_sqlite_code(const struct quorate_error *error);
 /* free(), for languages that have another one: what quorate_kv_get() returned. */
 void quorate_free(void *memory);

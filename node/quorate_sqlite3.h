@@ -100,6 +100,7 @@ typedef void (*sqlite3_destructor_type)(void *);
 #define SQLITE_LOCKED     6 /* never returned */
 
 /* Of sqlite3_extended_errcode(). */
+#define SQLITE_BUSY_SNAPSHOT         517 /* a conflict: run the transaction again */
 #define SQLITE_CONSTRAINT_CHECK      275
 #define SQLITE_CONSTRAINT_FOREIGNKEY 787
 #define SQLITE_CONSTRAINT_NOTNULL    1299

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "storage/command/stream.h"
+
 enum { DIGITS_MAX = 19 };
 
 #define NEAR_CALL "near \"CALL\""
@@ -50,6 +52,7 @@ static const struct {
     {"permission denied", NULL, Q_DENIED},
     {"query timeout", "", Q_TIMEOUT},
     {"the transaction was rolled back", NULL, REASON_ROLLED_BACK},
+    {"database is locked: the transaction was rolled back", NULL, REASON_ROLLED_BACK},
 };
 
 /* Returns 0 if the last word is not a number. */
@@ -101,6 +104,11 @@ bool statement_error_is_of_dropped_table(const struct error *e)
 {
     return e->reason == Q_NOT_FOUND &&
            matches("not_found: the table ", " was dropped or renamed: ", cursor_of(e->text, strlen(e->text)));
+}
+
+bool statement_error_is_conflict(const struct error *e)
+{
+    return matches(stream_failure_text(STREAM_CONFLICT), NULL, cursor_of(e->text, strlen(e->text)));
 }
 
 bool statement_error_is_missing(const struct error *e)

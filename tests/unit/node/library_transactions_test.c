@@ -163,6 +163,8 @@ TEST_WITH(the_flags_of_a_transaction_go_before_the_option_and_a_conflict_ends_it
     assert_int_equal(quorate_commit(plain, &n->e), QUORATE_SQL);
 
     assert_int_equal(quorate_transaction_sqlite_code(plain), SQLITE_BUSY_SNAPSHOT);
+    assert_int_equal(quorate_sqlite_code(&n->e), SQLITE_BUSY_SNAPSHOT);
+    assert_int_equal(quorate_reason(&n->e), QUORATE_ROLLED_BACK);
     assert_int_equal(quorate_transaction_get_state(plain), QUORATE_TRANSACTION_FAILED);
     assert_int_equal(rows_kept(n), 1);
     quorate_transaction_free(plain);
