@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <sqlite3.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,8 +14,10 @@ struct oracle {
     int64_t position;     /* of the next transaction */
     int64_t seen;         /* the first value that the running statement gave its client */
     uint64_t *last_entry; /* of each concurrent transaction, by its number: the earlier ones were refused */
-    bool looks_ahead;     /* for that */
-    bool lost_track;      /* the log has a transaction that came late: its replies are not known */
+    const struct transaction **order; /* the concurrent transactions that have committed */
+    size_t orders;
+    bool looks_ahead; /* for LAST_ENTRY */
+    bool lost_track;  /* the log has a transaction that came late: its replies are not known */
 };
 
 static void return_seen(sqlite3_context *context, UNUSED int count, UNUSED sqlite3_value **arguments)
@@ -46,15 +49,9 @@ static int take_rows(sqlite3_stmt *stmt, struct reply *r)
     return rc;
 }
 
-/* An order gets the id that its client saw. */
 static const char *plain_sql(const char *sql)
 {
-    if (strcmp(sql, "BEGIN READONLY") == 0 || strcmp(sql, "BEGIN CONCURRENT") == 0) {
-        return "BEGIN";
-    }
-    return strstr(sql, "INTO shop_order") != NULL
-               ? "INSERT INTO shop_order VALUES (random(), :number, :source) RETURNING id"
-               : sql;
+    return strcmp(sql, "BEGIN READONLY") == 0 || strcmp(sql, "BEGIN CONCURRENT") == 0 ? "BEGIN" : sql;
 }
 
 static struct reply run(struct oracle *o, const struct statement *s)
@@ -159,9 +156,10 @@ static int play_command(struct oracle *o, struct cursor bytes, uint64_t index, s
         }
         o->lost_track = o->lost_track || (t != NULL && t->may_come_late && !transaction_is_committed(t));
         if (t != NULL && t->kind == TRANSACTION_CONCURRENT) {
-            return !o->lost_track && transaction_is_committed(t) && o->last_entry[number] == index
-                       ? play(o, t, e)
-                       : 0;
+            if (!o->lost_track && transaction_is_committed(t) && o->last_entry[number] == index) {
+                o->order[o->orders++] = t;
+            }
+            return 0;
         }
         if (t != NULL && !o->lost_track && transaction_is_committed(t) &&
             transaction_position(t) == o->position && index <= t->index) {
@@ -190,6 +188,35 @@ static int play_log(struct oracle *o, const struct ledger *ledger, struct error 
         }
     }
     return rc;
+}
+
+static int64_t order_id(const struct transaction *t)
+{
+    return t->statement[t->first].reply.first;
+}
+
+static int by_order_id(const void *a, const void *b)
+{
+    int64_t first = order_id(*(const struct transaction *const *)a),
+            second = order_id(*(const struct transaction *const *)b);
+
+    return (first > second) - (first < second);
+}
+
+/* Each concurrent transaction inserts one order, so they must be serial in the order of these ids, whatever
+ * that of the log is. SQLite chooses each id. A row without an item stands for a gap before it. */
+static int play_orders(struct oracle *o, struct error *e)
+{
+    qsort((void *)o->order, o->orders, sizeof(const struct transaction *), by_order_id);
+    for (size_t i = 0; i < o->orders; i++) {
+        char gap[80];
+
+        snprintf(gap, sizeof gap, "INSERT OR IGNORE INTO shop_order (id) VALUES (%" PRId64 ")",
+                 order_id(o->order[i]) - 1);
+        sqlite3_exec(o->db, gap, NULL, NULL, NULL);
+        TRY(play(o, o->order[i], e));
+    }
+    return 0;
 }
 
 static int check_positions(const struct oracle *o, struct error *e)
@@ -226,9 +253,10 @@ int transaction_oracle_check(const struct transaction_list *all, const struct le
     struct oracle o = {.all = all,
                        .position = 1,
                        .last_entry = calloc(all->count + 1, sizeof(uint64_t)),
+                       .order = (const struct transaction **)calloc(all->count + 1, sizeof(void *)),
                        .looks_ahead = true};
 
-    if (o.last_entry == NULL || sqlite3_open(":memory:", &o.db) != SQLITE_OK ||
+    if (o.last_entry == NULL || o.order == NULL || sqlite3_open(":memory:", &o.db) != SQLITE_OK ||
         sqlite3_create_function(o.db, "random", 0, SQLITE_UTF8, &o, return_seen, NULL, NULL) != SQLITE_OK ||
         sqlite3_create_function(o.db, "now_ms", 0, SQLITE_UTF8, &o, return_seen, NULL, NULL) != SQLITE_OK ||
         sqlite3_exec(o.db, transaction_setup, NULL, NULL, NULL) != SQLITE_OK) {
@@ -238,8 +266,10 @@ int transaction_oracle_check(const struct transaction_list *all, const struct le
     int rc = play_log(&o, ledger, e);
     o.looks_ahead = false;
     rc = rc == 0 ? play_log(&o, ledger, e) : rc;
+    rc = rc == 0 ? play_orders(&o, e) : rc;
     rc = rc != 0 || o.lost_track ? rc : check_positions(&o, e);
     sqlite3_close(o.db);
     free(o.last_entry);
+    free((void *)o.order);
     return rc;
 }

@@ -142,7 +142,18 @@ class History(Sql):
             if not sql.startswith(("INSERT", "REPLACE")) or (re.search(r"INTO \w+ \(", sql) and "), (" not in sql and "search" not in sql):
                 return sql
 
+    def ordered_write(self) -> str:
+        """A new row in the first table, or a write that reads the order of its ids, or both."""
+        table = self.spell(self.tables[0])
+        count, last = f"(SELECT count(*) FROM {table})", f"(SELECT substr(name, 1, 9) FROM {table} ORDER BY id DESC, name LIMIT 1)"
+        return self.one(f"INSERT INTO {table} (name) VALUES ('{self.dice.randrange(10**6)} after ' || {last})",
+                        f"INSERT INTO {table} (name) VALUES ('{self.dice.randrange(10**6)} as no. ' || {count})",
+                        f"INSERT INTO {table} (name) VALUES ('{self.dice.randrange(10**6)}')",
+                        f"UPDATE {table} SET at = {self.id()} WHERE id = (SELECT max(id) FROM {table})")
+
     def concurrent_line(self) -> str:
+        if self.chance(0.1):
+            return self.ordered_write()
         if self.uses("savepoints", 0.2):
             return f"{self.one('SAVEPOINT', 'SAVEPOINT', 'RELEASE', 'ROLLBACK TO')} {self.spell(self.one('s', 't'))}"
         if self.uses("stores", 0.1):
@@ -154,8 +165,9 @@ class History(Sql):
     def side_by_side(self, opening: str = "BEGIN CONCURRENT") -> None:
         """Two or three concurrent transactions take turns with each other, with single writes, and with all other actions."""
         requests: dict[str, list[list[str]]] = {}
+        line = self.ordered_write if self.chance(0.3) else self.concurrent_line
         for name in self.dice.sample("PQST", self.one(2, 2, 3)):
-            parts = [[self.concurrent_line() for _ in range(self.dice.randint(1, 2))] for _ in range(self.dice.randint(1, 3))]
+            parts = [[line() for _ in range(self.dice.randint(1, 2))] for _ in range(self.dice.randint(1, 3))]
             parts[0].insert(0, opening)
             change = self.one("ANALYZE", f"ALTER TABLE {self.table()} ADD extra{self.id()} DEFAULT {self.id()}")
             end = [change, "COMMIT"] if self.uses("migrations", 0.15) else [self.one(*["COMMIT"] * 5, "ROLLBACK")]
@@ -164,7 +176,7 @@ class History(Sql):
             name = self.one(*names)
             self.add(f"beside {name} {self.way()}", requests[name].pop(0))
             if self.chance(0.2):
-                self.add(f"beside {self.way()}", [self.concurrent_write()])
+                self.add(f"beside {self.way()}", [self.ordered_write() if self.chance(0.3) else self.concurrent_write()])
             if self.chance(0.1):
                 self.add(f"checkpoint {self.one('backup', 'reap')}")
             if self.chance(0.25):

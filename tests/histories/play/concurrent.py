@@ -1,8 +1,13 @@
-"""Concurrent transactions. Their answers must be those of plain SQLite on one committed state. If they write, that is the state at their COMMIT."""
+"""Concurrent transactions. Their answers must be those of plain SQLite on one committed state. If they write, that is the state at their COMMIT.
+
+The leader may leave a gap before the id of a new row, and nothing more. If it has given a lower id than SQLite would give at the COMMIT, another serial order
+must give the same answers and rows, and that id but for a gap."""
 
 from __future__ import annotations
 
+import itertools
 import re
+from typing import Any
 
 from script import Step
 
@@ -13,15 +18,17 @@ from .world import Concurrent, Seen, Sent, Stream, World, verb
 
 ONE_STATE = "a concurrent transaction sees one committed state"
 SERIAL = "a concurrent transaction commits with the answers of a run in the order of the log"
+ID_ORDER = "the ids of a concurrent transaction are those of a serial order, but for gaps"
 NEEDED = "a conflict has a cause"
 CONFLICT = "SQLITE_BUSY_SNAPSHOT"
 INSERT = re.compile(r"((?:INSERT|REPLACE) .*?INTO \w+ )\(([^)]*)\) VALUES \(")
 CONCURRENT_RULES = 3
+REORDERED_MAX = 7  # commits
 SCHEMA = ("ALTER", "CREATE", "ANALYZE")
 
 
-def run_with_id(plain: Connection, seen: Seen) -> Result:
-    """The leader may give a new row another id than SQLite would. Then the statement runs with that id."""
+def run_with_id(plain: Connection, seen: Seen, low_ids: list[int]) -> Result:
+    """If SQLite gives a new row another id than the leader did, the statement runs again with the leader's. LOW_IDS gets that id unless it only leaves a gap."""
     if QUEUE_PUT.fullmatch(seen.sql):
         return Result()
     if not (insert := INSERT.match(seen.sql)) or not seen.result.changed:
@@ -31,7 +38,8 @@ def run_with_id(plain: Connection, seen: Seen) -> Result:
     result = plain.run_as_client(seen.sql)
     if not plain.in_transaction:
         return result
-    if plain.counters()[1] != seen.rowid:
+    if (own_id := plain.counters()[1]) != seen.rowid:
+        low_ids += [seen.rowid] * (seen.rowid < own_id)
         plain.execute("ROLLBACK TO own_id")
         plain.set_counters(*before)
         result = plain.run_as_client(f"{insert[1]}(rowid, {insert[2]}) VALUES ({seen.rowid}, {seen.sql[insert.end():]}")
@@ -39,14 +47,45 @@ def run_with_id(plain: Connection, seen: Seen) -> Result:
     return result
 
 
-def difference(state: Plain, trail: list[Seen], commits: bool = False) -> str:
+def difference(state: Plain, trail: list[Seen], commits: bool = False, low_ids: list[int] | None = None) -> str:
     """Runs the trail on a state, and says which answer differs first. With COMMITS, it stays if none does."""
     with state.connected() as plain:
         plain.execute("BEGIN")
         for seen in trail:
-            if (right := run_with_id(plain, seen)) != seen.result:
+            if (right := run_with_id(plain, seen, [] if low_ids is None else low_ids)) != seen.result:
                 return f"{seen.sql}\n    came:  {seen.result}\n    right: {right}"
         return plain.run("COMMIT").error if commits and plain.in_transaction else ""
+
+
+def content(state: Plain) -> dict[str, list[Any]]:
+    """Without the hidden rowids, which independent inserts of triggers may have in any order."""
+    with state.connected() as plain:
+        tables = plain.column("SELECT name FROM pragma_table_list WHERE schema = 'main' AND type IN ('table', 'virtual') AND name != 'sqlite_schema'")
+        return {table: sorted(map(repr, plain.run(f'SELECT * FROM "{table}"').rows)) for table in tables}
+
+
+def gives_the_rows(world: World, start: Plain, trails: list[list[Seen]], in_order: list[Seen] | None) -> bool:
+    """True if the TRAILS, one after the other, have their answers and lead to the committed rows. The trail IN_ORDER must have no lower id than SQLite's."""
+    state = start.copy(world.new_file("order.db"))
+    low_ids: list[int] = []
+    is_same = not any(difference(state, trail, True, low_ids if trail is in_order else None) or low_ids for trail in trails)
+    return is_same and content(state) == content(world.plain)
+
+
+def judge_id_order(world: World, transaction: Concurrent) -> None:
+    """The transaction has committed behind a higher id. Tries each way to move some of the commits since its BEGIN behind it."""
+    start, own, others = transaction.states[0], transaction.trail, transaction.others
+    if len(others) > REORDERED_MAX or not gives_the_rows(world, start, [*others, own], None):  # Steps of other kinds have written, too.
+        return
+    orders = ([*itertools.compress(others, (not late for late in lates)), own, *itertools.compress(others, lates)]
+              for lates in itertools.product((True, False), repeat=len(others)))
+    require(any(gives_the_rows(world, start, order, own) for order in orders), ID_ORDER, "\n    ".join(seen.sql for trail in [*others, own] for seen in trail))
+
+
+def note_commit(world: World, trail: list[Seen]) -> None:
+    for transaction in world.concurrent.values():
+        if transaction.trail is not trail:
+            transaction.others.append(trail)
 
 
 def kept_writes(trail: list[Seen]) -> list[str]:
@@ -85,8 +124,12 @@ def judge_commit(world: World, transaction: Concurrent, came: Result) -> None:
         states = [state.copy(world.new_file("trial.db")) for state in transaction.states]
         require(any(difference(state, transaction.trail, commits=True) == came.error for state in states), ONE_STATE, f"COMMIT: {came}")
     elif kept := kept_writes(transaction.trail):
-        differs = difference(world.plain, transaction.trail, commits=True)
+        low_ids: list[int] = []
+        differs = difference(world.plain, transaction.trail, True, low_ids)
         require(not differs, SERIAL, differs)
+        if low_ids:
+            judge_id_order(world, transaction)
+        note_commit(world, transaction.trail)
         world.plain.stores.queue += [put[1] for put in map(QUEUE_PUT.fullmatch, kept) if put]
 
 
@@ -138,7 +181,11 @@ def write_alone(world: World, step: Step) -> None:
     make_way(world, "", step.lines)
     alone = new_transaction(world)
     (seen,) = exchange(world, Step(step.head, step.lines[:1]), alone)
-    differs = difference(world.plain, [seen], commits=True)
+    low_ids: list[int] = []
+    differs = difference(world.plain, [seen], True, low_ids)
+    require(not low_ids, ID_ORDER, seen)
+    if not seen.result.error:
+        note_commit(world, [seen])
     if differs and seen.result.error:  # A deferred foreign key fails the statement itself.
         with world.plain.connected() as plain:
             differs = "" if plain.run(seen.sql) == seen.result else differs

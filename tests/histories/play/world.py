@@ -61,6 +61,7 @@ class Concurrent:
     trail: list[Seen] = field(default_factory=list)
     states: list[Plain] = field(default_factory=list)  # what was committed at each of its requests
     version: int = -1  # of the last one
+    others: list[list[Seen]] = field(default_factory=list)  # the trails that have committed since its first request
     has_company: bool = False  # another one was open beside it
     sent: list[Sent] = field(default_factory=list)
 
