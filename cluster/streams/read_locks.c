@@ -173,12 +173,12 @@ static void stop_waiting(struct lock_owner *owner)
     }
 }
 
-static bool waits_for(const struct lock_owner *holder, const struct lock_owner *owner)
+bool read_locks_waits_for(const struct lock_owner *waiter, const struct lock_owner *owner)
 {
-    while (holder != NULL && holder != owner) {
-        holder = holder->waits_for;
+    while (waiter != NULL && waiter != owner) {
+        waiter = waiter->waits_for;
     }
-    return holder == owner;
+    return waiter == owner;
 }
 
 static bool is_patient(const struct lock_owner *owner)
@@ -199,7 +199,7 @@ static bool take_lock(struct read_locks *l, struct lock_owner *owner, uint64_t k
 
     assert(owner->waits_for == NULL);
     if (held != NULL && held->owner != overdue) {
-        if (waits_for(held->owner, owner) || owner->waited_ms >= total_wait_ms(owner)) {
+        if (read_locks_waits_for(held->owner, owner) || owner->waited_ms >= total_wait_ms(owner)) {
             return true;
         }
         owner->waits_for = held->owner;
@@ -263,6 +263,11 @@ bool read_locks_release(struct read_locks *l, struct lock_owner *owner, bool com
 
     if (committed) {
         learn(l, owner);
+    }
+    for (unsigned i = 0; owner->needs_order && i < owner->tables; i++) {
+        if ((owner->inserted & row_ids_bit(owner->written[i])) != 0) {
+            *rank_credit_of(l, owner->written[i]) = CREDIT_FULL;
+        }
     }
     for (struct read_lock *lock = owner->lock; lock < owner->lock + owner->locks; lock++) {
         uint64_t *written_at = &l->written_at[lock->key % READ_LOCKS_SLOTS];

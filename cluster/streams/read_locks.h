@@ -14,7 +14,8 @@
  * A transaction *ranks* a row if it inserts the row, and then counts the rows of that table with a `<`.
  * Optuna numbers its trials this way. That needs row ids in the order of commits. So an INSERT locks its
  * table if transactions have recently ranked rows there, and waits longer for that lock. An INSERT also locks
- * a table until the first INSERT into it has committed.
+ * a table until the first INSERT into it has committed. A transaction that NEEDS_ORDER counts as ranking in
+ * all tables into which it has inserted.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_STREAMS_READ_LOCKS_H
@@ -40,9 +41,10 @@ struct read_lock {
 
 /* The locks of one transaction. Starts zeroed. */
 struct lock_owner {
-    uint64_t ranked; /* read-only: the tables in which it ranks rows, as a set (row_ids.h) */
+    bool needs_order; /* set by the owner before the release: open_transaction_needs_order() */
 
     /* Private. */
+    uint64_t ranked;         /* the tables in which it ranks rows, as a set (row_ids.h) */
     uint64_t inserted;       /* the tables into which it inserts, as a set */
     const uint8_t *waits_at; /* the rank credit of the table whose lock it waits for, or NULL */
     bool waits_to_sum;
@@ -74,6 +76,8 @@ void read_locks_init(struct read_locks *l);
  * if OWNER must wait. It then calls again with the same steps, after a release or when time has passed. */
 bool read_locks_take(struct read_locks *l, struct lock_owner *owner, struct cursor steps, uint64_t now_ms,
                      uint64_t *needs);
+/* True if WAITER waits for a lock of OWNER, directly or through others. */
+bool read_locks_waits_for(const struct lock_owner *waiter, const struct lock_owner *owner);
 /* Releases OWNER's locks; may be called twice. COMMITTED is true if the transaction has run to its end. INDEX
  * is that of its entry, or 0 if it has none. Returns true if another transaction was waiting for OWNER. */
 bool read_locks_release(struct read_locks *l, struct lock_owner *owner, bool committed, uint64_t index);

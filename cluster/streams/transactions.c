@@ -25,6 +25,12 @@ enum {
     /* Row ids are watched this long after the last concurrent transaction (row_ids.h). */
     WATCH_IDS_MS = 10000,
     ACTIVE_MS = 10, /* this long after its last request, a transaction is expected to commit soon */
+    /* A COMMIT waits for lower ids. If it is sure to cause a conflict, it waits while their transaction has
+     * been idle for less than the first limit, up to the second. Otherwise it waits up to the third, and only
+     * for a transaction that is younger than the first. */
+    ORDER_IDLE_MS = 1000,
+    ORDER_ALL_MS = 5000,
+    ORDER_UNSURE_MS = 100,
     KEPT_ANSWER_MAX = IDEMPOTENCY_ANSWER_MAX - 256, /* leaves room for the rest of the result */
     /* The bytes of an entry besides the statements: headers, the answer, rights and sender. */
     ENTRY_EXTRA = BATCH_HEADER_BYTES + IDEMPOTENCY_ANSWER_MAX + RIGHTS_CALLS_MAX + COMMAND_SENDER_MAX + 256,
@@ -66,7 +72,8 @@ struct led_transaction {
     bool has_place;   /* true if it counts as concurrent, even after it has become exclusive */
     bool is_in_drain; /* true between drain_enter() and drain_leave() */
     bool is_confirmed, stopped;
-    enum stream_failure failure; /* valid if STOPPED */
+    bool waits_for_ids, is_order_needed; /* it is BLOCKED by lower ids; some were ORDER_NEEDED */
+    enum stream_failure failure;         /* valid if STOPPED */
     struct leader_moment began;
     uint64_t needs; /* the commit index at BEGAN */
     uint64_t entry; /* the log index of its COMMIT, once that is done */
@@ -159,6 +166,7 @@ static void transactions_end(struct led_transaction *t, enum counter how)
     ts->context->handover->open--;
     ts->reading -= t->kind == READING;
     ts->concurrent -= t->has_place;
+    t->locks.needs_order = t->has_place && open_transaction_needs_order(t->open);
     ts->wakes_again = read_locks_release(&ts->locks, &t->locks, how == C_COMMITTED, t->entry) ||
                       t->has_place || ts->wakes_again;
     open_transaction_release_ids(t->open);
@@ -530,6 +538,65 @@ static void commit(struct led_transaction *t)
     }
 }
 
+/* ---- waiting for lower ids ---- */
+
+/* True if T should let OTHER commit first. No result depends on this: the check of the COMMIT decides. */
+static bool yields_to(struct led_transaction *t, const struct led_transaction *other)
+{
+    uint64_t now = now_ms(t), waited_ms = now - t->asked_ms;
+    uint64_t idle_ms = other->waits_for_ids ? 0 : now - other->active_ms;
+    enum open_transaction_state state = other->waits_for_ids ? OPEN_WAITS_TO_COMMIT : OPEN_RESTS;
+
+    if (other == t || other->kind != CONCURRENT || other->stopped || idle_ms >= ORDER_IDLE_MS ||
+        other->state == WAITING || other->state == COMMITTING || other->state == DISCARDING) {
+        return false;
+    }
+    enum open_transaction_order order =
+        open_transaction_order(t->open, other->open, other->state == RUNNING ? OPEN_RUNS : state);
+    if (order == ORDER_FREE || read_locks_waits_for(&other->locks, &t->locks)) {
+        return false;
+    }
+    t->is_order_needed = t->is_order_needed || order == ORDER_NEEDED;
+    if (order == ORDER_NEEDED || (t->is_order_needed && other->state == RUNNING)) {
+        return waited_ms < ORDER_ALL_MS && waited_ms < t->part->attempt.body->timeout_ms / 2;
+    }
+    return waited_ms < ORDER_UNSURE_MS && idle_ms < ORDER_UNSURE_MS && now - other->since_ms < ORDER_IDLE_MS;
+}
+
+static bool must_yield(struct led_transaction *t)
+{
+    LIST_EACH (&t->owner->all, link) {
+        if (yields_to(t, CONTAINER_OF(link, struct led_transaction, link))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The next step of T is its COMMIT, or needs the turn. */
+static void go_on_in_order(struct led_transaction *t)
+{
+    struct transactions *ts = t->owner;
+    bool is_concurrent = t->kind == CONCURRENT;
+
+    t->asked_ms = t->waits_for_ids ? t->asked_ms : now_ms(t);
+    t->waits_for_ids = is_concurrent && must_yield(t);
+    list_remove(&t->blocked);
+    if (t->waits_for_ids) {
+        t->state = BLOCKED;
+        leave_drain(t);
+        list_push(&ts->blocked, &t->blocked);
+    } else if (t->end == OPEN_NEEDS_TURN) {
+        ask_for_turn(t);
+    } else {
+        commit(t);
+        ts->wakes_again = ts->wakes_again || (is_concurrent && !list_empty(&ts->blocked));
+        if (ts->wakes_again) {
+            transactions_wake(ts->context);
+        }
+    }
+}
+
 /* ---- statements ---- */
 
 static bool is_confirmed(struct led_transaction *t)
@@ -573,7 +640,7 @@ static void finish_run(struct led_transaction *t)
         run_blocked(t);
         return;
     } else if (t->end == OPEN_NEEDS_TURN) {
-        ask_for_turn(t);
+        go_on_in_order(t);
         return;
     } else if (must_confirm(t)) {
         t->state = CONFIRMING;
@@ -584,7 +651,7 @@ static void finish_run(struct led_transaction *t)
         }
         return;
     } else if (t->end == OPEN_COMMITS) {
-        commit(t);
+        go_on_in_order(t);
         return;
     } else if (t->end != OPEN_CONTINUES) {
         transactions_end(t, t->end == OPEN_IS_DONE ? C_COMMITTED : C_ROLLED_BACK);
@@ -647,7 +714,6 @@ static bool may_run(struct led_transaction *t)
     bool may = t->is_in_drain &&
                read_locks_take(&ts->locks, &t->locks, t->part->attempt.run.left, now_ms(t), &needs);
     open_transaction_need(t->open, needs);
-    open_transaction_order_ids(t->open, t->locks.ranked);
     return may;
 }
 
@@ -974,7 +1040,7 @@ void transactions_run(struct transactions *ts, struct transaction_part *part)
     } else if (t != NULL && t->request > stream->request) {
         attempt_conflict(a, REPLAY_OTHER, &e);
         part->done(part, &e);
-    } else if (t != NULL && t->state == COMMITTING) {
+    } else if (t != NULL && (t->state == COMMITTING || (t->waits_for_ids && t->end == OPEN_COMMITS))) {
         error_set(&e, Q_BUSY, "an earlier request of this stream commits its transaction: try again");
         part->done(part, &e);
     } else if (t != NULL && open && t->state == IDLE && t->request == stream->request &&
@@ -1026,7 +1092,9 @@ void transactions_fail_stream(struct transactions *ts, const struct stream_reque
 
 static void wake_one(struct led_transaction *t)
 {
-    if (t->state == BLOCKED) {
+    if (t->state == BLOCKED && t->waits_for_ids) {
+        go_on_in_order(t);
+    } else if (t->state == BLOCKED) {
         run_blocked(t);
     } else if (t->state == CONFIRMING && is_confirmed(t)) {
         finish_run(t);

@@ -83,6 +83,7 @@ enum ability {
 
     ABILITY_SIGNED_WAL = COMMAND_VERSION_4,        /* no commit leaves unsigned frames (wal_chain.h) */
     ABILITY_AUDITED_RETURNING = COMMAND_VERSION_4, /* the audit counts the rows of a write with RETURNING */
+    ABILITY_IDS_AS_SQLITE = COMMAND_VERSION_4,     /* given ids suit BEFORE triggers, FTS5 and R-tree */
     ABILITY_PROTECTED_FILES = COMMAND_VERSION_4,   /* schema tools and loads spare the stored files */
     ABILITY_STORE_IDENTITY = COMMAND_VERSION_4,    /* a store's table is known by its definition */
     ABILITY_ATTEMPT_REPORTS = COMMAND_VERSION_4,   /* members say whether a client's request runs */

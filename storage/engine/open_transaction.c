@@ -43,6 +43,9 @@ struct open_transaction {
     bool is_interrupted;                    /* SQLite may have rolled its connection back */
     bool is_behind;                         /* a newer snapshot gave another answer */
     bool was_checked;
+    bool has_footprint;   /* it began while ids were watched */
+    bool sees_higher_ids; /* its snapshot may have a commit that has passed it (row_ids.h) */
+    bool has_lost_its_ids;
     struct cursor conflict;
 
     struct store_use use; /* by all its statements, including failed and rolled-back ones */
@@ -81,6 +84,7 @@ int open_transaction_new(struct private_pool *pool, const struct open_transactio
     t->is_concurrent = t->trail.has_answers = config->concurrent;
     t->trail.shares_texts = command_version_has(config->command_version, ABILITY_BULK);
     t->base_covers = true;
+    t->has_footprint = config->concurrent || (config->writes && row_ids_watches(ids_of(t)));
     private_lease_init(&t->lease, pool);
     store_use_init(&t->use);
     *ret_transaction = t;
@@ -101,6 +105,7 @@ void open_transaction_free(struct open_transaction *t)
         private_lease_close(&t->lease);
     }
     open_transaction_release_ids(t);
+    footprint_close(&t->ids.footprint);
     trail_close(&t->trail);
     free(t);
 }
@@ -128,8 +133,8 @@ struct open_transaction_work open_transaction_work(const struct open_transaction
                                           .conflict = t->conflict};
 }
 
-void open_transaction_put_commit(const struct open_transaction *t, uint8_t command_version,
-                                 struct cursor answer, struct buf *command)
+void open_transaction_put_commit(struct open_transaction *t, uint8_t command_version, struct cursor answer,
+                                 struct buf *command)
 {
     bool checked = command_version_has(command_version, ABILITY_CHECKED_COMMIT);
     struct command_recorded recorded = {
@@ -137,6 +142,26 @@ void open_transaction_put_commit(const struct open_transaction *t, uint8_t comma
 
     memcpy(recorded.seed, t->config.seed, sizeof recorded.seed);
     trail_put_commit(&t->trail, recorded, command);
+    if (t->has_footprint && !(t->is_concurrent && t->was_checked)) {
+        row_ids_note_commit(ids_of(t), &t->ids, t->config.seed);
+    }
+}
+
+static bool has_lost_ids(struct open_transaction *t)
+{
+    t->has_lost_its_ids = t->has_lost_its_ids || row_ids_are_lost(ids_of(t), &t->ids);
+    return t->has_lost_its_ids;
+}
+
+/* Makes C add what it runs to the footprint of T, until stop_following(). */
+static int follow(struct open_transaction *t, struct private_connection *c, bool with_reads, struct error *e)
+{
+    return t->has_footprint ? private_connection_follow(c, &t->ids.footprint, with_reads, e) : 0;
+}
+
+static void stop_following(struct private_connection *c)
+{
+    private_connection_follow(c, NULL, false, NULL);
 }
 
 /* ---- snapshots ---- */
@@ -182,9 +207,18 @@ static int replay_on(struct open_transaction *t, struct private_connection *c, s
     if (has_moved && !replay->compares) {
         return 0;
     }
-    TRY(private_run_replay(&t->limits, c, &t->trail, replay, e));
+    TRY(follow(t, c, false, e));
+    c->ids.is_below = false;
+    int rv = private_run_replay(&t->limits, c, &t->trail, replay, e);
+    stop_following(c);
+    TRY(rv);
+    /* Higher ids can also come without an insert: by a load, or by a change of the schema. */
+    t->has_lost_its_ids = t->has_lost_its_ids || (c->ids.is_below && !row_ids_are_passed(&t->ids));
     if (replay->is_same) {
+        uint64_t effect = t->trail.cost.effect;
+
         trail_adopt(&t->trail);
+        t->ids.may_find_newer = t->ids.may_find_newer || t->trail.cost.effect != effect;
         t->base = c->base;
     } else if (replay->compares) {
         struct cursor statement = trail_statement(&t->trail, replay->differs);
@@ -218,9 +252,12 @@ static int move_to_newest(struct open_transaction *t, struct error *e)
     t->is_interrupted = false;
     t->index = c->index;
     t->ids.seen = c->pin->ids_clock;
+    t->ids.first_seen = t->numbers == 0 ? t->ids.seen : t->ids.first_seen;
+    t->sees_higher_ids = row_ids_are_passed(&t->ids);
+    t->ids.may_find_newer = t->ids.may_find_newer || (t->sees_higher_ids && t->has_violations);
     t->use_is_old = t->use_is_old || has_use_changed(t, c);
     t->use_index = t->use_is_old ? t->use_index : c->index;
-    if (t->trail.has_answers && !t->is_concurrent && row_ids_are_lost(&t->ids)) {
+    if (t->trail.has_answers && !t->is_concurrent && has_lost_ids(t)) {
         open_transaction_stop(t, STREAM_CONFLICT);
     }
     t->trail.has_answers = t->trail.has_answers && t->is_concurrent;
@@ -410,6 +447,7 @@ static int run_write(struct open_transaction *t, struct trail_item *item, const 
         open_transaction_stop(t, STREAM_TOO_MANY_INSTRUCTIONS);
     }
     t->has_written = true;
+    t->ids.may_find_newer = t->ids.may_find_newer || t->sees_higher_ids;
     t->memory = private_connection_memory(c);
     t->has_violations = private_connection_has_violations(c);
     return rv;
@@ -495,6 +533,20 @@ static int run_statement(struct open_transaction *t, const struct step *step,
     return 0;
 }
 
+static bool may_read_tables(struct cursor sql)
+{
+    const char *at = (const char *)sql.p;
+    struct token word;
+
+    while (token_next(&at, (const char *)sql.end, &word)) {
+        if (token_is_one_of(&word, "select in")) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The call, with its arguments, runs only in the entry of the COMMIT. */
 static int add_call(struct open_transaction *t, const struct step *step, struct error *e)
 {
     struct error why;
@@ -510,6 +562,7 @@ static int add_call(struct open_transaction *t, const struct step *step, struct 
     struct trail_item item = new_item(t, step, TRAIL_CALL);
     item.kept = t->has_written = true;
     item.cost.instructions = CALL_INSTRUCTIONS;
+    t->ids.footprint.is_unknown = t->ids.footprint.is_unknown || may_read_tables(step->statement.sql);
     TRY(add_to_trail(t, &item, step->bytes, e));
     if (!is_stopped(t)) {
         stream_run_succeed(t->run);
@@ -558,6 +611,7 @@ static int roll_back_to(struct open_transaction *t, size_t depth, struct error *
 {
     TRY(release_savepoints(t, depth, e));
     trail_undo(&t->trail);
+    footprint_undo(&t->ids.footprint);
     t->has_violations = true; /* unknown, so assume that there are some */
     if (!has_savepoints_in_sync(t)) {
         return 0;
@@ -603,8 +657,11 @@ static int commit(struct open_transaction *t, enum open_transaction_end *ret_end
     if (is_stopped(t) || t->limits.is_late) {
         return 0;
     }
-    if (!command_version_has(t->lease.connection->command_version, ABILITY_CHECKED_COMMIT) &&
-        t->writes_use_stores && touched_since(&t->limits.shared->touched, &t->use.tables, t->use_index)) {
+    if (!t->is_concurrent && has_lost_ids(t)) {
+        open_transaction_stop(t, STREAM_CONFLICT);
+    } else if (!command_version_has(t->lease.connection->command_version, ABILITY_CHECKED_COMMIT) &&
+               t->writes_use_stores &&
+               touched_since(&t->limits.shared->touched, &t->use.tables, t->use_index)) {
         open_transaction_stop(t, STREAM_CHANGED); /* its entry would not detect the change */
     } else if (private_connection_has_violations(t->lease.connection)) {
         stream_run_fail(t->run, SQLITE_CONSTRAINT_FOREIGNKEY, FOREIGN_KEYS_FAILED);
@@ -654,7 +711,17 @@ static int run_step(struct open_transaction *t, const struct step *step, enum op
         return 0;
     }
     t->statement_ns = store_now_ns(t->limits.config);
-    return step->kind == STEP_CALL ? add_call(t, step, e) : run_statement(t, step, ret_end, e);
+    if (step->kind == STEP_CALL) {
+        return add_call(t, step, e);
+    }
+    bool was_unknown = t->ids.footprint.is_unknown;
+    TRY(follow(t, t->lease.connection, true, e));
+    int rv = run_statement(t, step, ret_end, e);
+    stop_following(t->lease.connection);
+    if (t->limits.is_late && rv == 0) { /* it has not failed, and runs again */
+        t->ids.footprint.is_unknown = was_unknown;
+    }
+    return rv;
 }
 
 static enum open_transaction_end run_steps(struct open_transaction *t, uint64_t disk_bytes)
@@ -733,10 +800,11 @@ enum open_transaction_end open_transaction_run(struct open_transaction *t, struc
 
 /* True if the COMMIT needs no thread. The snapshot then stays until the transaction is freed or checked, so
  * it must be small. */
-static bool commits_at_once(const struct open_transaction *t)
+static bool commits_at_once(struct open_transaction *t)
 {
     return command_version_has(t->config.command_version, ABILITY_CHECKED_COMMIT) && !t->has_violations &&
-           t->memory <= CONCURRENT_BYTES_MAX && (t->is_concurrent ? fits_head(t) : !t->trail.has_answers);
+           t->memory <= CONCURRENT_BYTES_MAX &&
+           (t->is_concurrent ? fits_head(t) : !t->trail.has_answers && !has_lost_ids(t));
 }
 
 bool open_transaction_run_at_once(struct open_transaction *t, struct stream_run *run,
@@ -768,21 +836,38 @@ bool open_transaction_run_at_once(struct open_transaction *t, struct stream_run 
 
 /* ---- the check of a concurrent COMMIT ---- */
 
-void open_transaction_order_ids(struct open_transaction *t, uint64_t tables)
+enum open_transaction_order open_transaction_order(struct open_transaction *t, struct open_transaction *other,
+                                                   enum open_transaction_state state)
 {
-    atomic_store(&t->ids.ordered, tables);
+    const struct footprint *own = &t->ids.footprint;
+
+    if (!row_ids_would_pass(ids_of(t), &t->ids, &other->ids, state == OPEN_WAITS_TO_COMMIT)) {
+        return ORDER_FREE;
+    }
+    if (state != OPEN_RUNS && has_lost_ids(other)) {
+        return ORDER_FREE;
+    }
+    if (state != OPEN_RUNS && footprint_depends(own, &other->ids.footprint, UINT64_MAX)) {
+        return ORDER_NEEDED;
+    }
+    return footprint_only_inserts(own) ? ORDER_FREE : ORDER_UNSURE;
 }
 
-bool open_transaction_is_current(const struct open_transaction *t, uint64_t index)
+bool open_transaction_needs_order(const struct open_transaction *t)
 {
-    return t->index == index && !t->was_checked && !row_ids_are_lost(&t->ids);
+    return t->ids.reservations > 1 && (t->has_lost_its_ids || footprint_scans_own_table(&t->ids.footprint));
 }
 
-static void on_new_id(void *ctx, const char *table, int64_t id)
+bool open_transaction_is_current(struct open_transaction *t, uint64_t index)
+{
+    return t->index == index && !t->was_checked && !has_lost_ids(t);
+}
+
+static void on_written(void *ctx, const struct access *write)
 {
     struct open_transaction *t = ctx;
 
-    row_ids_note(ids_of(t), table, id, &t->ids);
+    row_ids_note(ids_of(t), write, &t->ids);
 }
 
 enum open_transaction_check open_transaction_check(struct open_transaction *t, const struct rights *rights,
@@ -799,9 +884,10 @@ enum open_transaction_check open_transaction_check(struct open_transaction *t, c
     t->was_checked = true;
     t->limits.rights = rights;
     t->limits.until_ns = store_now_ns(t->limits.config) + 2 * (uint64_t)BRIEF_NS;
-    private_connection_watch_ids(head, on_new_id, t);
+    head->finder.noted = on_written;
+    head->finder.ctx = t;
     int rv = replay_on(t, head, &replay, &ignored);
-    private_connection_watch_ids(head, NULL, NULL);
+    head->finder.noted = NULL;
     private_run_close(&t->limits);
     if (rv != 0 || is_stopped(t)) {
         return CHECK_FAILED;
@@ -810,9 +896,10 @@ enum open_transaction_check open_transaction_check(struct open_transaction *t, c
         t->limits.is_late = false;
         return CHECK_NEEDS_TURN;
     }
-    if (!replay.is_same || row_ids_are_lost(&t->ids) || private_connection_has_violations(head)) {
+    if (!replay.is_same || has_lost_ids(t) || private_connection_has_violations(head)) {
         return CHECK_CONFLICT;
     }
+    row_ids_note_commit(ids_of(t), &t->ids, t->config.seed);
     head->base = command_link(t->config.seed, t->base);
     return CHECK_PASSED;
 }

@@ -95,16 +95,27 @@ enum open_transaction_check {
  * the new base. After CHECK_FAILED, HEAD cannot be used any more. Blocking. */
 enum open_transaction_check open_transaction_check(struct open_transaction *t, const struct rights *rights,
                                                    struct private_connection *head);
-/* Makes it a conflict if, in one of TABLES, a higher id than one of the transaction's own commits first
- * (row_ids.h). */
-void open_transaction_order_ids(struct open_transaction *t, uint64_t tables);
+
+enum open_transaction_state { OPEN_RUNS, OPEN_RESTS, OPEN_WAITS_TO_COMMIT };
+enum open_transaction_order {
+    ORDER_FREE,
+    ORDER_UNSURE, /* a further statement of the other transaction may depend on this one */
+    ORDER_NEEDED, /* otherwise the other transaction has a conflict */
+};
+/* Says whether OTHER, which is in STATE, should commit before T, because it has a lower id (row_ids.h). T
+ * must not be running. */
+enum open_transaction_order open_transaction_order(struct open_transaction *t, struct open_transaction *other,
+                                                   enum open_transaction_state state);
+/* True if two transactions like T would depend on each other, and could have ids in both orders, so that no
+ * order of their COMMITs is right. T must not be running. */
+bool open_transaction_needs_order(const struct open_transaction *t);
 /* True if the transaction's snapshot is the state at the applied INDEX, so that it needs no
  * open_transaction_check(). */
-bool open_transaction_is_current(const struct open_transaction *t, uint64_t index);
+bool open_transaction_is_current(struct open_transaction *t, uint64_t index);
 
 /* Writes the COMMIT's command for an entry of COMMAND_VERSION. If the COMMIT succeeds, its result contains
- * ANSWER. */
-void open_transaction_put_commit(const struct open_transaction *t, uint8_t command_version,
-                                 struct cursor answer, struct buf *command);
+ * ANSWER. The command must go into the log next. */
+void open_transaction_put_commit(struct open_transaction *t, uint8_t command_version, struct cursor answer,
+                                 struct buf *command);
 
 #endif

@@ -44,6 +44,7 @@ void private_connection_free(struct private_connection *c)
     }
     kept_statements_clear(&c->kept);
     given_ids_close(&c->ids);
+    footprint_finder_close(&c->finder);
     EVP_MD_CTX_free(c->hash);
     EVP_MD_free(c->sha256);
     sqlite3_finalize(c->read_index);
@@ -85,6 +86,7 @@ static int open_connection(struct private_connection *c, struct error *e)
     TRY(determinism_set_version(c->determinism, c->command_version, e));
     TRY(replace_functions(c, e));
     TRY(digest_new_blind(c->db, &c->digest, e));
+    digest_watch_rows(c->digest, footprint_finder_row, &c->finder);
     TRY(transaction_init(&c->transaction, c->db, c->digest, NULL, e));
     TRY(budget_attach(&c->budget, c->db, UINT64_MAX, e));
     TRY(statement_new(c->db, STATE_INDEX_SQL, &c->read_index, e));
@@ -250,10 +252,15 @@ int private_connection_find_tables(struct private_connection *c, struct cursor s
     return read_tables_find(c->db, sql, ret_read, e);
 }
 
-void private_connection_watch_ids(struct private_connection *c,
-                                  void (*used)(void *ctx, const char *table, int64_t id), void *ctx)
+int private_connection_follow(struct private_connection *c, struct footprint *footprint, bool with_reads,
+                              struct error *e)
 {
-    digest_watch_ids(c->digest, used, ctx);
+    if (footprint != NULL && !footprint->is_unknown) { /* a migration would read the schema after each step */
+        TRY(footprint_finder_update(&c->finder, c->db, c->digest, e));
+    }
+    c->finder.into = footprint;
+    c->reads.finder = c->writes.finder = footprint != NULL && with_reads ? &c->finder : NULL;
+    return 0;
 }
 
 int private_connection_hash(struct private_connection *c, struct cursor head, struct cursor rest,

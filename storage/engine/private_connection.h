@@ -25,6 +25,7 @@ struct private_connection {
     struct pin *pin;         /* set by the caller before private_connection_begin() */
     uint8_t command_version; /* under which its statements run */
     struct given_ids ids;
+    struct footprint_finder finder; /* the caller may set its NOTED and CTX */
 
     /* Private. */
     const struct store_config *config;
@@ -75,9 +76,10 @@ int private_connection_find_use(struct private_connection *c, struct cursor sql,
 /* As read_tables_find(). */
 int private_connection_find_tables(struct private_connection *c, struct cursor sql,
                                    struct read_tables *ret_read, struct error *e);
-/* As digest_watch_ids(). */
-void private_connection_watch_ids(struct private_connection *c,
-                                  void (*used)(void *ctx, const char *table, int64_t id), void *ctx);
+/* From now on the rows that statements write are added to FOOTPRINT, and WITH_READS also those that they
+ * read. NULL ends that. */
+int private_connection_follow(struct private_connection *c, struct footprint *footprint, bool with_reads,
+                              struct error *e);
 /* Computes the first bytes of the SHA-256 of HEAD followed by REST. Errors: Q_NOMEM. */
 int private_connection_hash(struct private_connection *c, struct cursor head, struct cursor rest,
                             uint8_t ret_hash[PRIVATE_HASH_BYTES], struct error *e);

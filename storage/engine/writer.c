@@ -9,11 +9,11 @@
 #include "storage/command/parts.h"
 #include "storage/command/result.h"
 #include "storage/command/stream.h"
+#include "storage/engine/writer_ids.h"
 #include "storage/execute/audit.h"
 #include "storage/execute/bounded.h"
 #include "storage/execute/idempotency.h"
 #include "storage/execute/member_table.h"
-#include "storage/execute/row_ids.h"
 #include "storage/execute/sql_inspect.h"
 #include "storage/execute/stream_settings.h"
 #include "storage/functions/functions.h"
@@ -49,6 +49,7 @@ struct writer {
     struct procedures procedures; /* used by SQL */
     struct kept_statements kept;
     struct given_ids ids;
+    struct writer_ids noted_ids;
     struct kv kv;
     struct idempotency idempotency;
     struct audit audit;
@@ -75,15 +76,6 @@ static int on_commit(void *ctx, UNUSED sqlite3 *db, UNUSED const char *schema, i
     atomic_store(&w->shared->wal_bytes, (uint64_t)pages * PAGE_BYTES);
     w->wal_frames = pages;
     return SQLITE_OK;
-}
-
-static void on_new_id(void *ctx, const char *table, int64_t id)
-{
-    const struct writer *w = ctx;
-
-    if (!w->is_in_trial) {
-        row_ids_note(w->shared->row_ids, table, id, NULL);
-    }
 }
 
 /* One statement saves all four values, because it runs for every entry. */
@@ -124,7 +116,7 @@ static int open_writer(struct writer *w, const struct store_config *config, cons
                          w->state.command_version, w->command_version_max);
     }
     changes_init(&w->changes, w->db, w->digest);
-    digest_watch_ids(w->digest, on_new_id, w);
+    writer_ids_init(&w->noted_ids, w->shared->row_ids, w->digest, &w->is_in_trial);
     w->kept.bytes_max = STATEMENTS_KEPT_BYTES;
     w->sql = (struct sql){
         .db = w->db,
@@ -218,6 +210,7 @@ void writer_free(struct writer *w)
     sqlite3_finalize(w->save_base);
     kept_statements_clear(&w->kept);
     given_ids_close(&w->ids);
+    writer_ids_close(&w->noted_ids);
     state_sum_close(&w->state_sum);
     kv_close(&w->kv);
     idempotency_close(&w->idempotency);
@@ -455,7 +448,7 @@ static int run_sql(struct writer *w, const struct command *command, struct error
             "the transaction was rolled back because the cluster was upgraded meanwhile: run it again");
         return 0;
     }
-    return sql_run(&w->sql, command, 0, &w->result, e);
+    return writer_ids_run(&w->noted_ids, &w->sql, command, &w->result, e);
 }
 
 /* In a namespace with a change feed, a write is refused if its change cannot be recorded. */

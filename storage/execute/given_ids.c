@@ -13,6 +13,9 @@ struct id_table {
     char *name;         /* of the table that has the rows; NULL: SQLite chooses its ids */
     struct buf columns; /* of TARGET */
     struct insert_target target;
+    char *rtree_key; /* the quoted name of an R-tree's first column */
+    bool is_rtree, has_trigger;
+    bool has_before_trigger, trigger_reads_id; /* one fires before an INSERT; such a one uses the new id */
     sqlite3_stmt *highest; /* the highest id up to ?1, and the highest that AUTOINCREMENT has given */
 };
 
@@ -24,6 +27,7 @@ static void free_table(struct id_table *t)
         sqlite3_finalize(t->highest);
         buf_close(&t->columns);
         sqlite3_free(t->name);
+        sqlite3_free(t->rtree_key);
         free(t->spelled);
         free(t);
     }
@@ -56,13 +60,26 @@ static bool inserts_into(struct cursor sql, const char *table)
     return false;
 }
 
+static bool has_ids_as_sqlite(const struct digest *digest)
+{
+    return command_version_has(digest_command_version(digest), ABILITY_IDS_AS_SQLITE);
+}
+
+/* As insert_form_id_shadow(), under the command version of DIGEST. */
+static const char *id_shadow_of(const struct digest *digest, struct cursor sql)
+{
+    if (has_ids_as_sqlite(digest)) {
+        return insert_form_id_shadow(sql);
+    }
+    return token_holds((const char *)sql.p, cursor_left(&sql), "content") ? NULL : "content";
+}
+
 /* Sets the name of T. It stays NULL if the table has a trigger and a trigger inserts into it: that could take
- * an id that the statement is about to use. A full-text table with its own content keeps its rows in another
- * table. */
+ * an id that the statement is about to use. A virtual table keeps its ids in another table. */
 static int find_name(sqlite3 *db, const struct digest *digest, struct id_table *t, struct error *e)
 {
     sqlite3_stmt *rows = NULL;
-    bool has_trigger = false, is_filled = false;
+    bool is_filled = false;
     int rv = statement_new(db,
                            "SELECT tbl_name, type = 'trigger', rootpage, sql FROM main.sqlite_schema"
                            " WHERE type IN ('table', 'trigger')",
@@ -73,20 +90,21 @@ static int find_name(sqlite3 *db, const struct digest *digest, struct id_table *
         bool is_target = name != NULL && sqlite3_stricmp(name, t->spelled) == 0;
         bool is_virtual = sqlite3_column_int64(rows, 2) == 0;
         struct cursor sql = statement_bytes(rows, 3);
+        const char *shadow = is_target && is_virtual ? id_shadow_of(digest, sql) : "";
 
         if (name == NULL) {
             rv = no_memory(e);
         } else if (sqlite3_column_int(rows, 1) != 0) {
-            has_trigger = has_trigger || is_target;
+            t->has_trigger = t->has_trigger || is_target;
             is_filled = is_filled || inserts_into(sql, t->spelled);
-        } else if (is_target && t->name == NULL && !digest_is_of_store(digest, name) &&
-                   !(is_virtual && token_holds((const char *)sql.p, cursor_left(&sql), "content"))) {
-            t->name = sqlite3_mprintf(is_virtual ? "%s_content" : "%s", name);
+        } else if (is_target && t->name == NULL && !digest_is_of_store(digest, name) && shadow != NULL) {
+            t->name = sqlite3_mprintf("%s%s%s", name, is_virtual ? "_" : "", shadow);
+            t->is_rtree = strcmp(shadow, "rowid") == 0;
             rv = t->name == NULL ? no_memory(e) : 0;
         }
     }
     sqlite3_finalize(rows);
-    if (has_trigger && is_filled) {
+    if (t->has_trigger && is_filled) {
         sqlite3_free(t->name);
         t->name = NULL;
     }
@@ -134,6 +152,55 @@ static int check_key_is_rowid(sqlite3 *db, struct id_table *t, struct error *e)
     return rv;
 }
 
+/* True if NAME is a column that an INSERT fills, other than the id. */
+static bool is_plain_column(const struct insert_target *target, const struct token *name)
+{
+    const char *column = (const char *)target->columns.p;
+
+    for (int i = 0; column < (const char *)target->columns.end; i++, column += strlen(column) + 1) {
+        if (token_names(name, column)) {
+            return i != target->key;
+        }
+    }
+    return false;
+}
+
+/* SQL creates a trigger on T. Without the word AFTER, a trigger fires before its statement. */
+static void describe_trigger(struct id_table *t, struct cursor sql)
+{
+    const char *at = (const char *)sql.p, *end = (const char *)sql.end;
+    struct token earlier = {.kind = TOKEN_OTHER}, before = earlier, word = earlier;
+
+    for (; token_next(&at, end, &word) && !token_is_one_of(&word, "insert update delete"); before = word) {
+        earlier = before;
+    }
+    if (!token_is(&word, "insert") || (token_is(&before, "after") && !token_is(&earlier, "trigger"))) {
+        return;
+    }
+    t->has_before_trigger = true;
+    for (; token_next(&at, end, &word); earlier = before, before = word) {
+        t->trigger_reads_id =
+            t->trigger_reads_id || (token_names(&earlier, "new") && token_is_byte(&before, '.') &&
+                                    !is_plain_column(&t->target, &word));
+    }
+}
+
+static int find_triggers(sqlite3 *db, struct id_table *t, struct error *e)
+{
+    sqlite3_stmt *rows = NULL;
+    int rv = compile_and_free(db,
+                              sqlite3_mprintf("SELECT sql FROM main.sqlite_schema WHERE type = 'trigger' AND "
+                                              "tbl_name = %Q COLLATE NOCASE",
+                                              t->spelled),
+                              &rows, e);
+
+    while (statement_next(rows, "reading the triggers", &rv, e)) {
+        describe_trigger(t, statement_bytes(rows, 0));
+    }
+    sqlite3_finalize(rows);
+    return rv;
+}
+
 static int compile_highest(sqlite3 *db, struct id_table *t, struct error *e)
 {
     const char *rowid = t->target.rowid;
@@ -161,7 +228,13 @@ static int describe_table(const struct given_ids *ids, struct id_table *t, struc
     }
     TRY(find_columns(ids->db, t, e));
     TRY(check_key_is_rowid(ids->db, t, e));
-    return compile_highest(ids->db, t, e);
+    TRY(t->has_trigger ? find_triggers(ids->db, t, e) : 0);
+    TRY(compile_highest(ids->db, t, e));
+    if (t->is_rtree && t->columns.len > 0) { /* it takes an id only in its first column */
+        t->target.key = 0;
+        t->target.rowid = t->rtree_key = sqlite3_mprintf("\"%w\"", (const char *)t->columns.data);
+    }
+    return t->target.rowid == NULL ? no_memory(e) : 0;
 }
 
 void given_ids_close(struct given_ids *ids)
@@ -234,16 +307,34 @@ static int find_first_id(struct given_ids *ids)
     if (ids->how == IDS_AT_LEAST) {
         ids->next = ids->first > highest ? ids->first : highest + 1;
     } else {
-        ids->next = ids->reserved = ids->reserve(ids->ctx, ids->table->name, highest, ids->form.rows);
+        ids->next = ids->reserved = ids->reserve(ids->ctx, ids->table->spelled, highest, ids->form.rows);
     }
     return SQLITE_OK;
+}
+
+/* Compares NEXT with the ids in the table. Returns SQLite's code. */
+static int check_id(struct given_ids *ids)
+{
+    int64_t row = 0, ever = 0;
+    int rc = read_highest(ids->table, INT64_MAX, &row, &ever);
+
+    if (rc == SQLITE_OK && row > ids->next) {
+        ids->is_below = true;
+        rc = read_highest(ids->table, ids->next, &row, &ever);
+    }
+    ids->is_taken = ids->is_taken || row == ids->next;
+    return rc;
 }
 
 static void sql_row_id(sqlite3_context *context, UNUSED int n, sqlite3_value **arguments)
 {
     struct given_ids *ids = sqlite3_user_data(context);
-    int64_t row = 0, ever = 0;
 
+    if (ids->hides_id) {
+        ids->hides_id = false;
+        sqlite3_result_value(context, arguments[0]);
+        return;
+    }
     if (ids->table == NULL || sqlite3_value_type(arguments[0]) != SQLITE_NULL) {
         sqlite3_result_value(context, arguments[0]);
         int64_t id = sqlite3_value_int64(arguments[0]);
@@ -256,8 +347,7 @@ static void sql_row_id(sqlite3_context *context, UNUSED int n, sqlite3_value **a
         ids->next = ids->given + 1;
     }
     if (gives && ids->how == IDS_EXACT && ids->checks) {
-        rc = read_highest(ids->table, ids->next, &row, &ever);
-        ids->is_taken = ids->is_taken || row == ids->next;
+        rc = check_id(ids);
     }
     if (rc != SQLITE_OK) {
         sqlite3_result_error_code(context, rc);
@@ -306,6 +396,24 @@ static bool take_parameter(struct given_ids *ids, struct command_sql *text)
     return true;
 }
 
+/* A BEFORE trigger must see -1 for a missing id. SQLite evaluates the id of a single row once for the trigger
+ * and once for the row, so the first call can hide it. It evaluates the ids of other forms only once. Returns
+ * false if the statement cannot use given ids. */
+static bool fit_triggers(struct given_ids *ids, const struct id_table *t, const struct command_sql *text)
+{
+    struct cursor rows;
+
+    if (!has_ids_as_sqlite(ids->digest)) {
+        return ids->how != IDS_RESERVED;
+    }
+    if (command_has_rows(text, COMMAND_MANY_PARAMETER, &rows) ||
+        command_has_rows(text, COMMAND_ROWS_PARAMETER, &rows)) {
+        return false;
+    }
+    ids->hides_id = ids->form.source != INSERT_SELECT && ids->form.rows == 1;
+    return ids->hides_id || !t->trigger_reads_id;
+}
+
 int given_ids_begin(struct given_ids *ids, struct command_sql *text, struct error *e)
 {
     struct id_table *table = NULL;
@@ -314,11 +422,14 @@ int given_ids_begin(struct given_ids *ids, struct command_sql *text, struct erro
     ids->reserved = ids->next = ids->given = 0;
     bool has_ids =
         take_parameter(ids, text) || (ids->reserve != NULL && text->parameters < COMMAND_PARAMETERS_MAX);
-    if (!has_ids || !insert_form_read(text->sql, &ids->form)) {
+    if (!has_ids || !insert_form_read(text->sql, &ids->form) ||
+        (ids->how == IDS_RESERVED && ids->form.mixes_types)) {
         return 0;
     }
     int rv = find_table(ids, &ids->form.table, &table, e);
-    ids->table = rv == 0 && table->highest != NULL ? table : NULL;
+    bool gives =
+        rv == 0 && table->highest != NULL && (!table->has_before_trigger || fit_triggers(ids, table, text));
+    ids->table = gives ? table : NULL;
     return rv != 0 && sql_error_is_node_failure((enum error_code)rv)
                ? rv
                : 0; /* the statement reports the others */
@@ -332,6 +443,7 @@ bool given_ids_rewrite(const struct given_ids *ids, struct buf *out)
 void given_ids_end(struct given_ids *ids)
 {
     ids->table = NULL;
+    ids->hides_id = false;
 }
 
 void given_ids_put_statement(struct buf *out, struct cursor statement, const char *name, int64_t first)

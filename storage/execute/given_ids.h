@@ -7,7 +7,8 @@
  *     GIVEN_IDS_AT_LEAST   this id, or the one that SQLite would take if that is higher
  *
  * SQLite still chooses the ids in triggers, procedures and scripts, after WITH, for a SELECT that has the id
- * among its values, and for a table that both has a trigger and is filled by a trigger.
+ * among its values or that mixes types (insert_form.h), for a table that both has a trigger and is filled by
+ * a trigger, and for several rows if a BEFORE trigger reads their ids.
  *
  * Threads: that of the connection. */
 #ifndef QUORATE_STORAGE_EXECUTE_GIVEN_IDS_H
@@ -32,6 +33,7 @@ struct given_ids {
 
     /* The owner reads these after a statement. */
     bool is_taken;    /* True if CHECKS found an id in use. The owner clears it. */
+    bool is_below;    /* True if CHECKS found a higher id. The owner clears it. */
     int64_t reserved; /* the result of RESERVE */
     int64_t next;     /* one past the last id that the statement used */
 
@@ -43,6 +45,7 @@ struct given_ids {
     uint64_t schema;
     struct insert_form form;
     enum { IDS_RESERVED, IDS_EXACT, IDS_AT_LEAST } how;
+    bool hides_id;        /* True if the next call of the function is for a BEFORE trigger. */
     int64_t first, given; /* the parameter's value; the highest explicit id in the statement so far */
 };
 

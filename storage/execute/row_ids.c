@@ -8,8 +8,6 @@
 
 enum { WRITE_STATEMENTS_MAX = 1000, PARAMETER_BYTES = 32 }; /* of a single write that gets ids */
 
-#define NOT_APPLIED UINT64_MAX
-
 struct id_range {
     int64_t first, last;
     struct row_ids_holder *holder;
@@ -18,12 +16,11 @@ struct id_range {
 struct id_counter {
     struct list link;
     int64_t last;           /* the highest id that was given out or noted */
-    uint64_t noted_at;      /* the clock at the last note, or NOT_APPLIED */
+    uint64_t noted_at;      /* the clock at the last note */
     struct id_range *range; /* the reserved ranges, in ascending order */
     size_t ranges, cap;
     uint64_t drawn, undrawn; /* rows of pending single writes: with ids from here, and with SQLite's */
-    uint64_t bit;            /* of TABLE */
-    char table[];
+    uint64_t table;          /* footprint_table() */
 };
 
 struct row_ids_write {
@@ -55,19 +52,16 @@ static struct id_counter *counter_at(struct list *link)
 }
 
 /* Finds or creates the counter of TABLE. NULL if out of memory. */
-static struct id_counter *counter_of(struct row_ids *ids, const char *table, size_t n)
+static struct id_counter *counter_of(struct row_ids *ids, uint64_t table)
 {
-    const struct token name = {TOKEN_WORD, table, n};
-
     LIST_EACH (&ids->counters, link) {
-        if (token_is(&name, counter_at(link)->table)) {
+        if (counter_at(link)->table == table) {
             return counter_at(link);
         }
     }
-    struct id_counter *c = calloc(1, sizeof *c + n + 1);
+    struct id_counter *c = calloc(1, sizeof *c);
     if (c != NULL) {
-        memcpy(c->table, table, n);
-        c->bit = row_ids_bit(row_ids_hash(table, n));
+        c->table = table;
         list_push(&ids->counters, &c->link);
     }
     return c;
@@ -85,6 +79,8 @@ void row_ids_init(struct row_ids *ids)
     pthread_mutex_init(&ids->lock, NULL);
     list_init(&ids->counters);
     list_init(&ids->writes);
+    list_init(&ids->holders);
+    list_init(&ids->noted);
 }
 
 void row_ids_close(struct row_ids *ids)
@@ -121,29 +117,147 @@ static int compare_with_range(const void *id, const void *range)
     return (*(const int64_t *)id > r->last) - (*(const int64_t *)id < r->first);
 }
 
-void row_ids_note(struct row_ids *ids, const char *table, int64_t id, const struct row_ids_holder *by)
+/* Later reservations in TABLE are above ID. Returns the counter, or NULL. */
+static struct id_counter *count_id(struct row_ids *ids, uint64_t table, int64_t id)
 {
-    if (!row_ids_watches(ids) || id >= GIVEN_IDS_MAX) {
+    struct id_counter *c = id < GIVEN_IDS_MAX ? counter_of(ids, table) : NULL;
+
+    if (c != NULL) {
+        c->last = id > c->last ? id : c->last;
+        c->noted_at = atomic_fetch_add(&ids->clock, 1) + 1;
+    }
+    return c;
+}
+
+void row_ids_note(struct row_ids *ids, const struct access *write, const struct row_ids_holder *by)
+{
+    if (!row_ids_watches(ids) || write->kind == ACCESS_CHANGES) {
         return;
     }
     pthread_mutex_lock(&ids->lock);
-    struct id_counter *c = counter_of(ids, table, strlen(table));
-    if (c != NULL) {
-        const struct id_range *r =
-            c->ranges > 0 ? bsearch(&id, c->range, c->ranges, sizeof *r, compare_with_range) : NULL;
-
+    if (write->kind == ACCESS_FREES) {
+        ids->freed_at[write->table % FOOTPRINT_SLOTS] = atomic_fetch_add(&ids->clock, 1) + 1;
+    } else {
+        const struct id_counter *c = count_id(ids, write->table, write->last);
+        const struct id_range *r = c != NULL && c->ranges > 0 ? bsearch(&write->last, c->range, c->ranges,
+                                                                        sizeof *r, compare_with_range)
+                                                              : NULL;
         if (r != NULL && r->holder != by) {
             atomic_store(&r->holder->is_taken, true);
         }
-        for (size_t i = 0; i < c->ranges && c->range[i].last < id; i++) {
-            if (c->range[i].holder != by && (atomic_load(&c->range[i].holder->passed) & c->bit) == 0) {
-                atomic_fetch_or(&c->range[i].holder->passed, c->bit);
-            }
-        }
-        c->last = id > c->last ? id : c->last;
-        c->noted_at = by == NULL ? atomic_fetch_add(&ids->clock, 1) + 1 : NOT_APPLIED;
     }
     pthread_mutex_unlock(&ids->lock);
+}
+
+/* ---- the order of ids ---- */
+
+/* Adds a commit with FOOTPRINT to what must come behind HOLDER, if it passes HOLDER or depends on that. */
+static void put_behind(struct row_ids_holder *holder, const struct footprint *footprint)
+{
+    bool passes = footprint_passes(footprint, &holder->reserved);
+
+    if (!passes && !footprint_depends(&holder->behind, footprint, 0)) {
+        return;
+    }
+    bool added = footprint_add_all(&holder->behind, footprint);
+    for (size_t i = 0; added && passes && i < footprint->count; i++) {
+        struct access access = footprint->access[i];
+
+        if (footprint_passes(&(struct footprint){.access = &access, .count = 1}, &holder->reserved)) {
+            added = footprint_add(&holder->behind, access.table, ACCESS_PASSES, 1, access.last - 1);
+        }
+    }
+    atomic_store(&holder->is_passed, true);
+    if (!added) {
+        atomic_store(&holder->is_taken, true);
+    }
+}
+
+static void note_footprint(struct row_ids *ids, const struct footprint *footprint,
+                           const struct row_ids_holder *by)
+{
+    LIST_EACH (&ids->holders, link) {
+        struct row_ids_holder *holder = CONTAINER_OF(link, struct row_ids_holder, link);
+
+        if (holder != by) {
+            put_behind(holder, footprint);
+        }
+    }
+}
+
+void row_ids_note_command(struct row_ids *ids, const struct footprint *footprint)
+{
+    pthread_mutex_lock(&ids->lock);
+    note_footprint(ids, footprint, NULL);
+    pthread_mutex_unlock(&ids->lock);
+}
+
+void row_ids_note_commit(struct row_ids *ids, struct row_ids_holder *holder, const uint8_t *seed)
+{
+    const struct footprint *footprint = &holder->footprint;
+
+    pthread_mutex_lock(&ids->lock);
+    for (size_t i = 0; i < footprint->count; i++) {
+        if (footprint->access[i].kind == ACCESS_INSERTS) {
+            count_id(ids, footprint->access[i].table, footprint->access[i].last);
+        }
+    }
+    note_footprint(ids, footprint, holder);
+    if (holder->seed == NULL) {
+        list_push(&ids->noted, &holder->noted);
+    }
+    holder->seed = seed;
+    pthread_mutex_unlock(&ids->lock);
+}
+
+bool row_ids_know_commit(struct row_ids *ids, const uint8_t seed[COMMAND_SEED_BYTES])
+{
+    bool knows = false;
+
+    pthread_mutex_lock(&ids->lock);
+    LIST_EACH (&ids->noted, link) {
+        knows = knows ||
+                memcmp(CONTAINER_OF(link, struct row_ids_holder, noted)->seed, seed, COMMAND_SEED_BYTES) == 0;
+    }
+    pthread_mutex_unlock(&ids->lock);
+    return knows;
+}
+
+/* A key that HOLDER has found in its snapshot is still that of the same row, unless a key was freed since. */
+static uint64_t tables_found_older(const struct row_ids *ids, const struct row_ids_holder *holder)
+{
+    uint64_t tables = 0;
+
+    for (unsigned slot = 0; !holder->may_find_newer && slot < FOOTPRINT_SLOTS; slot++) {
+        tables |= (uint64_t)(ids->freed_at[slot] <= holder->first_seen) << slot;
+    }
+    return tables;
+}
+
+bool row_ids_are_lost(struct row_ids *ids, const struct row_ids_holder *holder)
+{
+    const struct footprint *own = &holder->footprint;
+    bool are_lost = atomic_load(&holder->is_taken);
+
+    if (!are_lost && row_ids_are_passed(holder)) {
+        pthread_mutex_lock(&ids->lock);
+        are_lost =
+            (own->is_unknown || footprint_meets(&holder->behind, ACCESS_PASSES, own, ACCESS_INSERTS)) &&
+            footprint_depends(&holder->behind, own, tables_found_older(ids, holder));
+        pthread_mutex_unlock(&ids->lock);
+    }
+    return are_lost;
+}
+
+bool row_ids_would_pass(struct row_ids *ids, const struct row_ids_holder *holder,
+                        const struct row_ids_holder *other, bool is_waiting)
+{
+    pthread_mutex_lock(&ids->lock);
+    bool passes = footprint_passes(&holder->footprint, &other->reserved) &&
+                  (other->rank < holder->rank ||
+                   (!is_waiting && !footprint_passes(&other->reserved, &holder->reserved)));
+    pthread_mutex_unlock(&ids->lock);
+    return passes;
 }
 
 /* ---- transactions ---- */
@@ -161,8 +275,9 @@ static void extend_top(struct id_counter *c, struct id_range *top, int64_t last)
     c->last = top->last = last > top->last ? last : top->last;
 }
 
+/* IS_SETTLED is true if no COMMIT is on its way. */
 static int64_t reserve_in(struct id_counter *c, struct row_ids_holder *holder, int64_t highest,
-                          uint32_t count)
+                          uint32_t count, bool is_settled)
 {
     struct id_range *top = top_range(c, holder);
 
@@ -173,7 +288,7 @@ static int64_t reserve_in(struct id_counter *c, struct row_ids_holder *holder, i
         extend_top(c, top, first + count - 1);
         return first;
     }
-    if (c->ranges == 0 && c->drawn == 0 && c->noted_at <= holder->seen) {
+    if (c->ranges == 0 && c->drawn == 0 && c->noted_at <= holder->seen && is_settled) {
         c->last = 0;
     }
     int64_t first = (highest > c->last ? highest : c->last) + (c->ranges == 0 ? (int64_t)c->undrawn : 0) + 1;
@@ -189,10 +304,18 @@ int64_t row_ids_reserve(struct row_ids *ids, struct row_ids_holder *holder, cons
                         int64_t highest, uint32_t count)
 {
     pthread_mutex_lock(&ids->lock);
-    struct id_counter *c = counter_of(ids, table, strlen(table));
-    int64_t first = c != NULL ? reserve_in(c, holder, highest, count) : 0;
+    struct id_counter *c = counter_of(ids, footprint_table(table, strlen(table)));
+    int64_t first = c != NULL ? reserve_in(c, holder, highest, count, list_empty(&ids->noted)) : 0;
+    if (first != 0 && holder->rank == 0) {
+        holder->rank = ++ids->ranks;
+        list_push(&ids->holders, &holder->link);
+        atomic_fetch_add(&ids->holding, 1);
+    }
+    if (first != 0 && !footprint_add(&holder->reserved, c->table, ACCESS_INSERTS, first, first)) {
+        atomic_store(&holder->is_taken, true);
+    }
     pthread_mutex_unlock(&ids->lock);
-    holder->has_some = holder->has_some || first != 0;
+    holder->reservations += first != 0;
     holder->last = first != 0 ? c : NULL;
     return first <= GIVEN_IDS_MAX ? first : 0;
 }
@@ -209,10 +332,17 @@ void row_ids_extend(struct row_ids *ids, struct row_ids_holder *holder, int64_t 
 
 void row_ids_release(struct row_ids *ids, struct row_ids_holder *holder)
 {
-    if (!holder->has_some) {
+    if (holder->rank == 0 && holder->seed == NULL) {
         return;
     }
     pthread_mutex_lock(&ids->lock);
+    if (holder->seed != NULL) {
+        list_remove(&holder->noted);
+    }
+    if (holder->rank != 0) {
+        list_remove(&holder->link);
+        atomic_fetch_sub(&ids->holding, 1);
+    }
     LIST_EACH (&ids->counters, link) {
         struct id_counter *c = counter_at(link);
         size_t kept = 0;
@@ -225,7 +355,10 @@ void row_ids_release(struct row_ids *ids, struct row_ids_holder *holder)
         c->ranges = kept;
     }
     pthread_mutex_unlock(&ids->lock);
-    holder->has_some = false;
+    footprint_close(&holder->reserved);
+    footprint_close(&holder->behind);
+    holder->rank = 0;
+    holder->seed = NULL;
     holder->last = NULL;
 }
 
@@ -238,7 +371,7 @@ static int64_t count_insert(struct row_ids *ids, struct row_ids_write *write, co
     int64_t first = 0;
 
     pthread_mutex_lock(&ids->lock);
-    struct id_counter *c = counter_of(ids, form->table.p, form->table.n);
+    struct id_counter *c = counter_of(ids, footprint_table(form->table.p, form->table.n));
     if (c != NULL && may_draw && c->ranges > 0 && c->last < GIVEN_IDS_MAX) {
         first = c->last + 1;
         c->last += form->rows;
@@ -273,7 +406,8 @@ struct row_ids_write *row_ids_begin_write(struct row_ids *ids, const struct comm
         struct command_sql text = command_statement(&next);
         int64_t first =
             insert_form_read(text.sql, &form)
-                ? count_insert(ids, write, &form, fits && text.parameters < COMMAND_PARAMETERS_MAX)
+                ? count_insert(ids, write, &form,
+                               fits && text.parameters < COMMAND_PARAMETERS_MAX && !form.mixes_types)
                 : 0;
 
         if (first != 0) {

@@ -6,6 +6,10 @@
  * reserved that id then cannot commit. A counter that nothing depends on restarts at the highest id of its
  * table, so a lone client gets the ids that SQLite would choose.
  *
+ * A commit *passes* a transaction if it has a higher id than one that the transaction has reserved. The
+ * transaction can then commit only if it depends neither on that commit, nor on a later one that depends on
+ * that commit, and so on (footprint.h; decision 31 has the argument).
+ *
  * Threads: any. */
 #ifndef QUORATE_STORAGE_EXECUTE_ROW_IDS_H
 #define QUORATE_STORAGE_EXECUTE_ROW_IDS_H
@@ -16,24 +20,37 @@
 #include "base/buf.h"
 #include "base/list.h"
 #include "storage/command/command.h"
+#include "storage/execute/footprint.h"
 
 /* One per store. The caller owns the memory; the fields are private. */
 struct row_ids {
     atomic_bool watches;
     _Atomic uint64_t clock; /* counts the rows that were noted */
+    atomic_uint holding;    /* the transactions in HOLDERS */
     pthread_mutex_t lock;   /* guards what follows */
-    struct list counters, writes;
+    struct list counters, writes, holders, noted;
+    uint64_t ranks;
+    uint64_t freed_at[FOOTPRINT_SLOTS]; /* the clock when a key of such a table was last freed */
 };
 
 /* One per transaction. Zeroed at first. */
 struct row_ids_holder {
-    uint64_t seen;            /* set by the owner: row_ids_clock() at its snapshot */
-    _Atomic uint64_t ordered; /* set by the owner: tables in which no higher id may commit first */
+    /* Set by the owner. */
+    uint64_t seen, first_seen; /* row_ids_clock() at its snapshot, and at its first one */
+    struct footprint footprint;
+    bool may_find_newer; /* True if its constraints may have found a row of a commit that has passed it. */
+
+    /* Read-only. */
+    unsigned reservations;
 
     /* Private. */
-    atomic_bool is_taken;    /* True if another row has taken one of the holder's ids. */
-    _Atomic uint64_t passed; /* the tables in which another row has got a higher id */
-    bool has_some;
+    atomic_bool is_taken; /* True if another row has taken one of the holder's ids. */
+    atomic_bool is_passed;
+    struct footprint reserved;
+    struct footprint behind; /* of the commits that have passed it, and of those that depend on them */
+    uint64_t rank;           /* orders the holders by their first reservation; 0: it has none */
+    const uint8_t *seed;     /* of its COMMIT, once that is noted */
+    struct list link, noted;
     struct id_counter *last; /* of the last row_ids_reserve() */
 };
 
@@ -43,13 +60,6 @@ uint32_t row_ids_hash(const char *table, size_t n);
 static inline uint64_t row_ids_bit(uint32_t hash)
 {
     return UINT64_C(1) << hash % 64;
-}
-
-/* True if HOLDER cannot commit with its ids. */
-static inline bool row_ids_are_lost(const struct row_ids_holder *holder)
-{
-    return atomic_load(&holder->is_taken) ||
-           (atomic_load(&holder->passed) & atomic_load(&holder->ordered)) != 0;
 }
 
 void row_ids_init(struct row_ids *ids);
@@ -68,8 +78,32 @@ static inline uint64_t row_ids_clock(const struct row_ids *ids)
     return atomic_load(&ids->clock);
 }
 
-/* Records that a row of TABLE gets ID: on the writer if BY is NULL, otherwise in a pending COMMIT of BY. */
-void row_ids_note(struct row_ids *ids, const char *table, int64_t id, const struct row_ids_holder *by);
+/* True if some transaction has reserved ids. */
+static inline bool row_ids_are_held(const struct row_ids *ids)
+{
+    return atomic_load(&ids->holding) > 0;
+}
+
+/* Records the WRITE of one row: on the writer if BY is NULL, otherwise in the check of the COMMIT of BY. */
+void row_ids_note(struct row_ids *ids, const struct access *write, const struct row_ids_holder *by);
+/* Records a command of the writer, before any snapshot has it. */
+void row_ids_note_command(struct row_ids *ids, const struct footprint *footprint);
+/* Records the COMMIT of HOLDER, when its place in the log is decided. SEED identifies its command, and is
+ * kept. */
+void row_ids_note_commit(struct row_ids *ids, struct row_ids_holder *holder, const uint8_t *seed);
+/* True if the COMMIT with SEED was noted, so that the writer need not note it. */
+bool row_ids_know_commit(struct row_ids *ids, const uint8_t seed[COMMAND_SEED_BYTES]);
+
+static inline bool row_ids_are_passed(const struct row_ids_holder *holder)
+{
+    return atomic_load(&holder->is_passed);
+}
+/* True if HOLDER cannot commit with its ids. For its owner only. */
+bool row_ids_are_lost(struct row_ids *ids, const struct row_ids_holder *holder);
+/* True if the COMMIT of HOLDER would pass OTHER, and OTHER should go first. IS_WAITING is true if the COMMIT
+ * of OTHER is waiting, too. By these answers, no COMMITs wait for each other in a circle. */
+bool row_ids_would_pass(struct row_ids *ids, const struct row_ids_holder *holder,
+                        const struct row_ids_holder *other, bool is_waiting);
 
 /* Reserves COUNT ids above HIGHEST, the table's highest id as HOLDER sees it. Returns the first id, or 0 if
  * none are available. */
@@ -77,6 +111,7 @@ int64_t row_ids_reserve(struct row_ids *ids, struct row_ids_holder *holder, cons
                         int64_t highest, uint32_t count);
 /* Extends the last reservation of HOLDER: its statement has used the ids up to LAST. */
 void row_ids_extend(struct row_ids *ids, struct row_ids_holder *holder, int64_t last);
+/* May be called twice. */
 void row_ids_release(struct row_ids *ids, struct row_ids_holder *holder);
 
 /* A single write that is proposed but not yet applied. */

@@ -6,6 +6,7 @@
 
 #include "storage/command/abilities.h"
 #include "storage/command/store_types.h"
+#include "storage/execute/footprint_finder.h"
 #include "storage/execute/given_ids.h"
 #include "storage/execute/kept_statements.h"
 #include "storage/execute/reads.h"
@@ -28,6 +29,7 @@ struct sql {
     struct budget *budget;
     struct kept_statements *kept;      /* statement cache, which needs DIGEST; or NULL */
     struct given_ids *ids;             /* NULL on a reader, and without ABILITY_GIVEN_IDS */
+    struct footprint_finder *finder;   /* NULL unless the statements are added to a footprint */
     uint8_t command_version;           /* of the running command (abilities.h); 0 on a reader */
     const struct store_config *config; /* for its clock */
     struct procedures *procedures;     /* of this connection */
@@ -79,6 +81,9 @@ static inline bool sql_can(const struct sql *s, enum ability ability)
 /* sqlite3_step(), within the budget if there is one. */
 static inline int sql_step(const struct sql *s, sqlite3_stmt *statement)
 {
+    if (s->finder != NULL && !sqlite3_stmt_busy(statement)) {
+        footprint_finder_statement(s->finder, statement);
+    }
     return s->budget != NULL ? budget_step(s->budget, statement) : sqlite3_step(statement);
 }
 

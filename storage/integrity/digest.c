@@ -66,8 +66,8 @@ struct digest {
     uint64_t made;             /* number of tables added so far */
     void (*watcher)(void *ctx, const char *table, int operation, int64_t before, int64_t after);
     void *watcher_ctx;
-    void (*id_watcher)(void *ctx, const char *table, int64_t id);
-    void *id_watcher_ctx;
+    void (*row_watcher)(void *ctx, const char *table, int operation, int64_t before, int64_t after);
+    void *row_watcher_ctx;
 };
 
 /* ---- the tables, and their rollback to a savepoint ---- */
@@ -232,12 +232,16 @@ static bool is_counted(const char *name)
     return sqlite3_stricmp(name, "quorate_state") != 0 && sqlite3_strnicmp(name, "sqlite_stat", 11) != 0;
 }
 
-static void note_clients_row(struct digest *d, struct digest_table *t, bool has_new_id, int64_t id)
+static void note_clients_row(struct digest *d, struct digest_table *t, int operation, int64_t before,
+                             int64_t after)
 {
-    d->clients_rows++;
-    t->written = true;
-    if (has_new_id && t->rowid != NULL && d->id_watcher != NULL) {
-        d->id_watcher(d->id_watcher_ctx, t->name, id);
+    if (t->shadow != DIGEST_SHADOW_INDEX) {
+        d->clients_rows++;
+        t->written = true;
+    }
+    if (d->row_watcher != NULL) {
+        d->row_watcher(d->row_watcher_ctx, t->name, operation, t->rowid != NULL ? before : 0,
+                       t->rowid != NULL ? after : 0);
     }
 }
 
@@ -262,8 +266,8 @@ static void on_change(void *context, UNUSED sqlite3 *db, int operation, const ch
         d->last = t;
         d->full = operation != SQLITE_DELETE && after == INT64_MAX ? t : d->full;
         d->settings |= t->shadow == DIGEST_SHADOW_SETTINGS;
-        if (!t->of_store && t->shadow != DIGEST_SHADOW_INDEX) {
-            note_clients_row(d, t, operation == SQLITE_INSERT || before != after, after);
+        if (!t->of_store) {
+            note_clients_row(d, t, operation, before, after);
         }
         rv = save_old_sum(d, t, &e);
         if (rv == Q_OK) {
@@ -935,10 +939,13 @@ void digest_watch(struct digest *d,
     d->watcher_ctx = ctx;
 }
 
-void digest_watch_ids(struct digest *d, void (*used)(void *ctx, const char *table, int64_t id), void *ctx)
+void digest_watch_rows(struct digest *d,
+                       void (*changed)(void *ctx, const char *table, int operation, int64_t before,
+                                       int64_t after),
+                       void *ctx)
 {
-    d->id_watcher = used;
-    d->id_watcher_ctx = ctx;
+    d->row_watcher = changed;
+    d->row_watcher_ctx = ctx;
 }
 
 void digest_forget_failure(struct digest *d)

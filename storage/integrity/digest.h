@@ -156,8 +156,11 @@ const char *digest_table_rowid(const struct digest *d, const char *name);
  * 0), and with DIFFERS false for each other table of clients that was written since. */
 void digest_report_changed(struct digest *d, void (*changed)(void *ctx, const char *table, bool differs),
                            void *ctx);
-/* USED is called when a row of a client's table gets a new rowid. NULL removes the callback. */
-void digest_watch_ids(struct digest *d, void (*used)(void *ctx, const char *table, int64_t id), void *ctx);
+/* As digest_watch(), for the clients' tables only. The ids are 0 in a table without rowids. */
+void digest_watch_rows(struct digest *d,
+                       void (*changed)(void *ctx, const char *table, int operation, int64_t before,
+                                       int64_t after),
+                       void *ctx);
 /* CHANGED is called before each change of a row of the main database, with the arguments of SQLite's
  * preupdate hook. NULL removes the callback. */
 void digest_watch(struct digest *d,

@@ -138,6 +138,37 @@ static bool read_source(struct words *w, struct insert_form *form)
     return selects;
 }
 
+static bool mixes_types(const struct insert_form *form)
+{
+    bool is_compound = false, has_affinity = false;
+
+    for (struct words w = words_of(form->from, form->to); w.next.n > 0; next_word(&w)) {
+        is_compound = is_compound || token_is_one_of(&w.next, "union intersect except values");
+        has_affinity = has_affinity || token_is_one_of(&w.next, "from cast");
+    }
+    return is_compound && has_affinity;
+}
+
+const char *insert_form_id_shadow(struct cursor create)
+{
+    struct words w = words_of((const char *)create.p, (const char *)create.end);
+
+    while (w.next.n > 0 && !take_word(&w, "using")) {
+        next_word(&w);
+    }
+    if (token_begins(&w.next, "rtree")) {
+        return "rowid";
+    }
+    while (w.next.n > 0) {
+        if (!take_word(&w, "content")) {
+            next_word(&w);
+        } else if (is_at(&w, '=')) {
+            return NULL;
+        }
+    }
+    return "content";
+}
+
 bool insert_form_read(struct cursor sql, struct insert_form *ret_form)
 {
     struct insert_form form = {.begin = (const char *)sql.p, .end = (const char *)sql.end};
@@ -148,6 +179,7 @@ bool insert_form_read(struct cursor sql, struct insert_form *ret_form)
         return false;
     }
     form.to = w.previous_end;
+    form.mixes_types = form.source == INSERT_SELECT && mixes_types(&form);
     while (w.next.n > 0) {
         next_word(&w);
     }

@@ -20,6 +20,9 @@ struct insert_form {
     struct token table; /* without quotes */
     enum { INSERT_VALUES, INSERT_DEFAULTS, INSERT_SELECT } source;
     uint32_t rows; /* for a SELECT: the number of terms joined by UNION */
+    /* True if its SELECT is compound, and a term may have an affinity. In a subquery, all terms would get it,
+     * so the leader gives such a statement no ids. */
+    bool mixes_types;
 
     /* Private. */
     const char *begin, *end;
@@ -38,5 +41,8 @@ struct insert_target {
 bool insert_form_read(struct cursor sql, struct insert_form *ret_form);
 /* Appends the rewritten text to OUT. Returns false if this statement cannot be rewritten. */
 bool insert_form_rewrite(const struct insert_form *form, const struct insert_target *target, struct buf *out);
+/* CREATE is the SQL of a virtual table. Returns the last word in the name of the shadow table that has its
+ * ids; NULL if there is none, as in a full-text table with the option content=. */
+const char *insert_form_id_shadow(struct cursor create);
 
 #endif

@@ -155,6 +155,25 @@ def two_transactions_that_wait_for_each_others_reads_both_get_an_answer(nodes):
 
 
 @scene
+def a_commit_waits_for_a_lower_id_of_a_transaction_that_depends_on_it(nodes):
+    leader = start(nodes)
+    log = "INSERT INTO word SELECT n FROM counter WHERE id = 1"
+    assert Stream(leader).run("BEGIN CONCURRENT", ADD, log, "COMMIT") == ["done"] * 4
+
+    for _ in range(20):  # The wait has a limit, which a slow machine may exceed.
+        first, second = Stream(leader, "BEGIN CONCURRENT", ADD, log), Stream(leader, "BEGIN CONCURRENT", ADD, log)
+        second.send("COMMIT")
+        for _ in range(10):
+            first.run("SELECT 1")
+        ends = first.run("COMMIT") + second.receive()
+        assert leader.query("SELECT w FROM word ORDER BY rowid") == [[n + 1] for n in range(leader.query(READ)[0][0])]
+        if ends == ["done"] * 2:
+            break
+
+    assert ends == ["done"] * 2
+
+
+@scene
 def a_read_that_never_ends_and_a_sleeping_writer_hold_up_no_other(nodes):
     leader = start(nodes)
     reader, sleeper = Stream(leader, "BEGIN CONCURRENT"), Stream(leader, "BEGIN CONCURRENT", READ, ADD)

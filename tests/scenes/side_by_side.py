@@ -192,6 +192,33 @@ def two_rows_never_get_the_same_number_from_a_count_of_lower_ids(nodes):
 
 
 @scene
+def a_transaction_behind_a_higher_id_cannot_read_that_row_with_the_turn_or_in_a_call(nodes):
+    a, _, single = start(nodes)
+    single.execute("CALL queue.put('mail', 0)")
+    newest = "(SELECT max(id) FROM item)"
+    for takes_turn, last, expected in [
+        (True, "UPDATE account SET balance = 0", "done"),
+        (True, f"UPDATE account SET balance = {newest}", "SQLITE_BUSY_SNAPSHOT"),
+        (False, "CALL queue.put('mail', last_insert_rowid())", "done"),
+        (False, f"CALL queue.put('mail', {newest})", "SQLITE_BUSY_SNAPSHOT"),
+    ]:
+        begin(a, "INSERT INTO item DEFAULT VALUES")
+        single.execute("INSERT INTO item DEFAULT VALUES")
+        a.executemany("UPDATE account SET balance = ? WHERE id = 1", [(number,) for number in range(1100 * takes_turn)])
+        a.execute(last)
+        assert outcome(a) == expected, last
+
+
+@scene
+def a_table_with_higher_ids_that_takes_the_name_of_another_is_a_conflict(nodes):
+    a, _, single = start(nodes)
+    single.executescript("CREATE TABLE other (id INTEGER PRIMARY KEY, name); INSERT INTO other VALUES (7, 'seven')")
+    begin(a, "INSERT INTO item (name) VALUES ((SELECT max(name) FROM item))")
+    single.executescript("DROP TABLE item; ALTER TABLE other RENAME TO item")
+    assert outcome(a) == "SQLITE_BUSY_SNAPSHOT"
+
+
+@scene
 def a_reader_keeps_its_state_and_a_sleeper_its_lock_only_for_a_moment(nodes):
     a, b, single = start(nodes)
     one, two = "SELECT balance FROM account WHERE id = 1", "SELECT balance FROM account WHERE id = 2"

@@ -1,0 +1,30 @@
+/* writer_ids: tells the leader's counters of row ids (row_ids.h) what the writer does: each new id, and the
+ * footprint of each command that the leader has not noted before. It does nothing unless ids are watched.
+ *
+ * Threads: that of the writer. */
+#ifndef QUORATE_STORAGE_ENGINE_WRITER_IDS_H
+#define QUORATE_STORAGE_ENGINE_WRITER_IDS_H
+
+#include "storage/execute/row_ids.h"
+#include "storage/execute/sql.h"
+
+/* The caller owns the memory, and zeroes it first. */
+struct writer_ids {
+    /* Private. */
+    struct row_ids *ids;
+    const bool *is_in_trial;
+    struct footprint_finder finder;
+    struct footprint footprint;
+    bool is_in_command;
+};
+
+/* All three are kept. While *IS_IN_TRIAL is true, nothing is noted. */
+void writer_ids_init(struct writer_ids *w, struct row_ids *ids, struct digest *digest,
+                     const bool *is_in_trial);
+void writer_ids_close(struct writer_ids *w);
+
+/* As sql_run(), without a timeout. */
+int writer_ids_run(struct writer_ids *w, struct sql *s, const struct command *command, struct buf *result,
+                   struct error *e);
+
+#endif
