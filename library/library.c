@@ -111,14 +111,15 @@ int quorate_sqlite_code(const struct quorate_error *error)
     case REASON_CONSTRAINT: return 19;
     case REASON_WRONG_ROWID: return 20;
     case Q_TOO_BIG: return 18;
-    case REASON_ROLLED_BACK: return statement_error_is_conflict(&e) ? 517 : 1;
-    default: return 1;
+    default: return statement_error_is_conflict(error->text) ? 517 : 1;
     }
 }
 
 int quorate_reason(const struct quorate_error *error)
 {
-    return public_error_reason(error);
+    bool is_conflict = error->code == QUORATE_SQL && statement_error_is_conflict(error->text);
+
+    return is_conflict ? QUORATE_ROLLED_BACK : public_error_reason(error);
 }
 
 uint64_t quorate_reason_number(const struct quorate_error *error)

@@ -52,7 +52,6 @@ static const struct {
     {"permission denied", NULL, Q_DENIED},
     {"query timeout", "", Q_TIMEOUT},
     {"the transaction was rolled back", NULL, REASON_ROLLED_BACK},
-    {"database is locked: the transaction was rolled back", NULL, REASON_ROLLED_BACK},
 };
 
 /* Returns 0 if the last word is not a number. */
@@ -106,9 +105,9 @@ bool statement_error_is_of_dropped_table(const struct error *e)
            matches("not_found: the table ", " was dropped or renamed: ", cursor_of(e->text, strlen(e->text)));
 }
 
-bool statement_error_is_conflict(const struct error *e)
+bool statement_error_is_conflict(const char *words)
 {
-    return matches(stream_failure_text(STREAM_CONFLICT), NULL, cursor_of(e->text, strlen(e->text)));
+    return matches(stream_failure_text(STREAM_CONFLICT), NULL, cursor_of(words, strlen(words)));
 }
 
 bool statement_error_is_missing(const struct error *e)

@@ -19,7 +19,7 @@ bool statement_error_is_at_call(const char *words);
 bool statement_error_is_missing(const struct error *e);
 /* True if a procedure of changes.sql has failed because the followed table is gone. */
 bool statement_error_is_of_dropped_table(const struct error *e);
-/* True if E is a conflict of a concurrent transaction. */
-bool statement_error_is_conflict(const struct error *e);
+/* True if WORDS report a conflict of a concurrent transaction. */
+bool statement_error_is_conflict(const char *words);
 
 #endif
