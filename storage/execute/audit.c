@@ -30,6 +30,7 @@ int audit_refresh(struct audit *a, struct error *e)
     a->keep_ms = 0;
     int rv = version != 0 ? statement_ask(a->w->db, keep_sql, NULL, &a->keep_ms, e) : 0;
     a->version = rv == 0 ? version : 0;
+    a->w->counts_rows = audit_is_on(a);
     return rv;
 }
 
@@ -103,7 +104,9 @@ static void put_description(struct buf *out, const struct command *command)
 
 /* ---- results ---- */
 
-static void put_items(struct buf *out, struct cursor c)
+/* COUNTED: the rows of the statements that are not a store's. Only the items have those of a store's
+ * procedure. */
+static void put_items(struct buf *out, struct cursor c, uint64_t counted)
 {
     struct result_sql item;
     uint64_t rows = 0;
@@ -116,10 +119,10 @@ static void put_items(struct buf *out, struct cursor c)
         rows += item.item == RESULT_WRITE ? item.rows_affected : 0;
         result_skip_rows(&c, &item);
     }
-    buf_printf(out, "done, %" PRIu64 " rows changed", rows);
+    buf_printf(out, "done, %" PRIu64 " rows changed", counted > rows ? counted : rows);
 }
 
-static void put_result(struct buf *out, struct cursor result)
+static void put_result(struct buf *out, struct cursor result, uint64_t counted)
 {
     enum replay replay = REPLAY_NONE;
     enum result_kind kind;
@@ -131,7 +134,7 @@ static void put_result(struct buf *out, struct cursor result)
     }
     switch (kind) {
     case RESULT_ERROR: buf_printf(out, "%s", why.text); break;
-    case RESULT_SQL: put_items(out, result); break;
+    case RESULT_SQL: put_items(out, result, counted); break;
     case RESULT_REPLAY:
         result_get_replay(&result, &replay, &index, NULL);
         buf_printf(out, "%s by log entry %" PRIu64,
@@ -242,7 +245,7 @@ int audit_write(struct audit *a, const void *bytes, size_t n, const struct curso
         put_rule_run(a, &command, *answer, &what, &result);
     } else {
         put_description(&what, &command);
-        put_result(&result, *answer);
+        put_result(&result, *answer, sql_can(a->w, ABILITY_AUDITED_RETURNING) ? a->w->rows_changed : 0);
         audit_hide_quoted(&result);
     }
     int rv = buf_check(&what, "the audit", e);

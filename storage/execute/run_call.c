@@ -555,10 +555,12 @@ static int try_rule(struct run *run, const struct buf *values, struct error *e)
     if (sql == NULL) {
         return error_set(e, Q_NOMEM, "out of memory for a rule");
     }
+    uint64_t rows_changed = run->s->rows_changed;
     int rv = transaction_save(run->t, e);
     if (rv == 0) {
         rv = run->run_text(run, cursor_of(sql, strlen(sql)), &given, e);
     }
+    run->s->rows_changed = rows_changed;
     sqlite3_free(sql);
     if (rv == 0) {
         rv = run_check_foreign_keys(run, e);

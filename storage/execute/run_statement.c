@@ -228,6 +228,16 @@ bool run_statement_reads(sqlite3_stmt *statement)
            begins_with(statement, "pragma");
 }
 
+/* Counts the CHANGES of STATEMENT, which has written, for the audit. A result has no such number if it has
+ * rows, or if another statement follows in the same string. */
+static void count_rows(const struct run *run, sqlite3_stmt *statement, uint64_t changes)
+{
+    if ((run->called == NULL || run->called->tables[0][0] == '\0') &&
+        begins_with(statement, "insert replace update delete with")) {
+        run->s->rows_changed += changes;
+    }
+}
+
 /* Runs STATEMENT, which writes, once for each of the ROWS of values. MANY is true for
  * COMMAND_MANY_PARAMETER. */
 static int run_for_rows(struct run *run, sqlite3_stmt *statement, struct cursor rows, bool many,
@@ -251,6 +261,9 @@ static int run_for_rows(struct run *run, sqlite3_stmt *statement, struct cursor 
         sqlite3_reset(statement);
     }
     run->changes_of_many = many ? changes : 0;
+    if (run->s->counts_rows) {
+        count_rows(run, statement, changes);
+    }
     result_put_write(run->result, run_elapsed_ns(run), determinism_counters(run->s->determinism).last_rowid,
                      changes);
     return 0;
@@ -332,6 +345,9 @@ int run_statement(struct run *run, sqlite3_stmt *statement, struct sql_bind *giv
     bool rows = columns && !done && (run->called != NULL || !(reads && run->op == COMMAND_SQL_EXECUTE));
     if (!done) {
         TRY(step(run, statement, rows, e));
+    }
+    if (s->counts_rows && !reads) {
+        count_rows(run, statement, (uint64_t)sqlite3_changes64(s->db));
     }
     if (rows) {
         return 0;

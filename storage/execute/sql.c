@@ -293,6 +293,7 @@ static int run_command(struct sql *s, const struct command *command, const struc
     if (s->budget != NULL) {
         budget_begin(s->budget);
         s->authorizer->statistics = false;
+        s->rows_changed = 0;
     }
     if (t != NULL && s->changes != NULL && sql_can(s, ABILITY_CHANGE_FEED)) {
         TRY(changes_begin(s->changes, e));

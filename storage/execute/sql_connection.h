@@ -46,6 +46,9 @@ struct sql {
     uint64_t schema_without_like; /* The last digest_schema_sum() at which run_hazards.c found no LIKE. */
     uint64_t link;                /* Set by a COMMIT that the next COMMIT may follow (command_link()). */
 
+    bool counts_rows;      /* True if the audit needs ROWS_CHANGED. */
+    uint64_t rows_changed; /* by the statements of the last command, but for those of the stores */
+
     uint64_t deadline_ns; /* of the running string; 0: none. Private */
     /* On a reader: the deadline of the whole command; 0: none. A command that misses it ends at once with an
      * arbitrary result, and sets IS_LONG. So does a statement that cannot be interrupted (bounded.h), unless

@@ -45,6 +45,28 @@ KIT_TEST(each_write_has_a_row_while_the_audit_is_on, set_up)
     expect_read(k, "SELECT count(*) AS n FROM quorate_audit", "rows n | 8");
 }
 
+KIT_TEST(the_rows_of_a_write_count_whatever_its_answer_is, set_up)
+{
+    RUN(k, "CALL audit.configure('1h')", "CALL job.deploy('clear', 'DELETE FROM t; SELECT 1')");
+
+    kit_execute(k, "INSERT INTO t VALUES (1), (2), (3) RETURNING a");
+    expect_last(k, "...|done, 3 rows changed");
+    kit_answer(k, REQUEST("UPDATE t SET a = -a RETURNING a", "SELECT * FROM t", "INSERT INTO t VALUES (4)"));
+    expect_last(k, "...|done, 4 rows changed");
+    kit_answer(k, REQUEST("WITH one AS (SELECT 4) DELETE FROM t WHERE a IN one; SELECT 1"));
+    expect_last(k, "...|done, 1 rows changed");
+    kit_execute(k, "CALL clear()");
+    expect_last(k, "...|done, 3 rows changed");
+}
+
+KIT_TEST(entries_of_rules_3_count_no_rows_of_a_write_with_returning, kit_open_file)
+{
+    k->command_version = COMMAND_VERSION_3;
+    RUN(k, "CREATE TABLE t (a)", "CALL audit.configure('1h')", "INSERT INTO t VALUES (1) RETURNING a");
+
+    expect_last(k, "...|done, 0 rows changed");
+}
+
 KIT_TEST(a_row_says_who_sent_the_write, set_up)
 {
     static const char *const rows[] = {
