@@ -16,7 +16,7 @@ FEATURES = ("case", "long_values", "without_rowid", "generated", "foreign_keys",
             "backups", "losses", "encrypted", "clocks", "damage", "kills", "concurrent")
 # The earlier release has known faults with the others.
 OF_RELEASE = {"case", "long_values", "savepoints", "kills"}
-RELEASE = "5aa4fa1"
+RELEASE = "4be7cd9"
 STEPS = 70
 HOUR = 3600
 

@@ -22,7 +22,7 @@ ID_ORDER = "the ids of a concurrent transaction are those of a serial order, but
 NEEDED = "a conflict has a cause"
 CONFLICT = "SQLITE_BUSY_SNAPSHOT"
 INSERT = re.compile(r"((?:INSERT|REPLACE) .*?INTO \w+ )\(([^)]*)\) VALUES \(")
-CONCURRENT_RULES = 3
+CONCURRENT_RULES = 4  # during an upgrade, a history has only exclusive transactions
 REORDERED_MAX = 7  # commits
 SCHEMA = ("ALTER", "CREATE", "ANALYZE")
 
