@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
+#include "cluster/context/clocks.h"
 #include "cluster/context/command_version.h"
 #include "cluster/context/handover.h"
 #include "cluster/disk/capacity.h"
@@ -745,7 +746,7 @@ static void run_blocked(struct led_transaction *t)
     bool runs_on_reader =
         t->kind == READING || (t->kind == CONCURRENT && open_transaction_work(t->open).is_long);
     t->state = RUNNING;
-    t->time_ms = env_wall_ms(c->env);
+    t->time_ms = clocks_time_ms(c->clocks);
     t->disk_bytes = capacity_for_write(c, &full);
     t->work = (struct env_work){.run = run_on_thread,
                                 .done = run_done,
