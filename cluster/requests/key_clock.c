@@ -2,10 +2,13 @@
 
 #include <assert.h>
 
+#include "cluster/context/clocks.h"
 #include "cluster/context/command_version.h"
 #include "cluster/requests/requests.h"
+#include "raft_glue/applier.h"
+#include "storage/stores/due_times.h"
 
-enum { TIMEOUT_MS = 60000 };
+enum { TIMEOUT_MS = 60000, FALL_RETRY_MS = 1000 };
 
 /* COMMAND is given. A failure only keeps the keys for one more interval. */
 static void key_clock_send(struct key_clock *k, struct buf *command, enum read_level level,
@@ -60,15 +63,32 @@ static void on_keys_read(struct replica_request *request, const struct replica_a
     }
 }
 
+static void write_if_time_fell(struct key_clock *k, uint64_t now)
+{
+    const struct context *c = k->context;
+    const struct store_position *at = applier_position(c->applier);
+
+    if (k->busy || now < k->fall_retry_ms || !consensus_leads(c->consensus) || context_is_stopping(c) ||
+        !due_times_must_move(at->command_version, at->time_ms, clocks_time_ms(c->clocks))) {
+        return;
+    }
+    struct buf command = key_clock_command(k, COMMAND_SQL_REQUEST, "SELECT 1");
+
+    k->fall_retry_ms = now + FALL_RETRY_MS;
+    command_add_sender(&command, "", 0);
+    key_clock_send(k, &command, READ_STRONG, on_tick_written);
+}
+
 void key_clock_tick(struct key_clock *k, struct context *context)
 {
     uint64_t now = env_now_ms(context->env);
     bool started = k->context != NULL;
 
+    k->context = context;
+    write_if_time_fell(k, now);
     if (now < k->due_ms || k->busy) {
         return;
     }
-    k->context = context;
     k->due_ms = now + KEY_CLOCK_INTERVAL_MS;
     if (started && consensus_leads(context->consensus) && !context_is_stopping(context) &&
         command_version_has(command_version_next(context), ABILITY_KEY_AGE)) {

@@ -23,6 +23,7 @@
 #include "storage/sqlite/statement.h"
 #include "storage/sqlite/wal_sums.h"
 #include "storage/sqlite/write_quota.h"
+#include "storage/stores/due_times.h"
 #include "storage/stores/kv.h"
 #include "storage/transfer/load.h"
 #include "storage/transfer/script_parts.h"
@@ -579,8 +580,9 @@ struct entry {
     struct cursor refused;       /* what is left of w->refused in this attempt */
     struct store_position state; /* after the entry, except for the digest */
     struct buf *results;
-    bool keeps_feeds; /* a client's trigger on a feed table rolled back an earlier attempt */
-    bool is_base;     /* in this attempt, its index is the base (state.h) */
+    uint64_t fell_from_ms; /* the time before the entry, if the entry moves due times; else 0 */
+    bool keeps_feeds;      /* a client's trigger on a feed table rolled back an earlier attempt */
+    bool is_base;          /* in this attempt, its index is the base (state.h) */
 };
 
 static bool was_refused(struct entry *entry, uint32_t position, struct cursor *ret_result)
@@ -791,6 +793,21 @@ static int record_history(struct writer *w, struct entry *entry, struct error *e
     return transaction_settle(&w->transaction, rv, e);
 }
 
+/* Runs before the commands of that entry, in each attempt. */
+static int move_due_times(struct writer *w, struct entry *entry, struct error *e)
+{
+    determinism_begin(w->determinism, entry->state.time_ms, entry->batch.seed, UINT32_MAX);
+    TRY(transaction_save(&w->transaction, e));
+    int rv = due_times_move(w->db, entry->fell_from_ms, entry->state.time_ms, e);
+    if (rv == 0) {
+        rv = digest_settle(w->digest, e);
+    }
+    if (transaction_lost(&w->transaction)) {
+        entry->fell_from_ms = 0; /* the next attempt would lose it again */
+    }
+    return transaction_settle(&w->transaction, rv, e);
+}
+
 /* Makes one attempt at the whole entry. *RET_DONE is true if it is committed, and false if the transaction
  * was lost. */
 static int attempt_entry(struct writer *w, struct entry *entry, bool *ret_done, struct error *e)
@@ -801,6 +818,9 @@ static int attempt_entry(struct writer *w, struct entry *entry, bool *ret_done, 
     }
     if (draws_history(entry)) {
         TRY(record_history(w, entry, e));
+    }
+    if (entry->fell_from_ms != 0 && !transaction_lost(&w->transaction)) {
+        TRY(move_due_times(w, entry, e));
     }
     TRY(run_commands(w, entry, e));
     if (transaction_lost(&w->transaction)) {
@@ -941,6 +961,8 @@ static int read_entry(const struct writer *w, const struct store_position *befor
     if (from->n == 0 || (is_time_monotonic && batch->time_ms < before->time_ms)) {
         entry->state.time_ms = before->time_ms;
     }
+    bool moves = due_times_must_move(entry->state.command_version, before->time_ms, entry->state.time_ms);
+    entry->fell_from_ms = moves ? before->time_ms : 0;
     if (!history_id_is_drawn(&before->history) && from->n > 0 &&
         command_version_has(entry->state.command_version, ABILITY_HISTORY)) {
         return history_id_draw(&entry->state.history, batch, before->time_ms, before->command_version, e);
@@ -965,7 +987,7 @@ static bool can_share_transaction(const struct writer *w, const struct entry *en
 
     *ret_sql = false;
     if (entry->batch.commands == 0 || entry->state.command_version != w->state.command_version ||
-        draws_history(entry)) {
+        draws_history(entry) || entry->fell_from_ms != 0) {
         return false;
     }
     for (uint32_t i = 0; i < entry->batch.commands; i++) {

@@ -138,6 +138,19 @@ NEWCOMERS_TEST(clocks_that_jump_together_are_right)
     assert_int_equal(cluster_said(NULL, "clock_wrong", NULL), 0);
 }
 
+NEWCOMERS_TEST(a_lease_of_a_sole_node_ends_in_time_after_its_clock_was_ahead_though_nobody_writes)
+{
+    start_with_data(1);
+    sim_node_wall_jump(machine(1)->machine, DAY_MS);
+    write_sql(machine(1), "CALL task.claim('lock', 'ada', '2s')");
+
+    sim_node_wall_jump(machine(1)->machine, -DAY_MS);
+    cluster_run_ms(2500);
+
+    write_sql(machine(1), "CALL task.claim('lock', 'bob')");
+    expect_rows_and_keys("rows 2");
+}
+
 NEWCOMERS_TEST(a_node_that_was_held_up_counts_for_how_long)
 {
     newcomers_start(5, 3);
