@@ -431,7 +431,8 @@ int quorate_begin(struct quorate *node, unsigned flags, struct quorate_transacti
 /* Runs SQL that reads or writes, with the parameters, result and errors of quorate_execute(). As in SQLite, a
  * statement that fails leaves the transaction open: those before it stay, and those behind it do not run.
  * SAVEPOINT, RELEASE and ROLLBACK TO work; COMMIT and ROLLBACK are QUORATE_INVALID, as is any SQL after the
- * end of the transaction. A transaction that has failed refuses each statement with QUORATE_SQL. */
+ * end of the transaction. A transaction that has failed refuses each statement with QUORATE_SQL. The limits
+ * are lower than those of quorate_execute(): 22 MiB for the SQL and its values, and 20 MiB for the result. */
 int quorate_transaction_execute(struct quorate_transaction *transaction, const char *sql,
                                 const struct quorate_value *parameters, size_t count,
                                 struct quorate_result **ret_result, struct quorate_error *error);

@@ -7,9 +7,10 @@
  *             are written at once, to tables that no client sees
  *     FINISH  drops the old tables, indexes, views and triggers, and installs the new content, all in one
  *             entry. If that fails, nothing changes. With ABILITY_PROTECTED_FILES it fails if the database
- * has stored files, unless the stream begins with FILES ADD     in place of FINISH, from COMMAND_VERSION_2
- * on: drops nothing, so the names must be new. sqlite_sequence keeps its rows, and a setting that is 0 in the
- * HEADER keeps its value ABORT   discards the pieces
+ *             has stored files, unless the stream begins with FILES
+ *     ADD     in place of FINISH, from COMMAND_VERSION_2 on: drops nothing, so the names must be new.
+ *             sqlite_sequence keeps its rows, and a setting that is 0 in the HEADER keeps its value
+ *     ABORT   discards the pieces
  *
  * So readers see either the whole old content or the whole new content. Every step may be sent again if its
  * outcome is unknown. The load that begins later wins: the next step of the earlier load fails with
