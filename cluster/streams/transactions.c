@@ -868,6 +868,13 @@ static void refuse_begin(struct transaction_part *part, const struct error *why)
 
 /* Until the command version has ABILITY_CHAIN, a concurrent transaction runs as an exclusive one, which is
  * also correct. */
+static bool only_calls(const struct transaction_part *part)
+{
+    return stream_run_only_calls(&part->attempt.run) &&
+           command_version_has(command_version_next(part->owner->context), ABILITY_CALLS_AT_COMMIT);
+}
+
+/* An account that may only call must not keep the writers of tables waiting. */
 static bool is_concurrent(const struct transaction_part *part)
 {
     struct cursor left = part->attempt.run.left;
@@ -875,7 +882,8 @@ static bool is_concurrent(const struct transaction_part *part)
 
     return command_version_has(applier_position(part->owner->context->applier)->command_version,
                                ABILITY_CHAIN) &&
-           steps_next(&left, &step) && stream_run_begins_concurrent(&part->attempt.run, &step);
+           steps_next(&left, &step) &&
+           (stream_run_begins_concurrent(&part->attempt.run, &step) || only_calls(part));
 }
 
 static int create_transaction(struct transaction_part *part, bool writes, struct error *e)
@@ -932,7 +940,8 @@ static int create_transaction(struct transaction_part *part, bool writes, struct
 static void open_new(struct transaction_part *part, bool is_confirmed)
 {
     struct transactions *ts = part->owner;
-    bool writes = next_kind(part) != STEP_BEGIN_READONLY && stream_run_may_write(&part->attempt.run);
+    bool writes = next_kind(part) != STEP_BEGIN_READONLY &&
+                  (stream_run_may_write(&part->attempt.run) || only_calls(part));
     struct error e;
 
     if (!writes && ts->reading >= TRANSACTIONS_READING_MAX) {

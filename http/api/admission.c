@@ -344,14 +344,16 @@ static const struct account *logged_in(const struct http_request *r)
     return account != NULL && account != account->owner->everybody ? account : NULL;
 }
 
-static void name_missing(struct http_request *r, const struct account *account, struct error *e)
+/* NEEDS: the permissions that R needs; 0: those of its route. */
+static void name_missing(struct http_request *r, const struct account *account, uint32_t needs,
+                         struct error *e)
 {
     const struct http_route *route = http_route_of(r);
     const struct right_row *rights = rights_table();
     char names[200] = "";
 
     for (unsigned i = 0; i < RIGHTS_COUNT; i++) {
-        if ((route->needs & ~account->rights.bits & 1U << i) != 0) {
+        if (((needs != 0 ? needs : route->needs) & ~account->rights.bits & 1U << i) != 0) {
             size_t n = strlen(names);
             snprintf(names + n, sizeof names - n, "%s%s", n > 0 ? ", " : "", rights[i].name);
         }
@@ -369,13 +371,13 @@ static void name_missing(struct http_request *r, const struct account *account, 
               names);
 }
 
-static void explain(struct http_request *r, struct error *e)
+static void explain(struct http_request *r, uint32_t needs, struct error *e)
 {
     const struct shown *shown = http_kept(r);
     const struct account *account = logged_in(r);
 
     if (account != NULL) {
-        name_missing(r, account, e);
+        name_missing(r, account, needs, e);
     } else if (http_header(r, "Authorization") != NULL) {
         error_set(e, Q_DENIED, "wrong name, password or token, or the account has expired");
     } else if (shown != NULL && shown->expires_s != 0) {
@@ -407,9 +409,8 @@ static void log_refusal(const struct api *api, const struct http_request *r, con
     }
 }
 
-void admission_deny(void *ctx, struct http_request *r, enum http_admission why)
+static void deny(struct api *api, struct http_request *r, enum http_admission why, uint32_t needs)
 {
-    struct api *api = ctx;
     struct error e;
 
     origin_set_headers(&api->origins, r);
@@ -425,7 +426,7 @@ void admission_deny(void *ctx, struct http_request *r, enum http_admission why)
         const struct account *account = logged_in(r);
         bool script = http_header(r, "X-Requested-With") != NULL;
 
-        explain(r, &e);
+        explain(r, needs, &e);
         log_refusal(api, r, &e);
         if (script && account != NULL) { /* after 401 a browser forgets the login, and asks for another one */
             refuse_json(r, 403, &e);
@@ -442,4 +443,14 @@ void admission_deny(void *ctx, struct http_request *r, enum http_admission why)
             http_respond(r, 401, NULL, NULL); /* as rqlite */
         }
     }
+}
+
+void admission_deny(void *ctx, struct http_request *r, enum http_admission why)
+{
+    deny(ctx, r, why, 0);
+}
+
+void admission_deny_statements(struct api *api, struct http_request *r, uint32_t needed)
+{
+    deny(api, r, HTTP_DENIED, needed);
 }

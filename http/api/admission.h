@@ -22,6 +22,9 @@
 /* For struct http_server_config, if there are accounts; ctx is the struct api. */
 enum http_admission admission_admit(void *ctx, struct http_request *r);
 void admission_deny(void *ctx, struct http_request *r, enum http_admission why);
+/* Refuses R after admission_covers() was false, and names the permissions of NEEDED that its account lacks.
+ */
+void admission_deny_statements(struct api *api, struct http_request *r, uint32_t needed);
 /* For people: ACCOUNT@ADDRESS, or the address alone. */
 void admission_name_client(const struct http_request *r, char *ret_text, size_t size);
 /* True if R, which was admitted, still is. It checks permissions only if R's account has changed since. */

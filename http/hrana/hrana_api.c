@@ -240,11 +240,11 @@ static void hrana_api_submit(struct hrana_request *h)
     replica_submit_stream(api->config.replica, &h->request);
 }
 
-/* An open transaction can have no CALL, so an account that may only call has no use for one. */
+/* The statements that begin and end a transaction need no permission. */
 static uint32_t needed_by(struct cursor steps)
 {
     struct steps_summary summary;
-    uint32_t needed = steps_check(steps, &summary, NULL) != 0 || summary.opens ? RIGHT_QUERY : 0;
+    uint32_t needed = steps_check(steps, &summary, NULL) != 0 ? RIGHT_QUERY : 0;
     struct step step;
 
     while (steps_next(&steps, &step)) {
@@ -273,7 +273,7 @@ static void on_parsed(void *x, const struct error *failed)
     if (failed != NULL) {
         hrana_api_refuse(h, refusal_status(failed->code), failed);
     } else if (!admission_covers(h->x.api, h->x.http, h->needed)) {
-        admission_deny(h->x.api, h->x.http, HTTP_DENIED);
+        admission_deny_statements(h->x.api, h->x.http, h->by_name ? h->needed : 0);
         hrana_api_release(h);
     } else {
         hrana_api_submit(h);

@@ -113,3 +113,15 @@ bool follow_rights_name_call(const struct rights *rights, const char *name, size
     }
     return false;
 }
+
+bool follow_rights_has_others(const struct rights *rights)
+{
+    bool begins = true;
+
+    for (const uint8_t *p = rights->calls.p; p < rights->calls.end; begins = *p++ == '\0') {
+        if (begins && *p != '"') {
+            return true;
+        }
+    }
+    return false;
+}

@@ -15,6 +15,9 @@ bool follow_rights_is(const char *permission);
 /* Appends such a PERMISSION to CALLS. Errors: Q_INVALID: it names no table, or no valid namespace. */
 int follow_rights_put(struct buf *calls, const char *permission, struct error *e);
 
+/* True if an entry of the calls of RIGHTS is a permission call:NAME. */
+bool follow_rights_has_others(const struct rights *rights);
+
 /* True if RIGHTS (NULL: there are no accounts) allow following the table NAME, or the keys of the namespace
  * NAME that begin with PREFIX (empty for a table). The permission query allows all of that. */
 bool follow_rights_allow(const struct rights *rights, enum follow_kind kind, struct cursor name,

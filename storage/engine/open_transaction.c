@@ -555,7 +555,8 @@ static int add_call(struct open_transaction *t, const struct step *step, struct 
         stream_run_fail(t->run, SQLITE_ERROR, "%s", why.text);
         return 0;
     }
-    if (!t->config.writes || !stream_run_may_write(t->run)) {
+    if (!t->config.writes ||
+        !(stream_run_may_write(t->run) || stream_run_may_call(t->run, t->run->left, 1))) {
         stream_run_fail(t->run, SQLITE_READONLY, SQL_WRITE_REFUSED);
         return 0;
     }
@@ -641,6 +642,20 @@ static int ask_for_turn(struct open_transaction *t, enum open_transaction_end *r
     return t->elapsed_ns > CHEAP_NS ? move_to_newest(t, e) : 0;
 }
 
+/* True if T has written tables, and the account of RUN has lost that permission. The entry of the COMMIT
+ * checks the other permissions. */
+static bool has_lost_permission(const struct open_transaction *t, const struct stream_run *run)
+{
+    bool may_write = run->rights == NULL || rights_have(run->rights, RIGHT_EXECUTE);
+
+    for (uint32_t i = 0; !may_write && i < t->trail.count; i++) {
+        if (t->trail.item[i].kept && t->trail.item[i].kind == TRAIL_WRITE) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* If a deferred foreign key is violated, the COMMIT fails, and the transaction stays open. */
 static int commit(struct open_transaction *t, enum open_transaction_end *ret_end, struct error *e)
 {
@@ -648,6 +663,13 @@ static int commit(struct open_transaction *t, enum open_transaction_end *ret_end
         stream_run_end_transaction(t->run);
         stream_run_succeed(t->run);
         *ret_end = OPEN_IS_DONE;
+        return 0;
+    }
+    if (has_lost_permission(t, t->run)) {
+        stream_run_end_transaction(t->run);
+        stream_run_fail(t->run, SQLITE_AUTH,
+                        "permission denied: the account no longer has the permission execute, so the "
+                        "transaction was rolled back");
         return 0;
     }
     if (t->is_concurrent && !fits_head(t)) {
@@ -820,7 +842,8 @@ bool open_transaction_run_at_once(struct open_transaction *t, struct stream_run 
         return true;
     }
     bool commits = step.kind == STEP_COMMIT && t->trail.kept > 0;
-    if (commits ? !commits_at_once(t) : step.kind != STEP_COMMIT && step.kind != STEP_ROLLBACK) {
+    if (commits ? !commits_at_once(t) || has_lost_permission(t, run)
+                : step.kind != STEP_COMMIT && step.kind != STEP_ROLLBACK) {
         return false;
     }
     atomic_store(&t->lease.habit, LEASE_YIELDS);

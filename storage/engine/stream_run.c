@@ -3,6 +3,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "storage/command/follow_rights.h"
 #include "storage/command/statement_rights.h"
 #include "storage/command/token.h"
 #include "storage/functions/functions.h"
@@ -49,6 +50,12 @@ bool stream_run_may_call(const struct stream_run *run, struct cursor steps, uint
         allowed = statement_rights_suffice(run->rights, statement_rights_needed(step.statement.sql));
     }
     return allowed;
+}
+
+bool stream_run_only_calls(const struct stream_run *run)
+{
+    return stream_run_may_call(run, run->left, 0) && !rights_have(run->rights, RIGHT_EXECUTE) &&
+           follow_rights_has_others(run->rights);
 }
 
 struct command_stream stream_run_settings(const struct stream_run *run, const struct step *step)

@@ -42,6 +42,9 @@ bool stream_run_may_write(const struct stream_run *run);
 /* True if the first COUNT of STEPS may write without that permission: only their procedure calls can write,
  * and the account has a permission call:NAME for each. */
 bool stream_run_may_call(const struct stream_run *run, struct cursor steps, uint32_t count);
+/* True if a transaction can write only by its calls: the account has a permission call:NAME, and not execute.
+ */
+bool stream_run_only_calls(const struct stream_run *run);
 /* The settings for the command of STEP. */
 struct command_stream stream_run_settings(const struct stream_run *run, const struct step *step);
 /* True if STEP, a BEGIN or a SAVEPOINT, asks for a concurrent transaction. */
