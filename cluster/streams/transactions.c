@@ -866,15 +866,15 @@ static void refuse_begin(struct transaction_part *part, const struct error *why)
     part->done(part, NULL);
 }
 
-/* Until the command version has ABILITY_CHAIN, a concurrent transaction runs as an exclusive one, which is
- * also correct. */
+/* An account that may only call must not keep the writers of tables waiting. */
 static bool only_calls(const struct transaction_part *part)
 {
     return stream_run_only_calls(&part->attempt.run) &&
            command_version_has(command_version_next(part->owner->context), ABILITY_CALLS_AT_COMMIT);
 }
 
-/* An account that may only call must not keep the writers of tables waiting. */
+/* Until the command version has ABILITY_CHAIN, a concurrent transaction runs as an exclusive one, which is
+ * also correct. */
 static bool is_concurrent(const struct transaction_part *part)
 {
     struct cursor left = part->attempt.run.left;
