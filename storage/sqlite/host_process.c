@@ -3,6 +3,8 @@
 #include <dlfcn.h>
 #include <pthread.h>
 #include <sqlite3.h>
+#include <stdatomic.h>
+#include <stdbool.h>
 #include <stddef.h>
 
 /* In the order in which SQLite nests them. */
@@ -13,18 +15,29 @@ static const int mutexes[] = {
 
 enum { MUTEXES = sizeof mutexes / sizeof mutexes[0] };
 
+static atomic_bool guards;
+static _Thread_local bool has_locked; /* GUARDS may change during a fork() */
+
 static void lock_all(void)
 {
-    for (size_t i = 0; i < MUTEXES; i++) {
+    has_locked = atomic_load(&guards);
+    for (size_t i = 0; has_locked && i < MUTEXES; i++) {
         sqlite3_mutex_enter(sqlite3_mutex_alloc(mutexes[i]));
     }
 }
 
 static void unlock_all(void)
 {
-    for (size_t i = MUTEXES; i-- > 0;) {
+    for (size_t i = MUTEXES; has_locked && i-- > 0;) {
         sqlite3_mutex_leave(sqlite3_mutex_alloc(mutexes[i]));
     }
+}
+
+/* Runs when the program or the library is loaded. The first handlers run closest to the fork(). So the
+ * host's own handlers, which may close and open its connections, run while the mutexes are free. */
+__attribute__((constructor)) static void watch_forks(void)
+{
+    pthread_atfork(lock_all, unlock_all, unlock_all);
 }
 
 /* dlopen() finds nothing if this code is part of the program itself, which is never unloaded. */
@@ -40,7 +53,7 @@ static void stay_loaded(void)
 static void guard(void)
 {
     stay_loaded();
-    pthread_atfork(lock_all, unlock_all, unlock_all);
+    atomic_store(&guards, true);
 }
 
 void host_process_guard(void)

@@ -128,3 +128,20 @@ TEST_CASE(a_forked_child_inherits_no_locked_mutex_of_sqlite)
 {
     assert_int_equal(exit_status_of(fork_beside_an_allocation), 0);
 }
+
+static void allocate(void)
+{
+    sqlite3_free(sqlite3_malloc(1));
+}
+
+static int fork_with_earlier_handlers(void)
+{
+    pthread_atfork(allocate, allocate, allocate);
+    memory_watch_install();
+    return exit_status_of(find_allocator_locked);
+}
+
+TEST_CASE(the_fork_handlers_of_the_host_may_use_sqlite)
+{
+    assert_int_equal(exit_status_of(fork_with_earlier_handlers), 0);
+}
