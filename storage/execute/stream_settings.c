@@ -25,6 +25,22 @@ static const char shadows_sql[] =
                       " OR (m.type = 'table' AND m.rootpage > 0 AND EXISTS (SELECT 1 FROM "
                       "pragma_foreign_key_list(m.name) WHERE " IS_SHADOW("\"table\"") ")))";
 
+/* Finds a view with LIKE that a virtual table may read. */
+static const char views_sql[] =
+    "SELECT EXISTS (SELECT 1 FROM main.sqlite_schema WHERE type = 'table' AND rootpage = 0)"
+    " AND EXISTS (SELECT 1 FROM main.sqlite_schema WHERE type = 'view' AND instr(lower(sql), 'like'))";
+
+/* Runs one of the two queries. To expire statements is always safe, so the answer is yes if the query is
+ * interrupted, or a client's table hides a function that it calls. Errors: failures of this node. */
+static int ask_schema(sqlite3 *db, const char *sql, bool *ret_found, struct error *e)
+{
+    int64_t found = 1;
+    int rv = statement_ask(db, sql, "reading the schema", &found, e);
+
+    *ret_found = rv != 0 || found != 0;
+    return sql_error_is_node_failure((enum error_code)rv) ? rv : 0;
+}
+
 void stream_settings_init(struct stream_settings *s, sqlite3 *db, const struct digest *digest,
                           enum foreign_keys_default keys)
 {
@@ -43,10 +59,18 @@ void stream_settings_use_default(struct stream_settings *s, enum foreign_keys_de
     }
 }
 
+/* FTS5 keeps the statement that reads its content, which may be a view. The plan for a LIKE in that view
+ * depends on the setting, and would omit rows under the other one. */
 int stream_settings_use_for_read(struct stream_settings *s, unsigned flags, struct error *e)
 {
+    bool has_view;
+
     if (stream_settings_fit_read(s, flags)) {
         return 0;
+    }
+    TRY(ask_schema(s->db, views_sql, &has_view, e));
+    if (has_view) {
+        compile_flags_expire(s->db);
     }
     int rv = like_set_case_sensitive(s->db, (flags & STREAM_CASE_SENSITIVE_LIKE) != 0, e);
     s->like_failed = rv != 0;
@@ -66,12 +90,12 @@ static int expire_if_needed(struct stream_settings *s, bool begins, struct error
     uint64_t schema = digest_schema_sum(s->digest);
 
     if (begins && !(s->is_examined && s->examined == schema)) {
-        int64_t matters = 1;
+        bool matters;
 
-        TRY(statement_ask(s->db, shadows_sql, "reading the schema", &matters, e));
+        TRY(ask_schema(s->db, shadows_sql, &matters, e));
         s->is_examined = true;
         s->examined = schema;
-        s->flags_matter = matters != 0;
+        s->flags_matter = matters;
     }
     if (!s->is_examined || s->examined != schema || s->flags_matter) {
         compile_flags_expire(s->db);

@@ -93,3 +93,24 @@ KIT_TEST(a_full_text_table_keeps_no_statement_that_foreign_keys_change, open_fam
 
     expect_read(k, "SELECT note FROM remark", "rows note | 2");
 }
+
+KIT_TEST(a_full_text_table_reads_its_view_with_the_like_of_each_client, open_family)
+{
+    static const char copy[] = "INSERT INTO copy SELECT body FROM search";
+    RUN(k, "CREATE TABLE doc (id, kind TEXT, body)", "CREATE INDEX kinds ON doc (kind)",
+        "INSERT INTO doc VALUES (1, 'public', 'a'), (2, 'Public', 'b')", "CREATE TABLE copy (body)",
+        "CREATE VIEW shown AS SELECT id, body FROM doc WHERE kind Like 'pub%'",
+        "CREATE VIRTUAL TABLE search USING fts5(body, content = shown, content_rowid = id)");
+
+    expect_with(k, STREAM_CASE_SENSITIVE_LIKE, copy, "write ...");
+    expect_with(k, 0, copy, "write ...");
+
+    expect_read(k, "SELECT body FROM copy", "rows body | 'a' | 'a' | 'b'");
+}
+
+KIT_TEST(a_table_may_have_the_name_of_a_pragma, open_family)
+{
+    RUN(k, "CREATE TABLE pragma_foreign_key_list (a)");
+
+    expect_with(k, STREAM_FOREIGN_KEYS_ON, "INSERT INTO child VALUES (NULL)", "write ...");
+}
