@@ -1,6 +1,7 @@
 /* Writes on their way into the log. Store, batcher, consensus and clock are played by the test. */
 #include "cluster/requests/trials.h"
 
+#include "cluster/context/clocks.h"
 #include "cluster/context/command_version.h"
 #include "cluster/context/fitness.h"
 #include "cluster/disk/capacity.h"
@@ -99,12 +100,17 @@ static void run(struct env *env, struct env_work *work)
 
 static const struct env_ops ops = {
     .now_us = now_us,
-    .wall_ms = now_us,
     .timer_new = timer_new,
     .timer_start = timer_start,
     .timer_free = timer_free,
     .run = run,
 };
+
+uint64_t clocks_time_ms(const struct clocks *k)
+{
+    (void)k;
+    return scene.now_us;
+}
 
 bool consensus_leads(const struct consensus *c)
 {
