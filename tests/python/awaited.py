@@ -56,6 +56,15 @@ class Driver(unittest.IsolatedAsyncioTestCase):
 
         self.assertEqual((await self.db.transact(add), counts, await self.committed()), (2, [0, 1], ["other", 1]))
 
+    async def test_a_second_transact_leaves_the_transaction_of_the_first_whole(self):
+        async def write_twice(db):
+            await db.execute("INSERT INTO t (x) VALUES (1)")
+            await db.execute("INSERT INTO t (x) VALUES (2)")
+
+        first, second = await asyncio.gather(self.db.transact(write_twice), self.db.transact(write_twice), return_exceptions=True)
+        self.assertEqual((first, await self.committed()), (None, [1, 2]))
+        self.assertIsInstance(second, quorate.ProgrammingError)
+
     async def test_a_task_that_is_cancelled_in_transact_commits_nothing(self):
         written = asyncio.Event()
 

@@ -156,14 +156,26 @@ class Connection:
         return await self._transact_once(work)
 
     async def _transact_once(self, work: Callable[[Connection], Awaitable[Returned]]) -> Returned:
-        await self.run(self.blocking._check_no_transaction, "transact")
+        """The check and the BEGIN are one call, so no other task comes between them. A task ends only the transaction that it has begun."""
+        has_begun = False
+
+        def begin() -> None:
+            nonlocal has_begun
+            self.blocking._check_no_transaction("transact")
+            has_begun = True
+            self.blocking._begin_concurrent()
+
+        def end() -> None:
+            if has_begun:
+                self.blocking._end_concurrent()
+
         try:
-            await self.run(self.blocking._begin_concurrent)
+            await self.run(begin)
             result = await work(self)
             await self.execute("COMMIT")
             return result
         finally:
-            await self.run(self.blocking._end_concurrent)
+            await self.run(end)
 
     async def commit(self) -> None:
         await self.run(self.blocking.commit)
