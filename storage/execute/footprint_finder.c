@@ -453,6 +453,27 @@ static void add_text(struct footprint_finder *f, const char *sql, unsigned depth
     }
 }
 
+/* True if a parameter of SQL touches a word, as in ?FROM: its value or its number would be read as a part of
+ * that word. Sets *RET_SUBTRACTS if a parameter touches a minus: a negative value then begins a comment. */
+static bool has_joined_parameter(const char *sql, const char *end, bool *ret_subtracts)
+{
+    struct token before = {.kind = TOKEN_OTHER, .p = "", .n = 0}, t;
+
+    for (; token_next(&sql, end, &t); before = t) {
+        bool is_parameter = t.kind == TOKEN_OTHER && strchr("?:@#$", *t.p) != NULL;
+
+        if (before.p + before.n != t.p) {
+            continue;
+        }
+        if ((is_parameter && before.kind == TOKEN_WORD) ||
+            (token_is_byte(&before, '?') && t.kind == TOKEN_WORD && strspn(t.p, "0123456789") != t.n)) {
+            return true;
+        }
+        *ret_subtracts = *ret_subtracts || (is_parameter && token_is_byte(&before, '-'));
+    }
+    return false;
+}
+
 void footprint_finder_statement(struct footprint_finder *f, sqlite3_stmt *statement)
 {
     const char *sql = sqlite3_sql(statement), *end = sql + strlen(sql);
@@ -461,16 +482,18 @@ void footprint_finder_statement(struct footprint_finder *f, sqlite3_stmt *statem
     if (f->into->is_unknown || token_first_is(sql, end, "begin commit end savepoint release")) {
         return;
     }
-    if (!f->knows_schema || !token_first_is(sql, end, "select values with insert replace update delete")) {
+    bool has_parameters = sqlite3_bind_parameter_count(statement) > 0, subtracts = false;
+    if (!f->knows_schema || !token_first_is(sql, end, "select values with insert replace update delete") ||
+        (has_parameters && has_joined_parameter(sql, end, &subtracts))) {
         f->into->is_unknown = true;
         return;
     }
-    bool needs_values =
-        sqlite3_bind_parameter_count(statement) > 0 && !token_first_is(sql, end, "insert replace");
+    bool needs_values = has_parameters && !token_first_is(sql, end, "insert replace");
     char *with_values = needs_values ? sqlite3_expanded_sql(statement) : NULL;
+    bool uses_values = with_values != NULL && !(subtracts && strstr(with_values, "--") != NULL);
     f->statements++;
     f->has_clause = false;
-    add_text(f, with_values != NULL ? with_values : sql, 0);
+    add_text(f, uses_values ? with_values : sql, 0);
     sqlite3_free(with_values);
 }
 

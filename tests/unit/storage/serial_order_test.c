@@ -111,9 +111,23 @@ static enum open_transaction_end send_line(struct client *c, const char *sql)
     return end;
 }
 
+/* A parameter is -1 here, and NULL in plain SQLite. */
+static struct buf single_write(const char *sql)
+{
+    struct buf command = {.max = SIZE_MAX};
+    bool has_parameter = strchr(sql, '?') != NULL;
+
+    command_put_sql(&command, COMMAND_SQL_EXECUTE, 0, 1);
+    command_put_statement(&command, sql, strlen(sql), has_parameter);
+    if (has_parameter) {
+        command_put_parameter(&command, "", 0, &(struct value){.type = VALUE_INTEGER, .integer = -1});
+    }
+    return command;
+}
+
 static void write_alone(struct kit *k, const char *sql)
 {
-    struct buf sent = EXECUTE(sql), proposed = {.max = SIZE_MAX};
+    struct buf sent = single_write(sql), proposed = {.max = SIZE_MAX};
     const struct command command = kit_decode(&sent);
     struct cursor bytes;
     struct row_ids_write *write =
@@ -304,6 +318,23 @@ KIT_TEST(a_third_transaction_can_put_two_others_into_an_order, open_tables)
          {false, {{ADD("a", CELL(2))}, {"!" ADD("a", "'B'")}, {SET(2, "(SELECT v FROM newest)")}}},
          {false,
           {{ADD("a", "'A'")}, {"!" ADD("a", "'B'")}, {"!" SET(2, "(SELECT count(*) || v FROM newest)")}}});
+}
+
+KIT_TEST(the_value_of_a_parameter_hides_no_table, open_tables)
+{
+#define THIRD(value)                                                                                         \
+    {                                                                                                        \
+        false,                                                                                               \
+        {                                                                                                    \
+            {ADD("a", "'A'")}, {"!" ADD("a", "'B'")},                                                        \
+            {                                                                                                \
+                "!" SET(2, value)                                                                            \
+            }                                                                                                \
+        }                                                                                                    \
+    }
+    PLAY(k, THIRD("ifnull(0-?, 1) || (SELECT count(*) || v FROM newest)"),
+         THIRD("(SELECT v FROM (SELECT count(*) || v AS v, ?FROM newest))"),
+         THIRD("(SELECT v FROM (SELECT count(*) || v AS v, ?1FROM newest))"));
 }
 
 KIT_TEST(independent_inserts_commit_in_any_order_of_their_ids, open_tables)
