@@ -232,8 +232,13 @@ bool run_statement_reads(sqlite3_stmt *statement)
  * rows, or if another statement follows in the same string. */
 static void count_rows(const struct run *run, sqlite3_stmt *statement, uint64_t changes)
 {
+    const char *sql = sqlite3_sql(statement), *end = sql + strlen(sql);
+    struct token first = {.kind = TOKEN_OTHER};
+
+    while (token_next(&sql, end, &first) && token_is_byte(&first, ';')) { /* empty statements */
+    }
     if ((run->called == NULL || run->called->tables[0][0] == '\0') &&
-        begins_with(statement, "insert replace update delete with")) {
+        token_is_one_of(&first, "insert replace update delete with")) {
         run->s->rows_changed += changes;
     }
 }

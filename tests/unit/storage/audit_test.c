@@ -57,6 +57,8 @@ KIT_TEST(the_rows_of_a_write_count_whatever_its_answer_is, set_up)
     expect_last(k, "...|done, 1 rows changed");
     kit_execute(k, "CALL clear()");
     expect_last(k, "...|done, 3 rows changed");
+    kit_execute(k, "; ; INSERT INTO t VALUES (1), (2) RETURNING a");
+    expect_last(k, "...|done, 2 rows changed");
 }
 
 KIT_TEST(entries_of_rules_3_count_no_rows_of_a_write_with_returning, kit_open_file)
