@@ -6,6 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cluster/context/fitness.h"
+
 #define EACH(m_, view_)                                                                                      \
     const struct policy_member *m_ = (view_)->members;                                                       \
     m_ < (view_)->members + (view_)->members_count;                                                          \
@@ -40,13 +42,19 @@ static bool keeps_vote(const struct policy_member *m)
     return !is_leaving(m) && m->wanted != MEMBER_STANDBY;
 }
 
+static bool disk_hangs(const struct policy_member *m)
+{
+    return (m->unfit & UNFIT_DISK_HANGS) != 0;
+}
+
 static bool is_ready(const struct policy_member *m)
 {
     return m->answers && m->close;
 }
 
 /* True if a majority of the voters other than ID answers. A request counts only the voters that keep their
- * vote. A step (FOR_STEP) counts all, but one that is far behind commits nothing, and counts as silent. */
+ * vote. A step (FOR_STEP) counts all, but one that is far behind commits nothing, and counts as silent. A
+ * voter whose disk hangs always counts as silent. */
 static bool majority_answers_without(const struct policy_view *view, uint64_t id, bool for_step,
                                      unsigned *ret_voters, unsigned *ret_answer)
 {
@@ -54,7 +62,7 @@ static bool majority_answers_without(const struct policy_view *view, uint64_t id
     for (EACH(m, view)) {
         if (m->role == ROLE_VOTER && m->id != id && (for_step || keeps_vote(m))) {
             (*ret_voters)++;
-            *ret_answer += for_step ? is_ready(m) : m->answers;
+            *ret_answer += !disk_hangs(m) && (for_step ? is_ready(m) : m->answers);
         }
     }
     return *ret_answer > *ret_voters / 2;
@@ -164,13 +172,21 @@ static int check_may_lose_vote(const struct check *c, const struct policy_member
                          " is the last voter: add two standbys, which become voters, then %s it",
                          m->id, verb);
     }
-    if (!majority_answers_without(c->view, m->id, false, &voters, &answer)) {
-        return error_set(e, Q_CONFLICT,
-                         "without node %" PRIu64 " only %u of %u voters would answer, which is no majority: "
-                         "start or remove those that do not answer first",
-                         m->id, answer, voters);
+    if (majority_answers_without(c->view, m->id, false, &voters, &answer)) {
+        return 0;
     }
-    return 0;
+    for (EACH(other, c->view)) {
+        if (other != m && other->role == ROLE_VOTER && keeps_vote(other) && disk_hangs(other)) {
+            return error_set(e, Q_CONFLICT,
+                             "the cluster needs node %" PRIu64 " while the disk of node %" PRIu64
+                             " hangs: repair or replace that node first",
+                             m->id, other->id);
+        }
+    }
+    return error_set(e, Q_CONFLICT,
+                     "without node %" PRIu64 " only %u of %u voters would answer, which is no majority: "
+                     "start or remove those that do not answer first",
+                     m->id, answer, voters);
 }
 
 static int check_remove(struct check *c, uint64_t id, struct error *e)

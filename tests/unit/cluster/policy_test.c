@@ -2,12 +2,13 @@
  *
  * Members are written down as text: "1Va 2Va! 3Sv+ 4Oa~ 9Or": id; role Voter, Standby or Out; wanted: auto,
  * voter, standby, leaving, removed; then ! does not answer, ~ is not close behind, + has caught up, * of the
- * first list (the others came with entry 100 + id), # its content is wrong, % its disk is full, = its match
- * is 0. Member ID is at "hID:1", its incarnation is 1000 + ID, its match 10 * ID. */
+ * first list (the others came with entry 100 + id), # its content is wrong, % its disk is full, ^ its disk
+ * hangs, = its match is 0. Member ID is at "hID:1", its incarnation is 1000 + ID, its match 10 * ID. */
 #include "cluster/membership/policy.h"
 
 #include <inttypes.h>
 
+#include "cluster/context/fitness.h"
 #include "tests/unit/test.h"
 
 struct scene {
@@ -26,6 +27,7 @@ static void flag(struct policy_member *m, char c)
     case '*': m->changed = 0; break;
     case '#': m->agrees = false; break;
     case '%': m->unfit = 1; break;
+    case '^': m->unfit = UNFIT_DISK_HANGS; break;
     case '=': m->match = 0; break;
     default: fail_msg("flag %c", c);
     }
@@ -479,6 +481,18 @@ TEST_CASE(a_voter_is_removed_if_the_rest_has_a_majority_that_answers)
     expect(three, OF(REMOVE, 9), "not_found: no member has the id 9");
     expect("1Va* 2Va* 3Vl", OF(REMOVE, 3), "as it is @103");
     expect("1Va* 2Va* 3Or", OF(REMOVE, 3), "as it is @103");
+}
+
+TEST_CASE(a_voter_whose_disk_hangs_is_no_part_of_the_majority_that_remains)
+{
+    static const char refusal[] = "conflict: the cluster needs node 2 while the disk of node 3 hangs";
+
+    expect("1Va* 2Va* 3Va*^", OF(REMOVE, 2), refusal);
+    expect("1Va* 2Va* 3Va*^", OF(DEMOTE, 2), refusal);
+    expect("1Va* 2Va* 3Va*^", OF(REMOVE, 3), "leaving 3 h3:1");
+    expect_next("1Va* 2Vl 3Va*^",
+                "rest: node 2 stays a voter as long as only 1 of the other 2 answer and are up to date");
+    expect_next("1Va* 2Va* 3Vl^", "remove 3");
 }
 
 TEST_CASE(a_standby_is_promoted_and_a_voter_demoted)
