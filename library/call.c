@@ -321,6 +321,19 @@ int call_run(struct quorate *node, struct buf *command, enum read_level level, s
     return rv;
 }
 
+int call_catch_up(struct quorate *node, struct buf *command, struct error *e)
+{
+    struct call_result at = {.bytes = NULL};
+
+    TRY(call_check(e));
+    TRY(call_check_node(node, e));
+    TRY(submission_prepare(command, call_limits(), e));
+    int rv = run(node, command, READ_LINEARIZABLE, true, &at, e);
+
+    free(at.bytes);
+    return rv;
+}
+
 /* Waits until the members have changed, or the node is ready: asked again on every entry that is applied, and
  * by the replica's tick. */
 

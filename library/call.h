@@ -54,6 +54,9 @@ bool call_is_left(const struct call *call);
  * a call that was left: Q_TIMEOUT, or Q_UNKNOWN if it may change something. */
 int call_run(struct quorate *node, struct buf *command, enum read_level level, struct call_result *ret_result,
              struct error *e);
+/* As call_run() for a linearizable read, but only waits until this node could answer it. The leader answers
+ * whole reads for a node that is behind. The caller closes COMMAND. */
+int call_catch_up(struct quorate *node, struct buf *command, struct error *e);
 /* Runs MAIN in the state of a node's thread (thread_state.h), and waits for it: on the calling thread if that
  * has STACK_BYTES left, else on a new one. Errors: Q_IO, Q_NOMEM if there is no thread. */
 int call_compute(size_t stack_bytes, void *(*main)(void *arg), void *arg, struct error *e);

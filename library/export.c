@@ -39,13 +39,18 @@ static void *export_main(void *arg)
 
 static int catch_up(struct quorate *node, const struct call_limits *limits, struct error *e)
 {
-    struct buf command = {.max = SIZE_MAX};
-    struct call_result result;
+    struct repeat repeat;
+    int rv;
 
-    call_sql_put(&command, COMMAND_SQL_QUERY, "SELECT 1", NULL, 0);
-    int rv = repeat_command(node, limits, &command, READ_LINEARIZABLE, &result, e);
+    repeat_begin(&repeat, node, limits);
+    do {
+        struct buf command = {.max = SIZE_MAX};
 
-    free(result.bytes);
+        call_sql_put(&command, COMMAND_SQL_QUERY, "SELECT 1", NULL, 0);
+        rv = call_catch_up(node, &command, e);
+        buf_close(&command);
+    } while (repeat_again(&repeat, rv, e));
+    repeat_end(&repeat);
     return rv;
 }
 

@@ -511,14 +511,20 @@ void dump_api_backup(void *ctx, struct http_request *r)
 {
     static const char sql[] = "SELECT 1";
     struct options options;
+    const struct api *api = ctx;
+    struct replica_role role;
     struct exchange *x;
 
     if (!read_options(r, &options)) {
         return;
     }
+    replica_role(api->config.replica, &role);
     if (params_flag(r, "noleader")) {
         dump_api_begin(ctx, r, &options);
+    } else if (role.left_behind) {
+        refuse_text(r, 503, ERROR_OF(Q_BUSY, "the disk of this node hangs: ask another node"));
     } else if ((x = exchange_new(sizeof *x, ctx, r, EXCHANGE_SQL)) != NULL) {
+        x->request.only_index = true; /* else the leader may answer the read for a node that is behind */
         x->finish = on_reached;
         command_put_sql(&x->command, COMMAND_SQL_QUERY, 0, 1);
         command_put_statement(&x->command, sql, sizeof sql - 1, 0);
