@@ -182,6 +182,10 @@ static int check_previous(struct archive_writer *w, struct error *e)
         return error_set(e, Q_IO, "the archive has lost its last file, as if its storage was away: %s",
                          why.text);
     }
+    /* Without that object, nothing shows that this is still the storage on which the writer began. */
+    if ((rv != 0 || w->last_object.first == 0) && w->newest_backup != 0) {
+        TRY(check_newest_backup(w, term, e));
+    }
     return cut_last_object(w, e);
 }
 

@@ -40,7 +40,7 @@ int archive_writer_begin(struct archive_writer *w, struct error *e);
 /* Drops the entries up to the oldest backup from O, and writes the remaining entries, if any. O must have the
  * id of its history. *RET_BYTES: the size of the file, or 0. After the last object, call it once more with an
  * empty object. Errors, after which you call archive_writer_begin() again: Q_IO also if the previous object
- * is lost; those of archive_write(). */
+ * is lost; Q_MISMATCH the directory now has the backups of another history; those of archive_write(). */
 int archive_writer_put(struct archive_writer *w, struct archive_object *o, uint64_t *ret_bytes,
                        struct error *e);
 

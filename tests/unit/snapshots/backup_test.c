@@ -1,4 +1,5 @@
 /* A directory of backups: what it takes, what it refuses, what goes, and what comes back. */
+#include "backup/format/archive_writer.h"
 #include "tests/unit/snapshots/backup_kit.h"
 
 enum { PAGES = 20 * CHUNK_PAGES };
@@ -527,4 +528,22 @@ RIG_TEST(what_broken_off_backups_left_gives_way_when_the_disk_is_full)
     commit();
     assert_true(backups_restore(r, 30, &snapshot));
     assert_true(backups_restore(r, 10, &before));
+}
+
+RIG_TEST(an_archive_that_began_on_an_empty_mount_point_adds_nothing_to_the_backups_of_another_cluster)
+{
+    struct archive_writer w = {.env = r->env, .dir = "backups", .node = 1, .owner.cluster_id = "another"};
+    const struct archive_entry entry = {.index = 21, .term = 1, .type = ARCHIVE_COMMANDS + 1};
+    struct archive_object o = {.first = 0};
+    uint64_t bytes;
+
+    must(archive_writer_begin(&w, &e), &e);
+    backups_make(r, &snapshot, 10);
+    archive_object_begin(&o, 20, 1);
+    must(archive_object_add(&o, &entry, &e), &e);
+    int rv = archive_writer_put(&w, &o, &bytes, &e);
+    archive_object_close(&o);
+
+    assert_int_equal(rv, Q_MISMATCH);
+    assert_int_equal(backups_count(r, "log"), 0);
 }
