@@ -105,6 +105,7 @@ struct dir {
     bool has_others;                     /* as in struct backup_place */
     struct backup_prune prune;
     struct archive_range range; /* for a CHECK: archiver_range() */
+    uint64_t needed_index;      /* for a CHECK: of a backup that no archive can replace; 0: none */
     struct {
         struct error backup,
             archive; /* code Q_OK: nothing is lost; Q_NOT_FOUND: files are; else: not known */
@@ -220,6 +221,10 @@ static int check_newest_backup(const struct dir *d, struct error *e)
     TRY(backup_check_newest(d->place->env, d->place->dir, &index, e));
     if (index + 1 < d->range.first) {
         return error_set(e, Q_NOT_FOUND, "%s has no backup that the archive continues", d->place->dir);
+    }
+    if (index < d->needed_index) {
+        return error_set(e, Q_NOT_FOUND, "%s has lost the backup of index %" PRIu64, d->place->dir,
+                         d->needed_index);
     }
     return 0;
 }
@@ -510,6 +515,7 @@ static void set_damage(struct backups *b, const char *text)
 static void start_check(struct backups *b)
 {
     b->dir->range = b->archiver != NULL ? archiver_range(b->archiver) : (struct archive_range){.first = 0};
+    b->dir->needed_index = b->archiver == NULL ? MAX(b->last_index, b->dir->newest_index) : 0;
     start_looking(b, CHECK);
 }
 

@@ -433,6 +433,23 @@ SCENE_TEST(an_unchanged_database_costs_no_further_backup)
     expect_logged(s, "backup_unchanged index=10");
 }
 
+SCENE_TEST(without_an_archive_a_lost_newest_backup_is_made_again_before_the_next_is_due)
+{
+    s->config.every_ms = 3600000;
+    restart(s);
+    run_ms(s, 5000);
+    change(s);
+    backups_request(s->backups);
+    run_ms(s, 5000);
+    lose(s, "backups/manifests/20-1.manifest");
+
+    run_ms(s, 30000);
+    expect_logged(s, "has lost the backup of index 20");
+    assert_int_equal(status_of(s).made, 3);
+    assert_int_equal(backups_count(&s->rig, "manifests"), 2);
+    expect_sound(s);
+}
+
 SCENE_TEST(an_unchanged_database_completes_a_backup_that_lost_a_chunk)
 {
     run_ms(s, EVERY_MS / 2);
