@@ -140,7 +140,10 @@ int file_link_make(struct client *client, const char *name, const char *path, bo
         return error_errno(e, errno, "cannot create %s", path);
     }
     TRY(file_store_create(client, name, ret_is_new, e));
-    return is_right ? link_add_mark(p.path, e) : write_link(name, &p, e);
+    TRY(is_right ? link_add_mark(p.path, e) : write_link(name, &p, e));
+    /* PATH may be a symbolic link. Where that cannot get a mark, a program cannot replace it either. */
+    link_add_mark(path, &(struct error){.code = Q_OK});
+    return 0;
 }
 
 int file_link_remove(const char *path, struct error *e)
