@@ -88,20 +88,15 @@ static struct archive_mark mark_last_entry(const struct archive_object *o)
     return archive_mark_of(&entry);
 }
 
-/* Reads the object with the last entry. If it is damaged, the archive ends before it. */
-static int check_last_object(struct archive_writer *w, const struct archive_list *list, struct error *e)
+/* Reads NAME, which has the last entry of the range. If it is damaged, the range ends before it. */
+static int check_last_object(struct archive_writer *w, const struct archive_name *name, struct error *e)
 {
     struct archive_object o = {.first = 0};
-    const struct archive_name *name = &list->object[list->objects - 1];
     struct error why;
-
-    w->range = list->range[list->ranges - 1];
-    w->hole_first = list->ranges > 1 ? list->range[list->ranges - 2].last + 1 : 0;
-    while (name->last != w->range.last) {
-        name--;
-    }
     int rv = archive_load(w->env, w->dir, name, &o, &why);
+
     if (rv == 0) {
+        w->range.last = name->last;
         w->last_object = *name;
         w->last_entry = mark_last_entry(&o);
         rv = check_mark(w, archive_object_mark(&o), e);
@@ -115,12 +110,27 @@ static int check_last_object(struct archive_writer *w, const struct archive_list
     return rv;
 }
 
+/* Storage that loses power may give several of its newest files back empty. */
+static int find_readable_end(struct archive_writer *w, const struct archive_list *list, struct error *e)
+{
+    w->range = list->range[list->ranges - 1];
+    w->hole_first = list->ranges > 1 ? list->range[list->ranges - 2].last + 1 : 0;
+    for (size_t i = list->objects; i-- > 0 && w->last_object.first == 0;) {
+        const struct archive_name *name = &list->object[i];
+
+        if (name->first <= w->range.last && w->range.last <= name->last) {
+            TRY(check_last_object(w, name, e));
+        }
+    }
+    return 0;
+}
+
 static int find_end(struct archive_writer *w, struct error *e)
 {
     struct archive_list list;
 
     TRY(archive_list_read(w->env, w->dir, &list, e));
-    int rv = list.objects > 0 ? check_last_object(w, &list, e) : 0;
+    int rv = list.objects > 0 ? find_readable_end(w, &list, e) : 0;
     archive_list_close(&list);
     return rv;
 }

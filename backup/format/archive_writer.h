@@ -21,7 +21,7 @@ struct archive_writer {
     uint64_t oldest_backup, newest_backup;
     /* After archive_writer_begin(). */
     bool other_sqlite;          /* true if another SQLite than this process's made the newest backup */
-    struct archive_range range; /* the last range, without a damaged last object; zeros: there is none */
+    struct archive_range range; /* the last range, without damaged last objects; zeros: there is none */
     uint64_t hole_first;        /* the first entry that no earlier range and no oldest backup has */
     struct archive_mark {
         uint64_t index, term; /* index 0: there is none */
