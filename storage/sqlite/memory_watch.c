@@ -15,6 +15,7 @@
 static sqlite3_mem_methods below;
 static _Thread_local int64_t allocated; /* by this thread, less what it has freed */
 static atomic_bool counts;              /* true if SQLite has used the functions of this module */
+static atomic_bool lacks_statistics;    /* true if SQLITE_CONFIG_MEMSTATUS is off */
 static _Atomic int64_t allowed;         /* the sum of the limits of all watches */
 
 static void *counted_malloc(int n)
@@ -61,6 +62,9 @@ static void install(void)
         sqlite3_config(SQLITE_CONFIG_MALLOC, &counted);
     }
     sqlite3_initialize();
+    void *probe = sqlite3_malloc(1);
+    atomic_store(&lacks_statistics, sqlite3_memory_used() == 0);
+    sqlite3_free(probe);
     host_process_guard();
 }
 
@@ -104,17 +108,12 @@ static int64_t resident(void)
     return bytes;
 }
 
-/* An open connection has memory, unless SQLite keeps no count. */
-static int64_t used_by_process(void)
-{
-    int64_t bytes = sqlite3_memory_used();
-
-    return bytes > 0 ? bytes : resident();
-}
-
 static int64_t used(void)
 {
-    return atomic_load(&counts) ? allocated : used_by_process();
+    if (atomic_load(&counts)) {
+        return allocated;
+    }
+    return atomic_load(&lacks_statistics) ? resident() : sqlite3_memory_used();
 }
 
 void memory_watch_begin(struct memory_watch *w, uint64_t max)
