@@ -95,7 +95,9 @@ def a_change_from_an_integer_to_a_real_number_and_a_lost_parent_are_conflicts(no
     single.execute("CREATE TABLE child (parent REFERENCES account DEFERRABLE INITIALLY DEFERRED)")
     begin(a, "INSERT INTO child VALUES (9)")
     assert (outcome(a), a.in_transaction) == ("SQLITE_CONSTRAINT_FOREIGNKEY", True)
-    a.execute("UPDATE child SET parent = 2")
+    a.execute("UPDATE child SET parent = 1")
+    assert outcome(a) == "done"  # on a busy machine, the failed COMMIT has made it exclusive
+    begin(a, "INSERT INTO child VALUES (2)")
     single.execute("DELETE FROM account WHERE id = 2")
     assert outcome(a) == "SQLITE_BUSY_SNAPSHOT"
 

@@ -164,7 +164,6 @@ RIG_TEST(a_chunk_on_a_bad_sector_is_named_and_removed_like_any_damage)
     verify_on_bad_sectors(r, &verify, text);
     assert_says(text, "backup 10-1: chunk ");
     assert_says(text, "Input/output error");
-    snapshot_change(&snapshot, 1, 2);
 
     assert_true(backups_make(r, &snapshot, 20).chunks_new >= verify.chunks_damaged);
     expect_sound(r, 2);
