@@ -61,7 +61,9 @@ static struct group_node *copy_disk_then_write(void)
     cluster_settled();
     struct group_node *node = cluster_follower(0);
     old_disk = sim_disk_copy(node->machine);
-    put(5);
+    put(4);
+    cluster_settled();
+    put(1); /* its header tells the other follower that all have the writes before it */
     cluster_settled();
     group_kill(node);
     return node;
