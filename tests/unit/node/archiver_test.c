@@ -359,6 +359,7 @@ ARCHIVER_TEST(a_node_that_returns_by_a_snapshot_leaves_no_hole)
         cluster_run_ms(250);
     }
 
+    cluster_run_ms(350); /* so that it looks at the archive before the next tick of the present writer */
     boot(away);
     for (unsigned i = 0; i < 60; i++) {
         put(10);
