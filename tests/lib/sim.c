@@ -65,6 +65,12 @@ void sim_free(struct sim *sim)
     for (unsigned i = 0; i < sim->n_nodes; i++) {
         sim_node_kill(sim->nodes[i]);
     }
+    /* Abandoned work may still close files of another node. */
+    for (unsigned i = 0; i < sim->n_nodes; i++) {
+        LIST_EACH (&sim->nodes[i]->dead, l) {
+            sim_threads_free(CONTAINER_OF(l, struct sim_world, link));
+        }
+    }
     for (unsigned i = 0; i < sim->n_nodes; i++) {
         node_free(sim->nodes[i]);
     }
@@ -252,6 +258,13 @@ void sim_node_resume(struct sim_node *node)
 bool sim_node_paused(const struct sim_node *node)
 {
     return node->running.closed;
+}
+
+void sim_node_block_until(struct sim_node *node, uint64_t at_us)
+{
+    if (node->world != NULL && at_us > node->sched->now_us + node->world->spent_us) {
+        node->world->spent_us = at_us - node->sched->now_us;
+    }
 }
 
 void sim_node_wall_jump(struct sim_node *node, int64_t ms)

@@ -89,6 +89,9 @@ void sim_node_pause(struct sim_node *node);
 void sim_node_resume(struct sim_node *node);
 bool sim_node_paused(const struct sim_node *node);
 
+/* Call it in a piece of work of the node: that work ends no sooner than AT_US, as if a call had blocked. */
+void sim_node_block_until(struct sim_node *node, uint64_t at_us);
+
 /* Moves the wall clock; stays over crashes. */
 void sim_node_wall_jump(struct sim_node *node, int64_t ms);
 

@@ -106,6 +106,9 @@ static struct replica_config config_of(struct group_node *node)
 
 static void free_replica(struct group_node *node)
 {
+    if (node->group->before_free != NULL) {
+        node->group->before_free(node->group->before_free_ctx, node);
+    }
     replica_free(node->replica);
     node->replica = NULL;
     if (node->group->layer != NULL) {

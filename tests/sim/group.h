@@ -68,6 +68,9 @@ struct group {
      * is freed. */
     void (*vanished)(void *ctx, struct group_node *node);
     void *ctx;
+    /* Optional: called before the replica of a node is freed. The node's process has ended by then. */
+    void (*before_free)(void *ctx, struct group_node *node);
+    void *before_free_ctx;
     /* Optional, kept by group_init(): changes what a node is booted with. */
     void (*tune)(struct group_node *node, struct replica_config *config);
     uint64_t instructions_max; /* of a command; 0: the default */
