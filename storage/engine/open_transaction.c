@@ -703,6 +703,7 @@ static int end_savepoint(struct open_transaction *t, const struct step *step,
         return 0;
     }
     if (step->kind == STEP_RELEASE && depth == 1 && t->config.by_savepoint) {
+        stream_run_note_commit(t->run);
         return commit(t, ret_end, e);
     }
     TRY(step->kind == STEP_RELEASE ? release_savepoints(t, depth - 1, e) : roll_back_to(t, depth, e));

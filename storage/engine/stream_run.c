@@ -97,7 +97,13 @@ void stream_run_rewind(struct stream_run *run, const struct stream_run_mark *mar
         run->left = mark->left;
         run->ends.len = run->number = mark->number;
         run->outcomes.len = mark->bytes;
+        run->next_commits = false;
     }
+}
+
+void stream_run_note_commit(struct stream_run *run)
+{
+    run->next_commits = true;
 }
 
 /* ---- a transaction that has not begun ---- */
@@ -140,6 +146,7 @@ void stream_run_put(struct stream_run *run, const struct outcome *outcome)
 
     if (steps_next(&run->left, &step)) {
         run->number++;
+        run->next_commits = false;
         buf_put_u8(&run->ends, (uint8_t)outcome->end);
         outcome_put(&run->outcomes, outcome);
     }
@@ -408,7 +415,7 @@ static void change_setting(struct stream_run *run, const struct step_setting *se
 }
 
 /* Runs a step of a failed transaction. ROLLBACK ends the transaction. So does COMMIT, which fails, and so
- * does the RELEASE of the SAVEPOINT that failed to open it. */
+ * does a RELEASE whose commit has failed, or whose SAVEPOINT failed to open the transaction. */
 static void run_in_failed_transaction(struct stream_run *run, const struct step *step)
 {
     const char *why = stream_failure_text(run->stream.failure);
@@ -416,7 +423,7 @@ static void run_in_failed_transaction(struct stream_run *run, const struct step 
     bool describes = (step->options & STEP_DESCRIBES) != 0;
 
     if (!describes && (step->kind == STEP_ROLLBACK || names_opening(&run->stream, step, STEP_RELEASE) ||
-                       step->kind == STEP_COMMIT)) {
+                       step->kind == STEP_COMMIT || run->next_commits)) {
         stream_run_end_transaction(run);
     }
     if (!describes && (step->kind == STEP_ROLLBACK || names_opening(&run->stream, step, STEP_ROLLBACK_TO))) {

@@ -24,6 +24,7 @@ struct stream_run {
     struct cursor left;             /* the next step and all later ones */
     uint32_t number;                /* of the next step */
     struct buf ends, outcomes;      /* of the earlier steps: enum outcome_end; outcome.h */
+    bool next_commits;              /* see stream_run_note_commit() */
 };
 
 /* STEPS have passed steps_check(); they and RIGHTS are kept. MAX: bytes of the outcomes. */
@@ -68,6 +69,10 @@ void stream_run_rewind(struct stream_run *run, const struct stream_run_mark *mar
 void stream_run_fail_begin(struct stream *stream, const struct step *step);
 /* True if STEP may try again to open the transaction of such a STREAM. */
 bool stream_run_begins_again(const struct stream *stream, const struct step *step);
+
+/* Records that the next step is a RELEASE that commits. If the transaction fails before that step is
+ * complete, the step ends it, as a COMMIT does. */
+void stream_run_note_commit(struct stream_run *run);
 
 /* ---- completing the next step ---- */
 

@@ -210,6 +210,14 @@ class DriverWithOneNode(Driver):
             self.meet_a_conflict(db, end)
             self.fails("SQLITE_ABORT", db.commit)
 
+    def test_a_release_with_a_conflict_ends_a_transaction_that_took_long(self):
+        db = self.connect(self.nodes, transactions="concurrent", autocommit=True)
+        db.execute("SAVEPOINT s")
+        db.execute("WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 1000000) SELECT count(*) FROM n")
+        self.meet_a_conflict(db, lambda: db.execute("RELEASE s"))
+        self.assertFalse(db.in_transaction)
+        self.fails("SQLITE_ABORT", db.commit)
+
     def test_a_repeated_commit_has_the_unknown_outcome_of_the_first(self):
         db = self.connect(self.proxy.url)
         db.execute("INSERT INTO t VALUES (1)")
