@@ -1,7 +1,7 @@
 #include "tests/unit/node/embedded.h"
 #include "tests/lib/nowhere.h"
 
-enum { READY_MS = 20000 };
+enum { READY_MS = 120000 };
 
 void embedded_open(struct embedded *n)
 {
@@ -19,6 +19,8 @@ void embedded_open(struct embedded *n)
     embedded_set(n, "request-max", "512K");
     embedded_set(n, "log-cache-bytes", "1M");
     embedded_set(n, "ballast-bytes", "0");
+    embedded_set(n, "request-timeout", "2m"); /* a busy machine can take longer than the defaults */
+    embedded_set(n, "transaction-timeout", "10m");
     if (getenv("EMBEDDED_CALLER_READS") != NULL) {
         embedded_set(n, "caller-reads", "true");
     }

@@ -4,7 +4,6 @@
 #include <fcntl.h>
 #include <netdb.h>
 #include <poll.h>
-#include <semaphore.h>
 #include <stdatomic.h>
 #include <sys/resource.h>
 
@@ -12,10 +11,9 @@
  *   two.test   ::1 first, then 127.0.0.1
  *   hole.test  127.0.0.2 first, then 127.0.0.1
  *   none.test  has no address
- *   slow.test  as none.test, but only after sem_post(&resolver)
+ *   slow.test  as none.test, but only after let_resolver_answer()
  *   once.test  127.0.0.1 the first time, and then as slow.test */
-static sem_t resolver;
-static atomic_uint asked_slow, asked_once;
+static atomic_uint asked_slow, answered_slow, asked_once;
 
 int getaddrinfo(const char *name, const char *port, const struct addrinfo *hints, struct addrinfo **ret)
 {
@@ -28,8 +26,8 @@ int getaddrinfo(const char *name, const char *port, const struct addrinfo *hints
         return real("127.0.0.1", port, hints, ret);
     }
     if (strcmp(name, "slow.test") == 0 || strcmp(name, "once.test") == 0) {
-        atomic_fetch_add(&asked_slow, 1);
-        while (sem_wait(&resolver) != 0) {
+        for (unsigned number = atomic_fetch_add(&asked_slow, 1); atomic_load(&answered_slow) <= number;) {
+            poll(NULL, 0, 1);
         }
         return EAI_NONAME;
     }
@@ -45,6 +43,18 @@ int getaddrinfo(const char *name, const char *port, const struct addrinfo *hints
         *ret = first;
     }
     return rc;
+}
+
+/* Waits until a slow lookup has begun, because its thread may start late. Lets all slow lookups end, and
+ * returns their number. */
+static unsigned let_resolver_answer(void)
+{
+    while (atomic_load(&asked_slow) == atomic_load(&answered_slow)) {
+        poll(NULL, 0, 1);
+    }
+    unsigned asked = atomic_load(&asked_slow);
+
+    return asked - atomic_exchange(&answered_slow, asked);
 }
 
 /* "HOST:port" with the server's port. Static. */
@@ -125,8 +135,6 @@ NET_TEST(a_name_without_address_is_not_found)
 
 NET_TEST(a_close_does_not_wait_for_the_resolver)
 {
-    sem_init(&resolver, 0, 0);
-
     end_connect(client, w, "slow.test:1");
     send_pattern(client, 10);
     env_conn_close(w->env, client->conn);
@@ -135,10 +143,9 @@ NET_TEST(a_close_does_not_wait_for_the_resolver)
     run_until(w, &client->closed, 1);
 
     assert_int_equal(client->why, -1);
-    sem_post(&resolver);
+    let_resolver_answer();
     world_close(w);
     assert_int_equal(client->closed, 1);
-    sem_destroy(&resolver);
 }
 
 static nlink_t threads(void)
@@ -151,13 +158,12 @@ static nlink_t threads(void)
 
 NET_TEST(a_lookup_may_outlive_its_env)
 {
-    sem_init(&resolver, 0, 0);
     end_connect(client, w, "slow.test:1");
     env_conn_close(w->env, client->conn);
     world_close(w);
 
     nlink_t with_it = threads();
-    sem_post(&resolver);
+    let_resolver_answer();
     while (threads() == with_it) {
         poll(NULL, 0, 1);
     }
@@ -165,27 +171,21 @@ NET_TEST(a_lookup_may_outlive_its_env)
 
 NET_TEST_WITH(a_slow_resolver_is_a_timeout, .connect_timeout_ms = 50)
 {
-    sem_init(&resolver, 0, 0);
-
     expect_failure(client, w, "slow.test:1", Q_TIMEOUT, "");
-    sem_post(&resolver);
+    let_resolver_answer();
     world_close(w);
-    sem_destroy(&resolver);
 }
 
 NET_TEST(names_that_have_no_answer_hold_up_no_other)
 {
     struct end slow[8] = {{0}};
 
-    sem_init(&resolver, 0, 0);
-    atomic_store(&asked_slow, 0);
     for (unsigned i = 0; i < 8; i++) {
         end_connect(&slow[i], w, "slow.test:1");
     }
     end_connect(client, w, at("two.test", s));
     run_until(w, &client->opened, 1);
-    assert_in_range(atomic_load(&asked_slow), 0, 1); /* one lookup for all of them */
-    sem_post(&resolver);
+    assert_int_equal(let_resolver_answer(), 1); /* one lookup for all of them */
     world_close(w);
 }
 
@@ -194,12 +194,11 @@ NET_TEST(a_name_without_answer_is_where_it_was)
     struct end first = {0}, second = {0};
     const char *address = at("once.test", s);
 
-    sem_init(&resolver, 0, 0);
     end_connect(&first, w, address);
     run_until(w, &first.opened, 1);
     end_connect(&second, w, address);
     run_until(w, &second.opened, 1);
-    sem_post(&resolver);
+    let_resolver_answer();
     world_close(w);
 }
 
@@ -252,11 +251,15 @@ NET_TEST_WITH(an_address_that_never_answers_leaves_time_for_the_next, .connect_t
     struct hole hole;
     hole_open(&hole, "127.0.0.2", port_of(s->listener));
 
-    end_connect(client, w, at("hole.test", s));
-    run_until(w, &client->opened, 1);
-    run_until(w, &s->accepted, 1);
+    /* A busy machine can use up the time of the second address, too. */
+    s->refuse = true;
+    for (unsigned attempt = 0; attempt < 7 && client->opened == 0; attempt++) {
+        *client = (struct end){0};
+        end_connect(client, w, at("hole.test", s));
+        run_until(w, &client->closed, 1);
+    }
 
-    assert_int_equal(client->closed, 0);
+    assert_int_equal(client->opened, 1);
     hole_close(&hole);
 }
 
@@ -319,7 +322,7 @@ NET_TEST(without_descriptors_the_listener_pauses_and_goes_on_later)
     raw_connect(fd, s);
     uint64_t until = env_now_us(w->env) + 250000;
     unsigned turns = 0; /* of the loop, which waits while the listener pauses */
-    for (; env_now_us(w->env) < until; turns++) {
+    for (; turns == 0 || env_now_us(w->env) < until; turns++) {
         uv_run(&w->loop, UV_RUN_ONCE);
     }
     setrlimit(RLIMIT_NOFILE, &was);

@@ -144,8 +144,7 @@ static inline void end_connect(struct end *end, struct world *w, const char *add
     assert_int_equal(end->opened + end->closed, 0);
 }
 
-/* It repeats itself, so that most of it is copied: with ThreadSanitizer, to make 10 MiB byte by byte takes
- * longer than a connection may. */
+/* It repeats itself, so that most of it is copied: ThreadSanitizer makes a loop over 10 MiB slow. */
 static inline uint8_t *pattern(size_t n)
 {
     enum { PERIOD = 251 * 256 };
@@ -237,7 +236,8 @@ static inline void net_open(struct net *n, const struct env_uv_config *config)
 /* Another env on the loop of W, as of another node; OTHER has no loop of its own. */
 static inline struct world *open_second_env(struct world *other, struct world *w, enum env_uv_tls tls)
 {
-    const struct env_uv_config config = {.loop = &w->loop, .readers = 1, .tls = tls};
+    const struct env_uv_config config = {
+        .loop = &w->loop, .readers = 1, .tls = tls, .connect_timeout_ms = WORLD_DEADLINE_MS};
     struct error e;
 
     *other = (struct world){.closed = 0};

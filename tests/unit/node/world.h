@@ -49,6 +49,7 @@ static inline void world_open(struct world *w, const struct env_uv_config *how)
     uv_unref((uv_handle_t *)&w->tick);
     config.loop = &w->loop;
     config.readers = how->readers != 0 ? how->readers : 2;
+    config.connect_timeout_ms = how->connect_timeout_ms != 0 ? how->connect_timeout_ms : WORLD_DEADLINE_MS;
     assert_int_equal(env_uv_new(&config, &w->u, &e), 0);
     w->env = env_uv_env(w->u);
 }
