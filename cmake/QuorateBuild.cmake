@@ -126,15 +126,14 @@ function(quorate_test_helpers executable)
     endforeach()
 endfunction()
 
-# quorate_test(NAME LABEL unit SOURCES TEST [HELPERS...] LINKS ... [TIMEOUT seconds] [ARGS ...])
+# quorate_test(NAME LABEL unit SOURCES TEST [HELPERS...] LINKS ... [COST seconds] [ARGS ...])
 #
 # A cmocka executable and its CTest entry. Tests are independent of each other and of fixed ports or paths.
 function(quorate_test name)
-    cmake_parse_arguments(arg "" "LABEL;TIMEOUT" "SOURCES;LINKS;ARGS" ${ARGN})
-    if(NOT arg_TIMEOUT)
-        set(arg_TIMEOUT 120)
+    cmake_parse_arguments(arg "" "LABEL;COST" "SOURCES;LINKS;ARGS" ${ARGN})
+    if(NOT arg_COST)
+        set(arg_COST 120)
     endif()
-    math(EXPR limit "${arg_TIMEOUT} * 3") # it ends a test that hangs, and not one on a busy machine
     list(POP_FRONT arg_SOURCES test)
     add_executable(${name} ${test})
     quorate_test_helpers(${name} ${arg_SOURCES})
@@ -143,7 +142,7 @@ function(quorate_test name)
     target_link_libraries(${name} PRIVATE ${arg_LINKS} unit_main quorate_warnings PkgConfig::CMOCKA)
     add_test(NAME ${name} COMMAND ${name} ${arg_ARGS})
     # The longest begin first (COST), so that no processor waits for the last one.
-    set_tests_properties(${name} PROPERTIES LABELS ${arg_LABEL} TIMEOUT ${limit} COST ${arg_TIMEOUT})
+    set_tests_properties(${name} PROPERTIES LABELS ${arg_LABEL} COST ${arg_COST})
     if(QUORATE_SANITIZE STREQUAL "thread")
         set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT TSAN_OPTIONS=suppressions=${CMAKE_SOURCE_DIR}/tests/tsan.suppressions)
     endif()
@@ -154,7 +153,7 @@ endfunction()
 # A test that takes too long for scripts/test. Only ctest -C nightly runs it, as scripts/nightly does in an optimized build.
 function(quorate_nightly_test name)
     add_test(NAME ${name} CONFIGURATIONS nightly COMMAND ${ARGN})
-    set_tests_properties(${name} PROPERTIES LABELS nightly TIMEOUT 1200 SKIP_RETURN_CODE 77)
+    set_tests_properties(${name} PROPERTIES LABELS nightly SKIP_RETURN_CODE 77)
 endfunction()
 
 # quorate_move_to_nightly(TESTS...)

@@ -1,6 +1,9 @@
 # Fakes and hooks have the parameters of what they stand for, whether they use them or not.
 add_compile_options(-Wno-unused-parameter)
 
+# The seconds after which ctest ends any test. The limit is for a test that hangs: a busy machine makes a test ten times slower.
+file(WRITE ${PROJECT_BINARY_DIR}/DartConfiguration.tcl "TimeOut: 1500\n")
+
 add_subdirectory(mutants)
 add_subdirectory(lib)
 add_subdirectory(unit)

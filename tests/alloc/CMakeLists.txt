@@ -9,7 +9,7 @@ target_compile_definitions(alloc_world PRIVATE _GNU_SOURCE)
 target_compile_options(alloc_world PRIVATE -include ${CMAKE_CURRENT_SOURCE_DIR}/outside.h)
 target_link_libraries(alloc_world PUBLIC quorate_node PkgConfig::CMOCKA PRIVATE quorate_warnings)
 
-quorate_test(alloc_test LABEL unit TIMEOUT 400 SOURCES alloc_test.c failing.c
+quorate_test(alloc_test LABEL unit COST 400 SOURCES alloc_test.c failing.c
     LINKS alloc_world PkgConfig::SQLITE PkgConfig::RAFT PkgConfig::CRYPTO)
 set_source_files_properties(alloc_test.c PROPERTIES COMPILE_OPTIONS "-include;${CMAKE_CURRENT_SOURCE_DIR}/outside.h")
 target_link_options(alloc_test PRIVATE

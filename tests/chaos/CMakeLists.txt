@@ -22,12 +22,12 @@ quorate_test(chaos_parts_test LABEL unit SOURCES parts_test.c bank.c packets.c w
     LINKS quorate_base PkgConfig::JANSSON)
 
 add_test(NAME chaos_one_minute COMMAND quorate-chaos --seconds 45 --seed 1) # the long run has new seeds
-set_tests_properties(chaos_one_minute PROPERTIES LABELS chaos TIMEOUT 300 COST 300 SKIP_RETURN_CODE 77)
+set_tests_properties(chaos_one_minute PROPERTIES LABELS chaos COST 300 SKIP_RETURN_CODE 77)
 quorate_move_to_nightly(chaos_one_minute)
 quorate_nightly_test(chaos_five_minutes quorate-chaos --seconds 280)
 
 # Open transactions of clients/python while leaders are killed and paused. It needs no namespaces.
 set(transfers /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/transfers $<TARGET_FILE_DIR:quorate>)
 add_test(NAME chaos_transfers COMMAND ${transfers} 10)
-set_tests_properties(chaos_transfers PROPERTIES LABELS chaos TIMEOUT 600 COST 300)
+set_tests_properties(chaos_transfers PROPERTIES LABELS chaos COST 300)
 quorate_nightly_test(chaos_transfers_ten_minutes ${transfers} 600)

@@ -1,6 +1,6 @@
 add_test(NAME install_example
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/install_example ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR} ${CMAKE_C_COMPILER} "${QUORATE_SANITIZE}")
-set_tests_properties(install_example PROPERTIES LABELS api TIMEOUT 300)
+set_tests_properties(install_example PROPERTIES LABELS api)
 foreach(compiler go rustc)
     quorate_nightly_test(install_example_${compiler}
         ${CMAKE_CURRENT_SOURCE_DIR}/other_language ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR} ${compiler})
@@ -8,22 +8,22 @@ endforeach()
 add_test(NAME install_ported_example
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/ported_example ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}/include $<TARGET_FILE_DIR:libquorate>
         ${CMAKE_C_COMPILER} "${QUORATE_SANITIZE}")
-set_tests_properties(install_ported_example PROPERTIES LABELS api TIMEOUT 120)
+set_tests_properties(install_ported_example PROPERTIES LABELS api)
 add_test(NAME install_subproject
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/subproject ${PROJECT_SOURCE_DIR} ${CMAKE_C_COMPILER})
-set_tests_properties(install_subproject PROPERTIES LABELS api TIMEOUT 600 COST 600)
+set_tests_properties(install_subproject PROPERTIES LABELS api COST 600)
 add_test(NAME install_amalgamation
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/amalgamation ${PROJECT_SOURCE_DIR} ${CMAKE_C_COMPILER})
-set_tests_properties(install_amalgamation PROPERTIES LABELS api TIMEOUT 600)
+set_tests_properties(install_amalgamation PROPERTIES LABELS api)
 add_test(NAME install_manual_pages
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/manual_pages ${PROJECT_BINARY_DIR}/packaging/generate $<TARGET_FILE_DIR:quorate>)
-set_tests_properties(install_manual_pages PROPERTIES LABELS api TIMEOUT 60)
+set_tests_properties(install_manual_pages PROPERTIES LABELS api)
 add_test(NAME install_pages COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/pages ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR})
-set_tests_properties(install_pages PROPERTIES LABELS api TIMEOUT 120)
+set_tests_properties(install_pages PROPERTIES LABELS api)
 add_test(NAME install_packages COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/packages ${PROJECT_BINARY_DIR})
-set_tests_properties(install_packages PROPERTIES LABELS api TIMEOUT 900 COST 300 SKIP_RETURN_CODE 77)
+set_tests_properties(install_packages PROPERTIES LABELS api COST 300 SKIP_RETURN_CODE 77)
 quorate_move_to_nightly(install_subproject install_packages)
 add_test(NAME install_released_header
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/released_header ${PROJECT_SOURCE_DIR} $<TARGET_FILE:libquorate> ${CMAKE_C_COMPILER}
         "${QUORATE_SANITIZE}")
-set_tests_properties(install_released_header PROPERTIES LABELS api TIMEOUT 120 SKIP_RETURN_CODE 77)
+set_tests_properties(install_released_header PROPERTIES LABELS api SKIP_RETURN_CODE 77)

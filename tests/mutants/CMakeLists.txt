@@ -1,5 +1,5 @@
 add_test(NAME mutants_apply COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/apply_test ${PROJECT_SOURCE_DIR})
-set_tests_properties(mutants_apply PROPERTIES LABELS tidy TIMEOUT 60)
+set_tests_properties(mutants_apply PROPERTIES LABELS tidy)
 
 # The product is compiled from copies of its sources, which `apply` makes: with the mutants of the tables in them, switched off.
 option(QUORATE_MUTANTS "Build the mutants of tests/mutants into the product, switched off: for tests only" OFF)

@@ -6,4 +6,4 @@ target_link_libraries(quorate-tables PRIVATE quorate_library quorate_cli quorate
 
 add_test(NAME reference_is_up_to_date
     COMMAND ${PROJECT_SOURCE_DIR}/scripts/reference --check --tables $<TARGET_FILE:quorate-tables>)
-set_tests_properties(reference_is_up_to_date PROPERTIES LABELS tidy TIMEOUT 60)
+set_tests_properties(reference_is_up_to_date PROPERTIES LABELS tidy)

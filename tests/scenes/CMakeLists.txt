@@ -3,7 +3,7 @@ file(GLOB scenes CONFIGURE_DEPENDS *.py)
 foreach(scene ${scenes})
     cmake_path(GET scene STEM name)
     add_test(NAME scene_${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/play $<TARGET_FILE_DIR:quorate> ${scene})
-    set_tests_properties(scene_${name} PROPERTIES LABELS cluster TIMEOUT 900 COST 240 SKIP_RETURN_CODE 77)
+    set_tests_properties(scene_${name} PROPERTIES LABELS cluster COST 240 SKIP_RETURN_CODE 77)
     file(STRINGS ${scene} needs_release REGEX "nodes[.]release[(]")
     if(needs_release)
         set_tests_properties(scene_${name} PROPERTIES FIXTURES_REQUIRED releases COST 600)
@@ -15,7 +15,7 @@ function(long_scene name words)
     quorate_move_to_nightly(scene_${name})
     add_test(NAME scene_${name}_sample
         COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/play $<TARGET_FILE_DIR:quorate> ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py ${words})
-    set_tests_properties(scene_${name}_sample PROPERTIES LABELS cluster TIMEOUT 900 COST 240 SKIP_RETURN_CODE 77)
+    set_tests_properties(scene_${name}_sample PROPERTIES LABELS cluster COST 240 SKIP_RETURN_CODE 77)
 endfunction()
 long_scene(bad_input "gets a status and harms nobody")
 long_scene(dispute "whose digest is not its contents")
@@ -23,8 +23,9 @@ long_scene(full "a full tmpfs refuses writes")
 long_scene(grow "after the log was dropped")
 long_scene(heal "a page that was flipped")
 long_scene(long_work "gives up on a large write")
-long_scene(upgrade "upgraded in turn under load")
-set_tests_properties(scene_upgrade_sample PROPERTIES FIXTURES_REQUIRED releases)
+quorate_move_to_nightly(scene_upgrade) # session_upgrade_fourth_release upgrades under load, too
+# No mutant needs these, and the simulator and the histories have their faults.
+quorate_move_to_nightly(scene_minority scene_pause scene_restart scene_storm scene_vacuum)
 quorate_move_to_nightly(scene_crash) # scripts/test runs it in the optimized build
 quorate_move_to_nightly(scene_away) # session_log_sample has a node that catches up, too
 quorate_move_to_nightly(scene_appends) # scene_transfers kills a leader among concurrent transactions, too

@@ -5,17 +5,17 @@ add_test(NAME scripts_compare_summary COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/compar
 add_test(NAME scripts_stages COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/stages ${PROJECT_SOURCE_DIR})
 add_test(NAME scripts_mutant_verdicts COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/mutant_verdicts ${PROJECT_SOURCE_DIR})
 set_tests_properties(scripts_install_deps_check scripts_apt_sources scripts_compare_summary scripts_stages scripts_mutant_verdicts PROPERTIES
-    LABELS api TIMEOUT 300 SKIP_RETURN_CODE 77)
+    LABELS api SKIP_RETURN_CODE 77)
 add_test(NAME scripts_readme_commands
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/readme_commands ${PROJECT_SOURCE_DIR} $<TARGET_FILE_DIR:quorate>)
-set_tests_properties(scripts_readme_commands PROPERTIES LABELS cluster TIMEOUT 600)
+set_tests_properties(scripts_readme_commands PROPERTIES LABELS cluster)
 add_test(NAME scripts_setup_cluster
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/setup_cluster ${PROJECT_SOURCE_DIR} $<TARGET_FILE_DIR:quorate>)
-set_tests_properties(scripts_setup_cluster PROPERTIES LABELS cluster TIMEOUT 600 SKIP_RETURN_CODE 77)
+set_tests_properties(scripts_setup_cluster PROPERTIES LABELS cluster SKIP_RETURN_CODE 77)
 add_test(NAME scripts_page_commands
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/page_commands ${PROJECT_SOURCE_DIR} $<TARGET_FILE_DIR:quorate>)
-set_tests_properties(scripts_page_commands PROPERTIES LABELS cluster TIMEOUT 900 COST 300)
+set_tests_properties(scripts_page_commands PROPERTIES LABELS cluster COST 300)
 quorate_move_to_nightly(scripts_page_commands)
 add_test(NAME scripts_agent_failover
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/agent_failover ${PROJECT_SOURCE_DIR} $<TARGET_FILE_DIR:quorate>)
-set_tests_properties(scripts_agent_failover PROPERTIES LABELS cluster TIMEOUT 600)
+set_tests_properties(scripts_agent_failover PROPERTIES LABELS cluster)

@@ -22,17 +22,17 @@ target_link_libraries(quorate-sim PRIVATE quorate_group quorate_judges quorate_n
 # A plain and an encrypted seed twice with the same end, and some never seen before. The long run is scripts/test's own step, optimized.
 add_test(NAME sim_same_seed_same_trace COMMAND quorate-sim --first 8 --seeds 2 --until 20000 --twice --jobs 1)
 add_test(NAME sim_fresh_seeds COMMAND quorate-sim --seeds 2 --until 30000 --jobs 1)
-set_tests_properties(sim_same_seed_same_trace sim_fresh_seeds PROPERTIES LABELS sim TIMEOUT 600 COST 200)
+set_tests_properties(sim_same_seed_same_trace sim_fresh_seeds PROPERTIES LABELS sim COST 200)
 quorate_nightly_test(sim_same_seed_same_trace_in_full quorate-sim --first 4 --seeds 3 --twice --jobs 1)
 set_property(TEST sim_same_seed_same_trace_in_full APPEND PROPERTY LABELS sanitized)
 
 # The seeds that failed once, and a bug on purpose. These check decisions, not memory: under a sanitizer they would take minutes.
 if(NOT QUORATE_SANITIZE)
     add_test(NAME sim_kept_seeds COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kept_seeds $<TARGET_FILE:quorate-sim>)
-    set_tests_properties(sim_kept_seeds PROPERTIES LABELS sim TIMEOUT 600)
+    set_tests_properties(sim_kept_seeds PROPERTIES LABELS sim)
     if(QUORATE_MUTANTS)
         add_test(NAME sim_finds_a_mutant COMMAND quorate-sim --first 1 --seeds 20 --stop --jobs 1)
-        set_tests_properties(sim_finds_a_mutant PROPERTIES LABELS sim TIMEOUT 600
+        set_tests_properties(sim_finds_a_mutant PROPERTIES LABELS sim
             ENVIRONMENT QUORATE_MUTANT=doubled_questions_are_served_twice PASS_REGULAR_EXPRESSION "VIOLATION seed [0-9]+ ")
     endif()
 endif()

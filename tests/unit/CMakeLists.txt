@@ -22,6 +22,9 @@ include(node.cmake)
 include(cli.cmake)
 include(sim.cmake)
 
+# No mutant needs these, and the simulator has their faults.
+quorate_move_to_nightly(cluster_membership_storm_test cluster_snapshot_crash_test)
+
 # These take 4 seconds or more under ASan. scripts/test --quick leaves them out.
 set_property(TEST
     cluster_bootstrap_test cluster_job_times_test cluster_jobs_test cluster_membership_storm_test cluster_recovery_test

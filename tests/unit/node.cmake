@@ -25,7 +25,7 @@ quorate_threaded(node_https_test)
 # The same over HTTPS.
 foreach(test server limits)
     add_test(NAME node_https_${test} COMMAND node_http_${test}_test)
-    set_tests_properties(node_https_${test} PROPERTIES LABELS unit TIMEOUT 120 ENVIRONMENT WORLD_TLS=1)
+    set_tests_properties(node_https_${test} PROPERTIES LABELS unit ENVIRONMENT WORLD_TLS=1)
 endforeach()
 # These stand on a replica of their own, whose lanes are threads.
 foreach(test cluster call hrana kv status sql)
@@ -70,7 +70,7 @@ quorate_move_to_nightly(node_library_200_starts) # for LeakSanitizer
 # The same with reads on the callers' threads.
 foreach(test library library_end library_inherit library_life library_threads)
     add_test(NAME node_${test}_caller_reads COMMAND node_${test}_test)
-    set_tests_properties(node_${test}_caller_reads PROPERTIES LABELS "unit;threads" TIMEOUT 120 ENVIRONMENT EMBEDDED_CALLER_READS=1)
+    set_tests_properties(node_${test}_caller_reads PROPERTIES LABELS "unit;threads" ENVIRONMENT EMBEDDED_CALLER_READS=1)
     if(QUORATE_SANITIZE STREQUAL "thread")
         set_property(TEST node_${test}_caller_reads APPEND PROPERTY ENVIRONMENT TSAN_OPTIONS=suppressions=${CMAKE_SOURCE_DIR}/tests/tsan.suppressions)
     endif()

@@ -8,5 +8,5 @@ foreach(commit 0ca60b51559231400fdcd152a80d4e530777f56c fc6d3a225cae1c3bcb283664
     add_test(NAME upgrade_build_${release} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/build_release
         ${commit} ${PROJECT_SOURCE_DIR} ${CMAKE_BINARY_DIR}/releases/${release} ${CMAKE_C_COMPILER})
     set_tests_properties(upgrade_build_${release} PROPERTIES
-        LABELS cluster TIMEOUT 900 COST 900 PROCESSORS 2 SKIP_RETURN_CODE 77 FIXTURES_SETUP releases)
+        LABELS cluster COST 900 PROCESSORS 2 SKIP_RETURN_CODE 77 FIXTURES_SETUP releases)
 endforeach()
