@@ -84,6 +84,11 @@ uint64_t sim_now_us(const struct sim *sim)
     return sim->sched.now_us;
 }
 
+uint64_t sim_wall_ms(const struct sim *sim)
+{
+    return SIM_WALL_START_MS + sim->sched.now_us / 1000;
+}
+
 uint64_t sim_hash(const struct sim *sim)
 {
     return sim->sched.hash;
@@ -190,6 +195,8 @@ struct sim_node *sim_node_new(struct sim *sim, const char *name)
     node->disk = sim_disk_new(&sim->sched.rng);
     sim_gate_init(&node->running);
     sim_gate_init(&node->disk_works);
+    sim_gate_init(&node->file_works);
+    event_init(&node->unblock, EVENT_FINISH, node->id, NULL, NULL);
     list_init(&node->dead);
     sim->nodes[sim->n_nodes++] = node;
     return node;
@@ -222,7 +229,8 @@ static void end_process(struct sim_node *node, bool power_loss)
         node->world = NULL;
         list_push(&node->dead, &w->link);
         sim_world_die(w, power_loss);
-        sim_node_resume(node);
+        node->stopped = false;
+        sim_stall_unblock(node);
     }
 }
 
@@ -246,13 +254,17 @@ void sim_node_crash_in(struct sim_node *node, unsigned operations)
 void sim_node_pause(struct sim_node *node)
 {
     if (node->world != NULL) {
+        node->stopped = true;
         sim_gate_close(&node->running);
     }
 }
 
 void sim_node_resume(struct sim_node *node)
 {
-    sim_gate_open(node->sched, &node->running);
+    node->stopped = false;
+    if (!event_pending(&node->unblock)) {
+        sim_gate_open(node->sched, &node->running);
+    }
 }
 
 bool sim_node_paused(const struct sim_node *node)
@@ -308,6 +320,16 @@ void sim_node_disk_faults(struct sim_node *node, const struct sim_disk_faults *f
     } else {
         sim_gate_open(node->sched, &node->disk_works);
     }
+    if (faults->file != NULL && faults->file_us == SIM_DISK_HANGS) {
+        sim_gate_close(&node->file_works);
+    } else {
+        sim_gate_open(node->sched, &node->file_works);
+    }
+}
+
+struct disk_wait sim_node_disk_wait(const struct sim_node *node)
+{
+    return node->world != NULL ? sim_stall_measure(node->world) : (struct disk_wait){.late_us = 0};
 }
 
 void sim_disk_capacity(struct sim_node *node, uint64_t bytes)

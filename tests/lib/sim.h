@@ -24,6 +24,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/disk_wait.h"
 #include "base/env.h"
 #include "tests/lib/sim_disk.h"
 #include "tests/lib/sim_net.h"
@@ -39,6 +40,8 @@ void sim_free(struct sim *sim);
 
 /* Virtual time, from 0. The nodes' own clocks (env_now_us) start elsewhere, each boot anew. */
 uint64_t sim_now_us(const struct sim *sim);
+/* What a wall clock shows that has never jumped. */
+uint64_t sim_wall_ms(const struct sim *sim);
 uint64_t sim_hash(const struct sim *sim);
 /* How many events have fired. */
 uint64_t sim_events(const struct sim *sim);
@@ -87,6 +90,7 @@ void sim_node_crash_in(struct sim_node *node, unsigned operations);
  */
 void sim_node_pause(struct sim_node *node);
 void sim_node_resume(struct sim_node *node);
+/* Also true while its loop waits for a file that hangs or is slow. */
 bool sim_node_paused(const struct sim_node *node);
 
 /* Call it in a piece of work of the node: that work ends no sooner than AT_US, as if a call had blocked. */
@@ -110,6 +114,8 @@ const char *sim_node_vfs(struct sim_node *node);
 void sim_node_wal_readers(struct sim_node *node, unsigned ppm);
 /* Replaces the faults of the node's disk. */
 void sim_node_disk_faults(struct sim_node *node, const struct sim_disk_faults *faults);
+/* How long the calls to the log and the database in /node have waited: for replica_config.disk_wait. */
+struct disk_wait sim_node_disk_wait(const struct sim_node *node);
 /* Changes only the capacity; 0: no limit. */
 void sim_disk_capacity(struct sim_node *node, uint64_t bytes);
 /* The whole disk as a process sees it now, un-synced bytes and names too. sim_disk_copy_free() it. */

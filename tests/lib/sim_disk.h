@@ -23,6 +23,8 @@ struct sim_disk;
 struct sim_disk_copy;
 struct sim_inode;
 
+#define SIM_DISK_HANGS UINT64_MAX
+
 /* Chances are in a million of each operation. All zero is a healthy disk. */
 struct sim_disk_faults {
     unsigned read_eio, write_eio, sync_eio;
@@ -31,6 +33,11 @@ struct sim_disk_faults {
     uint64_t slow_us;   /* every operation takes up to this much longer */
     bool stuck;         /* nothing completes until this is false again */
     bool readers_cached; /* ... but for work of ENV_READER, which finds its pages in the page cache */
+    /* Only the files that match this pattern of fnmatch(), which is kept; NULL: none. Each write and sync of
+     * them takes FILE_US longer, which may be SIM_DISK_HANGS. With FILE_READS, each read does, too. */
+    const char *file;
+    uint64_t file_us;
+    bool file_reads;
 };
 
 /* A range of bytes of a file. */

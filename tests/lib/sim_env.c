@@ -23,8 +23,6 @@ enum { TIMER_LATE_MAX_US = 100, CLOCK_RIGHT = 1000 };
 /* Beyond it a timer is as good as never, and products overflow. */
 static const uint64_t FAR_US = UINT64_MAX / (CLOCK_RIGHT * 4);
 
-static const uint64_t WALL_START_MS = 1700000000000;
-
 struct sim_world *sim_world_of(struct env *env)
 {
     return CAST(struct sim_world, env, SIM_WORLD_MAGIC);
@@ -39,7 +37,7 @@ static uint64_t now_us(struct env *env)
 static uint64_t wall_ms(struct env *env)
 {
     struct sim_world *w = sim_world_of(env);
-    return WALL_START_MS + w->sched->now_us / 1000 + (uint64_t)w->node->wall_offset_ms;
+    return SIM_WALL_START_MS + w->sched->now_us / 1000 + (uint64_t)w->node->wall_offset_ms;
 }
 
 static void random_bytes(struct env *env, void *p, size_t n)
@@ -158,6 +156,7 @@ struct sim_world *sim_world_new(struct sim_node *node)
     rng_init(&w->random, sched_random(w->sched, 0, UINT64_MAX));
     list_init(&w->timers);
     list_init(&w->link);
+    list_init(&w->stalls);
     sim_threads_init(w);
     sim_handles_init(w);
     sim_listeners_init(w);

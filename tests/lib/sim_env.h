@@ -7,6 +7,7 @@
 #include "base/object.h"
 #include "tests/lib/sched.h"
 #include "tests/lib/sim_disk.h"
+#include "tests/lib/sim_stall.h"
 #include "tests/lib/sim_thread.h"
 
 #define SIM_NODE_MAGIC  0x5eed0001u
@@ -22,7 +23,10 @@ struct sim_node {
     struct sim_vfs *vfs;        /* NULL until it is asked for */
     unsigned wal_readers;       /* see sim_node_wal_readers() */
     struct sim_net *net;        /* the sim's */
-    struct sim_gate running;    /* closed while paused */
+    struct sim_gate running;    /* closed while STOPPED, and while UNBLOCK is pending */
+    bool stopped;               /* by sim_node_pause() */
+    struct event unblock;       /* the end of a call on the loop to a bad file */
+    struct sim_gate file_works; /* closed while a file hangs */
     struct sim_gate disk_works; /* closed while the disk is stuck */
     struct sim_world *world;    /* of the running process, or NULL */
     struct list dead;           /* worlds of former processes */
@@ -39,14 +43,17 @@ struct sim_world {
     struct sim_node *node;
     struct sched *sched;
     bool dead;
-    uint64_t clock_us;     /* what the monotonic clock showed */
-    uint64_t clock_set_us; /* when its rate was last set, in virtual time */
-    uint64_t spent_us;     /* what the running piece of work has waited for the disk so far */
+    uint64_t clock_us;       /* what the monotonic clock showed */
+    uint64_t clock_set_us;   /* when its rate was last set, in virtual time */
+    uint64_t spent_us;       /* what the running piece of work has waited for the disk so far */
+    struct sim_stall *stall; /* of the running piece of work; NULL on the loop */
     struct rng random;
-    struct list timers, files, writes, works, listeners, conns;
+    struct list timers, files, writes, works, listeners, conns, stalls;
     struct sim_thread threads[ENV_THREADS];
     struct list link; /* in node->dead */
 };
+
+#define SIM_WALL_START_MS UINT64_C(1700000000000)
 
 struct sim_world *sim_world_new(struct sim_node *node);
 /* The process vanishes. POWER_LOSS: writes in flight are torn, else each happens or not. */

@@ -27,7 +27,8 @@ struct sim_write {
     struct env_write *write;
     struct error *failed;
     bool landed;
-    struct list link; /* in world->writes */
+    struct sim_stall stall; /* until it lands */
+    struct list link;       /* in world->writes */
 };
 
 enum { DISK_MIN_US = 40, DISK_MAX_US = 400, CACHE_MAX_US = 10, HEAR_MAX_US = 40 };
@@ -61,13 +62,16 @@ static bool is_cached(const struct env_file *f)
     return (f->flags & (ENV_DURABLE | ENV_DIRECT)) == 0;
 }
 
-static int look_at(const struct env_file *f, struct error *e)
+/* Before each read, write and sync of a file. */
+static int call(const struct env_file *f, enum sim_verb verb, struct error *e)
 {
     struct sim_world *w = f->world;
-    if (w->dead || !is_cached(f)) {
-        return look(w, e);
+    if (w->dead) {
+        return gone(e);
     }
-    w->spent_us += sched_random(w->sched, 1, CACHE_MAX_US);
+    uint64_t us =
+        verb != SIM_SYNC && is_cached(f) ? sched_random(w->sched, 1, CACHE_MAX_US) : disk_time_us(w);
+    w->spent_us += us + sim_stall_call(w, w->stall, &(struct sim_file_call){f->path, verb, us});
     return 0;
 }
 
@@ -91,10 +95,10 @@ static int change(struct sim_world *w, struct error *e)
     return look(w, e);
 }
 
-static int change_in(const struct env_file *f, struct error *e)
+static int change_in(const struct env_file *f, enum sim_verb verb, struct error *e)
 {
     may_lose_power(f->world);
-    return look_at(f, e);
+    return call(f, verb, e);
 }
 
 static int with_path(int rc, struct env_file *f, struct error *e)
@@ -114,6 +118,7 @@ void sim_handles_init(struct sim_world *w)
 static void write_free(struct sim_write *sw)
 {
     sched_cancel(sw->world->sched, &sw->event);
+    sim_stall_end(&sw->stall);
     list_remove(&sw->link);
     free(sw->failed);
     free(sw);
@@ -215,7 +220,7 @@ int sim_handle_size(struct env_file *f, uint64_t *ret_size, struct error *e)
 
 int sim_handle_read(struct env_file *f, uint64_t offset, void *p, size_t n, size_t *ret_n, struct error *e)
 {
-    int rc = look_at(f, e);
+    int rc = call(f, SIM_READ, e);
     return rc != 0 ? rc
                    : with_path(sim_disk_read(f->world->node->disk, f->inode, offset, p, n, ret_n, e), f, e);
 }
@@ -230,7 +235,7 @@ int sim_handle_write(struct env_file *f, uint64_t offset, const void *p, size_t 
     if (!w->dead && (f->flags & ENV_DURABLE) && w->node->crash_in == 1) {
         sim_disk_tear(w->node->disk, f->inode, offset, p, n);
     }
-    int rc = change_in(f, e);
+    int rc = change_in(f, SIM_WRITE, e);
     if (rc == 0) {
         sched_fold(w->sched, crc32c(0, p, n));
         rc = with_path(
@@ -241,13 +246,13 @@ int sim_handle_write(struct env_file *f, uint64_t offset, const void *p, size_t 
 
 int sim_handle_sync(struct env_file *f, struct error *e)
 {
-    int rc = change(f->world, e);
+    int rc = change_in(f, SIM_SYNC, e);
     return rc != 0 ? rc : with_path(sim_disk_sync(f->world->node->disk, f->inode, e), f, e);
 }
 
 int sim_handle_truncate(struct env_file *f, uint64_t size, struct error *e)
 {
-    int rc = change_in(f, e);
+    int rc = change_in(f, SIM_WRITE, e);
     return rc != 0 ? rc : with_path(sim_disk_truncate(f->world->node->disk, f->inode, size, e), f, e);
 }
 
@@ -344,6 +349,7 @@ static void on_land(struct event *ev)
         *sw->failed = e;
     }
     sw->landed = true;
+    sim_stall_end(&sw->stall);
     event_init(&sw->event, EVENT_WRITTEN, w->node->id, &w->node->running, on_written);
     sched_after(w->sched, &sw->event, sched_random(w->sched, 0, HEAR_MAX_US));
 }
@@ -369,5 +375,9 @@ void sim_handle_submit_write(struct env *env, struct env_write *write)
         sim_node_crash(w->node);
         return;
     }
-    sched_after(w->sched, &sw->event, disk_time_us(w));
+    uint64_t us = disk_time_us(w);
+    sim_stall_begin(w, &sw->stall, &sw->event);
+    us += sim_stall_call(w, &sw->stall, &(struct sim_file_call){f->path, SIM_WRITE, us});
+    sw->event.gate = sw->stall.hangs ? &w->node->file_works : sw->event.gate;
+    sched_after(w->sched, &sw->event, us);
 }

@@ -88,6 +88,27 @@ void sim_net_slow(struct sim_net *net, const struct sim_node *from, const struct
     net->slow_us[from->id][to->id] = extra_us;
 }
 
+void sim_net_silence(struct sim_net *net, const struct sim_node *from, const struct sim_node *to,
+                     bool replies)
+{
+    LIST_EACH (&net->wires, l) {
+        struct wire *wire = CONTAINER_OF(l, struct wire, link);
+        if (wire->node[0] == from && wire->node[1] == to) {
+            wire->pipe[replies].silent = true;
+        }
+    }
+}
+
+static bool carries(const struct sim_net *net, unsigned from, unsigned to)
+{
+    return ((net->cut_to[from] | net->clog_to[from]) >> to & 1) == 0 && net->slow_us[from][to] == 0;
+}
+
+bool sim_net_is_clear(const struct sim_net *net, const struct sim_node *a, const struct sim_node *b)
+{
+    return carries(net, a->id, b->id) && carries(net, b->id, a->id);
+}
+
 void sim_net_heal(struct sim_net *net)
 {
     memset(net->cut_to, 0, sizeof net->cut_to);

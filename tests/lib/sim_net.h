@@ -61,6 +61,13 @@ void sim_net_clog(struct sim_net *net, const struct sim_node *from, const struct
 /* Every unit from FROM to TO takes EXTRA_US longer; 0 ends it. Units under way stay as they are. */
 void sim_net_slow(struct sim_net *net, const struct sim_node *from, const struct sim_node *to,
                   uint64_t extra_us);
+/* Of the open connections that FROM has dialled to TO, one direction is silent for ever: what FROM sends, or
+ * with REPLIES what it should get. The sender notices nothing, as behind a proxy, and new connections work.
+ */
+void sim_net_silence(struct sim_net *net, const struct sim_node *from, const struct sim_node *to,
+                     bool replies);
+/* True if neither direction between A and B is cut, clogged or slow. */
+bool sim_net_is_clear(const struct sim_net *net, const struct sim_node *a, const struct sim_node *b);
 /* Undoes every cut and every clog; slow links stay slow. */
 void sim_net_heal(struct sim_net *net);
 /* Replaces the faults; units under way stay as they are. */

@@ -9,6 +9,7 @@ struct sim_work {
     struct event event;
     struct sim_world *world;
     struct env_work *work;
+    struct sim_stall stall; /* from RUN to FINISH */
     struct list waiting;
     struct list link; /* in world->works */
 };
@@ -36,6 +37,7 @@ static void start_next(struct sim_thread *thread)
 static void work_free(struct sim_work *sw)
 {
     sched_cancel(sw->world->sched, &sw->event);
+    sim_stall_end(&sw->stall);
     list_remove(&sw->waiting);
     list_remove(&sw->link);
     free(sw);
@@ -56,6 +58,7 @@ static void on_finish(struct event *ev)
     struct sim_world *w = sw->world;
     struct sim_thread *thread = &w->threads[sw->work->thread];
     uint64_t at_us = w->sched->now_us + sched_random(w->sched, WAKE_MIN_US, WAKE_MAX_US);
+    sim_stall_end(&sw->stall);
     if (sw->work->thread != ENV_READER) {
         at_us = at_us > thread->last_done_us ? at_us : thread->last_done_us;
         thread->last_done_us = at_us;
@@ -70,13 +73,17 @@ static void on_run(struct event *ev)
     struct sim_work *sw = CONTAINER_OF(ev, struct sim_work, event);
     struct sim_world *w = sw->world;
     w->spent_us = 0;
+    w->stall = &sw->stall;
+    sim_stall_begin(w, &sw->stall, &sw->event);
     sw->work->run(sw->work);
+    w->stall = NULL;
     if (w->dead) {
         return;
     }
     bool cached = sw->work->thread == ENV_READER && sim_disk_faults(w->node->disk).readers_cached;
-    event_init(&sw->event, EVENT_FINISH, w->node->id,
-               w->spent_us > 0 && !cached ? &w->node->disk_works : NULL, on_finish);
+    struct sim_gate *gate = w->spent_us > 0 && !cached ? &w->node->disk_works : NULL;
+    event_init(&sw->event, EVENT_FINISH, w->node->id, sw->stall.hangs ? &w->node->file_works : gate,
+               on_finish);
     sched_after(w->sched, &sw->event, w->spent_us + sched_random(w->sched, 0, RUN_MAX_US));
 }
 

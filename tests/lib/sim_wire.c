@@ -253,7 +253,7 @@ void wire_send(struct wire *wire, unsigned side, enum unit_kind kind, uint8_t *b
     bool spared = kind != UNIT_DATA || p->sent++ < SIM_NET_SPARED;
     net->counters.units += kind == UNIT_DATA;
     net->counters.bytes += n;
-    if (!spared && sched_chance(net->sched, net->faults.drop)) {
+    if (p->silent || (!spared && sched_chance(net->sched, net->faults.drop))) {
         net->counters.dropped++;
         unit_free(unit);
         return;

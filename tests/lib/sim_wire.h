@@ -36,6 +36,7 @@ struct pipe {
     struct event arrive;     /* of the first of them; not pending while stalled */
     struct event patience;   /* pending while something is not acknowledged */
     bool stalled;            /* the first unit cannot get through */
+    bool silent;             /* see sim_net_silence() */
     uint64_t last_us;        /* no unit in order arrives before it */
     uint64_t sent;           /* data units so far */
     size_t in_flight;        /* bytes that were sent and not read */

@@ -242,6 +242,46 @@ TEST_CASE(a_stuck_disk_completes_nothing_until_it_is_free_again)
     sim_free(m.sim);
 }
 
+TEST_CASE(a_file_that_hangs_holds_up_only_the_work_that_uses_it_and_is_measured)
+{
+    struct machine m;
+    struct sync_work wal = {.work = {.run = run_sync, .done = sync_done, .thread = ENV_APPLY}, .machine = &m};
+    machine_start(&m, 1, 0);
+    struct machine other = m;
+    struct sync_work good = {.work = {.run = run_sync, .done = sync_done, .thread = ENV_WORKER},
+                             .machine = &other};
+    assert_int_equal(env_make_dir(m.env, "/node", NULL), 0);
+    assert_int_equal(env_open(m.env, "/node/db.sqlite-wal", ENV_CREATE | ENV_WRITE, &m.file, NULL), 0);
+
+    set_faults(&m, (struct sim_disk_faults){.file = "*-wal", .file_us = SIM_DISK_HANGS});
+    env_run(m.env, &wal.work);
+    env_run(m.env, &good.work);
+    sim_run_until(m.sim, 60 * SECOND);
+    assert_true(good.done && !wal.done);
+    assert_in_range(sim_node_disk_wait(m.node).late_us, 59 * SECOND, 60 * SECOND);
+    assert_string_equal(sim_node_disk_wait(m.node).file, "db.sqlite-wal");
+
+    set_faults(&m, (struct sim_disk_faults){0});
+    sim_run_until(m.sim, 61 * SECOND);
+    assert_int_equal(wal.done, 1);
+    assert_int_equal(sim_node_disk_wait(m.node).late_us, 0);
+    sim_free(m.sim);
+}
+
+TEST_CASE(a_slow_file_stops_the_loop_that_uses_it)
+{
+    struct machine m;
+    machine_start(&m, 1, 0);
+
+    set_faults(&m, (struct sim_disk_faults){.file = "/f", .file_us = SECOND});
+    assert_int_equal(env_sync(m.env, m.file, NULL), 0);
+    sim_run_until(m.sim, SECOND - 1);
+    assert_true(sim_node_paused(m.node));
+    sim_run_until(m.sim, SECOND);
+    assert_false(sim_node_paused(m.node));
+    sim_free(m.sim);
+}
+
 TEST_CASE(a_slow_disk_takes_longer)
 {
     struct machine m;

@@ -33,6 +33,20 @@ TEST_CASE(what_is_sent_into_a_clog_waits_as_long_as_it_lasts_and_arrives_in_orde
     }
 }
 
+TEST_CASE(a_silent_connection_loses_one_direction_and_neither_end_notices)
+{
+    struct pair *p = pair_connected(1);
+
+    sim_net_silence(sim_network(p->sim), p->node[0], p->node[1], false);
+    send_number(&p->client, 0);
+    send_number(&p->server, 0);
+    run_for(p, 600 * (uint64_t)SECOND);
+
+    assert_heard_in_order(&p->client, 1);
+    assert_int_equal(p->server.n_heard + p->client.closed + p->server.closed, 0);
+    pair_free(p);
+}
+
 TEST_CASE(a_clog_of_one_direction_lets_the_other_pass_until_the_window_is_full)
 {
     struct pair *p = pair_connected(1);
