@@ -1093,6 +1093,7 @@ static int open_api(struct quorate *node, struct error *e)
         .request_timeout_ms = node_request_timeout_ms(node),
         .command_max = (uint64_t)options_number(&node->options, OPTION_request_max),
         .body_max = (uint64_t)settings_body_max(&node->options),
+        .piece_bytes = (uint64_t)options_number(&node->options, OPTION_split_bytes) / 2,
         .allow_origin = options_text(&node->options, OPTION_http_allow_origin),
         .encrypts = encryption_is_used(node->encryption),
         .accounts = node->accounts,

@@ -63,6 +63,11 @@ struct replica_config {
     uint64_t log_keep_bytes; /* log kept for a lagging member, before it needs a snapshot; 0: no limit */
     bool verify_installs;    /* true if an installed snapshot is read completely before it is served */
     uint64_t snapshot_rate;  /* limit of snapshot bytes sent per second; 0: no limit */
+    /* Sizes that do not change what an entry does, so members may differ. 0 selects the default. */
+    uint64_t sqlite_cache_bytes, checkpoint_bytes, concurrent_bytes; /* as in struct store_config */
+    uint64_t split_bytes;    /* a larger write is sent in parts; at most REQUESTS_WHOLE_MAX */
+    uint64_t append_bytes;   /* as in struct consensus_config */
+    uint64_t catch_up_bytes; /* log kept for a connected member, if the database is smaller */
     /* Writes are refused if less disk space is free. 0 selects two segments plus 32 MB for the database. */
     uint64_t space_min_bytes;
     /* Logs one line for the operator: `event key=value ...`. */

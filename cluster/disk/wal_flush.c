@@ -4,8 +4,19 @@
 
 #include "base/object.h"
 
-/* Counts only the pages. The file is larger by the headers of their frames. */
-enum { LARGE_BYTES = WAL_FLUSH_KEPT_BYTES / 100 * 99 };
+void wal_flush_init(struct wal_flush *f, struct context *context, uint64_t checkpoint_bytes)
+{
+    uint64_t capped =
+        checkpoint_bytes < STORE_CHECKPOINT_DEFAULT ? checkpoint_bytes : STORE_CHECKPOINT_DEFAULT;
+    uint64_t kept = WAL_FLUSH_KEPT_BYTES * checkpoint_bytes / STORE_CHECKPOINT_DEFAULT;
+
+    *f = (struct wal_flush){.context = context,
+                            .bytes = WAL_FLUSH_BYTES * capped / STORE_CHECKPOINT_DEFAULT,
+                            .small_bytes = WAL_FLUSH_SMALL_BYTES * capped / STORE_CHECKPOINT_DEFAULT,
+                            .kept_bytes = kept,
+                            .large_bytes = kept / 100 * 99};
+    assert(f->bytes > 0);
+}
 
 static void sync_on_thread(struct env_work *work)
 {
@@ -20,7 +31,7 @@ static void trim_on_thread(struct env_work *work)
     struct wal_flush *f = CONTAINER_OF(work, struct wal_flush, work);
 
     f->error.code = Q_OK;
-    store_trim_wal(f->context->store, WAL_FLUSH_KEPT_BYTES, &f->error);
+    store_trim_wal(f->context->store, f->kept_bytes, &f->error);
 }
 
 static void on_done(struct env_work *work)
@@ -50,7 +61,7 @@ void wal_flush_poll(struct wal_flush *f, uint64_t applied)
         f->synced = 0;
         f->synced_index = applied;
     }
-    bool large = wal >= LARGE_BYTES;
+    bool large = wal >= f->large_bytes;
     if (f->was_large && !large && wal > 0 && !f->running) {
         f->was_large = false;
         wal_flush_start(f, trim_on_thread);
@@ -58,7 +69,7 @@ void wal_flush_poll(struct wal_flush *f, uint64_t applied)
     f->was_large = f->was_large || large;
     uint64_t grown = wal - f->synced;
     bool small = grown / WAL_FLUSH_ENTRY_BYTES < applied - f->synced_index;
-    if (f->running || grown < (small ? WAL_FLUSH_SMALL_BYTES : WAL_FLUSH_BYTES)) {
+    if (f->running || grown < (small ? f->small_bytes : f->bytes)) {
         return;
     }
     f->synced = wal;

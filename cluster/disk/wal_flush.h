@@ -15,6 +15,7 @@
 #include "cluster/context/context.h"
 #include "storage/engine/store.h"
 
+/* The sizes for STORE_CHECKPOINT_DEFAULT. */
 enum {
     WAL_FLUSH_BYTES = 256 * 1024,             /* the growth that starts a sync */
     WAL_FLUSH_ENTRY_BYTES = 32 * 1024,        /* entries that add less to the WAL, on average, are small */
@@ -22,10 +23,12 @@ enum {
     WAL_FLUSH_KEPT_BYTES = 64 * 1024 * 1024,
 };
 
-/* The owner provides the memory and sets the context; the rest starts zeroed. No sync is in progress when the
+/* The owner provides the memory; the fields are private. No sync is in progress when the
  * memory is freed, because a checkpoint that was started later on the same thread has ended by then. */
 struct wal_flush {
     struct context *context;
+    uint64_t bytes, small_bytes, kept_bytes; /* the sizes above, for the configured checkpoints */
+    uint64_t large_bytes;                    /* KEPT_BYTES without the headers of the frames */
 
     struct env_work work;
     bool running;
@@ -35,6 +38,9 @@ struct wal_flush {
     struct error error;
 };
 
+/* CHECKPOINT_BYTES is the growth of the WAL between two checkpoints. The kept size is in proportion to it. So
+ * is the growth between two syncs, up to its default. */
+void wal_flush_init(struct wal_flush *f, struct context *context, uint64_t checkpoint_bytes);
 /* Call after entry APPLIED was applied. Starts a sync if one is due. */
 void wal_flush_poll(struct wal_flush *f, uint64_t applied);
 

@@ -14,8 +14,7 @@
 #include "raft_glue/log/meta.h"
 
 enum {
-    BACKLOG_MAX = 64,             /* commands wait while more committed entries are not applied */
-    WAL_BYTES = 48 * 1024 * 1024, /* a checkpoint copies a page once, however often it was written */
+    BACKLOG_MAX = 64, /* commands wait while more committed entries are not applied */
     VOTERS_DEFAULT = 3,
 };
 
@@ -150,6 +149,9 @@ static int copy_config(struct replica *r, const struct replica_config *config, s
 {
     r->config = *config;
     r->config.voters = config->voters != 0 ? config->voters : VOTERS_DEFAULT;
+    r->config.checkpoint_bytes =
+        config->checkpoint_bytes != 0 ? config->checkpoint_bytes : STORE_CHECKPOINT_DEFAULT;
+    r->config.split_bytes = config->split_bytes != 0 ? config->split_bytes : REQUESTS_WHOLE_MAX;
     TRY(copy_first_list(r, config, e));
     r->secrets = *config->secrets;
     if (r->secrets.secret[0].len > PEERS_SECRET_MAX) {
@@ -411,6 +413,9 @@ static int open_store(struct replica *r, struct error *e)
         .extensions = r->config.extensions,
         .keys_by_client = r->config.keys_by_client && r->config.joined == NULL,
         .instructions_max = r->config.instructions_max,
+        .cache_bytes = r->config.sqlite_cache_bytes,
+        .checkpoint_bytes = r->config.checkpoint_bytes,
+        .concurrent_bytes = r->config.concurrent_bytes,
         .doubted = had_bad_page(r),
         .has_peers = members_count(r->context.members) > 1,
         .first_release = r->config.first_release,
@@ -489,6 +494,7 @@ static int open_consensus(struct replica *r, struct error *e)
         .heartbeat_ms = r->config.heartbeat_ms,
         .segment_bytes = r->config.segment_bytes,
         .cache_bytes = r->config.cache_bytes,
+        .append_bytes = r->config.append_bytes,
         .swap = installer_finish,
         .applied = open_database,
         .send = replica_on_consensus_send,
@@ -574,7 +580,8 @@ static uint64_t keep_for_connected(void *ctx, uint64_t *ret_bytes)
             floor = match;
         }
     }
-    uint64_t most = database > CATCH_UP_BYTES ? database : CATCH_UP_BYTES;
+    uint64_t least = r->config.catch_up_bytes != 0 ? r->config.catch_up_bytes : CATCH_UP_BYTES;
+    uint64_t most = database > least ? database : least;
     uint64_t room =
         r->space.free / CATCH_UP_DISK_PARTS + consensus_log_bytes(c->consensus) / CATCH_UP_DISK_PARTS;
     *ret_bytes = most < room ? most : room;
@@ -638,7 +645,7 @@ static void configure_modules(struct replica *r)
     r->compactor = (struct compactor){
         .context = &r->context,
         .log_bytes = r->config.compact_bytes,
-        .wal_bytes = WAL_BYTES,
+        .wal_bytes = r->config.checkpoint_bytes,
         .keep_bytes = r->config.log_keep_bytes > 0 ? r->config.log_keep_bytes : UINT64_MAX,
         .limit = keep_limit,
         .last = keep_last,
@@ -677,7 +684,7 @@ static int open_modules(struct replica *r, struct error *e)
     forwarded_serve(&r->context);
     peer_call_serve(r);
     repair_init(&r->repair);
-    r->wal_flush = (struct wal_flush){.context = &r->context};
+    wal_flush_init(&r->wal_flush, &r->context, r->config.checkpoint_bytes);
     return open_snapshots(r, e);
 }
 

@@ -220,6 +220,7 @@ int large_send(struct list *larges, const struct request_sender *by, struct repl
     struct large *l = calloc(1, sizeof *l);
     bool room = l != NULL;
 
+    part_bytes = part_bytes > whole->len / LOAD_PARTS_MAX ? part_bytes : whole->len / LOAD_PARTS_MAX + 1;
     part_bytes = part_bytes < LOAD_PART_BYTES ? part_bytes : LOAD_PART_BYTES;
     for (unsigned i = 0; i < LARGE_WINDOW && room; i++) {
         l->slot[i].owner = l;

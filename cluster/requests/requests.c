@@ -666,18 +666,28 @@ static void on_parts_done(struct replica_request *q, const struct replica_answer
     end_write(q, &answer->error, answer->result, answer->len, answer->index, answer->served_by);
 }
 
-/* The maximum size of one command in a log entry. */
-static size_t whole_max(const struct requests *rs)
+/* The maximum size of one command in a log entry, if that is below LIMIT. */
+static size_t whole_max(const struct requests *rs, size_t limit)
 {
     size_t max = consensus_entry_max(rs->context->consensus) - BATCH_HEADER_BYTES - 4;
 
-    return max < REQUESTS_WHOLE_MAX ? max : REQUESTS_WHOLE_MAX;
+    return max < limit ? max : limit;
+}
+
+static size_t part_bytes(const struct requests *rs)
+{
+    return whole_max(rs, rs->context->config->split_bytes) / 2;
 }
 
 bool requests_need_parts(const struct requests *rs, const struct command *command, size_t len)
 {
+    /* A dry run has no parts, and other commands are small. */
+    bool has_parts =
+        (command_is_sql(command->op) || command->op == COMMAND_KV_PUT) && (command->flags & COMMAND_DRY) == 0;
+    size_t limit = has_parts ? rs->context->config->split_bytes : REQUESTS_WHOLE_MAX;
+
     return command->op != COMMAND_LOAD &&
-           (len > whole_max(rs) || command->statements > COMMAND_STATEMENTS_ENTRY_MAX);
+           (len > whole_max(rs, limit) || command->statements > COMMAND_STATEMENTS_ENTRY_MAX);
 }
 
 static bool is_large(const struct replica_request *q)
@@ -689,7 +699,7 @@ int requests_send_in_parts(struct requests *rs, struct replica_request *whole,
                            void (*done)(struct replica_request *, const struct replica_answer *),
                            struct error *e)
 {
-    return large_send(&rs->large, &rs->sender, whole, whole_max(rs) / 2, done, e);
+    return large_send(&rs->large, &rs->sender, whole, part_bytes(rs), done, e);
 }
 
 /* True if a value or statement exceeds the database's limit. Without this check, every node would store the
@@ -723,8 +733,7 @@ static void send_split(struct replica_request *q)
     struct error e;
 
     q->phase = REQUEST_IN_PARTS;
-    if (split_send(&q->owner->splits, &q->owner->sender, q, whole_max(q->owner) / 2, on_parts_done, &e) !=
-        0) {
+    if (split_send(&q->owner->splits, &q->owner->sender, q, part_bytes(q->owner), on_parts_done, &e) != 0) {
         finish_error(q, &e);
     }
 }

@@ -29,7 +29,8 @@ enum { REQUESTS_WITHDRAW_MS = 100 };
 enum { REQUESTS_EARLY_MS = 2 };
 /* A follower that lags for BEHIND_MS sends its reads to the leader. After FAR_BEHIND_MS it is not ready. */
 enum { REQUESTS_BEHIND_MS = 1000, REQUESTS_FAR_BEHIND_MS = 5000 };
-/* A command that is larger than REQUESTS_WHOLE_MAX, or than a log entry, is sent in parts. */
+/* A command that is larger than a log entry, or than split_bytes of the configuration, is sent in parts.
+ * REQUESTS_WHOLE_MAX is the default and the maximum of that size. */
 enum { REQUESTS_WHOLE_MAX = 8 * 1024 * 1024, REQUESTS_COUNTERS = 13 };
 
 /* The owner provides the memory and sets the first part; the rest starts zeroed. */

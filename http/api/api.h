@@ -35,6 +35,7 @@ struct api_config {
     uint64_t command_max;        /* bytes of one request's body; 0: API_COMMAND_MAX */
     uint64_t body_max;           /* bytes of one body that waits in memory; 0: API_BODY_MAX */
     uint64_t reply_max;          /* bytes of one answer's body in memory; 0: API_REPLY_MAX */
+    uint64_t piece_bytes;        /* of a load; 0 or more than LOAD_API_PIECE_BYTES selects that size */
     /* A line for the operator's log. NULL: nobody hears. */
     void (*log)(void *ctx, const char *line);
     /* Adds what only the owner knows to "quorate" in /status, as keys with values. NULL: nothing. */

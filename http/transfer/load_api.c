@@ -331,13 +331,22 @@ static int open_file(void *x, struct error *e)
     return load_source_open(r->spool->path, r->x.api->config.vfs, &r->stopped, &r->source, e);
 }
 
+/* A script has at most LOAD_PARTS_MAX pieces, so a large one gets larger pieces than are configured. */
+static size_t piece_bytes(const struct load *r)
+{
+    uint64_t bytes = r->x.api->config.piece_bytes, least = r->spool->bytes / (LOAD_PARTS_MAX / 2);
+
+    bytes = bytes == 0 || bytes > least ? bytes : least;
+    return bytes == 0 || bytes > LOAD_API_PIECE_BYTES ? LOAD_API_PIECE_BYTES : bytes;
+}
+
 static int read_source(void *x, struct error *e)
 {
     struct load *r = x;
     struct cursor piece = {.p = NULL};
 
     if (r->kind != KIND_SCRIPT) {
-        return load_source_read(r->source, LOAD_API_PIECE_BYTES, &r->stream, &r->read_all, e);
+        return load_source_read(r->source, piece_bytes(r), &r->stream, &r->read_all, e);
     }
     TRY(script_reader_next(&r->reader, &piece, e));
     r->read_all = cursor_left(&piece) == 0;
@@ -386,10 +395,10 @@ static void source_used(void *x, const struct error *failed)
 static void send_pieces(struct load *r)
 {
     for (unsigned i = 0; i < LOAD_API_WINDOW && r->at < r->stream.len && r->failed.code == Q_OK; i++) {
-        size_t left = r->stream.len - r->at, n = left < LOAD_API_PIECE_BYTES ? left : LOAD_API_PIECE_BYTES;
+        size_t left = r->stream.len - r->at, n = left < piece_bytes(r) ? left : piece_bytes(r);
 
         /* A short piece waits for what follows it. */
-        if (!r->slot[i].busy && (n == LOAD_API_PIECE_BYTES || r->read_all)) {
+        if (!r->slot[i].busy && (n == piece_bytes(r) || r->read_all)) {
             r->pieces++;
             r->bytes += n;
             put_command(&r->slot[i], steps[r->kind].piece, r->pieces, r->stream.data + r->at, n);
@@ -404,7 +413,7 @@ static void go_on_with_pieces(struct load *r)
         return; /* the stream is the thread's */
     }
     send_pieces(r);
-    if (!r->read_all && r->stream.len - r->at < LOAD_API_PIECE_BYTES) {
+    if (!r->read_all && r->stream.len - r->at < piece_bytes(r)) {
         if (r->at > 0) {
             memmove(r->stream.data, r->stream.data + r->at, r->stream.len - r->at);
         }

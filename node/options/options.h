@@ -167,6 +167,14 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
       "log entries that are kept in memory", "Raise it if `quorate_log_cold_reads_total` grows fast.")       \
     X(compact_bytes, "compact-bytes", OPTION_SIZE, "32M", 65536, INT64_C(1) << 40,                           \
       "bytes of new log after which the log is compacted", "")                                               \
+    X(checkpoint_bytes, "checkpoint-bytes", OPTION_SIZE, "48M", 16384, INT64_C(1) << 30,                     \
+      "bytes of new WAL after which it is copied into the database file",                                    \
+      "A lower value keeps the WAL smaller, and makes writes slower.")                                       \
+    X(sqlite_cache_bytes, "sqlite-cache-bytes", OPTION_SIZE, "32000K", 16384, INT64_C(1) << 30,              \
+      "SQLite's page cache for writes; each reader and open transaction has a quarter of it",                \
+      "Lower it on a machine with little memory.")                                                           \
+    X(split_bytes, "split-bytes", OPTION_SIZE, "8M", 256, 8 << 20,                                           \
+      "a larger write goes into the log in parts; the pieces of a load have at most half this size", "")     \
     X(log_keep_bytes, "log-keep-bytes", OPTION_SIZE, "256M", 0, INT64_C(1) << 40,                            \
       "log kept for members that are away; beyond that they get a snapshot; 0: no limit",                    \
       "Raise it if members of a large database are away for long.")                                          \

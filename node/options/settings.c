@@ -388,6 +388,9 @@ static int make(const struct options *o, struct settings *s, struct error *e)
     s->replica.segment_bytes = (uint64_t)options_number(o, OPTION_segment_bytes);
     s->replica.cache_bytes = (uint64_t)options_number(o, OPTION_cache_bytes);
     s->replica.compact_bytes = (uint64_t)options_number(o, OPTION_compact_bytes);
+    s->replica.checkpoint_bytes = (uint64_t)options_number(o, OPTION_checkpoint_bytes);
+    s->replica.sqlite_cache_bytes = (uint64_t)options_number(o, OPTION_sqlite_cache_bytes);
+    s->replica.split_bytes = (uint64_t)options_number(o, OPTION_split_bytes);
     s->replica.log_keep_bytes = (uint64_t)options_number(o, OPTION_log_keep_bytes);
     s->replica.verify_installs = options_number(o, OPTION_verify_installs) != 0;
     s->replica.snapshot_rate = (uint64_t)options_number(o, OPTION_snapshot_rate);

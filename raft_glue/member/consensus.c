@@ -411,13 +411,15 @@ static int create_driver(struct consensus *c, struct raft_snapshot_metadata *met
         .election_ms = c->config.election_ms,
         .heartbeat_ms = c->config.heartbeat_ms,
         .inflight_max = INFLIGHT_MAX,
-        .message_bytes = CONSENSUS_APPEND_BYTES,
+        .message_bytes =
+            c->config.append_bytes != 0 ? (uint32_t)c->config.append_bytes : CONSENSUS_APPEND_BYTES,
         .state = {.log = c->files.log, .term = state->term, .vote = state->vote, .applied = c->applied},
         .now_ms = env_now_ms(c->config.env),
         .guards = GUARD_ALL,
     };
     char address[32];
 
+    assert(config.message_bytes <= CONSENSUS_APPEND_BYTES);
     snprintf(address, sizeof address, "%" PRIu64, c->config.id);
     config.address = address;
     env_random(c->config.env, &config.seed, sizeof config.seed);

@@ -55,6 +55,7 @@ struct consensus_config {
     uint64_t bootstrap_ms;
     unsigned election_ms, heartbeat_ms;
     uint64_t segment_bytes, cache_bytes;
+    uint64_t append_bytes; /* payload after which an AppendEntries ends; at most 1 MiB, which 0 selects */
     /* Called inside consensus_open(), before APPLIED, if a crash has interrupted the install of SNAPSHOT
      * (index and term). Replaces the database with the staged one. It may be called again for the same
      * snapshot. NULL: snapshots are not used. */

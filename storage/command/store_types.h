@@ -24,6 +24,13 @@ typedef bool (*keyed_hash)(void *ctx, const void *p, size_t n, uint8_t ret_hash[
  * generated must reach its client, also through another node. */
 enum { STORE_CALL_RESULT_MAX = 23 * 1024 * 1024 };
 
+/* Bytes. */
+enum {
+    STORE_CHECKPOINT_DEFAULT =
+        48 * 1024 * 1024, /* a checkpoint copies a page once, however often it was written */
+    STORE_CONCURRENT_DEFAULT = 4 * 1024 * 1024,
+};
+
 /* The settings that affect results (result_max, foreign_keys, instructions_max) must be the same on every
  * member. Strings are copied. */
 struct store_config {
@@ -37,6 +44,11 @@ struct store_config {
     const char
         *extensions; /* files for sqlite3_load_extension(), with commas between them; kept. May be NULL */
     uint64_t instructions_max; /* of one command (budget.h), from STORE_INSTRUCTIONS_MIN; 0 for the default */
+    /* For these three, 0 selects the default. */
+    uint64_t cache_bytes; /* as in struct connection_place */
+    uint64_t
+        checkpoint_bytes; /* growth of the WAL between two checkpoints; the size of their steps follows */
+    uint64_t concurrent_bytes; /* memory of a concurrent transaction; the limits of all together follow */
     bool doubted;   /* the database was found bad before: read all of it, and open it only if it is sound */
     bool has_peers; /* other nodes can replace the database, so a page in doubt counts as damaged */
     bool first_release; /* refuse entries of any but COMMAND_VERSION_0, as the first release does: for tests

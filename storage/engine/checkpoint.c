@@ -14,6 +14,7 @@ enum {
     SETTLE_FRAMES = 15, /* SQLite's VFS writes at most 128 KiB - 1 at once; more is a "full disk" */
     SETTLE_BYTES = SETTLE_FRAMES * (WAL_FRAME_HEADER_BYTES + PAGE_BYTES),
     TRIM_BYTES = 2 * 1024 * 1024, /* a file system frees them in about a millisecond */
+    TRIM_SHARE = 32,              /* a step is at most this share of the bytes that are kept, plus a page */
 };
 
 struct checkpoint {
@@ -120,12 +121,14 @@ int checkpoint_trim_wal(struct checkpoint *c, uint64_t keep_bytes, uint64_t wal_
     sqlite3_file *wal = file_of(c, SQLITE_FCNTL_JOURNAL_POINTER);
     uint64_t used = WAL_HEADER_BYTES + wal_pages * (WAL_FRAME_HEADER_BYTES + PAGE_BYTES);
     sqlite3_int64 size = 0, least = (sqlite3_int64)(used > keep_bytes ? used : keep_bytes);
+    sqlite3_int64 step = (sqlite3_int64)(keep_bytes / TRIM_SHARE) + PAGE_BYTES;
     int rc = wal != NULL ? wal->pMethods->xFileSize(wal, &size) : SQLITE_OK;
 
     assert(wal_pages > 0);
-    *ret_more = size - TRIM_BYTES > least;
+    step = step < TRIM_BYTES ? step : TRIM_BYTES;
+    *ret_more = size - step > least;
     if (rc == SQLITE_OK && size > least) {
-        rc = wal->pMethods->xTruncate(wal, *ret_more ? size - TRIM_BYTES : least);
+        rc = wal->pMethods->xTruncate(wal, *ret_more ? size - step : least);
     }
     return rc == SQLITE_OK ? 0 : sql_error(c->db, rc, "shortening the WAL", e);
 }

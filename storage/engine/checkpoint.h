@@ -43,7 +43,7 @@ void checkpoint_keep_wal(struct checkpoint *c);
 /* Syncs the WAL as far as it is written, and copies nothing. Errors: as store_checkpoint(). */
 int checkpoint_sync_wal(struct checkpoint *c, struct error *e);
 
-/* Truncates the WAL file by a few megabytes, but keeps KEEP_BYTES and the WAL_PAGES that are in use.
+/* Truncates the WAL file by at most 2 MiB, but keeps KEEP_BYTES and the WAL_PAGES that are in use.
  * WAL_PAGES must be above 0: recovery from a truncated old WAL would undo what a checkpoint has copied. The
  * writer is stopped during the call. *RET_MORE is true if more can be truncated. Errors: as
  * store_checkpoint(). */

@@ -4,7 +4,7 @@
 
 #include "storage/engine/private_pool.h"
 
-enum { COMMITS_MAX = 1024, BYTES_MAX = 32 * 1024 * 1024 };
+enum { COMMITS_MAX = 1024, BYTES_FACTOR = 8 /* its memory, in multiples of concurrent_bytes */ };
 
 struct head {
     struct private_lease lease;
@@ -54,10 +54,11 @@ enum open_transaction_check head_check(struct head *h, struct open_transaction *
                                        const struct rights *rights)
 {
     struct private_connection *c = h->lease.connection;
+    uint64_t bytes_max = BYTES_FACTOR * h->lease.pool->config->concurrent_bytes;
     struct error ignored;
 
     if (c == NULL ||
-        (h->commits > 0 && (h->commits == COMMITS_MAX || private_connection_memory(c) > BYTES_MAX))) {
+        (h->commits > 0 && (h->commits == COMMITS_MAX || private_connection_memory(c) > bytes_max))) {
         return CHECK_LATER;
     }
     enum open_transaction_check check = transaction_save(&c->transaction, &ignored) == 0

@@ -19,10 +19,8 @@ enum {
     CHEAP_NS = 20 * MS,        /* up to this cost, a trail is replayed for a checkpoint, a lock or the head */
     BRIEF_NS = 25 * MS,        /* time that a concurrent transaction may occupy the shared thread */
     LONG_READ_NS = 2 * MS,     /* the tables of a longer read are recorded, so that a replay can skip it */
-    CONCURRENT_BYTES_MAX = 4 * 1024 * 1024,  /* of its changed pages and its kept statements */
-    CONCURRENT_ALL_BYTES = 32 * 1024 * 1024, /* the same, shared by all that are open */
-    ANSWERS_BYTES_MAX = 8 * 1024 * 1024,     /* of a trail that has all answers */
-    ANSWERS_ALL_BYTES = 64 * 1024 * 1024,
+    ANSWERS_FACTOR = 2, /* the limit of a trail that has all answers, in multiples of concurrent_bytes() */
+    FULL_SHARES = 8,    /* all open transactions together get this multiple of the limit of one */
 };
 
 struct open_transaction {
@@ -318,10 +316,16 @@ static struct trail_item new_item(struct open_transaction *t, const struct step 
     };
 }
 
-/* Returns the share of ALL bytes that each open transaction may take, but at most MOST. */
-static uint64_t share_of(const struct open_transaction *t, uint64_t all, uint64_t most)
+/* The limit of the changed pages and kept statements of a concurrent transaction. */
+static uint64_t concurrent_bytes(const struct open_transaction *t)
 {
-    uint64_t share = all / (atomic_load(&t->lease.pool->leases) + 1);
+    return t->lease.pool->config->concurrent_bytes;
+}
+
+/* Returns the bytes that each open transaction may take: MOST, or less if many are open. */
+static uint64_t share_of(const struct open_transaction *t, uint64_t most)
+{
+    uint64_t share = FULL_SHARES * most / (atomic_load(&t->lease.pool->leases) + 1);
 
     return share < most ? share : most;
 }
@@ -341,7 +345,7 @@ static int add_to_trail(struct open_transaction *t, const struct trail_item *ite
         return 0;
     }
     int rv = trail_add(&t->trail, item, statement, e);
-    if (trail_memory(&t->trail) > share_of(t, ANSWERS_ALL_BYTES, ANSWERS_BYTES_MAX)) {
+    if (trail_memory(&t->trail) > share_of(t, ANSWERS_FACTOR * concurrent_bytes(t))) {
         t->trail.has_answers = false; /* it can now continue only while the base does not change */
     }
     return rv;
@@ -464,7 +468,7 @@ static bool needs_to_write(const struct outcome *outcome)
  * includes a transaction that has dropped its answers because they were too large. */
 static bool is_large(struct open_transaction *t, const struct step *next)
 {
-    uint64_t share = share_of(t, CONCURRENT_ALL_BYTES, CONCURRENT_BYTES_MAX);
+    uint64_t share = share_of(t, concurrent_bytes(t));
 
     share = share > PRIVATE_IDLE_BYTES ? share : PRIVATE_IDLE_BYTES;
     if (t->memory > share && t->lease.connection != NULL) {
@@ -626,7 +630,7 @@ static int roll_back_to(struct open_transaction *t, size_t depth, struct error *
 static bool fits_head(const struct open_transaction *t)
 {
     return t->trail.has_answers && t->base_covers && t->elapsed_ns <= CHEAP_NS &&
-           t->memory <= CONCURRENT_BYTES_MAX && t->trail.kept_bytes <= t->config.entry_bytes;
+           t->memory <= concurrent_bytes(t) && t->trail.kept_bytes <= t->config.entry_bytes;
 }
 
 /* A long trail is first replayed without the turn, so that a transaction with a conflict delays no other. */
@@ -810,8 +814,7 @@ enum open_transaction_end open_transaction_run(struct open_transaction *t, struc
         private_lease_give_up(&t->lease, true);
     }
     struct private_connection *c = t->lease.connection;
-    if (c != NULL && t->is_concurrent &&
-        private_connection_memory(c) > share_of(t, CONCURRENT_ALL_BYTES, CONCURRENT_BYTES_MAX)) {
+    if (c != NULL && t->is_concurrent && private_connection_memory(c) > share_of(t, concurrent_bytes(t))) {
         private_connection_shrink(c);
     }
     t->may_hold = c != NULL;
@@ -826,7 +829,7 @@ enum open_transaction_end open_transaction_run(struct open_transaction *t, struc
 static bool commits_at_once(struct open_transaction *t)
 {
     return command_version_has(t->config.command_version, ABILITY_CHECKED_COMMIT) && !t->has_violations &&
-           t->memory <= CONCURRENT_BYTES_MAX &&
+           t->memory <= concurrent_bytes(t) &&
            (t->is_concurrent ? fits_head(t) : !t->trail.has_answers && !has_lost_ids(t));
 }
 

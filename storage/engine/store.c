@@ -169,7 +169,8 @@ static int init_place(struct store *s, struct error *e)
 {
     TRY(temp_vfs_new(s->vfs, s->path, &s->temps, e));
     TRY(page_vfs_new(s->temps->name, &s->pages, e));
-    s->place = (struct connection_place){s->path, page_vfs_name(s->pages), PAGE_SUM_BYTES};
+    s->place =
+        (struct connection_place){s->path, page_vfs_name(s->pages), PAGE_SUM_BYTES, s->config.cache_bytes};
     return 0;
 }
 
@@ -184,6 +185,10 @@ static int new_store(const struct store_config *config, struct store **ret_store
     s->magic = STORE_MAGIC;
     s->config = *config;
     s->config.keys_by_client = false; /* until the database shows that it is new */
+    s->config.checkpoint_bytes =
+        config->checkpoint_bytes > 0 ? config->checkpoint_bytes : STORE_CHECKPOINT_DEFAULT;
+    s->config.concurrent_bytes =
+        config->concurrent_bytes > 0 ? config->concurrent_bytes : STORE_CONCURRENT_DEFAULT;
     s->why = "has no database yet";
     pthread_mutex_init(&s->position_lock, NULL);
     pthread_mutex_init(&s->caller_readers_lock, NULL);
@@ -1085,8 +1090,11 @@ bool store_touched(const struct store *s, const struct touched_tables *tables, u
 static int copy_most(struct store *s, bool force, bool *ret_exclusive, struct error *e)
 {
     struct store_position position;
-    uint64_t before = 0;
+    uint64_t before = 0, remainder = CHECKPOINT_REMAINDER_PAGES;
 
+    if (s->config.checkpoint_bytes < STORE_CHECKPOINT_DEFAULT) {
+        remainder = remainder * s->config.checkpoint_bytes / STORE_CHECKPOINT_DEFAULT;
+    }
     for (unsigned steps = 0;; steps++) {
         bool blocked = force ? !reads_stop_long(&s->reads, STOP_LONG_MS) : reads_any_long(&s->reads);
 
@@ -1094,8 +1102,8 @@ static int copy_most(struct store *s, bool force, bool *ret_exclusive, struct er
         gate_lock_exclusive(&s->writing);
         store_position(s, &position);
         uint64_t left = checkpoint_left(s->checkpoint, position.index, store_wal_bytes(s) / PAGE_BYTES);
-        bool last = left <= CHECKPOINT_REMAINDER_PAGES || (steps > 0 && (blocked || left >= before)) ||
-                    steps == CHECKPOINT_STEPS_MAX;
+        bool last =
+            left <= remainder || (steps > 0 && (blocked || left >= before)) || steps == CHECKPOINT_STEPS_MAX;
         *ret_exclusive = last && !blocked && (force || !reads_any_long(&s->reads)) &&
                          reads_pause(&s->reads, READS_PAUSED, STOP_SHORT_MS);
         if (!*ret_exclusive) {

@@ -1,6 +1,7 @@
 #include "storage/sqlite/connection.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -8,19 +9,20 @@
 #include "storage/sqlite/pristine.h"
 #include "storage/sqlite/statement.h"
 
-enum { PROGRESS_STEPS = 200 }; /* SQLite instructions between two calls of the progress handler */
+enum {
+    PROGRESS_STEPS = 200, /* SQLite instructions between two calls of the progress handler */
+    CACHE_KIB = 32000,
+};
 
 #define ALL_PAGES "PRAGMA max_page_count = 4294967294" /* the most that SQLite can number */
 
 /* Page size and encoding apply only to a new database. The page size must be the same on all nodes, because
  * nodes send pages to each other. */
 static const char write_settings[] = "PRAGMA page_size = 4096; PRAGMA encoding = 'UTF-8';"
-                                     "PRAGMA cell_size_check = ON; PRAGMA cache_size = -32000;"
-                                     "PRAGMA auto_vacuum = NONE; " ALL_PAGES;
-static const char read_settings[] =
-    "PRAGMA cell_size_check = ON; PRAGMA cache_size = -8000; PRAGMA query_only = ON";
+                                     "PRAGMA cell_size_check = ON; PRAGMA auto_vacuum = NONE; " ALL_PAGES;
+static const char read_settings[] = "PRAGMA cell_size_check = ON; PRAGMA query_only = ON";
 /* secure_delete is off, because overwriting freed pages would keep them in memory. */
-static const char private_settings[] = "PRAGMA cell_size_check = ON; PRAGMA cache_size = -8000;"
+static const char private_settings[] = "PRAGMA cell_size_check = ON;"
                                        "PRAGMA cache_spill = OFF; PRAGMA secure_delete = OFF;" ALL_PAGES;
 
 /* Automatic checkpoints are off, because each would stop the writer for its whole duration. */
@@ -81,6 +83,20 @@ static int configure(sqlite3 *db, const struct connection_place *place, enum con
     return 0;
 }
 
+static int set_cache(sqlite3 *db, const struct connection_place *place, enum connection_use use,
+                     struct error *e)
+{
+    static const unsigned divisors[] = {[CONNECTION_WRITE] = 1,
+                                        [CONNECTION_READ] = 4,
+                                        [CONNECTION_PRIVATE] = 4,
+                                        [CONNECTION_CHECKPOINT] = 16};
+    uint64_t kib = place->cache_bytes > 0 ? place->cache_bytes / 1024 : CACHE_KIB;
+    char sql[64];
+
+    snprintf(sql, sizeof sql, "PRAGMA cache_size = -%" PRIu64, kib / divisors[use]);
+    return statement_once(db, sql, e);
+}
+
 int connection_open_file(const char *path, const char *vfs, int flags, const char *what, sqlite3 **ret_db,
                          struct error *e)
 {
@@ -112,7 +128,7 @@ int connection_open(const struct connection_place *place, enum connection_use us
 
     TRY(connection_open_file(place->name, place->vfs, flags, place->name, &db, e));
     sqlite3_busy_timeout(db, CONNECTION_BUSY_MS);
-    if (configure(db, place, use, e)) {
+    if (configure(db, place, use, e) || set_cache(db, place, use, e)) {
         sqlite3_close(db);
         return (int)e->code;
     }

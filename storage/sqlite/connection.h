@@ -5,6 +5,7 @@
 #include <sqlite3.h>
 #include <stdatomic.h>
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "base/error.h"
 
@@ -13,6 +14,9 @@ struct connection_place {
     const char *name; /* path */
     const char *vfs;  /* of SQLite; NULL for its own */
     int reserved;     /* bytes at the end of each page of a new database */
+    /* SQLite's page cache of the writer, which spills further changed pages into the WAL. Other connections
+     * get a share of it. 0: 32,000 KiB. */
+    uint64_t cache_bytes;
 };
 
 enum connection_use {

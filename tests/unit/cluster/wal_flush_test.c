@@ -48,7 +48,7 @@ static int set_up(void **state)
     scene.node = sim_node_new(scene.sim, "n");
     scene.context =
         (struct context){.env = sim_node_boot(scene.node), .store = &scene.store, .fatal = on_failed};
-    scene.flush = (struct wal_flush){.context = &scene.context};
+    wal_flush_init(&scene.flush, &scene.context, STORE_CHECKPOINT_DEFAULT);
     return 0;
 }
 
