@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import TypeVar
 
+from draw.limits import LIMITS
 from script import Step
 
 T = TypeVar("T")
-OPTIONAL = ("at=", "kill=", "padded", "encrypted", "foreign_keys", "compacting", "backups=")
+OPTIONAL = ("at=", "kill=", "padded", "encrypted", "foreign_keys", "compacting", "backups=", *LIMITS)
 
 
 def fewest(items: list[T], fails: Callable[[list[T]], bool]) -> list[T]:

@@ -9,11 +9,12 @@ from collections.abc import Callable
 
 from script import Step
 
+from .limits import draw_limits
 from .sql import PLANTED, Sql
 
 FEATURES = ("case", "long_values", "without_rowid", "generated", "foreign_keys", "triggers", "fts5", "content", "rtree", "counters", "large",
             "transactions", "savepoints", "batches", "dry_runs", "repeats", "migrations", "follow", "imports", "jobs", "rules", "stores",
-            "backups", "losses", "encrypted", "clocks", "damage", "kills", "concurrent")
+            "backups", "losses", "encrypted", "clocks", "damage", "kills", "concurrent", "undone")
 # The earlier release has known faults with the others.
 OF_RELEASE = {"case", "long_values", "savepoints", "kills"}
 RELEASE = "4be7cd9"
@@ -29,6 +30,7 @@ class History(Sql):
         super().__init__(dice, {feature for feature in FEATURES if dice.random() < 0.5})
         self.steps: list[Step] = []
         self.moments = 0
+        self.limits = draw_limits(seed, self.features)
 
     def add(self, head: str, lines: list[str] | None = None) -> None:
         self.steps.append(Step(" ".join(head.split()), tuple(lines or ())))
@@ -69,6 +71,21 @@ class History(Sql):
         for name in self.tables:  # At a reset a reader reads the whole table. It must do so before the next writes.
             if self.uses("follow", 0.8):
                 self.add(f"catch_up {name}")
+
+    def undone(self) -> None:
+        """A write of many pages is undone. Other writes follow, and perhaps a checkpoint and the death of all nodes."""
+        if self.chance(0.25) and "transactions" in self.features:
+            self.add(f"send {self.stream()} {self.way()}", ["BEGIN", self.table_write(), "SAVEPOINT w", self.wide_write(fails=False), "ROLLBACK TO w", "COMMIT"])
+        elif self.chance(0.3):
+            self.add(f"request transaction {self.way()}", [self.wide_write(fails=False), "SELECT json('no JSON')"])
+        else:
+            self.add(f"request {self.way()}", [self.wide_write(fails=True)])
+        for _ in range(self.dice.randint(0, 2)):
+            self.add(f"request {self.way()}", [self.table_write()])
+        if self.chance(0.6):
+            self.add("checkpoint reap all")
+        if self.chance(0.6):
+            self.add("kill all")
 
     def send(self) -> None:
         self.add(f"send {self.stream()} {self.way()}", self.statements())
@@ -279,10 +296,11 @@ class History(Sql):
             (0.7, "large", lambda: self.add("request", [self.fill()])), (3, "follow", self.follow), (1.5, "imports", self.import_),
             (0.7, "jobs", self.job), (0.4, "rules", lambda: self.add(f"rule {self.table()}")), (3, "stores", self.store), (4, "backups", self.backup),
             (0.4, "encrypted", self.key_change), (1, "clocks", self.clock), (0.7, "damage", self.damage), (1, "kills", self.kill),
+            (1.5, "undone", self.undone),
             (3, "concurrent", self.side_by_side), (0.7, "foreign_keys", lambda: self.add(f"default_keys {self.one('on', 'off')} {self.way()}"))]
 
     def draw(self, has_release: bool = True) -> list[Step]:
-        options = [feature for feature in ("encrypted", "foreign_keys") if feature in self.features] + [self.one("", "compacting")]
+        options = [feature for feature in ("encrypted", "foreign_keys") if feature in self.features] + [self.one("", "compacting"), *self.limits]
         upgrades = self.chance(0.4) and has_release and not self.features & {"backups", "content"}
         self.add(f"cluster {' '.join(options)}" + f" backups={self.one('1s', '1d')}" * ("backups" in self.features) + f" release={RELEASE}" * upgrades)
         self.add("request", self.schema())

@@ -122,6 +122,12 @@ class Sql:
         return (f"WITH RECURSIVE s (i) AS (SELECT 101 UNION ALL SELECT i + 1 FROM s LIMIT {rows}) "
                 f"INSERT OR IGNORE INTO {self.table()} (id, n, name, at) SELECT i, 1000, 'row ' || i, iif(i % 3, {PAST}, {FUTURE}) FROM s")
 
+    def wide_write(self, fails: bool) -> str:
+        """It returns to each of its pages several times. FAILS: its last row has the id of its first."""
+        rows, width = self.one(53, 199), self.one(300, 900)
+        return (f"WITH RECURSIVE s (i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM s LIMIT {rows + fails}) "
+                f"INSERT INTO {self.table()} (id, n, name) SELECT 5000 + i * 37 % {rows}, 1000, printf('%d%.{width}c', i * 11 % {rows}, 'w') FROM s")
+
     def table_write(self) -> str:
         table = self.table()
         insert = f"INTO {table} (id, n, name, at) VALUES {self.row()}"

@@ -47,6 +47,12 @@ def new_key(path: Path) -> None:
     written.rename(path)
 
 
+def limits_of(first: Step, number: int) -> dict[str, str]:
+    """The options with a hyphen in their name, for the node with this index. They are variables, which a release ignores if it does not know them."""
+    options = (word.split("=") for word in first.head.split() if "=" in word)
+    return {f"QUORATE_{name.upper().replace('-', '_')}": (values.split(",") * 3)[number] for name, values in options if "-" in name}
+
+
 class Cluster:
     def __init__(self, nodes: Nodes, first: Step) -> None:
         self.nodes, self.directory = nodes, nodes.directory
@@ -56,7 +62,9 @@ class Cluster:
         self.environment = clean_environment() | {"HOME": str(self.directory), "TMPDIR": str(self.directory)}
         # Only the history ends a transaction or a write, however busy the machine is.
         nodes.configure("--transaction-turn=1h", "--transaction-timeout=1h", "--write-time-max=1h", "--request-timeout=50s",
-                        "--segment-bytes=128K", f"--foreign-keys={self.foreign_keys}".lower())
+                        f"--foreign-keys={self.foreign_keys}".lower())
+        for number, node in enumerate(nodes):
+            node.environment |= {"QUORATE_SEGMENT_BYTES": "128K"} | limits_of(first, number)
         if "compacting" in first.words:
             nodes.configure("--compact-bytes=64K", "--log-cache-bytes=64K")
         if self.backups:

@@ -62,9 +62,10 @@ def clock(world: World, step: Step) -> None:
 @verb
 def checkpoint(world: World, step: Step) -> None:
     request = Request("GET", "/db/backup") if "backup" in step.words else Request("POST", "/reap")
-    connection = world.nodes.leader().connect()
-    connection.ask(request.method, request.target)
-    connection.close()
+    for node in world.nodes.answering() if "all" in step.words else [world.nodes.leader()]:
+        connection = node.connect()
+        connection.ask(request.method, request.target)
+        connection.close()
 
 
 @verb
