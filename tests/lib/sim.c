@@ -307,6 +307,11 @@ const char *sim_node_vfs(struct sim_node *node)
     return sim_vfs_name(node->vfs);
 }
 
+uint64_t sim_node_wal_rewrites(const struct sim_node *node)
+{
+    return node->vfs != NULL ? sim_vfs_wal_rewrites(node->vfs) : 0;
+}
+
 void sim_node_wal_readers(struct sim_node *node, unsigned ppm)
 {
     node->wal_readers = ppm;

@@ -112,6 +112,9 @@ const char *sim_node_vfs(struct sim_node *node);
  * finds a reader of another thread in its way (SQLITE_BUSY): pieces of work on a node run one after another,
  * so that it would never meet a real one. */
 void sim_node_wal_readers(struct sim_node *node, unsigned ppm);
+/* The number of transactions that have overwritten their own frames in a WAL of the node. SQLite does that
+ * only after it has spilled pages from a full cache. */
+uint64_t sim_node_wal_rewrites(const struct sim_node *node);
 /* Replaces the faults of the node's disk. */
 void sim_node_disk_faults(struct sim_node *node, const struct sim_disk_faults *faults);
 /* How long the calls to the log and the database in /node have waited: for replica_config.disk_wait. */

@@ -20,6 +20,8 @@
 enum {
     PATH_BYTES_MAX = 512,
     WRITE_BYTES_MAX = 0x1ffff, /* at once, as with SQLite's own VFS, which takes more for a full disk */
+    PAGE_BYTES = 4096,
+    WRITER_LOCK = 0,       /* of a WAL's index */
     FIRST_READER_LOCK = 3, /* of a WAL's index, behind those of the writer, the checkpoint and the recovery */
 };
 
@@ -29,6 +31,9 @@ struct sim_vfs {
     struct sim_node *node;
     struct list databases; /* struct sim_database */
     char name[40];
+    bool watches_wal; /* true from the beginning of a write transaction to its end, or to its first rewrite */
+    uint64_t wal_end; /* of the bytes that this transaction has written to the WAL */
+    uint64_t rewrites; /* see sim_node_wal_rewrites() */
 };
 
 /* A file that SQLite has open. */
@@ -39,6 +44,7 @@ struct vfs_file {
     struct env_file *file;   /* NULL: a temporary file that has no name: in MEMORY */
     struct sim_file memory;
     struct sim_holder holder; /* of a main database */
+    bool is_wal;
     char *unsynced; /* directory in which its name is to be made durable with the next sync, or NULL */
 };
 
@@ -106,6 +112,15 @@ static int file_read(sqlite3_file *file, void *p, int n, sqlite3_int64 offset)
     return got < wanted ? SQLITE_IOERR_SHORT_READ : SQLITE_OK;
 }
 
+static void watch_wal(struct sim_vfs *v, uint64_t end)
+{
+    if (v->watches_wal && end + PAGE_BYTES <= v->wal_end) {
+        v->watches_wal = false;
+        v->rewrites++;
+    }
+    v->wal_end = end > v->wal_end ? end : v->wal_end;
+}
+
 static int file_write(sqlite3_file *file, const void *p, int n, sqlite3_int64 offset)
 {
     struct vfs_file *f = open_one(file);
@@ -115,6 +130,9 @@ static int file_write(sqlite3_file *file, const void *p, int n, sqlite3_int64 of
     if (f->file == NULL) {
         sim_file_write_safe(&f->memory, (uint64_t)offset, p, (size_t)n);
         return SQLITE_OK;
+    }
+    if (f->is_wal) {
+        watch_wal(f->vfs, (uint64_t)offset + (uint64_t)n);
     }
     return code_of(sim_handle_write(f->file, (uint64_t)offset, p, (size_t)n, NULL), SQLITE_IOERR_WRITE);
 }
@@ -211,6 +229,10 @@ static int file_shm_map(sqlite3_file *file, int region, int bytes, int extend, v
 static int file_shm_lock(sqlite3_file *file, int first, int n, int flags)
 {
     struct vfs_file *f = open_one(file);
+    if (first == WRITER_LOCK) {
+        f->vfs->watches_wal = (flags & SQLITE_SHM_UNLOCK) == 0;
+        f->vfs->wal_end = 0;
+    }
     if ((flags & SQLITE_SHM_UNLOCK) != 0) {
         sim_database_shm_unlock(&f->holder, first, n);
         return SQLITE_OK;
@@ -275,7 +297,8 @@ static int vfs_open(sqlite3_vfs *vfs, const char *path, sqlite3_file *file, int 
     struct vfs_file *f = open_one(file);
     const int journals = SQLITE_OPEN_WAL | SQLITE_OPEN_MAIN_JOURNAL | SQLITE_OPEN_SUPER_JOURNAL;
     bool made = false;
-    *f = (struct vfs_file){.vfs = self(vfs), .world = self(vfs)->node->world};
+    *f = (struct vfs_file){
+        .vfs = self(vfs), .world = self(vfs)->node->world, .is_wal = (flags & SQLITE_OPEN_WAL) != 0};
     if (f->world == NULL) {
         return SQLITE_CANTOPEN;
     }
@@ -419,4 +442,9 @@ void sim_vfs_free(struct sim_vfs *v)
 const char *sim_vfs_name(const struct sim_vfs *v)
 {
     return v->name;
+}
+
+uint64_t sim_vfs_wal_rewrites(const struct sim_vfs *v)
+{
+    return v->rewrites;
 }

@@ -17,6 +17,8 @@
 #ifndef QUORATE_TESTS_LIB_SIM_VFS_H
 #define QUORATE_TESTS_LIB_SIM_VFS_H
 
+#include <stdint.h>
+
 struct sim_node;
 struct sim_vfs;
 
@@ -25,5 +27,7 @@ struct sim_vfs *sim_vfs_new(struct sim_node *node);
 /* Unregisters it. Every connection is closed. NULL is fine. */
 void sim_vfs_free(struct sim_vfs *v);
 const char *sim_vfs_name(const struct sim_vfs *v);
+/* See sim_node_wal_rewrites(). */
+uint64_t sim_vfs_wal_rewrites(const struct sim_vfs *v);
 
 #endif

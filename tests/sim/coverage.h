@@ -25,6 +25,10 @@
     X(REPLAYED, "write of unknown outcome tried again with its key, and already done")                       \
     X(COMPACTED, "log compacted")                                                                            \
     X(COMPACTED_DOWN, "node down within a second of a compaction")                                           \
+    X(SPILLED, "transaction overwrote pages that its cache had spilled")                                     \
+    X(UNDONE, "write of many pages failed, and was undone")                                                  \
+    X(IN_PARTS, "write or COMMIT went into the log in parts")                                                \
+    X(CHECKPOINT_ALL_DOWN, "all nodes down right after a checkpoint")                                        \
     X(REFUSED_DISK, "start refused by a failing or full disk, later done")                                   \
     X(DAMAGED, "log found damaged at the start")                                                             \
     X(REPAIRED, "damaged log mended from other members")                                                     \

@@ -6,7 +6,7 @@
 #define FAULTS(X)                                                                                            \
     X(POWER, "power", 4, "a node loses power")                                                               \
     X(KILL, "kill", 4, "a process is killed")                                                                \
-    X(POWER_ALL, "power-all", 1, "all nodes lose power together")                                            \
+    X(POWER_ALL, "power-all", 1, "all nodes lose power or are killed together")                              \
     X(PAUSE, "pause", 4, "a process is stopped for a while (SIGSTOP)")                                       \
     X(CUT, "cut", 4, "the network falls into two parts")                                                     \
     X(ONE_WAY, "one-way", 2, "a link carries nothing in one direction")                                      \

@@ -11,10 +11,12 @@
 #include "tests/sim/invariants.h"
 #include "tests/sim/oracle.h"
 #include "tests/sim/peek.h"
+#include "tests/sim/sizes.h"
 #include "tests/sim/stream_clients.h"
 #include "tests/sim/survey.h"
 #include "tests/sim/vacuums.h"
 #include "tests/sim/vault.h"
+#include "tests/sim/wide_client.h"
 #include "tests/sim/workers.h"
 
 enum {
@@ -36,6 +38,7 @@ struct life {
     struct clients *clients;
     struct workers *workers;        /* NULL: there are none */
     struct stream_clients *streams; /* likewise */
+    struct wide_client *wide;       /* likewise */
     struct nemesis nemesis;
     struct administrator administrator;
     struct vault vault;
@@ -96,7 +99,8 @@ static bool unsettled(void *ctx)
     }
     leader = group_leader(&life->group);
     if (leader == NULL || !clients_idle(life->clients) || !vault_idle(&life->vault) ||
-        !vacuums_idle(&life->vacuums) || (life->workers != NULL && !workers_idle(life->workers)) ||
+        !vacuums_idle(&life->vacuums) || !wide_client_idle(life->wide) ||
+        (life->workers != NULL && !workers_idle(life->workers)) ||
         (life->streams != NULL && !stream_clients_idle(life->streams)) ||
         !administrator_is_content(&life->administrator, leader, &life->trouble)) {
         return true;
@@ -190,6 +194,7 @@ static void live(struct life *life, const struct life_limits *limits)
     if (life->group.failure[0] == 0) {
         bool whole;
         clients_stop(life->clients);
+        wide_client_stop(life->wide);
         if (life->workers != NULL) {
             workers_stop(life->workers);
         }
@@ -227,6 +232,7 @@ static void tune(struct group_node *node, struct replica_config *config)
     config->transaction_turn_ms = life->swarm.turn_ms;
     config->transaction_timeout_ms = life->swarm.turn_ms * 3;
     config->transaction_bytes = life->swarm.transaction_bytes;
+    sizes_draw(life->swarm.seed, node, config);
     bool is_old = node->founder && node->boots < 1 + node->id % 3;
     config->first_release = life->swarm.upgrade && is_old;
     config->versions_held_back = life->swarm.rules_2 && is_old ? COMMAND_VERSION_MAX - 2 : 0;
@@ -315,6 +321,7 @@ void life_run(uint64_t seed, const struct life_limits *limits, bool story, struc
     if (life->swarm.transactions) {
         life->streams = stream_clients_new(&life->group, &life->coverage, seed, life->swarm.turn_ms);
     }
+    life->wide = wide_client_new(&life->group, &life->coverage, seed);
     nemesis_start(&life->nemesis, &(struct nemesis_config){
                                       .group = &life->group,
                                       .keeper = &life->keeper,
@@ -333,11 +340,13 @@ void life_run(uint64_t seed, const struct life_limits *limits, bool story, struc
                 });
     vacuums_start(&life->vacuums, &life->group, seed);
     live(life, limits);
+    sizes_count(&life->group, &life->ledger, &life->coverage);
     sum_up(life, ret_result);
     group_close(&life->group);
     disk_keys_close(&life->disk_keys);
     vault_close(&life->vault);
     clients_free(life->clients);
+    wide_client_free(life->wide);
     workers_free(life->workers);
     stream_clients_free(life->streams);
     invariants_free(life->invariants);

@@ -32,13 +32,36 @@ void act_KILL(struct nemesis *n)
     nemesis_finish(n, FAULT_KILL);
 }
 
-void act_POWER_ALL(struct nemesis *n)
+static void take_all_down(struct nemesis *n, struct rng *rng)
 {
+    enum keeper_down how = rng_between(rng, 0, 2) == 0 ? DOWN_KILL : DOWN_POWER_ALL;
+
     nemesis_begin(n, FAULT_POWER_ALL);
     for (unsigned i = 0; i < n->group->count; i++) {
-        keeper_take_down(n->keeper, &n->group->nodes[i], DOWN_POWER_ALL, nemesis_between(n, 1000, 3000000));
+        keeper_take_down(n->keeper, &n->group->nodes[i], how, rng_between(rng, 1000, 3000000));
     }
     nemesis_finish(n, FAULT_POWER_ALL);
+}
+
+static void take_all_down_after_checkpoint(struct errand *errand)
+{
+    coverage_path(errand->nemesis->coverage, PATH_CHECKPOINT_ALL_DOWN);
+    take_all_down(errand->nemesis, &errand->rng);
+}
+
+/* Half of the time, an operator has just asked each node for a checkpoint. */
+void act_POWER_ALL(struct nemesis *n)
+{
+    if (nemesis_between(n, 0, 1) == 0) {
+        take_all_down(n, &n->rng);
+        return;
+    }
+    for (unsigned i = 0; i < n->group->count; i++) {
+        if (group_alive(&n->group->nodes[i])) {
+            replica_compact(n->group->nodes[i].replica);
+        }
+    }
+    errand_new(n, nemesis_between(n, 1000, 200000), take_all_down_after_checkpoint);
 }
 
 static void resume(struct errand *errand)
