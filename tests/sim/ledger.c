@@ -139,17 +139,54 @@ const struct ledger_entry *ledger_committed(const struct ledger *l, uint64_t ind
     return index < l->capacity ? l->slots[index].committed : NULL;
 }
 
-unsigned ledger_holds(const struct ledger *l, uint64_t index, const void *command, size_t n)
+struct batch ledger_batch(const struct ledger *l, uint64_t index)
 {
     const struct ledger_entry *entry = ledger_committed(l, index);
     struct batch batch;
     struct error e;
-    unsigned found = 0;
 
     if (entry == NULL || !entry->has_content || entry->type != LOG_COMMANDS ||
         batch_decode(entry->data, entry->len, &batch, &e) != 0) {
-        return 0;
+        return (struct batch){.commands = 0};
     }
+    return batch;
+}
+
+static bool append_part(const struct ledger *l, uint64_t index, uint64_t load, uint64_t number,
+                        struct buf *to)
+{
+    for (; index > 0; index--) {
+        struct batch batch = ledger_batch(l, index);
+
+        for (uint32_t i = 0; i < batch.commands; i++) {
+            struct cursor bytes = cursor_blob(&batch.command);
+            struct command c;
+
+            if (command_decode(bytes.p, cursor_left(&bytes), &c, NULL) == 0 && c.op == COMMAND_LOAD &&
+                c.load.step == LOAD_PART && c.load.load == load && c.load.number == number) {
+                buf_put_bytes(to, c.load.bytes.p, cursor_left(&c.load.bytes));
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+bool ledger_assemble(const struct ledger *l, uint64_t index, const struct load_command *run, struct buf *to)
+{
+    for (uint64_t number = 1; number <= run->number; number++) {
+        if (!append_part(l, index, run->load, number, to)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+unsigned ledger_holds(const struct ledger *l, uint64_t index, const void *command, size_t n)
+{
+    struct batch batch = ledger_batch(l, index);
+    unsigned found = 0;
+
     for (uint32_t i = 0; i < batch.commands; i++) {
         struct cursor one = cursor_blob(&batch.command);
         found += cursor_left(&one) == n && memcmp(one.p, command, n) == 0;

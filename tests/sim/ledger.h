@@ -10,6 +10,7 @@
 
 #include "raft_glue/log/log.h"
 #include "storage/command/batch.h"
+#include "storage/command/command.h"
 
 struct ledger_entry {
     uint64_t term, before_term;
@@ -50,6 +51,12 @@ bool ledger_has_content(struct ledger *l, uint64_t index, uint64_t term);
 
 /* NULL: no entry is known to be committed there. */
 const struct ledger_entry *ledger_committed(const struct ledger *l, uint64_t index);
+/* Returns the batch of the committed entry at INDEX. It has no commands if the entry has none, or is not
+ * known. */
+struct batch ledger_batch(const struct ledger *l, uint64_t index);
+/* Appends to TO the command that the step RUN at INDEX assembles from its parts (storage/command/parts.h).
+ * Returns false if the log lacks a part. */
+bool ledger_assemble(const struct ledger *l, uint64_t index, const struct load_command *run, struct buf *to);
 /* Whether a command with these very bytes is in the committed entry at INDEX; how often. */
 unsigned ledger_holds(const struct ledger *l, uint64_t index, const void *command, size_t n);
 

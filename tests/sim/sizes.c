@@ -67,20 +67,13 @@ void sizes_draw(uint64_t seed, struct group_node *node, struct replica_config *c
               config->wal_max, config->segment_bytes);
 }
 
-static void count_parts(const struct ledger_entry *entry, struct coverage *coverage)
+static void count_parts(struct batch batch, struct coverage *coverage)
 {
-    struct batch batch;
-    struct error e;
-
-    if (entry == NULL || !entry->has_content || entry->type != LOG_COMMANDS ||
-        batch_decode(entry->data, entry->len, &batch, &e) != 0) {
-        return;
-    }
     for (uint32_t i = 0; i < batch.commands; i++) {
         struct cursor bytes = cursor_blob(&batch.command);
         struct command command;
 
-        if (command_decode(bytes.p, cursor_left(&bytes), &command, &e) == 0 && command.op == COMMAND_LOAD &&
+        if (command_decode(bytes.p, cursor_left(&bytes), &command, NULL) == 0 && command.op == COMMAND_LOAD &&
             command.load.step == LOAD_RUN) {
             coverage_path(coverage, PATH_IN_PARTS);
         }
@@ -93,6 +86,6 @@ void sizes_count(const struct group *g, const struct ledger *ledger, struct cove
         coverage->paths[PATH_SPILLED] += sim_node_wal_rewrites(g->nodes[i].machine);
     }
     for (uint64_t index = 1; index <= ledger->commit; index++) {
-        count_parts(ledger_committed(ledger, index), coverage);
+        count_parts(ledger_batch(ledger, index), coverage);
     }
 }

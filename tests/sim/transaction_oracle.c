@@ -172,6 +172,22 @@ static int play_command(struct oracle *o, struct cursor bytes, uint64_t index, s
     return 0;
 }
 
+/* A command in parts takes effect at the step that runs it. */
+static int play_whole(struct oracle *o, const struct ledger *ledger, struct cursor bytes, uint64_t index,
+                      struct error *e)
+{
+    struct buf whole = {.max = SIZE_MAX};
+    struct command step;
+
+    if (command_decode(bytes.p, cursor_left(&bytes), &step, NULL) == 0 && step.op == COMMAND_LOAD &&
+        step.load.step == LOAD_RUN && ledger_assemble(ledger, index, &step.load, &whole)) {
+        bytes = cursor_of(whole.data, whole.len);
+    }
+    int rc = play_command(o, bytes, index, e);
+    buf_close(&whole);
+    return rc;
+}
+
 static int play_log(struct oracle *o, const struct ledger *ledger, struct error *e)
 {
     int rc = o->looks_ahead ? 0 : play_uncommitted(o, e);
@@ -184,7 +200,7 @@ static int play_log(struct oracle *o, const struct ledger *ledger, struct error 
             rc = batch_decode(entry->data, entry->len, &batch, e);
         }
         for (uint32_t i = 0; i < batch.commands && rc == 0; i++) {
-            rc = play_command(o, cursor_blob(&batch.command), index, e);
+            rc = play_whole(o, ledger, cursor_blob(&batch.command), index, e);
         }
     }
     return rc;
