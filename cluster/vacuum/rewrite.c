@@ -235,6 +235,15 @@ static void rewrite_fail(void *ctx, const struct error *why)
     }
 }
 
+static void fail_without_file(struct rewrite *w)
+{
+    struct error why;
+
+    error_set(&why, Q_CLOSED, "%s",
+              w->context->stopping ? "this node is stopping" : "this node gets its database from the others");
+    rewrite_fail(w, &why);
+}
+
 static void start_cleanup(struct rewrite *w)
 {
     if (w->step == REWRITE_STOPPING || w->step == REWRITE_SWAPPING) {
@@ -362,6 +371,9 @@ static void complete_swap(struct rewrite *w)
 {
     if (w->rc == Q_BUSY) {
         postpone_swap(w, &w->error);
+        if (!w->lent) { /* the loan has ended during the swap, and no other swap may follow */
+            fail_without_file(w);
+        }
         return;
     }
     if (w->rc == 0) {
@@ -455,15 +467,12 @@ static void on_lent(struct file_loan *loan, const struct error *failed)
 static void on_loan_ended(struct file_loan *loan)
 {
     struct rewrite *w = CONTAINER_OF(loan, struct rewrite, loan);
-    struct error why;
 
     w->lent = false;
     if (w->step == REWRITE_SWAPPING && w->on_thread) {
         return; /* an install runs on the same thread, and so after this swap */
     }
-    error_set(&why, Q_CLOSED, "%s",
-              w->context->stopping ? "this node is stopping" : "this node gets its database from the others");
-    rewrite_fail(w, &why);
+    fail_without_file(w);
     if (w->step == REWRITE_CHECKING) {
         store_cancel_scans(w->fresh);
     }

@@ -284,6 +284,16 @@ CLUSTER_TEST(power_may_go_at_any_step, set_up)
     snapshot_scanned(node);
 }
 
+static sqlite3 *begin_reading(struct group_node *node, const char *path)
+{
+    sqlite3 *reader;
+
+    assert_int_equal(sqlite3_open_v2(path, &reader, SQLITE_OPEN_READONLY, sim_node_vfs(node->machine)),
+                     SQLITE_OK);
+    assert_int_equal(sqlite3_exec(reader, "BEGIN; SELECT count(*) FROM t", NULL, NULL, NULL), SQLITE_OK);
+    return reader;
+}
+
 CLUSTER_TEST(the_new_file_waits_while_a_reader_keeps_pages_in_its_wal, set_up)
 {
     struct group_node *node = &cluster.nodes[0];
@@ -295,10 +305,7 @@ CLUSTER_TEST(the_new_file_waits_while_a_reader_keeps_pages_in_its_wal, set_up)
     scene.write_always = true;
     begin(node, &w);
     CLUSTER_UNTIL(rewrite->step == REWRITE_CHECKING);
-    assert_int_equal(
-        sqlite3_open_v2(rewrite->path, &reader, SQLITE_OPEN_READONLY, sim_node_vfs(node->machine)),
-        SQLITE_OK);
-    assert_int_equal(sqlite3_exec(reader, "BEGIN; SELECT count(*) FROM t", NULL, NULL, NULL), SQLITE_OK);
+    reader = begin_reading(node, rewrite->path);
 
     CLUSTER_UNTIL(rewrite->step == REWRITE_SWAPPING);
     CLUSTER_UNTIL(rewrite->step != REWRITE_SWAPPING);
@@ -307,6 +314,33 @@ CLUSTER_TEST(the_new_file_waits_while_a_reader_keeps_pages_in_its_wal, set_up)
 
     CLUSTER_UNTIL(w.done == 1);
     assert_int_equal(w.failed.code, Q_OK);
+    scene.write_always = false;
+    expect_rows(node);
+    snapshot_scanned(node);
+}
+
+/* As before an install, and at a stop. */
+CLUSTER_TEST(a_rewrite_that_loses_the_file_in_a_postponed_swap_fails, set_up)
+{
+    struct group_node *node = &cluster.nodes[0];
+    struct waiting w;
+    sqlite3 *reader;
+
+    start(1);
+    const struct rewrite *rewrite = node->replica->context.vacuum->rewrite;
+    scene.write_always = true;
+    begin(node, &w);
+    CLUSTER_UNTIL(rewrite->step == REWRITE_CHECKING);
+    reader = begin_reading(node, rewrite->path);
+    CLUSTER_UNTIL(rewrite->step == REWRITE_SWAPPING);
+
+    snapshots_cancel(node->replica->context.snapshots, false);
+    CLUSTER_UNTIL(rewrite->step != REWRITE_SWAPPING);
+    sqlite3_close(reader);
+
+    CLUSTER_UNTIL(w.done == 1);
+    assert_int_equal(replica_vacuum_view(node->replica)->nodes[0].state, VACUUM_FAILED);
+    assert_int_equal(snapshot_files(node, "/node/db.sqlite-vacuum"), 0);
     scene.write_always = false;
     expect_rows(node);
     snapshot_scanned(node);
