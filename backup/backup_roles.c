@@ -68,6 +68,18 @@ static int on_received(struct replica_part *part, uint64_t id, const uint8_t *bo
     return 0;
 }
 
+static const char *check_state(const struct replica_part *part)
+{
+    const struct backup_roles *r = roles_of(part);
+
+    for (unsigned i = 0; i < PEERS_MAX; i++) {
+        if (r->member[i].id != 0 && slot_of(r, r->member[i].id) != i) {
+            return "backup_roles: a member has one slot at most";
+        }
+    }
+    return NULL;
+}
+
 static void on_free(struct replica_part *part)
 {
     free(roles_of(part));
@@ -78,6 +90,7 @@ static const struct replica_part_type part_type = {
     .received = on_received,
     .connected = announce_role,
     .reconnected = forget_role,
+    .check_state = check_state,
     .free = on_free,
 };
 

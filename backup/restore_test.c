@@ -274,6 +274,18 @@ static bool is_idle(const struct replica_part *part)
     return !test_of(part)->is_saving;
 }
 
+static const char *check_state(const struct replica_part *part)
+{
+    const struct restore_test *t = test_of(part);
+
+    if (t->job != NULL && (t->is_waiting || t->backups == NULL)) {
+        return "restore_test: a job runs only after the wait, and until the node stops";
+    }
+    return !t->is_saving && t->saved.ended_ms != t->last.ended_ms
+               ? "restore_test: the newest result is saved, or is being saved"
+               : NULL;
+}
+
 static void on_free(struct replica_part *part)
 {
     free(test_of(part));
@@ -284,6 +296,7 @@ static const struct replica_part_type part_type = {
     .frame_type = FRAME_RESTORE_RESULT,
     .received = on_received,
     .connected = send_result,
+    .check_state = check_state,
     .stop = on_stop,
     .abort = on_stop,
     .is_idle = is_idle,

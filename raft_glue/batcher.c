@@ -594,6 +594,20 @@ void batcher_abandon(struct batcher *b)
     give_up_batches(b, true, "the database of this node is damaged");
 }
 
+uint64_t batcher_commands(const struct batcher *b)
+{
+    uint64_t commands = b->queued_commands;
+
+    LIST_EACH (&b->batches, item) {
+        const struct batcher_batch *sent = CONTAINER_OF(item, struct batcher_batch, link);
+
+        for (uint32_t i = 0; i < sent->count; i++) {
+            commands += sent->commands[i] != NULL;
+        }
+    }
+    return commands;
+}
+
 static const char *check_batches(const struct batcher *b)
 {
     uint64_t index = 0;

@@ -120,6 +120,8 @@ void batcher_abandon(struct batcher *b);
 /* Fails queued commands with Q_CLOSED, and submitted ones with Q_UNKNOWN. */
 void batcher_stop(struct batcher *b);
 
+/* The number of commands that wait for their DONE. It visits each of them. */
+uint64_t batcher_commands(const struct batcher *b);
 /* Returns a static text that names a broken invariant, or NULL if all hold. Call it between two events. */
 const char *batcher_check_state(const struct batcher *b);
 void batcher_metrics(struct batcher *b, struct metrics *metrics);

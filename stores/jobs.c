@@ -66,9 +66,9 @@ struct jobs {
     uint64_t paused_until_ms, look_ms, looked_at; /* LOOKED_AT: the applied index at the last table read */
     struct rule_metrics rule_metrics;             /* only while this node leads */
 
-    bool busy;
-    struct job *running;
-    bool checks_time; /* true if the first statement of COMMAND checks that the job is due */
+    bool busy;           /* true exactly while REQUEST is under way */
+    struct job *running; /* the job of REQUEST, unless that reads the table */
+    bool checks_time;    /* true if the first statement of COMMAND checks that the job is due */
     uint64_t since_us;
     struct job_batch_call called; /* of RUNNING, while its SQL is read */
     struct replica_request request;
@@ -789,6 +789,24 @@ static void register_metrics(struct replica_part *part, struct metrics *metrics)
     j->rule_metrics.metrics = metrics;
 }
 
+static const char *check_state(const struct replica_part *part)
+{
+    const struct jobs *j = CONTAINER_OF(part, const struct jobs, part);
+
+    if (j->busy != request_is_under_way(&j->request)) {
+        return "jobs: busy is true exactly while the request is under way";
+    }
+    if (!j->busy || j->request.done == on_listed) {
+        return NULL;
+    }
+    if (j->running == NULL || j->running >= j->job + j->count) {
+        return "jobs: the job of a request stays in the list until the answer";
+    }
+    return j->running->has_times && j->running->every_ms != NEVER_MS
+               ? "jobs: a job with times has no interval"
+               : NULL;
+}
+
 static void on_free(struct replica_part *part)
 {
     struct jobs *j = CONTAINER_OF(part, struct jobs, part);
@@ -801,7 +819,7 @@ static void on_free(struct replica_part *part)
 int jobs_attach(struct replica *r, struct error *e)
 {
     static const struct replica_part_type type = {
-        .tick = on_tick, .register_metrics = register_metrics, .free = on_free};
+        .tick = on_tick, .register_metrics = register_metrics, .check_state = check_state, .free = on_free};
     struct jobs *j = calloc(1, sizeof *j);
 
     if (j == NULL) {

@@ -93,6 +93,11 @@ struct rpc_call {
  * RPC_COMMAND to a node that knows COMMAND_VERSION_1, and otherwise 0. */
 bool rpc_send(struct rpc *rpc, uint64_t to, enum rpc_kind kind, uint64_t within_ms, const void *body,
               size_t n, struct rpc_call *call);
+/* True from rpc_send() or rpc_end() until DONE or rpc_forget(). A call that was never used must be zeroed. */
+static inline bool rpc_is_pending(const struct rpc_call *call)
+{
+    return call->link.next != NULL && !list_empty(&call->link);
+}
 /* Cancels a call locally: its DONE is not called. */
 void rpc_forget(struct rpc_call *call);
 /* Asks the server not to begin CALL's request. CALL keeps waiting, and the reply reports the outcome, unless

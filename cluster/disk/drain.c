@@ -79,3 +79,13 @@ void drain_leave(struct drain *d)
         start_work(d);
     }
 }
+
+const char *drain_check_state(const struct drain *d, unsigned entered)
+{
+    if (d->open != entered) {
+        return "drain: the count is that of the transactions that have entered";
+    }
+    return d->waiting != NULL && (d->open == 0 || d->running != NULL)
+               ? "drain: a checkpoint waits only for transactions, and while no other one runs"
+               : NULL;
+}

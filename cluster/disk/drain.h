@@ -37,4 +37,7 @@ bool drain_enter(struct drain *d);
 /* Call when a transaction that has entered no longer needs its snapshot. */
 void drain_leave(struct drain *d);
 
+/* As replica_check_state(). ENTERED is the number of transactions that have entered and not left. */
+const char *drain_check_state(const struct drain *d, unsigned entered);
+
 #endif

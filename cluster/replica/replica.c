@@ -704,6 +704,19 @@ static const char *check_write_conditions(struct replica *r)
     return NULL;
 }
 
+static const char *check_parts(const struct replica *r)
+{
+    LIST_EACH (&r->parts, link) {
+        const struct replica_part *part = part_of(link);
+        const char *broken = part->type->check_state != NULL ? part->type->check_state(part) : NULL;
+
+        if (broken != NULL) {
+            return broken;
+        }
+    }
+    return NULL;
+}
+
 const char *replica_check_state(struct replica *r)
 {
     const struct context *c = &r->context;
@@ -720,6 +733,12 @@ const char *replica_check_state(struct replica *r)
     }
     if (broken == NULL) {
         broken = trials_check_state(c->trials);
+    }
+    if (broken == NULL && !c->dead) {
+        broken = check_parts(r);
+    }
+    if (broken == NULL) {
+        broken = turn_check_state(&r->turn, trials_commands(c->trials) + batcher_commands(c->batcher));
     }
     if (broken == NULL) {
         broken = membership_check_state(&r->membership);

@@ -76,6 +76,7 @@ struct replica_part_type {
     /* True while it makes a copy of the database, for which other copies leave room on the disk. */
     bool (*copies_database)(const struct replica_part *);
     void (*register_metrics)(struct replica_part *, struct metrics *); /* see replica_metrics() */
+    const char *(*check_state)(const struct replica_part *);           /* see replica_check_state() */
 
     void (*stop)(struct replica_part *);          /* the replica accepts no new work */
     void (*abort)(struct replica_part *);         /* the stop waits no longer; may be called again */
@@ -156,7 +157,8 @@ bool replica_clock_is_wrong(const struct replica *r);
 
 /* Registers all counters and histograms of the replica and of its parts. METRICS is kept. */
 void replica_metrics(struct replica *r, struct metrics *metrics);
-/* Call it between two events. Returns a broken invariant as a static text, or NULL if all hold. */
+/* Call it between two events. Returns a broken invariant of the replica or of a part as a static text, or
+ * NULL if all hold. It changes nothing. */
 const char *replica_check_state(struct replica *r);
 
 /* ---- administration ---- */

@@ -131,6 +131,12 @@ struct replica_request {
     struct replica_answer answer;
 };
 
+/* True from the submission of REQUEST until its DONE. A request that was never submitted must be zeroed. */
+static inline bool request_is_under_way(const struct replica_request *request)
+{
+    return request->link.next != NULL && !list_empty(&request->link);
+}
+
 /* A wait for the end of a vacuum (cluster/vacuum/vacuum.h). */
 struct vacuum_wait {
     /* Called once, never inside replica_vacuum(). If FAILED is NULL, the replica's view has the outcome for

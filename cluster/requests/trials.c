@@ -801,6 +801,11 @@ bool trials_idle(const struct trials *t)
     return !t->run.on_thread;
 }
 
+uint64_t trials_commands(const struct trials *t)
+{
+    return t->count + (t->run.on_thread ? t->run.count : 0);
+}
+
 const char *trials_check_state(const struct trials *t)
 {
     const struct list *const lists[] = {&t->waiting, &t->waiting_long};

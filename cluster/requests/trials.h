@@ -45,7 +45,7 @@ struct trials_command {
     const uint8_t *bytes; /* kept until DONE */
     size_t len;
     uint64_t deadline_ms; /* when the caller stops waiting */
-    bool version_0;       /* this and COMPANY: see struct batcher_command */
+    bool version_0;       /* this and the next: see struct batcher_command */
     uint32_t wanted_commands;
     /* True for the last step of a COMMAND_RECORDED in parts, whose transaction has the turn. */
     bool runs_commit;
@@ -94,6 +94,8 @@ void trials_poll(struct trials *t);
 void trials_tick(struct trials *t);
 /* True if no trial is on the apply thread. */
 bool trials_idle(const struct trials *t);
+/* At least the number of commands that wait for a trial, or are being tried. */
+uint64_t trials_commands(const struct trials *t);
 /* Call between two events. Returns the broken invariant as a static text, or NULL if all hold. */
 const char *trials_check_state(const struct trials *t);
 void trials_metrics(struct trials *t, struct metrics *metrics);

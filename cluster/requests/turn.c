@@ -2,6 +2,7 @@
 
 #include <assert.h>
 
+#include "base/transitions.h"
 #include "raft_glue/applier.h"
 #include "storage/stores/procedures.h"
 #include "storage/stores/stores.h"
@@ -19,6 +20,18 @@ static const struct metric counter_table[TURN_COUNTERS] = {
                    "Transactions and SQL writes that wait for their turn."},
     [H_WAITED] = {METRIC_HISTOGRAM, "quorate_turn_wait_seconds", NULL, "Time that one of them has waited."},
 };
+
+static const struct transitions transitions[TICKET_STATES] = {
+    TRANSITIONS_FROM("turn", TICKET_OUT, TICKET_WAITS, TICKET_HAS),
+    TRANSITIONS_FROM("turn", TICKET_WAITS, TICKET_HAS, TICKET_OUT),
+    TRANSITIONS_FROM("turn", TICKET_HAS, TICKET_OUT),
+};
+
+static void set_state(struct turn *t, struct turn_ticket *ticket, enum turn_ticket_state state)
+{
+    transitions_check(&transitions[ticket->state], state, &t->broken);
+    ticket->state = state;
+}
 
 static uint64_t now_us(const struct turn *t)
 {
@@ -114,7 +127,7 @@ static void count_waiting(struct turn *t, int more)
 static void join_queue(struct turn *t, struct turn_ticket *ticket)
 {
     assert(ticket->state == TICKET_OUT);
-    ticket->state = TICKET_WAITS;
+    set_state(t, ticket, TICKET_WAITS);
     ticket->since_us = now_us(t);
     list_push(ticket->is_exclusive ? &t->transactions : &t->writes, &ticket->link);
     count_waiting(t, 1);
@@ -126,7 +139,7 @@ bool turn_take_for(struct turn *t, struct turn_ticket *ticket, const struct comm
         return true;
     }
     if (t->holder == NULL && list_empty(&t->writes) && next_transaction(t) == NULL) {
-        ticket->state = TICKET_HAS; /* cheaper than parsing its statements */
+        set_state(t, ticket, TICKET_HAS); /* cheaper than parsing its statements */
         t->writing++;
         t->passing -= t->passing > 0;
         return true;
@@ -173,7 +186,7 @@ bool turn_take(struct turn *t, struct turn_ticket *ticket)
     }
     assert(ticket->state == TICKET_OUT);
     histogram_add(&t->waited, 0);
-    ticket->state = TICKET_HAS;
+    set_state(t, ticket, TICKET_HAS);
     ticket->since_us = now_us(t);
     t->holder = ticket;
     return true;
@@ -183,7 +196,8 @@ void turn_share(struct turn *t, struct turn_ticket *ticket)
 {
     assert(t->holder != NULL);
     assert(ticket->state == TICKET_OUT);
-    *ticket = (struct turn_ticket){.state = TICKET_HAS};
+    *ticket = (struct turn_ticket){.is_exclusive = false};
+    set_state(t, ticket, TICKET_HAS);
     t->writing++;
 }
 
@@ -257,7 +271,7 @@ void turn_leave(struct turn *t, struct turn_ticket *ticket)
         assert(t->writing > 0);
         t->writing--;
     }
-    ticket->state = TICKET_OUT;
+    set_state(t, ticket, TICKET_OUT);
     if (t->waiting > 0 && t->holder == NULL) {
         env_timer_start(t->context->env, t->soon, 0);
     }
@@ -288,7 +302,7 @@ static void notify_ticket(struct turn *t, struct turn_ticket *ticket, bool has)
     list_remove(&ticket->link);
     count_waiting(t, -1);
     histogram_add(&t->waited, now_us(t) - ticket->since_us);
-    ticket->state = has ? TICKET_HAS : TICKET_OUT;
+    set_state(t, ticket, has ? TICKET_HAS : TICKET_OUT);
     ticket->since_us = now_us(t);
     if (has && ticket->is_exclusive) {
         assert(t->holder == NULL);
@@ -352,4 +366,48 @@ void turn_close(struct turn *t)
     if (t->soon != NULL) {
         env_timer_free(t->context->env, t->soon);
     }
+}
+
+/* ---- invariants ---- */
+
+const char *turn_check_state(const struct turn *t, uint64_t writes)
+{
+    const struct list *const queues[] = {&t->writes, &t->transactions};
+    uint64_t waiting = 0;
+
+    if (t->broken != NULL) {
+        return t->broken;
+    }
+    for (unsigned i = 0; i < sizeof queues / sizeof queues[0]; i++) {
+        LIST_EACH (queues[i], link) {
+            const struct turn_ticket *ticket = ticket_of(link);
+
+            if (ticket->state != TICKET_WAITS || ticket->is_exclusive != (queues[i] == &t->transactions)) {
+                return "turn: a ticket waits in the queue of its kind";
+            }
+            waiting++;
+        }
+    }
+    if (waiting != t->waiting) {
+        return "turn: the count of waiting tickets is that of the queues";
+    }
+    if (t->holder != NULL && t->writing > 0) {
+        return "turn: no single write has the turn beside an exclusive ticket";
+    }
+    /* The ticket of turn_share() stands for at least one COMMIT, which has no ticket of its own. */
+    return t->writing > writes ? "turn: a single write that has the turn is in a trial or in the batcher"
+                               : NULL;
+}
+
+const char *turn_check_exclusive(const struct turn *t, const struct turn_ticket *holder, uint64_t waiting)
+{
+    uint64_t queued = 0;
+
+    if (holder != t->holder) {
+        return "turn: the holder is the ticket of an open transaction, or that of the COMMITs";
+    }
+    LIST_EACH (&t->transactions, link) {
+        queued++;
+    }
+    return queued != waiting ? "turn: each exclusive ticket in the queue has an owner that waits" : NULL;
 }

@@ -20,6 +20,13 @@
 
 enum { TURN_RESTS_MAX = 8, TURN_COUNTERS = 2 };
 
+enum turn_ticket_state {
+    TICKET_OUT,   /* the turn does not know the ticket */
+    TICKET_WAITS, /* it is in the queue of its kind, and counts in WAITING */
+    TICKET_HAS,   /* it is the HOLDER if it is exclusive; otherwise it counts in WRITING */
+    TICKET_STATES
+};
+
 /* The caller embeds a ticket, fills the first part, and keeps it until turn_leave(). The rest starts
  * zeroed. */
 struct turn_ticket {
@@ -27,12 +34,12 @@ struct turn_ticket {
      * has left the queue. Called only inside turn_poll(). */
     void (*called)(struct turn_ticket *, bool has);
     bool is_exclusive; /* true if the ticket needs the turn exclusively, as a transaction does */
-    bool of_commits;   /* with ALONE: true if it stands for the COMMITs of concurrent transactions */
+    bool of_commits;   /* with IS_EXCLUSIVE: true if it stands for the COMMITs of concurrent transactions */
     bool patient;      /* true if no transaction is ended because this ticket waits */
-    uint64_t party;    /* with ALONE: identifies the account or stream */
+    uint64_t party;    /* with IS_EXCLUSIVE: identifies the account or stream */
 
     /* Private. */
-    enum { TICKET_OUT, TICKET_WAITS, TICKET_HAS } state;
+    enum turn_ticket_state state;
     struct list link;
     uint64_t since_us, not_before_us;
 };
@@ -44,13 +51,14 @@ struct turn {
     /* Private. */
     struct list writes, transactions; /* the waiting tickets */
     uint64_t waiting, writing;        /* how many tickets wait; how many single writes have the turn */
-    struct turn_ticket *holder;       /* the transaction that has the turn */
+    struct turn_ticket *holder;       /* the exclusive ticket that has the turn; WRITING is 0 then */
     bool writes_first;
     uint64_t passing, passing_until_us; /* single writes that may still go before the next COMMITs */
     uint64_t index;                     /* a withdrawn write may be in the log up to this index */
     struct {
         uint64_t party, until_us;
     } rest[TURN_RESTS_MAX];
+    const char *broken; /* see transitions.h */
     struct env_timer *soon;
     struct histogram waited;
     struct metric counters[TURN_COUNTERS];
@@ -76,6 +84,10 @@ static inline bool turn_is_requested(const struct turn_ticket *ticket)
 {
     return ticket->state != TICKET_OUT;
 }
+static inline bool turn_is_granted(const struct turn_ticket *ticket)
+{
+    return ticket->state == TICKET_HAS;
+}
 /* Releases the turn or leaves the queue. The ticket may be in any state. */
 void turn_leave(struct turn *t, struct turn_ticket *ticket);
 /* Call when a write leaves although it may still be applied. The next transaction then waits until the
@@ -92,5 +104,11 @@ static inline uint64_t turn_waiting(const struct turn *t)
 uint64_t turn_held_ms(const struct turn *t);
 /* True if a transaction has had the turn for too long, and a write is waiting. */
 bool turn_is_over(const struct turn *t);
+
+/* As replica_check_state(). WRITES is at least the number of commands between the turn and their answer. */
+const char *turn_check_state(const struct turn *t, uint64_t writes);
+/* The same for the owner of all exclusive tickets. HOLDER is its ticket that has the turn, or NULL. WAITING
+ * is the number of its tickets that wait. */
+const char *turn_check_exclusive(const struct turn *t, const struct turn_ticket *holder, uint64_t waiting);
 
 #endif

@@ -2,12 +2,26 @@
 
 #include <assert.h>
 
+#include "base/transitions.h"
 #include "raft_glue/applier.h"
 #include "storage/engine/store.h"
 
 enum { ROUND_MAX = 64 };
 
+static const struct transitions transitions[COMMIT_STATES] = {
+    TRANSITIONS_FROM("commits", COMMIT_OUT, COMMIT_WAITING),
+    TRANSITIONS_FROM("commits", COMMIT_WAITING, COMMIT_CHECKING, COMMIT_OUT),
+    TRANSITIONS_FROM("commits", COMMIT_CHECKING, COMMIT_PENDING, COMMIT_WAITING, COMMIT_OUT),
+    TRANSITIONS_FROM("commits", COMMIT_PENDING, COMMIT_WAITING, COMMIT_OUT),
+};
+
 static void poll_commits(struct commits *cs);
+
+static void set_state(struct commits *cs, struct commit *c, enum commit_state state)
+{
+    transitions_check(&transitions[c->state], state, &cs->broken);
+    c->state = state;
+}
 
 static struct commit *commit_at(struct list *link)
 {
@@ -22,7 +36,7 @@ static struct commit *take_next(struct commits *cs)
     if (link == NULL) {
         return NULL;
     }
-    commit_at(link)->is_waiting = false;
+    set_state(cs, commit_at(link), COMMIT_CHECKING);
     return commit_at(link);
 }
 
@@ -31,15 +45,16 @@ static bool has_waiting(const struct commits *cs)
     return !list_empty(&cs->waiting) || !list_empty(&cs->refused);
 }
 
-static void queue_commit(struct commit *c, struct list *queue)
+static void queue_commit(struct commits *cs, struct commit *c, struct list *queue)
 {
-    assert(!c->is_waiting);
-    c->is_waiting = true;
+    assert(c->state != COMMIT_WAITING);
+    set_state(cs, c, COMMIT_WAITING);
     list_push(queue, &c->link);
 }
 
 static void complete_check(struct commits *cs, struct commit *c, enum open_transaction_check check)
 {
+    set_state(cs, c, check == CHECK_PASSED ? COMMIT_PENDING : COMMIT_OUT);
     cs->pending += check == CHECK_PASSED;
     cs->keeps_turn = cs->keeps_turn || (check == CHECK_PASSED && c->was_refused);
     c->checked(c, check);
@@ -84,7 +99,7 @@ static void round_done(struct env_work *work)
 
         if (c->check == CHECK_LATER) {
             cs->head_is_open = false;
-            queue_commit(c, &cs->refused);
+            queue_commit(cs, c, &cs->refused);
         } else {
             complete_check(cs, c, c->check);
         }
@@ -190,16 +205,16 @@ static void on_turn(struct turn_ticket *ticket, bool has)
 
 void commits_check(struct commits *cs, struct commit *c)
 {
-    queue_commit(c, &cs->waiting);
+    queue_commit(cs, c, &cs->waiting);
     poll_commits(cs);
 }
 
 bool commits_withdraw(struct commits *cs, struct commit *c)
 {
-    if (!c->is_waiting) {
+    if (c->state != COMMIT_WAITING) {
         return false;
     }
-    c->is_waiting = false;
+    set_state(cs, c, COMMIT_OUT);
     list_remove(&c->link);
     poll_commits(cs);
     return true;
@@ -212,7 +227,9 @@ void commits_ended(struct commits *cs, struct commit *c, bool done, bool again)
     cs->head_is_open = cs->head_is_open && done;
     if (again) {
         c->was_refused = true;
-        queue_commit(c, &cs->refused);
+        queue_commit(cs, c, &cs->refused);
+    } else {
+        set_state(cs, c, COMMIT_OUT);
     }
     poll_commits(cs);
 }
@@ -228,4 +245,64 @@ void commits_init(struct commits *cs)
 void commits_close(struct commits *cs)
 {
     head_free(cs->head);
+}
+
+/* ---- invariants ---- */
+
+/* Returns the length of LIST, and clears *ARE_IN_STATE if one of its commits is not in STATE. */
+static unsigned count_commits(const struct list *list, enum commit_state state, bool *are_in_state)
+{
+    unsigned count = 0;
+
+    LIST_EACH (list, link) {
+        *are_in_state = *are_in_state && commit_at(link)->state == state;
+        count++;
+    }
+    return count;
+}
+
+static const char *check_turn(const struct commits *cs)
+{
+    if (cs->has_turn != turn_is_granted(&cs->turn)) {
+        return "commits: has_turn says whether the ticket is granted";
+    }
+    if (turn_is_granted(&cs->writes) != (cs->pending > 0 && !cs->has_turn)) {
+        return "commits: pending COMMITs have the turn, alone or as a single write";
+    }
+    if (cs->has_turn) {
+        return cs->is_checking || cs->pending > 0
+                   ? NULL
+                   : "commits: the turn is kept only for a round, or for pending COMMITs";
+    }
+    if (cs->is_checking || cs->head_is_open || cs->keeps_turn) {
+        return "commits: a round, an open head and keeps_turn need the turn";
+    }
+    return turn_is_requested(&cs->turn) != has_waiting(cs)
+               ? "commits: the ticket waits exactly while a COMMIT waits"
+               : NULL;
+}
+
+const char *commits_check_state(const struct commits *cs, const unsigned count[COMMIT_STATES])
+{
+    bool are_in_state = true;
+    unsigned waiting = count_commits(&cs->waiting, COMMIT_WAITING, &are_in_state);
+    unsigned refused = count_commits(&cs->refused, COMMIT_WAITING, &are_in_state);
+    unsigned checking = count_commits(&cs->checking, COMMIT_CHECKING, &are_in_state);
+
+    if (cs->broken != NULL) {
+        return cs->broken;
+    }
+    if (!are_in_state || waiting + refused != count[COMMIT_WAITING] || checking != count[COMMIT_CHECKING]) {
+        return "commits: a COMMIT is in the list of its state";
+    }
+    if (cs->pending != count[COMMIT_PENDING]) {
+        return "commits: the count is that of the pending COMMITs";
+    }
+    if (cs->is_checking != (checking > 0) || checking > ROUND_MAX) {
+        return "commits: a round has between 1 and ROUND_MAX COMMITs";
+    }
+    if (cs->keeps_turn && cs->pending == 0 && !cs->is_checking) {
+        return "commits: keeps_turn ends with the pending COMMITs";
+    }
+    return cs->is_polling ? "commits: is_polling is true only inside a call" : check_turn(cs);
 }

@@ -74,3 +74,12 @@ void leader_check_ask(struct leader_check *l, const struct leader_moment *moment
     l->wanted = moment->round > l->wanted ? moment->round : l->wanted;
     begin_round(l);
 }
+
+const char *leader_check_check_state(const struct leader_check *l)
+{
+    if (l->is_pending != request_is_under_way(&l->request)) {
+        return "leader_check: a round is pending exactly while its request is under way";
+    }
+    return l->confirmed + l->is_pending > l->begun ? "leader_check: only a round that has ended confirms"
+                                                   : NULL;
+}

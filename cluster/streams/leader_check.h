@@ -39,5 +39,7 @@ static inline bool leader_check_idle(const struct leader_check *l)
 {
     return !l->is_pending;
 }
+/* As replica_check_state(). */
+const char *leader_check_check_state(const struct leader_check *l);
 
 #endif

@@ -78,6 +78,15 @@ bool read_locks_take(struct read_locks *l, struct lock_owner *owner, struct curs
                      uint64_t *needs);
 /* True if WAITER waits for a lock of OWNER, directly or through others. */
 bool read_locks_waits_for(const struct lock_owner *waiter, const struct lock_owner *owner);
+static inline bool read_locks_is_waiting(const struct lock_owner *owner)
+{
+    return owner->waits_for != NULL;
+}
+/* True if OWNER has taken a lock since its last release. */
+static inline bool read_locks_has_taken(const struct lock_owner *owner)
+{
+    return owner->locks > 0;
+}
 /* Releases OWNER's locks; may be called twice. COMMITTED is true if the transaction has run to its end. INDEX
  * is that of its entry, or 0 if it has none. Returns true if another transaction was waiting for OWNER. */
 bool read_locks_release(struct read_locks *l, struct lock_owner *owner, bool committed, uint64_t index);

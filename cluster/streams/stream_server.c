@@ -4,12 +4,27 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
+#include "base/transitions.h"
 #include "cluster/streams/runner.h"
 
 enum {
     RUNS_MAX = 4096,
     ANSWERS_MAX = 1024,
     ANSWER_BYTES_MAX = 64 * 1024 * 1024, /* for all kept answers together */
+};
+
+enum state {
+    RUNNING, /* in the list RUNNING, with a run. If it is not void, it is the only such request of its stream
+              */
+    ANSWERING, /* only inside on_run(): in neither list, while its waiters get the answer */
+    KEPT,      /* in the list ANSWERED, without a run or waiters, and not void */
+    STATES
+};
+
+static const struct transitions transitions[STATES] = {
+    TRANSITIONS_FROM("stream_server", RUNNING, ANSWERING),
+    TRANSITIONS_FROM("stream_server", ANSWERING, KEPT),
+    TRANSITIONS_LAST("stream_server", KEPT),
 };
 
 /* One request, while it runs and afterwards. */
@@ -19,9 +34,9 @@ struct served {
     uint8_t id[STREAM_ID_BYTES];
     uint64_t account, request, hash;
 
-    struct run *run; /* NULL once the request is answered */
-    bool is_kept;    /* true if it is in the list of answered requests */
-    bool is_void;    /* true if repeats ignore it: it has failed, or its stream has sent a later request */
+    enum state state; /* only set_state() changes it */
+    struct run *run;  /* NULL once the request is answered */
+    bool is_void;     /* true if repeats ignore it: it has failed, or its stream has sent a later request */
     struct list waiters;
     struct buf answer;
     uint64_t index;
@@ -44,6 +59,12 @@ static struct served *served_of(struct list *link)
     return CONTAINER_OF(link, struct served, link);
 }
 
+static void set_state(struct served *served, enum state state)
+{
+    transitions_check(&transitions[served->state], state, &served->owner->broken);
+    served->state = state;
+}
+
 static void end_run(struct served *served)
 {
     attempt_close(&served->run->runner.part.attempt);
@@ -61,7 +82,7 @@ static void stream_server_forget(struct served *served)
 
 static void forget_answer(struct served *served)
 {
-    assert(served->is_kept);
+    assert(served->state == KEPT);
     assert(served->owner->answers > 0);
     served->owner->answers--;
     served->owner->answer_bytes -= served->answer.cap;
@@ -75,8 +96,8 @@ static void keep_answer(struct served *served)
     struct stream_server *s = served->owner;
 
     assert(served->run == NULL);
-    assert(!served->is_kept);
-    served->is_kept = true;
+    assert(served->state != KEPT);
+    set_state(served, KEPT);
     list_push(&s->answered, &served->link);
     s->answers++;
     s->answer_bytes += served->answer.cap;
@@ -106,6 +127,7 @@ static void on_run(struct runner *runner, const struct stream_answer *answer)
     served->index = reply.index;
     served->is_void = served->is_void || reply.error.code != Q_OK;
     end_run(served);
+    set_state(served, ANSWERING);
     list_remove(&served->link);
     served->owner->runs--;
     while ((link = list_pop(&served->waiters)) != NULL) {
@@ -225,7 +247,7 @@ static int ask_stream_server(struct stream_server *s, struct cursor bytes, struc
         return error_set(e, Q_BUSY, "%d requests of transactions are under way, the limit: try again later",
                          RUNS_MAX);
     }
-    if (last != NULL && last->is_kept) {
+    if (last != NULL && last->state == KEPT) {
         forget_answer(last);
     } else if (last != NULL) {
         last->is_void = true;
@@ -306,4 +328,65 @@ void stream_server_close(struct stream_server *s)
 bool stream_server_idle(const struct stream_server *s)
 {
     return s->runs == 0;
+}
+
+/* ---- invariants ---- */
+
+static const char *check_running(const struct stream_server *s, const struct served *served)
+{
+    unsigned current = 0;
+
+    if (served->state != RUNNING || served->run == NULL || served->run->served != served) {
+        return "stream_server: a running request and its run know each other";
+    }
+    LIST_EACH (&served->waiters, link) {
+        if (CONTAINER_OF(link, struct stream_waiter, link)->served != served) {
+            return "stream_server: a waiter knows its request";
+        }
+    }
+    LIST_EACH (&s->by_id[served->id[0]], link) {
+        const struct served *other = CONTAINER_OF(link, struct served, same_id);
+
+        current += !other->is_void && other->account == served->account &&
+                   memcmp(other->id, served->id, sizeof other->id) == 0;
+    }
+    return !served->is_void && current != 1
+               ? "stream_server: a repeat finds only the newest request of its stream"
+               : NULL;
+}
+
+static const char *check_answers(const struct stream_server *s)
+{
+    unsigned answers = 0;
+    size_t bytes = 0;
+
+    LIST_EACH (&s->answered, link) {
+        const struct served *served = served_of(link);
+
+        if (served->state != KEPT || served->run != NULL || served->is_void ||
+            !list_empty(&served->waiters)) {
+            return "stream_server: a kept answer is not void, and has no run and no waiter";
+        }
+        answers++;
+        bytes += served->answer.cap;
+    }
+    if (answers != s->answers || bytes != s->answer_bytes) {
+        return "stream_server: the counts of answers and bytes are those of the list";
+    }
+    return bytes > ANSWER_BYTES_MAX ? "stream_server: the kept answers fit into ANSWER_BYTES_MAX" : NULL;
+}
+
+const char *stream_server_check_state(const struct stream_server *s)
+{
+    const char *broken = s->broken;
+    unsigned runs = 0;
+
+    for (struct list *link = s->running.next; broken == NULL && link != &s->running; link = link->next) {
+        broken = check_running(s, served_of(link));
+        runs++;
+    }
+    if (broken != NULL) {
+        return broken;
+    }
+    return runs != s->runs ? "stream_server: the count is that of the running requests" : check_answers(s);
 }

@@ -15,8 +15,9 @@ struct stream_server {
     /* Private. */
     struct list running, answered;    /* ANSWERED: the oldest first */
     struct list by_id[UINT8_MAX + 1]; /* the items of both lists, by the first byte of the stream id */
-    unsigned runs, answers;
-    size_t answer_bytes;
+    unsigned runs, answers;           /* the lengths of RUNNING and ANSWERED */
+    size_t answer_bytes;              /* the memory of the answers in ANSWERED */
+    const char *broken;               /* see transitions.h */
 };
 
 /* Registers the handler of RPC_STREAM. */
@@ -38,6 +39,13 @@ struct stream_waiter {
 void stream_server_ask(struct stream_server *s, struct cursor body, struct stream_waiter *waiter);
 /* DONE is not called any more. A request without waiters stops waiting for the turn. */
 void stream_server_leave(struct stream_waiter *waiter);
+/* True from stream_server_ask() until DONE or stream_server_leave(). */
+static inline bool stream_server_has_waiter(const struct stream_waiter *waiter)
+{
+    return waiter->served != NULL;
+}
 bool stream_server_idle(const struct stream_server *s);
+/* As replica_check_state(). */
+const char *stream_server_check_state(const struct stream_server *s);
 
 #endif

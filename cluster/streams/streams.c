@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "base/transitions.h"
 #include "cluster/context/command_version.h"
 #include "cluster/context/fitness.h"
 #include "cluster/requests/requests.h"
@@ -16,14 +17,31 @@ enum { SEEK_ELECTIONS = 10 };
 
 static const struct error not_found = {.code = Q_NO_LEADER, .text = "leader not found"};
 
+enum state {
+    SEEKING,   /* the next tick routes it again, until SEEK_UNTIL_MS */
+    HERE,      /* RUNNER has it */
+    SERVED,    /* the stream server has WAITER */
+    FORWARDED, /* CALL is pending */
+    ANSWERED,  /* it was answered inside streams_submit(): CALL is pending, and delivers the answer */
+    STATES
+};
+
+static const struct transitions transitions[STATES] = {
+    TRANSITIONS_FROM("streams", SEEKING, SEEKING, HERE, SERVED, FORWARDED, ANSWERED),
+    TRANSITIONS_FROM("streams", HERE, ANSWERED),
+    TRANSITIONS_FROM("streams", SERVED, SEEKING, ANSWERED),
+    TRANSITIONS_FROM("streams", FORWARDED, SEEKING, ANSWERED),
+    TRANSITIONS_LAST("streams", ANSWERED),
+};
+
 /* One request. */
 struct routed_request {
     struct list link;
     struct streams *owner;
     struct stream_request *request;
     struct steps_summary summary;
-    enum { SEEKING, HERE, SERVED, FORWARDED, ANSWERED } state;
-    bool submitting;
+    enum state state; /* only set_state() changes it */
+    bool submitting;  /* true only inside streams_submit() */
     bool may_have_written;
     uint64_t seek_until_ms; /* 0 until it first waits for a leader */
     uint64_t deadline_ms;   /* SERVED and FORWARDED */
@@ -40,6 +58,12 @@ static void route(struct routed_request *q);
 static uint64_t now_ms(const struct routed_request *q)
 {
     return env_now_ms(q->owner->context->env);
+}
+
+static void set_state(struct routed_request *q, enum state state)
+{
+    transitions_check(&transitions[q->state], state, &q->owner->broken);
+    q->state = state;
 }
 
 /* ---- ending ---- */
@@ -70,7 +94,7 @@ static void on_deferred_answer(struct rpc_call *call, UNUSED const struct rpc_re
 static void streams_finish(struct routed_request *q, const struct stream_answer *answer)
 {
     assert(q->state != ANSWERED);
-    q->state = ANSWERED;
+    set_state(q, ANSWERED);
     q->answer = *answer;
     if (q->submitting) {
         buf_clear(&q->bytes);
@@ -112,7 +136,7 @@ static void wait_for_leader(struct routed_request *q, const struct error *why)
     if (now_ms(q) >= q->seek_until_ms || context_is_stopping(c)) {
         streams_fail(q, why);
     } else {
-        q->state = SEEKING;
+        set_state(q, SEEKING);
     }
 }
 
@@ -135,7 +159,7 @@ static void run_here(struct routed_request *q)
 {
     struct context *c = q->owner->context;
 
-    q->state = HERE;
+    set_state(q, HERE);
     q->runner.spill = q->request->spill;
     q->runner.done = on_run;
     q->runner.abandoned = runner_is_abandoned;
@@ -197,12 +221,12 @@ static void send_to_leader(struct routed_request *q, uint64_t leader)
     }
     q->deadline_ms = now_ms(q) + 2 * (q->request->body.timeout_ms + transactions_timeout_ms(c));
     if (leader == c->id) {
-        q->state = SERVED;
+        set_state(q, SERVED);
         q->waiter.done = on_served;
         stream_server_ask(&q->owner->server, cursor_of(q->bytes.data, q->bytes.len), &q->waiter);
         return;
     }
-    q->state = FORWARDED;
+    set_state(q, FORWARDED);
     q->call = (struct rpc_call){.done = on_forwarded};
     if (leader == 0 || !rpc_send(c->rpc, leader, RPC_STREAM, 0, q->bytes.data, q->bytes.len, &q->call)) {
         wait_for_leader(q, &not_found);
@@ -367,6 +391,35 @@ void streams_abort_waiting(struct streams *s)
 bool streams_idle(const struct streams *s)
 {
     return list_empty(&s->under_way) && stream_server_idle(&s->server) && transactions_idle(&s->transactions);
+}
+
+/* ---- invariants ---- */
+
+static const char *check_request(const struct routed_request *q)
+{
+    if (stream_server_has_waiter(&q->waiter) != (q->state == SERVED)) {
+        return "streams: a request waits at the stream server exactly while it is SERVED";
+    }
+    if (rpc_is_pending(&q->call) != (q->state == FORWARDED || q->state == ANSWERED)) {
+        return "streams: a request has a pending call exactly while it is FORWARDED or ANSWERED";
+    }
+    if (q->state == SEEKING && q->seek_until_ms == 0) {
+        return "streams: the wait for a leader has a limit";
+    }
+    return q->submitting ? "streams: submitting is true only inside a call" : NULL;
+}
+
+const char *streams_check_state(const struct streams *s)
+{
+    const char *broken = s->broken;
+
+    for (struct list *link = s->under_way.next; broken == NULL && link != &s->under_way; link = link->next) {
+        broken = check_request(CONTAINER_OF(link, struct routed_request, link));
+    }
+    if (broken == NULL) {
+        broken = stream_server_check_state(&s->server);
+    }
+    return broken != NULL ? broken : transactions_check_state(&s->transactions);
 }
 
 /* ---- lifecycle ---- */

@@ -22,6 +22,7 @@ struct streams {
     /* Private. */
     struct stream_server server;
     struct list under_way;
+    const char *broken; /* see transitions.h */
 };
 
 void streams_init(struct streams *s);
@@ -37,5 +38,7 @@ void streams_tick(struct streams *s);
 void streams_abort_waiting(struct streams *s);
 /* True if no request is in progress, and no transaction is open. */
 bool streams_idle(const struct streams *s);
+/* As replica_check_state(). It includes the stream server and the transactions. */
+const char *streams_check_state(const struct streams *s);
 
 #endif

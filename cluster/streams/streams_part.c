@@ -33,6 +33,11 @@ static void register_metrics(struct replica_part *part, struct metrics *metrics)
     transactions->conflicts.metrics = metrics;
 }
 
+static const char *check_state(const struct replica_part *part)
+{
+    return streams_check_state(streams_of(part));
+}
+
 static void on_abort(struct replica_part *part)
 {
     streams_abort_waiting(streams_of(part));
@@ -53,6 +58,7 @@ static const struct replica_part_type part_type = {
     .tick = on_tick,
     .applied = on_applied,
     .register_metrics = register_metrics,
+    .check_state = check_state,
     .abort = on_abort,
     .is_idle = is_idle,
     .free = on_free,

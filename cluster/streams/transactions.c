@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
+#include "base/transitions.h"
 #include "cluster/context/clocks.h"
 #include "cluster/context/command_version.h"
 #include "cluster/context/handover.h"
@@ -55,11 +56,48 @@ static const struct metric counter_table[TRANSACTIONS_COUNTERS] = {
          "Concurrent transactions that took the turn, because they were large or changed the schema."},
 };
 
+/* The states, with what holds in each between two events (transactions_check_state()). In all but the first
+ * and the last, the transaction is open: it counts in the totals, and has the turn if it is exclusive and not
+ * stopped. */
+enum state {
+    /* It has not begun, and has nothing. It is in the list of blocked transactions or, if it is exclusive, in
+     * the queue of the turn. */
+    WAITING,
+    /* It has no request. If it has run a statement, it is in the drain if it is concurrent, and the leader is
+     * confirmed if it did not begin as concurrent. */
+    IDLE,
+    /* It is in the list of blocked transactions: it waits for entries to be applied, the drain, a lock or
+     * lower ids. Or it is concurrent and in the queue of the turn, without locks and outside of the drain. */
+    BLOCKED,
+    /* A thread uses OPEN, END and the steps. A concurrent transaction is in the drain. It may be stopped. */
+    RUNNING,
+    /* It is in the list of blocked transactions until a majority confirms the leader. It may be stopped. */
+    CONFIRMING,
+    /* It has left the drain. If it is concurrent, commits.h has its COMMIT. The leader is confirmed as in
+       IDLE. */
+    COMMITTING,
+    /* It has ended, and has no request, turn, lock or place. A thread uses OPEN. */
+    DISCARDING,
+    STATES
+};
+
+/* A request that needs a thread passes through RUNNING and BLOCKED in one event. COMMITTING is followed by
+ * BLOCKED if the check of the COMMIT needs the turn. */
+static const struct transitions transitions[STATES] = {
+    TRANSITIONS_FROM("transactions", WAITING, RUNNING),
+    TRANSITIONS_FROM("transactions", IDLE, RUNNING, DISCARDING),
+    TRANSITIONS_FROM("transactions", BLOCKED, BLOCKED, RUNNING, COMMITTING, DISCARDING),
+    TRANSITIONS_FROM("transactions", RUNNING, IDLE, BLOCKED, CONFIRMING, COMMITTING, DISCARDING),
+    TRANSITIONS_FROM("transactions", CONFIRMING, IDLE, COMMITTING, DISCARDING),
+    TRANSITIONS_FROM("transactions", COMMITTING, BLOCKED, DISCARDING),
+    TRANSITIONS_LAST("transactions", DISCARDING),
+};
+
 /* The leader's state of one transaction. */
 struct led_transaction {
     struct list link, same_id, blocked;
     struct transactions *owner;
-    enum { WAITING, IDLE, BLOCKED, RUNNING, CONFIRMING, COMMITTING, DISCARDING } state;
+    enum state state;              /* only set_state() changes it */
     struct transaction_part *part; /* the current request; NULL while IDLE or DISCARDING */
 
     uint8_t id[STREAM_ID_BYTES];
@@ -115,6 +153,12 @@ static uint64_t now_ms(const struct led_transaction *t)
 static uint64_t applied_index(const struct transactions *ts)
 {
     return applier_position(ts->context->applier)->index;
+}
+
+static void set_state(struct led_transaction *t, enum state state)
+{
+    transitions_check(&transitions[t->state], state, &t->owner->broken);
+    t->state = state;
 }
 
 static void run_blocked(struct led_transaction *t);
@@ -179,7 +223,7 @@ static void transactions_end(struct led_transaction *t, enum counter how)
         t->part = NULL;
     }
     if (open_transaction_work(t->open).may_hold) {
-        t->state = DISCARDING;
+        set_state(t, DISCARDING);
         t->work = (struct env_work){
             .run = discard_on_thread, .done = on_discarded, .thread = ENV_TRANSACTION, .is_urgent = true};
         env_run(ts->context->env, &t->work);
@@ -280,7 +324,7 @@ static void ask_for_turn(struct led_transaction *t)
 {
     struct transactions *ts = t->owner;
 
-    t->state = BLOCKED;
+    set_state(t, BLOCKED);
     t->asked_ms = now_ms(t);
     ts->wakes_again = read_locks_release(&ts->locks, &t->locks, false, 0) || ts->wakes_again;
     leave_drain(t);
@@ -527,7 +571,7 @@ static void on_checked(struct commit *check, enum open_transaction_check how)
 
 static void commit(struct led_transaction *t)
 {
-    t->state = COMMITTING;
+    set_state(t, COMMITTING);
     t->asked_ms = now_ms(t);
     leave_drain(t);
     if (t->kind == CONCURRENT) {
@@ -584,7 +628,7 @@ static void go_on_in_order(struct led_transaction *t)
     t->waits_for_ids = is_concurrent && must_yield(t);
     list_remove(&t->blocked);
     if (t->waits_for_ids) {
-        t->state = BLOCKED;
+        set_state(t, BLOCKED);
         leave_drain(t);
         list_push(&ts->blocked, &t->blocked);
     } else if (t->end == OPEN_NEEDS_TURN) {
@@ -644,7 +688,7 @@ static void finish_run(struct led_transaction *t)
         go_on_in_order(t);
         return;
     } else if (must_confirm(t)) {
-        t->state = CONFIRMING;
+        set_state(t, CONFIRMING);
         t->asked_ms = now_ms(t);
         list_push(&t->owner->blocked, &t->blocked);
         if (!leader_check_has_entry(&t->owner->leader_check, &t->began)) {
@@ -657,7 +701,7 @@ static void finish_run(struct led_transaction *t)
     } else if (t->end != OPEN_CONTINUES) {
         transactions_end(t, t->end == OPEN_IS_DONE ? C_COMMITTED : C_ROLLED_BACK);
     } else {
-        t->state = IDLE;
+        set_state(t, IDLE);
         t->request++;
         t->part = NULL;
         part->transaction = NULL;
@@ -732,7 +776,7 @@ static void run_blocked(struct led_transaction *t)
     struct context *c = t->owner->context;
     bool full;
 
-    t->state = BLOCKED;
+    set_state(t, BLOCKED);
     if (!may_run(t)) {
         if (list_empty(&t->blocked)) {
             list_push(&t->owner->blocked, &t->blocked);
@@ -745,7 +789,7 @@ static void run_blocked(struct led_transaction *t)
     }
     bool runs_on_reader =
         t->kind == READING || (t->kind == CONCURRENT && open_transaction_work(t->open).is_long);
-    t->state = RUNNING;
+    set_state(t, RUNNING);
     t->time_ms = clocks_time_ms(c->clocks);
     t->disk_bytes = capacity_for_write(c, &full);
     t->work = (struct env_work){.run = run_on_thread,
@@ -758,7 +802,7 @@ static void run_blocked(struct led_transaction *t)
 static void run_statements(struct led_transaction *t, struct transaction_part *part)
 {
     assert(t->state == IDLE || t->state == WAITING);
-    t->state = RUNNING;
+    set_state(t, RUNNING);
     t->part = part;
     t->active_ms = now_ms(t);
     t->end = OPEN_CONTINUES;
@@ -1256,4 +1300,184 @@ void transactions_close(struct transactions *ts)
     commits_close(&ts->commits);
     leader_check_close(&ts->leader_check);
     conflicts_close(&ts->conflicts);
+}
+
+/* ---- invariants ---- */
+
+/* What the transactions have, for a comparison with the counts that other modules keep. */
+struct totals {
+    unsigned open, reading, concurrent, in_drain, blocked;
+    unsigned commits[COMMIT_STATES];
+    unsigned holders, queued;         /* exclusive tickets that have the turn; that wait for it */
+    const struct turn_ticket *holder; /* one of the HOLDERS */
+};
+
+static bool is_open(const struct led_transaction *t)
+{
+    return t->state != WAITING && t->state != DISCARDING;
+}
+
+static bool is_queued(const struct turn_ticket *ticket)
+{
+    return turn_is_requested(ticket) && !turn_is_granted(ticket);
+}
+
+/* A transaction that waits in no list would never continue. */
+static const char *check_waits(const struct led_transaction *t)
+{
+    bool waits = t->state == WAITING || t->state == BLOCKED || t->state == CONFIRMING;
+    bool may_queue =
+        t->state == WAITING ? t->kind == EXCLUSIVE : t->state == BLOCKED && t->kind == CONCURRENT;
+
+    if (!list_empty(&t->blocked) + is_queued(&t->ticket) != waits) {
+        return "transactions: WAITING, BLOCKED and CONFIRMING wait in one list, and the other states in none";
+    }
+    if (is_queued(&t->ticket) && (!may_queue || t->waits_for_ids)) {
+        return "transactions: only an exclusive BEGIN and a BLOCKED concurrent transaction wait for the turn";
+    }
+    if (read_locks_is_waiting(&t->locks) && (t->state != BLOCKED || !t->is_in_drain)) {
+        return "transactions: a transaction that waits for a lock is BLOCKED, and in the drain";
+    }
+    if (t->waits_for_ids && t->state != DISCARDING && (t->state != BLOCKED || t->kind != CONCURRENT)) {
+        return "transactions: a transaction that waits for lower ids is BLOCKED and concurrent";
+    }
+    return NULL;
+}
+
+static const char *check_possessions(const struct led_transaction *t)
+{
+    bool is_concurrent = t->kind == CONCURRENT && is_open(t);
+    bool may_lock = is_concurrent && !is_queued(&t->ticket);
+
+    if (turn_is_granted(&t->ticket) != (t->kind == EXCLUSIVE && is_open(t) && !t->stopped)) {
+        return "transactions: a transaction has the turn exactly while it is exclusive, open and not stopped";
+    }
+    if (t->has_place ? t->kind == READING || t->state == WAITING : is_concurrent) {
+        return "transactions: a transaction has a place if it has begun as concurrent";
+    }
+    if (read_locks_has_taken(&t->locks) && !may_lock) {
+        return "transactions: only a concurrent transaction has locks, until it asks for the turn";
+    }
+    if (t->is_in_drain && (!may_lock || t->state == COMMITTING || t->waits_for_ids)) {
+        return "transactions: only a concurrent transaction is in the drain, until it waits for others or "
+               "commits";
+    }
+    if ((t->check.state != COMMIT_OUT) != (is_concurrent && t->state == COMMITTING)) {
+        return "transactions: commits has the COMMIT of a concurrent transaction exactly while that is "
+               "COMMITTING";
+    }
+    return NULL;
+}
+
+/* Reads OPEN and END only while no thread uses them. */
+static const char *check_statements(const struct led_transaction *t)
+{
+    if (t->state == RUNNING) {
+        return t->kind == CONCURRENT && !t->is_in_drain
+                   ? "transactions: a concurrent transaction runs only in the drain"
+                   : NULL;
+    }
+    if (t->state == DISCARDING || t->check.state == COMMIT_CHECKING || t->end == OPEN_ENDED) {
+        return NULL;
+    }
+    bool has_run = open_transaction_work(t->open).has_run;
+    if (t->state == IDLE && has_run && t->kind == CONCURRENT && !t->is_in_drain) {
+        return "transactions: a concurrent transaction stays in the drain between its requests";
+    }
+    if ((t->state == IDLE || t->state == COMMITTING) && has_run && !t->has_place && !t->is_confirmed) {
+        return "transactions: a majority confirms the leader before an exclusive or reading transaction "
+               "answers";
+    }
+    if (t->state == COMMITTING && (t->end != OPEN_COMMITS || t->kind == READING)) {
+        return "transactions: only a transaction that writes, and whose next step is its COMMIT, is "
+               "COMMITTING";
+    }
+    return open_transaction_check_state(t->open, t->kind == CONCURRENT);
+}
+
+static const char *check_transaction(const struct led_transaction *t)
+{
+    bool has_request = t->state != IDLE && t->state != DISCARDING;
+
+    if ((t->part != NULL) != has_request || (has_request && t->part->transaction != t)) {
+        return "transactions: a transaction and its request know each other; IDLE and DISCARDING have none";
+    }
+    if (t->stopped && t->state != RUNNING && t->state != CONFIRMING && t->state != DISCARDING) {
+        return "transactions: a stopped transaction ends with its request";
+    }
+    const char *broken = check_waits(t);
+    if (broken == NULL) {
+        broken = check_possessions(t);
+    }
+    return broken != NULL ? broken : check_statements(t);
+}
+
+static void add_ticket(struct totals *totals, const struct turn_ticket *ticket)
+{
+    totals->queued += is_queued(ticket);
+    if (turn_is_granted(ticket)) {
+        totals->holders++;
+        totals->holder = ticket;
+    }
+}
+
+static void add_transaction(struct totals *totals, const struct led_transaction *t)
+{
+    totals->open += is_open(t);
+    totals->reading += is_open(t) && t->kind == READING;
+    totals->concurrent += is_open(t) && t->has_place;
+    totals->in_drain += t->is_in_drain;
+    totals->blocked += !list_empty(&t->blocked);
+    totals->commits[t->check.state]++;
+    add_ticket(totals, &t->ticket);
+}
+
+static const char *check_totals(const struct transactions *ts, const struct totals *totals)
+{
+    unsigned blocked = 0;
+
+    LIST_EACH (&ts->blocked, link) {
+        blocked++;
+    }
+    if (blocked != totals->blocked || ts->is_waking) {
+        return "transactions: blocked transactions leave their list only inside a call";
+    }
+    if (totals->reading != ts->reading || totals->concurrent != ts->concurrent) {
+        return "transactions: the counts are those of the reading and of the concurrent transactions";
+    }
+    if (ts->reading > TRANSACTIONS_READING_MAX || ts->concurrent > TRANSACTIONS_CONCURRENT_MAX) {
+        return "transactions: no more transactions are open than the limits allow";
+    }
+    if (totals->open != ts->context->handover->open || totals->open != metric_get(&ts->counters[G_OPEN])) {
+        return "transactions: the handover and the gauge count the open transactions";
+    }
+    return totals->holders > 1 ? "transactions: one exclusive transaction has the turn, or the COMMITs"
+                               : NULL;
+}
+
+const char *transactions_check_state(const struct transactions *ts)
+{
+    struct totals totals = {.holder = NULL};
+    const char *broken = ts->broken;
+
+    for (struct list *link = ts->all.next; broken == NULL && link != &ts->all; link = link->next) {
+        const struct led_transaction *t = CONTAINER_OF(link, struct led_transaction, link);
+
+        broken = check_transaction(t);
+        add_transaction(&totals, t);
+    }
+    add_ticket(&totals, commits_ticket(&ts->commits));
+    if (broken == NULL) {
+        broken = check_totals(ts, &totals);
+    }
+    if (broken == NULL) {
+        broken = turn_check_exclusive(ts->context->turn, totals.holder, totals.queued);
+    }
+    if (broken == NULL) {
+        broken = commits_check_state(&ts->commits, totals.commits);
+    }
+    if (broken == NULL) {
+        broken = drain_check_state(ts->context->drain, totals.in_drain);
+    }
+    return broken != NULL ? broken : leader_check_check_state(&ts->leader_check);
 }

@@ -1,7 +1,15 @@
 /* transactions: the leader's open transactions: their BEGIN, their time limits, and their COMMIT.
  *
- *     BEGIN ── WAITING ── IDLE ──> BLOCKED <──> RUNNING, on a thread ──> CONFIRMING ──> IDLE, or the end
- *                           `── the server ends it: FAILED                   `── COMMITTING ── the end
+ *                           IDLE <────────────.
+ *                           ^  |              |
+ *                           |  v              |
+ *     BEGIN ──> WAITING ──> RUNNING ────> CONFIRMING
+ *                           ^  |  `───────.   |
+ *                           |  v          v   v
+ *                           BLOCKED <───> COMMITTING
+ *
+ * A transaction can end in each state. If it may have a snapshot then, it is DISCARDING until a thread has
+ * released that. transactions.c lists the invariants of each state.
  *
  *                  its BEGIN waits for    a request waits for               a majority confirms the leader
  *     exclusive    the turn (turn.h)                                        before its first answer
@@ -43,10 +51,12 @@ struct transactions {
     /* Private. */
     struct list all, by_id[UINT8_MAX + 1]; /* BY_ID: by the first byte of the stream id */
     struct list blocked; /* transactions that wait for anything but the turn, a thread or the log */
-    bool is_waking, wakes_again;
-    uint64_t numbers; /* the last transaction number that was assigned */
-    unsigned reading, concurrent;
-    uint64_t concurrent_ms; /* when a concurrent transaction was last open */
+    bool is_waking;      /* true only inside transactions_wake() */
+    bool wakes_again;    /* true if a transaction has released something that a blocked one may wait for */
+    uint64_t numbers;    /* the last transaction number that was assigned */
+    unsigned reading, concurrent; /* open transactions that began as such */
+    const char *broken;           /* see transitions.h */
+    uint64_t concurrent_ms;       /* when a concurrent transaction was last open */
     struct commits commits;
     struct leader_check leader_check;
     struct read_locks locks;
@@ -97,6 +107,8 @@ void transactions_wake(struct context *c);
 void transactions_poll(struct transactions *ts);
 /* True if there is no transaction, and no work on a thread. */
 bool transactions_idle(const struct transactions *ts);
+/* As replica_check_state(). It includes the COMMITs, the drain, and the exclusive tickets of the turn. */
+const char *transactions_check_state(const struct transactions *ts);
 /* How long a transaction may be open. */
 uint64_t transactions_timeout_ms(const struct context *c);
 

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/transitions.h"
 #include "cluster/disk/capacity.h"
 #include "cluster/disk/snapshots.h"
 #include "cluster/integrity/fence.h"
@@ -204,13 +205,32 @@ static void on_thread(struct env_work *work)
 
 /* ---- on the loop ---- */
 
+static const struct transitions transitions[REWRITE_STEPS] = {
+    TRANSITIONS_FROM("rewrite", REWRITE_IDLE, REWRITE_WAITING),
+    TRANSITIONS_FROM("rewrite", REWRITE_WAITING, REWRITE_WRITING, REWRITE_CLEANING),
+    TRANSITIONS_FROM("rewrite", REWRITE_WRITING, REWRITE_WRITING, REWRITE_CHECKING, REWRITE_CLEANING),
+    TRANSITIONS_FROM("rewrite", REWRITE_CHECKING, REWRITE_FOLLOWING, REWRITE_CLEANING),
+    TRANSITIONS_FROM("rewrite", REWRITE_FOLLOWING, REWRITE_FOLLOWING, REWRITE_CHECKPOINTING, REWRITE_STOPPING,
+                     REWRITE_CLEANING),
+    TRANSITIONS_FROM("rewrite", REWRITE_CHECKPOINTING, REWRITE_FOLLOWING, REWRITE_CLEANING),
+    TRANSITIONS_FROM("rewrite", REWRITE_STOPPING, REWRITE_SWAPPING, REWRITE_FOLLOWING, REWRITE_CLEANING),
+    TRANSITIONS_FROM("rewrite", REWRITE_SWAPPING, REWRITE_FOLLOWING, REWRITE_CLEANING),
+    TRANSITIONS_FROM("rewrite", REWRITE_CLEANING, REWRITE_IDLE),
+};
+
 static void thread_done(struct env_work *work);
+
+static void set_step(struct rewrite *w, enum rewrite_step step)
+{
+    transitions_check(&transitions[w->step], step, &w->broken);
+    w->step = step;
+}
 
 static void start_step(struct rewrite *w, enum rewrite_step step)
 {
     assert(!w->on_thread);
     assert(thread_steps[step].run != NULL);
-    w->step = step;
+    set_step(w, step);
     w->on_thread = true;
     w->error = (struct error){.code = Q_OK};
     w->work = (struct env_work){.run = on_thread, .done = thread_done, .thread = thread_steps[step].thread};
@@ -268,7 +288,7 @@ static void rewrite_finish(struct rewrite *w)
     assert(w->step == REWRITE_CLEANING);
     assert(w->follower == NULL);
     assert(!w->lent);
-    w->step = REWRITE_IDLE;
+    set_step(w, REWRITE_IDLE);
     metric_set(&w->metrics[G_RUNNING], 0);
     metric_add(&w->metrics[failed ? C_FAILED : C_DONE], 1);
     report->state = failed ? VACUUM_FAILED : VACUUM_DONE;
@@ -315,7 +335,7 @@ static void start_following(struct rewrite *w)
 
     assert(w->step == REWRITE_CHECKING);
     assert(w->follower == NULL);
-    w->step = REWRITE_FOLLOWING;
+    set_step(w, REWRITE_FOLLOWING);
     w->rounds = 0;
     w->wait_until_ms = env_now_ms(w->context->env) + FILE_WAIT_MS;
     if (applier_new(&config, &w->follower, &e) != 0) {
@@ -341,7 +361,7 @@ static void postpone_swap(struct rewrite *w, const struct error *why)
 
     resume_applying(w);
     applier_limit(w->follower, UINT64_MAX);
-    w->step = REWRITE_FOLLOWING;
+    set_step(w, REWRITE_FOLLOWING);
     w->retry_at_ms = now + SWAP_RETRY_MS;
     if (now >= w->wait_until_ms) {
         rewrite_fail(w, why);
@@ -358,7 +378,7 @@ static void stop_both(struct rewrite *w)
         postpone_swap(w, &e);
         return;
     }
-    w->step = REWRITE_STOPPING;
+    set_step(w, REWRITE_STOPPING);
     w->stop_us = env_now_us(w->context->env);
     w->last = consensus_applicable(w->context->consensus);
     applier_limit(w->context->applier, w->last);
@@ -416,7 +436,7 @@ static void thread_done(struct env_work *work)
     } else if (w->step == REWRITE_CHECKING) {
         start_following(w);
     } else if (w->step == REWRITE_CHECKPOINTING) {
-        w->step = REWRITE_FOLLOWING;
+        set_step(w, REWRITE_FOLLOWING);
         w->rounds++;
         if (lag(w) <= CLOSE_ENTRIES || w->rounds >= ROUNDS_MAX) {
             stop_both(w);
@@ -571,7 +591,7 @@ int rewrite_begin(struct rewrite *w, uint64_t run, struct error *e)
     w->measure_at_ms = w->since_ms + MEASURE_MS;
     snprintf(w->path, sizeof w->path, "%s-vacuum", c->database);
     w->spare = capacity_spare_for_vacuum(c->capacity);
-    w->step = REWRITE_WAITING;
+    set_step(w, REWRITE_WAITING);
     metric_set(&w->metrics[G_RUNNING], 1);
     context_log(c, "vacuum_started");
     return 0;
@@ -588,4 +608,40 @@ void rewrite_close(struct rewrite *w)
     applier_free(w->follower);
     store_close(w->fresh);
     env_close(w->context->env, w->old);
+}
+
+/* ---- invariants ---- */
+
+/* After a failure, a step may lack what it needs until the next tick cleans up. */
+static const char *check_step(const struct rewrite *w)
+{
+    bool has_failed = w->why.code != Q_OK;
+    bool copies = w->step >= REWRITE_WRITING && w->step <= REWRITE_SWAPPING;
+    bool follows = w->step >= REWRITE_FOLLOWING && w->step <= REWRITE_SWAPPING;
+    bool needs_thread = thread_steps[w->step].run != NULL;
+
+    if (w->on_thread ? !needs_thread : needs_thread && !has_failed) {
+        return "rewrite: work is on a thread exactly in the steps that have some";
+    }
+    if (w->lent ? !copies : copies && !has_failed && w->step != REWRITE_SWAPPING) {
+        return "rewrite: the database file is borrowed from WRITING until the swap";
+    }
+    if (w->follower != NULL ? !follows : follows && !has_failed) {
+        return "rewrite: the new file has an applier from FOLLOWING until the swap";
+    }
+    return w->follower != NULL ? applier_check_state(w->follower) : NULL;
+}
+
+const char *rewrite_check_state(const struct rewrite *w)
+{
+    if (w->broken != NULL) {
+        return w->broken;
+    }
+    if ((w->report.state == VACUUM_RUNNING) != (w->step != REWRITE_IDLE)) {
+        return "rewrite: the report says whether a rewrite runs";
+    }
+    if (w->step == REWRITE_IDLE && (w->fresh != NULL || w->old != NULL)) {
+        return "rewrite: no file stays open after a rewrite";
+    }
+    return check_step(w);
 }

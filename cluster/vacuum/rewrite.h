@@ -83,7 +83,8 @@ struct rewrite {
     unsigned rounds, tries;
     int rc; /* result of the work on the thread */
     struct error error;
-    struct error why; /* the failure that ends the rewrite; Q_OK if there is none */
+    struct error why;   /* the failure that ends the rewrite; Q_OK if there is none */
+    const char *broken; /* see transitions.h */
     struct metric metrics[REWRITE_METRICS];
     struct histogram pause;
 };
@@ -96,5 +97,7 @@ void rewrite_close(struct rewrite *w); /* it must be idle, unless the simulated 
 int rewrite_begin(struct rewrite *w, uint64_t run, struct error *e);
 void rewrite_advanced(void *rewrite); /* call when either database has applied entries */
 void rewrite_tick(struct rewrite *w); /* about every 50 ms */
+/* As replica_check_state(). */
+const char *rewrite_check_state(const struct rewrite *w);
 
 #endif

@@ -4,6 +4,7 @@
  * memory only. After a change of leader, the new leader grants it to the first run that asks. That is nearly
  * always the run that had it; if not, that run ends after the member that it is working on. */
 #include "cluster/vacuum/vacuum.h"
+#include "base/transitions.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -88,8 +89,18 @@ static void send_report(struct vacuum *v, uint64_t to, uint64_t run, bool begin)
 
 /* ---- the run ---- */
 
-static void set_state(struct vacuum_node *node, enum vacuum_state state, const char *why)
+/* Of a member in the view. */
+static const struct transitions transitions[VACUUM_STATES] = {
+    TRANSITIONS_FROM("vacuum", VACUUM_PENDING, VACUUM_RUNNING, VACUUM_SKIPPED),
+    TRANSITIONS_FROM("vacuum", VACUUM_RUNNING, VACUUM_DONE, VACUUM_FAILED, VACUUM_SKIPPED),
+    TRANSITIONS_LAST("vacuum", VACUUM_DONE),
+    TRANSITIONS_LAST("vacuum", VACUUM_FAILED),
+    TRANSITIONS_LAST("vacuum", VACUUM_SKIPPED),
+};
+
+static void set_state(struct vacuum *v, struct vacuum_node *node, enum vacuum_state state, const char *why)
 {
+    transitions_check(&transitions[node->state], state, &v->broken);
     node->state = state;
     snprintf(node->why, sizeof node->why, "%s", why);
 }
@@ -98,7 +109,7 @@ static void set_state(struct vacuum_node *node, enum vacuum_state state, const c
 static void finish_member(struct vacuum *v, enum vacuum_state state, const char *why)
 {
     assert(v->current != NULL);
-    set_state(v->current, state, why);
+    set_state(v, v->current, state, why);
     v->current = NULL;
 }
 
@@ -119,7 +130,7 @@ static void vacuum_end(struct vacuum *v, const struct error *failed)
     for (unsigned i = 0; i < v->view.count; i++) {
         struct vacuum_node *node = &v->view.nodes[i];
         if (node->state == VACUUM_PENDING || node->state == VACUUM_RUNNING) {
-            set_state(node, VACUUM_SKIPPED, why);
+            set_state(v, node, VACUUM_SKIPPED, why);
         }
         if (node->state == VACUUM_FAILED && failure[0] == '\0') {
             snprintf(failure, sizeof failure, "%s", node->why);
@@ -253,7 +264,7 @@ static void start_member(struct vacuum *v, struct vacuum_node *node, uint64_t no
 {
     assert(v->current == NULL);
     assert(node->state == VACUUM_PENDING);
-    node->state = VACUUM_RUNNING;
+    set_state(v, node, VACUUM_RUNNING, "");
     v->current = node;
     v->has_begun = false;
     v->ask_ms = 0;
@@ -390,4 +401,23 @@ void vacuum_stop(struct vacuum *v)
         context_check(v->context, &closed);
         vacuum_end(v, &closed);
     }
+}
+
+const char *vacuum_check_state(const struct vacuum *v)
+{
+    if (v->broken != NULL) {
+        return v->broken;
+    }
+    for (const struct vacuum_node *node = v->view.nodes; node < v->view.nodes + v->view.count; node++) {
+        if ((node->state == VACUUM_RUNNING) != (node == v->current)) {
+            return "vacuum: the current member runs, and no other";
+        }
+        if (!v->view.running && (node->state == VACUUM_PENDING || node->state == VACUUM_RUNNING)) {
+            return "vacuum: each member has an outcome when the run has ended";
+        }
+    }
+    if (v->transferring != rpc_is_pending(&v->transfer)) {
+        return "vacuum: transferring is true exactly while the call is pending";
+    }
+    return !v->view.running && !list_empty(&v->waiting) ? "vacuum: each wait ends with its run" : NULL;
 }

@@ -51,6 +51,7 @@ struct vacuum {
     struct {                 /* on the leader: the node that has the turn */
         uint64_t id, run, until_ms;
     } turn;
+    const char *broken; /* see transitions.h */
 };
 
 /* Implements replica_vacuum(). */
@@ -59,5 +60,7 @@ int vacuum_ask(void *ctx, struct vacuum_wait *wait, struct error *e);
 int vacuum_received(struct vacuum *v, uint64_t from, const uint8_t *body, size_t n, struct error *e);
 void vacuum_tick(struct vacuum *v); /* about every 50 ms */
 void vacuum_stop(struct vacuum *v); /* ends all waits */
+/* As replica_check_state(). */
+const char *vacuum_check_state(const struct vacuum *v);
 
 #endif

@@ -52,6 +52,13 @@ static void register_metrics(struct replica_part *part, struct metrics *metrics)
     metrics_register(metrics, vacuum_of(part)->rewrite.metrics, REWRITE_METRICS);
 }
 
+static const char *check_state(const struct replica_part *part)
+{
+    const char *broken = rewrite_check_state(&vacuum_of(part)->rewrite);
+
+    return broken != NULL ? broken : vacuum_check_state(&vacuum_of(part)->vacuum);
+}
+
 static void on_stop(struct replica_part *part)
 {
     vacuum_stop(&vacuum_of(part)->vacuum);
@@ -70,6 +77,7 @@ static const struct replica_part_type part_type = {
     .received = on_received,
     .copies_database = copies_database,
     .register_metrics = register_metrics,
+    .check_state = check_state,
     .stop = on_stop,
     .is_idle = is_idle,
     .free = on_free,

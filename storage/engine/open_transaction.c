@@ -23,6 +23,23 @@ enum {
     FULL_SHARES = 8,    /* all open transactions together get this multiple of the limit of one */
 };
 
+/* The flags that may be true between two runs (open_transaction_check_state()):
+ *
+ *                                          reading   exclusive   was concurrent   concurrent
+ *     is_concurrent                                                               always
+ *     has_footprint                                  may         always           always
+ *     has_written, writes_use_stores                 may         may              may
+ *     is_long, is_interrupted, is_behind                         may              may
+ *     was_checked, trail.has_answers                             may              may
+ *
+ *     is_interrupted      only with is_long
+ *     writes_use_stores   only with has_written, and without base_covers
+ *     may_hold            not while a concurrent transaction has was_checked, nor while one that has become
+ *                         exclusive still has trail.has_answers
+ *     use_is_old          only if USE names the stores, the schema or the header; so does a false base_covers
+ *
+ * The flags has_violations, sees_higher_ids and has_lost_its_ids follow the data, and occur with all others.
+ */
 struct open_transaction {
     struct open_transaction_config config;
     struct private_lease lease;
@@ -929,4 +946,56 @@ enum open_transaction_check open_transaction_check(struct open_transaction *t, c
     row_ids_note_commit(ids_of(t), &t->ids, t->config.seed);
     head->base = command_link(t->config.seed, t->base);
     return CHECK_PASSED;
+}
+
+/* ---- invariants ---- */
+
+static const char *check_kind(const struct open_transaction *t)
+{
+    if (!t->config.writes && (t->has_footprint || t->has_written)) {
+        return "open_transaction: a reading transaction has no footprint, and has not written";
+    }
+    if (t->config.concurrent) {
+        return t->has_footprint ? NULL
+                                : "open_transaction: a transaction that began as concurrent has a footprint";
+    }
+    return t->is_concurrent || t->is_long || t->is_behind || t->was_checked || t->trail.has_answers
+               ? "open_transaction: only a transaction that began as concurrent is long, behind or checked, "
+                 "or has answers"
+               : NULL;
+}
+
+static const char *check_use(const struct open_transaction *t)
+{
+    if (t->writes_use_stores && (!t->has_written || t->base_covers)) {
+        return "open_transaction: the base does not cover a write that uses the stores";
+    }
+    if ((t->use_is_old || !t->base_covers) && !(t->use.stores || t->use.schema || t->use.header)) {
+        return "open_transaction: the base covers all but the stores, the schema and the header";
+    }
+    return !t->use_is_old && t->use_index != t->index
+               ? "open_transaction: use_index follows the snapshot until the use is old"
+               : NULL;
+}
+
+const char *open_transaction_check_state(const struct open_transaction *t, bool is_concurrent)
+{
+    const char *broken = check_kind(t);
+
+    if (broken != NULL) {
+        return broken;
+    }
+    if (t->is_concurrent != is_concurrent) {
+        return "open_transaction: a transaction is concurrent until it gets the turn";
+    }
+    if (t->limits.is_late || (t->is_interrupted && !t->is_long)) {
+        return "open_transaction: a run that is late leaves a long transaction";
+    }
+    if (t->trail.kept > 0 && !t->has_written) {
+        return "open_transaction: only a transaction that has written keeps statements";
+    }
+    if (t->may_hold && (t->is_concurrent ? t->was_checked : t->trail.has_answers)) {
+        return "open_transaction: the check of a COMMIT and the turn end the snapshot";
+    }
+    return check_use(t);
 }

@@ -81,6 +81,9 @@ struct open_transaction_work {
     struct cursor conflict; /* the SQL whose answer changed, borrowed; empty if not known */
 };
 struct open_transaction_work open_transaction_work(const struct open_transaction *t);
+/* Call it between two runs, unless the last one returned OPEN_ENDED. IS_CONCURRENT is true if the caller
+ * takes T for concurrent. Returns a broken invariant as a static text, or NULL if all hold. */
+const char *open_transaction_check_state(const struct open_transaction *t, bool is_concurrent);
 
 enum open_transaction_check {
     CHECK_PASSED,
