@@ -194,7 +194,7 @@ static void on_done(struct replica_change *change, const struct error *failed)
                                                             : PATH_CHANGE_FAILED);
 }
 
-static void member_request(struct administrator *o, enum replica_verb verb, uint64_t id, const char *address)
+static void member_request(struct administrator *o, enum replica_verb verb, uint64_t id, uint64_t with)
 {
     static const char *const verbs[] = {"add", "remove", "promote", "demote", "move", "replace"};
 
@@ -203,9 +203,11 @@ static void member_request(struct administrator *o, enum replica_verb verb, uint
         return;
     }
     o->asked_boots = o->asked->boots;
-    o->change =
-        (struct replica_change){.verb = verb, .id = id, .timeout_ms = MEMBER_REQUEST_MS, .done = on_done};
-    snprintf(o->change.address, sizeof o->change.address, "%s", address);
+    o->change = (struct replica_change){
+        .verb = verb, .id = id, .with = with, .timeout_ms = MEMBER_REQUEST_MS, .done = on_done};
+    for (unsigned i = 0; i < o->group->count && verb != REPLICA_PROMOTE; i++) {
+        o->unwanted[i] = o->group->nodes[i].id == id ? id : o->unwanted[i];
+    }
     group_say(o->group, "operator: asks node %" PRIu64 " to %s node %" PRIu64, o->asked->id, verbs[verb], id);
     replica_change_member(o->asked->replica, &o->change);
 }
@@ -262,7 +264,6 @@ static void hand_over(struct administrator *o)
 
 static void decide(struct administrator *o)
 {
-    static const char nowhere[] = "";
     struct group_node *leader = group_leader(o->group), *node = any(o, is_member), *spare = any(o, is_spare);
     bool many = members(o) > MEMBERS_WANTED;
 
@@ -281,19 +282,63 @@ static void decide(struct administrator *o)
     case 3:
     case 4:
         if (many) {
-            member_request(o, REPLICA_REMOVE, node->id, nowhere);
+            member_request(o, REPLICA_REMOVE, node->id, 0);
         }
         break;
     case 5:
         if (many) {
-            member_request(o, REPLICA_DEMOTE, node->id, nowhere);
+            member_request(o, REPLICA_DEMOTE, node->id, 0);
         }
         break;
     case 6:
-    case 7: member_request(o, REPLICA_PROMOTE, node->id, nowhere); break;
+    case 7: member_request(o, REPLICA_PROMOTE, node->id, 0); break;
     case 8: move(o, node); break;
     default: hand_over(o); break;
     }
+}
+
+/* NODES has one bit for each group_number(). Returns NULL if it is empty. */
+static struct group_node *any_of(struct administrator *o, unsigned nodes)
+{
+    unsigned i = (unsigned)rng_between(&o->rng, 0, GROUP_MAX - 1);
+
+    while (nodes != 0 && (nodes >> i & 1) == 0) {
+        i = (unsigned)rng_between(&o->rng, 0, GROUP_MAX - 1);
+    }
+    return nodes != 0 ? &o->group->nodes[i] : NULL;
+}
+
+/* True if a standby gets the vote of a voter that is removed or demoted. */
+static bool has_successor(const struct administrator *o, const struct configuration *c)
+{
+    for (unsigned i = 0; i < o->group->count; i++) {
+        if (((c->members & ~c->voting) >> i & 1) != 0 && o->unwanted[i] != o->group->nodes[i].id) {
+            return c->count <= o->target;
+        }
+    }
+    return false;
+}
+
+unsigned administrator_change(struct administrator *o, const struct configuration *c)
+{
+    struct group_node *voter = any_of(o, c->voting), *standby = any_of(o, c->members & ~c->voting);
+    struct group_node *spare = any(o, is_spare);
+    bool many = __builtin_popcount(c->members) > MEMBERS_WANTED;
+    unsigned kind = (unsigned)rng_between(&o->rng, 0, 7);
+
+    if (kind <= 1 && many && standby != NULL) {
+        member_request(o, REPLICA_REPLACE, voter->id, standby->id);
+    } else if (kind <= 3 && many) {
+        member_request(o, one_in(o, 2) ? REPLICA_REMOVE : REPLICA_DEMOTE, voter->id, 0);
+        return has_successor(o, c) ? c->count : c->count - 1;
+    } else if (kind == 4 && many && standby != NULL) {
+        member_request(o, one_in(o, 3) ? REPLICA_REMOVE : REPLICA_PROMOTE, standby->id, 0);
+    } else if (kind <= 6 && spare != NULL) {
+        newcomer_start(spare, c->count > 1 && one_in(o, 3) ? voter->id : 0);
+    } else {
+        move(o, any_of(o, c->members));
+    }
+    return c->count;
 }
 
 /* Who was promoted beside a single voter waits for a third: another standby is promoted, too, or another
@@ -319,7 +364,7 @@ static void find_third(struct administrator *o)
         return;
     }
     if (third != 0) {
-        member_request(o, REPLICA_PROMOTE, third, "");
+        member_request(o, REPLICA_PROMOTE, third, 0);
     } else if (any(o, is_asking) == NULL && spare != NULL && keeper_of(o->keeper, spare)->lost_id == 0) {
         newcomer_start(spare, 0);
     }
@@ -333,13 +378,13 @@ static void look(void *ctx)
     if (o->asked != NULL && (o->asked->replica == NULL || o->asked->boots != o->asked_boots)) {
         o->asked = NULL; /* and nobody knows what has become of it */
     }
-    for (unsigned i = 0; i < o->group->count; i++) {
+    for (unsigned i = 0; i < o->group->count && o->pace != ADMINISTRATOR_RESTS; i++) {
         look_at(o, &o->keeper->nodes[i]);
     }
-    if (!o->over && o->asked == NULL && now_of(o) >= o->next_us) {
+    if (o->pace == ADMINISTRATOR_ACTS && o->asked == NULL && now_of(o) >= o->next_us) {
         o->next_us = now_of(o) + rng_between(&o->rng, 1, o->every_us * 2);
         decide(o);
-    } else if (o->over && o->asked == NULL) {
+    } else if (o->pace == ADMINISTRATOR_FINISHES && o->asked == NULL) {
         find_third(o);
     }
 }
@@ -347,8 +392,11 @@ static void look(void *ctx)
 void administrator_start(struct administrator *o, struct group *g, struct keeper *keeper,
                          struct coverage *coverage, const struct swarm *swarm)
 {
-    *o = (struct administrator){
-        .group = g, .keeper = keeper, .coverage = coverage, .every_us = swarm->member_request_us};
+    *o = (struct administrator){.group = g,
+                                .keeper = keeper,
+                                .coverage = coverage,
+                                .every_us = swarm->member_request_us,
+                                .target = swarm->voters};
     rng_init(&o->rng, swarm->seed ^ UINT64_C(0x4f504552));
     g->watch.joined = on_joined;
     for (unsigned i = 0; i < SPARES; i++) {
@@ -360,7 +408,7 @@ void administrator_start(struct administrator *o, struct group *g, struct keeper
 
 void administrator_end(struct administrator *o)
 {
-    o->over = true;
+    o->pace = ADMINISTRATOR_FINISHES;
 }
 
 static bool as_wanted(const struct replica_member *m)

@@ -8,6 +8,7 @@
 #include "cluster/membership/changes.h"
 #include "tests/sim/keeper.h"
 #include "tests/sim/swarm.h"
+#include "tests/sim/voters.h"
 
 struct administrator {
     struct group *group;
@@ -16,7 +17,13 @@ struct administrator {
     struct rng rng;
     uint64_t every_us; /* between two requests, on average */
     uint64_t next_us;
-    bool over; /* he only brings to an end what was begun */
+    enum {
+        ADMINISTRATOR_ACTS,
+        ADMINISTRATOR_FINISHES, /* only completes what was begun */
+        ADMINISTRATOR_RESTS,
+    } pace;
+    unsigned target;              /* the option voters */
+    uint64_t unwanted[GROUP_MAX]; /* the id of the machine when a request was last to take its vote */
     struct replica_change change;
     struct group_node *asked; /* NULL: no request is under way */
     uint64_t asked_boots;
@@ -26,6 +33,9 @@ struct administrator {
 /* Adds spare machines and begins. All are kept; the group's watch, but for JOINED, is the keeper's. */
 void administrator_start(struct administrator *o, struct group *g, struct keeper *keeper,
                          struct coverage *coverage, const struct swarm *swarm);
+/* Begins any one change of the configuration C, in which no change is under way. Returns how many voters the
+ * cluster has at least afterwards, by docs/run/machines.md. */
+unsigned administrator_change(struct administrator *o, const struct configuration *c);
 /* No new requests. */
 void administrator_end(struct administrator *o);
 /* Whether the members are those that are wanted, as LEADER sees it, and nobody is on the way. False: WHY. */

@@ -52,6 +52,8 @@
     X(MOVED, "member moved to another address")                                                              \
     X(REMOVED, "removed member learned of it")                                                               \
     X(REMOVED_ALONE, "removed member taken away before it learned of it")                                    \
+    X(CORE_LIVE, "progress of a healthy majority beside lasting faults")                                     \
+    X(DEATH_SURVIVED, "progress after a death during a change of members")                                   \
     X(BACKED_UP, "image carried into a directory of backups")                                                \
     X(RESTORED, "cluster made of a backup")                                                                  \
     X(ARCHIVED, "archive of the log read after a power loss of its machine")                                 \

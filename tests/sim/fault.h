@@ -28,7 +28,13 @@
     X(FLIP_SNAPSHOT, "flip-image", 2, "a bit of a stored chunk, or of a manifest, flips")                    \
     X(LOSE_DISK, "lose-disk", 1, "a disk is lost, with all that is on it; its member has to be replaced")    \
     X(MISDIRECT, "misdirect", 2, "writes of a disk land in another place")                                   \
-    X(STALE, "stale", 1, "a disk is put back to what it was some time ago")
+    X(STALE, "stale", 1, "a disk is put back to what it was some time ago")                                  \
+    X(HANGING_FILE, "hanging-file", 2, "the calls to one file do not return, while the other files work")    \
+    X(SLOW_FILE, "slow-file", 1, "one file is slow")                                                         \
+    X(SILENCE, "silence", 2, "one direction of a connection loses everything, while new connections work")   \
+    X(FAR_CLOCK, "far-clock", 3, "one wall clock is ahead by minutes or years")                              \
+    X(CORE, "core", 2, "a majority is healed and must make progress, while the other faults stay")           \
+    X(MEMBER_DEATH, "member-death", 3, "a node dies at a step of a change of members, and stays dead")
 
 #define FAULT_ENUM(NAME, name, weight, sentence) FAULT_##NAME,
 enum fault { FAULTS(FAULT_ENUM) FAULT_COUNT };

@@ -95,6 +95,16 @@ static void forget_healed(struct fault_map *a)
     a->count = kept;
 }
 
+bool fault_map_is_damaged(struct fault_map *a, const struct group_node *node)
+{
+    for (const struct fault_map_spot *spot = a->spots; spot < a->spots + a->count; spot++) {
+        if (spot->node == group_number(node) && spot->id == node->id && !has_healed(node, spot)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Whether a spot takes part in what may be said of the entries from FROM to TO: a node that still repairs may
  * come to miss anything. */
 static bool concerns(const struct fault_map *a, const struct fault_map_spot *spot, uint64_t from, uint64_t to)

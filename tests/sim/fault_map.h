@@ -63,6 +63,8 @@ bool fault_map_choose_snapshot(const struct group_node *node, struct rng *rng,
                                struct fault_map_place *ret_place);
 /* Whether a node may be away for good. From then on it counts as damaged everywhere. */
 bool fault_map_give_up(struct fault_map *a, struct group_node *node);
+/* True while damage of its log or database may not be repaired yet. */
+bool fault_map_is_damaged(struct fault_map *a, const struct group_node *node);
 /* Flips it. The node is off, unless it is in a chunk or a manifest. */
 void fault_map_flip(struct fault_map *a, struct group_node *node, const struct fault_map_place *place);
 

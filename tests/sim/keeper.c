@@ -33,6 +33,11 @@ static bool may_fail(const struct keeper_node *kn)
     return kn->failing_disk || kn->failed_us > now_of(kn->keeper);
 }
 
+bool keeper_may_fail(struct keeper *k, const struct group_node *node)
+{
+    return may_fail(keeper_of(k, node));
+}
+
 static void boot(struct keeper_node *kn)
 {
     static const enum path paths[] = {
@@ -75,8 +80,18 @@ static bool is_off(const struct keeper_node *kn)
 static void on_due(void *ctx)
 {
     struct keeper_node *kn = ctx;
-    if (kn->due_us != 0 && kn->due_us <= now_of(kn->keeper) && is_off(kn) && !kn->given_up) {
+    bool is_held = (kn->keeper->held >> group_number(kn->node) & 1) != 0;
+
+    if (kn->due_us != 0 && kn->due_us <= now_of(kn->keeper) && is_off(kn) && !kn->given_up && !is_held) {
         boot(kn);
+    }
+}
+
+void keeper_hold(struct keeper *k, unsigned nodes)
+{
+    k->held = nodes;
+    for (unsigned i = 0; i < k->group->count; i++) {
+        on_due(&k->nodes[i]);
     }
 }
 
@@ -141,10 +156,21 @@ static bool lost_power(const struct group_node *node)
     return sim_node_env(node->machine) == NULL;
 }
 
+/* A node learns of an error only when its call returns. */
+static bool calls_wait(const struct group_node *node)
+{
+    struct sim_disk_faults faults = sim_disk_faults(sim_node_disk(node->machine));
+
+    return faults.stuck || faults.file != NULL || sim_node_paused(node->machine);
+}
+
 void keeper_look(struct keeper *k)
 {
     for (unsigned i = 0; i < k->group->count; i++) {
         struct group_node *node = &k->group->nodes[i];
+        if (k->nodes[i].failed_us > now_of(k) && calls_wait(node)) {
+            k->nodes[i].failed_us = now_of(k) + LATE_US;
+        }
         if (node->replica != NULL && lost_power(node)) {
             node->cut_short = true;
             keeper_take_down(k, node, DOWN_POWER, rng_between(&k->rng, 1000, LATE_US));
@@ -331,19 +357,17 @@ void keeper_init(struct keeper *k, struct group *g, struct coverage *coverage, u
     }
 }
 
-void keeper_end(struct keeper *k)
+void keeper_revive(struct keeper *k, struct group_node *node)
 {
-    for (unsigned i = 0; i < k->group->count; i++) {
-        struct keeper_node *kn = &k->nodes[i];
-        kn->due_us = 0;
-        kn->boot_operations = 0;
-        sim_node_crash_in(kn->node->machine, 0);
-        if (kn->node->replica != NULL && (kn->node->broken || kn->node->damaged)) {
-            kn->how = DOWN_FATAL;
-            group_kill(kn->node);
-        }
-        if (is_off(kn) && !kn->given_up) {
-            boot(kn);
-        }
+    struct keeper_node *kn = keeper_of(k, node);
+
+    kn->due_us = 0;
+    kn->boot_operations = 0;
+    sim_node_crash_in(node->machine, 0);
+    if (node->replica != NULL && (node->broken || node->damaged)) {
+        keeper_take_down(k, node, DOWN_FATAL, 0);
+    }
+    if (is_off(kn) && !kn->given_up) {
+        boot(kn);
     }
 }

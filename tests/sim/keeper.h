@@ -37,6 +37,7 @@ struct keeper {
     struct coverage *coverage;
     struct rng rng;
     bool may_refuse; /* for good, because of damage */
+    unsigned held;   /* see keeper_hold() */
     struct keeper_node nodes[GROUP_MAX];
 };
 
@@ -47,6 +48,8 @@ void keeper_init(struct keeper *k, struct group *g, struct coverage *coverage, u
 struct keeper_node *keeper_of(struct keeper *k, const struct group_node *node);
 /* Its disk has errors or no room from now on, or no more. */
 void keeper_disk_fails(struct keeper *k, const struct group_node *node, bool fails);
+/* True while its disk fails, and while such a failure may still stop it. */
+bool keeper_may_fail(struct keeper *k, const struct group_node *node);
 /* Has its database read as a whole, if it runs and that is not under way; what is found must have been
  * damaged. */
 void keeper_scrub(struct keeper *k, struct group_node *node);
@@ -58,7 +61,9 @@ void keeper_lose(struct keeper *k, struct group_node *node);
 void keeper_take_down(struct keeper *k, struct group_node *node, enum keeper_down how, uint64_t after_us);
 /* After each event: a node that lost power in its middle is taken down. */
 void keeper_look(struct keeper *k);
-/* Everything runs that can run, now. */
-void keeper_end(struct keeper *k);
+/* The NODES, one bit for each group_number(), are not started until the next call. */
+void keeper_hold(struct keeper *k, unsigned nodes);
+/* Starts the node now if it can run. A node with damage that it has not seen yet is restarted. */
+void keeper_revive(struct keeper *k, struct group_node *node);
 
 #endif

@@ -20,6 +20,7 @@
 #include "tests/sim/workers.h"
 
 enum {
+    EPISODE_MAX_US = 600 * 1000 * 1000,
     RESTLESS_US = 4 * 1000 * 1000,
     HEAL_US = 60 * 1000 * 1000,   /* within which everything must be in order again, but for snapshots */
     INSTRUCTIONS_MAX = 500000,    /* of a command: one without an end takes some milliseconds here */
@@ -55,6 +56,7 @@ static bool look(struct life *life)
     uint64_t elections;
     keeper_look(&life->keeper);
     invariants_check(life->invariants);
+    nemesis_look(&life->nemesis);
     elections = invariants_elections(life->invariants);
     if (elections != life->elections && clients_wait(life->clients)) {
         coverage_path(&life->coverage, PATH_PENDING);
@@ -66,6 +68,13 @@ static bool look(struct life *life)
 static bool still_fine(void *ctx)
 {
     return look(ctx);
+}
+
+static bool is_in_episode(void *ctx)
+{
+    struct life *life = ctx;
+
+    return look(life) && life->nemesis.episode.phase != EPISODE_IDLE;
 }
 
 static bool has_caught_up(const struct keeper_node *kn, const struct replica_role *leader)
@@ -114,28 +123,12 @@ static bool unsettled(void *ctx)
     return false;
 }
 
-/* How long it takes if one node sends a snapshot to each of the others, at its limited rate. */
-static uint64_t sending_us(const struct life *life)
-{
-    const struct group *g = &life->group;
-    uint64_t most = 0;
-
-    if (life->swarm.snapshot_rate == 0) {
-        return 0;
-    }
-    for (unsigned i = 0; i < g->count; i++) {
-        uint64_t bytes = group_alive(&g->nodes[i]) ? peek_database_bytes(g->nodes[i].replica) : 0;
-
-        most = bytes > most ? bytes : most;
-    }
-    return (g->count - 1) * most * 1000000 / life->swarm.snapshot_rate;
-}
-
 static bool settles(struct life *life)
 {
     uint64_t began_us = sim_now_us(life->sim);
     bool settled = sim_run_while(life->sim, unsettled, life, began_us + HEAL_US) ||
-                   sim_run_while(life->sim, unsettled, life, began_us + HEAL_US + sending_us(life));
+                   sim_run_while(life->sim, unsettled, life,
+                                 began_us + HEAL_US + liveness_sending_us(&life->group, &life->swarm));
 
     if (!settled) {
         group_fail(&life->group, "no leader that everybody follows %" PRIu64 " s after the last fault%s%s",
@@ -191,6 +184,10 @@ static void live(struct life *life, const struct life_limits *limits)
     uint64_t until = limits->until_us ? limits->until_us : life->swarm.faults_us;
 
     sim_run_while(life->sim, still_fine, life, until);
+    sim_run_while(life->sim, is_in_episode, life, until + EPISODE_MAX_US);
+    if (is_in_episode(life)) {
+        group_fail(&life->group, "the nodes of a healthy majority restart for ever");
+    }
     if (life->group.failure[0] == 0) {
         bool whole;
         clients_stop(life->clients);
@@ -218,9 +215,15 @@ static void live(struct life *life, const struct life_limits *limits)
     }
 }
 
+static void measure_disk(void *ctx, struct disk_wait *ret_wait)
+{
+    *ret_wait = sim_node_disk_wait(((struct group_node *)ctx)->machine);
+}
+
 static void tune(struct group_node *node, struct replica_config *config)
 {
     const struct life *life = CONTAINER_OF(node->group, struct life, group);
+    config->disk_wait = measure_disk;
     config->election_ms = life->swarm.election_ms;
     config->heartbeat_ms = life->swarm.heartbeat_ms;
     config->batches_inflight = life->swarm.batches;
@@ -316,7 +319,7 @@ void life_run(uint64_t seed, const struct life_limits *limits, bool story, struc
         .think_us = life->swarm.think_us,
     });
     if (life->swarm.stores) {
-        life->workers = workers_new(&life->group, seed, life->swarm.faults & (UINT32_C(1) << FAULT_JUMP));
+        life->workers = workers_new(&life->group, &life->swarm);
     }
     if (life->swarm.transactions) {
         life->streams = stream_clients_new(&life->group, &life->coverage, seed, life->swarm.turn_ms);
@@ -325,6 +328,7 @@ void life_run(uint64_t seed, const struct life_limits *limits, bool story, struc
     nemesis_start(&life->nemesis, &(struct nemesis_config){
                                       .group = &life->group,
                                       .keeper = &life->keeper,
+                                      .administrator = &life->administrator,
                                       .fault_map = &life->fault_map,
                                       .coverage = &life->coverage,
                                       .swarm = &life->swarm,

@@ -4,7 +4,7 @@
 #include "tests/sim/nemesis_acts.h"
 #include "tests/sim/peek.h"
 
-enum { HEAL_WEIGHT = 4 };
+enum { HEAL_WEIGHT = 4, HELD_US = 1000000 };
 
 uint64_t nemesis_between(struct nemesis *n, uint64_t low, uint64_t high)
 {
@@ -38,6 +38,9 @@ struct group_node *nemesis_victim(struct nemesis *n)
     struct group_node *leader = group_leader(n->group), *any = nemesis_any(n);
     struct group_node *sends = one_that_sends(n, (unsigned)(any - n->group->nodes));
 
+    if (n->victim != NULL) {
+        return n->victim;
+    }
     if (sends != NULL && nemesis_between(n, 0, 1)) {
         return sends;
     }
@@ -62,7 +65,9 @@ void nemesis_set_disk(struct nemesis *n, struct group_node *node)
 static void on_errand(void *ctx)
 {
     struct errand *errand = ctx;
-    if (!errand->nemesis->over) {
+    if (errand->nemesis->episode.phase != EPISODE_IDLE) {
+        errand_again(errand, rng_between(&errand->rng, 1, HELD_US));
+    } else if (!errand->nemesis->over) {
         errand->run(errand);
     }
 }
@@ -88,6 +93,15 @@ struct errand *errand_new(struct nemesis *n, uint64_t after_us, void (*run)(stru
     return errand;
 }
 
+static void resume_node(struct nemesis *n, struct group_node *node)
+{
+    sim_node_resume(node->machine);
+    if (n->paused[group_number(node)]) {
+        n->paused[group_number(node)] = false;
+        nemesis_finish(n, FAULT_PAUSE);
+    }
+}
+
 static void make_whole(struct nemesis *n)
 {
     sim_net_heal(sim_network(n->group->sim));
@@ -97,13 +111,39 @@ static void make_whole(struct nemesis *n)
         nemesis_finish(n, FAULT_ONE_WAY);
     }
     for (unsigned i = 0; i < n->group->count; i++) {
-        struct group_node *node = &n->group->nodes[i];
-        if (sim_node_paused(node->machine)) {
-            sim_node_resume(node->machine);
+        resume_node(n, &n->group->nodes[i]);
+    }
+}
+
+static void heal_node(struct nemesis *n, struct group_node *node, unsigned peers)
+{
+    struct sim_net *net = sim_network(n->group->sim);
+
+    resume_node(n, node);
+    n->disks[group_number(node)] = (struct sim_disk_faults){.stuck = false};
+    nemesis_set_disk(n, node);
+    keeper_disk_fails(n->keeper, node, false);
+    sim_node_clock_rate(node->machine, 1000);
+    if (node == n->far_clock) {
+        nemesis_correct_clock(n);
+    }
+    for (unsigned i = 0; i < n->group->count; i++) {
+        if ((peers >> i & 1) != 0) {
+            sim_net_cut(net, node->machine, n->group->nodes[i].machine, false);
+            sim_net_clog(net, node->machine, n->group->nodes[i].machine, false);
+            sim_net_slow(net, node->machine, n->group->nodes[i].machine, 0);
         }
-        if (n->paused[i]) {
-            n->paused[i] = false;
-            nemesis_finish(n, FAULT_PAUSE);
+    }
+    keeper_revive(n->keeper, node);
+}
+
+void nemesis_heal(struct nemesis *n, unsigned nodes)
+{
+    n->weather = (struct sim_net_faults){.drop = 0};
+    sim_net_set_faults(sim_network(n->group->sim), &n->weather);
+    for (unsigned i = 0; i < n->group->count; i++) {
+        if ((nodes >> i & 1) != 0) {
+            heal_node(n, &n->group->nodes[i], nodes);
         }
     }
 }
@@ -125,10 +165,16 @@ static enum fault choose(struct nemesis *n)
     return FAULT_COUNT;
 }
 
-static void act(void *ctx)
+void nemesis_play(struct nemesis *n, enum fault fault)
 {
 #define FAULT_ENTRY(NAME, name, weight, sentence) act_##NAME,
     static void (*const acts[])(struct nemesis *) = {FAULTS(FAULT_ENTRY)};
+
+    acts[fault](n);
+}
+
+static void act(void *ctx)
+{
     struct nemesis *n = ctx;
     enum fault fault = choose(n);
     unsigned number = n->acts++;
@@ -142,14 +188,15 @@ static void act(void *ctx)
     if (n->over || number >= NEMESIS_ACTS_MAX) {
         return;
     }
-    rng_init(&n->rng, n->swarm->seed ^ (number + 1) * UINT64_C(0x9e3779b97f4a7c15));
-    if ((!n->only->some || n->only->acts[number]) && !(n->only->without & (UINT32_C(1) << fault))) {
+    if (n->episode.phase == EPISODE_IDLE && (!n->only->some || n->only->acts[number]) &&
+        !(n->only->without & (UINT32_C(1) << fault))) {
+        rng_init(&n->rng, n->swarm->seed ^ (number + 1) * UINT64_C(0x9e3779b97f4a7c15));
         n->done[number] = true;
         group_say(n->group, "act %u: %s", number, fault == FAULT_COUNT ? "heal" : fault_name(fault));
         if (fault == FAULT_COUNT) {
             make_whole(n);
         } else {
-            acts[fault](n);
+            nemesis_play(n, fault);
         }
     }
     sim_call(n->group->sim, sim_now_us(n->group->sim) + rng_between(&n->schedule, 1, n->swarm->fault_us * 2),
@@ -161,11 +208,14 @@ void nemesis_start(struct nemesis *n, const struct nemesis_config *config)
     *n = (struct nemesis){
         .group = config->group,
         .keeper = config->keeper,
+        .administrator = config->administrator,
         .fault_map = config->fault_map,
         .coverage = config->coverage,
         .swarm = config->swarm,
         .only = config->only,
     };
+    liveness_init(&n->liveness, n->group, n->swarm);
+    voters_init(&n->voters, n->group);
     rng_init(&n->schedule, n->swarm->seed ^ UINT64_C(0x4e454d45));
     sim_call(n->group->sim, sim_now_us(n->group->sim) + n->swarm->fault_us, act, n);
 }
@@ -177,17 +227,7 @@ void nemesis_end(struct nemesis *n)
     n->over = true;
     group_say(g, "everything is made whole");
     make_whole(n);
-    n->weather = (struct sim_net_faults){.drop = 0};
-    sim_net_set_faults(sim_network(g->sim), &n->weather);
-    for (unsigned i = 0; i < g->count; i++) {
-        n->disks[i] = (struct sim_disk_faults){.stuck = false};
-        nemesis_set_disk(n, &g->nodes[i]);
-        sim_node_clock_rate(g->nodes[i].machine, 1000);
-        for (unsigned j = 0; j < g->count; j++) {
-            sim_net_slow(sim_network(g->sim), g->nodes[i].machine, g->nodes[j].machine, 0);
-        }
-    }
-    keeper_end(n->keeper);
+    nemesis_heal(n, (1U << g->count) - 1);
 }
 
 void nemesis_close(struct nemesis *n)
@@ -197,6 +237,7 @@ void nemesis_close(struct nemesis *n)
         free(e);
     }
     n->errands = NULL;
+    liveness_close(&n->liveness);
     for (unsigned i = 0; i < GROUP_MAX; i++) {
         sim_disk_copy_free(n->copies[i]);
     }

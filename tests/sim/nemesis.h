@@ -4,8 +4,10 @@
 #ifndef QUORATE_TESTS_SIM_NEMESIS_H
 #define QUORATE_TESTS_SIM_NEMESIS_H
 
+#include "tests/sim/administrator.h"
 #include "tests/sim/fault_map.h"
 #include "tests/sim/keeper.h"
+#include "tests/sim/liveness.h"
 #include "tests/sim/swarm.h"
 
 enum { NEMESIS_ACTS_MAX = 4096 };
@@ -19,9 +21,24 @@ struct nemesis_only {
 
 struct errand;
 
+/* See nemesis_core.c. Unless it is idle, no act begins, and no fault ends by itself. */
+struct episode {
+    enum episode_phase { EPISODE_IDLE, EPISODE_CALMING, EPISODE_CHANGING, EPISODE_JUDGING } phase;
+    enum fault fault;
+    uint64_t until_us; /* of the phase */
+    uint64_t calm_us;  /* since when all members follow the leader */
+    uint64_t commit;   /* the leader's at the last look */
+    unsigned changes;  /* of members, so far */
+    /* Of the last change. */
+    unsigned before; /* the members before it: one bit each */
+    unsigned deaths; /* that it must survive */
+    unsigned steps;  /* until a node dies */
+};
+
 struct nemesis {
     struct group *group;
     struct keeper *keeper;
+    struct administrator *administrator; /* zeroed if there is none */
     struct fault_map *fault_map;
     struct coverage *coverage;
     const struct swarm *swarm;
@@ -38,6 +55,13 @@ struct nemesis {
     uint64_t copied_boots[GROUP_MAX];        /* how often the node had been started then */
     bool copied_bad_pages[GROUP_MAX];        /* its database was damaged then */
     bool cut, stormy, paused[GROUP_MAX];
+    struct group_node *victim;    /* of each act; NULL: it is drawn */
+    struct group_node *far_clock; /* the machine whose clock is, or was, ahead by AHEAD_MS */
+    uint64_t ahead_ms;
+    uint64_t silent_until_us; /* a connection may be silent until then */
+    struct episode episode;
+    struct liveness liveness;
+    struct voters voters;
     bool done[NEMESIS_ACTS_MAX]; /* which acts were really played */
 };
 
@@ -45,13 +69,17 @@ struct nemesis {
 struct nemesis_config {
     struct group *group;
     struct keeper *keeper;
+    struct administrator *administrator; /* zeroed if there is none */
     struct fault_map *fault_map;
     struct coverage *coverage;
     const struct swarm *swarm;
     const struct nemesis_only *only;
 };
 void nemesis_start(struct nemesis *n, const struct nemesis_config *config);
-/* No more acts: nothing is cut, slow or paused, and every node runs that can. */
+/* Call it after each event. */
+void nemesis_look(struct nemesis *n);
+/* Call it when the episode is idle. No more acts: nothing is cut, slow or paused, and every node runs that
+ * can. */
 void nemesis_end(struct nemesis *n);
 void nemesis_close(struct nemesis *n);
 

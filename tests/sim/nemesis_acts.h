@@ -27,6 +27,13 @@ void nemesis_begin(struct nemesis *n, enum fault fault);
 void nemesis_finish(struct nemesis *n, enum fault fault);
 /* Sets n->disks[] of the node. */
 void nemesis_set_disk(struct nemesis *n, struct group_node *node);
+void nemesis_play(struct nemesis *n, enum fault fault);
+/* Ends the faults of the NODES, one bit for each group_number(), and of the links between them. */
+void nemesis_heal(struct nemesis *n, unsigned nodes);
+
+/* With fewer voters no clock is far ahead: one step later, that clock could be the only one. */
+enum { NEMESIS_CLOCK_VOTERS = 3 };
+void nemesis_correct_clock(struct nemesis *n);
 
 #define FAULT_ACT(NAME, name, weight, sentence) void act_##NAME(struct nemesis *n);
 FAULTS(FAULT_ACT)

@@ -37,6 +37,11 @@ unsigned peek_voters(struct replica *r)
     return voters(r->context.consensus, 0, &there);
 }
 
+unsigned peek_members(struct replica *r, struct consensus_member *ret_members, unsigned max)
+{
+    return consensus_members(r->context.consensus, ret_members, max);
+}
+
 uint64_t peek_database_bytes(struct replica *r)
 {
     return r->space.content + r->space.unused + store_wal_bytes(r->context.store);

@@ -5,6 +5,7 @@
 
 #include "cluster/replica/replica.h"
 #include "raft_glue/log/log_format.h"
+#include "raft_glue/member/consensus.h"
 
 struct peek {
     bool removed;    /* it knows that it is no member any more */
@@ -30,6 +31,8 @@ void peek(struct replica *r, struct peek *ret_peek);
 /* How many vote in its newest configuration, and whether ID is in it; 0 and false before it runs. */
 unsigned peek_voters(struct replica *r);
 bool peek_has_member(struct replica *r, uint64_t id);
+/* As consensus_members(). */
+unsigned peek_members(struct replica *r, struct consensus_member *ret_members, unsigned max);
 /* Of its database, file and WAL, as it has seen them last: more than a snapshot of it has. */
 uint64_t peek_database_bytes(struct replica *r);
 /* Has it hand leadership over. PLANNED: open transactions get their time first. */

@@ -31,11 +31,12 @@ static uint64_t scaled(struct rng *rng, uint64_t low, unsigned doublings)
     return rng_between(rng, base, base * 2);
 }
 
+/* The later kinds have a generator of their own. */
 static uint32_t some_faults(struct rng *rng)
 {
-    uint32_t all = (UINT32_C(1) << FAULT_COUNT) - 1, some = 0;
+    uint32_t all = (UINT32_C(1) << FAULT_HANGING_FILE) - 1, some = 0;
     if (rng_between(rng, 1, NEARLY_ALL_IN) == 1) {
-        return all & ~(UINT32_C(1) << rng_between(rng, 0, FAULT_COUNT - 1));
+        return all & ~(UINT32_C(1) << rng_between(rng, 0, FAULT_HANGING_FILE - 1));
     }
     while (some == 0) {
         some = (uint32_t)rng_between(rng, 1, all) & all;

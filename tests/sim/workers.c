@@ -27,6 +27,8 @@ enum {
     JOBS_US = 30000000,   /* within which the leader must have called the procedure again */
     QUIET_US = 25000000,  /* more than two intervals of the stores' own procedures */
     QUIET_TRIES = 8,
+    /* A node computes the others' clocks by its monotonic one, which may run at twice its rate. */
+    AHEAD_MAX_MS = 120000,
     KEY_MS = 4000, /* until the key expires, at most */
 };
 
@@ -106,6 +108,20 @@ static const char *const set_up[] = {
     "CALL job.set('rule:old', '2s')",
 };
 
+/* What has an hour to live, which is longer than any run. */
+static const char *const set_up_lasting[] = {
+    "CALL kv.put('lasting', 'key', 1, NULL, '1h')",
+    "CALL task.claim('lasting', 'owner', '1h')",
+    "CALL queue.put('lasting', 1, NULL, 0, 1, '1h')",
+    "CALL queue.take('lasting', 1, '1h')",
+    "CALL log.configure('lasting', '1h')",
+    "CALL log.append('lasting', 1)",
+    "CREATE TABLE IF NOT EXISTS lasting(id INTEGER PRIMARY KEY, at INTEGER)",
+    "INSERT OR IGNORE INTO lasting VALUES (1, now_ms())",
+    "CALL rule.add('lasting', 'lasting', 'at', 'ms', '1h')",
+    "CALL job.set('rule:lasting', '2s')",
+};
+
 struct message {
     bool begun, put;      /* it was sent; the put was answered */
     bool kept;            /* it has a priority, and its outcome is kept: the negative of its id */
@@ -157,6 +173,7 @@ struct worker {
 struct workers {
     struct group *group;
     bool clocks_jump; /* a lease may have ended at a time that is to come once more */
+    bool one_clock;   /* one clock may be far ahead, and the others are right */
     bool ready, stopped;
     int64_t calls, appends, records; /* begun */
     int64_t recorded;                /* answered */
@@ -196,13 +213,14 @@ static void put_statement(struct buf *b, const char *sql, uint32_t parameters, c
     }
 }
 
-static void put_set_up(struct buf *b)
+static void put_set_up(struct buf *b, bool lasting)
 {
     size_t n = sizeof set_up / sizeof set_up[0];
+    size_t all = n + (lasting ? sizeof set_up_lasting / sizeof set_up_lasting[0] : 0);
 
-    command_put_sql(b, COMMAND_SQL_EXECUTE, COMMAND_TRANSACTION, (uint32_t)n);
-    for (size_t i = 0; i < n; i++) {
-        put_statement(b, set_up[i], 0, NULL);
+    command_put_sql(b, COMMAND_SQL_EXECUTE, COMMAND_TRANSACTION, (uint32_t)all);
+    for (size_t i = 0; i < all; i++) {
+        put_statement(b, i < n ? set_up[i] : set_up_lasting[i - n], 0, NULL);
     }
 }
 
@@ -572,6 +590,10 @@ static void take_answer(struct worker *k, const struct replica_answer *answer)
             }
         }
     }
+    int64_t ahead_ms = now_ms - (int64_t)sim_wall_ms(k->all->group->sim);
+    if (k->all->one_clock && answer->logged && ahead_ms > AHEAD_MAX_MS) {
+        wrong(k, "runs at a time that is %" PRId64 " s ahead of the majority's", ahead_ms / 1000);
+    }
     if (text[0] != '\0') {
         refused(k, text);
     } else {
@@ -679,7 +701,7 @@ static void send(struct worker *k, struct group_node *node)
 
     buf_clear(&k->command);
     if (k->step == SET_UP) {
-        put_set_up(&k->command);
+        put_set_up(&k->command, k->all->one_clock);
     } else if (k->step == LOOK) {
         command_put_kv_get(&k->command, cursor_of("short", 5), cursor_of("key", 3));
         level = rng_between(&k->rng, 0, 1) > 0 ? READ_NONE : READ_LINEARIZABLE;
@@ -729,7 +751,7 @@ static void act(void *ctx)
     send(k, node);
 }
 
-struct workers *workers_new(struct group *group, uint64_t seed, bool clocks_jump)
+struct workers *workers_new(struct group *group, const struct swarm *swarm)
 {
     struct workers *w = calloc(1, sizeof *w);
 
@@ -737,7 +759,8 @@ struct workers *workers_new(struct group *group, uint64_t seed, bool clocks_jump
         abort();
     }
     w->group = group;
-    w->clocks_jump = clocks_jump;
+    w->one_clock = (swarm->faults & (UINT32_C(1) << FAULT_FAR_CLOCK)) != 0;
+    w->clocks_jump = w->one_clock || (swarm->faults & (UINT32_C(1) << FAULT_JUMP)) != 0;
     buf_init(&w->command, 1024);
     for (unsigned i = 0; i < WORKERS; i++) {
         struct worker *k = &w->worker[i];
@@ -747,7 +770,7 @@ struct workers *workers_new(struct group *group, uint64_t seed, bool clocks_jump
         k->agent = i + 1;
         k->from = 1;
         buf_init(&k->command, COMMAND_MAX);
-        rng_init(&k->rng, (seed ^ UINT64_C(0x574f524b)) + i);
+        rng_init(&k->rng, (swarm->seed ^ UINT64_C(0x574f524b)) + i);
         sim_call(group->sim, LOOK_US, act, k);
     }
     return w;
@@ -949,7 +972,8 @@ static bool compare(struct workers *w)
                " (SELECT position FROM log_groups g WHERE g.log = e.log) FROM log_ends e WHERE log = "
                "'journal'",
                on_log) &&
-           (w->known.version == 0 || ask(w, "SELECT version FROM task_owners", on_task)) &&
+           (w->known.version == 0 ||
+            ask(w, "SELECT version FROM task_owners WHERE task = 'task'", on_task)) &&
            (w->known.stored_us == 0 ||
             ask(w,
                 "SELECT sha256 IS (SELECT content_id(data) FROM blob_parts p JOIN blob_pieces USING (hash)"
@@ -958,6 +982,45 @@ static bool compare(struct workers *w)
            (w->recorded == 0 ||
             ask(w, "SELECT count(*), sum(millionths) FROM usage_records JOIN usage_values ON record = number",
                 on_usage));
+}
+
+/* ---- clocks ---- */
+
+static void on_ended(struct workers *w, const struct row *row)
+{
+}
+
+static void on_lasting(struct workers *w, const struct row *row)
+{
+    static const char *const names[] = {"key", "lease of a task", "lease of a message", "record", "row"};
+
+    for (unsigned i = 0; i < COLUMNS_MAX; i++) {
+        if (row->column[i] == 0) {
+            group_fail(w->group, "a %s that had an hour to live has ended", names[i]);
+        }
+    }
+}
+
+static void on_blocked(struct workers *w, const struct row *row)
+{
+    if (row->column[0] > AHEAD_MAX_MS) {
+        group_fail(w->group, "a message without a delay is blocked for %" PRId64 " s", row->column[0] / 1000);
+    }
+}
+
+static bool clocks_did_no_harm(struct workers *w)
+{
+    return ask(w,
+               "SELECT max(due_at) - now_ms() FROM queue_messages WHERE queue = 'work' AND failed_at IS NULL",
+               on_blocked) &&
+           (!w->one_clock ||
+            (ask(w,
+                 "SELECT (SELECT count(*) FROM quorate_kv WHERE ns = 'lasting'),"
+                 " (SELECT until > now_ms() FROM task_owners WHERE task = 'lasting'),"
+                 " (SELECT attempts = 1 AND due_at > now_ms() FROM queue_messages WHERE queue = 'lasting'),"
+                 " (SELECT count(*) FROM log_records WHERE log = 'lasting'), (SELECT count(*) FROM lasting)",
+                 on_lasting) &&
+             ask(w, "CALL job.set('rule:lasting', 0)", on_ended)));
 }
 
 /* ---- jobs ---- */
@@ -1003,10 +1066,6 @@ static bool jobs_run(struct workers *w)
     return w->group->failure[0] == '\0';
 }
 
-static void on_ended(struct workers *w, const struct row *row)
-{
-}
-
 static uint64_t last_entry(const struct workers *w)
 {
     struct group_node *leader = group_leader(w->group);
@@ -1037,7 +1096,7 @@ static void jobs_rest(struct workers *w)
 void workers_judge(struct workers *w, struct invariants *invariants)
 {
     w->invariants = invariants;
-    if (w->ready && compare(w) && jobs_run(w)) {
+    if (w->ready && compare(w) && clocks_did_no_harm(w) && jobs_run(w)) {
         jobs_rest(w);
     }
 }

@@ -12,17 +12,21 @@
  *   - blob: it is whole, and never one that was replaced;
  *   - a key that expires: no node finds it afterwards, and each linearizable read finds it before;
  *   - the leader calls a procedure at its interval, also a new leader; a retention rule deletes no row too
- *     early and all in the end; when nothing is due, nothing is written. */
+ *     early and all in the end; when nothing is due, nothing is written;
+ *   - while at most one clock is wrong: no write runs at a time in the future, and no key, lease, record or
+ * row that has an hour to live ends during the run;
+ *   - after clocks were wrong, no message waits for a time in the future. */
 #ifndef QUORATE_TESTS_SIM_WORKERS_H
 #define QUORATE_TESTS_SIM_WORKERS_H
 
 #include "tests/sim/invariants.h"
+#include "tests/sim/swarm.h"
 
 struct workers;
 
-/* On a group whose members all know procedures, though not from the first moment on. CLOCKS_JUMP: the time of
- * the log may go back, so leases are not compared with it. */
-struct workers *workers_new(struct group *group, uint64_t seed, bool clocks_jump);
+/* On a group whose members all know procedures, though not from the first moment on. If clocks are wrong, the
+ * time of the log may go back, so leases are not compared with it. */
+struct workers *workers_new(struct group *group, const struct swarm *swarm);
 /* No new calls; those under way end. */
 void workers_stop(struct workers *w);
 bool workers_idle(const struct workers *w);

@@ -1,0 +1,197 @@
+#include "tests/sim/liveness.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "tests/sim/peek.h"
+
+enum {
+    RECONNECT_MS = 7000,
+    HANDOVER_MS = 5000,
+    ELECTIONS = 6,
+    UNFIT_ELECTIONS = 4,
+    REQUEST_MS = 2000,
+    PAUSE_US = 400000, /* between two rounds */
+};
+
+static uint64_t now_of(const struct liveness *l)
+{
+    return sim_now_us(l->group->sim);
+}
+
+static bool is_in(unsigned set, const struct group_node *node)
+{
+    return (set >> group_number(node) & 1) != 0;
+}
+
+/* A write waits for one open transaction at most. */
+static uint64_t request_ms(const struct liveness *l)
+{
+    return REQUEST_MS + (l->swarm->transactions ? l->swarm->turn_ms : 0);
+}
+
+uint64_t liveness_sending_us(const struct group *g, const struct swarm *swarm)
+{
+    uint64_t most = 0;
+
+    if (swarm->snapshot_rate == 0) {
+        return 0;
+    }
+    for (unsigned i = 0; i < g->count; i++) {
+        uint64_t bytes = group_alive(&g->nodes[i]) ? peek_database_bytes(g->nodes[i].replica) : 0;
+
+        most = bytes > most ? bytes : most;
+    }
+    return (g->count - 1) * most * 1000000 / swarm->snapshot_rate;
+}
+
+/* ---- probes ---- */
+
+static void take_version(struct probe *p, uint64_t version)
+{
+    struct liveness *l = p->judge;
+
+    if (!p->reads) {
+        p->version = version;
+    } else if (version < p->version) {
+        group_fail(l->group, "node %" PRIu64 " reads version %" PRIu64 " of a key after version %" PRIu64,
+                   p->node->id, version, p->version);
+    } else {
+        p->since_us = l->since_us = now_of(l);
+        p->next_us = now_of(l) + PAUSE_US;
+    }
+    p->reads = !p->reads;
+}
+
+static void on_answer(struct replica_request *request, const struct replica_answer *answer)
+{
+    struct probe *p = CONTAINER_OF(request, struct probe, request);
+    struct cursor c = cursor_of(answer->result, answer->len);
+    enum result_kind kind = RESULT_ERROR;
+
+    p->waits = false;
+    p->failed = answer->error;
+    if (p->failed.code == Q_OK && result_decode(&c, &kind, &p->failed, &p->failed) == 0 &&
+        kind != RESULT_ERROR) {
+        cursor_u8(&c); /* done, or found */
+        take_version(p, cursor_u64(&c));
+    } else {
+        group_say(p->judge->group, "probe: a %s at node %" PRIu64 " fails: %s", p->reads ? "read" : "write",
+                  p->node->id, p->failed.text);
+    }
+}
+
+static void ask(struct probe *p)
+{
+    struct cursor name = cursor_of("probe", strlen("probe"));
+
+    buf_clear(&p->command);
+    if (p->reads) {
+        command_put_kv_get(&p->command, name, name);
+    } else {
+        command_put_kv_put(&p->command, name, name, name, KV_ALWAYS, 0);
+    }
+    p->waits = true;
+    p->boots = p->node->boots;
+    p->request = (struct replica_request){.command = p->command.data,
+                                          .len = p->command.len,
+                                          .level = READ_LINEARIZABLE,
+                                          .timeout_ms = request_ms(p->judge),
+                                          .done = on_answer};
+    replica_submit(p->node->replica, &p->request);
+}
+
+/* ---- the judge ---- */
+
+static bool runs(const struct group_node *node)
+{
+    return node->replica != NULL && !node->broken;
+}
+
+static bool core_restarts(const struct liveness *l)
+{
+    for (const struct group_node *node = l->group->nodes; node < l->group->nodes + l->group->count; node++) {
+        if (is_in(l->core, node) && node->id != 0 && node->newcomer == NULL && !runs(node)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_cut_off(const struct liveness *l, const struct group_node *node)
+{
+    const struct group_node *leader = group_leader(l->group);
+
+    return leader != NULL && !sim_net_is_clear(sim_network(l->group->sim), leader->machine, node->machine);
+}
+
+static void report(const struct liveness *l, const struct probe *p)
+{
+    const struct group_node *leader = group_leader(l->group);
+
+    group_fail(l->group,
+               "node %" PRIu64 " of a healthy majority has completed no %s for %" PRIu64 " s (leader %" PRIu64
+               "%s): %.250s",
+               p->node->id, p->reads ? "read" : "write", l->limit_us / 1000000,
+               leader != NULL ? leader->id : 0,
+               leader != NULL && !is_in(l->core, leader) ? ", outside of it" : "",
+               p->failed.code != Q_OK ? p->failed.text : "no answer");
+}
+
+uint64_t liveness_look(struct liveness *l, unsigned members)
+{
+    bool restarts = core_restarts(l);
+    uint64_t now = now_of(l), shown_us = now;
+
+    l->since_us = restarts ? now : l->since_us;
+    for (struct probe *p = l->probes; p < l->probes + l->group->count; p++) {
+        p->waits = p->waits && p->node->replica != NULL && p->node->boots == p->boots;
+        if (!is_in(l->core & members, p->node) || restarts) {
+            p->since_us = now;
+            continue;
+        }
+        if (is_cut_off(l, p->node) && l->since_us > p->since_us) {
+            p->since_us = l->since_us;
+        }
+        if (now - p->since_us > l->limit_us) {
+            report(l, p);
+        }
+        if (!p->waits && now >= p->next_us && runs(p->node)) {
+            ask(p);
+        }
+        shown_us = p->since_us < shown_us ? p->since_us : shown_us;
+    }
+    return restarts ? 0 : shown_us;
+}
+
+void liveness_begin(struct liveness *l, unsigned core, unsigned slow_clocks)
+{
+    uint64_t election_ms = l->swarm->election_ms;
+    uint64_t ms = RECONNECT_MS + ELECTIONS * election_ms + 2 * request_ms(l);
+
+    l->core = core;
+    l->since_us = now_of(l);
+    for (struct probe *p = l->probes; p < l->probes + l->group->count; p++) {
+        p->since_us = l->since_us;
+        if (!is_in(core, p->node) && runs(p->node)) {
+            ms += (HANDOVER_MS + UNFIT_ELECTIONS * election_ms) * (is_in(slow_clocks, p->node) ? 2 : 1);
+        }
+    }
+    l->limit_us = ms * 1000 + liveness_sending_us(l->group, l->swarm);
+}
+
+void liveness_init(struct liveness *l, struct group *g, const struct swarm *swarm)
+{
+    *l = (struct liveness){.group = g, .swarm = swarm};
+    for (unsigned i = 0; i < GROUP_MAX; i++) {
+        l->probes[i] = (struct probe){.judge = l, .node = &g->nodes[i]};
+        buf_init(&l->probes[i].command, 1024);
+    }
+}
+
+void liveness_close(struct liveness *l)
+{
+    for (unsigned i = 0; i < GROUP_MAX; i++) {
+        buf_close(&l->probes[i].command);
+    }
+}
