@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "cluster/context/context.h"
 #include "cluster/replica/replica_status.h"
 
 struct backup_roles {
@@ -129,5 +130,7 @@ enum backup_role backup_roles_of(const struct replica *r, uint64_t id)
     if (id == replica_id(r)) {
         return roles->own;
     }
-    return i < PEERS_MAX ? roles->member[i].role : BACKUP_ROLE_NONE;
+    /* A member that cannot be heard could not decline its turn. */
+    bool is_current = i < PEERS_MAX && peers_can_hear(replica_context(roles->replica)->peers, id);
+    return is_current ? roles->member[i].role : BACKUP_ROLE_NONE;
 }

@@ -25,7 +25,8 @@ enum backup_role {
 int backup_roles_attach(struct replica *r, enum backup_role role, struct error *e);
 /* While DECLINES is true, the other members treat this node as a node that makes no backups. */
 void backup_roles_decline(struct replica *r, bool declines);
-/* The role that member ID has announced; for this node, the role that it was started with. */
+/* The role that member ID has announced on a connection that is still open; for this node, the role that it
+ * was started with. */
 enum backup_role backup_roles_of(const struct replica *r, uint64_t id);
 
 #endif

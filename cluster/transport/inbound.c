@@ -238,6 +238,16 @@ void inbounds_accept(struct peers *peers, struct env_conn *conn)
     limit_half_open(peers);
 }
 
+bool inbounds_have(const struct peer *m)
+{
+    LIST_EACH (&m->peers->inbounds, item) {
+        if (CONTAINER_OF(item, struct inbound, link)->member == m) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void inbounds_leave(const struct peer *m)
 {
     close_connections_of(m, NULL);

@@ -23,6 +23,8 @@ enum {
 
 /* Takes a connection from the listener. */
 void inbounds_accept(struct peers *peers, struct env_conn *conn);
+/* True if M has dialled this node, and that connection is open. */
+bool inbounds_have(const struct peer *m);
 /* Closes the connections of M, which is no longer a member. */
 void inbounds_leave(const struct peer *m);
 /* Closes the connections whose secret was removed: see session_keeps_secret(). */

@@ -430,6 +430,12 @@ bool peers_connected(const struct peers *p, uint64_t id)
     return peer != NULL && peer_up(peer);
 }
 
+bool peers_can_hear(const struct peers *p, uint64_t id)
+{
+    const struct peer *peer = peer_of(p, id);
+    return peer != NULL && inbounds_have(peer);
+}
+
 struct peers_protection peers_protection(const struct peers *p, uint64_t id)
 {
     const struct peer *peer = peer_of(p, id);

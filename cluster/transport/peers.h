@@ -51,6 +51,8 @@ bool peers_send(struct peers *p, uint64_t to, enum peers_queue queue, uint8_t ty
                 size_t n);
 
 bool peers_connected(const struct peers *p, uint64_t id);
+/* True if the connection on which the member's frames arrive is open. */
+bool peers_can_hear(const struct peers *p, uint64_t id);
 /* How the connection to a member is protected; "" without a connection. Borrowed until the next callback. */
 struct peers_protection {
     const char *encryption; /* "tls", or "none"; "" where the env never encrypts */

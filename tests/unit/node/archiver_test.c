@@ -516,6 +516,28 @@ ARCHIVER_TEST(a_node_without_the_directory_passes_the_turn_on)
     assert_true(cluster_said(NULL, "backup_failed", NULL) > 0);
 }
 
+ARCHIVER_TEST(a_node_whose_own_connections_are_silent_loses_the_turn)
+{
+    begin_with_backup();
+    const struct group_node *silent = writer();
+
+    for (unsigned ms = 0; ms < 15000; ms++) { /* no new connection gets through its handshake */
+        for (unsigned i = 0; i < NODES; i++) {
+            sim_net_silence(sim_network(cluster.sim), silent->machine, cluster.nodes[i].machine, false);
+        }
+        cluster_run_ms(1);
+    }
+
+    unsigned others = 0;
+    for (unsigned i = 0; i < NODES; i++) {
+        const struct group_node *node = &cluster.nodes[i];
+        const struct replica_status status = status_of(&cluster.nodes[i]);
+
+        others += node != silent && backup_turn_is_ours(node->replica, &status);
+    }
+    assert_int_equal(others, 1);
+}
+
 ARCHIVER_TEST(with_a_directory_for_each_machine_each_turn_begins_with_a_backup)
 {
     scene.dirs[0] = "/1";
