@@ -14,7 +14,7 @@ enum {
 };
 
 /* 0 selects the default of production. */
-static const uint64_t cache_kib[CHOICES] = {0, 16, 32, 128};
+static const uint64_t cache_kib[CHOICES] = {0, 16, 16, 64};
 static const uint64_t checkpoint_kib[CHOICES] = {0, 16, 128, 1024};
 static const uint64_t concurrent_kib[CHOICES] = {0, 0, 1, 48};
 static const uint64_t concurrent_max[CHOICES] = {0, 0, 0, 2};

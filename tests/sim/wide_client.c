@@ -8,14 +8,14 @@
 #include "cluster/requests/request.h"
 
 enum {
-    SEEDS_IN = 2, /* one in so many seeds has this client */
+    ABSENT_IN = 3, /* one in so many seeds has no such client */
     ROWS = 40,
     REQUEST_MS = 3000,
     THINK_US = 4000000, /* at most */
     AGAIN_US = 300000,
     PADDING_MAX = 6000, /* bytes of a comment */
-    COMMAND_BYTES = 4 * PADDING_MAX,
-    STATEMENTS_MAX = 3,
+    COMMAND_BYTES = 5 * PADDING_MAX,
+    STATEMENTS_MAX = 4,
 };
 
 /* The order of the names changes with each write, so that it returns to the pages of the index. */
@@ -25,7 +25,9 @@ enum {
 #define ADD_AND_FAIL    "UPDATE wide SET times = nullif(id, 40), name = " NAME("id", "times + 2")
 #define INSERT          ALL_ROWS "INSERT INTO wide SELECT 100 + i, 0, " NAME("i", "0") " FROM s"
 #define INSERT_AND_FAIL ALL_ROWS "INSERT INTO wide SELECT 100 + i * 7 % 39, 0, " NAME("i", "0") " FROM s"
-#define FAIL            "INSERT INTO wide VALUES (0, NULL, '')"
+/* It changes a page to which the rest of its transaction does not return. */
+#define NOTE "INSERT INTO wide_journal VALUES (1)"
+#define FAIL "INSERT INTO wide VALUES (0, NULL, '')"
 
 struct request_kind {
     bool is_transaction;
@@ -43,21 +45,24 @@ static const struct request_kind writes[] = {
     {.failing = insert_and_fail, .sql = {insert_and_fail}},
     {.adding = add, .failing = add_and_fail, .sql = {add_and_fail, add}},
     {.adding = add, .failing = insert_and_fail, .sql = {add, insert_and_fail}},
-    {.is_transaction = true, .failing = fail, .sql = {add, add, fail}},
-    {.is_transaction = true, .failing = fail, .sql = {"DELETE FROM wide", INSERT, fail}},
+    {.is_transaction = true, .failing = add_and_fail, .sql = {NOTE, add_and_fail}},
+    {.is_transaction = true, .failing = insert_and_fail, .sql = {NOTE, insert_and_fail}},
+    {.is_transaction = true, .failing = fail, .sql = {NOTE, add, add, fail}},
+    {.is_transaction = true, .failing = fail, .sql = {NOTE, "DELETE FROM wide", INSERT, fail}},
 };
 
 static const struct request_kind setup = {
     .is_transaction = true,
     .sql = {"CREATE TABLE IF NOT EXISTS wide (id INTEGER PRIMARY KEY, times INTEGER NOT NULL, name TEXT)",
+            "CREATE TABLE IF NOT EXISTS wide_journal (note)",
             "CREATE INDEX IF NOT EXISTS wide_name ON wide (name)",
             ALL_ROWS "INSERT OR IGNORE INTO wide SELECT i, 0, " NAME("i", "0") " FROM s"}};
 
-/* It counts the rows that are right, in the table and in its index. */
+#define IS_RIGHT "times = (SELECT max(times) FROM wide) AND name = " NAME("id", "times")
+
 static const struct request_kind reading = {
-    .sql = {"SELECT max(times), count(*), sum(times = (SELECT max(times) FROM wide) AND name = " NAME(
-        "id", "times") "),"
-                       " (SELECT count(*) FROM wide INDEXED BY wide_name WHERE name > '') FROM wide"}};
+    .sql = {"SELECT max(times), count(*) + (SELECT count(*) FROM wide_journal), sum(" IS_RIGHT "),"
+            " (SELECT count(*) FROM wide INDEXED BY wide_name WHERE name > '') FROM wide"}};
 
 struct wide_client {
     struct group *group;
@@ -208,7 +213,7 @@ struct wide_client *wide_client_new(struct group *group, struct coverage *covera
     struct rng rng;
 
     rng_init(&rng, seed ^ UINT64_C(0x57494445));
-    if (rng_between(&rng, 1, SEEDS_IN) != 1) {
+    if (rng_between(&rng, 1, ABSENT_IN) == 1) {
         return NULL;
     }
     struct wide_client *c = calloc(1, sizeof *c);

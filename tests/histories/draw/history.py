@@ -74,10 +74,11 @@ class History(Sql):
 
     def undone(self) -> None:
         """A write of many pages is undone. Other writes follow, and perhaps a checkpoint and the death of all nodes."""
-        if self.chance(0.25) and "transactions" in self.features:
+        if self.uses("transactions", 0.2):
             self.add(f"send {self.stream()} {self.way()}", ["BEGIN", self.table_write(), "SAVEPOINT w", self.wide_write(fails=False), "ROLLBACK TO w", "COMMIT"])
-        elif self.chance(0.3):
-            self.add(f"request transaction {self.way()}", [self.wide_write(fails=False), "SELECT json('no JSON')"])
+        elif self.chance(0.75):
+            end = [self.wide_write(fails=True)] if self.chance(0.5) else [self.wide_write(fails=False), "SELECT json('no JSON')"]
+            self.add(f"request transaction {self.way()}", ["INSERT INTO journal VALUES ('wide', 0)", *end])
         else:
             self.add(f"request {self.way()}", [self.wide_write(fails=True)])
         for _ in range(self.dice.randint(0, 2)):

@@ -6,7 +6,7 @@ import random
 
 # The first value is the one that a history has without the option. No option here changes what an entry does, so nodes may differ.
 LIMITS = {
-    "sqlite-cache-bytes": ("32000K", "16K", "32K", "128K"),
+    "sqlite-cache-bytes": ("32000K", "16K", "16K", "64K"),
     "checkpoint-bytes": ("48M", "48M", "16K", "256K"),
     "split-bytes": ("8M", "8M", "256", "2K"),
     "segment-bytes": ("128K", "128K", "64K", "1M"),
