@@ -6,18 +6,24 @@ import random
 from collections.abc import Sequence
 from typing import TypeVar
 
+from .names import Names
+
 T = TypeVar("T")
 TABLES = ("Orders", "items", "notes")
 WORDS = ("tea", "milk", "nail", "rope", "Zoë")
 PLANTED = "PLANTED"  # Some values have this text. No encrypted file may show it.
-PAST, FUTURE = 1_000_000_000, 4_000_000_000  # A retention rule finds the first time old, by any clock that is drawn.
+PAST, RECENT, FUTURE = 1_000_000_000, 1_500_000_000, 4_000_000_000  # A retention rule finds only the first time old, by any clock that is drawn.
 
 
 class Sql:
     def __init__(self, dice: random.Random, features: set[str]) -> None:
         self.dice, self.features = dice, features
-        self.tables = TABLES[:dice.choice((1, 2, 2, 3))]
+        self.draw_names(features)
         self.has_parent = False  # the last table that was drawn has a foreign key
+
+    def draw_names(self, features: set[str]) -> None:
+        self.names = Names(self.dice, features)
+        self.tables = tuple(map(self.names.table, TABLES[:self.one(1, 2, 2, 3)]))
 
     def chance(self, share: float) -> bool:
         return self.dice.random() < share
@@ -52,7 +58,7 @@ class Sql:
         return str(self.one("NULL", 2.5, -1, "'7'", "x'ff00'", 2**62) if self.chance(0.15) else self.dice.randint(0, 5))
 
     def row(self) -> str:
-        return f"({self.id()}, {self.number()}, {self.text()}, {self.one(PAST, FUTURE, 'NULL')})"
+        return f"({self.id()}, {self.number()}, {self.text()}, {self.one(PAST, RECENT, FUTURE, 'NULL')})"
 
     def where(self) -> str:
         return self.one(f"id = {self.id()}", f"id = {self.id()}", f"id % 3 = {self.id() % 3}", f"n > {self.id()}", f"name LIKE '%{self.one(*WORDS)}%'")
@@ -64,12 +70,13 @@ class Sql:
         without_rowid = not rowids and self.uses("without_rowid", 0.35)
         key = "INTEGER PRIMARY KEY" if without_rowid else self.one(*["INTEGER PRIMARY KEY"] * 3, "INTEGER PRIMARY KEY AUTOINCREMENT",
                                                                    "INT NOT NULL PRIMARY KEY", "INTEGER UNIQUE")
-        columns = [f"id {key}", "n" + self.one("", " INTEGER", " INTEGER DEFAULT 3", " DEFAULT 4 CHECK (n IS NOT 5)", " INTEGER NOT NULL DEFAULT 0"),
+        columns = [f"id {key}", *self.names.second_columns(name),
+                   "n" + self.one("", " INTEGER", " INTEGER DEFAULT 3", " DEFAULT 4 CHECK (n IS NOT 5)", " INTEGER NOT NULL DEFAULT 0"),
                    "name TEXT" + self.one("", "", " DEFAULT 'new'", " COLLATE NOCASE UNIQUE"), "at INTEGER"]
         if self.chance(0.5):
-            columns.append("state TEXT DEFAULT 'open'")
+            columns.append(f"{self.names.column('state')} TEXT DEFAULT 'open'")
         if self.uses("generated", 0.6):
-            columns.append(f"size AS (length(name)) {self.one('STORED', 'VIRTUAL')}")
+            columns.append(f"{self.names.column('size')} AS (length(name)) {self.one('STORED', 'VIRTUAL')}")
         self.has_parent = self.uses("foreign_keys", 0.7)
         if self.has_parent:
             action = self.one("", " ON DELETE CASCADE", " ON DELETE SET NULL ON UPDATE CASCADE", " DEFERRABLE INITIALLY DEFERRED")
@@ -78,12 +85,13 @@ class Sql:
 
     def around(self, name: str) -> list[str]:
         """The indexes and triggers of a new table."""
-        lines = [f"CREATE INDEX {name}_n ON {name} (n)"] if self.chance(0.4) else []
+        lines = [f"CREATE INDEX {self.names.index(name + '_n')} ON {name} (n)"] if self.chance(0.4) else []
         if self.has_parent and "large" in self.features:  # Without it, a deletion takes quadratic time.
             lines.append(f"CREATE INDEX {name}_parent ON {name} (parent)")
         if self.uses("triggers", 0.6):
             event, row = self.one(("INSERT", "new"), ("UPDATE", "new"), ("DELETE", "old"))
-            lines.append(f"CREATE TRIGGER {name}_journal AFTER {event} ON {name} BEGIN INSERT INTO journal VALUES ('{event}', {row}.id); END")
+            value = self.one(f"{row}.id", f"{row}.id", f"(SELECT max(id) FROM {name} WHERE id < {row}.id)")
+            lines.append(f"CREATE TRIGGER {self.names.trigger(name + '_journal')} AFTER {event} ON {name} BEGIN INSERT INTO journal VALUES ('{event}', {value}); END")
         if "content" in self.features and name.lower() == self.tables[0].lower():
             add = "INSERT INTO words (rowid, name) VALUES (new.id, new.name);"
             remove = "INSERT INTO words (words, rowid, name) VALUES ('delete', old.id, old.name);"
@@ -94,7 +102,8 @@ class Sql:
     def schema(self) -> list[str]:
         lines = ["CREATE TABLE journal (what, id)"]
         if "fts5" in self.features:
-            lines += ["CREATE VIRTUAL TABLE search USING fts5 (title, body)", "INSERT INTO search VALUES ('tea', 'milk'), ('milk', 'tea')"]
+            lines += [f"CREATE VIRTUAL TABLE search USING fts5 (title, {self.names.text_column('body')})",
+                      "INSERT INTO search VALUES ('tea', 'milk'), ('milk', 'tea')"]
         if "content" in self.features:
             lines.append(f"CREATE VIRTUAL TABLE words USING fts5 (name, content = '{self.spell(self.tables[0])}', content_rowid = 'id')")
         if "rtree" in self.features:
@@ -104,14 +113,15 @@ class Sql:
         return lines
 
     def migration(self, rowids: bool) -> list[str]:
-        name = self.table()
+        name, state = self.table(), self.names.column("state")
         rebuild = [self.create(name, "rebuilt", rowids), f"INSERT OR IGNORE INTO rebuilt (id, n, name, at) SELECT id, n, name, at FROM {name}",
                    f"DROP TABLE {self.spell(name)}", f"ALTER TABLE rebuilt RENAME TO {name}", *self.around(name)]
         return self.weighted([
             (4, rebuild),
             (2, [f"DROP TABLE IF EXISTS {name}", self.create(name, rowids=rowids), *self.around(name)]),
             (1, [f"ALTER TABLE {name} ADD extra{self.id()} DEFAULT {self.id()}"]),
-            (1, [self.one(f"ALTER TABLE {name} DROP state", f"ALTER TABLE {name} RENAME state TO phase", "ANALYZE", f"REINDEX {name}")]),
+            (1, [self.one(f"ALTER TABLE {name} DROP {state}", f"ALTER TABLE {name} RENAME {state} TO phase", "ANALYZE", f"REINDEX {name}")]),
+            (0.5, [self.one(f"DROP INDEX {self.names.index(name + '_n')}", f"DROP TRIGGER {self.names.trigger(name + '_journal')}")]),
             (0.5, [f"DROP TABLE {name}"]),
         ])
 
@@ -147,7 +157,7 @@ class Sql:
     def full_text_write(self) -> str:
         return self.weighted([
             (4, f"INSERT INTO search VALUES ('{self.words()}', '{self.words()}')"),
-            (1, f"UPDATE search SET body = '{self.words()}' WHERE rowid = {self.id()}"),
+            (1, f"UPDATE search SET {self.names.text_column('body')} = '{self.words()}' WHERE rowid = {self.id()}"),
             (1, f"DELETE FROM search WHERE rowid = {self.id() + 2}"),
             (0.3, f"INSERT INTO search (search) VALUES ('{self.one('optimize', 'rebuild')}')"),
             (3, "INSERT INTO journal SELECT 'best', rowid FROM search WHERE search MATCH 'tea' ORDER BY rank, rowid LIMIT 1 RETURNING id"),

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import csv
 import json
+import time
 from collections.abc import Callable
 from datetime import UTC, datetime
 from typing import Any
 
-from draw.sql import FUTURE, PAST
+from draw.sql import RECENT
 from script import Step
 
 from .cluster import Request
@@ -111,13 +112,16 @@ def job(world: World, step: Step) -> None:
 
 @verb
 def rule(world: World, step: Step) -> None:
-    """Deletes the old rows of a table. The cluster refuses a rule that would break a constraint when other rows are old."""
+    """Deletes the old rows of a table. The cluster refuses a rule that would break a constraint when other rows are old.
+
+    The rows of the time RECENT are young by half an hour, or by two years if most clocks may be wrong."""
     table, name = step.words[0], f"rule{next(world.numbers)}"
     end_turn(world)
     with world.plain.copy(world.new_file("trial.db")).connected() as trial:
         if not trial.has_rowids(table) or trial.run(f"DELETE FROM {table}").error:
             return
-    if done_in_plain(world, lambda plain: not plain.run(f"DELETE FROM {table} WHERE at < {(PAST + FUTURE) // 2}").error):
-        world.cluster.command("rule", "add", table, "--name", name, "--time", "at:s", "--after", "30d", "--delete", "--confirm")
+    if done_in_plain(world, lambda plain: not plain.run(f"DELETE FROM {table} WHERE at < {RECENT}").error):
+        age = int(time.time()) - RECENT + (1800 if world.cluster.has_one_clock else 2 * 365 * 86400)
+        world.cluster.command("rule", "add", table, "--name", name, "--time", "at:s", "--after", f"{age}s", "--delete", "--confirm")
         world.nodes.wait(lambda: world.cluster.insist(Request("GET", "/v1/rules"), world.nodes.other()).json["rows"][0]["runs"], RUNS)
         world.cluster.command("rule", "delete", name)

@@ -27,11 +27,11 @@ def content(plain: Plain, name: str) -> dict[str, dict[str, Any]]:
     if name == "keys":
         return {identity(key): {"value": base64.b64encode(value.encode()).decode()} for key, value in plain.stores.keys.items()}
     with plain.connected() as connection:
-        primary = connection.column("SELECT name FROM pragma_table_info(?) WHERE pk", name) or ["rowid"]
-        cursor = connection.execute(f"SELECT rowid, * FROM {name}")
-        columns = ["rowid"] + [description[0] for description in cursor.description[1:]]
-        rows = [dict(zip(columns, map(as_json, values))) for values in cursor]
-    return {identity({column: row[column] for column in primary}): {column: row[column] for column in columns[1:]} for row in rows}
+        primary = connection.column("SELECT name FROM pragma_table_info(?) WHERE pk", name)
+        cursor = connection.execute(f"SELECT _rowid_, * FROM {name}")
+        columns = [description[0] for description in cursor.description[1:]]
+        rows = {rowid: dict(zip(columns, map(as_json, values))) for rowid, *values in cursor}
+    return {identity({column: row[column] for column in primary} or {"rowid": rowid}): row for rowid, row in rows.items()}
 
 
 def comparable(rows: dict[str, dict[str, Any]]) -> list[list[object]]:

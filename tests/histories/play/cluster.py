@@ -9,13 +9,16 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from kit import Answer, Node, Nodes
+from kit import Answer, Node
 from kit.connection import Body
-from kit.process import WAIT_SECONDS, clean_environment
+from kit.process import WAIT_SECONDS, clean_environment, within
 from script import Step
 
 from .judge import require
+from .majority import Majority
 from .plain import Result
+
+LIVE = f"a healthy majority serves each request within {WAIT_SECONDS} s"
 
 
 @dataclass
@@ -54,25 +57,24 @@ def limits_of(first: Step, number: int) -> dict[str, str]:
 
 
 class Cluster:
-    def __init__(self, nodes: Nodes, first: Step) -> None:
-        self.nodes, self.directory = nodes, nodes.directory
+    def __init__(self, nodes: Majority, first: Step) -> None:
+        self.nodes, self.directory, self.first = nodes, nodes.directory, first
         self.encrypted, self.foreign_keys = "encrypted" in first.words, "foreign_keys" in first.words
         self.backups = self.directory / "backups" if first.option("backups") else None
-        self.clocks = {node: 0 for node in nodes}  # seconds that each is ahead
+        self.has_bad_disks, self.has_links = "bad_disks" in first.words, "links" in first.words
+        self.has_one_clock = "one_clock" in first.words and not first.option("release")  # Then writes must have the right time.
+        self.clocks: dict[Node, int] = {}  # seconds that each is ahead
         self.environment = clean_environment() | {"HOME": str(self.directory), "TMPDIR": str(self.directory)}
         # Only the history ends a transaction or a write, however busy the machine is.
         nodes.configure("--transaction-turn=1h", "--transaction-timeout=1h", "--write-time-max=1h", "--request-timeout=50s",
                         f"--foreign-keys={self.foreign_keys}".lower())
-        for number, node in enumerate(nodes):
-            node.environment |= {"QUORATE_SEGMENT_BYTES": "128K"} | limits_of(first, number)
         if "compacting" in first.words:
             nodes.configure("--compact-bytes=64K", "--log-cache-bytes=64K")
         if self.backups:
             nodes.configure(f"--backup-dir={self.backups}", f"--backup-every={first.option('backups')}", "--backup-keep=10000", "--backup-log-every=50ms")
-        if self.encrypted:
-            for node in nodes:
-                new_key(self.key_file(node))
-                node.arguments += [f"--key-file={self.key_file(node)}", f"--key-file-2={self.key_file(node)}.new"]
+        for node in nodes:
+            self.equip(node)
+        nodes.list_members()
         if self.encrypted and self.backups:
             new_key(key := self.directory / "backup.key")
             nodes.configure(f"--backup-key-file={key}")
@@ -82,6 +84,22 @@ class Cluster:
             node.program = nodes.release(first.option("release")) / "quorated"
         nodes.start()
 
+    def equip(self, node: Node) -> None:
+        """Gives a node what it needs for itself, before its first start."""
+        self.clocks[node] = 0
+        node.environment |= {"QUORATE_SEGMENT_BYTES": "128K"} | limits_of(self.first, (node.number - 1) % 3)
+        if self.encrypted:
+            new_key(self.key_file(node))
+            node.arguments += [f"--key-file={self.key_file(node)}", f"--key-file-2={self.key_file(node)}.new"]
+        if self.has_bad_disks:
+            node.arguments.append("--io-uring=false")
+            self.nodes.preload(node, "bad_disk", BAD_DISK=str(self.disk_file(node)))
+        if self.has_links:
+            self.nodes.add_link(node)
+
+    def disk_file(self, node: Node) -> Path:
+        return self.directory / f"node{node.number}.bad_disk"
+
     def key_file(self, node: Node) -> Path:
         return self.directory / f"node{node.number}.key"
 
@@ -89,9 +107,9 @@ class Cluster:
         return self.nodes.leader() if word == "leader" else self.nodes[int(word) - 1]
 
     def at(self, step: Step) -> Node:
-        """The node that the step names, or another one if that is down."""
+        """The node that the step names, or another one if that is down or faulty."""
         node = self.node(step.option("at", "1"))
-        return node if node.up else self.nodes.other()
+        return node if node in self.nodes.answering() else self.nodes.other()
 
     def term(self) -> int:
         return int(self.nodes.leader().status()["term"])
@@ -104,10 +122,11 @@ class Cluster:
         answers: list[Any] = []
 
         def settled() -> bool:
+            self.nodes.check_alive()
             answers[:] = [self.try_once(request, node)]
             return is_settled(answers[0])
 
-        self.nodes.wait(settled, answers)
+        require(within(WAIT_SECONDS, settled), LIVE, f"{node}: {request.method} {request.target}: {answers}")
         answer: Answer = answers[0]
         return answer
 
@@ -139,4 +158,6 @@ class Cluster:
             done = self.try_command(*arguments, at=at)
             if done.returncode == 0:
                 return done.stdout
+            if "another process works on it" in done.stderr:  # A faulty node keeps the lock of the backups.
+                self.nodes.cure()
             require("another process works on it" in done.stderr or (term and term != self.term()), "a command succeeds", f"quorate {' '.join(map(str, arguments))}\n{done.stderr}")

@@ -42,7 +42,7 @@ def run_with_id(plain: Connection, seen: Seen, low_ids: list[int]) -> Result:
         low_ids += [seen.rowid] * (seen.rowid < own_id)
         plain.execute("ROLLBACK TO own_id")
         plain.set_counters(*before)
-        result = plain.run_as_client(f"{insert[1]}(rowid, {insert[2]}) VALUES ({seen.rowid}, {seen.sql[insert.end():]}")
+        result = plain.run_as_client(f"{insert[1]}(_rowid_, {insert[2]}) VALUES ({seen.rowid}, {seen.sql[insert.end():]}")
     plain.run_as_client("RELEASE own_id")
     return result
 

@@ -58,7 +58,7 @@ def damage(world: World, step: Step) -> None:
     world.nodes.settle()
     node, name = world.cluster.node(step.words[0]), step.option("page")
     if name == "state" or name.startswith("root:"):
-        table = name.removeprefix("root:").replace("state", "quorate_state")
+        table = "quorate_state" if name == "state" else name.removeprefix("root:")
         (found,) = world.cluster.read(node, [f"SELECT rootpage FROM sqlite_schema WHERE name = '{table}' COLLATE NOCASE"], "none")
         name = str(found.rows[0][0]) if found.rows else "last"
     node.stop()

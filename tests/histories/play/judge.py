@@ -7,7 +7,7 @@ from collections.abc import Callable
 from .plain import Connection, Plain, Result
 
 Reader = Callable[[list[str]], list[Result]]  # runs reads on the database that is judged
-TABLES = "SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT LIKE 'sqlite%'"
+TABLES = "SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB 'sqlite_*'"
 KEYS = "SELECT CAST(key AS TEXT), CAST(value AS TEXT) FROM quorate_kv"
 QUEUE = "SELECT count(*) FROM queue_messages"
 
@@ -38,9 +38,9 @@ def require_same_rows(promise: str, what: str, came: list[list[object]], right: 
 def content_reads(plain: Connection) -> list[str]:
     """Reads that show the columns and rows of each table, with types and rowids, and what its full text index finds."""
     reads = []
-    for table in plain.column("SELECT name FROM pragma_table_list WHERE schema = 'main' AND type IN ('table', 'virtual') AND name NOT LIKE 'sqlite%'"):
+    for table in plain.column("SELECT name FROM pragma_table_list WHERE schema = 'main' AND type IN ('table', 'virtual') AND name NOT GLOB 'sqlite_*'"):
         columns = plain.column("SELECT name FROM pragma_table_xinfo(?) WHERE hidden != 1", table)
-        values = ["rowid"] * plain.has_rowids(table) + [f"quote({column})" for column in columns]
+        values = ["_rowid_"] * plain.has_rowids(table) + [f"quote({column})" for column in columns]
         reads += [f"SELECT name, type FROM pragma_table_xinfo('{table}')", f"SELECT {', '.join(values)} FROM {table}"]
         if "fts5" in plain.definition(table):
             reads += [f"SELECT rowid FROM {table} WHERE {table} MATCH '{word}'" for word in ("tea", "milk", "nail OR rope OR row")]
@@ -59,4 +59,5 @@ def compare(promise: str, plain: Plain, read: Reader, lists_stores: bool = False
         if not lists_stores:
             require_same_rows(promise, "the list of tables", tables.rows, connection.run(TABLES).rows)
     require_equal(promise, "the keys", {key: value for key, value in keys.rows}, plain.stores.keys)
-    require_equal(promise, "the number of messages", queue.rows[0][0] if queue.rows else 0, len(plain.stores.queue))
+    if not plain.keeper.definition("queue_messages"):  # a client's table
+        require_equal(promise, "the number of messages", queue.rows[0][0] if queue.rows else 0, plain.stores.count("queue"))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import signal
 
+from kit import Node
 from script import Step
 
 from .cluster import Request, new_key
@@ -27,12 +28,14 @@ def kill(world: World, step: Step) -> None:
 
 @verb
 def lead(world: World, step: Step) -> None:
-    """Does nothing if the node's clock may count as wrong. The clock of an older release does not count."""
+    """A node whose clock may count as wrong need not become the leader. The clock of an older release does not count."""
+    world.nodes.start()
     node, clocks = world.cluster.node(step.words[0]), world.cluster.clocks
     near = [other for other in clocks if abs(clocks[other] - clocks[node]) < 10]
-    world.nodes.start()
     if len(near) == len(clocks) or sum(other not in world.cluster.old for other in near) > len(clocks) / 2:
         world.nodes.lead(node)
+    elif world.cluster.has_one_clock:
+        node.ask("POST", "/v1/cluster/transfer?wait&timeout=5s", {"to": node.number})
 
 
 @verb
@@ -47,16 +50,22 @@ def upgrade(world: World, step: Step) -> None:
     world.cluster.old.remove(node)
 
 
-@verb
-def clock(world: World, step: Step) -> None:
-    """Restarts a node with a clock that is so many seconds ahead."""
-    node, seconds = world.cluster.node(step.words[0]), int(step.words[1])
-    world.nodes.start()
+def set_clock(world: World, node: Node, seconds: int) -> None:
     node.stop()
     world.cluster.clocks[node] = seconds
-    node.environment |= {"WRONG_CLOCK_S": str(seconds), "LD_PRELOAD": str(world.nodes.programs / "wrong_clock.so"),
-                         "ASAN_OPTIONS": node.environment.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
+    world.nodes.preload(node, "wrong_clock", WRONG_CLOCK_S=str(seconds))
     world.nodes.start()
+
+
+@verb
+def clock(world: World, step: Step) -> None:
+    """Restarts a node with a clock that is so many seconds ahead. With `one_clock`, another wrong clock is corrected first."""
+    world.nodes.start()
+    node = world.cluster.node(step.words[0])
+    for other in world.nodes:
+        if world.cluster.has_one_clock and other is not node and world.cluster.clocks[other]:
+            set_clock(world, other, 0)
+    set_clock(world, node, int(step.words[1]))
 
 
 @verb
@@ -78,7 +87,7 @@ def vacuum(world: World, step: Step) -> None:
 def rotate_data_key(world: World, step: Step) -> None:
     if world.cluster.encrypted:
         world.nodes.start()
-        world.cluster.command("key", "rotate", "--node", step.words[0])
+        world.cluster.command("key", "rotate", "--node", world.cluster.node(step.words[0]).number)
 
 
 @verb

@@ -27,10 +27,11 @@ class Result:
 class Stores:
     keys: dict[str, str] = field(default_factory=dict)
     queue: list[str] = field(default_factory=list)
+    held: int = 0  # further messages, which are delayed or leased until the history is over
     followed: set[str] = field(default_factory=set)
 
     def count(self, store: str) -> int:
-        return len(self.keys if store == "keys" else self.queue)
+        return len(self.keys) if store == "keys" else len(self.queue) + self.held
 
 
 def is_read(sql: str) -> bool:

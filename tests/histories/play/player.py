@@ -7,11 +7,11 @@ import re
 from dataclasses import dataclass
 from pathlib import Path
 
-from kit import Nodes
 from script import Step
 
-from . import backups, bulk, changes, concurrent, damage, nodes, repeats, requests, stores, streams  # noqa: F401 (they register their verbs)
+from . import backups, bulk, changes, concurrent, damage, half_dead, members, nodes, repeats, requests, stores, streams  # noqa: F401 (they register their verbs)
 from .judge import Violation, compare, require
+from .majority import Majority
 from .world import VERBS, World
 
 SAME = "the cluster has the rows of plain SQLite"
@@ -66,9 +66,9 @@ def at_end(world: World) -> None:
 
 def play(steps: list[Step], programs: Path, directory: Path) -> Failure | None:
     """The first step is `cluster`."""
-    members, begun, failure = Nodes(programs, directory), 1, None
+    machines, begun, failure = Majority(programs, directory), 1, None
     try:
-        world = World(members, steps[0])
+        world = World(machines, steps[0])
         for begun, step in enumerate(steps[1:], 2):
             VERBS[step.verb](world, step)
             after_step(world, begun)
@@ -78,10 +78,11 @@ def play(steps: list[Step], programs: Path, directory: Path) -> Failure | None:
     except AssertionError as error:  # The kit has waited in vain, or a node has ended.
         failure = Failure(begun, "the nodes run and answer", f"the nodes run and answer: {error}")
     finally:
-        for node in members.all:
+        for node in machines.all:
             node.kill(checked=False)
             node.connection.close()
-        for holder in members.reserved:
+        machines.close_links()
+        for holder in machines.reserved:
             holder.close()
-    report = next(filter(None, (node.crash_report() for node in members.all)), None)
+    report = next(filter(None, (node.crash_report() for node in machines.all)), None)
     return Failure(begun, "no node crashes", f"no node crashes: {report}") if report else failure

@@ -8,10 +8,11 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from kit import Answer, Nodes
+from kit import Answer
 from script import Step
 
 from .cluster import Cluster, Request
+from .majority import Majority
 from .plain import Connection, Plain, Result, Stores
 
 
@@ -87,7 +88,7 @@ class Copy:
 
 
 class World:
-    def __init__(self, nodes: Nodes, first: Step) -> None:
+    def __init__(self, nodes: Majority, first: Step) -> None:
         self.nodes, self.cluster = nodes, Cluster(nodes, first)
         self.numbers = itertools.count(1)
         self.plain = Plain(self.new_file("plain.db"), self.cluster.foreign_keys)

@@ -1,0 +1,131 @@
+"""The nodes of a history. One of them may be faulty: it runs, but clients use only the others, which are a healthy majority."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import socket
+import threading
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+from kit import Node, Nodes
+from kit.faults import Link
+
+
+def has_dialled(node: Node, accepted: socket.socket) -> bool:
+    """True if the other end of a connection belongs to the node's process."""
+    ports = [f"{address[1]:04X}" for address in (accepted.getpeername(), accepted.getsockname())]
+    rows = [line.split() for line in Path("/proc/net/tcp").read_text().splitlines()]
+    ends = {f"socket:[{row[9]}]" for row in rows if [row[1][-4:], row[2][-4:]] == ports}
+    for path in Path(f"/proc/{child.pid}/fd").glob("*") if (child := node.child) else ():
+        with contextlib.suppress(OSError):
+            if os.readlink(path) in ends:
+                return True
+    return False
+
+
+class Silence:
+    """Until it is over, nothing arrives on the connections `to` a node, or on those `from` it. The other direction works."""
+
+    def __init__(self, node: Node, direction: str) -> None:
+        self.node, self.direction, self.over = node, direction, threading.Event()
+
+
+class SilentLink(Link):
+    """The address at which the other nodes reach NODE."""
+
+    def __init__(self, nodes: Majority, node: Node) -> None:
+        self.nodes, self.node = nodes, node
+        self.own = threading.local()  # of the thread of one connection
+        super().__init__(node.peer_port)
+
+    def accept(self) -> None:
+        with contextlib.suppress(OSError):  # The history is over.
+            super().accept()
+
+    def carry(self, source: socket.socket, target: socket.socket, spoiled: bool) -> None:
+        self.own.source, self.own.passed = source, None
+        super().carry(source, target, spoiled)
+
+    def spoil(self, data: bytearray) -> bytearray:
+        if (silence := self.nodes.silence) and silence is not self.own.passed:
+            if silence.node is self.node if silence.direction == "to" else has_dialled(silence.node, self.own.source):
+                silence.over.wait()
+            self.own.passed = silence
+        return data
+
+
+def leads(status: dict[str, Any]) -> bool:
+    return bool(status) and status["state"] == "leader" and status["ready"]
+
+
+class Majority(Nodes):
+    def __init__(self, programs: Path, directory: Path) -> None:
+        super().__init__(programs, directory)
+        self.faulty: Node | None = None
+        self.may_lead = False  # the manual lets the faulty node stay the leader
+        self.undo: Callable[[], object] | None = None
+        self.links: list[SilentLink] = []
+        self.silence: Silence | None = None
+
+    def preload(self, node: Node, library: str, **variables: str) -> None:
+        """From the node's next start on."""
+        path = self.programs / f"{library}.so"
+        assert path.exists(), f"{path} is not built"
+        libraries = {*node.environment.get("LD_PRELOAD", "").split(), str(path)}
+        node.environment |= variables | {"LD_PRELOAD": " ".join(sorted(libraries)),
+                                         "ASAN_OPTIONS": node.environment.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
+
+    def add_link(self, node: Node) -> None:
+        self.links.append(link := SilentLink(self, node))
+        node.arguments += [f"--listen={node.peer}", f"--advertise={link.address}"]
+        node.peer = link.address
+
+    def list_members(self) -> None:
+        """Gives each member the options with which today's members would begin a cluster."""
+        self.members_option = "--members=" + ",".join(f"{node.number}={node.peer}" for node in self)
+        for node in self:
+            node.arguments = [word for word in node.arguments if not word.startswith(("--members=", "--join=", "--replace="))] + [self.members_option]
+
+    def set_faulty(self, node: Node, undo: Callable[[], object], may_lead: bool = False) -> None:
+        self.faulty, self.undo, self.may_lead = node, undo, may_lead
+
+    def cure(self) -> None:
+        if undo := self.undo:
+            self.undo = None
+            undo()
+            self.faulty = None
+
+    def start(self, *options: str) -> None:
+        """For a step that needs all nodes: it also ends the fault."""
+        self.cure()
+        super().start(*options)
+
+    def answering(self) -> list[Node]:
+        return [node for node in super().answering() if node is not self.faulty]
+
+    def leader(self) -> Node:
+        """The faulty node counts only while a healthy one follows it."""
+        found: list[Node] = []
+
+        def is_found() -> bool:
+            for node in self.answering():
+                if leads(status := node.try_status()):
+                    found.append(node)
+                elif self.faulty and self.may_lead and status.get("leader") == self.faulty.number and leads(self.faulty.try_status()):
+                    found.append(self.faulty)
+                if found:
+                    return True
+            return False
+
+        self.wait(is_found, "no healthy node leads")
+        return found[0]
+
+    def close_links(self) -> None:
+        if self.silence:
+            self.silence.over.set()
+        for link in self.links:
+            link.listener.shutdown(socket.SHUT_RDWR)
+            link.listener.close()
