@@ -14,7 +14,10 @@ from .sql import PLANTED, Sql
 
 FEATURES = ("case", "long_values", "without_rowid", "generated", "foreign_keys", "triggers", "fts5", "content", "rtree", "counters", "large",
             "transactions", "savepoints", "batches", "dry_runs", "repeats", "migrations", "follow", "imports", "jobs", "rules", "stores",
-            "backups", "losses", "encrypted", "clocks", "damage", "kills", "concurrent", "undone")
+            "backups", "losses", "encrypted", "clocks", "damage", "kills", "concurrent", "undone", "names", "one_clock", "pauses", "bad_disks",
+            "links", "members")
+SLOW = {"one_clock", "pauses", "bad_disks", "links", "members"}  # Their steps cost seconds, so fewer histories have them.
+FREQUENT = {"concurrent", "names"}  # Their faults need several coincidences.
 # The earlier release has known faults with the others.
 OF_RELEASE = {"case", "long_values", "savepoints", "kills"}
 RELEASE = "4be7cd9"
@@ -27,7 +30,9 @@ Action = tuple[float, str, Callable[[], None]]  # how often, the feature that it
 class History(Sql):
     def __init__(self, seed: int) -> None:
         dice = random.Random(seed)
-        super().__init__(dice, {feature for feature in FEATURES if dice.random() < 0.5})
+        features = {feature for feature in FEATURES if dice.random() < (0.3 if feature in SLOW else 0.7 if feature in FREQUENT else 0.5)}
+        super().__init__(dice, features | {"stores"} if "one_clock" in features else features)
+        self.contended = ""  # the table that concurrent transactions use most
         self.steps: list[Step] = []
         self.moments = 0
         self.limits = draw_limits(seed, self.features)
@@ -157,17 +162,25 @@ class History(Sql):
         """The player must be able to name the id of a new row."""
         while True:
             sql = self.write()
-            if not sql.startswith(("INSERT", "REPLACE")) or (re.search(r"INTO \w+ \(", sql) and "), (" not in sql and "search" not in sql):
+            if not sql.startswith(("INSERT", "REPLACE")) or (re.search(r"INTO \w+ \(", sql) and "), (" not in sql and "INTO search " not in sql):
                 return sql
 
     def ordered_write(self) -> str:
-        """A new row in the first table, or a write that reads the order of its ids, or both."""
-        table = self.spell(self.tables[0])
+        """A new row in the contended table, or a write that reads the order of its ids, or both."""
+        table = self.spell(self.contended)
         count, last = f"(SELECT count(*) FROM {table})", f"(SELECT substr(name, 1, 9) FROM {table} ORDER BY id DESC, name LIMIT 1)"
         return self.one(f"INSERT INTO {table} (name) VALUES ('{self.dice.randrange(10**6)} after ' || {last})",
                         f"INSERT INTO {table} (name) VALUES ('{self.dice.randrange(10**6)} as no. ' || {count})",
                         f"INSERT INTO {table} (name) VALUES ('{self.dice.randrange(10**6)}')",
+                        f"INSERT INTO {self.table()} (name, at) VALUES ('{self.dice.randrange(10**6)}', (SELECT max(id) FROM {table}))",
                         f"UPDATE {table} SET at = {self.id()} WHERE id = (SELECT max(id) FROM {table})")
+
+    def contended_line(self) -> str:
+        """Reads or changes the first row of the contended table, or copies its value into a new row."""
+        table = self.spell(self.contended)
+        first = f"id = (SELECT min(id) FROM {table})"
+        return self.weighted([(4, f"SELECT id, at FROM {table} WHERE {first}"), (4, f"UPDATE {table} SET at = {self.dice.randrange(10**6)} WHERE {first}"),
+                              (1, f"INSERT INTO {table} (name, at) VALUES ('{self.dice.randrange(10**6)}', (SELECT at FROM {table} WHERE {first}))")])
 
     def concurrent_line(self) -> str:
         if self.chance(0.1):
@@ -183,7 +196,8 @@ class History(Sql):
     def side_by_side(self, opening: str = "BEGIN CONCURRENT") -> None:
         """Two or three concurrent transactions take turns with each other, with single writes, and with all other actions."""
         requests: dict[str, list[list[str]]] = {}
-        line = self.ordered_write if self.chance(0.3) else self.concurrent_line
+        self.contended = self.one(*self.tables)
+        line = self.one(self.ordered_write, self.contended_line, self.concurrent_line)
         for name in self.dice.sample("PQST", self.one(2, 2, 3)):
             parts = [[line() for _ in range(self.dice.randint(1, 2))] for _ in range(self.dice.randint(1, 3))]
             parts[0].insert(0, opening)
@@ -222,7 +236,7 @@ class History(Sql):
 
     def store(self) -> None:
         self.add(self.one(f"put k{self.id()} {PLANTED}{self.id()}", f"put k{self.id()} v", f"delete k{self.id()}", f"enqueue m{self.id()}",
-                          f"enqueue m{self.id()}", "dequeue") + " " + self.way())
+                          f"enqueue m{self.id()}", "dequeue") + " timed" * self.uses("one_clock", 0.4) + " " + self.way())
 
     def follow(self) -> None:
         self.add(f"{self.one('follow', 'catch_up', 'catch_up')} {self.one(self.table(), self.table(), 'journal', 'keys')} at={self.node()}")
@@ -258,11 +272,38 @@ class History(Sql):
 
     def clock(self) -> None:
         node = self.node()
-        self.add(f"clock {node} {self.one(-26 * HOUR, -HOUR, -HOUR, -8, 0, HOUR, 26 * HOUR, 9000 * HOUR):+}")
+        behind = () if "one_clock" in self.features else (-26 * HOUR, -HOUR, -HOUR, -8)
+        self.add(f"clock {node} {self.one(*behind, 0, HOUR, 26 * HOUR, 9000 * HOUR):+}")
         if self.chance(0.5):
             self.add(f"lead {node}")
             if "repeats" in self.features:
                 self.lose_answer()
+
+    def clock_ahead(self) -> None:
+        """One node's clock is far ahead, and the node tries to lead while keys, messages and rows have half an hour left."""
+        node = self.node()
+        self.add(f"{self.one('put k1 v', 'enqueue m1')} timed")
+        self.add(f"clock {node} {self.one(HOUR, 26 * HOUR, 9000 * HOUR):+}")
+        self.add(f"lead {node}")
+        for _ in range(self.dice.randint(1, 3)):
+            self.do_one([(1, "", self.store), (1, "", lambda: self.add(f"{self.one('renew', 'dequeue')} at={self.node()}")),
+                         (0.5, "rules", lambda: self.add(f"rule {self.table()}"))])
+
+    def half_dead(self, kind: str) -> None:
+        node = self.one("leader", self.node(), self.node())
+        disk = f"{self.one('log', 'log', 'database', 'wal', 'all')} calls={self.one('rws', 'rws', 'w', 's', 'r')} {self.one('', '', 'ms=50')}"
+        self.add(f"{kind} {node} " + {"pause": "", "hang": disk, "silence": self.one("to", "from")}[kind])
+        for _ in range(self.dice.randint(1, 3)):
+            self.do_one([action for action in self.actions() if action[1] not in SLOW])
+        self.add(self.weighted([(4, "ask_faulty"), (1, "kill_faulty"), (1, "start"), (2 * ("members" in self.features), "replace_faulty")]))
+
+    def replace(self) -> None:
+        death = f"dies={self.one('leader', 'leader', 'old', 'new', 'other')} after={self.one(0, 1, 1, 2)}" * self.chance(0.8)
+        if self.chance(0.2):
+            self.add(f"kill {self.node()}")
+            self.add("replace_faulty")
+        else:
+            self.add(f"replace {self.one('leader', self.node(), self.node())} {death}")
 
     def damage(self) -> None:
         page = self.one("state", "state", "overflow", "last", f"root:{self.one(*self.tables)}", str(self.dice.randint(1, 60)))
@@ -298,11 +339,16 @@ class History(Sql):
             (0.7, "jobs", self.job), (0.4, "rules", lambda: self.add(f"rule {self.table()}")), (3, "stores", self.store), (4, "backups", self.backup),
             (0.4, "encrypted", self.key_change), (1, "clocks", self.clock), (0.7, "damage", self.damage), (1, "kills", self.kill),
             (1.5, "undone", self.undone),
-            (3, "concurrent", self.side_by_side), (0.7, "foreign_keys", lambda: self.add(f"default_keys {self.one('on', 'off')} {self.way()}"))]
+            (3, "concurrent", self.side_by_side), (0.7, "foreign_keys", lambda: self.add(f"default_keys {self.one('on', 'off')} {self.way()}")),
+            (1, "one_clock", self.clock_ahead), (0.7, "pauses", lambda: self.half_dead("pause")), (1, "bad_disks", lambda: self.half_dead("hang")),
+            (0.8, "links", lambda: self.half_dead("silence")), (0.8, "members", self.replace)]
 
     def draw(self, has_release: bool = True) -> list[Step]:
-        options = [feature for feature in ("encrypted", "foreign_keys") if feature in self.features] + [self.one("", "compacting"), *self.limits]
+        options = [feature for feature in ("encrypted", "foreign_keys", "one_clock", "bad_disks", "links") if feature in self.features]
+        options += [self.one("", "compacting"), *self.limits]
         upgrades = self.chance(0.4) and has_release and not self.features & {"backups", "content"}
+        if upgrades:
+            self.draw_names(self.features & OF_RELEASE)
         self.add(f"cluster {' '.join(options)}" + f" backups={self.one('1s', '1d')}" * ("backups" in self.features) + f" release={RELEASE}" * upgrades)
         self.add("request", self.schema())
         if upgrades:
