@@ -14,7 +14,7 @@ PATIENT = ("--transaction-turn", "1h", "--transaction-timeout", "1h")
 
 
 def connect(nodes, **options):
-    return quorate.connect([f"http://{node.http}" for node in nodes], isolation_level=None, check_same_thread=False, **options)
+    return quorate.connect([f"http://{node.http}" for node in nodes], isolation_level=None, check_same_thread=False, timeout=300, **options)
 
 
 def start(nodes, *options):
