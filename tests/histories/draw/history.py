@@ -227,6 +227,11 @@ class History(Sql):
         records = [self.record(fields, number) for number in self.dice.sample(range(1, 30), self.dice.randint(1, 4))]
         self.add(f"import {self.table()} {self.one('csv', 'json')} {self.one('', 'key=id', 'key=id')}", [json.dumps(r, ensure_ascii=False) for r in records])
 
+    def load(self) -> None:
+        name, rows = f"loaded{len(self.steps)}", f"WITH RECURSIVE s (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM s LIMIT {self.one(1, 5, 30)})"
+        self.add("load", [f"CREATE TABLE {name} (id INTEGER PRIMARY KEY, name {self.one('TEXT', 'TEXT UNIQUE')})",
+                          f"{rows} INSERT INTO {name} SELECT 3 * i, printf('%d {self.words()} %.{self.one(1, 400)}c', i, 'l') FROM s"])
+
     def job(self) -> None:
         table = self.table()
         if self.chance(0.6):
@@ -338,7 +343,7 @@ class History(Sql):
             (0.7, "large", lambda: self.add("request", [self.fill()])), (3, "follow", self.follow), (1.5, "imports", self.import_),
             (0.7, "jobs", self.job), (0.4, "rules", lambda: self.add(f"rule {self.table()}")), (3, "stores", self.store), (4, "backups", self.backup),
             (0.4, "encrypted", self.key_change), (1, "clocks", self.clock), (0.7, "damage", self.damage), (1, "kills", self.kill),
-            (1.5, "undone", self.undone),
+            (1.5, "undone", self.undone), (0.5, "imports", self.load),
             (3, "concurrent", self.side_by_side), (0.7, "foreign_keys", lambda: self.add(f"default_keys {self.one('on', 'off')} {self.way()}")),
             (1, "one_clock", self.clock_ahead), (0.7, "pauses", lambda: self.half_dead("pause")), (1, "bad_disks", lambda: self.half_dead("hang")),
             (0.8, "links", lambda: self.half_dead("silence")), (0.8, "members", self.replace)]

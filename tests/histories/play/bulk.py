@@ -1,7 +1,8 @@
-"""Imports, jobs and retention rules. Each must do what the manual's SQL does in plain SQLite. A step that fails there is left out."""
+"""Imports, loads, jobs and retention rules. Each must do what the manual's SQL does in plain SQLite. A step that fails there is left out."""
 
 from __future__ import annotations
 
+import contextlib
 import csv
 import json
 import time
@@ -14,7 +15,7 @@ from script import Step
 
 from .cluster import Request
 from .judge import require
-from .plain import Connection
+from .plain import Connection, connect
 from .streams import end_turn
 from .world import World, verb
 
@@ -60,6 +61,19 @@ def import_(world: World, step: Step) -> None:
         path.write_text("\n".join(step.lines))
     if done_in_plain(world, lambda connection: insert_records(connection, table, records, key)):
         world.cluster.command("import", path, "--table", table, *(["--key", key] if key else ["--append"]))
+
+
+@verb
+def load(world: World, step: Step) -> None:
+    """Its lines make a file with one table, which `quorate import` sends as a load."""
+    path = world.new_file("load.db")
+    with contextlib.closing(connect(path)) as file:
+        is_made = not any(file.run(sql).error for sql in step.lines)
+    if is_made and done_in_plain(world, lambda connection: not any(connection.run(sql).error for sql in step.lines)):
+        term, done = world.cluster.term(), world.cluster.try_command("import", path)
+        require(done.returncode == 0 or term != world.cluster.term(), "a command succeeds", f"quorate import {path}\n{done.stderr}")
+        if done.returncode != 0:  # Its outcome is unknown. If the table is there, this one is refused.
+            world.cluster.try_command("import", path)
 
 
 def wait_for_call(world: World, name: str) -> None:
