@@ -9,6 +9,7 @@
 #include "cluster/context/command_version.h"
 #include "cluster/context/fitness.h"
 #include "cluster/directory/members.h"
+#include "cluster/disk/capacity.h"
 #include "cluster/requests/large.h"
 #include "cluster/requests/split.h"
 #include "raft_glue/applier.h"
@@ -635,7 +636,10 @@ static void on_write_done(struct trials_command *command, const struct batcher_a
     struct replica_request *q = CONTAINER_OF(command, struct replica_request, writing);
 
     assert(q->phase == REQUEST_WRITING);
-    if (answer->error.code == Q_NOT_LEADER) {
+    if (answer->error.code == Q_NOT_LEADER && consensus_leads(q->owner->context->consensus) &&
+        capacity_hands_over(q->owner->context->capacity)) {
+        wait_for_leader(q); /* another trial here would fail at once */
+    } else if (answer->error.code == Q_NOT_LEADER) {
         route(q); /* nothing was done: try the current leader */
     } else {
         end_write(q, &answer->error, answer->result, answer->len, answer->index, q->owner->context->id);

@@ -174,6 +174,24 @@ TEST_CASE_WITH(a_full_leader_fails_no_write, set_up, tear_down)
     assert_true(full(leader));
 }
 
+TEST_CASE_WITH(a_full_leader_does_not_try_a_write_without_a_pause, set_up, tear_down)
+{
+    static char value[60 * KIB];
+    memset(value, 'x', sizeof value - 1);
+    scene.ballast = 0;
+    start(3);
+    struct group_node *leader = cluster_leader();
+    expect_done(ask_sql(&client.a, leader, COMMAND_SQL_EXECUTE, "CREATE TABLE t (a)"));
+
+    limit(leader, 0);
+    ask_put(&client.b, leader, "key", value); /* it waits for room, and so does the handover */
+    CLUSTER_UNTIL(full(leader));
+    uint64_t before = sim_events(cluster.sim);
+    expect_done(ask_sql(&client.a, leader, COMMAND_SQL_EXECUTE, "INSERT INTO t SELECT zeroblob(9000)"));
+
+    assert_in_range(sim_events(cluster.sim) - before, 0, 5000);
+}
+
 TEST_CASE_WITH(a_leader_that_has_little_room_left_fails_no_write, set_up, tear_down)
 {
     start(3);
