@@ -10,7 +10,8 @@ enum {
     HANDOVER_MS = 5000,
     ELECTIONS = 6,
     UNFIT_ELECTIONS = 4,
-    REQUEST_MS = 2000,
+    REQUEST_MS = 3000,
+    SOURCE_MS = 13000, /* until a receiver leaves a silent source of a snapshot */
     PAUSE_US = 400000, /* between two rounds */
 };
 
@@ -125,6 +126,23 @@ static bool is_cut_off(const struct liveness *l, const struct group_node *node)
     return leader != NULL && !sim_net_is_clear(sim_network(l->group->sim), leader->machine, node->machine);
 }
 
+/* True if a node of the core lacks entries that another node has compacted. */
+static bool core_needs_snapshot(const struct liveness *l)
+{
+    uint64_t first = 0, last = UINT64_MAX;
+
+    for (const struct group_node *node = l->group->nodes; node < l->group->nodes + l->group->count; node++) {
+        struct peek at;
+
+        if (runs(node)) {
+            peek(node->replica, &at);
+            first = at.first > first ? at.first : first;
+            last = is_in(l->core, node) && at.last < last ? at.last : last;
+        }
+    }
+    return first > 0 && last < first - 1;
+}
+
 static void report(const struct liveness *l, const struct probe *p)
 {
     const struct group_node *leader = group_leader(l->group);
@@ -144,6 +162,10 @@ uint64_t liveness_look(struct liveness *l, unsigned members)
     uint64_t now = now_of(l), shown_us = now;
 
     l->since_us = restarts ? now : l->since_us;
+    if (l->snapshots_us > 0 && core_needs_snapshot(l)) {
+        l->limit_us += l->snapshots_us + liveness_sending_us(l->group, l->swarm);
+        l->snapshots_us = 0;
+    }
     for (struct probe *p = l->probes; p < l->probes + l->group->count; p++) {
         p->waits = p->waits && p->node->replica != NULL && p->node->boots == p->boots;
         if (!is_in(l->core & members, p->node) || restarts) {
@@ -170,14 +192,16 @@ void liveness_begin(struct liveness *l, unsigned core, unsigned slow_clocks)
     uint64_t ms = RECONNECT_MS + ELECTIONS * election_ms + 2 * request_ms(l);
 
     l->core = core;
+    l->snapshots_us = SOURCE_MS * UINT64_C(1000);
     l->since_us = now_of(l);
     for (struct probe *p = l->probes; p < l->probes + l->group->count; p++) {
         p->since_us = l->since_us;
         if (!is_in(core, p->node) && runs(p->node)) {
             ms += (HANDOVER_MS + UNFIT_ELECTIONS * election_ms) * (is_in(slow_clocks, p->node) ? 2 : 1);
+            l->snapshots_us += SOURCE_MS * UINT64_C(1000);
         }
     }
-    l->limit_us = ms * 1000 + liveness_sending_us(l->group, l->swarm);
+    l->limit_us = ms * 1000;
 }
 
 void liveness_init(struct liveness *l, struct group *g, const struct swarm *swarm)

@@ -9,7 +9,8 @@
  *         5 s               it hands over (docs/run/repair.md); twice that if its monotonic clock is slow
  *         4 timeouts        it waits before it campaigns with its last entries (decision 38)
  *     2 request timeouts    a write and a read that were sent too early fail
- *     the time that the snapshots of the core need at ship-rate
+ *     if a node of the core needs a snapshot: its time at ship-rate, and 13 s for each source that may be
+ * silent
  *
  * A node does not relay requests. So a node of the core is excused while a node outside leads, and the link
  * between the two is faulty; then another node of the core must succeed. The time begins again while a node
@@ -43,7 +44,8 @@ struct liveness {
     const struct swarm *swarm;
     unsigned core;
     uint64_t limit_us;
-    uint64_t since_us; /* the end of the last round at any node */
+    uint64_t snapshots_us; /* is added to the limit, once, if the core needs a snapshot */
+    uint64_t since_us;     /* the end of the last round at any node */
     struct probe probes[GROUP_MAX];
 };
 

@@ -58,7 +58,8 @@ struct nemesis {
     struct group_node *victim;    /* of each act; NULL: it is drawn */
     struct group_node *far_clock; /* the machine whose clock is, or was, ahead by AHEAD_MS */
     uint64_t ahead_ms;
-    uint64_t silent_until_us; /* a connection may be silent until then */
+    int64_t jumped_ms[GROUP_MAX]; /* the sum of the jumps of each wall clock */
+    uint64_t silent_until_us;     /* a connection may be silent until then */
     struct episode episode;
     struct liveness liveness;
     struct voters voters;

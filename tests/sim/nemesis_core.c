@@ -47,14 +47,15 @@ static struct group_node *one_of(struct nemesis *n, unsigned nodes)
     return node;
 }
 
-/* The members whose files the test has not damaged. */
+/* The members whose files the test has not damaged. A founder without data would wait for all others. */
 static unsigned undamaged(struct nemesis *n)
 {
     unsigned nodes = 0;
 
     for (struct group_node *node = n->group->nodes; node < n->group->nodes + n->group->count; node++) {
-        if (node->id != 0 && node->newcomer == NULL && !node->damaged && !node->bad_pages && !node->stale &&
-            !keeper_of(n->keeper, node)->given_up && !fault_map_is_damaged(n->fault_map, node)) {
+        if (node->id != 0 && voters_had_data(&n->voters, node->id) && !node->damaged && !node->bad_pages &&
+            !node->stale && !keeper_of(n->keeper, node)->given_up &&
+            !fault_map_is_damaged(n->fault_map, node)) {
             nodes |= bit_of(node);
         }
     }
@@ -107,10 +108,34 @@ static bool core_is_majority(const struct nemesis *n)
     return voters_majority(&n->voters.newest, core);
 }
 
+/* A follower whose disk takes no entry still answers heartbeats. So a leader that is cut off from a part of
+ * the core, and has its majority only with such a follower, stays and commits nothing. */
+static bool leader_counts_on_bad_disk(const struct nemesis *n)
+{
+    const struct group_node *leader = group_leader(n->group);
+    unsigned storing = 0, answering = 0;
+
+    for (unsigned i = 0; i < n->group->count && leader != NULL; i++) {
+        const struct group_node *node = &n->group->nodes[i];
+        bool may_store = !n->disks[i].stuck && n->disks[i].file == NULL && n->disks[i].capacity == 0;
+
+        answering |= node->replica != NULL ? bit_of(node) : 0;
+        if (node == leader ||
+            (may_store && group_alive(node) &&
+             sim_net_is_clear(sim_network(n->group->sim), leader->machine, node->machine))) {
+            storing |= bit_of(node);
+        }
+    }
+    return leader != NULL && (answering & ~n->liveness.core & ~bit_of(leader)) != 0 &&
+           !voters_majority(&n->voters.newest, storing);
+}
+
 static void look_while_judging(struct nemesis *n)
 {
     if (n->episode.deaths == 0 && !core_is_majority(n)) {
         end_episode(n, "the core is no majority of the voters");
+    } else if (leader_counts_on_bad_disk(n)) {
+        end_episode(n, "the leader counts on a follower with a bad disk");
     } else if (liveness_look(&n->liveness, n->voters.newest.members) > n->episode.until_us) {
         coverage_path(n->coverage, n->episode.fault == FAULT_CORE ? PATH_CORE_LIVE : PATH_DEATH_SURVIVED);
         end_episode(n, "the core has made progress");
@@ -208,7 +233,7 @@ static void begin_changing(struct nemesis *n)
 
 void nemesis_look(struct nemesis *n)
 {
-    if (n->administrator->group == NULL || !voters_look(&n->voters)) {
+    if (!voters_look(&n->voters)) {
         return;
     }
     if (n->voters.newest.count < NEMESIS_CLOCK_VOTERS) {
@@ -297,6 +322,8 @@ void act_CORE(struct nemesis *n)
         begin_episode(n, FAULT_CORE);
         break_outside(n, n->voters.newest.members & ~core);
         keeper_hold(n->keeper, ~core);
+        nemesis_end_unwatched_files(n);
+        nemesis_undo_jumps(n, core);
         nemesis_heal(n, core);
         begin_judging(n, core);
     }
@@ -306,6 +333,7 @@ void act_MEMBER_DEATH(struct nemesis *n)
 {
     if (n->administrator->group != NULL && n->coverage->faults[FAULT_MEMBER_DEATH] < EPISODES_MAX) {
         begin_episode(n, FAULT_MEMBER_DEATH);
+        nemesis_undo_jumps(n, all_nodes(n));
         nemesis_heal(n, all_nodes(n));
         begin_calming(n);
     }

@@ -1,5 +1,6 @@
 /* Acts that break one part of a node, while its other parts work: a file, a connection, the wall clock. */
 #include <inttypes.h>
+#include <string.h>
 
 #include "tests/sim/nemesis_acts.h"
 
@@ -9,7 +10,7 @@ enum {
     FAR_DOUBLINGS = 17, /* more than a year */
 };
 
-/* The files of the log and the database come twice. */
+/* Segments, the database and its WAL come twice. */
 static const char *const files[] = {
     "/node/log/s*",   "/node/log/*",       "/node/db.sqlite", "/node/db.sqlite-wal", "/node/log/durable",
     "/node/log/s*",   "/node/meta",        "/node/db.sqlite", "/node/db.sqlite-wal", "/node/members*",
@@ -45,6 +46,21 @@ static void spoil_file(struct nemesis *n, enum fault fault, uint64_t us)
     struct errand *errand = errand_new(n, nemesis_between(n, 500000, 12000000), end_bad_file);
     errand->node = node;
     errand->number = fault;
+}
+
+/* A node notices slow writes only in its log and WAL, and decides by those of the others. It does not watch
+ * the files of snapshots, although their thread also prepares the segments of the log. */
+void nemesis_end_unwatched_files(struct nemesis *n)
+{
+    for (unsigned i = 0; i < n->group->count; i++) {
+        const char *file = n->disks[i].file != NULL ? n->disks[i].file : "";
+        bool of_snapshots = strstr(file, "chunks") || strstr(file, "manifests") || strstr(file, "stage");
+
+        if (of_snapshots || (strstr(file, "db.sqlite") != NULL && n->disks[i].file_us != SIM_DISK_HANGS)) {
+            n->disks[i].file = NULL;
+            nemesis_set_disk(n, &n->group->nodes[i]);
+        }
+    }
 }
 
 void act_HANGING_FILE(struct nemesis *n)

@@ -96,9 +96,23 @@ void act_PAUSE(struct nemesis *n)
 
 void act_JUMP(struct nemesis *n)
 {
+    int64_t ms = (int64_t)nemesis_between(n, 0, 7200000) - 3600000;
+    struct group_node *node = nemesis_any(n);
+
     nemesis_begin(n, FAULT_JUMP);
-    sim_node_wall_jump(nemesis_any(n)->machine, (int64_t)nemesis_between(n, 0, 7200000) - 3600000);
+    sim_node_wall_jump(node->machine, ms);
+    n->jumped_ms[group_number(node)] += ms;
     nemesis_finish(n, FAULT_JUMP);
+}
+
+void nemesis_undo_jumps(struct nemesis *n, unsigned nodes)
+{
+    for (unsigned i = 0; i < n->group->count; i++) {
+        if ((nodes >> i & 1) != 0) {
+            sim_node_wall_jump(n->group->nodes[i].machine, -n->jumped_ms[i]);
+            n->jumped_ms[i] = 0;
+        }
+    }
 }
 
 static void end_rate(struct errand *errand)

@@ -28,9 +28,9 @@ static void note_data(struct voters *v)
     for (const struct group_node *node = v->group->nodes; node < v->group->nodes + v->group->count; node++) {
         struct peek at;
 
-        if (node->replica != NULL && !node->broken && !v->had_data[node->id % VOTERS_IDS_MAX]) {
+        if (node->replica != NULL && !node->broken && !voters_had_data(v, node->id)) {
             peek(node->replica, &at);
-            v->had_data[node->id % VOTERS_IDS_MAX] = at.last > 0;
+            v->had_data[node->id % VOTERS_IDS_MAX] = at.last > 1;
         }
     }
 }
@@ -41,7 +41,7 @@ static bool standby_had_data(const struct voters *v, const struct group_node *le
     unsigned n = peek_members(leader->replica, members, PEERS_MAX);
 
     for (const struct consensus_member *m = members; m < members + n; m++) {
-        if (m->role != CONSENSUS_VOTER && v->had_data[m->id % VOTERS_IDS_MAX]) {
+        if (m->role != CONSENSUS_VOTER && voters_had_data(v, m->id)) {
             return true;
         }
     }
@@ -62,9 +62,15 @@ static void judge_step(const struct voters *v, const struct group_node *leader, 
     }
 }
 
+bool voters_had_data(const struct voters *v, uint64_t id)
+{
+    return v->had_data[id % VOTERS_IDS_MAX];
+}
+
 bool voters_look(struct voters *v)
 {
-    const struct group_node *leader = group_leader(v->group);
+    bool has_spares = v->group->count > v->group->founders; /* else the members never change */
+    const struct group_node *leader = has_spares ? group_leader(v->group) : NULL;
     struct replica_role role;
 
     note_data(v);

@@ -28,6 +28,8 @@ struct voters {
 void voters_init(struct voters *v, struct group *g);
 /* Call it after each event. Returns true if NEWEST has changed. */
 bool voters_look(struct voters *v);
+/* True if member ID has ever had an entry of a leader. */
+bool voters_had_data(const struct voters *v, uint64_t id);
 /* Holds until the next call, or the next leader. */
 void voters_demand(struct voters *v, unsigned deaths);
 
