@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import ctypes
 import http.client
 import json
-import mmap
 import os
 import re
 import socket
 import subprocess
+import sys
 import time
 from collections import Counter
 from dataclasses import dataclass, field
@@ -59,13 +58,12 @@ class CountedNode:
         peer_port, self.port = nodes.free_ports(2)
         self.url = f"http://127.0.0.1:{self.port}"
         self.directory, self.dumps = directory, 0
+        self.stepped_ms = 0
+        steps_in_node, self.steps = os.pipe()
         self.connection: socket.socket | None = None
         directory.mkdir()
         subprocess.run(["cc", "-O2", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", directory / "clock.so", Path(__file__).with_name("stepped_clock.c")], check=True)
-        (directory / "clock").write_bytes(bytes(8))
-        with (directory / "clock").open("r+b") as file:
-            self.clock_ms = ctypes.c_uint64.from_buffer(mmap.mmap(file.fileno(), 8))
-        variables = {"QUORATE_SECRET": os.urandom(16).hex(), "LD_PRELOAD": str(directory / "clock.so"), "STEPPED_CLOCK": str(directory / "clock"),
+        variables = {"QUORATE_SECRET": os.urandom(16).hex(), "LD_PRELOAD": str(directory / "clock.so"), "STEPPED_CLOCK": str(steps_in_node),
                      **({"QUORATE_MUTANT": mutant} if mutant else {})}
         callgrind = ["valgrind", "-q", "--tool=callgrind", "--instr-atstart=no", "--separate-recs=1", "--compress-strings=no", "--compress-pos=no",
                      f"--callgrind-out-file={directory}/profile", f"--vgdb-prefix={directory}/vgdb"]
@@ -73,11 +71,13 @@ class CountedNode:
         options = ["--id", "1", "--dir", f"{directory}/data", "--members", f"1=127.0.0.1:{peer_port}", "--http", f"127.0.0.1:{self.port}",
                    "--io-uring", "false", "--ballast-bytes", "0"]
         with (directory / "log").open("wb") as log:
-            self.process = subprocess.Popen([*callgrind, programs / "quorated", *options], stderr=log, env={**os.environ, **variables})
+            self.process = subprocess.Popen([*callgrind, programs / "quorated", *options], stderr=log, env={**os.environ, **variables}, pass_fds=[steps_in_node])
+        os.close(steps_in_node)
 
     def stop(self) -> None:
         self.process.kill()
         self.process.wait()
+        os.close(self.steps)
 
     def log(self) -> str:
         return (self.directory / "log").read_text()
@@ -96,8 +96,11 @@ class CountedNode:
         raise RuntimeError("the node did not become idle")
 
     def step(self, ms: int) -> None:
+        """Waits for the work of the timers. Beside it, a request would take another reader by chance, which first reads the schema."""
         self.wait_until_idle()
-        self.clock_ms.value += ms
+        os.write(self.steps, ms.to_bytes(8, sys.byteorder))
+        self.stepped_ms += ms
+        self.wait_until_idle()
 
     def exchange(self, method: str, path: str, body: bytes = b"") -> tuple[int, bytes]:
         """Sends the request in one piece: the node would need one read or two for two pieces, by chance."""
@@ -120,7 +123,7 @@ class CountedNode:
     def wait_until_ready(self) -> None:
         """Then the clock shows a multiple of 10 s, however long the start took. So each run has the periodic work at the same places."""
         deadline, is_ready = time.monotonic() + LIMIT_S, False
-        while not is_ready or self.clock_ms.value % 10000 != 0:
+        while not is_ready or self.stepped_ms % 10000 != 0:
             if self.process.poll() is not None or time.monotonic() > deadline:
                 raise RuntimeError("the node did not become ready")
             time.sleep(0 if is_ready else 0.2)

@@ -2,16 +2,17 @@
  * them. So the node's ticks, and its choices that depend on time, are the same on a busy machine and on an
  * idle one.
  *
- * The file $STEPPED_CLOCK has the milliseconds since the start, as a uint64_t. The time passes that value
- * only if the event loop has nothing to do but to wait for a timer. The clocks of CPU time stay at 0. */
-#include <fcntl.h>
+ * $STEPPED_CLOCK is the descriptor of a pipe, which gets the milliseconds of each step as a uint64_t. The
+ * time passes their sum only if the event loop has nothing to do but to wait for a timer. The clocks of CPU
+ * time stay at 0. The node ends when the pipe is closed. */
+#include <errno.h>
+#include <poll.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
-#include <sys/mman.h>
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
@@ -23,31 +24,20 @@ enum {
     THREAD_WAIT_S = 10,   /* the real time of a thread's wait with a time limit */
 };
 
-static const _Atomic uint64_t *stepped_ms;
-static _Atomic uint64_t waited_until_ms;
+static _Atomic uint64_t now_ms;
+static uint64_t stepped_ms; /* only for the thread that runs the loop */
+static int steps = -1;
 
-__attribute__((constructor)) static void open_clock(void)
+__attribute__((constructor)) static void find_steps(void)
 {
-    const char *path = getenv("STEPPED_CLOCK");
-    int fd = path != NULL ? open(path, O_RDONLY) : -1;
+    const char *number = getenv("STEPPED_CLOCK");
 
-    stepped_ms = mmap(NULL, sizeof *stepped_ms, PROT_READ, MAP_SHARED, fd, 0);
-    if (stepped_ms == MAP_FAILED) {
-        abort();
-    }
-    close(fd);
-}
-
-static uint64_t now_ms(void)
-{
-    uint64_t stepped = stepped_ms != NULL ? *stepped_ms : 0, waited = waited_until_ms;
-
-    return stepped > waited ? stepped : waited;
+    steps = number != NULL ? (int)strtol(number, NULL, 10) : -1;
 }
 
 int clock_gettime(clockid_t clock, struct timespec *ret_time)
 {
-    uint64_t ms = now_ms();
+    uint64_t ms = now_ms;
 
     if (clock < 0 || clock == CLOCK_THREAD_CPUTIME_ID || clock == CLOCK_PROCESS_CPUTIME_ID) {
         *ret_time = (struct timespec){0};
@@ -59,12 +49,23 @@ int clock_gettime(clockid_t clock, struct timespec *ret_time)
 
 int epoll_pwait(int fd, struct epoll_event *events, int n, int timeout_ms, const sigset_t *signals)
 {
-    uint64_t began_ms = now_ms();
-    int real_ms = timeout_ms < 0 ? -1 : timeout_ms <= SOON_MS ? 0 : LOOP_WAIT_MS;
-    int count = (int)syscall(SYS_epoll_pwait, fd, events, n, real_ms, signals, _NSIG / 8);
+    struct pollfd waited[] = {{.fd = steps, .events = POLLIN}, {.fd = fd, .events = POLLIN}};
+    int real_ms = timeout_ms >= 0 && timeout_ms <= SOON_MS ? 0 : LOOP_WAIT_MS;
+    uint64_t step_ms;
 
-    if (count == 0 && timeout_ms > 0) {
-        waited_until_ms = began_ms + (uint64_t)timeout_ms;
+    if (poll(waited, 2, real_ms) == 0 && timeout_ms > 0) {
+        now_ms += (uint64_t)timeout_ms;
+    } else if (waited[0].revents != 0) {
+        if (read(steps, &step_ms, sizeof step_ms) != sizeof step_ms) {
+            _exit(EXIT_FAILURE);
+        }
+        stepped_ms += step_ms;
+        now_ms = stepped_ms > now_ms ? stepped_ms : now_ms;
+    }
+    int count = (int)syscall(SYS_epoll_pwait, fd, events, n, 0, signals, _NSIG / 8);
+    if (count == 0 && timeout_ms != 0) {
+        errno = EINTR; /* libuv reads the clock, and waits again if no timer is due */
+        return -1;
     }
     return count;
 }
