@@ -48,7 +48,8 @@ def hang(world: World, step: Step) -> None:
     """The `calls` to some files do not return, or take so many `ms`. A leader hands over for certain only if it cannot write its log."""
     if not world.cluster.has_bad_disks or world.cluster.old:
         return
-    node, files, calls = chosen(world, step), step.words[1], step.option("calls", "rws")
+    node, files = chosen(world, step), step.words[1]
+    calls = "rws" if files == "all" else step.option("calls", "rws")  # Else a node could lead until it stops answering altogether.
     control = world.cluster.disk_file(node)
     control.write_text(f"{calls} /{node.dir.name}{FILES[files]} {step.option('ms', str(FOR_EVER_MS))}\n")
     world.nodes.set_faulty(node, control.unlink, may_lead=bool(step.option("ms")) or files not in ("log", "all") or "w" not in calls)
