@@ -228,9 +228,9 @@ class History(Sql):
         self.add(f"import {self.table()} {self.one('csv', 'json')} {self.one('', 'key=id', 'key=id')}", [json.dumps(r, ensure_ascii=False) for r in records])
 
     def load(self) -> None:
-        name, rows = f"loaded{len(self.steps)}", f"WITH RECURSIVE s (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM s LIMIT {self.one(1, 5, 30)})"
-        self.add("load", [f"CREATE TABLE {name} (id INTEGER PRIMARY KEY, name {self.one('TEXT', 'TEXT UNIQUE')})",
-                          f"{rows} INSERT INTO {name} SELECT 3 * i, printf('%d {self.words()} %.{self.one(1, 400)}c', i, 'l') FROM s"])
+        name = f"loaded{len(self.steps)}"
+        rows = [f"INSERT INTO {name} VALUES ({3 * i}, '{i} {self.words()}{' long' * self.one(0, 60)}')" for i in range(self.one(1, 5, 20))]
+        self.add("load", [f"CREATE TABLE {name} (id INTEGER PRIMARY KEY, name {self.one('TEXT', 'TEXT UNIQUE')})", *rows])
 
     def job(self) -> None:
         table = self.table()
@@ -343,7 +343,7 @@ class History(Sql):
             (0.7, "large", lambda: self.add("request", [self.fill()])), (3, "follow", self.follow), (1.5, "imports", self.import_),
             (0.7, "jobs", self.job), (0.4, "rules", lambda: self.add(f"rule {self.table()}")), (3, "stores", self.store), (4, "backups", self.backup),
             (0.4, "encrypted", self.key_change), (1, "clocks", self.clock), (0.7, "damage", self.damage), (1, "kills", self.kill),
-            (1.5, "undone", self.undone), (0.5, "imports", self.load),
+            (1.5, "undone", self.undone), (0.4, "imports", self.load),
             (3, "concurrent", self.side_by_side), (0.7, "foreign_keys", lambda: self.add(f"default_keys {self.one('on', 'off')} {self.way()}")),
             (1, "one_clock", self.clock_ahead), (0.7, "pauses", lambda: self.half_dead("pause")), (1, "bad_disks", lambda: self.half_dead("hang")),
             (0.8, "links", lambda: self.half_dead("silence")), (0.8, "members", self.replace)]

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import csv
 import json
 import time
@@ -15,11 +14,12 @@ from script import Step
 
 from .cluster import Request
 from .judge import require
-from .plain import Connection, connect
+from .plain import Connection
 from .streams import end_turn
 from .world import World, verb
 
 RUNS = "a job runs to its end"
+WHOLE_SCRIPT_BYTES = 16 * 2**20  # A smaller script is one request.
 
 
 def done_in_plain(world: World, work: Callable[[Connection], bool]) -> bool:
@@ -65,15 +65,15 @@ def import_(world: World, step: Step) -> None:
 
 @verb
 def load(world: World, step: Step) -> None:
-    """Its lines make a file with one table, which `quorate import` sends as a load."""
-    path = world.new_file("load.db")
-    with contextlib.closing(connect(path)) as file:
-        is_made = not any(file.run(sql).error for sql in step.lines)
-    if is_made and done_in_plain(world, lambda connection: not any(connection.run(sql).error for sql in step.lines)):
-        term, done = world.cluster.term(), world.cluster.try_command("import", path)
-        require(done.returncode == 0 or term != world.cluster.term(), "a command succeeds", f"quorate import {path}\n{done.stderr}")
+    """Its lines are a dump. Blanks make it so large that the node sends its tables in pieces."""
+    if done_in_plain(world, lambda connection: not any(connection.run(sql).error for sql in step.lines)):
+        path = world.new_file("dump.sql")
+        path.write_text("".join(f"{sql};\n" for sql in ("BEGIN", *step.lines)) + " " * WHOLE_SCRIPT_BYTES + "COMMIT;\n")
+        term, done = world.cluster.term(), world.cluster.try_command("load", path)
+        require(done.returncode == 0 or term != world.cluster.term(), "a command succeeds", f"quorate load {path}\n{done.stderr}")
         if done.returncode != 0:  # Its outcome is unknown. If the table is there, this one is refused.
-            world.cluster.try_command("import", path)
+            world.cluster.try_command("load", path)
+        path.unlink()
 
 
 def wait_for_call(world: World, name: str) -> None:
