@@ -57,6 +57,7 @@ static bool look(struct life *life)
     keeper_look(&life->keeper);
     invariants_check(life->invariants);
     nemesis_look(&life->nemesis);
+    life->vacuums.rests = life->nemesis.episode.phase != EPISODE_IDLE;
     elections = invariants_elections(life->invariants);
     if (elections != life->elections && clients_wait(life->clients)) {
         coverage_path(&life->coverage, PATH_PENDING);

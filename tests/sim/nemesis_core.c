@@ -298,13 +298,14 @@ static unsigned choose_core(struct nemesis *n)
 /* The faults that a run has at a given moment are few, so the nodes outside get some more. */
 static void break_outside(struct nemesis *n, unsigned outside)
 {
-    static const enum fault kinds[] = {FAULT_HANGING_FILE, FAULT_HANGING_FILE, FAULT_HANGING_FILE,
-                                       FAULT_SLOW_FILE,    FAULT_STUCK_DISK,   FAULT_FULL_DISK,
-                                       FAULT_ONE_WAY,      FAULT_CLOG,         FAULT_SILENCE,
-                                       FAULT_FAR_CLOCK,    FAULT_KILL,         FAULT_PAUSE};
+    static const enum fault kinds[] = {FAULT_SLOW_FILE, FAULT_STUCK_DISK, FAULT_FULL_DISK,
+                                       FAULT_ONE_WAY,   FAULT_CLOG,       FAULT_SILENCE,
+                                       FAULT_FAR_CLOCK, FAULT_KILL,       FAULT_PAUSE};
 
     for (unsigned left = 2 * (unsigned)__builtin_popcount(outside); left > 0; left--) {
-        enum fault fault = kinds[nemesis_between(n, 0, sizeof kinds / sizeof kinds[0] - 1)];
+        enum fault fault = nemesis_between(n, 0, 2) == 0
+                               ? FAULT_HANGING_FILE
+                               : kinds[nemesis_between(n, 0, sizeof kinds / sizeof kinds[0] - 1)];
 
         n->victim = one_of(n, outside);
         if ((n->swarm->faults & ~n->only->without & (UINT32_C(1) << fault)) != 0) {

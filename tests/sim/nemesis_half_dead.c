@@ -10,12 +10,12 @@ enum {
     FAR_DOUBLINGS = 17, /* more than a year */
 };
 
-/* Segments, the database and its WAL come twice. */
 static const char *const files[] = {
-    "/node/log/s*",   "/node/log/*",       "/node/db.sqlite", "/node/db.sqlite-wal", "/node/log/durable",
-    "/node/log/s*",   "/node/meta",        "/node/db.sqlite", "/node/db.sqlite-wal", "/node/members*",
-    "/node/chunks/*", "/node/manifests/*", "/node/stage/*",   "/node/*-vacuum",
+    "/node/log/s*",      "/node/log/*",       "/node/db.sqlite", "/node/db.sqlite-wal",
+    "/node/log/durable", "/node/meta",        "/node/members*",  "/node/*-vacuum",
+    "/node/chunks/*",    "/node/manifests/*", "/node/stage/*",
 };
+enum { FILES = sizeof files / sizeof files[0], BUSY_FILES = 4 /* the first ones, which most writes need */ };
 
 static void end_bad_file(struct errand *errand)
 {
@@ -36,7 +36,7 @@ static void spoil_file(struct nemesis *n, enum fault fault, uint64_t us)
         return;
     }
     nemesis_begin(n, fault);
-    faults->file = files[nemesis_between(n, 0, sizeof files / sizeof files[0] - 1)];
+    faults->file = files[nemesis_between(n, 0, (nemesis_between(n, 0, 1) ? BUSY_FILES : FILES) - 1)];
     faults->file_us = us;
     faults->file_reads = nemesis_between(n, 0, 2) == 0;
     nemesis_set_disk(n, node);

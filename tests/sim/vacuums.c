@@ -44,7 +44,7 @@ static void look(void *ctx)
     if (v->asked != NULL && (v->asked->replica == NULL || v->asked->boots != v->asked_boots)) {
         v->asked = NULL; /* it went down, and nobody is told */
     }
-    if (v->asked == NULL && !v->over && now_of(v) >= v->next_us) {
+    if (v->asked == NULL && !v->over && !v->rests && now_of(v) >= v->next_us) {
         v->next_us = now_of(v) + rng_between(&v->rng, 1, EVERY_US * 2);
         ask(v);
     }

@@ -13,6 +13,7 @@ struct vacuums {
     struct group_node *asked; /* that runs one; NULL: none does */
     uint64_t asked_boots, next_us;
     bool over;
+    bool rests; /* its owner sets it: no vacuum begins, whose handover could hide a stuck leader */
 };
 
 void vacuums_start(struct vacuums *v, struct group *group, uint64_t seed);
