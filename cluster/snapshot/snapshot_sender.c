@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster/context/fitness.h"
 #include "cluster/integrity/fence.h"
 
 enum { SNAPSHOT_SENDER_MAGIC = 0x51c0de12, RATE_MS = 2000 };
@@ -76,6 +77,10 @@ static void refuse_question(struct snapshot_sender *s, uint64_t to, const struct
 {
     struct snapshot_answer answer = {.head = q->head, .kind = q->kind, .error = *why};
 
+    /* After Q_BUSY the receiver asks this node again, and no other member. */
+    if (why->code == Q_BUSY && fitness_disk_hangs(s->context->fitness)) {
+        error_set(&answer.error, Q_IO, "the disk of member %" PRIu64 " hangs", s->context->id);
+    }
     metric_add(&s->counters[C_REFUSED], 1);
     send_answer(s, to, &answer);
 }

@@ -28,6 +28,38 @@ CLUSTER_TEST(who_was_away_past_the_log_comes_back_by_a_snapshot, snapshot_set_up
     snapshot_installed(away);
 }
 
+static void (*tune_scene)(struct group_node *, struct replica_config *);
+
+static void measure_disk(void *ctx, struct disk_wait *ret_wait)
+{
+    *ret_wait = sim_node_disk_wait(((struct group_node *)ctx)->machine);
+}
+
+static void tune_watched(struct group_node *node, struct replica_config *config)
+{
+    tune_scene(node, config);
+    config->disk_wait = measure_disk;
+}
+
+static void watch_disks(void)
+{
+    tune_scene = cluster.tune;
+    cluster.tune = tune_watched;
+}
+
+CLUSTER_TEST(a_member_whose_disk_hangs_does_not_keep_a_receiver_from_the_others, snapshot_set_up)
+{
+    watch_disks();
+    snapshot_start(3);
+    struct group_node *away = snapshot_send_away(), *sick = cluster_leader();
+
+    sim_node_disk_faults(sick->machine, &(struct sim_disk_faults){.stuck = true});
+    group_boot(away);
+
+    CLUSTER_UNTIL(status_of(away).installs == 1);
+    expect_done(ask_put(&client.a, away, "key", "x"));
+}
+
 CLUSTER_TEST(a_snapshot_of_another_cluster_is_refused, snapshot_set_up)
 {
     struct manifest m = {.index = 100, .term = 1};
