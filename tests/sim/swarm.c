@@ -8,6 +8,8 @@
 enum {
     NEARLY_ALL_IN = 4,
     LARGE_IN = 8,
+    GROWS_IN = 8,
+    GROWTH_US = 3000000,
     RUTHLESS_IN = 16,
     RESTLESS_IN = 4,
     UPGRADE_IN = 4,
@@ -42,6 +44,44 @@ static uint32_t some_faults(struct rng *rng)
         some = (uint32_t)rng_between(rng, 1, all) & all;
     }
     return some;
+}
+
+static uint32_t bit_of(enum fault fault)
+{
+    return UINT32_C(1) << fault;
+}
+
+static bool one_in(struct rng *rng, unsigned n)
+{
+    return rng_between(rng, 1, n) == 1;
+}
+
+/* The faults that break a part of a node, and the episodes that judge liveness. */
+static void draw_half_dead(struct swarm *s)
+{
+    struct rng rng;
+
+    rng_init(&rng, s->seed ^ UINT64_C(0x48414c46));
+    if (one_in(&rng, 3)) {
+        return;
+    }
+    s->faults |= one_in(&rng, 4) ? 0 : bit_of(FAULT_HANGING_FILE);
+    s->faults |= one_in(&rng, 2) ? 0 : bit_of(FAULT_SLOW_FILE);
+    s->faults |= one_in(&rng, 2) ? 0 : bit_of(FAULT_SILENCE);
+    if (s->ruthless) {
+        return;
+    }
+    /* While the versions of SQLite differ, not each majority may have a leader. */
+    s->faults |= s->other_sqlite ? 0 : bit_of(FAULT_CORE) | bit_of(FAULT_MEMBER_DEATH);
+    if (one_in(&rng, GROWS_IN)) {
+        s->nodes = 1;
+        s->member_request_us = GROWTH_US;
+    } else if (one_in(&rng, 4) && !s->upgrade && !s->rules_2) {
+        /* The other clocks are right. A connection that loses single frames, as TCP never does, could hide
+         * them. */
+        s->faults = (s->faults | bit_of(FAULT_FAR_CLOCK)) & ~(bit_of(FAULT_JUMP) | bit_of(FAULT_WEATHER));
+        s->stores = true;
+    }
 }
 
 void swarm_draw(struct swarm *s, uint64_t seed)
@@ -80,6 +120,7 @@ void swarm_draw(struct swarm *s, uint64_t seed)
     if (s->ruthless) {
         s->faults |= UINT32_C(1) << FAULT_FLIP;
     }
+    draw_half_dead(s);
 }
 
 void swarm_print(const struct swarm *s)
