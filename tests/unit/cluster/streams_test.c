@@ -2,6 +2,7 @@
 #include <sqlite3.h>
 
 #include "cluster/integrity/fence.h"
+#include "cluster/replica/replica_status.h"
 #include "cluster/requests/key_clock.h"
 #include "cluster/streams/stream_request.h"
 #include "cluster/streams/streams_part.h"
@@ -169,6 +170,105 @@ CLUSTER_TEST(a_client_that_has_made_others_wait_lets_them_pass_for_as_long, set_
     assert_int_equal(run(&b, leader, "BEGIN; INSERT INTO t VALUES (3); COMMIT"), 0);
     assert_true(a.waits);
     assert_int_equal(code_of(&a), 0);
+}
+
+CLUSTER_TEST(a_transaction_that_is_stopped_in_a_statement_releases_the_turn_at_once, set_up)
+{
+    run(&a, leader, "BEGIN");
+    copy = a;
+    copy.stream.request++;
+    send(&a, leader, "UPDATE t SET x = 2");
+
+    send(&copy, leader, "SELECT 1"); /* the client has continued without the answer */
+
+    assert_null(replica_check_state(leader->replica));
+    assert_int_equal(code_of(&copy), SQLITE_ABORT);
+    CLUSTER_UNTIL(!a.waits);
+    expect_rows("rows 1");
+}
+
+CLUSTER_TEST(a_write_that_times_out_in_the_log_releases_the_turn, set_up)
+{
+    cluster_cut(leader, true);
+    client.a.request.timeout_ms = 100;
+    expect_failed(ask_sql(&client.a, leader, COMMAND_SQL_EXECUTE, "UPDATE t SET x = 2"), Q_UNKNOWN, NULL);
+    cluster_cut(leader, false);
+
+    assert_int_equal(run(&a, leader, "BEGIN; SELECT x FROM t"), 0);
+
+    assert_int_equal(a.value, 2);
+}
+
+CLUSTER_TEST(a_concurrent_transaction_that_becomes_exclusive_waits_for_the_turn, set_up)
+{
+    run(&a, leader, "BEGIN CONCURRENT; INSERT INTO t VALUES (2)");
+    run(&b, leader, "BEGIN");
+
+    send(&a, leader, "CREATE TABLE u (y)");
+    cluster_run_ms(100);
+    assert_true(a.waits);
+    run(&b, leader, "ROLLBACK");
+
+    assert_int_equal(code_of(&a), 0);
+    assert_int_equal(run(&a, leader, "COMMIT"), 0);
+    expect_rows("rows 1,2");
+}
+
+CLUSTER_TEST(a_transaction_begins_after_the_concurrent_commits_before_it, set_up)
+{
+    run(&a, leader, "BEGIN CONCURRENT; INSERT INTO t VALUES (2)");
+    run(&b, leader, "UPDATE t SET x = x"); /* so the COMMIT needs a check */
+
+    send(&a, leader, "COMMIT");
+    send(&b, leader, "BEGIN; SELECT count(*) FROM t");
+
+    assert_int_equal(code_of(&a), 0);
+    assert_int_equal(code_of(&b), 0);
+    assert_int_equal(b.value, 2);
+}
+
+CLUSTER_TEST(a_concurrent_commit_that_gets_no_turn_in_time_fails, set_up)
+{
+    run(&a, leader, "BEGIN CONCURRENT; INSERT INTO t VALUES (2)");
+    run(&b, leader, "BEGIN");
+    a.request.body.timeout_ms = 200;
+
+    assert_int_equal(run(&a, leader, "COMMIT") & OUTCOME_PRIMARY, SQLITE_BUSY);
+
+    assert_int_equal(run(&b, leader, "COMMIT"), 0);
+    expect_rows("rows 1");
+}
+
+CLUSTER_TEST(a_transaction_that_waits_for_a_lock_ends_when_its_client_continues, set_up)
+{
+    run(&b, leader, "BEGIN CONCURRENT; SELECT x FROM t");
+    run(&a, leader, "BEGIN CONCURRENT; SELECT 1");
+    copy = a;
+    copy.stream.request++;
+    send(&a, leader, "SELECT x FROM t");
+    cluster_run_ms(10);
+    assert_true(a.waits);
+
+    assert_int_equal(run(&copy, leader, "SELECT 1"), SQLITE_ABORT);
+
+    CLUSTER_UNTIL(!a.waits);
+    assert_int_equal(run(&b, leader, "COMMIT"), 0);
+}
+
+CLUSTER_TEST(a_commit_beside_the_first_statement_waits_until_the_leader_is_confirmed, set_up)
+{
+    uint64_t last = status_of(leader).log_last;
+
+    cluster_cut(leader, true);
+    run(&a, leader, "BEGIN");
+    send(&a, leader, "INSERT INTO t VALUES (2); COMMIT");
+    cluster_run_ms(100);
+    assert_int_equal(status_of(leader).log_last, last);
+
+    cluster_cut(leader, false);
+
+    assert_int_equal(code_of(&a), 0);
+    expect_rows("rows 1,2");
 }
 
 CLUSTER_TEST(a_repeated_statement_of_a_transaction_runs_once, set_up)

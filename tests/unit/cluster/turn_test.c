@@ -134,6 +134,18 @@ TURN_TEST(it_also_waits_for_a_write_that_was_given_up_in_the_log)
     assert_int_equal(scene.client[1].state, HAS_TURN);
 }
 
+TURN_TEST(a_wrong_transition_is_reported_and_stops_nothing)
+{
+    struct command recount = {.op = COMMAND_RECOUNT};
+
+    assert_true(turn_take_for(&scene.turn, &scene.client[0].ticket, &recount));
+    assert_null(turn_check_state(&scene.turn, 1));
+
+    assert_true(turn_take_for(&scene.turn, &scene.client[0].ticket, &recount));
+
+    assert_non_null(strstr(turn_check_state(&scene.turn, 2), "TICKET_HAS is followed only by"));
+}
+
 TURN_TEST(single_writes_go_before_the_next_transaction)
 {
     begin(0, 1);

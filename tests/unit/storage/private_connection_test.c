@@ -135,6 +135,7 @@ KIT_TEST(a_concurrent_transaction_leaves_the_shared_thread_to_count_a_large_tabl
     ask(&c, "SELECT count(*) FROM large");
 
     assert_int_equal(c.end, OPEN_IS_LONG);
+    assert_null(open_transaction_check_state(c.transaction, true));
     assert_int_equal(ask(&c, "SELECT count(*) FROM large"), 2000);
     open_transaction_free(c.transaction);
 }
