@@ -61,7 +61,7 @@ struct archiver {
     struct archive_job *job;
     enum archiver_state state;
     bool has_turn, is_hanging;
-    bool has_peers;               /* true if another member is reachable */
+    bool has_peers;               /* true if there is another member, connected or not */
     bool trusts_digest;           /* false while the members may have different data */
     bool knows_range;             /* true if RANGE_FIRST is of this turn */
     bool has_damage;              /* archiver_note_damage() */
@@ -589,10 +589,7 @@ static void note_status(struct archiver *a, const struct replica_status *status)
 {
     a->position = status->position;
     a->trusts_digest = !status->fenced && !status->dispute.open && status->sqlite_differs[0] == '\0';
-    a->has_peers = false;
-    for (const struct replica_member *m = status->members; m < status->members + status->count; m++) {
-        a->has_peers = a->has_peers || (m->reachable && m->id != status->id);
-    }
+    a->has_peers = status->count > 1;
 }
 
 static void on_archiver_tick(void *owner)

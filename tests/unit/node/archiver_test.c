@@ -348,7 +348,8 @@ ARCHIVER_TEST(deleted_chunks_and_manifests_are_replaced_by_one_backup_each)
     assert_int_equal(cluster_said(NULL, "backup_made", NULL), 3);
 }
 
-ARCHIVER_TEST(a_node_that_returns_by_a_snapshot_leaves_no_hole)
+/* Returns the node that had the turn. It is down, and the others have dropped the entries that it needs. */
+static struct group_node *leave_writer_behind(void)
 {
     begin_with_backup();
     write_for_seconds(2, 10);
@@ -358,6 +359,12 @@ ARCHIVER_TEST(a_node_that_returns_by_a_snapshot_leaves_no_hole)
         put(VALUE_BYTES);
         cluster_run_ms(250);
     }
+    return away;
+}
+
+ARCHIVER_TEST(a_node_that_returns_by_a_snapshot_leaves_no_hole)
+{
+    struct group_node *away = leave_writer_behind();
 
     cluster_run_ms(350); /* so that it looks at the archive before the next tick of the present writer */
     boot(away);
@@ -371,6 +378,32 @@ ARCHIVER_TEST(a_node_that_returns_by_a_snapshot_leaves_no_hole)
     assert_ptr_equal(writer(), away);
     assert_int_equal(cluster_said(NULL, "archive_hole", NULL), 0);
     assert_int_equal(contents_of("/b").backups, 1);
+}
+
+ARCHIVER_TEST(a_node_that_lacks_entries_waits_for_the_others_also_while_they_restart)
+{
+    struct group_node *away = leave_writer_behind();
+    struct group_node *others[] = {&cluster.nodes[(group_number(away) + 1) % NODES],
+                                   &cluster.nodes[(group_number(away) + 2) % NODES]};
+    struct replica_status status;
+
+    end_backups(others[0]);
+    end_backups(others[1]);
+    put(10);
+    group_boot(away);
+    CLUSTER_UNTIL(
+        (status = status_of(away), status.installs > 0 && backup_turn_is_ours(away->replica, &status)));
+
+    group_kill(others[0]);
+    group_kill(others[1]);
+    start_backups(away);
+    cluster_run_ms(2000);
+    boot(others[0]);
+    boot(others[1]);
+    cluster_settled();
+
+    expect_no_hole(write_for_seconds(5, 10));
+    assert_int_equal(cluster_said(NULL, "archive_hole", NULL), 0);
 }
 
 ARCHIVER_TEST(each_object_has_the_digest_after_its_last_entry_while_clients_write)
