@@ -15,6 +15,7 @@ add_executable(quorate-sim
     nemesis_power.c administrator.c peek.c pool.c quorate_sim.c shrink.c sizes.c stream_clients.c survey.c swarm.c totals.c
     transaction.c transaction_oracle.c vacuums.c vault.c wide_client.c workers.c)
 target_sources(quorate-sim PRIVATE liveness.c nemesis_core.c nemesis_half_dead.c voters.c)
+target_sources(quorate-sim PRIVATE backup_client.c backup_judge.c outages.c restores.c)
 target_include_directories(quorate-sim PRIVATE ${CMAKE_SOURCE_DIR})
 target_compile_definitions(quorate-sim PRIVATE _GNU_SOURCE)
 target_link_libraries(quorate-sim PRIVATE quorate_group quorate_judges quorate_node quorate_warnings PkgConfig::RAFT

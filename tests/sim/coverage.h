@@ -56,7 +56,14 @@
     X(DEATH_SURVIVED, "progress after a death during a change of members")                                   \
     X(BACKED_UP, "image carried into a directory of backups")                                                \
     X(RESTORED, "cluster made of a backup")                                                                  \
-    X(ARCHIVED, "archive of the log read after a power loss of its machine")                                 \
+    X(BACKED_UP_BY_NODE, "backup made by a node")                                                            \
+    X(BACKED_UP_IN_TURNS, "snapshot for a backup received after several turns")                              \
+    X(REPLAYED_ARCHIVE, "moment restored from a backup and the archive")                                     \
+    X(STORAGE_AWAY, "storage of the backups failing or hanging")                                             \
+    X(STORAGE_SLOW, "storage of the backups slow")                                                           \
+    X(STORAGE_OLDER, "storage of the backups set back, or files lost")                                       \
+    X(ARCHIVE_HOLE, "hole in the archive logged")                                                            \
+    X(STORAGE_POWER, "storage of the backups without power")                                                 \
     X(SCRUBBED, "database read as a whole and found good")                                                   \
     X(VACUUMED, "database file rewritten")                                                                   \
     X(VACUUM_DOWN, "node down while it rewrote its database file")                                           \

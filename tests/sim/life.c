@@ -207,6 +207,9 @@ static void live(struct life *life, const struct life_limits *limits)
         }
         nemesis_end(&life->nemesis);
         whole = converge(life);
+        if (life->group.failure[0] == 0 && whole) {
+            vault_judge(&life->vault, still_fine, life);
+        }
         if (life->group.failure[0] == 0 && whole && life->workers != NULL) {
             workers_judge(life->workers, life->invariants);
         }

@@ -1,16 +1,11 @@
-/* vault: now and then a snapshot of the database of some node is taken and carried into a directory of
- * backups on a machine of its own, and of what lies there another cluster of one node is made, which has to
- * lead with exactly what the history says. In between, the nodes archive their log there (archivers.h),
- * and that machine loses power. It breaks no node. */
+/* vault: all that a run has of backups. The nodes (archivers.h) and an operator (backup_client.h) write to
+ * one storage, which has faults (outages.h). The vault restores a moment now and then (restores.h), and
+ * judges the nodes' reports (backup_judge.h). It breaks no node. */
 #ifndef QUORATE_TESTS_SIM_VAULT_H
 #define QUORATE_TESTS_SIM_VAULT_H
 
-#include "backup/format/backup.h"
-#include "cluster/snapshot/takes.h"
-#include "tests/sim/archivers.h"
-#include "tests/sim/coverage.h"
-#include "tests/sim/group.h"
-#include "tests/sim/ledger.h"
+#include "tests/sim/backup_client.h"
+#include "tests/sim/backup_judge.h"
 
 /* All are kept. */
 struct vault_config {
@@ -22,27 +17,26 @@ struct vault_config {
 };
 
 struct vault {
-    struct vault_config config;
+    struct group *group; /* NULL: it was not started */
     struct rng rng;
-    struct sim_node *machine; /* with the backups */
-    struct env *env;
-    struct backup *backup;
+    struct shared_store store;
+    struct outages outages;
     struct archivers archivers;
-    struct replica_take take;
-    struct group_node *asked; /* that takes a snapshot; NULL: none does */
-    uint64_t asked_boots, at_least, next_us;
-    struct sim_node *lab; /* where they are restored */
-    struct replica *restored;
-    uint64_t restored_index, deadline_us;
-    uint64_t newest;    /* index of the newest backup: an older one may have been pruned at once */
-    uint64_t newest_ms; /* the time of its last batch */
-    bool over;
+    struct backup_client client;
+    struct restores restores;
+    struct backup_judge judge;
+    uint64_t backup_us, restore_us; /* when the next ones are due; UINT64_MAX: never */
 };
 
 void vault_start(struct vault *v, const struct vault_config *config);
-/* No new backups. */
+/* The storage is healthy from now on, and the operator begins no backup and no restore. */
 void vault_end(struct vault *v);
 bool vault_idle(const struct vault *v);
-void vault_close(struct vault *v); /* one that was not started is fine */
+/* Call it after vault_end(), while a majority is healthy. Within 90 s the nodes must close any hole,
+ * and make any backup that is due; then the newest moment is restored. It runs the simulator, as long as
+ * IS_FINE returns true after each event. */
+void vault_judge(struct vault *v, bool (*is_fine)(void *ctx), void *ctx);
+/* After the nodes have ended. Accepts a vault that was not started. */
+void vault_close(struct vault *v);
 
 #endif
