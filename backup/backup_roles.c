@@ -112,7 +112,8 @@ void backup_roles_decline(struct replica *r, bool declines)
     struct backup_roles *roles = roles_of(replica_part(r, &part_type));
     struct replica_status status;
 
-    if (declines == roles->declines) {
+    /* A frame may be dropped, and no node has the turn while one member has missed this one. */
+    if (!declines && !roles->declines) {
         return;
     }
     roles->declines = declines;

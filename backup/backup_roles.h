@@ -23,7 +23,8 @@ enum backup_role {
 /* As replica_attach(). Call it also on a node that makes no backups. ROLE is this node's role. Errors:
  * Q_NOMEM. */
 int backup_roles_attach(struct replica *r, enum backup_role role, struct error *e);
-/* While DECLINES is true, the other members treat this node as a node that makes no backups. */
+/* While DECLINES is true, the other members treat this node as a node that makes no backups. Each
+ * call with true announces that again. */
 void backup_roles_decline(struct replica *r, bool declines);
 /* The role that member ID has announced on a connection that is still open; for this node, the role that it
  * was started with. */

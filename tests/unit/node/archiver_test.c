@@ -549,6 +549,27 @@ ARCHIVER_TEST(a_node_without_the_directory_passes_the_turn_on)
     assert_true(cluster_said(NULL, "backup_failed", NULL) > 0);
 }
 
+ARCHIVER_TEST(the_others_learn_that_a_node_declines_though_its_first_frame_is_lost)
+{
+    struct replica *declining, *other;
+
+    group_init(&cluster, cluster.sim, NODES);
+    cluster_settled();
+    declining = cluster.nodes[0].replica;
+    other = cluster.nodes[1].replica;
+    sim_net_set_faults(sim_network(cluster.sim), &(struct sim_net_faults){.drop = 1000000});
+    backup_roles_decline(declining, true);
+    cluster_run_ms(10);
+    sim_net_set_faults(sim_network(cluster.sim), &(struct sim_net_faults){.drop = 0});
+    cluster_run_ms(1000);
+    assert_int_equal(backup_roles_of(other, 1), BACKUP_ROLE_FOLLOWER);
+
+    backup_roles_decline(declining, true);
+    cluster_run_ms(100);
+
+    assert_int_equal(backup_roles_of(other, 1), BACKUP_ROLE_NONE);
+}
+
 ARCHIVER_TEST(a_node_whose_own_connections_are_silent_loses_the_turn)
 {
     begin_with_backup();
