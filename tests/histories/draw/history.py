@@ -266,7 +266,7 @@ class History(Sql):
             (3, f"restore_tables {self.moment()} {self.one(tables, tables, tables, 'search', 'boxes')}"),
             (1 * ("encrypted" in self.features), "backup_without_key"),
             (1.5 * ("losses" in self.features), f"restore_cluster {self.moment()}"),
-            (0.5 * ("losses" in self.features), "lose_cluster"),
+            (0.5 * ("losses" in self.features and "members" not in self.features), "lose_cluster"),  # Other members would need another directory.
         ]))
         if self.steps[-1].verb == "lose_cluster":
             self.add("request", self.schema())

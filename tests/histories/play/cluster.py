@@ -18,7 +18,7 @@ from .judge import require
 from .majority import Majority
 from .plain import Result
 
-LIVE = f"a healthy majority serves each request within {WAIT_SECONDS} s"
+LIVE = f"a healthy majority serves a request that is repeated for {WAIT_SECONDS} s"
 
 
 @dataclass
