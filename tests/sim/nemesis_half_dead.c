@@ -48,15 +48,16 @@ static void spoil_file(struct nemesis *n, enum fault fault, uint64_t us)
     errand->number = fault;
 }
 
-/* A node notices slow writes only in its log and WAL, and decides by those of the others. It does not watch
- * the files of snapshots, although their thread also prepares the segments of the log. */
+/* A slow database need not make a leader hand over. And no node watches the files of snapshots and of a
+ * vacuum, although their thread also prepares the segments of the log. */
 void nemesis_end_unwatched_files(struct nemesis *n)
 {
     for (unsigned i = 0; i < n->group->count; i++) {
         const char *file = n->disks[i].file != NULL ? n->disks[i].file : "";
-        bool of_snapshots = strstr(file, "chunks") || strstr(file, "manifests") || strstr(file, "stage");
+        bool is_copy = strstr(file, "chunks") || strstr(file, "manifests") || strstr(file, "stage") ||
+                       strstr(file, "vacuum");
 
-        if (of_snapshots || (strstr(file, "db.sqlite") != NULL && n->disks[i].file_us != SIM_DISK_HANGS)) {
+        if (is_copy || (strstr(file, "db.sqlite") != NULL && n->disks[i].file_us != SIM_DISK_HANGS)) {
             n->disks[i].file = NULL;
             nemesis_set_disk(n, &n->group->nodes[i]);
         }
