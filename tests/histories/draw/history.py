@@ -272,6 +272,16 @@ class History(Sql):
             self.add("request", self.schema())
             self.follow_tables()
 
+    def outage(self) -> None:
+        """The storage of the backups has a fault while clients write, and perhaps while nodes die. Then a moment of that time is restored."""
+        self.mark()
+        self.add(f"outage {self.one('away', 'older', 'older')}")
+        for _ in range(self.dice.randint(1, 4)):
+            self.do_one([(3, "", self.request), (2, "", self.mark), (1, "large", lambda: self.add("request", [self.fill()])),
+                         (1, "", lambda: self.add(f"lead {self.node()}")), (1, "kills", self.kill)])
+        self.add("outage_ends")
+        self.add(f"restore_file {self.moment()}")
+
     def key_change(self) -> None:
         self.add(f"{self.one('rotate_data_key', 'change_master_key')} {self.node()}")
 
@@ -344,6 +354,7 @@ class History(Sql):
             (0.7, "jobs", self.job), (0.4, "rules", lambda: self.add(f"rule {self.table()}")), (3, "stores", self.store), (4, "backups", self.backup),
             (0.4, "encrypted", self.key_change), (1, "clocks", self.clock), (0.7, "damage", self.damage), (1, "kills", self.kill),
             (1.5, "undone", self.undone), (0.4, "imports", self.load),
+            (0.7, "backups", self.outage), (0.5, "backups", lambda: self.add(f"snapshot_in_turns at={self.node()}")),
             (3, "concurrent", self.side_by_side), (0.7, "foreign_keys", lambda: self.add(f"default_keys {self.one('on', 'off')} {self.way()}")),
             (1, "one_clock", self.clock_ahead), (0.7, "pauses", lambda: self.half_dead("pause")), (1, "bad_disks", lambda: self.half_dead("hang")),
             (0.8, "links", lambda: self.half_dead("silence")), (0.8, "members", self.replace)]

@@ -10,9 +10,11 @@ import time
 from pathlib import Path
 
 from draw.sql import PLANTED
+from kit.process import WAIT_SECONDS, within
 from script import Step
 
 from .judge import compare, require
+from .outages import end_outage
 from .plain import Connection, Plain, connect
 from .stores import put
 from .streams import end_turn
@@ -31,6 +33,7 @@ def require_no_plain_text(directory: Path) -> None:
 def backup(world: World, step: Step) -> None:
     if not world.cluster.backups:
         return
+    end_outage(world)
     put(world, Step("put backup made"))  # A cluster that began empty has no backups before its first write.
     world.cluster.read(world.cluster.at(step), ["SELECT 1"])  # That node has applied it now.
     keep = ["--keep", step.option("keep")] if step.option("keep") else []
@@ -38,6 +41,22 @@ def backup(world: World, step: Step) -> None:
     world.place = json.loads(made)["dir"]
     if keep:
         world.moments = {name: moment for name, moment in world.moments.items() if moment.history != world.history}
+
+
+@verb
+def snapshot_in_turns(world: World, step: Step) -> None:
+    """Asks as `quorate backup create` does, with a write before each turn. A node answers within a turn only if it has the snapshot already."""
+    node = world.cluster.at(step)
+    index = node.status()["applied"]
+
+    def is_taken() -> bool:
+        put(world, Step(f"put snapshot wanted at={node.number}"))
+        world.cluster.read(node, ["SELECT 1"])
+        answer = node.ask("POST", f"/v1/snapshots?index={index}&timeout=90ms")
+        require(answer.status in (202, 503) or (answer.status == 200 and answer.json["index"] >= index), "a snapshot has the index that was asked for", answer)
+        return answer.status == 200
+
+    require(within(WAIT_SECONDS, is_taken), "a backup ends though it takes longer than a turn", f"{node}, index {index}")
 
 
 @verb
@@ -74,6 +93,7 @@ def source(world: World, moment: Moment) -> list[object]:
 
 @verb
 def restore_file(world: World, step: Step) -> None:
+    end_outage(world)
     if moment := world.moments.get(step.words[0]):
         world.cluster.command("restore", *source(world, moment), "--file", path := world.new_file("restored.db"))
         with contextlib.closing(connect(path)) as file:
@@ -102,6 +122,7 @@ def copy_table(old: Connection, new: Connection, table: str) -> None:
 @verb
 def restore_tables(world: World, step: Step) -> None:
     name, *tables = step.words
+    end_outage(world)
     if not (moment := world.moments.get(name)) or not all(map(moment.plain.keeper.definition, tables)):
         return
     end_turn(world)
@@ -125,6 +146,7 @@ def lose_nodes(world: World) -> None:
 
 @verb
 def restore_cluster(world: World, step: Step) -> None:
+    end_outage(world)
     if not (moment := world.moments.get(step.words[0])):
         return
     cluster = world.cluster
@@ -141,6 +163,7 @@ def restore_cluster(world: World, step: Step) -> None:
 @verb
 def lose_cluster(world: World, step: Step) -> None:
     """All nodes start again with empty disks, and with the same options."""
+    end_outage(world)
     lose_nodes(world)
     world.nodes.start()
     world.begin_history(Plain(world.new_file("plain.db"), world.cluster.foreign_keys))
