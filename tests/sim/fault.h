@@ -32,7 +32,7 @@
     X(HANGING_FILE, "hanging-file", 2, "the calls to one file do not return, while the other files work")    \
     X(SLOW_FILE, "slow-file", 1, "one file is slow")                                                         \
     X(SILENCE, "silence", 2, "one direction of a connection loses everything, while new connections work")   \
-    X(FAR_CLOCK, "far-clock", 3, "one wall clock is ahead by minutes or years")                              \
+    X(FAR_CLOCK, "far-clock", 6, "one wall clock is ahead by minutes or years")                              \
     X(CORE, "core", 2, "a majority is healed and must make progress, while the other faults stay")           \
     X(MEMBER_DEATH, "member-death", 3, "a node dies at a step of a change of members, and stays dead")
 

@@ -111,13 +111,16 @@ static void end_far_clock(struct errand *errand)
     }
 }
 
-/* Always the same machine: the others remember the last clock of a dead node, so two could be a majority. */
+/* Always the machine that led at the first time: the others remember the last clock of a dead node, so two
+ * wrong ones could be a majority. */
 void act_FAR_CLOCK(struct nemesis *n)
 {
     if (n->ahead_ms != 0 || n->voters.newest.count < NEMESIS_CLOCK_VOTERS) {
         return;
     }
-    n->far_clock = n->far_clock != NULL ? n->far_clock : nemesis_victim(n);
+    if (n->far_clock == NULL) {
+        n->far_clock = group_leader(n->group) != NULL ? group_leader(n->group) : nemesis_any(n);
+    }
     n->ahead_ms = (uint64_t)FAR_MS << nemesis_between(n, 0, FAR_DOUBLINGS - 1);
     n->ahead_ms += nemesis_between(n, 0, n->ahead_ms);
     nemesis_begin(n, FAULT_FAR_CLOCK);
