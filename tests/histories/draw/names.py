@@ -13,11 +13,11 @@ STORES = {"storage/stores/blob.sql": set(), "storage/stores/task.sql": set(), "s
           "storage/stores/job.sql": {"jobs", "rules"}, "cli/import/earlier.c": {"imports"}}
 CREATE = re.compile(r"CREATE (?:UNIQUE )?(TABLE|VIEW|INDEX|TRIGGER) (?:IF NOT EXISTS )?(\w+)")
 # The tables in which a virtual table keeps its rows, and the second column of those whose first one is id.
-SHADOWS = {"fts5": ("search", ("content", "data", "docsize", "idx")), "rtree": ("boxes", ("node", "parent", "rowid"))}
+SHADOWS = {"fts5": ("search", ("config", "content", "data", "docsize", "idx")), "rtree": ("boxes", ("node", "parent", "rowid"))}
 SECOND_COLUMNS = {"content": "c0", "data": "block", "docsize": "sz"}
 OTHERS = ("pragma_notes", "pragma_table", "pragma_integrity_check", "sqlite3_notes", "sqlitex", "quorates", "my_quorate_kv",
           "main", "temp", "content", "changes", "random", "rowid")
-COLUMNS = ("oid", "content", "rank", "changes", "random", "now_ms", "last_insert_rowid", "sqlite_schema", "quorate_state", "queue_messages",
+COLUMNS = ("rowid", "oid", "content", "rank", "changes", "random", "now_ms", "last_insert_rowid", "sqlite_schema", "quorate_state", "queue_messages",
            "log_records", "pragma_table_info")
 
 

@@ -106,11 +106,11 @@ def copy_table(old: Connection, new: Connection, table: str) -> None:
     counters = [plain.value(counter, table) or 0 for plain in (old, new) if plain.definition("sqlite_sequence")]
     new.execute(f"DROP TABLE IF EXISTS {table}")
     new.execute(old.definition(table))
-    columns = ["rowid"] * (old.has_rowids(table) and "rtree" not in old.definition(table)) + old.column("SELECT name FROM pragma_table_info(?)", table)
+    columns = ["_rowid_"] * (old.has_rowids(table) and "rtree" not in old.definition(table)) + old.column("SELECT name FROM pragma_table_info(?)", table)
     new.executemany(f"INSERT INTO {table} ({', '.join(columns)}) VALUES ({', '.join('?' * len(columns))})", old.execute(f"SELECT {', '.join(columns)} FROM {table}"))
     for sql in old.column("SELECT sql FROM sqlite_schema WHERE type != 'table' AND sql IS NOT NULL AND tbl_name = ? COLLATE NOCASE", table):
         new.execute(sql)
-    if old.definition(f"{table}_config"):
+    if "fts5" in old.definition(table):
         new.executemany(f"INSERT INTO {table} ({table}, rank) VALUES (?, ?)", old.execute(f"SELECT k, v FROM {table}_config WHERE k != 'version'"))
     if "AUTOINCREMENT" in old.definition(table):
         new.execute("DELETE FROM sqlite_sequence WHERE name = ? COLLATE NOCASE", (table,))
@@ -138,6 +138,7 @@ def restore_tables(world: World, step: Step) -> None:
 
 
 def lose_nodes(world: World) -> None:
+    world.nodes.cure()
     wait_archived(world)
     for node in world.nodes:
         node.kill()

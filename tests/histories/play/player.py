@@ -70,8 +70,6 @@ def play(steps: list[Step], programs: Path, directory: Path) -> Failure | None:
     try:
         world = World(machines, steps[0])
         for begun, step in enumerate(steps[1:], 2):
-            if step.verb in ("restore_cluster", "lose_cluster"):
-                machines.cure()
             VERBS[step.verb](world, step)
             after_step(world, begun)
         at_end(world)
