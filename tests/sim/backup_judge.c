@@ -253,7 +253,8 @@ void backup_judge_said(struct backup_judge *j, const struct group_node *node, co
         n->unable_us = now_of(j) + MIN(BACKS_OFF_US, 2 * j->archivers->every_ms * 1000);
     }
     n->has_read_error = n->has_read_error || strstr(line, "cannot read entry") != NULL;
-    if (strstr(line, "another cluster") != NULL && !j->has_wrong_clock) {
+    /* While the history has no id, a backup is refused on a node that is behind the archive. */
+    if (is_event(line, "archive_failed") && strstr(line, "another cluster") != NULL && !j->has_wrong_clock) {
         group_fail(j->group, "node %" PRIu64 " does not know its own backups: %s", node->id, line);
     }
 }
