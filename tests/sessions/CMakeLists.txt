@@ -61,7 +61,6 @@ foreach(name bad_disk wrong_clock late_wakeups)
     target_link_options(${name} PRIVATE -fno-sanitize=all)
     target_link_libraries(${name} PRIVATE quorate_warnings)
 endforeach()
-add_dependencies(wrong_clock bad_disk) # tests/histories needs both
 target_include_directories(late_wakeups PRIVATE ${UV_INCLUDE_DIRS})
 
 add_library(twice MODULE twice.c)
