@@ -30,8 +30,7 @@ set_property(TEST sim_same_seed_same_trace_in_full APPEND PROPERTY LABELS saniti
 
 # The seeds that failed once, and a bug on purpose. These check decisions, not memory: under a sanitizer they would take minutes.
 if(NOT QUORATE_SANITIZE)
-    add_test(NAME sim_kept_seeds COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kept_seeds $<TARGET_FILE:quorate-sim>)
-    set_tests_properties(sim_kept_seeds PROPERTIES LABELS sim)
+    quorate_nightly_test(sim_kept_seeds ${CMAKE_CURRENT_SOURCE_DIR}/kept_seeds $<TARGET_FILE:quorate-sim>)
     if(QUORATE_MUTANTS)
         add_test(NAME sim_finds_a_mutant COMMAND quorate-sim --first 1 --seeds 20 --stop --jobs 1)
         set_tests_properties(sim_finds_a_mutant PROPERTIES LABELS sim
