@@ -112,10 +112,23 @@ def judge_statement(transaction: Concurrent, seen: Seen) -> None:
     require("" in differences, ONE_STATE, differences[-1])
 
 
+def declared_types(state: Plain) -> dict[tuple[str, str], str]:
+    with state.connected() as plain:
+        tables = plain.column("SELECT name FROM sqlite_schema WHERE type = 'table'")
+        return {(table.lower(), row[1]): row[2] for table in tables for row in plain.run(f'PRAGMA table_info("{table}")').rows}
+
+
+def has_other_types(world: World, transaction: Concurrent) -> bool:
+    """The declared types of its columns are part of an answer, but plain SQLite's results here lack them."""
+    now = declared_types(world.plain)
+    return any(now.get(column, old) != old for state in transaction.states for column, old in declared_types(state).items())
+
+
 def judge_conflict(world: World, transaction: Concurrent, sql: str) -> None:
     require(not all(is_read(line) for line in [sql, *(seen.sql for seen in transaction.trail)] if line != "COMMIT"), NEEDED, "it has only read")
     trial = world.plain.copy(world.new_file("trial.db"))
-    require(transaction.has_inserted or difference(trial, transaction.trail, commits=True), NEEDED, "plain SQLite gives the same answers now")
+    has_cause = transaction.has_inserted or difference(trial, transaction.trail, commits=True) or has_other_types(world, transaction)
+    require(has_cause, NEEDED, "plain SQLite gives the same answers now")
     require(len(transaction.states) > 1 or transaction.has_company, NEEDED, "nothing has changed since it began")
 
 
