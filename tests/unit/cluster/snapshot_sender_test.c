@@ -2,6 +2,7 @@
  * simulated disk. */
 #include "cluster/snapshot/snapshot_sender.h"
 
+#include "cluster/context/fitness.h"
 #include "cluster/integrity/fence.h"
 #include "snapshots/catalog.h"
 #include "snapshots/chunks/chunk_store.h"
@@ -20,6 +21,7 @@ static struct scene {
     unsigned damaged, wanted;
     bool chunk; /* the last damage was that of a chunk */
     struct context context;
+    struct fitness fitness;
     struct snapshot_sender *source;
     struct chunk_name name;
     struct error may_take; /* code not Q_OK: none is taken */
@@ -136,7 +138,8 @@ static int set_up(void **state)
     scene = (struct scene){.sim = sim_new(7)};
     scene.node = sim_node_new(scene.sim, "n");
     scene.env = sim_node_boot(scene.node);
-    scene.context = (struct context){.config = &config, .env = scene.env, .snapshots = &scene.snapshots};
+    scene.context = (struct context){
+        .config = &config, .env = scene.env, .snapshots = &scene.snapshots, .fitness = &scene.fitness};
     must(env_make_dir(scene.env, "/n", &e), &e);
     keep_snapshot();
     must(in_place_new(scene.env, "/n", &scene.snapshots.in_place, &e), &e);
