@@ -49,6 +49,8 @@ def hang(world: World, step: Step) -> None:
     if not world.cluster.has_bad_disks or world.cluster.old:
         return
     node, files = chosen(world, step), step.words[1]
+    if step.option("ms") and world.cluster.first.option("sqlite-cache-bytes"):  # Else the trial of a wide write makes so many slow calls that it times out.
+        files = "log"
     calls = "rws" if files == "all" else step.option("calls", "rws")  # Else a node could lead until it stops answering altogether.
     control = world.cluster.disk_file(node)
     control.write_text(f"{calls} /{node.dir.name}{FILES[files]} {step.option('ms', str(FOR_EVER_MS))}\n")
