@@ -247,6 +247,23 @@ static int read_manifest(struct copy *c, uint64_t index, uint64_t term, struct e
     return rv;
 }
 
+/* True if the node says that its disk hangs, and another node may give the backup. */
+static bool should_leave_node(const struct copy *c)
+{
+    struct cluster_view view = {0};
+    struct error ignored;
+    bool hangs = false;
+
+    if (c->has_spare && c->only.count == 0 &&
+        cluster_view_ask(c->config->client, c->url, CLUSTER_VIEW_PROBE_MS, &view, &ignored) == 0) {
+        for (const struct node_view *n = view.nodes; n < view.nodes + view.count; n++) {
+            hangs = hangs || (n->id == c->id && answer_flag(json_object_get(n->own, "disk"), "hangs"));
+        }
+    }
+    cluster_view_close(&view);
+    return hangs;
+}
+
 /* Has the node take a snapshot of all that it has applied, and reads its manifest. */
 static int take_snapshot(struct copy *c, struct error *e)
 {
@@ -256,6 +273,9 @@ static int take_snapshot(struct copy *c, struct error *e)
 
     while ((rv = ask_to_take(c, left < TAKE_TURN_MS ? left : TAKE_TURN_MS, &again, &index, &term, e)) != 0 &&
            again && (now = clock_ms()) + ASK_AGAIN_MS < end_ms) {
+        if (should_leave_node(c)) {
+            return error_set(e, Q_UNKNOWN, "node %" PRIu64 " gives no snapshot: its disk hangs", c->id);
+        }
         left = end_ms - now;
         clock_pause(ASK_AGAIN_MS);
     }
