@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 
 from kit import Node
 from script import Step
@@ -39,7 +40,7 @@ def chosen(world: World, step: Step) -> Node:
 def pause(world: World, step: Step) -> None:
     node = chosen(world, step)
     node.pause()
-    world.nodes.set_faulty(node, lambda: node.up and node.resume())
+    world.nodes.set_faulty(node, lambda: node.resume() if node.up else None)
     write_beside(world)
 
 
@@ -84,7 +85,7 @@ def read_or_refuse(node: Node, reads: list[str]) -> list[Result]:
 def ask_faulty(world: World, step: Step) -> None:
     if node := world.nodes.faulty:
         with contextlib.suppress(Refused):
-            compare(RIGHT, world.plain, lambda reads: read_or_refuse(node, reads))
+            compare(RIGHT, world.plain, functools.partial(read_or_refuse, node))
 
 
 @verb

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from kit import Node
+from kit import Answer, Node
 from script import Step
 
 from .cluster import Request
@@ -59,7 +59,8 @@ def replace(world: World, step: Step) -> None:
         finish(world, old)
 
     nodes.set_faulty(old, undo, may_lead=True)
-    request, answers = Request("POST", f"/v1/cluster/members/{old.number}/replace", {"with": new.number}), []
+    request = Request("POST", f"/v1/cluster/members/{old.number}/replace", {"with": new.number})
+    answers: list[Answer] = []
 
     def is_accepted() -> bool:  # On a busy machine a member may seem not to answer.
         answers[:] = [world.cluster.insist(request, nodes.other())]

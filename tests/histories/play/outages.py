@@ -9,6 +9,7 @@ import os
 import shutil
 import time
 from pathlib import Path
+from typing import Any
 
 from kit.process import WAIT_SECONDS, within
 from script import Step
@@ -44,7 +45,7 @@ def wait_restorable(world: World) -> list[range]:
     put(world, Step("put storage changed"))
     index = world.nodes.leader().status()["applied"]
     stretches: list[range] = []
-    statuses = []
+    statuses: list[dict[str, Any]] = []
 
     def is_restorable() -> bool:
         world.nodes.check_alive()

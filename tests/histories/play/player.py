@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import copy
 import re
+import subprocess
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -77,6 +78,8 @@ def play(steps: list[Step], programs: Path, directory: Path) -> Failure | None:
         failure = Failure(begun, violation.promise, str(violation))
     except AssertionError as error:  # The kit has waited in vain, or a node has ended.
         failure = Failure(begun, "the nodes run and answer", f"the nodes run and answer: {error}")
+    except subprocess.TimeoutExpired as error:
+        failure = Failure(begun, "a command ends", f"a command ends: {error}\n{error.stderr}")
     finally:
         for node in machines.all:
             node.kill(checked=False)
