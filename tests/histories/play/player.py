@@ -79,7 +79,7 @@ def play(steps: list[Step], programs: Path, directory: Path) -> Failure | None:
     except AssertionError as error:  # The kit has waited in vain, or a node has ended.
         failure = Failure(begun, "the nodes run and answer", f"the nodes run and answer: {error}")
     except subprocess.TimeoutExpired as error:
-        failure = Failure(begun, "a command ends", f"a command ends: {error}\n{error.stderr}")
+        failure = Failure(begun, "a command ends", f"a command ends: {error}\n{error.stderr!r}")
     finally:
         for node in machines.all:
             node.kill(checked=False)
