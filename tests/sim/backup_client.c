@@ -1,6 +1,7 @@
 #include "tests/sim/backup_client.h"
 
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "backup/format/backup.h"
 #include "cluster/replica/replica_snapshots.h"
@@ -10,6 +11,7 @@ enum {
     KEEP_MS = 20000,
     KEPT = 3,
     WRITE_WAIT_US = 3000000, /* at most, between two turns */
+    IDLE_TURN_US = 1000000,  /* at least, if no write came: an idle node answers at ticks 100 ms apart */
     SNAPSHOT_US = 30000000,
     MISSED_MAX = 6,
 };
@@ -110,7 +112,8 @@ static void copy_snapshot(const struct backup_client *c, const struct replica_ta
 
 /* ---- asking for it ---- */
 
-/* True if no fault delays the node that was asked, and it follows the cluster. */
+/* True if no fault delays the node that was asked, and it follows the cluster. With a slow clock, the node's
+ * ticks may miss each short turn. */
 static bool is_healthy(const struct backup_client *c)
 {
     const struct sim_disk_faults disk = sim_disk_faults(sim_node_disk(c->asked->machine));
@@ -118,7 +121,8 @@ static bool is_healthy(const struct backup_client *c)
 
     peek(c->asked->replica, &at);
     return at.runs && !at.recovering && !at.fenced && !at.removed && at.applied == c->ledger->commit &&
-           !disk.stuck && disk.slow_us == 0 && disk.capacity == 0 && disk.file == NULL;
+           !disk.stuck && disk.slow_us == 0 && disk.capacity == 0 && disk.file == NULL &&
+           c->coverage->active[FAULT_RATE] == 0;
 }
 
 static void on_taken(struct replica_take *take, const struct error *failed)
@@ -161,8 +165,10 @@ static void begin_turn(struct backup_client *c, uint64_t applied)
             return;
         }
     }
+    uint64_t turn_us =
+        c->turns > 0 && applied <= c->turn_applied ? MAX(c->turn_us, IDLE_TURN_US) : c->turn_us;
     c->turns++;
-    c->turn_end_us = now_of(c) + c->turn_us;
+    c->turn_end_us = now_of(c) + turn_us;
     c->turn_applied = applied;
     *request = (struct backup_client_request){
         .client = c,
@@ -170,7 +176,7 @@ static void begin_turn(struct backup_client *c, uint64_t applied)
         .until_us = c->turn_end_us,
     };
     group_say(c->group, "vault: node %" PRIu64 " is asked for index %" PRIu64 " within %" PRIu64 " ms",
-              c->asked->id, c->index, c->turn_us / 1000);
+              c->asked->id, c->index, turn_us / 1000);
     if (replica_take(c->asked->replica, &request->take, &e) == 0) {
         request->node = c->asked;
     } else {
