@@ -942,6 +942,21 @@ static void on_blob(struct workers *w, const struct row *row)
     }
 }
 
+static void on_ended(struct workers *w, const struct row *row)
+{
+}
+
+/* The first put creates the tables of the queues, and the faults may have refused each one. */
+static bool create_queue_tables(struct workers *w)
+{
+    for (int64_t i = 1; i <= w->calls; i++) {
+        if (w->message[i].put) {
+            return true;
+        }
+    }
+    return ask(w, "CALL queue.put('last', 1)", on_ended);
+}
+
 static bool compare(struct workers *w)
 {
     bool ok =
@@ -985,10 +1000,6 @@ static bool compare(struct workers *w)
 }
 
 /* ---- clocks ---- */
-
-static void on_ended(struct workers *w, const struct row *row)
-{
-}
 
 static void on_lasting(struct workers *w, const struct row *row)
 {
@@ -1096,7 +1107,7 @@ static void jobs_rest(struct workers *w)
 void workers_judge(struct workers *w, struct invariants *invariants)
 {
     w->invariants = invariants;
-    if (w->ready && compare(w) && clocks_did_no_harm(w) && jobs_run(w)) {
+    if (w->ready && create_queue_tables(w) && compare(w) && clocks_did_no_harm(w) && jobs_run(w)) {
         jobs_rest(w);
     }
 }
