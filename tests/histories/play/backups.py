@@ -45,7 +45,7 @@ def backup(world: World, step: Step) -> None:
 
 @verb
 def snapshot_in_turns(world: World, step: Step) -> None:
-    """Asks as `quorate backup create` does, with a write before each turn. A node answers within a turn only if it has the snapshot already."""
+    """Asks as `quorate backup create` does, in short turns with a write before each. A small snapshot is often ready within one turn."""
     node = world.cluster.at(step)
     index = node.status()["applied"]
 
@@ -56,7 +56,7 @@ def snapshot_in_turns(world: World, step: Step) -> None:
         require(answer.status in (202, 503) or (answer.status == 200 and answer.json["index"] >= index), "a snapshot has the index that was asked for", answer)
         return answer.status == 200
 
-    require(within(WAIT_SECONDS, is_taken), "a backup ends though it takes longer than a turn", f"{node}, index {index}")
+    require(within(WAIT_SECONDS, is_taken), "a snapshot for a backup comes while clients write", f"{node}, index {index}")
 
 
 @verb

@@ -69,10 +69,10 @@ def load(world: World, step: Step) -> None:
     if done_in_plain(world, lambda connection: not any(connection.run(sql).error for sql in step.lines)):
         path = world.new_file("dump.sql")
         path.write_text("".join(f"{sql};\n" for sql in ("BEGIN", *step.lines)) + " " * WHOLE_SCRIPT_BYTES + "COMMIT;\n")
-        term, done = world.cluster.term(), world.cluster.try_command("load", path)
-        require(done.returncode == 0 or term != world.cluster.term(), "a command succeeds", f"quorate load {path}\n{done.stderr}")
-        if done.returncode != 0:  # Its outcome is unknown. If the table is there, this one is refused.
-            world.cluster.try_command("load", path)
+        first_term = term = world.cluster.term()
+        while (done := world.cluster.try_command("load", path)).returncode != 0 and (now := world.cluster.term()) != term:
+            term = now  # The outcome is unknown. If the table is there, the next attempt is refused.
+        require(done.returncode == 0 or term != first_term, "a command succeeds", f"quorate load {path}\n{done.stderr}")
         path.unlink()
 
 

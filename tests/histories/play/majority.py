@@ -13,6 +13,8 @@ from typing import Any
 from kit import Node, Nodes
 from kit.faults import Link
 
+FAULTY_SECONDS = 5  # for the status of a faulty leader, whose loop may stop at any time
+
 
 def has_dialled(node: Node, accepted: socket.socket) -> bool:
     """True if the other end of a connection belongs to the node's process."""
@@ -59,6 +61,13 @@ class SilentLink(Link):
 
 def leads(status: dict[str, Any]) -> bool:
     return bool(status) and status["state"] == "leader" and status["ready"]
+
+
+def brief_status(node: Node) -> dict[str, Any]:
+    """As Node.try_status(), but it waits only for FAULTY_SECONDS."""
+    with contextlib.closing(node.connect(FAULTY_SECONDS)) as connection:
+        answer = connection.ask("GET", "/status")
+    return dict(answer.json["quorate"]) if answer and answer.status == 200 else {}
 
 
 class Majority(Nodes):
@@ -114,7 +123,7 @@ class Majority(Nodes):
             for node in self.answering():
                 if leads(status := node.try_status()):
                     found.append(node)
-                elif self.faulty and self.may_lead and status.get("leader") == self.faulty.number and leads(self.faulty.try_status()):
+                elif self.faulty and self.may_lead and status.get("leader") == self.faulty.number and leads(brief_status(self.faulty)):
                     found.append(self.faulty)
                 if found:
                     return True

@@ -62,9 +62,10 @@ def replace(world: World, step: Step) -> None:
     request = Request("POST", f"/v1/cluster/members/{old.number}/replace", {"with": new.number})
     answers: list[Answer] = []
 
-    def is_accepted() -> bool:  # On a busy machine a member may seem not to answer.
+    def is_accepted() -> bool:
+        """On a busy machine a member may seem not to answer. After an election, a repeated request may find the old member gone."""
         answers[:] = [world.cluster.insist(request, nodes.other())]
-        return answers[0].status in (200, 202)
+        return answers[0].status in (200, 202, 404)
 
     nodes.wait(is_accepted, answers)
     if victim := step.option("dies"):
