@@ -11,11 +11,10 @@ target_compile_definitions(quorate_judges PRIVATE _GNU_SOURCE)
 target_link_libraries(quorate_judges PUBLIC quorate_cluster PRIVATE quorate_warnings)
 
 add_executable(quorate-sim
-    archivers.c fault_map.c clients.c coverage.c disk_keys.c fault.c invariants.c keeper.c life.c mirror.c nemesis.c nemesis_disk.c nemesis_net.c
-    nemesis_power.c administrator.c peek.c pool.c quorate_sim.c shrink.c sizes.c stream_clients.c survey.c swarm.c totals.c
-    transaction.c transaction_oracle.c vacuums.c vault.c wide_client.c workers.c)
-target_sources(quorate-sim PRIVATE liveness.c nemesis_core.c nemesis_half_dead.c voters.c)
-target_sources(quorate-sim PRIVATE backup_client.c backup_judge.c outages.c restores.c)
+    administrator.c archivers.c backup_client.c backup_judge.c clients.c coverage.c disk_keys.c fault.c fault_map.c invariants.c keeper.c life.c
+    liveness.c mirror.c nemesis.c nemesis_core.c nemesis_disk.c nemesis_half_dead.c nemesis_net.c nemesis_power.c outages.c peek.c pool.c
+    quorate_sim.c restores.c shrink.c sizes.c stream_clients.c survey.c swarm.c totals.c transaction.c transaction_oracle.c vacuums.c vault.c
+    voters.c wide_client.c workers.c)
 target_include_directories(quorate-sim PRIVATE ${CMAKE_SOURCE_DIR})
 target_compile_definitions(quorate-sim PRIVATE _GNU_SOURCE)
 target_link_libraries(quorate-sim PRIVATE quorate_group quorate_judges quorate_node quorate_warnings PkgConfig::RAFT

@@ -23,7 +23,7 @@ struct administrator {
         ADMINISTRATOR_RESTS,
     } pace;
     unsigned target;              /* the option voters */
-    uint64_t unwanted[GROUP_MAX]; /* the id of the machine when a request was last to take its vote */
+    uint64_t unwanted[GROUP_MAX]; /* by machine: its id at the last request to remove, demote or replace it */
     struct replica_change change;
     struct group_node *asked; /* NULL: no request is under way */
     uint64_t asked_boots;

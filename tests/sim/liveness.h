@@ -9,8 +9,8 @@
  *         5 s               it hands over (docs/run/repair.md); twice that if its monotonic clock is slow
  *         4 timeouts        it waits before it campaigns with its last entries (decision 38)
  *     2 request timeouts    a write and a read that were sent too early fail
- *     if a node of the core needs a snapshot: its time at ship-rate, and 13 s for each source that may be
- * silent
+ *     if a node of the core needs a snapshot:
+ *         its time at ship-rate, and 13 s for each source that may be silent
  *
  * A node does not relay requests. So a node of the core is excused while a node outside leads, and the link
  * between the two is faulty; then another node of the core must succeed. The time begins again while a node
@@ -51,7 +51,7 @@ struct liveness {
 
 /* G and SWARM are kept. */
 void liveness_init(struct liveness *l, struct group *g, const struct swarm *swarm);
-/* All machines are off. */
+/* Call it after all machines are off. */
 void liveness_close(struct liveness *l);
 
 /* SLOW_CLOCKS: the nodes whose monotonic clock may be slow. */

@@ -12,14 +12,13 @@
 
 struct wide_client;
 
-/* GROUP and COVERAGE are kept. Returns NULL for the seeds that have no such client; all functions accept it.
- */
+/* GROUP and COVERAGE are kept. Returns NULL if the seed has no such client. All functions accept NULL. */
 struct wide_client *wide_client_new(struct group *group, struct coverage *coverage, uint64_t seed);
-/* It begins no further write, and reads until it gets an answer. */
+/* The client begins no further write, and reads until it gets an answer. */
 void wide_client_stop(struct wide_client *c);
-/* True if it was stopped, and has judged its last read. */
+/* True if the client was stopped, and has judged its last read. */
 bool wide_client_idle(const struct wide_client *c);
-/* All machines are off. */
+/* Call it after all machines are off. */
 void wide_client_free(struct wide_client *c);
 
 #endif

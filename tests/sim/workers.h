@@ -13,8 +13,8 @@
  *   - a key that expires: no node finds it afterwards, and each linearizable read finds it before;
  *   - the leader calls a procedure at its interval, also a new leader; a retention rule deletes no row too
  *     early and all in the end; when nothing is due, nothing is written;
- *   - while at most one clock is wrong: no write runs at a time in the future, and no key, lease, record or
- * row that has an hour to live ends during the run;
+ *   - while at most one clock is wrong: no write runs at a time in the future, and no key, lease, record
+ *     or row that has an hour to live ends during the run;
  *   - after clocks were wrong, no message waits for a time in the future. */
 #ifndef QUORATE_TESTS_SIM_WORKERS_H
 #define QUORATE_TESTS_SIM_WORKERS_H
