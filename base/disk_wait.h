@@ -1,4 +1,4 @@
-/* disk_wait: how long the calls to a node's log and database that are in progress have waited for the disk.
+/* disk_wait: how long the calls to a node's files that are in progress have waited for the disk.
  * env/disk_calls.h measures it, and cluster/disk/disk_watch.h judges it. */
 #ifndef QUORATE_BASE_DISK_WAIT_H
 #define QUORATE_BASE_DISK_WAIT_H

@@ -35,6 +35,14 @@ void disk_calls_close(struct disk_calls *calls)
 
 /* ---- Which files are watched ---- */
 
+/* In the node's directory. */
+static const char *const file_names[DISK_FILES] = {
+    [DISK_LOG] = "log",       [DISK_DATABASE] = "db.sqlite",      [DISK_WAL] = "db.sqlite-wal",
+    [DISK_CHUNKS] = "chunks", [DISK_VACUUM] = "db.sqlite-vacuum", [DISK_MANIFESTS] = "manifests",
+    [DISK_STAGE] = "stage",   [DISK_BALLAST] = "ballast",         [DISK_EVENTS] = "events",
+    [DISK_SPOOL] = "spool",
+};
+
 void disk_calls_watch(struct disk_calls *calls, const char *dir)
 {
     snprintf(calls->dir, sizeof calls->dir, "%s", dir);
@@ -52,14 +60,24 @@ static enum disk_file file_by_suffix(const char *suffix)
     if (suffix != NULL && suffix[0] == '\0') {
         return DISK_DATABASE;
     }
+    if (after_prefix(suffix, "-vacuum") != NULL) {
+        return DISK_VACUUM;
+    }
     return suffix != NULL && strcmp(suffix, "-wal") == 0 ? DISK_WAL : DISK_OTHER;
 }
 
 enum disk_file disk_calls_file(const struct disk_calls *calls, const char *path)
 {
-    const char *name = calls->dir[0] != '\0' ? after_prefix(path, calls->dir) : NULL;
+    const char *name = calls->dir[0] != '\0' ? after_prefix(after_prefix(path, calls->dir), "/") : NULL;
 
-    return after_prefix(name, "/log/") != NULL ? DISK_LOG : file_by_suffix(after_prefix(name, "/db.sqlite"));
+    for (enum disk_file file = DISK_LOG; file < DISK_FILES; file++) {
+        const char *rest = after_prefix(name, file_names[file]);
+
+        if (rest != NULL && (rest[0] == '\0' || rest[0] == '/' || strcmp(rest, ".new") == 0)) {
+            return file;
+        }
+    }
+    return DISK_OTHER;
 }
 
 enum disk_file disk_calls_sqlite_file(const struct disk_calls *calls, const char *path)
@@ -102,9 +120,10 @@ void disk_call_begin(struct disk_call *call, enum disk_verb verb, uint64_t bytes
     if (calls == NULL) {
         return;
     }
-    if (verb == DISK_SYNC) {
+    bool counts_bytes = !disk_file_is_side(call->file);
+    if (counts_bytes && verb == DISK_SYNC) {
         bytes = atomic_exchange(&calls->unsynced[call->file], 0);
-    } else if (verb == DISK_WRITE || (verb == DISK_COMMIT && call->file == DISK_WAL)) {
+    } else if (counts_bytes && (verb == DISK_WRITE || (verb == DISK_COMMIT && call->file == DISK_WAL))) {
         atomic_fetch_add(&calls->unsynced[call->file], bytes); /* a commit to the log is durable at once */
     }
     atomic_store_explicit(&call->bytes, bytes, memory_order_relaxed);
@@ -121,17 +140,21 @@ static uint64_t due_by_bytes(const struct disk_call *call, uint64_t began_us)
     return began_us + atomic_load(&call->bytes) / 1024 * 1000000 / (DISK_CALLS_BYTES_PER_SECOND / 1024);
 }
 
+static bool is_side_call(const struct disk_call *call)
+{
+    return disk_file_is_side(call->file) || atomic_load(&call->verb) >= DISK_LOOKUP;
+}
+
 static void add_to_wait(const struct disk_call *call, uint64_t now_us, struct disk_wait *wait)
 {
-    static const char *const files[] = {[DISK_LOG] = "log", "db.sqlite", "db.sqlite-wal"};
-    static const char *const verbs[] = {[DISK_READ] = "read", "write", "write", "sync"};
+    static const char *const verbs[] = {[DISK_READ] = "read", "write", "write", "sync", "lookup", "sync"};
     enum disk_verb verb = atomic_load(&call->verb);
     uint64_t late_us = higher(now_us, call->due_us) - call->due_us;
 
     if (late_us > wait->late_us) {
         wait->late_us = late_us;
         wait->call = verbs[verb];
-        wait->file = files[call->file];
+        wait->file = file_names[call->file];
     }
     if (verb == DISK_COMMIT) {
         wait->commit_us = higher(wait->commit_us, higher(now_us, call->seen_us) - call->seen_us);
@@ -152,13 +175,19 @@ struct disk_wait disk_calls_look(struct disk_calls *calls)
 
         call->due_us = began_us == call->seen_us ? call->due_us : 0;
         call->seen_us = began_us;
-        busy_until_us = began_us != 0 ? higher(busy_until_us, due_by_bytes(call, began_us)) : busy_until_us;
+        if (began_us != 0 && !is_side_call(call)) {
+            busy_until_us = higher(busy_until_us, due_by_bytes(call, began_us));
+        }
     }
     LIST_EACH (&calls->all, link) {
         struct disk_call *call = CONTAINER_OF(link, struct disk_call, link);
 
+        if (call->seen_us != 0 && call->due_us == 0) {
+            call->due_us = is_side_call(call)
+                               ? higher(busy_until_us, due_by_bytes(call, call->seen_us)) + DISK_CALLS_SIDE_US
+                               : busy_until_us;
+        }
         if (call->seen_us != 0) {
-            call->due_us = call->due_us != 0 ? call->due_us : busy_until_us;
             add_to_wait(call, now_us, &wait);
         }
     }

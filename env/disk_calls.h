@@ -5,25 +5,62 @@
  * DISK_CALLS_BYTES_PER_SECOND; those of a sync are all that were written to its file since the last one. A
  * call that begins during another one may have to wait for it, and is not due before that one.
  *
+ * The side files are watched, too: one thread uses them and prepares the log's segments, so their hang stops
+ * the log. But no commit waits for a single call of theirs. So such a call, and each call to a directory, is
+ * due DISK_CALLS_SIDE_US later, and gives no other call more time.
+ *
  * Threads: any, unless a function says otherwise. One thread at a time uses a struct disk_call. */
 #ifndef QUORATE_ENV_DISK_CALLS_H
 #define QUORATE_ENV_DISK_CALLS_H
 
 #include <pthread.h>
 #include <stdatomic.h>
+#include <stdbool.h>
 
 #include "base/disk_wait.h"
 #include "base/list.h"
 
-enum { DISK_CALLS_BYTES_PER_SECOND = 4 * 1024 * 1024, DISK_CALLS_PATH_MAX = 4096 };
+enum {
+    DISK_CALLS_BYTES_PER_SECOND = 4 * 1024 * 1024,
+    DISK_CALLS_SIDE_US = 5 * 1000 * 1000,
+    DISK_CALLS_PATH_MAX = 4096,
+};
 
-enum disk_file { DISK_OTHER /* not watched */, DISK_LOG, DISK_DATABASE, DISK_WAL, DISK_FILES };
-enum disk_verb { DISK_READ, DISK_WRITE, DISK_COMMIT /* a write for which a commit waits */, DISK_SYNC };
+enum disk_file {
+    DISK_OTHER, /* not watched */
+    DISK_LOG,
+    DISK_DATABASE,
+    DISK_WAL,
+    /* The side files. */
+    DISK_VACUUM,
+    DISK_CHUNKS,
+    DISK_MANIFESTS,
+    DISK_STAGE,
+    DISK_SPOOL,
+    DISK_BALLAST,
+    DISK_EVENTS,
+    DISK_FILES
+};
+
+enum disk_verb {
+    DISK_READ,
+    DISK_WRITE,
+    DISK_COMMIT, /* a write for which a commit waits */
+    DISK_SYNC,
+    /* The calls to a directory. */
+    DISK_LOOKUP, /* opens a file */
+    DISK_SYNC_NAMES,
+};
+
+static inline bool disk_file_is_side(enum disk_file file)
+{
+    return file >= DISK_VACUUM;
+}
 
 struct disk_calls {
     char dir[DISK_CALLS_PATH_MAX]; /* of the node; "": no file is watched */
     _Atomic uint64_t looked_us;    /* time of the last disk_calls_look(); a read takes it for its beginning */
-    _Atomic uint64_t unsynced[DISK_FILES];
+    _Atomic uint64_t unsynced[DISK_WAL + 1];
     pthread_mutex_t lock; /* guards ALL */
     struct list all;
 };
@@ -53,6 +90,7 @@ struct disk_wait disk_calls_look(struct disk_calls *calls);
 /* CALL is kept until disk_call_remove(). CALLS may be NULL if FILE is DISK_OTHER. */
 void disk_call_add(struct disk_call *call, struct disk_calls *calls, enum disk_file file);
 void disk_call_remove(struct disk_call *call); /* also ends it */
+/* BYTES of a sync count only for a side file: pass its size, which limits what the sync has to write. */
 void disk_call_begin(struct disk_call *call, enum disk_verb verb, uint64_t bytes);
 
 static inline void disk_call_end(struct disk_call *call)

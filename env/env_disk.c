@@ -92,12 +92,32 @@ static int env_disk_check(const struct env_disk *d, const char *verb, const char
     return env_disk_is_cut(d) ? error_set(e, Q_CLOSED, "cannot %s %s: this node has stopped", verb, path) : 0;
 }
 
+/* Until disk_call_remove(). */
+static void begin_directory_call(struct env_disk *d, const char *path, struct disk_call *call,
+                                 enum disk_verb verb)
+{
+    disk_call_add(call, d != NULL ? &d->calls : NULL,
+                  d != NULL ? disk_calls_file(&d->calls, path) : DISK_OTHER);
+    disk_call_begin(call, verb, 0);
+}
+
+static int open_watched(struct env_disk *d, const char *path, int flags)
+{
+    struct disk_call call;
+
+    begin_directory_call(d, path, &call, DISK_LOOKUP);
+    int fd = open(path, flags | O_CLOEXEC, FILE_MODE), failure = errno;
+    disk_call_remove(&call);
+    errno = failure;
+    return fd;
+}
+
 static int open_retry(struct env_disk *d, const char *path, int flags)
 {
     int fd;
 
     do {
-        fd = descriptor_above(open(path, flags | O_CLOEXEC, FILE_MODE));
+        fd = descriptor_above(open_watched(d, path, flags));
     } while (fd < 0 && (errno == EINTR || env_disk_wait(d, errno)));
     if (fd >= 0 && (flags & O_CREAT) != 0) {
         (void)fchmod(fd, FILE_MODE); /* whatever the umask of the program is */
@@ -226,7 +246,7 @@ int env_disk_size(struct env_file *f, uint64_t *ret_size, struct error *e)
 }
 
 /* Until disk_call_remove(). Several threads may use F at once, so each call has a place of its own. */
-static void begin_call(const struct env_file *f, struct disk_call *call, enum disk_verb verb, size_t n)
+static void begin_call(const struct env_file *f, struct disk_call *call, enum disk_verb verb, uint64_t n)
 {
     disk_call_add(call, f->disk != NULL ? &f->disk->calls : NULL, f->watched_as);
     disk_call_begin(call, verb, n);
@@ -314,9 +334,13 @@ int env_disk_write_fd(const struct env_file *f, const void *data, size_t len, ui
 int env_disk_sync(struct env_file *f, struct error *e)
 {
     struct disk_call call;
+    uint64_t size = 0;
 
     TRY(env_disk_check(f->disk, "sync", f->path, e));
-    begin_call(f, &call, DISK_SYNC, 0);
+    if (disk_file_is_side(f->watched_as)) {
+        TRY(env_disk_size(f, &size, e));
+    }
+    begin_call(f, &call, DISK_SYNC, size);
     /* Also writes the metadata that is needed to read the data back, such as a new size. */
     int rv = fdatasync(f->fd) == 0 ? 0 : error_errno(e, errno, "cannot sync %s", f->path);
     disk_call_remove(&call);
@@ -356,12 +380,16 @@ int env_disk_make_dir(struct env *env, const char *path, struct error *e)
 
 int env_disk_sync_dir(struct env *env, const char *path, struct error *e)
 {
+    struct disk_call call;
+
     TRY(env_disk_check(disk_of(env), "sync directory", path, e));
     int fd = open_retry(disk_of(env), path, O_RDONLY | O_DIRECTORY);
     if (fd < 0) {
         return error_errno(e, errno, "cannot open directory %s", path);
     }
+    begin_directory_call(disk_of(env), path, &call, DISK_SYNC_NAMES);
     int rv = fsync(fd) == 0 ? 0 : error_errno(e, errno, "cannot sync directory %s", path);
+    disk_call_remove(&call);
     close(fd);
     return rv;
 }
@@ -510,8 +538,12 @@ static int file_truncate(sqlite3_file *f, sqlite3_int64 size)
 static int file_sync(sqlite3_file *f, int flags)
 {
     sqlite3_file *b = below(f);
+    sqlite3_int64 size = 0;
 
-    disk_call_begin(call_of(f), DISK_SYNC, 0);
+    if (disk_file_is_side(call_of(f)->file)) {
+        (void)b->pMethods->xFileSize(b, &size); /* if it fails, the sync has less time */
+    }
+    disk_call_begin(call_of(f), DISK_SYNC, (uint64_t)size);
     int rc = file_is_cut(f) ? SQLITE_IOERR_FSYNC : b->pMethods->xSync(b, flags);
     disk_call_end(call_of(f));
     return rc;

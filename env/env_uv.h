@@ -72,7 +72,7 @@ void env_uv_certify(struct env_uv *u, struct tls_context *context);
 /* To cut it, from any thread, and for its descriptors and its VFS, which is registered until the end. */
 struct env_disk *env_uv_disk(struct env_uv *u);
 
-/* As disk_calls_look(), for the log and the database. */
+/* As disk_calls_look(), for the files of this node. */
 struct disk_wait env_uv_disk_wait(struct env_uv *u);
 
 /* Ends it. Timers stop, listeners and connections are closed (their closed() still comes), and work and

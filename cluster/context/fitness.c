@@ -14,7 +14,8 @@ enum {
     LEADERLESS_ELECTIONS = 4, /* then an unfit node campaigns */
     RETRY_ELECTIONS = 3,      /* between two transfers; one that fails takes one */
 
-    TAKES_NO_WRITES = UNFIT_DISK_HANGS | UNFIT_CLOCK,
+    CANNOT_COMMIT = UNFIT_DISK_HANGS | UNFIT_NO_MAJORITY,
+    TAKES_NO_WRITES = CANNOT_COMMIT | UNFIT_CLOCK,
 };
 
 /* The worst reason comes first. */
@@ -23,6 +24,7 @@ static const struct reason_words {
     const char *name, *text;
 } reason_words[] = {
     {UNFIT_DISK_HANGS, "disk_hangs", "its disk hangs"},
+    {UNFIT_NO_MAJORITY, "no_majority", "it reaches no majority of voters whose disks work"},
     {UNFIT_CLOCK, "clock", "its clock is far from that of the majority"},
     {UNFIT_DISK_FULL, "disk_full", "its disk is full"},
     {UNFIT_DISK_NEARLY_FULL, "disk_nearly_full", "its disk is nearly full"},
@@ -155,8 +157,8 @@ void fitness_limit_claim(struct fitness *f, enum consensus_claim limit)
 static void find_successor(struct fitness *f)
 {
     struct context *c = f->context;
-    bool waits_for_others =
-        f->own.reasons == UNFIT_DISK_HANGS && env_now_ms(c->env) - f->changed_ms < HANG_SPREAD_MS;
+    bool waits_for_others = (f->own.reasons & ~(unsigned)CANNOT_COMMIT) == 0 &&
+                            env_now_ms(c->env) - f->changed_ms < HANG_SPREAD_MS;
 
     f->successor = f->own.reasons == 0 || waits_for_others || c->peers == NULL ? 0 : f->fitter_voter(c);
     fitness_limit_claim(f, f->limit);

@@ -3,7 +3,7 @@
  * Other modules find the reasons why this node is unfit to lead, and the node announces them. While a fitter
  * voter answers:
  *
- *   - As a leader, the node transfers leadership to that voter. With a disk that hangs or a wrong clock, it
+ *   - As a leader, the node transfers leadership to that voter. If it cannot commit, or has a wrong clock, it
  *     accepts no write meanwhile. Otherwise it first gives its open transactions time to end (handover.h).
  *   - As a follower, it does not campaign. If no other node is elected, because this node has entries that
  *     they lack, it campaigns, and transfers leadership when its log is replicated.
@@ -27,7 +27,8 @@ enum unfit_reason {
     UNFIT_DISK_NEARLY_FULL = 2, /* this and the next only while a majority has room */
     UNFIT_DISK_FULL = 4,
     UNFIT_CLOCK = 8,
-    UNFIT_DISK_HANGS = 16,
+    UNFIT_NO_MAJORITY = 16, /* it lacks a majority without the voters whose disks hang */
+    UNFIT_DISK_HANGS = 32,
 };
 
 struct member_fitness {

@@ -29,7 +29,7 @@ enum gauge { G_HANGS, G_SLOW, G_WAIT };
 
 static const struct metric gauge_table[DISK_WATCH_GAUGES] = {
     [G_HANGS] = {METRIC_GAUGE, "quorate_disk_hangs", NULL,
-                 "1 while a read, write or sync of the log or the database does not return."},
+                 "1 while a call to the log, the database or a file of snapshots does not return."},
     [G_SLOW] = {METRIC_GAUGE, "quorate_disk_slow", NULL,
                 "1 while this node's disk is far slower than those of the other voters."},
     [G_WAIT] = {METRIC_GAUGE, "quorate_disk_wait_milliseconds", NULL,
@@ -72,6 +72,26 @@ static void judge_hang(struct disk_watch *w, const struct disk_wait *wait)
     if (hangs != is_set(w, UNFIT_DISK_HANGS)) {
         set_reason(w, UNFIT_DISK_HANGS, hangs);
     }
+}
+
+/* A voter whose disk hangs answers heartbeats, so Raft does not notice that it takes no entry. */
+static void judge_majority(struct disk_watch *w)
+{
+    const struct context *c = w->context;
+    struct consensus_member all[PEERS_MAX];
+    unsigned n = consensus_members(c->consensus, all, PEERS_MAX), voters = 0, hanging = 0, working = 0;
+
+    for (unsigned i = 0; i < n; i++) {
+        if (all[i].role == CONSENSUS_VOTER) {
+            bool hangs = (fitness_of(c->fitness, all[i].id) & UNFIT_DISK_HANGS) != 0;
+
+            voters++;
+            hanging += hangs;
+            working += !hangs && w->answers(w->context, all[i].id);
+        }
+    }
+    fitness_set(c->fitness, UNFIT_NO_MAJORITY,
+                hanging > 0 && working <= voters / 2 && !is_set(w, UNFIT_DISK_HANGS));
 }
 
 /* Returns how many other voters wait at most one FACTOR-th as long as this node. */
@@ -173,6 +193,7 @@ void disk_watch_tick(struct disk_watch *w)
     }
     c->config->disk_wait(c->config->ctx, &wait);
     judge_hang(w, &wait);
+    judge_majority(w);
     count_slow_write(w, &wait);
     if (wait.commit_late_us >= STRAINED_US || disk_watch_is_stalled(w)) {
         w->strained_until_ms = env_now_ms(c->env) + STRAINED_MS;

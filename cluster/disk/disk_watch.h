@@ -1,8 +1,9 @@
-/* disk_watch: finds out that this node's log or database hangs, or is far slower than those of the other
+/* disk_watch: finds out that this node's disk hangs, or is far slower than those of the other
  * voters, and makes the node unfit to lead (cluster/context/fitness.h). It judges single calls to the disk
  * (base/disk_wait.h), never the time of an entry or of a checkpoint.
  *
- * The disk hangs while a call is late by 2.5 s.
+ * The disk hangs while a call is late by 2.5 s. A node is also unfit if it reaches no majority without the
+ * voters whose disks hang.
  *
  * The disk wait of a node is the mean age of its oldest write to the log or the WAL over half a second; a
  * moment without a write counts as 0. Writes of 120 ms without a pause give 60 ms. All nodes write the same
@@ -20,9 +21,10 @@
 
 enum { DISK_WATCH_GAUGES = 3, DISK_WATCH_TEXT_MAX = 96 };
 
-/* The owner provides the memory, which starts zeroed, and sets the first field. */
+/* The owner provides the memory, which starts zeroed, and sets the first two fields. */
 struct disk_watch {
     struct context *context;
+    bool (*answers)(void *ctx, uint64_t id); /* true if member ID answers, or is this node */
 
     /* Read-only for other modules. */
     struct metric gauges[DISK_WATCH_GAUGES];

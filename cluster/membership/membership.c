@@ -68,7 +68,7 @@ bool membership_answers(const struct membership *m, uint64_t id)
     return answers(m, id, patience_ms(m, true));
 }
 
-static bool member_answers(void *ctx, uint64_t id)
+bool membership_member_answers(void *ctx, uint64_t id)
 {
     return membership_answers(membership_of(ctx), id);
 }
@@ -627,8 +627,8 @@ int membership_open(struct membership *m, struct error *e)
     }
     m->changes = (struct changes){.context = m->context, .view = get_view};
     m->reconciler = (struct reconciler){.context = m->context, .changes = &m->changes};
-    m->join_server =
-        (struct join_server){.context = m->context, .changes = &m->changes, .answers = member_answers};
+    m->join_server = (struct join_server){
+        .context = m->context, .changes = &m->changes, .answers = membership_member_answers};
     join_server_init(&m->join_server);
     TRY(changes_serve(&m->changes, e));
     return read_table(m, e);

@@ -721,7 +721,7 @@ static void link_modules(struct replica *r, struct env *env)
     r->context.fitness = &r->fitness;
     r->fitness = (struct fitness){.context = &r->context, .fitter_voter = membership_fitter_voter};
     r->context.disk_watch = &r->disk_watch;
-    r->disk_watch = (struct disk_watch){.context = &r->context};
+    r->disk_watch = (struct disk_watch){.context = &r->context, .answers = membership_member_answers};
     r->context.confirmations = &r->confirmations;
     r->confirmations = (struct confirmations){.context = &r->context};
     r->context.divergence = &r->divergence;

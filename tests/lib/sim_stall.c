@@ -6,22 +6,34 @@
 #include "tests/lib/sim_env.h"
 
 /* A piece of work runs at once, so it cannot get faster when the file recovers. This limits its delay. */
-enum { SLOW_MAX_US = 2000000 };
+enum { SLOW_MAX_US = 2000000, SIDE_US = 5000000 };
 
 static const char wal[] = "db.sqlite-wal", log_files[] = "log";
 
-/* As docs/run/repair.md names the files; NULL for any other. */
-static const char *watched_as(const char *path)
-{
-    const char *slash = strrchr(path, '/'), *name = slash != NULL ? slash + 1 : path;
+/* The files that docs/run/repair.md names. A call to a side file is late only after SIDE_US. */
+static const struct watched_file {
+    const char *pattern, *name;
+    bool is_side;
+} watched[] = {
+    {"/node/log/*", log_files, false},   {"/node/db.sqlite", "db.sqlite", false},
+    {"/node/db.sqlite-wal", wal, false}, {"/node/db.sqlite-vacuum*", "db.sqlite-vacuum", true},
+    {"/node/chunks/*", "chunks", true},  {"/node/manifests/*", "manifests", true},
+    {"/node/stage/*", "stage", true},    {"/node/spool/*", "spool", true},
+    {"/node/ballast", "ballast", true},
+};
 
-    if (strncmp(path, "/node/log/", strlen("/node/log/")) == 0) {
-        return log_files;
+/* Returns NULL for any other file. Only a hang makes a call to a side file late. */
+static const struct watched_file *watched_as(const char *path, bool hangs)
+{
+    for (const struct watched_file *f = watched; f < watched + sizeof watched / sizeof watched[0]; f++) {
+        if (f->is_side && !hangs) {
+            break;
+        }
+        if (fnmatch(f->pattern, path, 0) == 0) {
+            return f;
+        }
     }
-    if (name != path + strlen("/node/")) {
-        return NULL;
-    }
-    return strcmp(name, wal) == 0 ? wal : strcmp(name, "db.sqlite") == 0 ? "db.sqlite" : NULL;
+    return NULL;
 }
 
 void sim_stall_begin(struct sim_world *w, struct sim_stall *stall, const struct event *end)
@@ -74,12 +86,13 @@ uint64_t sim_stall_call(struct sim_world *w, struct sim_stall *stall, const stru
     }
     stall->hangs = is_bad && faults.file_us == SIM_DISK_HANGS;
     uint64_t more_us = is_bad && !stall->hangs && stall->slow_us < SLOW_MAX_US ? faults.file_us : 0;
-    const char *file = watched_as(call->path);
+    const struct watched_file *file = watched_as(call->path, stall->hangs);
 
     stall->slow_us += more_us;
     stall->all_us += file != NULL ? call->us + more_us : 0;
     if (stall->hangs || (file != NULL && call->us + more_us > stall->longest_us)) {
-        stall->file = file;
+        stall->file = file != NULL ? file->name : NULL;
+        stall->allowed_us = file != NULL && file->is_side ? SIDE_US : 0;
         stall->verb = call->verb;
         stall->longest_us = call->us + more_us;
     }
@@ -109,8 +122,8 @@ struct disk_wait sim_stall_measure(const struct sim_world *w)
             stall->verb == SIM_WRITE &&
             (stall->file == wal || (stall->file == log_files && stall->end->kind == EVENT_LAND));
 
-        if (us > wait.late_us) {
-            wait.late_us = us;
+        if (us > stall->allowed_us + wait.late_us) {
+            wait.late_us = us - stall->allowed_us;
             wait.call = verbs[stall->verb];
             wait.file = stall->file;
         }

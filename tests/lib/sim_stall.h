@@ -1,6 +1,6 @@
 /* sim_stall: the time that a process waits for its files. One file may be slow or hang while the others work
  * (sim_disk_faults.file). A call to it delays the end of its piece of work; on the loop, it stops the process
- * after the current event. As in the real env, the calls to the log and the database are measured. */
+ * after the current event. As in the real env, the calls to most files of a node are measured. */
 #ifndef QUORATE_TESTS_LIB_SIM_STALL_H
 #define QUORATE_TESTS_LIB_SIM_STALL_H
 
@@ -17,11 +17,12 @@ struct sim_stall {
     const struct event *end; /* a gate holds it while the calls hang */
     uint64_t began_us, slow_us;
     bool hangs;
-    /* Of the calls to the log and the database. */
+    /* Of the measured calls. */
     const char *file; /* of the longest one; NULL: there was none */
     enum sim_verb verb;
     uint64_t longest_us, all_us;
-    struct list link; /* in world->stalls */
+    uint64_t allowed_us; /* until that call is late */
+    struct list link;    /* in world->stalls */
 };
 
 /* A call of the process to PATH. A healthy file would take US. */

@@ -7,7 +7,7 @@
 
 enum {
     RECONNECT_MS = 7000,
-    HANDOVER_MS = 5000,
+    HANDOVER_MS = 10000,
     ELECTIONS = 6,
     UNFIT_ELECTIONS = 4,
     REQUEST_MS = 3000,

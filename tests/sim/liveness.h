@@ -6,7 +6,7 @@
  *     7 s                   a silent connection is closed and dialled again
  *     6 election timeouts   the core elects a leader, also after a split vote
  *     for each running node outside the core, which may lead once:
- *         5 s               it hands over (docs/run/repair.md); twice that if its monotonic clock is slow
+ *         10 s              it hands over (docs/run/repair.md); twice that if its monotonic clock is slow
  *         4 timeouts        it waits before it campaigns with its last entries (decision 38)
  *     2 request timeouts    a write and a read that were sent too early fail
  *     if a node of the core needs a snapshot:

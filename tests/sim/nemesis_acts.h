@@ -35,8 +35,8 @@ void nemesis_heal(struct nemesis *n, unsigned nodes);
 enum { NEMESIS_CLOCK_VOTERS = 3 };
 void nemesis_correct_clock(struct nemesis *n);
 void nemesis_undo_jumps(struct nemesis *n, unsigned nodes);
-/* Ends the faults of files for which no leader hands over. */
-void nemesis_end_unwatched_files(struct nemesis *n);
+/* Heals the slow files for which no leader hands over. */
+void nemesis_end_slow_files(struct nemesis *n);
 
 #define FAULT_ACT(NAME, name, weight, sentence) void act_##NAME(struct nemesis *n);
 FAULTS(FAULT_ACT)

@@ -108,26 +108,29 @@ static bool core_is_majority(const struct nemesis *n)
     return voters_majority(&n->voters.newest, core);
 }
 
-/* A follower whose disk takes no entry still answers heartbeats. So a leader that is cut off from a part of
- * the core, and has its majority only with such a follower, stays and commits nothing. */
+/* A follower whose disk is slow or has no byte left still answers heartbeats. So a leader that is cut off
+ * from a part of the core, and has its majority only with such a follower, stays and commits little or
+ * nothing. */
 static bool leader_counts_on_bad_disk(const struct nemesis *n)
 {
     const struct group_node *leader = group_leader(n->group);
-    unsigned storing = 0, answering = 0;
+    unsigned storing = 0;
+    bool has_bad_follower = false;
 
     for (unsigned i = 0; i < n->group->count && leader != NULL; i++) {
         const struct group_node *node = &n->group->nodes[i];
-        bool may_store = !n->disks[i].stuck && n->disks[i].file == NULL && n->disks[i].capacity == 0;
+        const struct sim_disk_faults *disk = &n->disks[i];
+        bool is_slow = disk->file != NULL && disk->file_us != SIM_DISK_HANGS;
+        bool is_slow_or_full = node != leader && (is_slow || disk->capacity != 0);
 
-        answering |= node->replica != NULL ? bit_of(node) : 0;
+        has_bad_follower |= is_slow_or_full && node->replica != NULL;
         if (node == leader ||
-            (may_store && group_alive(node) &&
+            (!disk->stuck && disk->file == NULL && !is_slow_or_full && group_alive(node) &&
              sim_net_is_clear(sim_network(n->group->sim), leader->machine, node->machine))) {
             storing |= bit_of(node);
         }
     }
-    return leader != NULL && (answering & ~n->liveness.core & ~bit_of(leader)) != 0 &&
-           !voters_majority(&n->voters.newest, storing);
+    return has_bad_follower && !voters_majority(&n->voters.newest, storing);
 }
 
 static void look_while_judging(struct nemesis *n)
@@ -323,7 +326,7 @@ void act_CORE(struct nemesis *n)
         begin_episode(n, FAULT_CORE);
         break_outside(n, n->voters.newest.members & ~core);
         keeper_hold(n->keeper, ~core);
-        nemesis_end_unwatched_files(n);
+        nemesis_end_slow_files(n);
         nemesis_undo_jumps(n, core);
         nemesis_heal(n, core);
         begin_judging(n, core);

@@ -48,16 +48,14 @@ static void spoil_file(struct nemesis *n, enum fault fault, uint64_t us)
     errand->number = fault;
 }
 
-/* A slow database need not make a leader hand over. And no node watches the files of snapshots and of a
- * vacuum, although their thread also prepares the segments of the log. */
-void nemesis_end_unwatched_files(struct nemesis *n)
+/* A slow database, or a slow file of snapshots, delays writes, but need not make a leader hand over. */
+void nemesis_end_slow_files(struct nemesis *n)
 {
     for (unsigned i = 0; i < n->group->count; i++) {
-        const char *file = n->disks[i].file != NULL ? n->disks[i].file : "";
-        bool is_copy = strstr(file, "chunks") || strstr(file, "manifests") || strstr(file, "stage") ||
-                       strstr(file, "vacuum");
+        const char *file = n->disks[i].file;
 
-        if (is_copy || (strstr(file, "db.sqlite") != NULL && n->disks[i].file_us != SIM_DISK_HANGS)) {
+        if (file != NULL && n->disks[i].file_us != SIM_DISK_HANGS && strstr(file, "/log/") == NULL &&
+            strstr(file, "/meta") == NULL && strstr(file, "/members") == NULL) {
             n->disks[i].file = NULL;
             nemesis_set_disk(n, &n->group->nodes[i]);
         }

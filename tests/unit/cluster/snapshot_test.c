@@ -60,6 +60,65 @@ CLUSTER_TEST(a_member_whose_disk_hangs_does_not_keep_a_receiver_from_the_others,
     expect_done(ask_put(&client.a, away, "key", "x"));
 }
 
+CLUSTER_TEST(a_leader_hands_over_if_only_a_file_of_its_snapshots_hangs, snapshot_set_up)
+{
+    static struct replica_take take = {.keep_ms = 60000};
+
+    watch_disks();
+    snapshot_start(3);
+    struct group_node *sick = cluster_leader(), *other = cluster_follower(0);
+
+    sim_node_disk_faults(sick->machine,
+                         &(struct sim_disk_faults){.file = "/node/chunks/*", .file_us = SIM_DISK_HANGS});
+    replica_take(sick->replica, &take, NULL);
+    cluster_run_ms(7000);
+    assert_ptr_equal(cluster_leader(), sick);
+    cluster_run_ms(3000);
+
+    assert_int_equal(cluster_said(sick, "disk_hangs file=chunks", NULL), 1);
+    assert_ptr_not_equal(cluster_leader(), sick);
+    expect_done(ask_put(&client.a, other, "key", "x"));
+}
+
+/* The leader of five reaches two followers, and the log of one hangs. Returns the other one. */
+static struct group_node *leave_the_leader_a_hanging_follower(bool others_live)
+{
+    watch_disks();
+    snapshot_start(5);
+    struct group_node *leader = cluster_leader(), *healthy = cluster_follower(1);
+    struct group_node *cut_off[] = {cluster_follower(2), cluster_follower(3)};
+
+    sim_node_disk_faults(cluster_follower(0)->machine,
+                         &(struct sim_disk_faults){.file = "/node/log/*", .file_us = SIM_DISK_HANGS});
+    for (unsigned i = 0; i < 2; i++) {
+        sim_net_cut(sim_network(cluster.sim), leader->machine, cut_off[i]->machine, true);
+        sim_net_cut(sim_network(cluster.sim), cut_off[i]->machine, leader->machine, true);
+        if (!others_live) {
+            group_kill(cut_off[i]);
+        }
+    }
+    ask_put(&client.b, leader, "key", "x");
+    cluster_run_ms(10000);
+    return healthy;
+}
+
+CLUSTER_TEST(a_leader_that_has_its_majority_only_with_a_hanging_follower_hands_over, snapshot_set_up)
+{
+    struct group_node *healthy = leave_the_leader_a_hanging_follower(true);
+
+    assert_int_equal(cluster_said(NULL, "transfer to=", NULL), 1);
+    assert_ptr_equal(cluster_leader(), healthy);
+    expect_done(ask_put(&client.a, healthy, "key", "y"));
+}
+
+CLUSTER_TEST(a_leader_stays_if_no_node_has_a_majority_of_working_disks, snapshot_set_up)
+{
+    leave_the_leader_a_hanging_follower(false);
+
+    assert_int_equal(cluster_said(NULL, "transfer to=", NULL), 0);
+    assert_non_null(cluster_leader());
+}
+
 CLUSTER_TEST(a_snapshot_of_another_cluster_is_refused, snapshot_set_up)
 {
     struct manifest m = {.index = 100, .term = 1};

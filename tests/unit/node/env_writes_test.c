@@ -164,6 +164,35 @@ TEST_CASE(a_sync_gets_time_for_its_bytes_and_so_do_the_calls_that_begin_meanwhil
     disk_calls_close(&calls);
 }
 
+TEST_CASE(a_side_file_is_watched_but_gets_more_time_and_gives_none_to_other_calls)
+{
+    static struct disk_calls calls;
+    struct disk_call side, commit;
+
+    disk_calls_init(&calls);
+    disk_calls_watch(&calls, "/d");
+    assert_int_equal(disk_calls_file(&calls, "/d/chunks"), DISK_CHUNKS);
+    assert_int_equal(disk_calls_file(&calls, "/d/events.new"), DISK_EVENTS);
+    assert_int_equal(disk_calls_file(&calls, "/d/db.sqlite-wal"), DISK_WAL);
+    assert_int_equal(disk_calls_file(&calls, "/d/chunks-backup/a"), DISK_OTHER);
+    disk_call_add(&side, &calls, disk_calls_file(&calls, "/d/chunks/a"));
+    disk_call_add(&commit, &calls, DISK_LOG);
+
+    disk_call_begin(&side, DISK_SYNC, UINT64_C(3600) * DISK_CALLS_BYTES_PER_SECOND);
+    side.began_us -= 2 * DISK_CALLS_SIDE_US;
+    assert_int_equal(disk_calls_look(&calls).late_us, 0);
+    disk_call_begin(&commit, DISK_COMMIT, 1);
+    uv_sleep(2);
+    assert_string_equal(disk_calls_look(&calls).file, "log");
+    disk_call_end(&commit);
+
+    disk_call_begin(&side, DISK_LOOKUP, 0);
+    side.began_us -= 2 * DISK_CALLS_SIDE_US;
+    assert_string_equal(disk_calls_look(&calls).file, "chunks");
+    assert_true(disk_calls_look(&calls).late_us >= DISK_CALLS_SIDE_US);
+    disk_calls_close(&calls);
+}
+
 WRITES_TEST(the_back_end_is_told)
 {
     const char *told = env_uv_disk(f->w.u)->writes_by;
