@@ -228,6 +228,10 @@ void nemesis_end(struct nemesis *n)
     group_say(g, "everything is made whole");
     make_whole(n);
     nemesis_heal(n, (1U << g->count) - 1);
+    /* A leader with a wrong clock runs no job, and cannot hand over to a node with an older SQLite. */
+    if (n->swarm->other_sqlite) {
+        nemesis_undo_jumps(n, (1U << g->count) - 1);
+    }
 }
 
 void nemesis_close(struct nemesis *n)
