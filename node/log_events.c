@@ -247,7 +247,7 @@ static const struct log_event events[] = {
      "[See what it reads of the stores](../use/transactions.md#stores-and-procedures)"},
     {"transaction_failed", "warn", LOG_BY_REASON, "the leader has rolled back an open transaction",
      "[See its limits](../use/transactions.md#limits)"},
-    {"transfer", "info", LOG_HISTORY, "the leader transfers leadership, because of its disk or its clock",
+    {"transfer", "info", LOG_HISTORY, "the leader transfers leadership, because of a disk or its clock",
      NULL},
     {"transfer_begun", "info", LOG_HISTORY,
      "the leader transfers leadership: on request, or for a stop or a vacuum", NULL},
