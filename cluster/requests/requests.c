@@ -748,7 +748,7 @@ static bool send_in_parts(struct replica_request *q)
     const struct requests *rs = q->owner;
     struct error e;
 
-    if (split_is_allowed(&q->decoded) && q->decoded.statements > 1) {
+    if (split_is_allowed(&q->decoded, part_bytes(rs))) {
         send_split(q);
         return true;
     }

@@ -30,24 +30,49 @@ struct split {
     struct vacuum_wait wait; /* in a list while the vacuum is under way */
 };
 
-bool split_is_allowed(const struct command *command)
+/* True if SQL has a PRAGMA, or reads a counter. Each part would start with the defaults, and with 0. */
+static bool needs_one_request(struct cursor sql)
+{
+    const char *at = (const char *)sql.p;
+    size_t n = cursor_left(&sql);
+    struct token t, before = {.kind = TOKEN_OTHER, .p = ""};
+
+    if (!token_holds(at, n, "pragma") && !token_holds(at, n, "changes") &&
+        !token_holds(at, n, "last_insert_rowid")) {
+        return false;
+    }
+    for (; token_next(&at, (const char *)sql.end, &t); before = token_unquoted(t)) {
+        if (token_is(&t, "pragma") ||
+            (token_is_byte(&t, '(') && token_is_one_of(&before, "last_insert_rowid changes total_changes"))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static size_t part_max(size_t part_bytes)
+{
+    return part_bytes < SPLIT_BYTES ? part_bytes : SPLIT_BYTES;
+}
+
+/* A part also carries the permissions and the sender, so it can be too large itself. Its statements fit into
+ * one part, so it is not split again. */
+bool split_is_allowed(const struct command *command, size_t part_bytes)
 {
     struct cursor next = command->statement;
 
     if ((command->op != COMMAND_SQL_EXECUTE && command->op != COMMAND_SQL_REQUEST) ||
-        (command->flags & COMMAND_TRANSACTION) != 0 || (command->flags & COMMAND_KEYED) != 0) {
+        command->statements < 2 || (command->flags & COMMAND_TRANSACTION) != 0 ||
+        (command->flags & COMMAND_KEYED) != 0) {
         return false;
     }
     for (uint32_t i = 0; i < command->statements; i++) {
-        struct cursor sql = command_statement(&next).sql;
-        const char *at = (const char *)sql.p;
-        struct token first;
-
-        if (token_next(&at, (const char *)sql.end, &first) && token_is(&first, "pragma")) {
+        if (needs_one_request(command_statement(&next).sql)) {
             return false;
         }
     }
-    return true;
+    return command->statements > COMMAND_STATEMENTS_ENTRY_MAX ||
+           (size_t)(next.p - command->statement.p) > part_max(part_bytes);
 }
 
 /* Encodes the statements of WHOLE from FROM to S->next as a command of the same sender. */
@@ -267,7 +292,7 @@ int split_send(struct list *splits, const struct request_sender *by, struct repl
     s->done = done;
     s->next = whole->decoded.statement;
     s->timeout_ms = whole->timeout_ms;
-    s->part_bytes = part_bytes < SPLIT_BYTES ? part_bytes : SPLIT_BYTES;
+    s->part_bytes = part_max(part_bytes);
     s->progress_ms = env_now_ms(by->context->env);
     s->vacuums = by->vacuum != NULL && vacuum_statement_works(&whole->decoded);
     s->wait.done = on_vacuumed;

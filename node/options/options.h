@@ -172,9 +172,10 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
       "A lower value keeps the WAL smaller, and makes writes slower.")                                       \
     X(sqlite_cache_bytes, "sqlite-cache-bytes", OPTION_SIZE, "32000K", 16384, INT64_C(1) << 30,              \
       "SQLite's page cache for writes; each reader and open transaction has a quarter of it",                \
-      "Lower it on a machine with little memory.")                                                           \
+      "Lower it on a machine with little memory. Keep it below `write-memory-max`, which counts it.")        \
     X(split_bytes, "split-bytes", OPTION_SIZE, "8M", 256, 8 << 20,                                           \
-      "a larger write goes into the log in parts; the pieces of a load have at most half this size", "")     \
+      "a larger write goes into the log in parts; the pieces of a load have at most half this size",         \
+      "It applies to the requests that this node gets. A write in parts waits for open transactions.")       \
     X(log_keep_bytes, "log-keep-bytes", OPTION_SIZE, "256M", 0, INT64_C(1) << 40,                            \
       "log kept for members that are away; beyond that they get a snapshot; 0: no limit",                    \
       "Raise it if members of a large database are away for long.")                                          \
