@@ -74,8 +74,8 @@ static int copy_in(struct client *client, const char *name, const char *path, sq
     /* For writing, so that SQLite ends a WAL or a journal that a program has left. PATH is then whole alone.
      */
     TRY(open_with(path, SQLITE_OPEN_READWRITE,
-                  "BEGIN; SELECT page_count * page_size FROM pragma_page_count, pragma_page_size", &db[0],
-                  ret_bytes, e));
+                  "BEGIN; SELECT page_count * page_size FROM temp.pragma_page_count, temp.pragma_page_size",
+                  &db[0], ret_bytes, e));
     TRY(file_store_create(client, name, &is_new, e));
     snprintf(uri, sizeof uri, "file:/-?quorate=%s", name);
     TRY(open_with(uri, SQLITE_OPEN_READWRITE | SQLITE_OPEN_URI,

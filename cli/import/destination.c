@@ -234,11 +234,11 @@ int destination_look(const struct destination *t, struct destination_facts *ret_
 int destination_check_unreferenced(const struct destination *t, struct error *e)
 {
     json_t *results;
-    int rv =
-        import_statement(t->im, &results, e,
-                         "SELECT s.name FROM sqlite_schema AS s, pragma_foreign_key_list(s.name) AS k WHERE "
-                         "s.type = 'table' AND k.\"table\" = %Q COLLATE NOCASE",
-                         t->im->table);
+    int rv = import_statement(
+        t->im, &results, e,
+        "SELECT s.name FROM sqlite_schema AS s, temp.pragma_foreign_key_list(s.name) AS k WHERE "
+        "s.type = 'table' AND k.\"table\" = %Q COLLATE NOCASE",
+        t->im->table);
 
     if (rv != 0) {
         return rv;

@@ -55,7 +55,7 @@ static int sqlite_records_list(const char *path, const char *format, const char 
 }
 
 /* A merge would mix the pages of two states of a stored file. */
-#define HAS_FILES "EXISTS(SELECT 1 FROM pragma_table_info('stored_files') WHERE name = 'cookie_tag')"
+#define HAS_FILES "EXISTS(SELECT 1 FROM temp.pragma_table_info('stored_files') WHERE name = 'cookie_tag')"
 
 int sqlite_records_list_tables(const char *path, struct buf *names, struct error *e)
 {
@@ -70,12 +70,12 @@ int sqlite_records_list_tables(const char *path, struct buf *names, struct error
     TRY(rv);
     return sqlite_records_list(
         path,
-        "WITH RECURSIVE own AS (SELECT name FROM pragma_table_list WHERE schema = 'main' AND type IN "
+        "WITH RECURSIVE own AS (SELECT name FROM temp.pragma_table_list WHERE schema = 'main' AND type IN "
         "('table', 'virtual') AND name NOT GLOB 'sqlite_*' AND name NOT GLOB 'quorate_*' AND name NOT "
         "IN ('_imports', '_import_files', '_import_rows') AND NOT (name IN ('stored_files', "
         "'stored_file_pages', 'stored_file_changes') AND " HAS_FILES
         ")), refers AS MATERIALIZED (SELECT own.name AS "
-        "child, k.\"table\" AS parent FROM own, pragma_foreign_key_list(own.name) AS k WHERE parent <> "
+        "child, k.\"table\" AS parent FROM own, temp.pragma_foreign_key_list(own.name) AS k WHERE parent <> "
         "child COLLATE NOCASE), level(name, n) AS (SELECT name, 0 FROM own UNION SELECT child, n + 1 FROM "
         "level, refers WHERE parent = name COLLATE NOCASE AND n < (SELECT count(*) FROM refers)) SELECT "
         "name FROM level GROUP BY name ORDER BY max(n), name",
@@ -199,7 +199,7 @@ int sqlite_records_of_table(const char *path, const char *table, struct records 
                             struct error *e)
 {
     struct buf labels = {.max = SIZE_MAX}, sql = {.max = SIZE_MAX};
-    int rv = sqlite_records_list(path, "SELECT name FROM pragma_table_info(%Q)", table, &labels, e);
+    int rv = sqlite_records_list(path, "SELECT name FROM temp.pragma_table_info(%Q)", table, &labels, e);
 
     if (rv != 0) {
         buf_close(&labels);

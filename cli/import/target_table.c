@@ -105,13 +105,14 @@ static int check_unique(const struct table *x, struct error *e)
     put_keys(&names, x, "%w");
     const char *keys = text_of(&texts);
     int64_t count = t->key_count;
-    int rv = import_statement(t->im, &results, e,
-                              "SELECT 1 FROM (SELECT '' AS i, name FROM pragma_table_info(%Q) WHERE pk UNION "
-                              "ALL SELECT l.name, c.name FROM "
-                              "pragma_index_list(%Q) AS l, pragma_index_info(l.name) AS c WHERE l.\"unique\" "
-                              "AND NOT l.partial) GROUP BY "
-                              "i HAVING count(*) = %d AND sum(name IN (%s)) = %d",
-                              t->name, t->name, count, keys, count);
+    int rv = import_statement(
+        t->im, &results, e,
+        "SELECT 1 FROM (SELECT '' AS i, name FROM temp.pragma_table_info(%Q) WHERE pk UNION "
+        "ALL SELECT l.name, c.name FROM "
+        "temp.pragma_index_list(%Q) AS l, temp.pragma_index_info(l.name) AS c WHERE l.\"unique\" "
+        "AND NOT l.partial) GROUP BY "
+        "i HAVING count(*) = %d AND sum(name IN (%s)) = %d",
+        t->name, t->name, count, keys, count);
     if (rv == 0 && import_result_row(results, 0) == NULL) {
         rv = error_set(e, Q_INVALID,
                        "the key is not unique in it: first run CREATE UNIQUE INDEX \"%s_key\" ON \"%s\" (%s)",
@@ -128,9 +129,9 @@ static int read_table(struct table *x, const char *key, struct error *e)
     struct target *t = &x->target;
     const json_t *row;
     json_t *results = NULL;
-    int rv = import_statement(t->im, &results, e,
-                              "SELECT name, type, pk, dflt_value FROM pragma_table_info(%Q) ORDER BY pk, cid",
-                              t->name);
+    int rv = import_statement(
+        t->im, &results, e,
+        "SELECT name, type, pk, dflt_value FROM temp.pragma_table_info(%Q) ORDER BY pk, cid", t->name);
 
     t->is_new = import_result_row(results, 0) == NULL;
     for (size_t i = 0; rv == 0 && (row = import_result_row(results, i)) != NULL; i++) {

@@ -34,8 +34,8 @@ static char *list_names(const struct sql_session *s)
         "SELECT name FROM sqlite_schema WHERE type IN ('table', 'view') AND name NOT LIKE 'quorate\\_%' "
         "ESCAPE "
         "'\\' AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\' UNION SELECT p.name FROM sqlite_schema AS s JOIN "
-        "pragma_table_info(s.name) AS p WHERE s.type IN ('table', 'view') AND s.name NOT LIKE 'quorate\\_%' "
-        "ESCAPE '\\' AND s.name NOT LIKE 'sqlite\\_%' ESCAPE '\\'";
+        "temp.pragma_table_info(s.name) AS p WHERE s.type IN ('table', 'view') "
+        "AND s.name NOT LIKE 'quorate\\_%' ESCAPE '\\' AND s.name NOT LIKE 'sqlite\\_%' ESCAPE '\\'";
 
     return sql_session_ask(s, sql);
 }

@@ -99,7 +99,7 @@ static int dot_schema(struct sql_session *s, const struct words *w, struct error
         s,
         "rtrim(sql, char(10, 32)) || iif(type IN ('view', 'index') AND instr(sql, '--'), char(10), '') || "
         "';' AS sql",
-        "sql IS NOT NULL AND name NOT IN (SELECT name FROM pragma_table_list WHERE type = 'shadow')",
+        "sql IS NOT NULL AND name NOT IN (SELECT name FROM temp.pragma_table_list WHERE type = 'shadow')",
         "tbl_name", w, "min(rowid) OVER (PARTITION BY lower(tbl_name)), type = 'trigger', rowid", e);
     s->format = before;
     return rv;

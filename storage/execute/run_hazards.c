@@ -59,7 +59,9 @@ static int check_rebuild(struct run *run, const struct token_statement *drop, st
         name = t.kind != TOKEN_OTHER ? token_unquoted(t) : name;
     }
     sql_trust(run->s, true);
-    TRY(end_trust(run, foreign_keys_find_loss(run->s->db, cursor_of(name.p, name.n), child, e), e));
+    int rv = foreign_keys_find_loss(run->s->db, sql_can(run->s, ABILITY_TABLE_FUNCTIONS),
+                                    cursor_of(name.p, name.n), child, e);
+    TRY(end_trust(run, rv, e));
     if (child[0] == '\0') {
         return 0;
     }

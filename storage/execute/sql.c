@@ -113,7 +113,8 @@ static int check_all_foreign_keys(struct run *run, struct error *e)
     if (run->is_atomic) {
         TRY(run_check_foreign_keys(run, e));
     }
-    if (run->had_keys_off && run->enforces_keys && run->t != NULL && foreign_keys_check(run->s->db, e) != 0) {
+    if (run->had_keys_off && run->enforces_keys && run->t != NULL &&
+        foreign_keys_check(run->s->db, sql_can(run->s, ABILITY_TABLE_FUNCTIONS), e) != 0) {
         return e->code == Q_SQL ? run_fail_with(run, e) : (int)e->code;
     }
     return 0;

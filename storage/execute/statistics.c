@@ -4,6 +4,7 @@
 
 #include "base/buf.h"
 #include "storage/sqlite/statement.h"
+#include "storage/sqlite/table_function.h"
 #include "storage/stores/stores.h"
 
 struct work {
@@ -20,14 +21,14 @@ static const char analyzed_sql[] = "SELECT count(*) FROM main.sqlite_schema WHER
 /* Selects the number of a table's indexes, the number of them without statistics, and the table's rows at its
  * last ANALYZE (NULL if never). An empty partial index never has statistics. The primary key of a table
  * WITHOUT ROWID is listed under the table's name. */
-static const char state_sql[] =
-    "SELECT (SELECT count(*) FROM pragma_index_list(?1)),"
-    " (SELECT count(*) FROM pragma_index_list(?1) AS i WHERE i.partial = 0 AND NOT EXISTS (SELECT 1"
-    " FROM main.sqlite_stat1 AS s WHERE s.tbl = ?1 AND (s.idx = i.name OR (i.origin = 'pk' AND s.idx = "
-    "?1)))),"
-    " (SELECT max(CAST(stat AS INTEGER)) FROM main.sqlite_stat1 WHERE tbl = ?1)";
+#define STATE_SQL(in)                                                                                        \
+    "SELECT (SELECT count(*) FROM " in "pragma_index_list(?1)),"                                             \
+    " (SELECT count(*) FROM " in "pragma_index_list(?1) AS i WHERE i.partial = 0 AND NOT EXISTS (SELECT 1"   \
+    " FROM main.sqlite_stat1 AS s WHERE s.tbl = ?1"                                                          \
+    " AND (s.idx = i.name OR (i.origin = 'pk' AND s.idx = ?1)))),"                                           \
+    " (SELECT max(CAST(stat AS INTEGER)) FROM main.sqlite_stat1 WHERE tbl = ?1)"
 /* The same for a database without sqlite_stat1. */
-static const char new_state_sql[] = "SELECT (SELECT count(*) FROM pragma_index_list(?1)), 1, NULL";
+#define NEW_STATE_SQL(in) "SELECT (SELECT count(*) FROM " in "pragma_index_list(?1)), 1, NULL"
 
 bool statistics_covers_all(const struct token_statement *s)
 {
@@ -121,7 +122,11 @@ int statistics_run(const struct sql *s, bool optimizes)
         rc = run_for(w, analyzed_sql, NULL, 0, &analyzed);
     }
     if (rc == SQLITE_OK) {
-        rc = sqlite3_prepare_v2(w->db, analyzed > 0 ? state_sql : new_state_sql, -1, &state, NULL);
+        bool qualifies = sql_can(s, ABILITY_TABLE_FUNCTIONS);
+        const char *sql = analyzed > 0 ? TABLE_FUNCTION_SQL(STATE_SQL, qualifies)
+                                       : TABLE_FUNCTION_SQL(NEW_STATE_SQL, qualifies);
+
+        rc = sqlite3_prepare_v2(w->db, sql, -1, &state, NULL);
     }
     for (size_t at = 0; rc == SQLITE_OK && at < names.len && left >= 0;) {
         const char *name = (const char *)names.data + at;

@@ -23,7 +23,7 @@ static const char shadows_sql[] =
     " AND EXISTS (SELECT 1 FROM main.sqlite_schema AS m WHERE (m.type = 'trigger' AND " IS_SHADOW(
         "m.tbl_name") ")"
                       " OR (m.type = 'table' AND m.rootpage > 0 AND EXISTS (SELECT 1 FROM "
-                      "pragma_foreign_key_list(m.name) WHERE " IS_SHADOW("\"table\"") ")))";
+                      "temp.pragma_foreign_key_list(m.name) WHERE " IS_SHADOW("\"table\"") ")))";
 
 /* Finds a view with LIKE that a virtual table may read. */
 static const char views_sql[] =
@@ -31,7 +31,7 @@ static const char views_sql[] =
     " AND EXISTS (SELECT 1 FROM main.sqlite_schema WHERE type = 'view' AND instr(lower(sql), 'like'))";
 
 /* Runs one of the two queries. To expire statements is always safe, so the answer is yes if the query is
- * interrupted, or a client's table hides a function that it calls. Errors: failures of this node. */
+ * interrupted. Errors: failures of this node. */
 static int ask_schema(sqlite3 *db, const char *sql, bool *ret_found, struct error *e)
 {
     int64_t found = 1;

@@ -13,7 +13,7 @@
 #include "storage/sqlite/statement.h"
 
 /* Functions that are not built in: of extensions, and of FTS5 and R-tree. */
-#define ADDED_SQL "SELECT name, narg, flags FROM pragma_function_list WHERE NOT builtin"
+#define ADDED_SQL "SELECT name, narg, flags FROM temp.pragma_function_list WHERE NOT builtin"
 
 static void refuse_call(sqlite3_context *context, UNUSED int n, UNUSED sqlite3_value **arguments)
 {
@@ -81,7 +81,7 @@ static int remove_collation(sqlite3 *db, const char *name)
 static int hide_collations(sqlite3 *db)
 {
     static const char foreign_sql[] =
-        "SELECT name FROM pragma_collation_list WHERE upper(name) NOT IN ('BINARY', 'NOCASE', 'RTRIM')";
+        "SELECT name FROM temp.pragma_collation_list WHERE upper(name) NOT IN ('BINARY', 'NOCASE', 'RTRIM')";
     struct buf names = {.max = SIZE_MAX};
     int rc = sqlite3_collation_needed(db, NULL, NULL);
 

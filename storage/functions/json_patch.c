@@ -165,7 +165,7 @@ static int check_not_replaced(sqlite3 *db)
 {
     struct buf names = {.max = SIZE_MAX};
     int rc = statement_names(
-        db, "SELECT name FROM pragma_function_list WHERE name = 'json_patch' AND NOT builtin", &names);
+        db, "SELECT name FROM temp.pragma_function_list WHERE name = 'json_patch' AND NOT builtin", &names);
 
     rc = rc == SQLITE_OK && names.len > 0 ? SQLITE_AUTH : rc;
     buf_close(&names);

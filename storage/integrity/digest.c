@@ -338,9 +338,9 @@ static int find_saved(const struct saved *saved, struct digest_table *t, struct 
 
 static int check_names(struct digest *d, const struct digest_table *t, struct error *e)
 {
-    bool is_random;
+    bool is_random, qualifies = command_version_has(d->command_version, ABILITY_TABLE_FUNCTIONS);
 
-    TRY(digest_table_has_random_names(t, d->db, &is_random, e));
+    TRY(digest_table_has_random_names(t, d->db, qualifies, &is_random, e));
     if (is_random) {
         return error_set(e, Q_INVALID,
                          "table %s would get column names that SQLite chooses at random: name its columns",

@@ -9,6 +9,7 @@
 #include "storage/command/abilities.h"
 #include "storage/sql/schema_list.h"
 #include "storage/sqlite/statement.h"
+#include "storage/sqlite/table_function.h"
 
 enum {
     LONG_VALUE = 4096, /* bytes; longer ones are hashed by themselves instead of copied */
@@ -457,14 +458,16 @@ int digest_table_scan(struct digest_table *t, sqlite3 *db, struct buf *row, stru
     return rv;
 }
 
-int digest_table_has_random_names(const struct digest_table *t, sqlite3 *db, bool *ret_has, struct error *e)
+#define RANDOM_NAMES_SQL(in)                                                                                 \
+    "WITH c AS (SELECT name, rtrim(name, '0123456789') AS stem FROM " in "pragma_table_xinfo(%Q, 'main'))"   \
+    "SELECT 1 FROM c JOIN c AS d ON d.name = c.stem || '4' COLLATE NOCASE "                                  \
+    "WHERE c.stem GLOB '*:' AND CAST(substr(c.name, length(c.stem) + 1) AS INTEGER) > 4"
+
+int digest_table_has_random_names(const struct digest_table *t, sqlite3 *db, bool qualifies, bool *ret_has,
+                                  struct error *e)
 {
     sqlite3_stmt *names = NULL;
-    char *sql = sqlite3_mprintf(
-        "WITH c AS (SELECT name, rtrim(name, '0123456789') AS stem FROM pragma_table_xinfo(%Q, 'main'))"
-        "SELECT 1 FROM c JOIN c AS d ON d.name = c.stem || '4' COLLATE NOCASE "
-        "WHERE c.stem GLOB '*:' AND CAST(substr(c.name, length(c.stem) + 1) AS INTEGER) > 4",
-        t->name);
+    char *sql = sqlite3_mprintf(TABLE_FUNCTION_SQL(RANDOM_NAMES_SQL, qualifies), t->name);
     int rc = sql != NULL ? sqlite3_prepare_v2(db, sql, -1, &names, NULL) : SQLITE_NOMEM;
 
     if (rc == SQLITE_OK) {

@@ -103,8 +103,10 @@ const char *digest_table_shown(const struct digest_table *t);
 void digest_table_use_version(struct digest_table *t, uint8_t command_version);
 
 /* Finds out whether SQLite chose the names of some columns at random: CREATE TABLE AS with six columns of one
- * name "a" calls them "a", "a:1" to "a:4", and then "a:" with any number above. Errors: SQLite's. */
-int digest_table_has_random_names(const struct digest_table *t, sqlite3 *db, bool *ret_has, struct error *e);
+ * name "a" calls them "a", "a:1" to "a:4", and then "a:" with any number above. QUALIFIES is as in
+ * table_function.h. Errors: SQLite's. */
+int digest_table_has_random_names(const struct digest_table *t, sqlite3 *db, bool qualifies, bool *ret_has,
+                                  struct error *e);
 
 /* Sets T's sum, and whether it is full, from all its rows. ROW is a buffer for one row, zeroed at first. */
 int digest_table_scan(struct digest_table *t, sqlite3 *db, struct buf *row, struct error *e);

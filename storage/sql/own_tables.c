@@ -51,6 +51,7 @@ struct listing {
     bool rowid;     /* True if the statement mentions a rowid. */
     unsigned lists; /* how many items of lists[] are searched for */
     bool uses[LISTS], any;
+    bool qualifies_pragma, qualifies_function;
     void (*put_stores)(struct buf *sql); /* NULL: the stores' tables stay visible */
     struct buf named;                    /* SQL for the names that it mentions, each after a comma */
     struct buf patterns;                 /* SQL for the prefixes of names, each after an OR */
@@ -278,10 +279,12 @@ static void put_expressions(const struct listing *l, struct buf *out)
                 "e." KV_SQL_EXPIRED "))",
                 comma);
         } else if (l->uses[i]) {
-            const char *also = strcmp(lists[i].table, "tbl_name") == 0 ? rowid : "";
+            bool is_function = strcmp(lists[i].table, "tbl_name") != 0;
+            const char *also = is_function ? "" : rowid;
+            const char *schema = is_function && l->qualifies_function ? "temp" : "main";
 
-            buf_printf(out, "%s%s(%s%s) AS (SELECT %s%s FROM main.%s WHERE ", comma, lists[i].name,
-                       lists[i].columns, also, lists[i].columns, also, lists[i].name);
+            buf_printf(out, "%s%s(%s%s) AS (SELECT %s%s FROM %s.%s WHERE ", comma, lists[i].name,
+                       lists[i].columns, also, lists[i].columns, also, schema, lists[i].name);
             put_visible(l, lists[i].table, out);
             buf_put_u8(out, ')');
         }
@@ -299,7 +302,8 @@ static bool hide_in_pragma(const struct token_statement *s, const struct listing
         !token_names(&s->word[of_main ? 3 : 1], "table_list")) {
         return false;
     }
-    buf_printf(out, "SELECT * FROM pragma_table_list WHERE %s", of_main ? "schema = 'main' AND " : "");
+    buf_printf(out, "SELECT * FROM %spragma_table_list WHERE %s", l->qualifies_pragma ? "temp." : "",
+               of_main ? "schema = 'main' AND " : "");
     put_visible(l, "name", out);
     buf_put_u8(out, 0);
     return true;
@@ -309,6 +313,8 @@ bool own_tables_hide(const char **sql, const char *end, const struct own_tables_
                      struct buf *out)
 {
     struct listing l = {.lists = hidden->expired_keys ? LISTS : KEYS,
+                        .qualifies_pragma = hidden->qualifies_pragma,
+                        .qualifies_function = hidden->qualifies_function,
                         .put_stores = hidden->put_stores,
                         .named = {.max = out->max},
                         .patterns = {.max = out->max}};

@@ -21,6 +21,9 @@
 /* What a statement does not see besides quorate_*. */
 struct own_tables_hidden {
     bool expired_keys;
+    /* True if PRAGMA table_list, or a statement that reads pragma_table_list, must not read a client's table
+     * of that name (table_function.h). */
+    bool qualifies_pragma, qualifies_function;
     /* Appends a SELECT of the names of the stores' tables. NULL: those tables stay visible. */
     void (*put_stores)(struct buf *sql);
     /* The statement's parameters. NULL for a statement of a procedure, which has named parameters and stays

@@ -6,16 +6,17 @@
 #include "base/buf.h"
 #include "storage/sql/authorizer.h"
 #include "storage/sqlite/statement.h"
+#include "storage/sqlite/table_function.h"
 
 /* Tables first, then the sequence, then the rest; each group in the order of creation. */
-static const char list_sql[] =
-    "SELECT m.type, m.name, m.tbl_name, ifnull(m.sql, ''), ifnull(l.type, ''), ifnull(l.wr, 0)"
-    " FROM main.sqlite_schema AS m LEFT JOIN pragma_table_list AS l"
-    " ON m.type = 'table' AND l.schema = 'main' AND l.name = m.name"
-    " WHERE (m.sql IS NOT NULL AND m.name NOT LIKE 'sqlite\\_%' ESCAPE '\\') OR m.name = 'sqlite_sequence'"
-    " ORDER BY CASE WHEN m.name = 'sqlite_sequence' THEN 1 WHEN m.type = 'table' THEN 0 ELSE 2 END, m.rowid";
-static const char columns_sql[] = "SELECT name, hidden, pk FROM pragma_table_xinfo(?1) ORDER BY cid";
-static const char key_sql[] = "SELECT count(*) FROM pragma_index_list(?1) WHERE origin = 'pk'";
+#define LIST_SQL(in)                                                                                         \
+    "SELECT m.type, m.name, m.tbl_name, ifnull(m.sql, ''), ifnull(l.type, ''), ifnull(l.wr, 0)"              \
+    " FROM main.sqlite_schema AS m LEFT JOIN " in "pragma_table_list AS l"                                   \
+    " ON m.type = 'table' AND l.schema = 'main' AND l.name = m.name"                                         \
+    " WHERE (m.sql IS NOT NULL AND m.name NOT LIKE 'sqlite\\_%' ESCAPE '\\') OR m.name = 'sqlite_sequence'"  \
+    " ORDER BY CASE WHEN m.name = 'sqlite_sequence' THEN 1 WHEN m.type = 'table' THEN 0 ELSE 2 END, m.rowid"
+static const char columns_sql[] = "SELECT name, hidden, pk FROM temp.pragma_table_xinfo(?1) ORDER BY cid";
+static const char key_sql[] = "SELECT count(*) FROM temp.pragma_index_list(?1) WHERE origin = 'pk'";
 
 static int out_of_memory(struct error *e)
 {
@@ -80,9 +81,14 @@ static int schema_list_add(struct schema_list *l, sqlite3_stmt *row, struct erro
 
 int schema_list_read(sqlite3 *db, struct schema_list *ret_list, struct error *e)
 {
+    return schema_list_read_in_entry(db, true, ret_list, e);
+}
+
+int schema_list_read_in_entry(sqlite3 *db, bool qualifies, struct schema_list *ret_list, struct error *e)
+{
     struct schema_list l = {.object = NULL};
     sqlite3_stmt *rows = NULL;
-    int rv = statement_new(db, list_sql, &rows, e);
+    int rv = statement_new(db, TABLE_FUNCTION_SQL(LIST_SQL, qualifies), &rows, e);
 
     while (statement_next(rows, "reading the schema", &rv, e)) {
         rv = schema_list_add(&l, rows, e);

@@ -33,6 +33,8 @@ struct schema_list {
 
 /* Free the list with schema_list_close(). Errors: SQLite's; Q_NOMEM. */
 int schema_list_read(sqlite3 *db, struct schema_list *ret_list, struct error *e);
+/* The same for a log entry. QUALIFIES is as in table_function.h. */
+int schema_list_read_in_entry(sqlite3 *db, bool qualifies, struct schema_list *ret_list, struct error *e);
 /* A zeroed struct may be closed. */
 void schema_list_close(struct schema_list *l);
 

@@ -1,10 +1,11 @@
 #include "storage/sqlite/foreign_keys.h"
 
 #include "storage/sqlite/statement.h"
+#include "storage/sqlite/table_function.h"
 
-static const char children_sql[] =
-    "SELECT DISTINCT m.name FROM main.sqlite_schema AS m, pragma_foreign_key_list(m.name)"
-    " WHERE m.type = 'table' ORDER BY m.rowid";
+#define CHILDREN_SQL(in)                                                                                     \
+    "SELECT DISTINCT m.name FROM main.sqlite_schema AS m, " in "pragma_foreign_key_list(m.name)"             \
+    " WHERE m.type = 'table' ORDER BY m.rowid"
 
 static int out_of_memory(struct error *e)
 {
@@ -50,10 +51,10 @@ static int check_table(sqlite3 *db, const char *name, struct error *e)
     return rv;
 }
 
-int foreign_keys_check(sqlite3 *db, struct error *e)
+int foreign_keys_check(sqlite3 *db, bool qualifies, struct error *e)
 {
     sqlite3_stmt *children = NULL;
-    int rv = statement_new(db, children_sql, &children, e);
+    int rv = statement_new(db, TABLE_FUNCTION_SQL(CHILDREN_SQL, qualifies), &children, e);
 
     while (statement_next(children, "listing foreign keys", &rv, e)) {
         const char *name = (const char *)sqlite3_column_text(children, 0);
@@ -65,6 +66,19 @@ int foreign_keys_check(sqlite3 *db, struct error *e)
 
 /* ---- rebuilds ---- */
 
+#define NEWEST_SQL(in)                                                                                       \
+    "SELECT name FROM (SELECT name FROM main.sqlite_schema WHERE type = 'table'"                             \
+    " AND name NOT GLOB 'sqlite_*' AND name NOT GLOB 'quorate_*' ORDER BY rowid DESC LIMIT 1) AS newest"     \
+    " WHERE name <> ?1 COLLATE NOCASE AND EXISTS (SELECT 1 FROM " in "pragma_table_info(newest.name)"        \
+    " WHERE name IN (SELECT name FROM " in "pragma_table_info(?1)))"                                         \
+    " AND NOT EXISTS (SELECT 1 FROM " in "pragma_foreign_key_list(newest.name)"                              \
+    " WHERE \"table\" = ?1 COLLATE NOCASE"                                                                   \
+    " AND \"from\" NOT IN (SELECT name FROM " in "pragma_table_info(?1)))"
+#define ACTING_SQL(in)                                                                                       \
+    "SELECT m.name, k.\"from\" FROM main.sqlite_schema AS m, " in "pragma_foreign_key_list(m.name) AS k"     \
+    " WHERE m.type = 'table' AND m.name <> ?1 COLLATE NOCASE AND k.\"table\" = ?1 COLLATE NOCASE"            \
+    " AND k.on_delete IN ('CASCADE', 'SET NULL', 'SET DEFAULT') ORDER BY m.rowid"
+
 /* As statement_ask(), and frees SQL, which comes from sqlite3_mprintf() and may be NULL. */
 static int ask_and_free(sqlite3 *db, char *sql, int64_t *ret_answer, struct error *e)
 {
@@ -75,19 +89,10 @@ static int ask_and_free(sqlite3 *db, char *sql, int64_t *ret_answer, struct erro
     return rv;
 }
 
-static int has_copy(sqlite3 *db, struct cursor table, int64_t *ret_has, struct error *e)
+static int has_copy(sqlite3 *db, bool qualifies, struct cursor table, int64_t *ret_has, struct error *e)
 {
-    static const char newest_sql[] = "SELECT name FROM (SELECT name FROM main.sqlite_schema WHERE type = "
-                                     "'table' AND name NOT GLOB 'sqlite_*'"
-                                     " AND name NOT GLOB 'quorate_*' ORDER BY rowid DESC LIMIT 1) AS newest "
-                                     "WHERE name <> ?1 COLLATE NOCASE"
-                                     " AND EXISTS (SELECT 1 FROM pragma_table_info(newest.name) WHERE name "
-                                     "IN (SELECT name FROM pragma_table_info(?1)))"
-                                     " AND NOT EXISTS (SELECT 1 FROM pragma_foreign_key_list(newest.name) "
-                                     "WHERE \"table\" = ?1 COLLATE NOCASE"
-                                     " AND \"from\" NOT IN (SELECT name FROM pragma_table_info(?1)))";
     sqlite3_stmt *newest = NULL;
-    int rv = statement_with(db, newest_sql, &newest, e, "t", &table);
+    int rv = statement_with(db, TABLE_FUNCTION_SQL(NEWEST_SQL, qualifies), &newest, e, "t", &table);
 
     if (statement_next(newest, "reading the schema", &rv, e)) {
         const char *name = (const char *)sqlite3_column_text(newest, 0);
@@ -104,16 +109,12 @@ static int has_copy(sqlite3 *db, struct cursor table, int64_t *ret_has, struct e
     return rv;
 }
 
-int foreign_keys_find_loss(sqlite3 *db, struct cursor table, char ret_child[FOREIGN_KEYS_NAME_MAX],
-                           struct error *e)
+int foreign_keys_find_loss(sqlite3 *db, bool qualifies, struct cursor table,
+                           char ret_child[FOREIGN_KEYS_NAME_MAX], struct error *e)
 {
-    static const char acting_sql[] =
-        "SELECT m.name, k.\"from\" FROM main.sqlite_schema AS m, pragma_foreign_key_list(m.name) AS k"
-        " WHERE m.type = 'table' AND m.name <> ?1 COLLATE NOCASE AND k.\"table\" = ?1 COLLATE NOCASE"
-        " AND k.on_delete IN ('CASCADE', 'SET NULL', 'SET DEFAULT') ORDER BY m.rowid";
     sqlite3_stmt *children = NULL;
     int64_t is_copied = 0, refers = 0;
-    int rv = statement_with(db, acting_sql, &children, e, "t", &table);
+    int rv = statement_with(db, TABLE_FUNCTION_SQL(ACTING_SQL, qualifies), &children, e, "t", &table);
 
     ret_child[0] = '\0';
     while (refers == 0 && statement_next(children, "listing foreign keys", &rv, e)) {
@@ -128,7 +129,7 @@ int foreign_keys_find_loss(sqlite3 *db, struct cursor table, char ret_child[FORE
                                        name, column),
                        &refers, e);
         if (rv == 0 && refers != 0) {
-            rv = has_copy(db, table, &is_copied, e);
+            rv = has_copy(db, qualifies, table, &is_copied, e);
         }
         if (rv == 0 && is_copied != 0) {
             sqlite3_snprintf(FOREIGN_KEYS_NAME_MAX, ret_child, "%s", name);

@@ -1,5 +1,5 @@
 /* foreign_keys: checks that all rows have their parents, and finds rows that dropping a parent table would
- * change. */
+ * change. QUALIFIES is as in table_function.h. */
 #ifndef QUORATE_STORAGE_SQLITE_FOREIGN_KEYS_H
 #define QUORATE_STORAGE_SQLITE_FOREIGN_KEYS_H
 
@@ -11,15 +11,15 @@
 /* Checks all foreign keys. One whose parent has no unique index cannot be checked, and is left to the next
  * statement that needs it. The authorizer must trust the caller. Errors: Q_SQL a row has no parent (the text
  * names both tables and the row); others are failures of this node. */
-int foreign_keys_check(sqlite3 *db, struct error *e);
+int foreign_keys_check(sqlite3 *db, bool qualifies, struct error *e);
 /* True if deferred foreign keys would fail a COMMIT now. */
 bool foreign_keys_are_unresolved(sqlite3 *db);
 enum { FOREIGN_KEYS_NAME_MAX = 100 };
 /* Finds out whether a DROP of TABLE looks like part of a table rebuild and would change other tables. It
  * looks like a rebuild if the newest table has as many rows, shares a column name, and is not a child of
  * TABLE. RET_CHILD gets the truncated name of a table that would change, or "". Errors: SQLite's. */
-int foreign_keys_find_loss(sqlite3 *db, struct cursor table, char ret_child[FOREIGN_KEYS_NAME_MAX],
-                           struct error *e);
+int foreign_keys_find_loss(sqlite3 *db, bool qualifies, struct cursor table,
+                           char ret_child[FOREIGN_KEYS_NAME_MAX], struct error *e);
 #define FOREIGN_KEYS_FAILED "FOREIGN KEY constraint failed"
 
 #endif

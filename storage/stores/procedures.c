@@ -11,6 +11,7 @@
 #include "base/spelling.h"
 #include "storage/command/batch.h"
 #include "storage/sqlite/statement.h"
+#include "storage/sqlite/table_function.h"
 #include "storage/stores/additions.h"
 #include "storage/stores/stores.h"
 
@@ -371,18 +372,24 @@ struct stores_text procedures_missing_schema(const struct procedures *p, const s
 static int load_of_store(const struct procedures *p, struct stores_text name, bool lacks_additions,
                          struct procedure **place, struct error *e)
 {
-    struct buf body = {.max = SIZE_MAX};
+    struct buf qualified = {.max = SIZE_MAX}, body = {.max = SIZE_MAX};
     struct stores_procedure one;
 
     procedure_free(*place);
     *place = NULL;
     stores_find_by_version(name.p, name.n, p->command_version, &one);
-    if (lacks_additions) {
+    if (command_version_has(p->command_version, ABILITY_TABLE_FUNCTIONS)) {
+        table_function_qualify(one.body.p, one.body.n, &qualified);
+        one.body = (struct stores_text){(const char *)qualified.data, qualified.len};
+    }
+    if (lacks_additions && qualified.failed == Q_OK) {
         additions_put_as_empty(additions_of(p, &one), one.body, &body);
         one.body = (struct stores_text){(const char *)body.data, body.len};
     }
-    int rv = body.failed != Q_OK ? out_of_memory(e)
-                                 : procedures_load(p, name.p, name.n, one.parameters, one.body, place, e);
+    int rv = qualified.failed != Q_OK || body.failed != Q_OK
+                 ? out_of_memory(e)
+                 : procedures_load(p, name.p, name.n, one.parameters, one.body, place, e);
+    buf_close(&qualified);
     buf_close(&body);
     assert(rv != 0 || *place != NULL);
     if (*place != NULL) {

@@ -16,6 +16,8 @@
  * A statement behind "-- only without NAME ..." is skipped if any of them has another value. So a call pays
  * for no option that it does not use.
  *
+ * Write a table-valued function without a schema, and after a blank: table_function.h adds the schema.
+ *
  * Every node must get the same results and count the same instructions. So changing a procedure, or a named
  * text that it uses, needs a new command version (abilities.h), and the old text stays for older entries:
  * stores/rules_2/ has the texts that version 3 changed, and stores/rules_1/ has the texts that version 2

@@ -32,8 +32,8 @@ static int open_made(struct adopt *a, const char *path, const char *vfs, struct 
  * some of SQLite's functions give other decimals than ours. */
 static const char indexes_sql[] =
     "SELECT name FROM sqlite_schema AS s"
-    " WHERE type = 'index' AND EXISTS (SELECT 1 FROM pragma_index_xinfo(s.name) AS i LEFT JOIN"
-    " pragma_table_xinfo(s.tbl_name) AS t USING (cid) WHERE i.cid = -2 OR t.hidden = 2)";
+    " WHERE type = 'index' AND EXISTS (SELECT 1 FROM temp.pragma_index_xinfo(s.name) AS i LEFT JOIN"
+    " temp.pragma_table_xinfo(s.tbl_name) AS t USING (cid) WHERE i.cid = -2 OR t.hidden = 2)";
 
 static void close_made(struct adopt *a)
 {

@@ -478,7 +478,7 @@ static int dump_fail(sqlite3 *db, const char *path, struct error *e)
 static int list_tables(sqlite3 *db, const char *path, struct buf *names, struct error *e)
 {
     static const char sql[] =
-        "SELECT name FROM pragma_table_list WHERE schema = 'main' AND type IN ('table', 'virtual') AND "
+        "SELECT name FROM temp.pragma_table_list WHERE schema = 'main' AND type IN ('table', 'virtual') AND "
         "name NOT LIKE 'sqlite\\_%' ESCAPE '\\' AND name NOT LIKE 'quorate\\_%' ESCAPE '\\' AND name NOT IN "
         "('_imports', '_import_files', '_import_rows')";
     sqlite3_stmt *s;

@@ -827,7 +827,7 @@ static unsigned turn_of(const struct schema_object *o)
 static int drop_all(struct sql *w, struct error *e)
 {
     struct schema_list old = {.object = NULL};
-    int rv = schema_list_read(w->db, &old, e);
+    int rv = schema_list_read_in_entry(w->db, sql_can(w, ABILITY_TABLE_FUNCTIONS), &old, e);
 
     for (unsigned turn = 0; rv == 0 && turn < 3; turn++) { /* indexes go with their tables */
         for (size_t i = 0; rv == 0 && i < old.count; i++) {
@@ -926,7 +926,8 @@ static int install_content(struct sql *w, bool adds, bool staged, bool foreign_k
     if (!foreign_keys) {
         return 0;
     }
-    return adds ? foreign_keys_check(w->db, e) : check_foreign_keys(w, e);
+    return adds ? foreign_keys_check(w->db, sql_can(w, ABILITY_TABLE_FUNCTIONS), e)
+                : check_foreign_keys(w, e);
 }
 
 /* Defensive mode is off meanwhile, so that shadow tables and the schema may be written. */

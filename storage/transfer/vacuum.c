@@ -95,7 +95,7 @@ static int schema_order_restore(sqlite3 *made, const struct schema_order *order,
 static int check_room(sqlite3 *db, uint64_t room, struct error *e)
 {
     static const char sql[] =
-        "SELECT page_count - freelist_count FROM pragma_page_count, pragma_freelist_count";
+        "SELECT page_count - freelist_count FROM temp.pragma_page_count, temp.pragma_freelist_count";
     int64_t pages = 0;
 
     TRY(statement_ask(db, sql, NULL, &pages, e));

@@ -54,7 +54,7 @@ class DatabaseCreation(creation.DatabaseCreation):
         with contextlib.closing(quorate.connect(**wrapper.get_connection_params())) as connection:
             connection.execute("PRAGMA foreign_keys = OFF")
             # With the condition on quorate_*, the list has the tables of the stores. Procedures, jobs and rules stay.
-            listed = connection.execute(r"SELECT type, name FROM pragma_table_list WHERE schema = 'main' AND type != 'shadow' "
+            listed = connection.execute(r"SELECT type, name FROM temp.pragma_table_list WHERE schema = 'main' AND type != 'shadow' "
                                         r"AND name NOT LIKE 'sqlite\_%' ESCAPE '\' AND name NOT LIKE 'quorate\_%' ESCAPE '\'").fetchall()
             objects = [(kind, table) for kind, table in listed if table not in _KEPT_TABLES]
             question = f'The test cluster for "{self.connection.alias}" has {len(objects)} tables and views. Type "yes" to delete them: '
