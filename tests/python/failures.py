@@ -42,6 +42,13 @@ def leader(nodes):
     return named.pop()
 
 
+def transfer_leadership():
+    """Waits until a transfer has succeeded. The leader gives one up if its successor is slow."""
+    deadline = time.monotonic() + 60
+    while subprocess.run(["quorate", "member", "transfer", "--timeout", "20s"], stdout=subprocess.DEVNULL).returncode != 0:
+        assert time.monotonic() < deadline, "no transfer has succeeded"
+
+
 class Proxy(http.server.ThreadingHTTPServer):
     """Passes requests on to a node, and answers in chunks. While LOSE is set, it calls that in place of answering. SCRIPT has answers to give first."""
 
@@ -326,7 +333,7 @@ class DriverWithThreeNodes(Driver):
         db.execute("INSERT INTO t VALUES (last_insert_rowid())")
         db.execute("INSERT INTO t VALUES (total_changes()), ('a' LIKE 'A')")
         db.execute("PRAGMA case_sensitive_like = ON")
-        subprocess.run(["quorate", "member", "transfer"], check=True, stdout=subprocess.DEVNULL)
+        transfer_leadership()
         db.execute("INSERT INTO t VALUES ('a' LIKE 'A')")
         db.commit()
         self.assertEqual(self.committed(), [0, 7, 2, 1, 0])
