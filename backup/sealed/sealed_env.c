@@ -220,16 +220,20 @@ static void sealed_expect(struct env *env, const char *path)
 
 /* ---- writing ---- */
 
+static int inspect_sealing(const struct sealed_env *s, struct keyring_summary *ret_stored, struct error *e)
+{
+    int rv = backup_keys_inspect(s->keys, s->sealing, ret_stored, e);
+
+    return rv == Q_NOT_FOUND ? refuse_lost_keyring(s, s->sealing, e) : rv;
+}
+
 /* Switches to the newest keyring if the keys have changed. The archiver keeps the layer for months; meanwhile
  * the key may be changed, or the directory emptied. */
 static int follow_keyring(struct sealed_env *s, struct error *e)
 {
     struct keyring_summary stored;
-    int rv = backup_keys_inspect(s->keys, s->sealing, &stored, e);
 
-    if (rv != 0) {
-        return rv == Q_NOT_FOUND ? refuse_lost_keyring(s, s->sealing, e) : rv;
-    }
+    TRY(inspect_sealing(s, &stored, e));
     if (stored.generation == s->sealing_generation) {
         return 0;
     }
@@ -364,8 +368,14 @@ static int open_existing(struct sealed_env *s, const char *path, unsigned flags,
 static int open_new(struct sealed_env *s, const char *path, unsigned flags,
                     char ret_stored[WHOLE_FILE_PATH_MAX], struct env_file **ret_file, struct error *e)
 {
-    if (!is_chunk(path)) { /* a chunk matters only once its manifest is written */
+    struct keyring_summary stored;
+
+    if (!is_chunk(path)) {
         TRY(follow_keyring(s, e));
+    } else if (!s->layer.below->ops->lockless) {
+        /* A mount may have come or gone. One chunk without its keyring makes a directory unreadable. An
+         * object store is not mounted, and charges for requests. */
+        TRY(inspect_sealing(s, &stored, e));
     }
     TRY(stored_path(&s->naming, path, ret_stored, e));
     return env_open(s->layer.below, ret_stored, flags, ret_file, e);

@@ -379,6 +379,23 @@ SCENE_TEST(a_running_writer_stops_when_its_key_or_its_keyring_is_gone)
     must_fail(try_put(s, second, "log", "3"), &s->e, Q_CLOSED, "missing");
 }
 
+SCENE_TEST(no_chunk_goes_to_storage_that_has_replaced_the_directory)
+{
+    put(s, open_layer(s, s->a), "chunks", CHUNK);
+    must(env_rename(s->r.env, "backups", "mounted", &s->e), &s->e);
+    struct env *on_mount_point = open_layer(s, s->a);
+    must(env_rename(s->r.env, "backups", "mount-point", &s->e), &s->e);
+    must(env_rename(s->r.env, "mounted", "backups", &s->e), &s->e);
+
+    must_fail(try_put(s, on_mount_point, "chunks", OTHER_CHUNK), &s->e, Q_CLOSED, "missing");
+    assert_string_equal(names_in(s, open_layer(s, s->a), "backups/chunks"), CHUNK);
+
+    must(env_rename(s->r.env, "backups", "mounted", &s->e), &s->e);
+    must(env_make_dir(s->r.env, "backups", &s->e), &s->e);
+    must_fail(try_put(s, s->layer[0], "chunks", OTHER_CHUNK), &s->e, Q_CLOSED, "missing");
+    must(try_open(s, s->r.env, s->a, true), &s->e);
+}
+
 TEST_CASE(power_loss_in_a_change_of_the_key_leaves_one_key_that_opens_all)
 {
     for (unsigned operations = 1, done = false; !done; operations++) {
