@@ -76,12 +76,11 @@ struct archiver {
     struct archive_mark expected;    /* the archive's last entry, until it has been compared with the log */
     uint64_t ahead;                  /* backup_place_ahead(); if not 0, collecting waits for the next LOOK */
     uint64_t ahead_ms;               /* how long the archive has been ahead of the cluster's commit index */
-    bool has_entries;                /* true if the archive has had entries, so missing ones are a hole */
-    uint64_t log_last_at_start;
-    bool needs_final_put;          /* true after an object: archive_writer_put() requires another call */
-    uint64_t collected_ms, put_ms; /* Unix times at which COLLECTED and the job's object were up to date */
-    uint64_t unreadable;           /* index of an entry that could not be read from the log */
-    uint64_t digest_until_ms;      /* monotonic; if not 0, COLLECTED takes no more entries, and waits */
+    bool has_entries;                /* true after any entry or backup: missing entries are a hole */
+    bool needs_final_put;            /* true after an object: archive_writer_put() requires another call */
+    uint64_t collected_ms, put_ms;   /* Unix times at which COLLECTED and the job's object were up to date */
+    uint64_t unreadable;             /* index of an entry that could not be read from the log */
+    uint64_t digest_until_ms;        /* monotonic; if not 0, COLLECTED takes no more entries, and waits */
     /* The log lacks the entry after LACKS_AFTER, and the other nodes have until then to archive it; 0: no. */
     uint64_t fill_until_ms, lacks_after;
     uint64_t range_first; /* the first entry after the last hole */
@@ -469,8 +468,8 @@ static void after_archive_look(struct archiver *a)
     a->other_sqlite_backup = w->other_sqlite && a->ahead == 0 ? w->newest_backup : 0;
     archive_object_begin(&a->collected, last, 0);
     if (a->ahead == 0) {
-        /* Another node may have written an archive since this node started, and a prune emptied it. */
-        a->has_entries = a->has_entries || w->range.last > 0 || w->oldest_backup > a->log_last_at_start;
+        /* A prune may have emptied the archive. */
+        a->has_entries = a->has_entries || w->range.last > 0 || w->oldest_backup > 0;
         want_backup(a, has_range && w->range.first > 1 ? w->range.first - 1 : 1);
         note_range(a, has_range ? w->range.first : last + 1);
         if (!can_restore_end(a) || last < (uint64_t)metric_get(&a->metrics[M_INDEX])) {
@@ -656,7 +655,6 @@ int archiver_new(const struct archiver_config *config, struct archiver **ret_arc
     a->env = env;
     a->command_version = version_at_start(config->replica, &status);
     a->new_until_ms = status.log_last <= 1 ? env_now_ms(env) + NEW_NODE_MS : 0;
-    a->log_last_at_start = status.log_last;
     memcpy(a->metrics, archiver_metric_table, sizeof archiver_metric_table);
     continue_archiving(a);
     *ret_archiver = a;

@@ -4,6 +4,7 @@
 #include "backup/backups.h"
 #include "backup/format/archive_reader.h"
 #include "backup/format/backup.h"
+#include "cluster/replica/committed_log.h"
 #include "tests/sim/shared_store.h"
 #include "tests/unit/cluster/cluster.h"
 #include "tests/unit/errors.h"
@@ -404,6 +405,59 @@ ARCHIVER_TEST(a_node_that_lacks_entries_waits_for_the_others_also_while_they_res
 
     expect_no_hole(write_for_seconds(5, 10));
     assert_int_equal(cluster_said(NULL, "archive_hole", NULL), 0);
+}
+
+/* Returns a node that has restarted, has the turn, and lacks the first entry after a purge. The archive is
+ * empty. The other nodes have that entry, and run no archiver. */
+static struct group_node *return_to_empty_archive(void)
+{
+    struct replica_status status;
+
+    begin_with_backup();
+    write_for_seconds(2, 10);
+    struct group_node *away = writer();
+    for (unsigned i = 0; i < NODES; i++) {
+        end_backups(&cluster.nodes[i]);
+        replica_keep_log(cluster.nodes[i].replica, 0, 0);
+    }
+    cluster_run_ms(100);
+    uint64_t index = purge();
+    write_for_seconds(4, 10);
+    replica_keep_log(away->replica, UINT64_MAX, UINT64_MAX);
+    replica_compact(away->replica);
+    CLUSTER_UNTIL(!replica_is_compacting(away->replica));
+    assert_true(status_of(away).log_first > index + 1);
+    assert_int_equal(contents_of("/b").objects, 0);
+    CLUSTER_UNTIL((status = status_of(away), backup_turn_is_ours(away->replica, &status)));
+    start_backups(away);
+    return away;
+}
+
+ARCHIVER_TEST(a_node_that_starts_after_a_purge_lets_the_others_archive_what_it_lacks)
+{
+    const struct group_node *away = return_to_empty_archive();
+    uint64_t purged = contents_of("/b").oldest;
+
+    cluster_run_ms(3000);
+    for (unsigned i = 0; i < NODES; i++) {
+        if (&cluster.nodes[i] != away) {
+            start_backups(&cluster.nodes[i]);
+        }
+    }
+
+    expect_no_hole(write_for_seconds(5, 10));
+    assert_int_equal(contents_of("/b").first.first, purged + 1);
+    assert_int_equal(contents_of("/b").backups, 1);
+}
+
+ARCHIVER_TEST(a_hole_just_after_a_purge_is_logged_also_by_a_node_that_starts)
+{
+    return_to_empty_archive();
+
+    write_for_seconds(20, 10);
+
+    assert_int_equal(cluster_said(NULL, "archive_hole", NULL), 1);
+    assert_int_equal(contents_of("/b").backups, 2);
 }
 
 ARCHIVER_TEST(each_object_has_the_digest_after_its_last_entry_while_clients_write)
