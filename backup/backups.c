@@ -24,6 +24,7 @@ enum {
     RETRY_MS = 30000,
     SNAPSHOT_KEEP_MS = 10 * 60 * 1000,
     HANGS_MS = 5 * 60 * 1000, /* a longer step is logged; pruning a large directory takes a while */
+    DISK_HANGS_TICKS = 60,    /* a snapshot may stall a slow disk each time, and must still succeed */
     STEP_CHUNKS = 8,          /* 2 MiB; the snapshot is touched between steps, and a stop waits for one */
     /* A CHECK is due after an interval of the archive, or CHECK_MS without one, and at least CHECK_PAUSES
      * times as long as the last one took. An object store charges for requests, and gets fewer. */
@@ -119,15 +120,16 @@ struct backups {
     OBJECT_MAGIC;
     struct backups_config config;
     struct env_timer *timer;
-    bool running;        /* true unless IDLE; DIR is then busy, or a snapshot is being taken */
-    uint64_t next_ms;    /* monotonic: when the next backup is due */
-    uint64_t peek_ms;    /* monotonic: when the next PEEK is due */
-    uint64_t check_ms;   /* monotonic: when the next CHECK is due */
-    uint64_t began_ms;   /* monotonic: when the backup under way began */
-    bool is_hanging;     /* true if the current step has been logged as hanging */
-    bool is_backing_off; /* true after a failure: the archive's requests wait until NEXT_MS */
-    bool has_failed;     /* true after a failure in this turn that another node may not have */
-    bool is_requested;   /* true if a backup is due however fresh the newest one is */
+    bool running;             /* true unless IDLE; DIR is then busy, or a snapshot is being taken */
+    uint64_t next_ms;         /* monotonic: when the next backup is due */
+    uint64_t peek_ms;         /* monotonic: when the next PEEK is due */
+    uint64_t check_ms;        /* monotonic: when the next CHECK is due */
+    uint64_t began_ms;        /* monotonic: when the backup under way began */
+    bool is_hanging;          /* true if the current step has been logged as hanging */
+    bool is_backing_off;      /* true after a failure: the archive's requests wait until NEXT_MS */
+    bool has_failed;          /* true after a failure in this turn that another node may not have */
+    bool is_requested;        /* true if a backup is due however fresh the newest one is */
+    unsigned disk_hang_ticks; /* in a row, at which a snapshot waited for a disk that hangs */
     struct backup_turn turn;
     struct archiver *archiver; /* NULL: none */
     struct replica_take take;
@@ -669,6 +671,21 @@ static void check_for_hang(struct backups *b, uint64_t now)
     log_event(b, "backup_hangs error=\"%s\"", b->error);
 }
 
+/* The directory is locked while the snapshot is taken, so no other node can make a backup. */
+static void check_own_disk(struct backups *b, const struct replica_status *status)
+{
+    bool is_taking = b->running && !b->dir->busy;
+    struct error e;
+
+    b->disk_hang_ticks = is_taking && status->disk_hangs ? b->disk_hang_ticks + 1 : 0;
+    if (b->disk_hang_ticks >= DISK_HANGS_TICKS) {
+        replica_forget_take(&b->take);
+        error_set(&e, Q_TIMEOUT, "no snapshot: the disk of this node has hung for %d s",
+                  DISK_HANGS_TICKS * TICK_MS / 1000);
+        fail_backup(b, &e);
+    }
+}
+
 static void start_backup(struct backups *b, uint64_t now)
 {
     b->began_ms = now;
@@ -696,10 +713,10 @@ static bool is_backup_due(const struct backups *b, const struct replica_status *
                              : b->is_requested || archive_needs_backup(b);
 }
 
-/* Before the first backup there is nothing to lose, and a failed backup is tried again anyway. */
+/* Before the first backup there is nothing to lose. */
 static bool is_check_due(const struct backups *b, uint64_t now)
 {
-    return now >= b->check_ms && metric_get(&b->counters[G_LAST_MS]) != 0 && !b->is_backing_off;
+    return now >= b->check_ms && metric_get(&b->counters[G_LAST_MS]) != 0;
 }
 
 static void on_tick(void *owner)
@@ -711,6 +728,7 @@ static void on_tick(void *owner)
     env_timer_start(b->config.env, b->timer, env_now_us(b->config.env) + TICK_MS * UINT64_C(1000));
     check_for_hang(b, now);
     replica_status(b->config.replica, &status);
+    check_own_disk(b, &status);
     bool turn = backup_turn_is_ours(b->config.replica, &status);
     if (b->has_failed && !turn && status.ready) {
         clear_failure(b); /* another node has the turn now */

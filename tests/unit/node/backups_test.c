@@ -561,6 +561,47 @@ SCENE_TEST(a_directory_that_is_in_use_is_waited_for)
     assert_int_equal(status_of(s).made, 1);
 }
 
+SCENE_TEST(lost_chunks_are_noticed_while_each_backup_fails)
+{
+    run_ms(s, EVERY_MS / 2);
+    struct backup *other = backups_open(&s->rig);
+    run_ms(s, EVERY_MS);
+    expect_logged(s, "another process works on it");
+
+    lose(s, chunk_of(s, "backups"));
+    run_ms(s, EVERY_MS / 2);
+    backup_close(other);
+
+    expect_logged(s, "backup_damaged");
+    run_ms(s, EVERY_MS);
+    expect_sound(s);
+}
+
+SCENE_TEST(a_node_whose_disk_hangs_for_long_unlocks_the_directory)
+{
+    s->replica.hangs = true;
+    run_ms(s, 5000);
+    s->replica.status.ready = false;
+    for (unsigned i = 0; i < 3; i++) {
+        s->replica.status.disk_hangs = true;
+        run_ms(s, 40000);
+        s->replica.status.disk_hangs = false;
+        run_ms(s, 2000);
+    }
+    assert_true(status_of(s).running);
+
+    s->replica.status.disk_hangs = true;
+    run_ms(s, 65000);
+
+    expect_logged(s, "backup_failed error=\"no snapshot: the disk of this node has hung for 60 s\"");
+    assert_null(s->replica.take);
+    backup_close(backups_open(&s->rig));
+    s->replica.hangs = s->replica.status.disk_hangs = false;
+    s->replica.status.ready = true;
+    run_ms(s, EVERY_MS);
+    assert_int_equal(status_of(s).made, 1);
+}
+
 SCENE_TEST(a_snapshot_that_was_dropped_meanwhile_fails_the_attempt)
 {
     s->replica.gone = true;
