@@ -557,17 +557,31 @@ static const json_t *restore_test_of(const struct doctor *d)
     return newest;
 }
 
-/* Unix time up to which the archive is complete; 0: no node knows, or it cannot be restored. */
-static uint64_t archived_ms(const struct doctor *d)
+/* Only a node that archives notices lost files. The others keep the time of their last turn. */
+static unsigned archive_rank(const json_t *backup)
+{
+    if (!answer_flag(backup, "turn")) {
+        return 0;
+    }
+    return answer_text(json_object_get(backup, "log"), "error")[0] != '\0' ? 1 : 2;
+}
+
+uint64_t doctor_archived_ms(const struct doctor *d)
 {
     bool is_damaged = answer_text(restore_test_of(d), "error")[0] != '\0';
     uint64_t newest = 0;
+    unsigned best = 0;
 
     for (unsigned i = 0; i < d->count; i++) {
-        uint64_t ms = answer_number(json_object_get(backup_of(&d->nodes[i]), "log"), "complete_ms");
+        const json_t *backup = backup_of(&d->nodes[i]);
+        uint64_t ms = answer_number(json_object_get(backup, "log"), "complete_ms");
+        unsigned rank = archive_rank(backup);
 
-        newest = ms > newest ? ms : newest;
-        is_damaged = is_damaged || answer_text(backup_of(&d->nodes[i]), "damage")[0] != '\0';
+        if (rank > best || (rank == best && ms > newest)) {
+            best = rank;
+            newest = ms;
+        }
+        is_damaged = is_damaged || answer_text(backup, "damage")[0] != '\0';
     }
     return is_damaged ? 0 : newest;
 }
@@ -576,7 +590,7 @@ static json_t *backup_times(const struct doctor *d)
 {
     return json_pack("{s:I,s:I}", "restore_tested_ms",
                      (json_int_t)answer_number(restore_test_of(d), "last_success_ms"), "archive_complete_ms",
-                     (json_int_t)archived_ms(d));
+                     (json_int_t)doctor_archived_ms(d));
 }
 
 static void look_at_restore_test(uint64_t now_ms, struct doctor *d)

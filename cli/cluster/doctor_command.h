@@ -85,6 +85,8 @@ struct doctor {
 
 /* All checks that need the nodes' answers alone. NOW_MS: Unix time. */
 void doctor_look(struct doctor *d, uint64_t now_ms);
+/* Unix time up to which the archive is complete; 0: no node knows, or it cannot be restored. */
+uint64_t doctor_archived_ms(const struct doctor *d);
 
 /* MACHINE has the options of its node, by name. RET_URL: where a program on the machine reaches it; "" if it
  * has no HTTP port. */

@@ -357,6 +357,18 @@ SCENE_TEST(an_archive_that_fails_or_has_other_options_is_found)
     expect_one(s, DOCTOR_BACKUP, 2, "backup-log-every = 0");
 }
 
+SCENE_TEST(the_node_with_the_turn_says_up_to_when_the_archive_is_complete)
+{
+    add_fields(s, 0, "backup", "{\"log\":{\"complete_ms\":5000}}");
+    assert_int_equal(doctor_archived_ms(&s->d), 5000);
+
+    add_fields(s, 1, "backup", "{\"turn\":true,\"log\":{\"complete_ms\":4000,\"error\":\"lost\"}}");
+    assert_int_equal(doctor_archived_ms(&s->d), 4000);
+
+    add_fields(s, 2, "backup", "{\"turn\":true,\"log\":{\"complete_ms\":0}}");
+    assert_int_equal(doctor_archived_ms(&s->d), 0);
+}
+
 SCENE_TEST(plain_files_beside_encrypted_ones_are_found)
 {
     add_fields(s, 0, "backup", "{\"encrypted\":true}");
