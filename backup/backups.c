@@ -26,10 +26,12 @@ enum {
     HANGS_MS = 5 * 60 * 1000, /* a longer step is logged; pruning a large directory takes a while */
     DISK_HANGS_TICKS = 60,    /* a snapshot may stall a slow disk each time, and must still succeed */
     STEP_CHUNKS = 8,          /* 2 MiB; the snapshot is touched between steps, and a stop waits for one */
-    /* A CHECK is due after an interval of the archive, or CHECK_MS without one, and at least CHECK_PAUSES
-     * times as long as the last one took. An object store charges for requests, and gets fewer. */
+    /* A CHECK is due after an interval of the archive, or CHECK_MS without one. It also waits CHECK_PAUSES
+     * times as long as the last one took, but at most CHECK_PAUSE_MAX_MS: the last one may have hung. An
+     * object store charges for requests, and gets fewer. */
     CHECK_MS = 10000,
     CHECK_PAUSES = 20,
+    CHECK_PAUSE_MAX_MS = 10 * 60 * 1000,
     CHECK_STORE_FACTOR = 6,
 };
 
@@ -529,7 +531,8 @@ static void after_check(struct backups *b)
     uint64_t pause_ms = b->archiver != NULL ? b->config.log_every_ms : CHECK_MS;
 
     pause_ms *= backup_place_is_object_store(b->config.dir) ? CHECK_STORE_FACTOR : 1;
-    b->check_ms = env_now_ms(b->config.env) + MAX(pause_ms, CHECK_PAUSES * d->checked.took_ms);
+    b->check_ms =
+        env_now_ms(b->config.env) + MAX(pause_ms, MIN(CHECK_PAUSES * d->checked.took_ms, CHECK_PAUSE_MAX_MS));
     if (d->range.first != 0 && d->checked.archive.code != Q_OK) {
         archiver_note_loss(b->archiver, &d->checked.archive);
     }

@@ -577,6 +577,50 @@ SCENE_TEST(lost_chunks_are_noticed_while_each_backup_fails)
     expect_sound(s);
 }
 
+/* The simulator's clock stands still during work. With these functions, the next listing takes an hour. */
+static struct {
+    const struct env_ops *below;
+    struct env_ops ops;
+    uint64_t hung_us;
+} hang;
+
+static uint64_t now_after_hang(struct env *env)
+{
+    return hang.below->now_us(env) + hang.hung_us;
+}
+
+static void start_timer_after_hang(struct env_timer *timer, uint64_t at_us)
+{
+    hang.below->timer_start(timer, at_us > hang.hung_us ? at_us - hang.hung_us : 0);
+}
+
+static int list_with_hang(struct env *env, const char *path, void (*each)(void *ctx, const char *name),
+                          void *ctx, struct error *e)
+{
+    hang.hung_us = UINT64_C(3600) * 1000000;
+    return hang.below->list_dir(env, path, each, ctx, e);
+}
+
+SCENE_TEST(lost_chunks_are_noticed_within_ten_minutes_after_a_listing_has_hung)
+{
+    s->config.every_ms = UINT64_C(24) * 3600000;
+    restart(s);
+    run_ms(s, 30000);
+    hang.below = s->rig.env->ops;
+    hang.ops = *hang.below;
+    hang.ops.now_us = now_after_hang;
+    hang.ops.timer_start = start_timer_after_hang;
+    hang.ops.list_dir = list_with_hang;
+    s->rig.env->ops = &hang.ops;
+    run_ms(s, 15000);
+    assert_int_not_equal(hang.hung_us, 0);
+
+    lose(s, chunk_of(s, "backups"));
+    run_ms(s, 10 * 60000);
+
+    expect_logged(s, "backup_damaged");
+}
+
 SCENE_TEST(a_node_whose_disk_hangs_for_long_unlocks_the_directory)
 {
     s->replica.hangs = true;
