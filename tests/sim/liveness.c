@@ -48,20 +48,29 @@ uint64_t liveness_sending_us(const struct group *g, const struct swarm *swarm)
 
 /* ---- probes ---- */
 
-static void take_version(struct probe *p, uint64_t version)
+static const char *const step_names[] = {
+    [PROBE_PUTS] = "write of a key", [PROBE_EXECUTES] = "write in SQL", [PROBE_GETS] = "read"};
+
+static uint64_t version_of(struct cursor result)
+{
+    cursor_u8(&result); /* done, or found */
+    return cursor_u64(&result);
+}
+
+static void end_step(struct probe *p, struct cursor result)
 {
     struct liveness *l = p->judge;
 
-    if (!p->reads) {
-        p->version = version;
-    } else if (version < p->version) {
+    if (p->step == PROBE_PUTS) {
+        p->version = version_of(result);
+    } else if (p->step == PROBE_GETS && version_of(result) < p->version) {
         group_fail(l->group, "node %" PRIu64 " reads version %" PRIu64 " of a key after version %" PRIu64,
-                   p->node->id, version, p->version);
-    } else {
+                   p->node->id, version_of(result), p->version);
+    } else if (p->step == PROBE_GETS) {
         p->since_us = l->since_us = now_of(l);
         p->next_us = now_of(l) + PAUSE_US;
     }
-    p->reads = !p->reads;
+    p->step = p->step == PROBE_GETS ? PROBE_PUTS : p->step + 1;
 }
 
 static void on_answer(struct replica_request *request, const struct replica_answer *answer)
@@ -74,23 +83,26 @@ static void on_answer(struct replica_request *request, const struct replica_answ
     p->failed = answer->error;
     if (p->failed.code == Q_OK && result_decode(&c, &kind, &p->failed, &p->failed) == 0 &&
         kind != RESULT_ERROR) {
-        cursor_u8(&c); /* done, or found */
-        take_version(p, cursor_u64(&c));
+        end_step(p, c);
     } else {
-        group_say(p->judge->group, "probe: a %s at node %" PRIu64 " fails: %s", p->reads ? "read" : "write",
+        group_say(p->judge->group, "probe: a %s at node %" PRIu64 " fails: %s", step_names[p->step],
                   p->node->id, p->failed.text);
     }
 }
 
 static void ask(struct probe *p)
 {
+    static const char sql[] = "DROP TABLE IF EXISTS probe"; /* needs the turn, and changes nothing */
     struct cursor name = cursor_of("probe", strlen("probe"));
 
     buf_clear(&p->command);
-    if (p->reads) {
-        command_put_kv_get(&p->command, name, name);
-    } else {
+    if (p->step == PROBE_PUTS) {
         command_put_kv_put(&p->command, name, name, name, KV_ALWAYS, 0);
+    } else if (p->step == PROBE_EXECUTES) {
+        command_put_sql(&p->command, COMMAND_SQL_EXECUTE, 0, 1);
+        command_put_statement(&p->command, sql, strlen(sql), 0);
+    } else {
+        command_put_kv_get(&p->command, name, name);
     }
     p->waits = true;
     p->boots = p->node->boots;
@@ -150,8 +162,7 @@ static void report(const struct liveness *l, const struct probe *p)
     group_fail(l->group,
                "node %" PRIu64 " of a healthy majority has completed no %s for %" PRIu64 " s (leader %" PRIu64
                "%s): %.250s",
-               p->node->id, p->reads ? "read" : "write", l->limit_us / 1000000,
-               leader != NULL ? leader->id : 0,
+               p->node->id, step_names[p->step], l->limit_us / 1000000, leader != NULL ? leader->id : 0,
                leader != NULL && !is_in(l->core, leader) ? ", outside of it" : "",
                p->failed.code != Q_OK ? p->failed.text : "no answer");
 }
@@ -189,7 +200,7 @@ uint64_t liveness_look(struct liveness *l, unsigned members)
 void liveness_begin(struct liveness *l, unsigned core, unsigned slow_clocks)
 {
     uint64_t election_ms = l->swarm->election_ms;
-    uint64_t ms = RECONNECT_MS + ELECTIONS * election_ms + 2 * request_ms(l);
+    uint64_t ms = RECONNECT_MS + ELECTIONS * election_ms + 3 * request_ms(l);
 
     l->core = core;
     l->snapshots_us = SOURCE_MS * UINT64_C(1000);

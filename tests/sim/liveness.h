@@ -1,6 +1,6 @@
 /* liveness: the judge of progress. While a healthy, connected majority runs (the core), each of its nodes
- * must complete a write and a linearizable read again and again, each time within a limit. The faults of the
- * other nodes stay meanwhile. Its caller heals the core.
+ * must complete two writes and a linearizable read again and again, each time within a limit. The faults of
+ * the other nodes stay meanwhile. Its caller heals the core.
  *
  * The limit is the sum of:
  *     7 s                   a silent connection is closed and dialled again
@@ -8,7 +8,7 @@
  *     for each running node outside the core, which may lead once:
  *         10 s              it hands over (docs/run/repair.md); twice that if its monotonic clock is slow
  *         4 timeouts        it waits before it campaigns with its last entries (decision 38)
- *     2 request timeouts    a write and a read that were sent too early fail
+ *     3 request timeouts    the requests of a round wait, or were sent too early
  *     if a node of the core needs a snapshot:
  *         its time at ship-rate, and 13 s for each source that may be silent
  *
@@ -24,13 +24,14 @@
 
 struct liveness;
 
-/* The client of one node. A round is a write and then a read of it. */
+/* The client of one node. A round is a write of a key, a write in SQL, and a read of the key. */
 struct probe {
     struct liveness *judge;
     struct group_node *node;
     struct replica_request request;
     struct buf command;
-    bool waits, reads;
+    enum { PROBE_PUTS, PROBE_EXECUTES, PROBE_GETS } step;
+    bool waits;
     uint64_t boots;    /* of the node when it was asked */
     uint64_t version;  /* of the key, after the write of this round */
     uint64_t next_us;  /* of the next request */

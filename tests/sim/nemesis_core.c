@@ -114,23 +114,23 @@ static bool core_is_majority(const struct nemesis *n)
 static bool leader_counts_on_bad_disk(const struct nemesis *n)
 {
     const struct group_node *leader = group_leader(n->group);
-    unsigned storing = 0;
-    bool has_bad_follower = false;
+    unsigned storing = 0, slow_or_full = 0;
 
     for (unsigned i = 0; i < n->group->count && leader != NULL; i++) {
         const struct group_node *node = &n->group->nodes[i];
         const struct sim_disk_faults *disk = &n->disks[i];
         bool is_slow = disk->file != NULL && disk->file_us != SIM_DISK_HANGS;
-        bool is_slow_or_full = node != leader && (is_slow || disk->capacity != 0);
 
-        has_bad_follower |= is_slow_or_full && node->replica != NULL;
-        if (node == leader ||
-            (!disk->stuck && disk->file == NULL && !is_slow_or_full && group_alive(node) &&
-             sim_net_is_clear(sim_network(n->group->sim), leader->machine, node->machine))) {
+        if (node != leader && node->replica != NULL && (is_slow || disk->capacity != 0)) {
+            slow_or_full |= bit_of(node);
+        } else if (node == leader ||
+                   (!disk->stuck && disk->file == NULL && group_alive(node) &&
+                    sim_net_is_clear(sim_network(n->group->sim), leader->machine, node->machine))) {
             storing |= bit_of(node);
         }
     }
-    return has_bad_follower && !voters_majority(&n->voters.newest, storing);
+    return !voters_majority(&n->voters.newest, storing) &&
+           voters_majority(&n->voters.newest, storing | slow_or_full);
 }
 
 static void look_while_judging(struct nemesis *n)
