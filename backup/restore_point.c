@@ -87,15 +87,18 @@ bool restore_source_is_future(const struct restore_source *s, uint64_t time_ms)
 static uint64_t time_reached(const struct restore_source *s, const struct catalog_entry *backup,
                              uint64_t index)
 {
-    for (size_t i = s->log.objects; i > 0; i--) {
-        const struct archive_name *object = &s->log.object[i - 1];
+    uint64_t last = backup->index, time_ms = backup->time_ms;
 
-        if (object->last > backup->index && object->last <= index && object->time_ms != 0 &&
+    for (size_t i = 0; i < s->log.objects; i++) {
+        const struct archive_name *object = &s->log.object[i];
+
+        if (object->last > last && object->last <= index && object->time_ms != 0 &&
             !restore_source_is_future(s, object->time_ms)) {
-            return object->time_ms;
+            last = object->last;
+            time_ms = object->time_ms;
         }
     }
-    return backup->time_ms;
+    return time_ms;
 }
 
 struct restore_reach restore_source_reach(const struct restore_source *s, const struct catalog_entry *backup)

@@ -271,6 +271,30 @@ void archive_prefetch(struct env *env, const char *dir, const struct archive_nam
     }
 }
 
+static int by_last(const void *a, const void *b)
+{
+    const struct archive_name *x = a, *y = b;
+
+    return x->last != y->last ? compare_u64(x->last, y->last) : by_first_then_longest(a, b);
+}
+
+/* The time of the last batch up to INDEX, which ends an object. A hole may hide it, so no earlier range
+ * counts. */
+static uint64_t time_up_to(const struct archive_list *list, uint64_t index)
+{
+    const struct archive_range *range = archive_list_range_after(list, index - 1);
+    uint64_t ms = 0;
+
+    for (size_t i = 0; range != NULL && i < list->objects; i++) {
+        const struct archive_name *name = &list->object[i];
+
+        if (name->first >= range->first && name->last <= index && name->time_ms > ms) {
+            ms = name->time_ms;
+        }
+    }
+    return ms;
+}
+
 int archive_find_end(struct env *env, const char *dir, struct history_mark *ret_mark, struct error *e)
 {
     struct archive_list list = {.objects = 0};
@@ -278,6 +302,9 @@ int archive_find_end(struct env *env, const char *dir, struct history_mark *ret_
     struct history_mark mark = {.index = 0};
     int rv = archive_list_read(env, dir, &list, e);
 
+    if (list.objects > 0) { /* two nodes may have written the same entries, in objects of different length */
+        qsort(list.object, list.objects, sizeof *list.object, by_last);
+    }
     for (size_t i = list.objects; rv == 0 && i > 0 && mark.index == 0; i--) {
         struct error why;
 
@@ -287,10 +314,8 @@ int archive_find_end(struct env *env, const char *dir, struct history_mark *ret_
             rv = error_copy(e, &why);
         }
     }
-    const struct archive_range *range = archive_list_range_after(&list, mark.index - 1);
-    /* A hole may hide the last batch, so no earlier range counts. */
-    if (mark.time_ms == 0 && range != NULL) {
-        mark.time_ms = range->time_ms;
+    if (mark.time_ms == 0) {
+        mark.time_ms = time_up_to(&list, mark.index);
     }
     archive_object_close(&o);
     archive_list_close(&list);

@@ -376,6 +376,18 @@ static uint64_t end_ms(struct scene *s)
     return end.time_ms;
 }
 
+SCENE_TEST(the_end_is_that_of_the_object_that_reaches_furthest)
+{
+    struct history_mark end;
+
+    write_object(s, 1, 6, 1);
+    write_barrier(s, 2);
+
+    must(archive_find_end(s->r.env, "a", &end, &s->r.error), &s->r.error);
+    assert_int_equal(end.index, 6);
+    assert_int_equal(end.time_ms, FIRST_MS + 6);
+}
+
 SCENE_TEST(the_end_has_the_time_of_the_last_batch_or_none_if_a_hole_may_hide_it)
 {
     write_object(s, 1, 4, 1);
