@@ -97,11 +97,11 @@ static void checkpoint_done(struct env_work *work)
     } else if (!c->failed && c->finished == NULL) {
         compact(c);
     }
-    if (c->finished != NULL && !c->is_last && !c->failed) {
-        compactor_start(c); /* the last checkpoint lacks the entries that were applied meanwhile */
-    } else if (c->finished != NULL) {
+    /* A checkpoint that began before the request to finish lacks the entries that were applied meanwhile. */
+    bool needs_last = c->finished != NULL && !c->is_last && !c->failed;
+    if (c->finished != NULL && !needs_last) {
         c->finished(c->finished_ctx);
-    } else if (c->drains) {
+    } else if (needs_last || c->drains) {
         compactor_start(c);
     }
 }

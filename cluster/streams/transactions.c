@@ -684,7 +684,7 @@ static void finish_run(struct led_transaction *t)
     } else if (t->end == OPEN_IS_LONG) {
         run_blocked(t);
         return;
-    } else if (t->end == OPEN_NEEDS_TURN) {
+    } else if (t->end == OPEN_NEEDS_TURN || (t->end == OPEN_COMMITS && !must_confirm(t))) {
         go_on_in_order(t);
         return;
     } else if (must_confirm(t)) {
@@ -694,9 +694,6 @@ static void finish_run(struct led_transaction *t)
         if (!leader_check_has_entry(&t->owner->leader_check, &t->began)) {
             leader_check_ask(&t->owner->leader_check, &t->began); /* with an entry, the next poll asks */
         }
-        return;
-    } else if (t->end == OPEN_COMMITS) {
-        go_on_in_order(t);
         return;
     } else if (t->end != OPEN_CONTINUES) {
         transactions_end(t, t->end == OPEN_IS_DONE ? C_COMMITTED : C_ROLLED_BACK);

@@ -30,7 +30,7 @@ struct wal_chain {
 /* Frames count from 1. */
 static inline sqlite3_int64 wal_frame_offset(uint64_t frame)
 {
-    return (sqlite3_int64)(WAL_HEADER_BYTES + (frame - 1) * WAL_FRAME_BYTES);
+    return WAL_HEADER_BYTES + ((sqlite3_int64)frame - 1) * WAL_FRAME_BYTES;
 }
 
 /* The frame that has the byte at OFFSET; 0 for the header of the WAL. */
