@@ -187,6 +187,7 @@ void loop_runner_run(struct loop_runner *r)
 
 void loop_runner_submit(struct loop_runner *r, struct thread *queue, struct list *item, bool is_urgent)
 {
+    assert(queue != NULL);
     if (!is_urgent && queue != r->serves) {
         thread_release(queue);
     } else if (r->runs && r->serves == NULL && queue->in_flight == 0) {

@@ -181,7 +181,7 @@ static int load_last_object(const struct archive_writer *w, struct error *e)
 static int check_previous(struct archive_writer *w, struct error *e)
 {
     struct error why;
-    uint64_t term;
+    uint64_t term = 0;
     int rv = load_last_object(w, &why);
 
     if (rv != 0 && rv != Q_NOT_FOUND && rv != Q_CORRUPT) {

@@ -284,6 +284,7 @@ static const char *flag_value(const struct args *a, const char *name)
     size_t n = strlen(name);
 
     for (unsigned i = a->tail; i < a->word_count; i++) {
+        assert(a->words[i] != NULL);
         if (strncmp(a->words[i], name, n) == 0 && a->words[i][n] == '=') {
             return a->words[i] + n + 1;
         }

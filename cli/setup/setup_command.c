@@ -1,5 +1,6 @@
 /* quorate setup: decides which databases of a directory a request concerns, and checks it for all of them
  * before it writes a file. */
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -190,6 +191,7 @@ static int begin_database(struct run *r, struct error *e)
     struct setup *s = r->chosen;
     struct options o;
 
+    assert(first != NULL);
     s->is_copy = args_given(r->args, "restore");
     const struct setup *source = s->is_copy ? source_of(r) : NULL;
     s->model = source != NULL ? source : first;

@@ -1,5 +1,6 @@
 #include "clients/file/pages.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -274,6 +275,7 @@ static int find(struct pages *p, int64_t number, const uint8_t **ret_bytes, stru
         }
         *ret_bytes = cached(p, number)->bytes;
     }
+    assert(*ret_bytes != NULL);
     return 0;
 }
 

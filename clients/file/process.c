@@ -62,7 +62,8 @@ static uint64_t number_of(const char *variable, uint64_t number)
 
 static void read_settings(void)
 {
-    char *rest = text_of("QUORATE_ENDPOINT"), *url = NULL;
+    static char *endpoints; /* the URLs point into it */
+    char *rest = endpoints = text_of("QUORATE_ENDPOINT"), *url = NULL;
 
     while (rest != NULL && (url = strtok_r(rest, ", \t\n", &rest)) != NULL && settings.nodes < 32) {
         url[strlen(url) - (url[strlen(url) - 1] == '/')] = '\0';

@@ -235,6 +235,7 @@ static void transactions_end(struct led_transaction *t, enum counter how)
 /* Answers a request whose transaction has ended. */
 static void finish_part(struct transaction_part *part, const struct error *failed)
 {
+    assert(part != NULL);
     struct transactions *ts = part->owner;
 
     part->done(part, failed);
@@ -283,7 +284,7 @@ static struct transaction_part *stop_waiting(struct led_transaction *t)
 {
     struct transaction_part *part = t->part;
 
-    assert(t->state == WAITING);
+    assert(t->state == WAITING && part != NULL);
     turn_leave(t->owner->context->turn, &t->ticket);
     part->transaction = NULL;
     transactions_forget(t);
@@ -666,10 +667,10 @@ static bool must_confirm(struct led_transaction *t)
 static void finish_run(struct led_transaction *t)
 {
     struct transaction_part *part = t->part;
-    struct stream_run *run = &part->attempt.run;
     struct error e = not_leader;
 
-    assert(t->state == RUNNING || t->state == CONFIRMING);
+    assert((t->state == RUNNING || t->state == CONFIRMING) && part != NULL);
+    struct stream_run *run = &part->attempt.run;
     list_remove(&t->blocked);
     if (!is_in_its_term(t) || stream_run_check(run, &e) != 0) {
         end_failed(t, e.code == Q_NOT_LEADER ? STREAM_OTHER_LEADER : STREAM_LOST);
@@ -1239,7 +1240,7 @@ static bool end_if_over(struct led_transaction *t)
     }
     if (!is_in_its_term(t)) {
         stop_transaction(t, STREAM_OTHER_LEADER);
-    } else if (t->state == WAITING && ms >= t->part->attempt.body->timeout_ms) {
+    } else if (t->state == WAITING && t->part != NULL && ms >= t->part->attempt.body->timeout_ms) {
         refuse_waiting(t, ms);
     } else if (t->state != WAITING && now_ms(t) - t->renewed_ms >= transactions_timeout_ms(c)) {
         stop_transaction(t, STREAM_TIME_OVER);

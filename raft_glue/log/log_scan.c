@@ -62,6 +62,8 @@ static int load_segment(struct log_scan *r, struct segment *s, struct error *e)
 static bool group_at(const struct log_scan *r, uint64_t offset, struct found_group *ret_found)
 {
     struct segment *s = r->loaded;
+
+    assert(s != NULL);
     struct found_group found = {.segment = s, .offset = offset, .is_verified = !s->damaged};
     if (offset >= s->head.bytes) {
         return false;
