@@ -57,6 +57,7 @@ int sql_error(sqlite3 *db, int rc, const char *what, struct error *e)
      * it, and neither does a lack of memory. */
     bool has_message = db != NULL && (sqlite3_errcode(db) & 0xff) == (rc & 0xff);
     const char *message = has_message ? sqlite3_errmsg(db) : sqlite3_errstr(rc);
+    message = rc == SQLITE_IOERR_NOMEM ? sqlite3_errstr(SQLITE_NOMEM) : message; /* not "disk I/O error" */
     struct file_failure failure = {.rc = SQLITE_OK};
     bool watched = db != NULL && vfs_layer_take_failure(db, &failure);
     enum error_code code = refine(rc, watched, &failure);
