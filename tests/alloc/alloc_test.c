@@ -269,7 +269,7 @@ const char *__lsan_default_suppressions(void)
     return "leak:load_entries\n";
 }
 
-int main(void)
+int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         {"a start that runs out of memory says so and the next one is whole", start, set_up, tear_down,
@@ -287,6 +287,9 @@ int main(void)
         {"the same, with no more memory at all", compaction, set_up, tear_down,
          &(struct way){STEP, UINT64_MAX / 2, false}},
     };
+    if (argc > 1) {
+        cmocka_set_test_filter(argv[1]);
+    }
     failing_install();
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -16,7 +16,8 @@ struct process {
     unsigned chunks_opened;
     const char *refused; /* paths with this text cannot be opened or unlinked */
     void (*run)(struct process *);
-    bool runs; /* beside others: each request lets another one go on */
+    void (*before_manifest)(void); /* is called just before a manifest appears */
+    bool runs;                     /* beside others: each request lets another one go on */
     ucontext_t context;
     uint64_t index;
     int rv;
@@ -66,9 +67,13 @@ static int on_open(struct env *env, const char *path, unsigned flags, struct env
 
 static int on_rename(struct env *env, const char *from, const char *to, struct error *e)
 {
+    struct process *p = request(env);
     char own[PATH_BYTES];
 
-    return env_rename(rig->env, own_path(request(env), from, own), to, e);
+    if (p->before_manifest != NULL && strstr(to, "manifests/") != NULL) {
+        p->before_manifest();
+    }
+    return env_rename(rig->env, own_path(p, from, own), to, e);
 }
 
 static int on_unlink(struct env *env, const char *path, struct error *e)
@@ -237,6 +242,25 @@ RIG_TEST(a_purge_removes_the_chunks_of_an_older_unfinished_backup_at_once)
 
     assert_int_equal(backups_count(r, "chunks"), CHUNKS);
     assert_int_equal(backup_commit(unfinished, &second->e), Q_BUSY);
+    assert_int_equal(backups_count(r, "manifests"), 1);
+    backup_close(unfinished);
+}
+
+static void purge_by_first(void)
+{
+    must(prune(first, true), &first->e);
+}
+
+RIG_TEST(a_backup_that_is_purged_just_before_its_manifest_appears_is_removed)
+{
+    struct backup *unfinished = open_as(second, BACKUP_CREATE);
+
+    must(begin(second, unfinished, 10, CHUNKS), &second->e);
+    must(create(first, 20, 0), &first->e);
+    second->before_manifest = purge_by_first;
+
+    assert_int_equal(backup_commit(unfinished, &second->e), Q_BUSY);
+
     assert_int_equal(backups_count(r, "manifests"), 1);
     backup_close(unfinished);
 }
