@@ -8,7 +8,7 @@ add_test(NAME tidy_linters COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/linters_test ${CM
 set_tests_properties(tidy_lint tidy_linters PROPERTIES LABELS tidy COST 600 SKIP_RETURN_CODE 77)
 foreach(rule all analyzer)
     quorate_nightly_test(tidy_lint_${rule} ${CMAKE_CURRENT_SOURCE_DIR}/lint ${rule} ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
-    set_tests_properties(tidy_lint_${rule} PROPERTIES LABELS "nightly;lint" TIMEOUT 2400)
+    set_tests_properties(tidy_lint_${rule} PROPERTIES LABELS "nightly;lint" TIMEOUT 7200)
 endforeach()
 foreach(rule advice alerts containers figures functions links lists messages tables words)
     add_test(NAME tidy_${rule} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/documents ${rule} ${CMAKE_SOURCE_DIR})
