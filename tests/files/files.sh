@@ -9,9 +9,6 @@ sanitized() { LD_PRELOAD=$(ldd "$LIBRARY" | awk '/lib[at]san/ { print $3 }') ASA
 run() { sanitized quorate run "$@"; }
 lite() { run -- sqlite3 -bail -cmd '.timeout 60000' "$@"; }
 
-# ends_within SECONDS: waits for the command in the background, which may take longer than one command of a session.
-ends_within() { timeout "$1" tail --pid $! -f /dev/null || true; }
-
 # stored_bytes: what the tables of the files take in the database of the cluster.
 stored_bytes() { quorate dump --quiet stored.db && sqlite3 stored.db "SELECT sum(pgsize) FROM dbstat WHERE name LIKE '%stored_file%'" && rm stored.db; }
 
