@@ -17,6 +17,8 @@ enum {
     DIR_BYTES = 32,
     DIRS_MAX = 3, /* the directory, and a folder each for the id of the cluster and of its history */
     STRETCHES_MAX = 256,
+    EACH_MOMENT_SEEDS = 16, /* one seed of so many restores each moment after a backup */
+    EACH_MOMENT_MAX = 100,  /* their time grows with the square of this */
 };
 
 static const struct peers_member alone = {1, "restored:7000"};
@@ -197,7 +199,7 @@ static void clear_lab(struct restores *r)
     sim_disk_wipe(sim_node_disk(r->lab));
 }
 
-static void restore(struct restores *r, const char *dir, uint64_t index)
+static void restore(struct restores *r, const char *dir, uint64_t index, bool starts_node)
 {
     struct env *env = sim_node_boot(r->lab);
     struct backup_place *place = NULL;
@@ -211,7 +213,7 @@ static void restore(struct restores *r, const char *dir, uint64_t index)
     rv = rv == 0 ? restore_database_open(&d, place, &e) : rv;
     rv = rv == 0 ? restore_database_make(&d, env, sim_node_vfs(r->lab), RESTORED, &e) : rv;
     rv = rv == 0 ? check_digest(r, &d, &e) : rv;
-    if (rv == 0 && index > 1) { /* no log can begin after its first entry */
+    if (rv == 0 && starts_node && index > 1) { /* no log can begin after its first entry */
         rv = seed_node(r, env, &d, &e);
         rv = rv == 0 ? start_node(r, env, &e) : rv;
     }
@@ -247,7 +249,37 @@ void restores_begin(struct restores *r, bool any)
            !r->ledger->slots[index].has_digest) {
         index--;
     }
-    restore(r, chosen->dir, index);
+    restore(r, chosen->dir, index, true);
+}
+
+/* A restore begins with the newest backup that it can use. Returns the last moment for which that is S's. */
+static uint64_t last_of_its_own(const struct listing *l, const struct stretch *s)
+{
+    uint64_t last = s->last;
+
+    for (unsigned i = 0; i < l->count; i++) {
+        const struct stretch *other = &l->stretches[i];
+
+        last = other->dir == s->dir && other->first > s->first ? MIN(last, other->first - 1) : last;
+    }
+    return last;
+}
+
+void restores_try_all(struct restores *r)
+{
+    struct listing l;
+    uint64_t moments = rng_between(r->rng, 1, EACH_MOMENT_SEEDS) == 1 ? EACH_MOMENT_MAX : 1;
+
+    list_all(r, &l);
+    for (unsigned i = 0; i < l.count; i++) {
+        const struct stretch *s = &l.stretches[i];
+        uint64_t last = last_of_its_own(&l, s);
+
+        for (uint64_t index = s->first; index < MIN(last, s->first + moments); index++) {
+            restore(r, s->dir, index, false);
+        }
+        restore(r, s->dir, last, false);
+    }
 }
 
 void restores_poll(struct restores *r)

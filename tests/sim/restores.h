@@ -33,6 +33,10 @@ struct restores_reach restores_reach(const struct restores *r);
 /* Restores the newest listed moment, or with ANY a random one. Does nothing if none is listed. No restored
  * node may be running. */
 void restores_begin(struct restores *r, bool any);
+/* Restores the rows of each backup, and of the last moment that begins with it, so each listed entry is
+ * replayed. Some seeds also restore each of the first 100 moments after a backup. No restored node may be
+ * running. */
+void restores_try_all(struct restores *r);
 /* Call it several times a second. It ends the restored node when that leads. */
 void restores_poll(struct restores *r);
 void restores_close(struct restores *r);

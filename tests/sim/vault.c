@@ -169,6 +169,7 @@ void vault_judge(struct vault *v, bool (*is_fine)(void *ctx), void *ctx)
     }
     backup_judge_read_archive(&v->judge);
     restores_close(&v->restores);
+    restores_try_all(&v->restores);
     restores_begin(&v->restores, false);
 }
 
