@@ -30,24 +30,45 @@ struct split {
     struct vacuum_wait wait; /* in a list while the vacuum is under way */
 };
 
-/* True if SQL has a PRAGMA, or reads a counter. Each part would start with the defaults, and with 0. */
-static bool needs_one_request(struct cursor sql)
+static bool has_pragma(const char *at, const char *end)
 {
-    const char *at = (const char *)sql.p;
-    size_t n = cursor_left(&sql);
-    struct token t, before = {.kind = TOKEN_OTHER, .p = ""};
+    struct token t, before = {.kind = TOKEN_OTHER, .p = ";", .n = 1};
 
-    if (!token_holds(at, n, "pragma") && !token_holds(at, n, "changes") &&
-        !token_holds(at, n, "last_insert_rowid")) {
-        return false;
-    }
-    for (; token_next(&at, (const char *)sql.end, &t); before = token_unquoted(t)) {
-        if (token_is(&t, "pragma") ||
-            (token_is_byte(&t, '(') && token_is_one_of(&before, "last_insert_rowid changes total_changes"))) {
+    for (; token_next(&at, end, &t); before = t) {
+        if (token_is(&t, "pragma") &&
+            (token_is_byte(&before, ';') || token_is_one_of(&before, "explain plan"))) {
             return true;
         }
     }
     return false;
+}
+
+/* These functions take no argument, so "changes (a)" is a table with its columns. SQLite takes (*) for (). */
+static bool reads_counter(const char *at, const char *end)
+{
+    struct token t, before = {.kind = TOKEN_OTHER, .p = ""};
+    bool is_in_call = false;
+
+    for (; token_next(&at, end, &t); before = token_unquoted(t)) {
+        if (is_in_call &&
+            (token_is_byte(&t, ')') || token_is_byte(&t, '*') || token_is_one_of(&t, "all distinct"))) {
+            return true;
+        }
+        is_in_call =
+            token_is_byte(&t, '(') && token_is_one_of(&before, "last_insert_rowid changes total_changes");
+    }
+    return false;
+}
+
+/* Each part would start with the defaults of each PRAGMA, and with counters of 0. */
+static bool needs_one_request(struct cursor sql)
+{
+    const char *at = (const char *)sql.p, *end = (const char *)sql.end;
+    size_t n = cursor_left(&sql);
+
+    return (token_holds(at, n, "pragma") && has_pragma(at, end)) ||
+           ((token_holds(at, n, "changes") || token_holds(at, n, "last_insert_rowid")) &&
+            reads_counter(at, end));
 }
 
 static size_t part_max(size_t part_bytes)
