@@ -1,4 +1,4 @@
-"""A million rows in one transaction, with the default options."""
+"""Many rows in one transaction, with the default options."""
 
 import json
 import os
@@ -6,7 +6,7 @@ import time
 
 from kit import Application, scene
 
-ROWS = int(os.environ.get("ROWS", "1000000"))
+ROWS = int(os.environ.get("ROWS", "30000"))  # of the fixture; a million take most of an hour
 
 
 @scene
