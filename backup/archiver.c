@@ -244,7 +244,7 @@ static bool waits_for_others(struct archiver *a)
 {
     uint64_t now = env_now_ms(a->env);
 
-    if (a->fill_until_ms == 0 || a->collected.last > a->lacks_after) {
+    if (a->fill_until_ms == 0) {
         a->fill_until_ms = now + FILL_MS;
         a->lacks_after = a->collected.last;
     }
@@ -464,6 +464,9 @@ static void after_archive_look(struct archiver *a)
     a->needs_final_put = false;
     a->ahead = a->job->ahead;
     a->ahead_ms = 0;
+    if (has_range && last > a->lacks_after) { /* another node archives; a prune moves LAST, too */
+        a->fill_until_ms = 0;
+    }
     a->expected = has_range ? w->last_entry : (struct archive_mark){.index = 0};
     a->other_sqlite_backup = w->other_sqlite && a->ahead == 0 ? w->newest_backup : 0;
     archive_object_begin(&a->collected, last, 0);

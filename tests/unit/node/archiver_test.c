@@ -407,6 +407,21 @@ ARCHIVER_TEST(a_node_that_lacks_entries_waits_for_the_others_also_while_they_res
     assert_int_equal(cluster_said(NULL, "archive_hole", NULL), 0);
 }
 
+/* Purges, and lets the log of NODE drop the entry after that. */
+static void purge_and_drop_next_entry(const struct group_node *node)
+{
+    uint64_t index = purge();
+
+    for (unsigned i = 0; i < 4; i++) {
+        put(10);
+        cluster_run_ms(50);
+    }
+    replica_keep_log(node->replica, UINT64_MAX, UINT64_MAX);
+    replica_compact(node->replica);
+    CLUSTER_UNTIL(!replica_is_compacting(node->replica));
+    assert_true(status_of(node).log_first > index + 1);
+}
+
 /* Returns a node that has restarted, has the turn, and lacks the first entry after a purge. The archive is
  * empty. The other nodes have that entry, and run no archiver. */
 static struct group_node *return_to_empty_archive(void)
@@ -421,12 +436,7 @@ static struct group_node *return_to_empty_archive(void)
         replica_keep_log(cluster.nodes[i].replica, 0, 0);
     }
     cluster_run_ms(100);
-    uint64_t index = purge();
-    write_for_seconds(4, 10);
-    replica_keep_log(away->replica, UINT64_MAX, UINT64_MAX);
-    replica_compact(away->replica);
-    CLUSTER_UNTIL(!replica_is_compacting(away->replica));
-    assert_true(status_of(away).log_first > index + 1);
+    purge_and_drop_next_entry(away);
     assert_int_equal(contents_of("/b").objects, 0);
     CLUSTER_UNTIL((status = status_of(away), backup_turn_is_ours(away->replica, &status)));
     start_backups(away);
@@ -458,6 +468,19 @@ ARCHIVER_TEST(a_hole_just_after_a_purge_is_logged_also_by_a_node_that_starts)
 
     assert_int_equal(cluster_said(NULL, "archive_hole", NULL), 1);
     assert_int_equal(contents_of("/b").backups, 2);
+}
+
+ARCHIVER_TEST(the_wait_for_other_nodes_ends_though_prunes_move_the_entry_that_is_needed)
+{
+    const struct group_node *away = return_to_empty_archive();
+
+    for (unsigned i = 0; i < 3 && cluster_said(NULL, "archive_hole", NULL) == 0; i++) {
+        purge_and_drop_next_entry(away);
+        write_for_seconds(7, 10);
+    }
+
+    assert_int_equal(cluster_said(NULL, "archive_hole", NULL), 1);
+    assert_int_equal(contents_of("/b").ranges, 1);
 }
 
 ARCHIVER_TEST(each_object_has_the_digest_after_its_last_entry_while_clients_write)
