@@ -74,12 +74,15 @@ static void judge_hang(struct disk_watch *w, const struct disk_wait *wait)
     }
 }
 
-/* A voter whose disk hangs answers heartbeats, so Raft does not notice that it takes no entry. */
+/* A voter whose disk hangs answers heartbeats, so Raft does not notice that it takes no entry. A follower
+ * may not hear of that hang, and must still say if the leader cannot hand over to it. */
 static void judge_majority(struct disk_watch *w)
 {
     const struct context *c = w->context;
     struct consensus_member all[PEERS_MAX];
     unsigned n = consensus_members(c->consensus, all, PEERS_MAX), voters = 0, hanging = 0, working = 0;
+    uint64_t leader = consensus_leader(c->consensus);
+    bool follows = leader != 0 && leader != c->id;
 
     for (unsigned i = 0; i < n; i++) {
         if (all[i].role == CONSENSUS_VOTER) {
@@ -91,7 +94,7 @@ static void judge_majority(struct disk_watch *w)
         }
     }
     fitness_set(c->fitness, UNFIT_NO_MAJORITY,
-                hanging > 0 && working <= voters / 2 && !is_set(w, UNFIT_DISK_HANGS));
+                (hanging > 0 || follows) && working <= voters / 2 && !is_set(w, UNFIT_DISK_HANGS));
 }
 
 /* Returns how many other voters wait at most one FACTOR-th as long as this node. */

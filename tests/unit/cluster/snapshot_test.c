@@ -80,19 +80,28 @@ CLUSTER_TEST(a_leader_hands_over_if_only_a_file_of_its_snapshots_hangs, snapshot
     expect_done(ask_put(&client.a, other, "key", "x"));
 }
 
-/* The leader of five reaches two followers, and the log of one hangs. Returns the other one. */
-static struct group_node *leave_the_leader_a_hanging_follower(bool others_live)
+static void start_five(void)
 {
     watch_disks();
     snapshot_start(5);
+}
+
+static void cut_between(const struct group_node *a, const struct group_node *b)
+{
+    sim_net_cut(sim_network(cluster.sim), a->machine, b->machine, true);
+    sim_net_cut(sim_network(cluster.sim), b->machine, a->machine, true);
+}
+
+/* The leader of five reaches the first two followers, and the log of the first hangs. Returns the second. */
+static struct group_node *leave_the_leader_a_hanging_follower(bool others_live)
+{
     struct group_node *leader = cluster_leader(), *healthy = cluster_follower(1);
     struct group_node *cut_off[] = {cluster_follower(2), cluster_follower(3)};
 
     sim_node_disk_faults(cluster_follower(0)->machine,
                          &(struct sim_disk_faults){.file = "/node/log/*", .file_us = SIM_DISK_HANGS});
     for (unsigned i = 0; i < 2; i++) {
-        sim_net_cut(sim_network(cluster.sim), leader->machine, cut_off[i]->machine, true);
-        sim_net_cut(sim_network(cluster.sim), cut_off[i]->machine, leader->machine, true);
+        cut_between(leader, cut_off[i]);
         if (!others_live) {
             group_kill(cut_off[i]);
         }
@@ -104,6 +113,7 @@ static struct group_node *leave_the_leader_a_hanging_follower(bool others_live)
 
 CLUSTER_TEST(a_leader_that_has_its_majority_only_with_a_hanging_follower_hands_over, snapshot_set_up)
 {
+    start_five();
     struct group_node *healthy = leave_the_leader_a_hanging_follower(true);
 
     assert_int_equal(cluster_said(NULL, "transfer to=", NULL), 1);
@@ -113,6 +123,17 @@ CLUSTER_TEST(a_leader_that_has_its_majority_only_with_a_hanging_follower_hands_o
 
 CLUSTER_TEST(a_leader_stays_if_no_node_has_a_majority_of_working_disks, snapshot_set_up)
 {
+    start_five();
+    leave_the_leader_a_hanging_follower(false);
+
+    assert_int_equal(cluster_said(NULL, "transfer to=", NULL), 0);
+    assert_non_null(cluster_leader());
+}
+
+CLUSTER_TEST(a_leader_does_not_hand_over_to_a_voter_that_reaches_no_majority, snapshot_set_up)
+{
+    start_five();
+    cut_between(cluster_follower(0), cluster_follower(1));
     leave_the_leader_a_hanging_follower(false);
 
     assert_int_equal(cluster_said(NULL, "transfer to=", NULL), 0);
