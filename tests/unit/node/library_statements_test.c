@@ -576,7 +576,7 @@ CONNECTED_TEST(pragma_transactions_holds_after_a_rollback)
 
     struct quorate_stmt *s = prepare(c->db, "PRAGMA transactions");
     assert_int_equal(quorate_step(s), QUORATE_DB_ROW);
-    assert_string_equal(quorate_column_text(s, 0), "concurrent");
+    assert_string_equal((const char *)quorate_column_text(s, 0), "concurrent");
     quorate_finalize(s);
 }
 
