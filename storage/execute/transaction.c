@@ -140,14 +140,25 @@ int transaction_commit(struct transaction *t, struct error *e)
     return 0;
 }
 
-int transaction_abandon(struct transaction *t, struct error *e)
+static void roll_back(struct transaction *t)
 {
-    int rv = 0;
-
     /* After a disk error, ROLLBACK may fail but still end the transaction. If it fails for lack of memory,
      * the transaction stays open, and another attempt may succeed. */
     for (unsigned i = 0; i < ATTEMPTS && sqlite3_get_autocommit(t->db) == 0; i++) {
         run_control(t, ROLLBACK, NULL);
+    }
+}
+
+int transaction_abandon(struct transaction *t, struct error *e)
+{
+    int rv = 0;
+
+    roll_back(t);
+    /* If SQLite rolls back inside a statement of FTS5, it can keep its read lock, and with it the error of a
+     * failed write. The next transaction would fail with that error, so an empty one comes first. */
+    if (sqlite3_get_autocommit(t->db) != 0 && sqlite3_txn_state(t->db, "main") != SQLITE_TXN_NONE) {
+        run_control(t, BEGIN, NULL);
+        roll_back(t);
     }
     if (sqlite3_get_autocommit(t->db) == 0) {
         rv = error_set(e, Q_IO, "out of memory to take back a transaction");

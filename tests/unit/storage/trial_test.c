@@ -160,6 +160,29 @@ SCENE_TEST(a_write_can_be_stopped_at_any_place)
     }
 }
 
+/* Such a trial also stops in a write to the WAL, of which SQLite keeps the error for a while. */
+SCENE_TEST(a_trial_that_is_stopped_while_the_cache_spills_leaves_no_error_for_the_next_write)
+{
+    const uint64_t ms = 1000000;
+    uint64_t looks = 0;
+
+    s->k.config.cache_bytes = 16 * 1024;
+    kit_reopen(&s->k);
+    kit_execute(&s->k, "CREATE VIRTUAL TABLE words USING fts5(a, content = 't', content_rowid = 'id');"
+                       "CREATE TRIGGER gone AFTER DELETE ON t BEGIN"
+                       " INSERT INTO log SELECT max(id) FROM t WHERE id < old.id;"
+                       " INSERT INTO words (words, rowid, a) VALUES ('delete', old.id, old.a); END;"
+                       "INSERT INTO t (a, b) " ENDLESS "SELECT 'row ' || x, x FROM c LIMIT 1000;"
+                       "INSERT INTO words (words) VALUES ('rebuild')");
+    do {
+        looks += 1 + looks / 64;
+        s->limits.elapsed_ns = looks * ms;
+        try(s, "DELETE FROM t WHERE id % 3 = 1");
+        expect_write(&s->k, "REPLACE INTO p VALUES (1)", "write 1/1");
+    } while (s->trial.end == TRIAL_REFUSED && s->trial.too_long);
+    assert_int_equal(s->trial.end, TRIAL_PASSED);
+}
+
 /* It is one instruction of SQLite, which writes each page that it frees. */
 SCENE_TEST(dropping_a_large_table_stops_at_the_time_limit)
 {
