@@ -40,7 +40,7 @@ def is_settled(answer: Answer | None) -> bool:
 def db_results(answer: Answer) -> list[Result]:
     """Of a route below /db/."""
     require(answer.status == 200 and "results" in answer.json, "a request is served", answer)
-    return [Result("failed") if "error" in r else Result("", r.get("values", []), r.get("rows_affected", 0)) for r in answer.json["results"]]
+    return [Result(r["error"]) if "error" in r else Result("", r.get("values", []), r.get("rows_affected", 0)) for r in answer.json["results"]]
 
 
 def new_key(path: Path) -> None:

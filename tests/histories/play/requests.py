@@ -32,7 +32,7 @@ def run_plain(connection: Connection, lines: tuple[str, ...], stops: bool) -> tu
 
 def judge(lines: tuple[str, ...], results: list[Result], rights: list[Result]) -> None:
     for sql, came, right in zip(lines, results, rights):
-        require_equal(SAME, f"whether this fails: {sql}", bool(came.error), bool(right.error))
+        require(bool(came.error) == bool(right.error), SAME, f"{sql}\n    error: {came.error}\n    right: {right.error}")
         if not QUEUE_PUT.fullmatch(sql):
             require_equal(SAME, sql, came.rows, [list(map(as_json, row)) for row in right.rows])
         if right.changed is not None and "RETURNING" not in sql:
