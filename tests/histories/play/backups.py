@@ -81,7 +81,7 @@ def mark(world: World, step: Step) -> None:
 
 def wait_archived(world: World) -> None:
     index = max((moment.index for moment in world.moments.values() if moment.history == world.history), default=0)
-    world.nodes.wait(lambda: any(node.status()["backup"]["log"]["last_index"] >= index for node in world.nodes.answering()) or not index,
+    world.nodes.wait(lambda: any(status["log"]["last_index"] >= index for status in world.nodes.backup_statuses()) or not index,
                      f"the archive reaches index {index}")
 
 

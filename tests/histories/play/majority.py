@@ -115,6 +115,11 @@ class Majority(Nodes):
     def answering(self) -> list[Node]:
         return [node for node in super().answering() if node is not self.faulty]
 
+    def backup_statuses(self) -> list[dict[str, Any]]:
+        """Also that of the faulty node: it keeps the turn for backups while its fault does not hinder them."""
+        statuses = [node.status() for node in self.answering()] + ([brief_status(self.faulty)] if self.faulty else [])
+        return [status["backup"] for status in statuses if status]
+
     def leader(self) -> Node:
         """The faulty node counts only while a healthy one follows it."""
         found: list[Node] = []

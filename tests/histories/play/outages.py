@@ -50,7 +50,7 @@ def wait_restorable(world: World) -> list[range]:
     def is_restorable() -> bool:
         world.nodes.check_alive()
         time.sleep(0.2)
-        statuses[:] = [node.status()["backup"] for node in world.nodes.answering()]
+        statuses[:] = world.nodes.backup_statuses()
         has_verdict = any(status["turn"] and (status["log"]["complete_ms"] or status["damage"]) for status in statuses)
         stretches[:] = listed(world) if has_verdict else []
         return any(stretch.stop > index for stretch in stretches)
