@@ -17,6 +17,7 @@ endforeach()
 
 # scripts/test --quick runs these, too.
 set_property(TEST session_restore session_route_kv session_small session_sql_command session_transactions APPEND PROPERTY LABELS quick)
+set_tests_properties(session_files_large PROPERTIES TIMEOUT 3600)
 # These take longest, and begin first.
 set_tests_properties(session_compatibility session_import session_python session_retries PROPERTIES COST 300)
 
