@@ -30,9 +30,10 @@ enum {
 /* A new file system has it. */
 static const char lost_and_found[] = "lost+found";
 
+/* Keeps a name in CTX. That of a database says most, wherever the file system lists it. */
 static void on_entry(void *ctx, const char *name)
 {
-    if (strcmp(name, lost_and_found) != 0) {
+    if (strcmp(name, lost_and_found) != 0 && strcmp(ctx, RESTORE_DATABASE_NAME) != 0) {
         snprintf(ctx, 64, "%s", name);
     }
 }
