@@ -114,8 +114,11 @@ class Sql:
 
     def migration(self, rowids: bool) -> list[str]:
         name, state = self.table(), self.names.column("state")
-        rebuild = [self.create(name, "rebuilt", rowids), f"INSERT OR IGNORE INTO rebuilt (id, n, name, at) SELECT id, n, name, at FROM {name}",
-                   f"DROP TABLE {self.spell(name)}", f"ALTER TABLE rebuilt RENAME TO {name}", *self.around(name)]
+        rebuild = [self.create(name, "rebuilt", rowids), f"INSERT OR IGNORE INTO rebuilt (id, n, name, at) SELECT id, n, name, at FROM {name}"]
+        drop = [f"DROP TABLE {self.spell(name)}"]
+        if self.has_parent and "large" in self.features:  # as in around()
+            drop = ["CREATE INDEX rebuilt_parent ON rebuilt (parent)", *drop, "DROP INDEX rebuilt_parent"]
+        rebuild += [*drop, f"ALTER TABLE rebuilt RENAME TO {name}", *self.around(name)]
         return self.weighted([
             (4, rebuild),
             (2, [f"DROP TABLE IF EXISTS {name}", self.create(name, rowids=rowids), *self.around(name)]),
