@@ -17,18 +17,21 @@ static const struct {
     "('config'), ('content'), ('data'), ('docsize'), ('idx'), ('node'), ('parent'), ('rowid'), ('segdir'), " \
     "('segments'), ('stat')) WHERE v.type = 'table' AND v.rootpage = 0)"
 
+/* Unlike AND, CASE spares the rest. The first of these queries runs after each change of the schema. */
+#define IF_VIRTUAL_TABLES(query)                                                                             \
+    "SELECT CASE WHEN EXISTS (SELECT 1 FROM main.sqlite_schema WHERE type = 'table' AND rootpage = 0)"       \
+    " THEN EXISTS (" query ") ELSE 0 END"
+
 /* Finds a trigger on a table in which a virtual table keeps its rows, or a foreign key that refers to one. */
 static const char shadows_sql[] =
-    "SELECT EXISTS (SELECT 1 FROM main.sqlite_schema WHERE type = 'table' AND rootpage = 0)"
-    " AND EXISTS (SELECT 1 FROM main.sqlite_schema AS m WHERE (m.type = 'trigger' AND " IS_SHADOW(
+    IF_VIRTUAL_TABLES("SELECT 1 FROM main.sqlite_schema AS m WHERE (m.type = 'trigger' AND " IS_SHADOW(
         "m.tbl_name") ")"
                       " OR (m.type = 'table' AND m.rootpage > 0 AND EXISTS (SELECT 1 FROM "
-                      "temp.pragma_foreign_key_list(m.name) WHERE " IS_SHADOW("\"table\"") ")))";
+                      "temp.pragma_foreign_key_list(m.name) WHERE " IS_SHADOW("\"table\"") "))");
 
 /* Finds a view with LIKE that a virtual table may read. */
 static const char views_sql[] =
-    "SELECT EXISTS (SELECT 1 FROM main.sqlite_schema WHERE type = 'table' AND rootpage = 0)"
-    " AND EXISTS (SELECT 1 FROM main.sqlite_schema WHERE type = 'view' AND instr(lower(sql), 'like'))";
+    IF_VIRTUAL_TABLES("SELECT 1 FROM main.sqlite_schema WHERE type = 'view' AND instr(lower(sql), 'like')");
 
 /* Runs one of the two queries. To expire statements is always safe, so the answer is yes if the query is
  * interrupted. Errors: failures of this node. */
