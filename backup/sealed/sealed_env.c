@@ -220,11 +220,16 @@ static void sealed_expect(struct env *env, const char *path)
 
 /* ---- writing ---- */
 
+/* Never fails with Q_CORRUPT: the caller would blame the data that it writes. */
 static int inspect_sealing(const struct sealed_env *s, struct keyring_summary *ret_stored, struct error *e)
 {
-    int rv = backup_keys_inspect(s->keys, s->sealing, ret_stored, e);
+    struct error why;
+    int rv = backup_keys_inspect(s->keys, s->sealing, ret_stored, &why);
 
-    return rv == Q_NOT_FOUND ? refuse_lost_keyring(s, s->sealing, e) : rv;
+    if (rv == Q_NOT_FOUND) {
+        return refuse_lost_keyring(s, s->sealing, e);
+    }
+    return rv == 0 ? 0 : error_set(e, rv == Q_CORRUPT ? Q_CLOSED : why.code, "%s", why.text);
 }
 
 /* Switches to the newest keyring if the keys have changed. The archiver keeps the layer for months; meanwhile

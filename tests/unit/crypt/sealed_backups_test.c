@@ -213,6 +213,20 @@ SCENE_TEST(a_lost_keyring_is_no_damage_of_the_files_that_need_it)
               "keyring");
 }
 
+SCENE_TEST(a_damaged_keyring_is_no_damage_of_the_file_that_is_being_written)
+{
+    struct env *writer = open_layer(s, s->a);
+
+    put(s, writer, "log", "1");
+    uint32_t number = key_number_of(s, "backups/log/1");
+
+    rig_flip(&s->r, keyring_of(number, ""), 40, 0);
+    rig_flip(&s->r, keyring_of(number, ".2"), 40, 0);
+
+    must_fail(try_put(s, writer, "chunks", CHUNK), &s->e, Q_CLOSED, "backups/keys");
+    must_fail(try_put(s, writer, "log", "2"), &s->e, Q_CLOSED, "backups/keys");
+}
+
 SCENE_TEST(encrypted_files_without_any_keyring_are_not_taken_for_plain_or_new)
 {
     put(s, open_layer(s, s->a), "manifests", "5-1.manifest");
