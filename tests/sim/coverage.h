@@ -108,7 +108,9 @@ void coverage_add(struct coverage *sum, const struct coverage *of_run);
 uint64_t coverage_faults(const struct coverage *c);
 /* The three tables. */
 void coverage_print(const struct coverage *c);
-/* Prints each way that was never taken; false if there is one. */
+/* The rarest paths are taken in about one of 150 seeds, so fewer seeds miss one by chance. */
+enum { COVERAGE_SEEDS_MIN = 800 };
+/* Prints each path that was never taken. Returns false if there is one. */
 bool coverage_complete(const struct coverage *c);
 
 #endif

@@ -7,7 +7,7 @@
  *   --twice             every seed runs twice and must do exactly the same
  *   --stop              ends at the first violation
  *   --coverage          prints what was met
- *   --complete          fails if a way out of trouble was never taken
+ *   --complete          names each recovery path that was never taken; fails for that after 800 seeds or more
  * and what a run may not do, other than its seed says:
  *   --nodes 3|5, --clients N, --until MS (the faults end then), --without KIND (of faults; again and again),
  *   --only-acts N,N,... (of the nemesis; none), --large (database), --encrypted, --plain,
@@ -285,7 +285,7 @@ int main(int argc, char **argv)
     if (s.coverage) {
         coverage_print(&s.totals.coverage);
     }
-    if (s.complete && !coverage_complete(&s.totals.coverage)) {
+    if (s.complete && !coverage_complete(&s.totals.coverage) && s.totals.seeds >= COVERAGE_SEEDS_MIN) {
         s.totals.violations++;
     }
     totals_report(&s.totals, seconds_since(&s.began));
