@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <inttypes.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/object.h"
 #include "raft_glue/applier.h"
@@ -30,11 +31,33 @@ struct split {
     struct vacuum_wait wait; /* in a list while the vacuum is under way */
 };
 
+/* As token_next(), but it also skips vertical tabs and byte order marks, as SQLite does. token_next() cannot
+ * change, because it decides what entries of the log do. */
+static bool next_token(const char **at, const char *end, struct token *ret_token)
+{
+    static const char mark[] = "\xef\xbb\xbf";
+
+    while (token_next(at, end, ret_token)) {
+        size_t marks = 0;
+
+        while (ret_token->n - marks >= strlen(mark) &&
+               memcmp(ret_token->p + marks, mark, strlen(mark)) == 0) {
+            marks += strlen(mark);
+        }
+        if (marks > 0) {
+            *at = ret_token->p + marks;
+        } else if (!token_is_byte(ret_token, '\v')) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool has_pragma(const char *at, const char *end)
 {
     struct token t, before = {.kind = TOKEN_OTHER, .p = ";", .n = 1};
 
-    for (; token_next(&at, end, &t); before = t) {
+    for (; next_token(&at, end, &t); before = t) {
         if (token_is(&t, "pragma") &&
             (token_is_byte(&before, ';') || token_is_one_of(&before, "explain plan"))) {
             return true;
@@ -49,7 +72,7 @@ static bool reads_counter(const char *at, const char *end)
     struct token t, before = {.kind = TOKEN_OTHER, .p = ""};
     bool is_in_call = false;
 
-    for (; token_next(&at, end, &t); before = token_unquoted(t)) {
+    for (; next_token(&at, end, &t); before = token_unquoted(t)) {
         if (is_in_call &&
             (token_is_byte(&t, ')') || token_is_byte(&t, '*') || token_is_one_of(&t, "all distinct"))) {
             return true;
