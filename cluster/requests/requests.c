@@ -683,12 +683,21 @@ static size_t part_bytes(const struct requests *rs)
     return whole_max(rs, rs->context->config->split_bytes) / 2;
 }
 
+/* True for a command that only takes a key (cluster/streams/attempt.h). In parts it would wait for the turn,
+ * which the transaction of its own request may have. */
+static bool only_takes_key(const struct command *command)
+{
+    return (command->flags & COMMAND_KEYED) != 0 && (command->flags & COMMAND_SENT) != 0 &&
+           cursor_left(&command->sender) == 0;
+}
+
 bool requests_need_parts(const struct requests *rs, const struct command *command, size_t len)
 {
     /* A dry run has no parts, and other commands are small. */
     bool has_parts =
         (command_is_sql(command->op) || command->op == COMMAND_KV_PUT) && (command->flags & COMMAND_DRY) == 0;
-    size_t limit = has_parts ? rs->context->config->split_bytes : REQUESTS_WHOLE_MAX;
+    size_t limit =
+        has_parts && !only_takes_key(command) ? rs->context->config->split_bytes : REQUESTS_WHOLE_MAX;
 
     return command->op != COMMAND_LOAD &&
            (len > whole_max(rs, limit) || command->statements > COMMAND_STATEMENTS_ENTRY_MAX);
