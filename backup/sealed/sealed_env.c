@@ -229,7 +229,10 @@ static int inspect_sealing(const struct sealed_env *s, struct keyring_summary *r
     if (rv == Q_NOT_FOUND) {
         return refuse_lost_keyring(s, s->sealing, e);
     }
-    return rv == 0 ? 0 : error_set(e, rv == Q_CORRUPT ? Q_CLOSED : why.code, "%s", why.text);
+    if (rv == Q_CORRUPT) {
+        return error_set(e, Q_CLOSED, "%s", why.text);
+    }
+    return rv == 0 ? 0 : error_copy(e, &why);
 }
 
 /* Switches to the newest keyring if the keys have changed. The archiver keeps the layer for months; meanwhile
