@@ -515,14 +515,27 @@ int digest_rows_settle(struct digest_rows *r, struct error *e)
     return rv;
 }
 
+enum { HOOK_SHOWS_DEFAULTS = 3047000 }; /* a version of SQLite */
+
 typedef int (*preupdate_value)(sqlite3 *db, int column, sqlite3_value **ret_value);
 
+/* From SQLite 3.47 on, the hook shows the default of a column that the stored row lacks. In a REAL column it
+ * leaves an integer as it is, but SELECT rounds it. */
+static bool may_be_unrounded(const struct digest_column *column, sqlite3_value *value)
+{
+    const sqlite3_int64 exact = INT64_C(1) << 53;
+
+    return column->real && column->has_default && sqlite3_value_type(value) == SQLITE_INTEGER &&
+           (sqlite3_value_int64(value) > exact || sqlite3_value_int64(value) < -exact) &&
+           sqlite3_libversion_number() >= HOOK_SHOWS_DEFAULTS;
+}
+
 /* Hashes the row as the hook shows it. *RET_AMBIGUOUS is true if it ends in NULLs that may stand for columns
- * that the stored row lacks. */
+ * that the stored row lacks, or if such a column may have another value. */
 static int hash_shown(struct digest_rows *r, const struct digest_table *t, preupdate_value get,
                       sqlite3_int64 rowid, bool *ret_ambiguous, digest_sum *ret_hash, struct error *e)
 {
-    bool ambiguous = false;
+    bool ambiguous = false, unrounded = false;
 
     begin_row(&r->row, t, rowid);
     for (int i = 0; i < t->columns; i++) {
@@ -535,9 +548,10 @@ static int hash_shown(struct digest_rows *r, const struct digest_table *t, preup
         }
         put_value(&r->row, value);
         ambiguous = sqlite3_value_type(value) == SQLITE_NULL && (ambiguous || column->has_default);
+        unrounded = unrounded || may_be_unrounded(column, value);
     }
     TRY(buf_check(&r->row, "a row to hash", e));
-    *ret_ambiguous = ambiguous;
+    *ret_ambiguous = ambiguous || unrounded;
     *ret_hash = hash_row(&r->row, t);
     return Q_OK;
 }

@@ -176,6 +176,13 @@ HASHED_TEST(an_integer_beside_a_real_column_is_counted_as_it_is)
         "DELETE FROM m WHERE id = 1790000000000000003", "DELETE FROM m");
 }
 
+HASHED_TEST(the_large_default_of_an_added_real_column_is_counted_as_select_shows_it)
+{
+    RUN(h, "CREATE TABLE m(a)", "INSERT INTO m VALUES(1), (2)",
+        "ALTER TABLE m ADD COLUMN b REAL DEFAULT '1790000000000000001'", "UPDATE m SET a = 3 WHERE a = 1",
+        "DELETE FROM m WHERE a = 2");
+}
+
 /* Content that was written by the first release. */
 HASHED_TEST(the_first_entry_of_newer_rules_counts_such_tables_anew)
 {
