@@ -40,6 +40,9 @@ CONNECTED_TEST(values_are_converted_as_by_sqlite)
     sqlite3_stmt *theirs;
     sqlite3 *db;
     sqlite3_open(":memory:", &db);
+#ifdef SQLITE_DBCONFIG_FP_DIGITS /* a real as text keeps the digits that it had before SQLite 3.53 */
+    sqlite3_db_config(db, SQLITE_DBCONFIG_FP_DIGITS, 15, NULL);
+#endif
     sqlite3_prepare_v2(db, sql, -1, &theirs, NULL);
 
     assert_int_equal(quorate_step(ours), sqlite3_step(theirs));
