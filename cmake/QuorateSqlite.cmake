@@ -1,48 +1,113 @@
-# Which SQLite there is inside. By default the system's. With QUORATE_SQLITE_AMALGAMATION it is built from a sqlite3.c,
-# which no other part of the process sees: for a newer version than the system's, and for programs that have a copy of
-# their own. Both are linked as PkgConfig::SQLITE.
+# Which SQLite there is inside (docs/internals/sqlite.md). Each is linked as PkgConfig::SQLITE. One that is built in is the target
+# quorate_sqlite, and no other part of the process sees its functions.
 
-set(QUORATE_SQLITE_AMALGAMATION "" CACHE PATH "Directory of the sqlite3.c and sqlite3.h to build in (default: the system's SQLite)")
+include(${CMAKE_CURRENT_LIST_DIR}/QuorateSqlitePin.cmake)
+include(${CMAKE_CURRENT_LIST_DIR}/QuorateSqliteSource.cmake)
 
-if(NOT QUORATE_SQLITE_AMALGAMATION)
-    pkg_check_modules(SQLITE REQUIRED IMPORTED_TARGET sqlite3>=3.40)
-    return()
-endif()
+set(QUORATE_SQLITE system CACHE STRING "system: link the system's SQLite; pinned: build ${QUORATE_SQLITE_PIN} in; auto: the pinned one if its source can be had")
+set(QUORATE_SQLITE_SOURCE "$ENV{QUORATE_SQLITE_SOURCE}" CACHE PATH "Folder with the source of the pinned SQLite (default: it is downloaded)")
+set(QUORATE_SQLITE_AMALGAMATION "" CACHE PATH "Folder of another sqlite3.c and sqlite3.h to build in")
 
-get_filename_component(sqlite ${QUORATE_SQLITE_AMALGAMATION} ABSOLUTE)
-foreach(file sqlite3.c sqlite3.h)
-    if(NOT EXISTS ${sqlite}/${file})
-        message(FATAL_ERROR "QUORATE_SQLITE_AMALGAMATION: there is no ${sqlite}/${file}; "
-            "download \"amalgamation\" from https://www.sqlite.org/download.html")
-    endif()
-endforeach()
-file(STRINGS ${sqlite}/sqlite3.h version REGEX "^#define SQLITE_VERSION_NUMBER ")
-string(REGEX REPLACE "[^0-9]" "" version "${version}")
-if(version LESS 3040000)
-    message(FATAL_ERROR "QUORATE_SQLITE_AMALGAMATION: ${sqlite} is older than SQLite 3.40")
-endif()
-
-# What decides results is as Debian has it (storage/sql/build.h), so that members with either can work together if their
-# versions are equal.
-set(options
+# What decides results is as Debian has it.
+set(sqlite_options
     SQLITE_ENABLE_COLUMN_METADATA SQLITE_ENABLE_DBSTAT_VTAB SQLITE_ENABLE_FTS3 SQLITE_ENABLE_FTS3_PARENTHESIS
     SQLITE_ENABLE_FTS3_TOKENIZER SQLITE_ENABLE_FTS4 SQLITE_ENABLE_FTS5 SQLITE_ENABLE_LOAD_EXTENSION
-    SQLITE_ENABLE_MATH_FUNCTIONS SQLITE_ENABLE_PREUPDATE_HOOK SQLITE_ENABLE_RTREE SQLITE_ENABLE_SESSION
-    SQLITE_ENABLE_STMTVTAB SQLITE_ENABLE_UNLOCK_NOTIFY SQLITE_LIKE_DOESNT_MATCH_BLOBS
-    SQLITE_MAX_DEFAULT_PAGE_SIZE=32768 SQLITE_MAX_SCHEMA_RETRY=25 SQLITE_MAX_VARIABLE_NUMBER=250000
-    SQLITE_OMIT_LOOKASIDE SQLITE_SECURE_DELETE SQLITE_SOUNDEX SQLITE_TEMP_STORE=1 SQLITE_THREADSAFE=1 SQLITE_USE_URI=1
-    HAVE_ISNAN=1 HAVE_USLEEP=1)
-# UPDATE ... LIMIT needs a parser that was made for it: most sqlite3.c have none.
-file(STRINGS ${sqlite}/sqlite3.c limited REGEX "^#define SQLITE_UDL_CAPABLE_PARSER" LIMIT_COUNT 1)
-if(limited)
-    list(APPEND options SQLITE_ENABLE_UPDATE_DELETE_LIMIT)
-endif()
+    SQLITE_ENABLE_MATH_FUNCTIONS SQLITE_ENABLE_PREUPDATE_HOOK SQLITE_ENABLE_RTREE SQLITE_ENABLE_STMTVTAB
+    SQLITE_LIKE_DOESNT_MATCH_BLOBS SQLITE_MAX_DEFAULT_PAGE_SIZE=32768 SQLITE_MAX_SCHEMA_RETRY=25 SQLITE_MAX_VARIABLE_NUMBER=250000
+    SQLITE_SECURE_DELETE SQLITE_SOUNDEX SQLITE_TEMP_STORE=1 SQLITE_THREADSAFE=1 SQLITE_USE_URI=1 HAVE_ISNAN=1 HAVE_USLEEP=1)
 
-add_library(quorate_sqlite STATIC ${sqlite}/sqlite3.c)
-target_compile_definitions(quorate_sqlite PRIVATE ${options})
-target_compile_options(quorate_sqlite PRIVATE -w)
-set_target_properties(quorate_sqlite PROPERTIES C_VISIBILITY_PRESET hidden)
-target_include_directories(quorate_sqlite PUBLIC ${sqlite})
-target_link_libraries(quorate_sqlite PRIVATE Threads::Threads ${CMAKE_DL_LIBS} m)
-add_library(PkgConfig::SQLITE ALIAS quorate_sqlite)
-message(STATUS "SQLite is built from ${sqlite}/sqlite3.c")
+function(sqlite_use_amalgamation folder)
+    get_filename_component(sqlite ${folder} ABSOLUTE)
+    foreach(file sqlite3.c sqlite3.h)
+        if(NOT EXISTS ${sqlite}/${file})
+            message(FATAL_ERROR "QUORATE_SQLITE_AMALGAMATION: there is no ${sqlite}/${file}; "
+                "download \"amalgamation\" from https://www.sqlite.org/download.html")
+        endif()
+    endforeach()
+    file(STRINGS ${sqlite}/sqlite3.h version REGEX "^#define SQLITE_VERSION_NUMBER ")
+    string(REGEX REPLACE "[^0-9]" "" version "${version}")
+    if(version LESS 3040000)
+        message(FATAL_ERROR "QUORATE_SQLITE_AMALGAMATION: ${sqlite} is older than SQLite 3.40")
+    endif()
+    # With these, members with Debian's SQLite of the same version can work together with this build (storage/sql/build.h).
+    list(APPEND sqlite_options SQLITE_ENABLE_SESSION SQLITE_ENABLE_UNLOCK_NOTIFY SQLITE_OMIT_LOOKASIDE)
+    # UPDATE ... LIMIT needs a parser that was made for it: most sqlite3.c have none.
+    file(STRINGS ${sqlite}/sqlite3.c limited REGEX "^#define SQLITE_UDL_CAPABLE_PARSER" LIMIT_COUNT 1)
+    if(limited)
+        list(APPEND sqlite_options SQLITE_ENABLE_UPDATE_DELETE_LIMIT)
+    endif()
+    add_library(quorate_sqlite STATIC ${sqlite}/sqlite3.c)
+    set_target_properties(quorate_sqlite PROPERTIES C_VISIBILITY_PRESET hidden)
+    target_include_directories(quorate_sqlite PUBLIC ${sqlite})
+    target_compile_definitions(quorate_sqlite PRIVATE ${sqlite_options})
+    target_compile_options(quorate_sqlite PRIVATE -w)
+    message(STATUS "SQLite is built from ${sqlite}/sqlite3.c")
+endfunction()
+
+# All kinds of builds share one optimized object file, so the tests run the SQLite that ships. No flag of the build reaches it.
+function(sqlite_use_pinned folder)
+    list(APPEND sqlite_options SQLITE_ENABLE_UPDATE_DELETE_LIMIT
+        SQLITE_ALLOW_ROWID_IN_VIEW # as in Debian: `SELECT rowid FROM a_view` gives NULL, and no error
+        SQLITE_DIRECT_OVERFLOW_READ=0 # it reads parts of pages, whose checksums cannot be checked
+        HAVE_FDATASYNC=1 HAVE_GMTIME_R=1 HAVE_LOCALTIME_R=1 HAVE_STRCHRNUL=1)
+    list(TRANSFORM sqlite_options PREPEND -D)
+    # A fused multiply-add would round reals differently on arm64 than on x86-64.
+    set(flags -O2 -g1 -fPIC -fvisibility=hidden -ffp-contract=off -fstack-protector-strong -w ${sqlite_options})
+    if(CMAKE_C_COMPILER_TARGET)
+        list(APPEND flags --target=${CMAKE_C_COMPILER_TARGET})
+    endif()
+    if(CMAKE_SYSROOT)
+        list(APPEND flags --sysroot=${CMAKE_SYSROOT})
+    endif()
+    string(SHA1 key "${CMAKE_C_COMPILER} ${CMAKE_C_COMPILER_VERSION} ${CMAKE_SYSTEM_PROCESSOR} ${flags}")
+    set(archive ${CMAKE_CURRENT_BINARY_DIR}/libsqlite3-${key}.a)
+    add_custom_command(OUTPUT ${archive}
+        COMMAND ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/compile_once ${folder}/${key}.o
+            ${CMAKE_C_COMPILER} ${flags} -ffile-prefix-map=${folder}=sqlite -c ${folder}/sqlite3.c
+        COMMAND ${CMAKE_AR} rcs ${archive} ${folder}/${key}.o
+        COMMENT "Building SQLite ${QUORATE_SQLITE_PIN}" VERBATIM)
+    add_custom_target(quorate_sqlite_archive DEPENDS ${archive})
+    add_library(quorate_sqlite STATIC IMPORTED GLOBAL)
+    set_target_properties(quorate_sqlite PROPERTIES IMPORTED_LOCATION ${archive} INTERFACE_INCLUDE_DIRECTORIES ${folder})
+    # Ninja sees by itself that a link needs the file, and compiles the other sources meanwhile. A dependency would make them wait.
+    if(NOT CMAKE_GENERATOR MATCHES Ninja)
+        add_dependencies(quorate_sqlite quorate_sqlite_archive)
+    endif()
+endfunction()
+
+# sqlite_cache(OUT): the user's cache, or the build's own folder if that cannot be written.
+function(sqlite_cache out)
+    set(cache $ENV{XDG_CACHE_HOME})
+    if(NOT cache)
+        set(cache $ENV{HOME}/.cache)
+    endif()
+    set(folder ${cache}/quorate/sqlite-${QUORATE_SQLITE_PIN})
+    execute_process(COMMAND sh -c "mkdir -p \"$0\" && test -w \"$0\"" ${folder} RESULT_VARIABLE failed ERROR_QUIET)
+    if(failed)
+        set(folder ${CMAKE_CURRENT_BINARY_DIR}/sqlite-${QUORATE_SQLITE_PIN})
+    endif()
+    set(${out} ${folder} PARENT_SCOPE)
+endfunction()
+
+if(NOT QUORATE_SQLITE MATCHES "^(auto|pinned|system)$")
+    message(FATAL_ERROR "QUORATE_SQLITE is \"${QUORATE_SQLITE}\" (known: auto, pinned, system)")
+elseif(QUORATE_SQLITE_AMALGAMATION)
+    sqlite_use_amalgamation(${QUORATE_SQLITE_AMALGAMATION})
+elseif(NOT QUORATE_SQLITE STREQUAL system)
+    sqlite_cache(sqlite_folder)
+    sqlite_provide(${sqlite_folder} "${QUORATE_SQLITE_SOURCE}")
+    if(NOT problem)
+        sqlite_use_pinned(${sqlite_folder})
+    elseif(QUORATE_SQLITE STREQUAL pinned)
+        message(FATAL_ERROR "SQLite ${QUORATE_SQLITE_PIN} cannot be built in: ${problem}. "
+            "Put ${sqlite_site_file} into a folder, and name that in QUORATE_SQLITE_SOURCE")
+    else()
+        message(NOTICE "This build uses the system's SQLite, not ${QUORATE_SQLITE_PIN}: ${problem}")
+    endif()
+endif()
+if(TARGET quorate_sqlite)
+    target_link_libraries(quorate_sqlite INTERFACE Threads::Threads ${CMAKE_DL_LIBS} m)
+    add_library(PkgConfig::SQLITE ALIAS quorate_sqlite)
+else()
+    pkg_check_modules(SQLITE REQUIRED IMPORTED_TARGET sqlite3>=3.40)
+endif()

@@ -13,3 +13,6 @@ quorate_folder(storage
     PRIVATE PkgConfig::XXHASH PkgConfig::CRYPTO PkgConfig::PCRE2 Threads::Threads m)
 # Debian's SQLite has the hook; its header shows it only to who asks.
 target_compile_definitions(quorate_storage PUBLIC SQLITE_ENABLE_PREUPDATE_HOOK)
+if(TARGET quorate_sqlite)
+    target_compile_definitions(quorate_storage PRIVATE QUORATE_OWN_SQLITE)
+endif()

@@ -60,6 +60,9 @@ static void install(void)
                                        below.xRoundup, counted_init, counted_shutdown, below.pAppData};
 
         sqlite3_config(SQLITE_CONFIG_MALLOC, &counted);
+#ifdef QUORATE_OWN_SQLITE /* no host needs the statistics, which take a mutex for each allocation */
+        sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0);
+#endif
     }
     sqlite3_initialize();
     void *probe = sqlite3_malloc(1);
