@@ -12,6 +12,7 @@
 #include <time.h>
 
 #include "base/object.h"
+#include "env/system_cas.h"
 
 enum { CONTEXT_MAGIC = 0x544c5343, SESSION_MAGIC = 0x544c5353, REFUSAL_MAX = 320 };
 
@@ -319,6 +320,23 @@ static int take_key(struct tls_context *c, const char *pem, struct error *e)
     return rv;
 }
 
+static int take_system_cas(struct tls_context *c, struct error *e)
+{
+    const char *what = "the CA certificates of the system";
+    struct system_cas cas;
+
+    if (!system_cas_find(&cas)) {
+        return SSL_CTX_set_default_verify_paths(c->ssl) == 1 ? 0 : (int)explain(what, e);
+    }
+    if (SSL_CTX_load_verify_locations(c->ssl, cas.file, cas.directory) == 1) {
+        return 0;
+    }
+    if (explain(what, e) == Q_NOMEM || cas.file == NULL) {
+        return (int)e->code;
+    }
+    return error_set(e, Q_INVALID, "cannot read the CAs in %.200s (check SSL_CERT_FILE)", cas.file);
+}
+
 static int set_certificates(struct tls_context *c, const struct tls_config *config, struct error *e)
 {
     if (config->certificate != NULL) {
@@ -330,10 +348,7 @@ static int set_certificates(struct tls_context *c, const struct tls_config *conf
     if (config->ca != NULL) {
         return each_certificate(config->ca, "the CA certificate", c, take_ca, e);
     }
-    if (config->verify != TLS_VERIFY_NOTHING && SSL_CTX_set_default_verify_paths(c->ssl) != 1) {
-        return (int)explain("the CA certificates of the system", e);
-    }
-    return 0;
+    return config->verify != TLS_VERIFY_NOTHING ? take_system_cas(c, e) : 0;
 }
 
 static void set_verify(struct tls_context *c, enum tls_verify verify)

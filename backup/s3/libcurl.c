@@ -6,6 +6,9 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <string.h>
+#include <strings.h>
+
+#include "env/system_cas.h"
 
 #define FUNCTION(name) "curl_" #name, offsetof(struct libcurl, name)
 
@@ -13,12 +16,12 @@ static const struct {
     const char *name;
     size_t offset;
 } functions[] = {
-    {FUNCTION(global_init)},         {FUNCTION(easy_init)},     {FUNCTION(easy_setopt)},
-    {FUNCTION(easy_getinfo)},        {FUNCTION(easy_header)},   {FUNCTION(easy_strerror)},
-    {FUNCTION(easy_cleanup)},        {FUNCTION(slist_append)},  {FUNCTION(slist_free_all)},
-    {FUNCTION(multi_init)},          {FUNCTION(multi_setopt)},  {FUNCTION(multi_add_handle)},
-    {FUNCTION(multi_remove_handle)}, {FUNCTION(multi_perform)}, {FUNCTION(multi_poll)},
-    {FUNCTION(multi_info_read)},     {FUNCTION(multi_cleanup)}, {FUNCTION(easy_perform)},
+    {FUNCTION(global_init)},   {FUNCTION(easy_init)},        {FUNCTION(easy_setopt)},
+    {FUNCTION(easy_getinfo)},  {FUNCTION(easy_strerror)},    {FUNCTION(easy_cleanup)},
+    {FUNCTION(slist_append)},  {FUNCTION(slist_free_all)},   {FUNCTION(multi_init)},
+    {FUNCTION(multi_setopt)},  {FUNCTION(multi_add_handle)}, {FUNCTION(multi_remove_handle)},
+    {FUNCTION(multi_perform)}, {FUNCTION(multi_poll)},       {FUNCTION(multi_info_read)},
+    {FUNCTION(multi_cleanup)}, {FUNCTION(easy_perform)},
 };
 
 static_assert(sizeof functions / sizeof functions[0] == sizeof(struct libcurl) / sizeof(void *),
@@ -36,7 +39,7 @@ static int load_functions(struct libcurl *ret_table, struct error *e)
         void *function = dlsym(library, functions[i].name);
 
         if (function == NULL) {
-            return error_set(e, Q_IO, "an object store needs libcurl 7.84 or later: this one lacks %s()",
+            return error_set(e, Q_IO, "an object store needs libcurl 7.66 or later: this one lacks %s()",
                              functions[i].name);
         }
         memcpy((char *)ret_table + functions[i].offset, (const void *)&function, sizeof function);
@@ -72,17 +75,77 @@ void libcurl_set_up(const struct libcurl *curl, CURL *easy, const char *ca_file,
                     struct buf *answer)
 {
     __typeof__(curl->easy_setopt) set = curl->easy_setopt;
+    struct system_cas cas;
 
     set(easy, CURLOPT_NOSIGNAL, 1L);
     set(easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
     set(easy, CURLOPT_USERAGENT, "quorate");
     set(easy, CURLOPT_WRITEFUNCTION, on_answer_bytes);
     set(easy, CURLOPT_WRITEDATA, answer);
+    if (system_cas_find(&cas)) {
+        set(easy, CURLOPT_CAINFO, cas.file);
+        set(easy, CURLOPT_CAPATH, cas.directory);
+        set(easy, CURLOPT_PROXY_CAINFO, cas.file);
+        set(easy, CURLOPT_PROXY_CAPATH, cas.directory);
+    }
     if (ca_file[0] != '\0') {
         set(easy, CURLOPT_CAINFO, ca_file);
         set(easy, CURLOPT_CAPATH, NULL);
     }
     if (!uses_proxy) {
         set(easy, CURLOPT_PROXY, "");
+    }
+}
+
+/* Keeps each line without the blanks at its end, and terminated. */
+static size_t on_header_line(const char *line, size_t size, size_t count, void *ctx)
+{
+    struct buf *headers = ctx;
+    size_t n = size * count;
+
+    if (n >= strlen("HTTP/") &&
+        memcmp(line, "HTTP/", strlen("HTTP/")) == 0) { /* also after a proxy's answer */
+        buf_clear(headers);
+    }
+    while (n > 0 && strchr(" \t\r\n", line[n - 1]) != NULL) {
+        n--;
+    }
+    uint8_t *to = buf_reserve(headers, n + 1);
+    if (to == NULL) {
+        return 0;
+    }
+    memcpy(to, line, n);
+    to[n] = 0;
+    headers->len += n + 1;
+    return size * count;
+}
+
+void libcurl_keep_headers(const struct libcurl *curl, CURL *easy, struct buf *headers)
+{
+    curl->easy_setopt(easy, CURLOPT_HEADERFUNCTION, on_header_line);
+    curl->easy_setopt(easy, CURLOPT_HEADERDATA, headers);
+}
+
+const char *libcurl_header(const struct buf *headers, const char *name)
+{
+    size_t n = strlen(name);
+
+    for (size_t at = 0; at < headers->len; at += strlen((const char *)headers->data + at) + 1) {
+        const char *line = (const char *)headers->data + at;
+
+        if (strncasecmp(line, name, n) == 0 && line[n] == ':') {
+            return line + n + 1 + strspn(line + n + 1, " \t");
+        }
+    }
+    return "";
+}
+
+void libcurl_allow_only_http(const struct libcurl *curl, CURL *easy)
+{
+    if (curl->easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https") != CURLE_OK) { /* before 7.85 */
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
+        curl->easy_setopt(easy, CURLOPT_PROTOCOLS, (long)(CURLPROTO_HTTP | CURLPROTO_HTTPS));
+#pragma GCC diagnostic pop
     }
 }

@@ -1,6 +1,8 @@
 /* libcurl: the functions of libcurl that this folder needs, loaded by dlopen() at the first use. So a node
  * that uses no object store needs no libcurl, and neither does a program that embeds one.
  *
+ * The library of `quorate run` gets the machine's libcurl, so use nothing that 7.66 lacks.
+ *
  * Threads: any thread. */
 #ifndef QUORATE_BACKUP_S3_LIBCURL_H
 #define QUORATE_BACKUP_S3_LIBCURL_H
@@ -15,7 +17,6 @@ struct libcurl {
     __typeof__(curl_easy_setopt) *easy_setopt;
     __typeof__(curl_easy_perform) *easy_perform;
     __typeof__(curl_easy_getinfo) *easy_getinfo;
-    __typeof__(curl_easy_header) *easy_header;
     __typeof__(curl_easy_strerror) *easy_strerror;
     __typeof__(curl_easy_cleanup) *easy_cleanup;
     __typeof__(curl_slist_append) *slist_append;
@@ -37,5 +38,15 @@ const struct libcurl *libcurl_load(struct error *e);
  * fails when it is full. CA_FILE is "" for the system's CAs. Without USES_PROXY, https_proxy is ignored. */
 void libcurl_set_up(const struct libcurl *curl, CURL *easy, const char *ca_file, bool uses_proxy,
                     struct buf *answer);
+
+enum { LIBCURL_HEADERS_MAX = 512 * 1024 };
+
+/* The headers of each response replace those in HEADERS, which is kept; the transfer fails when it is full.
+ */
+void libcurl_keep_headers(const struct libcurl *curl, CURL *easy, struct buf *headers);
+/* The first value of NAME, in any case of letters, borrowed from HEADERS; "" if there is none. */
+const char *libcurl_header(const struct buf *headers, const char *name);
+/* EASY refuses a URL of another protocol than HTTP and HTTPS. */
+void libcurl_allow_only_http(const struct libcurl *curl, CURL *easy);
 
 #endif

@@ -26,6 +26,7 @@ enum {
 struct s3_attempt {
     CURL *easy;
     struct curl_slist *headers;
+    struct buf answer_headers;
     bool unattended; /* true if the caller stopped polling for a while: a timeout is not the store's fault */
     char error[CURL_ERROR_SIZE];
 };
@@ -180,6 +181,8 @@ static void set_options(struct s3_client *c, struct s3_request *r)
     long timeout_s = c->credentials.timeout_s;
 
     libcurl_set_up(c->curl, easy, c->credentials.ca_file, !c->is_local, &r->answer);
+    buf_init(&r->attempt->answer_headers, LIBCURL_HEADERS_MAX);
+    libcurl_keep_headers(c->curl, easy, &r->attempt->answer_headers);
     set(easy, CURLOPT_PRIVATE, r);
     set(easy, CURLOPT_ERRORBUFFER, r->attempt->error);
     set(easy, CURLOPT_CONNECTTIMEOUT, timeout_s);
@@ -206,6 +209,7 @@ static void end_attempt(struct s3_client *c, struct s3_request *r)
         c->curl->easy_cleanup(r->attempt->easy);
     }
     c->curl->slist_free_all(r->attempt->headers);
+    buf_close(&r->attempt->answer_headers);
     free(r->attempt);
     r->attempt = NULL;
     c->running_count--;
@@ -286,22 +290,18 @@ static void retry_or_give_up(struct s3_client *c, struct s3_request *r, struct e
 }
 
 /* Borrowed until the attempt ends. */
-static const char *answer_header(const struct s3_client *c, const struct s3_request *r, const char *name)
+static const char *answer_header(const struct s3_request *r, const char *name)
 {
-    struct curl_header *header;
-
-    return c->curl->easy_header(r->attempt->easy, name, 0, CURLH_HEADER, -1, &header) == CURLHE_OK
-               ? header->value
-               : "";
+    return libcurl_header(&r->attempt->answer_headers, name);
 }
 
 /* Without versioning an object has no version, or the version "null". */
-static bool shows_versions(const struct s3_client *c, const struct s3_request *r)
+static bool shows_versions(const struct s3_request *r)
 {
-    const char *version = answer_header(c, r, "x-amz-version-id");
+    const char *version = answer_header(r, "x-amz-version-id");
 
     return (version[0] != '\0' && strcmp(version, "null") != 0) ||
-           strcmp(answer_header(c, r, "x-amz-delete-marker"), "true") == 0;
+           strcmp(answer_header(r, "x-amz-delete-marker"), "true") == 0;
 }
 
 static void handle_attempt_result(struct s3_client *c, struct s3_request *r, CURLcode code)
@@ -316,15 +316,15 @@ static void handle_attempt_result(struct s3_client *c, struct s3_request *r, CUR
     bool accepted = (answer.status == 200 && !s3_xml_is_refusal(r->answer.data, r->answer.len)) ||
                     (answer.status == 204 && r->method == S3_DELETE);
     if (accepted && code == CURLE_OK) {
-        c->keeps_versions = c->keeps_versions || shows_versions(c, r);
+        c->keeps_versions = c->keeps_versions || shows_versions(r);
         finish_request(c, r, NULL);
         return;
     }
     if (accepted && r->answer.failed != Q_OK) {
         buf_check(&r->answer, "its answer", &why);
     } else if (code == CURLE_OK || r->answer.failed != Q_OK) {
-        answer.date = answer_header(c, r, "Date");
-        answer.region = answer_header(c, r, "x-amz-bucket-region");
+        answer.date = answer_header(r, "Date");
+        answer.region = answer_header(r, "x-amz-bucket-region");
         is_retryable = s3_failure_of_answer(&c->bucket, &answer, &why);
         if (!is_retryable && why.code == Q_IO && c->credentials_error.code != Q_OK) {
             error_append(&why, "; the earlier keys were used: %s", c->credentials_error.text);

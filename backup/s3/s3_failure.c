@@ -101,6 +101,9 @@ bool s3_failure_of_transfer(int code, const char *text, struct error *e)
         error_wrap(e, "its certificate is not trusted (ca_bundle in the credentials file, or AWS_CA_BUNDLE, "
                       "names a CA)");
         return false;
+    case CURLE_SSL_CACERT_BADFILE:
+        error_wrap(e, "cannot read the CAs (install ca-certificates, or check ca_bundle and SSL_CERT_FILE)");
+        return false;
     case CURLE_UNSUPPORTED_PROTOCOL:
     case CURLE_WEIRD_SERVER_REPLY:
         error_wrap(e, "its answer is not one of S3: check https, host and port");

@@ -7,7 +7,7 @@
 #include <signal.h>
 #include <spawn.h>
 #include <string.h>
-#include <sys/pidfd.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -134,7 +134,7 @@ bool process_wait_end(int fd, uint64_t timeout_ms)
 
 int process_open(pid_t pid, const char *exe, const char *mark, int *ret_fd, struct error *e)
 {
-    int fd = pid > 1 ? pidfd_open(pid, 0) : -1;
+    int fd = pid > 1 ? (int)syscall(SYS_pidfd_open, pid, 0) : -1; /* glibc 2.34 has no functions for pidfds */
 
     if (fd < 0) {
         return pid <= 1 || errno == ESRCH ? error_set(e, Q_NOT_FOUND, "there is no process %d", (int)pid)
@@ -151,7 +151,7 @@ int process_open(pid_t pid, const char *exe, const char *mark, int *ret_fd, stru
 
 int process_signal(int fd, int signal_number, struct error *e)
 {
-    return pidfd_send_signal(fd, signal_number, NULL, 0) == 0 || errno == ESRCH
+    return syscall(SYS_pidfd_send_signal, fd, signal_number, NULL, 0) == 0 || errno == ESRCH
                ? 0
                : error_errno(e, errno, "signal %d", signal_number);
 }

@@ -9,6 +9,7 @@
 
 #include "cli/common/input.h"
 #include "cli/net/endpoints.h"
+#include "env/system_cas.h"
 #include "env/tls.h"
 
 enum { FILE_MAX = 4 * 1024 * 1024 };
@@ -46,7 +47,7 @@ static int make_context(struct error *e)
                                           .key = (const char *)text[2].data,
                                           .verify = TLS_VERIFY_CA};
         rv = tls_context_new(&config, &context, e);
-        if (rv != 0) {
+        if (rv != 0 && (ca_file != NULL || cert_file != NULL)) {
             error_wrap(e, "%s%s%s", ca_file != NULL ? ca_file : "",
                        ca_file != NULL && cert_file != NULL ? ", " : "", cert_file != NULL ? cert_file : "");
         }
@@ -100,15 +101,17 @@ const char *trust_file(unsigned i)
 
 void trust_set(void *curl, const char *url)
 {
+    struct system_cas cas = {.file = ca_file};
+
     failure[0] = '\0';
     curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, failure);
     curl_easy_setopt(curl, CURLOPT_PROXY, ""); /* nodes are reached directly, whatever the environment says */
     curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
     curl_easy_setopt(curl, CURLOPT_REDIR_PROTOCOLS_STR, endpoint_is_https(url) ? "https" : "http,https");
-    if (ca_file != NULL) {
-        curl_easy_setopt(curl, CURLOPT_CAINFO, ca_file);
-        curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
+    if (ca_file != NULL || system_cas_find(&cas)) {
+        curl_easy_setopt(curl, CURLOPT_CAINFO, cas.file);
+        curl_easy_setopt(curl, CURLOPT_CAPATH, cas.directory);
     }
     if (cert_file != NULL) {
         curl_easy_setopt(curl, CURLOPT_SSLCERT, cert_file);
@@ -146,6 +149,7 @@ static const struct cause {
      "its certificate is not for the name or address in this URL", NULL},
     {CURLE_PEER_FAILED_VERIFICATION, REASON_CERTIFICATE, 0, "",
      "its certificate is signed by an unknown CA: name the CA's with --ca-cert or QUORATE_CA_CERT", NULL},
+    {CURLE_SSL_CACERT_BADFILE, 0, 0, "", "cannot read the CAs (check SSL_CERT_FILE, or use --ca-cert): ", ""},
     /* The node has refused our certificate, or wants one. With TLS 1.3, it says so after our handshake. */
     {CURLE_RECV_ERROR, REASON_CERTIFICATE, 0, "alert certificate required", DEMANDED, ")"},
     {CURLE_RECV_ERROR, REASON_CERTIFICATE, 0, "alert unknown ca", FAILED, ""},

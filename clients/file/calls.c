@@ -35,7 +35,10 @@ int calls_check_name(const char *name, struct error *e)
 
 void calls_init(struct calls *c, const char *name)
 {
-    *c = (struct calls){.request = {.max = BYTES_MAX}, .answer = {.max = BYTES_MAX}, .row = ""};
+    *c = (struct calls){.request = {.max = BYTES_MAX},
+                        .answer = {.max = BYTES_MAX},
+                        .headers = {.max = LIBCURL_HEADERS_MAX},
+                        .row = ""};
     snprintf(c->name, sizeof c->name, "%s", name);
 }
 
@@ -79,6 +82,7 @@ void calls_close(struct calls *c)
     }
     buf_close(&c->request);
     buf_close(&c->answer);
+    buf_close(&c->headers);
 }
 
 static int on_socket(UNUSED void *ctx, curl_socket_t fd, UNUSED curlsocktype purpose)
@@ -98,12 +102,14 @@ static int make_handle(struct calls *c, const struct process_settings *s, struct
         process_unlock();
     }
     if (curl == NULL || (c->easy = curl->easy_init()) == NULL) {
-        return error_set(e, Q_IO, "cannot use libcurl 7.84 or later (apt install libcurl4)");
+        return error_set(e, Q_IO,
+                         "cannot use libcurl 7.66 or later (install the package libcurl4 or libcurl)");
     }
     c->generation = process_generation();
     c->node = last_node < 0 ? 0 : (unsigned)last_node;
     libcurl_set_up(curl, c->easy, s->ca_file != NULL ? s->ca_file : "", false, &c->answer);
-    curl->easy_setopt(c->easy, CURLOPT_PROTOCOLS_STR, "http,https");
+    libcurl_keep_headers(curl, c->easy, &c->headers);
+    libcurl_allow_only_http(curl, c->easy);
     curl->easy_setopt(c->easy, CURLOPT_SOCKOPTFUNCTION, on_socket);
     curl->easy_setopt(c->easy, CURLOPT_HTTPAUTH, s->token != NULL ? CURLAUTH_BEARER : CURLAUTH_BASIC);
     curl->easy_setopt(c->easy, CURLOPT_XOAUTH2_BEARER, s->token);
@@ -123,13 +129,6 @@ static CURLcode transfer(struct calls *c, const char *url, uint64_t timeout_ms)
     CURLcode code = curl->easy_perform(c->easy);
     buf_put_u8(&c->answer, 0);
     return c->answer.failed == Q_OK ? code : CURLE_OUT_OF_MEMORY;
-}
-
-static const char *header(const struct calls *c, const char *name)
-{
-    struct curl_header *h;
-
-    return curl->easy_header(c->easy, name, 0, CURLH_HEADER, -1, &h) == CURLHE_OK ? h->value : "";
 }
 
 /* A URL without its scheme and login. */
@@ -193,11 +192,12 @@ static int attempt(struct calls *c, const char *target, uint64_t timeout_ms, str
     if (seeks && status == 301) {
         for (unsigned i = 0; i < s->nodes; i++) {
             snprintf(url, sizeof url, "//%s/", address_of(s->node[i]));
-            c->node = strstr(header(c, "Location"), url) != NULL ? i : c->node;
+            c->node = strstr(libcurl_header(&c->headers, "Location"), url) != NULL ? i : c->node;
         }
         return attempt(c, target, timeout_ms, e);
     }
-    const char *reason = header(c, "X-Quorate-Reason"), *body = (const char *)c->answer.data;
+    const char *reason = libcurl_header(&c->headers, "X-Quorate-Reason");
+    const char *body = (const char *)c->answer.data;
     if (status != 200 || reason[0] != '\0' || strstr(body, "\"results\":") == NULL) {
         return refusal(c, status, error_from_name(reason), e);
     }

@@ -18,7 +18,7 @@ struct calls {
     int resting_fd;         /* of the connection, after calls_rest() */
     uint64_t resting_inode; /* 0: it does not rest */
     uint64_t seek_ms;       /* when to ask next which node leads */
-    struct buf request, answer;
+    struct buf request, answer, headers;
     const char *row; /* in ANSWER */
 };
 

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 static struct process_settings settings;
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
@@ -116,6 +117,13 @@ int64_t process_random(void)
 {
     uint64_t bits;
 
-    arc4random_buf(&bits, sizeof bits);
+    /* The program's filter of system calls may forbid it. The numbers must differ, but are no secrets. */
+    if (getentropy(&bits, sizeof bits) != 0) {
+        struct timespec now;
+
+        clock_gettime(CLOCK_REALTIME, &now);
+        bits =
+            (((uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec) << 2) ^ ((uint64_t)gettid() << 42);
+    }
     return (int64_t)(bits >> 2) + 1;
 }

@@ -1,0 +1,33 @@
+#include "env/system_cas.h"
+
+#include <stdlib.h>
+#include <unistd.h>
+
+static const char *const files[] = {
+    "/etc/ssl/certs/ca-certificates.crt",                /* Debian, Ubuntu */
+    "/etc/pki/tls/certs/ca-bundle.crt",                  /* RHEL, Amazon Linux */
+    "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem", /* the same, where that link is gone */
+    "/etc/ssl/ca-bundle.pem",                            /* SUSE */
+};
+
+/* NULL: it is not set, or empty. */
+static const char *variable(const char *name)
+{
+    const char *value = secure_getenv(name);
+
+    return value != NULL && value[0] != '\0' ? value : NULL;
+}
+
+bool system_cas_find(struct system_cas *ret_cas)
+{
+    const char *file = variable("SSL_CERT_FILE"), *directory = variable("SSL_CERT_DIR");
+
+    for (size_t i = 0; file == NULL && i < sizeof files / sizeof files[0]; i++) {
+        file = access(files[i], R_OK) == 0 ? files[i] : NULL;
+    }
+    if (file == NULL && directory == NULL) {
+        return false;
+    }
+    *ret_cas = (struct system_cas){file, directory != NULL ? directory : "/etc/ssl/certs"};
+    return true;
+}
