@@ -11,8 +11,7 @@ static bool has_errno(const struct error *e, int errno_value)
     return e->reason == REASON_ERRNO && e->number == (uint64_t)errno_value;
 }
 
-/* By ProtectHome and PrivateTmp. systemd sets INVOCATION_ID for each service. */
-static bool is_hidden_by_systemd(const char *path)
+bool path_advice_is_hidden(const char *path)
 {
     static const char *const hidden[] = {"/home/", "/root/", "/run/user/", "/tmp/", "/var/tmp/"};
     bool found = false;
@@ -20,7 +19,7 @@ static bool is_hidden_by_systemd(const char *path)
     for (size_t i = 0; i < sizeof hidden / sizeof hidden[0]; i++) {
         found = found || strncmp(path, hidden[i], strlen(hidden[i])) == 0;
     }
-    return found && getenv("INVOCATION_ID") != NULL;
+    return found;
 }
 
 bool path_advice_add(struct error *e, const char *path, bool writes)
@@ -33,7 +32,8 @@ bool path_advice_add(struct error *e, const char *path, bool writes)
     if (path[0] == '\0' || strstr(e->text, path) == NULL || (!denied && !missing)) {
         return false;
     }
-    if (is_hidden_by_systemd(path)) {
+    if (path_advice_is_hidden(path) &&
+        getenv("INVOCATION_ID") != NULL) { /* systemd sets it for each service */
         snprintf(end, sizeof e->text - n,
                  "; the systemd unit hides /home, /root, /tmp and /var/tmp: choose a path %s",
                  writes ? "elsewhere" : "in /etc/quorate");

@@ -7,6 +7,8 @@
 
 #include "base/error.h"
 
+/* Whether the unit hides PATH, by ProtectHome and PrivateTmp. */
+bool path_advice_is_hidden(const char *path);
 /* Appends the advice if E names PATH, and says that it is missing, forbidden or read-only. WRITES: PATH is a
  * directory of the node, else a file that it reads. Returns whether E has changed. */
 bool path_advice_add(struct error *e, const char *path, bool writes);

@@ -21,7 +21,8 @@
 #include "cli/setup/setup_files.h"
 #include "node/options/options.h"
 
-#define SETUP_ETC "/etc/quorate"
+#define SETUP_ETC   "/etc/quorate"
+#define SETUP_UNITS "/etc/systemd/system"
 
 enum {
     SETUP_NODES_MAX = 63,

@@ -15,7 +15,10 @@
 #include "cli/common/memory.h"
 #include "cli/common/table.h"
 #include "cli/net/answer.h"
+#include "cli/setup/server.h"
 #include "cli/setup/steps.h"
+
+#define USAGE "DIR NAME[=HOST] ..."
 
 struct run {
     const struct args *args;
@@ -596,7 +599,7 @@ static int perform(struct run *r, struct steps *t, struct error *e)
     return 0;
 }
 
-static int setup_run(const struct args *a, struct error *e)
+static int run_in_directory(const struct args *a, struct error *e)
 {
     struct run r = {.args = a};
     struct steps t = {
@@ -619,6 +622,20 @@ static int setup_run(const struct args *a, struct error *e)
     free(r.all);
     free(r.changed);
     buf_close(&t.commands);
+    return rv;
+}
+
+static int setup_run(const struct args *a, struct error *e)
+{
+    int rv;
+
+    if (args_flag(a, "install")) {
+        rv = server_install(a, e);
+    } else if (a->word_count == 0) {
+        rv = error_set(e, Q_INVALID, "DIR is missing (usage: quorate setup " USAGE ")");
+    } else {
+        rv = run_in_directory(a, e);
+    }
     return rv == Q_INVALID ? OUTCOME_USAGE : rv;
 }
 
@@ -656,10 +673,12 @@ static const struct args_option options[] = {
     {"perms", ARGS_LIST, "LIST", "query,status,ui",
      .help = "permissions of that account; by default it can only read"},
     {"trial", .help = "all nodes run on this machine, at 127.0.0.1, 127.0.0.2, ..., with their data in DIR"},
+    {"install",
+     .help = "without DIR, as root on a server: make the user and the systemd units for this archive"},
 };
 
 const struct command setup_commands[] = {
-    {"setup", "DIR NAME[=HOST] ...", "write the configuration, secret and certificates of a cluster",
+    {"setup", USAGE, "write the configuration, secret and certificates of a cluster",
      "Makes a directory in DIR for each machine, whose files go to " SETUP_ETC " there, with HTTPS,\n"
      "an account for the administrator, and a secret between the nodes. HOST is the name or IP\n"
      "address by which others reach the machine [NAME]. Prints the commands that come next.\n"
@@ -667,8 +686,9 @@ const struct command setup_commands[] = {
      "Later, more names add machines, with the ports of the first one and the options that you added\n"
      "for the others. With --remove, --renew and --replace, NAME may be the id of the member.\n"
      "With --database, the same machines, or those that you name, get another database: "
-     "docs/run/databases.md.\n",
-     COMMAND_OPTIONS(options), .words_min = 1, .words_max = SETUP_NODES_MAX + 1, .offline = true,
-     .run = setup_run},
+     "docs/run/databases.md.\n"
+     "On a server without the Debian packages, first unpack the archive in /opt, and run its\n"
+     "quorate setup --install: docs/run/install.md.\n",
+     COMMAND_OPTIONS(options), .words_max = SETUP_NODES_MAX + 1, .offline = true, .run = setup_run},
     {.name = NULL},
 };

@@ -13,8 +13,6 @@
 #include "cli/setup/shell.h"
 #include "env/crypt/master_key.h"
 
-#define UNITS "/etc/systemd/system"
-
 /* ---- commands ---- */
 
 struct word {
@@ -367,9 +365,9 @@ static void print_backup_rights(struct steps *t, const struct setup *s, const st
 
         put_writable_path(dir, &line);
         buf_printf(&command,
-                   "install -d -o quorate %s && mkdir -p " UNITS
+                   "install -d -o quorate %s && mkdir -p " SETUP_UNITS
                    "/%s.service.d && printf \"[Service]\\n%%s\\n\" "
-                   "%s >" UNITS "/%s.service.d/backup.conf && systemctl daemon-reload",
+                   "%s >" SETUP_UNITS "/%s.service.d/backup.conf && systemctl daemon-reload",
                    word(dir).text, s->unit, word((const char *)line.data).text, s->unit);
         there(t, s, node, &command, "");
         buf_close(&line);
@@ -388,7 +386,8 @@ static void print_heading(const struct setup *s)
         printf("\n%s the nodes:\n",
                replaces ? "Stop the old nodes, and move their directories data away. Then start" : "Start");
     } else {
-        printf("\nInstall the package quorate-server on each machine. ");
+        printf("\nInstall the package quorate-server on each machine, or the archive with quorate setup "
+               "--install. ");
         if (s->database[0] != '\0') {
             printf("Open the ports %u for clients and %u between the machines. ", s->node[0].http_port,
                    s->node[0].peer_port);
@@ -710,8 +709,8 @@ void steps_drop(struct steps *t, const struct setup *s)
         if (s->trial) { /* a node that runs holds the lock */
             buf_printf(&command, "mkdir -p %s && flock -n %s/lock rm -r %s", data.text, data.text, data.text);
         } else {
-            buf_printf(&command, "systemctl disable --now %s && rm -rf %s %s " UNITS "/%s.service.d", s->unit,
-                       data.text, s->etc, s->unit);
+            buf_printf(&command, "systemctl disable --now %s && rm -rf %s %s " SETUP_UNITS "/%s.service.d",
+                       s->unit, data.text, s->etc, s->unit);
         }
         buf_printf(&confirmation, " && quorate setup %s --database %s --drop %s", word(s->files.top).text,
                    s->database, node->name);

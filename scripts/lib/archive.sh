@@ -1,5 +1,8 @@
 # The archive of programs that run without root and without further packages. Sourced from the root of the checkout.
 
+# The glibc of RHEL 9 and Amazon Linux 2023. Ubuntu 22.04 has 2.35.
+oldest_glibc=2.34
+
 # owner FILE: the Debian package that has installed this library. Debian 12 knows some by their path without /usr.
 owner() {
     local file
@@ -7,29 +10,67 @@ owner() {
     { dpkg-query -S "$file" 2>/dev/null || dpkg-query -S "${file#/usr}"; } | grep -v '^diversion ' | cut -d : -f 1
 }
 
+# link_crypt FILE: a shared library with only crypt_r(), from Debian's static libcrypt. Debian's shared one needs arc4random_buf() of
+# glibc 2.36, which only makes new salts, and RHEL's has another name. A name of its own keeps it from replacing a host program's libcrypt.
+link_crypt() {
+    "${CC:-cc}" -shared -fPIC -s -o "$1" -x c - -x none -l:libcrypt.a -Wl,-u,crypt_r,-z,defs,-z,relro,-z,now,-soname,"${1##*/}" \
+        -Wl,--version-script=<(echo 'XCRYPT_2.0 { global: crypt_r; local: *; };') <<<'void arc4random_buf(void) { __builtin_trap(); }'
+}
+
 # bundle_libraries TOP: copies each library that the files in TOP need, except those of glibc, with its licence. quorate links libcurl,
 # so the libcurl that a node loads for an object store is among them.
 bundle_libraries() {
-    local top=$1 licences=$1/share/licences needed library package
-    needed=$(env -u LD_LIBRARY_PATH ldd "$top"/bin/* "$top/lib/libquorate.so" | awk '$2 == "=>" { print $3 }' | sort -u)
+    local top=$1 licences=$1/share/licences ours needed library package
+    ours=("$top"/bin/* "$(realpath "$top/lib/libquorate.so")")
+    needed=$(env -u LD_LIBRARY_PATH ldd "${ours[@]}" | awk '$2 == "=>" { print $3 }' | sort -u)
     mkdir "$licences"
     for library in $needed; do
         package=$(owner "$library")
         [ "$package" != libc6 ] || continue
-        cp "$library" "$top/lib/quorate"
+        if [ "${library##*/}" = libcrypt.so.1 ]; then
+            library=$top/lib/quorate/libquorate-crypt.so
+            link_crypt "$library"
+            patchelf --replace-needed libcrypt.so.1 "${library##*/}" "${ours[@]}"
+        else
+            cp "$library" "$top/lib/quorate"
+        fi
         cp "/usr/share/doc/$package/copyright" "$licences/$package"
         dpkg-query -W -f="${library##*/}"' ${Package} ${source:Package} ${source:Version}\n' "$package:$(dpkg --print-architecture)" >>"$licences/LIST"
     done
     cp -r /usr/share/common-licenses "$licences"
     # An RPATH, unlike a RUNPATH, also holds for what these libraries load, so they stay unchanged. No child process inherits it.
     # shellcheck disable=SC2016 # the loader expands it
-    patchelf --force-rpath --set-rpath '$ORIGIN/../lib/quorate' "$top"/bin/* "$(realpath "$top/lib/libquorate.so")"
+    patchelf --force-rpath --set-rpath '$ORIGIN/../lib/quorate' "${ours[@]}"
+}
+
+# check_glibc TOP VERSION: fails if a program or library in TOP needs a later glibc, and names the file and its symbols. A need without
+# a number, such as GLIBC_ABI_DT_RELR, sorts behind all others, and so counts as later.
+check_glibc() {
+    local file needs need status=0
+    for file in "$1"/bin/* "$1"/lib/libquorate.so "$1"/lib/quorate/*; do
+        needs=$(LC_ALL=C readelf --wide --version-info "$file") || return
+        for need in $({ awk '$2 == "Name:" && $3 ~ /^GLIBC_/ { print $3 }' <<<"$needs" && echo "GLIBC_$2"; } | sort -uV | sed "0,/^GLIBC_$2\$/d"); do
+            echo "the archive must run on glibc $2, but ${file#"$1"/} needs $need:" \
+                "$(readelf --wide --dyn-syms "$file" | grep -oP "\S+(?=@$need )" | xargs)" >&2
+            status=1
+        done
+    done
+    return $status
+}
+
+# add_units FOLDER TOP: the systemd units in FOLDER, as patterns for quorate setup --install (cli/setup/server.c).
+add_units() {
+    local unit
+    mkdir "$2/share/quorate"
+    for unit in "$1"/*.service; do
+        sed 's|/usr/bin/|@ARCHIVE@/bin/|; s|/usr/share/doc/quorate-server/|@ARCHIVE@/share/doc/quorate/|' "$unit" >"$2/share/quorate/${unit##*/}.in"
+    done
 }
 
 # build_archive BUILD DIRECTORY: writes quorate-VERSION-debianN-MACHINE.tar.gz there, from the build folder BUILD.
 build_archive() {
     step "archive"
-    local work=$PWD/$1/archive name release
+    local work=$PWD/$1/archive name release glibc=$oldest_glibc
     name=$("$1/bin/quorate" --version | tr ' ' -)
     # shellcheck source=/dev/null
     release=$(. /etc/os-release && echo "$ID${VERSION_ID:-}")
@@ -42,9 +83,16 @@ build_archive() {
     mv "$all/share/man" "$top/share"
     mv "$all/share/doc/quorate-client" "$top/share/doc/quorate"
     find "$all" -name 'libquorate.so*' -exec mv {} "$top/lib" ';'
+    add_units "$all/lib/systemd/system" "$top"
     bundle_libraries "$top"
+    if [ "$release" = debian12 ]; then
+        check_glibc "$top" "$glibc" || return
+    else # The libraries of Debian 13 need a later glibc. Its archive still serves that release, and the image.
+        glibc=$(getconf GNU_LIBC_VERSION | cut -d ' ' -f 2)
+        echo "this archive is for glibc $glibc and later; for one that runs on glibc $oldest_glibc, build on Debian 12"
+    fi
     cp LICENSE "$top"
-    sed "s/@NAME@/$name/; s/@RELEASE@/$release/" packaging/archive_readme.in >"$top/README"
+    sed "s/@NAME@/$name/; s/@RELEASE@/$release/; s/@GLIBC@/$glibc/" packaging/archive_readme.in >"$top/README"
     tar -C "$work" --owner=0 --group=0 --mode=u+w,go-w,a+rX --sort=name -czf "$2/$name-$release-$(uname -m).tar.gz" "$name"
     rm -r "$work"
 }

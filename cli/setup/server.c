@@ -1,0 +1,270 @@
+#include "cli/setup/server.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cli/common/input.h"
+#include "cli/net/answer.h"
+#include "cli/setup/setup.h"
+#include "env/path_advice.h"
+
+#define LINKS "/usr/local/bin"
+/* The first line of each unit. Later releases must know their own units by it. */
+#define MARK "# Written by quorate setup --install."
+/* In the units of the archive, it stands for the archive's folder (scripts/lib/archive.sh). */
+#define PLACEHOLDER "@ARCHIVE@"
+
+enum { UNITS = 2, PROGRAMS = 2, NAME_BYTES = 64 };
+
+static const char *const units[UNITS] = {"quorated.service", "quorated@.service"};
+static const char *const programs[PROGRAMS] = {"quorate", "quorated"};
+
+struct archive {
+    char top[PATH_MAX];
+    struct buf unit[UNITS]; /* as they are installed */
+};
+
+/* ---- the archive ---- */
+
+static int find_top(char ret_top[PATH_MAX], struct error *e)
+{
+    if (realpath("/proc/self/exe", ret_top) == NULL) {
+        return error_errno(e, errno, "/proc/self/exe");
+    }
+    for (int i = 0; i < 2 && ret_top[0] == '/'; i++) { /* TOP/bin/quorate */
+        *strrchr(ret_top, '/') = '\0';
+    }
+    return 0;
+}
+
+static int read_unit(const char *top, const char *unit, struct buf *to, struct error *e)
+{
+    char name[NAME_BYTES];
+    struct buf text;
+
+    snprintf(name, sizeof name, "share/quorate/%s.in", unit);
+    int rv = setup_files_get(&(struct setup_files){.dir = top}, name, &text, e);
+    if (rv == 0) {
+        const char *rest = (const char *)text.data;
+
+        buf_put_text(to, MARK "\n");
+        for (const char *at; (at = strstr(rest, PLACEHOLDER)) != NULL; rest = at + strlen(PLACEHOLDER)) {
+            buf_printf(to, "%.*s%s", (int)(at - rest), rest, top);
+        }
+        buf_put_text(to, rest);
+        rv = buf_check(to, unit, e);
+    } else if (rv == Q_NOT_FOUND) {
+        error_wrap(e, "--install works only with the quorate of an unpacked archive");
+    }
+    buf_close(&text);
+    return rv;
+}
+
+/* ---- checks ---- */
+
+static int check_arguments(const struct args *a, struct error *e)
+{
+    if (a->word_count > 0) {
+        return error_set(e, Q_INVALID, "--install takes no directory and no names: run it on each server");
+    }
+    for (unsigned i = 0; i < a->option_count; i++) {
+        const char *name = a->option[i]->name;
+
+        if (a->given[i] && strcmp(name, "install") != 0 && strcmp(name, "json") != 0) {
+            return error_set(e, Q_INVALID, "--install does not go with --%s", name);
+        }
+    }
+    return 0;
+}
+
+static int check_machine(struct error *e)
+{
+    if (geteuid() != 0) {
+        return error_set(e, Q_DENIED, "--install needs root, to make a user and systemd units");
+    }
+    if (access("/run/systemd/system", F_OK) != 0) {
+        return error_set(e, Q_NOT_FOUND,
+                         "--install needs systemd, which does not run on this machine; for another "
+                         "supervisor, see docs/run/install.md");
+    }
+    return 0;
+}
+
+/* NAME in the archive, and each folder above it. The user quorate must reach it, and root runs it, too. */
+static int check_rights(const char *top, const char *name, struct error *e)
+{
+    char path[PATH_MAX + NAME_BYTES];
+    struct stat st;
+
+    snprintf(path, sizeof path, "%s/%s", top, name);
+    for (; path[0] != '\0'; *strrchr(path, '/') = '\0') {
+        if (stat(path, &st) != 0) {
+            return error_errno(e, errno, "%.300s", path);
+        }
+        if (st.st_uid != 0 || (st.st_mode & (S_IWOTH | S_IXOTH)) != S_IXOTH) {
+            return error_set(e, Q_DENIED,
+                             "%.300s must belong to root, with a mode such as 755: unpack the archive as "
+                             "root, in a folder such as /opt",
+                             path);
+        }
+    }
+    return 0;
+}
+
+static int check_place(const char *top, struct error *e)
+{
+    static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._+-";
+    char folder[PATH_MAX + 1];
+
+    snprintf(folder, sizeof folder, "%s/", top);
+    if (path_advice_is_hidden(folder)) {
+        return error_set(e, Q_DENIED, "the systemd unit hides %.300s: unpack the archive in /opt", top);
+    }
+    if (top[strspn(top, plain)] != '\0') {
+        return error_set(e, Q_DENIED, "the path %.300s may only have letters, digits and / . _ + -", top);
+    }
+    TRY(check_rights(top, "bin/quorate", e));
+    TRY(check_rights(top, "bin/quorated", e));
+    return check_rights(top, "lib/quorate", e);
+}
+
+/* Units in SETUP_UNITS would hide those of a package or of cmake --install, also after their upgrades. */
+static int check_unit(const char *unit, struct error *e)
+{
+    static const char *const others[] = {"/usr/local/lib", "/usr/lib", "/lib"};
+    char path[2 * NAME_BYTES], line[2 * NAME_BYTES];
+    struct stat st;
+
+    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
+        snprintf(path, sizeof path, "%s/systemd/system/%s", others[i], unit);
+        if (access(path, F_OK) == 0) {
+            return error_set(e, Q_CONFLICT,
+                             "%s belongs to the package quorate-server or to a build from source: upgrade "
+                             "that installation, or remove it",
+                             path);
+        }
+    }
+    snprintf(path, sizeof path, SETUP_UNITS "/%s", unit);
+    if (lstat(path, &st) == 0 && !(input_line(path, line, sizeof line) && strcmp(line, MARK) == 0)) {
+        return error_set(e, Q_CONFLICT, "%s is masked, or was not written by this command: move it away",
+                         path);
+    }
+    return 0;
+}
+
+static int check_link(const char *top, const char *program, struct error *e)
+{
+    char path[NAME_BYTES];
+    struct stat st;
+
+    snprintf(path, sizeof path, LINKS "/%s", program);
+    if (lstat(path, &st) == 0 && !S_ISLNK(st.st_mode)) {
+        return error_set(e, Q_CONFLICT, "%s is in the way of a link to %.300s/bin/%s: move it away", path,
+                         top, program);
+    }
+    return 0;
+}
+
+static int check_all(const char *top, struct error *e)
+{
+    TRY(check_machine(e));
+    TRY(check_place(top, e));
+    for (unsigned i = 0; i < UNITS; i++) {
+        TRY(check_unit(units[i], e));
+    }
+    for (unsigned i = 0; i < PROGRAMS; i++) {
+        TRY(check_link(top, programs[i], e));
+    }
+    return 0;
+}
+
+/* ---- changes ---- */
+
+/* After su, the PATH may lack /usr/sbin. */
+static int run_shell(const char *command, struct error *e)
+{
+    char line[512];
+
+    snprintf(line, sizeof line, "PATH=/usr/sbin:/usr/bin:/sbin:/bin; exec >&2; %s", command);
+    if (system(line) != 0) { /* NOLINT(cert-env33-c): the commands are constants */
+        return error_set(e, Q_IO, "a command failed: correct the cause, then repeat --install: %s", command);
+    }
+    return 0;
+}
+
+/* As packaging/debian/postinst does. An administrator's own user and modes stay. */
+static int make_user_and_directories(struct error *e)
+{
+    static const char *const commands[] = {
+        "getent group quorate >/dev/null || groupadd --system quorate",
+        ("getent passwd quorate >/dev/null || useradd --system --gid quorate --home-dir /var/lib/quorate "
+         "--no-create-home --shell /usr/sbin/nologin quorate"),
+        ("test -d " SETUP_ETC " || install -d -m 0750 -g quorate " SETUP_ETC),
+        "test -d /var/lib/quorate || install -d -m 0700 -o quorate -g quorate /var/lib/quorate",
+        ("test -d " LINKS " || install -d " LINKS),
+    };
+
+    for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++) {
+        TRY(run_shell(commands[i], e));
+    }
+    return 0;
+}
+
+/* The commands that quorate setup prints for a restore call quorate on the servers. */
+static int put_link(const char *top, const char *program, struct error *e)
+{
+    char path[NAME_BYTES], next[NAME_BYTES], target[PATH_MAX + NAME_BYTES];
+
+    snprintf(path, sizeof path, LINKS "/%s", program);
+    snprintf(next, sizeof next, LINKS "/.%s.new", program);
+    snprintf(target, sizeof target, "%s/bin/%s", top, program);
+    unlink(next); /* of a run that was interrupted */
+    if (symlink(target, next) != 0 || rename(next, path) != 0) {
+        return error_errno(e, errno, "cannot make the link %s", path);
+    }
+    return 0;
+}
+
+static int install(const struct args *a, struct archive *archive, struct error *e)
+{
+    struct setup_files files = {.dir = SETUP_UNITS};
+    const char *top = archive->top;
+
+    TRY(find_top(archive->top, e));
+    for (unsigned i = 0; i < UNITS; i++) {
+        TRY(read_unit(top, units[i], &archive->unit[i], e));
+    }
+    TRY(check_all(top, e));
+    bool had_units = setup_files_has(&files, units[0]);
+
+    TRY(make_user_and_directories(e));
+    for (unsigned i = 0; i < PROGRAMS; i++) {
+        TRY(put_link(top, programs[i], e));
+    }
+    for (unsigned i = 0; i < UNITS; i++) {
+        TRY(setup_files_put(&files, units[i], 0644, true, &archive->unit[i], e));
+    }
+    TRY(run_shell("systemctl daemon-reload", e));
+    return answer_tell(
+        a, json_pack("{s:s,s:i,s:i}", "dir", top, "written", (int)files.written, "kept", (int)files.kept),
+        "The units quorated and quorated@NAME, and the links in " LINKS ", use the programs in %s.\n%s", top,
+        had_units ? "A node that runs keeps its version. When the other nodes are ready: systemctl restart "
+                    "quorated"
+                  : "No node runs yet. Next, on your own machine: quorate setup DIR db1 db2 db3");
+}
+
+int server_install(const struct args *a, struct error *e)
+{
+    struct archive archive = {.unit = {{.max = SETUP_TEXT_MAX}, {.max = SETUP_TEXT_MAX}}};
+
+    TRY(check_arguments(a, e));
+    int rv = install(a, &archive, e);
+    for (unsigned i = 0; i < UNITS; i++) {
+        buf_close(&archive.unit[i]);
+    }
+    return rv;
+}
