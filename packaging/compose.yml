@@ -1,8 +1,10 @@
 # Three nodes on one machine, for trials: a cluster that survives the loss of a machine needs three of them.
 #
 #     export QUORATE_SECRET=$(head -c 32 /dev/urandom | base64)
-#     docker compose -f packaging/compose.yml up --build --detach     # or podman compose
-#     quorate status --endpoint http://localhost:4001                 # or 4002, 4003
+#     docker compose -f packaging/compose.yml up --detach     # or podman-compose
+#     quorate status --endpoint http://localhost:4001         # or 4002, 4003
+#
+# It builds the image quorate if the machine does not have it, or with --build.
 x-node: &node
   image: quorate
   build:
