@@ -24,7 +24,7 @@ with_libraries() {
     while [ "$found" != "$known" ]; do
         known=$found
         # shellcheck disable=SC2086 # lists of names
-        found=$({ printf '%s\n' $known && apt-cache -c "$1" depends --important $known | grep -oP '^ +(Pre)?Depends: \K(lib\S+|gcc-\d+-base)$'; } | sort -u | xargs)
+        found=$({ printf '%s\n' $known && apt-cache -c "$1" depends --important $known | grep -oP '^ +(Pre)?Depends: \K(z?lib\S+|gcc-\d+-base)$'; } | sort -u | xargs)
     done
     echo "$found"
 }
