@@ -22,6 +22,9 @@ bool system_cas_find(struct system_cas *ret_cas)
 {
     const char *file = variable("SSL_CERT_FILE"), *directory = variable("SSL_CERT_DIR");
 
+    if (file != NULL && access(file, R_OK) != 0) { /* earlier releases have worked with such a value */
+        file = NULL;
+    }
     for (size_t i = 0; file == NULL && i < sizeof files / sizeof files[0]; i++) {
         file = access(files[i], R_OK) == 0 ? files[i] : NULL;
     }
