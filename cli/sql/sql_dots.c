@@ -749,8 +749,10 @@ int sql_dots_run_file(struct sql_session *s, FILE *from, struct error *e)
     int rv = 0;
 
     buf_init(text, SCRIPT_TEXT_MAX);
-    while (rv == 0 && !s->left && (n = getline(&row, &cap, from)) > 0) {
-        rv = sql_script_take(s, &script, row, (size_t)n, e);
+    for (bool is_first = true; rv == 0 && !s->left && (n = getline(&row, &cap, from)) > 0; is_first = false) {
+        size_t mark = is_first && strncmp(row, "\xef\xbb\xbf", 3) == 0 ? 3 : 0; /* a byte order mark */
+
+        rv = sql_script_take(s, &script, row + mark, (size_t)n - mark, e);
     }
     if (rv == 0 && ferror(from)) {
         rv = error_errno(e, errno, "reading the statements");
