@@ -68,7 +68,8 @@ function(sqlite_use_pinned folder)
         COMMENT "Building SQLite ${QUORATE_SQLITE_PIN}" VERBATIM)
     add_custom_target(quorate_sqlite_archive DEPENDS ${archive})
     add_library(quorate_sqlite STATIC IMPORTED GLOBAL)
-    set_target_properties(quorate_sqlite PROPERTIES IMPORTED_LOCATION ${archive} INTERFACE_INCLUDE_DIRECTORIES ${folder})
+    set_target_properties(quorate_sqlite PROPERTIES IMPORTED_LOCATION ${archive} INTERFACE_INCLUDE_DIRECTORIES ${folder}
+        INTERFACE_COMPILE_DEFINITIONS QUORATE_PINNED_SQLITE)
     # Ninja sees by itself that a link needs the file, and compiles the other sources meanwhile. A dependency would make them wait.
     if(NOT CMAKE_GENERATOR MATCHES Ninja)
         add_dependencies(quorate_sqlite quorate_sqlite_archive)

@@ -7,11 +7,10 @@
 
 enum {
     FIRST_ATTACHED = 2, /* after main and temp */
-    /* Options of SQLite 3.49 and 3.53, whose header may be newer than that of the build. */
+    /* Options of SQLite 3.49, whose header may be newer than that of the build. */
     DBCONFIG_ATTACH_CREATE = 1020,
     DBCONFIG_ATTACH_WRITE = 1021,
     DBCONFIG_COMMENTS = 1022,
-    DBCONFIG_FP_DIGITS = 1023,
 };
 
 static _Thread_local bool is_opening;
@@ -33,7 +32,11 @@ static const struct {
     {DBCONFIG_ATTACH_CREATE, 1},
     {DBCONFIG_ATTACH_WRITE, 1},
     {DBCONFIG_COMMENTS, 1},
-    {DBCONFIG_FP_DIGITS, 15}, /* of a real as text, as before 3.53: programs store and compare such texts */
+#ifdef QUORATE_PINNED_SQLITE
+    /* A real as text keeps the digits that it had before 3.53. Any other SQLite keeps its own default, with
+     * which earlier releases have written. Its compile options tell it from the pinned one (build.h). */
+    {SQLITE_DBCONFIG_FP_DIGITS, 15},
+#endif
 };
 
 /* A change of temp_store drops all temporary objects. */
