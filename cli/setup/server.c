@@ -105,7 +105,8 @@ static int check_rights(const char *top, const char *name, struct error *e)
         if (stat(path, &st) != 0) {
             return error_errno(e, errno, "%.300s", path);
         }
-        if (st.st_uid != 0 || (st.st_mode & (S_IWOTH | S_IXOTH)) != S_IXOTH) {
+        bool others_write = (st.st_mode & S_IWOTH) != 0 || ((st.st_mode & S_IWGRP) != 0 && st.st_gid != 0);
+        if (st.st_uid != 0 || others_write || (st.st_mode & S_IXOTH) == 0) {
             return error_set(e, Q_DENIED,
                              "%.300s must belong to root, with a mode such as 755: unpack the archive as "
                              "root, in a folder such as /opt",
@@ -129,6 +130,7 @@ static int check_place(const char *top, struct error *e)
     }
     TRY(check_rights(top, "bin/quorate", e));
     TRY(check_rights(top, "bin/quorated", e));
+    TRY(check_rights(top, "share/quorate", e));
     return check_rights(top, "lib/quorate", e);
 }
 
