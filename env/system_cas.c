@@ -1,6 +1,7 @@
 #include "env/system_cas.h"
 
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 static const char *const files[] = {
@@ -18,11 +19,18 @@ static const char *variable(const char *name)
     return value != NULL && value[0] != '\0' ? value : NULL;
 }
 
+static bool has_content(const char *path)
+{
+    struct stat st;
+
+    return stat(path, &st) == 0 && S_ISREG(st.st_mode) && st.st_size > 0 && access(path, R_OK) == 0;
+}
+
 bool system_cas_find(struct system_cas *ret_cas)
 {
     const char *file = variable("SSL_CERT_FILE"), *directory = variable("SSL_CERT_DIR");
 
-    if (file != NULL && access(file, R_OK) != 0) { /* earlier releases have worked with such a value */
+    if (file != NULL && !has_content(file)) { /* earlier releases have worked with such a value */
         file = NULL;
     }
     for (size_t i = 0; file == NULL && i < sizeof files / sizeof files[0]; i++) {
