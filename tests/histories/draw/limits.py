@@ -26,6 +26,8 @@ def draw_limits(seed: int, features: set[str]) -> list[str]:
         values = dice.choices(choices, k=count)
         if name == "split-bytes" and "large" in features:  # A padded COMMIT would have thousands of parts.
             values = ["16K" if value == "256" else value for value in values]
+        if name == "segment-bytes" and "large" in features:  # The manual lets a leader with smaller files refuse a padded write of another node.
+            values = values[:1]
         leaves_holes = name == "log-keep-bytes" and "backups" in features  # The archive would lose moments that the history restores.
         if set(values) - {choices[0]} and not leaves_holes:
             limits.append(f"{name}={','.join(values)}")
