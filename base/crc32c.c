@@ -47,6 +47,30 @@ uint32_t crc32c(uint32_t crc, const void *p, size_t n)
 {
     return __builtin_cpu_supports("sse4.2") ? by_instruction(crc, p, n) : crc32c_by_table(crc, p, n);
 }
+#elif defined(__AARCH64EL__) && (!defined(__clang__) || __clang_major__ >= 16)
+/* The instructions are optional in ARMv8.0. An older clang declares them only if the whole file may use them.
+ */
+#include <arm_acle.h>
+#include <sys/auxv.h>
+
+__attribute__((target("+crc"))) static uint32_t by_instruction(uint32_t crc, const uint8_t *p, size_t n)
+{
+    crc = ~crc;
+    for (; n >= 8; n -= 8, p += 8) {
+        uint64_t word;
+        memcpy(&word, p, 8);
+        crc = __crc32cd(crc, word);
+    }
+    for (; n > 0; n--, p++) {
+        crc = __crc32cb(crc, *p);
+    }
+    return ~crc;
+}
+
+uint32_t crc32c(uint32_t crc, const void *p, size_t n)
+{
+    return (getauxval(AT_HWCAP) & HWCAP_CRC32) != 0 ? by_instruction(crc, p, n) : crc32c_by_table(crc, p, n);
+}
 #else
 uint32_t crc32c(uint32_t crc, const void *p, size_t n)
 {
