@@ -57,6 +57,13 @@ Quorate keeps one SQLite database identical on several machines through a Raft
 log. This package has the header, the static library, and the files by which
 pkg-config and CMake find them.")
 
+# With an SQLite built in, no file links the system's. They load it for the databases and log entries of earlier releases.
+if(TARGET quorate_sqlite)
+    string(APPEND CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS ", libsqlite3-0")
+    set(CPACK_DEBIAN_CLIENT_PACKAGE_DEPENDS libsqlite3-0)
+    set(CPACK_DEBIAN_LIBRARY_PACKAGE_DEPENDS libsqlite3-0)
+endif()
+
 string(TIMESTAMP date "%a, %d %b %Y %H:%M:%S +0000" UTC)
 configure_file(debian/changelog.in changelog @ONLY)
 execute_process(COMMAND gzip -9nf ${CMAKE_CURRENT_BINARY_DIR}/changelog)

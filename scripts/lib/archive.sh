@@ -10,37 +10,50 @@ owner() {
     { dpkg-query -S "$file" 2>/dev/null || dpkg-query -S "${file#/usr}"; } | grep -v '^diversion ' | cut -d : -f 1
 }
 
+# target_cc ARGUMENT...: the compiler for the machines on which the archive runs. A cross-build sets CC and SYSROOT (arm64.sh).
+target_cc() { "${CC:-cc}" ${SYSROOT:+"--sysroot=$SYSROOT"} "$@"; }
+
 # link_crypt FILE: a shared library with only crypt_r(), from Debian's static libcrypt. Debian's shared one needs arc4random_buf() of
 # glibc 2.36, which only makes new salts, and RHEL's has another name. A name of its own keeps it from replacing a host program's libcrypt.
 link_crypt() {
-    "${CC:-cc}" -shared -fPIC -s -o "$1" -x c - -x none -l:libcrypt.a -Wl,-u,crypt_r,-z,defs,-z,relro,-z,now,-soname,"${1##*/}" \
+    target_cc -shared -fPIC -s -o "$1" -x c - -x none -l:libcrypt.a -Wl,-u,crypt_r,-z,defs,-z,relro,-z,now,-soname,"${1##*/}" \
         -Wl,--version-script=<(echo 'XCRYPT_2.0 { global: crypt_r; local: *; };') <<<'void arc4random_buf(void) { __builtin_trap(); }'
 }
 
-# bundle_libraries TOP: copies each library that the files in TOP need, except those of glibc, with its licence. quorate links libcurl,
-# so the libcurl that a node loads for an object store is among them.
-bundle_libraries() {
-    local top=$1 licences=$1/share/licences ours needed library package
-    ours=("$top"/bin/* "$(realpath "$top/lib/libquorate.so")")
-    needed=$(env -u LD_LIBRARY_PATH ldd "${ours[@]}" | awk '$2 == "=>" { print $3 }' | sort -u)
-    mkdir "$licences"
-    for library in $needed; do
-        package=$(owner "$library")
-        [ "$package" != libc6 ] || continue
-        if [ "${library##*/}" = libcrypt.so.1 ]; then
-            library=$top/lib/quorate/libquorate-crypt.so
-            link_crypt "$library"
-            patchelf --replace-needed libcrypt.so.1 "${library##*/}" "${ours[@]}"
-        else
-            cp "$library" "$top/lib/quorate"
-        fi
-        cp "/usr/share/doc/$package/copyright" "$licences/$package"
-        dpkg-query -W -f="${library##*/}"' ${Package} ${source:Package} ${source:Version}\n' "$package:$(dpkg --print-architecture)" >>"$licences/LIST"
-    done
-    cp -r /usr/share/common-licenses "$licences"
-    # An RPATH, unlike a RUNPATH, also holds for what these libraries load, so they stay unchanged. No child process inherits it.
+# needed_by FILE...: the names of the libraries that these files load directly, except those of glibc.
+needed_by() { patchelf --print-needed "$@" | awk '!/^(ld-linux.*|lib(c|m|resolv|dl|pthread|rt|util)\.so\.[0-9]+)$/'; }
+
+# bundle_library TOP NAME: copies that library with its licence, and those that it needs. Unlike ldd, it runs nothing of the other architecture.
+bundle_library() {
+    local copy=$1/lib/quorate/$2 file package needed
+    [ "$2" != libcrypt.so.1 ] || copy=$1/lib/quorate/libquorate-crypt.so
+    [ ! -e "$copy" ] || return 0
+    file=${SYSROOT:-}/usr/lib/$(target_cc -print-multiarch)/$2
+    [ -e "$file" ] || { echo "the archive needs $2, and there is no $file" >&2 && return 1; }
+    package=$(owner "$file")
+    if [ "$2" = libcrypt.so.1 ]; then link_crypt "$copy"; else cp "$file" "$copy"; fi
+    cp "${SYSROOT:-}/usr/share/doc/$package/copyright" "$1/share/licences/$package"
+    dpkg-query -W -f="${copy##*/}"' ${Package} ${source:Package} ${source:Version}\n' "$package:${DEB_HOST_ARCH:-$(dpkg --print-architecture)}" >>"$1/share/licences/LIST"
+    needed=$(needed_by "$copy")
     # shellcheck disable=SC2016 # the loader expands it
-    patchelf --force-rpath --set-rpath '$ORIGIN/../lib/quorate' "${ours[@]}"
+    [ -z "$needed" ] || patchelf --set-rpath '$ORIGIN' "$copy"
+    for file in $needed; do bundle_library "$1" "$file"; done
+}
+
+# bundle_libraries TOP: copies each library that the files in TOP need, except those of glibc. quorate links libcurl, so the libcurl that a
+# node loads for an object store is among them. No file links libsqlite3: they load it for the databases and log entries of earlier releases.
+bundle_libraries() {
+    local top=$1 licences=$1/share/licences ours needed library
+    ours=("$top"/bin/* "$(realpath "$top/lib/libquorate.so")")
+    needed=$(needed_by "${ours[@]}")
+    mkdir "$licences"
+    for library in $needed libsqlite3.so.0; do bundle_library "$top" "$library"; done
+    sort -o "$licences/LIST" "$licences/LIST"
+    cp -r /usr/share/common-licenses "$licences"
+    patchelf --replace-needed libcrypt.so.1 libquorate-crypt.so "${ours[@]}"
+    # A RUNPATH, unlike an RPATH, comes behind LD_LIBRARY_PATH, which can so name the SQLite of another system. No child process inherits it.
+    # shellcheck disable=SC2016
+    patchelf --set-rpath '$ORIGIN/../lib/quorate' "${ours[@]}"
 }
 
 # check_glibc TOP VERSION: fails if a program or library in TOP needs a later glibc, and names the file and its symbols. A need without
@@ -70,8 +83,9 @@ add_units() {
 # build_archive BUILD DIRECTORY: writes quorate-VERSION-debianN-MACHINE.tar.gz there, from the build folder BUILD.
 build_archive() {
     step "archive"
-    local work=$PWD/$1/archive name release glibc=$oldest_glibc
-    name=$("$1/bin/quorate" --version | tr ' ' -)
+    local work=$PWD/$1/archive name release machine glibc=$oldest_glibc
+    name=quorate-$(sed -n 's/^CMAKE_PROJECT_VERSION:STATIC=//p' "$1/CMakeCache.txt")
+    machine=$(target_cc -print-multiarch | cut -d - -f 1)
     # shellcheck source=/dev/null
     release=$(. /etc/os-release && echo "$ID${VERSION_ID:-}")
     local all=$work/all top=$work/$name
@@ -92,7 +106,7 @@ build_archive() {
         echo "this archive is for glibc $glibc and later; for one that runs on glibc $oldest_glibc, build on Debian 12"
     fi
     cp LICENSE "$top"
-    sed "s/@NAME@/$name/; s/@RELEASE@/$release/; s/@GLIBC@/$glibc/" packaging/archive_readme.in >"$top/README"
-    tar -C "$work" --owner=0 --group=0 --mode=u+w,go-w,a+rX --sort=name -czf "$2/$name-$release-$(uname -m).tar.gz" "$name"
+    sed "s/@NAME@/$name/; s/@RELEASE@/$release/; s/@MACHINE@/$machine/; s/@GLIBC@/$glibc/" packaging/archive_readme.in >"$top/README"
+    tar -C "$work" --owner=0 --group=0 --mode=u+w,go-w,a+rX --sort=name -czf "$2/$name-$release-$machine.tar.gz" "$name"
     rm -r "$work"
 }

@@ -1,5 +1,5 @@
 # The container image: the archive, and a few unpacked packages of Debian. Making it needs no base image, no container engine and no root,
-# and runs no program of the image. Sourced after build.sh, from the root of the checkout.
+# and runs no program of the image. Sourced after build.sh and downloads.sh, from the root of the checkout.
 
 # glibc with its locale C.UTF-8, public CAs, time zones, terminal descriptions for quorate sql, and programs for key-command, docker exec and kubectl cp.
 image_packages=(libc6 libc-bin ca-certificates tzdata ncurses-base bash coreutils dash grep gzip sed tar)
@@ -16,39 +16,6 @@ image_architecture() {
     *) echo "cannot make an image: $1 is no program for x86-64 or arm64" >&2 && return 1 ;;
     esac
 }
-
-# with_libraries APT_CONF PACKAGE...: these packages, and the libraries that they need. Their other dependencies only serve their installation.
-# gcc-N-base has the licence of libgcc.
-with_libraries() {
-    local known='' found=${*:2}
-    while [ "$found" != "$known" ]; do
-        known=$found
-        # shellcheck disable=SC2086 # lists of names
-        found=$({ printf '%s\n' $known && apt-cache -c "$1" depends --important $known | grep -oP '^ +(Pre)?Depends: \K(z?lib\S+|gcc-\d+-base)$'; } | sort -u | xargs)
-    done
-    echo "$found"
-}
-
-# fetch_image_packages CACHE ARCHITECTURE: prints the files of the newest packages that this machine's apt sources have. CACHE has package
-# lists of its own, so the machine's lists may be old, or of another architecture. Without a network, it uses the files of the last call.
-fetch_image_packages() (
-    mkdir -p "$1"/{lists,archives}/partial && cd "$1" || exit
-    cat >apt.conf <<END
-#clear APT::Architectures;
-#clear APT::Update;
-APT { Architecture "$2"; Architectures { "$2"; }; };
-Dir::State { Lists "$PWD/lists"; status "/dev/null"; };
-Dir::Cache "$PWD" { pkgcache "pkgcache.bin"; };
-Acquire::Languages "none";
-END
-    local packages
-    { apt-get -c apt.conf -q update && read -ra packages <<<"$(with_libraries apt.conf "${image_packages[@]}")" &&
-        apt-get -c apt.conf -q download "${packages[@]}"; } >log 2>&1 ||
-        { cat log && echo "cannot download the packages of the image for $2 from this machine's apt sources" && exit 1; } >&2
-    apt-cache -c apt.conf show --no-all-versions "${packages[@]}" | awk -v folder="$PWD" '
-        /^(Package|Version|Architecture): / { field[$1] = $2 }
-        /^$/ { sub(":", "%3a", field["Version:"]); print folder "/" field["Package:"] "_" field["Version:"] "_" field["Architecture:"] ".deb" }'
-)
 
 # add_archive ROOT TOP: the unpacked archive TOP becomes /usr, without the C library and the manual pages.
 add_archive() {
@@ -100,18 +67,18 @@ write_layer() {
     "${tar[@]}" -r --owner=100 --group=101 ./var/lib/quorate
 }
 
-# build_image ARCHIVE CACHE DIRECTORY: writes quorate-image-VERSION-MACHINE.tar there, in the format of docker save. CACHE keeps the downloads.
+# build_image ARCHIVE WORK DIRECTORY: writes quorate-image-VERSION-MACHINE.tar there, in the format of docker save. WORK is a temporary folder.
 build_image() {
     step "image"
     local work top version architecture files now digest
-    work=$(realpath -m "$2/work")
+    work=$(realpath -m "$2")
     rm -rf "$work"
     mkdir -p "$work"
     tar -C "$work" --no-same-owner -xf "$1"
     top=$(echo "$work"/quorate-*)
     version=${top##*/quorate-}
     architecture=$(image_architecture "$top/bin/quorated")
-    files=$(fetch_image_packages "$2/$architecture" "$architecture")
+    files=$(fetch_packages "$architecture" "${image_packages[@]}")
     mapfile -t files <<<"$files"
 
     add_archive "$work/root" "$top"

@@ -228,7 +228,9 @@ TEST_CASE(where_io_uring_cannot_be_had_the_thread_takes_over_and_says_why)
     setrlimit(RLIMIT_NOFILE, &was);
 
     assert_int_equal(rc, 0);
-    assert_string_equal(env_uv_disk(u)->writes_by, "thread (io_uring: Too many open files)");
+    if (strcmp(env_uv_disk(u)->writes_by, "thread (io_uring: Function not implemented)") != 0) { /* qemu */
+        assert_string_equal(env_uv_disk(u)->writes_by, "thread (io_uring: Too many open files)");
+    }
     env_uv_close(u, count, &closed);
     uv_run(&loop, UV_RUN_DEFAULT);
     assert_int_equal(closed, 1);
