@@ -93,6 +93,7 @@ struct archiver {
     uint64_t other_sqlite_backup; /* the index of a backup by another SQLite; 0: none */
     uint64_t new_until_ms;
     uint8_t command_version;
+    enum which_sqlite sqlite;
     /* For the status and the metrics. */
     struct metric metrics[ARCHIVER_METRICS];
     uint64_t hole_first, hole_last;
@@ -198,9 +199,12 @@ static uint8_t version_at_start(struct replica *r, const struct replica_status *
  * nor the old SQLite. */
 static void check_for_upgrade(struct archiver *a, const struct replica_status *status)
 {
-    if (status->command_version > a->command_version && env_now_ms(a->env) >= a->new_until_ms) {
+    bool is_upgraded = status->command_version > a->command_version || status->sqlite != a->sqlite;
+
+    if (is_upgraded && env_now_ms(a->env) >= a->new_until_ms) {
         want_backup(a, status->applied);
     }
+    a->sqlite = status->sqlite;
     a->command_version =
         status->command_version > a->command_version ? status->command_version : a->command_version;
     if (a->other_sqlite_backup != 0 && status->sqlite_differs[0] == '\0') {
@@ -404,6 +408,7 @@ static void add_digest(struct archiver *a)
 static void run_step(struct archiver *a, enum archive_step step)
 {
     a->step_ms = env_now_ms(a->env);
+    a->job->writer.sqlite = a->sqlite;
     archive_job_run(a->job, step);
 }
 
@@ -657,6 +662,7 @@ int archiver_new(const struct archiver_config *config, struct archiver **ret_arc
     a->config = *config;
     a->env = env;
     a->command_version = version_at_start(config->replica, &status);
+    a->sqlite = status.sqlite;
     a->new_until_ms = status.log_last <= 1 ? env_now_ms(env) + NEW_NODE_MS : 0;
     memcpy(a->metrics, archiver_metric_table, sizeof archiver_metric_table);
     continue_archiving(a);

@@ -204,16 +204,19 @@ static bool find_difference(const struct replaying *r, struct error *ret_how)
 {
     const char *recorded = r->database->manifest.sqlite, *own_architecture = strchr(build_architecture, '=');
     const char *architecture = strstr(recorded, " ARCHITECTURE=");
-    uint32_t own = build_id_of(build_sqlite()).number, version = r->sqlite_version;
-    bool differs = build_check(recorded, ret_how) == Q_MISMATCH;
+    enum which_sqlite first;
+    bool differs = build_check(recorded, &first, ret_how) == Q_MISMATCH;
+    uint32_t own = build_id_of(build_sqlite(first)).number, version = r->sqlite_version;
 
     if (differs && build_id_of(recorded).number != own) {
         version = build_id_of(recorded).number;
+    } else if (version == build_id_of(build_sqlite(store_sqlite(r->store))).number) {
+        version = own; /* the entries have changed the SQLite */
     }
     if (version != 0 && version != own) {
         error_set(ret_how, Q_MISMATCH,
-                  "the cluster had another SQLite than this program (%" PRIu32 ".%" PRIu32 ", not %s)",
-                  version / 1000, version % 1000, build_sqlite());
+                  "the cluster had another SQLite than this program (%" PRIu32 ".%" PRIu32 ", not %s)%s",
+                  version / 1000, version % 1000, build_sqlite(first), differs ? build_advice(recorded) : "");
         return true;
     }
     if (architecture != NULL && strcmp(strchr(architecture, '='), own_architecture) != 0) {

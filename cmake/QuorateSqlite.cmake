@@ -4,7 +4,7 @@
 include(${CMAKE_CURRENT_LIST_DIR}/QuorateSqlitePin.cmake)
 include(${CMAKE_CURRENT_LIST_DIR}/QuorateSqliteSource.cmake)
 
-set(QUORATE_SQLITE system CACHE STRING "system: link the system's SQLite; pinned: build ${QUORATE_SQLITE_PIN} in; auto: the pinned one if its source can be had")
+set(QUORATE_SQLITE auto CACHE STRING "system: link the system's SQLite; pinned: build ${QUORATE_SQLITE_PIN} in; auto: the pinned one if its source can be had")
 set(QUORATE_SQLITE_SOURCE "$ENV{QUORATE_SQLITE_SOURCE}" CACHE PATH "Folder with the source of the pinned SQLite (default: it is downloaded)")
 set(QUORATE_SQLITE_AMALGAMATION "" CACHE PATH "Folder of another sqlite3.c and sqlite3.h to build in")
 
@@ -99,6 +99,7 @@ elseif(NOT QUORATE_SQLITE STREQUAL system)
     sqlite_provide(${sqlite_folder} "${QUORATE_SQLITE_SOURCE}")
     if(NOT problem)
         sqlite_use_pinned(${sqlite_folder})
+        set(pinned_sqlite_header ${sqlite_folder}/sqlite3.h)
     elseif(QUORATE_SQLITE STREQUAL pinned)
         message(FATAL_ERROR "SQLite ${QUORATE_SQLITE_PIN} cannot be built in: ${problem}. "
             "Put ${sqlite_site_file} into a folder, and name that in QUORATE_SQLITE_SOURCE")

@@ -13,6 +13,7 @@
 #include "storage/command/command.h"
 #include "storage/command/token.h"
 #include "storage/functions/determinism.h"
+#include "storage/sqlite/extension_copy.h"
 #include "stores/call_sql.h"
 
 #define SAME_CODE(a, b) _Static_assert((int)(a) == (int)(b), "the public codes are the internal ones")
@@ -239,6 +240,7 @@ int quorate_start(const struct quorate_options *options, struct quorate **ret_no
 
     *ret_node = NULL;
     if (rv == 0) {
+        extension_copy_expect_host();
         rv = node_start(&options->options, &hooks, ret_node, &e);
     }
     return report_with_options(error, rv, &e);

@@ -816,7 +816,7 @@ static void put_status(void *ctx, struct json *j)
     struct quorate *node = node_of(ctx);
 
     js_put_string(j, "version", QUORATE_VERSION);
-    js_put_string(j, "sqlite", build_sqlite());
+    js_put_string(j, "sqlite", build_sqlite(replica_sqlite(node->replica)));
     js_put_bool(j, "files_missing", node->files_missing);
     js_put_bool(j, "temporary", node->temporary != NULL);
     start_figures_put_status(node_start_figures(node), j);
@@ -944,7 +944,7 @@ static int open_backups(struct quorate *node, struct error *e)
 static void log_started(struct quorate *node)
 {
     say(node, "started version=%s writes=\"%s\" sqlite=%s", QUORATE_VERSION,
-        env_uv_disk(node->env)->writes_by, build_sqlite());
+        env_uv_disk(node->env)->writes_by, build_sqlite(replica_sqlite(node->replica)));
     if (node->temporary != NULL) {
         say(node, "temporary dir=\"%s\"", node->settings.replica.dir);
     }

@@ -177,7 +177,8 @@ int node_metrics_new(const char *dir, struct replica *replica, struct metrics *m
     m->dir = dir;
     m->replica = replica;
     memcpy(m->gauges, gauge_table, sizeof gauge_table);
-    snprintf(m->build, sizeof m->build, "version=\"%s\",sqlite=\"%s\"", QUORATE_VERSION, build_sqlite());
+    snprintf(m->build, sizeof m->build, "version=\"%s\",sqlite=\"%s\"", QUORATE_VERSION,
+             build_sqlite(LINKED_SQLITE));
     m->gauges[BUILD].labels = m->build;
     metric_set(&m->gauges[START_TIME], started_ms());
     m->source = (struct metrics_source){.refresh = refresh, .ctx = m};

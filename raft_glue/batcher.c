@@ -417,6 +417,7 @@ static void encode_batch(struct batcher *b, const struct store_position *positio
         .command_version = position->command_version,
         .budget = budget_of(b, sent->count),
         .keys_by_client = b->conditions.keys_by_client,
+        .pinned_sqlite = b->conditions.pinned_sqlite,
         .commands = sent->count,
     };
 

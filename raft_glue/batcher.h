@@ -77,7 +77,8 @@ struct batcher_conditions {
      * if that is higher. */
     uint8_t command_version;
     bool keys_by_client; /* true if the cluster is new, and no option sets whether it enforces foreign keys */
-    bool short_of_room;  /* true if disk space is short, so that refuses() is called */
+    uint8_t pinned_sqlite; /* as in struct batch */
+    bool short_of_room;    /* true if disk space is short, so that refuses() is called */
 };
 
 int batcher_new(const struct batcher_config *config, struct batcher **ret_batcher, struct error *e);

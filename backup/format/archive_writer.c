@@ -64,7 +64,8 @@ static int check_newest_backup(struct archive_writer *w, uint64_t term, struct e
     if (rv != 0) {
         return rv == Q_CORRUPT || rv == Q_TOO_BIG || rv == Q_NOT_FOUND ? 0 : error_copy(e, &why);
     }
-    w->other_sqlite = build_check(m.sqlite, &why) == Q_MISMATCH;
+    enum which_sqlite which;
+    w->other_sqlite = build_check(m.sqlite, &which, &why) == Q_MISMATCH || which != w->sqlite;
     rv = check_mark(w, history_mark_of(&m), e);
     manifest_close(&m);
     return rv;
@@ -210,7 +211,7 @@ int archive_writer_put(struct archive_writer *w, struct archive_object *o, uint6
         return rv;
     }
     memcpy(o->cluster_id, w->owner.cluster_id, sizeof o->cluster_id);
-    o->sqlite_version = build_id_of(build_sqlite()).number;
+    o->sqlite_version = build_id_of(build_sqlite(w->sqlite)).number;
     w->last_object = archive_object_name(o, w->node);
     return archive_write(w->env, w->dir, o, w->node, ret_bytes, e);
 }

@@ -10,6 +10,7 @@
 #define QUORATE_BACKUP_FORMAT_ARCHIVE_WRITER_H
 
 #include "backup/format/archive.h"
+#include "storage/sqlite/dispatch.h"
 
 struct archive_writer {
     /* Set by the caller. */
@@ -17,10 +18,11 @@ struct archive_writer {
     const char *dir; /* kept */
     uint64_t node;
     struct history_mark owner; /* the position of the node */
+    enum which_sqlite sqlite;  /* of the node */
     /* After each call: indexes of backups; 0: there is none. */
     uint64_t oldest_backup, newest_backup;
     /* After archive_writer_begin(). */
-    bool other_sqlite;          /* true if another SQLite than this process's made the newest backup */
+    bool other_sqlite;          /* true if another SQLite than the node's made the newest backup */
     struct archive_range range; /* the last range, without damaged last objects; zeros: there is none */
     uint64_t hole_first;        /* the first entry that no earlier range and no oldest backup has */
     struct archive_mark {

@@ -153,8 +153,12 @@ static void note_old_options(struct restore *r)
 static int from_backup(struct restore *r, struct seed_config *config, struct error *e)
 {
     struct restore_database *d = r->database;
+    struct error lacks;
+
     TRY(prepare_dir(r, config, e));
     TRY(restore_database_make(d, r->files.env, r->files.vfs, r->dir, e));
+    /* The other machines may have yet another SQLite in their systems. */
+    config->adopts_pinned = build_check(d->manifest.sqlite, NULL, &lacks) == Q_MISMATCH;
     config->digest = d->at.digest;
     name_origin(d, config->origin);
     note_old_options(r);

@@ -7,14 +7,16 @@
 
 #include "base/crc32c.h"
 #include "base/whole_file.h"
+#include "cluster/context/command_version.h"
 #include "cluster/context/fitness.h"
 #include "cluster/directory/members.h"
+#include "raft_glue/applier.h"
 #include "storage/transfer/adopt.h"
 
 enum {
     TABLE_VERSION = 1,
     ROW_BYTES = 8 + 8 + 4 + 8,
-    TABLE_BYTES_MAX = 1 + PEERS_MAX * ROW_BYTES,
+    TABLE_BYTES_MAX = 1 + (PEERS_MAX + 1) * ROW_BYTES,
     NAME_BYTES = 48,
     LIST_BYTES = 250,
     WAIT_ELECTIONS = 2, /* length of each wait of this module, in election timeouts */
@@ -35,14 +37,51 @@ static unsigned row_of(const struct sqlite_versions *v, uint64_t id)
     return i;
 }
 
-static struct member_version version_of(const struct sqlite_versions *v, uint64_t id)
+static struct member_version reported_by(const struct sqlite_versions *v, uint64_t id)
 {
     unsigned i = row_of(v, id);
 
     if (id == v->context->id) {
-        return (struct member_version){id, consensus_meta(v->context->consensus)->boots, v->own, true};
+        return (struct member_version){id, consensus_meta(v->context->consensus)->boots, v->own, true,
+                                       v->pinned.number != 0};
     }
     return i < PEERS_MAX ? v->rows[i] : (struct member_version){.id = id, .build = v->own};
+}
+
+uint8_t sqlite_versions_pinned(const struct sqlite_versions *v)
+{
+    const struct context *c = v->context;
+    bool all_have = v->pinned.number != 0 && !store_keeps_sqlite(c->store) &&
+                    command_version_has(command_version_next(c), ABILITY_PINNED_SQLITE);
+
+    for (unsigned i = 0; all_have && i < members_count(c->members); i++) {
+        all_have = reported_by(v, members_at(c->members, i)->id).has_pinned;
+    }
+    return all_have ? build_pinned() : 0;
+}
+
+/* True if ROW's member and this node change to the pinned SQLite at the same entry, and one of them has. */
+static bool changes_alike(const struct sqlite_versions *v, const struct member_version *row)
+{
+    bool is_pinned = build_id_compare(v->own, v->pinned) == 0;
+
+    if (!row->has_pinned || (!is_pinned && build_id_compare(row->build, v->pinned) != 0)) {
+        return false;
+    }
+    return sqlite_versions_pinned(v) != 0 ||
+           (is_pinned && command_version_has(applier_position(v->context->applier)->command_version,
+                                             ABILITY_PINNED_SQLITE));
+}
+
+/* As reported_by(), with the SQLite on which the member runs the entries that this node writes. */
+static struct member_version version_of(const struct sqlite_versions *v, uint64_t id)
+{
+    struct member_version row = reported_by(v, id);
+
+    if (build_id_compare(row.build, v->own) != 0 && changes_alike(v, &row)) {
+        row.build = v->own;
+    }
+    return row;
 }
 
 static bool has_version(const struct sqlite_versions *v, uint64_t id, struct build_id build)
@@ -77,7 +116,7 @@ static size_t encode_row(const struct member_version *row, uint8_t *to)
     return ROW_BYTES;
 }
 
-/* Returns the length of the table. If WITH_SELF, it includes the current row of this node. */
+/* Returns the length of the table. If WITH_SELF, it includes this node's version and its pinned one. */
 static size_t encode(const struct sqlite_versions *v, bool with_self, uint8_t ret_table[TABLE_BYTES_MAX])
 {
     size_t n = 1;
@@ -87,9 +126,12 @@ static size_t encode(const struct sqlite_versions *v, bool with_self, uint8_t re
         uint64_t id = members_at(v->context->members, i)->id;
 
         if (id == v->context->id ? with_self : row_of(v, id) < PEERS_MAX) {
-            struct member_version row = version_of(v, id);
+            struct member_version row = reported_by(v, id);
             n += encode_row(&row, ret_table + n);
         }
+    }
+    if (with_self && v->pinned.number != 0) {
+        n += encode_row(&(struct member_version){.build = v->pinned}, ret_table + n);
     }
     return n;
 }
@@ -99,6 +141,7 @@ static int merge(struct sqlite_versions *v, uint64_t from, struct cursor table, 
                  struct error *e)
 {
     uint8_t version = cursor_u8(&table);
+    bool has_pinned = false;
 
     if (!table.bad && version != TABLE_VERSION) {
         return error_set(e, Q_MISMATCH, "a table of SQLite versions has format %u, this node knows %d",
@@ -114,11 +157,18 @@ static int merge(struct sqlite_versions *v, uint64_t from, struct cursor table, 
         row.boots = cursor_u64(&table);
         row.build.number = cursor_u32(&table);
         row.build.options = cursor_u64(&table);
+        if (row.id == 0) {
+            has_pinned = v->pinned.number != 0 && build_id_compare(row.build, v->pinned) == 0;
+            continue;
+        }
         row.heard = row.id == from;
         bool newer = row.heard || i == PEERS_MAX || (!v->rows[i].heard && row.boots > v->rows[i].boots);
         if (newer && row.id != v->context->id && members_find_active(v->context->members, row.id) != NULL) {
             *ret_changed |= set_row(v, &row);
         }
+    }
+    if (from != 0 && row_of(v, from) < PEERS_MAX) {
+        v->rows[row_of(v, from)].has_pinned = has_pinned;
     }
     return 0;
 }
@@ -186,14 +236,20 @@ static int assume_last_sqlite(struct sqlite_versions *v, struct error *e)
 int sqlite_versions_open(struct sqlite_versions *v, struct error *e)
 {
     const struct replica_config *config = v->context->config;
-    char text[BUILD_TEXT_MAX];
 
-    v->gauge = (struct metric){.kind = METRIC_GAUGE,
-                               .name = "quorate_sqlite_differs",
-                               .help = "1 while members run different versions of SQLite."};
-    TRY(build_text(text, COMMAND_VERSION_MAX, e));
-    v->own = build_id_of(text);
+    v->gauges[SQLITE_GAUGE_DIFFERS] =
+        (struct metric){.kind = METRIC_GAUGE,
+                        .name = "quorate_sqlite_differs",
+                        .help = "1 while members run different versions of SQLite."};
+    v->gauges[SQLITE_GAUGE_PINNED] = (struct metric){
+        .kind = METRIC_GAUGE,
+        .name = "quorate_sqlite_pinned",
+        .help = "1 if the node runs the SQLite of its release, and 0 if another, such as the system's."};
+    TRY(build_id_own(LINKED_SQLITE, &v->own, e));
     v->own.number += config->sqlite_later;
+    if (build_pinned() != 0) {
+        v->pinned = v->own;
+    }
     if (!config->first_release) {
         TRY(load(v, e));
     }
@@ -421,11 +477,11 @@ static void log_state(struct sqlite_versions *v)
     bool differs = sqlite_versions_describe(v, text);
     uint32_t sum = differs ? crc32c(0, text, strlen(text)) : 0;
 
-    metric_set(&v->gauge, differs);
+    metric_set(&v->gauges[SQLITE_GAUGE_DIFFERS], differs);
     if (sum != v->logged && differs) {
         context_log(v->context, "sqlite_differs detail=\"%s\"", text);
     } else if (sum != v->logged) {
-        context_log(v->context, "sqlite_equal version=%s", build_sqlite());
+        context_log(v->context, "sqlite_equal version=%s", build_sqlite(v->which));
     }
     v->logged = sum;
 }
@@ -477,6 +533,7 @@ void sqlite_versions_tick(struct sqlite_versions *v)
     if (c->config->first_release || c->peers == NULL) {
         return;
     }
+    sqlite_versions_follow_store(v);
     bool leaderless = leader == 0 && consensus_is_voter(c->consensus, c->id);
     if (!leaderless) {
         v->leaderless_ms = 0;
@@ -503,6 +560,32 @@ static void send_table(const struct sqlite_versions *v, uint64_t to)
     uint8_t table[TABLE_BYTES_MAX];
 
     context_send(v->context, to, PEERS_URGENT, FRAME_SQLITE, table, encode(v, true, table));
+}
+
+/* Older releases would log the frame, so it goes only to members that have reported themselves. */
+static void send_table_to_others(const struct sqlite_versions *v, uint64_t except)
+{
+    for (unsigned i = 0; i < PEERS_MAX; i++) {
+        if (v->rows[i].boots > 0 && v->rows[i].id != except) {
+            send_table(v, v->rows[i].id);
+        }
+    }
+}
+
+void sqlite_versions_follow_store(struct sqlite_versions *v)
+{
+    enum which_sqlite which = store_sqlite(v->context->store);
+    struct error ignored; /* the next call tries again */
+
+    metric_set(&v->gauges[SQLITE_GAUGE_PINNED], which == LINKED_SQLITE && v->pinned.number != 0);
+    if (which == v->which || build_id_own(which, &v->own, &ignored) != 0) {
+        return;
+    }
+    v->which = which;
+    v->own.number += v->context->config->sqlite_later;
+    if (v->context->peers != NULL) {
+        send_table_to_others(v, 0);
+    }
 }
 
 void sqlite_versions_up(struct sqlite_versions *v, uint64_t id)
@@ -532,10 +615,8 @@ int sqlite_versions_received(struct sqlite_versions *v, uint64_t from, const uin
         v->context->fatal(v->context, &failed);
         return 0;
     }
-    for (unsigned i = 0; i < PEERS_MAX && changed; i++) {
-        if (v->rows[i].boots > 0 && v->rows[i].id != from) { /* older releases would log the frame */
-            send_table(v, v->rows[i].id);
-        }
+    if (changed) {
+        send_table_to_others(v, from);
     }
     sqlite_versions_tick(v);
     return 0;

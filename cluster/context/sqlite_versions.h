@@ -13,6 +13,10 @@
  *   - A write is answered when a majority has the same content after it (cluster/replica/confirmations.h).
  *   - A new cluster elects no leader.
  *
+ * A node with the pinned SQLite reports the SQLite that its database has now, and also the pinned one. Once
+ * all members have reported the same pinned one, the leader's entries name it, and each database changes to
+ * it there (storage/engine/sqlite_choice.h). Members that have not applied that entry yet do not differ.
+ *
  * Each node sends its whole table on each new connection, and when a version in it changes. Otherwise two
  * nodes that disagree about an absent third node could each leave the leadership to the other. Of two reports
  * about a member, the report from the member's later start counts.
@@ -22,7 +26,8 @@
  * SQLite, such members get a row with that SQLite.
  *
  * Table, little-endian: u8 version 1, then for each member u64 id, u64 number of its start (0: the version is
- * assumed, not reported), u32 and u64 of its struct build_id. The table is the body of FRAME_SQLITE. The file
+ * assumed, not reported), u32 and u64 of its struct build_id. The table is the body of FRAME_SQLITE;
+ * there, a row with id 0, which older releases skip, has the sender's pinned SQLite. The file
  * DIR/sqlite-versions has the table and its u32 CRC32C; a damaged file is treated as missing.
  *
  * Threads: loop only. A change of a version blocks for a small write. */
@@ -34,19 +39,23 @@
 #include "cluster/context/rpc.h"
 #include "storage/sql/build.h"
 
+enum { SQLITE_GAUGE_DIFFERS, SQLITE_GAUGE_PINNED, SQLITE_GAUGES };
+
 /* The owner provides the memory, which starts zeroed, and sets the first two fields. */
 struct sqlite_versions {
     struct context *context;
     uint64_t (*next_leader)(void *ctx); /* 0: no other member can lead now */
 
     /* Read-only for other modules. */
-    struct metric gauge;
+    struct metric gauges[SQLITE_GAUGES];
     /* Private. */
-    struct build_id own;
+    struct build_id own, pinned; /* PINNED is zero in a build without one */
+    enum which_sqlite which;     /* of OWN */
     struct member_version {
         uint64_t id, boots; /* id 0: a free row */
         struct build_id build;
-        bool heard; /* true if the member reported it, and is still connected */
+        bool heard;      /* true if the member reported it, and is still connected */
+        bool has_pinned; /* true if its last report named PINNED */
     } rows[PEERS_MAX];
     bool unsaved;
     uint64_t connected_ms;   /* when the last member was connected */
@@ -60,6 +69,9 @@ struct sqlite_versions {
 /* Blocking: reads the file. Call when the members are known, before the database is opened. Errors: Q_NOMEM,
  * Q_IO. */
 int sqlite_versions_open(struct sqlite_versions *v, struct error *e);
+/* Takes this node's version from its store, and tells the members of a change. Call it when the store is
+ * open; sqlite_versions_tick() calls it, too. */
+void sqlite_versions_follow_store(struct sqlite_versions *v);
 /* Decides whether this node may lead, and begins or requests a transfer. Call it about every 50 ms. */
 void sqlite_versions_tick(struct sqlite_versions *v);
 
@@ -71,6 +83,8 @@ void sqlite_versions_down(struct sqlite_versions *v, uint64_t id);
 int sqlite_versions_received(struct sqlite_versions *v, uint64_t from, const uint8_t *body, size_t n,
                              struct error *e);
 
+/* Returns the pinned SQLite that the next entry names, as in struct batch. */
+uint8_t sqlite_versions_pinned(const struct sqlite_versions *v);
 /* True if a majority may get other results than this node: a member has another SQLite, or too few voters
  * have reported their version. */
 bool sqlite_versions_may_differ(const struct sqlite_versions *v);

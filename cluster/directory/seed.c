@@ -67,6 +67,7 @@ int seed_open_store(const struct seed_config *config, bool doubted, struct store
         .instructions_max = config->instructions_max,
         .doubted = doubted,
         .adopt_sqlite = true, /* the new cluster has never used another SQLite version */
+        .adopts_pinned = config->adopts_pinned,
     };
 
     if ((size_t)snprintf(path, sizeof path, "%s/db.sqlite", config->dir) >= sizeof path) {

@@ -107,10 +107,16 @@ uint8_t replica_next_command_version(const struct replica *r)
     return command_version_next(&r->context);
 }
 
+enum which_sqlite replica_sqlite(const struct replica *r)
+{
+    return store_sqlite(r->context.store);
+}
+
 static struct batcher_conditions write_conditions(struct replica *r)
 {
     return (struct batcher_conditions){.command_version = command_version_common(&r->context, NULL),
                                        .keys_by_client = store_begins_keys_by_client(r->context.store),
+                                       .pinned_sqlite = sqlite_versions_pinned(&r->sqlite_versions),
                                        .short_of_room =
                                            r->space.full || capacity_refuses(r, NULL, NULL) != 0};
 }

@@ -429,9 +429,6 @@ static int open_store(struct replica *r, struct error *e)
     };
     struct error absent = {.code = Q_OK};
     char notice[BUILD_NOTICE_MAX];
-    if (build_notice(notice)) {
-        replica_log(r, "%s", notice);
-    }
     TRY(sqlite_versions_open(&r->sqlite_versions, e));
     int rv = store_open(&config, &r->context.store, e);
     if (rv == Q_CORRUPT && config.has_peers) {
@@ -441,6 +438,10 @@ static int open_store(struct replica *r, struct error *e)
     if (rv != 0) {
         return rv;
     }
+    if (build_notice(store_sqlite(r->context.store), notice)) {
+        replica_log(r, "%s", notice);
+    }
+    sqlite_versions_follow_store(&r->sqlite_versions);
     TRY(context_keep_wal_name(&r->context, e));
     /* The bad pages that were counted so far are handled. */
     fence_opened(&r->fence, absent.code != Q_OK ? &absent : NULL, config.doubted && absent.code == Q_OK,

@@ -170,6 +170,7 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
     s->command_version = applier_position(r->context.applier)->command_version;
     s->command_version_next = command_version_next(&r->context);
     command_version_common(&r->context, &s->version_waits_for);
+    s->sqlite = store_sqlite(r->context.store);
     sqlite_versions_describe(&r->sqlite_versions, s->sqlite_differs);
     s->count = members_count(r->context.members);
     for (unsigned i = 0; i < s->count; i++) {
@@ -232,7 +233,7 @@ void replica_metrics(struct replica *r, struct metrics *metrics)
     metrics_register(metrics, r->space.gauges, SPACE_GAUGES);
     metrics_register(metrics, r->disk_watch.gauges, DISK_WATCH_GAUGES);
     metrics_register(metrics, r->repair.counters, REPAIR_COUNTERS);
-    metrics_register(metrics, &r->sqlite_versions.gauge, 1);
+    metrics_register(metrics, r->sqlite_versions.gauges, SQLITE_GAUGES);
     metrics_register(metrics, &r->clocks.gauge, 1);
     metrics_register(metrics, &r->clock.behind, 1);
     metrics_register(metrics, &r->clock.delay, 1);

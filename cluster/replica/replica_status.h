@@ -69,6 +69,7 @@ struct replica_status {
     uint8_t command_version;             /* the version in force (storage/command/batch.h) */
     uint8_t command_version_next;        /* as replica_next_command_version() */
     uint64_t version_waits_for;          /* a member that holds back the newest version; 0: none */
+    enum which_sqlite sqlite;            /* as replica_sqlite() */
     char sqlite_differs[ERROR_TEXT_MAX]; /* which member has which SQLite; "" if all have the same */
     unsigned voters;                     /* the wanted number of voters */
     bool removed;                        /* true if this node was removed from the cluster */

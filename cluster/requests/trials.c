@@ -594,12 +594,53 @@ static void leave_run(struct trials *t)
 /* A trial can hang in a single long instruction of SQLite, or while it is rolled back. Its caller gets a
  * definite refusal, so that the write is not tried on another node. If the trial waits for the disk, the
  * write is not to blame. */
+static void on_version_raised(struct batcher_command *writing, const struct batcher_answer *answer)
+{
+    struct trials *t = CONTAINER_OF(writing, struct trials, raising.writing);
+
+    (void)answer; /* after a failure, the dry run reports what the old command version lacks */
+    t->raising.is_pending = false;
+    trials_poll(t);
+}
+
+/* Appends an entry that changes no row, so that its header takes effect. Trials wait for it. */
+static void write_nothing(struct trials *t)
+{
+    static const char nothing[] = "SELECT 1";
+    struct buf *bytes = &t->raising.bytes;
+    struct error ignored;
+
+    buf_clear(bytes);
+    command_put_sql(bytes, COMMAND_SQL_EXECUTE, 0, 1);
+    command_put_statement(bytes, nothing, sizeof nothing - 1, 0);
+    command_add_sender(bytes, "", 0); /* an empty sender keeps it out of the audit */
+    t->raising.command_version = command_version_next(t->context);
+    t->raising.writing =
+        (struct batcher_command){.bytes = bytes->data, .len = bytes->len, .done = on_version_raised};
+    t->raising.is_pending =
+        bytes->failed == Q_OK && batcher_push(t->context->batcher, &t->raising.writing, &ignored) == 0;
+}
+
+/* True if the next entry changes the SQLite. Reads get the newer SQL only then, so the entry does not wait
+ * for a client's write. */
+static bool changes_sqlite(const struct trials *t)
+{
+    const struct context *c = t->context;
+    struct batcher_conditions now = batcher_conditions(c->batcher);
+
+    return now.pinned_sqlite != 0 && !now.short_of_room && !c->stopping &&
+           store_sqlite(c->store) == LOADED_SQLITE && !store_keeps_sqlite(c->store);
+}
+
 void trials_tick(struct trials *t)
 {
     struct trials_run *run = &t->run;
     struct error why;
     bool leads = consensus_leads(t->context->consensus);
 
+    if (leads && !t->raising.is_pending && changes_sqlite(t)) {
+        write_nothing(t);
+    }
     if (run->on_thread && !leads && fitness_disk_hangs(t->context->fitness)) {
         leave_run(t);
     }
@@ -649,15 +690,6 @@ static bool has_caught_up(struct trials *t)
     return applier_position(t->context->applier)->index >= t->from_index;
 }
 
-static void on_version_raised(struct batcher_command *writing, const struct batcher_answer *answer)
-{
-    struct trials *t = CONTAINER_OF(writing, struct trials, raising.writing);
-
-    (void)answer; /* after a failure, the dry run reports what the old command version lacks */
-    t->raising.is_pending = false;
-    trials_poll(t);
-}
-
 static bool has_dry_run(const struct list *waiting)
 {
     LIST_EACH (waiting, item) {
@@ -672,24 +704,12 @@ static bool has_dry_run(const struct list *waiting)
  * nothing goes first. */
 static bool waits_for_version(struct trials *t)
 {
-    static const char nothing[] = "SELECT 1";
     uint8_t next = command_version_next(t->context);
-    struct buf *bytes = &t->raising.bytes;
-    struct error ignored;
 
-    if (t->raising.is_pending || next == applier_position(t->context->applier)->command_version ||
-        next == t->raising.command_version || !has_dry_run(&t->waiting)) {
-        return t->raising.is_pending;
+    if (!t->raising.is_pending && next != applier_position(t->context->applier)->command_version &&
+        next != t->raising.command_version && has_dry_run(&t->waiting)) {
+        write_nothing(t);
     }
-    buf_clear(bytes);
-    command_put_sql(bytes, COMMAND_SQL_EXECUTE, 0, 1);
-    command_put_statement(bytes, nothing, sizeof nothing - 1, 0);
-    command_add_sender(bytes, "", 0); /* an empty sender keeps it out of the audit */
-    t->raising.command_version = next;
-    t->raising.writing =
-        (struct batcher_command){.bytes = bytes->data, .len = bytes->len, .done = on_version_raised};
-    t->raising.is_pending =
-        bytes->failed == Q_OK && batcher_push(t->context->batcher, &t->raising.writing, &ignored) == 0;
     return t->raising.is_pending;
 }
 

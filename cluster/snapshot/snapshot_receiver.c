@@ -104,7 +104,7 @@ int snapshot_receiver_check(const struct context *c, const struct manifest *m, s
                          "the snapshot of index %" PRIu64 " is one of cluster \"%s\", and not of this one",
                          m->index, m->cluster_name);
     }
-    if (!c->config->adopt_sqlite && build_check(m->sqlite, e) != 0) {
+    if (!c->config->adopt_sqlite && build_check(m->sqlite, NULL, e) != 0) {
         return error_wrap(e, "the snapshot of index %" PRIu64 " of member %" PRIu64 " is of no use here",
                           m->index, m->node);
     }

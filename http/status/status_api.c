@@ -364,7 +364,7 @@ static void put_store(struct json *j, const struct replica_status *status)
     js_put_bool(j, "ready", status->ready);
     js_put_object(j, "sqlite3");
     js_put_string(j, "fk_constraints", status->foreign_keys ? "enabled" : "disabled");
-    js_put_string(j, "version", build_sqlite());
+    js_put_string(j, "version", build_sqlite(status->sqlite));
     js_end_object(j);
     js_end_object(j);
 }

@@ -7,8 +7,11 @@
  *     u8  budget          0, or with ABILITY_BUDGET: a command may take 2^budget instructions (budget.h);
  *                         one that needs more is not done, and its result is a Q_BUSY error. With
  *                         BATCH_SAVES added, the pages that it frees are not overwritten
- *     u8  flags           0, or with ABILITY_KEYS_DEFAULT 1: if this is the first entry with that ability,
- *                         the default of foreign keys becomes KEYS_BY_CLIENT. Else: refused with Q_MISMATCH
+ *     u8  flags           bit 0, with ABILITY_KEYS_DEFAULT: if this is the first entry with that ability,
+ *                         the default of foreign keys becomes KEYS_BY_CLIENT. Bits 1 to 7, with
+ *                         ABILITY_PINNED_SQLITE: 0, or N if all members have the pinned SQLite 3.N, and
+ *                         change to it before this entry (storage/engine/sqlite_choice.h). Without the
+ *                         ability, a bit is refused with Q_MISMATCH
  *     u32 commands        1 to BATCH_COMMANDS_MAX
  *     u64 term            of the entry; must equal what the log says
  *     u64 index           of the entry; must equal what the log says
@@ -42,6 +45,7 @@ struct batch {
     uint64_t term, index, time_ms;
     uint8_t command_version, budget;
     bool keys_by_client;
+    uint8_t pinned_sqlite;
     uint8_t seed[BATCH_SEED_BYTES];
     uint64_t durable_index;
     uint64_t digest_index;

@@ -10,6 +10,7 @@
 #include "storage/command/foreign_keys_default.h"
 #include "storage/command/history_id.h"
 #include "storage/command/touched.h"
+#include "storage/sqlite/dispatch.h"
 
 enum { KEYED_HASH_BYTES = 32 };
 
@@ -54,13 +55,14 @@ struct store_config {
     bool first_release; /* refuse entries of any but COMMAND_VERSION_0, as the first release does: for tests
                            of upgrades */
     bool adopt_sqlite;  /* record this SQLite where another is recorded, instead of Q_MISMATCH: an upgrade */
+    bool adopts_pinned; /* with ADOPT_SQLITE: change to the pinned SQLite at once, if there is one */
     uint64_t (*elapsed_ns)(void *ctx); /* a monotonic clock, any thread, for timings and for the timeouts of
                                           readers; NULL: all timings are 0 and nothing times out */
     void *ctx;
     keyed_hash hash; /* of pseudonym(); any thread; NULL: it fails */
     void *hash_ctx;
-    void (*say)(void *ctx, const char *line); /* logs `event key=value ...` while the store is opened, and for
-                                                 slow statements (slow.h) from any thread; may be NULL */
+    void (*say)(void *ctx, const char *line); /* logs `event key=value ...` while the store is opened, and
+                                                 later from any thread; may be NULL */
     void *say_ctx;
 };
 
@@ -81,6 +83,7 @@ struct store_shared {
     _Atomic uint64_t schema_version;  /* changes with each new writer and each change of the schema */
     _Atomic uint64_t changes;         /* changes after each commit, before it is reported */
     _Atomic enum foreign_keys_default keys; /* store_foreign_keys() */
+    _Atomic enum which_sqlite sqlite;       /* of the writer; other connections follow it */
     struct touched touched;                 /* the tables that each entry changes */
     struct touched rewritten; /* clients' tables that it writes without a change of the digest */
     struct row_ids *row_ids;  /* storage/execute/row_ids.h */

@@ -19,6 +19,7 @@ enum { PRIVATE_HASH_BYTES = 16 };
 struct private_connection {
     /* Public. */
     struct list link;
+    enum which_sqlite sqlite; /* selected at its creation; the caller selects it for each use but the last */
     struct transaction transaction;
     struct budget budget;
     uint64_t index, base;    /* of the snapshot (state.h) */

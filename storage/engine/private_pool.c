@@ -25,6 +25,7 @@ void private_pool_close(struct private_pool *pool)
 static struct private_connection *reset_connection(const struct private_pool *pool,
                                                    struct private_connection *connection, bool sound)
 {
+    WITH_SQLITE(connection->sqlite);
     struct error ignored;
 
     if (!sound || private_connection_end(connection, &ignored) != 0) {
@@ -178,10 +179,13 @@ void private_lease_enter(struct private_lease *lease)
     reading_init(&lease->reading, lease->pool->reads, READING_QUERY);
     reading_enter(&lease->reading);
     set_running(lease, true);
+    lease->selected_before =
+        dispatch_select(lease->connection != NULL ? lease->connection->sqlite : LINKED_SQLITE);
 }
 
 void private_lease_leave(struct private_lease *lease)
 {
+    dispatch_select(lease->selected_before);
     set_running(lease, false);
     reading_leave(&lease->reading);
 }
@@ -189,6 +193,8 @@ void private_lease_leave(struct private_lease *lease)
 /* The writer is stopped. */
 static int take_pin(struct private_pool *pool, struct pin **ret_pin, struct error *e)
 {
+    WITH_SQLITE(atomic_load(&pool->shared->sqlite));
+
     if (!pool->has_database) {
         return error_set(e, Q_CORRUPT, "this node has no database");
     }
@@ -196,6 +202,10 @@ static int take_pin(struct private_pool *pool, struct pin **ret_pin, struct erro
     struct list *spare = list_pop(&pool->spare_pins);
     pthread_mutex_unlock(&pool->lock);
     struct pin *pin = spare != NULL ? CONTAINER_OF(spare, struct pin, link) : NULL;
+    if (pin != NULL && pin->sqlite != dispatch_current()) {
+        pin_free(pin);
+        pin = NULL;
+    }
     if (pin == NULL) {
         TRY(pin_new(pool->place, &pin, e));
     }
@@ -246,6 +256,19 @@ static int pin_newest(struct private_lease *lease, struct pin **ret_pin, struct 
     return rv;
 }
 
+/* Returns a spare connection of the selected SQLite, or NULL. */
+static struct private_connection *reuse_connection(struct private_pool *pool)
+{
+    pthread_mutex_lock(&pool->lock);
+    struct private_connection *connection = pool->spares > 0 ? take_spare(pool, pool->spare.prev) : NULL;
+    pthread_mutex_unlock(&pool->lock);
+    if (connection != NULL && connection->sqlite != dispatch_current()) {
+        private_connection_free(connection);
+        return NULL;
+    }
+    return connection;
+}
+
 int private_lease_borrow(struct private_lease *lease, uint8_t command_version,
                          struct private_connection **ret_connection, struct error *e)
 {
@@ -254,9 +277,11 @@ int private_lease_borrow(struct private_lease *lease, uint8_t command_version,
 
     assert(lease->running);
     TRY(pin_newest(lease, &pin, e));
-    pthread_mutex_lock(&pool->lock);
-    struct private_connection *connection = pool->spares > 0 ? take_spare(pool, pool->spare.prev) : NULL;
-    pthread_mutex_unlock(&pool->lock);
+    if (lease->connection != NULL && lease->connection->sqlite != pin->sqlite) {
+        private_lease_give_up(lease, true);
+    }
+    dispatch_select(pin->sqlite);
+    struct private_connection *connection = reuse_connection(pool);
     if (connection != NULL || private_connection_new(pool->config, pool->place, &connection, e) == 0) {
         connection->pin = pin;
         if (private_connection_begin(connection, command_version, e) == 0) {

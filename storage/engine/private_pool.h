@@ -64,10 +64,12 @@ struct private_lease {
     struct list link;
     bool running;
     struct reading reading;
+    enum which_sqlite selected_before; /* the run */
 };
 
 void private_lease_init(struct private_lease *lease, struct private_pool *pool);
-/* Call these two around each run. A run counts as a read (reads.h). */
+/* Call these two around each run, on one thread. A run counts as a read (reads.h). The SQLite of the lease's
+ * connections is selected meanwhile (dispatch.h). */
 void private_lease_enter(struct private_lease *lease);
 void private_lease_leave(struct private_lease *lease);
 

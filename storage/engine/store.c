@@ -12,6 +12,7 @@
 #include "storage/engine/checkpoint.h"
 #include "storage/engine/gate.h"
 #include "storage/engine/private_pool.h"
+#include "storage/engine/sqlite_choice.h"
 #include "storage/engine/writer.h"
 #include "storage/execute/member_table.h"
 #include "storage/execute/reads.h"
@@ -52,7 +53,8 @@ enum {
  * a snapshot costs as much as reading a key. A kept snapshot blocks checkpoints as any reader does, so a
  * checkpoint first ends all kept snapshots. */
 struct reader {
-    sqlite3 *db;
+    enum which_sqlite sqlite, selected_before; /* the second: between begin_read() and end_read() */
+    sqlite3 *db;                               /* NULL if it could not be opened again */
     sqlite3_stmt *index;
     struct authorizer authorizer;
     struct sql sql;
@@ -77,10 +79,11 @@ struct readers {
 
 struct store {
     OBJECT_MAGIC;
-    struct store_config config; /* its strings are PATH and VFS */
-    char *path, *vfs;           /* VFS is NULL as in the configuration */
-    struct vfs_layer *temps;    /* a temp_vfs */
-    struct page_vfs *pages;     /* on TEMPS */
+    struct store_config config;                    /* its strings are PATH and VFS */
+    char *path, *vfs;                              /* VFS is NULL as in the configuration */
+    struct vfs_layer *temps;                       /* a temp_vfs */
+    struct page_vfs *pages;                        /* on TEMPS */
+    struct vfs_layer *loaded_temps, *loaded_pages; /* bridges to these two; NULL until they are needed */
     struct connection_place place;
 
     /* Either all of these are open, or none is; WHY then explains why there is no database. */
@@ -90,12 +93,14 @@ struct store {
     pthread_mutex_t caller_readers_lock;      /* held while CALLER_READERS is opened */
     _Atomic(struct readers *) caller_readers; /* of store_read_on_caller_thread(); NULL until it is called */
     const char *why;
+    bool takes_over; /* while they are opened: as in struct sqlite_choice */
 
     struct gate writing; /* shared by an entry, exclusive for a checkpoint's end or a swap; before READS */
     struct reads reads;  /* closed for a swap */
     struct private_pool transactions;
     struct row_ids row_ids;
     _Atomic uint64_t wal_max;
+    _Atomic uint64_t kept_schema; /* store_schema_version() when a change of SQLite failed; 0: none has */
 
     atomic_bool held; /* by store_hold(); worker thread */
     uint64_t held_index;
@@ -171,6 +176,18 @@ static int init_place(struct store *s, struct error *e)
     TRY(page_vfs_new(s->temps->name, &s->pages, e));
     s->place =
         (struct connection_place){s->path, page_vfs_name(s->pages), PAGE_SUM_BYTES, s->config.cache_bytes};
+    return 0;
+}
+
+/* Lets WHICH open the files of S. */
+static int need_bridges(struct store *s, enum which_sqlite which, struct error *e)
+{
+    if (which == LOADED_SQLITE && s->loaded_temps == NULL) {
+        TRY(vfs_layer_new_bridge(s->temps->name, &s->loaded_temps, e));
+    }
+    if (which == LOADED_SQLITE && s->loaded_pages == NULL) {
+        TRY(vfs_layer_new_bridge(s->place.vfs, &s->loaded_pages, e));
+    }
     return 0;
 }
 
@@ -255,6 +272,7 @@ bool store_is_malformed(const struct store *s)
 
 static void end_snapshot(struct reader *reader)
 {
+    WITH_SQLITE(reader->sqlite);
     statement_end(reader->index);
     reader->has_snapshot = false;
 }
@@ -263,6 +281,8 @@ static int open_reader(struct store *s, struct reader *r, struct error *e)
 {
     const struct store_config *config = &s->config;
 
+    r->sqlite = store_sqlite(s);
+    WITH_SQLITE(r->sqlite);
     TRY(connection_open(&s->place, CONNECTION_READ, &r->db, e));
     TRY(extensions_load(r->db, config->extensions, e));
     TRY(determinism_attach_reader(&r->authorizer, r->db, e));
@@ -287,11 +307,27 @@ static int open_reader(struct store *s, struct reader *r, struct error *e)
 
 static void close_reader(struct reader *r)
 {
+    WITH_SQLITE(r->sqlite);
     kv_close(&r->kv);
     procedures_close(&r->procedures);
     sqlite3_finalize(r->index);
     int rc = sqlite3_close(r->db);
     assert(rc == SQLITE_OK);
+    memset(r, 0, sizeof *r);
+}
+
+/* Opens R again if the writer has changed to the other SQLite. */
+static int follow_writer(struct store *s, struct reader *r, struct error *e)
+{
+    if (r->db != NULL && r->sqlite == store_sqlite(s)) {
+        return 0;
+    }
+    close_reader(r);
+    int rv = open_reader(s, r, e);
+    if (rv != 0) {
+        close_reader(r);
+    }
+    return rv;
 }
 
 /* No reader may be in use. Accepts NULL. */
@@ -374,6 +410,20 @@ static void return_reader(struct readers *r, struct reader *reader)
     }
 }
 
+/* As take_reader(), for a reader that has the writer's SQLite. Errors: also Q_BUSY. */
+static struct reader *take_open_reader(struct store *s, struct readers *r, struct error *e)
+{
+    struct reader *reader = take_reader(r);
+
+    if (reader == NULL) {
+        error_set(e, Q_BUSY, "all connections are in use");
+    } else if (follow_writer(s, reader, e) != 0) {
+        return_reader(r, reader);
+        return NULL;
+    }
+    return reader;
+}
+
 /* If KEEPS is false, ends the kept snapshots, and keeps none until a call with true. Accepts NULL. */
 static void keep_snapshots(struct readers *r, bool keeps)
 {
@@ -434,7 +484,8 @@ static int open_writer_and_readers(struct store *s, struct error *e)
 {
     uint64_t bad = store_bad_pages(s);
 
-    TRY(writer_new(&s->config, &s->place, &s->shared, &s->writer, e));
+    TRY((s->takes_over ? writer_take_over : writer_new)(&s->config, &s->place, &s->shared, &s->writer, e));
+    s->takes_over = false;
     TRY(open_checkpoint(s, e));
     TRY(open_readers(s, s->config.readers, TIMED_WAIT_NO_LIMIT, &s->readers, e));
     return check_no_bad_page(s, bad, e);
@@ -487,7 +538,6 @@ static int fill_blank_pages(struct store *s, struct error *e)
 /* Checks the file if it is in doubt, converts it if needed, and opens it. */
 static int check_and_open(struct store *s, const struct connection_place *plain, struct error *e)
 {
-    TRY(wal_rescue(plain, &s->config, e));
     if (s->config.doubted) {
         TRY(page_check(plain, &s->config, e));
         s->config.doubted = false;
@@ -517,9 +567,22 @@ static int open_file(struct store *s, struct error *e)
     return fill_blank_pages(s, e);
 }
 
+static int choose_sqlite_and_open(struct store *s, struct error *e)
+{
+    const struct connection_place plain = plain_place(s);
+    struct sqlite_choice choice;
+
+    TRY(wal_rescue(&plain, &s->config, e));
+    TRY(sqlite_choice_for_file(&plain, &s->config, &choice, e));
+    TRY(need_bridges(s, choice.which, e));
+    s->takes_over = choice.takes_over;
+    WITH_SQLITE(choice.which);
+    return open_file(s, e);
+}
+
 static int open_connections(struct store *s, struct error *e)
 {
-    return open_file(s, e) == 0 ? 0 : error_wrap(e, "database %s", s->path);
+    return choose_sqlite_and_open(s, e) == 0 ? 0 : error_wrap(e, "database %s", s->path);
 }
 
 int store_open(const struct store_config *config, struct store **ret_store, struct error *e)
@@ -552,6 +615,8 @@ void store_close(struct store *s)
     }
     assert(s->magic == STORE_MAGIC);
     close_connections(s);
+    vfs_layer_free(s->loaded_pages);
+    vfs_layer_free(s->loaded_temps);
     page_vfs_free(s->pages);
     vfs_layer_free(s->temps);
     private_pool_close(&s->transactions);
@@ -586,12 +651,72 @@ static void end_write(struct store *s)
     gate_unlock(&s->writing);
 }
 
+enum which_sqlite store_sqlite(const struct store *s)
+{
+    return atomic_load(&s->shared.sqlite);
+}
+
+bool store_keeps_sqlite(const struct store *s)
+{
+    uint64_t kept = atomic_load(&s->kept_schema);
+
+    return kept != 0 && kept == store_schema_version(s);
+}
+
+/* Logs the change of SQLite before entry INDEX, or the reason in FAILURE why there was none. */
+static void say_sqlite(const struct store *s, uint64_t index, const struct error *failure)
+{
+    const char *version = build_sqlite(store_sqlite(s));
+    char line[ERROR_TEXT_MAX + 100];
+
+    if (failure == NULL) {
+        snprintf(line, sizeof line, "sqlite_changed version=%s index=%" PRIu64, version, index);
+    } else {
+        snprintf(line, sizeof line, "sqlite_kept version=%s index=%" PRIu64 " error=\"%s\"", version, index,
+                 failure->text);
+    }
+    if (s->config.say != NULL) {
+        s->config.say(s->config.say_ctx, line);
+    }
+}
+
+/* Gives the database to the other SQLite before entry INDEX. A failure that the content causes is the same
+ * on every node, and no error. */
+static int change_sqlite(struct store *s, uint64_t index, struct error *e)
+{
+    WITH_SQLITE(store_sqlite(s) == LINKED_SQLITE ? LOADED_SQLITE : LINKED_SQLITE);
+    uint64_t bad = store_bad_pages(s);
+    struct writer *next = NULL;
+
+    TRY(need_bridges(s, dispatch_current(), e));
+    int rv = writer_take_over(&s->config, &s->place, &s->shared, &next, e);
+    if (rv == Q_SQL || rv == Q_TOO_BIG || rv == Q_DENIED || (rv == Q_CORRUPT && store_bad_pages(s) == bad)) {
+        atomic_store(&s->kept_schema, store_schema_version(s));
+        say_sqlite(s, index, e);
+        return 0;
+    }
+    if (rv != 0) {
+        return error_wrap(e, "changing to SQLite %s before entry %" PRIu64, sqlite3_libversion(), index);
+    }
+    writer_keep_wal(s->writer);
+    writer_free(s->writer);
+    s->writer = next;
+    publish_position(s);
+    say_sqlite(s, index, NULL);
+    return 0;
+}
+
 static int apply_some(struct store *s, struct store_entry *entries, unsigned count, struct buf *results,
                       unsigned *ret_applied, struct error *e)
 {
     uint64_t began_ns = store_now_ns(&s->config);
 
     TRY(check_present(s, e));
+    count = sqlite_choice_count(store_sqlite(s), &s->position, entries, count);
+    if (count == 0) {
+        TRY(change_sqlite(s, entries->index, e));
+        count = 1;
+    }
     TRY(writer_apply_some(s->writer, entries, count, results, ret_applied, e));
     assert(*ret_applied > 0);
     assert(*ret_applied <= count);
@@ -762,10 +887,11 @@ static int run_query(struct store *s, struct query *q, struct error *e)
     if (readers == NULL) {
         return (int)e->code;
     }
-    struct reader *reader = take_reader(readers);
+    struct reader *reader = take_open_reader(s, readers, e);
     if (reader == NULL) {
-        return error_set(e, Q_BUSY, "all connections are in use");
+        return (int)e->code;
     }
+    WITH_SQLITE(reader->sqlite);
     struct sql *sql = &reader->sql;
     assert(sql->reading == NULL);
     bool brief = q->brief_ms > 0 && s->config.elapsed_ns != NULL;
@@ -878,24 +1004,26 @@ int store_read_on_caller_thread(struct store *s, const struct command *command, 
     return answer_query(s, &q, result, ret_index, e);
 }
 
-/* Starts READING and returns a reader without a snapshot, or NULL if there is no database. The caller ends
- * with end_read(). */
+/* Starts READING and returns a reader without a snapshot, whose SQLite is selected, or NULL after an error.
+ * The caller ends with end_read(). */
 static struct reader *begin_read(struct store *s, struct reading *reading, enum reading_kind kind,
                                  struct error *e)
 {
     reading_init(reading, &s->reads, kind);
     reading_enter(reading);
-    if (check_present(s, e)) {
+    struct reader *reader = check_present(s, e) == 0 ? take_open_reader(s, s->readers, e) : NULL;
+    if (reader == NULL) {
         reading_leave(reading);
         return NULL;
     }
-    struct reader *reader = take_reader(s->readers);
+    reader->selected_before = dispatch_select(reader->sqlite);
     end_snapshot(reader);
     return reader;
 }
 
 static void end_read(struct store *s, struct reading *reading, struct reader *reader)
 {
+    dispatch_select(reader->selected_before);
     return_reader(s->readers, reader);
     reading_leave(reading);
 }
@@ -1005,6 +1133,7 @@ int store_vacuum(struct store *s, const char *path, uint64_t room, uint64_t *ret
     reading_enter(&reading);
     int rv = check_present(s, e);
     if (rv == 0) {
+        WITH_SQLITE(store_sqlite(s));
         rv = vacuum_into(&s->place, path, room, scan_must_stop, &reading, ret_index, e);
     }
     reading_leave(&reading);
@@ -1052,7 +1181,8 @@ bool store_is_read_only(struct store *s, const struct command *command)
         return command_reads(command->op);
     }
     struct reading reading;
-    struct reader *reader = begin_read(s, &reading, READING_LOOKUP, NULL);
+    struct error ignored;
+    struct reader *reader = begin_read(s, &reading, READING_LOOKUP, &ignored);
     if (reader == NULL) {
         return false;
     }
@@ -1070,11 +1200,14 @@ void store_read_tables(struct store *s, const struct command *command, struct to
         return;
     }
     struct reading reading;
-    struct reader *reader = begin_read(s, &reading, READING_LOOKUP, NULL);
-    if (reader != NULL) {
-        sql_tables(&reader->sql, command, ret_tables);
-        end_read(s, &reading, reader);
+    struct error e;
+    struct reader *reader = begin_read(s, &reading, READING_LOOKUP, &e);
+    if (reader == NULL) {
+        ret_tables->any = true;
+        return;
     }
+    sql_tables(&reader->sql, command, ret_tables);
+    end_read(s, &reading, reader);
 }
 
 bool store_touched(const struct store *s, const struct touched_tables *tables, uint64_t index)
@@ -1134,7 +1267,10 @@ static int copy_back(struct store *s, bool force, struct checkpoint_end *ret_end
     store_position(s, ret_position);
     if (is_exclusive) {
         private_pool_yield(&s->transactions, force); /* for the leases that have run since */
-        rv = checkpoint_finish(s->checkpoint, ret_end, e);
+        rv = checkpoint_use_sqlite(s->checkpoint, &s->place, store_sqlite(s), e);
+        if (rv == 0) {
+            rv = checkpoint_finish(s->checkpoint, ret_end, e);
+        }
         if (rv == 0 && ret_end->restarts_wal) {
             atomic_store(&s->shared.wal_bytes, 0);
         }
@@ -1213,6 +1349,7 @@ int store_hold(struct store *s, bool force, struct store_snapshot *ret_snapshot,
     struct checkpoint_end end;
     assert(!s->held);
     TRY(copy_back(s, force, &end, &snapshot.position, e));
+    WITH_SQLITE(checkpoint_sqlite(s->checkpoint));
     TRY(build_text(snapshot.sqlite, snapshot.position.command_version, e));
     if (!end.whole) {
         return error_set(e, Q_BUSY, "a reader of an older snapshot keeps the file from holding index %llu",

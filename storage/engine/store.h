@@ -74,6 +74,11 @@ enum foreign_keys_default store_foreign_keys(const struct store *s);
 /* True if the database was new when it was opened, and the configuration has KEYS_BY_CLIENT. */
 bool store_begins_keys_by_client(const struct store *s);
 
+/* Returns the SQLite that runs the next entry, unless that entry changes it (sqlite_choice.h). */
+enum which_sqlite store_sqlite(const struct store *s);
+/* True if the change to the pinned SQLite has failed, and the schema is the same since. */
+bool store_keeps_sqlite(const struct store *s);
+
 /* For open_transaction_new(). */
 struct private_pool *store_transactions(struct store *s);
 struct row_ids *store_row_ids(struct store *s);

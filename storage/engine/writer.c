@@ -17,6 +17,7 @@
 #include "storage/execute/sql_inspect.h"
 #include "storage/execute/stream_settings.h"
 #include "storage/functions/functions.h"
+#include "storage/integrity/computed_indexes.h"
 #include "storage/integrity/state_sum.h"
 #include "storage/sqlite/memory_watch.h"
 #include "storage/sqlite/page_sum.h"
@@ -33,6 +34,7 @@ enum { WRITER_MAGIC = 0x51575254 };
 struct writer {
     OBJECT_MAGIC;
     struct store_shared *shared;
+    enum which_sqlite sqlite;
     int64_t published_schema; /* schema version last published in SHARED->touched */
     int64_t wal_frames;       /* in use, as of the last commit; 0: none since it was opened */
     bool saving_room;
@@ -86,7 +88,7 @@ static const char save_sql[] =
 /* The digest installs its hook before the first kept statement is compiled, because the hook changes the code
  * that SQLite generates. */
 static int open_writer(struct writer *w, const struct store_config *config, const struct connection_place *at,
-                       struct error *e)
+                       enum state_other_sqlite other, struct error *e)
 {
     struct connection_place place = *at;
 
@@ -99,7 +101,7 @@ static int open_writer(struct writer *w, const struct store_config *config, cons
     /* Some builds of SQLite leave deleted content in the file. */
     TRY(statement_once(w->db, "PRAGMA secure_delete = ON", e));
     sqlite3_wal_hook(w->db, on_commit, w);
-    TRY(state_open(w->db, config->adopt_sqlite, &w->state, &w->sums, e));
+    TRY(state_open(w->db, other, &w->state, &w->sums, e));
     /* The digest reads generated columns, which may call the functions of this command version. */
     if (command_version_has(w->state.command_version, ABILITY_NEWER_FUNCTIONS)) {
         TRY(determinism_set_version(w->determinism, w->state.command_version, e));
@@ -167,8 +169,11 @@ static void publish_touched_tables(struct writer *w)
     digest_report_changed(w->digest, on_changed_table, w);
 }
 
-int writer_new(const struct store_config *config, const struct connection_place *place,
-               struct store_shared *shared, struct writer **ret_writer, struct error *e)
+static int take_database(struct writer *w, struct error *e);
+
+static int new_writer(const struct store_config *config, const struct connection_place *place,
+                      struct store_shared *shared, enum state_other_sqlite other, struct writer **ret_writer,
+                      struct error *e)
 {
     struct writer *w = calloc(1, sizeof *w);
 
@@ -177,6 +182,7 @@ int writer_new(const struct store_config *config, const struct connection_place 
     }
     w->magic = WRITER_MAGIC;
     w->shared = shared;
+    w->sqlite = dispatch_current();
     w->instructions_max =
         config->instructions_max != 0 ? config->instructions_max : STORE_INSTRUCTIONS_DEFAULT;
     w->command_version_max = config->first_release ? COMMAND_VERSION_0 : COMMAND_VERSION_MAX;
@@ -184,13 +190,14 @@ int writer_new(const struct store_config *config, const struct connection_place 
     buf_init(&w->sums, SIZE_MAX);
     buf_init(&w->refused, SIZE_MAX);
     buf_init(&w->recounted, SIZE_MAX);
-    if (open_writer(w, config, place, e)) {
+    if (open_writer(w, config, place, other, e) || (other == STATE_IGNORES && take_database(w, e))) {
         if (w->db != NULL) {
             writer_keep_wal(w);
         }
         writer_free(w);
         return (int)e->code;
     }
+    atomic_store(&w->shared->sqlite, w->sqlite);
     atomic_store(&w->shared->audits, audit_is_on(&w->audit));
     atomic_fetch_add(&w->shared->members_version, 1);
     publish_schema_version(w, (atomic_load(&w->shared->schema_version) >> 32) + 1);
@@ -200,11 +207,25 @@ int writer_new(const struct store_config *config, const struct connection_place 
     return 0;
 }
 
+int writer_new(const struct store_config *config, const struct connection_place *place,
+               struct store_shared *shared, struct writer **ret_writer, struct error *e)
+{
+    return new_writer(config, place, shared, config->adopt_sqlite ? STATE_ADOPTS : STATE_REFUSES, ret_writer,
+                      e);
+}
+
+int writer_take_over(const struct store_config *config, const struct connection_place *place,
+                     struct store_shared *shared, struct writer **ret_writer, struct error *e)
+{
+    return new_writer(config, place, shared, STATE_IGNORES, ret_writer, e);
+}
+
 void writer_free(struct writer *w)
 {
     if (w == NULL) {
         return;
     }
+    WITH_SQLITE(w->sqlite);
     assert(w->magic == WRITER_MAGIC);
     sqlite3_finalize(w->save);
     sqlite3_finalize(w->read_base);
@@ -234,6 +255,7 @@ void writer_free(struct writer *w)
 
 void writer_keep_wal(struct writer *w)
 {
+    WITH_SQLITE(w->sqlite);
     connection_keep_wal(w->db);
 }
 
@@ -247,6 +269,7 @@ void writer_position(const struct writer *w, struct store_position *ret_position
 
 int writer_verify(struct writer *w, struct error *e)
 {
+    WITH_SQLITE(w->sqlite);
     TRY(digest_verify(w->digest, w->db, e));
     return state_sum_check(w->db, NULL, e);
 }
@@ -896,6 +919,7 @@ static int commit_own_change(struct writer *w, const char *sql, struct error *e)
 
 int writer_change_outside_entry(struct writer *w, const char *sql, struct error *e)
 {
+    WITH_SQLITE(w->sqlite);
     assert(w->transaction.depth == 0);
     buf_clear(&w->recounted);
     w->state_sum.known = false;
@@ -907,6 +931,26 @@ int writer_change_outside_entry(struct writer *w, const char *sql, struct error 
     w->has_recounted = sql == NULL;
     note_recount(w, w->state.index);
     return 0;
+}
+
+static int commit_take_over(struct writer *w, struct error *e)
+{
+    TRY(prepare_transaction(w, w->state.command_version, false, e));
+    TRY(transaction_begin(&w->transaction, e));
+    TRY(computed_indexes_rebuild(w->db, e));
+    TRY(state_save_sqlite(w->db, w->state.command_version, e));
+    TRY(state_sum_renew(w->db, e));
+    return transaction_commit(&w->transaction, e);
+}
+
+static int take_database(struct writer *w, struct error *e)
+{
+    int rv = commit_take_over(w, e);
+
+    if (rv != 0 && w->transaction.depth > 0) {
+        abandon_state(w, NULL);
+    }
+    return rv;
 }
 
 int writer_leave_cluster(struct writer *w, struct error *e)
@@ -1066,6 +1110,7 @@ static int apply_together(struct writer *w, struct store_entry *entries, unsigne
 int writer_apply_some(struct writer *w, struct store_entry *entries, unsigned count, struct buf *results,
                       unsigned *ret_applied, struct error *e)
 {
+    WITH_SQLITE(w->sqlite);
     struct entry entry = {.results = results};
     size_t at = results->len;
 
@@ -1272,6 +1317,7 @@ static int try_watched(struct watch *watch, const void *p, size_t n, struct tria
 int writer_try(struct writer *w, const struct trial_limits *limits, const void *p, size_t n,
                struct trial *ret_trial, struct error *e)
 {
+    WITH_SQLITE(w->sqlite);
     struct watch watch = {.w = w, .limits = limits, .began_ns = store_now_ns(w->sql.config)};
 
     memory_watch_begin(&watch.memory, limits->memory);

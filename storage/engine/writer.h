@@ -27,10 +27,15 @@
 
 struct writer;
 
-/* Creates the database at PLACE if there is none, and restores its state and digest. CONFIG, PLACE and SHARED
- * are kept. Errors: as store_open(). */
+/* Creates the database at PLACE if there is none, and restores its state and digest. The writer keeps the
+ * selected SQLite (dispatch.h). CONFIG, PLACE and SHARED are kept. Errors: as store_open(). */
 int writer_new(const struct store_config *config, const struct connection_place *place,
                struct store_shared *shared, struct writer **ret_writer, struct error *e);
+/* As writer_new(), for a database that another SQLite has written. One transaction rebuilds its computed
+ * indexes (computed_indexes.h) and records this SQLite. An earlier writer may stay open, and works on after
+ * an error. Errors: also those of computed_indexes_rebuild(). */
+int writer_take_over(const struct store_config *config, const struct connection_place *place,
+                     struct store_shared *shared, struct writer **ret_writer, struct error *e);
 /* Closing the last connection checkpoints and deletes the WAL, unless writer_keep_wal() was called. Accepts
  * NULL. */
 void writer_free(struct writer *w);

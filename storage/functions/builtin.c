@@ -1,8 +1,9 @@
 #include "storage/functions/builtin.h"
 
-#include <dlfcn.h>
 #include <pthread.h>
 #include <string.h>
+
+#include "storage/sqlite/dispatch.h"
 
 enum {
     OLDEST_KNOWN = 3040000,
@@ -30,26 +31,18 @@ static const struct known_function *(*find_function)(sqlite3 *, const char *, in
 static const struct known_instruction *(*get_instruction)(void *, int);
 static pthread_once_t looked_up = PTHREAD_ONCE_INIT;
 
-/* RET_FUNCTION stays NULL unless NAME is in the SQLite that we use: a process can have several. */
 static void look_up(const char *name, void *ret_function)
 {
-    void *found = dlsym(RTLD_DEFAULT, name);
-    Dl_info theirs, ours;
+    void *found = dispatch_find(name);
 
-    if (found != NULL && dladdr(found, &theirs) != 0 && dladdr(sqlite3_sourceid(), &ours) != 0 &&
-        theirs.dli_fbase == ours.dli_fbase) {
-        memcpy(ret_function, &found, sizeof found);
-    }
+    memcpy(ret_function, (const void *)&found, sizeof found);
 }
 
+/* At most one SQLite of the process has a known version. */
 static void look_up_all(void)
 {
-    int version = sqlite3_libversion_number();
-
-    if (version >= OLDEST_KNOWN && version <= NEWEST_KNOWN) {
-        look_up("sqlite3FindFunction", (void *)&find_function);
-        look_up("sqlite3VdbeGetOp", (void *)&get_instruction);
-    }
+    look_up("sqlite3FindFunction", (void *)&find_function);
+    look_up("sqlite3VdbeGetOp", (void *)&get_instruction);
 }
 
 static const struct known_context *known(sqlite3_context *context)
@@ -59,6 +52,9 @@ static const struct known_context *known(sqlite3_context *context)
 
 const struct known_function *builtin_find(sqlite3 *db, const char *name, int arguments)
 {
+    if (sqlite3_libversion_number() < OLDEST_KNOWN || sqlite3_libversion_number() > NEWEST_KNOWN) {
+        return NULL;
+    }
     pthread_once(&looked_up, look_up_all);
     if (find_function == NULL || get_instruction == NULL) {
         return NULL;

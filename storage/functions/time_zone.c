@@ -9,6 +9,7 @@
 #include <time.h>
 
 #include "base/object.h"
+#include "storage/sqlite/dispatch.h"
 #include "storage/sqlite/sql_error.h"
 
 /* What the alternative to localtime() answers on this thread. SQLite passes it neither connection nor
@@ -73,9 +74,9 @@ static int probe(sqlite3 *db, struct error *e)
 
 int time_zone_attach(sqlite3 *db, struct error *e)
 {
-    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    static pthread_once_t once[SQLITES] = {PTHREAD_ONCE_INIT, PTHREAD_ONCE_INIT};
 
-    pthread_once(&once, install);
+    pthread_once(&once[dispatch_current()], install);
     int rc = sqlite3_trace_v2(db, SQLITE_TRACE_STMT, on_statement, NULL);
     return rc == SQLITE_OK ? probe(db, e) : sql_error(db, rc, "setting the trace", e);
 }

@@ -140,13 +140,21 @@ int state_read(sqlite3 *db, struct store_position *ret_state, struct buf *ret_di
     return 0;
 }
 
-static int record_build(sqlite3 *db, const char *text, struct error *e)
+int state_save_sqlite(sqlite3 *db, uint8_t command_version, struct error *e)
+{
+    char text[BUILD_TEXT_MAX];
+
+    TRY(build_text(text, command_version, e));
+    return statement_run_with(db, "UPDATE quorate_state SET value = ?1 WHERE key = 'sqlite'",
+                              "writing quorate_state", e, "s", text);
+}
+
+static int record_build(sqlite3 *db, uint8_t command_version, struct error *e)
 {
     int rv = statement_once(db, "BEGIN IMMEDIATE", e);
 
     if (rv == 0) {
-        rv = statement_run_with(db, "UPDATE quorate_state SET value = ?1 WHERE key = 'sqlite'",
-                                "writing quorate_state", e, "s", text);
+        rv = state_save_sqlite(db, command_version, e);
     }
     if (rv == 0) {
         rv = state_sum_renew(db, e);
@@ -165,22 +173,25 @@ static int check_build(sqlite3 *db, bool adopt, const char *recorded, uint8_t co
         TRY(build_compare(recorded, mine, e));
         known = strstr(recorded, build_architecture) != NULL || strstr(mine, build_architecture) == NULL;
     }
-    return known ? 0 : record_build(db, mine, e);
+    return known ? 0 : record_build(db, command_version, e);
 }
 
 /* RECORDED is an empty buffer for the recorded SQLite build. */
-static int read_and_check(sqlite3 *db, bool adopt, struct store_position *ret_state, struct buf *ret_digest,
-                          struct buf *recorded, struct error *e)
+static int read_and_check(sqlite3 *db, enum state_other_sqlite other, struct store_position *ret_state,
+                          struct buf *ret_digest, struct buf *recorded, struct error *e)
 {
     TRY(state_read(db, ret_state, ret_digest, recorded, e));
     buf_put_u8(recorded, 0);
     TRY(buf_check(recorded, "the recorded SQLite", e));
-    adopt = adopt || ret_state->index == 0; /* no SQL has run */
+    if (other == STATE_IGNORES) {
+        return 0;
+    }
+    bool adopt = other == STATE_ADOPTS || ret_state->index == 0; /* no SQL has run */
     return check_build(db, adopt, (const char *)recorded->data, ret_state->command_version, e);
 }
 
-int state_open(sqlite3 *db, bool adopt, struct store_position *ret_state, struct buf *ret_digest,
-               struct error *e)
+int state_open(sqlite3 *db, enum state_other_sqlite other, struct store_position *ret_state,
+               struct buf *ret_digest, struct error *e)
 {
     struct buf recorded = {.max = BUILD_TEXT_MAX};
     int64_t exists;
@@ -189,7 +200,7 @@ int state_open(sqlite3 *db, bool adopt, struct store_position *ret_state, struct
     if (exists == 0) {
         TRY(state_create(db, e));
     }
-    int rv = read_and_check(db, adopt, ret_state, ret_digest, &recorded, e);
+    int rv = read_and_check(db, other, ret_state, ret_digest, &recorded, e);
     buf_close(&recorded);
     return rv;
 }

@@ -32,12 +32,18 @@
 
 enum { STATE_FORMAT = 1 + COMMAND_VERSION_MAX };
 
+/* What to do with a database that records another SQLite build than the selected one. */
+enum state_other_sqlite {
+    STATE_REFUSES,
+    STATE_ADOPTS,  /* record this build */
+    STATE_IGNORES, /* the caller calls state_save_sqlite() */
+};
+
 /* Creates the tables, in one transaction, if DB is empty; otherwise checks the format and the SQLite build.
- * If ADOPT is true, it records this SQLite whatever was recorded. RET_STATE gets no digest; the saved one, if
- * any, is appended to RET_DIGEST. Errors: Q_MISMATCH a newer format, tables that are not a store's, or
- * another SQLite; Q_CORRUPT; SQLite's. */
-int state_open(sqlite3 *db, bool adopt, struct store_position *ret_state, struct buf *ret_digest,
-               struct error *e);
+ * RET_STATE gets no digest; the saved one, if any, is appended to RET_DIGEST. Errors: Q_MISMATCH a newer
+ * format, tables that are not a store's, or another SQLite; Q_CORRUPT; SQLite's. */
+int state_open(sqlite3 *db, enum state_other_sqlite other, struct store_position *ret_state,
+               struct buf *ret_digest, struct error *e);
 
 /* Reads the same facts from a store's database, and writes nothing. RET_SQLITE gets the recorded SQLite
  * build. RET_DIGEST and RET_SQLITE may be NULL. Errors: as state_open(). */
@@ -73,6 +79,9 @@ int state_save_history(sqlite3 *db, const struct history_id *history, struct err
 /* Records KEYS, which is not KEYS_AS_OPTION, in the open transaction. */
 int state_save_keys(sqlite3 *db, enum foreign_keys_default keys, struct error *e);
 #define STATE_FORGET_KEYS_SQL "DELETE FROM quorate_state WHERE key = 'foreign_keys'"
+
+/* Records the selected SQLite build, as COMMAND_VERSION writes it, in the open transaction. */
+int state_save_sqlite(sqlite3 *db, uint8_t command_version, struct error *e);
 
 /* Records, in the open transaction, that COMMAND_VERSION applies from this entry on. */
 int state_save_command_version(sqlite3 *db, uint8_t command_version, struct error *e);

@@ -9,6 +9,7 @@
 #include <xxhash.h>
 
 #include "storage/command/batch.h"
+#include "storage/sqlite/memory_watch.h"
 
 enum { OLDEST = 3040000 }; /* SQLite's version number */
 
@@ -81,9 +82,19 @@ int build_text(char ret_text[BUILD_TEXT_MAX], uint8_t command_version, struct er
     return rv;
 }
 
-const char *build_sqlite(void)
+const char *build_sqlite(enum which_sqlite which)
 {
+    WITH_SQLITE(which);
     return sqlite3_libversion();
+}
+
+uint8_t build_pinned(void)
+{
+#ifdef QUORATE_PINNED_SQLITE
+    return SQLITE_VERSION_NUMBER / 1000 % 1000;
+#else
+    return 0;
+#endif
 }
 
 static bool has_word(const char *text, const char *word, size_t n)
@@ -110,6 +121,14 @@ static int find_missing_word(const char *text, const char *other, bool architect
     return (int)n;
 }
 
+const char *build_advice(const char *recorded)
+{
+    return build_id_of(recorded).number % 1000 < build_pinned()
+               ? " (for old entries, install the libsqlite3.so.0 that wrote them, or name its folder in "
+                 "LD_LIBRARY_PATH)"
+               : "";
+}
+
 int build_compare(const char *recorded, const char *mine, struct error *e)
 {
     const int skip = sizeof ARCHITECTURE - 1;
@@ -134,8 +153,9 @@ int build_compare(const char *recorded, const char *mine, struct error *e)
     ". All members need the same SQLite. If you upgrade all of them now, start each with --adopt-sqlite: "   \
     "docs/run/upgrade.md"
     if (build_id_of(recorded).number != build_id_of(mine).number) {
-        return error_set(e, Q_MISMATCH, "the database was written by SQLite %.*s, and this node has %s" CURE,
-                         (int)strcspn(recorded, " "), recorded, sqlite3_libversion());
+        return error_set(e, Q_MISMATCH,
+                         "the database was written by SQLite %.*s, and this node has %s%s" CURE,
+                         (int)strcspn(recorded, " "), recorded, sqlite3_libversion(), build_advice(recorded));
     }
     return error_set(
         e, Q_MISMATCH,
@@ -159,6 +179,16 @@ struct build_id build_id_of(const char *text)
         id.options += XXH3_64bits(build_architecture, strlen(build_architecture));
     }
     return id;
+}
+
+int build_id_own(enum which_sqlite which, struct build_id *ret_id, struct error *e)
+{
+    WITH_SQLITE(which);
+    char text[BUILD_TEXT_MAX];
+
+    TRY(build_text(text, COMMAND_VERSION_MAX, e));
+    *ret_id = build_id_of(text);
+    return 0;
 }
 
 const char *build_own_architecture(void)
@@ -188,15 +218,41 @@ int build_id_compare(struct build_id a, struct build_id b)
                                 : (a.options > b.options) - (a.options < b.options);
 }
 
-int build_check(const char *text, struct error *e)
+static int compare_with(enum which_sqlite which, const char *text, struct error *e)
 {
+    WITH_SQLITE(which);
     char mine[BUILD_TEXT_MAX];
 
-    if (text[0] == '\0') {
-        return 0;
-    }
     TRY(build_text(mine, COMMAND_VERSION_MAX, e));
     return build_compare(text, mine, e);
+}
+
+/* True if the loaded SQLite is the better one for a database of version NUMBER, which neither has written. */
+static bool is_loaded_closer(uint32_t number)
+{
+    uint32_t loaded = build_id_of(build_sqlite(LOADED_SQLITE)).number;
+
+    return number <= loaded && loaded < build_id_of(build_sqlite(LINKED_SQLITE)).number;
+}
+
+int build_check(const char *text, enum which_sqlite *ret_which, struct error *e)
+{
+    enum which_sqlite which = LINKED_SQLITE;
+    struct error absent, other;
+    int rv = text[0] != '\0' ? compare_with(LINKED_SQLITE, text, e) : 0;
+
+    if (rv == Q_MISMATCH && build_pinned() != 0 && build_load(&absent) == 0) {
+        int loaded_rv = compare_with(LOADED_SQLITE, text, &other);
+
+        if (loaded_rv != Q_MISMATCH || is_loaded_closer(build_id_of(text).number)) {
+            which = LOADED_SQLITE;
+            rv = loaded_rv != 0 ? error_copy(e, &other) : 0;
+        }
+    }
+    if (ret_which != NULL) {
+        *ret_which = which;
+    }
+    return rv;
 }
 
 /* Returns the program or library that contains FUNCTION, or NULL if unknown. A program that takes the address
@@ -255,7 +311,7 @@ int build_check_threads(struct error *e)
 
 int build_check_linked(struct error *e)
 {
-#define CURE "; build quorate with -DQUORATE_SQLITE_AMALGAMATION=DIR to give it a copy of its own"
+#define CURE "; build quorate with -DQUORATE_SQLITE=pinned to give it a copy of its own"
     char why[100] = "";
 
     if (sqlite3_compileoption_used("ENABLE_PREUPDATE_HOOK") == 0) {
@@ -276,6 +332,15 @@ int build_check_linked(struct error *e)
 #undef CURE
 }
 
+int build_load(struct error *e)
+{
+    TRY(dispatch_load(e));
+    WITH_SQLITE(LOADED_SQLITE);
+    TRY(build_check_linked(e));
+    memory_watch_install();
+    return build_check_threads(e);
+}
+
 /* Repaired in 3.51.3, and in 3.44.6 and 3.50.7 of the older branches. */
 bool build_has_wal_reset_bug(int version)
 {
@@ -288,8 +353,9 @@ bool build_has_wal_reset_bug(int version)
     return minor == FIXED_3_44 / 1000 ? version < FIXED_3_44 : version < FIXED;
 }
 
-bool build_notice(char ret_line[BUILD_NOTICE_MAX])
+bool build_notice(enum which_sqlite which, char ret_line[BUILD_NOTICE_MAX])
 {
+    WITH_SQLITE(which);
     snprintf(ret_line, BUILD_NOTICE_MAX,
              "sqlite_bug_avoided version=%s fixed_in=3.51.3 detail=\"a checkpoint of this version of SQLite "
              "can lose commits; this node runs checkpoints only when that cannot happen\"",

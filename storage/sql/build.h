@@ -7,13 +7,16 @@
  *
  * Two builds with equal text give equal results; patch releases are assumed to do so too. The first release
  * neither writes nor knows the architecture, so it is omitted while that release's command version is in
- * force (batch.h). */
+ * force (batch.h).
+ *
+ * "This build" is the SQLite that the thread has selected (dispatch.h). */
 #ifndef QUORATE_STORAGE_SQL_BUILD_H
 #define QUORATE_STORAGE_SQL_BUILD_H
 
 #include <stdbool.h>
 
 #include "base/buf.h"
+#include "storage/sqlite/dispatch.h"
 
 enum { BUILD_TEXT_MAX = 4096 };
 
@@ -27,9 +30,16 @@ int build_text(char ret_text[BUILD_TEXT_MAX], uint8_t command_version, struct er
 /* Compares two such texts. Q_MISMATCH names the first word that only one of them has. Architectures are
  * compared only if both texts name one. */
 int build_compare(const char *recorded, const char *mine, struct error *e);
-/* Checks that a database whose recorded text is TEXT can be opened here. An empty text always passes. Errors:
- * Q_MISMATCH, Q_NOMEM. */
-int build_check(const char *text, struct error *e);
+/* Returns how this program can get the SQLite whose text is RECORDED, for the end of a sentence, or "". */
+const char *build_advice(const char *recorded);
+/* Checks that this program has the SQLite whose text is TEXT. An empty text always passes. *RET_WHICH, if not
+ * NULL, is that SQLite; after Q_MISMATCH, the oldest one that is not older. Errors: Q_MISMATCH, Q_NOMEM. */
+int build_check(const char *text, enum which_sqlite *ret_which, struct error *e);
+/* Loads the system's SQLite beside the pinned one. Errors: those of dispatch_load(); Q_MISMATCH storage
+ * cannot work with it. */
+int build_load(struct error *e);
+/* Returns 53 if the pinned SQLite 3.53 is built in, and 0 if no pinned one is. */
+uint8_t build_pinned(void);
 
 /* A compact form of the text. Builds with equal ids give equal results. */
 struct build_id {
@@ -39,6 +49,8 @@ struct build_id {
 
 /* A text without an architecture is taken to have this program's. */
 struct build_id build_id_of(const char *text);
+/* Errors: as build_text(). */
+int build_id_own(enum which_sqlite which, struct build_id *ret_id, struct error *e);
 /* Returns a name such as "x86_64". */
 const char *build_own_architecture(void);
 /* Returns the architecture of OTHER if its options differ only in that from OWN, which is this program's id.
@@ -56,13 +68,13 @@ int build_check_linked(struct error *e);
 int build_check_threads(struct error *e);
 
 /* Returns SQLite's version, such as "3.40.1". */
-const char *build_sqlite(void);
+const char *build_sqlite(enum which_sqlite which);
 
 /* True if SQLite VERSION, as from sqlite3_libversion_number(), can lose commits in a checkpoint
  * (https://www.sqlite.org/wal.html#walresetbug). checkpoint.h avoids the bug. */
 bool build_has_wal_reset_bug(int version);
 enum { BUILD_NOTICE_MAX = 300 };
-/* True if this SQLite has that bug. RET_LINE is then the log line, as `event key=value ...`. */
-bool build_notice(char ret_line[BUILD_NOTICE_MAX]);
+/* True if WHICH has that bug. RET_LINE is then the log line, as `event key=value ...`. */
+bool build_notice(enum which_sqlite which, char ret_line[BUILD_NOTICE_MAX]);
 
 #endif

@@ -7,6 +7,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "storage/sqlite/dispatch.h"
+
 /* In the order in which SQLite nests them. */
 static const int mutexes[] = {
     SQLITE_MUTEX_STATIC_OPEN, SQLITE_MUTEX_STATIC_VFS1, SQLITE_MUTEX_STATIC_PRNG, SQLITE_MUTEX_STATIC_MAIN,
@@ -15,21 +17,28 @@ static const int mutexes[] = {
 
 enum { MUTEXES = sizeof mutexes / sizeof mutexes[0] };
 
-static atomic_bool guards;
-static _Thread_local bool has_locked; /* GUARDS may change during a fork() */
+static atomic_bool guards[SQLITES];
+static _Thread_local bool has_locked[SQLITES]; /* GUARDS may change during a fork() */
 
+/* The loaded SQLite comes first: with a mutex held, it may call the VFS of the linked one. */
 static void lock_all(void)
 {
-    has_locked = atomic_load(&guards);
-    for (size_t i = 0; has_locked && i < MUTEXES; i++) {
-        sqlite3_mutex_enter(sqlite3_mutex_alloc(mutexes[i]));
+    for (int which = SQLITES; which-- > 0;) {
+        has_locked[which] = atomic_load(&guards[which]);
+        for (size_t i = 0; has_locked[which] && i < MUTEXES; i++) {
+            WITH_SQLITE((enum which_sqlite)which);
+            sqlite3_mutex_enter(sqlite3_mutex_alloc(mutexes[i]));
+        }
     }
 }
 
 static void unlock_all(void)
 {
-    for (size_t i = MUTEXES; has_locked && i-- > 0;) {
-        sqlite3_mutex_leave(sqlite3_mutex_alloc(mutexes[i]));
+    for (int which = 0; which < SQLITES; which++) {
+        for (size_t i = MUTEXES; has_locked[which] && i-- > 0;) {
+            WITH_SQLITE((enum which_sqlite)which);
+            sqlite3_mutex_leave(sqlite3_mutex_alloc(mutexes[i]));
+        }
     }
 }
 
@@ -50,15 +59,10 @@ static void stay_loaded(void)
     }
 }
 
-static void guard(void)
-{
-    stay_loaded();
-    atomic_store(&guards, true);
-}
-
 void host_process_guard(void)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
 
-    pthread_once(&once, guard);
+    pthread_once(&once, stay_loaded);
+    atomic_store(&guards[dispatch_current()], true);
 }

@@ -8,74 +8,111 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "storage/sqlite/dispatch.h"
 #include "storage/sqlite/host_process.h"
 
 #define LIMIT_MAX (INT64_C(1) << 50) /* so that sums of limits do not overflow */
 
-static sqlite3_mem_methods below;
+static struct allocator {
+    sqlite3_mem_methods below;
+    atomic_bool counts;           /* true if SQLite has used the functions of this module */
+    atomic_bool lacks_statistics; /* true if SQLITE_CONFIG_MEMSTATUS is off */
+} allocators[SQLITES];
+
 static _Thread_local int64_t allocated; /* by this thread, less what it has freed */
-static atomic_bool counts;              /* true if SQLite has used the functions of this module */
-static atomic_bool lacks_statistics;    /* true if SQLITE_CONFIG_MEMSTATUS is off */
 static _Atomic int64_t allowed;         /* the sum of the limits of all watches */
 
-static void *counted_malloc(int n)
+static void *counted_malloc(const sqlite3_mem_methods *below, int n)
 {
-    void *p = below.xMalloc(n);
+    void *p = below->xMalloc(n);
 
-    allocated += p != NULL ? below.xSize(p) : 0;
+    allocated += p != NULL ? below->xSize(p) : 0;
     return p;
 }
 
-static void counted_free(void *p)
+static void counted_free(const sqlite3_mem_methods *below, void *p)
 {
-    allocated -= below.xSize(p);
-    below.xFree(p);
+    allocated -= below->xSize(p);
+    below->xFree(p);
 }
 
-static void *counted_realloc(void *old, int n)
+static void *counted_realloc(const sqlite3_mem_methods *below, void *old, int n)
 {
-    int before = below.xSize(old);
-    void *p = below.xRealloc(old, n);
+    int before = below->xSize(old);
+    void *p = below->xRealloc(old, n);
 
-    allocated += p != NULL ? below.xSize(p) - before : 0;
+    allocated += p != NULL ? below->xSize(p) - before : 0;
     return p;
 }
+
+/* SQLite gives these three no context, and the host's threads have selected no SQLite. */
+#define COUNTED(name, which)                                                                                 \
+    static void *name##_malloc(int n)                                                                        \
+    {                                                                                                        \
+        return counted_malloc(&allocators[which].below, n);                                                  \
+    }                                                                                                        \
+    static void name##_free(void *p)                                                                         \
+    {                                                                                                        \
+        counted_free(&allocators[which].below, p);                                                           \
+    }                                                                                                        \
+    static void *name##_realloc(void *old, int n)                                                            \
+    {                                                                                                        \
+        return counted_realloc(&allocators[which].below, old, n);                                            \
+    }
+
+COUNTED(linked, LINKED_SQLITE)
+COUNTED(loaded, LOADED_SQLITE)
 
 static int counted_init(void *data)
 {
-    atomic_store(&counts, true);
-    return below.xInit(data);
+    struct allocator *a = data;
+
+    atomic_store(&a->counts, true);
+    return a->below.xInit(a->below.pAppData);
 }
 
 static void counted_shutdown(void *data)
 {
-    atomic_store(&counts, false); /* the host may set another allocator now */
-    below.xShutdown(data);
+    struct allocator *a = data;
+
+    atomic_store(&a->counts, false); /* the host may set another allocator now */
+    a->below.xShutdown(a->below.pAppData);
 }
 
 static void install(void)
 {
-    if (sqlite3_config(SQLITE_CONFIG_GETMALLOC, &below) == SQLITE_OK) {
-        sqlite3_mem_methods counted = {counted_malloc, counted_free, counted_realloc,  below.xSize,
-                                       below.xRoundup, counted_init, counted_shutdown, below.pAppData};
+    bool is_linked = dispatch_current() == LINKED_SQLITE;
+    struct allocator *a = &allocators[dispatch_current()];
+
+    if (sqlite3_config(SQLITE_CONFIG_GETMALLOC, &a->below) == SQLITE_OK) {
+        sqlite3_mem_methods counted = {.xMalloc = is_linked ? linked_malloc : loaded_malloc,
+                                       .xFree = is_linked ? linked_free : loaded_free,
+                                       .xRealloc = is_linked ? linked_realloc : loaded_realloc,
+                                       .xSize = a->below.xSize,
+                                       .xRoundup = a->below.xRoundup,
+                                       .xInit = counted_init,
+                                       .xShutdown = counted_shutdown,
+                                       .pAppData = a};
 
         sqlite3_config(SQLITE_CONFIG_MALLOC, &counted);
 #ifdef QUORATE_OWN_SQLITE /* no host needs the statistics, which take a mutex for each allocation */
-        sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0);
+        if (is_linked) {
+            sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0);
+        }
 #endif
     }
     sqlite3_initialize();
     void *probe = sqlite3_malloc(1);
-    atomic_store(&lacks_statistics, sqlite3_memory_used() == 0);
+    atomic_store(&a->lacks_statistics, sqlite3_memory_used() == 0);
     sqlite3_free(probe);
     host_process_guard();
 }
 
 void memory_watch_install(void)
 {
-    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    static pthread_once_t once[SQLITES] = {PTHREAD_ONCE_INIT, PTHREAD_ONCE_INIT};
 
-    pthread_once(&once, install);
+    pthread_once(&once[dispatch_current()], install);
 }
 
 /* Returns the resident bytes of the process that no file backs, or -1 without /proc. */
@@ -111,12 +148,17 @@ static int64_t resident(void)
     return bytes;
 }
 
+static bool counts(void)
+{
+    return atomic_load(&allocators[dispatch_current()].counts);
+}
+
 static int64_t used(void)
 {
-    if (atomic_load(&counts)) {
+    if (counts()) {
         return allocated;
     }
-    return atomic_load(&lacks_statistics) ? resident() : sqlite3_memory_used();
+    return atomic_load(&allocators[dispatch_current()].lacks_statistics) ? resident() : sqlite3_memory_used();
 }
 
 void memory_watch_begin(struct memory_watch *w, uint64_t max)
@@ -127,7 +169,7 @@ void memory_watch_begin(struct memory_watch *w, uint64_t max)
 
 bool memory_watch_is_exceeded(const struct memory_watch *w)
 {
-    return used() - w->before > (atomic_load(&counts) ? w->max : atomic_load(&allowed));
+    return used() - w->before > (counts() ? w->max : atomic_load(&allowed));
 }
 
 void memory_watch_end(const struct memory_watch *w)

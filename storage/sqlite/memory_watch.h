@@ -18,7 +18,8 @@ struct memory_watch {
     int64_t before, max;
 };
 
-/* Call before any other use of SQLite. It stays installed until the process ends (host_process.h). */
+/* Call before any other use of the selected SQLite (dispatch.h). It stays installed until the process ends
+ * (host_process.h). */
 void memory_watch_install(void);
 
 void memory_watch_begin(struct memory_watch *w, uint64_t max);

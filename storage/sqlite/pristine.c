@@ -3,6 +3,8 @@
 #include <limits.h>
 #include <stddef.h>
 
+#include "storage/sqlite/dispatch.h"
+
 #define OWN_VFS "unix"
 
 enum {
@@ -32,11 +34,6 @@ static const struct {
     {DBCONFIG_ATTACH_CREATE, 1},
     {DBCONFIG_ATTACH_WRITE, 1},
     {DBCONFIG_COMMENTS, 1},
-#ifdef QUORATE_PINNED_SQLITE
-    /* A real as text keeps the digits that it had before 3.53. Any other SQLite keeps its own default, with
-     * which earlier releases have written. Its compile options tell it from the pinned one (build.h). */
-    {SQLITE_DBCONFIG_FP_DIGITS, 15},
-#endif
 };
 
 /* A change of temp_store drops all temporary objects. */
@@ -74,6 +71,13 @@ static void reset_options(sqlite3 *db)
     for (size_t i = 0; i < sizeof options / sizeof options[0]; i++) {
         sqlite3_db_config(db, options[i].option, options[i].value, NULL); /* fails only if it is unknown */
     }
+#ifdef QUORATE_PINNED_SQLITE
+    /* A real as text keeps the digits that it had before 3.53. Any other SQLite keeps its own default, with
+     * which earlier releases have written. Its compile options tell it from the pinned one (build.h). */
+    if (dispatch_current() == LINKED_SQLITE) {
+        sqlite3_db_config(db, SQLITE_DBCONFIG_FP_DIGITS, 15, NULL);
+    }
+#endif
     sqlite3_db_config(db, SQLITE_DBCONFIG_DQS_DDL, !never && !sqlite3_compileoption_used("DQS=1"), NULL);
     sqlite3_db_config(db, SQLITE_DBCONFIG_DQS_DML, !never && !sqlite3_compileoption_used("DQS=2"), NULL);
     for (int limit = SQLITE_LIMIT_LENGTH; limit < SQLITE_LIMIT_WORKER_THREADS; limit++) {

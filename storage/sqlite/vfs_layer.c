@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "storage/sqlite/extension_copy.h"
 #include "storage/sqlite/pristine.h"
 
 enum { TAKE_FAILURE = 0x51464c57 /* an opcode for sqlite3_file_control() that no other VFS has */ };
@@ -32,6 +33,11 @@ static int vfs_access(sqlite3_vfs *vfs, const char *name, int flags, int *ret_an
 static int vfs_full_pathname(sqlite3_vfs *vfs, const char *name, int n, char *ret_path)
 {
     return under(vfs)->xFullPathname(under(vfs), name, n, ret_path);
+}
+
+static void *vfs_open_extension(sqlite3_vfs *vfs, const char *name)
+{
+    return extension_copy_is_needed() ? extension_copy_open(name) : under(vfs)->xDlOpen(under(vfs), name);
 }
 
 static int vfs_sleep(sqlite3_vfs *vfs, int us)
@@ -281,22 +287,21 @@ int vfs_layer_open(struct vfs_layer *l, const char *name, struct vfs_layer_file 
     return record_failure(&file->base, rc, (flags & SQLITE_OPEN_CREATE) != 0, "opening of ");
 }
 
-int vfs_layer_new(size_t bytes, const char *name, const char *kind, vfs_layer_opens *open, size_t file_bytes,
-                  const sqlite3_io_methods *own, struct vfs_layer **ret_layer, struct error *e)
+/* Returns a layer on the VFS NAME that is neither named nor registered, or NULL after an error. */
+static struct vfs_layer *new_layer(size_t bytes, const char *name, vfs_layer_opens *open, size_t file_bytes,
+                                   struct error *e)
 {
     sqlite3_vfs *u = pristine_find_vfs(name);
-    struct vfs_layer *l = calloc(1, bytes);
+    struct vfs_layer *l = u != NULL ? calloc(1, bytes) : NULL;
 
     if (u == NULL) {
-        free(l);
-        return error_set(e, Q_NOT_FOUND, "there is no SQLite VFS named %s",
-                         name != NULL ? name : "(default)");
+        error_set(e, Q_NOT_FOUND, "there is no SQLite VFS named %s", name != NULL ? name : "(default)");
+        return NULL;
     }
     if (l == NULL) {
-        return error_set(e, Q_NOMEM, "out of memory");
+        error_set(e, Q_NOMEM, "out of memory");
+        return NULL;
     }
-    /* The address is unique among the live objects. */
-    snprintf(l->name, sizeof l->name, "quorate-%s-%p", kind, (void *)l);
     l->under = u;
     l->file_bytes = file_bytes;
     l->vfs = (sqlite3_vfs){
@@ -308,8 +313,8 @@ int vfs_layer_new(size_t bytes, const char *name, const char *kind, vfs_layer_op
         .xDelete = vfs_delete,
         .xAccess = vfs_access,
         .xFullPathname = vfs_full_pathname,
+        .xDlOpen = vfs_open_extension,
         /* These go directly to the VFS below. SQLite takes its randomness from the default VFS. */
-        .xDlOpen = u->xDlOpen,
         .xDlError = u->xDlError,
         .xDlSym = u->xDlSym,
         .xDlClose = u->xDlClose,
@@ -318,8 +323,13 @@ int vfs_layer_new(size_t bytes, const char *name, const char *kind, vfs_layer_op
         .xGetLastError = vfs_last_error,
         .xCurrentTimeInt64 = vfs_current_time_ms,
     };
-    l->with_shared_memory = l->without = methods(own);
-    l->without.iVersion = 1;
+    return l;
+}
+
+/* Frees L after an error. */
+static int register_layer(struct vfs_layer *l, struct vfs_layer **ret_layer, struct error *e)
+{
+    l->sqlite = dispatch_current();
     if (sqlite3_vfs_register(&l->vfs, 0) != SQLITE_OK) {
         error_set(e, Q_NOMEM, "SQLite cannot register the VFS %s", l->name);
         free(l);
@@ -329,12 +339,48 @@ int vfs_layer_new(size_t bytes, const char *name, const char *kind, vfs_layer_op
     return 0;
 }
 
+int vfs_layer_new(size_t bytes, const char *name, const char *kind, vfs_layer_opens *open, size_t file_bytes,
+                  const sqlite3_io_methods *own, struct vfs_layer **ret_layer, struct error *e)
+{
+    struct vfs_layer *l = new_layer(bytes, name, open, file_bytes, e);
+
+    if (l == NULL) {
+        return (int)e->code;
+    }
+    /* The address is unique among the live objects. */
+    snprintf(l->name, sizeof l->name, "quorate-%s-%p", kind, (void *)l);
+    l->with_shared_memory = l->without = methods(own);
+    l->without.iVersion = 1;
+    return register_layer(l, ret_layer, e);
+}
+
 void vfs_layer_free(struct vfs_layer *l)
 {
     if (l != NULL) {
+        WITH_SQLITE(l->sqlite);
         sqlite3_vfs_unregister(&l->vfs);
         free(l);
     }
+}
+
+/* ---- a bridge ---- */
+
+static int bridge_open(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, int flags, int *ret_flags)
+{
+    return under(vfs)->xOpen(under(vfs), name, file, flags, ret_flags);
+}
+
+int vfs_layer_new_bridge(const char *name, struct vfs_layer **ret_layer, struct error *e)
+{
+    WITH_SQLITE(LINKED_SQLITE);
+    struct vfs_layer *l = new_layer(sizeof *l, name, bridge_open, 0, e);
+
+    if (l == NULL) {
+        return (int)e->code;
+    }
+    snprintf(l->name, sizeof l->name, "%s", name);
+    dispatch_select(LOADED_SQLITE);
+    return register_layer(l, ret_layer, e);
 }
 
 /* ---- a clock ---- */

@@ -11,6 +11,7 @@
 #include <stdint.h>
 
 #include "base/error.h"
+#include "storage/sqlite/dispatch.h"
 
 /* An opcode for xFileControl(), with a bool *: a layer that encrypts reports whether the file is
  * encrypted. */
@@ -27,6 +28,7 @@ struct file_failure {
 struct vfs_layer {
     sqlite3_vfs vfs; /* its methods may be replaced before a connection uses it */
     sqlite3_vfs *under;
+    enum which_sqlite sqlite; /* in which it is registered */
     size_t file_bytes;
     char name[48];                                  /* for sqlite3_open_v2() */
     sqlite3_io_methods with_shared_memory, without; /* for its files; chosen to match the file below */
@@ -52,6 +54,10 @@ int vfs_layer_new(size_t bytes, const char *under, const char *kind, vfs_layer_o
                   const sqlite3_io_methods *own, struct vfs_layer **ret_layer, struct error *e);
 /* Unregisters and frees the object; no connection may use it any more. Accepts NULL. */
 void vfs_layer_free(struct vfs_layer *l);
+
+/* Makes NAME, a VFS of the linked SQLite, known to the loaded one under the same name. Both then reach the
+ * files through the same code, so neither drops the other's POSIX locks. Errors: as vfs_layer_new(). */
+int vfs_layer_new_bridge(const char *name, struct vfs_layer **ret_layer, struct error *e);
 
 /* Creates a layer for one connection. Its clock shows the time that was set, 0 at first, and it records file
  * failures. One thread at a time may use the connection, and vfs_layer_set_clock() counts as use. The caller

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "storage/functions/determinism.h"
+#include "storage/integrity/computed_indexes.h"
 #include "storage/integrity/state.h"
 #include "storage/integrity/state_sum.h"
 #include "storage/sqlite/connection.h"
@@ -27,13 +28,6 @@ static int open_made(struct adopt *a, const char *path, const char *vfs, struct 
 {
     return connection_open_file(path, vfs, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE, path, &a->made, e);
 }
-
-/* Selects the indexes with computed values. They are rebuilt, because their entries are copied unchanged, and
- * some of SQLite's functions give other decimals than ours. */
-static const char indexes_sql[] =
-    "SELECT name FROM sqlite_schema AS s"
-    " WHERE type = 'index' AND EXISTS (SELECT 1 FROM temp.pragma_index_xinfo(s.name) AS i LEFT JOIN"
-    " temp.pragma_table_xinfo(s.tbl_name) AS t USING (cid) WHERE i.cid = -2 OR t.hidden = 2)";
 
 static void close_made(struct adopt *a)
 {
@@ -158,9 +152,10 @@ static int adopt_copy(struct adopt *a, struct error *e)
         TRY(copy_rows(a, e));
     }
     TRY(statement_once(a->made, PAGE_NO_HOLES_SQL, e));
-    /* Indexes on expressions are built, and checked, with the functions that a store has. */
+    /* Indexes are built, and checked, with the functions that a store has: some of SQLite's give other
+     * decimals. */
     TRY(determinism_attach_own(&a->authorizer, a->made, e));
-    return statement_run_each(a->made, indexes_sql, "REINDEX main.\"%w\";", e);
+    return computed_indexes_rebuild(a->made, e);
 }
 
 static int check_copy(sqlite3 *db, bool foreign_keys, struct error *e)

@@ -1,5 +1,5 @@
 # The programs of the releases, for scenes and sessions. They are built from this repository's history when the tests run.
-if(TARGET quorate_sqlite)
+if(QUORATE_SQLITE_AMALGAMATION)
     return() # members with different versions of SQLite do not work together
 endif()
 foreach(commit 0ca60b51559231400fdcd152a80d4e530777f56c fc6d3a225cae1c3bcb2836643dd7805224977398

@@ -100,6 +100,6 @@ TEST_CASE(versions_that_can_lose_commits_are_known)
     for (size_t i = 0; i < sizeof without / sizeof without[0]; i++) {
         assert_false(build_has_wal_reset_bug(without[i]));
     }
-    assert_int_equal(build_notice(line), build_has_wal_reset_bug(sqlite3_libversion_number()));
+    assert_int_equal(build_notice(LINKED_SQLITE, line), build_has_wal_reset_bug(sqlite3_libversion_number()));
     assert_says(line, sqlite3_libversion());
 }

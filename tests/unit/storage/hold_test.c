@@ -49,7 +49,7 @@ KIT_TEST(a_held_file_stays_as_it_is_while_the_writer_goes_on, kit_open_file)
     assert_int_equal(stat(snapshot.path, &st), 0);
     assert_int_equal(snapshot.bytes, st.st_size);
     expect_same_position(&snapshot.position, &at);
-    must(build_check(snapshot.sqlite, &e), &e);
+    must(build_check(snapshot.sqlite, NULL, &e), &e);
     assert_memory_equal(snapshot.sqlite, sqlite3_libversion(), strlen("3.40"));
     must(store_open(&config, &alone, &e), &e);
     must(store_verify(alone, &e), &e);

@@ -285,6 +285,7 @@ void kit_build(struct kit *k, uint64_t index, struct buf *entry)
                           .index = index,
                           .time_ms = k->time_ms,
                           .command_version = k->command_version,
+                          .pinned_sqlite = build_pinned(),
                           .budget = k->budget,
                           .commands = k->count};
 

@@ -1,0 +1,103 @@
+#include "storage/engine/sqlite_choice.h"
+
+#include "storage/integrity/state.h"
+#include "storage/sql/build.h"
+#include "storage/sqlite/pristine.h"
+
+/* ---- a file ---- */
+
+static bool is_there(const struct connection_place *plain)
+{
+    sqlite3_vfs *vfs = pristine_find_vfs(plain->vfs);
+    int exists = 0;
+
+    return vfs->xAccess(vfs, plain->name, SQLITE_ACCESS_EXISTS, &exists) != SQLITE_OK || exists != 0;
+}
+
+/* Appends the recorded build to TEXT, unless no entry has run. Ignores errors in the schema, which the
+ * other SQLite may understand. */
+static int read_recorded(const struct connection_place *plain, struct buf *text, struct error *e)
+{
+    struct store_position at = {.index = 0};
+    sqlite3 *db = NULL;
+
+    TRY(connection_open_file(plain->name, plain->vfs, SQLITE_OPEN_READWRITE, plain->name, &db, e));
+    connection_keep_wal(db);
+    sqlite3_busy_timeout(db, CONNECTION_BUSY_MS);
+    sqlite3_db_config(db, SQLITE_DBCONFIG_WRITABLE_SCHEMA, 1, NULL);
+    int rv = state_read(db, &at, NULL, text, e);
+    sqlite3_close(db);
+    if (rv != 0 || at.index == 0) {
+        buf_clear(text);
+    }
+    return rv == Q_IO || rv == Q_NOMEM || rv == Q_NO_SPACE ? rv : 0;
+}
+
+static int choose_for_text(const char *recorded, const struct store_config *config,
+                           struct sqlite_choice *ret_choice, struct error *e)
+{
+    enum which_sqlite which;
+    int rv = build_check(recorded, &which, e);
+
+    if (rv != 0 && rv != Q_MISMATCH) {
+        return rv;
+    }
+    bool is_pinned = rv == 0 && which == LINKED_SQLITE;
+    which = config->adopts_pinned ? LINKED_SQLITE : which;
+    *ret_choice = (struct sqlite_choice){
+        .which = which, .takes_over = which == LINKED_SQLITE && !is_pinned && config->adopt_sqlite};
+    return 0;
+}
+
+int sqlite_choice_for_file(const struct connection_place *plain, const struct store_config *config,
+                           struct sqlite_choice *ret_choice, struct error *e)
+{
+    struct buf recorded = {.max = BUILD_TEXT_MAX};
+
+    if (build_pinned() == 0 || !is_there(plain)) {
+        *ret_choice = (struct sqlite_choice){.which = LINKED_SQLITE};
+        return 0;
+    }
+    int rv = read_recorded(plain, &recorded, e);
+    buf_put_u8(&recorded, 0);
+    if (rv == 0) {
+        rv = buf_check(&recorded, "the recorded SQLite", e);
+    }
+    if (rv == 0) {
+        rv = choose_for_text((const char *)recorded.data, config, ret_choice, e);
+    }
+    buf_close(&recorded);
+    return rv;
+}
+
+/* ---- entries ---- */
+
+/* A restored database has content, though it may have had no batch. */
+static bool is_new(const struct store_position *at)
+{
+    return at->time_ms == 0 && at->command_version == COMMAND_VERSION_0 && !at->history.began;
+}
+
+unsigned sqlite_choice_count(enum which_sqlite current, const struct store_position *at,
+                             const struct store_entry *entries, unsigned count)
+{
+    struct error ignored; /* the writer reports a bad batch */
+    struct batch batch;
+
+    if (current == LINKED_SQLITE && (!is_new(at) || build_pinned() == 0)) {
+        return count;
+    }
+    for (unsigned i = 0; i < count; i++) {
+        if (entries[i].n == 0 || batch_decode(entries[i].p, entries[i].n, &batch, &ignored) != 0) {
+            continue;
+        }
+        bool names_pinned = batch.pinned_sqlite == build_pinned();
+        if (current == LINKED_SQLITE) {
+            return names_pinned || build_load(&ignored) != 0 ? count : i;
+        }
+        if (names_pinned) {
+            return i;
+        }
+    }
+    return count;
+}

@@ -1,0 +1,93 @@
+#include "storage/integrity/computed_indexes.h"
+
+#include <string.h>
+
+#include "storage/command/token.h"
+#include "storage/sqlite/statement.h"
+
+/* Name, definition, and whether the index has computed columns. The condition of a partial index may read
+ * any virtual column of its table. */
+static const char indexes_sql[] =
+    "SELECT name, sql, EXISTS (SELECT 1 FROM temp.pragma_index_xinfo(s.name) AS i LEFT JOIN"
+    " temp.pragma_table_xinfo(s.tbl_name) AS t USING (cid) WHERE i.cid = -2 OR t.hidden = 2),"
+    " EXISTS (SELECT 1 FROM temp.pragma_table_xinfo(s.tbl_name) WHERE hidden = 2)"
+    " FROM sqlite_schema AS s WHERE type = 'index' ORDER BY name";
+
+enum { NAME, DEFINITION, HAS_COMPUTED_COLUMN, TABLE_HAS_VIRTUAL_COLUMN };
+
+/* Returns the text after the WHERE of an index's DEFINITION, or NULL. */
+static const char *condition_of(const char *definition, const char *end)
+{
+    struct token t;
+
+    while (token_next(&definition, end, &t)) {
+        if (token_is(&t, "where")) {
+            return definition;
+        }
+    }
+    return NULL;
+}
+
+/* True if T, which follows BEFORE, shows a call, a real, or an operator that makes text of a number. */
+static bool computes(const struct token *before, const struct token *t)
+{
+    if (token_is_byte(t, '(')) {
+        return before->kind != TOKEN_OTHER && !token_is_one_of(before, "and or not in is");
+    }
+    return token_is_byte(t, '.') || token_is_byte(t, '|') ||
+           (token_is_byte(t, '>') && token_is_byte(before, '-')) || token_is_one_of(t, "like glob regexp");
+}
+
+static bool is_computed(sqlite3_stmt *row)
+{
+    const struct cursor definition = statement_bytes(row, DEFINITION);
+    const char *end = (const char *)definition.end, *at = condition_of((const char *)definition.p, end);
+    struct token t, before = {.kind = TOKEN_OTHER, .p = "", .n = 0};
+    bool found = sqlite3_column_int(row, HAS_COMPUTED_COLUMN) != 0 ||
+                 (at != NULL && sqlite3_column_int(row, TABLE_HAS_VIRTUAL_COLUMN) != 0);
+
+    for (; !found && at != NULL && token_next(&at, end, &t); before = t) {
+        found = computes(&before, &t);
+    }
+    return found;
+}
+
+/* Appends each name with a NUL. */
+static int find_computed(sqlite3 *db, struct buf *names, struct error *e)
+{
+    sqlite3_stmt *rows = NULL;
+    int rv = statement_new(db, indexes_sql, &rows, e);
+
+    while (statement_next(rows, "reading the schema", &rv, e)) {
+        if (is_computed(rows)) {
+            const struct cursor name = statement_bytes(rows, NAME);
+
+            buf_put_bytes(names, name.p, cursor_left(&name));
+            buf_put_u8(names, 0);
+        }
+        rv = sqlite3_errcode(db) == SQLITE_NOMEM ? sql_error(db, SQLITE_NOMEM, "reading the schema", e) : 0;
+    }
+    sqlite3_finalize(rows);
+    return rv != 0 ? rv : buf_check(names, "the names of indexes", e);
+}
+
+static int rebuild(sqlite3 *db, const char *name, struct error *e)
+{
+    char *sql = sqlite3_mprintf("REINDEX main.\"%w\"", name);
+    int rv = sql != NULL ? statement_once(db, sql, e) : error_set(e, Q_NOMEM, "out of memory");
+
+    sqlite3_free(sql);
+    return rv;
+}
+
+int computed_indexes_rebuild(sqlite3 *db, struct error *e)
+{
+    struct buf names = {.max = SIZE_MAX};
+    int rv = find_computed(db, &names, e);
+
+    for (size_t at = 0; rv == 0 && at < names.len; at += strlen((const char *)names.data + at) + 1) {
+        rv = rebuild(db, (const char *)names.data + at, e);
+    }
+    buf_close(&names);
+    return rv;
+}

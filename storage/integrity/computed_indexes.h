@@ -1,0 +1,17 @@
+/* computed_indexes: rebuilds the indexes whose entries depend on what SQLite computes. Another SQLite may
+ * compute other values, such as round(2.675, 2), and would take the old entries for damage.
+ *
+ * Threads: that of the connection. */
+#ifndef QUORATE_STORAGE_INTEGRITY_COMPUTED_INDEXES_H
+#define QUORATE_STORAGE_INTEGRITY_COMPUTED_INDEXES_H
+
+#include <sqlite3.h>
+
+#include "base/error.h"
+
+/* Rebuilds the indexes on expressions and on virtual generated columns, and the partial indexes whose
+ * condition does more than compare columns, integers and texts. Errors: SQLite's, with the name of the index;
+ * Q_SQL if a UNIQUE index now has equal entries. */
+int computed_indexes_rebuild(sqlite3 *db, struct error *e);
+
+#endif

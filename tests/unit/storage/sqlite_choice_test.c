@@ -1,0 +1,236 @@
+/* A store between the system's SQLite and the pinned one. The system's writes the real 0.1 + 0.2 into JSON
+ * as 0.3, and the pinned one with all its digits. */
+#include "storage/engine/open_transaction.h"
+#include "tests/unit/storage/faulty_vfs.h"
+#include "tests/unit/storage/kit.h"
+#include "tests/unit/storage/plain.h"
+
+#define JSON     "json_array(0.1 + 0.2)"
+#define OLD_JSON "'[0.3]'"
+#define NEW_JSON "'[0.30000000000000004]'"
+
+enum { FIRST_WITH_ALL_DIGITS = 3052 };
+
+static char logged[1000];
+
+static void keep_line(UNUSED void *ctx, const char *line)
+{
+    snprintf(logged, sizeof logged, "%s", line);
+}
+
+/* The next entries are those of the last release. */
+static void begin_old(struct kit *k)
+{
+    struct error e;
+
+    if (build_pinned() == 0 || build_load(&e) != 0 ||
+        build_id_of(build_sqlite(LOADED_SQLITE)).number >= FIRST_WITH_ALL_DIGITS) {
+        skip();
+    }
+    k->config.say = keep_line;
+    kit_reopen(k);
+    k->command_version = COMMAND_VERSION_3;
+    RUN(k, "CREATE TABLE t (x REAL, written)");
+}
+
+static void upgrade(struct kit *k)
+{
+    k->command_version = COMMAND_VERSION_MAX;
+    RUN(k, "SELECT 1");
+}
+
+/* By the pinned SQLite, without the store. */
+static void expect_sound(struct kit *k)
+{
+    kit_stop(k);
+    sqlite3 *db = plain_open(k->path);
+    expect_asked(db, "PRAGMA integrity_check", "ok");
+    sqlite3_close(db);
+    kit_start(k);
+}
+
+KIT_TEST(entries_of_an_older_release_run_on_the_systems_sqlite_also_after_a_restart, kit_open_faulty)
+{
+    begin_old(k);
+    RUN(k, "INSERT INTO t VALUES (1, " JSON ")");
+    kit_reopen(k);
+    RUN(k, "INSERT INTO t VALUES (2, " JSON ")");
+
+    expect_read(k, "SELECT written AS w FROM t", "rows w... | " OLD_JSON " | " OLD_JSON);
+    expect_read(k, "SELECT " JSON " AS j", "rows j... | " OLD_JSON);
+}
+
+KIT_TEST(the_entry_that_names_the_pinned_sqlite_and_all_later_ones_run_on_it, kit_open_faulty)
+{
+    begin_old(k);
+    expect_read(k, "SELECT " JSON " AS j", "rows j... | " OLD_JSON);
+    k->command_version = COMMAND_VERSION_MAX;
+    RUN(k, "INSERT INTO t VALUES (1, " JSON ")");
+    assert_non_null(strstr(logged, "sqlite_changed"));
+    expect_read(k, "SELECT " JSON " AS j", "rows j... | " NEW_JSON);
+
+    kit_reopen(k);
+    k->command_version = COMMAND_VERSION_3; /* its leader has not heard of all members since it started */
+    RUN(k, "INSERT INTO t VALUES (2, " JSON ")");
+
+    expect_read(k, "SELECT written AS w FROM t", "rows w... | " NEW_JSON " | " NEW_JSON);
+}
+
+KIT_TEST(entries_that_come_together_each_run_on_their_own_sqlite, kit_open_faulty)
+{
+    enum { COUNT = 4 };
+    struct store_entry entries[COUNT];
+    struct buf bytes[COUNT];
+    struct error e;
+
+    begin_old(k);
+    k->budget = BATCH_BUDGET_LEAST; /* so that they may share a transaction */
+    for (unsigned i = 0; i < COUNT; i++) {
+        uint64_t index = kit_position(k).index + 1 + i;
+
+        k->command_version = i < 2 ? COMMAND_VERSION_3 : COMMAND_VERSION_MAX;
+        kit_add(k, EXECUTE("INSERT INTO t VALUES (0, " JSON ")"));
+        buf_init(&bytes[i], SIZE_MAX);
+        kit_build(k, index, &bytes[i]);
+        kit_begin(k);
+        entries[i] = (struct store_entry){.index = index, .term = 1, .p = bytes[i].data, .n = bytes[i].len};
+    }
+    for (unsigned done = 0, applied = 0; done < COUNT; done += applied) {
+        must(store_apply_some(k->s, entries + done, COUNT - done, &k->results, &applied, &e), &e);
+    }
+    for (unsigned i = 0; i < COUNT; i++) {
+        buf_close(&bytes[i]);
+    }
+
+    expect_read(k, "SELECT written AS w FROM t",
+                "rows w... | " OLD_JSON " | " OLD_JSON " | " NEW_JSON " | " NEW_JSON);
+}
+
+KIT_TEST(indexes_on_what_the_two_compute_differently_are_rebuilt, kit_open_faulty)
+{
+    begin_old(k);
+    RUN(k, "CREATE TABLE g (x REAL, j AS (json_array(x)))", "CREATE INDEX on_expression ON t (json_array(x))",
+        "CREATE INDEX on_column ON g (j)", "CREATE INDEX by_call ON t (x) WHERE json_array(x) = " OLD_JSON,
+        "CREATE INDEX by_column ON g (x) WHERE j = " OLD_JSON, "INSERT INTO t (x) VALUES (0.1 + 0.2)",
+        "INSERT INTO g VALUES (0.1 + 0.2)");
+
+    upgrade(k);
+
+    expect_sound(k);
+    expect_write(k, "DELETE FROM t WHERE json_array(x) = " NEW_JSON, "write .../1");
+}
+
+KIT_TEST(a_unique_index_that_would_get_equal_entries_keeps_the_systems_sqlite_until_it_is_dropped,
+         kit_open_faulty)
+{
+    begin_old(k);
+    RUN(k, "CREATE UNIQUE INDEX once ON t (coalesce(written, json_array(x)))",
+        "INSERT INTO t VALUES (0.1 + 0.2, NULL), (0, " NEW_JSON ")");
+
+    upgrade(k);
+    assert_true(store_keeps_sqlite(k->s));
+    assert_non_null(strstr(logged, "sqlite_kept"));
+    assert_non_null(strstr(logged, "once"));
+    expect_read(k, "SELECT " JSON " AS j", "rows j... | " OLD_JSON);
+
+    RUN(k, "DROP INDEX once");
+    assert_false(store_keeps_sqlite(k->s));
+    upgrade(k);
+    expect_read(k, "SELECT " JSON " AS j", "rows j... | " NEW_JSON);
+}
+
+KIT_TEST(a_full_disk_delays_the_change_and_does_not_skip_it, kit_open_faulty)
+{
+    struct error e;
+
+    begin_old(k);
+    k->command_version = COMMAND_VERSION_MAX;
+    kit_add(k, EXECUTE("INSERT INTO t VALUES (1, " JSON ")"));
+    faulty_vfs_fail_writes(SQLITE_FULL);
+    assert_int_equal(kit_try(k, &e), Q_NO_SPACE);
+    faulty_vfs_fail_writes(SQLITE_OK);
+    kit_apply(k);
+
+    expect_read(k, "SELECT written AS w FROM t", "rows w... | " NEW_JSON);
+}
+
+KIT_TEST(a_held_file_stays_as_it_is_and_the_next_one_names_the_pinned_sqlite, kit_open_faulty)
+{
+    struct store_snapshot old, new;
+    struct error e;
+
+    begin_old(k);
+    must(store_hold(k->s, false, &old, &e), &e);
+    copy_file(k->path, kit_beside(k, "held"));
+    upgrade(k);
+    RUN(k, "CREATE VIEW newer AS SELECT group_concat(x ORDER BY x) FROM t"); /* 3.40 cannot read that */
+    assert_true(same_file(k->path, kit_beside(k, "held")));
+    store_release(k->s);
+    must(store_hold(k->s, false, &new, &e), &e);
+    store_release(k->s);
+
+    assert_int_equal(build_id_of(old.sqlite).number, build_id_of(build_sqlite(LOADED_SQLITE)).number);
+    assert_int_equal(build_id_of(new.sqlite).number, SQLITE_VERSION_NUMBER / 1000);
+}
+
+/* Runs SQL in T, and returns the first value of its result. */
+static int64_t ask(struct open_transaction *t, const char *sql)
+{
+    struct steps steps = {.bytes.max = SIZE_MAX};
+    struct stream stream = {.phase = STREAM_OPEN};
+    struct outcome outcome;
+    struct stream_run run;
+    struct result_sql item;
+
+    steps_add_script(&steps, 0, kit_cursor(sql));
+    stream_run_init(&run, &stream, cursor_of(steps.bytes.data, steps.bytes.len), NULL, KEYS_OFF, 65536);
+    assert_int_equal(open_transaction_run(t, &run, 0, UINT64_MAX), OPEN_CONTINUES);
+    struct cursor outcomes = cursor_of(run.outcomes.data, run.outcomes.len);
+    assert_true(outcome_next(&outcomes, &outcome) && result_next_item(&outcome.items, &item) &&
+                result_next_row(&outcome.items));
+    int64_t value = value_get(&outcome.items).integer;
+    stream_run_close(&run);
+    buf_close(&steps.bytes);
+    return value;
+}
+
+KIT_TEST(an_open_transaction_keeps_its_snapshot_and_its_sqlite_and_a_later_one_gets_the_pinned,
+         kit_open_faulty)
+{
+    static const char sql[] = "SELECT count(*) * 10 + (" JSON " = " NEW_JSON ") FROM t";
+    const struct open_transaction_config config = {.bytes_max = 65536, .memory_max = 1 << 30};
+    struct open_transaction *t[3];
+    struct error e;
+
+    begin_old(k);
+    for (size_t i = 0; i < 3; i++) {
+        must(open_transaction_new(store_transactions(k->s), &config, &t[i], &e), &e);
+    }
+    assert_int_equal(ask(t[0], sql), 0);
+    assert_int_equal(ask(t[1], sql), 0);
+    open_transaction_free(t[1]); /* leaves a spare connection */
+
+    upgrade(k);
+    RUN(k, "INSERT INTO t VALUES (1, 1)");
+
+    assert_int_equal(ask(t[2], sql), 11);
+    assert_int_equal(ask(t[0], sql), 0);
+    open_transaction_free(t[0]);
+    open_transaction_free(t[2]);
+}
+
+KIT_TEST(a_database_of_an_sqlite_that_is_not_there_is_refused_with_a_way_or_adopted, kit_open_faulty)
+{
+    begin_old(k);
+    RUN(k, "CREATE INDEX on_expression ON t (json_array(x))", "INSERT INTO t (x) VALUES (0.1 + 0.2)");
+    kit_stop(k);
+    plain_run_file(k->path, "UPDATE quorate_state SET value = '3.52' WHERE key = 'sqlite';"
+                            "UPDATE quorate_state SET value = NULL WHERE key = 'digest'");
+
+    kit_fail_to_start(k, Q_MISMATCH, "LD_LIBRARY_PATH");
+    k->config.adopt_sqlite = true;
+    kit_start(k);
+
+    expect_read(k, "SELECT " JSON " AS j", "rows j... | " NEW_JSON);
+    expect_sound(k);
+}
