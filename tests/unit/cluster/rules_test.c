@@ -7,17 +7,20 @@
 /* By id: the node starts as one of the first release. */
 static bool first_release[GROUP_MAX + 1];
 static unsigned held_back[GROUP_MAX + 1]; /* by id: so many rules are not used yet */
+static bool is_later[GROUP_MAX + 1];      /* by id: its SQLite is */
 
 static void tune(struct group_node *node, struct replica_config *config)
 {
     config->first_release = first_release[node->id];
     config->versions_held_back = held_back[node->id];
+    config->sqlite_later = is_later[node->id];
 }
 
 static int set_up(void **state)
 {
     memset(first_release, 0, sizeof first_release);
     memset(held_back, 0, sizeof held_back);
+    memset(is_later, 0, sizeof is_later);
     cluster_new(21);
     cluster.tune = tune;
     return 0;
@@ -62,6 +65,57 @@ CLUSTER_TEST(new_rules_wait_for_the_last_member_that_is_upgraded, set_up)
     restart(3, false);
     assert_int_equal(version_of_a_write(), COMMAND_VERSION_MAX);
     assert_int_equal(status_of(&cluster.nodes[0]).version_waits_for, 0);
+}
+
+/* Three nodes with the pinned SQLite, of which the third holds the rules back. */
+static void start_on_the_systems_sqlite(void)
+{
+    struct error e;
+
+    if (build_pinned() == 0 || build_load(&e) != 0) {
+        skip();
+    }
+    held_back[3] = 1;
+    group_init(&cluster, cluster.sim, 3);
+    version_of_a_write();
+}
+
+static unsigned count_pinned(void)
+{
+    unsigned count = 0;
+
+    for (unsigned i = 0; i < cluster.count; i++) {
+        count += cluster.nodes[i].replica != NULL && status_of(&cluster.nodes[i]).sqlite == LINKED_SQLITE;
+    }
+    return count;
+}
+
+CLUSTER_TEST(an_idle_cluster_changes_to_the_pinned_sqlite_and_no_node_counts_as_different_meanwhile, set_up)
+{
+    start_on_the_systems_sqlite();
+    assert_int_equal(count_pinned(), 0);
+    cluster_forget_said();
+
+    held_back[3] = 0;
+    restart(3, false);
+    CLUSTER_UNTIL(count_pinned() == 3);
+
+    for (unsigned i = 0; i < 3; i++) {
+        assert_int_equal(cluster_said(&cluster.nodes[i], "sqlite_changed", NULL), 1);
+        assert_int_equal(cluster_said(&cluster.nodes[i], "sqlite_differs", NULL), 0);
+    }
+}
+
+CLUSTER_TEST(a_member_with_another_pinned_sqlite_keeps_all_on_the_systems, set_up)
+{
+    start_on_the_systems_sqlite();
+
+    held_back[3] = 0;
+    is_later[3] = true;
+    restart(3, false);
+
+    assert_int_equal(version_of_a_write(), COMMAND_VERSION_MAX);
+    assert_int_equal(count_pinned(), 0);
 }
 
 CLUSTER_TEST(one_member_holds_the_new_rules_back_until_the_operator_agrees, set_up)

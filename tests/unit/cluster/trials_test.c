@@ -189,6 +189,21 @@ const struct store_position *applier_position(const struct applier *a)
     return &scene.at;
 }
 
+struct batcher_conditions batcher_conditions(const struct batcher *b)
+{
+    return (struct batcher_conditions){.pinned_sqlite = 0};
+}
+
+enum which_sqlite store_sqlite(const struct store *s)
+{
+    return LINKED_SQLITE;
+}
+
+bool store_keeps_sqlite(const struct store *s)
+{
+    return false;
+}
+
 uint8_t command_version_next(const struct context *c)
 {
     return scene.next_version;

@@ -1,6 +1,7 @@
 /* A store between the system's SQLite and the pinned one. The system's writes the real 0.1 + 0.2 into JSON
  * as 0.3, and the pinned one with all its digits. */
 #include "storage/engine/open_transaction.h"
+#include "tests/unit/storage/behind.h"
 #include "tests/unit/storage/faulty_vfs.h"
 #include "tests/unit/storage/kit.h"
 #include "tests/unit/storage/plain.h"
@@ -224,8 +225,7 @@ KIT_TEST(a_database_of_an_sqlite_that_is_not_there_is_refused_with_a_way_or_adop
     begin_old(k);
     RUN(k, "CREATE INDEX on_expression ON t (json_array(x))", "INSERT INTO t (x) VALUES (0.1 + 0.2)");
     kit_stop(k);
-    plain_run_file(k->path, "UPDATE quorate_state SET value = '3.52' WHERE key = 'sqlite';"
-                            "UPDATE quorate_state SET value = NULL WHERE key = 'digest'");
+    behind_run(NULL, k->path, "UPDATE quorate_state SET value = '3.52' WHERE key = 'sqlite'");
 
     kit_fail_to_start(k, Q_MISMATCH, "LD_LIBRARY_PATH");
     k->config.adopt_sqlite = true;
