@@ -281,6 +281,9 @@ static int explain_replay(const struct replaying *r, struct error *e)
     }
     if (find_difference(r, &how)) {
         error_append(e, "; %s", how.text);
+    } else if (store_sqlite(r->store) == LOADED_SQLITE) {
+        error_append(e, "; the cluster's systems may have had another SQLite than %s%s",
+                     build_sqlite(LOADED_SQLITE), build_advice(""));
     }
     return restore_point_advise(confirmed->index, confirmed->time_ms, e);
 }

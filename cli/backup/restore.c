@@ -153,12 +153,8 @@ static void note_old_options(struct restore *r)
 static int from_backup(struct restore *r, struct seed_config *config, struct error *e)
 {
     struct restore_database *d = r->database;
-    struct error lacks;
-
     TRY(prepare_dir(r, config, e));
     TRY(restore_database_make(d, r->files.env, r->files.vfs, r->dir, e));
-    /* The other machines may have yet another SQLite in their systems. */
-    config->adopts_pinned = build_check(d->manifest.sqlite, NULL, &lacks) == Q_MISMATCH;
     config->digest = d->at.digest;
     name_origin(d, config->origin);
     note_old_options(r);
@@ -345,6 +341,7 @@ static int make_node(struct restore *r, struct error *e)
         .instructions_max = r->instructions_max,
         .result_max = RESTORE_RESULT_MAX,
         .scan = r->scan,
+        .adopts_pinned = true, /* the systems of the members may have different SQLites */
     };
     int rv = r->database != NULL ? from_backup(r, &config, e) : from_file(r, &config, e);
 

@@ -47,6 +47,16 @@ bool command_version_has_announced(const struct member_versions *versions, uint6
     return slot_of(versions, id) < PEERS_MAX;
 }
 
+bool command_version_lacks(const struct context *c, uint64_t id, enum ability ability)
+{
+    unsigned slot = slot_of(c->versions, id);
+
+    if (id == c->id) {
+        return !command_version_has(c->versions->own, ability);
+    }
+    return slot < PEERS_MAX && !command_version_has(c->versions->member[slot].max, ability);
+}
+
 uint8_t command_version_common(const struct context *c, uint64_t *ret_waiting)
 {
     const struct member_versions *versions = c->versions;

@@ -28,6 +28,8 @@ int command_version_received(struct member_versions *versions, uint64_t id, cons
                              struct error *e);
 /* True if member ID has announced a version. A node of the first release never does. */
 bool command_version_has_announced(const struct member_versions *versions, uint64_t id);
+/* True if member ID, which may be this node, has announced a version without ABILITY. */
+bool command_version_lacks(const struct context *c, uint64_t id, enum ability ability);
 /* Returns the highest version that all members know. RET_WAITING, if not NULL, gets a member that announces a
  * lower version than this node knows, or 0. */
 uint8_t command_version_common(const struct context *c, uint64_t *ret_waiting);

@@ -11,6 +11,7 @@
 #include "cluster/context/fitness.h"
 #include "cluster/directory/members.h"
 #include "raft_glue/applier.h"
+#include "storage/engine/sqlite_choice.h"
 #include "storage/transfer/adopt.h"
 
 enum {
@@ -48,16 +49,63 @@ static struct member_version reported_by(const struct sqlite_versions *v, uint64
     return i < PEERS_MAX ? v->rows[i] : (struct member_version){.id = id, .build = v->own};
 }
 
+static bool has_waited_since(const struct sqlite_versions *v, uint64_t since_ms)
+{
+    return env_now_ms(v->context->env) - since_ms >=
+           WAIT_ELECTIONS * (uint64_t)v->context->config->election_ms;
+}
+
+/* True if the next batch is the first of the cluster, and so chooses the SQLite. */
+static bool is_before_first_batch(const struct sqlite_versions *v)
+{
+    const struct context *c = v->context;
+    const struct store_position *at = applier_position(c->applier);
+    bool is_before = store_sqlite(c->store) == LINKED_SQLITE && sqlite_choice_is_open(at);
+    struct log_entry entry;
+    struct error unreadable;
+
+    for (uint64_t index = at->index + 1; is_before && index <= consensus_last(c->consensus); index++) {
+        is_before =
+            consensus_entry(c->consensus, index, &entry, &unreadable) == 0 && entry.type != LOG_COMMANDS;
+    }
+    return is_before;
+}
+
+/* True if nothing is known of member ID yet. One of the first release stays silent. */
+static bool is_unknown(const struct sqlite_versions *v, uint64_t id)
+{
+    const struct context *c = v->context;
+    bool is_silent =
+        c->peers != NULL && peers_connected(c->peers, id) && has_waited_since(v, v->connected_ms);
+    struct member_version row = reported_by(v, id);
+
+    return !row.heard && !is_silent && build_id_compare(row.build, v->pinned) == 0;
+}
+
+/* A new cluster does not wait for absent members: the systems of the others may have different SQLites. */
 uint8_t sqlite_versions_pinned(const struct sqlite_versions *v)
 {
     const struct context *c = v->context;
-    bool all_have = v->pinned.number != 0 && !store_keeps_sqlite(c->store) &&
-                    command_version_has(command_version_next(c), ABILITY_PINNED_SQLITE);
+    bool has_unknown = false;
 
-    for (unsigned i = 0; all_have && i < members_count(c->members); i++) {
-        all_have = reported_by(v, members_at(c->members, i)->id).has_pinned;
+    if (v->pinned.number == 0 || store_keeps_sqlite(c->store)) {
+        return 0;
     }
-    return all_have ? build_pinned() : 0;
+    for (unsigned i = 0; i < members_count(c->members); i++) {
+        uint64_t id = members_at(c->members, i)->id;
+
+        if (command_version_lacks(c, id, ABILITY_PINNED_SQLITE)) {
+            return 0;
+        }
+        if (!reported_by(v, id).has_pinned) {
+            has_unknown = true;
+            if (!is_unknown(v, id)) {
+                return 0;
+            }
+        }
+    }
+    bool all_have = !has_unknown && command_version_has(command_version_next(c), ABILITY_PINNED_SQLITE);
+    return all_have || is_before_first_batch(v) ? build_pinned() : 0;
 }
 
 /* True if ROW's member and this node change to the pinned SQLite at the same entry, and one of them has. */
@@ -328,8 +376,13 @@ static struct build_id leading_version(const struct sqlite_versions *v)
 bool sqlite_versions_may_differ(const struct sqlite_versions *v)
 {
     struct support s = support_of(v, v->own);
+    /* The members have not reported the SQLites of their systems yet. */
+    bool may_change = v->pinned.number != 0 && v->which == LINKED_SQLITE &&
+                      sqlite_choice_is_open(applier_position(v->context->applier)) &&
+                      sqlite_versions_pinned(v) == 0;
 
-    return !v->context->config->first_release && (any_differs(v, false) || s.reported <= s.all / 2);
+    return !v->context->config->first_release &&
+           (any_differs(v, false) || s.reported <= s.all / 2 || may_change);
 }
 
 /* True if a connected member is known to have another architecture than this node. */
@@ -439,12 +492,6 @@ bool sqlite_versions_describe(const struct sqlite_versions *v, char ret_text[ERR
 
 /* ---- Leading ---- */
 
-static bool has_waited_since(const struct sqlite_versions *v, uint64_t since_ms)
-{
-    return env_now_ms(v->context->env) - since_ms >=
-           WAIT_ELECTIONS * (uint64_t)v->context->config->election_ms;
-}
-
 /* True if a member has just connected, and its table may still arrive. */
 static bool expects_table(const struct sqlite_versions *v)
 {
@@ -533,7 +580,6 @@ void sqlite_versions_tick(struct sqlite_versions *v)
     if (c->config->first_release || c->peers == NULL) {
         return;
     }
-    sqlite_versions_follow_store(v);
     bool leaderless = leader == 0 && consensus_is_voter(c->consensus, c->id);
     if (!leaderless) {
         v->leaderless_ms = 0;
@@ -578,7 +624,8 @@ void sqlite_versions_follow_store(struct sqlite_versions *v)
     struct error ignored; /* the next call tries again */
 
     metric_set(&v->gauges[SQLITE_GAUGE_PINNED], which == LINKED_SQLITE && v->pinned.number != 0);
-    if (which == v->which || build_id_own(which, &v->own, &ignored) != 0) {
+    if (which == v->which || v->context->config->first_release ||
+        build_id_own(which, &v->own, &ignored) != 0) {
         return;
     }
     v->which = which;

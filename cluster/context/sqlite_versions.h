@@ -15,7 +15,8 @@
  *
  * A node with the pinned SQLite reports the SQLite that its database has now, and also the pinned one. Once
  * all members have reported the same pinned one, the leader's entries name it, and each database changes to
- * it there (storage/engine/sqlite_choice.h). Members that have not applied that entry yet do not differ.
+ * it there (storage/engine/sqlite_choice.h). Members that have not applied that entry yet do not differ. The
+ * first batch of a cluster names it unless a member is known to lack it.
  *
  * Each node sends its whole table on each new connection, and when a version in it changes. Otherwise two
  * nodes that disagree about an absent third node could each leave the leadership to the other. Of two reports
@@ -70,7 +71,7 @@ struct sqlite_versions {
  * Q_IO. */
 int sqlite_versions_open(struct sqlite_versions *v, struct error *e);
 /* Takes this node's version from its store, and tells the members of a change. Call it when the store is
- * open; sqlite_versions_tick() calls it, too. */
+ * open, and before the conditions of writes are computed. */
 void sqlite_versions_follow_store(struct sqlite_versions *v);
 /* Decides whether this node may lead, and begins or requests a transfer. Call it about every 50 ms. */
 void sqlite_versions_tick(struct sqlite_versions *v);

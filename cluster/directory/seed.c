@@ -78,10 +78,17 @@ int seed_open_store(const struct seed_config *config, bool doubted, struct store
 
 static int prepare_database(const struct seed_config *config, struct store_position *ret_at, struct error *e)
 {
-    struct store *s;
+    struct store *s = NULL;
+    int rv = seed_open_store(config, false, &s, e);
 
-    TRY(seed_open_store(config, false, &s, e));
-    int rv = reset_store(config, s, e);
+    if (rv == Q_SQL && config->adopts_pinned) { /* the nodes try again, and log why they cannot */
+        struct seed_config keeping = *config;
+
+        keeping.adopts_pinned = false;
+        rv = seed_open_store(&keeping, false, &s, e);
+    }
+    TRY(rv);
+    rv = reset_store(config, s, e);
     store_position(s, ret_at);
     store_close(s);
     return rv;

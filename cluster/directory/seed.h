@@ -32,7 +32,7 @@ struct seed_config {
     uint64_t result_max;                  /* as configured on the nodes */
     uint8_t origin[CLUSTER_ORIGIN_BYTES]; /* the same on all members */
     const uint8_t *digest;                /* the digest that the backup records; NULL: none */
-    bool adopts_pinned;                   /* as in struct store_config */
+    bool adopts_pinned;                   /* as in struct store_config, unless an index forbids that */
     bool scan;                            /* true: compute the digest again from all rows */
     struct seed_notes *notes;             /* filled; may be NULL */
 };

@@ -5,23 +5,14 @@
 
 enum { FLAG_KEYS_BY_CLIENT = 1, PINNED_SQLITE_SHIFT = 1 };
 
-/* Returns the bits of the flags that COMMAND_VERSION knows. */
-static uint8_t known_flags(uint8_t command_version)
-{
-    if (command_version_has(command_version, ABILITY_PINNED_SQLITE)) {
-        return UINT8_MAX;
-    }
-    return command_version_has(command_version, ABILITY_KEYS_DEFAULT) ? FLAG_KEYS_BY_CLIENT : 0;
-}
-
 void batch_put_header(struct buf *b, const struct batch *batch)
 {
     assert(batch->commands >= 1 && batch->commands <= BATCH_COMMANDS_MAX);
     buf_put_u8(b, BATCH_VERSION);
     buf_put_u8(b, batch->command_version);
     buf_put_u8(b, command_version_has(batch->command_version, ABILITY_BUDGET) ? batch->budget : 0);
-    buf_put_u8(b, (uint8_t)((batch->pinned_sqlite << PINNED_SQLITE_SHIFT | batch->keys_by_client) &
-                            known_flags(batch->command_version)));
+    bool keys = command_version_has(batch->command_version, ABILITY_KEYS_DEFAULT) && batch->keys_by_client;
+    buf_put_u8(b, (uint8_t)(batch->pinned_sqlite << PINNED_SQLITE_SHIFT | keys));
     buf_put_u32(b, batch->commands);
     buf_put_u64(b, batch->term);
     buf_put_u64(b, batch->index);
@@ -54,7 +45,8 @@ int batch_decode(const void *p, size_t n, struct batch *ret_batch, struct error 
     uint8_t flags = cursor_u8(&c);
     batch.keys_by_client = (flags & FLAG_KEYS_BY_CLIENT) != 0;
     batch.pinned_sqlite = flags >> PINNED_SQLITE_SHIFT;
-    if ((flags & ~known_flags(batch.command_version)) != 0 || batch.budget % BATCH_SAVES > BATCH_BUDGET_MAX ||
+    if ((batch.keys_by_client && !command_version_has(batch.command_version, ABILITY_KEYS_DEFAULT)) ||
+        batch.budget % BATCH_SAVES > BATCH_BUDGET_MAX ||
         (batch.budget > 0 && !command_version_has(batch.command_version, ABILITY_BUDGET))) {
         return error_set(e, Q_MISMATCH, "unknown flags in the header of a batch");
     }

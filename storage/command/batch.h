@@ -8,10 +8,10 @@
  *                         one that needs more is not done, and its result is a Q_BUSY error. With
  *                         BATCH_SAVES added, the pages that it frees are not overwritten
  *     u8  flags           bit 0, with ABILITY_KEYS_DEFAULT: if this is the first entry with that ability,
- *                         the default of foreign keys becomes KEYS_BY_CLIENT. Bits 1 to 7, with
- *                         ABILITY_PINNED_SQLITE: 0, or N if all members have the pinned SQLite 3.N, and
- *                         change to it before this entry (storage/engine/sqlite_choice.h). Without the
- *                         ability, a bit is refused with Q_MISMATCH
+ *                         the default of foreign keys becomes KEYS_BY_CLIENT. Without it, the bit is refused
+ *                         with Q_MISMATCH. Bits 1 to 7: 0, or N if the database changes to the pinned SQLite
+ *                         3.N before this entry (storage/engine/sqlite_choice.h). Releases before 0.4.0
+ *                         refuse these bits
  *     u32 commands        1 to BATCH_COMMANDS_MAX
  *     u64 term            of the entry; must equal what the log says
  *     u64 index           of the entry; must equal what the log says

@@ -3,6 +3,7 @@
 #include "storage/integrity/state.h"
 #include "storage/sql/build.h"
 #include "storage/sqlite/pristine.h"
+#include "storage/sqlite/vfs_layer.h"
 
 /* ---- a file ---- */
 
@@ -16,12 +17,12 @@ static bool is_there(const struct connection_place *plain)
 
 /* Appends the recorded build to TEXT, unless no entry has run. Ignores errors in the schema, which the
  * other SQLite may understand. */
-static int read_recorded(const struct connection_place *plain, struct buf *text, struct error *e)
+static int read_recorded_on(const char *path, const char *vfs, struct buf *text, struct error *e)
 {
     struct store_position at = {.index = 0};
     sqlite3 *db = NULL;
 
-    TRY(connection_open_file(plain->name, plain->vfs, SQLITE_OPEN_READWRITE, plain->name, &db, e));
+    TRY(connection_open_file(path, vfs, SQLITE_OPEN_READWRITE, path, &db, e));
     connection_keep_wal(db);
     sqlite3_busy_timeout(db, CONNECTION_BUSY_MS);
     sqlite3_db_config(db, SQLITE_DBCONFIG_WRITABLE_SCHEMA, 1, NULL);
@@ -31,6 +32,17 @@ static int read_recorded(const struct connection_place *plain, struct buf *text,
         buf_clear(text);
     }
     return rv == Q_IO || rv == Q_NOMEM || rv == Q_NO_SPACE ? rv : 0;
+}
+
+/* A clock layer tells a full disk from other failures. */
+static int read_recorded(const struct connection_place *plain, struct buf *text, struct error *e)
+{
+    struct vfs_layer *clock;
+
+    TRY(vfs_layer_new_clock(plain->vfs, &clock, e));
+    int rv = read_recorded_on(plain->name, clock->name, text, e);
+    vfs_layer_free(clock);
+    return rv;
 }
 
 static int choose_for_text(const char *recorded, const struct store_config *config,
@@ -73,7 +85,7 @@ int sqlite_choice_for_file(const struct connection_place *plain, const struct st
 /* ---- entries ---- */
 
 /* A restored database has content, though it may have had no batch. */
-static bool is_new(const struct store_position *at)
+bool sqlite_choice_is_open(const struct store_position *at)
 {
     return at->time_ms == 0 && at->command_version == COMMAND_VERSION_0 && !at->history.began;
 }
@@ -84,7 +96,7 @@ unsigned sqlite_choice_count(enum which_sqlite current, const struct store_posit
     struct error ignored; /* the writer reports a bad batch */
     struct batch batch;
 
-    if (current == LINKED_SQLITE && (!is_new(at) || build_pinned() == 0)) {
+    if (current == LINKED_SQLITE && (!sqlite_choice_is_open(at) || build_pinned() == 0)) {
         return count;
     }
     for (unsigned i = 0; i < count; i++) {
@@ -93,7 +105,7 @@ unsigned sqlite_choice_count(enum which_sqlite current, const struct store_posit
         }
         bool names_pinned = batch.pinned_sqlite == build_pinned();
         if (current == LINKED_SQLITE) {
-            return names_pinned || build_load(&ignored) != 0 ? count : i;
+            return names_pinned ? count : i;
         }
         if (names_pinned) {
             return i;

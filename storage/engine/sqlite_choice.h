@@ -3,7 +3,7 @@
  *
  *   1. A database opens with the SQLite that it records. A new one opens with the pinned SQLite.
  *   2. If the first batch of a new database does not name the pinned SQLite (batch.h), the database changes
- * to the system's: not all members were known to have the pinned one.
+ * to the system's, or refuses the entry if there is none.
  *   3. Before an entry that names the pinned SQLite, the database changes to it for good. If that SQLite
  *      cannot read the schema or rebuild an index, the database stays as it is, on every node alike.
  *
@@ -27,6 +27,8 @@ struct sqlite_choice {
 int sqlite_choice_for_file(const struct connection_place *plain, const struct store_config *config,
                            struct sqlite_choice *ret_choice, struct error *e);
 
+/* True if a database at AT is new, so that its next batch chooses. */
+bool sqlite_choice_is_open(const struct store_position *at);
 /* Returns how many of the COUNT entries that follow AT run on CURRENT without a change. If that is 0, the
  * first entry asks for the other SQLite. */
 unsigned sqlite_choice_count(enum which_sqlite current, const struct store_position *at,

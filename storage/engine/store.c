@@ -684,6 +684,17 @@ static void say_sqlite(const struct store *s, uint64_t index, const struct error
  * on every node, and no error. */
 static int change_sqlite(struct store *s, uint64_t index, struct error *e)
 {
+    if (store_sqlite(s) == LINKED_SQLITE && build_load(e) != 0) {
+        const struct error why = *e;
+
+        return s->config.adopt_sqlite
+                   ? 0
+                   : error_set(e, Q_MISMATCH,
+                               "entry %" PRIu64
+                               " needs the system's SQLite (%.200s)%s; --adopt-sqlite applies it "
+                               "with the built-in one, which may give other rows",
+                               index, why.text, build_advice(""));
+    }
     WITH_SQLITE(store_sqlite(s) == LINKED_SQLITE ? LOADED_SQLITE : LINKED_SQLITE);
     uint64_t bad = store_bad_pages(s);
     struct writer *next = NULL;

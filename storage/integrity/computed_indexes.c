@@ -1,5 +1,6 @@
 #include "storage/integrity/computed_indexes.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "storage/command/token.h"
@@ -88,6 +89,54 @@ int computed_indexes_rebuild(sqlite3 *db, struct error *e)
     for (size_t at = 0; rv == 0 && at < names.len; at += strlen((const char *)names.data + at) + 1) {
         rv = rebuild(db, (const char *)names.data + at, e);
     }
+    buf_close(&names);
+    return rv;
+}
+
+/* SQLite writes "row 1 missing from index NAME", "wrong # of entries in index NAME", and "index NAME stores
+ * an imprecise floating-point value for row 1". */
+static bool is_about(const char *line, const char *name)
+{
+    static const char word[] = "index ";
+    const char *at = strstr(line, word);
+    size_t n = strlen(name);
+
+    if (at == NULL || line[0] == '*' || strncmp(at + strlen(word), name, n) != 0) {
+        return false;
+    }
+    return at[strlen(word) + n] == (at == line ? ' ' : '\0');
+}
+
+static bool is_about_any(const char *line, const struct buf *names)
+{
+    for (size_t at = 0; at < names->len; at += strlen((const char *)names->data + at) + 1) {
+        if (is_about(line, (const char *)names->data + at)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+int computed_indexes_check_rest(sqlite3 *db, char *ret_line, size_t size, struct error *e)
+{
+    struct buf names = {.max = SIZE_MAX};
+    sqlite3_stmt *lines = NULL;
+    int rv = find_computed(db, &names, e);
+
+    if (rv == 0) {
+        rv = statement_new(db, "PRAGMA integrity_check(2000000000)", &lines, e);
+    }
+    ret_line[0] = '\0';
+    while (ret_line[0] == '\0' && statement_next(lines, "checking it", &rv, e)) {
+        const char *line = (const char *)sqlite3_column_text(lines, 0);
+
+        if (line == NULL) {
+            rv = error_set(e, Q_NOMEM, "out of memory for a check");
+        } else if (strcmp(line, "ok") != 0 && !is_about_any(line, &names)) {
+            snprintf(ret_line, size, "%s", line);
+        }
+    }
+    sqlite3_finalize(lines);
     buf_close(&names);
     return rv;
 }

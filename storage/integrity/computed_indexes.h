@@ -1,4 +1,4 @@
-/* computed_indexes: rebuilds the indexes whose entries depend on what SQLite computes. Another SQLite may
+/* computed_indexes: the indexes whose entries depend on what SQLite computes. Another SQLite may
  * compute other values, such as round(2.675, 2), and would take the old entries for damage.
  *
  * Threads: that of the connection. */
@@ -6,6 +6,7 @@
 #define QUORATE_STORAGE_INTEGRITY_COMPUTED_INDEXES_H
 
 #include <sqlite3.h>
+#include <stddef.h>
 
 #include "base/error.h"
 
@@ -13,5 +14,8 @@
  * condition does more than compare columns, integers and texts. Errors: SQLite's, with the name of the index;
  * Q_SQL if a UNIQUE index now has equal entries. */
 int computed_indexes_rebuild(sqlite3 *db, struct error *e);
+/* Runs PRAGMA integrity_check, and gets its first line that is not about the entries of such an index,
+ * truncated to SIZE bytes; "" if there is none. Errors: SQLite's. */
+int computed_indexes_check_rest(sqlite3 *db, char *ret_line, size_t size, struct error *e);
 
 #endif

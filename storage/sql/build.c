@@ -150,7 +150,8 @@ int build_compare(const char *recorded, const char *mine, struct error *e)
         return 0;
     }
 #define CURE                                                                                                 \
-    ". All members need the same SQLite. If you upgrade all of them now, start each with --adopt-sqlite: "   \
+    ". All members need the same SQLite. If you upgrade all of them now, stop each cleanly and start it "    \
+    "with --adopt-sqlite: "                                                                                  \
     "docs/run/upgrade.md"
     if (build_id_of(recorded).number != build_id_of(mine).number) {
         return error_set(e, Q_MISMATCH,

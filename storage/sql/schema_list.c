@@ -195,9 +195,10 @@ static int find_rowid(sqlite3 *db, const struct schema_object *table, const stru
 
 static int open_select(sqlite3 *db, const char *table, struct schema_rows *r, struct error *e)
 {
-    char *sql = sqlite3_mprintf("SELECT %s%s%s FROM main.\"%w\"%s%s", r->rowid != NULL ? r->rowid : "",
-                                r->rowid != NULL && r->columns > 0 ? "," : "", r->columns_sql, table,
-                                r->rowid != NULL ? " ORDER BY " : "", r->rowid != NULL ? r->rowid : "");
+    char *sql =
+        sqlite3_mprintf("SELECT %s%s%s FROM main.\"%w\"%s%s", r->rowid != NULL ? r->rowid : "",
+                        r->rowid != NULL && r->columns > 0 ? "," : "", r->columns_sql, table,
+                        r->rowid != NULL ? " ORDER BY " : " NOT INDEXED", r->rowid != NULL ? r->rowid : "");
     if (sql == NULL) {
         return out_of_memory(e);
     }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "storage/command/token.h"
+#include "storage/integrity/computed_indexes.h"
 #include "storage/integrity/state.h"
 #include "storage/sql/schema_list.h"
 #include "storage/sql/sql_bind.h"
@@ -45,7 +46,14 @@ static int load_source_check(struct load_source *s, struct error *e)
     char answer[201];
 
     TRY(statement_ask_text(s->db, "PRAGMA integrity_check(1)", "checking it", answer, sizeof answer, e));
-    return strcmp(answer, "ok") == 0 ? 0 : error_set(e, Q_INVALID, "invalid SQLite data: %s", answer);
+    if (strcmp(answer, "ok") == 0) {
+        return 0;
+    }
+    /* Another SQLite may have computed the entries of an index. A load builds its indexes anew. */
+    if (answer[0] != '*' && strstr(answer, "index ") != NULL) {
+        TRY(computed_indexes_check_rest(s->db, answer, sizeof answer, e));
+    }
+    return answer[0] == '\0' ? 0 : error_set(e, Q_INVALID, "invalid SQLite data: %s", answer);
 }
 
 /* Checks the file with a store's functions. The indexes in a copy of a store's database hold their results:

@@ -1,5 +1,6 @@
 #include "tests/lib/sim_vfs.h"
 
+#include <dlfcn.h>
 #include <errno.h>
 #include <sqlite3.h>
 #include <stdio.h>
@@ -396,6 +397,15 @@ static int vfs_last_error(sqlite3_vfs *vfs, int n, char *ret_text)
 static void seed_sqlite(int seed)
 {
     sqlite3_test_control(SQLITE_TESTCTRL_PRNG_SEED, seed, (sqlite3 *)NULL);
+#ifdef QUORATE_PINNED_SQLITE /* old entries run on the system's SQLite */
+    void *library = dlopen("libsqlite3.so.0", RTLD_NOW | RTLD_NODELETE);
+    __typeof__(sqlite3_test_control) *control =
+        library != NULL ? dlsym(library, "sqlite3_test_control") : NULL;
+
+    if (control != NULL) {
+        control(SQLITE_TESTCTRL_PRNG_SEED, seed, (sqlite3 *)NULL);
+    }
+#endif
 }
 
 struct sim_vfs *sim_vfs_new(struct sim_node *node)

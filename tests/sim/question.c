@@ -42,13 +42,13 @@ void question_put_setup(struct buf *b, bool bulk, bool calls)
                   " (id INTEGER, price REAL, day INTEGER, PRIMARY KEY (day, id)) WITHOUT ROWID",
                   0);
     /* The system's SQLite and the pinned one compute other rows and index entries for this table. */
-    put_statement(b, "CREATE TABLE IF NOT EXISTS computed (id INTEGER PRIMARY KEY, x REAL, json)", 0);
-    put_statement(b, "CREATE INDEX IF NOT EXISTS computed_json ON computed (json_array(x))", 0);
+    put_statement(b, "CREATE TABLE IF NOT EXISTS computed (id INTEGER PRIMARY KEY, x REAL, quoted)", 0);
+    put_statement(b, "CREATE INDEX IF NOT EXISTS computed_text ON computed (quote(x))", 0);
     put_statement(
         b,
         "CREATE TRIGGER IF NOT EXISTS sell AFTER UPDATE ON list BEGIN REPLACE INTO " QUESTION_MISCOUNTED
         " VALUES (1790000000000000001 + new.id, length(new.items), new.id % 2);"
-        " REPLACE INTO computed VALUES (length(new.items) % 50, new.id + 1.0 / 3, json_array(1.0 / 3)); END",
+        " REPLACE INTO computed VALUES (length(new.items) % 50, new.id + 1.0 / 3, quote(1.0 / 3)); END",
         0);
     if (calls) {
         put_statement(b, PROCEDURES_TABLE_SQL, 0);

@@ -106,6 +106,22 @@ CLUSTER_TEST(an_idle_cluster_changes_to_the_pinned_sqlite_and_no_node_counts_as_
     }
 }
 
+CLUSTER_TEST(a_new_cluster_writes_with_the_pinned_sqlite_before_its_last_member_has_started, set_up)
+{
+    group_init(&cluster, cluster.sim, 3);
+    group_kill(&cluster.nodes[2]);
+    restart(1, false);
+    restart(2, false);
+
+    assert_int_equal(version_of_a_write(), COMMAND_VERSION_0);
+    group_boot(&cluster.nodes[2]);
+    version_of_a_write();
+
+    for (unsigned i = 0; i < 3; i++) {
+        assert_int_equal(cluster_said(&cluster.nodes[i], "sqlite_changed", NULL), 0);
+    }
+}
+
 CLUSTER_TEST(a_member_with_another_pinned_sqlite_keeps_all_on_the_systems, set_up)
 {
     start_on_the_systems_sqlite();

@@ -87,6 +87,16 @@ static void close_extended(struct kit *k)
 #define EXTENDED_TEST(name, extension)                                                                       \
     TEST_CASE_OPENED(name, struct kit, k, open_extended(k, extension), close_extended(k))
 
+/* A new database would change to the system's SQLite for an older command version, and the extension is in
+ * this program's. A restored database stays. */
+static void begin_as_restored(struct kit *k, uint8_t command_version)
+{
+    struct error e;
+
+    must(store_leave_cluster(k->s, &e), &e);
+    k->command_version = command_version;
+}
+
 /* A newer SQLite shows the functions of a DEFAULT to the authorizer, which would refuse the definition. */
 static void define_as_first_release(struct kit *k, const char *sql)
 {
@@ -143,7 +153,7 @@ EXTENDED_TEST(what_an_extension_replaces_is_sqlites_own_to_the_store, add_functi
 
 EXTENDED_TEST(regexp_of_an_extension_is_refused_by_older_rules_and_then_the_stores_own, add_functions)
 {
-    k->command_version = COMMAND_VERSION_1;
+    begin_as_restored(k, COMMAND_VERSION_1);
     define_as_first_release(k, "CREATE TABLE t (a, b DEFAULT ('a' REGEXP 'a'))");
     expect_write(k, "DELETE FROM t WHERE a REGEXP 'b'", "error function regexp is not allowed...");
     expect_write(k, "INSERT INTO t (a) VALUES (1)", "error function ... is not allowed...");
@@ -354,7 +364,7 @@ EXTENDED_TEST(a_vacuum_needs_no_function_that_an_extension_may_replace, replace_
 /* The members that still run it do so. */
 EXTENDED_TEST(entries_of_the_first_release_may_call_what_they_could, add_functions)
 {
-    k->command_version = COMMAND_VERSION_0;
+    begin_as_restored(k, COMMAND_VERSION_0);
     kit_execute(k, "CREATE TABLE t (a, b DEFAULT (answer()), c COLLATE german)");
     expect_write(k, "INSERT INTO t (a) VALUES (answer())", "write 1/1");
     expect_write(k, "INSERT INTO t (a) SELECT name FROM pragma_table_info('t')", "write 4/3");

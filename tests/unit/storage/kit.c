@@ -281,13 +281,14 @@ uint64_t kit_checkpoint(struct kit *k)
 
 void kit_build(struct kit *k, uint64_t index, struct buf *entry)
 {
-    struct batch batch = {.term = k->term,
-                          .index = index,
-                          .time_ms = k->time_ms,
-                          .command_version = k->command_version,
-                          .pinned_sqlite = build_pinned(),
-                          .budget = k->budget,
-                          .commands = k->count};
+    struct batch batch = {
+        .term = k->term,
+        .index = index,
+        .time_ms = k->time_ms,
+        .command_version = k->command_version,
+        .pinned_sqlite = command_version_has(k->command_version, ABILITY_PINNED_SQLITE) ? build_pinned() : 0,
+        .budget = k->budget,
+        .commands = k->count};
 
     memset(batch.seed, k->seed, sizeof batch.seed);
     batch_put_header(entry, &batch);

@@ -1,6 +1,7 @@
 /* A store between the system's SQLite and the pinned one. The system's writes the real 0.1 + 0.2 into JSON
  * as 0.3, and the pinned one with all its digits. */
 #include "storage/engine/open_transaction.h"
+#include "storage/transfer/load_source.h"
 #include "tests/unit/storage/behind.h"
 #include "tests/unit/storage/faulty_vfs.h"
 #include "tests/unit/storage/kit.h"
@@ -138,6 +139,30 @@ KIT_TEST(a_unique_index_that_would_get_equal_entries_keeps_the_systems_sqlite_un
     assert_false(store_keeps_sqlite(k->s));
     upgrade(k);
     expect_read(k, "SELECT " JSON " AS j", "rows j... | " NEW_JSON);
+}
+
+KIT_TEST(a_file_whose_index_the_systems_sqlite_has_computed_is_loaded_unless_another_index_is_damaged,
+         kit_open_faulty)
+{
+    struct load_source *source;
+    struct error e;
+
+    begin_old(k);
+    RUN(k, "CREATE INDEX computed ON t (json_array(x))", "CREATE INDEX plain ON t (x)",
+        "INSERT INTO t VALUES (0.1 + 0.2, 1)");
+    uint64_t index;
+    must(store_vacuum(k->s, kit_beside(k, "old"), UINT64_MAX, &index, &e), &e);
+    plain_run_file(kit_beside(k, "old"),
+                   "DROP TABLE quorate_state; DROP TABLE quorate_kv; DROP TABLE quorate_kv_floor");
+
+    must(load_source_open(kit_beside(k, "old"), NULL, &(atomic_bool){false}, &source, &e), &e);
+    load_source_close(source);
+
+    plain_run_file(kit_beside(k, "old"),
+                   "PRAGMA writable_schema = ON; UPDATE sqlite_schema"
+                   " SET sql = 'CREATE INDEX plain ON t (written)' WHERE name = 'plain'");
+    must_fail(load_source_open(kit_beside(k, "old"), NULL, &(atomic_bool){false}, &source, &e), &e, Q_INVALID,
+              "index plain");
 }
 
 KIT_TEST(a_full_disk_delays_the_change_and_does_not_skip_it, kit_open_faulty)
