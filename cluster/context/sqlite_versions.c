@@ -376,13 +376,9 @@ static struct build_id leading_version(const struct sqlite_versions *v)
 bool sqlite_versions_may_differ(const struct sqlite_versions *v)
 {
     struct support s = support_of(v, v->own);
-    /* The members have not reported the SQLites of their systems yet. */
-    bool may_change = v->pinned.number != 0 && v->which == LINKED_SQLITE &&
-                      sqlite_choice_is_open(applier_position(v->context->applier)) &&
-                      sqlite_versions_pinned(v) == 0;
 
     return !v->context->config->first_release &&
-           (any_differs(v, false) || s.reported <= s.all / 2 || may_change);
+           (any_differs(v, false) || s.reported <= s.all / 2 || v->may_change);
 }
 
 /* True if a connected member is known to have another architecture than this node. */
@@ -624,6 +620,9 @@ void sqlite_versions_follow_store(struct sqlite_versions *v)
     struct error ignored; /* the next call tries again */
 
     metric_set(&v->gauges[SQLITE_GAUGE_PINNED], which == LINKED_SQLITE && v->pinned.number != 0);
+    v->may_change = which == LINKED_SQLITE && v->pinned.number != 0 && v->context->peers != NULL &&
+                    sqlite_choice_is_open(applier_position(v->context->applier)) &&
+                    sqlite_versions_pinned(v) == 0;
     if (which == v->which || v->context->config->first_release ||
         build_id_own(which, &v->own, &ignored) != 0) {
         return;

@@ -58,6 +58,7 @@ struct sqlite_versions {
         bool heard;      /* true if the member reported it, and is still connected */
         bool has_pinned; /* true if its last report named PINNED */
     } rows[PEERS_MAX];
+    bool may_change; /* true if the first batch may give each member the SQLite of its system, unreported */
     bool unsaved;
     uint64_t connected_ms;   /* when the last member was connected */
     uint64_t leaderless_ms;  /* since when this node knows no leader; 0: it knows one */
