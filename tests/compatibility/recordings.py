@@ -71,6 +71,7 @@ def steady(answer: Any, folder: str, port: int, name: str = "") -> Any:
         return [steady(value, folder, port, name) for value in answer]
     if isinstance(answer, str):
         text = answer.replace(folder, "<folder>").replace(f":{port}", ":<port>").replace(f":{port + 1}", ":<port>")
+        text = re.sub(r"^( *\d+ +\d+) +\d+(?=  SCAN )", r"\1        0", text)  # the column `notused` of a query plan
         return "<baton>" if name == "baton" else VARYING_TEXT.sub(ANY_NUMBER, text)
     if type(answer) in (int, float) and (name in VARYING or re.fullmatch(BY_THE_CLOCK, str(answer))):
         return ANY_NUMBER

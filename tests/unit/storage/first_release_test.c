@@ -3,6 +3,7 @@
 #include <sqlite3.h>
 
 #include "tests/unit/storage/kit.h"
+#include "tests/unit/storage/systems_sqlite.h"
 
 static const char first_releases_digest[] = "a4ec5b08d95027eb22184c25e1719532";
 
@@ -36,7 +37,7 @@ static const char *const requests[] = {
 
 KIT_TEST(entries_of_the_first_release_give_the_same_content, kit_open_file)
 {
-    if (sqlite3_libversion_number() != 3040001) {
+    if (strcmp(build_sqlite(systems_sqlite()), "3.40.1") != 0) {
         skip(); /* the digest was taken with this one; later ones allow more in a schema */
     }
     struct store_position position;

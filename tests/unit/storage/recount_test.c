@@ -56,7 +56,7 @@ KIT_TEST(what_the_first_release_counted_wrongly_is_right_from_the_first_entry_of
     RUN(k, "CREATE TABLE m (id INTEGER, price REAL, day TEXT, PRIMARY KEY (day, id)) WITHOUT ROWID",
         "CREATE TABLE t (a)", "INSERT INTO m VALUES (1790000000000000001, 9.99, 1)",
         "UPDATE m SET price = 8.5");
-    if (sqlite3_libversion_number() >= 3047000 && store_verify(k->s, NULL) == Q_OK) {
+    if (build_id_of(build_sqlite(store_sqlite(k->s))).number >= 3047 && store_verify(k->s, NULL) == Q_OK) {
         skip(); /* this SQLite shows the id as it is */
     }
     assert_int_equal(store_verify(k->s, NULL), Q_CORRUPT);

@@ -5,6 +5,7 @@
 
 #include "base/crc32c.h"
 #include "tests/unit/storage/kit.h"
+#include "tests/unit/storage/systems_sqlite.h"
 
 /* One entry each. Later rules do each of them differently, or its neighbour. */
 static const char *const requests[] = {
@@ -52,7 +53,7 @@ KIT_TEST(entries_of_rules_1_give_the_same_content_and_answers, kit_open_file)
     uint32_t answers = 0;
     char sums[40];
 
-    if (sqlite3_libversion_number() != 3040001) {
+    if (strcmp(build_sqlite(systems_sqlite()), "3.40.1") != 0) {
         skip(); /* the sums were taken with this one; later ones have some of the functions */
     }
     k->command_version = COMMAND_VERSION_1;

@@ -8,6 +8,7 @@
 #include "storage/sqlite/wal_chain.h"
 #include "tests/unit/storage/kit.h"
 #include "tests/unit/storage/plain.h"
+#include "tests/unit/storage/systems_sqlite.h"
 
 enum { SALTS_AT = 8, SIGNATURE_BYTES = 16, TRANSACTIONS = 150 };
 
@@ -46,6 +47,7 @@ KIT_TEST(a_recovery_finds_each_commit_whatever_was_rolled_back_before_it, kit_op
     struct error e;
     sqlite3 *db;
     unsigned seed = 1;
+    WITH_SQLITE(systems_sqlite()); /* the pinned one does not have the bug */
     snprintf(path, sizeof path, "%s", kit_beside(k, "spills"));
     snprintf(copy, sizeof copy, "%s", kit_beside(k, "copy"));
     must(page_vfs_new(NULL, &pages, &e), &e);

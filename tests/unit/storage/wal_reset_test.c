@@ -148,6 +148,9 @@ static void open_gap(struct kit *k)
     vfs.xOpen = gap_open;
     sqlite3_vfs_register(&vfs, 0);
     kit_open_file(k);
+    k->command_version =
+        COMMAND_VERSION_3; /* for the system's SQLite: the pinned one does not have the bug */
+    RUN(k, "SELECT 1");
     k->config.vfs = GAP_VFS;
     kit_reopen(k);
     open_files_to_gap();
