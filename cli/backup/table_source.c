@@ -184,12 +184,15 @@ int table_source_open(struct table_source *s, const char *path, const char *name
     *s = (struct table_source){
         .settings = {.max = SIZE_MAX}, .parents = {.max = SIZE_MAX}, .batch = {.max = SIZE_MAX}};
     TRY(input_check_alone(path, e));
-    if (connection_open_immutable(path, NULL, &s->db, e) ||
-        determinism_attach_own(&s->authorizer, s->db, e)) {
+    if (connection_open_immutable(path, NULL, &s->db, e)) {
         return error_wrap(e, "%s", path);
     }
+    int rv = determinism_attach_own(&s->authorizer, s->db, e); /* a newer SQLite reads the file for that */
     if (sqlite3_exec(s->db, "SELECT 1 FROM sqlite_schema LIMIT 1", NULL, NULL, NULL) != SQLITE_OK) {
         return error_set(e, Q_INVALID, "cannot read %s as an SQLite file: %s", path, sqlite3_errmsg(s->db));
+    }
+    if (rv != 0) {
+        return error_wrap(e, "%s", path);
     }
     TRY(schema_list_read(s->db, &s->list, e));
     TRY(find_table(s, name, e));
