@@ -43,8 +43,12 @@ static struct member_version reported_by(const struct sqlite_versions *v, uint64
     unsigned i = row_of(v, id);
 
     if (id == v->context->id) {
-        return (struct member_version){id, consensus_meta(v->context->consensus)->boots, v->own, true,
-                                       v->pinned.number != 0};
+        return (struct member_version){id,
+                                       consensus_meta(v->context->consensus)->boots,
+                                       v->own,
+                                       true,
+                                       v->pinned.number != 0,
+                                       !v->lacks_room};
     }
     return i < PEERS_MAX ? v->rows[i] : (struct member_version){.id = id, .build = v->own};
 }
@@ -95,6 +99,9 @@ uint8_t sqlite_versions_pinned(const struct sqlite_versions *v)
         uint64_t id = members_at(c->members, i)->id;
 
         if (command_version_lacks(c, id, ABILITY_PINNED_SQLITE)) {
+            return 0;
+        }
+        if (reported_by(v, id).has_pinned && !reported_by(v, id).has_room) {
             return 0;
         }
         if (!reported_by(v, id).has_pinned) {
@@ -179,7 +186,7 @@ static size_t encode(const struct sqlite_versions *v, bool with_self, uint8_t re
         }
     }
     if (with_self && v->pinned.number != 0) {
-        n += encode_row(&(struct member_version){.build = v->pinned}, ret_table + n);
+        n += encode_row(&(struct member_version){.boots = !v->lacks_room, .build = v->pinned}, ret_table + n);
     }
     return n;
 }
@@ -189,7 +196,7 @@ static int merge(struct sqlite_versions *v, uint64_t from, struct cursor table, 
                  struct error *e)
 {
     uint8_t version = cursor_u8(&table);
-    bool has_pinned = false;
+    bool has_pinned = false, has_room = false;
 
     if (!table.bad && version != TABLE_VERSION) {
         return error_set(e, Q_MISMATCH, "a table of SQLite versions has format %u, this node knows %d",
@@ -207,6 +214,7 @@ static int merge(struct sqlite_versions *v, uint64_t from, struct cursor table, 
         row.build.options = cursor_u64(&table);
         if (row.id == 0) {
             has_pinned = v->pinned.number != 0 && build_id_compare(row.build, v->pinned) == 0;
+            has_room = row.boots != 0;
             continue;
         }
         row.heard = row.id == from;
@@ -217,6 +225,7 @@ static int merge(struct sqlite_versions *v, uint64_t from, struct cursor table, 
     }
     if (from != 0 && row_of(v, from) < PEERS_MAX) {
         v->rows[row_of(v, from)].has_pinned = has_pinned;
+        v->rows[row_of(v, from)].has_room = has_room;
     }
     return 0;
 }
@@ -614,12 +623,28 @@ static void send_table_to_others(const struct sqlite_versions *v, uint64_t excep
     }
 }
 
-void sqlite_versions_follow_store(struct sqlite_versions *v)
+/* An entry that no disk has room for would stop the cluster: it is committed before it is applied. */
+static void follow_room(struct sqlite_versions *v, uint64_t room)
+{
+    uint64_t needed = store_takeover_bytes(v->context->store);
+
+    if (v->lacks_room == (needed > room) || v->context->peers == NULL || v->context->config->first_release) {
+        return;
+    }
+    v->lacks_room = needed > room;
+    if (v->lacks_room) {
+        context_log(v->context, "sqlite_waits needed_bytes=%" PRIu64 " free_bytes=%" PRIu64, needed, room);
+    }
+    send_table_to_others(v, 0);
+}
+
+void sqlite_versions_follow_store(struct sqlite_versions *v, uint64_t room)
 {
     enum which_sqlite which = store_sqlite(v->context->store);
     struct error ignored; /* the next call tries again */
 
     metric_set(&v->gauges[SQLITE_GAUGE_PINNED], which == LINKED_SQLITE && v->pinned.number != 0);
+    follow_room(v, room);
     v->may_change = which == LINKED_SQLITE && v->pinned.number != 0 && v->context->peers != NULL &&
                     sqlite_choice_is_open(applier_position(v->context->applier)) &&
                     sqlite_versions_pinned(v) == 0;

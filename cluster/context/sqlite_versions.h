@@ -28,8 +28,9 @@
  *
  * Table, little-endian: u8 version 1, then for each member u64 id, u64 number of its start (0: the version is
  * assumed, not reported), u32 and u64 of its struct build_id. The table is the body of FRAME_SQLITE;
- * there, a row with id 0, which older releases skip, has the sender's pinned SQLite. The file
- * DIR/sqlite-versions has the table and its u32 CRC32C; a damaged file is treated as missing.
+ * there, a row with id 0, which older releases skip, has the sender's pinned SQLite, and in place of the
+ * number of a start 1 if its disk has room for the change. The file DIR/sqlite-versions has the table and its
+ * u32 CRC32C; a damaged file is treated as missing.
  *
  * Threads: loop only. A change of a version blocks for a small write. */
 #ifndef QUORATE_CLUSTER_CONTEXT_SQLITE_VERSIONS_H
@@ -57,7 +58,9 @@ struct sqlite_versions {
         struct build_id build;
         bool heard;      /* true if the member reported it, and is still connected */
         bool has_pinned; /* true if its last report named PINNED */
+        bool has_room;   /* for the change to it */
     } rows[PEERS_MAX];
+    bool lacks_room; /* for the change to PINNED */
     bool may_change; /* true if the first batch may give each member the SQLite of its system, unreported */
     bool unsaved;
     uint64_t connected_ms;   /* when the last member was connected */
@@ -72,8 +75,9 @@ struct sqlite_versions {
  * Q_IO. */
 int sqlite_versions_open(struct sqlite_versions *v, struct error *e);
 /* Takes this node's version from its store, and tells the members of a change. Call it when the store is
- * open, and before the conditions of writes are computed. */
-void sqlite_versions_follow_store(struct sqlite_versions *v);
+ * open, and before the conditions of writes are computed. ROOM: the bytes that writes may take on the disk.
+ */
+void sqlite_versions_follow_store(struct sqlite_versions *v, uint64_t room);
 /* Decides whether this node may lead, and begins or requests a transfer. Call it about every 50 ms. */
 void sqlite_versions_tick(struct sqlite_versions *v);
 

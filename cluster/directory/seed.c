@@ -81,7 +81,8 @@ static int prepare_database(const struct seed_config *config, struct store_posit
     struct store *s = NULL;
     int rv = seed_open_store(config, false, &s, e);
 
-    if (rv == Q_SQL && config->adopts_pinned) { /* the nodes try again, and log why they cannot */
+    if (rv != 0 && rv != Q_IO && rv != Q_NOMEM &&
+        config->adopts_pinned) { /* the nodes try again, and log why they cannot */
         struct seed_config keeping = *config;
 
         keeping.adopts_pinned = false;

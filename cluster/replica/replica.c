@@ -126,7 +126,9 @@ void replica_update_writes(void *ctx)
     struct replica *r = replica_of(ctx);
 
     if (r->tick != NULL) { /* all modules are open */
-        sqlite_versions_follow_store(&r->sqlite_versions);
+        uint64_t spare = space_spare_bytes(&r->space);
+
+        sqlite_versions_follow_store(&r->sqlite_versions, r->space.free > spare ? r->space.free - spare : 0);
         batcher_set_conditions(r->context.batcher, write_conditions(r));
         applier_divert(r->context.applier, confirmations_needed(&r->confirmations));
     }

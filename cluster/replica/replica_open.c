@@ -441,7 +441,7 @@ static int open_store(struct replica *r, struct error *e)
     if (build_notice(store_sqlite(r->context.store), notice)) {
         replica_log(r, "%s", notice);
     }
-    sqlite_versions_follow_store(&r->sqlite_versions);
+    sqlite_versions_follow_store(&r->sqlite_versions, UINT64_MAX);
     TRY(context_keep_wal_name(&r->context, e));
     /* The bad pages that were counted so far are handled. */
     fence_opened(&r->fence, absent.code != Q_OK ? &absent : NULL, config.doubted && absent.code == Q_OK,

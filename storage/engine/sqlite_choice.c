@@ -54,10 +54,10 @@ static int choose_for_text(const char *recorded, const struct store_config *conf
     if (rv != 0 && rv != Q_MISMATCH) {
         return rv;
     }
-    bool is_pinned = rv == 0 && which == LINKED_SQLITE;
-    which = config->adopts_pinned ? LINKED_SQLITE : which;
-    *ret_choice = (struct sqlite_choice){
-        .which = which, .takes_over = which == LINKED_SQLITE && !is_pinned && config->adopt_sqlite};
+    *ret_choice = (struct sqlite_choice){.which = config->adopts_pinned ? LINKED_SQLITE : which};
+    if (ret_choice->which == LINKED_SQLITE && config->adopt_sqlite && (rv != 0 || which == LOADED_SQLITE)) {
+        ret_choice->takeover = rv == 0 ? TAKEOVER_EXACT : TAKEOVER_BLIND;
+    }
     return 0;
 }
 

@@ -5,7 +5,8 @@
  *   2. If the first batch of a new database does not name the pinned SQLite (batch.h), the database changes
  * to the system's, or refuses the entry if there is none.
  *   3. Before an entry that names the pinned SQLite, the database changes to it for good. If that SQLite
- *      cannot read the schema or rebuild an index, the database stays as it is, on every node alike.
+ *      cannot read the schema, cannot rebuild an index, or would read other values, the database stays as it
+ * is, on every node alike.
  *
  * Only the writer changes at once (writer_take_over()). The other connections follow before their next use,
  * so no read and no transaction is stopped.
@@ -14,12 +15,11 @@
 #ifndef QUORATE_STORAGE_ENGINE_SQLITE_CHOICE_H
 #define QUORATE_STORAGE_ENGINE_SQLITE_CHOICE_H
 
-#include "storage/command/store_types.h"
-#include "storage/sqlite/connection.h"
+#include "storage/engine/writer.h"
 
 struct sqlite_choice {
     enum which_sqlite which;
-    bool takes_over; /* true if the database records another SQLite, and needs writer_take_over() */
+    enum writer_takeover takeover;
 };
 
 /* Chooses for the database at PLAIN, which may be missing, and changes no data. Errors: failures of the disk

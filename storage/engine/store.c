@@ -40,7 +40,8 @@ enum {
     /* In a pool with a wait limit, a waiting thread is woken after this many reads by other threads, or when
      * its limit expires: waking a thread takes longer than reading a key. */
     READS_PER_WAKEUP = 16,
-    RUNS_MAX = 4,       /* runs of one long query that is stopped again and again */
+    RUNS_MAX = 4, /* runs of one long query that is stopped again and again */
+    MEASURE_BYTES = 1024 * 1024,
     STOP_LONG_MS = 200, /* time for long queries to stop; the writer continues */
     STOP_SHORT_MS = 10, /* time for short ones, at the end of a checkpoint; they need microseconds */
 };
@@ -93,13 +94,15 @@ struct store {
     pthread_mutex_t caller_readers_lock;      /* held while CALLER_READERS is opened */
     _Atomic(struct readers *) caller_readers; /* of store_read_on_caller_thread(); NULL until it is called */
     const char *why;
-    bool takes_over; /* while they are opened: as in struct sqlite_choice */
+    enum writer_takeover takeover; /* while they are opened */
 
     struct gate writing; /* shared by an entry, exclusive for a checkpoint's end or a swap; before READS */
     struct reads reads;  /* closed for a swap */
     struct private_pool transactions;
     struct row_ids row_ids;
     _Atomic uint64_t wal_max;
+    _Atomic uint64_t takeover_bytes;            /* store_takeover_bytes() */
+    uint64_t measured_schema, unmeasured_bytes; /* at its last measurement; growth of the WAL since */
     _Atomic uint64_t kept_schema; /* store_schema_version() when a change of SQLite failed; 0: none has */
 
     atomic_bool held; /* by store_hold(); worker thread */
@@ -480,12 +483,31 @@ static int check_no_bad_page(struct store *s, uint64_t bad_before, struct error 
                : error_set(e, Q_CORRUPT, "a page of %s fails its checksum", s->path);
 }
 
+/* Without a computed index, the schema is read only after it has changed. After an error the last value
+ * stays. */
+static void measure_takeover(struct store *s)
+{
+    uint64_t bytes = 0;
+    struct error ignored;
+
+    if (store_sqlite(s) == LINKED_SQLITE) {
+        atomic_store(&s->takeover_bytes, 0);
+    } else if ((s->measured_schema != store_schema_version(s) ||
+                (atomic_load(&s->takeover_bytes) > 0 && s->unmeasured_bytes >= MEASURE_BYTES)) &&
+               writer_takeover_bytes(s->writer, &bytes, &ignored) == 0) {
+        s->measured_schema = store_schema_version(s);
+        s->unmeasured_bytes = 0;
+        atomic_store(&s->takeover_bytes, bytes);
+    }
+}
+
 static int open_writer_and_readers(struct store *s, struct error *e)
 {
     uint64_t bad = store_bad_pages(s);
 
-    TRY((s->takes_over ? writer_take_over : writer_new)(&s->config, &s->place, &s->shared, &s->writer, e));
-    s->takes_over = false;
+    TRY(writer_take_over(&s->config, &s->place, &s->shared, s->takeover, &s->writer, e));
+    s->takeover = TAKEOVER_NONE;
+    measure_takeover(s);
     TRY(open_checkpoint(s, e));
     TRY(open_readers(s, s->config.readers, TIMED_WAIT_NO_LIMIT, &s->readers, e));
     return check_no_bad_page(s, bad, e);
@@ -575,7 +597,7 @@ static int choose_sqlite_and_open(struct store *s, struct error *e)
     TRY(wal_rescue(&plain, &s->config, e));
     TRY(sqlite_choice_for_file(&plain, &s->config, &choice, e));
     TRY(need_bridges(s, choice.which, e));
-    s->takes_over = choice.takes_over;
+    s->takeover = choice.takeover;
     WITH_SQLITE(choice.which);
     return open_file(s, e);
 }
@@ -656,6 +678,11 @@ enum which_sqlite store_sqlite(const struct store *s)
     return atomic_load(&s->shared.sqlite);
 }
 
+uint64_t store_takeover_bytes(const struct store *s)
+{
+    return atomic_load(&s->takeover_bytes);
+}
+
 bool store_keeps_sqlite(const struct store *s)
 {
     uint64_t kept = atomic_load(&s->kept_schema);
@@ -700,7 +727,7 @@ static int change_sqlite(struct store *s, uint64_t index, struct error *e)
     struct writer *next = NULL;
 
     TRY(need_bridges(s, dispatch_current(), e));
-    int rv = writer_take_over(&s->config, &s->place, &s->shared, &next, e);
+    int rv = writer_take_over(&s->config, &s->place, &s->shared, TAKEOVER_EXACT, &next, e);
     if (rv == Q_SQL || rv == Q_TOO_BIG || rv == Q_DENIED || (rv == Q_CORRUPT && store_bad_pages(s) == bad)) {
         atomic_store(&s->kept_schema, store_schema_version(s));
         say_sqlite(s, index, e);
@@ -728,7 +755,11 @@ static int apply_some(struct store *s, struct store_entry *entries, unsigned cou
         TRY(change_sqlite(s, entries->index, e));
         count = 1;
     }
+    uint64_t wal_before = store_wal_bytes(s);
     TRY(writer_apply_some(s->writer, entries, count, results, ret_applied, e));
+    uint64_t wal = store_wal_bytes(s);
+    s->unmeasured_bytes += wal >= wal_before ? wal - wal_before : wal;
+    measure_takeover(s);
     assert(*ret_applied > 0);
     assert(*ret_applied <= count);
     uint64_t each_ns = (store_now_ns(&s->config) - began_ns) / *ret_applied;

@@ -76,6 +76,8 @@ bool store_begins_keys_by_client(const struct store *s);
 
 /* Returns the SQLite that runs the next entry, unless that entry changes it (sqlite_choice.h). */
 enum which_sqlite store_sqlite(const struct store *s);
+/* Returns the most bytes on the disk that the change to the pinned SQLite can need. */
+uint64_t store_takeover_bytes(const struct store *s);
 /* True if the change to the pinned SQLite has failed, and the schema is the same since. */
 bool store_keeps_sqlite(const struct store *s);
 

@@ -17,6 +17,7 @@
 #include "storage/execute/sql_inspect.h"
 #include "storage/execute/stream_settings.h"
 #include "storage/functions/functions.h"
+#include "storage/integrity/added_defaults.h"
 #include "storage/integrity/computed_indexes.h"
 #include "storage/integrity/state_sum.h"
 #include "storage/sqlite/memory_watch.h"
@@ -169,12 +170,13 @@ static void publish_touched_tables(struct writer *w)
     digest_report_changed(w->digest, on_changed_table, w);
 }
 
-static int take_database(struct writer *w, struct error *e);
+static int take_database(struct writer *w, enum writer_takeover takeover, struct error *e);
 
-static int new_writer(const struct store_config *config, const struct connection_place *place,
-                      struct store_shared *shared, enum state_other_sqlite other, struct writer **ret_writer,
-                      struct error *e)
+int writer_take_over(const struct store_config *config, const struct connection_place *place,
+                     struct store_shared *shared, enum writer_takeover takeover, struct writer **ret_writer,
+                     struct error *e)
 {
+    enum state_other_sqlite other = config->adopt_sqlite ? STATE_ADOPTS : STATE_REFUSES;
     struct writer *w = calloc(1, sizeof *w);
 
     if (w == NULL) {
@@ -190,7 +192,8 @@ static int new_writer(const struct store_config *config, const struct connection
     buf_init(&w->sums, SIZE_MAX);
     buf_init(&w->refused, SIZE_MAX);
     buf_init(&w->recounted, SIZE_MAX);
-    if (open_writer(w, config, place, other, e) || (other == STATE_IGNORES && take_database(w, e))) {
+    if (open_writer(w, config, place, takeover != TAKEOVER_NONE ? STATE_IGNORES : other, e) ||
+        (takeover != TAKEOVER_NONE && take_database(w, takeover, e))) {
         if (w->db != NULL) {
             writer_keep_wal(w);
         }
@@ -210,14 +213,7 @@ static int new_writer(const struct store_config *config, const struct connection
 int writer_new(const struct store_config *config, const struct connection_place *place,
                struct store_shared *shared, struct writer **ret_writer, struct error *e)
 {
-    return new_writer(config, place, shared, config->adopt_sqlite ? STATE_ADOPTS : STATE_REFUSES, ret_writer,
-                      e);
-}
-
-int writer_take_over(const struct store_config *config, const struct connection_place *place,
-                     struct store_shared *shared, struct writer **ret_writer, struct error *e)
-{
-    return new_writer(config, place, shared, STATE_IGNORES, ret_writer, e);
+    return writer_take_over(config, place, shared, TAKEOVER_NONE, ret_writer, e);
 }
 
 void writer_free(struct writer *w)
@@ -933,24 +929,55 @@ int writer_change_outside_entry(struct writer *w, const char *sql, struct error 
     return 0;
 }
 
-static int commit_take_over(struct writer *w, struct error *e)
+/* Only a scan shows whether a table has rows that are older than such a column. */
+static int check_defaults(struct writer *w, struct error *e)
+{
+    struct buf columns = {.max = SIZE_MAX};
+    int rv = added_defaults_find(w->db, &columns, e);
+
+    if (rv == 0 && columns.len > 0 && (rv = digest_verify(w->digest, w->db, e)) == Q_CORRUPT &&
+        e->reason != REASON_BAD_PAGE) {
+        rv = error_set(e, Q_SQL,
+                       "SQLite %s would read another default in old rows of %.*s: store it in them, with "
+                       "UPDATE table SET column = column",
+                       sqlite3_libversion(), (int)(columns.len < 200 ? columns.len : 200),
+                       (const char *)columns.data);
+    }
+    buf_close(&columns);
+    return rv;
+}
+
+static int commit_takeover(struct writer *w, enum writer_takeover takeover, struct error *e)
 {
     TRY(prepare_transaction(w, w->state.command_version, false, e));
     TRY(transaction_begin(&w->transaction, e));
-    TRY(computed_indexes_rebuild(w->db, e));
     TRY(state_save_sqlite(w->db, w->state.command_version, e));
-    TRY(state_sum_renew(w->db, e));
+    if (takeover == TAKEOVER_EXACT) {
+        TRY(check_defaults(w, e));
+        TRY(computed_indexes_rebuild(w->db, e));
+        TRY(state_sum_renew(w->db, e));
+    } else {
+        TRY(statement_once(w->db, "REINDEX", e));
+        TRY(digest_recount(w->digest, NULL, 0, &w->recounted, e));
+        TRY(save_state(w, &w->state, e));
+    }
     return transaction_commit(&w->transaction, e);
 }
 
-static int take_database(struct writer *w, struct error *e)
+static int take_database(struct writer *w, enum writer_takeover takeover, struct error *e)
 {
-    int rv = commit_take_over(w, e);
+    int rv = commit_takeover(w, takeover, e);
 
     if (rv != 0 && w->transaction.depth > 0) {
         abandon_state(w, NULL);
     }
     return rv;
+}
+
+int writer_takeover_bytes(struct writer *w, uint64_t *ret_bytes, struct error *e)
+{
+    WITH_SQLITE(w->sqlite);
+    return computed_indexes_need(w->db, ret_bytes, e);
 }
 
 int writer_leave_cluster(struct writer *w, struct error *e)

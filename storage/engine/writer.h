@@ -31,11 +31,22 @@ struct writer;
  * selected SQLite (dispatch.h). CONFIG, PLACE and SHARED are kept. Errors: as store_open(). */
 int writer_new(const struct store_config *config, const struct connection_place *place,
                struct store_shared *shared, struct writer **ret_writer, struct error *e);
+enum writer_takeover {
+    TAKEOVER_NONE,
+    /* From the other SQLite of this process. Fails with Q_SQL if a value would change (added_defaults.h). */
+    TAKEOVER_EXACT,
+    /* From an SQLite that is not there to be compared. All indexes and the digest are computed anew. */
+    TAKEOVER_BLIND,
+};
+
 /* As writer_new(), for a database that another SQLite has written. One transaction rebuilds its computed
  * indexes (computed_indexes.h) and records this SQLite. An earlier writer may stay open, and works on after
  * an error. Errors: also those of computed_indexes_rebuild(). */
 int writer_take_over(const struct store_config *config, const struct connection_place *place,
-                     struct store_shared *shared, struct writer **ret_writer, struct error *e);
+                     struct store_shared *shared, enum writer_takeover takeover, struct writer **ret_writer,
+                     struct error *e);
+/* As computed_indexes_need(). */
+int writer_takeover_bytes(struct writer *w, uint64_t *ret_bytes, struct error *e);
 /* Closing the last connection checkpoints and deletes the WAL, unless writer_keep_wal() was called. Accepts
  * NULL. */
 void writer_free(struct writer *w);

@@ -1,9 +1,11 @@
 #include "storage/execute/run_hazards.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "storage/command/token.h"
 #include "storage/functions/functions.h"
+#include "storage/sql/function_list.h"
 #include "storage/sqlite/foreign_keys.h"
 #include "storage/sqlite/statement.h"
 #include "storage/stores/store_tables.h"
@@ -150,11 +152,75 @@ static int check_like(struct run *run, const char *sql, const char *end, struct 
     return 0;
 }
 
+/* ---- the constraints of ALTER TABLE, from SQLite 3.53 on ---- */
+
+enum { ALTERS_CONSTRAINTS = 3053000 };
+
+/* SQLite copies such a comment into the table's definition, where it hides the columns that follow. */
+static bool ends_in_open_comment(const char *sql, const char *end)
+{
+    const char *last = sql;
+    struct token t;
+
+    while (token_next(&sql, end, &t)) {
+        last = t.p + t.n;
+    }
+    while (last != NULL && (last += strcspn(last, "-/")) < end) {
+        const char *close = *last == '/' ? strstr(last + 1 + (last[1] != '\0'), "*/") : strchr(last, '\n');
+
+        if (close == NULL) {
+            return *last == '/';
+        }
+        last = close + (*last == '/' ? 2 : 1);
+    }
+    return false;
+}
+
+/* True if the node has its own function of that name, because SQLite's differs between nodes, or cannot be
+ * stopped. */
+static bool is_replaced(struct token name)
+{
+    char text[32];
+
+    name = token_unquoted(name);
+    snprintf(text, sizeof text, "%.*s", (int)(name.n < sizeof text ? name.n : sizeof text), name.p);
+    return token_is_one_of(&name, "changes last_insert_rowid jsonb_patch") ||
+           (function_list_find(text) == FUNCTION_STORES &&
+            !token_is_one_of(&name, "abs sign lower upper trim ltrim rtrim"));
+}
+
+/* SQLite tests the rows against a new CHECK with its own functions, even where others replace them. */
+static int check_alter(struct run *run, const char *sql, const char *end, struct error *e)
+{
+    struct token t, before = {.kind = TOKEN_OTHER, .p = "", .n = 0};
+    bool adds_check = false;
+
+    if (ends_in_open_comment(sql, end)) {
+        return run_fail(run, e, "ALTER TABLE ends in a comment that is not closed: add */");
+    }
+    for (; token_next(&sql, end, &t); before = t) {
+        const struct token *name = token_is_byte(&t, '(') ? &before : &t;
+
+        if (adds_check && (name == &before || token_is_one_of(&t, "like glob")) && is_replaced(*name)) {
+            return run_fail(run, e,
+                            "ALTER TABLE cannot add a CHECK that uses %.*s: put the CHECK into the CREATE "
+                            "TABLE of a new table, and copy the rows",
+                            (int)name->n, name->p);
+        }
+        adds_check = adds_check || (token_is(&before, "add") && token_is_one_of(&t, "check constraint"));
+    }
+    return 0;
+}
+
 int run_hazards_check(struct run *run, sqlite3_stmt *statement, struct error *e)
 {
     const char *sql = sqlite3_sql(statement), *end = sql + strlen(sql);
     bool changes_schema = token_first_is(sql, end, "create alter drop");
 
+    if (changes_schema && token_first_is(sql, end, "alter") &&
+        sqlite3_libversion_number() >= ALTERS_CONSTRAINTS) {
+        TRY(check_alter(run, sql, end, e));
+    }
     if (!sql_can(run->s, ABILITY_HAZARDS)) {
         return 0;
     }

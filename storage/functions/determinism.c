@@ -403,6 +403,8 @@ int determinism_check(const char *sql, size_t n, struct error *e)
     return Q_OK;
 }
 
+enum { HAS_FTS5_LOCALE = 3047000 };
+
 /* SQLite does not ask the authorizer about the functions in a column's default. So the functions that reveal
  * its build are replaced by functions that fail. */
 static int hide_build(sqlite3 *db, struct error *e)
@@ -412,7 +414,12 @@ static int hide_build(sqlite3 *db, struct error *e)
                                                  {"sqlite_compileoption_used", 1, function_refuse, why, 0},
                                                  {"sqlite_compileoption_get", 1, function_refuse, why, 0},
                                                  {"fts5_source_id", 0, function_refuse, why, 0}};
+    /* Its result begins with random bytes of the connection. */
+    static const struct sql_function locale = {"fts5_locale", 2, function_refuse, why, 0};
 
+    if (sqlite3_libversion_number() >= HAS_FTS5_LOCALE) {
+        TRY(function_list_add(db, &locale, 1, SQLITE_UTF8 | SQLITE_DIRECTONLY, e));
+    }
     return function_list_add(db, hidden, 4, SQLITE_UTF8 | SQLITE_DIRECTONLY, e);
 }
 

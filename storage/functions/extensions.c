@@ -2,13 +2,17 @@
  * store's, too, and the programs of the other nodes may have none, or other versions. */
 #include "storage/functions/functions.h"
 
+#include <limits.h>
 #include <stdbool.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/buf.h"
 #include "base/object.h"
 #include "storage/command/token.h"
+#include "storage/sql/build.h"
+#include "storage/sqlite/extension_copy.h"
 #include "storage/sqlite/pristine.h"
 #include "storage/sqlite/statement.h"
 
@@ -123,8 +127,28 @@ int extensions_hide(sqlite3 *db, bool for_reads, struct error *e)
     return rc == SQLITE_OK ? 0 : sql_error(db, rc, "hiding the functions of extensions", e);
 }
 
+/* Such an extension would crash with the pinned SQLite. It is refused with the system's, too, so that an
+ * upgrade stops at its first node. SQLite also tries the name with ".so". */
+static int check_file(const char *name, size_t n, struct error *e)
+{
+    char file[PATH_MAX];
+
+    for (int attempt = 0; build_pinned() != 0 && attempt < 2; attempt++) {
+        snprintf(file, sizeof file, "%.*s%s", (int)n, name, attempt > 0 ? ".so" : "");
+        if (extension_copy_calls_directly(file)) {
+            return error_set(
+                e, Q_INVALID,
+                "cannot load %.200s (option extensions): it calls the system's SQLite directly, and "
+                "the node has its own; compile it with sqlite3ext.h",
+                file);
+        }
+    }
+    return 0;
+}
+
 static int load_file(sqlite3 *db, const char *name, size_t n, struct error *e)
 {
+    TRY(check_file(name, n, e));
     char *file = strndup(name, n), *why = NULL;
     int rc = file != NULL ? sqlite3_load_extension(db, file, NULL, &why) : SQLITE_NOMEM;
     int rv = 0;

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "storage/command/utf8.h"
+#include "storage/sql/build.h"
 #include "storage/sqlite/pristine.h"
 #include "storage/sqlite/sql_error.h"
 #include "storage/sqlite/statement.h"
@@ -24,8 +25,9 @@ enum {
 /* SQLite's own function, on a connection that has nothing else: here its name is taken. */
 struct patcher {
     sqlite3 *db;
-    sqlite3_stmt *patch;
+    sqlite3_stmt *patch, *as_text;
     bool unescapes; /* keys get one spelling first */
+    bool takes_jsonb, gives_jsonb;
 };
 
 struct keys {
@@ -66,17 +68,21 @@ static struct keys count_keys(const char *p)
     return keys;
 }
 
-/* New keys are compared with those of the patch again. */
-static bool takes_long(sqlite3_value *target, sqlite3_value *patch)
+/* Returns SQLite's code. A value that is no JSON has no keys here; the patch reports it. */
+static int keys_of(const struct patcher *p, sqlite3_value *json, struct keys *ret_keys)
 {
-    const char *to = (const char *)sqlite3_value_text(target),
-               *from = (const char *)sqlite3_value_text(patch);
+    bool is_jsonb = p->takes_jsonb && sqlite3_value_type(json) == SQLITE_BLOB;
+    int rc = is_jsonb ? sqlite3_bind_value(p->as_text, 1, json) : SQLITE_OK;
+    const uint8_t *text = is_jsonb ? NULL : sqlite3_value_text(json);
 
-    if (to == NULL || from == NULL) {
-        return false;
+    if (is_jsonb && rc == SQLITE_OK && (rc = sqlite3_step(p->as_text)) == SQLITE_ROW) {
+        text = sqlite3_column_text(p->as_text, 0);
     }
-    struct keys a = count_keys(to), b = count_keys(from);
-    return b.all * (a.largest + b.largest) > COMPARISONS_MAX;
+    *ret_keys = text != NULL ? count_keys((const char *)text) : (struct keys){.all = 0};
+    if (is_jsonb) {
+        statement_end(p->as_text);
+    }
+    return rc == SQLITE_ROW || rc == SQLITE_ERROR ? SQLITE_OK : rc;
 }
 
 /* The escape \uXXXX at P, or two that are a surrogate pair. Returns its end; NULL: there is none. */
@@ -174,7 +180,9 @@ static int check_not_replaced(sqlite3 *db)
 
 static int open_patcher(struct patcher *p, sqlite3 *db)
 {
-    sqlite3_close(p->db); /* an earlier attempt has failed */
+    sqlite3_finalize(p->as_text); /* an earlier attempt has failed */
+    p->as_text = NULL;
+    sqlite3_close(p->db);
     int rc = pristine_open(":memory:", SQLITE_OPEN_READWRITE, NULL, &p->db);
 
     if (rc == SQLITE_OK) {
@@ -182,8 +190,12 @@ static int open_patcher(struct patcher *p, sqlite3 *db)
     }
     if (rc == SQLITE_OK) {
         sqlite3_limit(p->db, SQLITE_LIMIT_LENGTH, sqlite3_limit(db, SQLITE_LIMIT_LENGTH, -1));
-        rc = sqlite3_prepare_v3(p->db, "SELECT json_patch(?, ?)", -1, SQLITE_PREPARE_PERSISTENT, &p->patch,
-                                NULL);
+        rc = sqlite3_prepare_v3(p->db, "SELECT json(?)", -1, SQLITE_PREPARE_PERSISTENT, &p->as_text, NULL);
+    }
+    if (rc == SQLITE_OK) {
+        rc =
+            sqlite3_prepare_v3(p->db, p->gives_jsonb ? "SELECT jsonb_patch(?, ?)" : "SELECT json_patch(?, ?)",
+                               -1, SQLITE_PREPARE_PERSISTENT, &p->patch, NULL);
     }
     return rc;
 }
@@ -193,6 +205,7 @@ static void close_patcher(void *patcher)
     struct patcher *p = patcher;
 
     sqlite3_finalize(p->patch);
+    sqlite3_finalize(p->as_text);
     sqlite3_close(p->db);
     free(p);
 }
@@ -200,12 +213,18 @@ static void close_patcher(void *patcher)
 static void sql_json_patch(sqlite3_context *context, int n, sqlite3_value **arguments)
 {
     struct patcher *p = sqlite3_user_data(context);
+    struct keys keys[2] = {{.all = 0}, {.all = 0}}; /* of the target, and of the patch */
+    int rc = p->patch == NULL ? open_patcher(p, sqlite3_context_db_handle(context)) : SQLITE_OK;
 
-    if (takes_long(arguments[0], arguments[1])) {
+    for (int i = 0; rc == SQLITE_OK && i < n; i++) {
+        rc = keys_of(p, arguments[i], &keys[i]);
+    }
+    /* New keys are compared with those of the patch again. */
+    if (sqlite3_value_type(arguments[0]) != SQLITE_NULL &&
+        keys[1].all * (keys[0].largest + keys[1].largest) > COMPARISONS_MAX) {
         sqlite3_result_error(context, "json_patch(): the objects have too many keys", -1);
         return;
     }
-    int rc = p->patch == NULL ? open_patcher(p, sqlite3_context_db_handle(context)) : SQLITE_OK;
     for (int i = 0; rc == SQLITE_OK && i < n; i++) {
         rc = bind_json(p, i + 1, arguments[i]);
     }
@@ -214,7 +233,7 @@ static void sql_json_patch(sqlite3_context *context, int n, sqlite3_value **argu
     }
     if (rc == SQLITE_ROW) {
         sqlite3_result_value(context, sqlite3_column_value(p->patch, 0));
-        if (sqlite3_column_type(p->patch, 0) != SQLITE_NULL) {
+        if (sqlite3_column_type(p->patch, 0) == SQLITE_TEXT) {
             sqlite3_result_subtype(context, SUBTYPE_JSON);
         }
     } else if (rc == SQLITE_ERROR) {
@@ -228,16 +247,27 @@ static void sql_json_patch(sqlite3_context *context, int n, sqlite3_value **argu
     }
 }
 
-int json_patch_attach(sqlite3 *db, bool unescapes, struct error *e)
+static int attach(sqlite3 *db, const char *name, struct patcher kind, struct error *e)
 {
-    struct patcher *p = calloc(1, sizeof *p);
+    struct patcher *p = malloc(sizeof *p);
 
     if (p == NULL) {
         return error_set(e, Q_NOMEM, "out of memory");
     }
-    p->unescapes = unescapes;
+    *p = kind;
     int rc = sqlite3_create_function_v2(
-        db, "json_patch", 2, SQLITE_UTF8 | SQLITE_DETERMINISTIC | SQLITE_INNOCUOUS | FLAG_RESULT_SUBTYPE, p,
+        db, name, 2, SQLITE_UTF8 | SQLITE_DETERMINISTIC | SQLITE_INNOCUOUS | FLAG_RESULT_SUBTYPE, p,
         sql_json_patch, NULL, NULL, close_patcher); /* which it calls also when it fails */
     return rc == SQLITE_OK ? 0 : sql_error(db, rc, "replacing json_patch()", e);
+}
+
+/* On the system's SQLite, earlier releases have read JSONB as text. */
+int json_patch_attach(sqlite3 *db, bool unescapes, struct error *e)
+{
+    struct patcher kind = {.unescapes = unescapes,
+                           .takes_jsonb = build_pinned() != 0 && dispatch_current() == LINKED_SQLITE};
+
+    TRY(attach(db, "json_patch", kind, e));
+    kind.gives_jsonb = true;
+    return kind.takes_jsonb ? attach(db, "jsonb_patch", kind, e) : 0;
 }

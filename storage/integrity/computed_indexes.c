@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "storage/command/token.h"
+#include "storage/sqlite/page_sum.h"
 #include "storage/sqlite/statement.h"
 
 /* Name, definition, and whether the index has computed columns. The condition of a partial index may read
@@ -29,14 +30,29 @@ static const char *condition_of(const char *definition, const char *end)
     return NULL;
 }
 
-/* True if T, which follows BEFORE, shows a call, a real, or an operator that makes text of a number. */
+/* True if the text may have a number that is read as a real, also in a string. */
+static bool may_have_real(const char *at, const char *end)
+{
+    enum { EXACT_DIGITS = 15 };
+
+    for (unsigned digits = 0; at < end; at++) {
+        if (*at == '.' || (digits > 0 && strchr("eExX", *at) != NULL) || digits > EXACT_DIGITS) {
+            return true;
+        }
+        digits = *at >= '0' && *at <= '9' ? digits + 1 : 0;
+    }
+    return false;
+}
+
+/* True if T, which follows BEFORE, shows a call, or an operator that turns texts and numbers into each
+ * other. */
 static bool computes(const struct token *before, const struct token *t)
 {
     if (token_is_byte(t, '(')) {
         return before->kind != TOKEN_OTHER && !token_is_one_of(before, "and or not in is");
     }
-    return token_is_byte(t, '.') || token_is_byte(t, '|') ||
-           (token_is_byte(t, '>') && token_is_byte(before, '-')) || token_is_one_of(t, "like glob regexp");
+    return (t->kind == TOKEN_OTHER && strchr("+-*/%|", *t->p) != NULL) ||
+           token_is_one_of(t, "like glob regexp");
 }
 
 static bool is_computed(sqlite3_stmt *row)
@@ -44,8 +60,9 @@ static bool is_computed(sqlite3_stmt *row)
     const struct cursor definition = statement_bytes(row, DEFINITION);
     const char *end = (const char *)definition.end, *at = condition_of((const char *)definition.p, end);
     struct token t, before = {.kind = TOKEN_OTHER, .p = "", .n = 0};
-    bool found = sqlite3_column_int(row, HAS_COMPUTED_COLUMN) != 0 ||
-                 (at != NULL && sqlite3_column_int(row, TABLE_HAS_VIRTUAL_COLUMN) != 0);
+    bool found =
+        sqlite3_column_int(row, HAS_COMPUTED_COLUMN) != 0 ||
+        (at != NULL && (sqlite3_column_int(row, TABLE_HAS_VIRTUAL_COLUMN) != 0 || may_have_real(at, end)));
 
     for (; !found && at != NULL && token_next(&at, end, &t); before = t) {
         found = computes(&before, &t);
@@ -79,6 +96,23 @@ static int rebuild(sqlite3 *db, const char *name, struct error *e)
 
     sqlite3_free(sql);
     return rv;
+}
+
+int computed_indexes_need(sqlite3 *db, uint64_t *ret_bytes, struct error *e)
+{
+    struct buf names = {.max = SIZE_MAX};
+    int64_t pages = 0, unused = 0;
+    int rv = find_computed(db, &names, e);
+    bool has_some = names.len > 0;
+
+    buf_close(&names);
+    TRY(rv);
+    if (has_some) {
+        TRY(statement_ask(db, "PRAGMA page_count", NULL, &pages, e));
+        TRY(statement_ask(db, "PRAGMA freelist_count", NULL, &unused, e));
+    }
+    *ret_bytes = 2 * (uint64_t)(pages - unused) * PAGE_BYTES;
+    return 0;
 }
 
 int computed_indexes_rebuild(sqlite3 *db, struct error *e)

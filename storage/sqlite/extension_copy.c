@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "storage/sqlite/dispatch.h"
+#include "storage/sqlite/elf_symbols.h"
 
 enum { STEP_BYTES = 1 << 30 };
 
@@ -38,46 +39,8 @@ bool extension_copy_is_needed(void)
     return dispatch_current() == LOADED_SQLITE || atomic_load(&has_host);
 }
 
-static bool read_at(int fd, void *p, size_t n, uint64_t offset)
-{
-    return pread(fd, p, n, (off_t)offset) == (ssize_t)n;
-}
-
-static bool protect_table(int fd, const ElfW(Shdr) * table)
-{
-    ElfW(Sym) symbol;
-
-    for (uint64_t at = table->sh_offset; at < table->sh_offset + table->sh_size; at += sizeof symbol) {
-        if (!read_at(fd, &symbol, sizeof symbol, at)) {
-            return false;
-        }
-        if (symbol.st_shndx == SHN_UNDEF || ELF64_ST_BIND(symbol.st_info) != STB_GLOBAL) {
-            continue;
-        }
-        symbol.st_other |= STV_PROTECTED;
-        if (pwrite(fd, &symbol, sizeof symbol, (off_t)at) != (ssize_t)sizeof symbol) {
-            return false;
-        }
-    }
-    return true;
-}
-
-/* Makes the symbols that the library in FD defines protected, as the linker's -Bsymbolic would. RTLD_DEEPBIND
- * would also bypass the host's malloc(). */
-static bool protect_symbols(int fd)
-{
-    ElfW(Ehdr) header;
-    ElfW(Shdr) section;
-    bool ok = read_at(fd, &header, sizeof header, 0);
-
-    for (unsigned i = 0; ok && i < header.e_shnum; i++) {
-        ok = read_at(fd, &section, sizeof section, header.e_shoff + i * sizeof section) &&
-             (section.sh_type != SHT_DYNSYM || protect_table(fd, &section));
-    }
-    return ok;
-}
-
-/* Returns a file in memory with the library at PATH, or -1. */
+/* Returns a file in memory with the library at PATH, or -1. RTLD_DEEPBIND would bind its symbols as well, but
+ * bypass the host's malloc(). */
 static int copy_library(const char *path)
 {
     int from = open(path, O_RDONLY | O_CLOEXEC);
@@ -90,7 +53,7 @@ static int copy_library(const char *path)
     if (from >= 0) {
         close(from);
     }
-    if (n == 0 && protect_symbols(to)) {
+    if (n == 0 && elf_symbols_protect(to)) {
         return to;
     }
     if (to >= 0) {
@@ -134,4 +97,20 @@ void *extension_copy_open(const char *name)
     pthread_mutex_unlock(&lock);
     snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
     return dlopen(path, RTLD_NOW | RTLD_LOCAL | RTLD_NODELETE);
+}
+
+bool extension_copy_calls_directly(const char *name)
+{
+    void *library = dlopen(name, RTLD_LAZY | RTLD_LOCAL | RTLD_NODELETE);
+    const struct link_map *map = NULL;
+
+    if (library == NULL || dlinfo(library, RTLD_DI_LINKMAP, (void *)&map) != 0) {
+        return false;
+    }
+    int fd = open(map->l_name, O_RDONLY | O_CLOEXEC);
+    bool found = fd >= 0 && elf_symbols_import(fd, "sqlite3_create_");
+    if (fd >= 0) {
+        close(fd);
+    }
+    return found;
 }

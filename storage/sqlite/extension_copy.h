@@ -16,5 +16,8 @@ void extension_copy_expect_host(void);
 bool extension_copy_is_needed(void);
 /* As dlopen(). The connections of the selected SQLite share the copy, which stays until the process ends. */
 void *extension_copy_open(const char *name);
+/* True if the extension NAME registers its functions by direct calls of the system's SQLite, and not through
+ * the table that it gets from the SQLite that loads it. */
+bool extension_copy_calls_directly(const char *name);
 
 #endif

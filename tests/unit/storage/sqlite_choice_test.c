@@ -113,8 +113,10 @@ KIT_TEST(indexes_on_what_the_two_compute_differently_are_rebuilt, kit_open_fault
     begin_old(k);
     RUN(k, "CREATE TABLE g (x REAL, j AS (json_array(x)))", "CREATE INDEX on_expression ON t (json_array(x))",
         "CREATE INDEX on_column ON g (j)", "CREATE INDEX by_call ON t (x) WHERE json_array(x) = " OLD_JSON,
-        "CREATE INDEX by_column ON g (x) WHERE j = " OLD_JSON, "INSERT INTO t (x) VALUES (0.1 + 0.2)",
-        "INSERT INTO g VALUES (0.1 + 0.2)");
+        "CREATE INDEX by_column ON g (x) WHERE j = " OLD_JSON,
+        "CREATE INDEX by_exponent ON t (x) WHERE x > 2877e-6",
+        "CREATE INDEX by_string ON t (x) WHERE x > '0.002877'",
+        "INSERT INTO t (x) VALUES (0.1 + 0.2), (0.002877)", "INSERT INTO g VALUES (0.1 + 0.2)");
 
     upgrade(k);
 
@@ -163,6 +165,39 @@ KIT_TEST(a_file_whose_index_the_systems_sqlite_has_computed_is_loaded_unless_ano
                    " SET sql = 'CREATE INDEX plain ON t (written)' WHERE name = 'plain'");
     must_fail(load_source_open(kit_beside(k, "old"), NULL, &(atomic_bool){false}, &source, &e), &e, Q_INVALID,
               "index plain");
+}
+
+KIT_TEST(rows_that_would_get_another_default_keep_the_systems_sqlite_until_they_store_it, kit_open_faulty)
+{
+    begin_old(k);
+    RUN(k, "INSERT INTO t VALUES (1, 1)", "ALTER TABLE t ADD flag TEXT DEFAULT TRUE",
+        "CREATE INDEX plain ON t (flag)", "ALTER TABLE t ADD share REAL DEFAULT 0.5",
+        "CREATE TABLE whole (flag TEXT DEFAULT TRUE)", "INSERT INTO whole DEFAULT VALUES");
+    if (strstr(kit_query(k, "SELECT typeof(flag) FROM t"), "'text'") != NULL) {
+        skip(); /* the system's SQLite agrees with the pinned one */
+    }
+
+    upgrade(k);
+    assert_true(store_keeps_sqlite(k->s));
+    assert_says(logged, "t.flag");
+
+    RUN(k, "UPDATE t SET flag = flag");
+    upgrade(k);
+    expect_read(k, "SELECT " JSON " AS j", "rows j... | " NEW_JSON);
+    expect_sound(k);
+}
+
+KIT_TEST(the_change_needs_room_only_for_computed_indexes, kit_open_faulty)
+{
+    begin_old(k);
+    RUN(k, "INSERT INTO t VALUES (1, zeroblob(100000))",
+        "CREATE INDEX partial ON t (x) WHERE written IS NULL AND x IN (1, 2)");
+    assert_int_equal(store_takeover_bytes(k->s), 0);
+
+    RUN(k, "CREATE INDEX computed ON t (round(x))", "INSERT INTO t VALUES (1, zeroblob(2000000))");
+    assert_in_range(store_takeover_bytes(k->s), 4200000, 4500000);
+    upgrade(k);
+    assert_int_equal(store_takeover_bytes(k->s), 0);
 }
 
 KIT_TEST(a_full_disk_delays_the_change_and_does_not_skip_it, kit_open_faulty)

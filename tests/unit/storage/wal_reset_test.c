@@ -126,9 +126,10 @@ static int gap_open(sqlite3_vfs *v, const char *name, sqlite3_file *f, int flags
 }
 
 /* Between the two moments SQLite calls nothing but this, and only of files that can be mapped into memory. */
-static void open_files_to_gap(void)
+static void open_files_to_gap(struct kit *k)
 {
     static const char name[] = "quorate-";
+    WITH_SQLITE(store_sqlite(k->s));
 
     for (sqlite3_vfs *v = sqlite3_vfs_find(NULL); v != NULL; v = v->pNext) {
         if (strncmp(v->zName, name, sizeof name - 1) == 0) {
@@ -153,7 +154,7 @@ static void open_gap(struct kit *k)
     RUN(k, "SELECT 1");
     k->config.vfs = GAP_VFS;
     kit_reopen(k);
-    open_files_to_gap();
+    open_files_to_gap(k);
     gap.k = k;
 }
 
@@ -213,7 +214,7 @@ KIT_TEST(a_program_that_has_the_file_open_during_a_restart_does_no_harm, open_ga
     assert_int_equal(sqlite3_exec(shell, "SELECT count(*) FROM sqlite_schema", NULL, NULL, NULL), SQLITE_OK);
     checkpoint(k);
     kit_reopen(k);
-    open_files_to_gap();
+    open_files_to_gap(k);
     gap.entries = 1;
     checkpoint(k);
     put_values(k, 400);

@@ -1,0 +1,96 @@
+#include "storage/integrity/added_defaults.h"
+
+#include <string.h>
+
+#include "storage/sqlite/dispatch.h"
+#include "storage/sqlite/pristine.h"
+#include "storage/sqlite/statement.h"
+
+static const char columns_sql[] =
+    "SELECT l.name, c.name, c.type, c.dflt_value, l.strict FROM temp.pragma_table_list AS l,"
+    " temp.pragma_table_xinfo(l.name) AS c WHERE l.schema = 'main' AND l.type = 'table' AND"
+    " c.dflt_value IS NOT NULL ORDER BY l.name, c.cid";
+
+enum { TABLE, COLUMN, TYPE, DEFAULT, IS_STRICT };
+
+static void put_value(struct buf *to, sqlite3_stmt *row)
+{
+    int type = sqlite3_column_type(row, 0);
+
+    buf_put_u8(to, (uint8_t)type);
+    if (type == SQLITE_FLOAT) {
+        double real = sqlite3_column_double(row, 0);
+
+        buf_put_bytes(to, &real, sizeof real);
+    } else {
+        const struct cursor bytes = statement_bytes(row, 0);
+
+        buf_put_bytes(to, bytes.p, cursor_left(&bytes));
+    }
+}
+
+/* Runs SQL, which adds the column c to the table t, on WHICH, and appends the value of c. Appends nothing if
+ * no column with such a default can be added. */
+static int try_default(enum which_sqlite which, const char *sql, struct buf *value, struct error *e)
+{
+    WITH_SQLITE(which);
+    sqlite3_stmt *row = NULL;
+    sqlite3 *db = NULL;
+    int rc = pristine_open(":memory:", SQLITE_OPEN_READWRITE, NULL, &db);
+
+    if (rc == SQLITE_OK) {
+        rc = sqlite3_exec(db, sql, NULL, NULL, NULL);
+    }
+    if (rc == SQLITE_OK) {
+        rc = sqlite3_prepare_v2(db, "SELECT c FROM t", -1, &row, NULL);
+    }
+    if (rc == SQLITE_OK && (rc = sqlite3_step(row)) == SQLITE_ROW) {
+        put_value(value, row);
+    }
+    sqlite3_finalize(row);
+    sqlite3_close(db);
+    bool lacks_memory = (rc & 0xff) == SQLITE_NOMEM || value->failed != Q_OK;
+    return lacks_memory ? error_set(e, Q_NOMEM, "out of memory for a default") : 0;
+}
+
+static int compare_default(sqlite3_stmt *column, bool *ret_differs, struct error *e)
+{
+    struct buf linked = {.max = SIZE_MAX}, loaded = {.max = SIZE_MAX};
+    const char *type = (const char *)sqlite3_column_text(column, TYPE);
+    bool is_any = sqlite3_column_int(column, IS_STRICT) != 0 && sqlite3_stricmp(type, "any") == 0;
+    /* The type only gives the affinity. A default in parentheses comes without them. */
+    char *sql = sqlite3_mprintf("CREATE TABLE t (a); INSERT INTO t VALUES (0);"
+                                " ALTER TABLE t ADD c \"%w\" DEFAULT (%s\n)",
+                                type == NULL || type[0] == '\0' || is_any ? "BLOB" : type,
+                                sqlite3_column_text(column, DEFAULT));
+    int rv =
+        sql != NULL ? try_default(LINKED_SQLITE, sql, &linked, e) : error_set(e, Q_NOMEM, "out of memory");
+
+    if (rv == 0) {
+        rv = try_default(LOADED_SQLITE, sql, &loaded, e);
+    }
+    *ret_differs =
+        loaded.len > 0 && (linked.len != loaded.len || memcmp(linked.data, loaded.data, loaded.len) != 0);
+    sqlite3_free(sql);
+    buf_close(&linked);
+    buf_close(&loaded);
+    return rv;
+}
+
+int added_defaults_find(sqlite3 *db, struct buf *names, struct error *e)
+{
+    sqlite3_stmt *columns = NULL;
+    int rv = statement_new(db, columns_sql, &columns, e);
+
+    while (statement_next(columns, "reading the schema", &rv, e)) {
+        bool differs = false;
+
+        rv = compare_default(columns, &differs, e);
+        if (differs) {
+            buf_printf(names, "%s%s.%s", names->len > 0 ? ", " : "", sqlite3_column_text(columns, TABLE),
+                       sqlite3_column_text(columns, COLUMN));
+        }
+    }
+    sqlite3_finalize(columns);
+    return rv != 0 ? rv : buf_check(names, "the names of columns", e);
+}

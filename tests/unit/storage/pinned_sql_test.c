@@ -1,0 +1,57 @@
+/* SQL that only the pinned SQLite has. */
+#include "tests/unit/storage/kit.h"
+
+static void begin_pinned(struct kit *k)
+{
+    if (build_pinned() == 0) {
+        skip();
+    }
+    RUN(k, "CREATE TABLE t (a, b /* note */, c)", "INSERT INTO t VALUES (1, 2, 3)");
+}
+
+KIT_TEST(an_open_comment_does_not_get_into_the_definition_of_a_table, kit_open_file)
+{
+    begin_pinned(k);
+
+    expect_write(k, "ALTER TABLE t ALTER a SET NOT NULL /* why", "error ...comment...");
+    expect_write(k, "ALTER TABLE t ADD CHECK (a > 0) -- why\n/* / - *", "error ...comment...");
+    RUN(k, "ALTER TABLE t ALTER a SET NOT NULL /* why */ -- /* and why");
+
+    expect_read(k, "SELECT * FROM t", "rows a,b,c | 1,2,3");
+}
+
+KIT_TEST(a_check_is_added_unless_sqlite_would_test_it_with_a_function_that_the_node_replaces, kit_open_file)
+{
+    begin_pinned(k);
+
+    expect_write(k, "ALTER TABLE t ADD CHECK (random() > 0)", "error ...uses random...");
+    expect_write(k, "ALTER TABLE t ADD CONSTRAINT c CHECK (a LIKE '1')", "error ...uses LIKE...");
+    expect_write(k, "ALTER TABLE t ADD CHECK (\"total_changes\"() >= 0)", "error ...total_changes...");
+    RUN(k, "ALTER TABLE t ADD CHECK (length(trim(a)) > 0 AND b IN (2, 3))");
+
+    expect_write(k, "INSERT INTO t VALUES ('', 2, 3)", "error CHECK...");
+}
+
+KIT_TEST(a_default_cannot_store_the_random_bytes_of_a_locale, kit_open_file)
+{
+    begin_pinned(k);
+
+    kit_execute(k, "CREATE TABLE l (id, a DEFAULT (fts5_locale('en', 'x')))");
+
+    expect_write(k, "INSERT INTO l (id) VALUES (1)", "error ...");
+}
+
+KIT_TEST(patches_take_jsonb_and_refuse_too_many_keys_in_it, kit_open_file)
+{
+    begin_pinned(k);
+
+    expect_read(k,
+                "SELECT json_patch(jsonb('{\"a\":1}'), jsonb('{\"b\":2}')) AS j, "
+                "json(jsonb_patch('{\"a\":1}', '{\"a\":null}')) AS b,"
+                " typeof(jsonb_patch('{}', '{}')) AS t",
+                "rows j...,b...,t... | '{\"a\":1,\"b\":2}','{}','blob'");
+    expect_read(k,
+                "WITH RECURSIVE n(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n LIMIT 40000),"
+                " o(j) AS (SELECT jsonb_group_object('k' || i, i) FROM n) SELECT jsonb_patch(j, j) FROM o",
+                "error ...too many keys");
+}
