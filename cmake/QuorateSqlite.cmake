@@ -5,7 +5,10 @@ include(${CMAKE_CURRENT_LIST_DIR}/QuorateSqlitePin.cmake)
 include(${CMAKE_CURRENT_LIST_DIR}/QuorateSqliteSource.cmake)
 
 set(QUORATE_SQLITE auto CACHE STRING "system: link the system's SQLite; pinned: build ${QUORATE_SQLITE_PIN} in; auto: the pinned one if its source can be had")
-set(QUORATE_SQLITE_SOURCE "$ENV{QUORATE_SQLITE_SOURCE}" CACHE PATH "Folder with the source of the pinned SQLite (default: it is downloaded)")
+set(QUORATE_SQLITE_SOURCE "" CACHE PATH "Folder with the source of the pinned SQLite (default: from the environment, or it is downloaded)")
+if(NOT QUORATE_SQLITE_SOURCE)
+    set(QUORATE_SQLITE_SOURCE "$ENV{QUORATE_SQLITE_SOURCE}")
+endif()
 set(QUORATE_SQLITE_AMALGAMATION "" CACHE PATH "Folder of another sqlite3.c and sqlite3.h to build in")
 
 # What decides results is as Debian has it.

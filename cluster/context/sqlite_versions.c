@@ -577,6 +577,25 @@ static void ask_for_leadership(struct sqlite_versions *v, uint64_t leader)
     v->is_requesting = rpc_send(c->rpc, leader, RPC_TRANSFER, 0, body, sizeof body, &v->request);
 }
 
+/* Stops this node if the cluster runs on another architecture. join.c has not refused it if it is one of the
+ * first members, or if it has asked a member of an older release. */
+static void check_architecture(const struct sqlite_versions *v, uint64_t leader)
+{
+    struct context *c = v->context;
+    struct member_version row = version_of(v, leader);
+    const char *theirs = row.heard ? build_other_architecture(row.build, v->own) : NULL;
+    struct error why;
+
+    if (theirs != NULL && !c->config->adopt_sqlite && !c->dead &&
+        has_version(v, leader, leading_version(v))) {
+        error_set(&why, Q_MISMATCH,
+                  "this cluster runs on %s, and this node on %s: some reals come out differently there, so "
+                  "all members need processors of one architecture; replace this member",
+                  theirs, build_own_architecture());
+        c->fatal(c, &why);
+    }
+}
+
 void sqlite_versions_tick(struct sqlite_versions *v)
 {
     struct context *c = v->context;
@@ -594,6 +613,9 @@ void sqlite_versions_tick(struct sqlite_versions *v)
     enum consensus_claim claim = claim_of(v);
     fitness_limit_claim(c->fitness, claim);
     log_state(v);
+    if (leader != 0) {
+        check_architecture(v, leader);
+    }
     if (leader == 0 || !has_waited_since(v, v->transfer_ms)) {
         return;
     }
