@@ -123,9 +123,13 @@ static bool changes_alike(const struct sqlite_versions *v, const struct member_v
     if (!row->has_pinned || (!is_pinned && build_id_compare(row->build, v->pinned) != 0)) {
         return false;
     }
-    return sqlite_versions_pinned(v) != 0 ||
-           (is_pinned && command_version_has(applier_position(v->context->applier)->command_version,
-                                             ABILITY_PINNED_SQLITE));
+    const struct context *c = v->context;
+    /* A follower may not have heard yet of all members that the leader has. */
+    bool is_decided =
+        is_pinned ? command_version_has(applier_position(c->applier)->command_version, ABILITY_PINNED_SQLITE)
+                  : consensus_leader(c->consensus) != c->id;
+
+    return is_decided || sqlite_versions_pinned(v) != 0;
 }
 
 /* As reported_by(), with the SQLite on which the member runs the entries that this node writes. */
@@ -638,7 +642,7 @@ static void send_table(const struct sqlite_versions *v, uint64_t to)
 /* Older releases would log the frame, so it goes only to members that have reported themselves. */
 static void send_table_to_others(const struct sqlite_versions *v, uint64_t except)
 {
-    for (unsigned i = 0; i < PEERS_MAX; i++) {
+    for (unsigned i = 0; i < PEERS_MAX && v->context->peers != NULL; i++) {
         if (v->rows[i].boots > 0 && v->rows[i].id != except) {
             send_table(v, v->rows[i].id);
         }
@@ -650,7 +654,7 @@ static void follow_room(struct sqlite_versions *v, uint64_t room)
 {
     uint64_t needed = store_takeover_bytes(v->context->store);
 
-    if (v->lacks_room == (needed > room) || v->context->peers == NULL || v->context->config->first_release) {
+    if (v->lacks_room == (needed > room) || v->context->config->first_release) {
         return;
     }
     v->lacks_room = needed > room;
@@ -676,9 +680,7 @@ void sqlite_versions_follow_store(struct sqlite_versions *v, uint64_t room)
     }
     v->which = which;
     v->own.number += v->context->config->sqlite_later;
-    if (v->context->peers != NULL) {
-        send_table_to_others(v, 0);
-    }
+    send_table_to_others(v, 0);
 }
 
 void sqlite_versions_up(struct sqlite_versions *v, uint64_t id)

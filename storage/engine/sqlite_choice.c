@@ -87,7 +87,8 @@ int sqlite_choice_for_file(const struct connection_place *plain, const struct st
 /* A restored database has content, though it may have had no batch. */
 bool sqlite_choice_is_open(const struct store_position *at)
 {
-    return at->time_ms == 0 && at->command_version == COMMAND_VERSION_0 && !at->history.began;
+    return at->time_ms == 0 && !command_version_has(at->command_version, ABILITY_PINNED_SQLITE) &&
+           !at->history.began;
 }
 
 unsigned sqlite_choice_count(enum which_sqlite current, const struct store_position *at,

@@ -210,7 +210,7 @@ KIT_TEST(a_program_that_has_the_file_open_during_a_restart_does_no_harm, open_ga
     sqlite3 *shell;
 
     put_values(k, 400);
-    assert_int_equal(sqlite3_open(k->path, &shell), SQLITE_OK);
+    assert_int_equal(sqlite3_open_v2(k->path, &shell, SQLITE_OPEN_READWRITE, NULL), SQLITE_OK);
     assert_int_equal(sqlite3_exec(shell, "SELECT count(*) FROM sqlite_schema", NULL, NULL, NULL), SQLITE_OK);
     checkpoint(k);
     kit_reopen(k);
