@@ -16,6 +16,7 @@ two_sqlites() {
 # old_release: as release, for the commit in $SESSION_RELEASE or else the last one. $OLD_RULES is its command version.
 old_release() {
     local -A rules=([0ca60b5]=0 [fc6d3a2]=1 [5aa4fa1]=2 [4be7cd9]=3)
+    # shellcheck disable=SC2034 # the sessions use it
     OLD_RULES=${rules[${SESSION_RELEASE:=4be7cd9}]}
     release "$SESSION_RELEASE"
 }
@@ -140,7 +141,7 @@ stop_and_check() {
 # ---- backups
 
 # archived: waits until ./backups has all that node 1 has applied.
-archived() { eventually '(($(state 1 backup.log.last_index) >= $(state 1 applied)))'; }
+archived() { eventually "((\$(state 1 backup.log.last_index) >= \$(state 1 applied)))"; }
 
 # moment NAME: notes the newest entry of node 1, and the rows up to it. restores NAME [OPTION...]: ./backups gives these rows for that moment.
 moment() { settled && state 1 applied >"$1.index" && cp acknowledged "$1.rows"; }
