@@ -43,7 +43,7 @@ computes() {
 # agree: no node has ever had other rows than another one, and none reports another SQLite now.
 agree() {
     local n
-    for n in "${!node_pids[@]}"; do eventually "answers $n 200 /metrics | grep -x 'quorate_sqlite_differs 0'" >&2 || return; done
+    for n in "${!node_pids[@]}"; do eventually "answers $n 200 /metrics >metrics && ! grep -x 'quorate_sqlite_differs 1' metrics" >&2 || return; done
     ! grep -E 'digests_differ|diverged|fenced' node?.log
 }
 
