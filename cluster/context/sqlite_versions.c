@@ -120,7 +120,7 @@ static bool changes_alike(const struct sqlite_versions *v, const struct member_v
 {
     bool is_pinned = build_id_compare(v->own, v->pinned) == 0;
 
-    if (!row->has_pinned || (!is_pinned && build_id_compare(row->build, v->pinned) != 0)) {
+    if (is_pinned ? !row->has_pinned : build_id_compare(row->build, v->pinned) != 0) {
         return false;
     }
     const struct context *c = v->context;
