@@ -591,9 +591,6 @@ static void leave_run(struct trials *t)
     }
 }
 
-/* A trial can hang in a single long instruction of SQLite, or while it is rolled back. Its caller gets a
- * definite refusal, so that the write is not tried on another node. If the trial waits for the disk, the
- * write is not to blame. */
 static void on_version_raised(struct batcher_command *writing, const struct batcher_answer *answer)
 {
     struct trials *t = CONTAINER_OF(writing, struct trials, raising.writing);
@@ -632,6 +629,9 @@ static bool changes_sqlite(const struct trials *t)
            store_sqlite(c->store) == LOADED_SQLITE && !store_keeps_sqlite(c->store);
 }
 
+/* A trial can hang in a single long instruction of SQLite, or while it is rolled back. Its caller gets a
+ * definite refusal, so that the write is not tried on another node. If the trial waits for the disk, the
+ * write is not to blame. */
 void trials_tick(struct trials *t)
 {
     struct trials_run *run = &t->run;
