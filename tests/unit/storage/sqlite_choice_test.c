@@ -146,6 +146,7 @@ KIT_TEST(a_unique_index_that_would_get_equal_entries_keeps_the_systems_sqlite_un
 KIT_TEST(a_file_whose_index_the_systems_sqlite_has_computed_is_loaded_unless_another_index_is_damaged,
          kit_open_faulty)
 {
+    static atomic_bool is_cancelled;
     struct load_source *source;
     struct error e;
 
@@ -157,13 +158,13 @@ KIT_TEST(a_file_whose_index_the_systems_sqlite_has_computed_is_loaded_unless_ano
     plain_run_file(kit_beside(k, "old"),
                    "DROP TABLE quorate_state; DROP TABLE quorate_kv; DROP TABLE quorate_kv_floor");
 
-    must(load_source_open(kit_beside(k, "old"), NULL, &(atomic_bool){false}, &source, &e), &e);
+    must(load_source_open(kit_beside(k, "old"), NULL, &is_cancelled, &source, &e), &e);
     load_source_close(source);
 
     plain_run_file(kit_beside(k, "old"),
                    "PRAGMA writable_schema = ON; UPDATE sqlite_schema"
                    " SET sql = 'CREATE INDEX plain ON t (written)' WHERE name = 'plain'");
-    must_fail(load_source_open(kit_beside(k, "old"), NULL, &(atomic_bool){false}, &source, &e), &e, Q_INVALID,
+    must_fail(load_source_open(kit_beside(k, "old"), NULL, &is_cancelled, &source, &e), &e, Q_INVALID,
               "index plain");
 }
 
