@@ -184,7 +184,7 @@ static bool is_replaced(struct token name)
 
     name = token_unquoted(name);
     snprintf(text, sizeof text, "%.*s", (int)(name.n < sizeof text ? name.n : sizeof text), name.p);
-    return token_is_one_of(&name, "changes last_insert_rowid jsonb_patch") ||
+    return token_is_one_of(&name, "changes last_insert_rowid") ||
            (function_list_find(text) == FUNCTION_STORES &&
             !token_is_one_of(&name, "abs sign lower upper trim ltrim rtrim"));
 }

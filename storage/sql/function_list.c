@@ -24,7 +24,7 @@ static const char *const sqlites[] = {
     "json_extract", "json_group_array", "json_group_object", "json_insert", "json_object", "json_pretty",
     "json_quote", "json_remove", "json_replace", "json_set", "json_type", "json_valid", "jsonb",
     "jsonb_array", "jsonb_array_insert", "jsonb_extract", "jsonb_group_array", "jsonb_group_object",
-    "jsonb_insert", "jsonb_object", "jsonb_patch", "jsonb_remove", "jsonb_replace", "jsonb_set", "subtype",
+    "jsonb_insert", "jsonb_object", "jsonb_remove", "jsonb_replace", "jsonb_set", "subtype",
     /* other scalar functions */
     "changes", "char", "coalesce", "format", "hex", "if", "ifnull", "iif", "last_insert_rowid", "length",
     "likelihood", "likely", "nullif", "printf", "quote", "round", "soundex", "sqlite_version", "substr",
@@ -47,7 +47,8 @@ static const char *const stores[] = {
     "degrees", "exp", "floor", "ln", "log", "log10", "log2", "mod", "pi", "pow", "power", "radians", "random",
     "randomblob", "sign", "sin", "sinh", "sqrt", "tan", "tanh", "trunc",
     /* of text */
-    "glob", "instr", "json_patch", "like", "lower", "ltrim", "replace", "rtrim", "trim", "upper",
+    "glob", "instr", "json_patch", "jsonb_patch", "like", "lower", "ltrim", "replace", "rtrim", "trim",
+    "upper",
     /* of procedures */
     "assert", "content_id", "ms", "next_id", "now_ms", "pseudonym", "total_changes", NULL};
 static const char *const modules[] = {"bm25",       "highlight", "match",   "rtreecheck",
