@@ -7,12 +7,24 @@
 
 /* ---- a file ---- */
 
-static bool is_there(const struct connection_place *plain)
+/* An empty file counts as none. If that is not known, the file is taken to be there. */
+static bool is_there(const char *vfs_name, const char *path, const char *suffix)
 {
-    sqlite3_vfs *vfs = pristine_find_vfs(plain->vfs);
+    sqlite3_vfs *vfs = pristine_find_vfs(vfs_name);
+    char *name = sqlite3_mprintf("%s%s", path, suffix);
     int exists = 0;
+    bool is_known = name != NULL && vfs->xAccess(vfs, name, SQLITE_ACCESS_EXISTS, &exists) == SQLITE_OK;
 
-    return vfs->xAccess(vfs, plain->name, SQLITE_ACCESS_EXISTS, &exists) != SQLITE_OK || exists != 0;
+    sqlite3_free(name);
+    return !is_known || exists != 0;
+}
+
+/* Creates no WAL: that is left to the writer, whose first sync makes the name durable. */
+static int open_to_read(const char *path, const char *vfs, sqlite3 **ret_db, struct error *e)
+{
+    return is_there(vfs, path, "-wal")
+               ? connection_open_file(path, vfs, SQLITE_OPEN_READWRITE, path, ret_db, e)
+               : connection_open_immutable(path, vfs, ret_db, e);
 }
 
 /* Appends the recorded build to TEXT, unless no entry has run. Ignores errors in the schema, which the
@@ -22,7 +34,7 @@ static int read_recorded_on(const char *path, const char *vfs, struct buf *text,
     struct store_position at = {.index = 0};
     sqlite3 *db = NULL;
 
-    TRY(connection_open_file(path, vfs, SQLITE_OPEN_READWRITE, path, &db, e));
+    TRY(open_to_read(path, vfs, &db, e));
     connection_keep_wal(db);
     sqlite3_busy_timeout(db, CONNECTION_BUSY_MS);
     sqlite3_db_config(db, SQLITE_DBCONFIG_WRITABLE_SCHEMA, 1, NULL);
@@ -66,7 +78,7 @@ int sqlite_choice_for_file(const struct connection_place *plain, const struct st
 {
     struct buf recorded = {.max = BUILD_TEXT_MAX};
 
-    if (build_pinned() == 0 || !is_there(plain)) {
+    if (build_pinned() == 0 || !is_there(plain->vfs, plain->name, "")) {
         *ret_choice = (struct sqlite_choice){.which = LINKED_SQLITE};
         return 0;
     }

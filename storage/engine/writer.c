@@ -933,10 +933,18 @@ int writer_change_outside_entry(struct writer *w, const char *sql, struct error 
 static int check_defaults(struct writer *w, struct error *e)
 {
     struct buf columns = {.max = SIZE_MAX};
-    int rv = added_defaults_find(w->db, &columns, e);
+    int rv = added_defaults_find(w->db, NULL, &columns, e);
 
     if (rv == 0 && columns.len > 0 && (rv = digest_verify(w->digest, w->db, e)) == Q_CORRUPT &&
         e->reason != REASON_BAD_PAGE) {
+        struct buf guilty = {.max = SIZE_MAX};
+        struct error ignored;
+
+        if (added_defaults_find(w->db, e->text, &guilty, &ignored) == 0 && guilty.len > 0) {
+            buf_clear(&columns);
+            buf_put_bytes(&columns, guilty.data, guilty.len);
+        }
+        buf_close(&guilty);
         rv = error_set(e, Q_SQL,
                        "SQLite %s would read another default in old rows of %.*s: store it in them, with "
                        "UPDATE table SET column = column",

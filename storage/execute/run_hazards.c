@@ -156,6 +156,31 @@ static int check_like(struct run *run, const char *sql, const char *end, struct 
 
 enum { ALTERS_CONSTRAINTS = 3053000 };
 
+#define BYTE_ORDER_MARK "\xef\xbb\xbf"
+
+/* SQLite takes these two for white space, and token.h does not. Returns the bytes of the one at T, or 0. */
+static size_t rare_space(const struct token *t)
+{
+    return strncmp(t->p, BYTE_ORDER_MARK, strlen(BYTE_ORDER_MARK)) == 0 ? strlen(BYTE_ORDER_MARK)
+                                                                        : *t->p == '\v';
+}
+
+/* Returns the text of the statement if it is an ALTER, or NULL. SQLite's text begins with the empty
+ * statements before it. */
+static const char *find_alter(const char *sql, const char *end)
+{
+    struct token t;
+
+    while (token_next(&sql, end, &t)) {
+        if (rare_space(&t) > 0) {
+            sql = t.p + rare_space(&t);
+        } else if (!token_is_byte(&t, ';')) {
+            return token_is(&t, "alter") ? t.p : NULL;
+        }
+    }
+    return NULL;
+}
+
 /* SQLite copies such a comment into the table's definition, where it hides the columns that follow. */
 static bool ends_in_open_comment(const char *sql, const char *end)
 {
@@ -185,8 +210,7 @@ static bool is_replaced(struct token name)
     name = token_unquoted(name);
     snprintf(text, sizeof text, "%.*s", (int)(name.n < sizeof text ? name.n : sizeof text), name.p);
     return token_is_one_of(&name, "changes last_insert_rowid") ||
-           (function_list_find(text) == FUNCTION_STORES &&
-            !token_is_one_of(&name, "abs sign lower upper trim ltrim rtrim"));
+           (function_list_find(text) == FUNCTION_STORES && !token_is_one_of(&name, "abs sign lower upper"));
 }
 
 /* SQLite tests the rows against a new CHECK with its own functions, even where others replace them. */
@@ -201,6 +225,9 @@ static int check_alter(struct run *run, const char *sql, const char *end, struct
     for (; token_next(&sql, end, &t); before = t) {
         const struct token *name = token_is_byte(&t, '(') ? &before : &t;
 
+        if (rare_space(&t) > 0) {
+            return run_fail(run, e, "ALTER TABLE has a byte order mark or a vertical tab between its words");
+        }
         if (adds_check && (name == &before || token_is_one_of(&t, "like glob")) && is_replaced(*name)) {
             return run_fail(run, e,
                             "ALTER TABLE cannot add a CHECK that uses %.*s: put the CHECK into the CREATE "
@@ -216,10 +243,10 @@ int run_hazards_check(struct run *run, sqlite3_stmt *statement, struct error *e)
 {
     const char *sql = sqlite3_sql(statement), *end = sql + strlen(sql);
     bool changes_schema = token_first_is(sql, end, "create alter drop");
+    const char *alter = sqlite3_libversion_number() >= ALTERS_CONSTRAINTS ? find_alter(sql, end) : NULL;
 
-    if (changes_schema && token_first_is(sql, end, "alter") &&
-        sqlite3_libversion_number() >= ALTERS_CONSTRAINTS) {
-        TRY(check_alter(run, sql, end, e));
+    if (alter != NULL) {
+        TRY(check_alter(run, alter, end, e));
     }
     if (!sql_can(run->s, ABILITY_HAZARDS)) {
         return 0;

@@ -266,6 +266,18 @@ const char *determinism_vfs(const struct determinism *d)
     return d->clock->name;
 }
 
+/* Its result begins with random bytes of the connection, and no authorizer sees it in a column's default. */
+static int hide_locale(sqlite3 *db, struct error *e)
+{
+    enum { HAS_FTS5_LOCALE = 3047000 };
+    static const struct sql_function locale = {"fts5_locale", 2, function_refuse,
+                                               "not allowed: nodes may answer differently", 0};
+
+    return sqlite3_libversion_number() >= HAS_FTS5_LOCALE
+               ? function_list_add(db, &locale, 1, SQLITE_UTF8 | SQLITE_DIRECTONLY, e)
+               : 0;
+}
+
 int determinism_attach(struct determinism *d, sqlite3 *db, struct error *e)
 {
     TRY(configure(db, e));
@@ -274,6 +286,7 @@ int determinism_attach(struct determinism *d, sqlite3 *db, struct error *e)
     d->db = db;
     authorizer_trust(&d->authorizer, true);
     TRY(replace_functions(d, e));
+    TRY(hide_locale(db, e));
     return statement_ask(db, "PRAGMA main.schema_version", NULL, &d->version, e);
 }
 
@@ -403,8 +416,6 @@ int determinism_check(const char *sql, size_t n, struct error *e)
     return Q_OK;
 }
 
-enum { HAS_FTS5_LOCALE = 3047000 };
-
 /* SQLite does not ask the authorizer about the functions in a column's default. So the functions that reveal
  * its build are replaced by functions that fail. */
 static int hide_build(sqlite3 *db, struct error *e)
@@ -414,12 +425,7 @@ static int hide_build(sqlite3 *db, struct error *e)
                                                  {"sqlite_compileoption_used", 1, function_refuse, why, 0},
                                                  {"sqlite_compileoption_get", 1, function_refuse, why, 0},
                                                  {"fts5_source_id", 0, function_refuse, why, 0}};
-    /* Its result begins with random bytes of the connection. */
-    static const struct sql_function locale = {"fts5_locale", 2, function_refuse, why, 0};
 
-    if (sqlite3_libversion_number() >= HAS_FTS5_LOCALE) {
-        TRY(function_list_add(db, &locale, 1, SQLITE_UTF8 | SQLITE_DIRECTONLY, e));
-    }
     return function_list_add(db, hidden, 4, SQLITE_UTF8 | SQLITE_DIRECTONLY, e);
 }
 

@@ -53,16 +53,19 @@ static int try_default(enum which_sqlite which, const char *sql, struct buf *val
     return lacks_memory ? error_set(e, Q_NOMEM, "out of memory for a default") : 0;
 }
 
-static int compare_default(sqlite3_stmt *column, bool *ret_differs, struct error *e)
+/* FORMAT makes the clause of the default. */
+static int compare_default(sqlite3_stmt *column, const char *format, bool *ret_differs, struct error *e)
 {
     struct buf linked = {.max = SIZE_MAX}, loaded = {.max = SIZE_MAX};
     const char *type = (const char *)sqlite3_column_text(column, TYPE);
     bool is_any = sqlite3_column_int(column, IS_STRICT) != 0 && sqlite3_stricmp(type, "any") == 0;
-    /* The type only gives the affinity. A default in parentheses comes without them. */
-    char *sql = sqlite3_mprintf("CREATE TABLE t (a); INSERT INTO t VALUES (0);"
-                                " ALTER TABLE t ADD c \"%w\" DEFAULT (%s\n)",
-                                type == NULL || type[0] == '\0' || is_any ? "BLOB" : type,
-                                sqlite3_column_text(column, DEFAULT));
+    const char *affinity = type == NULL || type[0] == '\0' || is_any ? "BLOB" : type;
+    char *clause = sqlite3_mprintf(format, sqlite3_column_text(column, DEFAULT));
+    char *sql =
+        clause == NULL
+            ? NULL
+            : sqlite3_mprintf("CREATE TABLE t (a); INSERT INTO t VALUES (0); ALTER TABLE t ADD c \"%w\" %s",
+                              affinity, clause);
     int rv =
         sql != NULL ? try_default(LINKED_SQLITE, sql, &linked, e) : error_set(e, Q_NOMEM, "out of memory");
 
@@ -72,12 +75,25 @@ static int compare_default(sqlite3_stmt *column, bool *ret_differs, struct error
     *ret_differs =
         loaded.len > 0 && (linked.len != loaded.len || memcmp(linked.data, loaded.data, loaded.len) != 0);
     sqlite3_free(sql);
+    sqlite3_free(clause);
     buf_close(&linked);
     buf_close(&loaded);
     return rv;
 }
 
-int added_defaults_find(sqlite3 *db, struct buf *names, struct error *e)
+static bool has_name(const char *text, const char *name)
+{
+    size_t n = name != NULL ? strlen(name) : 0;
+
+    for (const char *at = text; n > 0 && (at = strstr(at, name)) != NULL; at++) {
+        if ((at == text || at[-1] == ' ') && strchr(" ,:", at[n]) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+int added_defaults_find(sqlite3 *db, const char *tables, struct buf *names, struct error *e)
 {
     sqlite3_stmt *columns = NULL;
     int rv = statement_new(db, columns_sql, &columns, e);
@@ -85,7 +101,14 @@ int added_defaults_find(sqlite3 *db, struct buf *names, struct error *e)
     while (statement_next(columns, "reading the schema", &rv, e)) {
         bool differs = false;
 
-        rv = compare_default(columns, &differs, e);
+        if (tables != NULL && !has_name(tables, (const char *)sqlite3_column_text(columns, TABLE))) {
+            continue;
+        }
+        /* The schema does not show whether the default had parentheses. */
+        rv = compare_default(columns, "DEFAULT %s", &differs, e);
+        if (rv == 0 && !differs) {
+            rv = compare_default(columns, "DEFAULT (%s\n)", &differs, e);
+        }
         if (differs) {
             buf_printf(names, "%s%s.%s", names->len > 0 ? ", " : "", sqlite3_column_text(columns, TABLE),
                        sqlite3_column_text(columns, COLUMN));

@@ -15,6 +15,10 @@ static const char indexes_sql[] =
     " EXISTS (SELECT 1 FROM temp.pragma_table_xinfo(s.tbl_name) WHERE hidden = 2)"
     " FROM sqlite_schema AS s WHERE type = 'index' ORDER BY name";
 
+/* Of an index while it is rebuilt: in the WAL, in the sorter's files, and in the journal of the statement. An
+ * index of 82 MB did not fit into 176 MB, and just fitted into 213 MB. */
+enum { COPIES = 4 };
+
 enum { NAME, DEFINITION, HAS_COMPUTED_COLUMN, TABLE_HAS_VIRTUAL_COLUMN };
 
 /* Returns the text after the WHERE of an index's DEFINITION, or NULL. */
@@ -55,19 +59,38 @@ static bool computes(const struct token *before, const struct token *t)
            token_is_one_of(t, "like glob regexp");
 }
 
+static bool is_column(const struct token *t)
+{
+    if (t->kind == TOKEN_QUOTED) {
+        return *t->p != '\'';
+    }
+    return t->kind == TOKEN_WORD && (*t->p < '0' || *t->p > '9') &&
+           !token_is_one_of(t, "and or not in is null notnull isnull true false");
+}
+
+/* Two columns in one comparison count, because SQLite may read the text of one as a real. */
+static bool is_condition_computed(const char *at, const char *end)
+{
+    struct token t, before = {.kind = TOKEN_OTHER, .p = "", .n = 0};
+    unsigned columns = 0;
+
+    for (; token_next(&at, end, &t); before = t) {
+        columns = token_is_one_of(&t, "and or") ? 0 : columns + is_column(&t);
+        if (columns > 1 || computes(&before, &t)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool is_computed(sqlite3_stmt *row)
 {
     const struct cursor definition = statement_bytes(row, DEFINITION);
     const char *end = (const char *)definition.end, *at = condition_of((const char *)definition.p, end);
-    struct token t, before = {.kind = TOKEN_OTHER, .p = "", .n = 0};
-    bool found =
-        sqlite3_column_int(row, HAS_COMPUTED_COLUMN) != 0 ||
-        (at != NULL && (sqlite3_column_int(row, TABLE_HAS_VIRTUAL_COLUMN) != 0 || may_have_real(at, end)));
 
-    for (; !found && at != NULL && token_next(&at, end, &t); before = t) {
-        found = computes(&before, &t);
-    }
-    return found;
+    return sqlite3_column_int(row, HAS_COMPUTED_COLUMN) != 0 ||
+           (at != NULL && (sqlite3_column_int(row, TABLE_HAS_VIRTUAL_COLUMN) != 0 || may_have_real(at, end) ||
+                           is_condition_computed(at, end)));
 }
 
 /* Appends each name with a NUL. */
@@ -111,7 +134,7 @@ int computed_indexes_need(sqlite3 *db, uint64_t *ret_bytes, struct error *e)
         TRY(statement_ask(db, "PRAGMA page_count", NULL, &pages, e));
         TRY(statement_ask(db, "PRAGMA freelist_count", NULL, &unused, e));
     }
-    *ret_bytes = 2 * (uint64_t)(pages - unused) * PAGE_BYTES;
+    *ret_bytes = COPIES * (uint64_t)(pages - unused) * PAGE_BYTES;
     return 0;
 }
 

@@ -101,7 +101,7 @@ void *extension_copy_open(const char *name)
 
 bool extension_copy_calls_directly(const char *name)
 {
-    void *library = dlopen(name, RTLD_LAZY | RTLD_LOCAL | RTLD_NODELETE);
+    void *library = dlopen(name, RTLD_NOW | RTLD_LOCAL | RTLD_NODELETE);
     const struct link_map *map = NULL;
 
     if (library == NULL || dlinfo(library, RTLD_DI_LINKMAP, (void *)&map) != 0) {

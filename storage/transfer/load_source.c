@@ -6,6 +6,7 @@
 #include "storage/command/token.h"
 #include "storage/integrity/computed_indexes.h"
 #include "storage/integrity/state.h"
+#include "storage/sql/build.h"
 #include "storage/sql/schema_list.h"
 #include "storage/sql/sql_bind.h"
 #include "storage/sqlite/connection.h"
@@ -17,7 +18,8 @@
 enum phase { PHASE_HEADER, PHASE_TABLES, PHASE_ROWS, PHASE_OTHERS, PHASE_END };
 
 struct load_source {
-    struct vfs_layer *temps;
+    struct vfs_layer *temps, *bridge;
+    enum which_sqlite sqlite; /* of all that follows */
     sqlite3 *db;
     struct authorizer authorizer; /* of DB, if it has the functions of a store */
     struct schema_list list;
@@ -82,10 +84,10 @@ static int check_not_in_wal(const struct load_source *s, struct error *e)
                      "programs that use it, or copy it with the backup command of sqlite3");
 }
 
-static int open_file(struct load_source *s, const char *path, const char *vfs, atomic_bool *is_cancelled,
-                     struct error *e)
+static int open_connection(struct load_source *s, const char *path, atomic_bool *is_cancelled,
+                           struct error *e)
 {
-    TRY(temp_vfs_new(vfs, path, &s->temps, e));
+    WITH_SQLITE(s->sqlite);
     TRY(connection_open_immutable(path, s->temps->name, &s->db, e));
     connection_may_give_up(s->db, is_cancelled);
     /* The file's CHECKs and generated columns run here, including those with JSON functions. That is safe:
@@ -97,6 +99,27 @@ static int open_file(struct load_source *s, const char *path, const char *vfs, a
     TRY(state_check_names(s->db, e));
     TRY(schema_list_read(s->db, &s->list, e));
     return check_not_in_wal(s, e);
+}
+
+/* The system's SQLite may have written a file whose indexes or schema only it finds sound. */
+static int open_file(struct load_source *s, const char *path, const char *vfs, atomic_bool *is_cancelled,
+                     struct error *e)
+{
+    struct error second;
+
+    TRY(temp_vfs_new(vfs, path, &s->temps, e));
+    int rv = open_connection(s, path, is_cancelled, e);
+    bool may_be_older =
+        rv != 0 && s->list.count == 0 &&
+        (strstr(e->text, " from index ") != NULL || strstr(e->text, "database schema") != NULL);
+    if (!may_be_older || build_load(&second) != 0 ||
+        vfs_layer_new_bridge(s->temps->name, &s->bridge, &second) != 0) {
+        return rv;
+    }
+    sqlite3_close(s->db);
+    s->db = NULL;
+    s->sqlite = LOADED_SQLITE;
+    return open_connection(s, path, is_cancelled, &second) == 0 ? 0 : rv;
 }
 
 int load_source_open(const char *path, const char *vfs, atomic_bool *is_cancelled,
@@ -122,9 +145,11 @@ int load_source_open(const char *path, const char *vfs, atomic_bool *is_cancelle
 void load_source_close(struct load_source *s)
 {
     if (s != NULL) {
+        WITH_SQLITE(s->sqlite);
         schema_rows_close(&s->rows);
         schema_list_close(&s->list);
         sqlite3_close(s->db);
+        vfs_layer_free(s->bridge);
         vfs_layer_free(s->temps);
         free(s);
     }
@@ -309,6 +334,7 @@ static int read_records(struct load_source *s, size_t most, struct buf *out, boo
 
 int load_source_read(struct load_source *s, size_t most, struct buf *out, bool *ret_end, struct error *e)
 {
+    WITH_SQLITE(s->sqlite);
     int rv = read_records(s, most, out, ret_end, e);
 
     return rv == 0 ? 0 : blame_file(rv, e);

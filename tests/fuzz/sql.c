@@ -181,6 +181,7 @@ static void add_entry(struct scene *s, const struct buf *commands, uint32_t coun
     struct batch batch = {.term = 1,
                           .index = s->count + 1,
                           .command_version = COMMAND_VERSION_MAX,
+                          .pinned_sqlite = build_pinned(),
                           .time_ms = 1700000000000,
                           .commands = count};
     struct entry *entry = &s->entries[s->count];

@@ -751,10 +751,10 @@ ARCHIVER_TEST(new_rules_are_followed_by_a_backup)
     scene.versions_held_back = 1;
     begin_with_backup();
     put(10);
+    uint8_t old_version = status_of(cluster_leader()).command_version;
     scene.versions_held_back = 0;
     crash_all();
     boot_all();
-    uint8_t old_version = status_of(cluster_leader()).command_version;
 
     write_for_seconds(10, 10);
     assert_true(status_of(cluster_leader()).command_version > old_version);

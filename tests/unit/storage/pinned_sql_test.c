@@ -27,13 +27,21 @@ KIT_TEST(a_check_is_added_unless_sqlite_would_test_it_with_a_function_that_the_n
     expect_write(k, "ALTER TABLE t ADD CHECK (random() > 0)", "error ...uses random...");
     expect_write(k, "ALTER TABLE t ADD CONSTRAINT c CHECK (a LIKE '1')", "error ...uses LIKE...");
     expect_write(k, "ALTER TABLE t ADD CHECK (\"total_changes\"() >= 0)", "error ...total_changes...");
-    RUN(k, "ALTER TABLE t ADD CHECK (length(trim(a)) > 0 AND b IN (2, 3))");
+    expect_write(k,
+                 "; \v;\xef\xbb\xbf"
+                 "ALTER TABLE t ADD CHECK (random() > 0)",
+                 "error ...uses random...");
+    expect_write(k, "ALTER TABLE t ADD \v CHECK (random() > 0)", "error ...vertical tab...");
+    RUN(k, "ALTER TABLE t ADD CHECK (length(lower(a)) > 0 AND b IN (2, 3))");
 
     expect_write(k, "INSERT INTO t VALUES ('', 2, 3)", "error CHECK...");
 }
 
 KIT_TEST(a_default_cannot_store_the_random_bytes_of_a_locale, kit_open_file)
 {
+    struct error e;
+    must(store_leave_cluster(k->s, &e), &e); /* as a new cluster, it has the pinned SQLite with any rules */
+    k->command_version = COMMAND_VERSION_0;
     begin_pinned(k);
 
     kit_execute(k, "CREATE TABLE l (id, a DEFAULT (fts5_locale('en', 'x')))");

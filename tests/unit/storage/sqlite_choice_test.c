@@ -116,7 +116,9 @@ KIT_TEST(indexes_on_what_the_two_compute_differently_are_rebuilt, kit_open_fault
         "CREATE INDEX by_column ON g (x) WHERE j = " OLD_JSON,
         "CREATE INDEX by_exponent ON t (x) WHERE x > 2877e-6",
         "CREATE INDEX by_string ON t (x) WHERE x > '0.002877'",
-        "INSERT INTO t (x) VALUES (0.1 + 0.2), (0.002877)", "INSERT INTO g VALUES (0.1 + 0.2)");
+        "INSERT INTO t (x) VALUES (0.1 + 0.2), (0.002877)", "CREATE TABLE pair (x REAL, s TEXT)",
+        "CREATE INDEX by_pair ON pair (x) WHERE x > s", "INSERT INTO pair VALUES (0.002877, '0.002877')",
+        "INSERT INTO g VALUES (0.1 + 0.2)");
 
     upgrade(k);
 
@@ -181,11 +183,34 @@ KIT_TEST(rows_that_would_get_another_default_keep_the_systems_sqlite_until_they_
     upgrade(k);
     assert_true(store_keeps_sqlite(k->s));
     assert_says(logged, "t.flag");
+    assert_null(strstr(logged, "whole.flag"));
 
     RUN(k, "UPDATE t SET flag = flag");
     upgrade(k);
     expect_read(k, "SELECT " JSON " AS j", "rows j... | " NEW_JSON);
     expect_sound(k);
+}
+
+KIT_TEST(a_default_in_double_quotes_counts_too_and_a_copy_of_such_a_database_can_be_loaded, kit_open_faulty)
+{
+    static atomic_bool is_cancelled;
+    struct load_source *source;
+    uint64_t index;
+    struct error e;
+
+    begin_old(k);
+    RUN(k, "INSERT INTO t VALUES (1, 1)", "ALTER TABLE t ADD share REAL DEFAULT \"0.002877\"",
+        "CREATE INDEX plain ON t (share)");
+    if (strstr(kit_query(k, "SELECT share = 2877.0 / 1000000 FROM t"), "| 1") != NULL) {
+        skip(); /* the system's SQLite agrees with the pinned one */
+    }
+
+    upgrade(k);
+    assert_says(logged, "t.share");
+
+    must(store_vacuum(k->s, kit_beside(k, "copy"), UINT64_MAX, &index, &e), &e);
+    must(load_source_open(kit_beside(k, "copy"), FAULTY_VFS, &is_cancelled, &source, &e), &e);
+    load_source_close(source);
 }
 
 KIT_TEST(the_change_needs_room_only_for_computed_indexes, kit_open_faulty)
@@ -196,7 +221,7 @@ KIT_TEST(the_change_needs_room_only_for_computed_indexes, kit_open_faulty)
     assert_int_equal(store_takeover_bytes(k->s), 0);
 
     RUN(k, "CREATE INDEX computed ON t (round(x))", "INSERT INTO t VALUES (1, zeroblob(2000000))");
-    assert_in_range(store_takeover_bytes(k->s), 4200000, 4500000);
+    assert_in_range(store_takeover_bytes(k->s), 8400000, 9000000);
     upgrade(k);
     assert_int_equal(store_takeover_bytes(k->s), 0);
 }
