@@ -109,9 +109,7 @@ static int open_file(struct load_source *s, const char *path, const char *vfs, a
 
     TRY(temp_vfs_new(vfs, path, &s->temps, e));
     int rv = open_connection(s, path, is_cancelled, e);
-    bool may_be_older =
-        rv != 0 && s->list.count == 0 &&
-        (strstr(e->text, " from index ") != NULL || strstr(e->text, "database schema") != NULL);
+    bool may_be_older = (rv == Q_INVALID || rv == Q_CORRUPT) && s->list.count == 0;
     if (!may_be_older || build_load(&second) != 0 ||
         vfs_layer_new_bridge(s->temps->name, &s->bridge, &second) != 0) {
         return rv;
