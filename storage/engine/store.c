@@ -654,10 +654,11 @@ void store_close(struct store *s)
     free(s);
 }
 
-/* The caller holds the gate, or is between reading_enter() and reading_leave(). */
+/* The caller holds the gate, or is between reading_enter() and reading_leave(). It does not look at the
+ * writer, which a change of SQLite replaces while reads run. */
 static int check_present(const struct store *s, struct error *e)
 {
-    return s->writer != NULL ? 0 : error_set(e, Q_CORRUPT, "%s %s", s->path, s->why);
+    return s->readers != NULL ? 0 : error_set(e, Q_CORRUPT, "%s %s", s->path, s->why);
 }
 
 /* ---- writes ---- */
