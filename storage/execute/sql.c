@@ -134,6 +134,20 @@ static int check_deferred_keys(struct run *run, struct error *e)
     return code == SQLITE_OK ? rv : run_fail_sqlite(run, code, e);
 }
 
+/* FTS5 of a newer SQLite writes its pending rows at the end of a savepoint, which sets changes(). The client
+ * has not asked for this savepoint, so its next statement must not see that. */
+static int release_savepoint(struct run *run, struct error *e)
+{
+    const struct command_counters before = counters_of(run->s);
+
+    TRY(transaction_release(run->t, e));
+    if (run->s->determinism == NULL || !sql_can(run->s, ABILITY_PINNED_SQLITE) || transaction_lost(run->t)) {
+        return 0;
+    }
+    int code = determinism_restore_counters(run->s->determinism, &before);
+    return code == SQLITE_OK ? 0 : sql_error(run->s->db, code, "setting the counters", e);
+}
+
 /* Runs one string atomically. *RET_FAILED is true if it has failed. */
 static int run_item(struct run *run, const struct command_sql *text, uint64_t timeout_ms, bool savepoint,
                     bool deferred, bool *ret_failed, struct error *e)
@@ -175,7 +189,7 @@ static int run_item(struct run *run, const struct command_sql *text, uint64_t ti
     if (!savepoint || lost) {
         return 0;
     }
-    return rv == RUN_FAILED ? transaction_undo(t, e) : transaction_release(t, e);
+    return rv == RUN_FAILED ? transaction_undo(t, e) : release_savepoint(run, e);
 }
 
 /* Runs the strings of COMMAND. *RET_KEEP is true if their changes are to be kept. */

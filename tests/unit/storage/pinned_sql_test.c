@@ -63,3 +63,12 @@ KIT_TEST(patches_take_jsonb_and_refuse_too_many_keys_in_it, kit_open_file)
                 " o(j) AS (SELECT jsonb_group_object('k' || i, i) FROM n) SELECT jsonb_patch(j, j) FROM o",
                 "error ...too many keys");
 }
+
+KIT_TEST(the_next_statement_of_a_request_counts_no_changes_of_a_full_text_table, kit_open_file)
+{
+    RUN(k, "CREATE TABLE t (a)", "CREATE VIRTUAL TABLE words USING fts5 (a)",
+        "CREATE TRIGGER copy AFTER INSERT ON t BEGIN INSERT INTO words VALUES (new.a); END");
+
+    expect_answer(k, REQUEST("INSERT INTO t VALUES (1), (2), (3)", "SELECT changes() AS n"),
+                  "write 3/3; rows n... | 3");
+}
