@@ -84,20 +84,31 @@ __attribute__((noinline)) static uint8_t *grow(struct buf *b, size_t n)
     return b->data == NULL ? NULL : b->data + b->len;
 }
 
-uint8_t *buf_reserve(struct buf *b, size_t n)
+static inline uint8_t *reserve(struct buf *b, size_t n)
 {
     bool fits = b->failed == Q_OK && n < b->cap - b->len && b->len + n <= b->max;
 
     return fits ? b->data + b->len : grow(b, n);
 }
 
-void buf_put_bytes(struct buf *b, const void *p, size_t n)
+uint8_t *buf_reserve(struct buf *b, size_t n)
 {
-    uint8_t *to = n ? buf_reserve(b, n) : NULL;
+    return reserve(b, n);
+}
+
+/* Inline, so that an integer is stored without a call of memcpy(). */
+static inline void put_bytes(struct buf *b, const void *p, size_t n)
+{
+    uint8_t *to = n ? reserve(b, n) : NULL;
     if (to != NULL) {
         memcpy(to, p, n);
         b->len += n;
     }
+}
+
+void buf_put_bytes(struct buf *b, const void *p, size_t n)
+{
+    put_bytes(b, p, n);
 }
 
 void buf_put_zeros(struct buf *b, size_t n)
@@ -113,7 +124,7 @@ void buf_put_zeros(struct buf *b, size_t n)
 static inline void put_integer(struct buf *b, uint64_t v, size_t n)
 {
     v = htole64(v);
-    buf_put_bytes(b, &v, n);
+    put_bytes(b, &v, n);
 }
 
 void buf_put_u8(struct buf *b, uint8_t v)

@@ -65,10 +65,13 @@ uint8_t command_version_common(const struct context *c, uint64_t *ret_waiting)
 
     for (unsigned i = 0; i < members_count(c->members); i++) {
         uint64_t id = members_at(c->members, i)->id;
+        if (id == c->id) {
+            continue;
+        }
         unsigned slot = slot_of(versions, id);
         uint8_t max = slot < PEERS_MAX ? versions->member[slot].max : COMMAND_VERSION_0;
 
-        if (id != c->id && max < common) {
+        if (max < common) {
             common = max;
             waiting = id;
         }

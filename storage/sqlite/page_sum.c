@@ -2,15 +2,14 @@
 
 #include <string.h>
 
-#include <xxhash.h>
-
 #include "base/buf.h"
+#include "storage/sqlite/page_hash.h"
 
 enum { SUM_AT = PAGE_BYTES - PAGE_SUM_BYTES };
 
 bool page_sum_ok(const uint8_t *page, uint64_t number)
 {
-    return get_le64(page + SUM_AT) == XXH3_64bits_withSeed(page, SUM_AT, number) || number == PAGE_LOCK;
+    return get_le64(page + SUM_AT) == page_hash(page, SUM_AT, number) || number == PAGE_LOCK;
 }
 
 bool page_sum_is_blank(const uint8_t *page)
@@ -43,13 +42,13 @@ uint64_t page_sum_find_bad(const uint8_t *p, size_t n, uint64_t first)
 
 bool page_sum_one_bit(uint8_t *page, uint64_t number)
 {
-    uint64_t kept = get_le64(page + SUM_AT), differs = kept ^ XXH3_64bits_withSeed(page, SUM_AT, number);
+    uint64_t kept = get_le64(page + SUM_AT), differs = kept ^ page_hash(page, SUM_AT, number);
     bool found = (differs & (differs - 1)) == 0; /* a bit of the checksum itself */
 
     for (size_t bit = 0; bit < (size_t)SUM_AT * 8 && !found && kept != 0; bit++) {
         uint8_t mask = (uint8_t)(1 << bit % 8);
         page[bit / 8] ^= mask;
-        found = XXH3_64bits_withSeed(page, SUM_AT, number) == kept;
+        found = page_hash(page, SUM_AT, number) == kept;
         page[bit / 8] ^= mask;
     }
     return found;
@@ -57,5 +56,5 @@ bool page_sum_one_bit(uint8_t *page, uint64_t number)
 
 void page_sum_set(uint8_t *page, uint64_t number)
 {
-    put_le64(page + SUM_AT, XXH3_64bits_withSeed(page, SUM_AT, number));
+    put_le64(page + SUM_AT, page_hash(page, SUM_AT, number));
 }

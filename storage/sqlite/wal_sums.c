@@ -2,9 +2,8 @@
 
 #include <stdlib.h>
 
-#include <xxhash.h>
-
 #include "base/buf.h"
+#include "storage/sqlite/page_hash.h"
 #include "storage/sqlite/page_sum.h"
 
 enum { FRAME_BYTES = WAL_FRAME_HEADER_BYTES + PAGE_BYTES };
@@ -51,7 +50,7 @@ static bool covers(uint64_t offset, size_t n, uint64_t frame)
 
 static uint64_t sum_of(uint64_t offset, const uint8_t *p, uint64_t frame)
 {
-    uint64_t sum = XXH3_64bits(p + (page_at(frame) - offset), PAGE_BYTES);
+    uint64_t sum = page_hash(p + (page_at(frame) - offset), PAGE_BYTES, 0);
     return sum != 0 ? sum : 1;
 }
 
