@@ -36,10 +36,26 @@ struct keys {
 
 static const char *end_of_string(const char *p)
 {
-    for (p++; *p != '"' && *p != '\0'; p++) {
+    char quote = *p;
+
+    for (p++; *p != quote && *p != '\0'; p++) {
         p += *p == '\\' && p[1] != '\0';
     }
-    return *p == '"' ? p + 1 : p;
+    return *p == quote ? p + 1 : p;
+}
+
+/* Returns the end of the string or comment at P, or P + 1. JSON5 has single quotes and comments. */
+static const char *end_of_item(const char *p)
+{
+    if (*p == '"' || *p == '\'') {
+        return end_of_string(p);
+    }
+    if (p[0] == '/' && p[1] == '*') {
+        const char *close = strstr(p + 2, "*/");
+
+        return close != NULL ? close + 2 : p + strlen(p);
+    }
+    return p[0] == '/' && p[1] == '/' ? p + strcspn(p, "\r\n") : p + 1;
 }
 
 /* Of a text that may as well be no JSON. */
@@ -49,11 +65,7 @@ static struct keys count_keys(const char *p)
     struct keys keys = {0};
     unsigned depth = 0;
 
-    while (*p != '\0') {
-        if (*p == '"') {
-            p = end_of_string(p);
-            continue;
-        }
+    for (; *p != '\0'; p = end_of_item(p)) {
         if (*p == '{' && depth + 1 < DEPTH_MAX) {
             level[++depth] = 0;
         } else if (*p == '}' && depth > 0) {
@@ -63,7 +75,6 @@ static struct keys count_keys(const char *p)
             level[depth]++;
             keys.largest = level[depth] > keys.largest ? level[depth] : keys.largest;
         }
-        p++;
     }
     return keys;
 }
@@ -137,7 +148,7 @@ static void put_key(struct buf *b, const char *p, const char *end)
 static void unescape_keys(struct buf *b, const char *p)
 {
     while (*p != '\0') {
-        const char *end = *p == '"' ? end_of_string(p) : p + strcspn(p, "\"");
+        const char *end = end_of_item(p);
 
         if (*p == '"' && end[strspn(end, " \t\r\n")] == ':') {
             put_key(b, p, end);

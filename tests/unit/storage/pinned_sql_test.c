@@ -64,6 +64,18 @@ KIT_TEST(patches_take_jsonb_and_refuse_too_many_keys_in_it, kit_open_file)
                 "error ...too many keys");
 }
 
+KIT_TEST(patches_find_the_keys_of_json5_behind_single_quotes_and_comments, kit_open_file)
+{
+    begin_pinned(k);
+
+    expect_read(k, "SELECT length(json_patch('{a:''\"\\u0027\":''}', '{}') ->> 'a') AS n", "rows n... | 4");
+    expect_read(k,
+                "WITH RECURSIVE n(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n LIMIT 40000),"
+                " o(j) AS (SELECT '{/* \" */' || group_concat('k' || i || ':1') || '}' FROM n)"
+                " SELECT json_patch(j, j) FROM o",
+                "error ...too many keys");
+}
+
 KIT_TEST(the_next_statement_of_a_request_counts_no_changes_of_a_full_text_table, kit_open_file)
 {
     RUN(k, "CREATE TABLE t (a)", "CREATE VIRTUAL TABLE words USING fts5 (a)",
