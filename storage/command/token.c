@@ -126,6 +126,29 @@ bool token_is_byte(const struct token *t, char byte)
     return t->kind == TOKEN_OTHER && t->n == 1 && *t->p == byte;
 }
 
+size_t token_rare_space(const struct token *t)
+{
+    static const char mark[] = "\xef\xbb\xbf";
+
+    return t->n >= strlen(mark) && memcmp(t->p, mark, strlen(mark)) == 0 ? strlen(mark)
+                                                                         : token_is_byte(t, '\v');
+}
+
+const char *token_skip_ignored(const char *sql, const char *end)
+{
+    for (sql = skip_blank(sql, end); sql < end; sql = skip_blank(sql, end)) {
+        /* Not token_next(): it would read a long run of marks again for each of them. */
+        const struct token rest = {TOKEN_WORD, sql, (size_t)(end - sql)};
+        size_t n = *sql == ';' || *sql == '\v' ? 1 : token_rare_space(&rest);
+
+        if (n == 0) {
+            break;
+        }
+        sql += n;
+    }
+    return sql;
+}
+
 bool token_first_is(const char *sql, const char *end, const char *words)
 {
     struct token first;

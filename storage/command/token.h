@@ -34,6 +34,12 @@ bool token_begins(const struct token *t, const char *prefix);
 /* True if it is this one byte, outside of names and strings. */
 bool token_is_byte(const struct token *t, char byte);
 
+/* SQLite takes a byte order mark and a vertical tab for white space, and token_next() does not: it cannot
+ * change, because it decides what old entries do. Returns the bytes of the one that begins T, or 0. */
+size_t token_rare_space(const struct token *t);
+/* Returns the start of the first token from SQL on that is neither such a space nor a semicolon, or END. */
+const char *token_skip_ignored(const char *sql, const char *end);
+
 /* True if the first token from SQL to END is one of WORDS. */
 bool token_first_is(const char *sql, const char *end, const char *words);
 /* True if the N bytes of SQL contain TEXT anywhere, in any case; TEXT is in lower case. This spares most

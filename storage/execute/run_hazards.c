@@ -156,31 +156,6 @@ static int check_like(struct run *run, const char *sql, const char *end, struct 
 
 enum { ALTERS_CONSTRAINTS = 3053000 };
 
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
-
-/* SQLite takes these two for white space, and token.h does not. Returns the bytes of the one at T, or 0. */
-static size_t rare_space(const struct token *t)
-{
-    return strncmp(t->p, BYTE_ORDER_MARK, strlen(BYTE_ORDER_MARK)) == 0 ? strlen(BYTE_ORDER_MARK)
-                                                                        : *t->p == '\v';
-}
-
-/* Returns the text of the statement if it is an ALTER, or NULL. SQLite's text begins with the empty
- * statements before it. */
-static const char *find_alter(const char *sql, const char *end)
-{
-    struct token t;
-
-    while (token_next(&sql, end, &t)) {
-        if (rare_space(&t) > 0) {
-            sql = t.p + rare_space(&t);
-        } else if (!token_is_byte(&t, ';')) {
-            return token_is(&t, "alter") ? t.p : NULL;
-        }
-    }
-    return NULL;
-}
-
 /* SQLite copies such a comment into the table's definition, where it hides the columns that follow. */
 static bool ends_in_open_comment(const char *sql, const char *end)
 {
@@ -225,7 +200,7 @@ static int check_alter(struct run *run, const char *sql, const char *end, struct
     for (; token_next(&sql, end, &t); before = t) {
         const struct token *name = token_is_byte(&t, '(') ? &before : &t;
 
-        if (rare_space(&t) > 0) {
+        if (token_rare_space(&t) > 0) {
             return run_fail(run, e, "ALTER TABLE has a byte order mark or a vertical tab between its words");
         }
         if (adds_check && (name == &before || token_is_one_of(&t, "like glob")) && is_replaced(*name)) {
@@ -241,15 +216,21 @@ static int check_alter(struct run *run, const char *sql, const char *end, struct
 
 int run_hazards_check(struct run *run, sqlite3_stmt *statement, struct error *e)
 {
-    const char *sql = sqlite3_sql(statement), *end = sql + strlen(sql);
+    /* SQLite's text begins with the empty statements before this one. */
+    const char *text = sqlite3_sql(statement), *end = text + strlen(text);
+    const char *start = token_skip_ignored(text, end);
+    const char *sql = sql_can(run->s, ABILITY_GUARDED_START) ? start : text;
     bool changes_schema = token_first_is(sql, end, "create alter drop");
-    const char *alter = sqlite3_libversion_number() >= ALTERS_CONSTRAINTS ? find_alter(sql, end) : NULL;
 
-    if (alter != NULL) {
-        TRY(check_alter(run, alter, end, e));
+    if (sqlite3_libversion_number() >= ALTERS_CONSTRAINTS && token_first_is(start, end, "alter")) {
+        TRY(check_alter(run, start, end, e));
     }
     if (!sql_can(run->s, ABILITY_HAZARDS)) {
         return 0;
+    }
+    /* run_statement_check_text() has not seen a statement that follows a rare space. */
+    if (changes_schema && sql != text && extensions_check_tokenizers(sql, (size_t)(end - sql), e)) {
+        return run_fail_with(run, e);
     }
     if (changes_schema && defines_rows(sql, end) && newer_dates_check_definition(sql, end, e)) {
         return run_fail_with(run, e);

@@ -35,6 +35,7 @@ int run_statement_check_text(const struct run *run, const struct cursor *sql, bo
 
 int run_statement_check_size(struct run *run, const char *sql, const char *end, struct error *e)
 {
+    sql = sql_can(run->s, ABILITY_GUARDED_START) ? token_skip_ignored(sql, end) : sql;
     if (expansion_check(run->s->db, sql, end, sql_can(run->s, ABILITY_DEPTH_LIMIT), e) == 0) {
         return 0;
     }

@@ -58,8 +58,9 @@ static bool check_statements(struct run *run, struct cursor text, bool reads)
             }
             continue;
         }
-        if (expansion_check(run->s->db, (const char *)text.p, end, sql_can(run->s, ABILITY_DEPTH_LIMIT),
-                            NULL)) {
+        const char *start = (const char *)text.p;
+        start = sql_can(run->s, ABILITY_GUARDED_START) ? token_skip_ignored(start, end) : start;
+        if (expansion_check(run->s->db, start, end, sql_can(run->s, ABILITY_DEPTH_LIMIT), NULL)) {
             return reads; /* a reader refuses it */
         }
         ok = run_statement_compile(run, &text, NULL, &compiled) == SQLITE_OK &&

@@ -42,6 +42,17 @@ static void expect_refused(struct kit *k, char *sql)
     sqlite3_free(write);
 }
 
+KIT_TEST(a_byte_order_mark_does_not_hide_expressions_that_double_each_other, kit_open_file)
+{
+    char *sql = chain("SELECT 1 x", 40, 2, ""), *marked = sqlite3_mprintf("\xef\xbb\xbf%s", sql);
+
+    expect_write(k, marked, "...too many references...");
+    expect_read(k, marked, "...too many references...");
+
+    sqlite3_free(marked);
+    free(sql);
+}
+
 KIT_TEST(expressions_that_double_each_other_are_refused_at_once, kit_open_file)
 {
     kit_execute(k, "CREATE TABLE t (x)");

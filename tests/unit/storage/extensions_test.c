@@ -392,6 +392,8 @@ KIT_TEST(full_text_tables_have_tokenizers_that_all_nodes_know, kit_open_file)
             fail_msg("%s: %s", sql, shown);
         }
     }
+    expect_write(k, "\xef\xbb\xbf\nCREATE VIRTUAL TABLE marked USING fts5 (a, tokenize = simple)",
+                 "error ...not allowed...");
     for (size_t i = 0; i < sizeof allowed / sizeof allowed[0]; i++) {
         snprintf(sql, sizeof sql, "CREATE VIRTUAL TABLE f%zu USING fts5 (a, %s)", i, allowed[i]);
         const char *shown = kit_execute(k, sql);

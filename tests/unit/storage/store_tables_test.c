@@ -113,6 +113,8 @@ KIT_TEST(an_object_of_a_store_is_dropped_only_with_the_name_of_its_schema, set_u
         "DROP INDEX queue_first",
         "DROP TRIGGER queue_deleted",
         "SELECT 1; /* a */ DROP TABLE stored_queue_results",
+        "SELECT 1;; DROP TABLE queue_messages",
+        "\xef\xbb\xbf -- from a file with a byte order mark\nDROP TABLE queue_messages",
     };
 
     for (size_t i = 0; i < sizeof drops / sizeof drops[0]; i++) {
@@ -121,6 +123,16 @@ KIT_TEST(an_object_of_a_store_is_dropped_only_with_the_name_of_its_schema, set_u
     expect_answer(k, REQUEST("CALL queue.take('mail')"), "...'hello'...");
     RUN(k, "DROP TABLE main.task_states", "DROP TABLE IF EXISTS task_states");
     expect_read(k, "SELECT * FROM task_states", "error no such table...");
+}
+
+KIT_TEST(entries_of_rules_3_drop_the_table_of_a_store_after_an_empty_statement, kit_open_file)
+{
+    k->command_version = COMMAND_VERSION_3;
+    RUN(k, "CALL queue.put('mail', 'hello')");
+
+    RUN(k, "; DROP TABLE queue_messages");
+
+    expect_read(k, "SELECT * FROM queue_messages", "error no such table...");
 }
 
 KIT_TEST(entries_of_rules_2_list_and_drop_the_tables_of_stores, kit_open_file)
