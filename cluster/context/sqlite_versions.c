@@ -75,6 +75,29 @@ static bool is_before_first_batch(const struct sqlite_versions *v)
     return is_before;
 }
 
+bool sqlite_versions_has_old_log(struct sqlite_versions *v)
+{
+    const struct context *c = v->context;
+    uint64_t applied = applier_position(c->applier)->index;
+    struct log_entry entry;
+    struct error unreadable;
+    struct batch batch;
+
+    if (v->pinned.number == 0 || consensus_compacted_index(c->consensus) > 0 ||
+        store_sqlite(c->store) != LINKED_SQLITE) {
+        return false;
+    }
+    for (uint64_t index = 1; v->first_batch == FIRST_BATCH_UNSEEN && index <= applied; index++) {
+        if (consensus_entry(c->consensus, index, &entry, &unreadable) != 0) {
+            return false;
+        }
+        if (entry.type == LOG_COMMANDS && batch_decode(entry.data, entry.len, &batch, &unreadable) == 0) {
+            v->first_batch = batch.pinned_sqlite == build_pinned() ? FIRST_BATCH_PINNED : FIRST_BATCH_OTHER;
+        }
+    }
+    return v->first_batch == FIRST_BATCH_OTHER;
+}
+
 /* True if nothing is known of member ID yet. One of the first release stays silent. */
 static bool is_unknown(const struct sqlite_versions *v, uint64_t id)
 {

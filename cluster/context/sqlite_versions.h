@@ -62,6 +62,7 @@ struct sqlite_versions {
     } rows[PEERS_MAX];
     bool lacks_room; /* for the change to PINNED */
     bool may_change; /* true if the first batch may give each member the SQLite of its system, unreported */
+    enum { FIRST_BATCH_UNSEEN, FIRST_BATCH_PINNED, FIRST_BATCH_OTHER } first_batch; /* its SQLite */
     bool unsaved;
     uint64_t connected_ms;   /* when the last member was connected */
     uint64_t leaderless_ms;  /* since when this node knows no leader; 0: it knows one */
@@ -91,6 +92,9 @@ int sqlite_versions_received(struct sqlite_versions *v, uint64_t from, const uin
 
 /* Returns the pinned SQLite that the next entry names, as in struct batch. */
 uint8_t sqlite_versions_pinned(const struct sqlite_versions *v);
+/* True if this node runs the pinned SQLite, and its log still begins with the cluster's first entries, which
+ * ran on another SQLite. A new member may lack that one, so it must get a snapshot in their place. */
+bool sqlite_versions_has_old_log(struct sqlite_versions *v);
 /* True if a majority may get other results than this node: a member has another SQLite, or too few voters
  * have reported their version. */
 bool sqlite_versions_may_differ(const struct sqlite_versions *v);

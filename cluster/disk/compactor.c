@@ -5,7 +5,10 @@
 
 #include "cluster/disk/drain.h"
 
-enum { AGAIN_MS = 200 }; /* the pause after a checkpoint that has left the WAL full */
+enum {
+    AGAIN_MS = 200,  /* the pause after a checkpoint that has left the WAL full */
+    HURRY_MS = 1000, /* the pause between the attempts for HURRIES: members or the archive may need the log */
+};
 
 static void checkpoint_on_thread(struct env_work *work)
 {
@@ -115,11 +118,13 @@ void compactor_poll(struct compactor *c, uint64_t applied, uint64_t floor)
     uint64_t half = c->last_wal / 2;
     bool due = bytes - c->last_bytes >= c->log_bytes ||
                wal - c->last_wal >= (half > c->wal_bytes ? half : c->wal_bytes) ||
-               (store_wal_is_full(c->context->store) && env_now_ms(c->context->env) >= c->again_ms);
+               (store_wal_is_full(c->context->store) && env_now_ms(c->context->env) >= c->again_ms) ||
+               (c->hurries && floor > 1 && env_now_ms(c->context->env) >= c->hurry_ms);
 
     if (!c->busy && !c->held && !c->no_room && c->finished == NULL && due && applied > 0) {
         c->floor = floor;
         c->makes_room = false;
+        c->hurry_ms = env_now_ms(c->context->env) + HURRY_MS;
         compactor_start(c);
     }
 }

@@ -40,6 +40,7 @@ struct compactor {
     bool no_room;    /* read-only: true if a checkpoint lacks disk space, so the WAL cannot be emptied */
     bool makes_room; /* read-only: true if compactor_make_room() started the compaction */
     bool held;       /* set by others: true while checkpoints would have no effect, so none is started */
+    bool hurries; /* set by others: true while the log must not keep its first entries, though it is short */
 
     /* Private. */
     struct env_work work;
@@ -54,6 +55,7 @@ struct compactor {
      * checkpoints. */
     uint64_t last_wal;
     uint64_t again_ms; /* when a WAL that is still full starts the next checkpoint */
+    uint64_t hurry_ms; /* when HURRIES starts the next one */
     bool is_last;      /* true if the running checkpoint was started as the final one */
     struct error error;
     void (*finished)(void *ctx);

@@ -205,6 +205,7 @@ void replica_on_advanced(void *ctx)
     turn_poll(&r->turn);
     trials_poll(r->context.trials);
     batcher_poll(r->context.batcher);
+    r->compactor.hurries = sqlite_versions_has_old_log(&r->sqlite_versions);
     compactor_poll(&r->compactor, at->index, applier_floor(r->context.applier));
     wal_flush_poll(&r->wal_flush, at->index);
 }
