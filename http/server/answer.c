@@ -10,10 +10,10 @@
 
 enum {
     ANSWER_FIRST_LINES = 192,
-    ANSWER_HEADERS = 500, /* what most answers need */
+    ANSWER_HEADERS = 500, /* initial bytes for headers, enough for most answers */
     TOGETHER_MAX = 64,    /* answers that leave in one write */
     EVENTS_RETRY_MS = 1000,
-    COMMENT_MAX = 400, /* so short an answer needs no more of the server's memory */
+    COMMENT_MAX = 400, /* bytes; short enough for the memory that each request has reserved */
 };
 
 static const struct http_status statuses[] = {
@@ -73,7 +73,8 @@ static const char *status_text(int status)
     return "Status";
 }
 
-/* Where the line of header NAME begins in the answer's headers, and its length; 0 if it is not there. */
+/* Finds the header NAME in the answer. Returns the length of its line, or 0 if it is absent; RET_AT gets the
+ * offset. */
 static size_t find_line(const struct http_request *r, const char *name, size_t *ret_at)
 {
     const char *p = (const char *)r->answer_headers.data;
@@ -90,7 +91,7 @@ static size_t find_line(const struct http_request *r, const char *name, size_t *
     return 0;
 }
 
-/* Begins a line with NAME in the place of an earlier one. */
+/* Removes any earlier header NAME from the answer, and begins a new line with "NAME: ". */
 static struct buf *begin_line(struct http_request *r, const char *name)
 {
     struct buf *b = &CAST(struct http_request, r, HTTP_REQUEST_MAGIC)->answer_headers;
@@ -109,7 +110,7 @@ static struct buf *begin_line(struct http_request *r, const char *name)
     return b;
 }
 
-/* Control characters, which could end the line, become blanks. */
+/* Appends N bytes to B, and replaces control characters, which could end the line, with blanks. */
 static void put_line(struct buf *b, const char *p, size_t n)
 {
     size_t at = b->len;
@@ -224,7 +225,7 @@ void answer_retry_events(struct http_request *r, int status, struct buf *reason)
     }
     buf_put_u8(&body, '\n');
     if (body.failed != Q_OK) {
-        buf_close(&body); /* an empty stream does, too */
+        buf_close(&body); /* an empty stream also makes the browser reconnect */
     }
     http_set_header(r, "Cache-Control", "no-store");
     http_respond(r, 200, HTTP_EVENTS, &body);
@@ -262,7 +263,7 @@ void answer_frame(struct buf *body, bool last)
 
 /* ---- to the network ---- */
 
-/* The stream of R, which is at its end or cut off, is its handler's again. */
+/* Detaches R's stream, which is complete or aborted, and calls its callback ENDED. */
 static void end_stream(struct http_request *r)
 {
     struct http_stream *s = r->stream;
@@ -278,7 +279,7 @@ static bool has_more(const struct http_request *r)
     return r->stream != NULL && !r->stream->last;
 }
 
-/* The network has taken what there is of R's answer. */
+/* Called when all of R's answer so far is written. Frees R, unless its stream has more pieces. */
 static void taken_all(struct line *l, struct http_request *r)
 {
     if (has_more(r)) {
@@ -315,13 +316,13 @@ static unsigned add_parts(const struct http_request *r, uv_buf_t *parts)
     return 2;
 }
 
-/* What one write took of the answers at the front. */
+/* How many answers one write covered, and how many of their bytes the socket accepted. */
 struct written {
     unsigned answers;
     size_t bytes;
 };
 
-/* Writes R's answer and those behind it that are whole, too, as far as the network takes them at once. */
+/* Writes R's answer and the complete answers after it in one call, as far as the socket accepts them. */
 static bool write_together(struct line *l, struct http_request *r, struct written *ret_written)
 {
     uv_buf_t parts[2 * TOGETHER_MAX];
@@ -342,7 +343,7 @@ static bool write_together(struct line *l, struct http_request *r, struct writte
     return n >= 0 || n == UV_EAGAIN;
 }
 
-/* What the network has not taken at once. */
+/* Queues the bytes that the socket did not accept at once. */
 static int write_rest(struct line *l, uv_write_t *write, const uv_buf_t *parts, unsigned count,
                       uv_write_cb written)
 {
@@ -350,8 +351,8 @@ static int write_rest(struct line *l, uv_write_t *write, const uv_buf_t *parts, 
                           : uv_write(write, l->stream, parts, count, written);
 }
 
-/* Frees R, whose answer was written as far as WRITTEN says; or hands the rest of it to the network. False:
- * the connection is broken. */
+/* Deducts R's answer from WRITTEN. Finishes it if it is fully written, and otherwise queues the rest. Returns
+ * false if the connection is broken. */
 static bool send_rest(struct line *l, struct http_request *r, struct written *written)
 {
     uv_buf_t parts[2];
@@ -380,7 +381,7 @@ static bool send_rest(struct line *l, struct http_request *r, struct written *wr
 
 static void on_continued(uv_write_t *write, int status)
 {
-    (void)status; /* if the connection broke, its reader hears of it */
+    (void)status; /* the read callback notices a broken connection */
     free(write);
 }
 

@@ -19,32 +19,32 @@ struct connection {
     uv_tcp_t tcp;
     uv_timer_t timer;
     uv_shutdown_t shutdown;
-    unsigned handles; /* that must close before it can be freed */
+    unsigned handles; /* libuv handles that must close before the connection is freed */
     struct parser *parser;
-    struct tls_stream *tls; /* NULL: the port has none */
+    struct tls_stream *tls; /* NULL for plain HTTP */
 
     struct line line;
-    unsigned held;                 /* requests of LINE that wait for those before them */
-    struct http_request *incoming; /* the one that arrives, at the line's end; NULL between requests */
+    unsigned held;                 /* requests in LINE whose handler waits for earlier requests */
+    struct http_request *incoming; /* the request being received, last in LINE; NULL between requests */
     struct cursor input;           /* bytes that are not parsed yet, in the read buffer or in REST */
-    uint8_t *rest;                 /* those that had to be kept because the line is full */
+    uint8_t *rest;                 /* a copy of the input that could not be parsed yet */
     size_t rest_len;
 
-    uint64_t attempt; /* of the last request; 0: it has named none */
-    uint64_t read_ms; /* when bytes came last */
+    uint64_t attempt; /* Quorate-Attempt of the last request; 0 if it had none */
+    uint64_t read_ms; /* time of the last read */
 
     void *kept; /* http_keep() */
     void (*kept_release)(void *kept);
 
     bool local;    /* the client is on this machine */
-    bool stepping; /* inside step(): what happens meanwhile is seen by its loop */
-    bool answered; /* since the last step(): TIMER is due */
+    bool stepping; /* true inside step(), whose loop picks up changes, so nested calls return */
+    bool answered; /* true if an answer waits for TIMER to call step() */
     bool reading, lingering, closing;
     bool eof;  /* the client sends no more */
-    bool last; /* no request is taken any more; the line's end is the connection's */
+    bool last; /* true if no more requests are accepted; the connection closes when LINE is empty */
 
     uint64_t arrive_ms, idle_ms, write_ms, linger_ms; /* deadlines in uv_now() time; 0: not running */
-    uint64_t ours_ms;   /* since then, the client's TLS handshake waits for this node; 0: it does not */
+    uint64_t ours_ms;   /* since when the TLS handshake has waited for this node; 0 if it does not wait */
     size_t unsent_seen; /* bytes waiting for the client, when write_ms was set */
 };
 
@@ -70,7 +70,7 @@ static void on_closed(uv_handle_t *handle)
         return;
     }
     tls_stream_free(c->tls);
-    drop_rest(c); /* while the server is there */
+    drop_rest(c); /* before closed(), which may free the server */
     if (c->kept != NULL) {
         c->kept_release(c->kept);
     }
@@ -111,7 +111,7 @@ static void on_time(uv_timer_t *timer);
 static void on_shutdown(uv_shutdown_t *shutdown, int status)
 {
     (void)shutdown;
-    (void)status; /* a failure shows itself to the reader, or the deadline comes */
+    (void)status; /* after a failure, a read fails or the linger deadline expires */
 }
 
 /* ---- answers ---- */
@@ -127,7 +127,7 @@ static unsigned metric_of_status(int status)
     return status < 500 ? CONNECTIONS_4XX : CONNECTIONS_5XX;
 }
 
-/* R has its status and headers, and is about to be sent. */
+/* Counts R's answer in the metrics, calls the callback `prepare`, and refreshes the cached date. */
 static void count_answer(struct connections *all, struct http_request *r)
 {
     uint64_t now = uv_now(all->config.loop);
@@ -143,7 +143,7 @@ static void count_answer(struct connections *all, struct http_request *r)
     }
 }
 
-/* R has its answer: sends it when its turn comes, or frees it if the client is gone. */
+/* Queues R's answer, which is sent after the earlier ones. Frees R if the connection is gone. */
 static void take_answer(struct http_request *r)
 {
     struct connection *c = r->connection;
@@ -162,7 +162,7 @@ static void take_answer(struct http_request *r)
     }
     c->line.waiting += r->answer_head.len + r->answer_body.len;
     if (c->line.whole > 1 && c->held == 0 && c->line.waiting < CONNECTION_READ_MAX && !c->stepping) {
-        /* Others of this client may be answered in the same round of the loop: they leave in one write. */
+        /* More requests of this client may be answered in this loop iteration: send them in one write. */
         c->answered = true;
         uv_timer_start(&c->timer, on_time, 0, 0);
     } else {
@@ -170,16 +170,16 @@ static void take_answer(struct http_request *r)
     }
 }
 
-/* R, which is under way or streams, will have no answer: ends its connection and frees it. */
+/* Closes the connection of R, which is under way, without an answer, and frees R. */
 static void end_without_answer(struct http_request *r)
 {
     if (r->connection != NULL) {
-        close_now(r->connection); /* leaves R alone */
+        close_now(r->connection); /* does not free R */
     }
     http_request_free(r);
 }
 
-/* There is no room for the answer. */
+/* Handles an answer that exceeds the server's memory: sends 503 if a retry is safe, or else disconnects. */
 static void refuse_answer(struct http_request *r, struct buf *body)
 {
     bool repeatable = r->repeatable || r->method == HTTP_METHOD_GET || r->method == HTTP_METHOD_HEAD;
@@ -265,7 +265,7 @@ void http_stream_fail(struct http_stream *s)
 
 /* ---- requests ---- */
 
-/* What was kept is not needed any more. */
+/* Frees the copy of unparsed input that keep_rest() has made. */
 static void drop_rest(struct connection *c)
 {
     if (c->rest != NULL) {
@@ -275,7 +275,7 @@ static void drop_rest(struct connection *c)
     }
 }
 
-/* The incoming request has arrived, or no more of it is wanted. */
+/* Ends the receipt of the incoming request, which is complete or refused, and returns that request. */
 static struct http_request *take_incoming(struct connection *c)
 {
     struct http_request *r = c->incoming;
@@ -299,7 +299,7 @@ static void respond_refusal(struct http_request *r, int status, const char *why)
     http_respond_text(r, status, why);
 }
 
-/* Answers the incoming request with a refusal; nothing behind it can be understood. False. */
+/* Refuses the incoming request and ends the connection, as later input cannot be parsed. Returns false. */
 static bool connection_refuse(struct connection *c, int status, const char *why)
 {
     c->incoming->close = true;
@@ -320,7 +320,7 @@ static void put_address(const struct connection *c, char *p, size_t n)
     }
 }
 
-/* C's client uses TLS where the server does not, or the other way round, or its handshake failed. */
+/* Reports to the server's owner that only one side of C uses TLS, or that the handshake failed. */
 static void tell_refused(const struct connection *c, const char *why)
 {
     const struct http_server_config *config = &c->all->config;
@@ -334,15 +334,14 @@ static void tell_refused(const struct connection *c, const char *why)
 
 static const char no_room[] = "the server has no memory for this request now";
 
-/* Whether what is still to come of the incoming request is read and thrown away, so that the connection can
- * go on. */
+/* True if the rest of the refused request R is read and discarded, so that the connection stays usable. */
 static bool is_skipped(const struct http_request *r)
 {
     return r->announced != UINT64_MAX && r->announced - r->body.len <= CONNECTION_READ_MAX &&
            (!r->expects || r->continued);
 }
 
-/* There is no memory for the incoming request, whose head is whole. */
+/* Refuses the incoming request after its head, for lack of memory. True if parsing continues. */
 static bool refuse_body(struct connection *c)
 {
     struct http_request *r = c->incoming;
@@ -392,7 +391,7 @@ void http_sink_drained(struct http_sink *s)
     }
 }
 
-/* The client may not send the incoming request. */
+/* Refuses the incoming request, which was not admitted. True if parsing continues. */
 static bool deny(struct connection *c)
 {
     const struct http_server_config *config = &c->all->config;
@@ -407,7 +406,8 @@ static bool deny(struct connection *c)
     return false;
 }
 
-/* The head of the incoming request is whole, and it is known whether it may go on. */
+/* Prepares to receive the body once the head is complete and its admission is decided. A STATUS other than 0
+ * refuses the request. True if parsing continues. */
 static bool begin_body(struct connection *c, int status, const char *why)
 {
     if (status == 0 && c->incoming->admission != HTTP_ADMITTED) {
@@ -448,7 +448,7 @@ static bool on_head(void *ctx, const struct parser_head *head)
     if (status == 0 && config->admit != NULL) {
         c->incoming->admission = config->admit(config->ctx, c->incoming);
         if (c->incoming->admission == HTTP_UNDECIDED) {
-            c->arrive_ms = 0; /* they wait for us */
+            c->arrive_ms = 0; /* no deadline while the client waits for the decision */
             parser_pause(c->parser);
             return true;
         }
@@ -468,7 +468,7 @@ void http_decide(struct http_request *r, enum http_admission admission)
     }
 }
 
-/* A body of unknown length has become too large for memory: it goes to a sink, if it may. */
+/* Moves a body of unknown length that has exceeded body_max to a sink. Returns 0 or an error status. */
 static int outgrow(struct connection *c, const char **ret_why)
 {
     struct http_request *r = c->incoming;
@@ -495,12 +495,12 @@ static bool on_body(void *ctx, const char *p, size_t n)
         if (refused != 0) {
             return connection_refuse(c, refused, why);
         }
-        buf_close(&r->body); /* what it took stays counted until the request ends */
+        buf_close(&r->body); /* its memory stays counted until the request ends */
     }
     if (r->sink != NULL) {
         int refused = r->sink->put(r->sink, p, n, &why);
         c->arrive_ms =
-            connection_now(c) + c->all->config.body_ms; /* it may be long: what counts is that it comes */
+            connection_now(c) + c->all->config.body_ms; /* the limit is for each pause, not for the total */
         return refused == 0 ? true : connection_refuse(c, refused, why);
     }
     return r->unwanted || http_request_add_body(r, p, n) || refuse_body(c);
@@ -508,8 +508,8 @@ static bool on_body(void *ctx, const char *p, size_t n)
 
 static const struct parser_events parser_events = {.part = on_part, .head = on_head, .body = on_body};
 
-/* Starts a request with the first byte of it; stray line ends between requests are skipped (RFC 9112,
- * section 2.2). False when there is no such byte. */
+/* Starts a new request at the next input byte; stray line ends between requests are skipped (RFC 9112,
+ * section 2.2). Returns false if there is no such byte, or no memory. */
 static bool connection_begin(struct connection *c)
 {
     const struct http_server_config *config = &c->all->config;
@@ -544,7 +544,7 @@ static bool says_any_order(const struct http_request *r)
     return order != NULL && strcmp(order, "any") == 0;
 }
 
-/* Whether R may run while BEFORE, which came before it, does. */
+/* True if R may run concurrently with BEFORE, an earlier request of its connection. */
 static bool run_together(const struct http_request *before, const struct http_request *r)
 {
     return (is_safe(before) && is_safe(r)) || (before->any_order && r->any_order) ||
@@ -552,7 +552,7 @@ static bool run_together(const struct http_request *before, const struct http_re
             strcmp(before->path, r->path) != 0);
 }
 
-/* The first request that may begin now; NULL: none. */
+/* Returns the first held request if its handler may start now, or NULL. */
 static struct http_request *next_to_begin(struct connection *c)
 {
     LIST_EACH (&c->line.requests, item) {
@@ -564,7 +564,7 @@ static struct http_request *next_to_begin(struct connection *c)
         for (struct list *other = c->line.requests.next; other != item; other = other->next) {
             const struct http_request *before = CONTAINER_OF(other, struct http_request, link);
             if (before->state == HTTP_UNDER_WAY && !run_together(before, r)) {
-                return NULL; /* those behind it wait, too */
+                return NULL; /* later requests wait, too */
             }
         }
         return r;
@@ -585,11 +585,9 @@ void http_handle(struct http_request *r)
     }
 }
 
-/* Begins whole requests that do not have to wait for those before them (RFC 9112, section 9.3.2): those that
- * change nothing, PUTs of different resources, and what its client says goes in any order (X-Quorate-Order:
- * any) run at the same time; any other one begins when those before it are answered. C may be closing when it
- * returns.
- */
+/* Starts the complete requests that need not wait for earlier ones (RFC 9112, section 9.3.2). These run
+ * concurrently: requests with safe methods, PUTs of different paths, and requests with "X-Quorate-Order:
+ * any". Any other request starts when the earlier ones are answered. C may be closing on return. */
 static void begin_requests(struct connection *c)
 {
     const struct http_server_config *config = &c->all->config;
@@ -604,7 +602,7 @@ static void begin_requests(struct connection *c)
     }
 }
 
-/* The incoming request is whole: its handler's now, or when those before it are answered. */
+/* Refuses the complete incoming request, or passes it to its handler as soon as earlier requests allow. */
 static void take_whole(struct connection *c)
 {
     struct http_request *r = take_incoming(c);
@@ -634,7 +632,7 @@ static bool wants_more(const struct connection *c)
            (c->incoming == NULL || c->incoming->admission != HTTP_UNDECIDED);
 }
 
-/* Parses what may be parsed of the input. */
+/* Parses the input until it is used up, or wants_more() is false. */
 static void connection_parse(struct connection *c)
 {
     while (wants_more(c) && cursor_left(&c->input) > 0 && (c->incoming != NULL || connection_begin(c))) {
@@ -663,8 +661,8 @@ static void connection_parse(struct connection *c)
     }
 }
 
-/* Keeps what is left of the input until the line has room again; what the server has no room for is dropped,
- * and the connection ends with its line. False: out of memory. */
+/* Copies the unparsed input, to keep it until parsing resumes. If it exceeds the server's memory, drops it,
+ * and the connection closes after its pending answers. Returns false if malloc() fails. */
 static bool keep_rest(struct connection *c)
 {
     size_t n = cursor_left(&c->input);
@@ -672,7 +670,7 @@ static bool keep_rest(struct connection *c)
 
     if (c->rest == NULL && n > 0 && !c->last) {
         if (!http_memory_take(c->all->memory, n)) {
-            c->last = true; /* those in the line are the last that are answered */
+            c->last = true; /* only the requests received so far are answered */
             http_memory_refused(c->all->memory);
             c->input = cursor_of(NULL, 0);
             return true;
@@ -693,7 +691,7 @@ static bool keep_rest(struct connection *c)
     return true;
 }
 
-/* The incoming request, if there is one, will never be whole. */
+/* Discards the partly received request, if there is one. */
 static void drop_incoming(struct connection *c)
 {
     if (c->incoming != NULL) {
@@ -705,8 +703,8 @@ static void drop_incoming(struct connection *c)
 
 /* ---- the socket ---- */
 
-/* Whether answers wait for the rest of a message of TLS itself. That is read even if no request may be: a
- * byte at a time, so that no plaintext comes with it. */
+/* True if answers are blocked until the rest of a TLS protocol message arrives. The socket is then read even
+ * if no request is wanted, one byte at a time, so that no plaintext comes with the message. */
 static bool awaits_tls(const struct connection *c)
 {
     return c->line.tls != NULL && tls_stream_needs_input(c->line.tls);
@@ -815,7 +813,7 @@ static bool is_shaking(const struct connection *c)
     return c->line.tls != NULL && tls_stream_state(c->line.tls) <= TLS_STREAM_HANDSHAKE;
 }
 
-/* After each step of its TLS, which may have been the last one. */
+/* Called after each step of C's TLS. Ends the connection if TLS has failed or the client sent no TLS. */
 static void look_at_tls(struct connection *c)
 {
     static char plain[] = "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\n"
@@ -838,7 +836,7 @@ static void look_at_tls(struct connection *c)
         tell_refused(c, tls_stream_error(c->tls)->text);
     }
     c->line.tls = NULL;
-    c->last = true; /* the client has time to read why */
+    c->last = true; /* linger, so that the client can read the reason */
 }
 
 static void on_tls_step(void *ctx, struct cursor plain)
@@ -888,7 +886,7 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *room)
 
 /* ---- what happens next ---- */
 
-/* Says once that no more will be sent, and waits for the client to close. */
+/* Shuts down the sending side, once, and waits for the client to close. */
 static void linger(struct connection *c)
 {
     if (c->eof) {
@@ -1014,7 +1012,7 @@ static void on_time(uv_timer_t *timer)
     watch(c);
 }
 
-/* For how long it has had no request; 0 if it has one. */
+/* Returns how long C has been without a request; 0 if it has one. */
 static uint64_t idle_ms(const struct connection *c)
 {
     uint64_t now = connection_now(c), since = now;
@@ -1051,7 +1049,7 @@ bool http_connections_make_place(struct connections *all)
         tls_stream_try_write(idle->line.tls, &text, 1);
         tls_stream_end(idle->line.tls);
     } else {
-        uv_try_write((uv_stream_t *)&idle->tcp, &text, 1); /* it may have no room for it */
+        uv_try_write((uv_stream_t *)&idle->tcp, &text, 1); /* best effort: the socket may be full */
     }
     close_now(idle);
     return true;
@@ -1123,11 +1121,11 @@ int http_connection_accept(struct connections *all, uv_stream_t *listener)
         return 0;
     }
     if (uv_fileno((uv_handle_t *)&c->tcp, &fd) == 0 && fd < DESCRIPTOR_FIRST) {
-        close_now(c);       /* it has the number of a standard stream: what the program prints */
-        descriptors_fill(); /* the next one has not */
+        close_now(c);       /* descriptor 0 to 2: the program's output would reach the client */
+        descriptors_fill(); /* so that the next connection gets a higher one */
         return 0;
     }
-    uv_tcp_nodelay(&c->tcp, 1); /* without it only slower */
+    uv_tcp_nodelay(&c->tcp, 1); /* a failure only costs speed */
     c->local = is_loopback(&c->tcp);
     if (all->tls != NULL) {
         c->line.tls = c->tls = tls_stream_new(all->tls, (uv_stream_t *)&c->tcp, on_tls_step, c);

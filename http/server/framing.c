@@ -13,7 +13,7 @@ static bool is_text(uint8_t c)
     return c == '\t' || (c >= ' ' && c != 0x7f);
 }
 
-/* C must end the line; NEXT_LINE follows. */
+/* Expects C to be the CR that ends a line. NEXT_LINE is the state after the LF. */
 static enum framing_state end_line(struct framing *f, uint8_t c, enum framing_state next_line)
 {
     f->next_line = next_line;
@@ -26,7 +26,7 @@ static enum framing_state end_request_line(struct framing *f, uint8_t c)
     return is_other_word ? FRAMING_BAD : end_line(f, c, FRAMING_FIELD);
 }
 
-/* C follows the size of a chunk or one of its extensions. */
+/* Returns the next state for the byte C, which follows the size of a chunk or one of its extensions. */
 static enum framing_state end_extension(struct framing *f, uint8_t c)
 {
     if (c == ';') {
@@ -35,7 +35,7 @@ static enum framing_state end_extension(struct framing *f, uint8_t c)
     return end_line(f, c, f->left > 0 ? FRAMING_DATA : FRAMING_FIELD);
 }
 
-/* The parser refuses a size without digits, or with too many. */
+/* Reads one byte of a chunk's size. The parser itself refuses a size without digits, or with too many. */
 static enum framing_state in_size(struct framing *f, uint8_t c)
 {
     static const char digits[] = "0123456789abcdef";
@@ -73,7 +73,7 @@ static enum framing_state in_quotes(uint8_t c)
     }
 }
 
-/* C is behind what take_run() has taken. */
+/* Returns the next state for C, the first byte that take_run() did not consume. */
 static enum framing_state state_behind(struct framing *f, uint8_t c)
 {
     switch (f->state) {
@@ -97,7 +97,7 @@ static enum framing_state state_behind(struct framing *f, uint8_t c)
     return FRAMING_BAD;
 }
 
-/* Takes most bytes: returns how many of the N leave the state as it is. */
+/* The fast path for most bytes: returns how many of the N bytes leave the state unchanged. */
 static size_t take_run(struct framing *f, const uint8_t *p, size_t n)
 {
     size_t run = 0;

@@ -1,7 +1,7 @@
 /* framing: checks the bytes that separate the parts of an HTTP/1 request (RFC 9112, sections 2.2, 5 and 7.1),
  * which http-parser skips without comparing them. A proxy in front could read such a request as two. It
  * refuses what llhttp refuses: a line that does not end with CR LF, a header that is folded or has no name or
- * no colon, another word in place of HTTP, and a malformed chunk. All else is the parser's to check. */
+ * no colon, a protocol name other than HTTP, and a malformed chunk. The parser checks everything else. */
 #ifndef QUORATE_HTTP_SERVER_FRAMING_H
 #define QUORATE_HTTP_SERVER_FRAMING_H
 
@@ -9,15 +9,15 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* What comes next. */
+/* The part of the request that is expected next. */
 enum framing_state {
     FRAMING_REQUEST_LINE,
     FRAMING_FIELD, /* a header or trailer, or the empty line behind them */
     FRAMING_NAME,
     FRAMING_VALUE,
     FRAMING_LINE_FEED,
-    FRAMING_END,  /* of the head, or of the trailers: nothing is taken */
-    FRAMING_BODY, /* of a known length: everything is taken */
+    FRAMING_END,  /* end of the head or of the trailers: no byte is accepted */
+    FRAMING_BODY, /* a body of known length: every byte is accepted */
     FRAMING_SIZE, /* of a chunk */
     FRAMING_EXTENSION,
     FRAMING_EXTENSION_NAME,
@@ -32,14 +32,14 @@ enum framing_state {
 /* Zeroed before each request. At the end of a head, the caller sets STATE to FRAMING_BODY or FRAMING_SIZE. */
 struct framing {
     enum framing_state state;
-    enum framing_state next_line; /* behind FRAMING_LINE_FEED */
-    uint64_t left;                /* bytes of the chunk */
+    enum framing_state next_line; /* the state after FRAMING_LINE_FEED */
+    uint64_t left;                /* remaining bytes of the current chunk */
     char version[8];              /* the last bytes of the request line */
 };
 
 /* Whether C may be in the name of a header (RFC 9110, section 5.6.2). */
 bool framing_is_token(uint8_t c);
-/* Returns how many of the N bytes it takes. It stops at FRAMING_END, and before a byte that is refused. */
+/* Checks up to N bytes, and returns how many it accepts. Stops at FRAMING_END, or before an invalid byte. */
 size_t framing_take(struct framing *f, const uint8_t *p, size_t n);
 
 #endif

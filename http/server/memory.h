@@ -1,4 +1,4 @@
-/* memory: how many bytes all clients of a server together make it keep, and the bound of that. Loop only. */
+/* memory: counts and limits the bytes that a server holds for all its clients together. Loop only. */
 #ifndef QUORATE_HTTP_SERVER_MEMORY_H
 #define QUORATE_HTTP_SERVER_MEMORY_H
 
@@ -9,21 +9,21 @@
 
 struct http_memory;
 
-/* MAX in bytes, at most INT64_MAX. NULL: out of memory. */
+/* MAX is the limit in bytes, at most INT64_MAX. Returns NULL if memory runs out. */
 struct http_memory *http_memory_new(size_t max);
-/* The owner lets go: the object goes with the last byte that is given back. NULL is fine. */
+/* Frees M as soon as all counted bytes are given back. M may be NULL. */
 void http_memory_free(struct http_memory *m);
 
 /* Whether N more bytes would be within the bound. */
 bool http_memory_has(const struct http_memory *m, size_t n);
-/* Counts N bytes before they are taken; false, and nothing is counted, if they would pass the bound. */
+/* Counts N bytes before they are allocated. Returns false, and counts nothing, if they exceed the limit. */
 bool http_memory_take(struct http_memory *m, size_t n);
 /* N bytes that were counted are free again. */
 void http_memory_give(struct http_memory *m, size_t n);
-/* Something was refused for want of room; for the counter. */
+/* Counts, in the metrics, one refusal for lack of memory. */
 void http_memory_refused(struct http_memory *m);
 
-/* Bytes in use, the bound, refusals. They live in M. */
+/* Registers the metrics for bytes in use, the limit, and refusals. They are stored in M. */
 void http_memory_metrics(struct http_memory *m, struct metrics *metrics);
 
 #endif

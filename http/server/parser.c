@@ -21,14 +21,14 @@ struct parser {
     const struct parser_events *events;
     void *ctx;
     bool stopped, done;
-    bool paused;            /* behind a head */
+    bool paused;            /* true if paused after a head */
     struct framing framing; /* only with http-parser */
     /* Only with llhttp: */
     bool targeted;    /* the message's target is whole */
     const char *real; /* the byte that STAND_IN was fed for */
 };
 
-/* What both libraries take as "an error, stop". */
+/* Return values of callbacks, the same in both libraries. */
 enum { GO_ON = 0, STOP = -1 };
 
 static int parser_answer(struct parser *p, bool go_on)
@@ -63,7 +63,7 @@ static int on_url_complete(library_t *l)
     return GO_ON;
 }
 
-/* An empty value is one, too. */
+/* Reports an empty piece of the value, so that a header with an empty value is reported, too. */
 static int on_header_field_complete(library_t *l)
 {
     struct parser *p = l->data;
@@ -89,7 +89,7 @@ static int on_headers_complete(library_t *l)
     head.keep_alive = http_should_keep_alive(l) != 0;
     p->framing.state = (l->flags & F_CHUNKED) != 0 ? FRAMING_SIZE : FRAMING_BODY;
 #endif
-    /* With it set, the libraries would take the bytes that follow for another protocol. */
+    /* With `upgrade` set, the libraries would treat the following bytes as another protocol. */
     l->upgrade = 0;
     bool goes_on = p->events->head(p->ctx, &head);
     if (goes_on && p->paused) {
@@ -154,12 +154,12 @@ void parser_free(struct parser *p)
 }
 
 #ifdef QUORATE_LLHTTP
-/* Where a target may stand, llhttp refuses bytes above ASCII, which http-parser lets pass and clients do
- * send. It is shown this byte instead: one that it takes in a path and a query and nowhere else in a
- * request's line. */
+/* llhttp refuses non-ASCII bytes in a target, but http-parser accepts them, and clients send them. So llhttp
+ * is fed this byte in their place. It accepts it in a path and a query, and nowhere else in the request
+ * line. */
 static const char stand_in = '|';
 
-/* How many bytes, at most to the end of the line, are ASCII. */
+/* Returns the number of leading ASCII bytes, up to the end of the line. */
 static size_t ascii_run(const char *bytes, size_t n)
 {
     const char *newline = memchr(bytes, '\n', n);
@@ -175,7 +175,7 @@ static enum parser_result feed(struct parser *p, const char *bytes, size_t n, si
 {
     llhttp_errno_t code = HPE_OK;
     bool resumes =
-        p->paused; /* the first byte was fed before, and a message without a body ends without one */
+        p->paused; /* the first byte was fed before; llhttp must run even without more, to end a message */
     size_t used = resumes ? 1 : 0;
 
     p->paused = false;
@@ -215,8 +215,8 @@ static enum parser_result feed(struct parser *p, const char *bytes, size_t n, si
     }
 }
 #else
-/* http-parser's limit for a head, 80 KiB, is one for the whole process; a server has its own. So the library
- * gets less than that at a time, and its count begins anew each time. */
+/* http-parser's limit for a head, 80 KiB, is global to the process, but each server has its own limit. So
+ * each call feeds the library less than that, and resets its byte count. */
 enum { FEED_MAX = 32 * 1024 };
 
 static enum parser_result feed(struct parser *p, const char *bytes, size_t n, size_t *ret_used)

@@ -17,7 +17,7 @@ static int hex_digit(char c)
     return -1;
 }
 
-/* Decodes N bytes to TO; -1, or where the malformed escape begins. */
+/* Decodes N bytes into TO. Returns -1 on success, or the offset of a malformed escape. */
 static ptrdiff_t query_decode(const char *from, size_t n, bool plus_is_space, char *to, size_t *ret_len)
 {
     size_t len = 0;

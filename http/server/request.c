@@ -41,7 +41,7 @@ struct http_request *http_request_new(struct connection *connection, struct http
     return r;
 }
 
-/* ---- what it counts for ---- */
+/* ---- memory accounting ---- */
 
 enum { BASE = sizeof(struct http_request) + HTTP_REQUEST_ANSWER_MIN };
 
@@ -67,8 +67,8 @@ bool http_request_admit(struct http_request *r)
     return request_take(r, BASE);
 }
 
-/* Makes room for N more bytes in B, one of the request's. False: nothing was done. Past B's own maximum it is
- * B that fails. */
+/* Reserves N more bytes in B, a buffer of R, and counts them. Returns false, and changes nothing, if they
+ * exceed the server's memory. If they exceed B's own maximum, B is marked as failed instead. */
 static bool room_for(struct http_request *r, struct buf *b, size_t n)
 {
     if (!request_take(r, buf_growth(b, n))) {
@@ -108,10 +108,10 @@ void http_request_drop_input(struct http_request *r)
 
 bool http_request_turn(struct http_request *r, const struct buf *body)
 {
-    /* Headers are held twice; what the server adds to them is within the rest of HTTP_REQUEST_ANSWER_MIN. */
+    /* Headers are stored twice. Those that the server adds fit in the rest of HTTP_REQUEST_ANSWER_MIN. */
     size_t size = 2 * r->answer_headers.cap + (body != NULL ? body->cap : 0);
 
-    if (!r->streams || !r->wants_events) { /* the client's permission for events is checked again and again */
+    if (!r->streams || !r->wants_events) { /* an event stream needs its input to recheck permissions */
         http_request_drop_input(r);
     }
     return size <= HTTP_REQUEST_ANSWER_MIN / 2 || request_take(r, size);
@@ -142,7 +142,7 @@ void http_request_free(struct http_request *r)
     }
 }
 
-/* 0, or the status of a head that grew past its limit. */
+/* Returns 0, TOO_LONG if the head has exceeded its limit, or 503 if memory ran out. */
 static int head_check(const struct http_request *r, int too_long)
 {
     const struct buf *full = r->target.failed != Q_OK ? &r->target : &r->headers;
@@ -175,7 +175,7 @@ static bool is_clean(const char *p, size_t n)
     return true;
 }
 
-/* The bit for a header's name, in any case: most that are asked for are not there. */
+/* Returns the bit for NAME's first letter, in either case. It makes lookups of absent headers fast. */
 static uint32_t initial_of(const char *name)
 {
     return UINT32_C(1) << (name[0] & 31);
@@ -232,7 +232,7 @@ struct header {
     const char *name, *value;
 };
 
-/* The next header behind AT; false at the end. */
+/* Reads the header at the offset AT, and advances AT. Returns false at the end. */
 static bool next_header(const struct http_request *r, size_t *at, struct header *ret_header)
 {
     if (*at >= r->headers.len) {
@@ -245,7 +245,7 @@ static bool next_header(const struct http_request *r, size_t *at, struct header 
     return true;
 }
 
-/* Most differ in their first letter. */
+/* Compares header names, ignoring case. The first letter is tested first, because most names differ there. */
 static bool same_name(const char *a, const char *b)
 {
     return (a[0] | 0x20) == (b[0] | 0x20) && strcasecmp(a, b) == 0;
@@ -316,7 +316,7 @@ static int request_refuse(int status, const char *why, const char **ret_why)
     return status;
 }
 
-/* The parameters take at most 10 bytes each besides what is written. */
+/* Parses R's query. Each parameter takes at most 10 bytes more than its text. False if memory runs out. */
 static bool parse_query(struct http_request *r)
 {
     size_t most = strlen(r->query) + 10;
@@ -508,14 +508,14 @@ const uint8_t *http_body(const struct http_request *r, size_t *ret_len)
     return r->body.data != NULL ? r->body.data : nothing;
 }
 
-/* The first value of NAME from the parameter at P on. */
+/* Returns the first value of NAME, searching from the parameter at P. */
 static inline const char *find_param(const struct http_request *r, const char *name, const char *p,
                                      size_t *ret_len)
 {
     const char *end = (const char *)r->params.data + r->params.len;
     size_t wanted = strlen(name);
 
-    while (p < end) { /* query_parse() wrote all of it */
+    while (p < end) { /* no bounds checks: query_parse() wrote these bytes */
         size_t key_len = get_le32(p);
         const char *key = p + 4, *value = key + key_len + 5;
         size_t value_len = get_le32(value - 4);

@@ -13,15 +13,15 @@ enum {
     SERVER_MAGIC = 0x48535631,
     SERVER_BACKLOG = 511,
     SERVER_LOOK_MS = 200,
-    SERVER_HANDSHAKES = 4, /* one of so many connections may be in a TLS handshake */
+    SERVER_HANDSHAKES = 4, /* at most one in this many connections may be in a TLS handshake */
 };
 
 struct http_server {
     OBJECT_MAGIC;
     struct connections all;
     uv_tcp_t listener;
-    uv_timer_t grace, look; /* LOOK: for an idle client, while another one waits */
-    uint64_t crowded_ms;    /* when that was told last; 0: never */
+    uv_timer_t grace, look; /* LOOK: retries while a client waits to be accepted */
+    uint64_t crowded_ms;    /* time of the last call of config.crowded; 0: never */
     unsigned handles;
     bool held_back; /* a client waits to be accepted until another one leaves */
     bool closing;
@@ -80,11 +80,11 @@ static void tell_crowded(struct http_server *s)
 
 static void on_look(uv_timer_t *look);
 
-/* Another one waits: the one that has been idle longest goes, soon or now. */
+/* Makes room for a waiting client: closes the connection that has been idle longest, or retries soon. */
 static void make_place(struct http_server *s)
 {
     tell_crowded(s);
-    if (!http_connections_make_place(&s->all)) { /* else the other one is accepted when it is closed */
+    if (!http_connections_make_place(&s->all)) { /* on success, the close callback accepts the client */
         uv_timer_start(&s->look, on_look, SERVER_LOOK_MS, 0);
     }
 }
@@ -110,7 +110,7 @@ static void on_look(uv_timer_t *look)
     struct http_server *s = CAST(struct http_server, look->data, SERVER_MAGIC);
 
     if (s->held_back && s->all.count < s->all.config.connections_max) {
-        accept_one(s); /* there may be memory for it now */
+        accept_one(s); /* memory may be available now */
     } else if (s->held_back && !s->closing) {
         make_place(s);
     }
@@ -235,7 +235,7 @@ int http_server_open(const struct http_server_config *config, struct http_server
         http_server_close(s, 0, NULL);
         return rv;
     }
-    s->all.config.address = NULL; /* was borrowed, as was the context */
+    s->all.config.address = NULL; /* the address and the TLS context were only borrowed */
     s->all.config.tls = NULL;
     *ret_server = s;
     return 0;
@@ -290,7 +290,7 @@ void http_server_close(struct http_server *s, uint64_t grace_ms, void (*closed)(
 
 void http_server_set_tls(struct http_server *s, struct tls_context *context)
 {
-    if (s->all.tls != NULL) { /* else it closes */
+    if (s->all.tls != NULL) { /* NULL while the server closes */
         tls_streams_set_context(s->all.tls, context);
     }
 }

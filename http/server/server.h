@@ -6,10 +6,10 @@
  * refused (RFC 9112, section 6.3). A client that does not read is cut off when more than output_max bytes
  * wait for it, or after write_ms without progress.
  *
- * What all clients together make the server keep is bounded by memory_max: a request that would pass it gets
- * 503 with Retry-After before its memory is taken. Where little of it is still to come, that is thrown away
- * and the connection goes on. An answer that would pass it becomes a 503 too, unless asking again could do
- * harm (http_set_repeatable()): then the connection ends without an answer. */
+ * memory_max limits the memory for all clients together. A request that would exceed it gets 503 with
+ * Retry-After before its memory is allocated. If little of its body remains, the server discards that and
+ * keeps the connection. An answer that would exceed the limit becomes a 503 too, unless a retry could do harm
+ * (see http_set_repeatable()): then the connection closes without an answer. */
 #ifndef QUORATE_HTTP_SERVER_SERVER_H
 #define QUORATE_HTTP_SERVER_SERVER_H
 
@@ -23,19 +23,19 @@ enum { SERVER_CROWDED_MS = 10000 };
 
 int http_server_open(const struct http_server_config *config, struct http_server **ret_server,
                      struct error *e);
-/* Clients that connect from now on get this one. The server must have had one from its beginning. */
+/* Uses CONTEXT for clients that connect from now on. The server must have been opened with TLS. */
 void http_server_set_tls(struct http_server *s, struct tls_context *context);
-/* The port that is listened on. */
+/* Returns the port on which S listens. */
 int http_server_port(const struct http_server *s);
 /* As http_connections_have_attempt(). */
 bool http_server_has_attempt(const struct http_server *s, uint64_t attempt);
 /* As http_connections_drop_waiting(). */
 void http_server_drop_waiting(struct http_server *s, uint64_t ms);
-/* Stops accepting; connections close after the answers that are under way, or after GRACE_MS. CLOSED comes
- * once, then the object is freed. */
+/* Stops accepting. Each connection closes after its pending answers, or after GRACE_MS. Then S is freed, and
+ * CLOSED is called once. */
 void http_server_close(struct http_server *s, uint64_t grace_ms, void (*closed)(void *ctx));
-/* Counters by status class, connections, bytes, memory, latency histogram. They live in S: METRICS must not
- * be rendered once S is closed. */
+/* Registers the metrics for answers by status class, connections, bytes, memory and latency. They are stored
+ * in S, so METRICS must not be rendered after S is closed. */
 void http_server_metrics(struct http_server *s, struct metrics *metrics);
 
 #endif

@@ -9,11 +9,11 @@
 enum {
     STREAMS_MAGIC = 0x48545331,
     STREAM_MAGIC = 0x48545332,
-    READ_MAX = 64 * 1024,                   /* bytes that come at once */
-    PLAIN_MAX = READ_MAX + TLS_RECORD_MAX,  /* their plaintext, and that of a record that was incomplete */
+    READ_MAX = 64 * 1024,                   /* bytes of one read from the socket */
+    PLAIN_MAX = READ_MAX + TLS_RECORD_MAX,  /* plaintext of one read, plus an earlier partial record */
     HANDSHAKE_OUT_MAX = 256 * 1024,         /* certificates may be long */
-    RECORD_OUT_MAX = TLS_RECORD_MAX + 4096, /* and what the session says by itself */
-    BUFFERED_MAX = 256,                     /* streams that keep their buffers */
+    RECORD_OUT_MAX = TLS_RECORD_MAX + 4096, /* one record, plus TLS protocol messages */
+    BUFFERED_MAX = 256,                     /* streams that may use tls_keep_buffers() */
     LATE_MAX = 64, /* writes that wait for the socket: all but one are alerts that the client provokes */
 };
 
@@ -37,9 +37,9 @@ struct tls_streams {
     struct tls_context *context;
     unsigned handshakes_max;
     struct thread thread;
-    struct list waiting; /* streams that have no place yet */
+    struct list waiting; /* streams that wait to start their handshake */
     unsigned under_way;
-    unsigned buffered; /* streams that keep their buffers */
+    unsigned buffered; /* streams that use tls_keep_buffers() */
     struct metric metrics[COUNTS];
     void (*closed)(void *ctx);
     void *closed_ctx;
@@ -49,23 +49,23 @@ struct tls_streams {
 };
 
 enum phase {
-    PHASE_LISTENING, /* for more from the client */
-    PHASE_WAITING,   /* for a place */
-    PHASE_THREAD,    /* the thread has it */
+    PHASE_LISTENING, /* waits for input from the client */
+    PHASE_WAITING,   /* waits until fewer than handshakes_max handshakes run */
+    PHASE_THREAD,    /* a step runs on the handshake thread */
 };
 
-/* What exists only until the stream is open. */
+/* The state that a stream needs only until it is open. */
 struct handshake {
     enum phase phase;
-    struct list link; /* in the thread, or among those that wait */
+    struct list link; /* in the thread's queue, or in the list `waiting` */
     struct buf in, out;
-    size_t used; /* of IN */
-    bool placed; /* it counts as under way */
+    size_t used; /* bytes of IN that the handshake has consumed */
+    bool placed; /* true if it counts towards handshakes_max */
     enum tls_result result;
     struct error e;
 };
 
-/* Plaintext that is the caller's until DONE. */
+/* A pending write. Its plaintext is borrowed from the caller until DONE is called. */
 struct waiting_write {
     struct list link;
     uv_write_t *write;
@@ -83,11 +83,11 @@ struct tls_stream {
     OBJECT_MAGIC;
     struct tls_streams *shared;
     uv_stream_t *tcp;
-    struct tls_session *session; /* from its place on */
+    struct tls_session *session; /* NULL until the handshake starts */
     bool buffered;
     enum tls_stream_state state;
     struct handshake shake;
-    bool freed;    /* while the thread has it */
+    bool freed;    /* true if tls_stream_free() was called during a step on the thread */
     bool stepping; /* in tls_stream_resume() */
     bool broken;   /* a write has failed: so do all later ones */
     unsigned late; /* writes of ciphertext that the socket did not take at once */
@@ -97,11 +97,11 @@ struct tls_stream {
     void *ctx;
 };
 
-/* ---- places ---- */
+/* ---- the limit on concurrent handshakes ---- */
 
 static void begin_handshake(struct tls_stream *s);
 
-/* The handshake is over, or its client is gone: its place is the next one's. */
+/* Called when S's handshake has ended or its client has left. Starts the next waiting handshake. */
 static void leave_place(struct tls_stream *s)
 {
     struct tls_streams *t = s->shared;
@@ -143,7 +143,7 @@ static int make_session(struct tls_stream *s)
     return 0;
 }
 
-/* It has a place. If it gets no memory, the thread only brings the bad news. */
+/* Starts S's handshake. If there is no memory for the session, the thread only reports the failure. */
 static void begin_handshake(struct tls_stream *s)
 {
     struct tls_streams *t = s->shared;
@@ -225,14 +225,14 @@ static bool is_broken(const struct tls_stream *s)
     return s->broken || s->state != TLS_STREAM_OPEN;
 }
 
-/* Whether the next record waits: for room in the socket, or for the rest of a message of the client. */
+/* True if the next record must wait for room in the socket, or for the rest of a TLS message. */
 static bool is_blocked(const struct tls_stream *s)
 {
     return !is_broken(s) && (s->late > 0 || !tls_writable(s->session));
 }
 
-/* Encrypts and sends what fits into one record, from byte SKIP of PARTS. Returns how much that was; 0: the
- * stream is broken. */
+/* Encrypts and sends at most one record, from byte SKIP of PARTS. Returns the number of plaintext bytes, or 0
+ * if the stream is broken. */
 static size_t send_record(struct tls_stream *s, const uv_buf_t *parts, unsigned count, size_t skip)
 {
     struct tls_streams *t = s->shared;
@@ -302,7 +302,7 @@ bool tls_stream_skip(uv_buf_t parts[2], size_t n)
 {
     for (unsigned i = 0; i < 2; i++) {
         size_t part = n < parts[i].len ? n : parts[i].len;
-        if (part > 0) { /* an empty one has no bytes to point to */
+        if (part > 0) { /* the base of an empty part may be NULL */
             parts[i].base += part;
             parts[i].len -= part;
             n -= part;
@@ -350,7 +350,7 @@ void tls_stream_end(struct tls_stream *s)
 {
     if (!is_broken(s) && list_empty(&s->writes)) {
         tls_end(s->session, &s->shared->out);
-        send_out(s, &s->shared->out); /* without it the client only knows less */
+        send_out(s, &s->shared->out); /* best effort: the client only misses close_notify */
     }
 }
 
@@ -373,10 +373,10 @@ static struct cursor decrypt(struct tls_stream *s, struct cursor in)
     if (result == TLS_FAILED) {
         s->state = TLS_STREAM_FAILED;
     }
-    return cursor_of(t->plain, len); /* after TLS_ENDED, the socket's end follows */
+    return cursor_of(t->plain, len); /* after TLS_ENDED, the socket reports EOF */
 }
 
-/* Back on the loop. */
+/* Runs on the loop after the thread has finished a step of the handshake. */
 static void on_step(struct thread *thread, struct list *item)
 {
     struct tls_stream *s =
@@ -510,7 +510,7 @@ void tls_stream_free(struct tls_stream *s)
         return;
     }
     if (CAST(struct tls_stream, s, STREAM_MAGIC)->shake.phase == PHASE_THREAD) {
-        s->freed = true; /* on_step() goes on */
+        s->freed = true; /* on_step() frees it */
         return;
     }
     while ((item = list_pop(&s->writes)) != NULL) {
