@@ -15,10 +15,10 @@
 #include "storage/command/utf8.h"
 #include "storage/stores/procedures.h"
 
-/* As rqlite's clients see it. */
+/* The value of WWW-Authenticate, the same as rqlite's. */
 #define CHALLENGE "Basic realm=\"rqlite\""
 
-/* A request whose login takes a while. */
+/* A request that waits for the check of its password. */
 struct undecided {
     struct login_wait wait;
     struct api *api;
@@ -29,7 +29,7 @@ struct undecided {
 
 enum { CALLED_MAX = PROCEDURES_NAME_MAX * 3 + 1 };
 
-/* The procedure, table or namespace that R's path names. Returns the length of its name; 0: the path names
+/* Decodes the name of the procedure, table or namespace in R's path. Returns its length, or 0 if the path has
  * none. */
 static size_t read_called(struct http_request *r, char ret_name[CALLED_MAX])
 {
@@ -39,8 +39,8 @@ static size_t read_called(struct http_request *r, char ret_name[CALLED_MAX])
     return n < CALLED_MAX && http_decode_segment(path, n, ret_name, &n) ? n : 0;
 }
 
-/* For a procedure it is enough to be allowed to call this one. An account that may only read can call it,
- * too, and fails if it writes. */
+/* True if RIGHTS allow the call of R's procedure; a permission that names the procedure is enough. An account
+ * that may only read can call it, too, but the call fails if it writes. */
 static bool may_call(const struct rights *rights, struct http_request *r)
 {
     char name[CALLED_MAX];
@@ -68,13 +68,13 @@ static bool may_follow_keys(const struct rights *rights, struct http_request *r)
                                         cursor_of(prefix, prefix != NULL ? len : 0));
 }
 
-/* The handler then asks admission_covers(). */
+/* True if RIGHTS name any procedure. The handler then checks the statements with admission_covers(). */
 static bool may_send_calls(const struct rights *rights, UNUSED struct http_request *r)
 {
     return cursor_left(&rights->calls) > 0;
 }
 
-/* Routes for which a permission with a name can replace those of the table of routes. */
+/* Routes on which a permission that names a procedure, table or namespace can replace the route's own. */
 static const struct {
     const char *path;
     bool (*allows)(const struct rights *rights, struct http_request *r);
@@ -101,7 +101,8 @@ static bool may_by_name(const struct rights *rights, const struct http_route *ro
 /* The one decision on permissions: true if the account of R may send R. NEEDED is what R's statements need,
  * or 0 if they are not known; it counts only for an account that lacks the permissions of the route.
  *
- * With a wrong method the route is any of the path: only an account that may use it learns of its methods. */
+ * A wrong method is checked against the first route of the path, so only an account that may use that route
+ * gets the 405 with the list of methods. */
 static bool is_permitted(struct http_request *r, uint32_t needed)
 {
     const struct http_route *route = http_route_of(r);
@@ -135,7 +136,7 @@ static enum http_admission admission_judge(struct http_request *r, struct accoun
 }
 
 /* True if the account of R has expired, or the file of accounts was reloaded. R then gets the account that
- * replaces it, or else that of everybody. */
+ * replaces it, or else the anonymous account, `everybody`. */
 static bool renew_account(struct api *api, struct http_request *r)
 {
     struct account *before = http_client(r);
@@ -170,16 +171,16 @@ bool admission_covers(struct api *api, struct http_request *r, uint32_t needed)
     return is_decided || is_permitted(r, needed);
 }
 
-/* ---- what a connection has shown ---- */
+/* ---- the credentials of a connection ---- */
 
 enum { HEADER_MAX = 256 };
 
-/* It holds for one file of accounts. */
+/* The cached credentials of a connection. They are valid only for one load of the accounts file. */
 struct shown {
     struct accounts *accounts; /* held; the accounts below are in it */
-    struct account *account;   /* of the certificate; NULL: none */
-    int64_t expires_s;         /* the certificate; 0: there is none */
-    struct account *login;     /* of HEADER; NULL: nothing is remembered */
+    struct account *account;   /* the account of the client's certificate; NULL if none */
+    int64_t expires_s;         /* when the certificate expires; 0 if there is none */
+    struct account *login;     /* the account of HEADER; NULL if nothing is cached */
     uint64_t login_until_ms;
     size_t header_len;
     char header[HEADER_MAX]; /* the last Authorization that was right */
@@ -194,7 +195,8 @@ static void release_shown(void *kept)
     free(shown);
 }
 
-/* Of several, the first one in the file. */
+/* Returns the account that a name in the client's certificate selects; of several, the first in the file.
+ * Returns NULL if there is none, or if the certificate is a node's. */
 static struct account *find_shown(struct accounts *accounts, const struct tls_session *tls)
 {
     struct account *found = NULL;
@@ -211,7 +213,7 @@ static struct account *find_shown(struct accounts *accounts, const struct tls_se
     return found;
 }
 
-/* NULL: there is no memory. */
+/* Returns the cached credentials of R's connection, created if necessary. Returns NULL if memory runs out. */
 static struct shown *shown_of(struct accounts *accounts, struct http_request *r)
 {
     const struct tls_session *tls = http_tls(r);
@@ -230,7 +232,7 @@ static struct shown *shown_of(struct accounts *accounts, struct http_request *r)
     return shown;
 }
 
-/* The account of the certificate that the client has shown; else everybody. */
+/* Returns the account of the client's certificate, or else the anonymous account. */
 static struct account *account_shown(const struct api *api, struct http_request *r)
 {
     struct accounts *accounts = login_accounts(api->login);
@@ -244,8 +246,8 @@ static struct account *account_shown(const struct api *api, struct http_request 
     return account != NULL ? account : accounts->everybody;
 }
 
-/* The account that AUTHORIZATION stands for, if that is remembered: by the connection, which is faster, or by
- * the node. */
+/* Returns the cached account for AUTHORIZATION, or NULL. Tries the connection's cache, which is faster, and
+ * then the node's. */
 static struct account *recall(const struct api *api, struct http_request *r, const char *authorization)
 {
     struct shown *shown = shown_of(login_accounts(api->login), r);
@@ -284,14 +286,14 @@ static void on_login(struct login_wait *wait, enum login_verdict verdict, struct
     struct http_request *r = u->http;
 
     if (verdict == LOGIN_NO_MEMORY) {
-        http_set_client(r, NULL, NULL); /* U is gone */
+        http_set_client(r, NULL, NULL); /* frees U */
         http_decide(r, HTTP_NO_MEMORY);
         return;
     }
     if (verdict != LOGIN_RIGHT) {
         account = login_accounts(u->api->login)->everybody;
     }
-    http_decide(r, admission_judge(r, account)); /* U is gone with the first */
+    http_decide(r, admission_judge(r, account)); /* admission_judge() frees U */
 }
 
 static enum http_admission log_in(struct api *api, struct http_request *r, const char *authorization)
@@ -329,14 +331,14 @@ enum http_admission admission_admit(void *ctx, struct http_request *r)
     if (account != NULL && admission_judge(r, account) == HTTP_ADMITTED) {
         return HTTP_ADMITTED;
     }
-    /* A web page that may not ask is refused later, and must not try passwords. */
+    /* A request from a disallowed origin is refused later. It must not be able to try passwords. */
     if (origin_refuses(&api->origins, r) != NULL) {
         return HTTP_ADMITTED;
     }
     return account != NULL ? HTTP_DENIED : log_in(api, r, authorization);
 }
 
-/* The account that R has logged in to; NULL: none. */
+/* Returns the account that R has logged in to, or NULL if R is anonymous. */
 static const struct account *logged_in(const struct http_request *r)
 {
     const struct account *account = http_client(r);
@@ -344,7 +346,7 @@ static const struct account *logged_in(const struct http_request *r)
     return account != NULL && account != account->owner->everybody ? account : NULL;
 }
 
-/* NEEDS: the permissions that R needs; 0: those of its route. */
+/* Sets E to an error that names the permissions of NEEDS that ACCOUNT lacks. 0 means those of R's route. */
 static void name_missing(struct http_request *r, const struct account *account, uint32_t needs,
                          struct error *e)
 {
@@ -362,7 +364,7 @@ static void name_missing(struct http_request *r, const struct account *account, 
         char name[CALLED_MAX];
         size_t n = read_called(r, name);
         bool printable =
-            n > 0 && utf8_is_plain(name, n, true) && memchr(name, '"', n) == NULL; /* in the log */
+            n > 0 && utf8_is_plain(name, n, true) && memchr(name, '"', n) == NULL; /* the name is logged */
 
         snprintf(names, sizeof names, RIGHTS_CALL "%.*s", printable ? (int)n : 1, printable ? name : "*");
     }
@@ -397,7 +399,7 @@ void admission_name_client(const struct http_request *r, char *ret_text, size_t 
     snprintf(ret_text, size, "%s%s%s", name, name[0] != '\0' ? "@" : "", address[0] != '\0' ? address : "?");
 }
 
-/* A client that has not tried to log in only learns that it must: browsers begin so. */
+/* Logs the refusal, unless the client has not tried to log in: browsers always begin without credentials. */
 static void log_refusal(const struct api *api, const struct http_request *r, const struct error *why)
 {
     char client[COMMAND_SENDER_MAX], line[COMMAND_SENDER_MAX + ERROR_TEXT_MAX + 40];
@@ -421,7 +423,7 @@ static void deny(struct api *api, struct http_request *r, enum http_admission wh
                         ? ERROR_OF(Q_BUSY, "too many clients log in at the same time")
                         : ERROR_OF(Q_NOMEM, "the server has no memory to check the password now"));
     } else if (params_check(r, &e) != 0) {
-        refuse_text(r, 400, &e); /* as rqlite, which looks at these first */
+        refuse_text(r, 400, &e); /* as rqlite, which checks the parameters first */
     } else {
         const struct account *account = logged_in(r);
         bool script = http_header(r, "X-Requested-With") != NULL;

@@ -25,15 +25,15 @@ void admission_deny(void *ctx, struct http_request *r, enum http_admission why);
 /* Refuses R after admission_covers() was false, and names the permissions of NEEDED that its account lacks.
  */
 void admission_deny_statements(struct api *api, struct http_request *r, uint32_t needed);
-/* For people: ACCOUNT@ADDRESS, or the address alone. */
+/* Writes a readable name of R's client: ACCOUNT@ADDRESS, or only the address. */
 void admission_name_client(const struct http_request *r, char *ret_text, size_t size);
-/* True if R, which was admitted, still is. It checks permissions only if R's account has changed since. */
+/* True if the admitted request R is still allowed. It checks permissions only if R's account has changed. */
 bool admission_is_still_valid(struct api *api, struct http_request *r);
-/* Whether R, of a route for SQL, was admitted only because its account may call some procedures. Its handler
- * must then find out what its statements need (storage/command/statement_rights.h). */
+/* True if the SQL request R was admitted only because its account may call some procedures. Its handler must
+ * then find the permissions that its statements need (storage/command/statement_rights.h). */
 bool admission_is_by_name(struct http_request *r);
-/* admission_is_still_valid(), and the account has the permissions of the route, or those NEEDED by R's
- * statements. */
+/* As admission_is_still_valid(), but the account must have either the permissions of the route, or those
+ * NEEDED by R's statements. */
 bool admission_covers(struct api *api, struct http_request *r, uint32_t needed);
 
 #endif

@@ -38,7 +38,7 @@ void *api_owner(void *api)
     return ((struct api *)api)->config.ctx;
 }
 
-/* False: its URL is not known. The leader told the URL itself, so it must not break a header. */
+/* Looks up the leading member. False if its URL, which it reports itself, is unknown or not header-safe. */
 static bool find_leader(struct api *api, uint64_t id, struct replica_member *ret_leader)
 {
     return replica_member(api->config.replica, id, ret_leader) && ret_leader->api_address[0] != '\0' &&

@@ -15,7 +15,7 @@ struct login;
 struct uv_loop_s;
 struct waiting;
 
-/* What rqlite's clients look for, and this product's name. */
+/* The rqlite version that rqlite's clients expect, followed by this product's name. */
 #define API_VERSION "v9.4.5-quorate"
 
 enum {
@@ -30,31 +30,31 @@ struct api_config {
     struct replica *replica; /* kept, as are the next two */
     struct metrics *metrics; /* what /metrics shows */
     struct env *env;
-    const char *vfs;             /* of SQLite's files in the node's directory; NULL: the default one */
-    uint64_t request_timeout_ms; /* of requests without `timeout`; 0: API_REQUEST_TIMEOUT_MS */
+    const char *vfs;             /* the VFS for SQLite files in the node's directory; NULL: the default */
+    uint64_t request_timeout_ms; /* default for the parameter `timeout`; 0: API_REQUEST_TIMEOUT_MS */
     uint64_t command_max;        /* bytes of one request's body; 0: API_COMMAND_MAX */
     uint64_t body_max;           /* bytes of one body that waits in memory; 0: API_BODY_MAX */
     uint64_t reply_max;          /* bytes of one answer's body in memory; 0: API_REPLY_MAX */
-    uint64_t piece_bytes;        /* of a load; 0 or more than LOAD_API_PIECE_BYTES selects that size */
-    /* A line for the operator's log. NULL: nobody hears. */
+    uint64_t piece_bytes;        /* bytes of a load's pieces; default (0) and maximum: LOAD_API_PIECE_BYTES */
+    /* Writes LINE to the node's log. May be NULL. */
     void (*log)(void *ctx, const char *line);
-    /* Adds what only the owner knows to "quorate" in /status, as keys with values. NULL: nothing. */
+    /* Adds the owner's own members to the object "quorate" of /status. May be NULL. */
     void (*put_status)(void *ctx, struct json *j);
-    /* Adds the member "events": those with an id above AFTER. NULL: there are none. */
+    /* Adds the member "events", with the events whose id is above AFTER. May be NULL. */
     void (*put_events)(void *ctx, struct json *j, uint64_t after);
-    /* Adds the member "curves" to a report that has events. NULL: there are none. */
+    /* Adds the member "curves", the history of the metrics, to a report that has events. May be NULL. */
     void (*put_metric_history)(void *ctx, struct json *j);
-    /* Begins the rotation of the node's data key. NULL: it has none. */
+    /* Begins the rotation of the node's data key. NULL if the node has no key. */
     int (*rotate_key)(void *ctx, struct error *e);
-    /* Begins to delete the owner's copies of the database; true if none is left. NULL: it makes none. */
+    /* Begins to delete the owner's copies of the database; true if none is left. May be NULL. */
     bool (*drop_copies)(void *ctx);
     void *ctx; /* the owner's; see api_owner() */
-    /* Web pages that may use the node: origin.h. Kept; NULL: none but its own. */
+    /* The origins of web pages that may use the node (origin.h). Kept. NULL allows only the node's own. */
     const char *allow_origin;
     struct accounts *accounts; /* taken, also on failure; NULL: everybody may do everything */
     struct uv_loop_s *loop;    /* kept; only with accounts */
     bool encrypts;             /* the node has a key for its files or for backups */
-    unsigned waiting_max;      /* reads that wait for a change; 0: WAITING_MAX (waiting.h) */
+    unsigned waiting_max;      /* limit of reads that wait for a change; 0: WAITING_MAX (waiting.h) */
 };
 
 enum api_metric {
@@ -66,54 +66,54 @@ enum api_metric {
     API_METRICS
 };
 
-/* For the endpoints of this folder; others only pass it on. */
+/* The shared state of the endpoints in http/. Other code treats it as opaque. */
 struct api {
     struct api_config config;
-    unsigned holders; /* api_hold() */
-    bool closed;      /* by service_free(): only the config's env may still be used */
+    unsigned holders; /* reference count; see api_hold() */
+    bool closed;      /* set by service_free(); then only the config's env may be used */
     uint64_t id;      /* of this node */
     char address[PEERS_ADDRESS_MAX + 1];
     struct origin_rules origins;
     uint64_t started_wall_ms; /* env_wall_ms() */
     uint64_t started_ms;      /* env_now_ms() */
     int64_t sequence_number;  /* of the last queued request; 0 before the first */
-    struct list deferred;     /* the requests that deferred.h tells when the replica has stopped */
-    bool dumping;             /* the content is being written down for one of dump_api */
-    uint64_t spooled;         /* files of spool.h that were named */
-    unsigned upload_count;    /* of blob_upload */
-    bool large_body;          /* one has the turn */
-    char why[200];            /* of the last refusal in service_sink() */
+    struct list deferred;     /* the requests registered with deferred_on_close() */
+    bool dumping;             /* true while dump_api.c writes a copy of the database */
+    uint64_t spooled;         /* counter for the names of spool files (spool.h) */
+    unsigned upload_count;    /* blob uploads in progress */
+    bool large_body;          /* true while a large request body is in memory; only one may be */
+    char why[200];            /* text of the last refusal in service_sink() */
     struct waiting *waiting;  /* reads that wait for a change */
     struct list followed;     /* the sources of subscribers.h */
     struct login *login;      /* NULL: there are no accounts */
     struct metric metrics[API_METRICS];
-    /* Of overflow.h: */
-    char dir[REPLICA_DIR_MAX];                  /* the node's */
-    _Atomic uint64_t overflows;                 /* files that were named */
-    uint64_t disk_needed, disk_needed_until_ms; /* as in the replica's status, and when to ask again */
+    /* Used by overflow.c: */
+    char dir[REPLICA_DIR_MAX];                  /* the node's directory */
+    _Atomic uint64_t overflows;                 /* counter for the names of files */
+    uint64_t disk_needed, disk_needed_until_ms; /* cached from the replica's status; when that expires */
 };
 
-/* Learns anew at which URL clients reach this node: call it when the replica was told another one. */
+/* Rereads this node's id and HTTP URL from the replica. Call it when the replica gets a new URL. */
 void api_find_address(struct api *api);
-/* An endpoint that waits for a callback holds the api until it has come, and looks at api->closed then. Loop
- * only. Returns API. */
+/* Takes a reference to API, and returns API. An endpoint holds one while it waits for a callback, and checks
+ * api->closed in that callback. Loop only. */
 struct api *api_hold(struct api *api);
 void api_release(struct api *api);
-/* The config's ctx, of what the HTTP server has as its ctx. */
+/* Returns the ctx of API's config. API is a void pointer because it is the HTTP server's ctx. */
 void *api_owner(void *api);
 
-/* A node that does not lead names the leader's URL in a header of the answer, if it knows it. */
+/* Sets the header X-Quorate-Leader to the leader's URL, if this node is not the leader and knows that URL. */
 void api_name_leader(struct api *api, struct http_request *r);
-/* Answers with 301 to the leader, with the request's path and query. False, and no answer, if it is not known
- * where that is. */
+/* Redirects R to the leader with 301, keeping its path and query. Returns false, without answering, if the
+ * leader's URL is unknown. */
 bool api_redirect(struct api *api, struct http_request *r);
-/* Begins an answer in BODY, with J in an open object; R says whether it is indented. */
+/* Initializes BODY and J, and opens a JSON object. The JSON is indented if R has the parameter `pretty`. */
 void api_begin_json(const struct http_request *r, struct buf *body, struct json *j);
 /* Ends the object and answers with what J has written. */
 void api_respond_json(struct http_request *r, int status, struct json *j);
-/* The path of R from where its route has the first {name}, not decoded. R must have a route. */
+/* Returns the rest of R's path, not decoded, from the first {name} of its route. R must have a route. */
 const char *api_path_rest(struct http_request *r);
-/* The same, decoded: 1 to MAX bytes of UTF-8 without zeros. False: something else. */
+/* Decodes api_path_rest() into RET_NAME. False unless the result is 1 to MAX bytes of UTF-8 without NUL. */
 bool api_read_name(struct http_request *r, size_t max, char *ret_name);
 
 #define API_JSON "application/json; charset=utf-8"

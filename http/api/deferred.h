@@ -14,8 +14,8 @@ struct deferred {
     struct api *api; /* held */
     struct http_request *http;
     struct env_timer *timer; /* NULL: none */
-    bool busy;               /* a thread has it: */
-    enum env_thread thread;  /* ENV_READER at first */
+    bool busy;               /* true while deferred_run() is in progress */
+    enum env_thread thread;  /* the thread for deferred_run(); ENV_READER by default */
     /* Private. */
     struct env_work work;
     int (*run)(void *x, struct error *e);
@@ -25,24 +25,25 @@ struct deferred {
     void (*close)(void *x);
 };
 
-/* SIZE bytes, zeroed, with the request at their beginning. ON_TIMER(x) NULL: it has no timer. NULL: out of
- * memory, and R, unless it is NULL, has its answer. */
+/* Allocates SIZE zeroed bytes that begin with a struct deferred. It has a timer unless ON_TIMER is NULL.
+ * Without memory, answers R (unless R is NULL) and returns NULL. */
 void *deferred_new(size_t size, struct api *api, struct http_request *r, void (*on_timer)(void *x));
-/* CLOSE(x) comes, once, when the replica has stopped, unless X was freed. */
+/* Registers CLOSE, which is called once with X when the replica has stopped, unless X is freed first. */
 void deferred_on_close(struct deferred *x, void (*close)(void *x));
-/* The oldest one of API with this CLOSE for which FITS says so (NULL: any); NULL: there is none. */
+/* Returns the oldest request that was registered with CLOSE and satisfies FITS, or NULL if there is none. A
+ * NULL FITS matches any request. */
 void *deferred_find(const struct api *api, void (*close)(void *x), bool (*fits)(const void *x));
-/* ON_TIMER comes in so many milliseconds. */
+/* Schedules the ON_TIMER of deferred_new() to run after MS milliseconds. */
 void deferred_start_timer(struct deferred *x, uint64_t ms);
-/* RUN(x) on its thread, then DONE(x) on the loop. FAILED NULL: RUN returned 0; Q_CLOSED: the replica has
- * stopped meanwhile. */
+/* Calls RUN on X's thread, then DONE on the loop. FAILED is NULL if RUN returned 0, and has Q_CLOSED if the
+ * replica has stopped meanwhile. */
 void deferred_run(struct deferred *x, int (*run)(void *x, struct error *e),
                   void (*done)(void *x, const struct error *failed));
-/* The checked pointer. */
+/* Returns X after asserting that it is a struct deferred. */
 void *deferred_of(void *x);
-/* R is answered. */
+/* Frees X. It does not answer X's request: the caller does, or passes the request on. */
 void deferred_free(struct deferred *x);
-/* The replica has stopped. */
+/* Calls all callbacks of deferred_on_close(). Call it when the replica has stopped. */
 void deferred_close_all(struct api *api);
 
 #endif

@@ -16,7 +16,7 @@ struct listed {
     bool weak;
 };
 
-/* Moves LIST behind its first ETag. False: there is none. */
+/* Reads the first ETag of LIST, and advances LIST past it. Returns false if there is none. */
 static bool next_listed(const char **list, struct listed *ret_listed)
 {
     const char *p = *list + strspn(*list, " \t,");

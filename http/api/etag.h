@@ -8,17 +8,16 @@
 
 enum { ETAG_MAX = 72 };
 
-/* Of an answer that has a version of its own. */
+/* Writes the ETag of a resource that has a version number: VERSION in quotes. */
 void etag_of_version(uint64_t version, char ret_tag[ETAG_MAX]);
 
-/* If-None-Match compares weakly: W/"1" stands for "1". If-Match compares strongly: W/"1" stands for nothing.
- */
+/* If-None-Match compares weakly: W/"1" matches "1". If-Match compares strongly: W/"1" never matches. */
 enum etag_comparison { ETAG_WEAKLY, ETAG_STRONGLY };
 
-/* Whether LIST, the value of such a header, is * or has TAG. */
+/* True if LIST, the value of If-Match or If-None-Match, is * or contains TAG. */
 bool etag_is_in(const char *list, const char *tag, enum etag_comparison how);
-/* If LIST, the value of If-Match, has only weak ETags: why it can never hold (static). Else NULL. LIST may be
- * NULL. */
+/* Returns a static error text if LIST, the value of If-Match, has only weak ETags and so can never match.
+ * Otherwise returns NULL. LIST may be NULL. */
 const char *etag_explain_weak(const char *list);
 
 #endif

@@ -90,7 +90,7 @@ struct json *exchange_begin_json(struct exchange *x);
  * result_spill_next(), and call overflow_flush() after each row. Its FINISH must answer with
  * overflow_respond(). */
 void exchange_allow_any_size(struct exchange *x);
-/* Ends the object and answers with it. */
+/* Ends the JSON object of exchange_begin_json(), and answers with it. */
 void exchange_respond(struct exchange *x, int status);
 /* Answers with the error WHY, and frees X. X must not be pending in the replica. */
 void exchange_refuse(struct exchange *x, const struct error *why);
@@ -102,7 +102,7 @@ void exchange_parse_body(struct exchange *x, int (*parse)(struct exchange *x, st
                          void (*parsed)(struct exchange *x, int rv, const struct error *e));
 /* Checks the command and hands it to the replica. */
 void exchange_submit(struct exchange *x);
-/* The same if RV is 0; else refuses X with E. */
+/* Calls exchange_submit() if RV is 0; otherwise refuses X with E. */
 void exchange_submit_if(struct exchange *x, int rv, const struct error *e);
 /* Reads the parameter `level`. The default is linearizable. For EXCHANGE_SQL the default is weak, and it also
  * applies to a word that resembles no level. Errors: Q_INVALID, whose text lists the levels. */

@@ -56,7 +56,7 @@ bool overflow_open(struct overflow *o, struct api *api, bool exports)
     if (api->dir[0] == '\0') {
         snprintf(api->dir, sizeof api->dir, "%s", dir);
     }
-    if (now_ms >= api->disk_needed_until_ms) { /* the status is too much work for each read */
+    if (now_ms >= api->disk_needed_until_ms) { /* replica_status() is too slow to call for each read */
         struct replica_status status;
 
         replica_status(api->config.replica, &status);
@@ -90,7 +90,7 @@ void overflow_begin(struct overflow *o, struct buf *body)
     }
 }
 
-/* The rest of BODY stays in memory. */
+/* Stops writing to the file, and restores BODY's own limit. The rest of BODY stays in memory. */
 static void restore_limit(struct overflow *o, struct buf *body)
 {
     body->max = body->failed == Q_OK ? o->body_max : body->max;
@@ -133,7 +133,7 @@ void overflow_end(struct overflow *o, struct buf *body)
         restore_limit(o, body);
     }
     if (body->len == 0 && body->failed == Q_OK) {
-        buf_close(body); /* its memory is not kept for as long as the client takes */
+        buf_close(body); /* do not hold its memory while the client downloads the file */
     }
 }
 
@@ -147,13 +147,13 @@ void overflow_hash(struct overflow *o, const struct buf *body, uint64_t ret_hash
     ret_hash[1] = hash.low64;
 }
 
-/* ---- to the client, and away ---- */
+/* ---- sending and removing the files ---- */
 
-/* Has the files from the end of the exchange on. */
+/* Owns the files after the exchange has ended: sends the answer, if any, and removes them. */
 struct sender {
     struct api *api; /* held */
     struct env_work work;
-    bool busy, gone; /* a thread has it; the client has left meanwhile */
+    bool busy, gone; /* work runs on a thread; the stream has ended */
     struct spill_dir dir;
     struct spill_file rows, text;
     struct http_stream stream;
@@ -188,7 +188,7 @@ static void removed(struct env_work *work)
     free(s);
 }
 
-/* NULL: out of memory. */
+/* Moves O's files to a new sender. Returns NULL if memory runs out. */
 static struct sender *take_files(struct overflow *o)
 {
     struct sender *s = malloc(sizeof *s);

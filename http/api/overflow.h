@@ -18,39 +18,40 @@
 #include "http/api/api.h"
 #include "storage/command/result_spill.h"
 
-/* Begins as zeros: all stays in memory then. */
+/* Zero it first. Until overflow_open(), the whole answer stays in memory. */
 struct overflow {
     struct result_spill spill;
-    atomic_bool unwanted; /* may be set: the client has left, and nothing more is written */
-    struct error failed;  /* why a file took or gave no more; Q_OK: none has failed */
+    atomic_bool unwanted; /* the caller sets it when the client has left; that stops all writes */
+    struct error failed;  /* the error of a file read or write; Q_OK if none */
     /* Private. */
     struct api *api;
     struct spill_dir dir;
     bool exports;
     struct spill_file rows, text;
     struct buf piece;
-    size_t body_max; /* while a body is written to the file: its own limit; else 0 */
-    void *hash;      /* of TEXT */
+    size_t body_max; /* the body's original limit while it goes to the file; otherwise 0 */
+    void *hash;      /* XXH3 state over the bytes in TEXT */
 };
 
-/* EXPORTS: the time limit of a statement begins again with each piece, while its rows are not much larger
- * than the database. False: this node keeps no files. */
+/* Lets O use files. With EXPORTS, a statement's time limit restarts with each piece, as long as its rows are
+ * not much larger than the database. Returns false if this node keeps no files. */
 bool overflow_open(struct overflow *o, struct api *api, bool exports);
 /* Removes the files, on a thread. O may be used again. */
 void overflow_close(struct overflow *o);
 
-/* Whether SPILL has taken rows. Any thread. */
+/* True if rows were written to O's file of rows. Any thread. */
 bool overflow_has_rows(const struct overflow *o);
 
-/* On a reader, around the rendering of a result into BODY: flush() behind each row moves the beginning of
- * BODY to the file. It may be called without begin(), and with O NULL, and does nothing then. */
+/* Call these on a reader thread: before a result is rendered into BODY, after each row, and at the end.
+ * overflow_flush() moves BODY to the file once it is large enough. It does nothing without overflow_begin(),
+ * or if O is NULL. */
 void overflow_begin(struct overflow *o, struct buf *body);
 void overflow_flush(struct overflow *o, struct buf *body);
 void overflow_end(struct overflow *o, struct buf *body);
-/* XXH3, 128 bits, of the file and BODY behind it. Any thread, once. */
+/* Computes the 128-bit XXH3 of the whole answer: the file, then BODY. Call it once, on any thread. */
 void overflow_hash(struct overflow *o, const struct buf *body, uint64_t ret_hash[2]);
 
-/* As http_respond() with status 200, for the file and BODY behind it. */
+/* As http_respond() with status 200. Sends the content of the file, then BODY. */
 void overflow_respond(struct overflow *o, struct http_request *r, const char *type, struct buf *body);
 
 #endif

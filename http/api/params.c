@@ -24,7 +24,7 @@ static const struct {
     {"h", UINT64_C(3600000000000)},
 };
 
-/* One number with its unit; moves *AT on. */
+/* Parses one number with its unit, and advances *AT. */
 static bool parse_part(const char **at, double *ret_ns)
 {
     const char *p = *at;
@@ -82,7 +82,7 @@ static bool is_integer(const char *text)
     return *text != '\0' && *text != ' ' && *end == '\0' && errno == 0;
 }
 
-/* A flag is on without a value, too. */
+/* True if two values of a parameter are equal. An empty value equals "true", as both turn a flag on. */
 static bool is_same_value(const char *a, size_t a_len, const char *b, size_t b_len)
 {
     return (a_len == b_len && memcmp(a, b, a_len) == 0) ||
@@ -177,7 +177,7 @@ bool params_dry_run(const struct http_request *r)
     return is_on(http_param(r, "dry_run")) || is_on(http_param(r, "dry-run"));
 }
 
-/* In units of UNIT_NS, rounded up. */
+/* Returns the duration NAME in units of UNIT_NS, rounded up, or OTHERWISE. */
 static uint64_t duration(const struct http_request *r, const char *name, uint64_t unit_ns, uint64_t otherwise)
 {
     const char *text = http_param(r, name);

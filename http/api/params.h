@@ -6,28 +6,29 @@
 #include "base/error.h"
 #include "http/server/http.h"
 
-/* Q_INVALID and rqlite's words for the first parameter that is wrong, whether the endpoint uses it or not.
- * A parameter with two values is wrong. */
+/* Checks the common parameters, even those that the endpoint does not use. Returns Q_INVALID, with rqlite's
+ * text, for the first invalid one. A parameter with two different values is invalid. */
 int params_check(const struct http_request *r, struct error *e);
 
-/* A flag is on when it is there, whatever its value, as in rqlite; under /v1/ not if that is false, 0, no or
- * off. */
+/* True if the flag NAME is present, whatever its value, as in rqlite. Under /v1/, the values false, 0, no and
+ * off turn it off. */
 bool params_flag(const struct http_request *r, const char *name);
-/* Whether nothing is to be done: off as under /v1/, and also spelled as on the command line. */
+/* True if R has the flag dry_run or dry-run. The values false, 0, no and off turn it off on any route. */
 bool params_dry_run(const struct http_request *r);
-/* As params_dry_run(), it is off with the values false, 0, no and off, on any route. */
+/* True if R has the flag replace_files. The values false, 0, no and off turn it off on any route. */
 bool params_replace_files(const struct http_request *r);
-/* A duration such as 1m30s or 250ms, in milliseconds, rounded up; OTHERWISE if it is not there, or not more
- * than 0, which is how clients say that they set no limit. It must have passed params_check(). */
+/* Returns the duration NAME, such as 1m30s or 250ms, in milliseconds, rounded up. Returns OTHERWISE if it is
+ * absent or not positive; clients send 0 when they set no limit. R must have passed params_check(). */
 uint64_t params_duration_ms(const struct http_request *r, const char *name, uint64_t otherwise);
-/* The same in microseconds. */
+/* As params_duration_ms(), in microseconds. */
 uint64_t params_duration_us(const struct http_request *r, const char *name, uint64_t otherwise);
 
 enum { PARAMS_CHANGE_MS_MIN = 1000 };
-/* The parameter `timeout` of a request that changes something: at least PARAMS_CHANGE_MS_MIN, as one that is
- * given up while it is being done has no known outcome. */
+/* Returns the parameter `timeout` of a request that changes something, but at least PARAMS_CHANGE_MS_MIN: a
+ * change that times out while it runs has an unknown outcome. */
 uint64_t params_change_timeout_ms(const struct http_request *r, uint64_t otherwise);
-/* A whole number; Q_INVALID, naming NAME and the bounds, if it is none or outside of LOW to HIGH. */
+/* Reads the parameter NAME as an integer from LOW to HIGH; OTHERWISE is the default. Errors: Q_INVALID, whose
+ * text has NAME and the bounds. */
 int params_number(const struct http_request *r, const char *name, uint64_t low, uint64_t high,
                   uint64_t otherwise, uint64_t *ret_v, struct error *e);
 

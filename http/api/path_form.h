@@ -9,7 +9,7 @@ enum path_form {
     FORM_RQLITE, /* errors are text; a flag is on if it is there */
     FORM_HRANA,
     FORM_V1,     /* errors are JSON; a flag can be `=false` */
-    FORM_CHANGE, /* the same, and errors have a "code" */
+    FORM_CHANGE, /* as FORM_V1, and errors have a "code" */
 };
 
 enum path_form path_form(const struct http_request *r);

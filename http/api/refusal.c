@@ -10,7 +10,7 @@
 
 int refusal_status(enum error_code code)
 {
-    /* Q_CONFLICT: only "stale read" comes here: try a fresher node. */
+    /* Q_CONFLICT is 503 because of "stale read": the client should try a fresher node. */
     static const short statuses[Q_CODES] = {
         [Q_INVALID] = 400,  [Q_DENIED] = 401,  [Q_NOT_FOUND] = 404, [Q_TOO_BIG] = 413,    [Q_NO_SPACE] = 507,
         [Q_CONFLICT] = 503, [Q_NOMEM] = 503,   [Q_NO_LEADER] = 503, [Q_NOT_LEADER] = 503, [Q_BUSY] = 503,
@@ -81,7 +81,7 @@ void refuse_condition(struct http_request *r, const char *text)
     refuse_json(r, 412, &why);
 }
 
-/* Whether to repeat the request. */
+/* Tells the client whether it may retry: adds "outcome":"unknown" or Retry-After, if WHY calls for it. */
 static void advise(struct http_request *r, struct json *j, const struct error *why)
 {
     if (why->code == Q_UNKNOWN) {
@@ -121,7 +121,7 @@ void refuse_hrana(struct http_request *r, int status, const struct error *why)
     api_begin_json(r, &body, &j);
     js_put_string(&j, "message", why->text);
     js_put_string(&j, "code", code);
-    js_put_string(&j, "error", why->text); /* Go's client shows only this one */
+    js_put_string(&j, "error", why->text); /* Go's client shows only this member */
     advise(r, &j, why);
     js_end_object(&j);
     http_respond(r, status, API_HRANA_JSON, &body);

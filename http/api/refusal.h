@@ -6,31 +6,32 @@
 #include "http/server/http.h"
 #include "storage/command/json.h"
 
-/* The status that tells a client of this error. */
+/* Returns the HTTP status for the error CODE. */
 int refusal_status(enum error_code code);
-/* Q_NO_LEADER in the words that clients of rqlite know: WHY if it begins with them, else a static error. */
+/* Returns an error that begins with "leader not found", which rqlite's clients expect: WHY if it begins so,
+ * otherwise a static Q_NO_LEADER. */
 const struct error *refusal_without_leader(const struct error *why);
 
-/* Only the headers, for an answer that the caller makes. */
+/* Sets the headers X-Quorate-Reason and X-Quorate-Number from WHY. The caller sends the answer. */
 void refusal_mark(struct http_request *r, const struct error *why);
-/* The same, and the members of /v1/ in the open object of J: "error", "reason", "number". */
+/* As refusal_mark(), and adds the members "error", "reason" and "number" to the open object of J. */
 void refusal_put(struct http_request *r, struct json *j, const struct error *why);
-/* If the answer of R has a status of failure and no reason: gives it the reason of that status. */
+/* Sets X-Quorate-Reason from the status, if R's answer has an error status and lacks that header. */
 void refusal_complete(struct http_request *r);
 
-/* These answer R. As text, as rqlite does, and in its words if there is no leader. */
+/* Answers R with WHY as text, as rqlite does. A missing leader is reported in rqlite's words. */
 void refuse_text(struct http_request *r, int status, const struct error *why);
-/* As the routes under /v1/ do. */
+/* Answers R with WHY as JSON, in the form of the routes under /v1/. */
 void refuse_json(struct http_request *r, int status, const struct error *why);
-/* The same for a condition of the request that does not hold: 412. */
+/* As refuse_json() with status 412, for a precondition that does not hold. */
 void refuse_condition(struct http_request *r, const char *text);
-/* As refuse_json(), with "code" and the status of that, as the routes do that change the cluster. */
+/* As refuse_json(), for routes that change the cluster. Adds "code", and derives the status from WHY. */
 void refuse_change(struct http_request *r, const struct error *why);
-/* As the clients of Hrana read it. */
+/* Answers R with WHY in the JSON form that Hrana's clients expect. */
 void refuse_hrana(struct http_request *r, int status, const struct error *why);
-/* In the form of R's path (routes.h), with the status of the code. */
+/* Answers R with WHY in the form that its path uses (path_form.h), and derives the status from WHY. */
 void refuse_request(struct http_request *r, const struct error *why);
-/* If R asks for a WebSocket: answers what to use instead, and returns true. */
+/* If R asks for a WebSocket, answers with an error that recommends HTTP, and returns true. */
 bool refuse_websocket(struct http_request *r);
 
 #endif

@@ -32,8 +32,8 @@ static void on_root(UNUSED void *ctx, struct http_request *r)
     }
 }
 
-/* Path, methods, permissions and handler; then, for docs/reference, what it is for, parameters, body and
- * answer. */
+/* Each route has its path, methods, permissions and handler; then, for docs/reference, its purpose,
+ * parameters, body and answer. */
 static const struct http_route routes[] = {
     {"/db/execute", POST, RIGHT_EXECUTE, sql_api_execute, .help = "run statements that write",
      "queue wait" OF_SQL, STATEMENTS "; as `text/plain` one SQL string", RESULTS, .prefix = true,

@@ -21,14 +21,15 @@ api_handler dump_api_backup, load_api_load, load_api_boot, verify_api_handle, va
     compact_api_snapshot, compact_api_reap, compact_api_wipe, key_api_rotate;
 api_handler snapshot_api_collection, snapshot_api_manifest, snapshot_api_chunk;
 
-/* For struct http_server_config; its ctx is the struct api. Each names the permissions that it needs. */
+/* Returns the routes for struct http_server_config, whose ctx must be the struct api. Each route names the
+ * permissions that it needs. */
 const struct http_route *api_routes(unsigned *ret_count);
 
 struct route_parameter {
     const char *name, *help; /* HELP in Markdown */
 };
 
-/* The query parameters of all routes. */
+/* Returns the query parameters of all routes. */
 const struct route_parameter *api_parameters(unsigned *ret_count);
 
 #endif

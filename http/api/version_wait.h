@@ -8,9 +8,9 @@
 
 enum { VERSION_WAIT_MS = 3000 };
 
-/* Calls HANDLER(API, R): at once if the next entry has ABILITY, or a connected member lacks it; else when one
- * of these holds, or after VERSION_WAIT_MS. If the node stops or the client leaves meanwhile, R is refused.
- */
+/* Calls HANDLER(API, R) as soon as the command version of the next entry has ABILITY, or a connected member
+ * lacks ABILITY, but at the latest after VERSION_WAIT_MS. The call may happen inside this one. If the node
+ * stops or the client leaves first, R is refused. */
 void version_wait(struct api *api, struct http_request *r, enum ability ability, http_handler handler);
 
 #endif

@@ -5,9 +5,9 @@
 #include <string.h>
 
 enum {
-    LISTEN_MS = 1000,  /* without an entry, until the next look at the leader */
-    LOOK_MS_MAX = 100, /* a look does not wait longer for those that it woke */
-    PAUSE_TIMES = 4,   /* as long as the look took */
+    LISTEN_MS = 1000,  /* interval of the checks for a leader while no entry is applied */
+    LOOK_MS_MAX = 100, /* longest time that a check waits for the reads that it has woken */
+    PAUSE_TIMES = 4,   /* the pause after a check is this many times its duration */
 };
 
 enum { WAITING, WOKEN, COUNTS };
@@ -21,15 +21,15 @@ static const struct metric counts[COUNTS] = {
                .help = "Reads repeated because a table had changed."},
 };
 
-/* Requests that read the same. */
+/* The waiting requests that make the same read. */
 struct waiting_group {
     struct list link;
     uint64_t same, index;
     struct touched_tables tables;
     struct list requests;
-    struct waiting_request *reads; /* for all of them; NULL: nobody */
-    struct waiting_request *due;   /* waits for its DUE_US; NULL: nobody */
-    bool held;                     /* it is not freed now */
+    struct waiting_request *reads; /* the request that now reads for the group; NULL if none */
+    struct waiting_request *due;   /* the request whose timer is set to its DUE_US; NULL if none */
+    bool held;                     /* true while wake_some() runs: the group must not be freed */
 };
 
 /*          .-- nobody waits --.
@@ -45,19 +45,19 @@ struct waiting {
     struct list groups;
     unsigned count, max;
     enum state state;
-    struct env_timer *timer; /* of LOOKING and PAUSING */
+    struct env_timer *timer; /* ends the states LOOKING and PAUSING */
     struct replica_wait entry;
-    bool listens; /* ENTRY is the replica's */
+    bool listens; /* true while ENTRY is pending in the replica */
     bool stopped, freed;
-    uint64_t look, looked_us, seen; /* number and time of the last look, and what was applied then */
-    unsigned reading;               /* requests that it woke and that have not ended */
-    uint64_t led_us;                /* when there was a leader */
+    uint64_t look, looked_us, seen; /* number, time and applied index of the last check for changes */
+    unsigned reading;               /* requests that the last check woke, and that still read */
+    uint64_t led_us;                /* when a leader was last seen */
     struct metric metrics[COUNTS];
 };
 
 /* ---- groups ---- */
 
-/* NULL: there is none. */
+/* Returns the group with the hash SAME, or NULL. */
 static struct waiting_group *group_of(struct waiting *w, uint64_t same)
 {
     LIST_EACH (&w->groups, link) {
@@ -116,14 +116,14 @@ static void wake(struct waiting_request *r, enum waiting_why why)
     r->woken(r, why);
 }
 
-/* R is one of those that the present look waits for. */
+/* Counts R among the woken requests that the current check for changes waits for. */
 static void count_in(struct waiting_request *r)
 {
     r->look = r->all->look;
     r->all->reading++;
 }
 
-/* MAX: so many, those that have waited longest; 0: all. G may be gone at return. */
+/* Wakes the MAX requests of G that have waited longest, or all if MAX is 0. May free G. */
 static void wake_some(struct waiting_group *g, unsigned max, enum waiting_why why)
 {
     struct list mine, *link;
@@ -146,7 +146,7 @@ static void wake_some(struct waiting_group *g, unsigned max, enum waiting_why wh
     forget_if_empty(g);
 }
 
-/* For the others, too, unless somebody does already. */
+/* Takes R out of G's queue. R then reads for the whole group, unless another request already does. */
 static void begin_reading(struct waiting_group *g, struct waiting_request *r)
 {
     list_remove(&r->link);
@@ -168,7 +168,7 @@ static void on_time(void *owner)
     }
 }
 
-/* ---- looking ---- */
+/* ---- checking for changes ---- */
 
 static void pause_now(struct waiting *w)
 {
@@ -231,7 +231,7 @@ static void waiting_look(struct waiting *w)
 static void on_entry(struct replica_wait *entry, const struct error *failed)
 {
     struct waiting *w = CONTAINER_OF(entry, struct waiting, entry);
-    (void)failed; /* its time is over, or the node stops, which we are told */
+    (void)failed; /* a timeout, or a stop, which waiting_stop() reports */
 
     w->listens = false;
     if (w->freed) {
@@ -274,7 +274,7 @@ static void on_timer(void *owner)
 
 /* ---- requests ---- */
 
-/* R has ended what it was woken for. */
+/* Notes that R has finished the read for which it was woken. The last such request ends the check. */
 static void count_out(struct waiting_request *r)
 {
     struct waiting *w = r->all;
@@ -302,7 +302,7 @@ int waiting_begin(struct waiting *w, struct waiting_request *r, struct error *e)
         waiting_end(r, false);
         return error_set(e, Q_NOMEM, "out of memory for a request that waits");
     }
-    /* What one of them has found unchanged at an index is so for all. */
+    /* If one request has found the result unchanged at an index, that holds for the whole group. */
     g->index = r->index > g->index ? r->index : g->index;
     g->tables = r->tables;
     g->reads = g->reads == r ? NULL : g->reads;
@@ -319,12 +319,13 @@ int waiting_begin(struct waiting *w, struct waiting_request *r, struct error *e)
         w->state = PAUSING;
         env_timer_start(w->env, w->timer, 0);
     } else if (w->seen > g->index) {
-        w->seen = g->index; /* the last look has missed it: another follows the pause */
+        w->seen = g->index; /* the last check missed this request; another follows the pause */
     }
     return 0;
 }
 
-/* R, which another request has woken, has found something, too: the next ones need not wait for a look. */
+/* Wakes more requests of R's group, without waiting for the next check for changes. R was woken by another
+ * request, and has found a result, too. */
 static void pass_on(const struct waiting_request *r)
 {
     struct waiting_group *g = group_of(r->all, r->same);

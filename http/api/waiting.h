@@ -14,13 +14,13 @@
 #include "cluster/replica/replica.h"
 
 enum {
-    WAITING_MAX = 10000,   /* requests */
-    WAITING_PAUSE_MS = 10, /* at least, between two looks */
+    WAITING_MAX = 10000,   /* default limit of waiting requests */
+    WAITING_PAUSE_MS = 10, /* minimum pause between two checks for changes */
 };
 
 enum waiting_why {
-    WAITING_CHANGED,    /* an entry has changed a table: read here */
-    WAITING_LEADERLESS, /* this node has no leader, or must not answer: read as the client wants it */
+    WAITING_CHANGED,    /* an entry has changed a table: read again on this node */
+    WAITING_LEADERLESS, /* this node has no leader, or must not answer: read at the client's level */
     WAITING_OVER,       /* UNTIL_US or DUE_US has come, or waiting_expire_now() was called */
     WAITING_CLOSED,     /* the node stops */
 };
@@ -28,44 +28,46 @@ enum waiting_why {
 struct waiting;
 struct waiting_group;
 
-/* One request. Its owner embeds it and fills the first part. */
+/* A waiting request. Its owner embeds it and sets the public fields. */
 struct waiting_request {
-    uint64_t same;     /* equal for requests that read the same */
-    uint64_t index;    /* what its last answer reflects */
-    uint64_t until_us; /* env_now_us() */
-    uint64_t due_us;   /* it can find something then, without a change; 0: nobody knows. Of requests that read
-                          the same only the first is woken then */
-    unsigned wakes;    /* so many others look when it has found something, as it took that; 0: all */
-    bool any_age;      /* it reads at READ_NONE: it needs no leader */
-    struct touched_tables tables; /* what it reads */
-    /* Never inside waiting_begin(). It waits no more: waiting_begin() or waiting_end() comes next, now or
-     * later. */
+    uint64_t same;     /* a hash that is equal for requests that make the same read */
+    uint64_t index;    /* log index of its last read */
+    uint64_t until_us; /* end of the wait, in env_now_us() time */
+    /* When to read again even without a write; 0 if unknown. Of the requests with equal SAME, only the first
+     * is woken at that time. */
+    uint64_t due_us;
+    unsigned wakes; /* how many others to wake when it finds a result, which it may consume; 0: all */
+    bool any_age;   /* true if it reads at READ_NONE, and so needs no leader */
+    struct touched_tables tables; /* the tables that it reads */
+    /* Called when the wait ends, never inside waiting_begin(). The owner must then call waiting_begin() or
+     * waiting_end(), at once or later. */
     void (*woken)(struct waiting_request *, enum waiting_why why);
     /* Private; zeroed at first. */
     struct list link;
     struct waiting *all;
     struct waiting_group *group;
     struct env_timer *timer;
-    uint64_t look; /* that woke it */
+    uint64_t look; /* number of the check for changes that woke it */
     bool waits;
 };
 
-/* MAX: requests that may wait; 0: WAITING_MAX. METRICS gets what it counts. NULL: out of memory. */
+/* At most MAX requests may wait; 0 means WAITING_MAX. Registers its metrics in METRICS. Returns NULL if
+ * memory runs out. */
 struct waiting *waiting_new(struct env *env, struct replica *replica, unsigned max, struct metrics *metrics);
-/* Wakes all with WAITING_CHANGED, whatever has changed: their clients may have lost rights. */
+/* Wakes all requests with WAITING_CHANGED, even without a change: their clients may have lost permissions. */
 void waiting_wake(struct waiting *w);
-/* Wakes all with WAITING_CLOSED. None can begin any more. */
+/* Wakes all requests with WAITING_CLOSED. From then on, waiting_begin() fails. */
 void waiting_stop(struct waiting *w);
-/* After waiting_stop(). What the replica still has to call is waited for. NULL is fine. */
+/* Frees W, but only after a pending callback of the replica. Call waiting_stop() first. W may be NULL. */
 void waiting_free(struct waiting *w);
 
-/* The last read of R gave what its client has already. Errors: Q_BUSY there are too many; Q_NOMEM; Q_CLOSED;
- * then R has ended. */
+/* Makes R wait, after a read that found nothing new for its client. Errors: Q_BUSY if too many requests wait;
+ * Q_NOMEM; Q_CLOSED. After an error, R is ended as by waiting_end(). */
 int waiting_begin(struct waiting *w, struct waiting_request *r, struct error *e);
-/* R is answered. CHANGED: it found something else than before, so others look, too. Also if R never
- * waited. */
+/* Ends R when it is answered; R need not have waited. If CHANGED, its read found a new result, and requests
+ * that make the same read are woken. */
 void waiting_end(struct waiting_request *r, bool changed);
-/* R is woken soon, if it waits: its client has left. */
+/* Wakes R soon with WAITING_OVER, if it waits. For use when its client has left. */
 void waiting_expire_now(struct waiting_request *r);
 
 #endif
