@@ -18,10 +18,10 @@
 
 enum {
     ACCOUNTS_MAX = 10000,
-    HASH_KIB_MAX = 1024 * 1024, /* of memory that a hash may need, */
+    HASH_KIB_MAX = 1024 * 1024, /* most memory that an Argon2 hash may need */
     HASH_PASSES_MAX = 100,
     BCRYPT_BYTES = 60,
-    BCRYPT_COST_MIN = 4, /* the logarithm of its passes */
+    BCRYPT_COST_MIN = 4, /* a cost is the base-2 logarithm of the rounds */
     BCRYPT_COST_MAX = 16,
 };
 
@@ -55,7 +55,7 @@ static int no_memory(struct error *e)
 
 /* ---- one account ---- */
 
-/* A date, or a date and time in UTC. */
+/* Parses a date, or a date and time, in UTC. */
 static bool read_time(const char *text, uint64_t *ret_ms)
 {
     static const char *const formats[] = {"%Y-%m-%d", "%Y-%m-%dT%H:%M:%SZ"};
@@ -66,7 +66,7 @@ static bool read_time(const char *text, uint64_t *ret_ms)
         int day = tm.tm_mday;
         time_t seconds = end != NULL && *end == '\0' ? timegm(&tm) : 0;
 
-        if (seconds > 0 && tm.tm_mday == day) { /* else it is February 31 */
+        if (seconds > 0 && tm.tm_mday == day) { /* timegm() changes an invalid day, such as February 31 */
             *ret_ms = (uint64_t)seconds * 1000;
             return true;
         }
@@ -74,20 +74,20 @@ static bool read_time(const char *text, uint64_t *ret_ms)
     return false;
 }
 
-/* The number behind NAME in the hash, which has no other use for these letters there; UINT32_MAX: none. */
+/* Returns the number after the first NAME in HASH, such as "$m=", or UINT32_MAX if NAME is absent. */
 static unsigned long number_in(const char *hash, const char *name)
 {
     const char *at = strstr(hash, name);
     return at != NULL ? strtoul(at + strlen(name), NULL, 10) : UINT32_MAX;
 }
 
-/* As rqlite 8.0 to 8.11 took them in place of passwords. */
+/* True if PASSWORD is a bcrypt hash, which rqlite 8.0 to 8.11 accepted in place of a password. */
 static bool is_bcrypt(const char *password)
 {
     return fnmatch("$2[aby]$[0-9][0-9]$*", password, 0) == 0;
 }
 
-/* A hash must not need more memory and time than a login may take. */
+/* True if HASH is well-formed, and needs no more memory and time than a login may take. */
 static bool is_sound_hash(const char *hash)
 {
     if (is_bcrypt(hash)) {
@@ -99,7 +99,7 @@ static bool is_sound_hash(const char *hash)
            crypto_pwhash_str_needs_rehash(hash, crypto_pwhash_OPSLIMIT_MIN, crypto_pwhash_MEMLIMIT_MIN) >= 0;
 }
 
-/* Permissions of rqlite for what no client of this node does. */
+/* True if NAME is an rqlite permission for a feature that this node lacks. It is accepted, and ignored. */
 static bool is_of_rqlite(const char *name)
 {
     static const char *const names[] = {"join-read-replica", "join_as", "cdc-hwm-update"};
@@ -169,7 +169,7 @@ static int take_permissions(struct reader *r, const char *at, struct account *a,
     return rv;
 }
 
-/* An address is shared by all programs of a machine: it is no name for one. */
+/* True if TEXT is a valid certificate name. An IP address is not: all programs of a machine share it. */
 static bool is_certificate_name(const char *text, size_t n)
 {
     static const char *const kinds[] = {"email:", "DNS:", "URI:"};
@@ -309,7 +309,7 @@ static void skip_blanks(struct reader *r)
     }
 }
 
-/* Whether C comes next: then it is skipped. */
+/* Skips C and the blanks around it. Returns false if C is not the next character. */
 static bool accounts_take(struct reader *r, char c)
 {
     skip_blanks(r);
@@ -339,7 +339,7 @@ static int read_array(struct reader *r, struct accounts *all)
     return r->at == r->end ? 0 : refuse_at(r, r->at, "something follows the array of accounts");
 }
 
-/* What everybody may do, A may. */
+/* Adds the rights of the account "*" to A. */
 static int add_rights_of_everybody(struct account *a, const struct account *everybody, struct error *e)
 {
     size_t own = cursor_left(&a->rights.calls), more = cursor_left(&everybody->rights.calls);
@@ -365,7 +365,8 @@ static int by_name(const void *a, const void *b)
     return strcmp((*(const struct account *const *)a)->name, (*(const struct account *const *)b)->name);
 }
 
-/* What an account does not have adds nothing, so a new kind of member changes no digest of today. */
+/* Adds one field to the digest. Callers skip absent fields, so a new kind of field leaves existing digests
+ * unchanged. */
 static void digest_part(crypto_generichash_state *state, const char *kind, const void *p, size_t n)
 {
     uint8_t len[8];
@@ -503,7 +504,7 @@ static bool is_same_text(const char *a, const char *b)
     return a == NULL || b == NULL ? a == b : strcmp(a, b) == 0;
 }
 
-/* Whether what was good for a login at A is at B. */
+/* True if A and B have the same password, certificate and token. */
 static bool is_same_login(const struct account *a, const struct account *b)
 {
     return is_same_text(a->password, b->password) && is_same_text(a->certificate, b->certificate) &&
@@ -521,7 +522,7 @@ void accounts_replace(struct accounts *a, struct accounts *other)
     a->everybody->now = other->everybody;
 }
 
-/* ---- looking for one ---- */
+/* ---- lookups ---- */
 
 struct account *accounts_find(struct accounts *a, const char *name, size_t n)
 {
@@ -559,8 +560,8 @@ struct account *accounts_find_certificate(struct accounts *a, const char *name)
     return NULL;
 }
 
-/* The letter behind $2 says which program made the hash. libcrypt takes "a" for one with a fault, and changes
- * some hashes of it. */
+/* Checks every bcrypt hash as "$2b". The letter after $2 only says which program made the hash, but libcrypt
+ * takes "a" for a faulty implementation, and computes some of its hashes differently. */
 static int bcrypt_check(const char *hash, const char *given)
 {
     struct crypt_data *data = calloc(1, sizeof *data);
@@ -576,7 +577,7 @@ static int bcrypt_check(const char *hash, const char *given)
     return rv;
 }
 
-/* libsodium fails in the same way for a wrong password and for lack of memory. */
+/* libsodium fails in the same way for a wrong password and for lack of memory; a trial mmap() tells which. */
 static int argon2_check(const char *hash, const char *given)
 {
     size_t needed = number_in(hash, "$m=") * 1024;

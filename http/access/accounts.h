@@ -16,15 +16,15 @@ enum {
     ACCOUNTS_DIGEST_BYTES = 16,
     ACCOUNTS_TOKEN_BYTES = 32,
     ACCOUNTS_NAME_MAX = 128,
-    ACCOUNTS_CALLS_MAX = RIGHTS_CALLS_MAX / 2, /* bytes; as many can come from everybody */
+    ACCOUNTS_CALLS_MAX = RIGHTS_CALLS_MAX / 2, /* bytes; the account "*" may add as many again */
     ACCOUNTS_FILE_MAX = 4 * 1024 * 1024
 };
 
 #define ACCOUNTS_EVERYBODY "*"
-/* Begins the name of a node in its certificate, which is no account. */
+/* The prefix of a node's name in its certificate. Such a name never selects an account. */
 #define ACCOUNTS_NODE "URI:quorate://"
 
-/* What a route needs, besides those of storage/command/rights.h. */
+/* Values for a route's `needs`, besides the permissions of storage/command/rights.h. */
 enum {
     NEEDS_NOTHING = 1 << 29,
     NEEDS_CALL = 1 << 30, /* the permission to call the procedure that the path names, or to read or write */
@@ -33,57 +33,59 @@ enum {
 struct account {
     struct accounts *owner;
     char *name;
-    char *password; /* or its hash; NULL: there is no login with a password */
+    char *password; /* the password or its hash; NULL if the account has none */
     bool hashed, has_token;
     uint8_t token[ACCOUNTS_TOKEN_BYTES]; /* SHA-256 */
-    char *certificate;                   /* a name in it; NULL: there is no login with one */
+    char *certificate;                   /* a subject alternative name; NULL if no certificate logs in */
     uint64_t expires_ms;                 /* Unix time; UINT64_MAX: never */
-    struct rights rights;                /* with those of everybody */
-    uint8_t *calls;                      /* of RIGHTS */
-    struct account *now;                 /* when others have taken the place of OWNER; NULL: it has gone */
+    struct rights rights;                /* includes the rights of the account "*" */
+    uint8_t *calls;                      /* the memory of RIGHTS.calls */
+    struct account *now;                 /* its successor after OWNER is replaced; NULL if it has none */
 };
 
 struct accounts {
     unsigned holders;
-    struct accounts *next; /* that have taken its place */
+    struct accounts *next; /* the accounts that have replaced these, or NULL */
     struct account *account;
     unsigned count;
-    struct account *everybody; /* what everybody may do */
-    struct account nobody;     /* EVERYBODY, if the file says nothing of it */
-    const char *hash;          /* any of their passwords that is one, and takes long to compare; NULL: none */
+    struct account *everybody; /* the account "*", which anonymous clients get */
+    struct account nobody;     /* serves as EVERYBODY if the file has no account "*" */
+    /* A password hash to check for unknown names, so that they take as long. NULL if no account has one. */
+    const char *hash;
     bool has_certificates;
-    /* Tells whether two nodes have the same accounts, in any order: everybody who sees the status sees it. So
-     * it covers names, permissions, certificates, the ends of accounts, and hashes of passwords, whose salt
-     * nobody can guess; but of plain passwords, and of tokens, which may have been chosen by people, only
-     * that there are some: else guesses could be compared with it. */
+    /* Shows whether two nodes have the same accounts, in any order. It covers names, permissions,
+     * certificates, expiry times and password hashes, whose salt cannot be guessed. Of plain passwords and
+     * tokens, which people may have chosen, it covers only their presence: anyone who sees the status sees
+     * the digest, and could test guesses against it. */
     uint8_t digest[ACCOUNTS_DIGEST_BYTES];
 };
 
-/* Blocking. The caller holds the accounts. Errors: Q_INVALID, with the line and the cause; Q_DENIED: others
- * may write the file, or read passwords in it; Q_NOMEM. */
+/* Reads the accounts file at PATH, and blocks. The caller gets one reference. Errors: Q_INVALID, with the
+ * line and the cause; Q_DENIED if every user may change the file; Q_NOMEM. */
 int accounts_read(const char *path, struct accounts **ret_accounts, struct error *e);
-/* The same for N bytes; WHERE is for errors. */
+/* As accounts_read(), for the N bytes of TEXT. WHERE names the text in errors. */
 int accounts_parse(const char *text, size_t n, const char *where, struct accounts **ret_accounts,
                    struct error *e);
 /* Adds the permission NAME to the BITS or the CALLS of a struct rights. Errors: Q_INVALID. */
 int accounts_take_permission(const char *name, uint32_t *bits, struct buf *calls, struct error *e);
-/* Threads: loop only, as are the next ones. */
+/* Takes a reference to A, and returns A. This and the following functions are for the loop only. */
 struct accounts *accounts_hold(struct accounts *a);
 void accounts_release(struct accounts *a); /* NULL is fine */
-/* OTHER takes the place of A: accounts that log in with the same as before stay logged in. */
+/* Makes OTHER the successor of A. A client stays logged in if its account's credentials are unchanged. */
 void accounts_replace(struct accounts *a, struct accounts *other);
 
-/* NULL: there is none. */
+/* Returns the account whose name is the N bytes of NAME, or NULL. */
 struct account *accounts_find(struct accounts *a, const char *name, size_t n);
-/* The one with this token; its time depends on no account. */
+/* Returns the account with TOKEN, or NULL. Its running time does not reveal which account matches. */
 struct account *accounts_find_token(struct accounts *a, const char *token, size_t n);
-/* The one that logs in with certificates for NAME, as in tls.h. */
+/* Returns the account for the certificate name NAME (in the form of tls.h), or NULL. */
 struct account *accounts_find_certificate(struct accounts *a, const char *name);
 
-/* Any thread. Takes long for a hash, always as long for a wrong one as for the right one. Errors:
- * Q_DENIED: it is wrong; Q_NOMEM: there is no memory to compare it. */
+/* Compares GIVEN with PASSWORD, on any thread. If HASHED it is slow, and equally slow for a wrong and a right
+ * password. Errors: Q_DENIED if GIVEN is wrong; Q_NOMEM. */
 int accounts_check_password(const char *password, bool hashed, const char *given);
-/* The account that has taken the place of ONE, as of now; NULL: there is none, or its time is over. */
+/* Returns the current version of the account ONE, following all reloads. Returns NULL if it was removed, its
+ * credentials have changed, or it has expired at WALL_MS. */
 struct account *account_now(struct account *one, uint64_t wall_ms);
 
 #endif

@@ -12,11 +12,11 @@
 enum {
     LOGIN_MAGIC = 0x4c4f4731,
     KEY_BYTES = 32,
-    WAYS = 4, /* places for a login that is remembered */
+    WAYS = 4, /* entries in each set of the login cache */
     KEPT = 1024,
     ADDRESSES = 256,
     CREDENTIALS_MAX = 1024,           /* bytes of name and password */
-    FAILURES_KEPT_MS = 5 * 60 * 1000, /* since the last one */
+    FAILURES_KEPT_MS = 5 * 60 * 1000, /* an address's failures are forgotten after this idle time */
 };
 
 enum metric_index { M_RIGHT, M_WRONG, M_BUSY, M_DIGEST, M_COUNT };
@@ -25,29 +25,29 @@ struct digest_of_login {
     uint8_t bytes[KEY_BYTES];
 };
 
-/* A header that was right. */
+/* A cache entry for an Authorization header that was verified. */
 struct kept {
     struct digest_of_login digest;
-    struct account *account; /* of the accounts that count; NULL: free */
+    struct account *account; /* one of the current accounts; NULL if the entry is free */
     uint64_t until_ms;
 };
 
-/* What an address did last. */
+/* The recent failed logins of a client address. */
 struct address {
     uint64_t hash, at_ms;
     unsigned failures;
 };
 
-/* A password that is compared. */
+/* One check of a password against a hash. */
 struct job {
     struct list link; /* in JOBS */
-    struct list work; /* at the thread */
+    struct list work; /* in the thread's queue */
     struct digest_of_login digest;
     uint64_t address;
     bool known; /* this address has logged in to this account before */
     struct accounts *accounts;
-    struct account *account; /* NULL: there is none of this name */
-    const char *hash;        /* to be compared: for no account, of another one */
+    struct account *account; /* NULL if no account with a password has this name */
+    const char *hash;        /* the hash to check; another account's if ACCOUNT is NULL */
     char given[CREDENTIALS_MAX];
     int result; /* of accounts_check_password() */
     struct list waits;
@@ -61,28 +61,28 @@ struct login {
     struct kept kept[KEPT][WAYS];
     struct address addresses[ADDRESSES];
     uint64_t known[ADDRESSES]; /* hashes of an address and the name that logged in there */
-    struct list pauses;        /* waits that are told LOGIN_WRONG when their time has come */
+    struct list pauses;        /* failed logins that get LOGIN_WRONG after their delay */
     struct env_timer *timer;
     struct metric metrics[M_COUNT];
     struct thread thread;
     struct list jobs; /* oldest first */
-    bool compares;    /* the thread has one of them */
+    bool compares;    /* true while the thread runs a job */
 };
 
 /* ---- the thread ---- */
 
-/* With a lower priority it would hold up the loop: while Argon2 gets its memory, the kernel locks the address
- * space of the process. */
+/* Checks one password. The thread keeps the normal priority: the kernel locks the process's address space
+ * while Argon2 gets its memory, so a thread of low priority would delay the loop. */
 static void compare(struct thread *thread, struct list *taken, UNUSED unsigned brief_ms)
 {
-    struct list *item = list_pop(taken); /* it gets one at a time */
+    struct list *item = list_pop(taken); /* the thread gets one job at a time */
     struct job *job = CONTAINER_OF(item, struct job, work);
 
     job->result = accounts_check_password(job->hash, true, job->given);
     thread_finish(thread, item);
 }
 
-/* Gives the thread, which has none, a job: that of a client that has been here before, else the oldest. */
+/* Gives the idle thread the oldest job, preferring clients that have logged in from their address before. */
 static void begin_next(void *owner)
 {
     struct login *l = CAST(struct login, owner, LOGIN_MAGIC);
@@ -98,7 +98,7 @@ static void begin_next(void *owner)
     }
 }
 
-/* ---- what is remembered ---- */
+/* ---- the cache ---- */
 
 static struct digest_of_login digest_of(const struct login *l, const void *p, size_t n)
 {
@@ -117,7 +117,7 @@ static uint64_t short_hash(const struct login *l, const char *a, const char *b, 
     crypto_generichash_update(&state, (const unsigned char *)a, strlen(a) + 1);
     crypto_generichash_update(&state, (const unsigned char *)b, n);
     crypto_generichash_final(&state, hash, sizeof hash);
-    return get_le64(hash) | 1; /* 0 is a free place */
+    return get_le64(hash) | 1; /* never 0, which marks a free entry */
 }
 
 static struct kept *set_of(struct login *l, const struct digest_of_login *digest)
@@ -141,7 +141,7 @@ struct account *login_recall(struct login *l, const char *authorization, uint64_
     return NULL;
 }
 
-/* In place of the oldest. */
+/* Caches a verified login, in a free entry of its set or in place of the oldest. */
 static void keep(struct login *l, const struct digest_of_login *digest, struct account *account)
 {
     struct kept *set = set_of(l, digest), *place = &set[0];
@@ -155,16 +155,16 @@ static void keep(struct login *l, const struct digest_of_login *digest, struct a
         (struct kept){.digest = *digest, .account = account, .until_ms = env_now_ms(l->env) + LOGIN_KEPT_MS};
 }
 
-/* Where it is remembered that NAME has logged in at ADDRESS, by RET_PAIR. */
+/* Returns the slot that records a login of NAME from ADDRESS. RET_PAIR gets the value that stands for it. */
 static uint64_t *place_of(struct login *l, const char *name, uint64_t address, uint64_t *ret_pair)
 {
     *ret_pair = short_hash(l, name, (const char *)&address, sizeof address);
     return &l->known[*ret_pair / 2 % ADDRESSES];
 }
 
-/* ---- wrong ones ---- */
+/* ---- failed logins ---- */
 
-/* Two addresses of one place share their pauses. */
+/* Returns the record of the address with HASH. Addresses that map to the same slot share their delays. */
 static struct address *address_of(struct login *l, uint64_t hash)
 {
     struct address *a = &l->addresses[hash / 2 % ADDRESSES];
@@ -191,7 +191,7 @@ static void tell_next(struct login *l)
     }
 }
 
-/* W is told later that it is wrong. */
+/* Schedules LOGIN_WRONG for W, after a delay that grows with the failures of ADDRESS. */
 static void pause_wrong(struct login *l, uint64_t address, struct login_wait *w)
 {
     struct address *a = address_of(l, address);
@@ -212,7 +212,7 @@ static void on_time(void *owner)
     uint64_t now = env_now_us(l->env);
     struct list *item = l->pauses.next;
 
-    while (item != &l->pauses) { /* DONE may forget others */
+    while (item != &l->pauses) { /* DONE may remove other entries */
         struct login_wait *w = CONTAINER_OF(item, struct login_wait, link);
 
         item = item->next;
@@ -266,8 +266,8 @@ static void on_compared(struct thread *thread, struct list *item)
     free_job(job);
 }
 
-/* Compares GIVEN on the thread: for no account, or one without a password, with any hash, so that it takes as
- * long. */
+/* Queues a check of GIVEN against HASH. For an unknown name, or an account without a password, HASH is that
+ * of another account, so that the check takes as long. */
 static enum login_verdict enqueue(struct login *l, const struct digest_of_login *digest, uint64_t address,
                                   const char *name, struct account *account, const char *hash,
                                   const char *given, struct login_wait *w)
@@ -308,7 +308,7 @@ static enum login_verdict enqueue(struct login *l, const struct digest_of_login 
 
 /* ---- headers ---- */
 
-/* What follows SCHEME and a blank; NULL: it is another one. */
+/* Returns the text after SCHEME and its blanks, or NULL if AUTHORIZATION has another scheme. */
 static const char *behind(const char *authorization, const char *scheme)
 {
     size_t n = strlen(scheme);
@@ -318,7 +318,7 @@ static const char *behind(const char *authorization, const char *scheme)
                : NULL;
 }
 
-/* NAME:PASSWORD in base64. TO gets both with a NUL behind each. */
+/* Decodes LETTERS, the base64 of NAME:PASSWORD, into TO as two NUL-terminated strings. False if invalid. */
 static bool read_basic(const char *letters, char to[CREDENTIALS_MAX], char **ret_password)
 {
     struct buf text;
@@ -343,7 +343,7 @@ static bool read_basic(const char *letters, char to[CREDENTIALS_MAX], char **ret
     return good;
 }
 
-/* RIGHT, WRONG, or what enqueue() says. */
+/* Returns LOGIN_RIGHT or LOGIN_WRONG if no hash must be checked; otherwise the result of enqueue(). */
 static enum login_verdict try_password(struct login *l, const struct digest_of_login *digest,
                                        const char *name, const char *password, uint64_t address,
                                        struct login_wait *w, struct account **ret_account)
@@ -394,7 +394,7 @@ enum login_verdict login_try(struct login *l, const char *authorization, const c
     return verdict;
 }
 
-/* Prometheus keeps 53 bits of a number. */
+/* Publishes 48 bits of the accounts' digest as a metric: Prometheus keeps only 53 bits of a number. */
 static void measure_accounts(struct login *l)
 {
     metric_set(&l->metrics[M_DIGEST], (int64_t)(get_le64(l->accounts->digest) >> 16));

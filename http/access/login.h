@@ -20,9 +20,9 @@
 
 enum {
     LOGIN_KEPT_MS = 10 * 60 * 1000,
-    LOGIN_QUEUE_MAX = 64, /* different logins that wait, */
-    LOGIN_QUEUE_EACH = 4, /* and those of one address */
-    LOGIN_PAUSE_MS = 250, /* before the first wrong login of an address is told; doubles */
+    LOGIN_QUEUE_MAX = 64, /* distinct logins that may wait for the thread */
+    LOGIN_QUEUE_EACH = 4, /* the same limit for one address */
+    LOGIN_PAUSE_MS = 250, /* delay after an address's first wrong login; doubles with each further one */
     LOGIN_PAUSE_MAX_MS = 4000,
 };
 
@@ -32,13 +32,13 @@ enum login_verdict {
     LOGIN_RIGHT,
     LOGIN_WRONG,
     LOGIN_BUSY,      /* the queue is full */
-    LOGIN_NO_MEMORY, /* to compare the password */
-    LOGIN_LATER,     /* DONE is called */
+    LOGIN_NO_MEMORY, /* no memory to check the password */
+    LOGIN_LATER,     /* the verdict comes later, through DONE */
 };
 
-/* One that waits; embedded by the caller, until DONE comes or the caller takes it out of its list. */
+/* A pending login. The caller embeds it, and keeps it until DONE. list_remove() on LINK cancels it. */
 struct login_wait {
-    /* Once, later than login_try(). ACCOUNT is held by the login; NULL unless LOGIN_RIGHT. */
+    /* Called once, after login_try() has returned. ACCOUNT is borrowed, and NULL unless LOGIN_RIGHT. */
     void (*done)(struct login_wait *w, enum login_verdict verdict, struct account *account);
     struct list link;
     uint64_t due_us; /* private */
@@ -47,16 +47,16 @@ struct login_wait {
 /* ACCOUNTS is taken. Errors: Q_NOMEM, Q_IO. */
 int login_new(uv_loop_t *loop, struct env *env, struct accounts *accounts, struct metrics *metrics,
               struct login **ret_login, struct error *e);
-/* No DONE follows. Waits for the password that is being compared. NULL is fine. */
+/* Frees L, which may be NULL. Waits for a running password check. Pending logins get no DONE. */
 void login_free(struct login *l);
-/* Those that count from now on, which are taken. */
+/* Replaces the accounts with ACCOUNTS, which are taken, and clears the cache. */
 void login_set_accounts(struct login *l, struct accounts *accounts);
 struct accounts *login_accounts(const struct login *l); /* borrowed */
 
-/* The account that AUTHORIZATION stands for, if that is remembered, and until when (env_now_ms()); else NULL.
- * Borrowed. */
+/* Returns the cached account for AUTHORIZATION (borrowed), or NULL. RET_UNTIL_MS gets the time when the cache
+ * entry expires, in env_now_ms() time. */
 struct account *login_recall(struct login *l, const char *authorization, uint64_t *ret_until_ms);
-/* AUTHORIZATION as the client at ADDRESS sent it. ret_account is borrowed, and set with LOGIN_RIGHT. */
+/* Checks the header AUTHORIZATION of the client at ADDRESS. With LOGIN_RIGHT, sets RET_ACCOUNT (borrowed). */
 enum login_verdict login_try(struct login *l, const char *authorization, const char *address,
                              struct login_wait *w, struct account **ret_account);
 

@@ -8,7 +8,7 @@ enum { ORIGIN_MAX = 512 };
 
 #define SEPARATORS ", \t"
 
-/* The next of the origins in *AT; false at the end. */
+/* Copies the next origin of the list at *AT, and advances *AT. Returns false at the end. */
 static bool next_origin(const char **at, char ret_origin[ORIGIN_MAX])
 {
     const char *p = *at + strspn(*at, SEPARATORS);
@@ -23,7 +23,7 @@ static bool next_origin(const char **at, char ret_origin[ORIGIN_MAX])
     return true;
 }
 
-/* Host and port of a URL, or "" where there is none. */
+/* Returns the host and port of URL, which follow "://", or "" if it has none. */
 static const char *authority(const char *url)
 {
     const char *slashes = strstr(url, "://");
@@ -53,7 +53,7 @@ int origin_check(const char *allowed, struct error *e)
     return 0;
 }
 
-/* The entry of ALLOWED that ORIGIN is one of, which may be "*". */
+/* Finds the entry of ALLOWED that matches ORIGIN, which may be "*". Returns false if there is none. */
 static bool find_allowed(const char *allowed, const char *origin, char ret_entry[ORIGIN_MAX])
 {
     while (next_origin(&allowed, ret_entry)) {
@@ -96,8 +96,8 @@ static bool is_own_name(const struct origin_rules *rules, const char *host)
     return false;
 }
 
-/* Whether a request without an Origin comes from a browser, which says so by more than one header: a page can
- * change some of them, but none that begins with Sec-. */
+/* True if R, which has no Origin, comes from a browser. Several headers are tested, because a page can change
+ * some of them, though none that begins with Sec-. */
 static bool is_browser(const struct http_request *r)
 {
     const char *agent = http_header(r, "User-Agent");
@@ -107,8 +107,8 @@ static bool is_browser(const struct http_request *r)
            (agent != NULL && strncmp(agent, "Mozilla/", 8) == 0);
 }
 
-/* Whether a page of another origin has the browser fetch this, as a snapshot or a script, say; not that
- * somebody follows a link. */
+/* True if a page of another origin makes the browser fetch R, for example as a picture or a script. False if
+ * a user follows a link. */
 static bool is_embedded(const struct http_request *r)
 {
     const char *site = http_header(r, "Sec-Fetch-Site"), *to = http_header(r, "Sec-Fetch-Dest");

@@ -18,11 +18,11 @@ struct origin_rules {
     bool takes_logins;
 };
 
-/* Q_INVALID: something in ALLOWED is no origin. */
+/* Checks the list ALLOWED. Returns Q_INVALID if an entry is not a valid origin. */
 int origin_check(const char *allowed, struct error *e);
-/* Why R, whose head is there, is not answered (static); NULL: it is. */
+/* Returns the reason (static) for refusing R's origin, or NULL if allowed. R's head must be complete. */
 const char *origin_refuses(const struct origin_rules *rules, const struct http_request *r);
-/* Sets what tells a browser that its page may read the answer. */
+/* Sets the CORS headers, which tell a browser that its page may read the answer. */
 void origin_set_headers(const struct origin_rules *rules, struct http_request *r);
 
 #endif
