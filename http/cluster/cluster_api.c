@@ -1,10 +1,11 @@
-/* cluster_api: the members and the leader. Each change is decided by the log and done by the leader,
- * whichever node is asked.
+/* cluster_api: the endpoints that list and change the members, and transfer leadership. Any node accepts a
+ * change; the Raft log decides it, and the leader carries it out.
  *
  * A change answers 202 {"index":N,"done":false} when it is decided. With `wait` it answers 200, "done":true,
  * when it is done, or 202 if it is not after `timeout`; the change continues then. A change that is already
- * in place succeeds. So does a transfer of leadership, with "leader":N in place of the index; but with `wait`
- * it fails if no other member leads in time. rqlite's /remove and /leader answer with a status alone. */
+ * in place succeeds. A transfer of leadership answers in the same way, with "leader":N in place of the index;
+ * but with `wait` it fails if no other member leads in time. rqlite's /remove and /leader answer with a
+ * status alone. */
 #include <errno.h>
 #include <inttypes.h>
 #include <jansson.h>
@@ -25,23 +26,23 @@
 
 enum {
     LOOK_MS = 10,
-    CHANGE_PATIENCE_MS = 1000, /* an election takes less */
+    CHANGE_PATIENCE_MS = 1000, /* longest wait for a leader; an election takes less */
 };
 
-/* A change on its way: first the leader decides; then, with `wait`, the timer looks until it is done. */
+/* A pending change. First the leader decides it; then, with `wait`, the timer polls until it is done. */
 struct change {
     struct deferred x;
-    bool plain; /* answers as rqlite */
+    bool plain; /* true if it is answered in rqlite's form */
     uint64_t deadline_us;
     struct replica_change change;
-    bool transfers; /* leadership, by CALL, and not CHANGE: */
+    bool transfers; /* true for a transfer of leadership, which uses the next two and not CHANGE */
     struct peer_call call;
-    uint64_t leader; /* before that, and then the new one */
+    uint64_t leader; /* the leader before the transfer; at the end, the new one */
 };
 
 /* ---- answers ---- */
 
-/* INDEX NULL: of a transfer, where LEADER, unless it is 0, leads now. */
+/* Answers 200 if DONE, or else 202. INDEX is NULL for a transfer. LEADER is the new leader, or 0. */
 static void cluster_api_respond(struct http_request *r, bool done, const uint64_t *index, uint64_t leader)
 {
     struct buf body;
@@ -82,7 +83,7 @@ static void cluster_api_fail(struct change *c, const struct error *why)
 {
     if (!c->plain) {
         refuse_change(c->x.http, why);
-    } else if (!c->transfers && why->code == Q_NOT_FOUND) { /* it is gone already */
+    } else if (!c->transfers && why->code == Q_NOT_FOUND) { /* the member is already removed */
         http_respond(c->x.http, 200, NULL, NULL);
     } else {
         refuse_text(c->x.http, plain_status(c, why->code), why);
@@ -90,7 +91,7 @@ static void cluster_api_fail(struct change *c, const struct error *why)
     deferred_free(&c->x);
 }
 
-/* ---- a change on its way ---- */
+/* ---- a pending change ---- */
 
 static void on_close(void *x)
 {
@@ -151,7 +152,7 @@ static bool is_abandoned(const struct replica_change *change)
     return http_client_left(CONTAINER_OF(change, const struct change, change)->x.http);
 }
 
-/* NULL: R has its answer. */
+/* Without memory, answers R and returns NULL. */
 static struct change *change_new(struct api *api, struct http_request *r, bool waits, bool plain)
 {
     struct change *c = deferred_new(sizeof *c, api, r, waits ? on_look : NULL);
@@ -164,7 +165,7 @@ static struct change *change_new(struct api *api, struct http_request *r, bool w
     return c;
 }
 
-/* CHANGE's public part is what is asked for. */
+/* Submits the member change that the public fields of CHANGE describe, and answers R later. */
 static void cluster_api_begin(struct api *api, struct http_request *r, const struct replica_change *change,
                               bool plain)
 {
@@ -180,7 +181,7 @@ static void cluster_api_begin(struct api *api, struct http_request *r, const str
     }
 }
 
-/* TO 0: any member. */
+/* Transfers leadership from LEADER to member TO, or to any member if TO is 0. */
 static void transfer(struct api *api, struct http_request *r, uint64_t to, uint64_t leader, bool plain)
 {
     struct change *c = change_new(api, r, params_flag(r, "wait"), plain);
@@ -194,11 +195,11 @@ static void transfer(struct api *api, struct http_request *r, uint64_t to, uint6
     }
 }
 
-/* ---- what is asked ---- */
+/* ---- parsing requests ---- */
 
-/* What is asked of member ID, by the path members/ID/NAME. */
+/* The actions on a member, selected by the path members/ID/NAME. */
 static const struct verb {
-    const char *name; /* NULL: none */
+    const char *name; /* NULL for the path members/ID */
     enum http_method method;
     enum replica_verb verb;
 } verbs[] = {
@@ -207,7 +208,7 @@ static const struct verb {
     {"replace", HTTP_METHOD_POST, REPLICA_REPLACE},
 };
 
-/* An id from 1, decimal, and nothing behind it. TEXT may be NULL. */
+/* Parses TEXT, which may be NULL, as a decimal member id of at least 1, with nothing after it. */
 static bool read_id(const char *text, uint64_t *ret_id)
 {
     uint64_t id;
@@ -225,7 +226,7 @@ static bool read_id(const char *text, uint64_t *ret_id)
     return true;
 }
 
-/* REST is what stands behind .../members in a path: nothing, /ID or /ID/VERB. */
+/* Finds the change and the method for REST, the path after .../members: "", /ID or /ID/VERB. */
 static int find_change(const char *rest, struct replica_change *ret_change, enum http_method *ret_method,
                        struct error *e)
 {
@@ -262,14 +263,14 @@ static int find_change(const char *rest, struct replica_change *ret_change, enum
     return 0;
 }
 
-/* Where the fields of a body go; NULL: it has no such field. */
+/* The destinations for the fields of a request body. NULL if the body must not have that field. */
 struct fields {
-    const char *number; /* the name of the id */
+    const char *number; /* the name of the field that holds the id */
     uint64_t *id;
     char *address; /* PEERS_ADDRESS_MAX + 1 bytes */
 };
 
-/* As a number, or as the text that ids are in rqlite's answers. */
+/* Reads a member id from a JSON number, or from a string, as in rqlite's answers. */
 static bool read_id_value(const json_t *value, uint64_t *ret_id)
 {
     if (json_is_integer(value) && json_integer_value(value) > 0) {
@@ -372,7 +373,7 @@ void cluster_api_change(void *ctx, struct http_request *r)
     }
 }
 
-/* {"to":N}, or no body: any member. */
+/* The body {"to":N} names the new leader. Without a body, any member may become it. */
 void cluster_api_transfer(void *ctx, struct http_request *r)
 {
     struct api *api = ctx;
@@ -390,8 +391,8 @@ void cluster_api_transfer(void *ctx, struct http_request *r)
     }
 }
 
-/* True, and answered, if the client wants the leader and this node is not it. One that was removed knows none
- * and says what it is itself. */
+/* If R has `redirect` and this node is not the leader, answers R and returns true. A removed node returns
+ * false: it knows no leader, and reports its own state. */
 static bool redirected(struct api *api, struct http_request *r)
 {
     struct replica_role role;
@@ -433,14 +434,15 @@ void cluster_api_remove(void *ctx, struct http_request *r)
     if (text == NULL) {
         http_respond(r, 400, NULL, NULL);
     } else if (!known) {
-        http_respond(r, 200, NULL, NULL); /* rqlite's ids are any text: nobody here has this one */
+        http_respond(r, 200, NULL, NULL); /* rqlite's ids are any text; no member has this one */
     } else if (!redirected(ctx, r)) {
         cluster_api_begin(ctx, r, &change, true);
     }
     json_decref(root);
 }
 
-/* The member that the body names as {"id":"N"}; 0 if it is of another type. */
+/* Reads the member id from the body {"id":"N"}; 0 if the body is empty or not application/json. Returns false
+ * if the body is invalid. */
 static bool read_target(const struct http_request *r, uint64_t *ret_id)
 {
     const char *type = http_header(r, "Content-Type");

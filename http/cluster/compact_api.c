@@ -1,5 +1,5 @@
-/* compact_api: the node's WAL is copied into its database, and log entries go that no member lacks, now and
- * not when they have become many. For a purge, the files of the log are wiped, too. */
+/* compact_api: copies the node's WAL into its database, and removes the log entries that all members have,
+ * without waiting until they are many. For a purge, it also wipes the files of the log. */
 #include "cluster/replica/replica_status.h"
 #include "http/api/deferred.h"
 #include "http/api/params.h"
@@ -11,7 +11,7 @@ enum { COMPACTING_LOOK_MS = 10 };
 struct compacting {
     struct deferred x;
     bool reaps, begun;
-    uint64_t first; /* log entry, before */
+    uint64_t first; /* the first index of the log before the compaction */
 };
 
 static void compact_api_respond(struct compacting *c)

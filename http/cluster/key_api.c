@@ -1,4 +1,4 @@
-/* key_api: begins the rotation of this node's data key. /status shows how far it is. */
+/* key_api: begins the rotation of this node's data key. /status shows the progress. */
 #include "http/api/exchange.h"
 #include "http/api/refusal.h"
 #include "http/api/routes.h"

@@ -8,10 +8,10 @@
 extern const char *const member_list_roles[];  /* "voter", "standby", "out", by enum member_role */
 extern const char *const member_list_states[]; /* "auto", "voter", "standby", "leaving", "removed" */
 
-/* Into an open object: "cluster":NAME,"leader":ID,"term":N,"applied":N,"voters":N,"members":[...], as R knows
- * it, with those that were removed if REMOVED_TOO. "match", "lag" and "caught_up" are null where they are not
- * known, which is everywhere but on the leader. If this node was removed itself, there is
- * "removed":true,"node":ID before the members, which are those that it knew. */
+/* Adds "cluster":NAME,"leader":ID,"term":N,"applied":N,"voters":N,"members":[...] to J's open object, as R
+ * knows them. REMOVED_TOO includes removed members. "match", "lag" and "caught_up" are null except on the
+ * leader. If this node itself was removed, "removed":true,"node":ID precedes the last members that it
+ * knew. */
 void member_list_put(struct json *j, struct replica *r, bool removed_too);
 
 #endif

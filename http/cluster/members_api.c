@@ -11,16 +11,16 @@
 #include "http/api/routes.h"
 
 enum {
-    TIMEOUT_MS = 2000, /* for members that do not answer, unless `timeout` says another */
+    TIMEOUT_MS = 2000, /* default of `timeout`: how long to wait for each member */
     REPORT_MAX = 1024 * 1024,
 };
 
-/* A member that is asked whether it is there, and for what it reports of itself. */
+/* A call to one member, which tests whether it is reachable, and may fetch its report. */
 struct contact {
     uint64_t id;
     struct peer_call call;
     struct error failed; /* Q_OK: it answered */
-    struct buf report;   /* status_api_report(); empty if it did not send any */
+    struct buf report;   /* the member's status_api_report(); empty if it sent none */
     struct contacts *all;
 };
 
@@ -28,7 +28,7 @@ struct contacts {
     struct deferred x;
     unsigned count, waiting;
     struct contact contact[PEERS_MAX];
-    /* Writes the answer into an open object. False: there is no leader. */
+    /* Writes the answer into an open object. Returns false if it needs a leader and there is none. */
     bool (*put)(struct json *, const struct contacts *, const struct replica_status *);
 };
 
@@ -67,8 +67,9 @@ static void on_answered(struct peer_call *call, const struct error *failed)
     }
 }
 
-/* Asks the members for which WANTED says so (NULL: all). REPORTS: they send their reports, with the events
- * above this id; NULL: they do not. PUT makes the answer when each has answered or its time is over. */
+/* Contacts the members that WANTED selects, or all if it is NULL. Unless REPORTS is NULL, they send their
+ * reports, with the events whose id is above *REPORTS. PUT builds the answer when all calls have returned or
+ * timed out. */
 static void members_api_ask(struct api *api, struct http_request *r, const uint64_t *reports,
                             bool (*wanted)(const struct http_request *r, const struct replica_status *status,
                                            const struct replica_member *m),
@@ -107,7 +108,7 @@ static void members_api_ask(struct api *api, struct http_request *r, const uint6
     }
 }
 
-/* As Go's durations look: 523µs, 1.5ms, 2s. */
+/* Adds "time" in seconds, and "time_s" in Go's format for durations: 523µs, 1.5ms, 2s. */
 static void put_time(struct json *j, uint64_t us)
 {
     static const struct {
@@ -216,7 +217,7 @@ void members_api_leader(void *ctx, struct http_request *r)
     members_api_ask(ctx, r, NULL, is_leader, put_leader);
 }
 
-/* What each member reports of itself, as its own /status and /metrics say it. */
+/* Writes each member's report, which has the content of that member's /status and /metrics. */
 static bool put_overview(struct json *j, const struct contacts *c, const struct replica_status *status)
 {
     js_put_unsigned(j, "id", status->id);
@@ -228,7 +229,7 @@ static bool put_overview(struct json *j, const struct contacts *c, const struct 
         bool reachable = contact->failed.code == Q_OK;
 
         if (m == NULL) {
-            continue; /* it has just been removed */
+            continue; /* the member was removed meanwhile */
         }
         js_begin_object(j);
         js_put_unsigned(j, "id", m->id);

@@ -1,5 +1,5 @@
-/* vacuum_api: lets one node after the other rewrite its database file without unused pages. While a node is
- * running, bytes_after is what the new file has so far. */
+/* vacuum_api: lets one node after the other rewrite its database file without unused pages. While a node's
+ * state is "running", bytes_after is the size of the new file so far. */
 
 #include "cluster/vacuum/vacuum.h"
 #include "cluster/vacuum/vacuum_part.h"
@@ -15,7 +15,7 @@ static const char *const state_names[VACUUM_STATES] = {
 };
 
 struct vacuuming {
-    struct deferred x; /* its timer: its time is over */
+    struct deferred x; /* its timer fires at the request's timeout */
     struct vacuum_wait wait;
 };
 

@@ -1,5 +1,5 @@
 /* verify_api: the node reads its whole database and compares it with its digest. If they differ, "differing"
- * names tables, and "verdict" says what the members made of it. */
+ * names the tables, and "verdict" is the result of comparing with the other members. */
 #include <inttypes.h>
 #include <string.h>
 
@@ -49,7 +49,7 @@ static void on_checked(struct replica_check *check, const struct error *failed)
     deferred_free(&v->x);
 }
 
-/* The operator knows whose content is right, and the members do not. */
+/* Applies the operator's decision, "keep" or "discard", on a dispute that the members cannot settle. */
 static void verify_api_judge(struct api *api, struct http_request *r, const char *content)
 {
     bool keeps = strcmp(content, "keep") == 0;
