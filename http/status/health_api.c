@@ -8,15 +8,15 @@
 #include "http/server/server.h"
 #include "storage/command/abilities.h"
 
-/* With an attempt in its low bits. No event has such an id. */
+/* Marks an event id as a question about the attempt in its low bits. No real event id has this bit. */
 #define QUESTION (UINT64_C(1) << 63)
 
 enum {
-    ASK_MS = 500,     /* a client waits a second for the answer */
-    UNHEARD_MS = 2000 /* a member that lives sends something each second */
+    ASK_MS = 500,     /* limit for asking members; a client waits one second for the answer */
+    UNHEARD_MS = 2000 /* members silent for longer are not asked; a live one sends each second */
 };
 
-/* The answer for the cluster is the highest of its members. A report is one byte with this value. */
+/* The cluster's finding is the highest of its members' findings. Each member reports one as a byte. */
 enum finding { FOUND_LOST, FOUND_UNKNOWN, FOUND_RUNNING };
 
 struct member_question {

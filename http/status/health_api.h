@@ -1,15 +1,15 @@
-/* health_api: /healthz says that the process answers. It also tells a long request from a silent connection
- * (docs/internals/decisions/0045-silent-connections.md).
+/* health_api: /healthz shows that the process answers. It also lets a client distinguish a long request from
+ * a silent connection (docs/internals/decisions/0045-silent-connections.md).
  *
  * A client names each attempt at a request in the header Quorate-Attempt. While it gets no answer, it asks
  * /healthz on another connection, with that name in Quorate-Find-Attempt:
  *
- *     running    a node receives the request, or works on it
- *     lost       no node that can be reached does: the request has not arrived, or its answer has left
+ *     running    a node is receiving the request, or works on it
+ *     lost       no reachable node has the request: it has not arrived, or its answer was sent
  *     ok         it is not known
  *
  * Behind a load balancer the question reaches any node. So a node that does not have the attempt asks the
- * others, with a report request (replica_contact()) whose event id is a question.
+ * others, with a report request (replica_contact()) whose event id encodes the question.
  *
  * Threads: loop only. */
 #ifndef QUORATE_HTTP_STATUS_HEALTH_API_H
@@ -19,9 +19,9 @@
 
 struct http_server;
 
-/* Whether the event id AFTER of a report request is such a question. */
+/* True if the event id AFTER of a report request encodes a question about an attempt. */
 bool health_api_is_question(uint64_t after);
-/* Writes the report for it. SERVER may be NULL. */
+/* Appends the one-byte report that says whether SERVER has the attempt in QUESTION. SERVER may be NULL. */
 void health_api_report(const struct http_server *server, uint64_t question, struct buf *to);
 
 #endif

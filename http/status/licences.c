@@ -1,4 +1,4 @@
-/* licences: under which licences this program is used, and what it is linked with. */
+/* licences: serves /licenses, which lists the licences of this program and of its libraries. */
 #include "base/object.h"
 #include "http/api/routes.h"
 

@@ -1,4 +1,4 @@
-/* ready_api: whether this node can be given work. */
+/* ready_api: serves /readyz, which says whether this node can serve requests. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -16,8 +16,8 @@
 #define DISK_SLOW  "\n[-]disk slow: this node leads only if no other voter can"
 #define DISPUTED   "\n[-]content disputed: another member has other content, see /status"
 
-/* A client that waits for this node to catch up: a linearizable read learns the index, then we wait until it
- * is applied here, wherever the read itself ran. */
+/* A request that waits for this node to catch up. A linearizable read, which may run on another node, finds
+ * the index; then the request waits until this node has applied it. */
 struct ready_wait {
     struct deferred x;
     struct replica_wait wait;
@@ -47,7 +47,7 @@ static void ready_api_finish(struct exchange *x, const struct replica_answer *an
 
 static void sync(struct api *api, struct http_request *r)
 {
-    static const char ns[] = "quorate", key[] = "readyz"; /* whether it exists does not matter */
+    static const char ns[] = "quorate", key[] = "readyz"; /* the key need not exist */
     struct exchange *x = exchange_new(sizeof *x, api, r, EXCHANGE_SQL);
 
     if (x != NULL) {
@@ -57,7 +57,7 @@ static void sync(struct api *api, struct http_request *r)
     }
 }
 
-/* What this node does about it, and how far it is. */
+/* Describes in TO how this fenced node is rebuilt, and the progress. */
 static void put_rebuild(const struct replica_status *status, char *to, size_t room)
 {
     const struct replica_snapshot_transfer *s = &status->snapshot_transfer;
@@ -76,7 +76,7 @@ static void put_rebuild(const struct replica_status *status, char *to, size_t ro
     }
 }
 
-/* Why this node is not ready, into the SIZE bytes of TEXT. False: it is. */
+/* Writes the reason why this node is not ready into the SIZE bytes of TEXT. Returns false if it is ready. */
 static bool put_trouble(const struct replica_status *status, char *text, size_t size)
 {
     const struct replica_member *leader = member_status_find(status, status->leader);
@@ -103,7 +103,7 @@ static bool put_trouble(const struct replica_status *status, char *text, size_t 
                  "is right");
     } else if (leader == NULL) {
         const char *refusal = "";
-        bool connected = status->count > 1; /* to all others */
+        bool connected = status->count > 1; /* true if connected to all other members */
         for (unsigned i = 0; i < status->count && refusal[0] == '\0'; i++) {
             connected = connected && status->members[i].reachable;
             refusal = status->members[i].reachable ? "" : status->members[i].refusal;
@@ -146,7 +146,8 @@ void ready_api_readyz(void *ctx, struct http_request *r)
     } else if (params_flag(r, "sync")) {
         sync(api, r);
     } else {
-        /* Ready all the same: it reads, votes and forwards, and a restart would help nobody. */
+        /* The node is ready despite these warnings: it reads, votes and forwards, and a restart would not
+         * help. */
         snprintf(text, sizeof text, READY_ALL "%s%s%s", status.disk_full ? DISK_FULL : "",
                  status.disk_slow ? DISK_SLOW : "", status.dispute.open ? DISPUTED : "");
         http_respond_text(r, 200, text);

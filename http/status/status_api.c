@@ -31,7 +31,7 @@ static void put_id(struct json *j, const char *key, uint64_t id)
     js_put_string(j, key, text);
 }
 
-/* 64 random bits: as a number they would be beyond what JSON readers hold. */
+/* Writes V as a hexadecimal string: JSON readers cannot hold 64 random bits in a number. */
 static void put_hex64(struct json *j, const char *key, uint64_t v)
 {
     char text[17];
@@ -39,7 +39,7 @@ static void put_hex64(struct json *j, const char *key, uint64_t v)
     js_put_string(j, key, text);
 }
 
-/* A number, or null for what has no end: milliseconds since what never was, bytes that nothing limits. */
+/* Writes V, or null for UINT64_MAX, which stands for "never" or "unlimited". */
 static void put_finite(struct json *j, const char *key, uint64_t v)
 {
     js_key(j, key);
@@ -56,7 +56,7 @@ static const char *raft_address(const struct replica_status *status, uint64_t id
     return member != NULL ? member->address : "";
 }
 
-/* rqlite's words for the states of a node. */
+/* Returns rqlite's name for a node's STATE. */
 static const char *rqlite_state(const char *state)
 {
     static const struct {
@@ -114,7 +114,7 @@ static void put_disk(struct json *j, const struct replica_status *status)
     js_end_object(j);
 }
 
-/* A snapshot of the database that is on its way, or is being taken. */
+/* Writes the progress of a snapshot that is being taken or transferred. */
 static void put_snapshots(struct json *j, const struct replica_status *status)
 {
     const struct replica_snapshot_transfer *s = &status->snapshot_transfer;
@@ -199,8 +199,7 @@ static void put_conflicts(struct json *j, const struct api *api)
     js_end_array(j);
 }
 
-/* Our own facts. */
-/* The mark lets a command find the folder of this history's backups. */
+/* Writes the history's id and mark. With the mark, a command finds the folder of this history's backups. */
 static void put_history(struct json *j, const struct history_mark *position)
 {
     char text[HISTORY_ID_TEXT_MAX] = "";
@@ -298,7 +297,7 @@ static void put_quorate(struct json *j, const struct api *api, const struct repl
     js_end_object(j);
 }
 
-/* As Go writes a time. */
+/* Writes a time in RFC 3339, as Go does. */
 static void put_time(struct json *j, const char *key, uint64_t wall_ms)
 {
     time_t seconds = (time_t)(wall_ms / 1000);
@@ -311,7 +310,7 @@ static void put_time(struct json *j, const char *key, uint64_t wall_ms)
     js_put_string(j, key, text);
 }
 
-/* As Go writes a duration: 1h2m3.456s. */
+/* Writes "uptime" in Go's format for durations: 1h2m3.456s. */
 static void put_uptime(struct json *j, uint64_t ms)
 {
     uint64_t hours = ms / 3600000, minutes = ms / 60000 % 60;
@@ -420,7 +419,7 @@ static void status_api_respond(struct http_request *r, struct buf *body)
 
     while (part != NULL && *key != '\0') {
         size_t n = strcspn(key, ".");
-        part = json_object_getn(part, key, n); /* NULL for what is no object, too */
+        part = json_object_getn(part, key, n); /* also NULL if PART is not an object */
         key += n + (key[n] == '.');
     }
     size_t layout = params_flag(r, "pretty") ? JSON_INDENT(4) : JSON_COMPACT;
@@ -446,8 +445,8 @@ void status_api_status(void *ctx, struct http_request *r)
     status_api_respond(r, &body);
 }
 
-/* An object KEY with the value of each line of the metrics' text, under its name with its labels. Adds up
- * requests by what they did. */
+/* Writes the object KEY, which maps each metric's name and labels to its value. Adds the counts of write and
+ * read requests to RET_WRITES and RET_READS. */
 static void put_metrics(struct json *j, const char *key, const struct api *api, uint64_t *ret_writes,
                         uint64_t *ret_reads)
 {

@@ -1,5 +1,5 @@
-/* ui_api: the status page, whose files are in ui/ and in this program. It asks /v1/cluster/overview and
- * /db/query of the node that served it, and nothing else. */
+/* ui_api: serves the status page, whose files from ui/ are compiled into the program. The page requests only
+ * /v1/cluster/overview and /db/query, from the node that served it. */
 #include <string.h>
 
 #include "base/object.h"
@@ -27,7 +27,7 @@ void ui_api_handle(UNUSED void *ctx, struct http_request *r)
         if (strcmp(http_path(r), files[i].path) == 0) {
             buf_init(&body, FILE_MAX);
             buf_put_text(&body, files[i].text);
-            /* Nothing from elsewhere runs in it, whatever text it shows. */
+            /* No foreign script can run in the page, whatever text it displays. */
             http_set_header(r, "Content-Security-Policy",
                             "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; "
                             "img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'");
