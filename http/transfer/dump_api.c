@@ -1,13 +1,13 @@
-/* dump_api: the whole database as one SQLite file, or as SQL, as rqlite's clients know it.
+/* dump_api: serves rqlite's /db/backup: the whole database as one SQLite file, or as SQL.
  *
  * An SQLite file is a snapshot (snapshots/) of this node, sent chunk by chunk. It has the store's own tables
  * (quorate_*) and 8 bytes of checksum at the end of each page; any SQLite opens it. Unless `noleader` is
- * given, the node asks the leader how far the log is and waits until it is there itself, so a copy costs the
- * leader nothing.
+ * given, the node asks the leader for the commit index and waits until it has applied that index, so a copy
+ * costs the leader nothing.
  *
- * SQL, and what is written anew for `vacuum`, goes to a file in the node's directory first, so that a slow
- * client keeps neither a reader nor the WAL. One is written after the other, and none for a client that has
- * gone before its turn. What fails on the way cuts the client off: its body is then shorter than
+ * A dump (SQL, or a database rewritten for `vacuum`) goes to a file in the node's directory first, so that a
+ * slow client holds neither a reader nor the WAL. Dumps are written one at a time, and skipped if their
+ * client has left. A failure during the download closes the connection: the body is then shorter than
  * Content-Length, or has no last chunk. */
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,14 +28,14 @@
 #include "storage/sqlite/page_sum.h"
 
 enum {
-    BACKUP_KEEP_MS = 10 * 60 * 1000, /* for a client that takes nothing */
+    BACKUP_KEEP_MS = 10 * 60 * 1000, /* how long the snapshot is kept while its client reads nothing */
     TABLES_MAX = 4096,
-    PIECE_BYTES = CHUNK_BYTES, /* of a file, too */
-    JOURNAL_AT = 18,           /* in an SQLite file: how it is written and read, two bytes */
+    PIECE_BYTES = CHUNK_BYTES, /* also for a backup that is read from a file */
+    JOURNAL_AT = 18,           /* offset of the write and read versions in SQLite's header */
     JOURNAL_ROLLBACK = 1,
     JOURNAL_WAL = 2,
     GZIP_ROOM = 64 * 1024,
-    GZIP_LEVEL = 1,        /* databases get half as small at a disk's speed; more effort gives little more */
+    GZIP_LEVEL = 1,        /* halves a database at disk speed; higher levels gain little */
     GZIP_WINDOW = 15 + 16, /* the largest one; 16 asks for gzip's header instead of zlib's */
     GZIP_MEMORY = 8,
 };
@@ -58,19 +58,19 @@ struct options {
 struct backup {
     struct deferred x;
     struct env *env;
-    char dir[REPLICA_DIR_MAX]; /* the node's */
+    char dir[REPLICA_DIR_MAX]; /* the node's directory */
     struct options options;
     struct http_stream stream;
     bool gone, damaged;
-    bool bad_page; /* in the lent file */
-    bool waits;    /* until the dumps before it are written */
+    bool bad_page; /* true if a page of the borrowed database file has a wrong checksum */
+    bool waits;    /* true while it waits for earlier dumps */
     struct replica_take take;
     struct replica_dump dump;
-    struct file_loan loan;     /* of the database file, where there is no room for a snapshot */
-    bool lent, lost;           /* it is ours; it was taken back */
-    char path[SPOOL_PATH_MAX]; /* of a dump; "" while there is none */
+    struct file_loan loan;     /* borrows the database file if a snapshot does not fit */
+    bool lent, lost;           /* the file is borrowed; the replica has taken it back */
+    char path[SPOOL_PATH_MAX]; /* the file to send; "" while there is none */
     struct manifest manifest;
-    uint32_t chunk; /* the next one */
+    uint32_t chunk; /* index of the next chunk to send */
     struct env_file *file;
     uint64_t offset;
     z_stream gzip;
@@ -119,19 +119,19 @@ static void dump_api_refuse(struct backup *b, const struct error *why)
 
 /* ---- pieces, on the thread ---- */
 
-/* Whether it is in a file of its own, and not a snapshot. */
+/* True if the backup is written to a temporary file, and does not come from a snapshot. */
 static bool is_dump(const struct backup *b)
 {
     return b->options.format == FORMAT_SQL || b->options.vacuum;
 }
 
-/* Whether it comes out of a file, and not out of chunks. */
+/* True if the backup is read from a file, and not from a snapshot's chunks. */
 static bool is_file(const struct backup *b)
 {
     return is_dump(b) || b->lent;
 }
 
-/* The first page is in PLAIN. */
+/* Sets the journal mode in the first page, which must be in B's PLAIN, and updates the page's checksum. */
 static void set_journal(struct backup *b)
 {
     b->plain[JOURNAL_AT] = b->plain[JOURNAL_AT + 1] =
@@ -139,7 +139,7 @@ static void set_journal(struct backup *b)
     page_sum_set(b->plain, 1);
 }
 
-/* The next N bytes to PLAIN. */
+/* Decodes the next chunk into B's PLAIN. RET_N gets its length. */
 static int read_chunk(struct backup *b, size_t *ret_n, struct error *e)
 {
     const struct chunk_name *name = &b->manifest.chunk[b->chunk];
@@ -187,7 +187,7 @@ static int read_file(struct backup *b, size_t *ret_n, struct error *e)
     return *ret_n > 0 || b->last ? 0 : error_set(e, Q_IO, "%s is shorter than it was", b->path);
 }
 
-/* Appends the N bytes in PLAIN to the piece; of the last ones also the end of the gzip file. */
+/* Compresses the N bytes of B's PLAIN into its piece. After the last bytes, it ends the gzip stream. */
 static void put_compressed(struct backup *b, size_t n)
 {
     int rc = Z_OK;
@@ -197,7 +197,7 @@ static void put_compressed(struct backup *b, size_t n)
     do {
         b->gzip.next_out = buf_reserve(&b->piece, GZIP_ROOM);
         if (b->gzip.next_out == NULL) {
-            return; /* the piece knows */
+            return; /* the buffer records the failure */
         }
         b->gzip.avail_out = GZIP_ROOM;
         rc = deflate(&b->gzip, b->last ? Z_FINISH : Z_NO_FLUSH);
@@ -223,7 +223,7 @@ static int make_piece(void *x, struct error *e)
     return 0;
 }
 
-/* CHUNK NULL: of the manifest. */
+/* Reports damage to the replica, if a read has found any: in CHUNK, or in the manifest if CHUNK is NULL. */
 static void tell_damage(struct backup *b, const struct chunk_name *chunk, const struct error *why)
 {
     if (b->damaged && !b->x.api->closed) {
@@ -252,7 +252,7 @@ static void on_wanted(struct http_stream *stream)
     struct backup *b = deferred_of(CONTAINER_OF(stream, struct backup, stream));
 
     if (!is_file(b)) {
-        /* If it is gone all the same, a chunk will be missing, which is seen then. */
+        /* Extends the snapshot's life. If it is already deleted, the read of the next chunk fails. */
         replica_touch_snapshot(b->x.api->config.replica, b->take.index, b->take.term);
     }
     deferred_run(&b->x, make_piece, piece_made);
@@ -351,7 +351,7 @@ static void on_taken(struct replica_take *take, const struct error *failed)
     }
 }
 
-/* ---- SQL, and a file that was written anew ---- */
+/* ---- dumps: SQL, or a vacuumed file ---- */
 
 static void on_dumped(struct replica_dump *dump, const struct error *failed);
 
@@ -390,7 +390,8 @@ static void on_close(void *x)
     }
 }
 
-/* The thread would write them one after the other, too, but for clients that have gone meanwhile as well. */
+/* Starts the oldest waiting dump. Dumps wait here, not in the thread's queue, so that those whose client has
+ * left can be skipped. */
 static void begin_next_dump(struct api *api)
 {
     struct backup *next;
@@ -461,7 +462,7 @@ static void dump_api_begin(struct api *api, struct http_request *r, const struct
     }
 }
 
-/* False: it has been refused. */
+/* Reads the parameters of R. If they are invalid, answers R and returns false. */
 static bool read_options(struct http_request *r, struct options *ret_options)
 {
     const char *fmt = http_param(r, "fmt"), *tables = http_param(r, "tables");
@@ -497,7 +498,7 @@ static bool read_options(struct http_request *r, struct options *ret_options)
     return true;
 }
 
-/* This node is as far as the leader was. */
+/* Called when this node has applied all that the leader had committed at the request. */
 static void on_reached(struct exchange *x, UNUSED const struct replica_answer *answer)
 {
     struct options options;
@@ -524,7 +525,7 @@ void dump_api_backup(void *ctx, struct http_request *r)
     } else if (role.left_behind) {
         refuse_text(r, 503, ERROR_OF(Q_BUSY, "the disk of this node hangs: ask another node"));
     } else if ((x = exchange_new(sizeof *x, ctx, r, EXCHANGE_SQL)) != NULL) {
-        x->request.only_index = true; /* else the leader may answer the read for a node that is behind */
+        x->request.only_index = true; /* otherwise the leader may answer while this node is still behind */
         x->finish = on_reached;
         command_put_sql(&x->command, COMMAND_SQL_QUERY, 0, 1);
         command_put_statement(&x->command, sql, sizeof sql - 1, 0);

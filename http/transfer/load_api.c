@@ -30,7 +30,7 @@ static const char file_head[] = "SQLite format", gzip_head[] = "\x1f\x8b";
 
 enum phase { PHASE_CHECK, PHASE_BEGIN, PHASE_PIECES, PHASE_FINISH, PHASE_ABORT, PHASE_DONE };
 
-/* What is loaded, and the steps that it takes. */
+/* The kinds of load, and the commands that each uses. */
 enum kind { KIND_FILE, KIND_DUMP, KIND_SCRIPT };
 static const struct {
     enum load_step piece, finish, abort;
@@ -44,35 +44,35 @@ struct slot {
     struct load *of;
     struct replica_request request;
     struct buf command;
-    bool busy;  /* it holds a command that is not answered for good */
-    bool again; /* it waits to be sent once more */
+    bool busy;  /* true while its command has no final answer */
+    bool again; /* true while its command waits for a retry */
 };
 
 struct load {
     struct deferred x;
     struct spool *spool;
     enum kind kind;
-    bool boots;              /* it came to /boot */
+    bool boots;              /* true for a request to /boot */
     uint8_t command_version; /* of the next entry */
-    struct buf script;       /* a small one */
-    /* Of a large script: */
+    struct buf script;       /* the text of a small script */
+    /* For a large script: */
     struct script_reader reader;
-    struct buf taken;          /* the names in the schema */
-    char made[SPOOL_PATH_MAX]; /* the file of a dump */
-    /* Of that, and of a file: */
-    uint64_t patience_ms; /* without progress */
+    struct buf taken;          /* the names that exist in the schema, each with a NUL */
+    char made[SPOOL_PATH_MAX]; /* path of the SQLite file made from a dump */
+    /* For a large script or an SQLite file: */
+    uint64_t patience_ms; /* how long to retry without progress */
     enum phase phase;
-    uint64_t load; /* its number */
+    uint64_t load; /* the random id of this load */
     struct slot slot[LOAD_API_WINDOW];
     struct load_source *source;
-    struct buf stream; /* what was read and not sent; from AT on */
+    struct buf stream; /* bytes read from the source; those from AT on are not sent yet */
     size_t at;
     bool read_all;
     uint64_t pieces, bytes;
     uint64_t progress_ms, said_ms, begun_ms;
-    atomic_bool stopped; /* the thread looks at it, too */
-    bool begun;          /* something may be in the database that has to go if this fails */
-    bool unsure;         /* the last command may have been done */
+    atomic_bool stopped; /* true if the node stops; also read by the thread */
+    bool begun;          /* true if the database may hold pieces that a failure must remove */
+    bool unsure;         /* true if the command of FINISH may have been applied */
     struct error failed;
 };
 
@@ -113,7 +113,7 @@ static bool is_idle(const struct load *r)
     return !r->x.busy;
 }
 
-/* The first reason counts. */
+/* Records the failure of R. Only the first error is kept. */
 static void load_api_fail(struct load *r, enum error_code code, const char *text)
 {
     if (r->failed.code == Q_OK) {
@@ -125,7 +125,8 @@ static void load_api_fail(struct load *r, enum error_code code, const char *text
 
 static void on_answer(struct replica_request *request, const struct replica_answer *answer);
 
-/* Its client has gone, and nothing says yet that the file becomes the content. */
+/* True if R's client has left, and R should be aborted. False if FINISH may have been applied, or R is ending
+ * anyway. */
 static bool is_for_nobody(const struct load *r)
 {
     return r->phase != PHASE_ABORT && r->phase != PHASE_DONE && !r->stopped && !r->unsure &&
@@ -137,7 +138,7 @@ static bool is_abandoned(const struct replica_request *request)
     return is_for_nobody(CONTAINER_OF(request, const struct slot, request)->of);
 }
 
-/* Behind the rows of all tables come the indexes, and the end. */
+/* True once the rows of all tables are read: the remaining commands build indexes and finish the load. */
 static bool may_take_long(const struct load *r)
 {
     struct load_source_progress p = {.rows = 0};
@@ -195,7 +196,8 @@ static void ask_for_names(struct slot *s)
     fill_slot(s);
 }
 
-/* A part of a load is idempotent. A node that was removed never finds a leader. */
+/* True if a command that failed with E may be sent again. A load's commands are idempotent, but a removed
+ * node never finds a leader. */
 static bool is_retryable(const struct load *r, const struct error *e)
 {
     struct replica_role role;
@@ -204,7 +206,7 @@ static bool is_retryable(const struct load *r, const struct error *e)
     return !role.removed && error_is_retryable_if_idempotent(e);
 }
 
-/* BODY answers ask_for_names(), or is that of a script. */
+/* Reads BODY, the result of ask_for_names() or of a script: collects the names, or records the SQL error. */
 static void read_sql_result(struct load *r, struct cursor body)
 {
     struct result_sql item = {.item = RESULT_EMPTY};
@@ -237,7 +239,7 @@ static void read_result(struct load *r, const struct replica_answer *answer)
         if (is_sql) {
             read_sql_result(r, body);
         }
-    } else if (is_sql && r->unsure) { /* the parts have gone, and so has the answer */
+    } else if (is_sql && r->unsure) { /* a retry finds neither the parts nor the earlier result */
         fail_unknown(r);
     } else {
         load_api_fail(r, e.code, e.text);
@@ -284,7 +286,8 @@ static void on_timer(void *x)
 
 /* ---- the thread ---- */
 
-/* For the script_reader. Its file, if it makes one, leaves the disk the room that a body does. */
+/* Reads the spooled body for the script_reader. While a dump is converted to a file, it fails if the disk has
+ * less free space than the spool must leave. */
 static int read_spool(void *ctx, uint64_t offset, void *p, size_t n, size_t *ret_n, struct error *e)
 {
     struct load *r = ctx;
@@ -305,7 +308,7 @@ static int read_spool(void *ctx, uint64_t offset, void *p, size_t n, size_t *ret
     return rv;
 }
 
-/* Finds out whether the script is a dump. Its file needs no name once it is open. */
+/* If the script is a dump, converts it to an SQLite file and opens that. The file is unlinked once open. */
 static int open_script(void *x, struct error *e)
 {
     struct load *r = x;
@@ -354,7 +357,7 @@ static int read_source(void *x, struct error *e)
     return buf_check(&r->stream, "a piece of the script", e);
 }
 
-/* The first part of a script goes alone, as BEGIN does. */
+/* Sends the load's first command, and no other until it is answered: LOAD_BEGIN, or a script's first part. */
 static void load_api_begin(struct load *r)
 {
     const struct account *account = http_client(r->x.http); /* NULL: there are no accounts */
@@ -397,7 +400,7 @@ static void send_pieces(struct load *r)
     for (unsigned i = 0; i < LOAD_API_WINDOW && r->at < r->stream.len && r->failed.code == Q_OK; i++) {
         size_t left = r->stream.len - r->at, n = left < piece_bytes(r) ? left : piece_bytes(r);
 
-        /* A short piece waits for what follows it. */
+        /* A short piece waits for more bytes, unless it is the last. */
         if (!r->slot[i].busy && (n == piece_bytes(r) || r->read_all)) {
             r->pieces++;
             r->bytes += n;
@@ -410,7 +413,7 @@ static void send_pieces(struct load *r)
 static void go_on_with_pieces(struct load *r)
 {
     if (r->x.busy) {
-        return; /* the stream is the thread's */
+        return; /* the thread is filling the stream */
     }
     send_pieces(r);
     if (!r->read_all && r->stream.len - r->at < piece_bytes(r)) {
@@ -450,7 +453,7 @@ static void load_api_refuse(struct load *r, const struct error *why)
     free_load(r);
 }
 
-/* As /db/execute does: a statement that failed is a result. */
+/* Answers 200. As in /db/execute, a failed statement is reported in "results". */
 static void load_api_answer(struct load *r)
 {
     struct buf body = {.max = SIZE_MAX};
@@ -496,7 +499,7 @@ static void load_api_end(struct load *r)
     }
 }
 
-/* A load that failed: what is on its way comes back first, then what is in the database goes. */
+/* Ends a failed load: waits for the commands in flight, then removes its pieces from the database. */
 static void load_api_give_up(struct load *r)
 {
     if (!is_idle(r)) {
@@ -512,20 +515,20 @@ static void load_api_give_up(struct load *r)
     }
 }
 
-/* R may be gone when it returns. */
+/* Takes the next step of the load. May free R. */
 static void load_api_go_on(struct load *r)
 {
     if (r->failed.code == Q_OK && r->phase == PHASE_FINISH && is_idle(r)) {
         load_api_end(r);
         return;
     }
-    if (r->failed.code == Q_OK && r->phase == PHASE_CHECK) { /* the names have come */
+    if (r->failed.code == Q_OK && r->phase == PHASE_CHECK) { /* ask_for_names() was answered */
         deferred_run(&r->x, open_script, source_used);
     } else if (r->failed.code == Q_OK && r->phase != PHASE_FINISH) {
         r->phase = PHASE_PIECES;
         go_on_with_pieces(r);
     }
-    if (r->failed.code != Q_OK) { /* perhaps just now: there was no memory for a command */
+    if (r->failed.code != Q_OK) { /* also if a command has just failed for lack of memory */
         load_api_give_up(r);
     }
 }
@@ -544,7 +547,7 @@ static void on_close(void *x)
     load_api_go_on(r);
 }
 
-/* Only one at a time. */
+/* Starts the phase CHECK, or refuses R if another load is running on this node. */
 static void begin_check(struct load *r)
 {
     const struct api *api = r->x.api;
@@ -556,7 +559,7 @@ static void begin_check(struct load *r)
     r->patience_ms = params_change_timeout_ms(r->x.http, api->config.request_timeout_ms);
     r->begun_ms = r->said_ms = r->progress_ms = now_ms(r);
     env_random(api->config.env, &r->load, sizeof r->load);
-    r->load |= 1; /* 0 is none */
+    r->load |= 1; /* 0 is not a valid id */
     deferred_on_close(&r->x, on_close);
     r->x.thread = ENV_SCAN;
     if (r->kind == KIND_FILE && params_replace_files(r->x.http) &&
@@ -579,7 +582,7 @@ static void begin_check(struct load *r)
 
 /* ---- the body ---- */
 
-/* Finds out what it is. */
+/* Tells an SQLite file from a script by the first bytes of the body. Refuses gzip. */
 static int read_head(void *x, struct error *e)
 {
     struct load *r = x;
@@ -598,7 +601,7 @@ static int read_script(void *x, struct error *e)
 {
     struct load *r = x;
 
-    buf_reserve(&r->script, 1); /* an empty one has an address, too */
+    buf_reserve(&r->script, 1); /* so that the data of an empty script is not NULL */
     TRY(whole_file_read(r->x.api->config.env, r->spool->path, &r->script, e));
     TRY(script_keep_counters(&r->script, e));
     script_clean((char *)r->script.data, r->script.len,
@@ -618,7 +621,7 @@ static void script_was_read(void *x, const struct error *failed)
     }
 }
 
-/* NULL, or why the script cannot go in pieces. */
+/* Returns the reason why the script cannot be sent in pieces, or NULL if it can. */
 static const char *needs_one_request(const struct load *r)
 {
     if (!command_version_has(r->command_version, ABILITY_SCRIPT_IN_PARTS)) {

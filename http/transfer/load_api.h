@@ -1,22 +1,22 @@
-/* load_api: POST /db/load, as rqlite's clients know it; and /boot, which takes an SQLite file alone, on a
- * cluster of one node.
+/* load_api: serves rqlite's POST /db/load, and /boot, which loads only an SQLite file into a one-node
+ * cluster.
  *
- * An SQLite file, of any size that the disk has room for, replaces all that is not the store's own. If that
- * includes stored files, it needs the parameter replace_files. The content changes in one entry of the log,
- * so all readers of all nodes see all of the old content up to it and all of the new one from it on; an error
- * leaves the old one. While that entry is being applied, which takes about as long as making the tables and
- * indexes does, writes wait. The file is looked at, then its stream (storage/transfer/load.h) is cut into
- * pieces, a few of which are on their way at once:
+ * An SQLite file, of any size that fits on the disk, replaces everything but the store's own tables. To
+ * replace stored files, it needs the parameter replace_files. The content changes in one log entry, so every
+ * reader on every node sees either all of the old content or all of the new; an error leaves the old. Writes
+ * wait while that entry is applied, which takes about as long as creating the tables and indexes. The file is
+ * checked; then its stream (storage/transfer/load.h) is cut into pieces, a few of which are in flight at
+ * once:
  *
  *     CHECK -> BEGIN -> PIECES -> FINISH -> done
  *                  `------`---------`-> ABORT -> done, failed
  *
- * Any node does it, not only the leader. What fails for a while (no leader, a full queue, an unknown outcome)
- * is sent again until there was no progress for so long; every command may come twice. If its client leaves,
- * it is given up, unless its end is under way.
+ * Any node can run a load, not only the leader. After a temporary failure (no leader, a full queue, an
+ * unknown outcome) a command is sent again, until the request's timeout passes without progress; so every
+ * command may arrive twice. If the client leaves, the load is aborted, unless FINISH is under way.
  *
- * Any other body is one SQL script, all of it or nothing. BEGIN and COMMIT, as dumps have them, are left out.
- * A small script is one request. A large one takes the way above, with other commands:
+ * Any other body is one SQL script, which runs atomically. BEGIN and COMMIT, which dumps contain, are left
+ * out. A small script is one request. A large one goes through the phases above, with other commands:
  *
  *     a dump       becomes an SQLite file in CHECK (script_file.h), whose tables are added
  *     any other    is sent in parts, and runs in FINISH (script_parts.h), while other writes wait */
@@ -24,14 +24,14 @@
 #define QUORATE_HTTP_TRANSFER_LOAD_API_H
 
 enum {
-    /* With its command it fits into an entry of the log at the least segment-bytes: the leader's counts, and
-     * this node does not know it. */
+    /* A piece and its command fit in a log entry even at the smallest segment-bytes. The leader's setting
+     * applies, and this node does not know it. */
     LOAD_API_PIECE_BYTES = 56 * 1024,
-    LOAD_API_WINDOW = 4,                   /* pieces on their way */
+    LOAD_API_WINDOW = 4,                   /* pieces in flight */
     LOAD_API_WHOLE_MAX = 16 * 1024 * 1024, /* bytes of a small script, unless request-max is less */
     LOAD_API_AGAIN_MS = 100,
-    LOAD_API_FINISH_MS = 10 * 60 * 1000, /* of the commands behind all rows: they make indexes, and the end */
-    LOAD_API_SCRIPT_BYTES_PER_MS = 1000, /* a script that runs at the end gets this time in addition */
+    LOAD_API_FINISH_MS = 10 * 60 * 1000, /* timeout of the commands after the last row: indexes, FINISH */
+    LOAD_API_SCRIPT_BYTES_PER_MS = 1000, /* a script's FINISH gets 1 ms more for this many bytes */
     LOAD_API_SAY_MS = 5000,
 };
 

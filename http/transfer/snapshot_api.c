@@ -1,5 +1,5 @@
-/* snapshot_api: snapshots of this node's database for clients that make backups: one is taken, its manifest
- * is read, and then the chunks that the client lacks, each verified before it leaves. */
+/* snapshot_api: serves snapshots of this node's database to backup clients. A client has a snapshot taken,
+ * reads its manifest, and fetches the chunks that it lacks. Each chunk is verified before it is sent. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,32 +16,32 @@
 
 enum {
     ENTRIES_MAX = 1024 * 1024,
-    KEEP_MS = 10 * 60 * 1000, /* a snapshot that was taken or asked for; then it may be gone (404) */
-    LATE_MS = 1000,           /* a client that waits for an index has had its 202 by then */
+    KEEP_MS = 10 * 60 * 1000, /* how long a snapshot is kept after its last use; then 404 is possible */
+    LATE_MS = 1000,           /* the wait for an index lasts this much beyond the client's 202 */
 };
 
 struct snapshot {
     uint64_t index, term;
 };
 
-/* A client that waits for files to be read. */
+/* A request that waits while a thread reads files of snapshots. */
 struct look {
     struct deferred x;
     char dir[REPLICA_DIR_MAX];
-    const char *type; /* of BODY */
+    const char *type; /* the Content-Type of BODY */
     bool pretty;
-    struct snapshot snapshot; /* index 0: none is named */
-    bool of_chunk;            /* and not of the snapshot: */
+    struct snapshot snapshot; /* its index is 0 if the request names no snapshot */
+    bool of_chunk;            /* true if CHUNK is read, and not the manifest */
     struct chunk_name chunk;
-    bool delta; /* of the chunk, against: */
+    bool delta; /* true if the answer is the chunk's delta against BASE_SUMS */
     uint8_t base_sums[DELTA_SUMS_BYTES];
-    bool damaged; /* what was read is not what it should be */
+    bool damaged; /* true if the manifest or chunk is corrupt or missing */
     struct buf body;
 };
 
 static void snapshot_api_refuse(struct http_request *r, const struct error *why)
 {
-    bool failed = why->code == Q_CONFLICT || why->code == Q_TOO_BIG; /* the node, and not the request */
+    bool failed = why->code == Q_CONFLICT || why->code == Q_TOO_BIG; /* the node's fault, not the request's */
     refuse_json(r, failed ? 500 : refusal_status(why->code), why);
 }
 
@@ -62,7 +62,7 @@ static void on_looked(void *x, const struct error *failed)
     deferred_free(&l->x);
 }
 
-/* NULL: R has its answer. */
+/* On failure, answers R and returns NULL. */
 static struct look *look_new(struct api *api, struct http_request *r, size_t body_max, const char *type)
 {
     const char *dir = replica_snapshot_dir(api->config.replica);
@@ -118,8 +118,8 @@ static int read_entry(void *x, struct error *e)
 /* ---- POST /v1/snapshots ---- */
 
 struct taking {
-    struct deferred x;        /* http is NULL when it has its answer */
-    struct replica_wait wait; /* until what the snapshot must hold is applied */
+    struct deferred x;        /* x.http is NULL once the request is answered */
+    struct replica_wait wait; /* waits until the requested index is applied */
     struct replica_take take;
 };
 
@@ -134,7 +134,8 @@ static void on_late(void *x)
     t->x.http = NULL;
 }
 
-/* FAILED: the snapshot, or before that the wait for its index. */
+/* Answers, unless a 202 was sent, and frees T. FAILED is the error of the snapshot or of the wait for its
+ * index, or NULL. */
 static void end_take(struct taking *t, const struct error *failed)
 {
     struct look *l;
@@ -194,7 +195,7 @@ static void begin_take(struct api *api, struct http_request *r)
 
 /* ---- GET /v1/snapshots ---- */
 
-/* "<index>-<term>" and then END; false if TEXT is anything else. */
+/* Parses TEXT as "<index>-<term>" followed by END. Returns false if it is anything else. */
 static bool parse_snapshot(const char *text, const char *end, struct snapshot *ret_snapshot)
 {
     struct snapshot snapshot;
@@ -212,7 +213,7 @@ static bool parse_snapshot(const char *text, const char *end, struct snapshot *r
     return true;
 }
 
-/* What goes meanwhile, or is damaged, is left out. */
+/* Lists the snapshots, except those that are damaged or are deleted meanwhile. */
 static int read_entries(void *x, struct error *e)
 {
     struct look *l = x;
@@ -284,7 +285,7 @@ static int read_manifest(void *x, struct error *e)
     return rv;
 }
 
-/* The snapshot is in use: it stays a while longer. */
+/* Extends the life of SNAPSHOT, which is in use. Returns false if it no longer exists. */
 static bool touch(struct api *api, const struct snapshot *snapshot)
 {
     return replica_touch_snapshot(api->config.replica, snapshot->index, snapshot->term);
@@ -346,7 +347,7 @@ static int read_chunk(void *x, struct error *e)
         rv = chunk_decode(l->body.data, l->body.len, &l->chunk, plain, &n, e);
     }
     l->damaged = rv == Q_CORRUPT || rv == Q_IO || (rv == Q_NOT_FOUND && is_named(l));
-    if (rv == 0 && l->delta) { /* it becomes what differs from the client's base */
+    if (rv == 0 && l->delta) { /* replace the chunk with its delta from the client's base */
         buf_clear(&l->body);
         rv = delta_encode(plain, n, &l->chunk, l->base_sums, &l->body, e);
     }
