@@ -1,5 +1,5 @@
-/* service: the HTTP API of a node as a whole: the shared state and all endpoints, made and ended together,
- * and what each request passes before its endpoint and each answer after it.
+/* service: creates and frees a node's HTTP API, with the shared state of all endpoints. It also checks each
+ * request before its handler, and adds the common headers to each answer.
  *
  *     http_server -> service_gate (OPTIONS, parameters) -> a handler of routes.h -> exchange.h -> replica
  *                 <- service_prepare (headers of every answer) <- http_respond */
@@ -9,16 +9,15 @@
 #include "http/api/api.h"
 #include "http/api/routes.h"
 
-/* The replica must be open. Blocking: looks after the spool. Errors: Q_NOMEM; Q_INVALID allow_origin; the
- * disk's.
- */
+/* The replica must be open. Blocks while it prepares the spool directory. Errors: Q_NOMEM; Q_INVALID for a
+ * bad allow_origin; errors of the disk. */
 int service_new(const struct api_config *config, struct api **ret_api, struct error *e);
-/* ACCOUNTS, which are taken, count from now on; there were others. */
+/* Replaces the accounts with ACCOUNTS, which are taken. API must have been created with accounts. */
 void service_set_accounts(struct api *api, struct accounts *accounts);
 /* Before the HTTP server closes: answers reads that wait for a change. */
 void service_stop(struct api *api);
-/* The HTTP server must be closed and the replica stopped. What a thread still works on for an endpoint may
- * end later, as long as the config's env is there. NULL is fine. */
+/* The HTTP server must be closed and the replica stopped. An endpoint's work on a thread may finish later, so
+ * the config's env must outlive that work. API may be NULL. */
 void service_free(struct api *api);
 /* For struct http_server_config; its ctx is the struct api. */
 bool service_gate(void *ctx, struct http_request *r);
