@@ -21,7 +21,7 @@ struct blob_exchange {
     struct exchange x;
     char name[BLOB_NAME_MAX + 1];
     bool found;
-    struct blob_content content; /* of the blob, or of a list how many blobs it may have */
+    struct blob_content content; /* the blob's content; a listing keeps its limit in BYTES */
     char type[BLOB_TYPE_MAX + 1];
     struct error refused; /* a condition does not hold, or pieces are missing */
 };
@@ -37,7 +37,8 @@ static int read_name(struct http_request *r, char name[BLOB_NAME_MAX + 1], struc
                            BLOB_NAME_MAX);
 }
 
-/* What blob.put and blob.delete take as match: NULL, "" (there is no such blob), "*" or a SHA-256. */
+/* Converts R's condition to the parameter `match` of blob.put and blob.delete: NULL (no condition), "" (the
+ * blob must not exist), "*" (it must exist) or a SHA-256. */
 static int read_condition(const struct http_request *r, char match[ETAG_MAX], const char **ret_match,
                           struct error *e)
 {
@@ -60,7 +61,7 @@ static int read_condition(const struct http_request *r, char match[ETAG_MAX], co
 
 /* ---- answers ---- */
 
-/* As blob_calls_open(); there are no rows if there was never a blob. */
+/* Like blob_calls_open(), but returns no rows instead of an error if no blob was ever stored. */
 static int read_rows(const uint8_t *result, size_t n, struct cursor *ret_rows, struct error *e)
 {
     int rv = blob_calls_open(result, n, ret_rows, e);
@@ -77,7 +78,7 @@ static void set_tag(struct blob_exchange *b)
     snprintf(b->x.tag, sizeof b->x.tag, "\"%s\"", b->content.sha256);
 }
 
-/* One row of size and SHA-256, or none. */
+/* Reads the result of a PUT or DELETE: one row with size and SHA-256, or no row. */
 static int render_write(struct exchange *x, const uint8_t *result, size_t n, struct error *e)
 {
     struct blob_exchange *b = (struct blob_exchange *)x;
@@ -131,7 +132,7 @@ static int render_get(struct exchange *x, const uint8_t *result, size_t n, struc
     if (b->found) {
         set_tag(b);
     } else if (rv == 0 && x->wait_until_us != 0 && (none == NULL || strcmp(none, "*") != 0)) {
-        etag_of_version(0, x->tag); /* that there is no such blob is something to wait for the end of, too */
+        etag_of_version(0, x->tag); /* lets the client wait until the blob exists */
     }
     return rv;
 }
@@ -143,10 +144,10 @@ struct download {
     struct http_stream stream;
     struct replica_request request;
     struct buf command, piece;
-    uint64_t content, at, left; /* AT: the next byte */
+    uint64_t content, at, left; /* AT: offset of the next byte to send */
     struct error failed;
-    bool reads; /* the replica has the request */
-    bool gone;  /* the client has */
+    bool reads; /* true while the replica has REQUEST */
+    bool gone;  /* true if the HTTP stream has ended */
 };
 
 static void blob_api_end(struct download *d)
@@ -156,7 +157,7 @@ static void blob_api_end(struct download *d)
     deferred_free(&d->x);
 }
 
-/* Takes what is wanted of the piece. */
+/* Appends the bytes of the piece that lie in the requested range to D->piece. */
 static int read_piece(struct download *d, const uint8_t *result, size_t n, struct error *e)
 {
     struct cursor data;
@@ -193,7 +194,7 @@ static void on_read(struct replica_request *request, const struct replica_answer
     if (d->gone) {
         blob_api_end(d);
     } else if (d->failed.code != Q_OK && here && !d->x.api->closed) {
-        blob_api_ask(d, READ_LINEARIZABLE); /* this node may be behind the one that knew the name */
+        blob_api_ask(d, READ_LINEARIZABLE); /* this node may lag behind the name lookup */
     } else if (d->failed.code != Q_OK) {
         http_stream_fail(&d->stream);
         blob_api_end(d);
@@ -237,9 +238,9 @@ static void on_ended(struct http_stream *stream)
     }
 }
 
-/* Answers R with BYTES of CONTENT, more than 0, from byte FROM on, a piece at a time, each of which is read
- * when the client has taken the one before. If one cannot be read, or has another SHA-256, the client is cut
- * off before the end. */
+/* Answers R with BYTES bytes (more than 0) of CONTENT, from offset FROM. Each piece is read after the client
+ * has taken the previous one. If a piece cannot be read or has the wrong SHA-256, the connection is closed
+ * before the end. */
 static void send_content(struct api *api, struct http_request *r, int status, const char *type,
                          uint64_t content, uint64_t from, uint64_t bytes)
 {
@@ -249,7 +250,7 @@ static void send_content(struct api *api, struct http_request *r, int status, co
         return;
     }
     buf_init(&d->command, SIZE_MAX);
-    if (buf_reserve(&d->command, COMMAND_BYTES) == NULL) { /* all have the same length */
+    if (buf_reserve(&d->command, COMMAND_BYTES) == NULL) { /* each read command has the same length */
         blob_api_end(d);
         refuse_json(r, 503, ERROR_OF(Q_NOMEM, "out of memory for a blob"));
         return;
@@ -266,7 +267,7 @@ static void send_content(struct api *api, struct http_request *r, int status, co
 
 /* ---- GET ---- */
 
-/* Digits at AT, which moves behind them. False: there are none, or too many. */
+/* Parses the digits at *AT, and advances *AT past them. Returns false if there are none, or too many. */
 static bool read_digits(const char **at, uint64_t *ret_number)
 {
     size_t n = strspn(*at, "0123456789");
@@ -276,8 +277,8 @@ static bool read_digits(const char **at, uint64_t *ret_number)
     return n > 0 && n < 19;
 }
 
-/* The part of SIZE bytes that TEXT, the value of a Range, names: bytes=A-B, A- or -N. False: it names none of
- * this kind, and the whole is sent (RFC 9110, section 14.2). RET_BYTES 0: it begins behind the end. */
+/* Parses the Range header TEXT (bytes=A-B, A- or -N) for a blob of SIZE bytes. Returns false for any other
+ * form; then all is sent (RFC 9110, section 14.2). RET_BYTES is 0 if the range begins after the end. */
 static bool read_range(const char *text, uint64_t size, uint64_t *ret_from, uint64_t *ret_bytes)
 {
     static const char unit[] = "bytes=";
@@ -307,7 +308,7 @@ static bool read_range(const char *text, uint64_t size, uint64_t *ret_from, uint
     return true;
 }
 
-/* If-Range: only of the blob that the client has the rest of. */
+/* True if the request is a GET with Range, and its If-Range, if present, matches the blob's ETag. */
 static bool wants_part(const struct blob_exchange *b)
 {
     const char *same = http_header(b->x.http, "If-Range");
@@ -316,8 +317,8 @@ static bool wants_part(const struct blob_exchange *b)
            (same == NULL || strcmp(same, b->x.tag) == 0);
 }
 
-/* A browser gets what a client has stored under the address of this node: it must not speak to the node as a
- * page of its own. */
+/* Sends the blob. It has this node's origin but any client may have stored it, so the headers prevent a
+ * browser from running it as a page of this node. */
 static void finish_get(struct exchange *x, UNUSED const struct replica_answer *answer)
 {
     struct blob_exchange *b = (struct blob_exchange *)x;
@@ -354,7 +355,7 @@ static void finish_get(struct exchange *x, UNUSED const struct replica_answer *a
 
 /* ---- PUT ---- */
 
-/* With CONTENT 0 it is the same for the same request. */
+/* Builds the call of blob.put. With CONTENT 0, equal requests give equal commands, for idempotency keys. */
 static void put_command(const struct blob_exchange *b, uint64_t content, const char *match,
                         struct buf *command)
 {
@@ -364,7 +365,8 @@ static void put_command(const struct blob_exchange *b, uint64_t content, const c
     blob_calls_put_name(command, b->name, &numbered, b->type, match);
 }
 
-/* All pieces are in the database, unless FAILED says why not: makes the blob of them. */
+/* Creates the blob from its stored pieces, and answers R. If FAILED is not NULL, the pieces were not all
+ * stored, and R is refused with that error. */
 static void put_blob(struct api *api, struct http_request *r, const struct blob_content *content,
                      const struct error *failed)
 {
@@ -386,7 +388,7 @@ static void put_blob(struct api *api, struct http_request *r, const struct blob_
         put_command(b, content->number, match, &b->x.command);
         put_command(b, 0, match, &b->x.same);
     }
-    b->x.request.only_here = false; /* the body has come already */
+    b->x.request.only_here = false; /* no redirect: the body has already arrived */
     b->x.render = render_write;
     b->x.finish = finish_write;
     exchange_submit_if(&b->x, rv, &e);
@@ -396,23 +398,23 @@ struct slot {
     struct blob_upload *upload;
     struct replica_request request;
     struct buf command;
-    bool busy;  /* it is not in the database yet */
-    bool again; /* it waits to be sent once more */
+    bool busy;  /* true if the piece is not in the database yet */
+    bool again; /* true if the piece waits for a retry */
     uint64_t since_ms;
 };
 
 struct blob_upload {
-    struct deferred x; /* its request is NULL until the whole body has come */
+    struct deferred x; /* X.http is NULL until the whole body has arrived */
     struct http_sink sink;
     struct slot slot[BLOB_UPLOAD_WINDOW];
-    struct buf pending; /* what has come and is on no way yet */
+    struct buf pending; /* received bytes that are not in a slot yet */
     EVP_MD_CTX *hash;
     struct blob_content content;
     uint64_t pieces;
-    uint64_t patience_ms; /* for each piece */
+    uint64_t patience_ms; /* timeout for each piece */
     struct error failed;
-    bool whole; /* no more will come */
-    bool gone;  /* to be freed when nothing is on its way */
+    bool whole; /* true if the whole body has arrived */
+    bool gone;  /* true if the upload is freed as soon as no slot is busy */
 };
 
 static void blob_api_go_on(struct blob_upload *u);
@@ -432,7 +434,7 @@ static bool is_idle(const struct blob_upload *u)
     return true;
 }
 
-/* The first reason counts. */
+/* Records WHY, unless the upload has already failed. */
 static void blob_api_fail(struct blob_upload *u, const struct error *why)
 {
     if (u->failed.code == Q_OK) {
@@ -486,7 +488,7 @@ static void on_timer(void *x)
         }
     }
     if (!u->whole && !u->gone) {
-        http_sink_drained(&u->sink); /* the client is not late: the cluster is */
+        http_sink_drained(&u->sink); /* so that a slow cluster does not time the client out */
     }
 }
 
@@ -499,7 +501,7 @@ static void put_piece(struct blob_upload *u, struct slot *s, size_t n)
     blob_calls_put_add(&s->command, u->content.number, u->pieces, cursor_of(u->pending.data, n));
     replica_role(u->x.api->config.replica, &role);
     if (role.audits) {
-        command_add_sender(&s->command, "", 0); /* the audit has the blob, not each piece */
+        command_add_sender(&s->command, "", 0); /* the audit log records the blob, not each piece */
     }
     if (buf_check(&s->command, "a piece of a blob", &e) != 0) {
         blob_api_fail(u, &e);
@@ -515,7 +517,7 @@ static void put_piece(struct blob_upload *u, struct slot *s, size_t n)
     send_slot(s);
 }
 
-/* An empty blob has one piece, too. */
+/* True if a piece is ready to be sent. An empty blob also has one piece. */
 static bool has_piece(const struct blob_upload *u)
 {
     return u->pending.len >= BLOB_PIECE_BYTES || (u->whole && (u->pending.len > 0 || u->pieces == 0));
@@ -541,7 +543,7 @@ static void free_now(struct blob_upload *u)
     deferred_free(&u->x);
 }
 
-/* What waits to be sent once more is not. */
+/* Cancels the pending retries. */
 static void drop_waiting(struct blob_upload *u)
 {
     for (unsigned i = 0; i < BLOB_UPLOAD_WINDOW; i++) {
@@ -568,7 +570,7 @@ static void finish_hash(struct blob_upload *u)
     }
 }
 
-/* U may be gone when it returns. */
+/* Sends the next pieces, and creates the blob after the last one. May free U. */
 static void blob_api_go_on(struct blob_upload *u)
 {
     if (u->gone) {
@@ -656,7 +658,7 @@ static struct blob_upload *new_upload(struct api *api, const struct http_request
     u->sink = (struct http_sink){.put = on_put, .full = is_full, .abandoned = on_abandoned};
     u->patience_ms = params_change_timeout_ms(r, api->config.request_timeout_ms);
     env_random(api->config.env, &u->content.number, sizeof u->content.number);
-    u->content.number >>= 1; /* SQLite's numbers have a sign */
+    u->content.number >>= 1; /* SQLite's integers are signed */
     buf_init(&u->pending, SIZE_MAX);
     for (unsigned i = 0; i < BLOB_UPLOAD_WINDOW; i++) {
         u->slot[i].upload = u;
@@ -666,7 +668,8 @@ static struct blob_upload *new_upload(struct api *api, const struct http_request
     return u;
 }
 
-/* For R, whose body is still to come. NULL: Q_TOO_BIG, Q_BUSY, Q_NOMEM. */
+/* Begins an upload for R, whose body has not arrived yet. Returns NULL on error: Q_TOO_BIG, or Q_BUSY if
+ * there are too many uploads or no memory. */
 static struct http_sink *begin_upload(struct api *api, struct http_request *r, struct error *e)
 {
     uint64_t announced = http_body_announced(r);
@@ -683,7 +686,8 @@ static struct http_sink *begin_upload(struct api *api, struct http_request *r, s
     return &u->sink;
 }
 
-/* R's whole body has come to SINK, which was taken. What no name points to is deleted later. */
+/* Finishes the upload after R's whole body has arrived in SINK, which the caller has taken from R. Pieces
+ * that no name points to are deleted later. */
 static void finish_upload(struct http_sink *sink, struct http_request *r)
 {
     struct blob_upload *u = upload_of(sink);
@@ -714,7 +718,7 @@ struct http_sink *blob_api_sink(struct api *api, struct http_request *r, struct 
     return check_upload(r, e) == 0 ? begin_upload(api, r, e) : NULL;
 }
 
-/* ---- the others ---- */
+/* ---- DELETE, and the handler ---- */
 
 static int begin_delete(struct blob_exchange *b, struct error *e)
 {
@@ -756,7 +760,7 @@ void blob_api_handle(void *ctx, struct http_request *r)
 
 /* ---- the list ---- */
 
-/* One more than the client asked for says that there are more. */
+/* Renders the list. The query asks for one row more than the limit, to learn whether more blobs follow. */
 static int render_list(struct exchange *x, const uint8_t *result, size_t n, struct error *e)
 {
     uint64_t most = ((struct blob_exchange *)x)->content.bytes;

@@ -14,12 +14,12 @@
 #include "stores/blob_calls.h"
 
 enum {
-    BLOB_UPLOAD_WINDOW = 2, /* pieces on their way */
+    BLOB_UPLOAD_WINDOW = 2, /* pieces being written at the same time */
     BLOB_UPLOAD_AGAIN_MS = 100,
-    BLOB_UPLOADS_MAX = 64, /* of a node, each with up to a MiB in memory */
+    BLOB_UPLOADS_MAX = 64, /* uploads for each node; each holds up to a MiB in memory */
 };
 
-/* The way of R's body, a blob, into the database; NULL: it is refused. */
+/* Returns the sink that writes R's body, a blob, to the database, or NULL if the upload is refused. */
 struct http_sink *blob_api_sink(struct api *api, struct http_request *r, struct error *e);
 
 #endif

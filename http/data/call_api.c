@@ -16,32 +16,33 @@
 #include "stores/call_sql.h"
 
 enum {
-    EVENTS_RETRY_MS = 100,             /* until a client connects again */
-    EVENTS_WAIT_US = 20 * 1000 * 1000, /* for an event, unless the client says for how long */
+    EVENTS_RETRY_MS = 100,             /* delay before a client reconnects */
+    EVENTS_WAIT_US = 20 * 1000 * 1000, /* default time to wait for an event */
 };
 
 struct call_exchange {
     struct exchange x;
     bool several;        /* the answer has a result for each call */
     bool changes;        /* the rows are those of changes.read, from FROM on */
-    uint64_t from;       /* 0: the procedure knows */
-    bool events;         /* they are sent as server-sent events */
-    struct error failed; /* a statement did, and nothing was done */
-    unsigned failed_at;  /* which one, from 0 */
+    uint64_t from;       /* 0: the procedure chooses the start */
+    bool events;         /* the rows are sent as server-sent events */
+    struct error failed; /* error of a statement; nothing was changed */
+    unsigned failed_at;  /* index of the statement that failed */
     bool adds_rule;      /* the call is of rule.add */
-    uint64_t rows;       /* of the answer */
-    /* With `wait`: a call that finds nothing is made again when NAME.ready says so. */
+    uint64_t rows;       /* number of rows in the answer */
+    /* With the parameter `wait`, a call that finds nothing is repeated at the time that the procedure
+     * NAME.ready returns. */
     char name[PROCEDURES_NAME_MAX + 1];
     enum read_level level;
-    uint64_t until_us; /* 0: it does not wait */
-    bool asks;         /* NAME.ready was called */
-    uint64_t ready_ms; /* what it said; UINT64_MAX: nobody knows */
-    bool in_vain;      /* a call found nothing although it said so: the next one is not made at once */
+    uint64_t until_us; /* end of the wait; 0: the request does not wait */
+    bool asks;         /* true if the current command calls NAME.ready */
+    uint64_t ready_ms; /* Unix time from NAME.ready; UINT64_MAX: unknown */
+    bool in_vain;      /* true after NAME.ready reported work: if the call finds none, a pause follows */
 };
 
 /* ---- answers ---- */
 
-/* That rule.add writes. Release 0.2 answers with their number. */
+/* The number of procedures that rule.add writes. Release 0.2 returns it as "changed". */
 enum { RULE_PROCEDURES = 4 };
 
 static uint64_t put_rows(struct json *j, struct cursor *body, const struct result_sql *item)
@@ -63,8 +64,8 @@ static uint64_t put_rows(struct json *j, struct cursor *body, const struct resul
     return rows;
 }
 
-/* Columns: position, at, body; the last is a JSON object, whose members come after the others. Returns the
- * position. */
+/* Writes one change as a JSON object, and returns its position. The columns are position, at and body. The
+ * body is a JSON object, whose members are copied, without its braces, after position and at. */
 static int64_t put_change(struct json *j, struct cursor *body)
 {
     static const char op[] = "{\"op\":";
@@ -74,7 +75,7 @@ static int64_t put_change(struct json *j, struct cursor *body)
     js_begin_object(j);
     js_put_unsigned(j, "position", (uint64_t)position.integer);
     js_put_unsigned(j, "at", (uint64_t)at.integer);
-    if (n > sizeof op - 1 && memcmp(change.bytes.p, op, sizeof op - 1) == 0) { /* without its brackets */
+    if (n > sizeof op - 1 && memcmp(change.bytes.p, op, sizeof op - 1) == 0) {
         buf_put_u8(j->out, ',');
         buf_put_bytes(j->out, change.bytes.p + 1, n - 2);
     }
@@ -125,7 +126,8 @@ static bool is_too_new(const struct call_exchange *c)
            !stores_find_by_version(c->name, strlen(c->name), command_version, &one);
 }
 
-/* Each entry of the log is executed as all members know it. */
+/* Records the error of the failed statement ITEM. Returns Q_BUSY if a member does not support the call yet,
+ * because a log entry may use only what all members support. Returns 0 otherwise. */
 static int call_api_fail(struct call_exchange *c, const struct result_sql *item, struct error *e)
 {
     struct error why;
@@ -139,8 +141,9 @@ static int call_api_fail(struct call_exchange *c, const struct result_sql *item,
     return call_sql_explain(&why, too_new ? c->name : "procedures") == Q_BUSY ? error_copy(e, &why) : 0;
 }
 
-/* The changes that the client asks for are gone: it must read the table again. The number of the refusal is
- * the position to go on from. Pages that only look at changes get the reset as one of these, too. */
+/* Writes a reset event: the requested changes are gone, so the client must read the table again. The error's
+ * number is the position at which to continue. The reset is also sent as an unnamed event, for web pages that
+ * listen only for changes. */
 static void put_reset(struct call_exchange *c)
 {
     long long last = (long long)c->failed.number - 1;
@@ -152,7 +155,8 @@ static void put_reset(struct call_exchange *c)
     }
 }
 
-/* An answer has what is there; the client then connects again, and says which event was the last. */
+/* Renders the available changes as server-sent events. The answer then ends, and the client reconnects with
+ * Last-Event-ID. */
 static int render_events(struct call_exchange *c, struct cursor *body, struct error *e)
 {
     struct buf *out = &c->x.body;
@@ -249,11 +253,11 @@ static void call_api_finish(struct exchange *x, const struct replica_answer *ans
     exchange_respond(x, 200);
 }
 
-/* ---- waiting for something to find ---- */
+/* ---- waiting until a call finds something ---- */
 
-enum { PAUSE_MS = 100 }; /* after a call that found nothing although it was to */
+enum { PAUSE_MS = 100 }; /* after NAME.ready reported work, but the call found none */
 
-/* NAME.ready answers with one time, or NULL. */
+/* Reads the result of the procedure NAME.ready: one Unix time, or NULL. */
 static int render_ready(struct exchange *x, const uint8_t *result, size_t n, struct error *e)
 {
     struct call_exchange *c = (struct call_exchange *)x;
@@ -261,7 +265,7 @@ static int render_ready(struct exchange *x, const uint8_t *result, size_t n, str
     struct cursor body;
     struct error ignored;
 
-    c->ready_ms = UINT64_MAX; /* the call itself will say what is wrong */
+    c->ready_ms = UINT64_MAX; /* the call itself reports any other error */
     call_sql_open(result, n, &item, &body, &ignored);
     if (item.item == RESULT_STATEMENT_ERROR) {
         return call_api_fail(c, &item, e);
@@ -289,12 +293,12 @@ static int put_call(struct exchange *x, struct error *e)
     return 0;
 }
 
-/* The call, or the question when it can find something. */
+/* Submits the call, or if ASKS is true, NAME.ready, which tells when the call can find something. */
 static void call_api_submit(struct call_exchange *c, bool asks)
 {
     c->asks = asks;
     c->x.unkeyed = asks;
-    c->x.only_rows = c->until_us != 0; /* else each later call would find nothing, too */
+    c->x.only_rows = c->until_us != 0; /* or retries would replay the empty answer */
     c->x.render = asks ? render_ready : render;
     c->x.tags = !asks && !c->events;
     c->x.records_tables = asks;
@@ -304,14 +308,16 @@ static void call_api_submit(struct call_exchange *c, bool asks)
     exchange_parse_body(&c->x, put_call, exchange_submit_if);
 }
 
-/* Whose time is over gets the answer of one more call. */
+/* Calls NAME.ready again after a wait. If the request's time is over, makes one last call and answers with
+ * its result. */
 static void look_again(struct exchange *x)
 {
     struct call_exchange *c = (struct call_exchange *)x;
     call_api_submit(c, env_now_us(x->api->config.env) < c->until_us);
 }
 
-/* A conflict can pass, such as when the lease of a task's owner ends: the call has found nothing yet. */
+/* True if FAILED is a conflict. A conflict may be temporary, such as until the lease of a task's owner ends,
+ * so it counts as a call that found nothing. */
 static bool can_pass(const struct error *failed)
 {
     const struct call_refusal *refusal = call_sql_refusal(failed);
@@ -342,7 +348,8 @@ static bool continues(struct exchange *x)
     return true;
 }
 
-/* With If-None-Match a call that reads waits for another answer, as all reads do. */
+/* Applies the parameter `wait`. With If-None-Match, a call that only reads waits until its answer changes,
+ * like any other read. */
 static int read_wait(struct call_exchange *c, struct error *e)
 {
     int rv = exchange_read_wait(&c->x, e);
@@ -362,7 +369,8 @@ static int read_wait(struct call_exchange *c, struct error *e)
 
 enum { CHANGES_MAX = 10000, CHANGES_DEFAULT = 100 };
 
-/* Browsers ask for server-sent events so, and say from the second time on which one was the last. */
+/* Detects a request for server-sent events. If a browser reconnects with Last-Event-ID, sets *FROM to the
+ * position after that event. */
 static void read_events(struct call_exchange *c, uint64_t *from)
 {
     const char *last = http_header(c->x.http, "Last-Event-ID");
@@ -435,7 +443,7 @@ static int read_changes_request(struct call_exchange *c, struct buf *body, uint6
     return read_wait(c, e);
 }
 
-/* A call of changes.read, whose parameters are those of the URL. */
+/* Calls changes.read with the parameters of the URL. */
 void call_api_changes(void *ctx, struct http_request *r)
 {
     struct call_exchange *c = new_exchange(ctx, r);
@@ -461,7 +469,7 @@ void call_api_changes(void *ctx, struct http_request *r)
 
 /* ---- rules ---- */
 
-/* CALL of PROCEDURE with the name of a rule; "": without. */
+/* Builds the CALL statement PROCEDURE. Its one parameter is the rule's NAME, unless that is "". */
 static void put_rule_call(struct call_exchange *c, const char *procedure, const char *name)
 {
     const struct value value = call_sql_text(name);

@@ -19,7 +19,7 @@
 
 enum {
     DEPLOY_MAX = 1000, /* procedures in one request */
-    STEPS_EACH = 6,    /* statements for one of them, at most */
+    STEPS_EACH = 6,    /* most statements for one procedure */
     TAG_BYTES = 64,    /* of a content_id() */
     NO_PROCEDURE = DEPLOY_MAX,
 };
@@ -31,8 +31,8 @@ struct deploy_exchange {
     struct exchange x;
     uint8_t command_version;
     bool several;        /* the body is an array */
-    struct error failed; /* a statement did, or a file is wrong, and nothing was done */
-    unsigned failed_at;  /* which procedure, from 0; NO_PROCEDURE: none */
+    struct error failed; /* error of a statement or a file; nothing was changed */
+    unsigned failed_at;  /* index of the procedure that failed, or NO_PROCEDURE */
     unsigned steps;
     struct deployed {
         char name[PROCEDURES_NAME_MAX + 1];
@@ -43,12 +43,12 @@ struct deploy_exchange {
     } step[1 + STEPS_EACH * DEPLOY_MAX];
 };
 
-/* What a request says of one procedure. All is borrowed. */
+/* The definition of one procedure in a request. All pointers are borrowed. */
 struct definition {
     struct cursor text;
     const char *setting[PROCEDURE_SETTINGS];
     enum kv_condition condition;
-    const char *match; /* of KV_IF_VERSION: as If-Match has it */
+    const char *match; /* for KV_IF_VERSION: the ETags, in the form of If-Match */
 };
 
 /* ---- the command ---- */
@@ -79,7 +79,7 @@ static struct value value_of(struct cursor text)
     return (struct value){.type = text.p != NULL ? VALUE_TEXT : VALUE_NULL, .bytes = text};
 }
 
-/* Reads the ETag of procedure I, and checks the condition, with strong ETags only. */
+/* Appends a statement that reads procedure I's ETag and checks the condition. Weak ETags never match. */
 static void put_condition(struct deploy_exchange *d, unsigned i, const struct definition *def)
 {
     static const char check[] =
@@ -123,8 +123,9 @@ static void put_storing(struct deploy_exchange *d, unsigned i, const struct proc
     }
 }
 
-/* EXPLAIN compiles the body, so that a mistake in it is told now. A job gets no parameters but those that
- * NAME.ready finds. A list of parameters that stays has no new required one. */
+/* Appends the statements that check procedure I. EXPLAIN compiles the body, so that a mistake is reported
+ * now. A job must have no required parameter, unless NAME.ready supplies its parameters. A parameter list
+ * that is kept needs no check, because it has no new required parameter. */
 static void put_checks(struct deploy_exchange *d, unsigned i, const struct procedure_file *f)
 {
     static const char can_run[] =
@@ -146,7 +147,7 @@ static void put_checks(struct deploy_exchange *d, unsigned i, const struct proce
 
     snprintf(explain, sizeof explain, "EXPLAIN CALL \"%s\"", d->procedure[i].name);
     put_step(d, ROLE_NONE, i, explain, NULL, 0);
-    if (values[1].type != VALUE_NULL && (is_new || procedure_file_schedules(f))) { /* the table is there */
+    if (values[1].type != VALUE_NULL && (is_new || procedure_file_schedules(f))) { /* stored_jobs exists */
         put_step(d, ROLE_NONE, i, can_run, values, 3);
     }
     put_step(d, ROLE_AFTER, i, is_new ? after : old_after, values, 1);
@@ -174,7 +175,7 @@ static int check_name(const struct deploy_exchange *d, unsigned i, struct error 
                : 0;
 }
 
-/* Reads procedure I into F, which is to be closed, and appends the statements that store it. */
+/* Parses procedure I into F, which the caller closes, and appends the statements that store it. */
 static int put_definition(struct deploy_exchange *d, unsigned i, const struct definition *def,
                           struct procedure_file *f, struct error *e)
 {
@@ -182,7 +183,7 @@ static int put_definition(struct deploy_exchange *d, unsigned i, const struct de
 
     TRY(check_name(d, i, e));
     int rv = procedure_file_read(f, def->text.p, cursor_left(&def->text), def->setting, e);
-    if (rv == Q_INVALID) { /* as a mistake that SQL finds */
+    if (rv == Q_INVALID) { /* report it like an error of a statement */
         snprintf(words, sizeof words, "invalid: %s", e->text);
         statement_error_of(&d->failed, words);
         d->failed_at = i;
@@ -212,7 +213,7 @@ static void take_tag(struct cursor row, char ret_tag[TAG_BYTES + 1])
              tag.type == VALUE_TEXT ? (const char *)tag.bytes.p : "");
 }
 
-/* The members that release 0.2 answers with. */
+/* Writes the JSON members "rows" and "changed", as release 0.2 does. */
 static void put_changed(struct json *j, uint64_t changed)
 {
     js_put_array(j, "rows");
@@ -347,7 +348,7 @@ static void deploy_api_submit(struct exchange *x, int rv, const struct error *e)
     }
 }
 
-/* The name in the path, and the condition in the headers. */
+/* Reads the procedure's name from the path, and the condition from the headers. */
 static int read_target(struct deploy_exchange *d, struct definition *def, struct error *e)
 {
     def->match = http_header(d->x.http, "If-Match");
@@ -410,7 +411,7 @@ static void begin_delete(void *ctx, struct http_request *r)
 
 /* ---- several procedures in JSON ---- */
 
-/* Element I of the array. RET_MATCH is kept in RET_DEF. */
+/* Parses ELEMENT, item I of the array. RET_DEF keeps a pointer to RET_MATCH. */
 static int read_element(struct deploy_exchange *d, unsigned i, json_t *element, struct definition *ret_def,
                         char ret_match[ETAG_MAX], struct error *e)
 {
@@ -485,7 +486,7 @@ static int put_elements(struct deploy_exchange *d, json_t *array, struct error *
     return rv;
 }
 
-/* At least as many as a tree of the JSON in TEXT has. */
+/* Returns an upper bound for the number of values in the JSON TEXT. */
 static size_t count_values(struct cursor text)
 {
     size_t count = 1;

@@ -14,11 +14,11 @@
 #include "storage/command/utf8.h"
 
 enum {
-    CHANGES_DEFAULT = 100, /* in an answer that is no stream */
+    CHANGES_DEFAULT = 100, /* in an answer that is not a stream */
     CHANGES_MAX = 10000,
     HEARTBEAT_MS = 15000,
     HEARTBEAT_MS_MIN = 100,
-    RETRY_MS = 1000, /* until a browser connects again */
+    RETRY_MS = 1000, /* delay before a browser reconnects */
 };
 
 /*     ASKED --- first page, for events ---> OPEN --- failure ---> ENDING ---> ended
@@ -32,17 +32,17 @@ struct follow_client {
     enum state state;
     struct env_timer *timer;
     bool has_positions;
-    /* Without a stream: */
-    uint64_t max, until_us; /* 0: it does not wait */
-    bool more;              /* as its last page said */
-    /* With one: */
+    /* For long polling: */
+    uint64_t max, until_us; /* UNTIL_US 0: the request does not wait */
+    bool more;              /* true if more changes follow the last page */
+    /* For a stream of events: */
     struct http_stream stream;
     uint64_t heartbeat_ms;
     struct buf piece; /* events of one page at most, until the stream wants them */
     bool wanted;
-    bool inside; /* a call of the server, which forbids putting a piece and freeing this */
+    bool inside; /* true inside a call of the server: do not put a piece or free the client */
     bool ended;
-    char prefix[]; /* of the keys, in hexadecimal digits */
+    char prefix[]; /* key prefix, in hexadecimal digits */
 };
 
 static void client_free(struct follow_client *c)
@@ -59,7 +59,8 @@ static void start_timer(struct follow_client *c, uint64_t ms)
     env_timer_start(c->api->config.env, c->timer, env_now_us(c->api->config.env) + ms * 1000);
 }
 
-/* C is freed. Returns its request, which the caller answers: that may begin another one of the connection. */
+/* Frees C and returns its request, which the caller answers. The answer may start the next request of the
+ * connection. */
 static struct http_request *take_request(struct follow_client *c)
 {
     struct http_request *r = c->http;
@@ -78,7 +79,7 @@ static void refuse_subscriber(struct http_request *r, const struct error *why)
 
 /* ---- streams ---- */
 
-/* Sends the piece, if there is one and the client has taken the last. C may be gone at the return. */
+/* Sends the buffered events, if there are any and the client has taken the previous piece. May free C. */
 static void flush(struct follow_client *c)
 {
     if (c->piece.len == 0 && c->piece.failed == Q_OK) {
@@ -93,7 +94,7 @@ static void flush(struct follow_client *c)
     }
 }
 
-/* A client that does not read is cut off. C may be gone at the return. */
+/* Sends the last piece of the stream, or closes the connection if the client is not reading. May free C. */
 static void end_stream(struct follow_client *c)
 {
     if (c->wanted && !http_client_left(c->http)) {
@@ -128,7 +129,8 @@ static void on_ended(struct http_stream *stream)
     }
 }
 
-/* An id without data is no message, but a browser sends it as Last-Event-ID. */
+/* Ends an event, with POSITION as its id. An id without data is not a message, but a browser still sends it
+ * back as Last-Event-ID. */
 static void put_id(struct follow_client *c, uint64_t position)
 {
     if (c->has_positions) {
@@ -151,8 +153,8 @@ static void put_events(struct follow_client *c, const struct follow_page *page, 
     }
 }
 
-/* The first piece ends with an id, so that a client of from=latest misses nothing if it is cut off before the
- * first change. */
+/* Starts the stream of events. The first piece ends with an id, so that a client with from=latest misses
+ * nothing if it is disconnected before the first change. */
 static void open_stream(struct follow_client *c, const struct follow_page *page, uint64_t from)
 {
     c->state = OPEN;
@@ -173,9 +175,9 @@ static void open_stream(struct follow_client *c, const struct follow_page *page,
     }
 }
 
-/* ---- answers that are no stream ---- */
+/* ---- long polling ---- */
 
-/* PAGE NULL: there are no changes. */
+/* Answers with the changes in PAGE, and frees C. PAGE is NULL if there are no changes. */
 static void respond_changes(struct follow_client *c, const struct follow_page *page, uint64_t from)
 {
     uint64_t count = 0, next = c->subscriber.from;
@@ -224,7 +226,7 @@ static void answer_or_wait(struct follow_client *c, const struct follow_page *pa
     }
 }
 
-/* ---- what happens to a client ---- */
+/* ---- callbacks ---- */
 
 static void on_failed(struct subscriber *subscriber, const struct error *why)
 {
@@ -244,7 +246,7 @@ static void on_failed(struct subscriber *subscriber, const struct error *why)
     }
 }
 
-/* False: its account has lost the permission, and C may be gone. */
+/* True if C's account still has the permission. Otherwise ends the request, which may free C. */
 static bool is_admitted(struct follow_client *c)
 {
     struct api *api = c->api;
@@ -306,7 +308,8 @@ static void on_left(void *ctx)
 
 /* ---- requests ---- */
 
-/* What a browser says when it connects again counts, and not the URL, which is still the first one. */
+/* Reads the start position. Last-Event-ID overrides the parameter `from`, because a browser reconnects with
+ * its original URL. */
 static int read_from(const struct http_request *r, uint64_t *ret_from, struct error *e)
 {
     const char *last = http_header(r, "Last-Event-ID"), *from = http_param(r, "from");
@@ -327,7 +330,7 @@ static int read_from(const struct http_request *r, uint64_t *ret_from, struct er
     return 0;
 }
 
-/* OTHERWISE if it is not there. */
+/* Reads the duration in the parameter NAME. The default is OTHERWISE. */
 static int read_duration(const struct http_request *r, const char *name, int64_t least_ms, uint64_t otherwise,
                          uint64_t *ret_ms, struct error *e)
 {
@@ -358,7 +361,7 @@ static int read_parameters(struct follow_client *c, struct error *e)
     return 0;
 }
 
-/* A quarter of the connections stays for other requests. */
+/* Checks the limit of subscribers: a quarter of the connections is reserved for other requests. */
 static int check_room(const struct api *api, const struct http_request *r, struct error *e)
 {
     unsigned max = http_connections_max(r) - http_connections_max(r) / 4;
@@ -389,7 +392,8 @@ static int read_source(struct http_request *r, struct follow_source *source, str
                : error_set(e, Q_INVALID, "a prefix has at most %d bytes, this one has %zu", KV_KEY_MAX, n);
 }
 
-/* A position counts before the group. Without the group, the client shares its reads with more others. */
+/* Reads the parameter `group`. An explicit position overrides the group, which is then dropped, so that the
+ * client shares its reads with more clients. */
 static int read_group(const struct follow_client *c, struct follow_source *source, struct error *e)
 {
     size_t n = 0;
@@ -408,7 +412,7 @@ static int read_group(const struct follow_client *c, struct follow_source *sourc
     return 0;
 }
 
-/* NULL: out of memory. */
+/* Returns NULL if out of memory. */
 static struct follow_client *client_new(struct api *api, struct http_request *r, struct cursor prefix)
 {
     size_t n = cursor_left(&prefix);

@@ -14,19 +14,20 @@
 
 enum { RULES_MAX = 200, SUBJECT_MAX = 1000, FORMS_MAX = 3, FAILURE_MAX = 200 };
 
-/* Of each rule in turn: FINDING rows on a reader, some at a time, and CHANGING those, unless it is a dry run.
- * Then the same with each of the places. */
+/* The steps of a request. After LISTING, each rule alternates between FINDING a batch of rows on a reader
+ * thread and CHANGING them; a dry run skips CHANGING. Each item of enum place then gets the same steps. */
 enum forget_step { LISTING, FINDING, CHANGING };
 
-/* The statements of LISTING. */
+/* The statements of the step LISTING. */
 enum listing { LIST_RULES, LIST_SUBJECTS, LIST_FILES, LISTS };
 
-/* What has copies besides the tables of rules, in the order of the work: a deletion is a recorded change. */
+/* The places that may hold a subject's data, besides the tables of rules. They are processed in this order,
+ * because a deletion creates a recorded change. */
 enum place { KEYS, MESSAGES, RESULTS, RECORDS, CHANGES, CHANGED_KEYS, ANSWERS, PLACES };
 
 static const struct {
     const char *name, *procedure;
-    const char *store; /* as rule.subject calls it; NULL: it needs no subject of its own */
+    const char *store; /* the store's name in rule.subject; NULL: it needs no subject of its own */
 } places[PLACES] = {
     [KEYS] = {"keys", "rule.forget_keys", "kv"},
     [MESSAGES] = {"messages", "rule.forget_messages", "queue"},
@@ -40,33 +41,34 @@ static const struct {
 struct forget_rule {
     char name[PROCEDURES_NAME_MAX + 1];
     uint64_t rows;
-    char failed[FAILURE_MAX]; /* "": it did not */
+    char failed[FAILURE_MAX]; /* error text; "": the rule did not fail */
 };
 
 struct forget_exchange {
     struct exchange x;
     enum forget_step step;
     char subject[SUBJECT_MAX];
-    /* A column without a type keeps 42, '42' and x'3432' apart: the subject as each of them, text first. */
+    /* The subject as text, as a blob, and perhaps as a number. A column without a type treats '42', x'3432'
+     * and 42 as different values. */
     struct value form[FORMS_MAX];
     unsigned forms;
     bool dry, has_files;
     struct forget_rule rule[RULES_MAX + PLACES]; /* COUNT rules, then the places */
     unsigned count, at;
     bool searches[PLACES];
-    /* What the last answer has found, besides the rows that x.body names in JSON, if there are some. */
+    /* MORE is true if the last search continues at POSITION. X.body has the rows found, as JSON. */
     bool more;
     int64_t position;
 };
 
-/* ---- questions ---- */
+/* ---- commands ---- */
 
 static void put_named(struct buf *command, const char *name, struct value v)
 {
     command_put_parameter(command, name, strlen(name), &v);
 }
 
-/* The next question about the rule that it is at. */
+/* Builds the command for STEP of the current rule or place. */
 static void put_step(struct forget_exchange *f, enum forget_step step)
 {
     struct buf *command = &f->x.command;
@@ -115,7 +117,7 @@ static int take_names(struct forget_exchange *f, struct cursor *body, struct err
     return 0;
 }
 
-/* The rows of rule.subjects. */
+/* Reads the rows of rule.subjects, and marks the stores that they name for the search. */
 static void take_stores(struct forget_exchange *f, struct cursor *body, uint32_t columns)
 {
     while (result_next_row(body)) {
@@ -132,7 +134,7 @@ static void take_stores(struct forget_exchange *f, struct cursor *body, uint32_t
     f->searches[CHANGED_KEYS] = f->searches[CHANGES] || f->searches[KEYS];
 }
 
-/* A statement fails if no rule or no file was ever made. */
+/* Reads the result of statement LIST. A failure only means that no rule or no file was ever created. */
 static int take_list(struct forget_exchange *f, enum listing list, const struct result_sql *item,
                      struct cursor *body, struct error *e)
 {
@@ -157,8 +159,8 @@ static int take_list(struct forget_exchange *f, enum listing list, const struct 
 /* The columns of the one row of rule:NAME.ready. */
 enum { FOUND_AT, FOUND_KEYS, FOUND_FORGET, FOUND_POSITION, FOUND_MORE, FOUND };
 
-/* Adds the keys that one form of the subject has found to ALL. The next search begins where the first of them
- * has stopped. False: no memory. */
+/* Adds the keys that were found for one form of the subject to ALL. The next search begins at the lowest
+ * position at which a form has stopped. Returns false if out of memory. */
 static bool take_found(struct forget_exchange *f, struct cursor *body, uint32_t columns, json_t *all)
 {
     struct value v[FOUND] = {{.type = VALUE_NULL}};
@@ -182,7 +184,8 @@ static bool take_found(struct forget_exchange *f, struct cursor *body, uint32_t 
     return taken;
 }
 
-/* Of ALL, each row up to the position once: it is counted, or x.body names it. False: no memory. */
+/* Selects the rows of ALL up to the search position, without duplicates. A dry run counts them; otherwise
+ * they are written to X.body. Returns false if out of memory. */
 static bool choose_rows(struct forget_exchange *f, const json_t *all)
 {
     json_t *seen = json_object(), *chosen = json_array(), *key;
@@ -285,7 +288,7 @@ static bool continues(struct exchange *x)
             return false;
         }
         if (f->at == f->count + KEYS && !f->dry) {
-            f->position = 0; /* it counts the keys that were found, and those are gone */
+            f->position = 0; /* the position counts found keys, which are now deleted */
         }
         put_step(f, FINDING);
     }
@@ -321,7 +324,8 @@ static void put_outcome(struct json *j, const char *name, const struct forget_ru
     js_end_object(j);
 }
 
-/* The places that have a subject of their own, and others if there is something to say. */
+/* Writes "stores": the searched places that have a subject of their own, and the other places if they have
+ * rows or an error. */
 static void put_stores(struct json *j, const struct forget_exchange *f)
 {
     bool begun = false;
@@ -364,7 +368,7 @@ static void forget_api_finish(struct exchange *x, const struct replica_answer *a
     js_end_array(j);
     put_stores(j, f);
     js_put_unsigned(j, "changes", f->rule[f->count + CHANGES].rows);
-    for (unsigned i = 0; i < f->count + ANSWERS; i++) { /* an answer may have the same bytes by chance */
+    for (unsigned i = 0; i < f->count + ANSWERS; i++) { /* a kept answer may match by chance */
         rows += f->rule[i].rows;
     }
     js_put_bool(j, "found", rows > 0);
@@ -390,8 +394,8 @@ static void put_number(struct buf *text, const json_t *number)
     }
 }
 
-/* The subject is a number only if it is written as that number is: 042 and 4.2e1 are other subjects than 42.
- */
+/* Sets the forms of the subject. It is also a number only if it has that number's canonical spelling: 042 and
+ * 4.2e1 are not the subject 42. */
 static void set_subject(struct forget_exchange *f, const struct buf *subject)
 {
     json_t *number = json_loadb((const char *)subject->data, subject->len, JSON_DECODE_ANY, NULL);

@@ -25,13 +25,13 @@ enum { KV_LIST_DEFAULT = 100, KV_ID_MAX = 65 };
 struct kv_exchange {
     struct exchange x;
     bool touches;   /* the request only renews the key's time to live */
-    bool can_touch; /* true if the command version had the procedures for that at its arrival */
-    /* What render found; for finish. */
+    bool can_touch; /* true if the command version supported touch when the request arrived */
+    /* Set by the render callback, for the finish callback. */
     bool done, found;
     uint64_t version, until_ms;
-    bool tells, existed;   /* of DELETE: a leader of the first release does not tell */
-    char id[KV_ID_MAX];    /* of POST */
-    struct error conflict; /* the value is not one that can be patched */
+    bool tells, existed;   /* DELETE: TELLS is false if a leader of the first release omits EXISTED */
+    char id[KV_ID_MAX];    /* the key that POST has generated */
+    struct error conflict; /* set if the value cannot be patched */
 };
 
 struct kv_path {
@@ -40,7 +40,7 @@ struct kv_path {
     bool has_key;
 };
 
-/* ---- what is asked ---- */
+/* ---- requests ---- */
 
 static int read_path(const char *ns, struct kv_path *ret_path, struct error *e)
 {
@@ -69,7 +69,7 @@ static int read_path(const char *ns, struct kv_path *ret_path, struct error *e)
     return 0;
 }
 
-/* "N", as our ETag has it. */
+/* Parses an ETag of the form "N", where N is the key's version. */
 static bool read_etag(const char *text, uint64_t *ret_version)
 {
     char *end;
@@ -93,7 +93,7 @@ static int read_condition(const struct http_request *r, enum kv_condition *ret_c
     if (!read_etag(http_header(r, "If-Match"), ret_version)) {
         return error_set(e, Q_INVALID, "If-Match must be * or one version in quotes, such as \"7\"");
     }
-    *ret_condition = *ret_version == 0 ? KV_IF_ABSENT : KV_IF_VERSION; /* as a failed write names it */
+    *ret_condition = *ret_version == 0 ? KV_IF_ABSENT : KV_IF_VERSION; /* version 0 means no key */
     return 0;
 }
 
@@ -131,7 +131,7 @@ static int refused(struct kv_exchange *k, struct error *e)
     }
 }
 
-/* The procedures answer with one row: the version, and kv.add also with the key. */
+/* Reads the one row that kv.put, kv.patch and kv.add return: the version, and from kv.add also the key. */
 static int render_call(struct exchange *x, const uint8_t *result, size_t n, struct error *e)
 {
     struct kv_exchange *k = (struct kv_exchange *)x;
@@ -206,7 +206,7 @@ static int render_get(struct exchange *x, const uint8_t *result, size_t n, struc
     k->version = cursor_u64(&body);
     value = cursor_blob(&body);
     k->until_ms = x->due_ms = result_until_ms(&body);
-    /* That there is no such key is something to wait for the end of, too. */
+    /* If the request waits, a missing key also gets an ETag, so a client can wait for it to exist. */
     if (k->found || (x->wait_until_us != 0 && (none == NULL || strcmp(none, "*") != 0))) {
         etag_of_version(k->version, x->tag);
     }
@@ -239,7 +239,8 @@ static int touch_refused(struct kv_exchange *k, struct error *e)
     return refused(k, e);
 }
 
-/* The procedures answer with one row: the time of expiry, the version, and kv.get_and_touch the value. */
+/* Reads the one row that kv.touch and kv.get_and_touch return: the time of expiry, the version, and from
+ * kv.get_and_touch also the value. */
 static int render_touch(struct exchange *x, const uint8_t *result, size_t n, struct error *e)
 {
     struct kv_exchange *k = (struct kv_exchange *)x;
@@ -264,7 +265,7 @@ static int render_touch(struct exchange *x, const uint8_t *result, size_t n, str
     return check_end(&body, e);
 }
 
-/* POST is answered as a GET is, and PATCH as a write. */
+/* Answers a POST like a GET, and a PATCH like a write. */
 static void finish_touch(struct exchange *x, const struct replica_answer *answer)
 {
     struct kv_exchange *k = (struct kv_exchange *)x;
@@ -328,7 +329,7 @@ static int render_list(struct exchange *x, const uint8_t *result, size_t n, stru
     return check_end(&body, e);
 }
 
-/* Leaves RET_BODY at the rows of one statement, which can only fail for want of time. */
+/* Leaves RET_BODY at the rows of a single statement. The statement can fail only by a timeout. */
 static int open_rows(const uint8_t *result, size_t n, const char *what, struct result_sql *ret_item,
                      struct cursor *ret_body, struct error *e)
 {
@@ -386,8 +387,8 @@ static void put_namespaces(struct exchange *x)
     x->render = render_namespaces;
 }
 
-/* In place of the list command in X, which stays the one that says what a listing may ask for: keys from FROM
- * on and below TO are counted where they are, by SQL that every release can run. */
+/* Replaces the list command in X with a query that counts the keys in the same range, in SQL that every
+ * release can run. The list command is decoded first, so a count accepts the same arguments as a listing. */
 static int count_instead(struct exchange *x, struct error *e)
 {
     static const char sql[] = "SELECT count(*) FROM quorate_kv WHERE ns = ? AND key >= ? AND key < ?";
@@ -470,7 +471,7 @@ static int put_read(struct exchange *x, const struct kv_path *path, struct error
     return 0;
 }
 
-/* What no command of the key-value store can say is a call of a procedure: storage/stores/kv.sql. */
+/* Builds a procedure call (storage/stores/kv.sql) for a request that no key-value command can express. */
 static void put_call(struct exchange *x, const struct kv_path *path, enum kv_condition condition,
                      uint64_t version)
 {
@@ -534,7 +535,7 @@ static int put_write(struct exchange *x, const struct kv_path *path, struct erro
     if (method != HTTP_METHOD_POST && !path->has_key) {
         return error_set(e, Q_INVALID, "the path has no key: /v1/kv/{namespace}/{key}");
     }
-    if (method == HTTP_METHOD_PATCH && !utf8_valid(value, n)) { /* SQLite does not look */
+    if (method == HTTP_METHOD_PATCH && !utf8_valid(value, n)) { /* SQLite does not check this */
         return error_set(e, Q_INVALID, "the patch is not JSON: it is not UTF-8");
     }
     x->render = render_write;
@@ -572,7 +573,7 @@ static int put_command(struct exchange *x, struct error *e)
     return rv;
 }
 
-/* PATCH or POST of a key, with ttl and without a body. */
+/* True if R is a PATCH or POST of a key, with the parameter ttl and without a body. */
 static bool only_touches(struct http_request *r)
 {
     size_t n;

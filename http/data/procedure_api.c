@@ -12,8 +12,8 @@
 
 struct procedure_exchange {
     struct exchange x;
-    char name[PROCEDURES_NAME_MAX + 1]; /* of the procedure that is asked for; "": all */
-    uint64_t version;                   /* that is asked for; 0: none */
+    char name[PROCEDURES_NAME_MAX + 1]; /* the requested procedure; "": all */
+    uint64_t version;                   /* the requested version; 0: none */
     char etag[ETAG_MAX];                /* "": the answer has none */
 };
 
@@ -39,12 +39,13 @@ void procedure_api_put_row(struct json *j, const struct result_sql *item, struct
     }
 }
 
-/* ---- procedures as they are ---- */
+/* ---- current procedures ---- */
 
-/* The first four are the columns of a procedure, and the others those of a job behind its name. */
+/* The first four are the columns of a procedure. The others are the columns of a job that follow its name. */
 enum { NAME, PARAMETERS, BODY, VERSION, EVERY, RAN_AT, ERROR, AT, CRON, NEXT_AT, KEYS };
 
-/* V: of a procedure, up to what is known of it. The rows of JOBS say the rest. The object stays open. */
+/* Writes a procedure as a JSON object, and leaves the object open. V has its known values; the matching row
+ * of JOBS supplies the rest. */
 static void put_procedure(struct json *j, struct value v[KEYS], bool with_body, struct cursor jobs)
 {
     static const struct {
@@ -103,8 +104,8 @@ static unsigned put_stores(struct json *j, const char *asked, struct cursor jobs
     return count;
 }
 
-/* Each question is asked twice: with the tables that the store got later, and without. Returns the rows of
- * the first that has succeeded. If both have failed, no procedure was ever made, or given a schedule. */
+/* Returns the rows of the first of two statements that has succeeded. Each query is sent twice: with the
+ * tables of newer releases, and without them. If both fail, no procedure or no schedule was ever created. */
 static struct cursor rows_of_either(struct cursor *body)
 {
     struct cursor rows = cursor_of(NULL, 0);

@@ -9,21 +9,22 @@
 #include "storage/stores/procedures.h"
 #include "stores/job_times.h"
 
-/* Of the procedure p: its ETag without the quotes, and its version, which is NULL after a change in SQL. The
- * version needs the additions of storage/stores/job.sql, as do the jobs. */
+/* SQL expressions for the procedure with the alias p: its ETag without the quotes, and its version. The
+ * version is NULL if the procedure was changed directly in SQL. The version and PROCEDURE_API_JOBS need the
+ * tables that storage/stores/job.sql adds. */
 #define PROCEDURE_API_ETAG "content_id(quote(p.parameters) || p.body)"
 #define PROCEDURE_API_VERSION                                                                                \
     "(SELECT iif(v.body = p.body AND v.parameters IS p.parameters, v.version, NULL)"                         \
     " FROM stored_procedure_versions v WHERE v.name = p.name ORDER BY v.version DESC LIMIT 1)"
-/* The rows of job.list, which needs a permission that reading the tables does not. */
+/* Selects the same rows as job.list. Calling job.list needs a permission; reading the tables does not. */
 #define PROCEDURE_API_JOBS                                                                                   \
     "SELECT j.name, iif(t.name IS NULL, every, NULL) AS every, ran_at, error, at, cron,"                     \
     " ifnull(next_at, ran_at + ms(every)) AS next_at"                                                        \
     " FROM stored_jobs j LEFT JOIN stored_job_times t ON " JOB_TIMES_JOIN
 
-/* The name in the path of R. Errors: Q_INVALID. */
+/* Reads the procedure's name from the path of R. Errors: Q_INVALID. */
 int procedure_api_read_name(struct http_request *r, char ret_name[PROCEDURES_NAME_MAX + 1], struct error *e);
-/* Takes the values of one row of ITEM out of ROW, and puts them into the open object of J. */
+/* Reads one row of ITEM from ROW, and writes its columns as members of the open object of J. */
 void procedure_api_put_row(struct json *j, const struct result_sql *item, struct cursor *row);
 
 #endif

@@ -24,7 +24,7 @@ static size_t line_at(const struct procedure_file *f, const char *at)
     return token_line_ends(begin_of(f), at) + 1;
 }
 
-/* Whether the lines of TEXT end with CRLF. If only strings have one, it is their content. */
+/* True if the lines of TEXT end with CRLF. A CRLF inside a string literal is content, and does not count. */
 static bool has_crlf_lines(const char *text, size_t n)
 {
     const char *at = text, *outside = text;
@@ -39,7 +39,7 @@ static bool has_crlf_lines(const char *text, size_t n)
     return memmem(outside, (size_t)(text + n - outside), "\r\n", 2) != NULL;
 }
 
-/* Leaves a NUL behind the body. */
+/* Validates TEXT and copies it to F's body, followed by a NUL. */
 static int read_text(struct procedure_file *f, const char *text, size_t n, struct error *e)
 {
     size_t skip = 0;
@@ -65,8 +65,8 @@ static int read_text(struct procedure_file *f, const char *text, size_t n, struc
     return 0;
 }
 
-/* The comment from AT, behind its dashes, to END. One without a value is no setting: it begins a description.
- */
+/* Parses the comment from AT, just after its dashes, to END. A name without a value is not a setting: it
+ * begins a description. */
 static int read_comment(struct procedure_file *f, const char *at, const char *end, struct error *e)
 {
     at += strspn(at, " \t");
@@ -112,7 +112,7 @@ static int read_comments(struct procedure_file *f, struct error *e)
     return rv;
 }
 
-/* What compiles, and fails in each call. */
+/* Rejects a body that would compile but fail in every call. */
 static int check_statements(const struct procedure_file *f, struct error *e)
 {
     const char *at = begin_of(f);
@@ -139,7 +139,7 @@ static unsigned count_schedules(const struct procedure_file *f)
     return count;
 }
 
-/* A schedule of the request replaces that of the file, of whichever kind. */
+/* Applies the request's settings. Its schedule replaces the file's schedule, even one of another kind. */
 static void take_given(struct procedure_file *f, const char *const given[PROCEDURE_SETTINGS])
 {
     bool schedules =
@@ -190,7 +190,7 @@ bool procedure_file_calls(const struct procedure_file *f)
     return found;
 }
 
-/* Of a list as procedures.h has it. */
+/* Returns the first parameter without a default in LIST, which has the format described in procedures.h. */
 static struct cursor required_of_list(struct cursor list)
 {
     const char *at = (const char *)list.p, *end = at + cursor_left(&list);
@@ -217,7 +217,8 @@ static bool is_among(const struct token *t, const struct token *names, unsigned 
     return count > 0;
 }
 
-/* :call and the names behind INTO get their values in the procedure. */
+/* Returns the first named parameter in the body that a caller must supply. The procedure itself sets :call
+ * and the names after INTO. */
 static struct cursor required_of_body(const struct procedure_file *f)
 {
     enum { OWN_MAX = 1 + PROCEDURES_PARAMETERS_MAX };

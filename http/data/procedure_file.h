@@ -19,28 +19,28 @@ enum procedure_setting {
     PROCEDURE_SETTINGS,
 };
 
-/* Their names: in the file, in the query of a URL and in JSON. */
+/* The names of the settings. The file, the query of a URL and JSON use the same names. */
 extern const char *const procedure_file_keys[PROCEDURE_SETTINGS];
 
 struct procedure_file {
     struct buf body;
-    struct cursor setting[PROCEDURE_SETTINGS]; /* borrowed from BODY or the caller; P NULL: not said */
-    bool has_parameters, has_schedule;         /* BODY says them, and the request does not */
+    struct cursor setting[PROCEDURE_SETTINGS]; /* borrowed from BODY or the caller; P NULL: not set */
+    bool has_parameters, has_schedule;         /* true if set by a comment in BODY, not by the request */
 };
 
-/* Reads the N bytes at TEXT. GIVEN: the settings of the request, which count before those of the text; they
- * are kept, and each may be NULL. F is to be closed also after an error. Errors: Q_INVALID it is no text in
- * UTF-8, says a setting twice, has two schedules, or can never run; Q_NOMEM. */
+/* Parses the N bytes at TEXT into F. GIVEN has the settings of the request, which override those of the text.
+ * Each may be NULL; F keeps the pointers. Close F even after an error. Errors: Q_INVALID if the text is not
+ * UTF-8, repeats a setting, has two schedules, or can never run; Q_NOMEM. */
 int procedure_file_read(struct procedure_file *f, const void *text, size_t n,
                         const char *const given[PROCEDURE_SETTINGS], struct error *e);
 void procedure_file_close(struct procedure_file *f);
 
-/* Whether the request or the file says a schedule, or that there is none. */
+/* True if the request or the file sets a schedule, including one that ends the job. */
 bool procedure_file_schedules(const struct procedure_file *f);
-/* Whether a statement is a CALL. */
+/* True if any statement of F is a CALL. */
 bool procedure_file_calls(const struct procedure_file *f);
-/* The first parameter without a default: of the list, or if that is empty or not said, of the body. Borrowed;
- * P NULL: there is none. */
+/* Returns the name of the first parameter without a default. Searches the parameter list, or the body if the
+ * list is empty or not set. The name is borrowed; its P is NULL if there is none. */
 struct cursor procedure_file_required(const struct procedure_file *f);
 
 #endif

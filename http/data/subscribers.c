@@ -20,22 +20,22 @@ struct feed_read {
 
 /* The subscribers of one source. */
 struct feed {
-    struct list link; /* in the api */
+    struct list link; /* in api->followed */
     struct api *api;
     struct follow_source source;
-    unsigned count; /* of subscribers, in any list */
-    bool busy;      /* callbacks are being made: settle() follows */
-    uint64_t index; /* the highest that a read has reflected */
+    unsigned count; /* subscribers in all lists */
+    bool busy;      /* true while callbacks run; settle() is called afterwards */
+    uint64_t index; /* the highest log index that a read has reflected */
     struct list parked;
 
-    struct list behind, catching_up; /* the second: they were behind when CATCH_UP began */
+    struct list behind, catching_up; /* CATCHING_UP: were behind when the read CATCH_UP began */
     struct feed_read catch_up;
     bool overtaken; /* the current subscribers got a page since CATCH_UP began */
 
-    struct list current; /* none has a position before NEXT */
+    struct list current; /* subscribers whose position is NEXT or later */
     struct feed_read news;
     uint64_t next;
-    bool stale; /* NEWS must run, whether a table changes or not */
+    bool stale; /* true if the read NEWS must run even if no table changes */
     bool waits;
     struct waiting_request waiting;
 };
@@ -67,7 +67,7 @@ static void fail_all(struct list *subscribers, const struct error *why)
 
 /* ---- pages ---- */
 
-/* F goes to the list TO, and may be gone at the return. */
+/* Moves F to the list TO and delivers PAGE, or parks F if it is paused. The callback may free F. */
 static void deliver(struct subscriber *f, const struct follow_page *page, struct list *to)
 {
     uint64_t from = f->from;
@@ -81,7 +81,8 @@ static void deliver(struct subscriber *f, const struct follow_page *page, struct
     }
 }
 
-/* The current subscribers have PAGE, which reflects INDEX, or get it now. */
+/* Advances the feed past PAGE, which reflects INDEX. The current subscribers already have PAGE, or are about
+ * to get it. */
 static void advance(struct feed *feed, const struct follow_page *page, uint64_t index, uint64_t read_ms)
 {
     struct env *env = feed->api->config.env;
@@ -105,13 +106,13 @@ static void deliver_news(struct feed *feed, uint64_t index)
     for (struct subscriber *f; (f = subscriber_of(list_pop(&mine))) != NULL;) {
         if (follow_page_covers(page, f->from)) {
             deliver(f, page, &feed->current);
-        } else { /* it came from a later read */
+        } else { /* the subscriber's position is from a later read */
             list_push(page->lost ? &feed->behind : &feed->current, &f->link);
         }
     }
 }
 
-/* Whether the reads for the current subscribers will find all that comes behind PAGE. */
+/* True if the reads for the current subscribers will find everything after PAGE. */
 static bool has_caught_up(const struct feed *feed, const struct follow_page *page)
 {
     return !page->more && (feed->source.kind == SOURCE_QUEUE ? !feed->overtaken : page->next >= feed->next);
@@ -134,7 +135,7 @@ static void deliver_catch_up(struct feed *feed, uint64_t index)
             list_push(&others, &f->link);
         }
     }
-    move_all(&others, &feed->behind); /* they have waited longest */
+    move_all(&others, &feed->behind); /* subscribers that were not served go first */
     move_all(&feed->behind, &others);
 }
 
@@ -179,8 +180,8 @@ static void on_done(struct replica_request *request, const struct replica_answer
     settle(feed);
 }
 
-/* A position that a client brings may be from a node that is ahead of this one, and so may be one that the
- * leader has read for this node. A read of what is here would take it for lost. */
+/* Returns the level for a read. A client's position, or one from a read that the leader ran for this node,
+ * may be ahead of this node's database. A local read would report such a position as lost. */
 static enum read_level level_for(struct feed *feed, const struct list *subscribers)
 {
     struct replica_role role;
@@ -236,7 +237,7 @@ static void on_woken(struct waiting_request *waiting, enum waiting_why why)
     settle(feed);
 }
 
-/* ---- what happens next ---- */
+/* ---- scheduling reads ---- */
 
 static int serve_behind(struct feed *feed, struct error *e)
 {
@@ -270,7 +271,7 @@ static void feed_free(struct feed *feed)
     free(feed);
 }
 
-/* Begins the reads that are due. FEED may be gone at the return. */
+/* Begins the reads that are due. May free FEED. */
 static void settle(struct feed *feed)
 {
     struct error e;
@@ -399,7 +400,7 @@ static struct feed *find_followed(struct api *api)
     return NULL;
 }
 
-/* The end of one client's connection can end subscribers of other sources. */
+/* Searches again after each feed: closing one connection can remove subscribers of other sources. */
 void subscribers_stop(struct api *api)
 {
     for (struct feed *feed; (feed = find_followed(api)) != NULL;) {

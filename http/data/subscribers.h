@@ -17,32 +17,36 @@
 
 struct feed;
 
-/* Its owner embeds it and fills the first part. The callbacks may call each function below. */
+/* A client that follows changes. The owner embeds it and fills the fields above "Private". The callbacks may
+ * call any function of this header. */
 struct subscriber {
-    uint64_t from; /* the position that it gets next; the owner only reads it after joining */
-    /* PAGE, which is borrowed, covers the position FROM that the subscriber had. */
+    uint64_t from; /* the next position to deliver; read-only for the owner after joining */
+    /* Delivers PAGE, which is borrowed. It covers FROM, the subscriber's position before this page. */
     void (*deliver)(struct subscriber *, const struct follow_page *page, uint64_t from);
-    /* The last callback: it has left. Q_CLOSED: the node stops; Q_NO_LEADER; those of a read. */
+    /* The last callback; the subscriber has already been removed. WHY is Q_CLOSED if the node stops,
+     * Q_NO_LEADER, or the error of a read. */
     void (*failed)(struct subscriber *, const struct error *why);
-    bool checked; /* FROM is not beyond the log. The owner may set it before joining, if subscribers_are_at()
-                   */
+    /* True if FROM is known not to be beyond the end of the log. The owner may set it before joining if
+     * subscribers_are_at() is true. */
+    bool checked;
     /* Private; zeroed at first. */
     struct list link;
     struct feed *feed;
     bool paused, parked;
 };
 
-/* Whether the current subscribers of SOURCE get position FROM next. */
+/* True if SOURCE has subscribers that have caught up, and their next position is FROM. */
 bool subscribers_are_at(struct api *api, const struct follow_source *source, uint64_t from);
-/* F is kept until it leaves. Its first page reflects all writes that were acknowledged before, unless it is
- * CHECKED already: then it gets none until something changes. FAILED may come inside. */
+/* Subscribes F to SOURCE, and keeps F until it leaves. Its first page reflects all writes that were
+ * acknowledged before this call. If F is already CHECKED, it gets no page until something changes. FAILED may
+ * be called before this returns. */
 void subscribers_join(struct api *api, const struct follow_source *source, struct subscriber *f);
-/* No callback follows. Also if F has left, or never joined. */
+/* Unsubscribes F; no callback follows. Does nothing if F has already left, or never joined. */
 void subscribers_leave(struct subscriber *f);
-/* F gets no page until it resumes. FAILED may come inside the second. */
+/* F gets no page while it is paused. subscribers_resume() may call FAILED before it returns. */
 void subscribers_pause(struct subscriber *f);
 void subscribers_resume(struct subscriber *f);
-/* After waiting_stop(): all fail with Q_CLOSED. */
+/* Fails all subscribers with Q_CLOSED. Call it after waiting_stop(). */
 void subscribers_stop(struct api *api);
 
 #endif
