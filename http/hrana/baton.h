@@ -1,8 +1,8 @@
-/* baton: all that belongs to a stream of Hrana, as the text that its client sends with the next request. No
- * node keeps anything for it, so it works at every node and never expires.
+/* baton: the whole state of a Hrana stream, encoded as a text that the client sends with its next request. No
+ * node keeps any state for a baton, so it works on every node and never expires.
  *
- * The checksum finds damage, and is no signature: a client that makes its own baton chooses only its own
- * settings, because the account of each request decides what it may do and which transactions it reaches.
+ * The checksum detects damage, but is not a signature. A client that forges a baton chooses only its own
+ * settings: the account of each request decides its permissions and which transactions it can reach.
  *
  * Format, version 1, little-endian, as base64 without padding:
  *     u8  version, u64 account, the stream (storage/command/stream.h)
@@ -15,12 +15,12 @@
 
 #include "storage/command/stream.h"
 
-/* Of the stored SQL. @libsql/client stores up to 30 texts of 5,000 characters. */
+/* Limits of the stored SQL. @libsql/client stores up to 30 texts of 5,000 characters. */
 enum { BATON_TEXTS_MAX = 4096, BATON_SQL_BYTES_MAX = 512 * 1024 };
 
 struct baton_text;
 
-/* A new one is zeros but for ACCOUNT and the id of STREAM. */
+/* A new baton is zeroed, except for ACCOUNT and the id of STREAM. */
 struct baton {
     struct stream stream;
     uint64_t account; /* as in struct stream_request_body */
@@ -31,14 +31,16 @@ struct baton {
 
 void baton_close(struct baton *b);
 
-/* Fills B, which is new, from TEXT. Errors: Q_INVALID: it is no baton, or not of B's account; Q_NOMEM. */
+/* Decodes TEXT into the new baton B. Errors: Q_INVALID if TEXT is not a baton, or belongs to another account
+ * than B's; Q_NOMEM. */
 int baton_read(struct baton *b, struct cursor text, struct error *e);
-/* Appends the text. Failures are the sticky ones of OUT. */
+/* Appends the encoded baton to OUT. An error is recorded in OUT. */
 void baton_write(const struct baton *b, struct buf *out);
 
-/* SQL is copied. Errors: Q_CONFLICT: ID is in use; Q_TOO_BIG: it would pass a limit; Q_NOMEM. */
+/* Stores a copy of SQL under ID. Errors: Q_CONFLICT if ID is in use; Q_TOO_BIG at a limit; Q_NOMEM. */
 int baton_store_sql(struct baton *b, int32_t id, struct cursor sql);
-/* RET_SQL is borrowed until it is forgotten. False: no text has this ID. */
+/* Finds the SQL stored under ID; returns false if there is none. RET_SQL is borrowed until baton_forget_sql()
+ * removes it. */
 bool baton_find_sql(const struct baton *b, int32_t id, struct cursor *ret_sql);
 void baton_forget_sql(struct baton *b, int32_t id);
 

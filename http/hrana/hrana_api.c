@@ -2,8 +2,8 @@
  *
  *     body -> pipeline_parse -> replica_submit_stream -> pipeline_json_write -> answer
  *
- * The first and the third run on a thread if their input is long. A status other than 200 ends the stream in
- * most clients, so errors of SQL are results. */
+ * Parsing and writing JSON run on another thread if their input is long. A status other than 200 ends the
+ * stream in most clients, so SQL errors are reported inside the results. */
 #include <xxhash.h>
 
 #include "base/object.h"
@@ -18,8 +18,8 @@
 #include "http/hrana/pipeline_json.h"
 #include "storage/command/statement_rights.h"
 
-/* Bytes of a body, and of it and its outcomes together, that the loop handles itself. An outcome may have 16
- * times as many in JSON. */
+/* The most bytes that the loop thread handles itself: of a body when parsing, and of the body plus its
+ * outcomes when rendering. An outcome may be 16 times as large in JSON. */
 enum { ON_LOOP_MAX = 64 * 1024 };
 
 struct hrana_request {
@@ -28,11 +28,11 @@ struct hrana_request {
     struct stream_request request;
     char sender[COMMAND_SENDER_MAX];
     struct cursor outcomes;
-    struct buf kept_outcomes; /* for a thread */
+    struct buf kept_outcomes; /* a copy of OUTCOMES, to render on another thread */
     bool has_key, may_have_written;
     bool by_name;               /* admission_is_by_name() */
-    uint32_t needed;            /* permissions of the steps, if BY_NAME; else both */
-    struct error first_failure; /* of a statement; as under /db/, the headers tell of it */
+    uint32_t needed;            /* permissions of the steps if BY_NAME; otherwise query and execute */
+    struct error first_failure; /* first error of a statement; reported in headers, as for /db/ */
     struct overflow overflow;
     struct buf body;
 };
@@ -139,7 +139,7 @@ static void find_first_failure(struct cursor outcomes, struct error *ret_why)
     }
 }
 
-/* Q_CORRUPT comes from a node that is fenced: another one can answer. */
+/* Returns the HTTP status for CODE. Q_CORRUPT comes from a fenced node, so another node can answer. */
 static int status_of(enum error_code code)
 {
     switch (code) {
@@ -201,8 +201,9 @@ static void on_left(void *x)
     atomic_store(&h->overflow.unwanted, true);
 }
 
-/* The Python package and the shell stand in for SQLite, whose foreign keys are off; libSQL's are on. No
- * release of these two names itself, but each sends a timeout and a key, and no User-Agent. */
+/* True if the client is Quorate's Python package or shell. They replace SQLite, where foreign keys are off by
+ * default; in libSQL they are on. No release of the two identifies itself, but all send a timeout and an
+ * idempotency key, and no User-Agent. */
 static bool is_own_client(const struct hrana_request *h)
 {
     return h->has_key && http_param(h->x.http, "timeout") != NULL &&
@@ -240,7 +241,7 @@ static void hrana_api_submit(struct hrana_request *h)
     replica_submit_stream(api->config.replica, &h->request);
 }
 
-/* The statements that begin and end a transaction need no permission. */
+/* Returns the permissions that STEPS need. Statements that begin or end a transaction need none. */
 static uint32_t needed_by(struct cursor steps)
 {
     struct steps_summary summary;
@@ -280,8 +281,8 @@ static void on_parsed(void *x, const struct error *failed)
     }
 }
 
-/* With an idempotency key the id is the same at every node, so that the first request can be repeated, too.
- */
+/* Prepares a new baton. With an idempotency key, every node derives the same stream id, so that even the
+ * first request of a stream can be retried. */
 static int make_baton(struct hrana_request *h, struct error *e)
 {
     const struct account *account = http_client(h->x.http);

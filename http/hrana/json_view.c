@@ -12,13 +12,13 @@ static bool begins_with(struct cursor view, uint8_t c)
     return json_view_exists(view) && *view.p == c;
 }
 
-/* Without the quotes or brackets. */
+/* Returns VIEW without its quotes or brackets. */
 static struct cursor inside(struct cursor view)
 {
     return (struct cursor){.p = view.p + 1, .end = view.end - 1};
 }
 
-/* Behind the string that begins at P. */
+/* Returns the position after the string that begins at P. */
 static const uint8_t *string_end(const uint8_t *p, const uint8_t *end)
 {
     size_t backslashes;
@@ -78,7 +78,7 @@ bool json_view_elements(struct cursor view, struct cursor *ret_elements)
     return true;
 }
 
-/* The number of the escape \uXXXX at P; 0 if there is none. A string's closing quote ends the search. */
+/* Returns the code unit of the escape \uXXXX at P, or 0 if there is none. Stops at a closing quote. */
 static uint32_t code_unit(const uint8_t *p)
 {
     uint32_t unit;

@@ -1,4 +1,4 @@
-/* json_view: reads JSON where it is, without a tree, so that a request costs no memory for each value. The
+/* json_view: reads JSON in place, without a tree, so that the values of a request need no extra memory. The
  * text must come from js_copy(), which checks it and removes the white space.
  *
  * A view is a cursor over one value; an empty one stands for a member that is missing or null. Each call
@@ -13,7 +13,7 @@ static inline bool json_view_exists(struct cursor view)
     return view.p != view.end;
 }
 
-/* Whether VIEW is exactly this JSON text. */
+/* True if VIEW is exactly the JSON text TEXT. */
 static inline bool json_view_is(struct cursor view, const char *text)
 {
     return cursor_left(&view) == strlen(text) && memcmp(view.p, text, strlen(text)) == 0;
@@ -24,23 +24,26 @@ struct json_view_member {
     struct cursor *ret_value;
 };
 
-/* Finds the members that WANTED names, which ends with a NULL name; others are ignored. False: VIEW is no
- * object. */
+/* Finds the members that WANTED names, and ignores others. WANTED ends with a NULL name. Returns false if
+ * VIEW is not an object. */
 bool json_view_members(struct cursor view, const struct json_view_member *wanted);
 #define JSON_VIEW_MEMBERS(view, ...)                                                                         \
     json_view_members(view, (const struct json_view_member[]){__VA_ARGS__, {NULL, NULL}})
 
-/* The elements of an array, for json_view_next(); an empty view has none. False: VIEW is something else. */
+/* Gets the elements of the array VIEW for json_view_next(). An empty view has no elements. Returns false if
+ * VIEW is any other value. */
 bool json_view_elements(struct cursor view, struct cursor *ret_elements);
 bool json_view_next(struct cursor *elements, struct cursor *ret_element);
 
-/* The bytes of a string, borrowed from VIEW, or from SCRATCH if it has escapes; SCRATCH may fail. Half of a
- * surrogate pair becomes U+FFFD. False: VIEW is no string. */
+/* Gets the bytes of the string VIEW. They are borrowed from VIEW, or from SCRATCH if the string has escapes;
+ * the caller checks SCRATCH for errors. An unpaired surrogate becomes U+FFFD. Returns false if VIEW is not a
+ * string. */
 bool json_view_text(struct cursor view, struct buf *scratch, struct cursor *ret_text);
-/* A number without fraction and exponent, or a string of its digits. False: something else, or out of range.
- */
+/* Parses a number without fraction and exponent, or a string of such a number. Returns false for any other
+ * value, or if the number is out of range. */
 bool json_view_integer(struct cursor view, int64_t *ret_integer);
-/* A number that is too large is infinite. VIEW must be inside an object or array. False: it is no number. */
+/* Parses a number; one that is too large becomes infinity. VIEW must be inside an object or array. Returns
+ * false if VIEW is not a number. */
 bool json_view_real(struct cursor view, double *ret_real);
 
 #endif

@@ -25,9 +25,9 @@ static const char *const types[PIPELINE_TYPES] = {
 
 struct parser {
     struct pipeline *pipeline;
-    struct pipeline_request request;        /* that is being read */
+    struct pipeline_request request;        /* the request being parsed */
     struct buf text, name, blob, condition; /* scratch */
-    size_t sql_bytes;                       /* so far; stored SQL counts each time that it is used */
+    size_t sql_bytes;                       /* total so far; stored SQL counts at each use */
     struct error *e;
 };
 
@@ -72,7 +72,7 @@ static bool read_real(struct cursor view, double *ret_real)
     return json_view_real(view, ret_real);
 }
 
-/* V borrows from P. */
+/* Parses a Hrana value into V, which may borrow from P's scratch buffers. */
 static int read_value(struct parser *p, struct cursor view, struct value *v)
 {
     struct cursor type, value, base64;
@@ -124,7 +124,8 @@ static int put_argument(struct parser *p, struct cursor view, bool named)
     return 0;
 }
 
-/* At most COMMAND_PARAMETERS_MAX: SQLite refuses a statement that takes more, with its own error. */
+/* Counts the arguments, up to COMMAND_PARAMETERS_MAX. SQLite refuses a statement that takes more, with its
+ * own error. */
 static uint32_t count_arguments(struct cursor positional, struct cursor named)
 {
     struct cursor one;
@@ -150,7 +151,8 @@ static int read_sql_id(const struct parser *p, struct cursor view, int32_t *ret_
     return 0;
 }
 
-/* RET_SQL borrows from P. An id without a text refuses the request, and gives empty SQL. */
+/* Gets a statement's text from SQL or SQL_ID; RET_SQL may borrow from P. An unknown id marks the request as
+ * refused, and gives empty SQL. */
 static int read_sql(struct parser *p, struct cursor sql, struct cursor sql_id, struct cursor *ret_sql)
 {
     int32_t id = 0;
@@ -241,7 +243,7 @@ static int put_conditions(struct parser *p, struct cursor view, enum condition_o
     return rv;
 }
 
-/* FIRST: the number that step 0 of the batch has in the pipeline. */
+/* Appends the condition VIEW. FIRST is the index in the pipeline of the batch's first step. */
 static int put_condition(struct parser *p, struct cursor view, uint32_t first, unsigned depth)
 {
     struct cursor type, step, cond, conds;
@@ -443,7 +445,7 @@ static int read_body(struct parser *p, struct cursor view)
     return 0;
 }
 
-/* Copies BODY without its white space. */
+/* True if BODY is valid JSON. Copies it to COPY without its white space. */
 static bool is_json(struct buf *copy, const uint8_t *body, size_t n)
 {
     while (n > 0 && body[n - 1] != '\0' && strchr(" \t\r\n", body[n - 1]) != NULL) {

@@ -1,5 +1,6 @@
 /* pipeline: turns the JSON body of a Hrana request into the steps of one stream request, and remembers which
- * steps answer which of its requests. Requests about stored SQL are done here, in the baton.
+ * steps answer which of its requests. This module itself executes the requests that store or close SQL, by
+ * changing the baton.
  *
  * Time and memory are linear in the body and the steps. Any thread. */
 #ifndef QUORATE_HTTP_HRANA_PIPELINE_H
@@ -10,7 +11,7 @@
 
 enum {
     PIPELINE_REQUESTS_MAX = 100000,
-    PIPELINE_NESTING_MAX = 32, /* of conditions in each other */
+    PIPELINE_NESTING_MAX = 32, /* depth of nested conditions */
 };
 
 enum pipeline_type {
@@ -25,7 +26,7 @@ enum pipeline_type {
     PIPELINE_TYPES
 };
 
-/* Why a request fails without any step, while the others run. */
+/* Why one request of a pipeline fails without running a step. The other requests still run. */
 enum pipeline_refusal {
     PIPELINE_ACCEPTED,
     PIPELINE_STREAM_CLOSED,
@@ -37,27 +38,28 @@ enum pipeline_refusal {
 struct pipeline_request {
     enum pipeline_type type;
     enum pipeline_refusal refusal;
-    uint32_t steps; /* how many; they follow those of the request before it */
+    uint32_t steps; /* number of steps; they follow those of the previous request */
     bool explains;  /* PIPELINE_DESCRIBE: the statement is an EXPLAIN */
 };
 
-/* The caller zeroes it and fills the first part. */
+/* The caller zeroes the struct, and fills the fields up to STEPS. */
 struct pipeline {
-    bool is_cursor;     /* the body is that of /v3/cursor: its batch becomes the only request */
-    struct baton baton; /* a new one, which that of the body replaces */
-    struct steps steps; /* with the limit of its bytes */
+    bool is_cursor;     /* true for /v3/cursor, whose batch becomes the only request */
+    struct baton baton; /* a new baton; the body's baton replaces it */
+    struct steps steps; /* STEPS.bytes.max is the size limit */
 
     struct pipeline_request *requests;
     size_t count, cap;
-    bool has_baton; /* the body had one */
-    bool closes;    /* the stream ends with it */
+    bool has_baton; /* true if the body had a baton */
+    bool closes;    /* true if the pipeline closes the stream */
 };
 
-/* Errors: Q_INVALID, which names the request and its member; Q_TOO_BIG; Q_NOMEM. */
+/* Parses the N bytes at BODY into P. Errors: Q_INVALID, whose text names the request and its JSON member;
+ * Q_TOO_BIG; Q_NOMEM. */
 int pipeline_parse(struct pipeline *p, const void *body, size_t n, struct error *e);
 void pipeline_close(struct pipeline *p);
 
-/* As a JSON string, with its quotes. Static. */
+/* Returns the name of TYPE as a static JSON string, with its quotes. */
 const char *pipeline_type_json(enum pipeline_type type);
 
 #endif

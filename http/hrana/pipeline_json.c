@@ -8,19 +8,19 @@
 #include "storage/command/outcome.h"
 #include "storage/command/utf8.h"
 
-/* The fixed parts are written as text, not with js_key(): a value of a row is mostly such a part. */
+/* Writes constant JSON text directly, without js_key(). Such text makes up most of each value in a row. */
 #define PUT(w, literal) buf_put_bytes((w)->out, "" literal, sizeof(literal) - 1)
 
 struct writer {
     struct buf *out;
     struct overflow *overflow;
-    struct cursor outcomes; /* bad: they do not fit the requests */
-    bool autocommit;        /* after the last outcome that was taken */
+    struct cursor outcomes; /* marked bad if they do not match the requests */
+    bool autocommit;        /* the stream's state after the last outcome read */
 };
 
 /* The rows of an outcome. */
 struct rows {
-    struct result_sql item; /* without columns if there is none */
+    struct result_sql item; /* has no columns if the outcome has no result set */
     struct cursor next;
 };
 
@@ -62,7 +62,7 @@ static void put_bool(struct writer *w, bool v)
     buf_put_text(w->out, v ? "true" : "false");
 }
 
-/* As a string: JavaScript's numbers have 53 bits. */
+/* Writes V as a string, because JavaScript's numbers have only 53 bits. */
 static void put_integer(struct writer *w, int64_t v)
 {
     buf_put_text(w->out, v < 0 ? "\"-" : "\"");
@@ -85,7 +85,7 @@ static void put_real(struct writer *w, double v)
     }
 }
 
-/* Without padding, which Go's client does not accept. */
+/* Writes the member "base64" without padding, because Go's client rejects padding. */
 static void put_base64(struct writer *w, struct cursor bytes)
 {
     PUT(w, ",\"base64\":\"");
@@ -142,7 +142,7 @@ static struct outcome take_outcome(struct writer *w)
     return o;
 }
 
-/* The first item of ITEMS. */
+/* Opens the rows of the first item of ITEMS. */
 static struct rows open_rows(struct cursor items)
 {
     struct rows rows = {.next = items};
@@ -153,7 +153,8 @@ static struct rows open_rows(struct cursor items)
     return rows;
 }
 
-/* The parameters of a statement are columns without a type, and may have no name. */
+/* Writes "cols", or "params" if ARE_PARAMETERS. A statement's parameters are encoded as columns without a
+ * type, and may have no name. */
 static void put_columns(struct writer *w, const struct rows *rows, bool are_parameters)
 {
     struct cursor c = rows->item.column;
@@ -277,7 +278,7 @@ static void put_refusal(struct writer *w, enum pipeline_refusal refusal)
 
 /* ---- a pipeline ---- */
 
-/* Writes an array with PUT_ONE for each of the next STEPS that ended so, and null for the others. */
+/* Writes the next STEPS outcomes as an array: with PUT_ONE if one ended with END, otherwise as null. */
 static void put_steps(struct writer *w, uint32_t steps, enum outcome_end end,
                       void (*put_one)(struct writer *, const struct outcome *))
 {
@@ -308,7 +309,7 @@ static void put_batch_result(struct writer *w, uint32_t steps)
     PUT(w, "}");
 }
 
-/* Of the next STEPS, the one that failed, else the last. */
+/* Reads the next STEPS outcomes. Returns the first that failed, or the last if none failed. */
 static struct outcome take_deciding(struct writer *w, uint32_t steps)
 {
     struct outcome deciding = {.end = OUTCOME_SKIPPED};

@@ -9,9 +9,9 @@
 #include "http/api/overflow.h"
 #include "http/hrana/pipeline.h"
 
-/* The baton of P has the stream for the next request; WAS_AUTOCOMMIT is its state before the first step.
- * OVERFLOW has the rows that OUTCOMES lack, and takes the beginning of OUT. Errors: Q_CORRUPT: the outcomes
- * do not fit P; those of OUT. */
+/* Writes the answer to OUT. P's baton has the stream for the next request; WAS_AUTOCOMMIT is the stream's
+ * state before the first step. OVERFLOW has the rows that are not in OUTCOMES, and receives the beginning of
+ * a large OUT. Errors: Q_CORRUPT if the outcomes do not match P; those of OUT. */
 int pipeline_json_write(struct buf *out, const struct pipeline *p, bool was_autocommit,
                         struct cursor outcomes, struct overflow *overflow, struct error *e);
 
