@@ -12,10 +12,10 @@
 #include "storage/command/syntax.h"
 #include "storage/command/token.h"
 
-/* What time and chance decide: the entry of the log says how. */
+/* The SQL functions that depend on the time or on random numbers. The log entry determines their values. */
 static const struct {
     const char *name;
-    bool is_function; /* it is followed by a bracket */
+    bool is_function; /* true if a parenthesis must follow the name */
 } from_log[] = {
     {"random", true},   {"randomblob", true},    {"date", true},          {"time", true},
     {"datetime", true}, {"julianday", true},     {"unixepoch", true},     {"strftime", true},
@@ -75,7 +75,7 @@ static void put_statement(struct json *j, const char *sql, size_t n)
     js_end_object(j);
 }
 
-/* The statements as a command: of the parameter, or of the body. */
+/* Builds a command from the statements in the body of a POST, or otherwise in the parameter q. */
 static int read_statements(struct analysis *a, struct command *ret_command, struct error *e)
 {
     uint32_t count = 1;

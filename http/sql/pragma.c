@@ -10,7 +10,7 @@ static const struct {
     {"synchronous", false},  {"query_only", false},
 };
 
-/* PRAGMA NAME, or PRAGMA SCHEMA.NAME, and perhaps a value. */
+/* True if S is a disallowed PRAGMA. S has the form PRAGMA [SCHEMA.]NAME, optionally with a value. */
 static bool is_disallowed(const struct token_statement *s)
 {
     unsigned at = token_is_byte(&s->word[2], '.') ? 3 : 1;

@@ -7,10 +7,10 @@
 
 #include "storage/command/command.h"
 
-/* Whether a statement of SQL, N bytes of one or more, is such a PRAGMA: in any case, with the schema's name
- * or without, with names in quotes or not, with comments anywhere; not inside a string or a comment. */
+/* True if any statement in the N bytes of SQL is such a PRAGMA. Letter case, a schema name, quotes around
+ * names, and comments make no difference. Text inside a string or a comment does not count. */
 bool pragma_disallowed(const char *sql, size_t n);
-/* The same for all statements of a decoded SQL command. */
+/* Like pragma_disallowed(), for all statements of a decoded SQL command. */
 bool pragma_disallowed_in(const struct command *command);
 
 #endif

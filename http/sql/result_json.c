@@ -10,7 +10,7 @@
 
 enum { PACKED_BYTES = 48 * 1024 };
 
-/* How the values of a column look, by its type. */
+/* How the values of a column are formatted, which depends on its type. */
 enum look { LOOK_PLAIN, LOOK_TEXT, LOOK_BOOLEAN, LOOK_TIME };
 
 struct column {
@@ -18,16 +18,16 @@ struct column {
     const char *type; /* in lower case; in the table's TYPES, or static */
     size_t type_len;
     enum look look;
-    bool holds_blobs; /* which may turn out not to be text */
+    bool holds_blobs; /* true if the inferred type is text only while all its blobs are UTF-8 */
 };
 
 struct table {
     struct column *columns;
     uint32_t count;
     char *types;       /* all declared types, one after the other */
-    uint32_t *order;   /* associative: the columns to show, by name */
-    uint32_t shown;    /* how many of them */
-    struct value *row; /* associative: the row at hand */
+    uint32_t *order;   /* associative: the columns to show, sorted by name */
+    uint32_t shown;    /* number of items in ORDER */
+    struct value *row; /* associative: the current row */
     struct result_spill *spill;
     struct buf packed; /* rows that are not written yet */
 };
@@ -69,7 +69,7 @@ static int no_memory(struct error *e)
     return error_set(e, Q_NOMEM, "out of memory for the columns of a result");
 }
 
-/* Reads names and declared types; result_next_item() has found them whole. */
+/* Reads the column names and declared types. result_next_item() has checked that they are complete. */
 static int table_init(struct table *t, const struct result_sql *item, struct error *e)
 {
     struct cursor c = item->column;
@@ -108,7 +108,7 @@ static void set_type(struct column *column, const char *type)
     column->look = look_of(type, column->type_len);
 }
 
-/* The values of the next row of ROWS; NULL: there is none. */
+/* Returns a cursor at the values of the next row of ROWS, or NULL if there is none. */
 static struct cursor *next_row(const struct table *t, struct cursor *rows)
 {
     struct cursor *c = result_spill_next(t->spill, rows);
@@ -116,8 +116,8 @@ static struct cursor *next_row(const struct table *t, struct cursor *rows)
     return result_next_row(c) ? c : NULL;
 }
 
-/* Columns without a declared type get that of their value in the first of ROWS. A blob counts as
- * text there, as long as all blobs of its column are UTF-8. */
+/* Gives each column without a declared type the type of its value in the first row. A blob counts as text if
+ * all blobs of its column are UTF-8. */
 static void infer_types(struct table *t, struct cursor rows)
 {
     static const char *const names[] = {
@@ -201,11 +201,11 @@ static void put_blob(struct json *j, const struct value *v, bool as_array)
     js_end_array(j);
 }
 
-/* False for what looks the same without `exact`. */
+/* Writes V in its special form for the option `exact`. Returns false, and writes nothing, if it has none. */
 static bool put_exact(struct json *j, const struct value *v)
 {
     if (v->type == VALUE_REAL && v->real == trunc(v->real) &&
-        fabs(v->real) < 0x1p63) { /* it has no exponent */
+        fabs(v->real) < 0x1p63) { /* js_real() writes no exponent */
         js_real(j, v->real);
         buf_put_text(j->out, ".0");
         return true;
@@ -299,7 +299,7 @@ static void put_associative(struct json *j, struct table *t, struct cursor *rows
     js_end_array(j);
 }
 
-/* Whether `packed` takes the row at ROW, which is moved behind it. */
+/* True if the row at ROW can be written in the `packed` form. Advances ROW past the row. */
 static bool can_pack(const struct table *t, struct cursor *row)
 {
     bool can = true;
@@ -432,7 +432,7 @@ int result_json_write(struct json *j, struct cursor body, const struct result_js
                 statement_error(options->failed, item.text);
             }
             break;
-        case RESULT_STATUS: /* of streams alone */
+        case RESULT_STATUS: /* occurs only in streams */
         case RESULT_EMPTY:
             if (options->associative) {
                 js_put_array(j, "rows");

@@ -1,17 +1,17 @@
-/* result_json: the results of SQL statements (storage/command/result.h) as the JSON that rqlite's clients
- * read.
+/* result_json: writes the results of SQL statements (storage/command/result.h) as the JSON that rqlite's
+ * clients read.
  *
  * An entry has only the keys that carry information: {} for a statement that changed nothing, no "values"
  * where there are no rows. A write gives last_insert_id and rows_affected; a read columns, types and values;
  * a failure gives error. With `associative` a read gives types and rows, each keyed by column name in byte
- * order (of columns with one name the last counts), and a write has "rows":null.
+ * order (the last of several columns with one name wins), and a write has "rows":null.
  *
- * The type of a column is its declared type in lower case; where none is declared, that of the first row's
- * value, "" if that is NULL or there is no row. The type also decides how values are written: a boolean
+ * The type of a column is its declared type in lower case; without one, it is the type of the first row's
+ * value, or "" if that is NULL or there is no row. The type also decides how values are written: a boolean
  * integer is true or false; date, datetime and timestamp are RFC 3339 (timestamp.h); a blob is base64 (or
  * with `blob_array` an array of numbers), but in a text-like or untyped column a plain string. With `exact`
- * values look as in SQL, whatever their column: a blob is "x'00ff'", as parameters have it, and a real has a
- * point.
+ * values look as in SQL, whatever their column: a blob is "x'00ff'", as in parameters, and a real has a
+ * decimal point.
  *
  * With `packed` an element of "values" can be a string in place of a row: base64 of whole rows, each value as
  * value_put() writes it. Such rows have no blob, no infinity, and only valid UTF-8. */
@@ -24,12 +24,12 @@
 
 struct result_json_options {
     bool timings, associative, blob_array, exact, packed;
-    struct overflow *overflow; /* has rows of the result, and takes the beginning of the JSON; NULL: none */
-    struct error *failed; /* gets the first error of a statement, if its code is Q_OK; NULL: nobody asks */
+    struct overflow *overflow; /* holds spilled rows, and receives the start of the JSON; may be NULL */
+    struct error *failed;      /* gets the first statement error, unless already set; may be NULL */
 };
 
 /* Writes the array of entries that the body of a RESULT_SQL holds. Any thread. Errors: Q_CORRUPT (the bytes
- * do not follow the format), Q_NOMEM; what was written so far is of no use then. */
+ * do not follow the format), Q_NOMEM; the partial output is then unusable. */
 int result_json_write(struct json *j, struct cursor body, const struct result_json_options *options,
                       struct error *e);
 

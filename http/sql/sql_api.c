@@ -20,14 +20,14 @@ struct sql_exchange {
     struct exchange x;
     struct result_json_options options;
     struct error failed; /* the first error in the answer */
-    const char *type;    /* of the answer */
-    int64_t sequence;    /* of a queued request; 0 for others */
+    const char *type;    /* Content-Type of the answer */
+    int64_t sequence;    /* sequence number of a queued request; 0 for others */
     enum command_op op;
     bool qualifies; /* columns are called "table.column" */
     bool by_name;   /* admission_is_by_name() */
-    /* What understand() found. */
+    /* Set by understand(). */
     uint32_t statements;
-    uint32_t needed; /* permissions, if BY_NAME; else both */
+    uint32_t needed; /* permissions of the statements if BY_NAME; otherwise query and execute */
     bool disallowed, refused;
 };
 
@@ -90,13 +90,14 @@ static void sql_api_finish(struct exchange *x, const struct replica_answer *answ
     end_answer((struct sql_exchange *)x, answer->logged ? answer->index : 0);
 }
 
-/* {"results":[]}, and why, if it is not that nothing was asked: nothing was done. */
+/* Answers a request that ran no statement with {"results":[]} and the error WHY, and frees S. WHY is NULL if
+ * the request had no statements. */
 static void answer_nothing(struct sql_exchange *s, const char *why)
 {
     begin_answer(s);
     js_begin_array(&s->x.json);
     if (why != NULL && s->refused) {
-        /* As a statement that failed: clients find the reason where they look for it. */
+        /* Report it as a failed statement, because clients look for the reason there. */
         js_begin_object(&s->x.json);
         js_put_string(&s->x.json, "error", why);
         js_end_object(&s->x.json);
@@ -118,7 +119,8 @@ static bool has_type(const struct http_request *r, const char *wanted)
     return type != NULL && strncasecmp(type, wanted, strlen(wanted)) == 0;
 }
 
-/* BODY is a command, whose statements are taken. Its sender does not choose the flags, nor what follows. */
+/* Copies the statements of BODY, an encoded command, into X's command. The client cannot set the flags, and
+ * so cannot add trailers such as rights or a sender. */
 static int put_encoded(struct exchange *x, enum command_op op, unsigned flags, const void *body, size_t n,
                        uint32_t *ret_statements, struct error *e)
 {
@@ -133,7 +135,7 @@ static int put_encoded(struct exchange *x, enum command_op op, unsigned flags, c
     return buf_check(&x->command, "the command", e);
 }
 
-/* One SQL string. The empty one is no statement. */
+/* Builds a command from one SQL string. Returns the number of statements: 1, or 0 for an empty string. */
 static uint32_t put_one(struct exchange *x, enum command_op op, unsigned flags, const void *sql, size_t n)
 {
     if (n == 0) {
@@ -161,7 +163,7 @@ static struct sql_exchange *new_exchange(struct api *api, struct http_request *r
     return s;
 }
 
-/* The statements of the body, or of the parameter q, as the exchange's command. */
+/* Builds the exchange's command from the statements in the body, or in the parameter q. */
 static int put_command(struct sql_exchange *s, enum command_op op, uint32_t *ret_statements, struct error *e)
 {
     struct http_request *r = s->x.http;
@@ -188,8 +190,8 @@ static int put_command(struct sql_exchange *s, enum command_op op, uint32_t *ret
     return sql_json_parse(body, n, op, flags, &s->x.command, ret_statements, e);
 }
 
-/* The number under which a queued request is known: it grows by one, from a start that no earlier process of
- * this node can have reached. */
+/* Returns the sequence number of a queued request. The numbers grow by one, from a start that no earlier
+ * process of this node can have reached. */
 static int64_t next_sequence(struct api *api)
 {
     if (api->sequence_number == 0) {
@@ -209,7 +211,7 @@ static uint32_t needed_by(const struct command *command)
     return needed;
 }
 
-/* The request as a command, ready for the log. */
+/* Parses and checks the request, and builds its command for the log. */
 static int understand(struct exchange *x, struct error *e)
 {
     struct sql_exchange *s = (struct sql_exchange *)x;
@@ -217,7 +219,7 @@ static int understand(struct exchange *x, struct error *e)
     int rv = put_command(s, s->op, &s->statements, e);
 
     if (rv == Q_NOT_FOUND && x->queued && params_flag(x->http, "wait")) {
-        return 0; /* everything that was queued before is done: see sql_api.h */
+        return 0; /* all earlier queued writes are already applied: see sql_api.h */
     }
     if (rv != 0 || s->statements == 0) {
         return rv == Q_NOT_FOUND ? error_set(e, Q_INVALID, "no statements") : rv;
@@ -258,7 +260,7 @@ static void understood(struct exchange *x, int rv, const struct error *e)
             rv = exchange_read_level(x, &level, &why);
             exchange_set_level(x, level);
         }
-        x->tags = s->op == COMMAND_SQL_QUERY && !s->options.timings; /* these are never the same */
+        x->tags = s->op == COMMAND_SQL_QUERY && !s->options.timings; /* timings always differ */
         exchange_submit_if(x, rv, &why);
     }
 }

@@ -13,7 +13,7 @@
 
 #include "http/api/api.h"
 
-/* One SQL string of N bytes, all of it or nothing, whose answer is text/plain as /db/load's is. Answers R. */
+/* Runs the N bytes of SQL as one transaction, and answers R with the type text/plain, as /db/load does. */
 void sql_api_script(struct api *api, struct http_request *r, const void *sql, size_t n);
 
 #endif

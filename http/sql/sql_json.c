@@ -10,8 +10,7 @@
 #include "storage/command/token.h"
 #include "stores/json_input.h"
 
-/* ---- before jansson, which refuses them: integers beyond int64 become reals, halves of a pair U+FFFD ----
- */
+/* ---- input that jansson refuses: integers beyond int64 become reals, lone surrogates U+FFFD ---- */
 
 static size_t skip_space(const uint8_t *p, size_t n, size_t i)
 {
@@ -21,7 +20,7 @@ static size_t skip_space(const uint8_t *p, size_t n, size_t i)
     return i;
 }
 
-/* The end of the string that begins at I. */
+/* Returns the offset after the string that begins at I. */
 static size_t skip_string(const uint8_t *p, size_t n, size_t i)
 {
     for (i++; i < n && p[i] != '"'; i++) {
@@ -30,7 +29,7 @@ static size_t skip_string(const uint8_t *p, size_t n, size_t i)
     return i < n ? i + 1 : n;
 }
 
-/* The code unit of the escape \\uXXXX at I; -1: there is none. */
+/* Returns the code unit of the escape \uXXXX at I, or -1 if there is none. */
 static long code_unit(const uint8_t *p, size_t n, size_t i)
 {
     char digits[5] = "";
@@ -42,8 +41,9 @@ static long code_unit(const uint8_t *p, size_t n, size_t i)
     return strspn(digits, "0123456789abcdefABCDEF") == 4 ? strtol(digits, NULL, 16) : -1;
 }
 
-/* Copies to REPAIRED what is up to END, from *COPIED on, with U+FFFD for each half of a surrogate pair that
- * stands alone in the string from I to END. Nothing is copied if there is none. */
+/* Replaces each unpaired surrogate in the string from I to END with U+FFFD. Appends the input from *COPIED
+ * through the last replacement to REPAIRED, and advances *COPIED. Copies nothing if there is no such
+ * surrogate. */
 static void repair_string(const uint8_t *p, size_t i, size_t end, struct buf *repaired, size_t *copied)
 {
     const uint8_t *escape;
@@ -64,7 +64,7 @@ static void repair_string(const uint8_t *p, size_t i, size_t end, struct buf *re
     }
 }
 
-/* The end of the number that begins at I; says whether it is an integer that int64 does not hold. */
+/* Returns the offset after the number at I. RET_BEYOND is true for an integer outside of int64. */
 static size_t skip_number(const uint8_t *p, size_t n, size_t i, bool *ret_beyond)
 {
     bool negative = p[i] == '-';
@@ -84,8 +84,8 @@ static size_t skip_number(const uint8_t *p, size_t n, size_t i, bool *ret_beyond
     return end > i ? end : i + 1;
 }
 
-/* Walks the value that begins at *AT, up to the comma or the closing bracket behind it, or to the end. Copies
- * it to WIDENED if there is something to change; else leaves WIDENED empty. */
+/* Advances *AT past one value, to the next comma or closing bracket, or to the end. If the value has input
+ * that jansson refuses, writes a corrected copy to WIDENED; otherwise leaves WIDENED empty. */
 static int widen(const uint8_t *p, size_t n, size_t *at, struct buf *widened, struct error *e)
 {
     size_t i = *at, copied = i, values = 0, depth = 0;
@@ -122,13 +122,13 @@ static int widen(const uint8_t *p, size_t n, size_t *at, struct buf *widened, st
 
 /* ---- parameters ---- */
 
-/* All other objects and arrays have become strings, or bytes. */
+/* Refuses an object or array in a parameter. All valid ones are already strings or arrays of bytes. */
 static int too_deep(struct error *e)
 {
     return error_set(e, Q_INVALID, "a parameter is nested too deeply");
 }
 
-/* Whether the text is X'...' with an even number of hexadecimal digits; appends their bytes to BLOB. */
+/* True if the text is X'...' with an even number of hexadecimal digits. Appends their bytes to BLOB. */
 static bool is_hex_blob(const char *p, size_t n, struct buf *blob)
 {
     while (n > 0 && strchr(" \t\r\n\v\f", p[0]) != NULL && p[0] != '\0') {
@@ -147,7 +147,7 @@ static bool is_hex_blob(const char *p, size_t n, struct buf *blob)
         return false;
     }
     blob->len += bytes;
-    return true; /* without memory BLOB says so */
+    return true; /* BLOB records a failed allocation */
 }
 
 static int read_bytes(const json_t *array, struct buf *blob, struct error *e)
@@ -203,7 +203,8 @@ static size_t count_parameters(const json_t *statement)
     return count - 1; /* the first is the SQL */
 }
 
-/* A name may have the sigil that it has in the SQL. The empty name becomes one that nothing asks for. */
+/* Appends a named parameter, without the sigil (:, @ or $) that NAME may have. An empty name becomes "?",
+ * which matches no parameter. */
 static int put_named(struct buf *command, const char *name, size_t n, const json_t *v, struct error *e)
 {
     bool sigil = n > 1 && strchr(":@$", name[0]) != NULL;
@@ -212,7 +213,7 @@ static int put_named(struct buf *command, const char *name, size_t n, const json
                  : put_parameter(command, "?", 1, v, e);
 }
 
-/* The first COUNT of them. */
+/* Appends the first COUNT parameters of STATEMENT. */
 static int put_parameters(struct buf *command, json_t *statement, size_t count, struct error *e)
 {
     for (size_t i = 1; i < json_array_size(statement) && count > 0; i++) {
@@ -237,7 +238,7 @@ static int put_parameters(struct buf *command, json_t *statement, size_t count, 
 
 /* ---- statements ---- */
 
-/* The SQL of a statement; NULL if it is not one. */
+/* Returns the SQL string of STATEMENT, or NULL if STATEMENT has the wrong form. */
 static const json_t *sql_of(const json_t *statement)
 {
     const json_t *sql = json_is_array(statement) ? json_array_get(statement, 0) : statement;
@@ -249,13 +250,13 @@ static int put_statement(struct buf *command, json_t *statement, struct error *e
     const json_t *sql = sql_of(statement);
     size_t parameters = json_is_array(statement) ? count_parameters(statement) : 0;
 
-    /* SQLite refuses a statement that takes more, in its own answer. */
+    /* SQLite refuses a statement that takes more parameters, with its own error. */
     parameters = parameters < COMMAND_PARAMETERS_MAX ? parameters : COMMAND_PARAMETERS_MAX;
     command_put_statement(command, json_string_value(sql), json_string_length(sql), (uint32_t)parameters);
     return put_parameters(command, statement, parameters, e);
 }
 
-/* The value at *AT, which moves to what is behind it. */
+/* Parses the JSON value at *AT, and advances *AT past it. */
 static int read_value(const uint8_t *p, size_t n, size_t *at, size_t flags, json_t **ret_value,
                       struct error *e)
 {
@@ -280,10 +281,9 @@ static int read_value(const uint8_t *p, size_t n, size_t *at, size_t flags, json
     return rv;
 }
 
-/* ---- objects and arrays that are values become strings of their text: a JSON tree would change numbers ----
- */
+/* ---- object and array parameters become strings before parsing: a JSON tree would change numbers ---- */
 
-/* The comma or closing bracket behind the value at I, or N. */
+/* Returns the offset of the comma or closing bracket after the value at I, or N. */
 static size_t skip_value(const uint8_t *p, size_t n, size_t i)
 {
     for (size_t depth = 0; i < n && (depth > 0 || (p[i] != ',' && p[i] != ']' && p[i] != '}'));) {
@@ -294,7 +294,7 @@ static size_t skip_value(const uint8_t *p, size_t n, size_t i)
     return i;
 }
 
-/* Whether the array at I has only integers from 0 to 255. */
+/* True if the array at I has only integers from 0 to 255. */
 static bool is_bytes(const uint8_t *p, size_t n, size_t i)
 {
     do {
@@ -316,7 +316,7 @@ static bool is_bytes(const uint8_t *p, size_t n, size_t i)
     return i < n && p[i] == ']';
 }
 
-/* JSON text, which has no control characters, as a string. */
+/* Appends the JSON TEXT as a JSON string. TEXT has no control characters. */
 static void put_string(struct buf *b, const struct buf *text)
 {
     size_t from = 0;
@@ -333,14 +333,16 @@ static void put_string(struct buf *b, const struct buf *text)
     buf_put_u8(b, '"');
 }
 
-/* A statement in the N bytes at P. QUOTED has it up to COPIED, or is empty if nothing was to change. */
+/* A statement, in the N bytes at P, whose object and array parameters are being turned into strings. QUOTED
+ * has the result up to the offset COPIED, or is empty if nothing has changed. */
 struct quoting {
     const uint8_t *p;
     size_t n, copied;
     struct buf quoted;
 };
 
-/* Quotes the value at I if it is an object, or an array but not of bytes. What is no JSON stays. */
+/* Turns the value at I into a string if it is an object, or an array that is not an array of bytes. Leaves
+ * invalid JSON unchanged. */
 static void quote_value(struct quoting *q, size_t i)
 {
     if (i == q->n || (q->p[i] != '{' && (q->p[i] != '[' || is_bytes(q->p, q->n, i)))) {
@@ -358,7 +360,7 @@ static void quote_value(struct quoting *q, size_t i)
     buf_close(&text);
 }
 
-/* The same for each value of the object at I. */
+/* Calls quote_value() for each member of the object at I. */
 static void quote_members(struct quoting *q, size_t i)
 {
     do {
@@ -386,7 +388,7 @@ static bool has_named_parameter(const char *sql, size_t n)
     return false;
 }
 
-/* Whether the object at I begins with COMMAND_ROWS_PARAMETER, which has the values of each ?. */
+/* True if the object at I begins with the member COMMAND_ROWS_PARAMETER, which has the values of each ?. */
 static bool has_rows(const uint8_t *p, size_t n, size_t i)
 {
     static const char key[] = "\"" COMMAND_ROWS_PARAMETER "\"";
@@ -395,7 +397,8 @@ static bool has_rows(const uint8_t *p, size_t n, size_t i)
     return n - i >= sizeof key - 1 && memcmp(p + i, key, sizeof key - 1) == 0;
 }
 
-/* Whether the objects behind the SQL at I are values: it asks for no name, and lacks values without them. */
+/* Sets RET_TAKES if the objects after the SQL at I are positional values: the SQL has no named parameter, and
+ * would have too few values without the objects. */
 static int takes_objects(const uint8_t *p, size_t n, size_t i, bool *ret_takes, struct error *e)
 {
     size_t end = skip_value(p, n, i), values = 0, objects = 0;
@@ -419,7 +422,7 @@ static int takes_objects(const uint8_t *p, size_t n, size_t i, bool *ret_takes, 
     return 0;
 }
 
-/* The parameters behind the SQL at I. */
+/* Turns the object and array values after the SQL at I into strings. */
 static int quote_parameters(struct quoting *q, size_t i, struct error *e)
 {
     bool takes;
@@ -436,7 +439,7 @@ static int quote_parameters(struct quoting *q, size_t i, struct error *e)
     return 0;
 }
 
-/* As read_value(), with such parameters as strings. */
+/* Like read_value(), but turns object and array parameters into strings first. */
 static int read_statement(const uint8_t *p, size_t n, size_t *at, json_t **ret_statement, struct error *e)
 {
     size_t first = skip_space(p, n, *at), end = skip_value(p, n, first), from = 0;
@@ -463,7 +466,7 @@ static int read_statement(const uint8_t *p, size_t n, size_t *at, json_t **ret_s
 
 /* ---- the body ---- */
 
-/* The body, which is no array. */
+/* Returns the error for a body that is not an array. */
 static int sql_json_refuse(const uint8_t *p, size_t n, struct error *e)
 {
     size_t at = 0;
@@ -478,8 +481,8 @@ static int sql_json_refuse(const uint8_t *p, size_t n, struct error *e)
     return rv;
 }
 
-/* The elements from AT on, one at a time: so what a JSON tree takes besides the text does not grow with the
- * body. That it is no JSON counts more than what is wrong with a statement. */
+/* Appends the statements from offset AT on. Parses one element at a time, so that the memory for the JSON
+ * tree does not grow with the body. Invalid JSON takes precedence over an error in a statement. */
 static int put_statements(struct buf *command, const uint8_t *p, size_t n, size_t at,
                           uint32_t *ret_statements, struct error *e)
 {

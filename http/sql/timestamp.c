@@ -25,8 +25,8 @@ static void timestamp_put(const struct tm *tm, int nanos, int offset_minutes, ch
              tm->tm_mday, tm->tm_hour, tm->tm_min, tm->tm_sec, fraction, zone);
 }
 
-/* Takes what PATTERN stands for: a # is a digit, another byte itself, which ends a number. V has place for
- * all numbers, and zeros. */
+/* Matches PATTERN at C, and stores its numbers in V. A # matches a digit; any other byte matches itself and
+ * ends a number. V must be zeroed, and have room for all numbers. */
 static bool scan(struct cursor *c, const char *pattern, int *v)
 {
     for (; *pattern != '\0' && cursor_left(c) > 0; pattern++, c->p++) {
@@ -71,7 +71,7 @@ static bool read_fraction(struct cursor *c, int *nanos)
     return true;
 }
 
-/* TIME: hour, minute, second, nanosecond, and the minutes of the offset. */
+/* Parses a time of day into TIME: hour, minute, second, nanosecond, and the offset in minutes. */
 static bool read_time(struct cursor *c, int time[5])
 {
     bool two = cursor_left(c) >= 2 && isdigit(c->p[1]);

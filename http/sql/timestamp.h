@@ -1,5 +1,5 @@
-/* timestamp: values of columns declared date, datetime or timestamp, in the one form that rqlite's clients
- * expect: RFC 3339 with a T. */
+/* timestamp: formats values of columns declared date, datetime or timestamp in the one form that rqlite's
+ * clients expect: RFC 3339 with a T. */
 #ifndef QUORATE_HTTP_SQL_TIMESTAMP_H
 #define QUORATE_HTTP_SQL_TIMESTAMP_H
 
@@ -12,12 +12,13 @@ enum {
     TIMESTAMP_LEAST_SECONDS = 100000000, /* March 1973 */
 };
 
-/* TEXT of N bytes: YYYY-MM-DD, then perhaps a space or T and H:MM, then perhaps :SS with a fraction, then
- * perhaps an offset [+-]HH:MM; a Z at the end is allowed. False, and TO is not written, for anything else. */
+/* Converts the N bytes of TEXT: YYYY-MM-DD, then optionally a space or T and H:MM, then optionally :SS with a
+ * fraction, then optionally an offset [+-]HH:MM. A final Z is allowed. Returns false for any other text, and
+ * does not write TO. */
 bool timestamp_of_text(const void *text, size_t n, char to[TIMESTAMP_MAX]);
-/* Unix seconds, or milliseconds if beyond +-1e12. False, and TO is not written, for what is hardly meant so:
- * less than TIMESTAMP_LEAST_SECONDS from 1970 (a year, a count of days, 20240131), or outside of the years 1
- * to 9999 (nanoseconds). */
+/* Converts V, which is Unix seconds, or milliseconds if beyond +-1e12. Returns false, and does not write TO,
+ * if V is probably not a time: less than TIMESTAMP_LEAST_SECONDS from 1970 (a year, a count of days,
+ * 20240131), or outside of the years 1 to 9999 (nanoseconds). */
 bool timestamp_of_integer(int64_t v, char to[TIMESTAMP_MAX]);
 
 #endif
