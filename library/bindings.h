@@ -7,22 +7,22 @@
 #include "storage/command/command.h"
 
 struct binding {
-    char *name; /* NULL: it has none */
+    char *name; /* NULL if the parameter has no name */
     struct value value;
-    void (*release)(void *); /* gets the bytes of VALUE when they are not needed any more; may be NULL */
+    void (*release)(void *); /* frees the bytes of VALUE when they are no longer needed; may be NULL */
 };
 
-/* Begins as zeros. */
+/* Initialize with zeros. */
 struct bindings {
     uint32_t count;
     struct binding *binding;
 };
 
-/* COUNT parameters that are NULL. NAMES: as the columns of a result; without bytes they have none. Errors:
- * Q_NOMEM; B is to be closed then, too. */
+/* Creates COUNT parameters with the value NULL. NAMES is encoded like the columns of a result; if it is
+ * empty, the parameters have no names. Close B even after an error. Errors: Q_NOMEM. */
 int bindings_open(struct bindings *b, uint32_t count, struct cursor names, struct error *e);
 void bindings_close(struct bindings *b);
-/* AT counts from 0. */
+/* Binds VALUE to parameter AT, which counts from 0, and releases the old value. */
 void bindings_set(struct bindings *b, uint32_t at, const struct value *value, void (*release)(void *));
 void bindings_clear(struct bindings *b);
 /* Appends the values as the parameters of a statement (command.h). */

@@ -12,7 +12,7 @@
 #include "storage/command/utf8.h"
 #include "stores/blob_calls.h"
 
-/*     WRITING -- commit: the last piece is sent --> SENT -- it has its name --> READING
+/*     WRITING -- commit: the last piece is sent --> SENT -- it gets its name --> READING
  *        `-- a write fails --> BROKEN */
 enum state { READING, WRITING, SENT, BROKEN };
 
@@ -23,8 +23,8 @@ struct quorate_blob {
     char name[BLOB_NAME_MAX + 1], type[BLOB_TYPE_MAX + 1];
     struct blob_content content;
     struct buf piece;
-    uint64_t piece_at; /* the offset of its first byte in the blob */
-    EVP_MD_CTX *hash;  /* of what was written; NULL: it was opened to read */
+    uint64_t piece_at; /* offset in the blob of PIECE's first byte */
+    EVP_MD_CTX *hash;  /* SHA-256 of the written bytes; NULL if opened for reading */
 };
 
 static bool is_plain_text(const char *text, size_t max)
@@ -34,7 +34,7 @@ static bool is_plain_text(const char *text, size_t max)
     return n <= max && utf8_valid(text, n) && utf8_is_plain(text, n, true);
 }
 
-/* NULL: E says why. */
+/* Returns NULL and sets E on error. */
 static struct quorate_blob *blob_new(struct quorate *node, const struct quorate_call_options *options,
                                      const char *name, struct quorate_blob **ret_blob, struct error *e)
 {
@@ -73,7 +73,7 @@ void quorate_blob_close(struct quorate_blob *b)
     }
 }
 
-/* The caller gets B, or learns of the error. */
+/* Stores B in RET_BLOB if RV is 0. Otherwise closes B and reports E. */
 static int give_blob(struct quorate_blob *b, int rv, const struct error *e, struct quorate_blob **ret_blob,
                      struct quorate_error *error)
 {
@@ -140,7 +140,8 @@ static int read_piece_at(struct quorate_blob *b, enum read_level level, struct e
     return rv;
 }
 
-/* Makes the piece hold byte AT. A content never changes, so any node that has it is right. */
+/* Loads the piece that contains byte AT. A blob's content never changes, so a local read is correct if this
+ * node has the piece. */
 static int read_piece(struct quorate_blob *b, uint64_t at, struct error *e)
 {
     if (at >= b->piece_at && at - b->piece_at < b->piece.len) {
@@ -213,7 +214,7 @@ static int begin_content(struct quorate_blob *b, const char *type, struct error 
     snprintf(b->type, sizeof b->type, "%s", type != NULL && type[0] != '\0' ? type : BLOB_TYPE_DEFAULT);
     b->state = WRITING;
     randombytes_buf(&b->content.number, sizeof b->content.number);
-    b->content.number >>= 1; /* SQLite's numbers have a sign */
+    b->content.number >>= 1; /* SQLite's integers are signed */
     b->hash = EVP_MD_CTX_new();
     return b->hash != NULL && EVP_DigestInit_ex(b->hash, EVP_sha256(), NULL) == 1
                ? 0
@@ -230,7 +231,7 @@ int quorate_blob_create(struct quorate *node, const struct quorate_call_options 
                      : library_report(error, (int)e.code, &e);
 }
 
-/* COMMAND is closed. */
+/* Runs COMMAND with retries, and closes it. */
 static int run_write(struct quorate_blob *b, struct buf *command, struct error *e)
 {
     struct call_result result;
@@ -244,7 +245,8 @@ static int run_write(struct quorate_blob *b, struct buf *command, struct error *
     return rv;
 }
 
-/* Nobody sees a piece, so an unknown outcome is none for the caller. */
+/* Sends the buffered piece. A piece is invisible until the commit, so an unknown outcome is reported as
+ * Q_TIMEOUT. */
 static int write_piece(struct quorate_blob *b, struct error *e)
 {
     struct buf command = {.max = SIZE_MAX};
@@ -252,7 +254,7 @@ static int write_piece(struct quorate_blob *b, struct error *e)
     blob_calls_put_add(&command, b->content.number, b->piece_at / BLOB_PIECE_BYTES,
                        cursor_of(b->piece.data, b->piece.len));
     if (command.failed == Q_OK) {
-        command_add_sender(&command, "", 0); /* the audit has the blob, not each piece */
+        command_add_sender(&command, "", 0); /* the audit log records the blob, not each piece */
     }
     int rv = run_write(b, &command, e);
 
@@ -264,7 +266,8 @@ static int write_piece(struct quorate_blob *b, struct error *e)
     return 0;
 }
 
-/* A full piece is sent when more bytes come: so the commit always has one, also of an empty blob. */
+/* Buffers LEN bytes. A full piece is sent only when more bytes follow, so the commit always has a piece to
+ * send, even for an empty blob. */
 static int write_bytes(struct quorate_blob *b, const uint8_t *from, size_t len, struct error *e)
 {
     if (len > BLOB_BYTES_MAX - b->content.bytes) {
@@ -323,7 +326,7 @@ static int end_content(struct quorate_blob *b, struct error *e)
     return rv;
 }
 
-/* The key makes a repeat get the first answer. */
+/* Points the blob's name to its content. The idempotency key makes a retry return the first answer. */
 static int put_name(struct quorate_blob *b, const char *match, struct error *e)
 {
     struct buf command = {.max = SIZE_MAX};

@@ -7,7 +7,7 @@
 #include "library/operation.h"
 #include "storage/stores/kv.h"
 
-/* Fills R, whose raw bytes are to be freed in any case. An error is that of OP. */
+/* Runs OP and fills R. The caller frees R's raw bytes even after an error. An error is left in OP. */
 static int run_operation(struct quorate *node, struct operation *op, struct quorate_result *r)
 {
     TRY((int)op->error.code);
@@ -64,7 +64,7 @@ static int run_for_key(struct quorate *node, struct operation *op, void **ret_va
     return library_report(error, rv, &op->error);
 }
 
-/* The end of a call that takes an idempotency key, which was for this call also if that was refused. */
+/* Clears the thread's idempotency key, and returns RV. A call uses up the key even if it is refused. */
 static int end_keyed(int rv)
 {
     call_limits()->key[0] = '\0';

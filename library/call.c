@@ -16,17 +16,18 @@
 #include "node/encryption.h"
 #include "storage/sql/expansion.h"
 
-/* The loop ends calls at their deadline, with the better words, so their callers leave a moment later. */
+/* A caller waits this long beyond its timeout, because the loop ends the call at the deadline with a more
+ * precise error. */
 enum { LEAVE_MS = 500 };
 
-/* Bytes of its stack that each caller has to spare: half of what quorate.h asks for. */
+/* Bytes of stack that every caller is assumed to have left: half of what quorate.h requires. */
 enum { CALLER_STACK = 32 * 1024 };
 
-/* Reads on the calling thread. */
+/* Limits for reads that run on the calling thread. */
 enum {
-    APART_MS = 5,             /* one that takes longer is a reader's, which the thread can leave */
+    APART_MS = 5,             /* a longer read moves to a reader thread, which the caller can abandon */
     APART_STACK = 256 * 1024, /* bytes that a read of keys may need; SQL needs EXPANSION_STACK_BYTES */
-    APART_SKIPPED_MAX = 63,   /* reads, after one that took longer */
+    APART_SKIPPED_MAX = 63,   /* most reads that go to a reader after a long read */
 };
 
 static uint64_t later(uint64_t at_ms, uint64_t by_ms)
@@ -143,7 +144,7 @@ static int wait_for_end(struct call *call, struct error *e)
     return rv;
 }
 
-/* A thread that is cancelled in here would leave its locks. */
+/* Disables pthread cancellation, because a cancelled thread would leave its locks held. */
 int call_wait(struct call *call, struct error *e)
 {
     int before;
@@ -153,7 +154,7 @@ int call_wait(struct call *call, struct error *e)
     if (rv == 0) {
         rv = wait_for_end(call, e);
     } else {
-        atomic_store(&call->uses, 1); /* the loop never had it */
+        atomic_store(&call->uses, 1); /* the loop never got the call */
     }
     pthread_setcancelstate(before, NULL);
     return rv;
@@ -212,7 +213,7 @@ int call_compute(size_t stack_bytes, void *(*main)(void *arg), void *arg, struct
     return 0;
 }
 
-static _Thread_local unsigned skipped, skips; /* reads, as long ones come in rows */
+static _Thread_local unsigned skipped, skips; /* back-off in reads, because long reads come in series */
 
 static bool may_read_on_caller_thread(const struct quorate *node, const struct buf *command)
 {
@@ -229,7 +230,7 @@ static bool may_read_on_caller_thread(const struct quorate *node, const struct b
            stack_left() >= (size_t)(command_is_sql(decoded.op) ? EXPANSION_STACK_BYTES : APART_STACK);
 }
 
-/* Runs COMMAND on this thread. False: the loop has to do it. */
+/* Runs COMMAND on this thread. Returns false if it must go through the loop instead. */
 static bool read_on_caller_thread(struct quorate *node, const struct buf *command, uint64_t min_index,
                                   struct call_result *ret_result)
 {
@@ -244,7 +245,7 @@ static bool read_on_caller_thread(struct quorate *node, const struct buf *comman
     int rv = node_read_on_caller_thread(node, cursor_of(command->data, command->len), min_index, APART_MS,
                                         &result, &index);
     thread_state_leave(&state);
-    buf_put_u8(&result, 0); /* the last text in it is terminated there */
+    buf_put_u8(&result, 0); /* room for the NUL of the result's last text */
     if (rv == 0 && result.failed == Q_OK) {
         skipped = 0;
         ret_result->bytes = buf_detach(&result, &ret_result->len);
@@ -260,7 +261,8 @@ static bool read_on_caller_thread(struct quorate *node, const struct buf *comman
     return rv == 0;
 }
 
-/* ONLY_INDEX: as in struct replica_request. Then COMMAND gets its bytes back after success. */
+/* Runs COMMAND through the loop. With ONLY_INDEX (see struct replica_request), COMMAND gets its bytes back on
+ * success. */
 static int run(struct quorate *node, struct buf *command, enum read_level level, bool only_index,
                struct call_result *ret_result, struct error *e)
 {
@@ -296,7 +298,7 @@ static int read_or_run(struct quorate *node, struct buf *command, enum read_leve
     struct call_result at = {.bytes = NULL};
     int rv = level == READ_LINEARIZABLE ? run(node, command, level, true, &at, e) : 0;
 
-    if (rv != 0 || at.len > 0) { /* it went through the log: that is the result */
+    if (rv != 0 || at.len > 0) { /* a read through the log already has its result */
         *ret_result = at;
         return rv;
     }
@@ -334,12 +336,12 @@ int call_catch_up(struct quorate *node, struct buf *command, struct error *e)
     return rv;
 }
 
-/* Waits until the members have changed, or the node is ready: asked again on every entry that is applied, and
- * by the replica's tick. */
+/* A call that waits until a membership change is complete, or the node is ready. It checks again at each
+ * applied entry and at each tick of the replica. */
 
 struct progress_call {
     struct call call;
-    struct replica_change change; /* DONE NULL: none, but readiness */
+    struct replica_change change; /* DONE NULL: no change; the call waits for readiness */
     uint64_t wait_ms, deadline_ms;
     struct replica_wait wait;
 };
@@ -392,7 +394,8 @@ static void end_with(struct call *call, const struct error *failed)
     call_end(call);
 }
 
-/* Waits for CALL, and ends this side of it. After success N bytes at FROM, which is in it, go to TO. */
+/* Waits for CALL, and releases the caller's reference. On success, first copies N bytes from FROM, which
+ * points into CALL, to TO. */
 static int call_finish(struct call *call, const void *from, void *to, size_t n, struct error *e)
 {
     int rv = call_wait(call, e);
@@ -478,7 +481,7 @@ static void transfer_enter(struct loop_queue_item *visit)
 
     replica_role(node_replica(c->call.node), &role);
     if (c->to != 0 && role.leader == c->to) {
-        call_end(&c->call); /* it is so already */
+        call_end(&c->call); /* that node is already the leader */
         return;
     }
     replica_transfer(node_replica(c->call.node), c->to, &c->asked);

@@ -12,16 +12,16 @@
 #include "cluster/replica/replica_status.h"
 #include "library/submission.h"
 
-/* The first member of what both sides use. */
+/* The state that the caller and the loop share. Each kind of call embeds it as its first member. */
 struct call {
     struct loop_queue_item visit;
     struct quorate *node;
-    void (*close)(struct call *call); /* before it is freed, on either thread; NULL: it holds nothing */
-    bool changes;                     /* something, perhaps after the caller has left */
+    void (*close)(struct call *call); /* runs on either thread before the call is freed; may be NULL */
+    bool changes;                     /* true if the call may change data, even after the caller has left */
     struct error error;               /* the loop sets it before call_end() */
 
     /* Private. */
-    atomic_uint uses; /* by the caller and by the loop: the last one frees it */
+    atomic_uint uses; /* references of the caller and the loop; the last release frees the call */
     _Atomic uint64_t leave_ms;
     int left;
     pthread_mutex_t lock;
@@ -29,50 +29,55 @@ struct call {
     bool done;
 };
 
-/* Errors: Q_INVALID, the options of the thread's call are wrong, or the thread is in a callback. */
+/* Checks that this thread may make a blocking call. Errors: Q_INVALID if its call options are invalid, or it
+ * is in a callback. */
 int call_check(struct error *e);
-/* Errors: Q_INVALID, it is the NULL of a start that has failed. */
+/* Returns Q_INVALID if NODE is NULL, as it is after a failed quorate_start(). */
 int call_check_node(const struct quorate *node, struct error *e);
-/* The limit of the thread, or the node's. */
+/* Returns this thread's timeout if it has set one, otherwise the node's request timeout. */
 uint64_t call_timeout_ms(const struct quorate *node);
 
-/* SIZE bytes, zeroed, with a call at their beginning. ENTER will run on the loop. NULL: Q_NOMEM. */
+/* Allocates SIZE zeroed bytes that begin with a struct call. ENTER will run on the loop. Returns NULL with
+ * Q_NOMEM in E if out of memory. */
 void *call_new(size_t size, struct quorate *node, void (*enter)(struct loop_queue_item *),
                uint64_t timeout_ms, struct error *e);
-/* Submits CALL and waits for call_end(). Errors: that of CALL; those of call_check(); Q_CLOSED; and if the
- * caller leaves: Q_TIMEOUT, or Q_UNKNOWN if CALL changes something. call_release() follows in any case. */
+/* Submits CALL and waits for call_end(). Errors: CALL's error; those of call_check(); Q_CLOSED. If the caller
+ * stops waiting: Q_TIMEOUT, or Q_UNKNOWN if CALL may change data. Always call call_release() afterwards. */
 int call_wait(struct call *call, struct error *e);
 void call_release(struct call *call);
-/* The loop's last touch. */
+/* Ends CALL and wakes the caller. The loop must not use CALL afterwards. */
 void call_end(struct call *call);
-/* Any thread: the caller waits for TIMEOUT_MS from now. */
+/* Restarts the caller's timeout with TIMEOUT_MS from now. Any thread. */
 void call_prolong(struct call *call, uint64_t timeout_ms);
-/* Any thread: the caller has left, so what has not begun need not begin. */
+/* True if the caller has stopped waiting, so work that has not begun can be skipped. Any thread. */
 bool call_is_left(const struct call *call);
 
-/* Any thread but the loop. The bytes of COMMAND are taken. Errors: those of replica_answer; Q_CLOSED; and of
- * a call that was left: Q_TIMEOUT, or Q_UNKNOWN if it may change something. */
+/* Runs COMMAND, whose bytes are taken, and waits for its result. Any thread but the loop. Errors: those of
+ * replica_answer; Q_CLOSED. If the caller stops waiting: Q_TIMEOUT, or Q_UNKNOWN if the command may change
+ * data. */
 int call_run(struct quorate *node, struct buf *command, enum read_level level, struct call_result *ret_result,
              struct error *e);
-/* As call_run() for a linearizable read, but only waits until this node could answer it. The leader answers
- * whole reads for a node that is behind. The caller closes COMMAND. */
+/* Like call_run() for a linearizable read, but only waits until this node could answer it. A normal read does
+ * not ensure that, because the leader answers for a node that is behind. The caller closes COMMAND. */
 int call_catch_up(struct quorate *node, struct buf *command, struct error *e);
-/* Runs MAIN in the state of a node's thread (thread_state.h), and waits for it: on the calling thread if that
- * has STACK_BYTES left, else on a new one. Errors: Q_IO, Q_NOMEM if there is no thread. */
+/* Runs MAIN with the thread state of a node's thread (thread_state.h), and waits for it. Uses the calling
+ * thread if that has STACK_BYTES of stack left, otherwise a new thread. Errors: Q_IO or Q_NOMEM if the thread
+ * cannot be started. */
 int call_compute(size_t stack_bytes, void *(*main)(void *arg), void *arg, struct error *e);
-/* A change of the members: returns when it is decided, or with WAIT_MS when it is done. Errors: those of
- * replica_change_member(); Q_TIMEOUT also if it is decided but not done. */
+/* Requests a membership change, and returns when it is decided. If WAIT_MS is not 0, waits up to that long
+ * until it is complete. Errors: those of replica_change_member(); Q_TIMEOUT also if the change is decided but
+ * not complete. */
 int call_change(struct quorate *node, const struct replica_change *change, uint64_t wait_ms, struct error *e);
 /* Asks the leader to transfer leadership; see replica_transfer(). */
 int call_transfer(struct quorate *node, uint64_t to, struct error *e);
-/* Lets the members rewrite their database files (cluster/vacuum/vacuum.h). RET_VIEW is a copy. Errors: those
- * of replica_vacuum(); Q_TIMEOUT after WAIT_MS, while it goes on. */
+/* Makes the members rewrite their database files (cluster/vacuum/vacuum.h). RET_VIEW is a copy. Errors: those
+ * of replica_vacuum(); Q_TIMEOUT after WAIT_MS, but the vacuum continues. */
 struct vacuum_view;
 int call_vacuum(struct quorate *node, uint64_t wait_ms, struct vacuum_view *ret_view, struct error *e);
-/* Rotates the data key of this node (node/encryption.h). Errors: why it has failed; Q_CONFLICT the node has
- * no key; Q_TIMEOUT after WAIT_MS, while it goes on. */
+/* Rotates the data key of this node (node/encryption.h). Errors: those of the rotation; Q_CONFLICT if the
+ * node has no key; Q_TIMEOUT after WAIT_MS, but the rotation continues. */
 int call_rotate_key(struct quorate *node, uint64_t wait_ms, struct error *e);
-/* Waits until the node is ready. Q_TIMEOUT, Q_CLOSED. */
+/* Waits until the node is ready. Errors: Q_TIMEOUT, Q_CLOSED. */
 int call_wait_ready(struct quorate *node, uint64_t timeout_ms, struct error *e);
 
 struct node_status {
@@ -80,7 +85,7 @@ struct node_status {
     struct start_figures start;
 };
 
-/* RET_STATUS is a copy. Q_CLOSED. */
+/* Copies the node's status to RET_STATUS. Errors: Q_CLOSED. */
 int call_status(struct quorate *node, struct node_status *ret_status, struct error *e);
 
 #endif

@@ -4,7 +4,7 @@
 
 #include "library/library.h"
 
-/* A program that was compiled with a later header has more members. */
+/* True if OPTIONS sets a member that this library lacks, as a program built with a newer header may. */
 static bool sets_unknown_member(const struct quorate_call_options *options)
 {
     for (size_t i = sizeof *options; i < options->size; i++) {
@@ -17,13 +17,13 @@ static bool sets_unknown_member(const struct quorate_call_options *options)
 
 static void set_time(struct call_limits *limits, uint64_t timeout_ms, const volatile int *cancel)
 {
-    const uint64_t most = UINT64_C(1) << 40; /* 34 years: a time may be added to it */
+    const uint64_t most = UINT64_C(1) << 40; /* 34 years: adding a time cannot overflow */
 
     limits->timeout_ms = timeout_ms < most ? timeout_ms : most;
     limits->cancel = cancel;
 }
 
-/* False: KEY is empty or too long, and LIMITS have none. */
+/* Copies KEY into LIMITS. Returns false, and leaves LIMITS without a key, if KEY is empty or too long. */
 static bool set_key(struct call_limits *limits, const char *key)
 {
     size_t n = key != NULL ? strlen(key) : 0;
@@ -76,7 +76,8 @@ struct call_limits call_options_use(const struct quorate_call_options *options)
     return before;
 }
 
-/* The same for a call of a transaction. A key would not prevent that the transaction is done twice. */
+/* Like call_options_use(), for a call of an open transaction. Refuses an idempotency key, which would not
+ * prevent the transaction from running twice. */
 static struct call_limits use_without_key(const struct quorate_call_options *options)
 {
     struct call_limits before = call_options_use(options);

@@ -5,11 +5,11 @@
 #include "node/call_limits.h"
 #include "node/quorate.h"
 
-/* OPTIONS may be NULL. If they are wrong, INVALID of the limits says why. */
+/* Converts OPTIONS, which may be NULL. If they are invalid, RET_LIMITS->invalid gives the reason. */
 void call_options_read(const struct quorate_call_options *options, struct call_limits *ret_limits);
-/* Makes OPTIONS the limits of the calling thread, and returns those that it had. */
+/* Sets the calling thread's limits from OPTIONS, and returns its previous limits. */
 struct call_limits call_options_use(const struct quorate_call_options *options);
-/* Gives them back, and returns RV. */
+/* Restores the thread's limits to BEFORE, and returns RV. */
 int call_options_restore(const struct call_limits *before, int rv);
 
 #endif

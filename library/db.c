@@ -17,7 +17,7 @@
 enum { ROLLBACK_MS = 1000 };
 
 struct quorate_db {
-    struct quorate *node; /* held; NULL: it has not started */
+    struct quorate *node; /* held; NULL if the node failed to start */
     bool stops_node;
     atomic_uint holders;
     atomic_bool closed;
@@ -26,13 +26,13 @@ struct quorate_db {
     struct stream stream;
     enum read_level level;
     struct call_limits limits;
-    uint64_t index;        /* the highest one that an answer reflected */
-    bool unknown;          /* the last request may have written, and the stream still has its number */
-    uint64_t unknown_hash; /* of its steps */
-    bool own_schema;       /* the open transaction may have changed tables, which only the leader knows */
-    int code;              /* SQLite's extended one */
+    uint64_t index;        /* the highest log index that an answer reflected */
+    bool unknown;          /* true if the last request may have written; its number is not used up yet */
+    uint64_t unknown_hash; /* hash of that request's steps */
+    bool own_schema;       /* true if the transaction may have changed the schema, on the leader only */
+    int code;              /* SQLite's extended result code */
     struct quorate_error error;
-    struct descriptions descriptions; /* of the open transaction */
+    struct descriptions descriptions; /* cache for the open transaction */
 };
 
 /* ---- errors ---- */
@@ -65,7 +65,7 @@ static int set_error(struct quorate_db *db, int code, const struct error *e)
 
 static int set_no_error(struct quorate_db *db)
 {
-    if (db->code != QUORATE_DB_OK && db->node != NULL) { /* why a node has not started stays */
+    if (db->code != QUORATE_DB_OK && db->node != NULL) { /* a failed start keeps its error */
         set_error(db, QUORATE_DB_OK, ERROR_OF(Q_OK, "not an error"));
     }
     return QUORATE_DB_OK;
@@ -119,8 +119,8 @@ char *db_copy_message(struct quorate_db *db)
 
 /* ---- requests; the lock is held ---- */
 
-/* Another stream with the same settings, outside of a transaction. A late request of the old one, such as the
- * rollback of a BEGIN whose caller has left, cannot meet it. */
+/* Starts a new stream with the same settings, outside of a transaction. A late request of the old stream,
+ * such as the rollback of a BEGIN whose caller has left, cannot affect the new one. */
 static void renew_stream(struct quorate_db *db)
 {
     db->stream = (struct stream){.settings = db->stream.settings, .begins = db->stream.begins};
@@ -129,7 +129,7 @@ static void renew_stream(struct quorate_db *db)
     db->unknown = false;
 }
 
-/* The last request had no answer, and is not repeated. */
+/* Gives up on the last request, which had no answer and will not be repeated. */
 static void skip_request(struct quorate_db *db)
 {
     db->unknown = false;
@@ -140,7 +140,8 @@ static void skip_request(struct quorate_db *db)
     }
 }
 
-/* Repeats ORDER within the time of a statement. Errors: Q_UNKNOWN if it changes, and any attempt may have. */
+/* Sends ORDER, with retries within the statement's timeout. Fails with Q_UNKNOWN if ORDER may commit and any
+ * attempt had an unknown outcome. */
 static int send_order(struct quorate_db *db, struct stream *stream, const struct stream_call_order *order,
                       struct stream_reply *ret_reply, struct error *e)
 {
@@ -164,7 +165,7 @@ static int send_order(struct quorate_db *db, struct stream *stream, const struct
     return rv == 0 ? 0 : (int)e->code;
 }
 
-/* Sets the error of the first step that has failed, and closes REPLY then. */
+/* If a step has failed, sets the connection's error from the first such step, and closes REPLY. */
 static int check_outcomes(struct quorate_db *db, struct stream_reply *reply)
 {
     struct cursor c = cursor_of(reply->outcomes.bytes, reply->outcomes.len);
@@ -189,9 +190,9 @@ static int check_outcomes(struct quorate_db *db, struct stream_reply *reply)
     return set_error(db, code, &e);
 }
 
-/* Tells the leader, so that the next writer need not wait. Nothing depends on the answer. A program rolls
- * back after it has cancelled a statement, so the limits of the connection do not count. A callback may close
- * a connection, so it may wait here. */
+/* Rolls the transaction back on the leader, so that the next writer need not wait. The answer is ignored. The
+ * connection's limits do not apply, because a program rolls back after it has cancelled a statement. This may
+ * wait even in a callback, because a callback may close a connection. */
 static void end_transaction(struct quorate_db *db)
 {
     struct steps steps = {.bytes = {.max = SIZE_MAX}};
@@ -241,7 +242,7 @@ static uint64_t hash_of(const struct steps *steps)
     return XXH3_64bits(steps->bytes.data, steps->bytes.len);
 }
 
-/* Errors leave the transaction as it is. */
+/* Checks that STEPS may be sent. An error leaves the transaction unchanged. */
 static int check_request(const struct quorate_db *db, const struct steps *steps, struct error *e)
 {
     if (db->stream.phase != STREAM_OPEN) {
@@ -290,8 +291,8 @@ static int run(struct quorate_db *db, const struct steps *steps, enum step_kind 
     return set_error(db, code_of(&e), &e);
 }
 
-/* A request can fail without an answer, and an older leader leaves the stream as it is after a BEGIN that has
- * failed. So the connection itself does what the answer would do. */
+/* Runs STEPS. If they fail, updates the stream as the leader's answer would: a request can fail without an
+ * answer, and an older leader does not record a failed BEGIN in the stream. */
 static int run_statement(struct quorate_db *db, const struct steps *steps, enum step_kind kind,
                          struct stream_reply *ret_reply)
 {
@@ -314,7 +315,8 @@ static int run_statement(struct quorate_db *db, const struct steps *steps, enum 
     return rv;
 }
 
-/* On a stream of its own, outside of any transaction: a request may need the connection's number again. */
+/* Describes a statement on a temporary stream, outside of any transaction. The connection's request number
+ * stays unused, because a retry may need it. */
 static int describe_at(struct quorate_db *db, const struct steps *steps, enum read_level level,
                        struct stream_reply *ret_reply)
 {
@@ -332,8 +334,9 @@ static int describe_at(struct quorate_db *db, const struct steps *steps, enum re
     return check_outcomes(db, ret_reply);
 }
 
-/* This node's own tables will do, unless it is behind the connection or lacks something. That saves the way
- * to the leader. */
+/* Describes a statement with this node's own schema, which saves a round trip to the leader. Asks again, in
+ * the transaction or at a stronger level, if this node is behind the connection, or the statement does not
+ * compile here. */
 static int describe(struct quorate_db *db, const struct steps *steps, struct stream_reply *ret_reply)
 {
     /* A program may prepare its statements before it repeats a BEGIN that has failed. */
@@ -357,7 +360,8 @@ static int describe(struct quorate_db *db, const struct steps *steps, struct str
     return describe_at(db, steps, db->level == READ_WEAK ? READ_WEAK : READ_LINEARIZABLE, ret_reply);
 }
 
-/* In a transaction only its own statements change tables. */
+/* Describes a statement, and caches the answer during a transaction. There, only the transaction's own
+ * statements can change the schema. */
 static int describe_once(struct quorate_db *db, const struct steps *steps, struct stream_reply *ret_reply)
 {
     const bool lasts = db->stream.phase == STREAM_OPEN && !db->own_schema && !db->unknown;
@@ -382,7 +386,8 @@ static bool changes_schema(const struct steps *steps)
                                                    (const char *)step.statement.sql.end, "create drop alter");
 }
 
-/* Takes the lock for a request. A thread that is cancelled would keep it. Returns the state for leave(). */
+/* Takes the lock for a request, and disables pthread cancellation, which would leave the lock held. Returns
+ * the cancellation state for leave(). */
 static int enter(struct quorate_db *db)
 {
     int cancel_state;
@@ -549,7 +554,7 @@ int quorate_db_close(struct quorate_db *db)
             "this connection stops its node, which is not allowed in a callback: close it afterwards");
     }
     if (atomic_exchange(&db->closed, true)) {
-        return QUORATE_DB_MISUSE; /* a statement has kept it in memory */
+        return QUORATE_DB_MISUSE; /* already closed; a statement has kept DB in memory */
     }
     int state = enter(db);
     if (db->stream.phase != STREAM_AUTOCOMMIT) {
@@ -611,7 +616,7 @@ int quorate_busy_timeout(struct quorate_db *db, int ms)
     return leave(db, state, QUORATE_DB_OK);
 }
 
-/* ---- what the last calls have left ---- */
+/* ---- results of the last calls ---- */
 
 int quorate_extended_errcode(struct quorate_db *db)
 {

@@ -10,28 +10,29 @@
 #include "node/quorate.h"
 #include "storage/command/step_words.h"
 
-/* A connection stays in memory, also after quorate_db_close(), until the last release. */
+/* Takes a reference. A connection stays in memory until the last db_release(), even after
+ * quorate_db_close(). */
 struct quorate_db *db_hold(struct quorate_db *db);
 void db_release(struct quorate_db *db);
 bool db_is_closed(const struct quorate_db *db);
 struct call_limits db_limits(struct quorate_db *db);
 
-/* Forgets the last error. */
+/* Clears the last error. */
 int db_succeed(struct quorate_db *db);
-/* Unless there is an error, the last code becomes CODE: QUORATE_DB_ROW, QUORATE_DB_DONE or QUORATE_DB_OK. */
+/* Sets the last code to CODE (QUORATE_DB_ROW, QUORATE_DB_DONE or QUORATE_DB_OK), unless it is an error. */
 void db_note_step(struct quorate_db *db, enum quorate_db_code code);
-/* Makes E the last error, with the code that stands for it. */
+/* Makes E the last error, with the matching enum quorate_db_code. */
 int db_fail(struct quorate_db *db, const struct error *e);
 int db_refuse(struct quorate_db *db, enum quorate_db_code code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-/* The text of the last error. Returned: free(). */
+/* Returns a copy of the last error's text. The caller frees it with free(). */
 char *db_copy_message(struct quorate_db *db);
 
-/* Runs STEPS. KIND is that of their statement, or STEP_READ for any that cannot write. After success no step
- * has failed, and RET_REPLY is to be closed; that of a ROLLBACK may have no outcomes. */
+/* Runs STEPS. KIND is the kind of their statement, or STEP_READ for any steps that cannot write. On success
+ * no step has failed, and the caller closes RET_REPLY. The reply to a ROLLBACK may have no outcomes. */
 int db_run(struct quorate_db *db, const struct steps *steps, enum step_kind kind,
            struct stream_reply *ret_reply);
-/* The same for a step that describes. */
+/* Like db_run(), for a step that only describes a statement's columns and parameters. */
 int db_describe(struct quorate_db *db, const struct steps *steps, struct stream_reply *ret_reply);
 
 #endif

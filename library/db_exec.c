@@ -11,7 +11,8 @@
 
 typedef int (*row_callback)(void *ctx, int columns, char **values, char **names);
 
-/* S is at its first row. Returns the code of its last step, or QUORATE_DB_ABORT. */
+/* Calls ROW for each row of S, which is at its first row. Returns the code of the last step, or
+ * QUORATE_DB_ABORT. */
 static int give_rows(struct quorate_stmt *s, row_callback row, void *ctx)
 {
     int columns = quorate_column_count(s), rv = QUORATE_DB_ROW;
@@ -38,7 +39,7 @@ static int exec_one(struct quorate_db *db, const struct token_statement *text, r
 {
     struct quorate_stmt *s = NULL;
     const size_t n = (size_t)(text->to - text->from);
-    /* Only SQLite can tell whether a WITH reads, and so has no unknown outcome. */
+    /* Prepare a WITH first: only SQLite can tell whether it only reads, and so has no unknown outcome. */
     int rv = token_is(&text->word[0], "with") ? stmt_prepare(db, text->from, n, &s)
                                               : stmt_new(db, text->from, n, &s);
 
@@ -81,7 +82,7 @@ int quorate_exec(struct quorate_db *db, const char *sql, row_callback row, void 
     if (db == NULL) {
         return give_message(db, QUORATE_DB_MISUSE, ret_message);
     }
-    db_hold(db); /* ROW may close it */
+    db_hold(db); /* ROW may close the connection */
     int rv = give_message(db, exec_all(db, sql != NULL ? sql : "", row, ctx), ret_message);
 
     db_release(db);
@@ -90,7 +91,7 @@ int quorate_exec(struct quorate_db *db, const char *sql, row_callback row, void 
 
 /* ---- a whole table ---- */
 
-/* The caller gets the address of TEXT. */
+/* The result of quorate_get_table(). The program gets the address of TEXT. */
 struct text_table {
     size_t count;
     char *text[];

@@ -10,18 +10,18 @@
 
 enum { DESCRIPTIONS_MAX = 16 };
 
-/* Zeroed at first. */
+/* Initialize with zeros. */
 struct descriptions {
     struct description *kept[DESCRIPTIONS_MAX];
-    unsigned next; /* the one to replace */
+    unsigned next; /* index of the entry to replace next */
 };
 
-/* RET_OUTCOMES is a copy of the answer to STEPS. False: there is none, or no memory for the copy. */
+/* Copies the cached answer to STEPS into RET_OUTCOMES. Returns false if there is none, or no memory. */
 bool descriptions_find(const struct descriptions *d, const struct steps *steps,
                        struct call_result *ret_outcomes);
-/* Copies both, unless they are large or memory is short. */
+/* Caches a copy of STEPS and OUTCOMES, unless they are large or memory runs out. */
 void descriptions_keep(struct descriptions *d, const struct steps *steps, const struct call_result *outcomes);
-/* Leaves it zeroed. */
+/* Frees all entries, and leaves D zeroed. */
 void descriptions_clear(struct descriptions *d);
 
 #endif

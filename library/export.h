@@ -9,14 +9,14 @@
 #include "library/call.h"
 #include "node/quorate.h"
 
-/* In place of a time for the calls that copy a database: only a cancel ends them. */
+/* The timeout of the calls that copy a database: only a cancellation stops the wait. */
 #define EXPORT_NO_TIMEOUT UINT64_MAX
 
-/* Runs WRITE when NODE has applied all acknowledged writes. FILES are the plain files of this machine. Its
- * thread has the cancel of OPTIONS. Errors: those of WRITE, and of a linearizable read. */
+/* Runs WRITE after NODE has applied all acknowledged writes. FILES is an env for this machine's plain files.
+ * WRITE's thread uses the cancel flag of OPTIONS. Errors: those of WRITE, and of a linearizable read. */
 int export_run(struct quorate *node, const struct quorate_call_options *options,
                int (*write)(void *ctx, struct env *files, struct error *e), void *ctx, struct error *e);
-/* For WRITE, between two pieces. Errors: Q_TIMEOUT, the call was cancelled. */
+/* Returns Q_TIMEOUT if the call was cancelled. The WRITE callback calls this between two pieces. */
 int export_check_cancel(struct error *e);
 
 #endif

@@ -9,16 +9,16 @@
 #include "node/caller_files.h"
 #include "node/encryption.h"
 
-enum { SNAPSHOT_KEEP_MS = 10 * 60 * 1000 }; /* after the last chunk that was copied */
+enum { SNAPSHOT_KEEP_MS = 10 * 60 * 1000 }; /* counted from the last chunk that was copied */
 
 struct backup_job {
     struct quorate *node;
     const char *dir;
     struct backup *backup;
-    uint64_t index, term; /* of the snapshot; 0: there is none yet */
+    uint64_t index, term; /* of the snapshot; 0 before it is taken */
     struct manifest manifest;
     uint32_t chunk;
-    struct buf encoded; /* that chunk, or the manifest */
+    struct buf encoded; /* the bytes of CHUNK, or of the manifest */
 };
 
 /* ---- on the loop ---- */
@@ -28,7 +28,7 @@ struct snapshot_call {
     struct replica_take take;
     struct chunk_name chunk;
     bool of_chunk;
-    struct error damage; /* of CHUNK, or else of the manifest */
+    struct error damage; /* the error of CHUNK if OF_CHUNK, otherwise of the manifest */
 };
 
 static void on_taken(struct replica_take *take, const struct error *failed)
@@ -73,7 +73,7 @@ static void damaged_enter(struct loop_queue_item *visit)
 
 /* ---- on the thread of the export ---- */
 
-/* Runs ENTER for the snapshot of JOB. DAMAGE may be NULL. */
+/* Runs ENTER on the loop for the snapshot of JOB, and waits for it. DAMAGE may be NULL. */
 static int call_snapshot(struct backup_job *job, void (*enter)(struct loop_queue_item *),
                          const struct error *damage, struct error *e)
 {
@@ -99,7 +99,8 @@ static int call_snapshot(struct backup_job *job, void (*enter)(struct loop_queue
     return rv;
 }
 
-/* The next snapshot must not use what is damaged. Returns the code of E. */
+/* Reports the damage E to the replica, so that the next snapshot does not reuse the damaged file. Returns the
+ * code of E. */
 static int tell_damage(struct backup_job *job, const struct error *e)
 {
     struct error ignored;
@@ -172,7 +173,7 @@ static int add_backup(struct backup_job *job, const struct backup_place *place, 
     return copy_snapshot(job, e);
 }
 
-/* The directory is opened first, so that a wrong one costs no snapshot. */
+/* Writes the backup. Opens the directory first, so that no snapshot is taken for a wrong directory. */
 static int write_backup(void *ctx, struct env *files, struct error *e)
 {
     struct backup_job *job = ctx;

@@ -1,4 +1,4 @@
-/* quorate_dump(): the node writes a file in its own directory, as for HTTP, and that is copied to the
+/* quorate_dump(): the node writes a file in its own directory, as for HTTP, and that file is copied to the
  * caller's path. */
 #include <inttypes.h>
 #include <libgen.h>
@@ -18,7 +18,7 @@ struct dump_job {
     struct quorate *node;
     bool vacuum;
     const char *tables, *path;
-    /* What the node has written. */
+    /* The dump that the node has written. */
     struct caller_file *file;
     uint64_t index, bytes;
 };
@@ -118,7 +118,7 @@ static int fill(struct dump_job *job, struct env *files, struct env_file *to, st
     return env_sync(files, to, e);
 }
 
-/* The rename would replace a device, a link, or a file of the node. */
+/* Refuses a path at which the final rename would replace a device, a symbolic link, or a file of the node. */
 static int check_path(const struct dump_job *job, struct env *files, struct error *e)
 {
     const char *dir = options_text(node_options(job->node), OPTION_dir);
@@ -137,7 +137,8 @@ static int check_path(const struct dump_job *job, struct env *files, struct erro
     return own_folders_refuse(files, job->path, Q_INVALID, e);
 }
 
-/* The file is opened first, so that a wrong path costs no dump. */
+/* Writes the dump to a temporary file, and renames it. Opens the file first, so that no dump is made for a
+ * wrong path. */
 static int write_dump(void *ctx, struct env *files, struct error *e)
 {
     struct dump_job *job = ctx;

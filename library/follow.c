@@ -1,5 +1,5 @@
-/* The change feed of quorate.h. A follower holds one page (stores/follow_page.h), and reads the next one when
- * it has returned all changes of that page. */
+/* The change feed of quorate.h. A struct quorate_follower holds one page (stores/follow_page.h), and reads
+ * the next one when it has returned all changes of that page. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -14,15 +14,15 @@ struct quorate_follower {
     struct call_limits limits;
     struct follow_source source;
     struct follow_page page;
-    size_t event;   /* of PAGE: the next to look at */
+    size_t event;   /* index in PAGE of the next event to check */
     uint64_t from;  /* the position that the caller gets next */
-    uint64_t index; /* what PAGE reflects */
+    uint64_t index; /* log index that PAGE reflects */
     struct quorate_change change;
-    struct buf json; /* of CHANGE */
-    char prefix[];   /* in hexadecimal digits */
+    struct buf json; /* the JSON text of CHANGE */
+    char prefix[];   /* key prefix, in hexadecimal digits */
 };
 
-/* Linearizable: a node that is behind the position would tell of a reset. */
+/* Reads the next page, linearizably: a node that is behind the position would report a reset. */
 static int read_page(struct quorate_follower *f, struct error *e)
 {
     struct buf command = {.max = SIZE_MAX};
@@ -51,7 +51,7 @@ static int read_page(struct quorate_follower *f, struct error *e)
     return 0;
 }
 
-/* RET_CHANGE stays NULL if the page has no more. */
+/* Takes the next matching change from the page. RET_CHANGE stays NULL if there is none. */
 static int take_change(struct quorate_follower *f, const struct quorate_change **ret_change, struct error *e)
 {
     while (f->event < f->page.events && !follow_page_selects(&f->page, f->event, f->page.from, f->prefix)) {
@@ -129,7 +129,7 @@ static int check_source(enum quorate_source source, const char *name, const char
                            (unsigned long long)from);
 }
 
-/* NULL: out of memory. */
+/* Returns NULL if out of memory. */
 static struct quorate_follower *follower_new(struct quorate *node, enum quorate_source source,
                                              const char *name, const char *prefix)
 {

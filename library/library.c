@@ -52,7 +52,7 @@ int library_report(struct quorate_error *to, int rv, const struct error *e)
     return rv;
 }
 
-/* The same for an error that may name flags of quorated. */
+/* Like library_report(), but first rewrites flags of quorated in the error's text as option names. */
 static int report_with_options(struct quorate_error *to, int rv, struct error *e)
 {
     if (rv != 0) {
@@ -174,7 +174,7 @@ int quorate_options_file(struct quorate_options *options, const char *path, stru
     return library_report(error, options_file(&options->options, path, &e), &e);
 }
 
-/* The help texts are in the raw bytes of R. */
+/* Fills R with one row for each option. R's raw bytes hold the help texts. */
 static int list_options(struct quorate_result *r, struct error *e)
 {
     static const char *const names[] = {"name", "kind", "default", "min", "max", "help"};
@@ -281,7 +281,7 @@ int quorate_http_port(struct quorate *node)
     return node != NULL ? node_http_port(node) : 0;
 }
 
-/* The status and all that it points to, in one piece. */
+/* A status and everything that it points to, in one allocation. */
 struct told {
     struct quorate_status status;
     struct node_status from;
@@ -350,10 +350,10 @@ int quorate_get_status(struct quorate *node, struct quorate_status **ret_status,
 
 void quorate_status_free(struct quorate_status *status)
 {
-    free(status); /* the first member of what library_tell() made */
+    free(status); /* STATUS is the first member of a struct told */
 }
 
-/* Takes CHANGE apart, and refuses what has no meaning. */
+/* Validates CHANGE, and converts it to a struct replica_change. */
 static int read_change(const struct quorate_member_change *change, struct replica_change *ret,
                        struct error *e)
 {
@@ -428,7 +428,7 @@ int quorate_vacuum(struct quorate *node, uint64_t wait_ms, struct quorate_result
     int rv = view != NULL ? library_result_new(&r, &e) : error_set(&e, Q_NOMEM, "out of memory for a result");
 
     if (r != NULL) {
-        r->raw.bytes = (uint8_t *)view; /* the texts are in there */
+        r->raw.bytes = (uint8_t *)view; /* R owns VIEW, because its texts point into it */
         rv = call_vacuum(node, wait_ms, view, &e);
         if (rv == 0) {
             rv = tell_vacuum(view, r, &e);

@@ -9,11 +9,12 @@
 /* Returns RV. If that is not 0, E is copied to TO, which may be NULL. */
 int library_report(struct quorate_error *to, int rv, const struct error *e);
 
-/* Errors: Q_INVALID, also for more parameters than SQL takes; Q_TOO_BIG. */
+/* Checks SQL and its PARAMETERS. Errors: Q_INVALID, also if there are more parameters than SQL takes;
+ * Q_TOO_BIG. */
 int library_check_sql(const char *sql, const struct quorate_value *parameters, size_t count, struct error *e);
 void library_put_parameter(struct buf *b, const struct quorate_value *v);
-/* E is the Q_SQL of a statement with COUNT parameters. Gives it the code of its assert(), or Q_INVALID if a
- * parameter is missing, and returns the code. */
+/* Refines E, the Q_SQL error of a statement with COUNT parameters, and returns its code. A failed assert() in
+ * the SQL gives its own code; a missing parameter gives Q_INVALID. */
 int library_explain_sql(const char *sql, size_t count, struct error *e);
 
 #endif

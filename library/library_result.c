@@ -51,7 +51,7 @@ void quorate_result_free(struct quorate_result *result)
     }
 }
 
-/* A call that fails returns NULL. */
+/* Returns RESULT, or an empty result for NULL, which is what a failed call gives. */
 static const struct quorate_result *or_empty(const struct quorate_result *result)
 {
     static const struct quorate_result empty;
@@ -107,7 +107,7 @@ struct quorate_value quorate_result_key_value(const struct quorate_result *resul
     return or_empty(result)->key_value;
 }
 
-/* What R's raw bytes have behind the N at P is read by now: a zero takes its place. Returns P. */
+/* Writes a NUL at P[N], in R's raw bytes; that byte is already parsed. Returns P. */
 static const char *terminate(struct quorate_result *r, const void *p, size_t n)
 {
     char *text = (char *)r->raw.bytes + ((const uint8_t *)p - r->raw.bytes);
@@ -129,7 +129,7 @@ int library_result_finish(struct quorate_result *r, const struct cursor *c, stru
     return c->bad ? error_set(e, Q_CORRUPT, "the result does not follow its format") : 0;
 }
 
-/* result_next_item() has found them whole. */
+/* Reads the column names. result_next_item() has already checked that they are complete. */
 static bool parse_names(struct quorate_result *r, struct cursor column)
 {
     r->names = calloc(r->columns + 1, sizeof *r->names);

@@ -11,9 +11,9 @@
 #include "storage/stores/kv.h"
 #include "stores/call_sql.h"
 
-enum { OPERATION_COMMAND_MAX = 65 * 1024 * 1024 }; /* a value of 64 MiB, and what stands around it */
+enum { OPERATION_COMMAND_MAX = 65 * 1024 * 1024 }; /* a 64 MiB value plus the rest of the command */
 
-/* Errors: Q_INVALID. */
+/* Initializes OP. Errors: Q_INVALID if LEVEL is not a read level. */
 static int operation_init(struct operation *op, enum quorate_level level, operation_parser *parse)
 {
     buf_init(&op->command, OPERATION_COMMAND_MAX);
@@ -66,9 +66,9 @@ static bool is_local_pragma(const struct token *name)
     return authorizer_pragma_is_local(text);
 }
 
-/* COMMAND_SQL_EXECUTE drops the rows of a statement that reads, so SQL that ends with one is a request. All
- * other SQL stays the command that earlier releases made of it, which its idempotency key is compared with.
- */
+/* Chooses the command for SQL that may write. COMMAND_SQL_EXECUTE drops rows, so SQL that ends with a read
+ * becomes COMMAND_SQL_REQUEST. All other SQL keeps the command of earlier releases, because a retry with an
+ * idempotency key must have the same command. */
 static enum command_op op_of_write(const char *sql)
 {
     const char *end = sql + strlen(sql);
@@ -77,10 +77,10 @@ static enum command_op op_of_write(const char *sql)
 
     while (token_next_statement(&sql, end, &s)) {
         if (token_is(&s.word[0], "pragma")) {
-            unsigned at = s.words > 3 && token_is_byte(&s.word[2], '.') ? 3 : 1; /* of its name */
+            unsigned at = s.words > 3 && token_is_byte(&s.word[2], '.') ? 3 : 1; /* index of the name */
 
             if (s.words == at + 1 && is_local_pragma(&s.word[at])) {
-                return COMMAND_SQL_EXECUTE; /* which ignores it, where a request would fail */
+                return COMMAND_SQL_EXECUTE; /* this ignores the PRAGMA; COMMAND_SQL_REQUEST would fail */
             }
             reads = s.words == at + 1 || (s.words > at + 1 && token_is_byte(&s.word[at + 1], '('));
         } else if (!token_is_one_of(&s.word[0], "commit end rollback")) {
@@ -90,7 +90,7 @@ static enum command_op op_of_write(const char *sql)
     return reads ? COMMAND_SQL_REQUEST : COMMAND_SQL_EXECUTE;
 }
 
-/* Takes BEGIN and COMMIT out of COMMAND, as each call is a transaction. */
+/* Removes BEGIN and COMMIT from COMMAND, because each call is already a transaction. */
 static int settle_transaction(struct buf *command, struct error *e)
 {
     int rv = transaction_control_settle(command, e);
@@ -149,7 +149,8 @@ static void *put_procedure_call(void *arg)
     return NULL;
 }
 
-/* The most stack that the parsers need: they recurse for each object and array, up to their limit. */
+/* Returns an upper bound for the stack needed to parse JSON. The parsers recurse for each object and array,
+ * up to their depth limit. */
 static size_t stack_for_json(const char *json)
 {
     enum { LEVEL_BYTES = 512, LEVELS_MAX = 2048 };
@@ -190,13 +191,13 @@ static int check_bytes(const char *what, const void *bytes, size_t len, struct e
                : error_set(e, Q_INVALID, "the %s has %zu bytes and no address", what, len);
 }
 
-/* Those of a key: its namespace, too. */
+/* Checks the arguments for a key and its namespace. */
 static int check_key(const char *ns, const void *key, size_t len, struct error *e)
 {
     return ns != NULL ? check_bytes("key", key, len, e) : error_set(e, Q_INVALID, "there is no namespace");
 }
 
-/* VERSION: that of the key; 0: there is none. */
+/* Sets the error for a failed condition. VERSION is the key's version, or 0 if the key does not exist. */
 static int refuse_version(uint64_t version, struct error *e)
 {
     if (version != 0) {
@@ -260,7 +261,8 @@ void operation_get(struct operation *op, enum quorate_level level, const char *n
     }
 }
 
-/* The row of kv.touch has the time of expiry and the version, and that of kv.get_and_touch the value, too. */
+/* Parses the row of kv.touch or kv.get_and_touch: the time of expiry, the version, and from the latter also
+ * the value. */
 static int parse_touch(struct quorate_result *r, struct error *e)
 {
     TRY(parse_sql(r, e));

@@ -8,7 +8,7 @@
 
 #include "library/library_result.h"
 
-/* Fills R from its raw bytes. Errors: those that quorate.h names for the function. */
+/* Parses R's raw bytes into R. Errors: those that quorate.h lists for the operation's function. */
 typedef int operation_parser(struct quorate_result *r, struct error *e);
 
 struct operation {

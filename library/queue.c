@@ -4,7 +4,7 @@
  *     any thread, with the lock | on the loop, without it | the thread that runs the queue, with the lock
  *
  * The loop only moves links: it neither parses answers nor runs the program's code. It gathers all answers of
- * one turn, and hands them over with one lock and one wake-up. */
+ * one iteration, and hands them over with one lock and one wake-up. */
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
@@ -21,23 +21,23 @@ enum { CAPACITY_DEFAULT = 4096, CAPACITY_MAX = 65536 };
 
 struct quorate_queue {
     struct quorate *node; /* held */
-    pid_t process;        /* that it belongs to */
+    pid_t process;        /* the process that created the queue */
     unsigned flags;
     size_t capacity;
     atomic_size_t pending; /* calls whose callback has not returned */
     int fd;                /* readable while ENDED has calls; -1 with a thread */
     pthread_t thread;
 
-    struct list gathered;             /* on the loop */
+    struct list gathered;             /* ended calls not yet handed over; loop only */
     struct loop_queue_item hand_over; /* in the loop's queue while GATHERED has calls */
-    struct replica_wait watch;        /* on the loop, while a call of an ordered queue runs */
-    uint64_t watch_ms;                /* when it looks next at the flags of WAITING */
+    struct replica_wait watch;        /* loop only; active while a call of an ordered queue runs */
+    uint64_t watch_ms;                /* when to check the cancel flags in WAITING next */
 
     pthread_mutex_t lock; /* guards what follows */
     pthread_cond_t changed;
-    struct list waiting; /* QUORATE_QUEUE_ORDERED: for the call that runs */
+    struct list waiting; /* QUORATE_QUEUE_ORDERED: calls that wait for the running call */
     struct list ended;
-    bool runs; /* QUORATE_QUEUE_ORDERED: the loop has a call */
+    bool runs; /* QUORATE_QUEUE_ORDERED: true while the loop has a call */
     bool closing;
 };
 
@@ -53,7 +53,8 @@ struct queued_call {
 
 static _Thread_local const struct quorate_queue *calling; /* the queue whose callback this thread is in */
 
-/* A child has neither the threads nor a lock that it can trust, and shares the descriptor. */
+/* Refuses a queue in a child of fork(). The child lacks the threads, cannot trust the lock, and shares the
+ * descriptor with its parent. */
 static int check_process(const struct quorate_queue *q, struct error *e)
 {
     return getpid() == q->process ? 0 : node_explain_fork(e);
@@ -61,7 +62,7 @@ static int check_process(const struct quorate_queue *q, struct error *e)
 
 /* ---- on the loop ---- */
 
-/* With the lock. */
+/* Starts the next waiting call of an ordered queue. The caller holds the lock. */
 static void begin_next(struct quorate_queue *q)
 {
     struct list *link;
@@ -77,7 +78,7 @@ static void begin_next(struct quorate_queue *q)
     }
 }
 
-/* With the lock, before a call goes to ENDED. */
+/* Wakes the thread that runs callbacks. Call it with the lock held, before a call is added to ENDED. */
 static void wake_callbacks(struct quorate_queue *q)
 {
     if (list_empty(&q->ended) && q->fd >= 0) {
@@ -86,7 +87,7 @@ static void wake_callbacks(struct quorate_queue *q)
     pthread_cond_signal(&q->changed);
 }
 
-/* The queue may be freed as soon as the lock is free. */
+/* Moves the gathered calls to ENDED. Another thread may free the queue as soon as this unlocks it. */
 static void on_hand_over(struct loop_queue_item *visit)
 {
     struct quorate_queue *q = CONTAINER_OF(visit, struct quorate_queue, hand_over);
@@ -101,7 +102,8 @@ static void on_hand_over(struct loop_queue_item *visit)
     pthread_mutex_unlock(&q->lock);
 }
 
-/* The queue lives on, because it has the call that runs. */
+/* Ends the waiting calls that were cancelled. The queue cannot be freed meanwhile, because its running call
+ * is still pending. */
 static void end_cancelled_calls(struct quorate_queue *q)
 {
     pthread_mutex_lock(&q->lock);
@@ -115,7 +117,7 @@ static void end_cancelled_calls(struct quorate_queue *q)
     pthread_mutex_unlock(&q->lock);
 }
 
-/* It waits for index 0, so it comes with each tick and each entry. */
+/* Checks for cancelled calls. WATCH waits for index 0, so this runs at each tick and each applied entry. */
 static void on_watch(struct replica_wait *watch, UNUSED const struct error *failed)
 {
     struct quorate_queue *q = CONTAINER_OF(watch, struct quorate_queue, watch);
@@ -140,7 +142,7 @@ static void on_call_ended(struct submission *s)
     }
     list_push(&q->gathered, &c->link);
     if (first && !node_run_on_loop(q->node, &q->hand_over, &closed)) {
-        on_hand_over(&q->hand_over); /* the node stops, and its loop may have no next turn */
+        on_hand_over(&q->hand_over); /* the node stops, and its loop may not run again */
     }
 }
 
@@ -162,7 +164,7 @@ static void queued_call_free(struct queued_call *c)
     free(c);
 }
 
-/* Frees C. */
+/* Parses the answer of C, runs its callback, and frees C. */
 static void call_back(struct queued_call *c)
 {
     struct error *e = &c->submission.error;
@@ -188,7 +190,7 @@ static bool is_drained(const struct quorate_queue *q)
     return q->closing && atomic_load(&q->pending) == 0;
 }
 
-/* Only quorate_queue_run() heeds the cancel flag of its thread. */
+/* True if the thread's cancel flag ends the wait. Only quorate_queue_run() obeys that flag. */
 static bool is_run_cancelled(const struct quorate_queue *q)
 {
     return !q->closing && (q->flags & QUORATE_QUEUE_THREAD) == 0 && call_is_cancelled();
@@ -211,7 +213,7 @@ static void take_ended(struct quorate_queue *q, uint64_t deadline_ms, struct lis
     pthread_mutex_unlock(&q->lock);
 }
 
-/* False: no call had ended. */
+/* Waits until DEADLINE_MS for calls to end, and runs their callbacks. Returns false if none has ended. */
 static bool run_callbacks(struct quorate_queue *q, uint64_t deadline_ms)
 {
     struct list calls, *link;
@@ -232,7 +234,7 @@ static bool run_callbacks(struct quorate_queue *q, uint64_t deadline_ms)
     return any;
 }
 
-/* Until the queue is drained. */
+/* Runs callbacks until the queue is closing and has no pending call. */
 static void *run_all_callbacks(void *queue)
 {
     while (run_callbacks(queue, UINT64_MAX)) {
@@ -370,7 +372,8 @@ int quorate_queue_free(struct quorate_queue *q)
 
 /* ---- submitting ---- */
 
-/* With the lock. A callback has the place of its own call. */
+/* Adds C to the queue; the caller holds the lock. A callback may exceed the capacity by one, because its own
+ * call still counts as pending. */
 static int admit_call(struct quorate_queue *q, struct queued_call *c, struct error *e)
 {
     if (q->closing) {
@@ -421,7 +424,7 @@ static int push_call(struct quorate_queue *q, const struct call_limits *limits, 
     return rv;
 }
 
-/* An error is left in OP. */
+/* Checks OP and queues it. An error is left in OP. */
 static int check_and_push(struct quorate_queue *q, const struct quorate_call_options *options,
                           struct operation *op, quorate_callback *done, void *ctx)
 {

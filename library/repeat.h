@@ -12,16 +12,18 @@ struct repeat {
     uint64_t deadline_ms;
 };
 
-/* All attempts together get the time of LIMITS. Their key is not used. */
+/* Begins the attempts. They share the timeout of LIMITS. The idempotency key of LIMITS is not used. */
 void repeat_begin(struct repeat *r, const struct quorate *node, const struct call_limits *limits);
-/* RV and E are those of the last attempt. True, after a pause: another one may succeed, and has time. */
+/* Pauses and returns true if another attempt may succeed and has time. RV and E are the result of the last
+ * attempt. */
 bool repeat_again(struct repeat *r, int rv, const struct error *e);
 void repeat_end(const struct repeat *r);
 
-/* call_run() with all of that. COMMAND is closed. Errors: Q_UNKNOWN if any attempt had it. */
+/* Runs call_run() with retries, and closes COMMAND. Fails with Q_UNKNOWN if any attempt did and none
+ * succeeded. */
 int repeat_command(struct quorate *node, const struct call_limits *limits, struct buf *command,
                    enum read_level level, struct call_result *ret_result, struct error *e);
-/* TIMEOUT_MS from now, by call_now_ms(). */
+/* Returns the time TIMEOUT_MS from now, on the clock of call_now_ms(). */
 uint64_t repeat_deadline_ms(uint64_t timeout_ms);
 
 #endif

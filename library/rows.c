@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
-enum { ALIGNMENT = 8 /* of the bytes of a value: programs cast blobs to arrays of numbers */ };
+enum { ALIGNMENT = 8 /* of each value's bytes, because programs cast blobs to arrays of numbers */ };
 
 static bool get_piece(struct result_spill *spill, uint64_t at, size_t n, struct cursor *ret_bytes)
 {
@@ -118,7 +118,8 @@ int rows_open(struct rows *r, struct cursor items, struct caller_file *file, str
     return buf_check(&r->items, "the result", e);
 }
 
-/* Of a text or blob in the copy of its row, with the zero behind it. */
+/* Returns the room that V needs in the copy of its row, including a NUL and padding. Only a text or blob
+ * needs any. */
 static size_t room_for(const struct value *v)
 {
     return v->type == VALUE_TEXT || v->type == VALUE_BLOB
@@ -126,7 +127,7 @@ static size_t room_for(const struct value *v)
                : 0;
 }
 
-/* The bytes are copied, because a result has no zero behind them. */
+/* Reads one row. Copies its texts and blobs, because they have no terminating NUL in a result. */
 static int read_row(struct rows *r, struct cursor *c, struct error *e)
 {
     size_t bytes = 1;

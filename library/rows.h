@@ -1,5 +1,5 @@
 /* rows: the columns of a statement, and the rows of its last run, one at a time. Rows that are in a file
- * (result_spill.h) come into memory piece by piece.
+ * (result_spill.h) are read into memory piece by piece.
  *
  * Threads: one at a time. */
 #ifndef QUORATE_LIBRARY_ROWS_H
@@ -11,8 +11,8 @@
 #include "storage/sqlite/sql_text.h"
 
 struct rows_column {
-    char *name, *declared;            /* DECLARED "": no type */
-    struct value value;               /* in the current row; a zero follows its bytes */
+    char *name, *declared;            /* DECLARED: the declared type; "": none */
+    struct value value;               /* value in the current row; a NUL follows its bytes */
     char digits[SQL_TEXT_NUMBER_MAX]; /* room for a number as text */
 };
 
@@ -21,29 +21,30 @@ struct rows {
     struct rows_column *column;
     bool has_row;
     /* Private. */
-    struct buf header; /* the columns as a result has them */
+    struct buf header; /* the columns, encoded as in a result */
     struct buf items, piece, row;
-    struct cursor left;       /* of ITEMS; no bytes: there are no more rows */
+    struct cursor left;       /* unread part of ITEMS; empty after the last row */
     struct caller_file *file; /* held; NULL: none */
     struct result_spill spill;
-    struct error *failed; /* during rows_next() */
+    struct error *failed; /* receives a read error during rows_next() */
 };
 
 void rows_init(struct rows *r);
 void rows_close(struct rows *r);
 
-/* Takes the columns of ITEM, a RESULT_ROWS. Names stay where they are if they are the same. Errors: Q_NOMEM.
- */
+/* Copies the columns of ITEM, a RESULT_ROWS. If they are unchanged, the names keep their addresses. Errors:
+ * Q_NOMEM. */
 int rows_set_columns(struct rows *r, const struct result_sql *item, struct error *e);
-/* Takes the columns and rows of the last RESULT_ROWS in ITEMS, which are copied. FILE may be NULL. Errors:
- * Q_NOMEM, Q_CORRUPT. */
+/* Copies the columns and rows of the last RESULT_ROWS in ITEMS. FILE has the spilled rows, and may be NULL.
+ * Errors: Q_NOMEM, Q_CORRUPT. */
 int rows_open(struct rows *r, struct cursor items, struct caller_file *file, struct error *e);
-/* Goes to the next row; HAS_ROW is false behind the last one, and after an error. Errors: those of
+/* Goes to the next row; HAS_ROW is false after the last row and after an error. Errors: those of
  * caller_file_read(); Q_NOMEM, Q_CORRUPT. */
 int rows_next(struct rows *r, struct error *e);
 /* Frees the rows; the columns stay. */
 void rows_drop(struct rows *r);
-/* Before the first rows_next(): a hash of the columns and of the rows that are not in the file. */
+/* Returns a hash of the columns, and of the rows that are not in the file. Call it before the first
+ * rows_next(). */
 uint64_t rows_hash(const struct rows *r, uint64_t seed);
 
 #endif

@@ -6,14 +6,14 @@
 #include "storage/command/steps.h"
 #include "storage/command/token.h"
 
-enum { STEPS_BYTES_MAX = 65 * 1024 * 1024 }; /* a value of 64 MiB, and what stands around it */
+enum { STEPS_BYTES_MAX = 65 * 1024 * 1024 }; /* a 64 MiB value plus the rest of the request */
 
 struct quorate_stmt {
     struct quorate_db *db; /* held */
     enum { READY, RAN, STEPPED, ENDED } state;
     int failed;          /* ENDED: the error of the last step, or 0 */
-    enum step_kind kind; /* STEP_READ also where only SQLite knows that it reads */
-    bool reads;          /* a PRAGMA: SQLite says that it changes nothing */
+    enum step_kind kind; /* also STEP_READ if only SQLite can tell that the statement reads */
+    bool reads;          /* true for a PRAGMA that SQLite reports as read-only */
     struct bindings bindings;
     struct rows rows;
     struct stmt_seen seen;
@@ -37,7 +37,7 @@ static struct cursor outcomes_of(const struct stream_reply *reply)
 
 /* ---- prepare ---- */
 
-/* NULL: out of memory. */
+/* Returns NULL if out of memory. */
 static struct quorate_stmt *allocate(struct quorate_db *db, const char *sql, size_t n)
 {
     struct quorate_stmt *s = calloc(1, sizeof *s + n + 1);
@@ -62,7 +62,7 @@ int stmt_new(struct quorate_db *db, const char *sql, size_t n, struct quorate_st
     size_t parameters = token_parameters(sql, n);
     struct error e;
 
-    /* Of a statement with too many, SQLite says so. */
+    /* A statement with too many parameters gets no bindings; SQLite reports the error when it runs. */
     if (s == NULL ||
         bindings_open(&s->bindings, parameters <= COMMAND_PARAMETERS_MAX ? (uint32_t)parameters : 0,
                       cursor_of(NULL, 0), &e) != 0) {
@@ -107,7 +107,7 @@ static int describe(struct quorate_stmt *s)
     if (rv == 0 && take_description(s, outcomes_of(&reply), &e) != 0) {
         rv = db_fail(s->db, &e);
     } else if (rv == QUORATE_DB_AUTH &&
-               is_pragma(s)) { /* a reader compiles none that writes: its step decides */
+               is_pragma(s)) { /* readers refuse a PRAGMA that writes; its step decides */
         rv = db_succeed(s->db);
     }
     stream_reply_close(&reply);
@@ -158,8 +158,8 @@ int quorate_prepare(struct quorate_db *db, const char *sql, int len, struct quor
 
 /* ---- runs ---- */
 
-/* Each COMMIT is the same request, however it is written, so that any can repeat one whose outcome is
- * unknown. */
+/* Appends the step that runs S. Every spelling of COMMIT gives the same request, so that any of them can
+ * retry a COMMIT whose outcome is unknown. */
 static void add_step(const struct quorate_stmt *s, struct steps *steps, struct cursor condition)
 {
     size_t at = steps->bytes.len;
@@ -167,12 +167,12 @@ static void add_step(const struct quorate_stmt *s, struct steps *steps, struct c
     steps_add(steps, 0, condition, text_of(s->kind == STEP_COMMIT ? "COMMIT" : s->sql), s->bindings.count);
     if (steps->bytes.failed == Q_OK) {
         steps->bytes.data[at] =
-            (uint8_t)s->kind; /* a step begins with it; the words of a WITH do not tell it */
+            (uint8_t)s->kind; /* a step's first byte; the text of a WITH does not show its kind */
     }
     bindings_put(&s->bindings, &steps->bytes);
 }
 
-/* The next of OUTCOMES, which are those of REPLY, is that of S. */
+/* Reads the outcome of S from OUTCOMES, a cursor in REPLY, and opens its rows. */
 static int take_outcome(struct quorate_stmt *s, const struct stream_reply *reply, struct cursor *outcomes)
 {
     struct outcome outcome = {.end = OUTCOME_SKIPPED};
@@ -258,7 +258,7 @@ int quorate_finalize(struct quorate_stmt *s)
     return rv;
 }
 
-/* ---- several reads of one state ---- */
+/* ---- several reads of one database state ---- */
 
 static int check_together(struct quorate_stmt *const *stmts, int count)
 {
@@ -276,7 +276,7 @@ static int check_together(struct quorate_stmt *const *stmts, int count)
                            "a transaction is open, and reads one state already: step each statement");
 }
 
-/* A batch (steps_batch()), which runs as one command at this node. */
+/* Appends STMTS as a read-only batch (steps_batch()), which runs as one command on this node. */
 static void add_batch(struct steps *steps, struct quorate_stmt *const *stmts, int count)
 {
     struct buf condition = {.max = SIZE_MAX};
@@ -342,7 +342,7 @@ int quorate_read_together(struct quorate_stmt *const *stmts, int count)
     return rv;
 }
 
-/* ---- what it is ---- */
+/* ---- accessors ---- */
 
 struct rows *stmt_rows(struct quorate_stmt *s)
 {

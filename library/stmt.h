@@ -12,10 +12,10 @@
 #include "library/db.h"
 #include "library/rows.h"
 
-/* The statement of the N bytes of SQL, without a request: it has no names of parameters, and no columns
- * before its first step. Returned: quorate_finalize(). */
+/* Creates a statement from the N bytes of SQL, without a request to the node. It has no parameter names, and
+ * no columns before its first step. The caller frees it with quorate_finalize(). */
 int stmt_new(struct quorate_db *db, const char *sql, size_t n, struct quorate_stmt **ret_stmt);
-/* The same with a request, which compiles it. */
+/* Like stmt_new(), but sends a request that compiles the statement. */
 int stmt_prepare(struct quorate_db *db, const char *sql, size_t n, struct quorate_stmt **ret_stmt);
 
 struct rows *stmt_rows(struct quorate_stmt *s);
@@ -25,11 +25,11 @@ bool stmt_is_reset(const struct quorate_stmt *s);
 /* Resets S and runs it. Its next step gives the first row. */
 int stmt_run(struct quorate_stmt *s);
 
-/* What the last run that succeeded has found. */
+/* Describes the last successful run. */
 struct stmt_seen {
     bool ran;
-    uint64_t index; /* of the log */
-    uint64_t hash;  /* of its columns and rows */
+    uint64_t index; /* log index that the run reflects */
+    uint64_t hash;  /* hash of the run's columns and rows */
 };
 struct stmt_seen stmt_seen(const struct quorate_stmt *s);
 

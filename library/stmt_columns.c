@@ -17,7 +17,7 @@ int quorate_data_count(struct quorate_stmt *s)
     return s != NULL && stmt_rows(s)->has_row ? quorate_column_count(s) : 0;
 }
 
-/* NULL: there is none. */
+/* Returns NULL if S has no such column. */
 static struct rows_column *column_of(struct quorate_stmt *s, int column)
 {
     return column >= 0 && column < quorate_column_count(s) ? &stmt_rows(s)->column[column] : NULL;
@@ -83,7 +83,8 @@ int quorate_column_int(struct quorate_stmt *s, int column)
     return (int)quorate_column_int64(s, column);
 }
 
-/* strtod() also reads "0x1", "inf" and "nan", which are 0 for SQLite. */
+/* Converts TEXT to a real as SQLite does. strtod() alone would also accept "0x1", "inf" and "nan", which are
+ * 0 for SQLite. */
 static double real_of_text(const char *text)
 {
     const char *digits = text + strspn(text, " \t\n\v\f\r");
@@ -112,7 +113,7 @@ double quorate_column_double(struct quorate_stmt *s, int column)
     }
 }
 
-/* Terminated; no address for NULL. */
+/* Returns the column's value as bytes with a NUL after them. The pointer is NULL for an SQL NULL. */
 static struct cursor bytes_of(struct quorate_stmt *s, int column)
 {
     const struct value *v = value_of(s, column);

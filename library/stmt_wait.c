@@ -3,7 +3,7 @@
 #include "library/stmt.h"
 #include "library/table_wait.h"
 
-/* Another thread may begin a transaction at any time. */
+/* Checks and runs the query S. Another thread may begin a transaction between two runs. */
 static int run_query(struct quorate_stmt *s)
 {
     struct quorate_db *db = quorate_db_handle(s);

@@ -12,7 +12,7 @@ struct stream_call {
     struct steps steps;
     struct stream_request request;
     struct result_spill spill;
-    struct stream stream; /* of the answer */
+    struct stream stream; /* the stream's state in the answer */
     struct stream_reply reply;
     bool has_spilled;
 };
@@ -32,7 +32,7 @@ static void stream_call_close(struct call *call)
     stream_reply_close(&c->reply);
 }
 
-/* On a reader. */
+/* Appends rows to the spill file. Runs on a reader thread. */
 static bool put_rows(struct result_spill *spill, const void *p, size_t n, uint64_t *ret_at)
 {
     struct stream_call *c = CONTAINER_OF(spill, struct stream_call, spill);
@@ -71,7 +71,8 @@ static void stream_call_enter(struct loop_queue_item *visit)
     submit(c);
 }
 
-/* The caller has left before its transaction began, so nobody else can end it. False: out of memory. */
+/* Rolls back a transaction that began after its caller had left, because nothing else would end it. Returns
+ * false if out of memory. */
 static bool roll_back(struct stream_call *c)
 {
     buf_clear(&c->steps.bytes);
@@ -107,7 +108,7 @@ static void stream_call_done(struct stream_request *request, const struct stream
     call_end(&c->call);
 }
 
-/* NULL: E says why. */
+/* Returns NULL and sets E on error. */
 static struct stream_call *stream_call_new(struct quorate *node, const struct steps *steps, struct error *e)
 {
     struct steps copy = {.bytes = {.max = steps->bytes.max, .failed = steps->bytes.failed}};

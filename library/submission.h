@@ -9,34 +9,35 @@
 #include "node/node.h"
 
 struct call_result {
-    uint8_t *bytes; /* storage/command/result.h; returned: free() */
+    uint8_t *bytes; /* in the format of storage/command/result.h; the caller frees them */
     size_t len;
     uint64_t index;
 };
 
-/* The owner embeds it, zeroed. */
+/* One command in progress. The owner embeds it, zeroed. */
 struct submission {
     struct quorate *node;
     struct buf command;
-    const volatile int *cancel;         /* NULL: nothing cancels it */
-    void (*ended)(struct submission *); /* on the loop, once; RESULT or ERROR is filled then */
+    const volatile int *cancel;         /* the program's cancel flag; may be NULL */
+    void (*ended)(struct submission *); /* called once, on the loop, after RESULT or ERROR is set */
     struct replica_request request;
     struct call_result result;
     struct error error;
 };
 
-/* Gives COMMAND the key of LIMITS. Errors: Q_INVALID, the limits are wrong; Q_TOO_BIG, Q_NOMEM. */
+/* Adds the idempotency key of LIMITS to COMMAND. Errors: Q_INVALID for bad LIMITS; Q_TOO_BIG, Q_NOMEM. */
 int submission_prepare(struct buf *command, const struct call_limits *limits, struct error *e);
-/* The bytes of COMMAND are taken. TIMEOUT_MS 0: the option request-timeout. */
+/* Takes the bytes of COMMAND. If TIMEOUT_MS is 0, the option request-timeout applies. */
 void submission_init(struct submission *s, struct quorate *node, struct buf *command, enum read_level level,
                      uint64_t timeout_ms);
-/* On the loop. ENDED comes inside this call if the command is cancelled already. */
+/* Submits the command. If it is already cancelled, calls ENDED before returning. Loop only. */
 void submission_begin(struct submission *s);
-/* Of one that has done nothing. True: its flag is set, and its ERROR says so. Any thread. */
+/* If the cancel flag of S is set, records that in S's ERROR and returns true. Use it only while the command
+ * has had no effect. Any thread. */
 bool submission_cancel_early(struct submission *s);
 void submission_close(struct submission *s);
 
-/* False: out of memory. */
+/* Copies a result to TO. Returns false if out of memory. */
 bool submission_copy_result(struct call_result *to, const uint8_t *bytes, size_t len, uint64_t index);
 
 #endif

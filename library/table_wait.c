@@ -4,14 +4,14 @@
 #include "library/repeat.h"
 #include "stores/call_sql.h"
 
-enum { PAUSE_TIMES = 4 }; /* as long as the last read took */
+enum { PAUSE_TIMES = 4 }; /* the pause is this many times as long as the last read */
 
 /*     enter --> [SQL: a reader finds its tables] --> look <--> the next entry, or the next tick
  *                                                     `--> end */
 struct wait_call {
     struct call call;
     struct table_wait wait;
-    struct buf query, nothing; /* commands: the SQL; one that only gets a reader */
+    struct buf query, nothing; /* commands: the caller's SQL; a dummy that gets a reader thread */
     struct replica_request request;
     struct replica_wait entry;
     uint64_t pause_until_ms, led_ms;
@@ -65,7 +65,7 @@ static void on_reader(struct replica_request *request, UNUSED const uint8_t *res
     replica_read_tables(node_replica(c->call.node), c->query.data, c->query.len, &c->wait.tables);
 }
 
-/* After another error it waits for any table. */
+/* Begins the wait. After any error but Q_CLOSED, the call waits for a change of any table. */
 static void on_tables(struct replica_request *request, const struct replica_answer *answer)
 {
     on_entry(&CONTAINER_OF(request, struct wait_call, request)->entry, &answer->error);
@@ -88,7 +88,7 @@ static void wait_call_enter(struct loop_queue_item *visit)
     replica_submit(node_replica(c->call.node), &c->request);
 }
 
-/* Without memory it waits for any table. */
+/* Builds the commands that find the tables of SQL. If out of memory, the call waits for any table. */
 static void put_commands(struct wait_call *c, const char *sql)
 {
     c->wait.tables = (struct touched_tables){.any = true};
@@ -126,7 +126,7 @@ int table_wait(struct quorate *node, const struct call_limits *limits, const str
     int rv = call_wait(&c->call, e);
     *ret_again = rv == 0 && c->again;
     if (rv == Q_TIMEOUT && !call_is_cancelled()) {
-        rv = 0; /* the loop is late */
+        rv = 0; /* the time is over, but the loop has not ended the call yet */
     }
     repeat_end(&once);
     call_release(&c->call);

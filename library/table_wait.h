@@ -9,15 +9,16 @@
 
 /* Times are those of call_now_ms(). */
 struct table_wait {
-    const char *sql; /* its tables are waited for; NULL: TABLES */
+    const char *sql; /* wait for the tables that this SQL reads; NULL: for TABLES */
     struct touched_tables tables;
-    uint64_t index;   /* what the last read reflects */
-    uint64_t read_ms; /* how long that took: the next one follows after a longer pause */
+    uint64_t index;   /* log index that the last read reflects */
+    uint64_t read_ms; /* duration of the last read; the pause before the next one is longer */
     uint64_t until_ms;
 };
 
-/* RET_AGAIN: read again, as a table may have changed, or this node has had no leader for a while and cannot
- * know. False: UNTIL_MS has come. Errors: Q_TIMEOUT, it was cancelled by LIMITS; those of call_wait(). */
+/* Waits, and sets RET_AGAIN to true if the caller should read again: a table may have changed, or this node
+ * has had no leader for a while and cannot know. RET_AGAIN is false if UNTIL_MS is reached. Errors: Q_TIMEOUT
+ * if cancelled through LIMITS; those of call_wait(). */
 int table_wait(struct quorate *node, const struct call_limits *limits, const struct table_wait *wait,
                bool *ret_again, struct error *e);
 

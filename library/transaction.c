@@ -1,5 +1,5 @@
 /* The open transactions of quorate.h. Each is a stream (storage/command/stream.h) that begins with BEGIN and
- * is not used behind the end of its transaction. */
+ * is not used after its transaction has ended. */
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,7 +17,7 @@ struct quorate_transaction {
     struct quorate *node; /* held */
     struct stream stream;
     enum quorate_transaction_state state;
-    int sqlite_code; /* of the last call */
+    int sqlite_code; /* SQLite's result code of the last call */
 };
 
 static struct steps no_steps(void)
@@ -33,7 +33,7 @@ static struct steps one_step(const char *sql)
     return steps;
 }
 
-/* One request. STEPS are closed. Errors: those of stream_call_run(). */
+/* Sends STEPS as one request, and closes them. Errors: those of stream_call_run(). */
 static int send_steps(struct quorate_transaction *t, struct steps *steps, bool commits,
                       struct call_result *ret_raw, struct error *e)
 {
@@ -46,7 +46,7 @@ static int send_steps(struct quorate_transaction *t, struct steps *steps, bool c
     return rv;
 }
 
-/* Finds the last step that ran. Errors: Q_SQL it has failed; Q_CORRUPT. */
+/* Finds the outcome of the last step that ran. Errors: Q_SQL if that step has failed; Q_CORRUPT. */
 static int last_outcome(struct quorate_transaction *t, const struct call_result *raw,
                         struct outcome *ret_last, struct error *e)
 {
@@ -67,7 +67,7 @@ static int last_outcome(struct quorate_transaction *t, const struct call_result 
     return outcome_error(ret_last, e);
 }
 
-/* After a request that had no answer, for the reason E, and that has not committed. */
+/* Marks T as failed after a request that had no answer and has not committed. E is the reason. */
 static int transaction_fail(struct quorate_transaction *t, struct error *e)
 {
     stream_skip_request(&t->stream);
@@ -170,7 +170,7 @@ int quorate_begin(struct quorate *node, unsigned flags, struct quorate_transacti
 
 /* ---- statements ---- */
 
-/* Errors: Q_INVALID: the stream has left its transaction, and would run statements one by one. */
+/* Returns Q_INVALID if the transaction has ended; the stream would then run in autocommit mode. */
 static int check_not_ended(const struct quorate_transaction *t, struct error *e)
 {
     if (t->stream.phase != STREAM_AUTOCOMMIT && t->state != QUORATE_TRANSACTION_UNKNOWN) {
@@ -184,7 +184,7 @@ static int check_not_ended(const struct quorate_transaction *t, struct error *e)
                      t->state == QUORATE_TRANSACTION_COMMITTED ? "it is committed" : "it was rolled back");
 }
 
-/* A step for each statement, which runs if the one before it succeeded. */
+/* Appends a step for each statement of SQL. Each step runs only if the previous one has succeeded. */
 static void add_statements(struct steps *steps, const char *sql, const struct quorate_value *parameters,
                            size_t count)
 {
@@ -310,8 +310,8 @@ int quorate_commit(struct quorate_transaction *t, struct quorate_error *error)
     return library_report(error, rv, &e);
 }
 
-/* Tells the leader, so that the next writer need not wait. A program rolls back after it has cancelled a
- * call, so the limits of the thread do not count. Nothing depends on the answer. */
+/* Rolls the transaction back on the leader, so that the next writer need not wait. The answer is ignored. The
+ * thread's limits do not apply, because a program rolls back after it has cancelled a call. */
 static void close_stream(struct quorate_transaction *t)
 {
     const struct call_limits before = *call_limits();
