@@ -13,13 +13,14 @@
 #include "base/object.h"
 #include "clients/file/process.h"
 
-/* A node is left after ATTEMPT_MS and 2 s for each MB sent. That doubles when all nodes were so slow. */
+/* An attempt on one node times out after ATTEMPT_MS plus 2 s for each MB sent. The limit doubles when all
+ * nodes have exceeded it. */
 enum { ATTEMPT_MS = 1500, PAUSE_MS = 50, SEEK_MS = 5000, BYTES_MAX = 8 << 20 };
-enum { WRONG_LOGIN_MS = 4000 }; /* so long a node may delay its refusal */
+enum { WRONG_LOGIN_MS = 4000 }; /* how long a node may delay the refusal of a wrong login */
 
 static const struct libcurl *_Atomic curl;
-static atomic_int last_node = -1; /* that has answered this process; a new connection begins there */
-static atomic_bool was_denied;    /* the last answer to this process was a refusal of its login */
+static atomic_int last_node = -1; /* the node that answered last; a new connection tries it first */
+static atomic_bool was_denied;    /* true if the last answer refused this process's login */
 
 int calls_check_name(const char *name, struct error *e)
 {
@@ -42,7 +43,7 @@ void calls_init(struct calls *c, const char *name)
     snprintf(c->name, sizeof c->name, "%s", name);
 }
 
-/* 0: FD is no socket. */
+/* Returns the inode of the socket FD, or 0 if FD is not a socket. */
 static uint64_t inode_of(int fd)
 {
     struct stat st;
@@ -50,8 +51,9 @@ static uint64_t inode_of(int fd)
     return fstat(fd, &st) == 0 && S_ISSOCK(st.st_mode) ? st.st_ino : 0;
 }
 
-/* A child leaves its parent's handle alone: to close it would end the parent's TLS sessions. So does a
- * program that has closed the handle's descriptors: their numbers may be those of its own files now. */
+/* True if C's curl handle is usable. A child of fork() abandons its parent's handle, because closing it would
+ * end the parent's TLS sessions. The handle is also abandoned if the program has closed its descriptors,
+ * whose numbers may now belong to the program's own files. */
 static bool has_handle(struct calls *c)
 {
     if (c->resting_inode != 0 && c->resting_inode != inode_of(c->resting_fd)) {
@@ -131,7 +133,7 @@ static CURLcode transfer(struct calls *c, const char *url, uint64_t timeout_ms)
     return c->answer.failed == Q_OK ? code : CURLE_OUT_OF_MEMORY;
 }
 
-/* A URL without its scheme and login. */
+/* Returns URL without its scheme and login. */
 static const char *address_of(const char *url)
 {
     const char *scheme = strstr(url, "://"), *host = scheme != NULL ? scheme + 3 : url;
@@ -139,7 +141,7 @@ static const char *address_of(const char *url)
     return strchr(host, '@') != NULL ? strrchr(host, '@') + 1 : host;
 }
 
-/* Q_UNKNOWN: another attempt may succeed. */
+/* Converts a node's refusal to an error. Q_UNKNOWN means that another attempt may succeed. */
 static int refusal(const struct calls *c, long status, int reason, struct error *e)
 {
     const char *text = (const char *)c->answer.data, *error = strstr(text, "\"error\":\"");
@@ -167,9 +169,9 @@ static bool is_wrong_setting(CURLcode code)
            code == CURLE_SSL_CERTPROBLEM || code == CURLE_URL_MALFORMAT || code == CURLE_UNSUPPORTED_PROTOCOL;
 }
 
-/* Now and then it asks for a redirect, and goes to the leader if that is one of the endpoints. Errors:
- * Q_INVALID a certificate or the URL is wrong; Q_NO_LEADER the request has not left for another reason; those
- * of a refusal. */
+/* Sends the request to the current node. Every SEEK_MS it asks for a redirect, and switches to the leader if
+ * that is one of the endpoints. Errors: Q_INVALID if a certificate or the URL is wrong; Q_NO_LEADER if the
+ * request was not sent for another reason; those of refusal(). */
 static int attempt(struct calls *c, const char *target, uint64_t timeout_ms, struct error *e)
 {
     const struct process_settings *s = process_settings();
@@ -207,7 +209,8 @@ static int attempt(struct calls *c, const char *target, uint64_t timeout_ms, str
     return 0;
 }
 
-/* A program may start before its nodes or its network, so only wrong settings end the attempts early. */
+/* Tries the nodes in turn until one answers or the timeout expires. Only wrong settings end the attempts
+ * early, because a program may start before its nodes or its network. */
 static int repeat(struct calls *c, const char *target, long bytes, uint64_t timeout_ms, struct error *e)
 {
     uint64_t end_ms = process_now_ms() + timeout_ms, limit_ms = ATTEMPT_MS + (uint64_t)bytes / 500;
@@ -240,7 +243,7 @@ static int repeat(struct calls *c, const char *target, long bytes, uint64_t time
     }
 }
 
-/* An account with only permissions call:... may use only /db/request, which takes longer. */
+/* Falls back to the slower /db/request, the only route for an account that has only call:... permissions. */
 int calls_send(struct calls *c, bool writes, uint64_t timeout_ms, struct error *e)
 {
     static const char *const targets[] = {"/db/query?associative&level=linearizable",
@@ -248,14 +251,14 @@ int calls_send(struct calls *c, bool writes, uint64_t timeout_ms, struct error *
                                           "/db/request?associative&level=linearizable&transaction"};
     static atomic_bool is_refused[2];
     const struct process_settings *s = process_settings();
-    char key[64] = "Idempotency-Key:"; /* libcurl sends no header without a value, not even its own */
+    char key[64] = "Idempotency-Key:"; /* libcurl omits a header that has no value */
     struct curl_slist login = {s->login, NULL}, third = {key, s->login != NULL ? &login : NULL};
     struct curl_slist second = {"Expect:", &third}, headers = {"Content-Type: application/json", &second};
 
     buf_put_text(&c->request, "}]]");
     long bytes = (long)c->request.len;
     int rv = buf_check(&c->request, "the request", e);
-    buf_clear(&c->request); /* the bytes stay */
+    buf_clear(&c->request); /* the data stays valid for the transfer */
     TRY(rv);
     TRY(has_handle(c) ? 0 : make_handle(c, s, e));
     if (writes) {
@@ -299,7 +302,7 @@ void calls_add_data(struct calls *c, const uint8_t *p, size_t n)
     buf_put_text(&c->request, "'\"");
 }
 
-/* The values are numbers, base64 and lists of numbers, so none looks like a key. */
+/* A text search is safe: the values are numbers, base64 and lists of numbers, so none looks like a key. */
 const char *calls_value(const struct calls *c, const char *column)
 {
     size_t n = strlen(column);

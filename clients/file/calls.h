@@ -1,8 +1,8 @@
-/* calls: calls of a file's procedures (store.sql) over HTTP, at whichever node answers, and best at the
- * leader. A write has an idempotency key, so each call is repeated until a node answers or the time is over.
+/* calls: calls a file's procedures (store.sql) over HTTP on any node that answers, preferably the leader. A
+ * write has an idempotency key, so every call can be retried until a node answers or the timeout expires.
  *
- * libcurl is loaded at the first call, and the answers are read without a JSON library: the libraries that a
- * preloaded one links would take the place of the program's own. One thread at a time. */
+ * libcurl is loaded at the first call, and the answers are read without a JSON library: any library that this
+ * preloaded library linked would replace the program's own copy. One thread at a time. */
 #ifndef QUORATE_CLIENTS_FILE_CALLS_H
 #define QUORATE_CLIENTS_FILE_CALLS_H
 
@@ -11,39 +11,40 @@
 enum { CALLS_NAME_MAX = 64 };
 
 struct calls {
-    char name[CALLS_NAME_MAX + 1]; /* of the file */
+    char name[CALLS_NAME_MAX + 1]; /* the file's name */
     /* Private. */
     void *easy;
     unsigned generation, node;
-    int resting_fd;         /* of the connection, after calls_rest() */
-    uint64_t resting_inode; /* 0: it does not rest */
-    uint64_t seek_ms;       /* when to ask next which node leads */
+    int resting_fd;         /* the connection's socket, recorded by calls_rest() */
+    uint64_t resting_inode; /* inode of RESTING_FD; 0: not recorded */
+    uint64_t seek_ms;       /* when to look for the leader again */
     struct buf request, answer, headers;
-    const char *row; /* in ANSWER */
+    const char *row; /* read position in ANSWER */
 };
 
-/* Errors: Q_INVALID. */
+/* Returns Q_INVALID unless NAME is a valid name for a file. */
 int calls_check_name(const char *name, struct error *e);
 void calls_init(struct calls *c, const char *name);
 void calls_close(struct calls *c);
-/* The program has closed its database, and may close all descriptors before the next call. */
+/* Records the connection's socket, so that the next call can check it. Call this when the program closes its
+ * database: it may then close all descriptors. */
 void calls_rest(struct calls *c);
 
-/* Adds a call to the next request. NAMES: those of its parameters, with blanks between; each has an int64_t.
- */
+/* Adds a call of PROCEDURE to the next request. NAMES lists its parameters, separated by spaces; VALUES has
+ * one value for each. */
 void calls_add(struct calls *c, const char *procedure, const char *names, const int64_t *values);
 /* Gives the last call the parameter "data". */
 void calls_add_data(struct calls *c, const uint8_t *p, size_t n);
-/* Sends the request, as one transaction. Errors: Q_UNKNOWN a write may have been done; Q_NO_LEADER, Q_DENIED,
- * Q_NOT_FOUND, Q_NO_SPACE; Q_IO for all other refusals. */
+/* Sends the request as one transaction. Errors: Q_UNKNOWN if a write may have been applied; Q_NO_LEADER,
+ * Q_DENIED, Q_NOT_FOUND, Q_NO_SPACE; Q_IO for all other refusals. */
 int calls_send(struct calls *c, bool writes, uint64_t timeout_ms, struct error *e);
 
-/* The value of COLUMN in the last answer that has rows, as JSON with the rest behind it; "" if there is none.
- */
+/* Returns the JSON value of COLUMN in the last result that has rows, or "" if there is none. The value is not
+ * terminated: the rest of the answer follows it. */
 const char *calls_value(const struct calls *c, const char *column);
-/* 0 for NULL. */
+/* Returns calls_value() as a number; 0 if it is NULL or missing. */
 int64_t calls_number(const struct calls *c, const char *column);
-/* Appends the next blob of the column "data" to TO. False: there is none. */
+/* Appends the next blob of the column "data" to TO. Returns false if there is none. */
 bool calls_next_data(struct calls *c, struct buf *to);
 
 #endif

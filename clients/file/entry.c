@@ -1,5 +1,5 @@
-/* The two ways into a program: as a preloaded library, and as an extension of SQLite. The library links no
- * SQLite, so that it serves the program's own. */
+/* The two entry points: as a preloaded library, and as an extension of SQLite. The library links no SQLite,
+ * so that it works with the program's own copy. */
 #include <dlfcn.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -32,8 +32,9 @@ int sqlite3_extension_init(UNUSED sqlite3 *db, char **ret_error, const sqlite3_a
 
 #define FIND(library, name) ((__typeof__(name) *)dlsym(library, #name))
 
-/* A program may load SQLite later, and then gets the copy that is loaded here. To find the VFS initializes
- * SQLite, after which the program's sqlite3_config() would fail: so it is shut down again. */
+/* Installs the VFS when the library is preloaded. Loads SQLite if necessary; a program that loads it later
+ * gets the same copy. Finding the VFS initializes SQLite, which would make the program's sqlite3_config()
+ * fail, so SQLite is shut down again. */
 __attribute__((constructor)) static void enter_preloaded(void)
 {
     const char *preloaded = getenv("LD_PRELOAD");

@@ -4,12 +4,12 @@
 
 #include "clients/file/process.h"
 
-enum { SURE_MS = 2000 }; /* another writer waits 3 s for a lease, whatever the clocks do */
+enum { SURE_MS = 2000 }; /* below the 3 s that another writer must wait, even if clocks jump */
 enum { RENEW_MS = 2000, KEEP_MS = 50, YIELD_MS = 20, RENEW_TIMEOUT_MS = 5000, POLL_MAX_MS = 128 };
 
 static void renew(struct calls *c, int64_t owner, int64_t tag, bool ends)
 {
-    struct error ignored; /* a lease that is lost fails the next write */
+    struct error ignored; /* if the lease is lost, the next write fails */
 
     calls_add(c, "renew", "owner tag ends", (int64_t[]){owner, tag, ends});
     calls_send(c, true, RENEW_TIMEOUT_MS, &ignored);
@@ -66,7 +66,7 @@ static void lock(struct lease *l)
     pthread_mutex_lock(&l->mutex);
 }
 
-/* Returns the owner as it was. */
+/* Sets the lease's state, and returns the previous owner. */
 static int64_t set(struct lease *l, int64_t owner, int64_t tag, bool is_kept)
 {
     lock(l);
@@ -82,7 +82,7 @@ static int64_t set(struct lease *l, int64_t owner, int64_t tag, bool is_kept)
     return before;
 }
 
-/* The program's signals go to its own threads. */
+/* Starts the renewal thread with all signals blocked, so that the program's own threads get them. */
 static int start_thread(struct lease *l)
 {
     sigset_t all, before;
@@ -96,7 +96,8 @@ static int start_thread(struct lease *l)
     return rc;
 }
 
-/* A lease that is kept or overdue is waited for: it may have no transaction, and then SQLite is not busy. */
+/* Requests the lease. Waits if another connection has only kept it or let it expire: that connection may have
+ * no transaction, and SQLite would not report BUSY then. */
 static int ask(struct lease *l, int64_t tag, struct error *e)
 {
     uint64_t timeout_ms = process_settings()->timeout_ms, end_ms = process_now_ms() + timeout_ms;
@@ -115,7 +116,7 @@ static int ask(struct lease *l, int64_t tag, struct error *e)
         if (!calls_number(l->calls, "newest")) {
             return error_set(e, Q_CONFLICT, "another writer has committed");
         }
-        bool sweeps = calls_number(l->calls, "sweeps") != 0; /* the last writer has left parts */
+        bool sweeps = calls_number(l->calls, "sweeps") != 0; /* the last writer left uncommitted parts */
         if (!(sweeps || calls_number(l->calls, "soon")) || process_now_ms() >= end_ms) {
             return error_set(e, Q_BUSY, "another writer has a transaction");
         }
@@ -144,7 +145,7 @@ int lease_take(struct lease *l, int64_t tag, struct error *e)
     if (!has_it) {
         process_pause(l->yield_ms > now_ms ? l->yield_ms - now_ms : 0);
         int rv = ask(l, tag, e);
-        if (rv != 0 && is_held) { /* the thread would renew it, and no later call would name its owner */
+        if (rv != 0 && is_held) { /* or the thread would renew a lease that no call can end */
             lease_end(l);
         }
         TRY(rv);
@@ -161,7 +162,8 @@ bool lease_is_sure(struct lease *l)
     return is_sure;
 }
 
-/* Other writers poll. They find the lease free often enough if a busy one pauses after its transaction. */
+/* If another writer wants the lease, delays this connection's next request for it. Other writers poll, and
+ * only such pauses let them find the lease free often enough. */
 void lease_committed(struct lease *l, enum lease_keep asked, int64_t tag)
 {
     bool stays = calls_number(l->calls, "kept") != 0;

@@ -46,7 +46,7 @@ int link_check_path(const struct link *l, const char *path, struct error *e)
     return 0;
 }
 
-/* A journal that is over may stay, with zeros at its beginning. */
+/* A finished journal may remain on disk; it begins with zeros, and is allowed. */
 int link_check_alone(const char *path, struct error *e)
 {
     static const char *const endings[] = {"-wal", "-journal"};
@@ -75,7 +75,7 @@ int link_check_alone(const char *path, struct error *e)
     return 0;
 }
 
-/* The dot keeps it from `rm shop.db*` and `mv *`. */
+/* Returns the path of PATH's mark. The leading dot hides the mark from `rm shop.db*` and `mv *`. */
 static const char *mark_of(const char *path, char mark[PATH_MAX])
 {
     const char *slash = strrchr(path, '/'), *name = slash != NULL ? slash + 1 : path;

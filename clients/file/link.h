@@ -1,11 +1,11 @@
-/* link: what makes a path the cluster's. A link is a text file that names its file and its own path, so a
- * copy of it is no link:
+/* link: ties a local path to a file of the cluster. A link is a text file with the name of the cluster's file
+ * and the link's own path, so a copy at another path is not a valid link:
  *
  *     quorate-file 1 NAME
  *     path /srv/shop/shop.db
  *
- * A program can delete or replace it. So each such path also has a mark, the file .shop.db.quorate beside it,
- * and a path with a mark is never opened as a local database. Only the name of the mark counts.
+ * A program can delete or replace a link. So each link also has a mark, the file .shop.db.quorate beside it,
+ * and a path with a mark is never opened as a local database. The content of the mark is ignored.
  *
  * Links of release 0.3.0 have no second line, get no mark, and work at any path. Any thread. */
 #ifndef QUORATE_CLIENTS_FILE_LINK_H
@@ -16,22 +16,23 @@
 #define LINK_NAME "quorate-file 1 "
 #define LINK_PATH "path "
 
-enum { LINK_PATH_MAX = 512 /* as SQLite */, LINK_BYTES = 640 /* hold both lines */ };
+enum { LINK_PATH_MAX = 512 /* as in SQLite */, LINK_BYTES = 640 /* enough for both lines */ };
 
 struct link {
-    const char *name, *path; /* PATH NULL: the link has none */
+    const char *name, *path; /* PATH is NULL if the link has no second line */
 };
 
-/* TEXT: the beginning of a file. It is changed, and RET_LINK points into it. False: it is no link. */
+/* Parses TEXT, the beginning of a file; returns false if it is not a link. Modifies TEXT, and RET_LINK points
+ * into it. */
 bool link_parse(char *text, struct link *ret_link);
-/* Errors: Q_MISMATCH the link at PATH was made for another path. */
+/* Returns Q_MISMATCH if L, the link at PATH, was made for another path. */
 int link_check_path(const struct link *l, const char *path, struct error *e);
-/* An SQLite without the library would take an old WAL or journal for the content of the link at PATH.
- * Errors: Q_CONFLICT there is one. */
+/* Returns Q_CONFLICT if an old WAL or journal lies beside the link at PATH. An SQLite without this library
+ * would treat it as the database's content. */
 int link_check_alone(const char *path, struct error *e);
 
 bool link_has_mark(const char *path);
-/* A mark that exists stays. Errors: those of error_errno(). */
+/* Creates the mark of PATH, unless it exists. Errors: those of error_errno(). */
 int link_add_mark(const char *path, struct error *e);
 int link_remove_mark(const char *path, struct error *e);
 

@@ -1,8 +1,9 @@
-/* pager: two modes of SQLite's pager, for which a VFS has no call. A PRAGMA without a schema sets them in all
- * attached databases, and only the file of the main one hears of it.
+/* pager: gives access to the locking mode and the journal mode of SQLite's pager, which a VFS cannot query. A
+ * PRAGMA without a schema sets them in all attached databases, but SQLite tells only the main database's
+ * file.
  *
  * This is the only use of SQLite's private memory. The layout is the same in all releases from 3.32 to 3.54,
- * and pager_find() checks it. Only in a call from that pager. */
+ * and pager_find() checks it. Use a pager only inside a VFS call from that pager. */
 #ifndef QUORATE_CLIENTS_FILE_PAGER_H
 #define QUORATE_CLIENTS_FILE_PAGER_H
 
@@ -17,8 +18,8 @@ struct pager {
     uint8_t is_exclusive, journal_mode, uses_journal;
 };
 
-/* PATH and F are the arguments of an xOpen() that has returned. VFS: the first in SQLite's list.
- * NULL: they are not a pager's, or it has another layout. */
+/* Finds the pager from PATH and F, the arguments of an xOpen() that has returned. VFS is the first in
+ * SQLite's list. Returns NULL if they do not belong to a pager, or the pager has another layout. */
 struct pager *pager_find(const sqlite3_vfs *vfs, const char *path, const sqlite3_file *f);
 
 #endif

@@ -7,10 +7,10 @@
 #include "clients/file/process.h"
 
 enum {
-    CHANGED_MAX = 10000, /* pages that read.head lists */
+    CHANGED_MAX = 10000, /* most pages that read.head lists */
     GAP_MAX = 8,         /* pages that a scan may skip */
-    COOKIE_AT = 40,      /* in page 0 */
-    SWEEP_LEAST = 64,    /* old pages in excess that are worth a call */
+    COOKIE_AT = 40,      /* offset of the schema cookie in page 0 */
+    SWEEP_LEAST = 64,    /* excess old pages from which a sweep is worth a call */
     KEPT_MS = 100,
     SLOTS_LEAST = 2 * PAGES_PART,
     SLOTS_MAX = 1 << 24,
@@ -54,7 +54,7 @@ int pages_new(const char *name, uint64_t cache_bytes, struct pages **ret_pages, 
 
 /* ---- the cache ---- */
 
-/* No other page takes the place of page 0. */
+/* Returns the cache slot of page NUMBER. Page 0 has a slot of its own. */
 static struct cached_page **slot_of(const struct pages *p, int64_t number)
 {
     return &p->cache[number == 0 ? 0 : 1 + (size_t)number % (p->slots - 1)];
@@ -67,7 +67,7 @@ static struct cached_page *cached(const struct pages *p, int64_t number)
     return page != NULL && page->number == number ? page : NULL;
 }
 
-/* Without memory the slot stays empty. */
+/* Caches a page. If out of memory, the slot stays empty. */
 static void remember(struct pages *p, int64_t number, const uint8_t *bytes)
 {
     struct cached_page **slot = slot_of(p, number);
@@ -86,7 +86,8 @@ static void forget_all(struct pages *p)
     }
 }
 
-/* LIST: a JSON string of numbers with commas, or null. False: it may lack some. */
+/* Drops the pages in LIST from the cache. LIST is a JSON string of comma-separated numbers, or null. Returns
+ * false if LIST may be incomplete. */
 static bool forget_changed(struct pages *p, const char *list)
 {
     unsigned count = 0;
@@ -143,8 +144,9 @@ void pages_free(struct pages *p)
 
 /* ---- reading ---- */
 
-/* BASE: the tag that the cluster has for OLD's version; 0: it has none. If that is too long ago to tell, the
- * connection can go on with an empty cache, unless SQLite would take another schema for the one it knows. */
+/* True if NEW does not descend from OLD, as after a restore. BASE is the cluster's tag for OLD's version, or
+ * 0 if the cluster no longer has it. The connection can then continue with an empty cache, unless SQLite
+ * would mistake a different schema with the same cookie for the one that it knows. */
 static bool is_other_history(const struct pages_state *old, const struct pages_state *new, int64_t base)
 {
     return new->version <= old->version || (base != 0 && base != old->tag) ||
@@ -193,7 +195,7 @@ int pages_begin(struct pages *p, uint64_t max_age_ms, struct error *e)
         return error_copy(e, &p->failed);
     }
     p->failed.code = Q_OK;
-    if (max_age_ms < KEPT_MS && lease_is_sure(&p->lease)) { /* no other writer gets it within 3 s */
+    if (max_age_ms < KEPT_MS && lease_is_sure(&p->lease)) { /* no other writer gets the lease within 3 s */
         max_age_ms = KEPT_MS;
     }
     if (p->checked_ms == 0 || now_ms - p->checked_ms >= max_age_ms) {
@@ -217,8 +219,8 @@ static uint8_t *written(const struct pages *p, int64_t number)
     return NULL;
 }
 
-/* How many pages to fetch beyond NUMBER, in the direction STEP: as many as a scan has left in the cache on
- * the other side. So the requests of a scan double in size, and a lookup fetches one page. */
+/* Returns how many pages to read ahead of NUMBER in the direction STEP: as many as a scan has left in the
+ * cache on the other side. So the requests of a scan double in size, and a lookup fetches one page. */
 static int64_t count_ahead(const struct pages *p, int64_t number, int64_t step)
 {
     int64_t behind = number - step, count = 0;
@@ -247,7 +249,7 @@ static int fetch(struct pages *p, int64_t number, struct error *e)
     return cached(p, number) != NULL ? 0 : error_set(e, Q_NOMEM, "out of memory for a page");
 }
 
-/* Passes RV on. An error ends a transaction that writes, and the next one asks for the newest state. */
+/* Returns RV. An error fails the open write transaction; the next transaction asks for the newest state. */
 static int note(struct pages *p, int rv, const struct error *e)
 {
     p->checked_ms = rv != 0 ? 0 : p->checked_ms;
@@ -265,7 +267,7 @@ static int check(struct pages *p, struct error *e)
     return p->failed.code != Q_OK ? error_copy(e, &p->failed) : 0;
 }
 
-/* The page is borrowed until the next call. */
+/* Finds page NUMBER, and fetches it if necessary. RET_BYTES is borrowed until the next call. */
 static int find(struct pages *p, int64_t number, const uint8_t **ret_bytes, struct error *e)
 {
     *ret_bytes = number < pages_in(p->size) ? written(p, number) : zeros;
@@ -279,7 +281,7 @@ static int find(struct pages *p, int64_t number, const uint8_t **ret_bytes, stru
     return 0;
 }
 
-/* How many of N bytes from AT on are in one page. */
+/* Returns how many of the N bytes from offset AT lie in AT's page. */
 static size_t piece(int64_t at, size_t n)
 {
     size_t room = PAGES_BYTES - (size_t)(at % PAGES_BYTES);
@@ -312,7 +314,8 @@ int pages_reserve(struct pages *p, struct error *e)
     return 0;
 }
 
-/* Each commit changes two counters in page 0. Only this connection's SQLite needs them (vfs.c). */
+/* True if FIRST, the new page 0, differs only in the two counters that each commit changes. Only this
+ * connection's SQLite needs them (vfs.c). */
 static bool changes_only_counters(const struct pages *p, const uint8_t *first)
 {
     const uint8_t *old = cached(p, 0) != NULL && p->state.size > 0 ? cached(p, 0)->bytes : NULL;
@@ -348,7 +351,7 @@ static int send_part(struct pages *p, struct error *e)
     return 0;
 }
 
-/* Writes N bytes into one page, which is in the file or the next behind it. */
+/* Writes N bytes into one page, which is in the file or directly after its end. */
 static int write_piece(struct pages *p, const void *bytes, size_t n, int64_t at, struct error *e)
 {
     int64_t number = at / PAGES_BYTES;
@@ -374,7 +377,8 @@ static int write_piece(struct pages *p, const void *bytes, size_t n, int64_t at,
     return 0;
 }
 
-/* Each page gets a row, so that a missing one is an error, and none from before a truncation shows. */
+/* Extends the file to SIZE with zeros. Each new page is written, so that a missing page is always an error,
+ * and no page from before a truncation reappears. */
 static int grow(struct pages *p, int64_t size, struct error *e)
 {
     while (p->size < size) {
@@ -444,7 +448,7 @@ void pages_roll_back(struct pages *p, bool holds)
     if (p->parts > 0) {
         forget_all(p);
     }
-    if (has_lease && (!p->holds || p->parts > 0)) { /* only then the cluster deletes the parts */
+    if (has_lease && (!p->holds || p->parts > 0)) { /* the parts are deleted only after the lease ends */
         lease_end(&p->lease);
     }
     if (p->holds && p->parts > 0 && p->writer == process_generation()) {

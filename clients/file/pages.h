@@ -1,8 +1,9 @@
-/* pages: a file of the cluster as bytes, for one connection. A transaction reads one state of it, through a
- * cache that outlasts the commits of others. What it writes goes to the cluster in parts of 1 MiB, and
- * becomes visible at once. Of SQLite it knows only the counters in the header.
+/* pages: reads and writes the bytes of a file of the cluster, for one connection. A transaction reads one
+ * state of the file, through a cache that survives the commits of other connections. Its writes go to the
+ * cluster in parts of 1 MiB, and become visible together at the commit. The module knows only the header
+ * counters of SQLite's format.
  *
- * After an error of a transaction that writes, all calls fail until pages_begin(). One thread at a time. */
+ * After an error in a write transaction, all calls fail until pages_begin(). One thread at a time. */
 #ifndef QUORATE_CLIENTS_FILE_PAGES_H
 #define QUORATE_CLIENTS_FILE_PAGES_H
 
@@ -15,49 +16,53 @@ struct pages_state {
 };
 
 struct pages {
-    /* To be read. */
+    /* Callers may read these. */
     struct calls calls;
     struct lease lease;
     struct pages_state state;
-    int64_t size; /* in bytes, with what the transaction has written */
+    int64_t size; /* in bytes, including the transaction's writes */
     /* Private. */
     uint64_t checked_ms; /* when STATE was known to be the newest; 0: never */
-    bool is_in_use;      /* the connection has seen STATE */
-    unsigned writer;     /* the generation of the process whose transaction writes; 0: none */
-    bool is_cut;         /* that transaction has truncated the file */
-    bool holds;          /* the lease has outlasted the last transaction */
+    bool is_in_use;      /* true if the connection has seen STATE */
+    unsigned writer;     /* process_generation() of the open write transaction; 0: none */
+    bool is_cut;         /* true if the write transaction has truncated the file */
+    bool holds;          /* true if the lease is still held after the last transaction */
     struct error failed;
-    struct cached_page **cache; /* each page has one slot that it can be in */
+    struct cached_page **cache; /* direct-mapped: each page has one possible slot */
     size_t slots;
     int64_t excess;             /* old pages that the cluster wants to delete */
-    int64_t parts;              /* that the transaction has sent */
-    int64_t number[PAGES_PART]; /* of the pages in WRITTEN, which are not sent yet */
+    int64_t parts;              /* number of parts that the transaction has sent */
+    int64_t number[PAGES_PART]; /* numbers of the unsent pages in WRITTEN */
     struct buf written;
 };
 
-/* HEADER: 16 bytes. False: the file is encrypted, or no database, and no byte has a known meaning. */
+/* True if the 16 bytes at HEADER begin a plain SQLite database. Otherwise the file is encrypted or not a
+ * database, and no byte has a known meaning. */
 bool pages_is_plain(const uint8_t *header);
 
-/* Sends no request. Errors: Q_INVALID the name, Q_NOMEM. */
+/* Allocates the cache, without sending a request. Errors: Q_INVALID if NAME is invalid; Q_NOMEM. */
 int pages_new(const char *name, uint64_t cache_bytes, struct pages **ret_pages, struct error *e);
-void pages_free(struct pages *p); /* NULL is fine */
-/* The connection is closed: another one may go on with the cache, also after a restore. */
+void pages_free(struct pages *p); /* P may be NULL */
+/* Detaches P from a closing connection. Another connection may reuse the cache, even after a restore. */
 void pages_disown(struct pages *p);
 
-/* Begins a transaction on a state that was the newest at most MAX_AGE_MS ago. Errors: Q_MISMATCH the file was
- * restored or replaced since the connection's last transaction, or has another format; those of calls.h. */
+/* Begins a transaction on a state that was the newest at most MAX_AGE_MS ago. Errors: Q_MISMATCH if the file
+ * was restored or replaced since the connection's last transaction; Q_INVALID if it is deleted or has another
+ * format; those of calls.h. */
 int pages_begin(struct pages *p, uint64_t max_age_ms, struct error *e);
-/* Bytes behind the end are zeros. */
+/* Reads N bytes at offset AT. Bytes after the end of the file are zeros. */
 int pages_read(struct pages *p, void *to, size_t n, int64_t at, struct error *e);
 
-/* Makes it a transaction that writes, as pages_write() and pages_truncate() do. Errors: as lease_take(). */
+/* Makes the transaction a write transaction, as pages_write() and pages_truncate() also do. Errors: those of
+ * lease_take(). */
 int pages_reserve(struct pages *p, struct error *e);
 int pages_write(struct pages *p, const void *bytes, size_t n, int64_t at, struct error *e);
 int pages_truncate(struct pages *p, int64_t size, struct error *e);
-/* With HOLDS, the next transaction that writes has begun. Errors: Q_UNKNOWN it may have been done. */
+/* Commits the writes. With HOLDS, the lease stays held and the next write transaction begins at once. Errors:
+ * Q_UNKNOWN if the commit may have been applied. */
 int pages_commit(struct pages *p, bool holds, struct error *e);
-/* Drops what is not committed. The state can still be read. Its lease ends, too, unless it HOLDS and has not
- * failed. */
+/* Drops the uncommitted writes; the state can still be read. Also ends the lease, unless HOLDS is true and
+ * the transaction has not failed. */
 void pages_roll_back(struct pages *p, bool holds);
 
 #endif

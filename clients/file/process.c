@@ -117,7 +117,7 @@ int64_t process_random(void)
 {
     uint64_t bits;
 
-    /* The program's filter of system calls may forbid it. The numbers must differ, but are no secrets. */
+    /* A seccomp filter may forbid getentropy(). The numbers must be unique, but need not be secret. */
     if (getentropy(&bits, sizeof bits) != 0) {
         struct timespec now;
 

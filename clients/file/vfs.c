@@ -14,25 +14,25 @@
 #include "clients/file/process.h"
 
 enum { HOSTS_MAX = 8, PATHS_MAX = 16 };
-/* In the header of a database. */
+/* Offsets and sizes in the header of an SQLite database. */
 enum { VERSIONS_AT = 18, RESERVED_AT = 20, COUNTER_AT = 24, COUNTER_BYTES = 16 };
 
 struct host {
     struct vfs_host sqlite;
-    sqlite3_vfs local;          /* as it was */
-    sqlite3_io_methods journal; /* those of its temporary files, without syncs */
+    sqlite3_vfs local;          /* the default VFS before it was patched */
+    sqlite3_io_methods journal; /* the methods of its temporary files, without syncs */
 };
 
 struct connection {
     struct list link;
     struct host *host;
     struct pages *pages;
-    const char *path, *journal, *wal; /* SQLite passes these very pointers as names */
-    sqlite3 **db;                     /* NULL: SQLite has not told it yet, */
-    struct pager *pager;              /* or has another layout */
+    const char *path, *journal, *wal; /* SQLite passes exactly these pointers as file names */
+    sqlite3 **db;                     /* NULL until SQLite sends SQLITE_FCNTL_PDB */
+    struct pager *pager;              /* NULL until then, or if the pager's layout is unknown */
     uint64_t max_age_ms;
     int lock;
-    int64_t seen_tag; /* the state that SQLite has in its own cache; 0: it must drop that */
+    int64_t seen_tag; /* tag of the state in SQLite's own cache; 0: SQLite must drop that cache */
     bool has_moved, was_wal, is_exclusive, only_reads, has_own_mode, has_no_journal, has_reported;
 };
 
@@ -41,16 +41,16 @@ struct file {
     struct connection *c;
 };
 
-/* Under process_lock(). Hosts are only added, each before its VFS is changed. */
+/* Guarded by process_lock(). Hosts are never removed, and each is added before its VFS is patched. */
 static struct host hosts[HOSTS_MAX];
 static char *linked[PATHS_MAX],
-    *told[PATHS_MAX]; /* the first paths that were links; that were named as local */
+    *told[PATHS_MAX]; /* the first paths opened as links; the first reported as local */
 static struct list connections = {&connections, &connections};
 /* The cache and the TLS session of the connection that was closed last: PHP opens one for each request. */
 static struct pages *_Atomic idle;
 static atomic_flag has_written;
 static atomic_bool has_opened_link;
-/* The name that SQLite is opening, if that is a symbolic link: xOpen() gets only its target. */
+/* The name that SQLite is opening, if it is a symbolic link. xOpen() gets only the link's target. */
 static _Thread_local char symbolic[LINK_PATH_MAX];
 
 static struct connection *connection_of(sqlite3_file *f)
@@ -58,7 +58,8 @@ static struct connection *connection_of(sqlite3_file *f)
     return ((struct file *)f)->c;
 }
 
-/* A transaction reports its first error. Only IOERR and FULL make SQLite give up the transaction. */
+/* Reports E if it is the transaction's first error, and returns the code for SQLite. Only IOERR and FULL make
+ * SQLite abort the transaction. */
 static int fail(struct connection *c, const struct error *e, int code)
 {
     if (!c->has_reported) {
@@ -72,7 +73,7 @@ static int fail(struct connection *c, const struct error *e, int code)
     return e->code == Q_NO_SPACE ? SQLITE_FULL : code;
 }
 
-/* A program may end without closing its connections. */
+/* Stops all leases at exit, because a program may end without closing its connections. */
 static void stop_leases(void)
 {
     process_lock();
@@ -84,7 +85,8 @@ static void stop_leases(void)
 
 /* ---- an open file ---- */
 
-/* A PRAGMA that the file does not hear may have set the exclusive mode during the transaction. */
+/* Takes over the exclusive mode from the pager. A PRAGMA that SQLite did not pass to this file may have set
+ * it during the transaction. */
 static void notice_exclusive(struct connection *c)
 {
     if (c->pager != NULL && c->lock != SQLITE_LOCK_NONE && c->pager->is_exclusive) {
@@ -103,7 +105,8 @@ static int file_read(sqlite3_file *f, void *to, int n, sqlite3_int64 at)
         memset(to, 0, (size_t)n);
         return SQLITE_IOERR_SHORT_READ;
     }
-    /* SQLite keeps its cache if these bytes are as before, which they can be in another state. */
+    /* Makes SQLite drop its cache. It keeps the cache if these bytes are unchanged, but a different state can
+     * have the same bytes. */
     if (c->has_moved && at == COUNTER_AT && n == COUNTER_BYTES) {
         memset(to, 0xfe, COUNTER_BYTES);
         return SQLITE_OK;
@@ -118,8 +121,9 @@ static int file_read(sqlite3_file *f, void *to, int n, sqlite3_int64 at)
     return at + n > c->pages->size ? SQLITE_IOERR_SHORT_READ : SQLITE_OK;
 }
 
-/* A copy of a database in WAL mode has no WAL here, so its header must leave that mode. No other byte is ever
- * changed. Room at the end of each page may be for a checksum, which would then be wrong. */
+/* Writes to the file. A copy of a database in WAL mode has no WAL here, so its header is switched to rollback
+ * mode; no other byte is ever changed. Such a copy is refused if its pages have reserved bytes, because they
+ * may hold a checksum that would become wrong. */
 static int file_write(sqlite3_file *f, const void *bytes, int n, sqlite3_int64 at)
 {
     struct connection *c = connection_of(f);
@@ -149,7 +153,8 @@ static int file_truncate(sqlite3_file *f, sqlite3_int64 size)
     return pages_truncate(c->pages, size, &e) == 0 ? SQLITE_OK : fail(c, &e, SQLITE_IOERR_TRUNCATE);
 }
 
-/* With nolock=1, the size makes SQLite read, which says why it cannot. VACUUM INTO asks between two locks. */
+/* Returns the file's size. Before the first lock it reports one page, so that with nolock=1 SQLite reads and
+ * gets an explanation. VACUUM INTO asks between two locks, and gets the real size. */
 static int file_size(sqlite3_file *f, sqlite3_int64 *ret_size)
 {
     const struct connection *c = connection_of(f);
@@ -158,9 +163,9 @@ static int file_size(sqlite3_file *f, sqlite3_int64 *ret_size)
     return SQLITE_OK;
 }
 
-/* Called at both ends of a transaction. During one, SQLite is in normal mode, so that it gives up its lock.
- * It has a journal unless the file has heard journal_mode = OFF last: it may not hear the WAL that ends it.
- */
+/* Sets the pager's modes at the start and end of a transaction. During a transaction the locking mode is
+ * normal, so that SQLite releases its lock. The journal is off only if the last journal_mode passed to this
+ * file was OFF, because the file may miss a later change to WAL. */
 static void set_modes(const struct connection *c, bool begins)
 {
     if (c->pager == NULL) {
@@ -224,7 +229,8 @@ static int file_unlock(sqlite3_file *f, int level)
     return SQLITE_OK;
 }
 
-/* Never SQLITE_BUSY: SQLite has ended the transaction, and a repeated COMMIT would succeed without it. */
+/* Commits to the cluster. Never returns SQLITE_BUSY: SQLite has already ended the transaction, so a repeated
+ * COMMIT would succeed without its changes. */
 static int commit(struct connection *c, bool is_last_phase)
 {
     struct error e;
@@ -237,15 +243,16 @@ static int commit(struct connection *c, bool is_last_phase)
     return SQLITE_OK;
 }
 
-/* For all PRAGMAs, WORDS has the answer, the name, and the value or NULL. SQLITE_NOTFOUND leaves it to
- * SQLite. */
+/* Answers a PRAGMA with TEXT. In all PRAGMA handlers, WORDS has the answer, the name, and the value or NULL.
+ * A handler returns SQLITE_NOTFOUND to leave the PRAGMA to SQLite. */
 static int answer(const struct connection *c, char **words, const char *text)
 {
     words[0] = c->host->sqlite.mprintf("%s", text);
     return SQLITE_OK;
 }
 
-/* SQLite may set the mode only where the next lock finds it. */
+/* Handles PRAGMA locking_mode. SQLite itself may set EXCLUSIVE only if the next file_lock() will find the
+ * mode in the pager. */
 static int pragma_locking_mode(struct connection *c, char **words)
 {
     const char *value = words[2] != NULL ? words[2] : "";
@@ -258,8 +265,9 @@ static int pragma_locking_mode(struct connection *c, char **words)
     return answer(c, words, "exclusive");
 }
 
-/* Readers and the writer do not wait for each other, as in WAL mode. SQLite never gets WAL, so it must not
- * get OFF: the attached databases would keep that mode. */
+/* Handles PRAGMA journal_mode. The default is "wal", because readers and the writer do not wait for each
+ * other. WAL is never passed to SQLite, so OFF must not be either: the attached databases would stay in
+ * OFF. */
 static int pragma_journal_mode(struct connection *c, char **words)
 {
     const char *value = words[2];
@@ -285,8 +293,9 @@ static int pragma_journal_mode(struct connection *c, char **words)
     return c->has_own_mode ? SQLITE_NOTFOUND : answer(c, words, "wal");
 }
 
-/* Before its first lock SQLite has not seen the header, and would answer its default. ATTACH takes a lock, so
- * this is the main database. An encrypted one may have no key yet. */
+/* Handles PRAGMA page_size. Before its first lock SQLite has not read the header and would answer its
+ * default, so this makes it read. ATTACH takes a lock, so the file is the main database. An encrypted
+ * database may have no key yet. */
 static int pragma_page_size(const struct connection *c, char **words)
 {
     if (words[2] != NULL || c->db == NULL || c->lock != SQLITE_LOCK_NONE || c->seen_tag != 0) {
@@ -317,7 +326,7 @@ static int pragma(struct connection *c, char **words)
     return strcasecmp(name, "page_size") == 0 ? pragma_page_size(c, words) : SQLITE_NOTFOUND;
 }
 
-/* SQLite tells its connection once, when the pager is complete. */
+/* Handles SQLITE_FCNTL_PDB, which SQLite sends once, when the pager is fully set up. */
 static int meet_connection(sqlite3_file *f, sqlite3 **db)
 {
     struct connection *c = connection_of(f);
@@ -327,8 +336,9 @@ static int meet_connection(sqlite3_file *f, sqlite3 **db)
     return SQLITE_OK;
 }
 
-/* SQLITE_FCNTL_SYNC also comes in a rollback. But with a super-journal, which is then its argument, SQLite
- * ignores errors of the second phase, so such a commit happens in the first. */
+/* Commits in the second phase, because SQLITE_FCNTL_SYNC also comes in a rollback. With a super-journal,
+ * SQLite ignores errors of the second phase, so the commit happens in SQLITE_FCNTL_SYNC, whose argument is
+ * then the super-journal. */
 static int file_control(sqlite3_file *f, int op, void *arg)
 {
     switch (op) {
@@ -371,12 +381,12 @@ static int file_characteristics(UNUSED sqlite3_file *f)
 
 static const sqlite3_io_methods methods = {
     1, file_close, file_read, file_write, file_truncate, no_sync, file_size, file_lock, file_unlock,
-    /* Without a size of sectors, SQLite takes 4096. */
+    /* Without xSectorSize, SQLite assumes 4096. */
     file_is_reserved, file_control, .xDeviceCharacteristics = file_characteristics};
 
-/* ---- which files ---- */
+/* ---- local files and files of the cluster ---- */
 
-/* VFS may be a program's copy of one that was changed. */
+/* Returns the host of VFS, which may be a program's copy of a patched VFS. */
 static struct host *host_of(const sqlite3_vfs *vfs)
 {
     struct host *found = hosts;
@@ -443,7 +453,7 @@ static int refuse(const struct host *h, const char *path, const struct error *e,
     return SQLITE_CANTOPEN;
 }
 
-/* With ADDS, a new PATH is put into PATHS. If they are full, it counts as one of them. */
+/* True if PATH is in PATHS. With ADDS, inserts a new PATH; if PATHS is full, PATH counts as found. */
 static bool is_among(char *paths[PATHS_MAX], const char *path, bool adds)
 {
     unsigned i = 0;
@@ -460,8 +470,8 @@ static bool is_among(char *paths[PATHS_MAX], const char *path, bool adds)
     return is_found;
 }
 
-/* A wrong path has no mark, nor has one in a folder that was replaced. So a process names the local databases
- * that it opens before any link, or in the place of one. */
+/* Warns once about a local database that is opened before any link, or at a path that was a link. Marks
+ * cannot catch these cases: a mistyped path has no mark, nor does a path in a folder that was replaced. */
 static void tell_local(const struct host *h, const char *path)
 {
     struct error e;
@@ -474,8 +484,9 @@ static void tell_local(const struct host *h, const char *path)
     }
 }
 
-/* A link that was copied to its path from another machine gets its mark here, and so does a symbolic link to
- * it. Where that fails, the program cannot rename or delete it either. */
+/* Opens the file that the link names. Adds the mark if it is missing, as for a link copied from another
+ * machine, and also marks a symbolic link to it. Errors of that are ignored: the program then cannot rename
+ * or delete the link either. */
 static int open_link(struct host *h, const char *path, const struct link *l, sqlite3_file *f)
 {
     struct error e;
@@ -493,7 +504,8 @@ static int open_link(struct host *h, const char *path, const struct link *l, sql
     return open_remote(h, path, l->name, f);
 }
 
-/* The default VFS reads the link: to close a descriptor of our own would drop the locks of the process. */
+/* Opens PATH as a link or as a local database. The default VFS reads the link, because closing a separate
+ * descriptor would drop the process's POSIX locks on the file. */
 static int open_path(struct host *h, sqlite3_vfs *vfs, const char *path, sqlite3_file *f, int flags,
                      int *ret_flags)
 {
@@ -594,7 +606,8 @@ static int vfs_full_path(sqlite3_vfs *vfs, const char *name, int n, char *ret_pa
     return host_of(vfs)->local.xFullPathname(vfs, name, n, ret_path);
 }
 
-/* Those like unix-excl differ from the default only in their locks. */
+/* Patches each VFS that has the same methods as LIKE. Variants such as unix-excl differ from the default only
+ * in their locks. */
 static void change_all(sqlite3_vfs *first, const sqlite3_vfs *like)
 {
     for (sqlite3_vfs *vfs = first; vfs != NULL; vfs = vfs->pNext) {

@@ -1,6 +1,6 @@
-/* vfs: makes an SQLite open the links of link.h as files of the cluster.
- * The URI parameter quorate=NAME does the same without a link. All other files stay
- * with the default VFS, which is changed in place: it outlasts sqlite3_shutdown(), and no symbol is replaced.
+/* vfs: makes an SQLite open the links of link.h as files of the cluster. The URI parameter quorate=NAME does
+ * the same without a link. The default VFS still handles all other files. It is patched in place, so the
+ * change survives sqlite3_shutdown(), and no symbol is replaced.
  *
  *     SQLite                       pages.h
  *     SHARED lock                  begin
@@ -8,8 +8,9 @@
  *     second phase of a commit     commit
  *     back to SHARED or none       roll back
  *
- * SQLite holds no lock between transactions, also with locking_mode = EXCLUSIVE: it would read its own cache
- * without a call, though the lease was lost. In that mode the connection keeps the lease in place of a lock.
+ * SQLite holds no lock between transactions, even with locking_mode = EXCLUSIVE. With a lock it would read
+ * its own cache without calling the VFS, even after the lease was lost. In that mode the connection keeps the
+ * lease instead.
  *
  * The journal is a temporary file: only its own connection ever needs it. Any thread. */
 #ifndef QUORATE_CLIENTS_FILE_VFS_H
@@ -28,13 +29,13 @@ struct vfs_host {
     __typeof__(sqlite3_uri_parameter) *uri_parameter;
     __typeof__(sqlite3_filename_journal) *filename_journal;
     __typeof__(sqlite3_filename_wal) *filename_wal;
-    /* Gets the cause of an error, for which SQLite has only a code. */
+    /* Reports the cause of an error, because SQLite passes on only a code. */
     void (*report)(const char *name, const struct error *e);
-    bool is_import; /* no layer lies between SQLite and the VFS, and any path may be a local database */
+    bool is_import; /* true for a copy by the CLI: no other VFS layer, and any path may be a local database */
 };
 
-/* HOST is copied. A second call for it does nothing. False: the process has too many copies of SQLite.
- */
+/* Patches the VFS of HOST, which is copied. A second call for the same SQLite does nothing. Returns false if
+ * the process has too many copies of SQLite. */
 bool vfs_install(const struct vfs_host *host);
 
 #endif
