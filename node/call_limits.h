@@ -9,23 +9,23 @@
 
 #include "storage/command/command.h"
 
-/* What ends the calls of one thread early, and the idempotency key of its next one that writes. */
+/* The timeout and cancel flag of one thread's calls, and the idempotency key of its next write. */
 struct call_limits {
     uint64_t timeout_ms;               /* 0: the node's request-timeout */
-    const volatile int *cancel;        /* not 0 any more: soon; NULL: nothing */
+    const volatile int *cancel;        /* a call ends soon after this flag is set; NULL: no flag */
     char key[IDEMPOTENCY_KEY_MAX + 1]; /* "": none */
-    const char *invalid; /* why a command fails with Q_INVALID before it begins; NULL: it does not */
-    bool in_callback;    /* of a queue: the thread must not wait for a node */
+    const char *invalid;               /* if not NULL, a command fails at once with Q_INVALID and this text */
+    bool in_callback;                  /* true in a callback of a queue, which must not wait for a node */
 };
 
-enum { CALL_LOOK_MS = 20 /* between two looks at CANCEL */ };
+enum { CALL_LOOK_MS = 20 /* interval between two checks of the cancel flag */ };
 
-/* Those of the calling thread, to read and to set. */
+/* Returns the limits of the calling thread, which the caller may change. */
 struct call_limits *call_limits(void);
 bool call_is_cancelled(void);
 uint64_t call_now_ms(void);
-/* For a wait that CALL_LOOK_MS may divide: the time that pthread_cond_timedwait() waits for, on the monotonic
- * clock. */
+/* Returns the monotonic time for the next pthread_cond_timedwait(): DEADLINE_MS, but at most CALL_LOOK_MS
+ * from now if the thread has a cancel flag. */
 struct timespec call_next_wakeup(uint64_t deadline_ms);
 
 #endif

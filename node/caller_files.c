@@ -33,7 +33,7 @@ void caller_files_begin(struct caller_files *all, struct env *env, const char *d
 {
     struct error ignored;
 
-    spill_dir_clear(env, dir, &ignored); /* a node starts also on a full disk; a file names the cause later */
+    spill_dir_clear(env, dir, &ignored); /* start even on a full disk; a later write reports it */
     all->dir = (struct spill_dir){.env = env, .dir = dir, .prefix = "caller", .numbers = &all->numbers};
 }
 
@@ -49,7 +49,7 @@ void caller_files_end(struct caller_files *all)
     gate_unlock(&all->gate);
 }
 
-/* A thread that is cancelled in a file operation would keep the gate. */
+/* Takes the gate, and disables cancellation: a thread that is cancelled would never release the gate. */
 static int enter(struct caller_files *all, int *ret_cancel_state, struct error *e)
 {
     *ret_cancel_state = PTHREAD_CANCEL_ENABLE;
@@ -82,7 +82,8 @@ int caller_files_use(struct caller_files *all,
     return leave(all, state, use(ctx, all->dir.env, all->dir.dir, e));
 }
 
-/* The status is too much work for each read. */
+/* Returns the free space that the node's writes need. Cached, as replica_status() is too slow for each
+ * read. */
 static uint64_t disk_needed(struct caller_files *all, struct replica *replica)
 {
     uint64_t now_ms = env_now_ms(all->dir.env);

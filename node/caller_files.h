@@ -14,26 +14,26 @@
 #include "cluster/replica/replica.h"
 #include "storage/engine/gate.h"
 
-/* Private. */
+/* All fields are private. */
 struct caller_files {
     pid_t process;
-    struct gate gate;     /* shared by all who use files; alone: their end */
-    struct spill_dir dir; /* ENV NULL: the node does not run */
+    struct gate gate;     /* held shared during file operations, exclusively by caller_files_end() */
+    struct spill_dir dir; /* its ENV is NULL while the node does not run */
     _Atomic uint64_t numbers;
-    uint64_t disk_needed, disk_needed_until_ms; /* the loop's */
+    uint64_t disk_needed, disk_needed_until_ms; /* cached from the replica's status; loop only */
     pthread_mutex_t lock;                       /* guards FILES */
     struct list files;
 };
 
-/* False: out of memory. */
+/* Returns false if out of memory. */
 bool caller_files_init(struct caller_files *all);
 void caller_files_close(struct caller_files *all);
-/* On the loop, while the node starts. ENV and DIR are kept until caller_files_end(). */
+/* Call it on the loop, while the node starts. ENV and DIR are kept until caller_files_end(). */
 void caller_files_begin(struct caller_files *all, struct env *env, const char *dir);
-/* On the loop. Waits for the threads that are in a file operation. */
+/* Waits for running file operations, and removes all files. Loop only. */
 void caller_files_end(struct caller_files *all);
 
-/* Runs USE with the env and the directory of the node, which does not end meanwhile. Errors: those of USE;
+/* Runs USE with the node's env and directory; the node cannot end meanwhile. Errors: those of USE;
  * Q_CLOSED. */
 int caller_files_use(struct caller_files *all,
                      int (*use)(void *ctx, struct env *env, const char *dir, struct error *e), void *ctx,
@@ -42,15 +42,16 @@ int caller_files_use(struct caller_files *all,
 /* One file in DIR/spool, made by its first write. It is written by one thread, and then only read. */
 struct caller_file;
 
-/* On the loop. NULL: Q_NOMEM, Q_CLOSED. E may be NULL. */
+/* Loop only. Returns NULL on error (Q_NOMEM, Q_CLOSED). E may be NULL. */
 struct caller_file *caller_file_new(struct caller_files *all, struct replica *replica, struct error *e);
 struct caller_file *caller_file_hold(struct caller_file *f);
-/* The last one removes the file. Before caller_files_close(). NULL is fine. */
+/* Drops a reference; the last release removes the file. Call it before caller_files_close(). F may be
+ * NULL. */
 void caller_file_release(struct caller_file *f);
-/* The same on the loop, which does not wait for the disk. */
+/* Like caller_file_release(), but for the loop: another thread removes the file. */
 void caller_file_release_later(struct caller_file *f);
 
-/* On the loop: for another module that writes the file. */
+/* Returns the path of F, so that another module can write the file. Loop only. */
 void caller_file_name(struct caller_file *f, char ret_path[WHOLE_FILE_PATH_MAX]);
 /* As spill_file_append() and spill_file_renews(); Q_CLOSED. */
 int caller_file_append(struct caller_file *f, const void *p, size_t n, uint64_t *ret_at, bool *ret_renews,

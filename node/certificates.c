@@ -77,7 +77,7 @@ static int make_context(const struct certificates_config *config, struct tls_con
     return rv;
 }
 
-/* The subject of a node's certificate. Any thread. */
+/* Reads the node identity (quorate://CLUSTER/ID) from the certificate of CONTEXT. Any thread. */
 static int read_identity(const struct certificates_config *config, const struct tls_context *context,
                          char ret_identity[ENV_IDENTITY_MAX], struct error *e)
 {
@@ -97,7 +97,8 @@ static int read_identity(const struct certificates_config *config, const struct 
     return 0;
 }
 
-/* Any thread. The other nodes have the same CA. */
+/* Checks that other nodes accept the certificate of CONTEXT, assuming that they have the same CA. Any
+ * thread. */
 static int check_accepted(const struct certificates *c, const struct tls_context *context, int64_t now,
                           struct error *e)
 {
@@ -107,7 +108,7 @@ static int check_accepted(const struct certificates *c, const struct tls_context
                             c->config.certificate);
 }
 
-/* Whether the other nodes know this one by it. */
+/* Checks that a new certificate has this node's identity, and that other nodes accept it. */
 static int check_node(const struct certificates *c, const struct tls_context *context, int64_t now,
                       struct error *e)
 {
@@ -141,7 +142,7 @@ void certificates_tick(struct certificates *c)
     }
 }
 
-/* Another thread. */
+/* Reads and checks the files for a reload, on another thread than the loop. */
 static int read_again(void *ctx, void **ret_content, struct error *e)
 {
     struct certificates *c = CAST(struct certificates, ctx, CERTIFICATES_MAGIC);

@@ -18,12 +18,12 @@
 enum { CERTIFICATES_WARN_DAYS = 30 };
 
 struct certificates_config {
-    struct env *env;               /* for the time of day; kept, as are the files' names */
+    struct env *env;               /* for the time of day; kept, as are the paths below */
     const char *certificate, *key; /* PEM files */
-    const char *ca;                /* signs the clients' certificates; "": these are not asked for */
-    bool is_node;                  /* of the connections between nodes, whose certificates CA signs */
-    bool must_show;                /* each client needs a certificate */
-    /* On the loop: new clients get CONTEXT, which is borrowed. */
+    const char *ca;                /* signs the other side's certificates; "": none are requested */
+    bool is_node;                  /* true for the peer port, false for the HTTP port */
+    bool must_show;                /* true if each client needs a certificate */
+    /* Called on the loop after a reload. New connections are to use CONTEXT, which is borrowed. */
     void (*changed)(void *ctx, bool is_node, struct tls_context *context);
     void (*log)(void *ctx, const char *line);
     void *ctx;
@@ -32,28 +32,26 @@ struct certificates_config {
 struct certificates {
     OBJECT_MAGIC;
     struct certificates_config config;
-    struct tls_context *context; /* replaced before CHANGED */
-    uint64_t told_ms;            /* when the coming end was logged; 0: it was not */
+    struct tls_context *context; /* replaced before the callback CHANGED runs */
+    uint64_t told_ms;            /* time of the last warning about expiry; 0: none yet */
     struct metric metric;
-    char error[ERROR_TEXT_MAX]; /* why the files, as they are now, are of no use; "": they are in force */
-    char identity[ENV_IDENTITY_MAX]; /* IS_NODE: the subject of the certificate, as in "quorate://CLUSTER/ID"
-                                      */
+    char error[ERROR_TEXT_MAX];      /* why the current files were refused; "" if they are in use */
+    char identity[ENV_IDENTITY_MAX]; /* if IS_NODE: "quorate://CLUSTER/ID" of the certificate */
 };
 
 /* Reads the files. Errors: Q_INVALID, Q_DENIED: others can read the key, Q_IO, Q_NOMEM; the text names the
  * file. */
 int certificates_new(const struct certificates_config *config, struct certificates **ret_certificates,
                      struct error *e);
-/* Whether they can be read and used: only the files of CONFIG and IS_NODE count. Errors: as above. */
+/* Checks that the files of CONFIG can be read and used. Errors: as certificates_new(). */
 int certificates_check(const struct certificates_config *config, struct error *e);
-/* A thread of the env may still read them until the env has closed. NULL is fine. */
+/* Call it only after the env has closed: until then a thread of the env may read C. C may be NULL. */
 void certificates_free(struct certificates *c);
 void certificates_watch(struct certificates *c, struct reload *reload);
-/* Call it now and then: logs once a day that they expire soon. */
+/* Call it regularly. Logs once a day if the certificate expires soon or has expired. */
 void certificates_tick(struct certificates *c);
 
-/* The time of expiry, and what is wrong with the files, as a key "certificate" or "node_certificate" with an
- * object. */
+/* Appends the object "certificate" or "node_certificate" to J, with the file, its expiry and its error. */
 void certificates_put_status(const struct certificates *c, struct json *j);
 
 #endif

@@ -7,7 +7,8 @@
 
 #include "node/reload.h"
 
-/* FILE is kept as the paths of a reload_set are; "" or a role: there is none. */
+/* Watches FILE, whose path is kept while RELOAD lives. Does nothing if FILE is "" or names a role
+ * (role:ec2). */
 void credentials_watch(struct reload *reload, const char *file);
 
 #endif

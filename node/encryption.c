@@ -35,7 +35,7 @@ static const struct error stopping = {.code = Q_CLOSED, .text = "this node is st
 
 struct encryption {
     struct encryption_config config;
-    struct master_key *fixed; /* of the options key and key-command, which are not read again */
+    struct master_key *fixed; /* from the option key or key-command, which are not read again */
     struct crypt_dir dir;
     struct key_rotation *rotation; /* NULL: the directory has no keyring */
     struct replica *replica;       /* NULL: the node does not run */
@@ -73,7 +73,8 @@ static int read_second_key(const struct options *o, struct master_key **ret_key,
     return master_key_read(&source, ret_key, e);
 }
 
-/* The second file first: an operator moves it over the first, and its key must be in one of the two. */
+/* Reads key-file-2 before key-file. An operator moves the second file over the first; in this order, the new
+ * key is always found in one of the two. */
 static int read_keys(const struct encryption *c, struct read_keys *keys, struct error *e)
 {
     const struct options *o = c->config.options;
@@ -92,7 +93,8 @@ static int read_keys(const struct encryption *c, struct read_keys *keys, struct 
     return 0;
 }
 
-/* On another thread. The keyring changes here, as that blocks. */
+/* Reloads the master keys, on another thread than the loop. It also updates the keyring, because that
+ * blocks. */
 static int reload_keys(void *ctx, void **ret_content, struct error *e)
 {
     struct encryption *c = ctx;
@@ -123,7 +125,8 @@ static void drop_nothing(UNUSED void *content)
 {
 }
 
-/* Only with a second file: without one an operator may change the first long before the restart. */
+/* Reloads keys only if key-file-2 is configured. Without it, an operator may change the first file long
+ * before the restart that should use it. */
 static bool watch_keys(struct encryption *c, struct reload *reload)
 {
     const char *first = options_text(c->config.options, OPTION_key_file);
@@ -141,11 +144,11 @@ static bool watch_keys(struct encryption *c, struct reload *reload)
         return false;
     }
     reload_add(reload, &set);
-    reload_keys(c, &content, NULL); /* they may have changed since the start began */
+    reload_keys(c, &content, NULL); /* the files may have changed during the start */
     return true;
 }
 
-/* ---- what is shown ---- */
+/* ---- status, metrics and log ---- */
 
 static const struct key_rotation_view *encryption_view(const struct encryption *c)
 {
@@ -280,8 +283,8 @@ static void encryption_free(void *ctx)
     free(c);
 }
 
-/* A key service may start later than the node, and a disk be mounted later. Q_INVALID would tell a supervisor
- * that another start is of no use. */
+/* Reads the keys at the start, and reports an unavailable key as Q_IO: a key service may start, or a disk be
+ * mounted, after the node. Q_INVALID would tell a supervisor that a restart is useless. */
 static int read_first_keys(const struct encryption *c, struct read_keys *keys, struct error *e)
 {
     const struct options *o = c->config.options;

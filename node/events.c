@@ -19,7 +19,7 @@ static const char digits[] = "0123456789";
 struct event {
     uint64_t id; /* Unix time in microseconds, or one more than the id before */
     uint64_t node;
-    unsigned times; /* it came */
+    unsigned times; /* number of occurrences */
     char line[EVENTS_LINE_MAX];
 };
 
@@ -28,11 +28,11 @@ struct events {
     struct event *event;  /* room for EVENTS_MAX */
     unsigned count;
     uint64_t last_id;
-    bool changed;    /* since it was saved */
+    bool changed;    /* true if events were added since the last save */
     struct env *env; /* NULL: not open yet */
     char dir[WHOLE_FILE_PATH_MAX];
     struct env_work work;
-    struct buf saving; /* the file's next content, while WORK is under way */
+    struct buf saving; /* the content that WORK writes to the file */
     bool busy;
     uint64_t saved_ms;
 };
@@ -84,7 +84,7 @@ static void add(struct events *v, uint64_t id, uint64_t node, unsigned times, co
     snprintf(to->line, sizeof to->line, "%s", line);
 }
 
-/* Whether they say the same but for numbers. */
+/* True if the lines A and B differ only in their numbers. */
 static bool is_same(const char *a, const char *b)
 {
     size_t n, m;
@@ -101,7 +101,7 @@ static bool is_same(const char *a, const char *b)
     return *a == *b;
 }
 
-/* Takes out a recent event that said the same. Returns how often it came. */
+/* Removes a recent event that differs from LINE only in numbers. Returns its number of occurrences, or 0. */
 static unsigned take_same(struct events *v, const char *line)
 {
     for (unsigned at = v->count; at-- > 0 && v->count - at <= SAME_MAX;) {
@@ -187,8 +187,8 @@ static bool is_event(const struct event *event, const char *name)
     return strncmp(event->line, name, n) == 0 && (event->line[n] == ' ' || event->line[n] == '\0');
 }
 
-/* Every run begins with `started`, and has `stopping` if it was stopped. The `started` of a long run
- * is forgotten. */
+/* Returns the time of the last event if the last run did not stop cleanly, otherwise 0. Each run logs
+ * `started`, and `stopping` if it is stopped. A full history may have lost the `started` of a long run. */
 static uint64_t ended_without_stop(const struct events *v)
 {
     unsigned at = v->count;
@@ -226,7 +226,7 @@ void events_open(struct events *v, struct env *env, const char *dir, uint64_t *r
     pthread_mutex_unlock(&v->lock);
 }
 
-/* A disk that is full, or fails, has its own lines in the log. */
+/* Ignores errors: other modules log a full or failing disk. */
 static void write_file(struct events *v)
 {
     whole_file_write(v->env, v->dir, "events", v->saving.data, v->saving.len, NULL);
@@ -242,7 +242,7 @@ static void on_saved(struct env_work *work)
     CONTAINER_OF(work, struct events, work)->busy = false;
 }
 
-/* False: there is nothing new. */
+/* Serializes the events into V->saving. Returns false if nothing has changed, or if out of memory. */
 static bool take_changes(struct events *v)
 {
     bool changed;
@@ -281,9 +281,8 @@ void events_save(struct events *v)
 
 /* ---- as JSON ---- */
 
-/* Help texts are Markdown: without the marks, and a link as its text and the page, as in
- * "(docs/run/security.md)".
- */
+/* Puts a Markdown help text as plain text: drops the backquotes, and writes a link as its text and its page,
+ * such as "(docs/run/security.md)". */
 static void put_plain(struct json *j, const char *key, const char *markdown)
 {
     char text[EVENTS_LINE_MAX];
@@ -291,7 +290,7 @@ static void put_plain(struct json *j, const char *key, const char *markdown)
 
     for (const char *p = markdown != NULL ? markdown : ""; *p != '\0' && n < sizeof text - 1; p++) {
         if (strncmp(p, "](", 2) == 0) {
-            bool up = strncmp(p + 2, "../", 3) == 0; /* from docs/reference/ */
+            bool up = strncmp(p + 2, "../", 3) == 0; /* links are relative to docs/reference/ */
             const char *page = p + (up ? 5 : 2);
 
             p += strcspn(p, ")");
@@ -318,7 +317,8 @@ static bool begins_pair(const char *p)
     return n > 0 && p[n] == '=';
 }
 
-/* A text in quotes may have quotes in it: it ends where the line does, or another pair begins. */
+/* Returns the length of the quoted value at P. A value may contain quotes, so it ends only at a quote before
+ * the end of the line or before another key=value pair. */
 static size_t quoted_length(const char *p)
 {
     size_t n = 0;
@@ -411,7 +411,7 @@ void events_put(struct events *v, struct json *j, uint64_t after)
         const struct event *event = &v->event[i];
         const struct log_event *kind = log_event_find(event->line);
 
-        if (event->id > after && kind != NULL) { /* NULL: of another version */
+        if (event->id > after && kind != NULL) { /* KIND is NULL for events of another version */
             put_event(j, event, kind);
         }
     }

@@ -19,25 +19,24 @@ struct events;
 struct json;
 
 enum {
-    EVENTS_MAX = 256,       /* older ones are forgotten */
-    EVENTS_LINE_MAX = 1100, /* bytes of one; the rest is cut off */
-    EVENTS_SAVE_MS = 5000,  /* between two writes of the file */
+    EVENTS_MAX = 256,       /* events that are kept; older ones are dropped */
+    EVENTS_LINE_MAX = 1100, /* bytes of one event's line; the rest is cut off */
+    EVENTS_SAVE_MS = 5000,  /* least time between two writes of the file */
 };
 
 int events_new(struct events **ret_events, struct error *e);
-/* Nothing is being saved any more: the env has ended. NULL is fine. */
+/* Call it after the env has ended, so that no save is running. V may be NULL. */
 void events_free(struct events *v);
 
-/* Takes LINE, as the log has it, if its event belongs to the history. One that the log holds back when it
- * comes again (log_events.h) takes the place of the one before. NODE 0: not known yet. */
+/* Adds the log line LINE if its event belongs to the history. For a rate-limited event (log_events.h), it
+ * replaces a recent line that differs only in numbers. NODE is 0 if the id is not known yet. */
 void events_add(struct events *v, uint64_t node, uint64_t wall_ms, const char *line);
-/* Blocking: reads DIR/events, whose events come before those that are here. From now on they are saved. What
- * is wrong with the file is left out. RET_ENDED_MS: 0, or the Unix time of the last event of a run that ended
- * without a stop. */
+/* Loads DIR/events before the events in memory, skips damaged lines, and enables saving. Blocks. RET_ENDED_MS
+ * gets the Unix time of the last saved event if that run ended without a stop, otherwise 0. */
 void events_open(struct events *v, struct env *env, const char *dir, uint64_t *ret_ended_ms);
-/* Saves what is new, if it is time, on ENV_WORKER. */
+/* Saves new events on ENV_WORKER, at most once in EVENTS_SAVE_MS. */
 void events_tick(struct events *v);
-/* Blocking: the node stops, and still holds the lock of DIR. */
+/* Saves new events, and blocks. Call it when the node stops, while it still holds the lock of DIR. */
 void events_save(struct events *v);
 
 /* Appends the member "events" to the open object of J: those with an id above AFTER, in their order. */

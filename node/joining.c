@@ -17,7 +17,7 @@
 enum {
     JOINING_MAGIC = 0x4a4f494e,
     QUESTION_MAGIC = 0x4b494e31,
-    FIRST_SAY_MS = 1000, /* the operator is told soon */
+    FIRST_SAY_MS = 1000, /* delay of the first log line join_waiting */
     LINE_BYTES = 64,
     HEX_BYTES = 2 * CLUSTER_ID_BYTES + 1,
 };
@@ -33,7 +33,7 @@ static size_t print(char line[LINE_BYTES], uint64_t incarnation)
     return n + (size_t)snprintf(line + n, LINE_BYTES - n, " %08" PRIx32 "\n", crc32c(0, line, n));
 }
 
-/* Whether TEXT, of N bytes with its NUL, is the line of INCARNATION in any version. */
+/* True if TEXT, N bytes including its NUL, is the line for INCARNATION in any version of the file. */
 static bool is_line_of(const uint8_t *text, size_t n, uint64_t incarnation)
 {
     char line[LINE_BYTES], first[LINE_BYTES];
@@ -54,7 +54,7 @@ static int read_file(struct env *env, const char *path, uint64_t *ret_incarnatio
     rv = whole_file_read(env, path, &found, e);
     buf_put_u8(&found, 0);
     if (rv == 0) {
-        /* FAILED: there is no room for the zero, as it is longer than any line of ours. */
+        /* If the NUL did not fit into FOUND, the file is longer than any valid line. */
         const char *digits = found.failed == Q_OK ? strchr((const char *)found.data, ' ') : NULL;
 
         incarnation = digits != NULL ? strtoull(digits, NULL, 16) : 0;
@@ -104,9 +104,9 @@ int incarnation_forget(struct env *env, const char *dir, struct error *e)
     return env_sync_dir(env, dir, e);
 }
 
-/* ---- to be let in ---- */
+/* ---- the join request ---- */
 
-/* What is the same in every question. */
+/* Returns the settings that the join request and the cluster check share. */
 static struct join_config question_of(const struct joining_config *config)
 {
     const struct replica_config *r = &config->settings->replica;
@@ -121,14 +121,14 @@ static struct join_config question_of(const struct joining_config *config)
 struct joining {
     OBJECT_MAGIC;
     const struct joining_config *config;
-    struct join *join; /* NULL before and after */
+    struct join *join; /* NULL unless a request is in progress */
     struct env_timer *timer;
     uv_poll_t cancel;
-    bool watched; /* cancel is a handle of the loop */
+    bool watched; /* true if CANCEL is an open libuv handle */
     bool over;
     uint64_t began_ms;
     struct join_answer answer;
-    struct error failed; /* Q_OK: answered */
+    struct error failed; /* code Q_OK if the join succeeded */
 };
 
 static void on_say(void *owner)
@@ -240,7 +240,7 @@ static void on_cancel_closed(uv_handle_t *handle)
     free(CAST(struct joining, handle->data, JOINING_MAGIC));
 }
 
-/* The loop runs on after this, and closes what it holds. */
+/* The loop must run afterwards: if J has an open handle, the close callback frees J. */
 static void joining_free(struct joining *j)
 {
     env_timer_free(j->config->env, j->timer);
@@ -289,19 +289,19 @@ int joining_run(const struct joining_config *config, struct join_answer *ret_ans
     return rv;
 }
 
-/* ---- is it the right cluster? ---- */
+/* ---- checking that the directory belongs to the cluster ---- */
 
-/* Of one address. */
+/* The request for the cluster id to one address. */
 struct question {
     OBJECT_MAGIC;
     struct inquiry *inquiry;
-    struct join *join; /* NULL before and after */
+    struct join *join; /* NULL unless the request is in progress */
 };
 
 struct inquiry {
     struct question questions[SETTINGS_JOIN_MAX];
     unsigned under_way;
-    const struct question *first; /* that was answered; NULL: none yet */
+    const struct question *first; /* the first that was answered; NULL: none yet */
     struct join_answer answer;
     struct meta_state own;
 };
@@ -326,11 +326,11 @@ static void on_closed(void *ctx)
     CAST(struct question, ctx, QUESTION_MAGIC)->inquiry->under_way--;
 }
 
-/* Until one has answered, or all are away; nothing is under way afterwards. */
+/* Asks all addresses for their cluster id, until one answers or all have failed. No request stays pending. */
 static int inquire(struct inquiry *k, const struct joining_config *config, struct error *e)
 {
     const struct replica_config *r = &config->settings->replica;
-    const struct join_ask whose = {.incarnation = 0}; /* this is no request to join */
+    const struct join_ask whose = {.incarnation = 0}; /* 0 only asks for the cluster id */
     struct join_config join = question_of(config);
     int rv = 0;
 
@@ -392,7 +392,7 @@ int joining_check(const struct joining_config *config, struct error *e)
         return error_set(e, Q_NOMEM, "out of memory for asking the members");
     }
     if (meta_read(config->env, dir, &k->own, &ignored) != 0) {
-        rv = 0; /* opening it says what is wrong */
+        rv = 0; /* replica_open() will report the error */
     } else if (config->settings->replaces == k->own.node_id) {
         rv = error_set(e, Q_INVALID,
                        "%.200s holds node %" PRIu64 " itself, which cannot take its own place: leave replace "

@@ -26,35 +26,33 @@ enum { JOINING_CHECK_MS = 3000 };
 
 struct joining_config {
     uv_loop_t *loop;
-    struct env *env; /* on that loop */
+    struct env *env; /* runs on LOOP */
     const struct settings *settings;
-    uint64_t timeout_ms; /* 0: as long as it takes */
-    uint64_t say_ms;     /* how often it says that it waits, and why; the first time after a second */
-    int cancel_fd;       /* becomes readable when it is to give up; -1: none */
-    /* One line for the operator. */
+    uint64_t timeout_ms; /* 0: no limit */
+    uint64_t say_ms;     /* interval of the log line join_waiting; the first comes after a second */
+    int cancel_fd;       /* the join is cancelled when this becomes readable; -1: none */
+    /* Writes one line to the node's log. */
     void (*log)(void *ctx, const char *line);
     void *ctx;
 };
 
-/* Waits for an answer. Errors: the refusal in the leader's own sentence (Q_CONFLICT, Q_MISMATCH, Q_INVALID,
- * Q_DENIED, Q_TOO_BIG); Q_TIMEOUT, which names the last trouble; Q_CLOSED: cancelled; those of
- * incarnation_take(). */
+/* Sends join requests until a member answers. Errors: the leader's refusal, with its text (Q_CONFLICT,
+ * Q_MISMATCH, Q_INVALID, Q_DENIED, Q_TOO_BIG); Q_TIMEOUT, with the last error in its text; Q_CLOSED if
+ * cancelled; those of incarnation_take(). */
 int joining_run(const struct joining_config *config, struct join_answer *ret_answer,
                 uint64_t *ret_incarnation, struct error *e);
 
-/* Whether a directory that is a node's already belongs to the cluster that it is told to join. The same
- * command line starts a machine that has joined, again and again, so that is fine; but one of another cluster
- * would go on as that cluster's. All members that are named are asked at once, and the first answer decides.
- * Perhaps no node answers, as when a whole cluster starts again: then it is not looked at. Takes
- * JOINING_CHECK_MS at most. Errors: Q_MISMATCH it is another cluster's; Q_INVALID its node is to take its own
- * place; Q_NOMEM.
- */
+/* Checks that an initialized directory belongs to the cluster that the option join names. A node that has
+ * joined may restart with the same command line, but a node of another cluster would silently stay in that
+ * cluster. Asks all named members at once, for at most JOINING_CHECK_MS; the first answer decides. Succeeds
+ * if no member answers, as when the whole cluster restarts. Errors: Q_MISMATCH if the directory belongs to
+ * another cluster; Q_INVALID if the option replace names the directory's own node; Q_NOMEM. */
 int joining_check(const struct joining_config *config, struct error *e);
 
-/* Makes DIR, if need be, and reads or makes the incarnation, which is not 0. Errors: Q_CORRUPT the file is
- * not as above; Q_IO, Q_NO_SPACE, Q_CONFLICT (DIR is a file). */
+/* Creates DIR if necessary, and reads the incarnation from DIR/joining, or chooses and stores a new one. It
+ * is never 0. Errors: Q_CORRUPT if the file is malformed; Q_IO, Q_NO_SPACE, Q_CONFLICT (DIR is a file). */
 int incarnation_take(struct env *env, const char *dir, uint64_t *ret_incarnation, struct error *e);
-/* It is in the node's own files now. */
+/* Removes DIR/joining. Call it when the incarnation is stored in the node's own files. */
 int incarnation_forget(struct env *env, const char *dir, struct error *e);
 
 #endif

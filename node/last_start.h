@@ -12,22 +12,22 @@ struct json;
 
 struct start_figures {
     uint64_t ready_ms; /* from the start until the node was ready; 0: it has not been ready yet */
-    uint64_t replayed; /* entries that the log had at the start and the database lacked, as far as applied */
-    bool after_crash;  /* the run before ended without a stop */
+    uint64_t replayed; /* entries of the node's own log that it has applied since the start */
+    bool after_crash;  /* true if the previous run ended without a stop */
 };
 
 enum { LAST_START_GAUGES = 3 };
 
-/* Memory of the owner, which sets the first part; the rest begins as zeros. */
+/* The owner allocates and zeroes this struct, and sets BEGAN_MS and FIGURES.after_crash. */
 struct last_start {
     uint64_t began_ms;            /* monotonic */
-    struct start_figures figures; /* the owner sets AFTER_CRASH, and reads all */
+    struct start_figures figures; /* the owner may read all figures */
     /* Private. */
-    uint64_t applied, log_last; /* at the start */
+    uint64_t applied, log_last; /* last applied index and last log index at the start */
     struct metric gauges[LAST_START_GAUGES];
 };
 
-/* ROLE is that of the open replica, before it starts. S must outlive METRICS. */
+/* Call it after the replica is opened and before it starts, with its ROLE. S must outlive METRICS. */
 void last_start_begin(struct last_start *s, const struct replica_role *role, struct metrics *metrics);
 /* Call whenever the status may have changed, until it returns true: the figures are final. */
 bool last_start_update(struct last_start *s, const struct replica_status *status, uint64_t now_ms);

@@ -1,7 +1,7 @@
 #include "node/leader_latency.h"
 
 enum {
-    ASK_AFTER_MS = 1500, /* the leader has completed the point by then */
+    ASK_AFTER_MS = 1500, /* delay after a point's end, so that the leader has completed it */
     ASK_TIMEOUT_MS = 1000,
 };
 

@@ -16,15 +16,15 @@
 
 #define LEADER_LATENCY_ASK (UINT64_MAX - 1)
 
-/* Begins as zeros, and is kept until the replica is freed. */
+/* Zero it before use, and keep it until the replica is freed. */
 struct leader_latency {
     struct peer_call call;
     struct buf answer;
-    struct metric_history *metric_history; /* NULL: no question is under way */
+    struct metric_history *metric_history; /* NULL unless a request is in progress */
     uint64_t asked_ms;                     /* the time of the last point that was asked for */
 };
 
-/* After each metric_history_tick(). CURVES is kept as L is. */
+/* Call it after each metric_history_tick(). METRIC_HISTORY must live as long as L. */
 void leader_latency_tick(struct leader_latency *l, struct metric_history *metric_history,
                          struct replica *replica, uint64_t wall_ms);
 

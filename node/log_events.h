@@ -6,18 +6,18 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* When lines are the same, so that all but one a minute may be held back. */
+/* Which lines of an event count as repeats. The log writes only one line a minute of those. */
 enum log_repeats {
-    LOG_ALWAYS,    /* never: each line is written */
-    LOG_BY_REASON, /* if they say the same but for long numbers */
-    LOG_BY_EVENT,  /* if they have the same event */
-    LOG_HISTORY,   /* never; and it belongs to the history (events.h), as all that is not info does */
+    LOG_ALWAYS,    /* none: each line is written */
+    LOG_BY_REASON, /* lines that differ only in long numbers */
+    LOG_BY_EVENT,  /* all lines of the event */
+    LOG_HISTORY,   /* none; and the history (events.h) keeps the event, even at level info */
 };
 
 struct log_event {
     const char *name, *level;
     enum log_repeats repeats;
-    const char *help, *cure; /* in Markdown; CURE is NULL if there is nothing to do, and always so for info */
+    const char *help, *cure; /* Markdown; CURE is advice, NULL if there is none or the level is info */
 };
 
 static inline bool log_event_is_held(const struct log_event *event)
@@ -25,9 +25,9 @@ static inline bool log_event_is_held(const struct log_event *event)
     return event->repeats == LOG_BY_REASON || event->repeats == LOG_BY_EVENT;
 }
 
-/* The event of a line, or NULL if the table does not have it. Static. */
+/* Returns the table's row for the event of LINE, or NULL if there is none. Static. */
 const struct log_event *log_event_find(const char *line);
-/* All events, by name. */
+/* Returns all events, sorted by name. */
 const struct log_event *log_event_table(size_t *ret_count);
 
 #endif

@@ -24,9 +24,9 @@ enum {
     LOOK_MS = 50,
     LATE_MS = 100,
     STAMP_MAX = 80,
-    KINDS_MAX = 64,    /* of lines that may be held back; further ones are written */
-    LINE_BYTES = 1280, /* of one line, with what is added here */
-    DIGITS_MIN = 5, /* a number of so many digits, such as a port or an index, does not make another kind */
+    KINDS_MAX = 64,    /* distinct lines that can be held back; further ones are written */
+    LINE_BYTES = 1280, /* of one line, including the fields that this module adds */
+    DIGITS_MIN = 5,    /* comparisons of lines ignore numbers this long, such as ports and indexes */
 };
 
 struct line {
@@ -39,7 +39,7 @@ struct line {
 struct kind {
     uint64_t hash; /* 0: unused */
     uint64_t told_ms;
-    unsigned held; /* lines since then */
+    unsigned held; /* lines held back since TOLD_MS */
     char line[LINE_BYTES];
 };
 
@@ -58,7 +58,7 @@ struct log_lines {
     struct quorate_error why;
     /* Changed under the lock, and read without it. */
     atomic_ullong deadline_ms; /* 0: lines may wait for ever */
-    atomic_bool left;          /* the owner is gone */
+    atomic_bool left;          /* true if log_lines_close() has stopped waiting for the thread */
 };
 
 /* ---- on the thread ---- */
@@ -101,7 +101,7 @@ static void write_stderr(struct log_lines *l, const struct line *line)
     at += (size_t)snprintf(text + at, n - at, ".%03ldZ node=%s %s\n", line->at.tv_nsec / 1000000, node,
                            line->text);
     if (write(STDERR_FILENO, text, at) < 0) {
-        /* There is no other place to say so. */
+        /* There is no other place to report the error. */
     }
     free(text);
 }
@@ -118,7 +118,7 @@ static void log_lines_tell(struct log_lines *l, const struct line *line)
     }
 }
 
-/* What a text from elsewhere, such as an SQL error, breaks over lines stays one line here. */
+/* Copies TEXT, and replaces line breaks, such as those of an SQL error, with spaces. */
 static struct line *line_new(uint64_t node, const struct timespec *at, const char *text)
 {
     size_t n = strlen(text) + 1;
@@ -149,7 +149,7 @@ static void tell_dropped(struct log_lines *l, uint64_t node, uint64_t dropped)
     free(line);
 }
 
-/* Without the lock. */
+/* Writes and frees LINES. Call it without the lock. */
 static void tell_all(struct log_lines *l, struct list *lines, uint64_t dropped)
 {
     uint64_t node = 0;
@@ -200,7 +200,7 @@ static void *log_lines_run(void *arg)
         pthread_mutex_unlock(&l->lock);
         tell_all(l, &mine, dropped);
         if (ends && l->config.ended != NULL) {
-            l->config.ended(l->config.ended_ctx, &l->why); /* set once, before ENDS */
+            l->config.ended(l->config.ended_ctx, &l->why); /* WHY is set once, before ENDING */
         }
         pthread_mutex_lock(&l->lock);
     }
@@ -214,7 +214,7 @@ static void *log_lines_run(void *arg)
     return NULL;
 }
 
-/* ---- on any ---- */
+/* ---- on any thread ---- */
 
 static const struct log_event *find_event(const char *line)
 {
@@ -242,7 +242,7 @@ static uint64_t hash_of(const char *line, enum log_repeats repeats)
     return hash != 0 ? hash : 1;
 }
 
-/* With the lock. */
+/* Adds LINE to the queue and to the history. The caller holds the lock. */
 static void write_line(struct log_lines *l, uint64_t node, const char *line, unsigned repeated)
 {
     char text[LINE_BYTES + 64];
@@ -269,8 +269,8 @@ static void write_line(struct log_lines *l, uint64_t node, const char *line, uns
     pthread_cond_broadcast(&l->changed);
 }
 
-/* The place of lines with this HASH: theirs, or one whose lines have not come for a minute; NULL if all are
- * in use. */
+/* Returns the slot for lines with HASH. If there is none, takes a slot that is free or has been idle for a
+ * minute. Returns NULL if all slots are in use. */
 static struct kind *find_kind(struct log_lines *l, uint64_t hash, uint64_t now_ms)
 {
     struct kind *unused = NULL;
@@ -347,7 +347,7 @@ void log_lines_tick(struct log_lines *l, uint64_t node, uint64_t now_ms, bool al
     pthread_mutex_unlock(&l->lock);
 }
 
-/* With the lock. */
+/* Limits the remaining wait for the reader to LOG_PATIENCE_MS. The caller holds the lock. */
 static void hurry(struct log_lines *l)
 {
     if (l->deadline_ms == 0) {
@@ -389,6 +389,6 @@ void log_lines_close(struct log_lines *l)
         pthread_join(l->thread, NULL);
         destroy(l);
     } else {
-        pthread_detach(l->thread); /* it destroys L when it comes back */
+        pthread_detach(l->thread); /* the thread destroys L when it ends */
     }
 }

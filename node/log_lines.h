@@ -21,32 +21,32 @@
 enum {
     LOG_LINES_EVERY_MS = 60000,
     LOG_QUEUE_BYTES = 256 * 1024,
-    LOG_PATIENCE_MS = 1000, /* how long an end waits for lines that no reader takes */
+    LOG_PATIENCE_MS = 1000, /* at the end, the longest wait for a reader that takes no lines */
 };
 
 struct log_lines;
 
 struct log_lines_config {
-    /* Where lines go; NULL: to stderr, with time and node. Called on the thread. */
+    /* Gets each line, on the log thread. If NULL, lines go to stderr, with time and node id. */
     void (*line)(void *ctx, const char *text);
     void *line_ctx;
-    /* Called on the thread, once, after the lines that came before log_lines_end(). May be NULL. */
+    /* Called once, on the log thread, after the lines that came before log_lines_end(). May be NULL. */
     void (*ended)(void *ctx, const struct quorate_error *reason);
     void *ended_ctx;
-    struct events *events; /* get what is written, too */
+    struct events *events; /* the history, which also gets each written line */
 };
 
 /* Starts the thread, with all signals blocked. Q_NOMEM, Q_IO. */
 int log_lines_new(const struct log_lines_config *config, struct log_lines **ret_lines, struct error *e);
-/* Never waits. NODE 0: not known yet. */
+/* Queues LINE, and never blocks. NODE is 0 if the id is not known yet. */
 void log_lines_put(struct log_lines *l, uint64_t node, const char *line, uint64_t now_ms);
-/* Writes what has been held back for a minute: call it now and then. ALL: whatever is held back, as the node
- * ends. */
+/* Writes the repeated lines that have been held back for a minute; call it regularly. If ALL is true, as at
+ * the end of the node, writes all lines that are held back. */
 void log_lines_tick(struct log_lines *l, uint64_t node, uint64_t now_ms, bool all);
-/* The node has ended by itself: ENDED comes after LOG_PATIENCE_MS at the latest. */
+/* Reports that the node has failed. ENDED is called after LOG_PATIENCE_MS at the latest. */
 void log_lines_end(struct log_lines *l, const struct error *why);
-/* Writes what waits, for LOG_PATIENCE_MS at most, and frees L; a callback that does not return is left alone,
- * and none begins after this. May be called within ENDED. NULL is fine. */
+/* Writes the queued lines, for at most LOG_PATIENCE_MS, and frees L. It does not wait longer for a callback
+ * that hangs, and no callback begins afterwards. May be called within ENDED. L may be NULL. */
 void log_lines_close(struct log_lines *l);
 
 #endif

@@ -18,10 +18,10 @@ enum { METRIC_HISTORY_STEP_MS = 10000, METRIC_HISTORY_POINTS = 360 };
 enum { METRIC_HISTORY_LATENCIES = 3, METRIC_HISTORY_LATENCIES_BYTES = METRIC_HISTORY_LATENCIES * 16 };
 
 struct metric_history_point {
-    uint64_t time_ms;    /* when it begins; 0: there is no point */
+    uint64_t time_ms;    /* start of the point's interval; 0: there is no point */
     uint64_t writes;     /* commands that this node has applied */
     uint64_t reads;      /* requests to this node */
-    uint64_t write99_us; /* 99 % of the leader's writes took at most so long; 0: none */
+    uint64_t write99_us; /* 99th percentile of the leader's write latency; 0: no writes */
 };
 
 struct metric_history_counts {
@@ -35,18 +35,19 @@ struct metric_history {
     struct metric_history_counts at_open;
 };
 
-/* Call it several times in each step. */
+/* Call it several times in each METRIC_HISTORY_STEP_MS. */
 void metric_history_tick(struct metric_history *c, const struct metrics *metrics, uint64_t wall_ms);
 /* Appends "curves":{"step_ms":N,"points":[[TIME_MS,WRITES,READS,WRITE99_US],...]} to the open object of J,
  * the oldest point first. WRITE99_US is null without writes, and -1 above the histogram's last limit. */
 void metric_history_put(const struct metric_history *c, struct json *j, uint64_t wall_ms);
 
-/* The point that was completed last; NULL: there is none. Borrowed. */
+/* Returns the last completed point, borrowed; NULL if there is none. */
 const struct metric_history_point *metric_history_last(const struct metric_history *c);
 /* Appends u64 time and u64 latency of each of the last METRIC_HISTORY_LATENCIES points; zeros for a missing
  * one. */
 void metric_history_put_latencies(const struct metric_history *c, struct buf *out);
-/* Such bytes of another node raise the latencies of the points with the same times. Others are ignored. */
+/* Merges another node's output of metric_history_put_latencies(): each point with the same time keeps the
+ * higher latency. Ignores other points, and input of the wrong length. */
 void metric_history_take_latencies(struct metric_history *c, const uint8_t *p, size_t n);
 
 /* Both block, and ignore a failure. */

@@ -103,8 +103,8 @@ struct quorate {
     struct events *events; /* the log lines that are kept as history */
     struct env_timer *tick, *failure_timer;
     bool has_failed, http_closing, lost_rights;
-    uint64_t refusals, refusals_logged_ms; /* of descriptors, as of the last log line */
-    unsigned left_behind_ticks;            /* in a row; see drop_stuck_clients() */
+    uint64_t refusals, refusals_logged_ms; /* refused descriptors as of the last descriptors_short line */
+    unsigned left_behind_ticks;            /* consecutive ticks in which the disk hung and another node led */
     uint64_t tick_ms;                      /* monotonic time of the last tick; 0: none yet */
     bool files_missing;
     uid_t user; /* the user that opened the files */
@@ -743,8 +743,9 @@ static void check_stall(struct quorate *node, uint64_t now_ms)
     node->tick_ms = now_ms;
 }
 
-/* A request that is inside a call to a disk that hangs cannot be ended, but its client can try again. Once
- * another node leads, all other requests go there, and have had a tick to end. */
+/* Disconnects clients whose requests are stuck in a call to a hanging disk. Such a request cannot be ended,
+ * but its client can retry. It waits until another node has led for a tick, so that all other requests have
+ * gone to that leader and ended. */
 static void drop_stuck_clients(struct quorate *node)
 {
     struct replica_role role = {.left_behind = false};

@@ -48,8 +48,8 @@ uint64_t node_request_timeout_ms(const struct quorate *node);
 bool node_run_on_loop(struct quorate *node, struct loop_queue_item *visit, struct error *e);
 /* True if node_read_on_caller_thread() may succeed (option caller-reads). Any thread. */
 bool node_reads_on_callers(const struct quorate *node);
-/* These enclose a call that tries its own thread first and then the loop. node_stop() waits for such calls
- * before it frees the node. */
+/* These enclose a call that first tries the calling thread and then the loop. node_stop() waits for such
+ * calls before it frees the node. */
 void node_enter(struct quorate *node);
 void node_leave(struct quorate *node);
 /* Runs a read on the calling thread, as replica_read_on_caller_thread() does. Any thread. */
@@ -64,7 +64,7 @@ struct replica *node_replica(struct quorate *node);
 struct encryption *node_encryption(struct quorate *node);
 /* On the loop; borrowed. */
 const struct start_figures *node_start_figures(struct quorate *node);
-/* On the loop: if E was caused by the end of the node, gives it that reason. */
+/* If E was caused by the failure of the node, adds the cause of that failure to E. Loop only. */
 void node_explain(const struct quorate *node, struct error *e);
 /* Sets and returns the error of a call in a process that was forked. E may be NULL. */
 int node_explain_fork(struct error *e);

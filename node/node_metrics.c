@@ -60,7 +60,7 @@ struct node_metrics {
     struct metrics_source source;
 };
 
-/* A file that is not there has no bytes. */
+/* Returns the size of DIR/NAME, or 0 if the file is missing. */
 static int64_t size_in(const char *dir, const char *name)
 {
     char path[PATH_BYTES];
@@ -85,7 +85,7 @@ static int64_t size_of_files(const char *dir)
     return bytes;
 }
 
-/* The first line of a file of the kernel's. */
+/* Reads the first line of a file in /proc. */
 static bool read_line(const char *path, char *line, int size)
 {
     FILE *file = fopen(path, "re");
@@ -143,7 +143,8 @@ static void refresh(void *ctx)
     read_process(m);
 }
 
-/* Milliseconds since 1970. The kernel counts from the boot, in ticks; 0 if it does not say. */
+/* Returns the start of the process in Unix milliseconds, or 0 if unknown. The kernel gives ticks since
+ * boot. */
 static int64_t started_ms(void)
 {
     struct timespec now, up;
@@ -154,7 +155,7 @@ static int64_t started_ms(void)
     if (!read_line("/proc/self/stat", line, sizeof line)) {
         return 0;
     }
-    p = strrchr(line, ')'); /* behind the program's name, which may hold anything: field 3 */
+    p = strrchr(line, ')'); /* field 3 follows the program's name, which may hold any character */
     for (unsigned field = 2; p != NULL && field < 22; field++) {
         p = strchr(p + 1, ' ');
     }

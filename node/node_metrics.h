@@ -9,8 +9,8 @@
 struct replica;
 struct node_metrics;
 
-/* DIR and REPLICA are kept until the caller frees it with free(); METRICS must not be rendered after that.
- * Q_NOMEM. */
+/* Registers the metrics in METRICS. Free *RET_METRICS with free(), and do not render METRICS afterwards. DIR
+ * and REPLICA are kept until then. Errors: Q_NOMEM. */
 int node_metrics_new(const char *dir, struct replica *replica, struct metrics *metrics,
                      struct node_metrics **ret_metrics, struct error *e);
 

@@ -46,7 +46,7 @@ static bool begins_with_option(const char *text)
     return false;
 }
 
-/* Puts WITH in place of N bytes at AT, in TEXT. What has no room any more is cut off. */
+/* Replaces the N bytes at offset AT of TEXT with WITH. Truncates the result to fit ERROR_TEXT_MAX. */
 static void replace_words(char *text, size_t at, size_t n, const char *with)
 {
     char was[ERROR_TEXT_MAX];
@@ -75,8 +75,8 @@ void public_error_name_options(char *text)
     }
 }
 
-/* The leader does not know the interface of a request, and gives advice for the command line and HTTP, too.
- */
+/* Rewrites the advice in E for users of the library. The leader does not know which interface a request came
+ * from, so its advice is for the command line and HTTP. */
 static void fit_advice(struct error *e)
 {
     const char *timeout = e->reason == QUORATE_LIMIT_EXCEEDED ? strstr(e->text, "--timeout ") : NULL;

@@ -10,10 +10,10 @@
 void public_error_put(struct quorate_error *to, const struct error *from);
 int public_error_reason(const struct quorate_error *error);
 uint64_t public_error_number(const struct quorate_error *error);
-/* Of a code or a reason of quorate.h. Static. */
+/* Returns the name of a code or a reason of quorate.h. Static. */
 const char *public_error_name(int reason);
-/* TEXT has ERROR_TEXT_MAX bytes. Its flags of quorated become options: "--dir" is "option dir". Those in a
- * command such as "quorate setup DIR --replace NAME" stay. */
+/* Rewrites the flags of quorated in TEXT as options: "--dir" becomes "option dir". Flags in a command such as
+ * "quorate setup DIR --replace NAME" stay. TEXT has room for ERROR_TEXT_MAX bytes. */
 void public_error_name_options(char *text);
 
 #endif

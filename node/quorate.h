@@ -13,36 +13,35 @@
  *     quorate_execute(node, "INSERT INTO t VALUES (?)", &value, 1, NULL, &e);
  *     quorate_stop(node);
  *
- * Every member takes reads and writes; a follower sends them to the leader. A write that returns 0 is on the
- * disks of a majority.
+ * Every member accepts reads and writes; a follower forwards them to the leader. A write that returns 0 is on
+ * the disks of a majority.
  *
- * Threads: every function may be called from any thread, also at the same time, but for the functions on one
- * transaction and one set of options, and those that stop or free something, which are the last call on it.
- * Calls block until they are done or their time is over: 10 s, or as the option request-timeout or struct
- * quorate_call_options says. Those of a struct quorate_queue do not block. A call needs 64 KiB of the
- * caller's stack, and neither depends on its locale and floating-point mode nor changes them.
- * pthread_cancel() takes effect after it.
+ * Threads: any thread may call any function, also concurrently, with two exceptions. A transaction or a set
+ * of options is for one thread at a time. A function that stops or frees an object must be the last call on
+ * that object. A call blocks until it is done or its timeout expires: 10 s, unless the option request-timeout
+ * or struct quorate_call_options sets another. Calls submitted to a struct quorate_queue do not block. A call
+ * needs 64 KiB of the caller's stack. It neither depends on nor changes the caller's locale and
+ * floating-point mode. pthread_cancel() takes effect after the call.
  *
- * The process: a node has threads of its own, which block all signals. It changes no signal handler, and
- * never ends the process. A child of fork() has no node: its calls fail with QUORATE_CLOSED. Change the user
- * before quorate_start(), because a node creates files while it runs.
+ * The process: a node has its own threads, which block all signals. It changes no signal handler, and never
+ * ends the process. In a child of fork(), calls on the parent's node fail with QUORATE_CLOSED. Change the
+ * user of the process before quorate_start(), because a node creates files while it runs.
  *
- * Memory: texts are UTF-8 and terminated. Arguments are only read, and not needed after the call returns,
- * unless a function says otherwise. What comes back through a ret_ pointer is yours, and has a function that
- * frees it. Pointers must not be NULL, unless a function allows it.
+ * Memory: strings are UTF-8 and NUL-terminated. Unless a function says otherwise, the library only reads
+ * arguments and does not keep them after the call, and you own each object that is returned through a ret_
+ * pointer; each type has a function that frees it. Pointers must not be NULL, unless a function allows it.
  *
- * Errors: functions with an ERROR return 0 or an enum quorate_code; those of connections and statements, at
- * the end, have codes of their own. The former fill *ERROR, which may be NULL, only if they fail. What they
- * return by pointer is then NULL or 0, unless a function says otherwise. A failed write has changed nothing,
- * with these exceptions:
+ * Errors: a function with an ERROR parameter returns 0 or an enum quorate_code. (The functions for
+ * connections and statements have their own codes.) It fills *ERROR only if it fails; ERROR may be NULL.
+ * After a failure its outputs are NULL or 0, unless the function says otherwise. A failed write has changed
+ * nothing, with these exceptions:
  *
- *   - QUORATE_UNKNOWN: it may be done, now or later. Repeat it with the same idempotency key, or only if it
- *     may be done twice.
- *   - QUORATE_NOMEM, if the text says "was done": only its result is lost.
- *   - The reason QUORATE_ALREADY_DONE: an earlier call with this idempotency key did it.
+ *   - QUORATE_UNKNOWN: the write may be applied, now or later. Repeat it with the same idempotency key, or
+ *     only if applying it twice does no harm.
+ *   - QUORATE_NOMEM, if the text says "was done": the write was applied, and only its result is lost.
+ *   - The reason QUORATE_ALREADY_DONE: an earlier call with this idempotency key applied the write.
  *
- * quorate_may_retry() says which calls are worth repeating, and quorate_reason() tells causes apart.
- */
+ * quorate_may_retry() says which calls are worth repeating, and quorate_reason() tells causes apart. */
 #ifndef QUORATE_H
 #define QUORATE_H
 
@@ -53,11 +52,11 @@
 extern "C" {
 #endif
 
-/* Of this header. Minor versions add functions, codes and options, and change none. */
+/* The version of this header. Minor versions add functions, codes and options, and change none. */
 #define QUORATE_VERSION_MAJOR 0
 #define QUORATE_VERSION_MINOR 4
 #define QUORATE_VERSION_PATCH 0
-/* Of the library that runs: "0.4.0". */
+/* Returns the version of the library that is running, such as "0.4.0". */
 const char *quorate_version(void);
 
 enum quorate_code {
@@ -81,7 +80,7 @@ enum quorate_code {
     QUORATE_SQL = 17         /* the statement failed, or exceeded a limit while it ran */
 };
 
-/* Reasons that say more than a code. Later releases may add some. */
+/* Reasons are more specific than codes; quorate_reason() returns them. Later releases may add more. */
 enum quorate_reason {
     QUORATE_CONDITION_FAILED = 32,  /* a condition of the request does not hold; number: the key's version */
     QUORATE_GONE = 33,              /* the position is no longer there; number: where to go on */
@@ -106,207 +105,214 @@ enum quorate_reason {
 
 struct quorate_error {
     enum quorate_code code;
-    char text[512]; /* a sentence for a person; terminated. The bytes behind its end are private */
+    char text[512]; /* for people; NUL-terminated. The bytes after the NUL are private */
 };
 
-/* Reasons that only the library has, each with its code. */
+/* Reasons that only the library reports. Each comment begins with the code that comes with the reason. */
 enum quorate_library_reason {
     QUORATE_CANCELLED = 64,   /* TIMEOUT: the cancel flag of the call was set */
     QUORATE_QUEUE_FULL = 65,  /* BUSY: a struct quorate_queue is full; number: its capacity */
-    QUORATE_IN_CALLBACK = 66, /* INVALID: a callback of a queue made a call that waits */
-    QUORATE_LIMIT_EXCEEDED =
-        67,                   /* SQL: it needs more time, memory or disk than it may; the text says which */
-    QUORATE_NODE_FAILED = 68, /* CLOSED: the node has ended by itself */
+    QUORATE_IN_CALLBACK = 66, /* INVALID: a callback of a queue made a blocking call */
+    /* SQL: the statement exceeds a limit of time, memory or disk space; the text says which. */
+    QUORATE_LIMIT_EXCEEDED = 67,
+    QUORATE_NODE_FAILED = 68, /* CLOSED: the node has stopped after a fatal error */
     QUORATE_FORKED = 69       /* CLOSED: the node belongs to the parent of this process */
 };
 
-/* Why a call failed, for programs, like SQLite's extended codes: an enum quorate_reason or
- * quorate_library_reason, or else an enum quorate_code. The reason of QUORATE_UNKNOWN is always that code.
- * ERROR is one that a call has filled, or a copy of the whole struct. */
+/* Returns why a call failed, like SQLite's extended codes: an enum quorate_reason or quorate_library_reason,
+ * or the enum quorate_code if no reason applies. For QUORATE_UNKNOWN it always returns that code. ERROR must
+ * have been filled by a call, or be a copy of the whole struct. */
 int quorate_reason(const struct quorate_error *error);
-/* The number of that reason; 0: none. */
+/* Returns the number that comes with the reason of ERROR, such as a key's version; 0 if there is none. */
 uint64_t quorate_reason_number(const struct quorate_error *error);
-/* The name of a code or a reason: "not_found" for QUORATE_NOT_FOUND. Static, never
- * NULL. */
+/* Returns the name of a code or a reason: "not_found" for QUORATE_NOT_FOUND. Static, never NULL. */
 const char *quorate_errstr(int code);
-/* Whether a call that failed with CODE has done nothing, and may succeed later as it is: NO_LEADER,
- * NOT_LEADER, BUSY, TIMEOUT and NO_SPACE. Not QUORATE_UNKNOWN: only you know what may be done twice. */
+/* True if a call that failed with CODE has changed nothing, and may succeed if it is repeated: NO_LEADER,
+ * NOT_LEADER, BUSY, TIMEOUT and NO_SPACE. False for QUORATE_UNKNOWN, because only you know whether a write
+ * may be applied twice. */
 int quorate_may_retry(int code);
-/* SQLite's extended result code (sqlite.org/rescode.html), as far as the text of a QUORATE_SQL error tells
- * it: 2067 a value that must be unique (or a primary key) is there, 1299 NOT NULL, 787 a foreign key, 275 a
- * CHECK, 3091 a type in a STRICT table, 19 another constraint, 20 a rowid, 18 a value that is too large, 517
- * a conflict of a concurrent transaction, 1 any other. 0: it is no error of SQL. */
+/* Returns SQLite's extended result code (sqlite.org/rescode.html), derived from the text of a QUORATE_SQL
+ * error: 2067 UNIQUE or PRIMARY KEY, 1299 NOT NULL, 787 FOREIGN KEY, 275 CHECK, 3091 a wrong type in a STRICT
+ * table, 19 another constraint, 20 an invalid rowid, 18 a value that is too large, 517 a conflict of a
+ * concurrent transaction, 1 any other error. Returns 0 if the code of ERROR is not QUORATE_SQL. */
 int quorate_sqlite_code(const struct quorate_error *error);
-/* free(), for languages that have another one: what quorate_kv_get() returned. */
+/* Calls free(), for languages that have another allocator. Use it for values of quorate_kv_get(). */
 void quorate_free(void *memory);
 
-/* The options of a node, each a name and a text. The environment is not read. Sizes are written "65536",
- * "64K", "32M" or "1G"; times "300ms", "10s", "5m", "12h" or "7d"; booleans "true" or "false". Relative paths
- * are those of the moment of quorate_start(). quorate_options_list() has them all; these matter first:
+/* The options of a node. Each has a name and a string value; environment variables are not read. Sizes are
+ * written "65536", "64K", "32M" or "1G"; times "300ms", "10s", "5m", "12h" or "7d"; booleans "true" or
+ * "false". quorate_start() resolves relative paths. quorate_options_list() lists all options. The main ones:
  *
- *   dir          always: the directory of this node alone; it is created
- *   secret       always, or secret-file, a file with it: 16 to 1024 bytes, the same on each member
- *   id, members  the first start of a new cluster: "2" and "1=db1:7001,2=db2:7001,3=db3:7001", the same list
- *                on each. Later starts ignore members
- *   join, listen in their place, the first start of a node that joins a cluster: "db1:7001,db2:7001", and its
- *                own "db4:7001"
+ *   dir          required: the data directory, for this node alone; it is created if it is missing
+ *   secret       required, unless secret-file names a file with it: 16 to 1024 bytes, the same on each member
+ *   id, members  for the first start of a new cluster: "2" and "1=db1:7001,2=db2:7001,3=db3:7001". Each
+ *                member needs the same list. Later starts ignore members
+ *   join, listen instead of id and members, for the first start of a node that joins a cluster: addresses of
+ *                members, "db1:7001,db2:7001", and the node's own address, "db4:7001"
  *   http         "127.0.0.1:4001" by default. Set it to "" if only this program is to reach the database
- *   small        "true" on small hosts: 1 MB of disk in place of 112 MB, and less memory. An open transaction
- *                then writes less than 256 KB. Members may differ
- *   temporary    "true", for tests, in place of dir, secret, id and members: a single node in a directory in
- *                TMPDIR, which quorate_stop() deletes. It has that limit, too; set transaction-bytes to "8M"
- *                for the usual one
+ *   small        "true" on small hosts: 1 MB of disk instead of 112 MB, and less memory. It limits an open
+ *                transaction to 8 MiB (256 KB before an upgrade is complete). Members may differ
+ *   temporary    "true", for tests, instead of dir, secret, id and members: a single node in a directory in
+ *                TMPDIR, which quorate_stop() deletes
  *
  * The sole member of a cluster needs no fixed port: set members to "1=127.0.0.1:1", and listen to
  * "127.0.0.1:0". */
 struct quorate_options;
 struct quorate_options *quorate_options_new(void);          /* NULL: out of memory */
 void quorate_options_free(struct quorate_options *options); /* NULL is fine */
-/* The last value counts. "config" reads a file at once, as quorate_options_file(). QUORATE_INVALID: unknown
- * name or bad value, and the option stays as it was; the text names the limit. */
+/* Sets the option NAME, and replaces an earlier value. Setting "config" reads that file at once, as
+ * quorate_options_file() does. QUORATE_INVALID: unknown name or bad value; the option keeps its value, and
+ * the error text names the limit. */
 int quorate_options_set(struct quorate_options *options, const char *name, const char *value,
                         struct quorate_error *error);
-/* Reads an INI file of name = value lines; quorate_options_set() wins over them. A file with the option
- * secret must have the mode 0600. After an error, the lines before it count. */
+/* Reads an INI file of name = value lines; values of quorate_options_set() override them. A file with the
+ * option secret must have the mode 0600. After an error, the lines before the bad one stay in effect. */
 int quorate_options_file(struct quorate_options *options, const char *path, struct quorate_error *error);
-/* All options of the library that runs, a row for each, with the columns name, kind ("text", "number",
- * "size", "time" or "boolean"), default, min, max and help. The limits are bytes of a text or a size, and
- * milliseconds of a time. Free the result with quorate_result_free(). */
+/* quorate_options_list() returns a row for each option of the running library, with the columns name, kind
+ * ("text", "number", "size", "time" or "boolean"), default, min, max and help. Min and max are in bytes for a
+ * text or a size, and in milliseconds for a time. Free the result with quorate_result_free(). */
 struct quorate_result;
 int quorate_options_list(struct quorate_result **ret_result, struct quorate_error *error);
 
-/* Where the node's log lines go, in place of stderr: `event key=value ...`, without time and end of line. LOG
- * is called on a thread of the node, one line at a time; if it blocks, the node goes on, and lines that find
- * no room are counted. It must not stop the node. Set before quorate_start(). */
+/* Sends the node's log lines to LOG instead of stderr, as `event key=value ...` without time and newline. LOG
+ * is called on a thread of the node, one line at a time, and must not stop the node. If LOG blocks, the node
+ * keeps running; lines that do not fit its buffer are dropped and counted. Set it before quorate_start(). */
 void quorate_options_on_log(struct quorate_options *options, void (*log)(void *ctx, const char *line),
                             void *ctx);
-/* A node ends by itself when its disk fails, or the file system or a limit of the process refuses what it has
- * to write: then it changes nothing on the disk any more, its calls fail with QUORATE_CLOSED and the reason,
- * and ENDED is called once, on a thread of the node. The process goes on; quorate_stop() is still due, and
- * may be called in ENDED. Set before quorate_start(). See quorate_wait_end(), too. */
+/* Sets a callback for fatal errors. A node ends by itself when its disk fails, or when the file system or a
+ * limit of the process refuses a write. It then writes nothing more to the disk, its calls fail with
+ * QUORATE_CLOSED and the cause, and ENDED is called once, on a thread of the node. The process keeps running.
+ * You must still call quorate_stop(), and may do so in ENDED. Set it before quorate_start(). See also
+ * quorate_wait_end(). */
 void quorate_options_on_end(struct quorate_options *options,
                             void (*ended)(void *ctx, const struct quorate_error *reason), void *ctx);
 
 struct quorate;
 
-/* Opens the directory, listens, joins the cluster; returns when the node runs (there need not be a leader
- * yet). OPTIONS stay the caller's and may be freed. With the option join, a new directory is made only when a
- * member of the cluster has let this node in: that is asked for until it is answered, or for join-timeout
- * (QUORATE_TIMEOUT), and a refusal is the leader's own sentence. After an error nothing runs, and the call
- * may be repeated. QUORATE_INVALID: options are missing or do not go together. QUORATE_CONFLICT: another node
- * has the directory or the port for members. QUORATE_MISMATCH: the directory is of another cluster or
- * version, or the program exports its own copy of SQLite (hide the symbols sqlite3*). */
+/* Starts a node: opens the directory, listens, and joins the cluster. Returns when the node runs, even if
+ * there is no leader yet. OPTIONS may be freed afterwards. With the option join, a new directory is
+ * initialized only after a member has accepted this node. The join request is repeated until it is answered
+ * or join-timeout expires (QUORATE_TIMEOUT); if the leader refuses it, the error has the leader's text.
+ *
+ * After an error nothing runs, and the call may be repeated. QUORATE_INVALID: options are missing or
+ * contradict each other. QUORATE_CONFLICT: another node uses the directory or the peer port.
+ * QUORATE_MISMATCH: the directory belongs to another cluster or version, or the program exports its own copy
+ * of SQLite (hide the symbols sqlite3*). */
 int quorate_start(const struct quorate_options *options, struct quorate **ret_node,
                   struct quorate_error *error);
-/* Transfers leadership, makes everything durable, ends the threads and frees NODE. Calls that other threads
- * are in end first, with their result, QUORATE_CLOSED or QUORATE_UNKNOWN, and so do the calls of queues.
- * Results, transactions and queues stay valid, and are still to be freed. A thread that hangs in the backup
- * directory is not waited for: it and what it uses go when the directory answers. With an object store that
- * thread may still be in libcurl, whose libraries exit() frees: _exit() is safe. NULL is fine.
+/* Transfers leadership, makes everything durable, ends the threads and frees NODE. Pending calls of other
+ * threads and of queues end first, with their result, QUORATE_CLOSED or QUORATE_UNKNOWN. Results,
+ * transactions and queues stay valid, and you must still free them. NODE may be NULL. It does not wait for a
+ * thread that hangs on the backup directory; that thread ends and frees its resources when the directory
+ * responds. With an object store, that thread may still be in libcurl, whose libraries exit() frees; _exit()
+ * is safe.
  *
- * A program may exit() without this call: for the data that is like a kill. If the program itself uses
- * OpenSSL before quorate_start(), it must first call OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL), or
- * stop the node before it exits: else OpenSSL frees itself while the node's threads use it. */
+ * A program may exit() without this call; for the data, that is the same as a kill. If the program itself
+ * uses OpenSSL before quorate_start(), it must first call OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL),
+ * or stop the node before it exits. Otherwise exit() frees OpenSSL while the node's threads use it. */
 void quorate_stop(struct quorate *node);
-/* Waits until this node is ready (a leader is known and its first entry is applied here). QUORATE_TIMEOUT. */
+/* Waits until this node is ready: it knows a leader, and has applied that leader's first entry. Fails with
+ * QUORATE_TIMEOUT after TIMEOUT_MS. */
 int quorate_wait_ready(struct quorate *node, uint64_t timeout_ms, struct quorate_error *error);
-/* Waits until the node ends by itself, and returns 0 with the reason in *RET_REASON. QUORATE_TIMEOUT: it
- * still runs; QUORATE_CLOSED: another thread stops it. */
+/* Waits until the node ends after a fatal error, and returns 0 with that error in *RET_REASON.
+ * QUORATE_TIMEOUT: the node still runs. QUORATE_CLOSED: another thread is stopping the node. */
 int quorate_wait_end(struct quorate *node, uint64_t timeout_ms, struct quorate_error *ret_reason);
-/* For all calls that this thread makes from now on, on any node, quorate_start() too: they return within
- * TIMEOUT_MS (0: the option request-timeout), and soon after *CANCEL is not 0 any more (NULL: never), which a
- * signal handler or another thread may set. Functions with a time of their own, such as quorate_wait_end(),
- * use that in place of TIMEOUT_MS. A call that is left so fails with QUORATE_TIMEOUT, or with
- * QUORATE_UNKNOWN if it may still change something. SQL that runs goes on in the node, up to its time limit.
- * *CANCEL must live until this thread sets other limits.
+/* Sets a timeout and a cancel flag for all later calls of this thread, on any node, including
+ * quorate_start(). A call returns within TIMEOUT_MS (0: the option request-timeout), and soon after *CANCEL
+ * becomes nonzero. A signal handler or another thread may set *CANCEL; it must stay valid until this thread
+ * sets other limits. CANCEL may be NULL. Functions with their own timeout, such as quorate_wait_end(), use
+ * that instead of TIMEOUT_MS. A call that times out or is cancelled fails with QUORATE_TIMEOUT, or with
+ * QUORATE_UNKNOWN if it may still change something. Running SQL continues in the node, up to its time limit.
  *
- * This function and the next keep their values in the thread. In Go, asyncio and wherever else a task may
- * change or share its thread between two calls, use struct quorate_call_options instead. */
+ * This function and quorate_idempotency_key() store their values in the thread. Use struct
+ * quorate_call_options instead in Go, asyncio and wherever else tasks change or share threads. */
 void quorate_limit_calls(uint64_t timeout_ms, const volatile int *cancel);
-/* Gives the next call that this thread makes to quorate_execute(), quorate_call(), quorate_kv_put(),
- * quorate_kv_create(), quorate_kv_touch() or quorate_kv_delete() an idempotency key: the same call with the
- * same KEY again, on any node, after QUORATE_UNKNOWN or a restart, does nothing and returns the first result.
- * KEY, 1 to 255 bytes, is copied; NULL: no key. A call that fails uses it up, too: give it again before each
- * repetition. Such a call fails with QUORATE_CONFLICT if another one had this key, or if its result was too
- * long to be kept, which the text says; with QUORATE_BUSY, until all members run this release. */
+/* Sets the idempotency key for this thread's next call of quorate_execute(), quorate_call(),
+ * quorate_kv_put(), quorate_kv_create(), quorate_kv_touch() or quorate_kv_delete(). If that call is repeated
+ * with the same KEY, on any node, after QUORATE_UNKNOWN or a restart, it changes nothing and returns the
+ * first result. KEY has 1 to 255 bytes, and is copied; NULL clears the key. A failed call also consumes the
+ * key, so set it before each retry. A call with a key fails with QUORATE_CONFLICT if a different call has
+ * used the key, or if the first result was too long to keep; the error text says which. It fails with
+ * QUORATE_BUSY until all members run this release. */
 int quorate_idempotency_key(const char *key, struct quorate_error *error);
-/* The port that the HTTP server listens on; 0 if it is switched off. */
+/* Returns the port that the HTTP server listens on; 0 if HTTP is off. */
 int quorate_http_port(struct quorate *node);
 
-/* What a node knows of itself and of the cluster. Later versions may add members at the end of both structs:
- * read them through the pointers. */
+/* A node's view of itself and of the cluster. Later versions may add fields at the end of struct
+ * quorate_member and struct quorate_status, so access them only through the returned pointers. */
 struct quorate_member {
     uint64_t id;
-    const char *address; /* for the other members */
-    const char *http;    /* for clients; "" if it has none or is not known */
+    const char *address; /* its peer address, for the other members */
+    const char *http;    /* its address for clients; "" if it has none, or if that is unknown */
     int votes, leads;
-    int reachable; /* from this node */
+    int reachable; /* true if this node can reach the member */
     int disk_full;
 };
 
 struct quorate_status {
     uint64_t id;     /* of this node */
-    uint64_t leader; /* 0: not known */
+    uint64_t leader; /* the leader's id; 0: unknown */
     uint64_t term;
-    uint64_t applied, committed; /* indexes of the log */
+    uint64_t applied, committed; /* indexes of the Raft log */
     const char *state;           /* "leader", "follower", "candidate", "recovering", "removed", "stopping" */
-    const char *cluster;         /* its name */
-    int ready;                   /* as quorate_wait_ready() */
-    int fenced;                  /* its database is damaged: it answers nothing until that is repaired */
-    int disk_full;               /* writes are refused while it leads */
+    const char *cluster;         /* the cluster's name */
+    int ready;                   /* true if quorate_wait_ready() would succeed */
+    int fenced;                  /* true while damaged data keeps the node from serving requests */
+    int disk_full;               /* true if the disk is full; as leader, the node refuses writes */
     uint64_t disk_free, disk_needed; /* bytes */
     size_t count;
-    const struct quorate_member *const *members; /* COUNT of them */
-    int disputed; /* another member has other content, and no majority shows yet which is right: see `quorate
-                     status` */
-    uint64_t start_ready_ms;         /* from quorate_start() until it was ready; 0: it has not been yet */
-    uint64_t start_replayed_entries; /* of its own log, which it applied at its start */
-    int start_after_crash;           /* the run before ended without quorate_stop() */
-    int disk_hangs;                  /* a call to its log or database does not return; it is not ready */
-    int disk_slow; /* its disk is far slower than those of the other voters, so it leaves leadership to them
-                    */
+    const struct quorate_member *const *members; /* an array of COUNT pointers */
+    /* True if the data of members differs, and no majority shows yet which is right. See `quorate status`. */
+    int disputed;
+    uint64_t start_ready_ms; /* time from quorate_start() until the node was ready; 0: not ready yet */
+    uint64_t start_replayed_entries; /* entries of the node's own log that it applied at its start */
+    int start_after_crash;           /* true if the previous run ended without quorate_stop() */
+    int disk_hangs;                  /* true if I/O on the log or database hangs; the node is not ready */
+    /* True if the disk is far slower than those of the other voters; the node leaves leadership to them. */
+    int disk_slow;
 };
 
-/* A copy, with all that it points to. It needs no leader. */
+/* Returns a copy of the status, including its strings and members. It works without a leader. */
 int quorate_get_status(struct quorate *node, struct quorate_status **ret_status, struct quorate_error *error);
 void quorate_status_free(struct quorate_status *status); /* NULL is fine */
 
-/* Changes of the members of the cluster. Each is decided by the log
- * and done by the leader, whichever node is asked. A repeated change succeeds. */
+/* Membership changes. Any node accepts one; it is committed to the Raft log, and then the leader carries it
+ * out. Repeating a change succeeds. */
 enum quorate_member_verb {
-    QUORATE_MEMBER_ADD = 0,     /* ID at ADDRESS may join */
-    QUORATE_MEMBER_REMOVE = 1,  /* ID goes for good; a leader transfers leadership before */
-    QUORATE_MEMBER_PROMOTE = 2, /* ID, a standby, is to vote */
-    QUORATE_MEMBER_DEMOTE = 3,  /* ID is not to vote */
-    QUORATE_MEMBER_MOVE = 4,    /* ID, which does not answer where it was, is reached at ADDRESS */
-    QUORATE_MEMBER_REPLACE =
-        5 /* ID makes room for WITH, a standby; 0, if ID is dead: for the next that joins */
+    QUORATE_MEMBER_ADD = 0,     /* allows node ID at ADDRESS to join */
+    QUORATE_MEMBER_REMOVE = 1,  /* removes ID permanently; a leader first transfers leadership */
+    QUORATE_MEMBER_PROMOTE = 2, /* makes standby ID a voter */
+    QUORATE_MEMBER_DEMOTE = 3,  /* makes voter ID a standby */
+    QUORATE_MEMBER_MOVE = 4,    /* sets a new ADDRESS for ID, which does not answer at its old one */
+    /* Standby WITH replaces ID. If ID is dead, WITH may be 0: the next node that joins replaces ID. */
+    QUORATE_MEMBER_REPLACE = 5
 };
 
 struct quorate_member_change {
     enum quorate_member_verb verb;
     uint64_t id, with;
-    const char *address; /* "host:port"; NULL where none is needed */
+    const char *address; /* "host:port" for ADD and MOVE; otherwise NULL */
 };
 
-/* Returns when it is decided, or, unless WAIT_MS is 0, when it is done. QUORATE_CONFLICT: it would do harm
- * now, and the text says what to do first; QUORATE_NOT_FOUND: no such member; QUORATE_TIMEOUT: it is decided
- * and goes on, but was not done after WAIT_MS. */
+/* Requests CHANGE. If WAIT_MS is 0, returns when the change is committed; otherwise when it is complete.
+ * QUORATE_CONFLICT: the change is unsafe now, and the error text says what to do first. QUORATE_NOT_FOUND: no
+ * such member. QUORATE_TIMEOUT: the change is committed and continues, but was not complete after WAIT_MS. */
 int quorate_member_change(struct quorate *node, const struct quorate_member_change *change, uint64_t wait_ms,
                           struct quorate_error *error);
-/* Hands leadership to member TO, 0: to the one that is furthest; returns when that has begun, or if TO leads.
- * QUORATE_CONFLICT: that member does not answer. QUORATE_NOT_FOUND: there is no such member, or no other
- * voter. */
+/* Transfers leadership to member TO, or to the most up-to-date voter if TO is 0. Returns when the transfer
+ * has begun, or if TO already leads. QUORATE_CONFLICT: that member does not answer. QUORATE_NOT_FOUND: there
+ * is no such member, or no other voter. */
 int quorate_transfer(struct quorate *node, uint64_t to, struct quorate_error *error);
-/* Lets one node after the other rewrite its database file without unused pages, as `quorate vacuum` does, and
- * returns when all have, or with QUORATE_TIMEOUT after WAIT_MS: then it goes on, and a repeated call waits
- * for its end. The result has a row for each member: node, bytes_before, bytes_after, and error, "" if it
- * went well; RET_RESULT may be NULL. QUORATE_BUSY: another node runs one. */
+/* Makes the nodes rewrite their database files without unused pages, one after the other, as `quorate vacuum`
+ * does. Returns when all have finished. After WAIT_MS it fails with QUORATE_TIMEOUT; the vacuum continues,
+ * and a repeated call waits for its end. The result has a row for each member, with the columns node,
+ * bytes_before, bytes_after and error ("" on success). RET_RESULT may be NULL. QUORATE_BUSY: another node is
+ * running a vacuum. */
 int quorate_vacuum(struct quorate *node, uint64_t wait_ms, struct quorate_result **ret_result,
                    struct quorate_error *error);
-/* Gives the files of this node a new data key, as `quorate key rotate` does for each node. Returns when all
- * have it, or with QUORATE_TIMEOUT after WAIT_MS: then it goes on, and a repeated call waits for its end.
- * QUORATE_CONFLICT: the node has no master key. */
+/* Encrypts the files of this node with a new data key, as `quorate key rotate` does on each node. Returns
+ * when all files use the new key. After WAIT_MS it fails with QUORATE_TIMEOUT; the rotation continues, and a
+ * repeated call waits for its end. QUORATE_CONFLICT: the node has no master key. */
 int quorate_rotate_key(struct quorate *node, uint64_t wait_ms, struct quorate_error *error);
 
 enum quorate_type {
@@ -316,12 +322,12 @@ enum quorate_type {
     QUORATE_TEXT = 3,
     QUORATE_BLOB = 4
 };
-/* The name of TYPE, as SQL's typeof() has it. Static, never NULL. */
+/* Returns the name of TYPE, as SQL's typeof() does. Static, never NULL. */
 const char *quorate_type_name(int type);
 
-/* A parameter or a column value. TEXT and BLOB are LEN bytes at BYTES, text in UTF-8. Of a parameter they are
- * borrowed until the call returns, and need no terminating zero; LEN above 0 without an address is
- * QUORATE_INVALID. Of a result they are valid until quorate_result_free(), and a zero follows them. */
+/* A parameter or a column value. A TEXT (in UTF-8) or a BLOB is the LEN bytes at BYTES. In a parameter, the
+ * bytes are borrowed until the call returns, and need no terminating NUL; BYTES == NULL with LEN above 0 is
+ * QUORATE_INVALID. In a result, the bytes are valid until quorate_result_free(), and a NUL follows them. */
 struct quorate_value {
     enum quorate_type type;
     int64_t integer;
@@ -330,68 +336,68 @@ struct quorate_value {
     size_t len;
 };
 
-/* What a read sees. Take QUORATE_LINEARIZABLE for the behaviour of SQLite. With QUORATE_NONE, a follower may
- * not have your own last write yet; it is by far the fastest with the option caller-reads, which runs short
- * reads on the calling thread. The other levels fail with QUORATE_NO_LEADER while there is no leader. */
+/* Read levels: how new the data of a read is. QUORATE_LINEARIZABLE behaves like SQLite. With QUORATE_NONE, a
+ * follower may not have your own last write yet. That level is by far the fastest if the option caller-reads
+ * is set, which runs short reads on the calling thread. The other levels fail with QUORATE_NO_LEADER while
+ * there is no leader. */
 enum quorate_level {
-    QUORATE_NONE = 0,         /* what this node has applied, however old; it needs no leader */
-    QUORATE_WEAK = 1,         /* what the leader has; stale if that was just replaced and does not know it */
-    QUORATE_LINEARIZABLE = 2, /* every write that was acknowledged before the call */
-    QUORATE_STRONG = 3        /* the same, but slower: the read goes through the log */
+    QUORATE_NONE = 0,         /* this node's data, however old; needs no leader */
+    QUORATE_WEAK = 1,         /* the leader's data; stale if it was just replaced and does not know yet */
+    QUORATE_LINEARIZABLE = 2, /* sees every write that was acknowledged before the call */
+    QUORATE_STRONG = 3        /* like LINEARIZABLE, but slower: the read goes through the Raft log */
 };
 
-/* A copy that belongs to the caller: it stays valid after quorate_stop(). */
+/* The result of a call. The caller owns it, and it stays valid after quorate_stop(). */
 struct quorate_result;
 
-/* Runs one SQL string (of one or more statements) as one command of the replicated log, all or nothing, with
- * COUNT positional parameters: each statement takes as many as it has, where the one before it ended. The
- * result is that of the last statement: its rows if it has any columns (SELECT, RETURNING), else what it has
- * changed. EXPLAIN and PRAGMAs about one node (page_count) have rows in quorate_query() only. ret_result may
- * be NULL if it is not wanted; otherwise it is returned: quorate_result_free().
+/* Runs the statements in SQL atomically, as one command of the Raft log. They share the COUNT positional
+ * PARAMETERS: each statement takes as many as it needs, in order. The result is that of the last statement:
+ * its rows if it has columns (SELECT, RETURNING), otherwise its last rowid and number of changed rows.
+ * EXPLAIN and PRAGMAs about one node (page_count) return rows only in quorate_query(). Free *RET_RESULT with
+ * quorate_result_free(); RET_RESULT may be NULL.
  *
- * SELECT assert(CONDITION, 'conflict', TEXT) undoes the whole call unless CONDITION holds, and it fails with
- * QUORATE_CONFLICT; likewise 'not_found' and 'invalid'. QUORATE_INVALID: too few or too many parameters.
+ * If CONDITION is false, SELECT assert(CONDITION, 'conflict', TEXT) undoes the whole call, which fails with
+ * QUORATE_CONFLICT; 'not_found' and 'invalid' work likewise. QUORATE_INVALID: too few or too many parameters.
  * QUORATE_TOO_BIG: a parameter of 64 MiB or more. QUORATE_SQL: a statement failed, and quorate_reason() says
- * why; QUORATE_LIMIT_EXCEEDED, among others, for a write that needs more than half of the call's time. */
+ * why, such as QUORATE_LIMIT_EXCEEDED for a write that needs more than half of the call's timeout. */
 int quorate_execute(struct quorate *node, const char *sql, const struct quorate_value *parameters,
                     size_t count, struct quorate_result **ret_result, struct quorate_error *error);
-/* Runs one SQL string that only reads, with parameters and result as above. QUORATE_TIMEOUT: it took longer
- * than the call may. QUORATE_TOO_BIG: the result has more than 64 MiB. */
+/* Runs read-only SQL, with parameters and result as in quorate_execute(). QUORATE_TIMEOUT: the SQL ran longer
+ * than the call's timeout. QUORATE_TOO_BIG: the result has more than 64 MiB. */
 int quorate_query(struct quorate *node, enum quorate_level level, const char *sql,
                   const struct quorate_value *parameters, size_t count, struct quorate_result **ret_result,
                   struct quorate_error *error);
 
-/* Runs a procedure of a store, such as "queue.take", or one of your own, as one transaction. PARAMETERS: a
- * JSON object such as {"queue":"mail"}, or an array of objects, for a call each; NULL: none. The result has
- * the rows of the last call. QUORATE_CONFLICT, QUORATE_NOT_FOUND, QUORATE_INVALID: the procedure refuses, and
- * nothing of it was done; QUORATE_SQL: a statement failed. */
+/* Runs a procedure of a store, such as "queue.take", or one of your own, as one transaction. PARAMETERS is a
+ * JSON object such as {"queue":"mail"}, an array of objects (one call for each), or NULL for no parameters.
+ * The result has the rows of the last call. QUORATE_CONFLICT, QUORATE_NOT_FOUND, QUORATE_INVALID: the
+ * procedure refused, and changed nothing. QUORATE_SQL: a statement failed. */
 int quorate_call(struct quorate *node, const char *procedure, const char *parameters,
                  struct quorate_result **ret_result, struct quorate_error *error);
 
 void quorate_result_free(struct quorate_result *result); /* NULL is fine */
-/* These functions take NULL for an empty result. Of a result with rows: its columns and rows. Of any other:
- * 0. */
+/* Return the number of columns and of rows; 0 if the result is not one with rows. All functions that read a
+ * result treat NULL as an empty result. */
 size_t quorate_result_columns(const struct quorate_result *result);
 size_t quorate_result_rows(const struct quorate_result *result);
-/* Columns and rows count from 0. Beyond the last, the name is NULL, and the value has the type QUORATE_NULL.
- */
+/* Columns and rows count from 0. Out of range, the name is NULL and the value has the type QUORATE_NULL. */
 const char *quorate_result_name(const struct quorate_result *result, size_t column);
 struct quorate_value quorate_result_value(const struct quorate_result *result, size_t row, size_t column);
-/* Of the last statement that wrote, as sqlite3_last_insert_rowid() and sqlite3_changes(). */
+/* Like sqlite3_last_insert_rowid() and sqlite3_changes(), for the last statement that wrote. */
 int64_t quorate_result_last_insert_id(const struct quorate_result *result);
 uint64_t quorate_result_rows_affected(const struct quorate_result *result);
-/* The log index that the result reflects. */
+/* Returns the index of the Raft log that the result reflects. */
 uint64_t quorate_result_index(const struct quorate_result *result);
-/* Of a submitted put, create, get or touch of a key: its version, and its value if that was read. Of any
- * other result: 0, and a value of the type QUORATE_NULL. */
+/* Return the version of a key, and its value if that was read, from the result of a put, create, get or touch
+ * that was submitted to a queue. For any other result they return 0, and a value of the type QUORATE_NULL. */
 uint64_t quorate_result_key_version(const struct quorate_result *result);
 struct quorate_value quorate_result_key_value(const struct quorate_result *result);
 
-/* An open transaction: several calls with your own logic between them, at any node. It sees its own writes
- * and no later ones of others. The cluster runs one exclusive transaction at a time, and other SQL writes
- * wait for it, also those of the same thread; reads, keys and the stores do not wait. The cluster ends a
- * transaction that passes the option transaction-turn while others wait, or transaction-timeout or
- * transaction-bytes.
+/* An open transaction spans several calls, with your own logic between them, and works on any node. It sees
+ * its own writes, but no later writes of others. The cluster runs one exclusive transaction at a time. Other
+ * SQL writes wait for it, even those of the same thread; reads, keys and the stores do not wait. The cluster
+ * rolls back a transaction that exceeds the option transaction-timeout or transaction-bytes, or that exceeds
+ * transaction-turn while other writes wait.
  *
  *     quorate_begin(node, 0, &t, &e);
  *     quorate_transaction_execute(t, "SELECT money FROM accounts WHERE id = ?", &id, 1, &result, &e);
@@ -399,18 +405,18 @@ struct quorate_value quorate_result_key_value(const struct quorate_result *resul
  *     quorate_commit(t, &e);
  *     quorate_transaction_free(t);
  *
- * A transaction may change its thread between two calls. After quorate_stop() its calls fail with
- * QUORATE_CLOSED, and it is still to be freed. */
+ * A transaction may move to another thread between two calls. After quorate_stop() its calls fail with
+ * QUORATE_CLOSED, and you must still free it. */
 struct quorate_transaction;
 
 enum quorate_begin_flags {
-    QUORATE_READ_ONLY = 1, /* it reads one state of the database, and neither waits nor makes others wait */
-    QUORATE_FOREIGN_KEYS_ON =
-        2, /* as PRAGMA foreign_keys before BEGIN; else the option foreign-keys counts */
+    QUORATE_READ_ONLY = 1, /* reads one state of the database; neither waits for writers nor delays them */
+    /* Like PRAGMA foreign_keys before BEGIN. Without _ON or _OFF, the option foreign-keys applies. */
+    QUORATE_FOREIGN_KEYS_ON = 2,
     QUORATE_FOREIGN_KEYS_OFF = 4,
-    /* Without one of these two, the option transactions counts. A concurrent transaction runs beside others.
-     * After a conflict its calls fail with QUORATE_SQL and the SQLite code 517 (SQLITE_BUSY_SNAPSHOT): run it
-     * again. */
+    /* Without QUORATE_CONCURRENT or QUORATE_EXCLUSIVE, the option transactions applies. A concurrent
+     * transaction runs at the same time as others. After a conflict its calls fail with QUORATE_SQL and the
+     * SQLite code 517 (SQLITE_BUSY_SNAPSHOT); run the transaction again. */
     QUORATE_CONCURRENT = 8,
     QUORATE_EXCLUSIVE = 16
 };
@@ -419,90 +425,97 @@ enum quorate_transaction_state {
     QUORATE_TRANSACTION_OPEN = 0,
     QUORATE_TRANSACTION_COMMITTED = 1,
     QUORATE_TRANSACTION_ROLLED_BACK = 2, /* by quorate_rollback(), or by SQL such as INSERT OR ROLLBACK */
-    QUORATE_TRANSACTION_FAILED =
-        3, /* by a limit, a conflict, a new leader or a call without an answer: nothing is kept */
-    QUORATE_TRANSACTION_UNKNOWN = 4 /* it may be committed: call quorate_commit() again */
+    /* Rolled back because of a limit, a conflict, a new leader or a call that got no answer. */
+    QUORATE_TRANSACTION_FAILED = 3,
+    QUORATE_TRANSACTION_UNKNOWN = 4 /* the commit may have succeeded: call quorate_commit() again */
 };
 
-/* FLAGS: 0, or of enum quorate_begin_flags. The transaction is returned: quorate_transaction_free().
- * QUORATE_BUSY: other transactions took all the time of the call, or not all members run this release. */
+/* Begins a transaction; free it with quorate_transaction_free(). FLAGS is 0, or a combination of enum
+ * quorate_begin_flags. QUORATE_BUSY: the call timed out while it waited for other transactions, or not all
+ * members run this release. */
 int quorate_begin(struct quorate *node, unsigned flags, struct quorate_transaction **ret_transaction,
                   struct quorate_error *error);
 /* Runs SQL that reads or writes, with the parameters, result and errors of quorate_execute(). As in SQLite, a
- * statement that fails leaves the transaction open: those before it stay, and those behind it do not run.
- * SAVEPOINT, RELEASE and ROLLBACK TO work; COMMIT and ROLLBACK are QUORATE_INVALID, as is any SQL after the
- * end of the transaction. A transaction that has failed refuses each statement with QUORATE_SQL. The limits
- * are lower than those of quorate_execute(): 22 MiB for the SQL and its values, and 20 MiB for the result. */
+ * failed statement leaves the transaction open: earlier statements keep their effect, and the rest of SQL
+ * does not run. SAVEPOINT, RELEASE and ROLLBACK TO work. COMMIT and ROLLBACK fail with QUORATE_INVALID, as
+ * does any SQL after the end of the transaction. A failed transaction refuses each statement with
+ * QUORATE_SQL. The limits are lower than in quorate_execute(): 22 MiB for SQL and values, and 20 MiB for the
+ * result. */
 int quorate_transaction_execute(struct quorate_transaction *transaction, const char *sql,
                                 const struct quorate_value *parameters, size_t count,
                                 struct quorate_result **ret_result, struct quorate_error *error);
-/* 0: all of the transaction is kept. QUORATE_UNKNOWN: call it again until it returns something else; it
- * commits at most once. QUORATE_SQL: the transaction has failed, or a deferred foreign key is violated, which
- * leaves it open. After any other error it has failed, too, unless its state is still UNKNOWN, which happens
- * only with QUORATE_CLOSED. */
+/* Commits the transaction, and returns 0 if all of it is stored. After QUORATE_UNKNOWN, call it again until
+ * it returns something else; the transaction commits at most once. QUORATE_SQL: the transaction has failed,
+ * or it violates a deferred foreign key and stays open. After any other error the transaction has failed,
+ * unless its state is still UNKNOWN, which happens only with QUORATE_CLOSED. */
 int quorate_commit(struct quorate_transaction *transaction, struct quorate_error *error);
-/* 0: nothing of the transaction is kept, also if no leader answers; it waits for one for about a second. The
- * state FAILED stays. QUORATE_INVALID: it is committed; QUORATE_UNKNOWN: it may be. */
+/* Rolls the transaction back. Waits about a second at most for the leader, and succeeds even without an
+ * answer. A transaction in the state FAILED keeps that state. QUORATE_INVALID: the transaction is already
+ * committed. QUORATE_UNKNOWN: it may be committed. */
 int quorate_rollback(struct quorate_transaction *transaction, struct quorate_error *error);
-/* Rolls back a transaction that has not ended. NULL is fine. */
+/* Frees TRANSACTION, and first rolls it back if it has not ended. NULL is fine. */
 void quorate_transaction_free(struct quorate_transaction *transaction);
-/* As the last call has found it. */
+/* Returns the state as of the last call on TRANSACTION. */
 enum quorate_transaction_state quorate_transaction_get_state(const struct quorate_transaction *transaction);
-/* SQLite's extended result code (sqlite.org/rescode.html) of the statement or COMMIT that made the last call
- * fail, such as 2067 for UNIQUE, or 4 (SQLITE_ABORT) in a transaction that has failed. 0: none did. */
+/* Returns SQLite's extended result code (sqlite.org/rescode.html) of the statement or COMMIT that made the
+ * last call fail, such as 2067 for UNIQUE, or 4 (SQLITE_ABORT) in a failed transaction. Returns 0 if no
+ * statement failed. */
 int quorate_transaction_sqlite_code(const struct quorate_transaction *transaction);
 
-/* Keys live in namespaces (1 to 128 of A-Z a-z 0-9 _ . -); a key is 1 to 4096 bytes. To let a key expire, to
- * patch its value, or to change several keys at once, use the procedures kv.put, kv.patch and so on: with
- * quorate_call(), or by "CALL kv.put(?, ?, ?, NULL, '30s')" with quorate_execute(). */
+/* The key-value store. A key has 1 to 4096 bytes, and belongs to a namespace, whose name has 1 to 128
+ * characters (A-Z a-z 0-9 _ . -). To let a key expire, to patch its value, or to change several keys at once,
+ * run the procedures kv.put, kv.patch and so on: with quorate_call(), or with quorate_execute() and SQL such
+ * as "CALL kv.put(?, ?, ?, NULL, '30s')". */
 enum { QUORATE_ANY_VERSION = 0 };
 
-/* Stores LEN bytes. IF_VERSION: QUORATE_ANY_VERSION, or the version that the key must have (QUORATE_CONFLICT
- * if not; then ret_version says which it has, 0 for none). ret_version may be NULL. */
+/* Stores the LEN bytes of VALUE under KEY. IF_VERSION is the version that the key must have, or
+ * QUORATE_ANY_VERSION. *RET_VERSION gets the new version; after QUORATE_CONFLICT it gets the current version,
+ * or 0 if the key does not exist. RET_VERSION may be NULL. */
 int quorate_kv_put(struct quorate *node, const char *ns, const void *key, size_t key_len, const void *value,
                    size_t len, uint64_t if_version, uint64_t *ret_version, struct quorate_error *error);
 /* As quorate_kv_put(), but only if the key does not exist. */
 int quorate_kv_create(struct quorate *node, const char *ns, const void *key, size_t key_len,
                       const void *value, size_t len, uint64_t *ret_version, struct quorate_error *error);
-/* The bytes are returned: free() or quorate_free(). A zero follows them. QUORATE_NOT_FOUND. */
+/* Reads the value of KEY. Free *RET_VALUE with free() or quorate_free(); a NUL follows its bytes.
+ * QUORATE_NOT_FOUND: there is no such key. */
 int quorate_kv_get(struct quorate *node, enum quorate_level level, const char *ns, const void *key,
                    size_t key_len, void **ret_value, size_t *ret_len, uint64_t *ret_version,
                    struct quorate_error *error);
-/* Lets the key expire TTL_MS from now. It keeps its version. Unless ret_value is NULL, it also reads the key
- * in the same step, as quorate_kv_get() does. QUORATE_NOT_FOUND: there is no such key, or a member runs
- * release 0.2. QUORATE_CONFLICT: it has another version than IF_VERSION. */
+/* Makes the key expire TTL_MS from now; its version stays the same. Unless RET_VALUE is NULL, it also reads
+ * the value atomically, as quorate_kv_get() does. QUORATE_NOT_FOUND: there is no such key, or a member runs
+ * release 0.2. QUORATE_CONFLICT: the key's version is not IF_VERSION. */
 int quorate_kv_touch(struct quorate *node, const char *ns, const void *key, size_t key_len, uint64_t ttl_ms,
                      uint64_t if_version, void **ret_value, size_t *ret_len, uint64_t *ret_version,
                      struct quorate_error *error);
-/* QUORATE_NOT_FOUND if there is no such key; QUORATE_CONFLICT as above. */
+/* Deletes KEY. QUORATE_NOT_FOUND: there is no such key. QUORATE_CONFLICT: its version is not IF_VERSION. */
 int quorate_kv_delete(struct quorate *node, const char *ns, const void *key, size_t key_len,
                       uint64_t if_version, struct quorate_error *error);
 
-/* The keys that begin with PREFIX (0 bytes: all), in the order of their bytes, at most LIMIT (1 to 10000), as
- * a result with the columns key, version and value. To go on, ask again with the last key as AFTER, until
- * there are no rows. */
+/* Returns at most LIMIT (1 to 10000) keys that begin with PREFIX, in byte order, as a result with the columns
+ * key, version and value. An empty PREFIX matches all keys. For the next page, call it again with the last
+ * key as AFTER, until there are no rows. */
 int quorate_kv_list(struct quorate *node, enum quorate_level level, const char *ns, const void *prefix,
                     size_t prefix_len, const void *after, size_t after_len, size_t limit,
                     struct quorate_result **ret_result, struct quorate_error *error);
-/* The namespaces that have keys, as a result with the column namespace. */
+/* Returns the namespaces that have keys, as a result with the column namespace. */
 int quorate_kv_namespaces(struct quorate *node, enum quorate_level level, struct quorate_result **ret_result,
                           struct quorate_error *error);
 
-/* Options of one call. A member that is 0 or NULL has its default. Later versions add members at the end.
+/* Options of one call. A field that is 0 or NULL has its default. Later versions add fields at the end.
  *
  *     struct quorate_call_options options = {.size = sizeof options, .idempotency_key = "order 17"};
  */
 struct quorate_call_options {
     size_t size; /* sizeof(struct quorate_call_options) */
-    const char
-        *idempotency_key;       /* as of quorate_idempotency_key(); reads ignore it, transactions refuse it */
-    uint64_t timeout_ms;        /* as of quorate_limit_calls() */
-    const volatile int *cancel; /* as well; it must live until the call has ended */
+    /* See quorate_idempotency_key(). Reads ignore the key, and transactions refuse it. */
+    const char *idempotency_key;
+    uint64_t timeout_ms;        /* see quorate_limit_calls() */
+    const volatile int *cancel; /* see quorate_limit_calls(); must stay valid until the call has ended */
 };
 
-/* The functions above, with OPTIONS (NULL: the defaults) in place of the limits and the key of the calling
- * thread, which stay as they are. OPTIONS and its key are only read, and not kept. QUORATE_INVALID: a wrong
- * size or key. */
+/* These work like the functions without _with, but take the timeout, cancel flag and idempotency key from
+ * OPTIONS (NULL: the defaults). They neither use nor change the settings of the calling thread, and keep no
+ * pointer to OPTIONS or its key. QUORATE_INVALID: OPTIONS has a wrong size or key. */
 int quorate_execute_with(struct quorate *node, const struct quorate_call_options *options, const char *sql,
                          const struct quorate_value *parameters, size_t count,
                          struct quorate_result **ret_result, struct quorate_error *error);
@@ -541,7 +554,7 @@ int quorate_transaction_execute_with(struct quorate_transaction *transaction,
 int quorate_commit_with(struct quorate_transaction *transaction, const struct quorate_call_options *options,
                         struct quorate_error *error);
 
-/* Calls that do not block. One thread submits many to a queue; each ends later with a callback.
+/* A queue runs calls without blocking. One thread can submit many calls; each ends later with a callback.
  *
  *     static void done(void *ctx, struct quorate_result *result, const struct quorate_error *error) { ... }
  *
@@ -552,65 +565,65 @@ int quorate_commit_with(struct quorate_transaction *transaction, const struct qu
  *         quorate_queue_run(queue, 1000, NULL);
  *     quorate_queue_free(queue);
  *
- * Once: if a submit returns 0, its callback comes exactly once, never inside the submit, also if the node
- * stops or fails. If it returns an error, nothing was done, and no callback comes.
+ * Exactly once: if a submit returns 0, its callback runs exactly once, even if the node stops or fails, and
+ * never inside the submit. If a submit returns an error, nothing was done, and no callback runs.
  *
  * Order: calls that are pending together run as if different threads had made them, and end in any order. A
- * call that is submitted in or after the callback of another one comes after that. For an order among many
- * writes, put them into one SQL string, or use QUORATE_QUEUE_ORDERED. A write that ends with QUORATE_UNKNOWN
- * may be done after later ones in any case.
+ * call that is submitted in or after the callback of another call is ordered after that call. To order many
+ * writes, put them into one SQL string, or use QUORATE_QUEUE_ORDERED. In any case, a write that ends with
+ * QUORATE_UNKNOWN may be applied after later writes.
  *
  * Back pressure: a submit never waits. It fails with QUORATE_BUSY (QUORATE_QUEUE_FULL) while CAPACITY calls
- * are pending; a callback has the place of its own call for the next. Only callbacks make room, also after
- * the node has stopped. Beyond the options queue-bytes and queue-commands, the node ends writes with
+ * are pending, but a callback may reuse the slot of its own call. A slot becomes free only when its callback
+ * has run, even after the node has stopped. Writes that exceed the option queue-bytes or queue-commands get
  * QUORATE_BUSY in their callbacks.
  *
- * Callbacks run where you call quorate_queue_run() or quorate_queue_free(), or on the queue's own thread. A
- * slow one holds up the next callbacks, and never the node. A callback may submit to any queue, and use and
- * free results; it must return (no longjmp(), no exception). Calls that wait fail there with QUORATE_INVALID
- * (QUORATE_IN_CALLBACK), also quorate_queue_run() and quorate_queue_free(); quorate_stop() does nothing there
- * but log stop_refused. */
+ * Callbacks run inside quorate_queue_run() or quorate_queue_free(), or on the queue's own thread. A slow
+ * callback delays later callbacks, but never the node. A callback may submit to any queue, and use and free
+ * results; it must return (no longjmp(), no exception). In a callback, blocking calls fail with
+ * QUORATE_INVALID (QUORATE_IN_CALLBACK), including quorate_queue_run() and quorate_queue_free(), and
+ * quorate_stop() only logs stop_refused. */
 struct quorate_queue;
 
 enum quorate_queue_flags {
     /* A thread of the queue runs the callbacks, one at a time, with all signals blocked. */
     QUORATE_QUEUE_THREAD = 1,
-    /* A call, and its time, begins when the one before it has ended, with or without an error. That is as
-     * slow as one thread with blocking calls. A call that is cancelled while it waits ends out of turn. */
+    /* Each call starts, and its timeout begins, when the previous call has succeeded or failed. That is as
+     * slow as blocking calls from one thread. A call that is cancelled before it starts ends out of order. */
     QUORATE_QUEUE_ORDERED = 2
 };
 
-/* After success ERROR is NULL, and RESULT is yours: quorate_result_free(). Else RESULT is NULL, and ERROR,
- * valid until the callback returns, is the one that the blocking function would give. */
+/* On success, ERROR is NULL, and you must free RESULT with quorate_result_free(). On failure, RESULT is NULL,
+ * and ERROR is the error that the blocking function would give; it is valid until the callback returns. */
 typedef void quorate_callback(void *ctx, struct quorate_result *result, const struct quorate_error *error);
 
-/* FLAGS: 0, or of enum quorate_queue_flags. CAPACITY: at most 65536; 0: 4096. A pending call needs 3 KiB and
- * a copy of its arguments. A node may have many queues, and many threads may submit to one. */
+/* Creates a queue. FLAGS is 0, or a combination of enum quorate_queue_flags. CAPACITY limits the pending
+ * calls: at most 65536; 0 selects 4096. A pending call needs 3 KiB and a copy of its arguments. A node may
+ * have many queues, and many threads may submit to one queue. */
 int quorate_queue_new(struct quorate *node, unsigned flags, size_t capacity, struct quorate_queue **ret_queue,
                       struct quorate_error *error);
-/* Waits until all calls have ended and their callbacks have run, and frees QUEUE; before or after
- * quorate_stop(). Submits of these callbacks fail with QUORATE_CLOSED. NULL is fine. Returns 0, or in a
- * callback QUORATE_INVALID. */
+/* Waits until all calls have ended and their callbacks have run, and frees QUEUE. It may be called before or
+ * after quorate_stop(). Submits to QUEUE from these callbacks fail with QUORATE_CLOSED. NULL is fine. Returns
+ * 0, or QUORATE_INVALID if it is called in a callback. */
 int quorate_queue_free(struct quorate_queue *queue);
-/* Runs the callbacks of all calls that have ended, on this thread. If there is none, it waits for one for
- * TIMEOUT_MS (0: not at all), and then fails with QUORATE_TIMEOUT. QUORATE_INVALID: the queue has a thread.
- */
+/* Runs the callbacks of all calls that have ended, on this thread. If no call has ended, it waits up to
+ * TIMEOUT_MS (0: not at all), then fails with QUORATE_TIMEOUT. QUORATE_INVALID: the queue has a thread. */
 int quorate_queue_run(struct quorate_queue *queue, uint64_t timeout_ms, struct quorate_error *error);
-/* For poll(), epoll or an event loop: it is readable while callbacks wait for quorate_queue_run(). Do not
- * read or close it. -1: the queue has a thread. */
+/* Returns a descriptor for poll(), epoll or an event loop, which is readable while callbacks wait for
+ * quorate_queue_run(). Do not read or close it. Returns -1 if the queue has its own thread. */
 int quorate_queue_fd(const struct quorate_queue *queue);
-/* How many submitted calls have a callback that has not returned yet. */
+/* Returns the number of submitted calls whose callback has not returned yet. */
 size_t quorate_queue_pending(const struct quorate_queue *queue);
 
-/* The functions above, with DONE and CTX in place of their outputs. The arguments are copied. Only OPTIONS
- * count (NULL: the defaults), not the limits and the key of the thread; their cancel flag must live until the
- * callback. Soon after that flag is set, a call that still waits ends with QUORATE_TIMEOUT
- * (QUORATE_CANCELLED). A write that is in the log, and a read that runs, go on to their result or their time
- * limit.
+/* These work like the blocking functions, but pass the result to DONE, with CTX. They copy their arguments.
+ * They use OPTIONS (NULL: the defaults), and ignore the limits and the idempotency key of the thread. The
+ * cancel flag must stay valid until the callback runs. Soon after that flag is set, a call that still waits
+ * ends with QUORATE_TIMEOUT (QUORATE_CANCELLED). A write that is already in the Raft log, or a read that is
+ * running, continues until its result or its timeout.
  *
- * A submit fails with QUORATE_INVALID or QUORATE_TOO_BIG for an argument, with QUORATE_BUSY, QUORATE_NOMEM,
- * or with QUORATE_CLOSED if the node has stopped. After QUORATE_CONFLICT in a callback,
- * quorate_reason_number() is the version that the key has. */
+ * A submit fails with QUORATE_INVALID or QUORATE_TOO_BIG for a bad argument, with QUORATE_BUSY or
+ * QUORATE_NOMEM, or with QUORATE_CLOSED if the node has stopped. If a callback gets QUORATE_CONFLICT,
+ * quorate_reason_number() returns the current version of the key. */
 int quorate_submit_execute(struct quorate_queue *queue, const struct quorate_call_options *options,
                            const char *sql, const struct quorate_value *parameters, size_t count,
                            quorate_callback *done, void *ctx, struct quorate_error *error);
@@ -656,157 +669,164 @@ int quorate_submit_kv_list(struct quorate_queue *queue, const struct quorate_cal
  *     quorate_finalize(stmt);
  *     quorate_db_close(db);
  *
- * Codes: the functions of this part return an enum quorate_db_code, which has SQLite's numbers, and not an
- * enum quorate_code. A NULL connection or statement is QUORATE_DB_MISUSE, or gives 0 or NULL.
+ * Codes: the functions of this section return an enum quorate_db_code, which has SQLite's numbers, and not an
+ * enum quorate_code. For a NULL connection or statement they return QUORATE_DB_MISUSE, 0 or NULL.
  *
- * Threads: a connection may be shared, and runs one call at a time; its transaction and its last error are
- * shared then, too. A statement is for one thread at a time. The limits and the idempotency key of the
- * calling thread do not count here. In a callback of a queue, a call that needs the node is
+ * Threads: threads may share a connection, which runs one call at a time; they then share its transaction and
+ * its last error, too. A statement is for one thread at a time. These functions ignore the limits and the
+ * idempotency key of the calling thread. In a callback of a queue, a call that needs the node fails with
  * QUORATE_DB_MISUSE.
  *
  * Transactions: BEGIN, COMMIT, ROLLBACK, SAVEPOINT and RELEASE are statements. Without them each statement is
- * a transaction. Every BEGIN waits for its turn among the writers, as BEGIN IMMEDIATE does, and the limits of
- * struct quorate_transaction hold. BEGIN READONLY does not wait, and reads one state. After a limit, a new
- * leader or a call without an answer the transaction has failed: nothing of it is kept, and each statement is
- * QUORATE_DB_ABORT until a ROLLBACK, or a COMMIT, which fails. Run it again from its BEGIN. The same holds
- * after a plain BEGIN or a SAVEPOINT that has failed to open a transaction, until it is repeated.
+ * a transaction. BEGIN waits for other writers, as BEGIN IMMEDIATE does, and the limits of struct
+ * quorate_transaction apply. BEGIN READONLY does not wait, and reads one state of the database. A transaction
+ * fails if it exceeds a limit, the leader changes, or a call gets no answer. Its changes are then discarded,
+ * and each statement returns QUORATE_DB_ABORT until you run ROLLBACK, or COMMIT, which fails. Run the
+ * transaction again from its BEGIN. Statements also return QUORATE_DB_ABORT after a plain BEGIN or a
+ * SAVEPOINT has failed to open a transaction, until you repeat that BEGIN or SAVEPOINT.
  *
  * Each statement of a transaction is a round trip to the leader, and counts with its SQL towards
  * transaction-bytes: 8 MiB are about 70,000 short INSERTs. For a large load, insert many rows with each
  * statement, and commit in parts.
  *
- * Outside of a transaction a statement waits for a new leader, and is done once. QUORATE_DB_IOERR with
- * quorate_db_error()->code == QUORATE_UNKNOWN: the time ended first, and the write or COMMIT may be done, now
- * or later. If the next statement that the connection runs has the same SQL and values, it tells the outcome,
- * and does nothing twice. A ROLLBACK after such a COMMIT ends the transaction, and fails in the same way.
+ * Outside of a transaction, a statement waits for a new leader if necessary, and is applied only once.
+ * QUORATE_DB_IOERR with quorate_db_error()->code == QUORATE_UNKNOWN means that the call timed out, and the
+ * write or COMMIT may be applied, now or later. To learn the outcome, run the same SQL with the same values
+ * as the next statement of the connection; nothing is applied twice. A ROLLBACK after such a COMMIT ends the
+ * transaction, and fails with the same codes.
  *
- * All members must run this release (else QUORATE_DB_BUSY). Writes refuse SQL whose result could differ
- * between nodes; there is no ATTACH, TEMP table or function of your own. */
+ * All members must run this release; otherwise calls fail with QUORATE_DB_BUSY. Writes refuse SQL whose
+ * result could differ between nodes. ATTACH, TEMP tables and your own SQL functions are not available. */
 enum quorate_db_code {
     QUORATE_DB_OK = 0,
     QUORATE_DB_ERROR = 1,       /* wrong SQL, or a missing table */
-    QUORATE_DB_ABORT = 4,       /* the transaction has failed, or a callback has asked for it */
-    QUORATE_DB_BUSY = 5,        /* no leader, no turn or no answer in time; nothing was done */
+    QUORATE_DB_ABORT = 4,       /* the transaction has failed, or a callback of quorate_exec() aborted */
+    QUORATE_DB_BUSY = 5,        /* no leader, no write lock or no answer in time; nothing was done */
     QUORATE_DB_NOMEM = 7,       /* out of memory */
     QUORATE_DB_READONLY = 8,    /* a write after BEGIN READONLY or PRAGMA query_only */
-    QUORATE_DB_INTERRUPT = 9,   /* it was cancelled, or ran for too long; nothing was done */
-    QUORATE_DB_IOERR = 10,      /* the outcome is unknown, or a file of rows cannot be used */
+    QUORATE_DB_INTERRUPT = 9,   /* the statement was cancelled, or ran too long; nothing was done */
+    QUORATE_DB_IOERR = 10,      /* the outcome is unknown, or the file that buffers rows failed */
     QUORATE_DB_CORRUPT = 11,    /* stored bytes are damaged */
     QUORATE_DB_FULL = 13,       /* the disk is full */
     QUORATE_DB_CANTOPEN = 14,   /* the node has not started, or has stopped */
     QUORATE_DB_TOOBIG = 18,     /* a limit is exceeded; the text names it */
-    QUORATE_DB_CONSTRAINT = 19, /* quorate_extended_errcode() says which */
-    QUORATE_DB_MISMATCH = 20,   /* a rowid is no integer */
+    QUORATE_DB_CONSTRAINT = 19, /* a constraint failed; quorate_extended_errcode() says which */
+    QUORATE_DB_MISMATCH = 20,   /* a rowid is not an integer */
     QUORATE_DB_MISUSE = 21,     /* the call is wrong; nothing was done */
     QUORATE_DB_AUTH = 23,       /* the cluster does not allow this SQL */
     QUORATE_DB_RANGE = 25,      /* the statement has no such parameter */
-    QUORATE_DB_ROW = 100,       /* a row is there */
+    QUORATE_DB_ROW = 100,       /* a row is available */
     QUORATE_DB_DONE = 101       /* the statement has ended */
 };
 
 struct quorate_db;
 struct quorate_stmt;
 
-/* A connection costs a little memory, and no file or thread. After quorate_stop() its calls fail with
- * QUORATE_DB_CANTOPEN; it is still to be closed, and its statements to be finalized. */
+/* Opens a connection, which needs a little memory, but no file or thread. After quorate_stop() its calls fail
+ * with QUORATE_DB_CANTOPEN; you must still close it and finalize its statements. */
 int quorate_db_open(struct quorate *node, struct quorate_db **ret_db);
-/* In place of sqlite3_open(): starts a node with the options in the INI file CONFIG, waits for at most its
- * request-timeout until it is ready, and opens a connection, whose quorate_db_close() stops the node. A node
- * without a leader is no error. After QUORATE_DB_CANTOPEN, too, there is a connection: quorate_errmsg() names
- * the cause, and it is to be closed. */
+/* Replaces sqlite3_open(): starts a node with the options in the INI file CONFIG, waits up to request-timeout
+ * for it to be ready, and opens a connection. Closing that connection stops the node. The call succeeds even
+ * if there is no leader yet. It also returns a connection with QUORATE_DB_CANTOPEN: get the cause from
+ * quorate_errmsg(), and close the connection. */
 int quorate_db_start(const char *config, struct quorate_db **ret_db);
-/* Borrowed; for more connections, and all other functions of this header. */
+/* Returns the node of DB, borrowed. Use it for more connections, and for the other functions of this
+ * header. */
 struct quorate *quorate_db_node(struct quorate_db *db);
-/* Rolls an open transaction back, and always succeeds, as sqlite3_close_v2(). Statements that are left are
- * still to be finalized; their steps are QUORATE_DB_MISUSE. NULL is fine. Only a connection of
- * quorate_db_start() cannot be closed in a callback of a queue: that is QUORATE_DB_MISUSE, and it stays open.
- */
+/* Closes DB, and rolls back an open transaction. Like sqlite3_close_v2(), it succeeds even if statements
+ * remain; you must still finalize them, and their steps return QUORATE_DB_MISUSE. NULL is fine. It fails only
+ * for a connection of quorate_db_start() in a callback of a queue: it returns QUORATE_DB_MISUSE, and DB stays
+ * open. */
 int quorate_db_close(struct quorate_db *db);
 
-/* What reads outside of transactions see. At first QUORATE_LINEARIZABLE. They run on the node's threads, also
- * with the option caller-reads. */
+/* Sets the read level of reads outside of transactions; the default is QUORATE_LINEARIZABLE. These reads run
+ * on the node's threads, even with the option caller-reads. */
 int quorate_db_level(struct quorate_db *db, enum quorate_level level);
-/* As quorate_limit_calls(), for each statement of this connection. At first 0 and NULL. */
+/* Like quorate_limit_calls(), for each statement of this connection. The defaults are 0 and NULL. */
 int quorate_db_limit(struct quorate_db *db, uint64_t timeout_ms, const volatile int *cancel);
-/* Sets that time to MS, but not below the option request-timeout, as it limits all of a statement. */
+/* Sets the timeout of each statement to MS, but not below the option request-timeout, because this timeout
+ * limits the whole statement and not only the wait for a lock. */
 int quorate_busy_timeout(struct quorate_db *db, int ms);
 
-/* Of the last call on DB or one of its statements that could fail; after a step QUORATE_DB_ROW or
- * QUORATE_DB_DONE. Steps to further rows, quorate_reset() and quorate_finalize() leave an error as it is.
- * Texts and errors are valid until the next such call. */
+/* Return the outcome of the last call on DB, or on one of its statements, that could fail. After a successful
+ * step the code is QUORATE_DB_ROW or QUORATE_DB_DONE. Steps to further rows, quorate_reset() and
+ * quorate_finalize() do not clear an error. Returned strings and errors are valid until the next such
+ * call. */
 int quorate_errcode(struct quorate_db *db);
 int quorate_extended_errcode(struct quorate_db *db); /* sqlite.org/rescode.html: 2067 for UNIQUE */
 const char *quorate_errmsg(struct quorate_db *db);   /* never NULL */
 const struct quorate_error *quorate_db_error(struct quorate_db *db); /* for quorate_reason(); never NULL */
-const char *quorate_db_errstr(int code);                             /* static */
+const char *quorate_db_errstr(int code);                             /* returns a static string */
 
-/* Of this connection alone. */
+/* These report only on the connection DB. */
 long long quorate_last_insert_rowid(struct quorate_db *db);
 int quorate_changes(struct quorate_db *db);
 int quorate_total_changes(struct quorate_db *db);
 int quorate_get_autocommit(struct quorate_db *db); /* 0 in a transaction, also in one that has failed */
 
-/* Runs the statements of SQL one after the other, up to the first that fails; those before it stay. ROW,
- * which may be NULL, gets each row as texts (NULL for NULL) that are valid until it returns. It may use DB,
- * and ends the call with QUORATE_DB_ABORT by returning not 0. After an error *RET_MESSAGE is returned:
- * quorate_free(); else it is NULL. RET_MESSAGE may be NULL. */
+/* Runs the statements of SQL in order, and stops at the first that fails; earlier ones keep their effect.
+ * ROW, which may be NULL, gets each row as strings (NULL for SQL NULL) that are valid until ROW returns. ROW
+ * may use DB. If it returns nonzero, the call ends with QUORATE_DB_ABORT. After an error, free *RET_MESSAGE
+ * with quorate_free(); after success it is NULL. RET_MESSAGE may be NULL. */
 int quorate_exec(struct quorate_db *db, const char *sql,
                  int (*row)(void *ctx, int columns, char **values, char **names), void *ctx,
                  char **ret_message);
-/* The same, with all texts in one array: the names of the columns, then the rows. */
+/* Like quorate_exec(), but returns all strings in one array: the column names, then the rows. */
 int quorate_get_table(struct quorate_db *db, const char *sql, char ***ret_table, int *ret_rows,
                       int *ret_columns, char **ret_message);
 void quorate_free_table(char **table); /* NULL is fine */
-/* SQLite's printf(), with %q, %Q and %w. The text is returned: quorate_free(). NULL: out of memory, or FORMAT
- * has SQLite's %z. */
+/* Formats like SQLite's printf(), with %q, %Q and %w. Free the string with quorate_free(). Returns NULL if
+ * out of memory, or if FORMAT contains SQLite's %z. */
 char *quorate_mprintf(const char *format, ...);
 
-/* Compiles the first statement in the LEN bytes of SQL (negative: up to its zero), which are copied. Wrong
- * syntax and missing tables are errors here. *RET_TAIL is behind that statement; RET_TAIL may be NULL.
- * *RET_STMT is returned: quorate_finalize(). It is NULL after an error, and for blanks and comments. A
- * statement stays valid when tables change, and holds nothing in the node between its runs. */
+/* Compiles the first statement in the LEN bytes of SQL (up to the NUL if LEN is negative), and copies its
+ * text. Syntax errors and missing tables are reported here. *RET_TAIL points after that statement; RET_TAIL
+ * may be NULL. Free *RET_STMT with quorate_finalize(). It is NULL after an error, or if SQL has only blanks
+ * and comments. A statement stays valid when tables change, and holds nothing in the node between its
+ * runs. */
 int quorate_prepare(struct quorate_db *db, const char *sql, int len, struct quorate_stmt **ret_stmt,
                     const char **ret_tail);
-/* The first step runs the whole statement; it and each further one return QUORATE_DB_ROW for the next row,
- * and QUORATE_DB_DONE behind the last. After QUORATE_DB_DONE or an error, the next step runs the statement
- * again.
+/* The first step runs the whole statement. Each step returns QUORATE_DB_ROW for the next row, or
+ * QUORATE_DB_DONE after the last. After QUORATE_DB_DONE or an error, the next step runs the statement again.
  *
- * So all rows are of one state, and hold no lock: write and commit between two steps as you like. The rows do
- * not show that. A query without an end gives no row. Rows beyond 4 MiB wait in a file in the node's
- * directory, so a read of any size takes about 16 MiB of memory and some copies of its largest row; its time
- * begins again with each 4 MiB, up to 8 times the size of the database. That file leaves 256 MiB of the disk
- * free, beyond what writes need; else up to 64 MiB of rows wait in memory (QUORATE_DB_FULL). In a transaction
- * the rows of one statement may have 20 MiB, and those of a write 64 MiB (QUORATE_DB_TOOBIG). After
+ * So all rows come from one state of the database, and hold no lock. You may write and commit between two
+ * steps; the remaining rows do not show those writes. An endless query returns no row. Rows beyond 4 MiB are
+ * buffered in a file in the node's directory, so a read of any size needs about 16 MiB of memory and a few
+ * copies of its largest row. The timeout restarts after each 4 MiB of rows, until they reach 8 times the size
+ * of the database. The file is used only while 256 MiB of the disk stay free, besides the space that writes
+ * need. Otherwise up to 64 MiB of rows are buffered in memory, and more is QUORATE_DB_FULL. The rows of a
+ * statement are limited to 20 MiB in a transaction, and those of a write to 64 MiB (QUORATE_DB_TOOBIG). After
  * quorate_stop() the rows that are in memory can still be read. */
 int quorate_step(struct quorate_stmt *stmt);
-/* Both drop the remaining rows, and return the error of the last step, or 0. Bound values stay after a reset.
- * NULL is fine. */
+/* Both discard the remaining rows, and return the error of the last step, or 0. A reset keeps the bound
+ * values. NULL is fine. */
 int quorate_reset(struct quorate_stmt *stmt);
 int quorate_finalize(struct quorate_stmt *stmt);
 const char *quorate_sql(struct quorate_stmt *stmt);   /* valid until quorate_finalize() */
-int quorate_stmt_readonly(struct quorate_stmt *stmt); /* 0 for a CALL */
+int quorate_stmt_readonly(struct quorate_stmt *stmt); /* returns 0 for any CALL statement */
 struct quorate_db *quorate_db_handle(struct quorate_stmt *stmt);
 
 /* Resets COUNT statements of one connection, and runs them on one state of the database. Their next steps
- * give the rows. Unlike BEGIN READONLY it has no limit of size, and survives a new leader. A CALL that only
- * reads may be among them, such as "CALL changes.position('users')". QUORATE_DB_MISUSE: in a transaction, or
- * one of them is no query. After an error none has rows. */
+ * return the rows. Unlike BEGIN READONLY, this has no size limit, and survives a change of leader. A
+ * read-only CALL may be among the statements, such as "CALL changes.position('users')". QUORATE_DB_MISUSE: a
+ * transaction is open, or a statement is not a query. After an error, no statement has rows. */
 int quorate_read_together(struct quorate_stmt *const *stmts, int count);
-/* Resets a query, and waits until it has other rows than at its last run; one that has not run has them at
- * once. QUORATE_DB_OK: the next steps give these rows. QUORATE_DB_DONE: nothing has changed within TIMEOUT_MS
- * (0: it looks once). QUORATE_DB_INTERRUPT: see quorate_db_limit(). QUORATE_DB_BUSY: there is no leader; call
- * it again. QUORATE_DB_MISUSE: in a transaction, or it is no query. The query runs again only when one of its
- * tables has changed, through any node, and may miss a state between two runs. Each run has the time of a
- * statement, beyond TIMEOUT_MS. Between the runs other threads can use the connection. */
+/* Resets the query STMT, and waits until its rows differ from those of its last run. If it has never run,
+ * returns its rows at once. QUORATE_DB_OK: the next steps return the new rows. QUORATE_DB_DONE: nothing has
+ * changed within TIMEOUT_MS (0: checks once). QUORATE_DB_INTERRUPT: see quorate_db_limit(). QUORATE_DB_BUSY:
+ * there is no leader; call it again. QUORATE_DB_MISUSE: a transaction is open, or STMT is not a query. The
+ * query runs again only when a write, through any node, has changed one of its tables; it may miss a state
+ * between two runs. Each run has the timeout of a statement, in addition to TIMEOUT_MS. Between the runs,
+ * other threads can use the connection. */
 int quorate_wait_change(struct quorate_stmt *stmt, uint64_t timeout_ms);
 
 /* Parameters (?, ?7, :name, @name, $name) count from 1, and are NULL until they are bound. QUORATE_DB_MISUSE:
- * the statement was not reset after a step. QUORATE_DB_TOOBIG: 64 MiB or more.
+ * the statement was not reset after a step. QUORATE_DB_TOOBIG: the value has 64 MiB or more.
  *
- * A text with a negative LEN ends at its zero; a NULL pointer binds NULL. RELEASE says how long the bytes
- * live. QUORATE_TRANSIENT: they are copied. QUORATE_STATIC: they must stay until the parameter is bound again
- * or cleared, or the statement is finalized. A function: the same, and it is called with them then, or at
- * once after an error. */
+ * A text with a negative LEN ends at its NUL; a NULL pointer binds NULL. If RELEASE is QUORATE_TRANSIENT, the
+ * bytes are copied. If it is QUORATE_STATIC, they must stay valid until the parameter is bound again or
+ * cleared, or the statement is finalized. If it is a function, they must stay valid just as long, and RELEASE
+ * is then called with them; if the bind fails, it is called at once. */
 #define QUORATE_STATIC    ((void (*)(void *))0)
 #define QUORATE_TRANSIENT ((void (*)(void *)) - 1)
 int quorate_bind_null(struct quorate_stmt *stmt, int index);
@@ -819,23 +839,24 @@ int quorate_bind_blob(struct quorate_stmt *stmt, int index, const void *bytes, i
                       void (*release)(void *));
 int quorate_clear_bindings(struct quorate_stmt *stmt);
 int quorate_bind_parameter_count(struct quorate_stmt *stmt);
-/* Names have their first character: ":id". 0 and NULL: there is none. Parameters of a CALL have no names. */
+/* A name includes its prefix, as in ":id". These return 0 or NULL if there is no such named parameter.
+ * Parameters of a CALL have no names. */
 int quorate_bind_parameter_index(struct quorate_stmt *stmt, const char *name);
 const char *quorate_bind_parameter_name(struct quorate_stmt *stmt, int index);
 
-/* Columns count from 0. They are known after quorate_prepare(); those of a CALL and some PRAGMAs after the
- * first step. Names are valid until a run finds other columns, or quorate_finalize(). NULL: there is no such
- * column, or it has no declared type. */
+/* Columns count from 0. They are known after quorate_prepare(), but for a CALL and some PRAGMAs only after
+ * the first step. Names are valid until a run returns different columns, or until quorate_finalize(). A name
+ * or declared type is NULL if there is no such column; the type also if none was declared. */
 int quorate_column_count(struct quorate_stmt *stmt);
 const char *quorate_column_name(struct quorate_stmt *stmt, int column);
 const char *quorate_column_decltype(struct quorate_stmt *stmt, int column);
-int quorate_data_count(struct quorate_stmt *stmt); /* the same count while there is a row, else 0 */
+int quorate_data_count(struct quorate_stmt *stmt); /* the column count if there is a current row, else 0 */
 
-/* Values of the row of the last step, converted as SQLite does: "12 apples" is 12, and 1.5 is "1.5". Without
- * a row or such a column the value is NULL, which gives 0 and NULL. Bytes have a zero behind them, and are
- * valid until the next step, reset or finalize of this statement, whatever else is called. An empty blob is
- * NULL. */
-enum quorate_column_type { /* SQLite's numbers; NULL has another one in enum quorate_type */
+/* The functions below return a value of the current row, converted as in SQLite: "12 apples" is 12, and 1.5
+ * is "1.5". Without a row or such a column the value is SQL NULL, which converts to 0 or NULL. Returned bytes
+ * are followed by a NUL. They are valid until the next step, reset or finalize of this statement; no other
+ * call invalidates them. An empty blob is returned as NULL. */
+enum quorate_column_type { /* SQLite's numbers; NULL has a different number in enum quorate_type */
                            QUORATE_COLUMN_INTEGER = 1,
                            QUORATE_COLUMN_FLOAT = 2,
                            QUORATE_COLUMN_TEXT = 3,
@@ -852,106 +873,112 @@ int quorate_column_bytes(struct quorate_stmt *stmt, int column);
 
 /* ---- Blobs, changes, dumps and backups ----
  *
- * These return an enum quorate_code again. OPTIONS (NULL: the defaults) are copied, and hold for each later
- * call on the same object; their idempotency key is ignored, and *CANCEL must live until the object is
- * closed. Calls wait for a new leader within their time. An object is for one thread at a time. After
- * quorate_stop() its calls fail with QUORATE_CLOSED, unless what it has in memory is enough for them, and it
- * is still to be closed. A NULL argument is QUORATE_INVALID, unless it is allowed. */
+ * These functions return an enum quorate_code. OPTIONS (NULL: the defaults) are copied, and apply to each
+ * later call on the same object. Their idempotency key is ignored, and *CANCEL must stay valid until the
+ * object is closed. Calls wait for a new leader within their timeout. An object is for one thread at a time.
+ * After quorate_stop(), calls that need more than the object has in memory fail with QUORATE_CLOSED, and you
+ * must still close the object. A NULL argument is QUORATE_INVALID, unless a function allows it. */
 
-/* A file of up to 1 GiB beside the rows, as at /v1/blobs; no value of a column. Any size takes about 1 MiB of
- * memory. The procedures blob.list and blob.delete list and delete them: quorate_call(). */
+/* A blob is a named file of up to 1 GiB, as at /v1/blobs, and not the value of a column. A blob of any size
+ * needs about 1 MiB of memory. To list or delete blobs, pass blob.list or blob.delete to quorate_call(). */
 struct quorate_blob;
 
-/* Opens the blob NAME to read. Its content stays the same, and can be read for an hour after it was replaced
- * or deleted. QUORATE_NOT_FOUND. */
+/* Opens the blob NAME for reading. The opened content never changes, and stays readable for an hour after the
+ * blob is replaced or deleted. QUORATE_NOT_FOUND: there is no such blob. */
 int quorate_blob_open(struct quorate *node, const struct quorate_call_options *options,
                       enum quorate_level level, const char *name, struct quorate_blob **ret_blob,
                       struct quorate_error *error);
-/* Copies LEN bytes from OFFSET on; *RET_LEN is less only at the end of the blob. QUORATE_CORRUPT: a piece
- * fails its SHA-256. QUORATE_NOT_FOUND: that hour is over. */
+/* Reads LEN bytes at OFFSET; *RET_LEN is smaller only at the end of the blob. QUORATE_CORRUPT: a piece does
+ * not match its SHA-256. QUORATE_NOT_FOUND: the blob was replaced or deleted more than an hour ago. */
 int quorate_blob_read(struct quorate_blob *blob, uint64_t offset, void *bytes, size_t len, size_t *ret_len,
                       struct quorate_error *error);
-/* Begins a new content for NAME, 1 to 1024 bytes of UTF-8. TYPE is its Content-Type, at most 200 bytes; NULL:
- * application/octet-stream. */
+/* Begins to write new content for the blob NAME, a name of 1 to 1024 bytes of UTF-8. TYPE is the
+ * Content-Type, at most 200 bytes; NULL selects application/octet-stream. */
 int quorate_blob_create(struct quorate *node, const struct quorate_call_options *options, const char *name,
                         const char *type, struct quorate_blob **ret_blob, struct quorate_error *error);
-/* Appends LEN bytes; each 256 KiB are a write with its own time. After an error the blob can only be closed.
- */
+/* Appends LEN bytes. Each 256 KiB is a separate write with its own timeout. After an error, the blob can only
+ * be closed. */
 int quorate_blob_write(struct quorate_blob *blob, const void *bytes, size_t len, struct quorate_error *error);
-/* Gives the content its name, at once and as a whole; nobody sees it before. MATCH: NULL always; "" only if
- * there is no such blob; "*" only if there is one; else only if that has this SHA-256. QUORATE_CONFLICT:
- * MATCH does not hold, or nothing was written for an hour. After QUORATE_UNKNOWN, or a code that
- * quorate_may_retry() accepts, call it again with the same MATCH: it commits at most once. */
+/* Publishes the content under its name, atomically; no reader sees it before. MATCH is a condition on the
+ * existing blob of that name. NULL: no condition. "": it must not exist. "*": it must exist. Any other
+ * string: it must have this SHA-256. QUORATE_CONFLICT: the condition is false, or nothing was written for an
+ * hour. After QUORATE_UNKNOWN, or a code that quorate_may_retry() accepts, call it again with the same MATCH;
+ * the content is committed at most once. */
 int quorate_blob_commit(struct quorate_blob *blob, const char *match, struct quorate_error *error);
-uint64_t quorate_blob_bytes(const struct quorate_blob *blob); /* of a new one: so far */
-/* Valid until the close. The SHA-256 has 64 hexadecimal digits; of a new blob it is "" until the commit. */
+uint64_t quorate_blob_bytes(const struct quorate_blob *blob); /* the size; of a new blob, the size so far */
+/* Both strings are valid until quorate_blob_close(). The SHA-256 has 64 hexadecimal digits; for a new blob it
+ * is "" until the commit. */
 const char *quorate_blob_sha256(const struct quorate_blob *blob);
 const char *quorate_blob_type(const struct quorate_blob *blob);
-/* A content that was not committed is deleted after an hour. NULL is fine. */
+/* Frees BLOB. Content that was not committed is deleted after an hour. NULL is fine. */
 void quorate_blob_close(struct quorate_blob *blob);
 
-/* The changes of a table, of keys or of a log, in order and without a gap, as at /v1/follow. Positions are
- * the same at all nodes: keep the last one that you have dealt with, and go on behind it after a restart.
- * The queues of queue.put have no positions, and cannot be followed here: call queue.take at intervals. */
+/* Reads the changes of a table, of keys or of an event log, in order and without gaps, as /v1/follow does.
+ * Positions are the same on all nodes: store the last position that you have processed, and continue after it
+ * when you restart. The queues of queue.put have no positions, and cannot be followed; poll them with
+ * queue.take. */
 struct quorate_follower;
 
 enum quorate_source {
-    QUORATE_SOURCE_TABLE = 0, /* after quorate_call(node, "changes.enable", "{\"table\":\"users\"}", ...) */
-    QUORATE_SOURCE_KEYS = 1,  /* a namespace, after changes.enable_keys with {"ns":"app"} */
-    QUORATE_SOURCE_LOG = 2    /* of the procedure log.append; it need not exist yet */
+    QUORATE_SOURCE_TABLE = 0, /* needs quorate_call(node, "changes.enable", "{\"table\":\"users\"}", ...) */
+    QUORATE_SOURCE_KEYS = 1,  /* a namespace; needs changes.enable_keys with {"ns":"app"} */
+    QUORATE_SOURCE_LOG = 2    /* an event log, which log.append writes; it need not exist yet */
 };
 #define QUORATE_FROM_FIRST  UINT64_C(0)
-#define QUORATE_FROM_LATEST UINT64_MAX /* what happens after quorate_follow() */
+#define QUORATE_FROM_LATEST UINT64_MAX /* only changes that happen after quorate_follow() */
 
-/* Later versions may add members at the end. */
+/* Later versions may add fields at the end. */
 struct quorate_change {
     uint64_t position;
-    /* Not 0: changes are missing here. Read all rows or keys again; later changes follow. This is also the
-     * first change after changes.enable, and the one for a position that is not kept any more. */
+    /* Nonzero if changes are missing here: read all rows or keys again; later changes follow. A reset is also
+     * the first change after changes.enable, and is returned for a position that is no longer kept. */
     int reset;
-    /* One line, terminated:
+    /* The change as one NUL-terminated line of JSON:
      * {"position":7,"at":UNIX_MS,"op":"put","key":{"id":1},"row":{"id":1,"name":"Ada"}}. op is put, delete,
      * append or reset. Keys have "key", "version" and "value" in base64; a log has "key" and "body".
-     * "large":true stands in place of a row of more than 1 MiB, or a value of more than 768 KiB. */
+     * "large":true replaces a row of more than 1 MiB, or a value of more than 768 KiB. */
     const char *json;
 };
 
-/* FROM is the position of the first change that is wanted. PREFIX, only with QUORATE_SOURCE_KEYS, begins the
- * keys that are wanted; NULL: all. QUORATE_NOT_FOUND: the changes of NAME are not recorded. */
+/* Starts to follow the changes of NAME. FROM is the position of the first change to return. With
+ * QUORATE_SOURCE_KEYS, PREFIX selects the keys that begin with it, and NULL selects all; with other sources
+ * it must be NULL. QUORATE_NOT_FOUND: the changes of NAME are not recorded. */
 int quorate_follow(struct quorate *node, const struct quorate_call_options *options,
                    enum quorate_source source, const char *name, const char *prefix, uint64_t from,
                    struct quorate_follower **ret_follower, struct quorate_error *error);
-/* Waits for the next change, which is valid until the next call on FOLLOWER. 0 with *RET_CHANGE NULL: there
- * was none within TIMEOUT_MS (0: it looks once); each read has the time of OPTIONS beyond that.
- * QUORATE_TIMEOUT: it was cancelled. After any error the next call goes on at the same position. */
+/* Waits for the next change, which is valid until the next call on FOLLOWER. Returns 0 and sets *RET_CHANGE
+ * to NULL if there was none within TIMEOUT_MS (0: checks once). In addition, each read may take the timeout
+ * of OPTIONS. QUORATE_TIMEOUT: the call was cancelled. After any error, the next call continues at the same
+ * position. */
 int quorate_follow_next(struct quorate_follower *follower, uint64_t timeout_ms,
                         const struct quorate_change **ret_change, struct quorate_error *error);
-/* FROM for a later quorate_follow() that goes on here. */
+/* Returns the value of FROM with which a later quorate_follow() continues where FOLLOWER is now. */
 uint64_t quorate_follow_position(const struct quorate_follower *follower);
 void quorate_follow_close(struct quorate_follower *follower); /* NULL is fine */
 
-/* The next two copy one state of the database, which has every write that was acknowledged before the call.
- * Writes go on meanwhile. *RET_INDEX is the log index of that state; RET_INDEX may be NULL. The time of
- * OPTIONS limits only the wait for a leader; CANCEL ends the call with QUORATE_TIMEOUT. After an error there
- * is no new copy. */
+/* quorate_dump() and quorate_backup() copy one state of the database, which has every write that was
+ * acknowledged before the call. Writes continue meanwhile. *RET_INDEX gets the log index of that state;
+ * RET_INDEX may be NULL. The timeout of OPTIONS limits only the wait for a leader; the cancel flag ends the
+ * call with QUORATE_TIMEOUT. After an error there is no new copy. */
 enum quorate_dump_format {
     QUORATE_DUMP_SQL = 0, /* text for sqlite3 or `quorate load`, without keys and the library's own tables */
     QUORATE_DUMP_SQLITE = 1 /* a file that any SQLite opens, with all tables and without unused pages */
 };
 
-/* Makes or replaces the file PATH, durably and as a whole, with the mode 0600. It is not encrypted.
- * QUORATE_INVALID: PATH is there and is no regular file, or it is among the files of the node. The node's
- * own disk needs room for another copy meanwhile (QUORATE_NO_SPACE). TABLES, only for QUORATE_DUMP_SQL: names
- * with commas between them (QUORATE_NOT_FOUND); NULL: all. */
+/* Writes a dump to the file PATH, which it creates or replaces atomically and durably, with the mode 0600.
+ * The dump is not encrypted. QUORATE_INVALID: PATH exists and is not a regular file, or is among the files of
+ * the node. The node's own disk needs room for a temporary copy (QUORATE_NO_SPACE). TABLES, only for
+ * QUORATE_DUMP_SQL, is a comma-separated list of tables, or NULL for all (QUORATE_NOT_FOUND: no such
+ * table). */
 int quorate_dump(struct quorate *node, const struct quorate_call_options *options,
                  enum quorate_dump_format format, const char *tables, const char *path, uint64_t *ret_index,
                  struct quorate_error *error);
-/* Adds a backup for `quorate restore` to DIR, which is written like the option backup-dir, and is made if it
- * is missing, but not the directory above it (QUORATE_NOT_FOUND). Only chunks that DIR lacks are written, and
- * no backup is removed. The node's options backup-key-file and backup-credentials count. QUORATE_CONFLICT:
- * another backup is writing to DIR, or DIR is the directory of a node, or a folder that the node uses there,
- * such as log or spool. QUORATE_MISMATCH: DIR has backups of another cluster. After a restore, or a start
- * with empty disks, the backup goes to a folder in DIR (docs/run/backup.md). */
+/* Adds a backup for `quorate restore` to DIR, which has the syntax of the option backup-dir. DIR is created
+ * if it is missing, but its parent must exist (QUORATE_NOT_FOUND). Only chunks that DIR lacks are written,
+ * and no backup is removed. The node's options backup-key-file and backup-credentials apply.
+ * QUORATE_CONFLICT: another backup is writing to DIR, or DIR is the directory of a node, or a folder that the
+ * node uses there, such as log or spool. QUORATE_MISMATCH: DIR has backups of another cluster. After a
+ * restore, or a start with empty disks, the backup goes to a subfolder of DIR (docs/run/backup.md). */
 int quorate_backup(struct quorate *node, const struct quorate_call_options *options, const char *dir,
                    uint64_t *ret_index, struct quorate_error *error);
 

@@ -14,7 +14,7 @@
 
 #include <quorate.h>
 
-/* Else an older C compiler lets SQLite's own function get a connection that is not SQLite's. */
+/* Without this, an older C compiler would pass a Quorate connection to an undeclared function of SQLite. */
 #if defined(__GNUC__) && !defined(__cplusplus)
 #pragma GCC diagnostic error "-Wimplicit-function-declaration"
 #endif
@@ -74,7 +74,7 @@ typedef void (*sqlite3_destructor_type)(void *);
 #define sqlite3_column_blob          quorate_column_blob
 #define sqlite3_column_bytes         quorate_column_bytes
 
-/* The flags are hints. */
+/* FLAGS are only hints, and are ignored. */
 #define sqlite3_prepare_v3(db, sql, len, flags, stmt, tail) quorate_prepare(db, sql, len, stmt, tail)
 #define SQLITE_PREPARE_PERSISTENT                           1
 
@@ -99,7 +99,7 @@ typedef void (*sqlite3_destructor_type)(void *);
 #define SQLITE_DONE       QUORATE_DB_DONE
 #define SQLITE_LOCKED     6 /* never returned */
 
-/* Of sqlite3_extended_errcode(). */
+/* Codes that sqlite3_extended_errcode() returns. */
 #define SQLITE_BUSY_SNAPSHOT         517 /* a conflict: run the transaction again */
 #define SQLITE_CONSTRAINT_CHECK      275
 #define SQLITE_CONSTRAINT_FOREIGNKEY 787

@@ -9,7 +9,7 @@
 
 enum { RELOAD_MAGIC = 0x524c4431 };
 
-/* What changes when a file is written, replaced, or made again. */
+/* The attributes that change when a file is written, replaced or recreated. */
 struct stamp {
     dev_t device;
     ino_t inode;
@@ -20,11 +20,11 @@ struct stamp {
 struct watched {
     struct reload_set set;
     struct stamp stamp[RELOAD_FILES_MAX];
-    /* Of the last look. */
+    /* The result of the last check. */
     bool read;
     void *content; /* NULL: it could not be read */
     struct error why;
-    struct error refused; /* the loop's: why the old content counts; Q_OK: it does not */
+    struct error refused; /* why the last read failed, or Q_OK; loop only */
 };
 
 struct reload {
@@ -36,8 +36,8 @@ struct reload {
     void *ctx;
     struct watched watched[RELOAD_SETS_MAX];
     unsigned count;
-    unsigned looking;  /* how many of them WORK looks at; 0: it is not running */
-    bool all, all_now; /* whether they changed or not: next time, and in WORK */
+    unsigned looking;  /* number of sets that WORK checks; 0: WORK is not running */
+    bool all, all_now; /* true to read unchanged files, too: in the next check, and in the current one */
     bool closed;
 };
 
@@ -57,7 +57,7 @@ static bool is_same(const struct stamp *a, const struct stamp *b)
            a->changed.tv_sec == b->changed.tv_sec && a->changed.tv_nsec == b->changed.tv_nsec;
 }
 
-/* Whether a file of W is another one than at the last look. */
+/* True if a file of W has changed since the last check. Updates the stamps. */
 static bool has_changed(struct watched *w)
 {
     bool changed = false;
@@ -78,7 +78,7 @@ static void on_run(struct env_work *work)
     for (unsigned i = 0; i < r->looking; i++) {
         struct watched *w = &r->watched[i];
 
-        /* The stamps come first: what is written while it is read is read again. */
+        /* Takes the stamps first, so that a file that changes during the read is read again. */
         w->read = has_changed(w) || r->all_now;
         w->content = NULL;
         if (w->read && w->set.read(w->set.ctx, &w->content, &w->why) != 0) {

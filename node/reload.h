@@ -18,26 +18,26 @@ enum { RELOAD_LOOK_MS = 5000, RELOAD_FILES_MAX = 4, RELOAD_SETS_MAX = 6 };
 /* Files that belong together: they are read, checked and replaced together. */
 struct reload_set {
     const char *name;                   /* for the log, such as "accounts"; kept */
-    const char *path[RELOAD_FILES_MAX]; /* kept; NULL ends them early */
-    /* On another thread: what the files hold now. The error names file and cause. */
+    const char *path[RELOAD_FILES_MAX]; /* kept; the first NULL ends the list */
+    /* Reads and parses the files, on another thread. An error names the file and the cause. */
     int (*read)(void *ctx, void **ret_content, struct error *e);
-    /* On the loop: CONTENT, which is given, counts from now on. */
+    /* Puts CONTENT into use, and takes ownership of it. Called on the loop. */
     void (*take)(void *ctx, void *content);
-    /* On the loop: the old content stays, and WHY. May be NULL. */
+    /* Called on the loop if READ has failed; the old content stays in use. May be NULL. */
     void (*refused)(void *ctx, const struct error *why);
-    /* Any thread: CONTENT is not wanted, as the node stops. */
+    /* Frees CONTENT that is not used because the node is stopping. Any thread. */
     void (*drop)(void *content);
     void *ctx;
 };
 
-/* LOG gets a line for the operator's log. NULL: out of memory. */
+/* LOG gets the lines for the node's log. Returns NULL if out of memory. */
 struct reload *reload_new(struct env *env, void (*log)(void *ctx, const char *line), void *ctx);
-/* The callbacks of its sets, but DROP and a READ that is running, are not called any more. NULL is fine. */
+/* Afterwards no callback is called except DROP; a READ that is running continues. R may be NULL. */
 void reload_free(struct reload *r);
-/* Watches the files of SET for what changes from now on, so that the caller reads them after it. At most
- * RELOAD_SETS_MAX times. */
+/* Watches the files of SET for changes from now on, so read them only after this call. At most
+ * RELOAD_SETS_MAX sets can be added. */
 void reload_add(struct reload *r, const struct reload_set *set);
-/* Sets without REFUSED that could not be read last, as "files_refused": {"accounts": "why"}. */
+/* Appends "files_refused": {"accounts": "why"} to J, for the sets without REFUSED whose last read failed. */
 void reload_put_status(const struct reload *r, struct json *j);
 /* Reads all files again soon, whether they have changed or not. */
 void reload_now(struct reload *r);

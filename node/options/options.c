@@ -14,14 +14,14 @@
 #include "env/text_file.h"
 #include "node/options/secret.h"
 
-enum { NAME_MAX_BYTES = 40, NUMBER_MAX_BYTES = 64 }; /* of an option */
+enum { NAME_MAX_BYTES = 40, NUMBER_MAX_BYTES = 64 }; /* of an option's name, and of its value */
 
 #define ROW(field, name, kind, initial, min, max, help, change)                                              \
     [OPTION_##field] = {name, kind, initial, min, max, help, change},
 static const struct option_row rows[OPTION_COUNT] = {OPTIONS(ROW)};
 #undef ROW
 
-/* By the first option of each group. */
+/* The titles of the groups in --help, indexed by the first option of each. */
 static const char *const groups[OPTION_COUNT] = {
     [OPTION_config] = "This node",     [OPTION_members] = "Cluster",
     [OPTION_http] = "Clients",         [OPTION_foreign_keys] = "SQL",
@@ -51,7 +51,8 @@ static const char *const kinds[] = {
     [OPTION_TIME] = "TIME", [OPTION_FLAG] = "true|false",
 };
 
-/* VALUE without the _ that TOML allows between digits. It is in TO, unless it is too long for a number. */
+/* Copies VALUE to TO without the _ that TOML allows between digits, and returns TO. Returns VALUE if it is
+ * too long for a number. */
 static const char *join_digits(const char *value, char to[NUMBER_MAX_BYTES])
 {
     size_t n = 0;
@@ -228,7 +229,7 @@ int options_copy(const struct options *from, struct options *ret_copy, struct er
     return 0;
 }
 
-/* What stands in a name: the environment has _ for -. */
+/* Normalizes a character of an option's name: lower case, and - for the _ of environment variables. */
 static char letter(char c)
 {
     return c == '_' ? '-' : (char)tolower((unsigned char)c);
@@ -251,7 +252,7 @@ static bool options_find(const char *name, size_t n, enum option *ret_option)
     return false;
 }
 
-/* Refuses NAME, of N bytes, with the option that was probably meant. BEFORE and BEHIND stand around names. */
+/* Reports the unknown option NAME, of N bytes, and suggests a similar one. BEFORE and BEHIND enclose NAME. */
 static int refuse_name(const char *name, size_t n, const char *before, const char *behind, struct error *e)
 {
     unsigned shown = n > 100 ? 100 : (unsigned)n;
@@ -284,11 +285,11 @@ int options_set(struct options *o, const char *name, const char *value, enum opt
 
 struct reading {
     struct options *o;
-    unsigned line[OPTION_COUNT]; /* that gave the option; 0: none */
+    unsigned line[OPTION_COUNT]; /* the line that set each option; 0: none */
 };
 
-/* Whether SOURCE has given the option another value before. Earlier releases started with that, so the last
- * value counts, and the operator gets a notice. */
+/* True if SOURCE has already set OPTION to another value than VALUE. Earlier releases accepted that, so it is
+ * no error: the last value wins, and the operator gets a notice. */
 static bool differs(const struct options *o, enum option option, const char *value, enum option_source source)
 {
     const struct option_row *row = &rows[option];
@@ -305,7 +306,7 @@ static bool differs(const struct options *o, enum option option, const char *val
     return is_valid && number != o->number[option];
 }
 
-/* Where the next notice goes; RET_ROOM bytes are left there. */
+/* Returns the position for the next notice in O, and in RET_ROOM the bytes that are left there. */
 static char *next_notice(struct options *o, size_t *ret_room)
 {
     size_t n = strlen(o->notice);
@@ -329,8 +330,8 @@ static void note_repeated(struct reading *r, enum option option, const char *val
     r->line[option] = line;
 }
 
-/* The secret stays as it stands there: settings.c knows what it may mean. A path keeps its no-break spaces if
- * an earlier release may have used it so. */
+/* Returns the value of PAIR for OPTION. A secret keeps its quotes and comment, which settings.c interprets. A
+ * path keeps its no-break spaces if an earlier release may have used it with them. */
 static const char *value_of(enum option option, const struct ini_pair *pair)
 {
     if (options_is_secret(option)) {
@@ -341,10 +342,10 @@ static const char *value_of(enum option option, const struct ini_pair *pair)
     return is_used ? pair->spaced : pair->value;
 }
 
-/* Whether COMMENT goes on with the list before it: "; 2=db2:7001 ; 3=db3:7001". */
+/* True if COMMENT looks like the rest of the list before it, as in "; 2=db2:7001 ; 3=db3:7001". */
 static bool continues_list(enum option option, const char *comment)
 {
-    char item[ADDRESS_TEXT_MAX + 24]; /* with an id */
+    char item[ADDRESS_TEXT_MAX + 24]; /* room for "ID=" and an address */
 
     if ((option != OPTION_members && option != OPTION_join && option != OPTION_http_allow_origin) ||
         *comment != ';') {
@@ -421,7 +422,7 @@ static int assign_flag(struct options *o, enum option option, const char *value,
     return assign(o, option, value, FROM_FLAG, e);
 }
 
-/* One flag, and how many words of the command line it took. */
+/* Parses the flag at WORDS. RET_TAKEN gets the number of words that it used. */
 static int take_flag(struct options *o, int left, char **words, int *ret_taken, struct error *e)
 {
     const char *name = words[0] + 2, *equals = strchr(name, '=');

@@ -16,8 +16,8 @@
 
 enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_FLAG };
 
-/* X(field, name, kind, default, min, max, help, change): min and max are bytes of a text, or bounds of a
- * number. HELP says what it does, CHANGE when to change it ("": nothing to say), in Markdown. */
+/* X(field, name, kind, default, min, max, help, change): MIN and MAX limit the length of a text, or the value
+ * of a number. HELP says what the option does, and CHANGE when to change it (may be ""), in Markdown. */
 #define OPTIONS(X)                                                                                           \
     X(config, "config", OPTION_TEXT, "", 0, 4000, "read options from this INI file", "")                     \
     X(id, "id", OPTION_NUMBER, "0", 1, INT64_MAX, "id of this node in --members, or any free id",            \
@@ -222,32 +222,32 @@ enum option_source { FROM_DEFAULT, FROM_FILE, FROM_ENVIRONMENT, FROM_FLAG };
 enum { OPTIONS_NOTICE_MAX = 512 };
 
 struct options {
-    char *text[OPTION_COUNT];     /* owned; NULL until something but the default was set */
+    char *text[OPTION_COUNT];     /* owned; NULL if the option was never set */
     int64_t number[OPTION_COUNT]; /* numbers, sizes in bytes, times in milliseconds, flags as 0 or 1 */
     enum option_source source[OPTION_COUNT];
-    unsigned cut[OPTION_COUNT]; /* line of a file where a ; ends a list though more of it follows; or 0 */
-    char notice[OPTIONS_NOTICE_MAX]; /* options that a file gives twice, for the operator; "" if none */
+    unsigned cut[OPTION_COUNT];      /* line of the INI file in which a ; comment cuts a list short; or 0 */
+    char notice[OPTIONS_NOTICE_MAX]; /* warning about options that were given twice; "" if none */
 };
 
-/* All defaults. */
+/* Sets all options to their defaults. */
 void options_init(struct options *o);
 void options_close(struct options *o);
-/* Q_NOMEM. ret_copy is to be closed by the caller. */
+/* The caller closes RET_COPY. Errors: Q_NOMEM. */
 int options_copy(const struct options *from, struct options *ret_copy, struct error *e);
 
-/* Sets one option by name, in which _ stands for -, too, unless a stronger source has set it. Errors:
- * Q_INVALID (unknown name, or a value that is refused: the text names the option, the value and the limits),
+/* Sets the option NAME, unless a source with higher precedence has set it. NAME may have _ for -. Errors:
+ * Q_INVALID for an unknown name or a bad value (the text names the option, the value and the limits);
  * Q_NOMEM. */
 int options_set(struct options *o, const char *name, const char *value, enum option_source source,
                 struct error *e);
-/* Reads an INI file (ini.h); errors name file and line. Q_DENIED: it holds the secret, and others may read
- * it. */
+/* Reads an INI file (ini.h); errors name file and line. Q_DENIED: the file holds the secret or the key, and
+ * other users can read it. */
 int options_file(struct options *o, const char *path, struct error *e);
 /* Reads all QUORATE_ variables that name an option. */
 int options_environment(struct options *o, struct error *e);
 /* Reads flags (--name value, --name=value; flags of kind OPTION_FLAG also as --name and --no-name), then the
- * environment, then the file that either of them names. ret_help is true if --help was asked for. Q_INVALID
- * also for a bare word. */
+ * environment, then the INI file that the option config names. RET_HELP is true if --help was given. A word
+ * that is neither a flag nor its value is Q_INVALID. */
 int options_arguments(struct options *o, int argc, char **argv, bool *ret_help, bool *ret_version,
                       struct error *e);
 
@@ -255,7 +255,7 @@ int options_arguments(struct options *o, int argc, char **argv, bool *ret_help, 
 const char *options_text(const struct options *o, enum option option);
 int64_t options_number(const struct options *o, enum option option);
 const char *options_name(enum option option);
-/* Whether its value must not be shown, and is no flag. */
+/* True if the value of OPTION must not be shown, and cannot be given on the command line. */
 bool options_is_secret(enum option option);
 
 struct option_row {
@@ -268,11 +268,11 @@ struct option_row {
 
 /* The row of the table; static. */
 const struct option_row *options_row(enum option option);
-/* What options of this kind take, such as "BYTES". */
+/* Returns the placeholder for a value of KIND in --help, such as "BYTES". */
 const char *options_value(enum option_kind kind);
-/* The title of the options from this one on, such as "Backups"; NULL if no group begins here. */
+/* Returns the title of the group that begins at OPTION, such as "Backups"; NULL if none begins there. */
 const char *options_group(enum option option);
-/* The table for people. */
+/* Prints all options for --help. */
 void options_help(FILE *to);
 
 #endif

@@ -34,7 +34,7 @@ static bool knows(const struct peers_secrets *s, const char *p, size_t n)
     return false;
 }
 
-/* What fits, and is not there. */
+/* Adds the N bytes at P as a secret, if their length is valid, S does not have them yet, and S has room. */
 static void secret_add(struct peers_secrets *s, const char *p, size_t n)
 {
     if (fits(n) && !knows(s, p, n) && s->count < PEERS_SECRETS_MAX) {
@@ -43,13 +43,14 @@ static void secret_add(struct peers_secrets *s, const char *p, size_t n)
     }
 }
 
-/* Others could guess it. Without a blank it may be a secret. */
+/* True if LINE is a comment, which others could guess. A line such as "#x7Kq", without a blank, may be a
+ * secret. */
 static bool is_comment(const char *line, size_t n)
 {
     return line[0] == '#' && (n == 1 || line[1] == '#' || memchr(line, ' ', n) != NULL);
 }
 
-/* Adds one or two secrets if P is printable text whose lines are these, comments or blank. */
+/* Adds the secrets in P if it is printable text with one or two secret lines, besides comments and blanks. */
 static void take_lines(const char *p, size_t n, struct peers_secrets *s)
 {
     const char *secret[2];
@@ -58,7 +59,7 @@ static void take_lines(const char *p, size_t n, struct peers_secrets *s)
 
     for (size_t i = 0; i < n; i++) {
         if (!isprint((unsigned char)p[i]) && !isspace((unsigned char)p[i])) {
-            return; /* random bytes may have the end of a line among them */
+            return; /* a binary secret may contain newlines */
         }
     }
     for (const char *line = p, *next; line < p + n; line = next + 1) {
@@ -79,7 +80,8 @@ static void take_lines(const char *p, size_t n, struct peers_secrets *s)
     }
 }
 
-/* Takes off what editors of Windows put before a text, and between its letters. False: there is nothing. */
+/* Removes a byte order mark, and converts UTF-16, as Windows editors write it, to one byte for each
+ * character. Returns false if P is not such a text. */
 static bool secret_decode(const char *p, size_t n, char ret_text[FILE_BYTES_MAX], size_t *ret_len)
 {
     bool little = n >= 2 && memcmp(p, "\xff\xfe", 2) == 0;
@@ -98,7 +100,7 @@ static bool secret_decode(const char *p, size_t n, char ret_text[FILE_BYTES_MAX]
     }
     for (size_t i = 2; i + 1 < n; i += 2) {
         if (p[little ? i + 1 : i] != 0) {
-            return false; /* random bytes */
+            return false; /* a binary secret, and not UTF-16 */
         }
         ret_text[len++] = p[little ? i : i + 1];
     }
@@ -118,7 +120,7 @@ int secrets_take(const void *p, size_t n, const char *where, struct peers_secret
     if (ret_secrets->count == 0) {
         secret_add(ret_secrets, text, len);
     }
-    secret_add(ret_secrets, p, n); /* as the first release took it */
+    secret_add(ret_secrets, p, n); /* the first release used the whole file */
     explicit_bzero(decoded, sizeof decoded);
     if (ret_secrets->count > 0) {
         return 0;

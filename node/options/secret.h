@@ -13,20 +13,20 @@
 
 enum { SECRET_ID_MAX = 9 };
 
-/* The N bytes at P but for white space at the end. WHERE is for errors. Errors: Q_INVALID it is too short or
- * too long; no text holds a part of it. */
+/* Parses the secrets in the N bytes at P, ignoring white space at the end. WHERE names the source in errors,
+ * which never contain a part of a secret. Errors: Q_INVALID if the secret is too short or too long. */
 int secrets_take(const void *p, size_t n, const char *where, struct peers_secrets *ret_secrets,
                  struct error *e);
-/* The value of a line in an INI file, as it stands there. Quotes and a comment are no part of the secret, but
- * the first release took them for one: what it had is accepted, too. */
+/* Parses the raw VALUE of a line in an INI file. Quotes and a comment are not part of the secret. The first
+ * release included them, so that form is accepted, too. */
 int secrets_take_value(const char *value, struct peers_secrets *ret_secrets, struct error *e);
-/* The same of a file. Errors: also Q_INVALID it cannot be read, or is no regular file; Q_DENIED others can
- * read it. */
+/* Like secrets_take(), for the file PATH. More errors: Q_INVALID if it cannot be opened or is not a regular
+ * file; Q_DENIED if other users can read it. */
 int secrets_read(const char *path, struct peers_secrets *ret_secrets, struct error *e);
 
 /* Adds the secrets of MORE that are not among those of TO. */
 void secrets_add(struct peers_secrets *to, const struct peers_secrets *more);
-/* A name for a secret, which does not tell it: 8 hexadecimal digits. */
+/* Returns an id of 8 hexadecimal digits that identifies SECRET without revealing it. */
 void secret_id(const struct peers_secret *secret, char ret_id[SECRET_ID_MAX]);
 
 #endif

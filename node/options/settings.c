@@ -17,7 +17,8 @@ enum {
     SNAPSHOT_RATE_MIN = 128 * 1024, /* SNAPSHOT_PART_BYTES within SNAPSHOT_ASK_MS, with room to spare */
 };
 
-/* A new node would found a cluster of its own with the members before the ; alone. */
+/* Refuses a list that a ; comment cuts short: a new node would bootstrap a cluster of only the members before
+ * the ;. */
 static int check_cut(const struct options *o, enum option option, struct error *e)
 {
     return o->source[option] == FROM_FILE && o->cut[option] != 0
@@ -28,7 +29,7 @@ static int check_cut(const struct options *o, enum option option, struct error *
                : 0;
 }
 
-/* A wildcard is let through among the members: a sole one may have no better name. */
+/* Accepts a wildcard address in the option members, because a sole member may have no better address. */
 static int parse_members(const struct options *o, struct settings *s, struct error *e)
 {
     if (!s->settled) {
@@ -51,7 +52,8 @@ static bool needs_certificates(const struct options *o)
     return strcmp(options_text(o, OPTION_peer_security), "certificate") == 0;
 }
 
-/* A transaction has four descriptors. All of them may take half of those that the process may have. */
+/* Returns the limit of concurrent transactions. Each needs four descriptors, and together they may use half
+ * of the process's limit. */
 static unsigned concurrent_max(void)
 {
     struct rlimit limit = {.rlim_cur = RLIM_INFINITY};
@@ -60,7 +62,7 @@ static unsigned concurrent_max(void)
     return limit.rlim_cur / 8 < UINT16_MAX ? (unsigned)(limit.rlim_cur / 8) : 0;
 }
 
-/* With certificates there may be none. */
+/* Reads the option secret-file or secret. A node that requires certificates needs neither. */
 static int first_secrets(const struct options *o, struct peers_secrets *ret_secrets, struct error *e)
 {
     const char *file = options_text(o, OPTION_secret_file), *text = options_text(o, OPTION_secret);
@@ -81,8 +83,8 @@ static int first_secrets(const struct options *o, struct peers_secrets *ret_secr
                      "no secret is given: set the option secret-file, or QUORATE_SECRET for quorated");
 }
 
-/* The second file has the newer secret. It is proved first: when it has replaced the first one on some nodes,
- * these know only that, and the others know both. */
+/* The second file has the newer secret, and the node authenticates with it first. Nodes on which it has
+ * replaced the first file know only that secret, and the others know both. */
 int settings_secrets(const struct options *o, struct peers_secrets *ret_secrets, struct error *e)
 {
     const char *file = options_text(o, OPTION_secret_file_2);
@@ -101,7 +103,7 @@ int settings_secrets(const struct options *o, struct peers_secrets *ret_secrets,
     return rv;
 }
 
-/* The option's address, unless it is empty. */
+/* Checks that OPTION is empty or a valid address. */
 static int check_address(const struct options *o, enum option option, struct error *e)
 {
     const char *text = options_text(o, option);
@@ -117,7 +119,7 @@ static bool is_given(const struct options *o, enum option option)
     return options_text(o, option)[0] != 0;
 }
 
-/* What cannot be looked at counts as there: opening it says what is wrong. */
+/* True if DIR/NAME exists, or cannot be checked; opening it then reports the error. */
 static bool settings_has(const char *dir, const char *name)
 {
     char path[4096];
@@ -126,7 +128,7 @@ static bool settings_has(const char *dir, const char *name)
            (access(path, F_OK) == 0 || errno != ENOENT);
 }
 
-/* Whether this node's id and cluster can be known. */
+/* Checks that the options or the directory determine this node's id and cluster. */
 static int check_identity(const struct options *o, bool settled, struct error *e)
 {
     bool members = is_given(o, OPTION_members), join = is_given(o, OPTION_join);
@@ -163,8 +165,8 @@ static int check_identity(const struct options *o, bool settled, struct error *e
     return 0;
 }
 
-/* Works out where the others reach this node. What one listens on says so, too, unless it is a wildcard, or
- * the list of the first members has its own answer. */
+/* Determines the address at which other members reach this node: the option advertise, or else listen, unless
+ * that is a wildcard or the option members gives the address. */
 static int find_advertised(const struct options *o, struct settings *s, struct error *e)
 {
     bool told = is_given(o, OPTION_advertise);
@@ -177,7 +179,7 @@ static int find_advertised(const struct options *o, struct settings *s, struct e
                          "members reach it (or by option advertise)");
     }
     if (text[0] == 0 || (!told && is_given(o, OPTION_members))) {
-        return 0; /* it is where they know it to be */
+        return 0; /* keep the address that the members know */
     }
     if (!told && s->joins == 0 && address_parse(text, &address, NULL) == 0 && address_is_wildcard(&address)) {
         return 0;
@@ -191,7 +193,7 @@ static int find_advertised(const struct options *o, struct settings *s, struct e
                       e, "option listen (advertise says where the others reach this machine, if not there)");
 }
 
-/* A URL or host:port, by which others reach this machine. */
+/* Checks that the option http-advertise is a URL or host:port that clients can connect to. */
 static int check_http_advertise(const struct options *o, struct error *e)
 {
     const char *text = options_text(o, OPTION_http_advertise), *scheme = strstr(text, "://");
@@ -233,7 +235,8 @@ static int check_https(const struct options *o, struct error *e)
                : 0;
 }
 
-/* The certificates between nodes: all three files, or none. */
+/* Checks that the three files for certificates between nodes are all given, or that none is given or
+ * needed. */
 static int check_node_certificates(const struct options *o, struct error *e)
 {
     static const enum option files[] = {OPTION_node_cert, OPTION_node_key, OPTION_node_ca_cert};
@@ -250,7 +253,8 @@ static int check_node_certificates(const struct options *o, struct error *e)
                          : error_set(e, Q_INVALID, "option peer-security = certificate needs %s", missing);
 }
 
-/* What protects clients on other machines and is missing; NULL: nothing is, or there are none. */
+/* Returns the names of the missing options that protect remote clients. Returns NULL if none is missing, or
+ * if HTTP is off or on loopback. */
 static const char *unprotected(const struct options *o)
 {
     struct address address;
@@ -328,7 +332,7 @@ static int settings_check(const struct options *o, struct settings *s, struct er
 
 static int make(const struct options *o, struct settings *s, struct error *e)
 {
-    /* The directory knows whose it is, or would, had its restore not been killed: opening it says that. */
+    /* A directory with an interrupted restore counts as initialized, too; opening it reports that error. */
     s->settled = settings_has(options_text(o, OPTION_dir), "meta") ||
                  settings_has(options_text(o, OPTION_dir), RESTORING_NAME);
     TRY(settings_check(o, s, e));
@@ -344,7 +348,7 @@ static int make(const struct options *o, struct settings *s, struct error *e)
     s->replica.id = (uint64_t)options_number(o, OPTION_id);
     s->replica.cluster_name =
         s->settled && o->source[OPTION_cluster_name] == FROM_DEFAULT && !is_given(o, OPTION_members)
-            ? NULL /* the directory knows */
+            ? NULL /* use the name that the directory stores */
             : options_text(o, OPTION_cluster_name);
     if (is_given(o, OPTION_listen)) {
         s->replica.listen = options_text(o, OPTION_listen);

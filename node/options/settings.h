@@ -8,33 +8,35 @@
 #include "node/options/options.h"
 #include "node/options/secret.h"
 
-/* Bytes of one result. It decides results, so it is the same on every node and not to be set. */
+/* SETTINGS_RESULT_MAX limits the bytes of one result. It affects the outcome of commands, so it must be the
+ * same on every node, and is not an option. */
 enum { SETTINGS_RESULT_MAX = 64 * 1024 * 1024, SETTINGS_BODY_MAX = 8 * 1024 * 1024, SETTINGS_JOIN_MAX = 16 };
 
 struct settings {
     struct peers_member members[PEERS_MAX];
-    bool settled;   /* the directory is a node's already: it knows its cluster, and joins none */
-    unsigned joins; /* members to ask; 0: it does not join */
+    bool settled;   /* true if the directory is initialized, so the node joins no cluster */
+    unsigned joins; /* number of addresses in JOIN; 0: the node does not join */
     char join[SETTINGS_JOIN_MAX][PEERS_ADDRESS_MAX + 1];
-    uint64_t replaces; /* the member whose place it takes; 0: none */
+    uint64_t replaces; /* id of the member that this node replaces; 0: none */
     struct peers_secrets secrets;
-    const char *unprotected; /* options that clients on other machines need, and that are missing; or NULL */
+    const char *unprotected; /* missing options that would protect remote clients; or NULL */
     enum backup_role backup_role;
-    /* Strings borrow from the options and from here; env and callbacks are not set. */
+    /* Its strings point into the options and into this struct. Its env and callbacks are not set. */
     struct replica_config replica;
 };
 
-/* Looks whether the directory is a node's already: then members, id and what it joined are known there. Only
- * a new one needs either members, among which it is, or join. One that is there takes the places in join for
- * those where the others may be.
- *
- * Errors: Q_INVALID (a required option is missing, options do not go together, a member or address is
- * malformed, heartbeat-interval is not well below election-timeout, the secret's file is not there, ...),
- * Q_IO (it cannot be read), Q_DENIED (others may read it). */
-/* Bytes of one request's body that may wait in memory: longer ones go to a file, where the node has any. */
+/* Returns the size of the largest request body that stays in memory. Larger ones go to a file, unless the
+ * option storage is memory. */
 int64_t settings_body_max(const struct options *o);
-/* The secrets alone, which may have changed. From any thread. */
+/* Reads only the secrets, which may have changed since the start. Any thread. */
 int settings_secrets(const struct options *o, struct peers_secrets *ret_secrets, struct error *e);
+/* Derives the settings from O. An initialized directory already stores the node's id, cluster and members;
+ * the addresses in the option join then only help to find the other members. A new directory needs either the
+ * option members, which must include this node, or join.
+ *
+ * Errors: Q_INVALID (a required option is missing, options contradict each other, a member or address is
+ * malformed, heartbeat-interval is not well below election-timeout, the secret's file is missing, ...), Q_IO
+ * (that file cannot be read), Q_DENIED (other users can read it). */
 int settings_make(const struct options *o, struct settings *ret_settings, struct error *e);
 
 #endif

@@ -3,7 +3,7 @@
 static const struct {
     enum option option;
     const char *value;
-    bool temporary; /* a temporary node has it, too */
+    bool temporary; /* true if the default also applies to a temporary node */
 } defaults[] = {
     {OPTION_ballast_bytes, "0", true},     {OPTION_segment_bytes, "256K", true},
     {OPTION_compact_bytes, "64K", true},   {OPTION_cache_bytes, "1M", false},

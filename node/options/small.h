@@ -4,7 +4,7 @@
 
 #include "node/options/options.h"
 
-/* Without these options it does nothing. Errors: Q_NOMEM. */
+/* Sets these defaults in O, if the option small or temporary is set. Errors: Q_NOMEM. */
 int small_set_options(struct options *o, struct error *e);
 
 #endif

@@ -27,11 +27,12 @@ struct temporary {
     int dir, mark;       /* descriptors; -1: not open */
 };
 
-/* They would make it a member of a cluster that outlasts it. */
+/* Options that a temporary node refuses: they would make it a member of a cluster that outlives it. */
 static const enum option refused[] = {OPTION_dir,     OPTION_id,     OPTION_members,  OPTION_join,
                                       OPTION_replace, OPTION_listen, OPTION_advertise};
 
-/* Options that are given win. No node dials the address of the only member. */
+/* The defaults of a temporary node; explicit options override them. No node connects to the member's
+ * address. */
 static const struct {
     enum option option;
     const char *value;
@@ -41,7 +42,7 @@ static const struct {
     {OPTION_listen, "127.0.0.1:0"},
 };
 
-/* What a node makes in its directory, as patterns. Its directories hold only files. */
+/* Patterns for the files that a node creates in its directory. Its subdirectories hold only files. */
 static const char *const own_files[] = {"ballast",
                                         "charter",
                                         "charter.new",
@@ -97,9 +98,9 @@ static void visit_names(int at, const char *name, void (*visit)(int dir, const c
     closedir(list);
 }
 
-/* ---- the mark ---- */
+/* ---- the marker file "temporary" ---- */
 
-/* Returns the length of the line for DIR; 0 if DIR is another user's. */
+/* Writes the marker line for DIR to RET_LINE, and returns its length; 0 if DIR belongs to another user. */
 static size_t mark_line(int dir, char ret_line[MARK_MAX])
 {
     struct stat st;
@@ -117,7 +118,8 @@ static bool is_marked(int dir, int mark)
     return n > 0 && pread(mark, found, sizeof found, 0) == (ssize_t)n && memcmp(found, wanted, n) == 0;
 }
 
-/* The lock comes before the line: a directory that is being made is no leftover. */
+/* Locks the marker before it writes the line, so that no other node takes the new directory for a
+ * leftover. */
 static int write_mark(struct temporary *t, struct error *e)
 {
     char line[MARK_MAX];
@@ -145,7 +147,8 @@ static void remove_own_file(int dir, const char *name)
     }
 }
 
-/* DIR is NAME in AT. The mark goes last, so that the next node finishes an interrupted removal. */
+/* Removes the directory NAME in AT, which is open as DIR. Removes the marker last, so that the next node can
+ * finish an interrupted removal. */
 static void remove_dir(int at, const char *name, int dir)
 {
     for (size_t i = 0; own_folders[i] != NULL; i++) {
@@ -163,7 +166,7 @@ static void remove_leftover(int at, const char *name)
     int mark = dir >= 0 ? open_file(dir, MARK_NAME) : -1, lock = -1;
 
     if (mark >= 0 && is_marked(dir, mark) && flock(mark, LOCK_EX | LOCK_NB) == 0) {
-        lock = open_file(dir, "lock"); /* a command such as quorate log verify holds it */
+        lock = open_file(dir, "lock"); /* a command such as quorate log verify may hold the lock */
         if (lock >= 0 ? flock(lock, LOCK_EX | LOCK_NB) == 0 : errno == ENOENT) {
             remove_dir(at, name, dir);
         }
@@ -229,7 +232,7 @@ static int set_options(struct options *o, const char *dir, struct error *e)
     return set_default(o, OPTION_secret, sodium_bin2hex(secret, sizeof secret, bytes, sizeof bytes), e);
 }
 
-/* The next temporary node would delete what a node writes there. */
+/* Refuses PATH if it is a temporary directory: the next temporary node would delete its files. */
 static int check_lasting(const char *path, struct error *e)
 {
     int dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);

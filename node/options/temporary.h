@@ -15,11 +15,11 @@
 
 struct temporary;
 
-/* Without the option temporary, it only checks that the option dir names no temporary directory, and returns
- * NULL. With it, it removes leftovers, makes a directory, and sets the options of a single node in O.
- * Errors: Q_INVALID an option does not go with it; those of the file system; Q_NOMEM. */
+/* With the option temporary, removes leftovers, creates a directory, and sets the options of a single node in
+ * O. Without it, only checks that the option dir is not a temporary directory, and sets *RET_TEMPORARY to
+ * NULL. Errors: Q_INVALID if another option contradicts temporary; those of the file system; Q_NOMEM. */
 int temporary_new(struct options *o, struct temporary **ret_temporary, struct error *e);
-/* Removes the directory; its node has ended. NULL is fine. */
+/* Removes the directory. Call it after the node has ended. T may be NULL. */
 void temporary_free(struct temporary *t);
 
 #endif
