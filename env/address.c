@@ -7,7 +7,7 @@
 #include <strings.h>
 #include <uv.h>
 
-/* Decimal digits only; -1 on anything else. */
+/* Returns the decimal port at P, or -1 if P is anything else. */
 static long parse_port(const char *p)
 {
     size_t n = strspn(p, "0123456789");
@@ -16,7 +16,7 @@ static long parse_port(const char *p)
     return port <= UINT16_MAX ? port : -1;
 }
 
-/* Splits TEXT at the colon before the port. False when it has not the form of an address. */
+/* Splits TEXT at the colon before the port. Returns false if TEXT is not of the form host:port. */
 static bool split(const char *text, const char **ret_host, size_t *ret_len, const char **ret_port)
 {
     const char *host = text, *end;

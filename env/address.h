@@ -1,10 +1,10 @@
-/* address: "host:port" as people write it and as sockets want it. It knows no sockets and never waits: names
- * stay names until they are resolved.
+/* address: parses "host:port", and converts it to and from socket addresses. It opens no sockets, resolves no
+ * names, and never blocks.
  *
  *     db1.example:4001    127.0.0.1:4001    [::1]:4001    [fe80::1%eth0]:4001
  *
- * The host is never empty; a version 6 address always stands in brackets, and only such an address does. The
- * port is 0 to 65535, decimal. */
+ * The host is never empty. An IPv6 address is always in brackets, and no other host is. The port is decimal,
+ * from 0 to 65535. */
 #ifndef QUORATE_ENV_ADDRESS_H
 #define QUORATE_ENV_ADDRESS_H
 
@@ -24,20 +24,20 @@ struct address {
     uint16_t port;
 };
 
-/* Errors: Q_INVALID with a text that says what is wrong, Q_TOO_BIG for a longer host. */
+/* Errors: Q_INVALID with a text that says what is wrong; Q_TOO_BIG for a host above ADDRESS_HOST_MAX. */
 int address_parse(const char *text, struct address *ret_address, struct error *e);
-/* True, and the socket address, if the host is a number and not a name. */
+/* Fills RET_SOCKET and returns true if the host is an IP address, and not a name. */
 bool address_numeric(const struct address *address, struct sockaddr_storage *ret_socket);
-/* Whether it is a number that means "every address of this machine", such as 0.0.0.0: good to listen on, but
- * no client reaches a machine by it. */
+/* True if the host means "every address of this machine", such as 0.0.0.0. A server can listen on it, but no
+ * client can reach the machine by it. */
 bool address_is_wildcard(const struct address *address);
-/* Whether only programs on this machine reach it: 127.0.0.0/8, ::1, and localhost. */
+/* True if only programs on this machine can reach ADDRESS: 127.0.0.0/8, ::1, and localhost. */
 bool address_is_loopback(const struct address *address);
-/* Whether TEXT is an address with a port from 1. */
+/* Checks that TEXT is an address whose port is not 0. */
 int address_with_port(const char *text, struct error *e);
-/* Whether TEXT is an address that others can dial: with a port from 1, and no wildcard. */
+/* Checks that others can connect to the address TEXT: its port is not 0, and its host is not a wildcard. */
 int address_dialable(const char *text, struct error *e);
-/* Writes a socket's address in the form above, always terminated; "?" for families other than IP. */
+/* Writes SOCKET to P as "host:port", always terminated; "?" for families other than IP. */
 void address_print(const struct sockaddr *socket, char *p, size_t n);
 
 #endif

@@ -9,8 +9,8 @@
 
 enum {
     WAIT_MS = 20,
-    SHARE = 16, /* of the process's descriptors, that are kept back at most: else none are left for clients */
-    UNUSED_MAX = 1024, /* numbers in a row, behind which no open descriptor is expected */
+    SHARE = 16,        /* the reserve is at most 1/SHARE of the limit, to leave descriptors for clients */
+    UNUSED_MAX = 1024, /* count_by_trying() stops after this many unused numbers in a row */
 };
 
 int descriptor_above(int fd)
@@ -32,14 +32,14 @@ void descriptors_fill(void)
     int fd;
 
     do {
-        fd = open("/dev/null", O_RDWR); /* the lowest that is free; inherited, as standard streams are */
+        fd = open("/dev/null", O_RDWR); /* takes the lowest free number; no O_CLOEXEC, like stdio */
     } while (fd >= 0 && fd < DESCRIPTOR_FIRST);
     if (fd >= 0) {
         close(fd);
     }
 }
 
-/* Where /proc is not mounted, as in a chroot. The lowest numbers are used first. */
+/* Counts open descriptors without /proc, as in a chroot. Assumes that the lowest numbers are used first. */
 static uint64_t count_by_trying(uint64_t limit)
 {
     uint64_t n = 0;
@@ -70,7 +70,7 @@ void descriptors_count(uint64_t *ret_open, uint64_t *ret_limit)
         n++;
     }
     closedir(dir);
-    *ret_open = n > 3 ? n - 3 : 0; /* without ., .. and the list's own */
+    *ret_open = n > 3 ? n - 3 : 0; /* without ., .. and the descriptor of DIR */
 }
 
 void descriptors_init(struct descriptors *d, unsigned wanted)

@@ -1,12 +1,11 @@
-/* descriptors: the numbers that the node's files and sockets get in the process, and what happens when the
- * process has none left.
+/* descriptors: keeps the node's file descriptors above 2, and handles a process that runs out of descriptors.
  *
- * Numbers 0 to 2 are the program's, also when it has closed them: what it prints must not land in a file or
- * connection of the node. So each new descriptor goes through descriptor_above(). Those that libraries make
- * inside (an epoll set, a pipe) are made while descriptors_fill() has put /dev/null in the free places.
+ * Descriptors 0 to 2 belong to the program, even if it has closed them: its output must not end up in a file
+ * or connection of the node. So each new descriptor goes through descriptor_above(). Libraries create their
+ * own (an epoll set, a pipe) only after descriptors_fill() has opened /dev/null on the free ones of 0 to 2.
  *
- * A process without free descriptors is no failure of the disk, and it passes. Some are kept back for the
- * node; descriptors_wait() gives them up one by one, and waits when there are none. */
+ * A lack of descriptors is temporary, and not a disk failure. The node keeps a reserve; descriptors_wait()
+ * releases it one by one, and waits when it is empty. */
 #ifndef QUORATE_ENV_DESCRIPTORS_H
 #define QUORATE_ENV_DESCRIPTORS_H
 
@@ -17,19 +16,19 @@
 
 enum {
     DESCRIPTOR_FIRST = 3,     /* the lowest that the node uses */
-    DESCRIPTORS_KEPT_MAX = 32 /* that are kept back */
+    DESCRIPTORS_KEPT_MAX = 32 /* largest size of the reserve */
 };
 
 struct descriptors {
     pthread_mutex_t lock; /* guards the next three */
     int kept[DESCRIPTORS_KEPT_MAX];
     unsigned count, wanted;
-    atomic_bool ended;      /* no thread waits any more */
-    atomic_ullong refusals; /* by the system: a descriptor was asked for and there was none */
+    atomic_bool ended;      /* true after descriptors_end() */
+    atomic_ullong refusals; /* number of calls that failed for lack of a descriptor */
 };
 
-/* Returns FD, or another descriptor of the same file from DESCRIPTOR_FIRST up, in place of FD, which is
- * closed then. -1 stays -1; -1 with errno if there is none. Descriptors are closed on exec. */
+/* Returns FD if it is negative or at least DESCRIPTOR_FIRST. Otherwise closes FD, and returns a duplicate
+ * from DESCRIPTOR_FIRST up that is closed on exec, or -1 with errno. */
 int descriptor_above(int fd);
 /* Opens /dev/null for each of 0 to 2 that is closed. They stay open, since the program may use the number
  * from now on. */
@@ -37,15 +36,15 @@ void descriptors_fill(void);
 /* How many descriptors the process has open, and how many it may have. */
 void descriptors_count(uint64_t *ret_open, uint64_t *ret_limit);
 
-/* Keeps WANTED back, or fewer if the process may have few. */
+/* Reserves WANTED descriptors, or fewer if the limit of the process is low. */
 void descriptors_init(struct descriptors *d, unsigned wanted);
 void descriptors_close(struct descriptors *d);
-/* After a call that failed with ERRNO_VALUE: whether it is worth to make it again, since there was no
- * descriptor and one has been given up or may have become free. PATIENT: on a thread that may wait. */
+/* True if a call that failed with ERRNO_VALUE should be retried: it lacked a descriptor, and one may be free
+ * now. Releases one from the reserve; if that is empty and PATIENT is true, sleeps briefly instead. */
 bool descriptors_wait(struct descriptors *d, int errno_value, bool patient);
-/* Takes back what was given up, if the process has it again. */
+/* Refills the reserve, as far as the process has free descriptors. */
 void descriptors_refill(struct descriptors *d);
-/* What waits gets the error; nothing waits from now on. */
+/* Ends all waiting in descriptors_wait(), now and later, so that the callers report their errors. */
 void descriptors_end(struct descriptors *d);
 
 #endif

@@ -35,7 +35,7 @@ void disk_calls_close(struct disk_calls *calls)
 
 /* ---- Which files are watched ---- */
 
-/* In the node's directory. */
+/* The names of the watched files, relative to the node's directory. */
 static const char *const file_names[DISK_FILES] = {
     [DISK_LOG] = "log",       [DISK_DATABASE] = "db.sqlite",      [DISK_WAL] = "db.sqlite-wal",
     [DISK_CHUNKS] = "chunks", [DISK_VACUUM] = "db.sqlite-vacuum", [DISK_MANIFESTS] = "manifests",
@@ -54,7 +54,7 @@ static const char *after_prefix(const char *text, const char *prefix)
     return text != NULL && strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : NULL;
 }
 
-/* SUFFIX follows the path of the database, or is NULL. */
+/* Returns the kind of the file whose path is that of the database plus SUFFIX. SUFFIX may be NULL. */
 static enum disk_file file_by_suffix(const char *suffix)
 {
     if (suffix != NULL && suffix[0] == '\0') {
@@ -133,7 +133,7 @@ void disk_call_begin(struct disk_call *call, enum disk_verb verb, uint64_t bytes
                           memory_order_release);
 }
 
-/* ---- Looking at them ---- */
+/* ---- Finding late calls ---- */
 
 static uint64_t due_by_bytes(const struct disk_call *call, uint64_t began_us)
 {

@@ -1,13 +1,13 @@
 /* disk_calls: the reads, writes and syncs of a node's log and database that are in progress, so that the loop
  * can see a call that does not return. A call costs its thread a few stores, and no lock.
  *
- * The kernel does not tell how far a call has come. So a call is due when its bytes would be done at
- * DISK_CALLS_BYTES_PER_SECOND; those of a sync are all that were written to its file since the last one. A
- * call that begins during another one may have to wait for it, and is not due before that one.
+ * The kernel does not report the progress of a call. So a call is due when its bytes would be done at
+ * DISK_CALLS_BYTES_PER_SECOND; for a sync, these are all bytes written to its file since the last sync. A
+ * call that begins during another call may have to wait for it, and is not due before that call.
  *
- * The side files are watched, too: one thread uses them and prepares the log's segments, so their hang stops
- * the log. But no commit waits for a single call of theirs. So such a call, and each call to a directory, is
- * due DISK_CALLS_SIDE_US later, and gives no other call more time.
+ * Side files (vacuum, snapshots, spool, ballast, events) are watched, too: the thread that uses them also
+ * prepares the log's segments, so a hang there stops the log. But no commit waits for one such call. So that
+ * call, and each call to a directory, is due DISK_CALLS_SIDE_US later, and extends no other deadline.
  *
  * Threads: any, unless a function says otherwise. One thread at a time uses a struct disk_call. */
 #ifndef QUORATE_ENV_DISK_CALLS_H
@@ -31,7 +31,7 @@ enum disk_file {
     DISK_LOG,
     DISK_DATABASE,
     DISK_WAL,
-    /* The side files. */
+    /* The side files, for which no commit waits. */
     DISK_VACUUM,
     DISK_CHUNKS,
     DISK_MANIFESTS,
@@ -59,13 +59,13 @@ static inline bool disk_file_is_side(enum disk_file file)
 
 struct disk_calls {
     char dir[DISK_CALLS_PATH_MAX]; /* of the node; "": no file is watched */
-    _Atomic uint64_t looked_us;    /* time of the last disk_calls_look(); a read takes it for its beginning */
+    _Atomic uint64_t looked_us;    /* time of the last disk_calls_look(); used as the start of reads */
     _Atomic uint64_t unsynced[DISK_WAL + 1];
     pthread_mutex_t lock; /* guards ALL */
     struct list all;
 };
 
-/* The place for one call at a time. Private, but for FILE. */
+/* Tracks one call at a time. All fields except FILE are private. */
 struct disk_call {
     struct disk_calls *owner; /* NULL: its file is not watched */
     struct list link;
@@ -73,24 +73,24 @@ struct disk_call {
     _Atomic uint64_t began_us; /* 0: no call is in progress */
     _Atomic uint64_t bytes;
     _Atomic enum disk_verb verb;
-    uint64_t seen_us, due_us; /* of disk_calls_look(): BEGAN_US as it was seen last, and when that is due */
+    uint64_t seen_us, due_us; /* BEGAN_US at the last disk_calls_look(), and that call's deadline */
 };
 
 void disk_calls_init(struct disk_calls *calls);
 void disk_calls_close(struct disk_calls *calls);
 /* Names the node's directory, which is copied. Call it before another thread opens a file. */
 void disk_calls_watch(struct disk_calls *calls, const char *dir);
-/* PATH begins with the directory as it was named. */
+/* Returns the kind of the file PATH, which must begin with the directory as disk_calls_watch() got it. */
 enum disk_file disk_calls_file(const struct disk_calls *calls, const char *path);
-/* The same for an existing file of SQLite, which has resolved the symbolic links of its PATH. Blocking. */
+/* Like disk_calls_file(), for an existing SQLite file, in whose PATH symbolic links are resolved. Blocks. */
 enum disk_file disk_calls_sqlite_file(const struct disk_calls *calls, const char *path);
-/* Loop only; call it about every 50 ms. */
+/* Returns how late the calls in progress are. Loop only; call it about every 50 ms. */
 struct disk_wait disk_calls_look(struct disk_calls *calls);
 
 /* CALL is kept until disk_call_remove(). CALLS may be NULL if FILE is DISK_OTHER. */
 void disk_call_add(struct disk_call *call, struct disk_calls *calls, enum disk_file file);
-void disk_call_remove(struct disk_call *call); /* also ends it */
-/* BYTES of a sync count only for a side file: pass its size, which limits what the sync has to write. */
+void disk_call_remove(struct disk_call *call); /* also ends a call in progress */
+/* Marks the start of a call. For a sync, BYTES is used only for a side file: pass the size of the file. */
 void disk_call_begin(struct disk_call *call, enum disk_verb verb, uint64_t bytes);
 
 static inline void disk_call_end(struct disk_call *call)

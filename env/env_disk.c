@@ -18,8 +18,8 @@
 enum { FILE_MAGIC = 0xf11e0001 };
 enum { FILE_MODE = 0600, DIR_MODE = 0700, LOCKS_MAX = 256 };
 
-/* The descriptors of locks, plus one, so that 0 is a free place. A child that is forked has them, too, and
- * would keep the directories locked for as long as it lives: it closes its own. */
+/* The descriptors of lock files, plus one, so that 0 marks a free slot. A forked child closes its copies;
+ * otherwise it would keep the directories locked as long as it lives. */
 static atomic_int locks[LOCKS_MAX];
 
 static void close_locks_in_child(void)
@@ -83,16 +83,16 @@ bool env_disk_wait(struct env_disk *d, int errno_value)
 
 static struct env_disk *disk_of(struct env *env)
 {
-    return (struct env_disk *)env; /* its first member */
+    return (struct env_disk *)env; /* ENV is the first member of struct env_disk */
 }
 
-/* Whether the disk may still be changed. */
+/* Fails with Q_CLOSED after env_disk_cut(). */
 static int env_disk_check(const struct env_disk *d, const char *verb, const char *path, struct error *e)
 {
     return env_disk_is_cut(d) ? error_set(e, Q_CLOSED, "cannot %s %s: this node has stopped", verb, path) : 0;
 }
 
-/* Until disk_call_remove(). */
+/* Starts to watch a call to a directory. End it with disk_call_remove(). */
 static void begin_directory_call(struct env_disk *d, const char *path, struct disk_call *call,
                                  enum disk_verb verb)
 {
@@ -132,7 +132,7 @@ static bool same_file(int a, int b)
     return fstat(a, &x) == 0 && fstat(b, &y) == 0 && x.st_dev == y.st_dev && x.st_ino == y.st_ino;
 }
 
-/* A second descriptor of the same file, past the page cache; -1 where that cannot be had. */
+/* Opens a second descriptor, with O_DIRECT, for the file that PLAIN has open. Returns -1 if that fails. */
 static int open_direct(struct env_disk *d, const char *path, int flags, int plain)
 {
     int fd = open_retry(d, path, (flags & ~(O_CREAT | O_EXCL)) | O_DIRECT);
@@ -216,7 +216,7 @@ void env_disk_close(struct env_file *f)
         return;
     }
     assert(f->magic == FILE_MAGIC && f->writes_in_flight == 0);
-    /* What must survive was synced before, so a late error of close() says nothing that matters. */
+    /* Errors of close() are ignored: all data that must survive was synced before. */
     if (f->fd >= 0) {
         if (f->is_lock) {
             forget_lock(f->fd);
@@ -245,7 +245,7 @@ int env_disk_size(struct env_file *f, uint64_t *ret_size, struct error *e)
     return 0;
 }
 
-/* Until disk_call_remove(). Several threads may use F at once, so each call has a place of its own. */
+/* Starts to watch a call; end it with disk_call_remove(). Each needs its own CALL, as threads may share F. */
 static void begin_call(const struct env_file *f, struct disk_call *call, enum disk_verb verb, uint64_t n)
 {
     disk_call_add(call, f->disk != NULL ? &f->disk->calls : NULL, f->watched_as);
@@ -438,8 +438,8 @@ int env_disk_lock(struct env *env, const char *path, struct env_file **ret_file,
                  : error_errno(e, errno, "cannot open %s", path);
         goto fail;
     }
-    /* Of the open file and not of the process: a second lock in this process conflicts too, and closing some
-     * other descriptor of the file does not drop it. */
+    /* flock() belongs to the open file and not to the process: a second lock in this process conflicts too,
+     * and closing another descriptor of the file does not drop the lock. */
     if (flock(f->fd, LOCK_EX | LOCK_NB) != 0) {
         rv = errno == EWOULDBLOCK
                  ? error_set(
@@ -466,12 +466,12 @@ int env_disk_space(UNUSED struct env *env, const char *path, uint64_t *ret_free,
     if (statvfs(path, &st) != 0) {
         return error_errno(e, errno, "cannot get the free space of the file system of %s", path);
     }
-    /* Not f_bfree: what is kept for root is not ours, whichever user runs the node. */
+    /* Not f_bfree: the blocks that are reserved for root do not count, whichever user runs the node. */
     *ret_free = (uint64_t)st.f_bavail * st.f_frsize;
     return 0;
 }
 
-/* ---- SQLite's files: a VFS that stands on its default one ---- */
+/* ---- SQLite's files: a VFS on top of the default VFS ---- */
 
 struct disk_vfs {
     struct vfs_layer layer;
@@ -493,7 +493,7 @@ static sqlite3_file *below(sqlite3_file *f)
     return ((struct vfs_layer_file *)(void *)f)->below;
 }
 
-/* Then SQLite is told of an error, whose text comes from ERRNO. */
+/* True after env_disk_cut(). It then sets errno, from which SQLite takes the text of the error. */
 static bool file_is_cut(sqlite3_file *f)
 {
     bool cut =
@@ -541,7 +541,7 @@ static int file_sync(sqlite3_file *f, int flags)
     sqlite3_int64 size = 0;
 
     if (disk_file_is_side(call_of(f)->file)) {
-        (void)b->pMethods->xFileSize(b, &size); /* if it fails, the sync has less time */
+        (void)b->pMethods->xFileSize(b, &size); /* on failure SIZE stays 0, so the sync is due sooner */
     }
     disk_call_begin(call_of(f), DISK_SYNC, (uint64_t)size);
     int rc = file_is_cut(f) ? SQLITE_IOERR_FSYNC : b->pMethods->xSync(b, flags);

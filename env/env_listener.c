@@ -20,7 +20,7 @@ static void on_pause_over(uv_timer_t *pause)
     uv_poll_start(&l->readable, UV_READABLE, on_readable);
 }
 
-/* True for errors of accept() that say something about one connection, which is gone, and not about us. */
+/* True for errors of accept() that concern only one lost connection, and not the listener. */
 static bool is_of_the_connection(int errno_value)
 {
     switch (errno_value) {
@@ -41,7 +41,7 @@ static void on_readable(uv_poll_t *readable, int status, UNUSED int events)
 {
     struct env_listener *l = CAST(struct env_listener, readable->data, LISTENER_MAGIC);
 
-    (void)status; /* an error shows in accept() too */
+    (void)status; /* accept() reports the error, too */
     for (int i = 0; i < LISTENER_BURST && l->fd >= 0; i++) {
         struct env_conn *c;
         int fd = descriptor_above(accept4(l->fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK));
@@ -58,7 +58,7 @@ static void on_readable(uv_poll_t *readable, int status, UNUSED int events)
             return;
         }
         l->accepted(l->owner, c);
-        assert(!env_net_is_new(c)); /* freed no sooner than in a later callback of the loop */
+        assert(!env_net_is_new(c)); /* even if closed, C is freed only in a later callback */
     }
 }
 
@@ -72,7 +72,7 @@ static int listen_on(const struct addrinfo *a, const char *text, int *ret_fd, st
     if (fd < 0) {
         return error_errno(e, errno, "cannot make a socket for %s", text);
     }
-    /* After a restart the connections of the last run may still be dying. */
+    /* After a restart, connections of the previous run may still be in TIME_WAIT. */
     (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
     if (bind(fd, a->ai_addr, a->ai_addrlen) != 0 || listen(fd, LISTENER_BACKLOG) != 0) {
         rv = errno == EADDRINUSE ? error_set(e, Q_CONFLICT, "cannot listen on %s: it is in use", text)
@@ -84,7 +84,7 @@ static int listen_on(const struct addrinfo *a, const char *text, int *ret_fd, st
     return 0;
 }
 
-/* The first address of the name that can be had. */
+/* Resolves TEXT, and listens on the first of its addresses that works. */
 static int open_socket(const char *text, int *ret_fd, struct error *e)
 {
     const struct addrinfo hints = {
@@ -178,10 +178,10 @@ void env_listener_stop(struct env_listener *l)
         return;
     }
     uv_timer_stop(&l->pause);
-    /* Closed and not only stopped: a handle that is closed later would take the descriptor's number, which
-     * may belong to another socket by then, out of the loop's poll set. */
+    /* Closes the handle now, instead of only stopping it. A later close would remove the descriptor's number
+     * from the loop's poll set, when that number may belong to another socket. */
     uv_close((uv_handle_t *)&l->readable, on_handle_closed);
-    (void)shutdown(l->fd, SHUT_RDWR); /* a child of this process may have a copy, which would keep the port */
+    (void)shutdown(l->fd, SHUT_RDWR); /* a child's copy of the socket would keep the port */
     close(l->fd);
     l->fd = -1;
 }

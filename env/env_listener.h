@@ -1,9 +1,8 @@
-/* env_listener: a listening TCP socket that turns accepted sockets into connections of env_net. It does not
- * know what they are for.
+/* env_listener: a listening TCP socket that turns accepted sockets into connections of env_net.
  *
- * When a connection cannot be taken for want of something (descriptors, memory) it stops for
- * LISTENER_PAUSE_MS: the socket stays readable, so that trying again at once would spin. Connections wait in
- * the kernel's backlog meanwhile. */
+ * If it cannot accept a connection for lack of descriptors or memory, it pauses for LISTENER_PAUSE_MS: the
+ * socket stays readable, so an immediate retry would spin. Connections wait in the kernel's backlog
+ * meanwhile. */
 #ifndef QUORATE_ENV_ENV_LISTENER_H
 #define QUORATE_ENV_ENV_LISTENER_H
 
@@ -12,18 +11,18 @@
 enum {
     LISTENER_BACKLOG = 1024,
     LISTENER_PAUSE_MS = 100,
-    LISTENER_BURST = 32, /* connections taken before the loop sees to others */
+    LISTENER_BURST = 32, /* connections accepted in one turn of the loop */
     LISTENER_CHECK_MAX = 4,
 };
 
 struct env_listener {
     OBJECT_MAGIC;
     struct env_net *net;
-    struct list link; /* the owner's */
+    struct list link; /* for a list of the owner */
     int fd;           /* -1: stopped */
     uv_poll_t readable;
     uv_timer_t pause;
-    unsigned handles; /* of the two, those that are not closed */
+    unsigned handles; /* how many of READABLE and PAUSE are not closed yet */
     void (*accepted)(void *owner, struct env_conn *);
     void *owner;
 };
@@ -33,10 +32,10 @@ struct env_listener {
 int env_listener_new(struct env_net *net, const char *address,
                      void (*accepted)(void *owner, struct env_conn *), void *owner,
                      struct env_listener **ret_listener, struct error *e);
-/* Whether a listener could be had on each of the COUNT addresses, all at the same time; none is left. Empty
- * ones are not looked at. Errors as above. */
+/* Checks that it is possible to listen on all COUNT addresses at once, and closes the sockets again. Skips
+ * empty addresses. Errors: as env_listener_new(). */
 int env_listener_check(const char *const *addresses, unsigned count, struct error *e);
-/* Closes the socket at once, so that nothing is accepted any more. Twice is fine. */
+/* Closes the socket at once, so that nothing is accepted any more. May be called twice. */
 void env_listener_stop(struct env_listener *l);
 /* Stops it, takes it out of its owner's list, and frees it. NULL is fine. */
 void env_listener_free(struct env_listener *l);

@@ -9,19 +9,19 @@
 #include "env/env_thread.h"
 #include "env/loop_queue.h"
 
-/* Its last user frees it: a thread, or the loop. */
+/* Reference-counted: the loop or a lookup thread frees it, whichever is last. */
 struct env_names {
     atomic_uint uses;
     struct loop_queue arrived;
     struct list names;
-    bool ended; /* a name is freed when it arrives */
+    bool ended; /* true after env_names_free(); results are then discarded */
 };
 
 struct name {
     struct env_names *names;
     struct list link, waits;
     struct names_found last; /* COUNT 0: none yet */
-    bool looking;            /* what follows is the thread's until it arrives */
+    bool looking;            /* true during a lookup; its thread then owns the fields below */
     struct names_found found;
     struct loop_queue_item arrival;
     char host[];
@@ -78,7 +78,7 @@ static void *env_names_run(void *arg)
 static void on_found(struct loop_queue_item *arrival)
 {
     struct name *name = CONTAINER_OF(arrival, struct name, arrival);
-    const struct names_found found = name->found; /* callbacks may ask again */
+    const struct names_found found = name->found; /* a copy, as callbacks may start a new lookup */
     struct list mine, *item;
 
     if (name->names->ended) {
@@ -148,7 +148,7 @@ static void env_names_look(struct name *name)
         pthread_detach(thread);
     } else {
         name->found = (struct names_found){.why = EAI_AGAIN};
-        deliver(name); /* later, as any answer */
+        deliver(name); /* FOUND is called later, as for any result */
     }
 }
 
@@ -196,7 +196,7 @@ void env_names_free(struct env_names *n)
 
         assert(list_empty(&name->waits));
         if (name->looking) {
-            continue; /* it is freed when it arrives, or by its thread */
+            continue; /* on_found() or the lookup thread frees it */
         }
         free(name);
     }

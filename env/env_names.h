@@ -1,10 +1,8 @@
-/* env_names: the addresses of hosts that are given by name, looked up by threads of its own: a name server
- * that does not answer holds up neither the loop nor other names, and the program may keep libuv's threads as
- * busy as it likes.
+/* env_names: resolves host names on its own threads. So a name server that does not answer delays neither the
+ * loop nor other names, and the program may keep libuv's thread pool busy.
  *
- * Each name has at most one lookup at a time, for all that wait for it, and keeps the last addresses that
- * were found. A lookup cannot be ended: its thread is left alone at the end, and goes when it has its answer.
- */
+ * Each name has at most one lookup at a time, which all waiting callers share, and keeps the last addresses
+ * that were found. A lookup cannot be cancelled: env_names_free() leaves its thread to end by itself. */
 #ifndef QUORATE_ENV_ENV_NAMES_H
 #define QUORATE_ENV_ENV_NAMES_H
 
@@ -20,13 +18,13 @@ enum { NAMES_ADDRESSES_MAX = 8 /* of one name */ };
 struct names_found {
     struct sockaddr_storage address[NAMES_ADDRESSES_MAX]; /* with port 0 */
     unsigned count;
-    int why; /* there are none: as gai_strerror() knows it */
+    int why; /* if COUNT is 0: the error, for gai_strerror() */
 };
 
 struct env_names;
 
-/* Embedded by the caller, until FOUND comes, once, or it is taken out of its list. If the lookup fails, FOUND
- * gets the last addresses that were found, if there are any. */
+/* The caller embeds this, and keeps it until FOUND is called, once, or until it removes LINK from its list.
+ * If the lookup fails, FOUND gets the last addresses that were found, if there are any. */
 struct names_wait {
     void (*found)(struct names_wait *wait, const struct names_found *found);
     struct list link;
@@ -34,11 +32,11 @@ struct names_wait {
 
 /* Q_NOMEM, Q_IO. */
 int env_names_new(uv_loop_t *loop, struct env_names **ret_names, struct error *e);
-/* No caller may wait any more. NULL is fine. */
+/* No lookup may have a waiting caller any more. N may be NULL. */
 void env_names_free(struct env_names *n);
-/* Looks HOST up, or waits for the lookup that is under way. Q_NOMEM. */
+/* Starts a lookup of HOST, or adds WAIT to the lookup in progress. Errors: Q_NOMEM. */
 int env_names_find(struct env_names *n, const char *host, struct names_wait *wait, struct error *e);
-/* The last addresses that were found; false if there never were any. */
+/* Returns the last addresses that were found for HOST; false if none were ever found. */
 bool env_names_last(const struct env_names *n, const char *host, struct names_found *ret_found);
 
 #endif

@@ -15,20 +15,20 @@ enum { CONN_MAGIC = 0xc0440001 };
 
 enum conn_state { CONN_NEW, CONN_CONNECTING, CONN_OPEN, CONN_CLOSING, CONN_CLOSED };
 
-/* How the bytes of a connection go. */
+/* Whether a connection is encrypted. */
 enum conn_cover {
     COVER_PLAIN,
-    COVER_UNKNOWN, /* the first byte will tell */
-    COVER_SHAKING, /* the handshake of TLS */
+    COVER_UNKNOWN, /* the first received byte decides */
+    COVER_SHAKING, /* the TLS handshake is in progress */
     COVER_TLS
 };
 
-/* What one env_send() gave. */
+/* The bytes of one env_send(). */
 struct chunk {
     struct list link;
     uint8_t *bytes;
     size_t n;
-    size_t sealed; /* TLS: bytes of it that are encrypted */
+    size_t sealed; /* with TLS: how many of the bytes are already encrypted */
 };
 
 struct env_conn {
@@ -39,8 +39,8 @@ struct env_conn {
     struct env_conn_callbacks callbacks;
     void *owner;
     uv_tcp_t tcp;
-    uv_timer_t timeout; /* of connecting */
-    unsigned handles;   /* of the two, those that are not closed */
+    uv_timer_t timeout; /* the connect timeout */
+    unsigned handles;   /* how many of TCP and TIMEOUT are not closed yet */
 
     struct names_wait name;
     bool resolving;
@@ -50,15 +50,15 @@ struct env_conn {
     uv_connect_t connect;
 
     struct list chunks; /* not sent, in order; the first WRITING of them are in uv_write() */
-    size_t queued;      /* bytes of those behind them */
+    size_t queued;      /* bytes of the chunks that are not in uv_write() yet */
     size_t writing;
     uv_write_t write;
 
     enum conn_cover cover;
     struct net_tls_conn *tls; /* NULL: plain, or not known yet */
-    struct buf sealed;        /* what WRITE sends, encrypted */
-    bool heard;               /* a byte came during the handshake of TLS */
-    bool without_tls;         /* the next attempt */
+    struct buf sealed;        /* the ciphertext that WRITE sends */
+    bool heard;               /* true if a byte arrived during the TLS handshake */
+    bool without_tls;         /* true if the next attempt is to be without TLS */
 
     bool failed;
     struct error why;
@@ -68,7 +68,7 @@ struct env_conn {
 static void connect_next(struct env_conn *c);
 static void begin_read(struct env_conn *c);
 
-/* ---- the end */
+/* ---- closing */
 
 static void env_net_release(struct env_conn *c)
 {
@@ -84,7 +84,7 @@ static void env_net_release(struct env_conn *c)
     }
 }
 
-/* The first COUNT chunks. */
+/* Frees the first COUNT chunks. */
 static void drop_first(struct env_conn *c, size_t count)
 {
     LIST_EACH_SAFE (&c->chunks, item) {
@@ -106,7 +106,7 @@ static void on_handle_closed(uv_handle_t *handle)
     if (--c->handles > 0) {
         return;
     }
-    /* libuv has given the write back by now. */
+    /* libuv has completed or cancelled the write by now, so the chunks can be freed. */
     drop_first(c, SIZE_MAX);
     c->state = CONN_CLOSED;
     if (c->callbacks.closed != NULL) {
@@ -133,18 +133,18 @@ static void begin_close(struct env_conn *c)
     if (c->resolving) {
         list_remove(&c->name.link);
     }
-    /* Between two addresses the socket is closing already. */
+    /* Between the attempts at two addresses, the socket is already closing. */
     if (!uv_is_closing((uv_handle_t *)&c->tcp)) {
         int fd;
         if (uv_fileno((uv_handle_t *)&c->tcp, &fd) == 0) {
-            (void)shutdown(fd, SHUT_RDWR); /* a child of this process may have a copy, which keeps it open */
+            (void)shutdown(fd, SHUT_RDWR); /* a child's copy of the socket would keep it open */
         }
         uv_close((uv_handle_t *)&c->tcp, on_handle_closed);
     }
     uv_close((uv_handle_t *)&c->timeout, on_handle_closed);
 }
 
-/* The first failure is the one that closed() tells. */
+/* Closes C with an error. closed() reports only the first failure. */
 static void env_net_fail(struct env_conn *c, const struct error *why)
 {
     if (c->state < CONN_CLOSING) {
@@ -203,7 +203,7 @@ static int seal(struct env_conn *c, struct error *e)
     return rv;
 }
 
-/* Whether what env_net_send() got can go now. */
+/* True if C can write its queued chunks now. */
 static bool flows(const struct env_conn *c)
 {
     return c->state == CONN_OPEN &&
@@ -303,12 +303,12 @@ size_t env_net_unsent(struct env_conn *c)
 
 static void on_tls_written(uv_write_t *write, int status)
 {
-    (void)status; /* a failure shows when the next bytes are read or written */
+    (void)status; /* the next read or write reports a failure */
     free(write->data);
     free(write);
 }
 
-/* Sends what TLS itself has to say, if anything. */
+/* Sends the messages of TLS itself in OUT, such as those of the handshake, if there are any. */
 static void write_tls(struct env_conn *c, struct buf *out)
 {
     uv_write_t *write = out->len > 0 ? malloc(sizeof *write) : NULL;
@@ -316,7 +316,7 @@ static void write_tls(struct env_conn *c, struct buf *out)
     size_t n;
 
     if (write == NULL) {
-        return; /* without memory for it the other side waits until its time is over */
+        return; /* if out of memory, the other side runs into its timeout */
     }
     write->data = buf_detach(out, &n);
     buf = uv_buf_init(write->data, (unsigned)n);
@@ -342,7 +342,7 @@ static void receive_sealed(struct env_conn *c, const void *p, size_t n)
             rv = net_tls_decrypt(c->tls, &in, to + got, NET_READ_MAX - got, &n_read, &more, &out, &e);
             got += n_read;
         } while (rv == 0 && more && got < NET_READ_MAX);
-        write_tls(c, &out); /* before the owner sends: records leave in the order in which they were made */
+        write_tls(c, &out); /* before the owner sends, because TLS records must stay in order */
         if (got > 0) {
             c->callbacks.received(c->owner, to, got);
         }
@@ -404,7 +404,7 @@ static void on_stepped(void *owner, enum tls_result result, struct buf *out, con
     }
 }
 
-/* With the N bytes that came already. Nothing is read until the step is done. */
+/* Starts the handshake with the N bytes already received. Reading pauses until that step is done. */
 static void begin_tls(struct env_conn *c, enum tls_role role, const void *p, size_t n)
 {
     c->cover = COVER_SHAKING;
@@ -418,7 +418,7 @@ static void begin_tls(struct env_conn *c, enum tls_role role, const void *p, siz
     net_tls_shake(c->tls, p, n);
 }
 
-/* The first bytes of an adopted connection. */
+/* Decides between TLS and plain, from the first bytes of an adopted connection. */
 static void find_cover(struct env_conn *c, const uint8_t *p, size_t n)
 {
     struct error e;
@@ -443,12 +443,12 @@ static void on_buffer(uv_handle_t *handle, UNUSED size_t suggested, uv_buf_t *bu
 {
     struct env_conn *c = CAST(struct env_conn, handle->data, CONN_MAGIC);
 
-    /* libuv reads into it and calls on_read() before it asks again, so one buffer serves all. */
+    /* libuv calls on_read() before it asks for another buffer, so all connections can share one. */
     buf->base = c->net->read_buffer;
     buf->len = NET_READ_MAX;
 }
 
-/* Gives the address up, with its socket: the next one may be of another family. */
+/* Closes the socket, and then tries the next address, which may need a socket of another family. */
 static void try_next(struct env_conn *c)
 {
     uv_timer_stop(&c->timeout);
@@ -458,7 +458,7 @@ static void try_next(struct env_conn *c)
     uv_close((uv_handle_t *)&c->tcp, on_attempt_closed);
 }
 
-/* A node without TLS: it takes the first message for a damaged frame. */
+/* True if the peer seems to lack TLS: such a node takes the handshake for a damaged frame, and closes. */
 static bool closes_on_tls(const struct env_conn *c, int status)
 {
     return c->state == CONN_CONNECTING && !c->heard && !c->net->must_encrypt &&
@@ -505,7 +505,7 @@ static void tune(struct env_conn *c)
     };
     int fd = -1;
 
-    /* A refusal means that the connection is dying, which the next read tells better. */
+    /* Errors are ignored: they mean that the connection is failing, which the next read reports better. */
     uv_fileno((uv_handle_t *)&c->tcp, &fd);
     for (size_t i = 0; i < sizeof values / sizeof values[0]; i++) {
         (void)setsockopt(fd, values[i][0], values[i][1], &values[i][2], sizeof values[i][2]);
@@ -556,7 +556,7 @@ static void on_timeout(uv_timer_t *timeout)
     struct error e;
 
     if (c->resolving && env_names_last(c->net->names, c->to.host, &last)) {
-        list_remove(&c->name.link); /* the lookup goes on, for the next connection */
+        list_remove(&c->name.link); /* the lookup continues, for the next connection */
         use_addresses(c, &last);
         return;
     }
@@ -573,7 +573,7 @@ static void on_connect(uv_connect_t *connect, int status)
 {
     struct env_conn *c = CAST(struct env_conn, connect->data, CONN_MAGIC);
 
-    /* Cancelled: the code that closed the socket goes on. */
+    /* If the attempt was cancelled, the code that closed the socket takes the next step. */
     if (c->state != CONN_CONNECTING || status == UV_ECANCELED) {
         return;
     }
@@ -593,7 +593,7 @@ static void on_connect(uv_connect_t *connect, int status)
     }
 }
 
-/* Made here and not by libuv, which takes any number. */
+/* Creates the socket itself, because libuv might give it one of the descriptors 0 to 2. */
 static int open_socket(struct env_conn *c, int family)
 {
     int fd, rc;
@@ -617,7 +617,7 @@ static void connect_next(struct env_conn *c)
         rc = uv_tcp_connect(&c->connect, &c->tcp, (const struct sockaddr *)to, on_connect);
     }
 
-    /* An address that never answers leaves time for the others. */
+    /* Each address gets a share of the timeout, so that a silent address leaves time for the others. */
     uv_timer_start(&c->timeout, on_timeout, c->net->connect_timeout_ms / c->address_count, 0);
     if (rc < 0) {
         attempt_failed(c, rc);
@@ -683,7 +683,7 @@ static struct env_conn *conn_new(struct env_net *net, enum conn_state state)
     c->state = state;
     list_init(&c->chunks);
     buf_init(&c->sealed, (size_t)2 * NET_SEALED_MAX);
-    /* Without a socket neither of these can fail. */
+    /* These two calls create no socket, so they cannot fail. */
     uv_tcp_init(net->loop, &c->tcp);
     uv_timer_init(net->loop, &c->timeout);
     c->handles = 2;

@@ -1,6 +1,5 @@
-/* env_net: connections over TCP: made to an address or taken over from a listener. It does not know what the
- * bytes mean, and it keeps no limit on how many connections there are or how much one may have unsent: those
- * are the user's (env_unsent()).
+/* env_net: TCP connections, either outgoing or adopted from a listener. It does not interpret the bytes, and
+ * limits neither the number of connections nor their unsent bytes; the caller does that (env_unsent()).
  *
  *     env_net_connect() --> CONNECTING --> OPEN --> CLOSING --> CLOSED (freed)
  *                             |  ^ |                  ^
@@ -8,18 +7,19 @@
  *                          |  +-----------------------+
  *                          +--> OPEN by env_net_accept()
  *
- * CONNECTING resolves the name (never on the loop thread) and tries the addresses it finds one after the
- * other, at most NAMES_ADDRESSES_MAX. If the answer takes longer than NET_NAME_MS and the name had addresses
- * before, those are tried. The connect timeout is for the name, and again for all addresses together, each of
- * which gets its share. What is sent meanwhile waits. In CLOSING the only thing that still
- * happens is closed(). A close by this side wins over a failure that was on its way, so WHY is then NULL.
+ * CONNECTING resolves the name (never on the loop thread) and tries its addresses in turn, at most
+ * NAMES_ADDRESSES_MAX. If the lookup takes longer than NET_NAME_MS, the addresses of an earlier lookup are
+ * tried, if there are any. The connect timeout applies once to the lookup, and once to all addresses, which
+ * share it equally. Sends are queued meanwhile. In CLOSING the only remaining callback is closed(). A local
+ * close overrides a failure that was not reported yet, so WHY is then NULL.
  *
- * Connections may use TLS (net_tls.h), which belongs to CONNECTING for those made here.
- * For those that were adopted, the first byte tells TLS from plain, and what is sent before it waits. Nodes
- * without TLS close when they see it: unless it is a must, they are then connected to again without it.
+ * Connections may use TLS (net_tls.h). An outgoing connection does the handshake in CONNECTING. On an adopted
+ * one, the first received byte tells TLS from plain, and sends are queued until then. A node without TLS
+ * closes the connection when it sees a handshake; unless TLS is required, env_net then reconnects without
+ * TLS.
  *
- * Reads of all connections share one buffer of NET_READ_MAX bytes. A send to an idle connection is handed to
- * the kernel at once; what is sent behind it in the same loop iteration goes out together, after it. */
+ * Reads of all connections share one buffer of NET_READ_MAX bytes. A send on an idle connection goes to the
+ * kernel at once; further sends in the same loop iteration go out together, after it. */
 #ifndef QUORATE_ENV_ENV_NET_H
 #define QUORATE_ENV_ENV_NET_H
 
@@ -36,8 +36,8 @@
 enum {
     NET_READ_MAX = 64 * 1024,
     NET_NAME_MS = 250,
-    NET_WRITE_CHUNKS = 64,       /* sends that one system call takes together */
-    NET_SEALED_MAX = 128 * 1024, /* bytes that are encrypted ahead of the socket */
+    NET_WRITE_CHUNKS = 64,       /* most sends that are combined into one system call */
+    NET_SEALED_MAX = 128 * 1024, /* most bytes that are encrypted for one write */
     /* A silent connection is given up after about half a minute. */
     NET_KEEPALIVE_IDLE_S = 15,
     NET_KEEPALIVE_INTERVAL_S = 5,
@@ -45,12 +45,12 @@ enum {
 };
 
 struct env_net {
-    /* The caller's to fill in, with an empty list: */
+    /* The caller sets these fields, and initializes CONNS as an empty list. */
     uv_loop_t *loop;
-    struct env_disk *disk; /* whose descriptors are kept back, and whose env encrypts */
+    struct env_disk *disk; /* provides the reserve of descriptors, and the env for TLS handshakes */
     unsigned connect_timeout_ms;
     bool encrypts, must_encrypt;
-    void (*settled)(void *owner); /* on the loop, whenever the last connection is gone */
+    void (*settled)(void *owner); /* called on the loop whenever the last connection has closed */
     void *owner;
     struct list conns;
     /* Private. */
@@ -62,9 +62,9 @@ struct env_net {
 
 /* After a failure env_net_close() must still be called. Q_NOMEM, Q_IO. */
 int env_net_open(struct env_net *net, struct error *e);
-/* Closes every connection as env_conn_close() does, and fails with Q_CLOSED those made later. */
+/* Closes every connection as env_conn_close() does. Later connections fail with Q_CLOSED. */
 void env_net_shut(struct env_net *net);
-/* There are no connections any more. */
+/* Frees the resources of NET. Call it when no connection is left. */
 void env_net_close(struct env_net *net);
 
 /* These have the contracts of struct env_ops. NULL when out of memory. */
@@ -77,7 +77,8 @@ void env_net_conn_close(struct env_conn *c);
 void env_net_peer(struct env_conn *c, char *p, size_t n);
 void env_net_protection(struct env_conn *c, struct env_protection *ret_protection);
 
-/* A connection in NEW over an accepted socket, which is given. Errors: Q_NOMEM, Q_IO. */
+/* Creates a connection in the state NEW, which takes ownership of the accepted socket FD. Errors: Q_NOMEM,
+ * Q_IO. */
 int env_net_adopt(struct env_net *net, int fd, struct env_conn **ret_conn, struct error *e);
 /* True while neither env_net_accept() nor env_net_conn_close() was called for it. */
 bool env_net_is_new(const struct env_conn *c);

@@ -9,10 +9,10 @@
 
 enum { THREAD_MAGIC = 0x1a7e0001 };
 
-static atomic_uint left_threads; /* of the process, that still run */
+static atomic_uint left_threads; /* abandoned threads of the process that still run */
 
-/* On the brief thread: until the others leave work waiting, as all of them are at something long. As long as
- * they go on taking items, one more thread would only take processor time from them. With the lock. */
+/* Makes the brief thread wait until items are queued and the other threads have stopped taking them. While
+ * they make progress, one more thread would only take CPU time from them. The caller holds the lock. */
 static void wait_until_stuck(struct thread *l)
 {
     while (!l->stop && (list_empty(&l->queue) || l->takes != l->stuck)) {
@@ -27,7 +27,7 @@ static void wait_until_stuck(struct thread *l)
     }
 }
 
-/* With the lock. */
+/* The caller holds the lock. */
 static void wait_for_work(struct thread *l, bool brief)
 {
     if (brief) {
@@ -42,7 +42,7 @@ static void wait_for_work(struct thread *l, bool brief)
     l->takes++;
 }
 
-/* With the lock. */
+/* The caller holds the lock. */
 static void wake_brief(struct thread *l)
 {
     if (l->brief_idle && !list_empty(&l->queue)) {
@@ -50,7 +50,7 @@ static void wake_brief(struct thread *l)
     }
 }
 
-/* Waits for work. False when there is none and there will be none. */
+/* Waits for work, and moves it to TAKEN. Returns false if the thread is to stop and no work is left. */
 static bool env_thread_take(struct thread *l, bool brief, struct list *taken, unsigned *ret_brief_ms)
 {
     list_init(taken);
@@ -85,7 +85,7 @@ static void destroy(struct thread *l)
     l->magic = 0;
 }
 
-/* On the thread that was left: no other thread knows the items any more. */
+/* Cleans up at the end of an abandoned thread. No other thread knows its items any more. */
 static void go(struct thread *l)
 {
     struct list *item;
@@ -203,7 +203,7 @@ int thread_start(pthread_t *ret_thread, const char *name, void *(*main)(void *ar
     pthread_attr_init(&attributes);
     pthread_attr_setstacksize(&attributes, THREAD_STACK_BYTES);
     sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before); /* threads inherit it */
+    pthread_sigmask(SIG_SETMASK, &all, &before); /* the new thread inherits the mask */
     rc = pthread_create(ret_thread, &attributes, env_thread_begin, start);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
     pthread_attr_destroy(&attributes);
@@ -236,7 +236,7 @@ void thread_cond_wait_ms(pthread_cond_t *cond, pthread_mutex_t *lock, unsigned m
     pthread_cond_timedwait(cond, lock, &until);
 }
 
-/* The last one of a pool is for brief items. */
+/* The last thread of a pool is the brief thread. */
 static int start_threads(struct thread *l)
 {
     unsigned pool = l->config.pool;
@@ -343,7 +343,7 @@ void thread_finish(struct thread *l, struct list *item)
     first = list_empty(&l->finished) && !l->is_left;
     list_push(&l->finished, item);
     if (first && l->config.left != NULL) {
-        /* While the lock holds back thread_close(), which does not wait for this thread. */
+        /* Sends under the lock, because thread_close() closes WAKE without joining this thread. */
         uv_async_send(&l->wake);
         first = false;
     }
@@ -372,7 +372,8 @@ void thread_close(struct thread *l, uv_close_cb closed)
 {
     assert(l->magic == THREAD_MAGIC);
     if (l->in_flight == 0 || l->config.left == NULL) {
-        /* Before the wake-up goes: a thread may be between its last thread_finish() and uv_async_send(). */
+        /* Joins before WAKE is closed: a thread may still be about to call uv_async_send() in
+         * thread_finish(). */
         join(l);
         destroy(l);
     } else {

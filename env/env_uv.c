@@ -19,49 +19,49 @@
 enum { ENV_UV_MAGIC = 0xe4710001, TIMER_MAGIC = 0x713e0001 };
 
 enum {
-    RING_DEPTH = 64,     /* writes that the kernel is given at once; more wait here */
+    RING_DEPTH = 64,     /* most writes in the kernel at once; further ones wait in RING_WAITING */
     WRITE_MAX = 1 << 30, /* bytes of one system call; the kernel's own limit is just under 2 GiB */
     WRITE_PARTS_MAX = 16,
     RETRY_MS = 1,
 };
 
-/* Besides those of enum env_thread. */
+/* The index of the writer thread, after those of enum env_thread and the TLS thread. */
 enum { WRITER = NET_TLS_THREAD + 1, THREADS };
 
 /* RUNNING --env_uv_close()--> DRAINING --nothing in flight--> CLOSING --last handle--> freed */
 enum env_uv_state { ENV_UV_RUNNING, ENV_UV_DRAINING, ENV_UV_CLOSING };
 
-/* A write that the kernel has. */
+/* A slot for a write that is submitted to io_uring. */
 struct ring_place {
-    struct env_write *write; /* NULL: the place is free */
+    struct env_write *write; /* NULL: the slot is free */
     struct disk_call call;
 };
 
 struct env_uv {
-    struct env_disk disk; /* begins with the env */
+    struct env_disk disk; /* must be first: its first member is the struct env */
     OBJECT_MAGIC;
     enum env_uv_state state;
     uv_loop_t *loop;
-    struct thread threads[THREADS]; /* STARTED 0: there is no such one */
+    struct thread threads[THREADS]; /* an entry whose STARTED is 0 is not in use */
     struct loop_runner runner;
     uv_prepare_t before_wait;
     struct env_net net;
     struct list timers, listeners;
     bool firing;                /* within a timer's callback */
-    bool leaves;                /* it has waited long enough for the threads that it may leave */
-    atomic_uint uses;           /* the loop, its runner, a thread that was left: the last one frees it */
-    unsigned closing;           /* handles in here whose close has not come yet */
-    void (*quiet)(void *owner); /* NULL: not wanted, or done */
+    bool leaves;                /* true after ENV_UV_LEAVE_MS: backup threads may be abandoned */
+    atomic_uint uses;           /* references: the loop, its runner, and each abandoned thread */
+    unsigned closing;           /* handles in this struct whose close callback is pending */
+    void (*quiet)(void *owner); /* NULL if it is not set, or was already called */
     void (*closed)(void *owner);
     void *owner;
 
     /* Durable writes. */
     struct io_uring ring;
     uv_poll_t ring_readable;
-    uv_timer_t ring_retry;    /* when the kernel had no memory for a submission */
-    struct list ring_waiting; /* for a place in the ring */
+    uv_timer_t ring_retry;    /* retries a submission that the kernel has refused */
+    struct list ring_waiting; /* writes that wait for a slot in the ring */
     struct ring_place ring_places[RING_DEPTH];
-    struct disk_call writer_call; /* of the thread that writes without a ring */
+    struct disk_call writer_call; /* watches the writer thread, which is used without io_uring */
     unsigned in_kernel;
     size_t ring_writes; /* submitted and not yet done */
 };
@@ -75,7 +75,7 @@ struct env_timer {
     void *owner;
 };
 
-/* For what starts something: once nothing is in flight any more, nothing may start either. */
+/* Returns the env_uv of ENV, for a call that starts something. Asserts that the env is not CLOSING. */
 static struct env_uv *usable(struct env *env)
 {
     struct env_uv *u = CAST(struct env_uv, env, ENV_UV_MAGIC);
@@ -103,7 +103,7 @@ static void random_bytes(UNUSED struct env *env, void *p, size_t n)
 {
     int rc = uv_random(NULL, NULL, p, n, 0, NULL);
 
-    assert(rc == 0); /* env_uv_new() has tried it */
+    assert(rc == 0); /* env_uv_new() has checked that it works */
 }
 
 /* ---- timers */
@@ -142,7 +142,7 @@ static void timer_start(struct env_timer *t, uint64_t at_us)
     if (t->u->state != ENV_UV_RUNNING) {
         return;
     }
-    /* The loop adds its own, possibly old, idea of now, which therefore cancels out. */
+    /* libuv adds the delay to its cached time, so computing the delay from that time cancels its error. */
     now_ms = uv_now(t->u->loop);
     delay_ms = at_ms > now_ms ? at_ms - now_ms : 0;
     if (delay_ms == 0 && t->u->firing) {
@@ -177,7 +177,7 @@ static void timer_free(struct env_timer *t)
 
 /* ---- durable writes */
 
-/* What env_write.impl holds. */
+/* The indexes in env_write.impl: the bytes written so far, and the errno of a failure. */
 enum { PUT, ERRNO };
 
 static size_t left(const struct env_write *write)
@@ -190,7 +190,7 @@ static bool is_over(const struct env_write *write)
     return write->impl[ERRNO] != 0 || left(write) == 0;
 }
 
-/* The next system call for WRITE. Returns its descriptor. */
+/* Prepares the next system call for WRITE, and returns the descriptor to use. */
 static int next_part(const struct env_write *write, struct iovec *ret_part, uint64_t *ret_offset)
 {
     ret_part->iov_base = (char *)(uintptr_t)write->data + write->impl[PUT];
@@ -199,8 +199,8 @@ static int next_part(const struct env_write *write, struct iovec *ret_part, uint
     return env_disk_write_fd(write->file, ret_part->iov_base, ret_part->iov_len, *ret_offset);
 }
 
-/* Takes in the result of a system call. After an error nothing is tried again: a second attempt that succeeds
- * would hide that the effect of the first is unknown. */
+/* Records the RESULT of a system call for WRITE. A failed write is never retried: a successful retry would
+ * hide that the effect of the first attempt is unknown. */
 static void advance(struct env_write *write, int64_t result)
 {
     if (write->impl[ERRNO] != 0 || result == -EINTR || result == -EAGAIN) {
@@ -230,8 +230,8 @@ static void complete(struct env_write *write)
     write->done(write, &failed);
 }
 
-/* On the thread: one system call for the first of TAKEN, and for those behind it that are its neighbours on
- * the disk. */
+/* Writes the first item of TAKEN, and the following ones that are adjacent to it in the file, with one system
+ * call. Runs on the writer thread. */
 static void write_neighbours(struct disk_call *call, const struct list *taken)
 {
     struct iovec parts[WRITE_PARTS_MAX];
@@ -312,7 +312,7 @@ static void feed_ring(struct env_uv *u)
         uint64_t offset;
         int fd = next_part(write, &part, &offset);
 
-        assert(sqe != NULL); /* the queue holds RING_DEPTH */
+        assert(sqe != NULL); /* the submission queue has RING_DEPTH entries */
         if (env_disk_is_cut(write->file->disk)) {
             write->impl[ERRNO] = ECANCELED;
             io_uring_prep_nop(sqe); /* its completion ends the write */
@@ -334,13 +334,13 @@ static void feed_ring(struct env_uv *u)
 
 static void proceed(struct env_uv *u);
 
-/* Only what is there already is taken, so that writes which their DONE starts do not hold up the loop. */
+/* Takes only the completions that are ready now, so that writes started by DONE cannot starve the loop. */
 static void on_ring_readable(uv_poll_t *readable, int status, UNUSED int events)
 {
     struct env_uv *u = CAST(struct env_uv, readable->data, ENV_UV_MAGIC);
     struct io_uring_cqe *cqe;
 
-    if (status != 0) { /* libuv has stopped polling; a write that failed says so in its completion */
+    if (status != 0) { /* libuv has stopped polling; a failed write is reported in its completion */
         uv_poll_start(readable, UV_READABLE, on_ring_readable);
     }
     for (unsigned n = io_uring_cq_ready(&u->ring); n > 0 && io_uring_peek_cqe(&u->ring, &cqe) == 0; n--) {
@@ -471,7 +471,7 @@ static const struct env_ops ops = {
 
 /* ---- threads */
 
-/* True: it must run again. */
+/* Runs the work of ITEM. Returns true if it exceeded BRIEF_MS, and must run again. */
 static bool run_work(struct list *item, unsigned brief_ms)
 {
     struct env_work *work = CONTAINER_OF(item, struct env_work, link);
@@ -519,7 +519,7 @@ static void on_settled(void *owner)
     proceed(CAST(struct env_uv, owner, ENV_UV_MAGIC));
 }
 
-/* From any thread. */
+/* Drops a reference, and frees the env with the last one. Any thread. */
 static void env_uv_release(void *owner)
 {
     struct env_uv *u = CAST(struct env_uv, owner, ENV_UV_MAGIC);
@@ -603,7 +603,7 @@ static void close_parts(struct env_uv *u)
     }
     for (unsigned i = 0; i < THREADS; i++) {
         if (u->threads[i].in_flight > 0) {
-            atomic_fetch_add(&u->uses, 1); /* that thread is left */
+            atomic_fetch_add(&u->uses, 1); /* for the thread that is abandoned */
         }
         if (u->threads[i].started > 0) {
             u->closing++;
@@ -611,7 +611,7 @@ static void close_parts(struct env_uv *u)
         }
     }
     for (size_t i = 0; i < sizeof handles / sizeof handles[0]; i++) {
-        if (handles[i]->data != NULL) { /* else it was never opened */
+        if (handles[i]->data != NULL) { /* DATA is NULL if the handle was never opened */
             u->closing++;
             uv_close(handles[i], on_handle_closed);
         }
@@ -629,7 +629,7 @@ static bool is_quiet(const struct env_uv *u)
     return u->ring_writes == 0 && list_empty(&u->net.conns);
 }
 
-/* Takes the next step of the end, if its time has come. */
+/* Advances the shutdown as far as possible. */
 static void proceed(struct env_uv *u)
 {
     void (*closed)(void *owner) = u->closed;
@@ -663,7 +663,7 @@ static void on_waited(void *owner)
     proceed(u);
 }
 
-/* Before the state changes: no timer starts then. */
+/* Starts the timer for ENV_UV_LEAVE_MS. Call it while the state is RUNNING, as no timer starts later. */
 static void wait_for_backup(struct env_uv *u)
 {
     struct env_timer *t = timer_new(&u->disk.env, on_waited, u);
@@ -768,7 +768,7 @@ struct disk_wait env_uv_disk_wait(struct env_uv *u)
     struct io_uring_cqe *cqe;
     unsigned head;
 
-    if (u->in_kernel > 0) { /* a write that is complete waits for the loop, not for the disk */
+    if (u->in_kernel > 0) { /* a completed write waits for the loop, not for the disk */
         io_uring_for_each_cqe(&u->ring, head, cqe)
         {
             disk_call_end(&((struct ring_place *)io_uring_cqe_get_data(cqe))->call);

@@ -2,23 +2,24 @@
  * (env_thread, env_disk, env_net, env_listener) and has the clock, the timers, the random numbers and the
  * durable writes itself.
  *
- * What base/env.h leaves open:
+ * Details that base/env.h does not specify:
  * - Timers have the resolution of the loop's clock, a millisecond: never early, up to a millisecond late on
  *   an idle loop. Those of the same millisecond fire in the order in which they were started. A past time
  *   given within a timer's callback fires a millisecond later, so that no timer can starve the loop.
  * - listen() resolves a name on the calling thread; connect() does not.
- * - Durable writes go by io_uring, within the call that submits them, or where that cannot be had by a
- *   thread; env_disk.h says which. The thread takes all that wait, and neighbours (the next write starts
- *   where the last one ended, as the log's do) go out as one, so that they share one flush of the disk. A
- *   write that the kernel does short is continued behind what it did; one that then does nothing is an error.
+ * - Durable writes are submitted to io_uring at once, or go to a thread if io_uring is not available;
+ *   WRITES_BY in env_disk.h says which. The thread takes all waiting writes, and merges adjacent ones, such
+ *   as the log's, so that they share one flush of the disk. A short write is continued where it stopped; a
+ *   write that makes no progress is an error.
  *
- * Median of a 4 KiB write, and writes per second, on ext4 on a virtual disk, two cores, zero-filled file:
+ * Median latency of a 4 KiB write, and writes per second, on ext4 on a virtual disk, two cores, zeroed file:
  *
  *     by                    one in flight         four in flight
  *     io_uring, O_DIRECT    120 us,  7,500/s      205 us, 17,000/s
  *     thread, O_DIRECT      165 us,  5,600/s      285 us, 12,500/s  (not merged: 715 us, 5,300/s)
  *     io_uring, buffered    140 us,  6,600/s      600 us,  6,500/s  (the kernel uses threads of its own)
- *     thread, buffered      165 us,  5,500/s      285 us, 13,000/s */
+ *     thread, buffered      165 us,  5,500/s      285 us, 13,000/s
+ */
 #ifndef QUORATE_ENV_ENV_UV_H
 #define QUORATE_ENV_ENV_UV_H
 
@@ -34,7 +35,7 @@ struct env_uv;
 enum {
     ENV_UV_READERS_MAX = 16,
     ENV_UV_CONNECT_TIMEOUT_MS = 3000,
-    ENV_UV_LEAVE_MS = 1000, /* how long the end waits for ENV_BACKUP */
+    ENV_UV_LEAVE_MS = 1000, /* how long env_uv_close() waits for ENV_BACKUP and ENV_ARCHIVE */
 };
 
 enum env_uv_tls {
@@ -47,19 +48,19 @@ struct env_uv_config {
     uv_loop_t *loop;             /* kept */
     unsigned readers;            /* threads of ENV_READER, 1 to ENV_UV_READERS_MAX */
     unsigned connect_timeout_ms; /* with name resolution; 0 is ENV_UV_CONNECT_TIMEOUT_MS */
-    bool no_io_uring;            /* durable writes by the thread */
+    bool no_io_uring;            /* true to use a thread for durable writes */
     enum env_uv_tls tls;
-    unsigned descriptors_kept; /* for files and connections, when the process has none left */
+    unsigned descriptors_kept; /* reserve for files and connections, if the process runs out */
 };
 
-/* Starts the threads, with all signals blocked. The loop's thread, which calls this, should have SIGPIPE and
- * SIGXFSZ blocked or ignored: a peer that goes and a file that reaches a limit are errors then, not the end
- * of the process. After a failure the loop must run once more before it can be closed, as some handles may be
- * closing on it. Errors: Q_INVALID for a count of readers out of range, Q_NOMEM, Q_IO when a thread or random
- * numbers cannot be had. */
+/* Starts the threads, with all signals blocked. Call it on the loop's thread, which should block or ignore
+ * SIGPIPE and SIGXFSZ: a closed connection or a file size limit then causes an error, and does not end the
+ * process. After a failure, run the loop once more before closing it, as some handles may still be closing.
+ * Errors: Q_INVALID for a count of readers out of range; Q_NOMEM; Q_IO if a thread or random numbers are not
+ * available. */
 int env_uv_new(const struct env_uv_config *config, struct env_uv **ret, struct error *e);
-/* As uv_run() with UV_RUN_DEFAULT, but urgent work may wake no thread (loop_runner.h). So callbacks of the
- * loop may come on a second thread, one at a time. STARTED comes first, when that thread exists. */
+/* Like uv_run() with UV_RUN_DEFAULT, but the loop's thread may run urgent work itself (loop_runner.h). So the
+ * loop's callbacks may run on a spare thread, one at a time. Calls STARTED first, once that thread exists. */
 void env_uv_run_loop(struct env_uv *u, void (*started)(void *owner), void *owner);
 /* Valid until env_uv_close() has called CLOSED. */
 struct env *env_uv_env(struct env_uv *u);
@@ -69,21 +70,22 @@ struct tls_context;
  * ENV_UV_PLAIN. */
 void env_uv_certify(struct env_uv *u, struct tls_context *context);
 
-/* To cut it, from any thread, and for its descriptors and its VFS, which is registered until the end. */
+/* Returns the disk: for env_disk_cut() from any thread, and for its descriptors and its VFS, which stays
+ * registered until U is freed. */
 struct env_disk *env_uv_disk(struct env_uv *u);
 
 /* As disk_calls_look(), for the files of this node. */
 struct disk_wait env_uv_disk_wait(struct env_uv *u);
 
-/* Ends it. Timers stop, listeners and connections are closed (their closed() still comes), and work and
- * writes in flight are finished and their DONE called; only those callbacks may start more. When
- * nothing is left the threads are joined, everything is freed, and CLOSED is called on the loop. Timers and
- * listeners that were not freed go with it; until then their owners may still free them. Files do not: close
- * them before. Work of ENV_BACKUP that takes longer than ENV_UV_LEAVE_MS is left, with its thread and the
- * memory that the thread needs: both go when it comes back. CLOSED may be NULL. */
+/* Shuts the env down. Timers stop, and listeners and connections are closed (closed() is still called). Work
+ * and writes in flight finish, and their DONE is called; only those callbacks may start more. Then the
+ * threads are joined, everything is freed, and CLOSED, which may be NULL, is called on the loop. That frees
+ * the remaining timers and listeners, too; until then their owners may free them. It does not close files:
+ * close them before. A backup or archive thread that is still busy after ENV_UV_LEAVE_MS is abandoned; it
+ * frees the memory that it needs when its work returns. */
 void env_uv_close(struct env_uv *u, void (*closed)(void *owner), void *owner);
-/* Before env_uv_close(), for an end in which files are still open: QUIET(owner) comes once, when nothing is
- * in flight any more. It is the last moment to close them. */
+/* Sets QUIET, which is called once during the shutdown, when nothing is in flight any more. That is the last
+ * moment to close open files. Call this before env_uv_close(). */
 void env_uv_on_quiet(struct env_uv *u, void (*quiet)(void *owner));
 
 #endif

@@ -25,7 +25,7 @@ static char *trim(char *text)
     return text;
 }
 
-/* Ends VALUE before a blank with one of MARKS behind it. Returns the comment, from its mark on; "": none. */
+/* Cuts VALUE at the first of MARKS that follows a blank. Returns the comment with its mark, or "" if none. */
 static const char *cut_comment(char *value, const char *marks)
 {
     char *p = value;
@@ -39,7 +39,7 @@ static const char *cut_comment(char *value, const char *marks)
     return p;
 }
 
-/* Whether REST, behind a quoted value, is nothing or a comment. */
+/* True if REST, the text after a quoted value, is empty or a comment. */
 static bool is_end(const char *rest)
 {
     const char *text = rest + strspn(rest, " \t\r");
@@ -56,11 +56,11 @@ char *ini_value(char *value, const char **ret_comment)
         *ret_comment = end + 1 + strspn(end + 1, " \t\r");
         return text + 1;
     }
-    *ret_comment = cut_comment(value, ";#"); /* it may begin where a value would */
+    *ret_comment = cut_comment(value, ";#"); /* a comment may follow an empty value */
     return trim(value);
 }
 
-/* Cuts all blanks off TEXT, and then one pair of quotes. */
+/* Removes the blanks around TEXT, and then one pair of quotes. */
 static char *unwrap(char *text)
 {
     size_t n;
@@ -130,7 +130,7 @@ static int read_lines(char *text, size_t n, struct reading *r, const char *path,
     for (char *line = text, *end = text + n; rv == 0 && line < end; number++) {
         size_t len = strcspn(line, line_end);
         char *next = line + len + 1;
-        bool cut = line + len < end && line[len] == 0; /* by a zero, which ends no line */
+        bool cut = line + len < end && line[len] == 0; /* true if the line contains a NUL */
         line[len] = 0;
         rv = cut ? error_set(e, Q_INVALID, "a byte that is 0") : read_line(line, number, r, e);
         if (rv != 0) {
@@ -169,6 +169,6 @@ int ini_read(const char *path, int (*pair)(void *ctx, const struct ini_pair *pai
     fclose(file);
     rv = failed != 0 ? error_errno(e, failed, "configuration file %s", path)
                      : ini_parse(&b, path, pair, ctx, e);
-    buf_wipe(&b); /* there may be a secret in it */
+    buf_wipe(&b); /* the file may contain a secret */
     return rv;
 }

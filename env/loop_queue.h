@@ -1,5 +1,4 @@
-/* loop_queue: the way into the loop from other threads: a queue and one coalesced wake-up.
- * It does not know what is asked.
+/* loop_queue: passes callbacks from other threads to the loop, with a queue and one coalesced wake-up.
  *
  * Threads: loop_queue_push() from any thread; everything else on the loop's. */
 #ifndef QUORATE_ENV_LOOP_QUEUE_H
@@ -25,10 +24,10 @@ struct loop_queue {
 };
 
 int loop_queue_open(struct loop_queue *d, uv_loop_t *loop, struct error *e);
-/* No visits are let in any more; those that came before it have entered. CLOSED, which may be NULL, gets the
- * handle WAKE. */
+/* Refuses further items, and runs those that are queued. CLOSED, which may be NULL, is the close callback of
+ * the handle WAKE. */
 void loop_queue_close(struct loop_queue *d, uv_close_cb closed);
-/* After that, when no thread pushes any more. */
+/* Call it after loop_queue_close(), when no thread calls loop_queue_push() any more. */
 void loop_queue_destroy(struct loop_queue *d);
 /* False if the queue is closed. */
 bool loop_queue_push(struct loop_queue *d, struct loop_queue_item *visit);

@@ -5,7 +5,7 @@
 enum {
     MEASURE_US = 20000,
     BUSY_PERCENT = 75,
-    IDLE_LOOKS = 25, /* then the spare thread sleeps until the next item */
+    IDLE_LOOKS = 25, /* after this many checks without a new item, the spare thread sleeps until the next */
     /* Items that are not short may hold up the loop for a tenth of the time, and for 10 ms in a row. */
     PAUSE_FACTOR = 10,
     PAUSE_CREDIT_US = PAUSE_FACTOR * 10000,
@@ -22,7 +22,8 @@ static uint64_t clock_us(clockid_t clock)
 
 /* ---- the spare thread ---- */
 
-/* With the lock, which it gives up meanwhile. */
+/* Runs the loop until its own thread asks for it back. The caller holds the lock, which is released
+ * meanwhile. */
 static void replace_own_thread(struct loop_runner *r)
 {
     r->state = RUNNER_REPLACED;
@@ -64,7 +65,7 @@ static void *spare_main(void *runner)
     return NULL;
 }
 
-/* ---- the own thread ---- */
+/* ---- the loop's own thread ---- */
 
 static void leave_loop(struct loop_runner *r, struct thread *queue)
 {
@@ -80,14 +81,14 @@ static void leave_loop(struct loop_runner *r, struct thread *queue)
     pthread_mutex_unlock(&r->lock);
 }
 
-/* True: the spare thread has run the loop meanwhile. */
+/* Takes the loop back after an item. Returns true if the spare thread has run the loop meanwhile. */
 static bool return_to_loop(struct loop_runner *r)
 {
     pthread_mutex_lock(&r->lock);
     bool was_replaced = r->state == RUNNER_REPLACED;
     r->state = was_replaced ? RUNNER_ASKS : RUNNER_AT_LOOP;
     if (was_replaced) {
-        uv_async_send(&r->serves->wake); /* it stays open while an item is in flight */
+        uv_async_send(&r->serves->wake); /* WAKE stays open while an item is in flight */
     }
     while (r->state != RUNNER_AT_LOOP) {
         pthread_cond_wait(&r->changed, &r->lock);
@@ -110,7 +111,8 @@ static void pause_after(struct loop_runner *r, uint64_t now_us, uint64_t took_us
     }
 }
 
-/* The sum does not depend on where the items are served. */
+/* Sets IS_BUSY from the CPU time of the loop and the queues. That sum is the same wherever items are
+ * served. */
 static void measure_load(struct loop_runner *r, uint64_t now_us)
 {
     uint64_t cpu_us = clock_us(CLOCK_THREAD_CPUTIME_ID);
@@ -125,7 +127,8 @@ static void measure_load(struct loop_runner *r, uint64_t now_us)
     r->measured_us = now_us;
 }
 
-/* Those that it holds now; what their callbacks submit waits for a turn of the loop. */
+/* Serves the items that QUEUE holds now. Items that their callbacks submit wait for the next turn of the
+ * loop. */
 static void serve_held(struct loop_runner *r, struct thread *queue)
 {
     uint64_t began_us = clock_us(CLOCK_MONOTONIC);

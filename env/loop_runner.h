@@ -1,9 +1,9 @@
-/* loop_runner: runs the loop, and between two of its turns the short work of threads that sleep.
+/* loop_runner: runs the loop, and between its turns runs short work items instead of waking their threads.
  *
- * A statement takes less time than waking its thread and being woken by it. So while the node has little to
- * do, the loop's own thread serves the item itself. It cannot know how long that takes: a page may be on a
- * slow disk. Then a spare thread runs the loop until the item is finished, so Raft and the clients wait for
- * at most twice LOOP_RUNNER_LOOK_MS.
+ * A statement takes less time than waking its thread and being woken by it. So while the load is low, the
+ * loop's own thread serves the item itself. The item may still be slow, for example if it reads a slow disk.
+ * Then a spare thread runs the loop until the item is finished, so Raft and the clients wait for at most
+ * twice LOOP_RUNNER_LOOK_MS.
  *
  *     own thread:    AT_LOOP ──> AT_WORK ──> AT_LOOP ──> AT_WORK ............ ASKS ... AT_LOOP
  *     spare thread:       looks       looks       looks       looks: REPLACED, runs the loop ──'
@@ -24,19 +24,19 @@ enum {
     LOOP_RUNNER_SHORT_US = 400, /* an item that takes longer should have gone to its thread */
 };
 
-/* Memory of the owner, which sets the first part; the rest begins as zeros. */
+/* The owner allocates and zeroes this struct, and sets the fields that are not private. */
 struct loop_runner {
     uv_loop_t *loop;
-    struct thread *queues[LOOP_RUNNER_QUEUES]; /* each has one thread, which is never left */
-    void (*serve)(struct list *item);          /* does its work */
+    struct thread *queues[LOOP_RUNNER_QUEUES]; /* each has a single thread, which is never abandoned */
+    void (*serve)(struct list *item);          /* runs the work of ITEM */
     void (*before_work)(void *owner);
     void *owner;
-    _Atomic pthread_t *at_loop; /* gets the thread that must not wait, as it may be running the loop */
+    _Atomic pthread_t *at_loop; /* set to the thread that may be running the loop, and must not wait */
 
     /* Private. */
     bool runs;
     pthread_t spare;
-    bool is_busy; /* one processor would hardly be enough for the loop and the queues */
+    bool is_busy; /* true if the loop and the queues together use most of one CPU */
     uint64_t measured_us, cpu_us;
     uint64_t pauses_until_us;
     struct thread *serves;
@@ -44,18 +44,19 @@ struct loop_runner {
     pthread_mutex_t lock; /* guards what follows */
     pthread_cond_t changed;
     enum { RUNNER_AT_LOOP, RUNNER_AT_WORK, RUNNER_REPLACED, RUNNER_ASKS, RUNNER_ENDED } state;
-    uint64_t items; /* that the own thread has begun */
+    uint64_t items; /* number of items that the loop's own thread has begun */
     bool spare_sleeps;
 };
 
-/* Starts the spare thread. If there is none, all items go to their threads. */
+/* Starts the spare thread. If that fails, all items go to the threads of their queues. */
 void loop_runner_start(struct loop_runner *r);
-/* After that, as uv_run() with UV_RUN_DEFAULT. It ends the spare thread. */
+/* Runs the loop like uv_run() with UV_RUN_DEFAULT, then ends the spare thread. Call loop_runner_start()
+ * first. */
 void loop_runner_run(struct loop_runner *r);
-/* In place of thread_submit(), for its queues. Only an item that IS_URGENT may be served by the loop's
- * thread. */
+/* Replaces thread_submit() for the queues of R. The loop's thread may serve ITEM only if IS_URGENT is
+ * true. */
 void loop_runner_submit(struct loop_runner *r, struct thread *queue, struct list *item, bool is_urgent);
-/* Before the loop waits for events. */
+/* Call it before the loop waits for events. It ends the turn without a wait if items are held. */
 void loop_runner_before_wait(struct loop_runner *r);
 
 #endif

@@ -8,7 +8,7 @@
 
 enum {
     NET_TLS_CONN_MAGIC = 0x4e544c53,
-    STEP_MAX = 256 * 1024, /* bytes of one message, with what comes behind it */
+    STEP_MAX = 256 * 1024, /* bytes of one handshake message, and of the data that arrives with it */
     URI_LENGTH = 4         /* of "URI:" */
 };
 
@@ -19,7 +19,7 @@ static const char binding_label[] = "EXPORTER-quorate-peers", identity_name[] = 
 
 /* ---- on the thread */
 
-/* The subject of the other side's certificate. */
+/* Records the identity in the other side's certificate, or the reason why that is refused. */
 static void identify(struct net_tls_conn *c)
 {
     struct env_protection *p = &c->protection;
@@ -157,7 +157,7 @@ void net_tls_shake(struct net_tls_conn *c, const void *p, size_t n)
     buf_clear(&c->in);
     buf_clear(&c->out);
     if (n > 0) {
-        buf_put_bytes(&c->in, p, n); /* without memory the handshake waits in vain, until its time is over */
+        buf_put_bytes(&c->in, p, n); /* if out of memory, the handshake runs into its timeout */
     }
     c->stepping = true;
     c->step = (struct env_work){.run = step, .done = on_step, .thread = (enum env_thread)NET_TLS_THREAD};
@@ -173,7 +173,7 @@ int net_tls_decrypt(struct net_tls_conn *c, struct cursor *in, void *to, size_t 
     *ret_more = false;
     switch (tls_read(c->session, in, out, to, n, ret_n, &why)) {
     case TLS_OK:
-        /* Asking in vain costs a third of what reading does. */
+        /* Reports whether more is pending, because a read that finds nothing costs a third of a real one. */
         *ret_more = cursor_left(in) > 0 || tls_pending(c->session);
         return 0;
     case TLS_WANTS_INPUT: *ret_n = 0; return 0;

@@ -4,10 +4,10 @@
  *     net_tls_begin() --> net_tls_shake() --> stepped(): more input wanted --> net_tls_shake() ...
  *                                             stepped(): open --> tls_write(), net_tls_decrypt()
  *
- * Without net_tls_certify(), the certificates are made by the nodes themselves and prove nothing. What proves
- * the peer's identity is the handshake inside (cluster/transport/handshake.h), which contains the binding.
- * Certificates of a CA are checked here, and the handshake inside decides: so it can tell both sides why one
- * is not accepted.
+ * Without net_tls_certify(), each node makes its own certificate, which proves nothing. The peer handshake
+ * inside TLS (cluster/transport/handshake.h) then proves the peer's identity, and includes the TLS channel
+ * binding. Certificates of a CA are checked here, but the peer handshake accepts or refuses them, so that it
+ * can tell both sides the reason.
  *
  * Threads: loop only. */
 #ifndef QUORATE_ENV_NET_TLS_H
@@ -16,24 +16,24 @@
 #include "base/env.h"
 #include "env/tls.h"
 
-/* Where handshakes run: a thread of the env that only they have. */
+/* The env's thread that runs TLS handshakes, and nothing else. */
 enum { NET_TLS_THREAD = ENV_THREADS };
 
-/* Of one env_net. */
+/* The TLS state that the connections of one env_net share. */
 struct net_tls {
     struct env *env;
     struct tls_context *context;     /* NULL: it is not open; released by the owner */
-    char identity[ENV_IDENTITY_MAX]; /* of its certificate; "": it is a self-made one */
+    char identity[ENV_IDENTITY_MAX]; /* from this node's certificate; "" if that is self-signed */
 };
 
-/* Makes a certificate. Errors: Q_NOMEM. */
+/* Initializes T with a new self-signed certificate. Errors: Q_NOMEM. */
 int net_tls_open(struct net_tls *t, struct env *env, struct error *e);
 /* Handshakes that begin later show the certificate of CONTEXT (kept; with TLS_VERIFY_NOTED), which has a name
  * "URI:quorate://...". */
 void net_tls_certify(struct net_tls *t, struct tls_context *context);
 
-/* After net_tls_shake(): RESULT as that of tls_handshake(), and bytes for the other side, also after a
- * failure. */
+/* Called when the step of net_tls_shake() is done. RESULT is that of tls_handshake(). OUT must be sent to the
+ * other side, even after a failure. */
 typedef void net_tls_stepped(void *owner, enum tls_result result, struct buf *out, const struct error *why);
 
 /* The TLS of one connection. */
@@ -41,29 +41,29 @@ struct net_tls_conn {
     OBJECT_MAGIC;
     struct env_work step;
     struct net_tls *net;
-    struct tls_session *session; /* the thread's while STEPPING */
+    struct tls_session *session; /* belongs to the TLS thread while STEPPING */
     net_tls_stepped *stepped;
     void *owner;
     bool stepping, ended;
-    struct buf in, out; /* of a step; when the connection is open, IN has the bytes behind the handshake, */
-    size_t taken;       /* from here on */
+    struct buf in, out; /* input and output of a handshake step */
+    size_t taken;       /* bytes of IN that the step used; after the handshake, the rest is data */
     enum tls_result result;
     struct error why;
-    struct env_protection protection; /* of an open one */
+    struct env_protection protection; /* valid after the handshake */
 };
 
 /* NULL: out of memory. */
 struct net_tls_conn *net_tls_begin(struct net_tls *t, enum tls_role role, net_tls_stepped *stepped,
                                    void *owner);
-/* At any time: STEPPED does not come any more. NULL is fine. */
+/* Frees C, even during a step; STEPPED is not called any more. C may be NULL. */
 void net_tls_end(struct net_tls_conn *c);
-/* Gives the N received bytes at P (copied) to the handshake; a client begins with none. Once, until
- * STEPPED. */
+/* Passes a copy of the N received bytes at P to the handshake; a client begins with none. Do not call it
+ * again before STEPPED. */
 void net_tls_shake(struct net_tls_conn *c, const void *p, size_t n);
 
-/* Of an open one: decrypts from IN up to N bytes, none if no record is complete. *ret_more: call again. OUT
- * gets what must be sent. Errors: Q_CORRUPT (the bytes were changed on their way), Q_CLOSED (the other side
- * ended the connection, perhaps because it received such bytes). */
+/* Decrypts up to N bytes from IN after the handshake; none if no record is complete. Call it again if
+ * *RET_MORE is true. OUT gets bytes that must be sent. Errors: Q_CORRUPT (the bytes were changed in transit),
+ * Q_CLOSED (the other side ended the connection, perhaps because it received such bytes). */
 int net_tls_decrypt(struct net_tls_conn *c, struct cursor *in, void *to, size_t n, size_t *ret_n,
                     bool *ret_more, struct buf *out, struct error *e);
 

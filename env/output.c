@@ -26,7 +26,7 @@ bool output_finish(const char *program)
     int why;
 
     output_flush(stdout);
-    if (fclose(stdout) != 0 && flush_errno == 0) { /* some file systems say only now that there is no room */
+    if (fclose(stdout) != 0 && flush_errno == 0) { /* some file systems report a full disk only at close */
         flush_errno = errno;
     }
     why = flush_errno;

@@ -1,16 +1,16 @@
-/* output: whether all that a command printed has arrived, asked once before it ends. */
+/* output: checks, before a command exits, that all its output was written. */
 #ifndef QUORATE_ENV_OUTPUT_H
 #define QUORATE_ENV_OUTPUT_H
 
 #include <stdbool.h>
 #include <stdio.h>
 
-/* fflush(), which remembers the reason for output_finish() if it fails. */
+/* Calls fflush(), and remembers a failure for output_finish(). */
 void output_flush(FILE *to);
-/* Writes what waits in stdout and closes it. Else false, with a line on standard error that begins with
- * PROGRAM and gives the reason. A reader that has closed the pipe (| head) wanted no more: true. */
+/* Flushes and closes stdout. If any output was lost, prints PROGRAM and the reason to stderr, and returns
+ * false. A reader that has closed the pipe (| head) is not an error. */
 bool output_finish(const char *program);
-/* The reader of standard output has closed it. */
+/* True if the reader of standard output has closed it. */
 bool output_is_unwanted(void);
 
 #endif

@@ -14,7 +14,7 @@
 #include "env/descriptors.h"
 
 enum {
-    STATUS_FD = 9 /* the highest that sh can name */,
+    STATUS_FD = 9 /* the highest descriptor that sh can name */,
     SIGNALED = 128 /* a shell adds it to the number of a signal */
 };
 
@@ -24,7 +24,7 @@ static const char outer_shell[] = "{ read -r _ <&9; kill -s KILL 0; } & "
                                   "/bin/sh -c \"$1\" sh 9>&-; status=$?; "
                                   "exec 2>/dev/null; kill -s KILL $!; wait $!; echo $status >&9";
 
-/* In a process group of its own. Returns errno. */
+/* Starts the shell in a new process group. Returns 0 or an errno. */
 static int spawn_shell(const char *command, int output, int status, pid_t *ret_pid)
 {
     const char *argv[] = {"sh", "-c", outer_shell, "sh", command, NULL};
@@ -104,7 +104,7 @@ int shell_command_run(const char *name, const char *command, unsigned seconds, s
     int output[2] = {-1, -1}, status[2] = {-1, -1}, rv;
     pid_t pid = 0;
 
-    /* All at once: a buffer that grows leaves copies of a secret behind. */
+    /* Reserves the whole buffer at once: growing it would leave copies of the secret in freed memory. */
     if (buf_reserve(ret_output, ret_output->max) == NULL) {
         return buf_check(ret_output, name, e);
     }

@@ -7,11 +7,11 @@
 static const char *const files[] = {
     "/etc/ssl/certs/ca-certificates.crt",                /* Debian, Ubuntu */
     "/etc/pki/tls/certs/ca-bundle.crt",                  /* RHEL, Amazon Linux */
-    "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem", /* the same, where that link is gone */
+    "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem", /* RHEL, if the link above is missing */
     "/etc/ssl/ca-bundle.pem",                            /* SUSE */
 };
 
-/* NULL: it is not set, or empty. */
+/* Returns the environment variable NAME, or NULL if it is unset or empty. */
 static const char *variable(const char *name)
 {
     const char *value = secure_getenv(name);
@@ -30,7 +30,7 @@ bool system_cas_find(struct system_cas *ret_cas)
 {
     const char *file = variable("SSL_CERT_FILE"), *directory = variable("SSL_CERT_DIR");
 
-    if (file != NULL && !has_content(file)) { /* earlier releases have worked with such a value */
+    if (file != NULL && !has_content(file)) { /* ignored, because earlier releases accepted it */
         file = NULL;
     }
     for (size_t i = 0; file == NULL && i < sizeof files / sizeof files[0]; i++) {

@@ -1,5 +1,5 @@
-/* system_cas: where this machine has the certificates of its CAs. OpenSSL and libcurl only know the place of
- * the system that built them, and the archive takes Debian's to other systems.
+/* system_cas: finds the CA certificates of this machine. OpenSSL and libcurl know only the path of the system
+ * that built them, and the release archive brings Debian's builds to other systems.
  *
  * As in OpenSSL, SSL_CERT_FILE replaces the system's file, and SSL_CERT_DIR its directory. Threads: any. */
 #ifndef QUORATE_ENV_SYSTEM_CAS_H
@@ -10,10 +10,11 @@
 /* The texts are static, or borrowed from the environment. */
 struct system_cas {
     const char *file;      /* PEM; NULL: there is none */
-    const char *directory; /* with the names of `openssl rehash`; it may be missing */
+    const char *directory; /* has the links of `openssl rehash`; may not exist */
 };
 
-/* False: there is no file and no variable, so the caller keeps the defaults of its library. */
+/* Returns false if neither a CA file nor SSL_CERT_DIR is found; the caller then keeps its library's
+ * defaults. */
 bool system_cas_find(struct system_cas *ret_cas);
 
 #endif

@@ -36,10 +36,10 @@ static int text_file_check(int fd, const char *path, const char *what, enum text
 int text_file_read(const char *path, const char *what, enum text_file_rule rule, struct buf *ret_text,
                    struct error *e)
 {
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK); /* a pipe without a writer would wait for one */
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK); /* a FIFO without a writer would block */
     ssize_t n = 1;
 
-    if (fd < 0) { /* an option is wrong */
+    if (fd < 0) { /* Q_INVALID, because an option names a wrong path */
         int failure = errno;
 
         error_set(e, Q_INVALID, "%s%s: %s", what[0] != '\0' ? what : "cannot open ", path, strerror(failure));
@@ -47,7 +47,7 @@ int text_file_read(const char *path, const char *what, enum text_file_rule rule,
         return Q_INVALID;
     }
     int rv = text_file_check(fd, path, what, rule, e);
-    /* All at once: a buffer that grows leaves copies of a secret behind. */
+    /* Reserves the whole buffer at once: growing it would leave copies of a secret in freed memory. */
     uint8_t *to = rv == 0 ? buf_reserve(ret_text, ret_text->max) : NULL;
     while (to != NULL && n > 0) {
         n = read(fd, to + ret_text->len, ret_text->max - ret_text->len);

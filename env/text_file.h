@@ -1,5 +1,5 @@
-/* text_file: files that are read as a whole, such as secrets, keys and accounts: who may read them, and what
- * editors of Windows put before a text. */
+/* text_file: reads whole files, such as secrets, keys and accounts. It checks their permissions, and detects
+ * the byte order marks of Windows editors. */
 #ifndef QUORATE_ENV_TEXT_FILE_H
 #define QUORATE_ENV_TEXT_FILE_H
 
@@ -10,22 +10,22 @@
 
 enum text_file_rule {
     TEXT_FILE_ANY,
-    TEXT_FILE_PRIVATE, /* text_file_is_private() */
-    TEXT_FILE_TRUSTED, /* not every user can change it */
+    TEXT_FILE_PRIVATE, /* the file must pass text_file_is_private() */
+    TEXT_FILE_TRUSTED, /* the file must not be world-writable */
 };
 
-/* Whether only its user can touch a file with a secret. Where root owns the file, its group may read
- * it: so an administrator, or Kubernetes, gives it to the user of a service. */
+/* True if only its owner can access the file. If root owns it, its group may also read it, so that an
+ * administrator or Kubernetes can give a secret to the user of a service. */
 bool text_file_is_private(const struct stat *st);
-/* Up to the maximum of RET_TEXT, which is empty. WHAT is before PATH in errors, such as "secret file ", or
- * "". Errors: Q_INVALID it cannot be opened, or is no regular file; Q_DENIED it breaks RULE; Q_IO, Q_NOMEM.
- */
+/* Reads PATH into RET_TEXT, which must be empty, up to its maximum. WHAT precedes PATH in errors, such as
+ * "secret file ", or is "". Errors: Q_INVALID if the file cannot be opened or is not a regular file; Q_DENIED
+ * if it breaks RULE; Q_IO, Q_NOMEM. */
 int text_file_read(const char *path, const char *what, enum text_file_rule rule, struct buf *ret_text,
                    struct error *e);
-/* Appends what is left of FROM to TO. Returns errno if FROM fails, else 0: TO knows whether it had room. */
+/* Appends the rest of FROM to TO. Returns errno if a read fails, else 0. Check TO for an overflow. */
 int text_file_rest(FILE *from, struct buf *to);
-/* RET_SKIP: how many of the N bytes of WHERE are a byte order mark of UTF-8, and no text. Errors: Q_INVALID,
- * it is in UTF-16. */
+/* Sets RET_SKIP to the length of the UTF-8 byte order mark in the N bytes at P, or to 0. Errors: Q_INVALID if
+ * the text is in UTF-16; WHERE names it in the message. */
 int text_file_mark(const void *p, size_t n, const char *where, size_t *ret_skip, struct error *e);
 
 #endif

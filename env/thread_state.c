@@ -6,7 +6,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-static locale_t plain; /* for as long as the process lives: threads may be left */
+static locale_t plain; /* never freed, because abandoned threads may still use it */
 static int first_policy;
 static struct sched_param first_priority;
 
@@ -20,7 +20,7 @@ void thread_state_enter(struct thread_state *ret_before)
     static pthread_once_t once = PTHREAD_ONCE_INIT;
 
     pthread_once(&once, make_locale);
-    ret_before->locale = uselocale(plain); /* without memory for it nothing changes */
+    ret_before->locale = uselocale(plain); /* no effect if newlocale() has failed */
     fegetenv(&ret_before->floating_point);
     fesetenv(FE_DFL_ENV);
 }
@@ -38,8 +38,8 @@ __attribute__((constructor)) static void remember_policy(void)
     sched_getparam(getpid(), &first_priority);
 }
 
-/* Linux keeps these for each thread; the id of the process is that of its main thread. Only what differs is
- * set, because a sandbox may forbid these calls. */
+/* Resets policy, CPU affinity and nice value, which Linux keeps for each thread; the process id names the
+ * main thread. Sets only values that differ, because a sandbox may forbid these calls. */
 static void reset_scheduling(void)
 {
     cpu_set_t own, wanted;

@@ -1,6 +1,6 @@
-/* thread_state: what a thread inherits from the program around it, and what the node needs in its place. With
- * another rounding mode or "flush to zero" a member stores other numbers than the others, and no client reads
- * a decimal comma. */
+/* thread_state: replaces the settings that a thread inherits from the host program with those that the node
+ * needs. With another rounding mode or "flush to zero", a member would store different numbers than the
+ * others. With another locale, it might print a decimal comma, which no client parses. */
 #ifndef QUORATE_ENV_THREAD_STATE_H
 #define QUORATE_ENV_THREAD_STATE_H
 
@@ -12,12 +12,14 @@ struct thread_state {
     fenv_t floating_point;
 };
 
-/* Gives the calling thread the locale "C" and the default floating-point mode. RET_BEFORE is what it had. */
+/* Gives the calling thread the locale "C" and the default floating-point mode. RET_BEFORE gets the old
+ * state. */
 void thread_state_enter(struct thread_state *ret_before);
 void thread_state_leave(const struct thread_state *before);
 
-/* The same for good, for a new thread of the node. As far as the system permits, it also gets the scheduling
- * policy that the process was started with (chrt), and the nice value and processors of the main thread. */
+/* Like thread_state_enter(), but permanent, for a new thread of the node. If the system permits, the thread
+ * also gets the process's initial scheduling policy (chrt), and the nice value and CPUs of the main
+ * thread. */
 void thread_state_reset(void);
 
 #endif

@@ -28,14 +28,14 @@ struct tls_session {
     OBJECT_MAGIC;
     SSL *ssl;
     struct tls_context *context;
-    size_t records;    /* that the present key has encrypted */
+    size_t records;    /* records encrypted with the current key */
     struct cursor *in; /* during a call */
     struct buf *out;
-    char name[TLS_NAME_MAX];   /* that the other side's certificate must have; "": any */
-    char refusal[REFUSAL_MAX]; /* why its certificate is not accepted; "": it is, or none has come */
+    char name[TLS_NAME_MAX];   /* the name that the peer's certificate must have; "": any */
+    char refusal[REFUSAL_MAX]; /* why the peer's certificate is refused; "" if accepted or absent */
 };
 
-/* ---- what OpenSSL says, in plain words ---- */
+/* ---- translating OpenSSL's errors ---- */
 
 struct reason {
     int reason; /* SSL_R_... */
@@ -70,7 +70,7 @@ static const struct reason reasons[] = {
     {SSL_R_TLSV1_ALERT_ACCESS_DENIED, Q_DENIED, "the other side refused access"},
 };
 
-/* The first error in the thread's queue, which is empty then. */
+/* Sets E from the first error in OpenSSL's queue of this thread, and clears that queue. */
 static enum error_code explain(const char *what, struct error *e)
 {
     unsigned long error = ERR_get_error();
@@ -131,7 +131,7 @@ static bool print_name(const GENERAL_NAME *name, struct tls_name *ret_name)
     return true;
 }
 
-/* The I-th name of CERTIFICATE, which may be NULL, that begins with PREFIX. */
+/* Finds the I-th name of CERTIFICATE that begins with PREFIX. CERTIFICATE may be NULL. */
 static bool find_name(const X509 *certificate, const char *prefix, unsigned i, struct tls_name *ret_name)
 {
     GENERAL_NAMES *names =
@@ -159,7 +159,7 @@ static void explain_name(struct tls_session *s, const X509 *certificate)
              one ? first.text : "nothing", more ? ", " : "", more ? second.text : "", s->name);
 }
 
-/* Why CERTIFICATE, which the other side has shown, is not accepted. */
+/* Writes to S->refusal why the peer's CERTIFICATE is refused. */
 static void explain_refusal(struct tls_session *s, int error, const X509 *certificate)
 {
     char text[160] = "";
@@ -182,7 +182,7 @@ static void explain_refusal(struct tls_session *s, int error, const X509 *certif
     case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
         X509_NAME_get_text_by_NID(X509_get_issuer_name(certificate), NID_commonName, text, sizeof text);
         for (char *p = text; *p != '\0'; p++) {
-            *p = *p < ' ' || *p > '~' ? '?' : *p; /* it ends up in logs and on terminals */
+            *p = *p < ' ' || *p > '~' ? '?' : *p; /* the name ends up in logs and on terminals */
         }
         snprintf(s->refusal, sizeof s->refusal, "the received certificate is signed by an unknown CA (%s)",
                  text);
@@ -211,7 +211,7 @@ static int on_verify(int ok, X509_STORE_CTX *store)
     return ok;
 }
 
-/* The first error says most. */
+/* Records only the first error, which is the most useful, and lets the handshake continue. */
 static int on_verify_noted(int ok, X509_STORE_CTX *store)
 {
     struct tls_session *s = verified_by(store);
@@ -228,10 +228,10 @@ static int on_verify_noted(int ok, X509_STORE_CTX *store)
     return 1;
 }
 
-/* Else OpenSSL would ask for it on the terminal. */
+/* Without a passphrase argument, OpenSSL would prompt for one on the terminal. */
 static char no_passphrase[] = "";
 
-/* Says why OpenSSL finds nothing in PEM. LABEL ends the line before what is looked for. */
+/* Explains why OpenSSL found nothing in PEM. LABEL is the expected end of the -----BEGIN line. */
 static int refuse_pem(const char *pem, const char *label, const char *what, struct error *e)
 {
     const char *begin = strstr(pem, "-----BEGIN ");
@@ -250,7 +250,7 @@ static int refuse_pem(const char *pem, const char *label, const char *what, stru
     return (int)explain(what, e);
 }
 
-/* Calls TAKE, which keeps nothing, with each certificate in PEM. */
+/* Calls TAKE with each certificate in PEM; TAKE only borrows it. */
 static int each_certificate(const char *pem, const char *what, struct tls_context *c,
                             bool (*take)(struct tls_context *, X509 *, unsigned i), struct error *e)
 {
@@ -270,7 +270,7 @@ static int each_certificate(const char *pem, const char *what, struct tls_contex
         snprintf(none, sizeof none, "%s has no certificate", what);
         rv = refuse_pem(pem, "CERTIFICATE-----", none, e);
     } else if (bio == NULL || !taken || ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE) {
-        rv = (int)explain(what, e); /* a damaged one, not the end */
+        rv = (int)explain(what, e); /* a damaged certificate, and not the end of PEM */
     }
     ERR_clear_error();
     return rv;
@@ -372,7 +372,7 @@ static int set_protocol(struct tls_context *c, const struct tls_config *config, 
         SSL_CTX_set_mode(c->ssl, SSL_MODE_RELEASE_BUFFERS);
     }
     c->key_records = config->key_records != 0 ? config->key_records : TLS_KEY_RECORDS;
-    SSL_CTX_set_session_cache_mode(c->ssl, SSL_SESS_CACHE_OFF); /* the client keeps it, as a ticket */
+    SSL_CTX_set_session_cache_mode(c->ssl, SSL_SESS_CACHE_OFF); /* clients keep sessions, as tickets */
     if (SSL_CTX_set_min_proto_version(c->ssl, config->only_13 ? TLS1_3_VERSION : TLS1_2_VERSION) != 1 ||
         SSL_CTX_set_cipher_list(c->ssl, "ECDHE+AESGCM:ECDHE+CHACHA20") != 1 ||
         SSL_CTX_set_num_tickets(c->ssl, resume ? 1 : 0) != 1 ||
@@ -544,7 +544,7 @@ static bool is_address(const char *name)
 static bool set_name(struct tls_session *s, enum tls_role role, const char *name)
 {
     X509_VERIFY_PARAM *param = SSL_get0_param(s->ssl);
-    size_t n = strcspn(name, "%"); /* the interface behind a link-local address is not in certificates */
+    size_t n = strcspn(name, "%"); /* certificates omit the %interface of a link-local address */
 
     if (n >= sizeof s->name) {
         return false;
@@ -609,7 +609,7 @@ void tls_session_free(struct tls_session *s)
     }
 }
 
-/* IN and OUT are OpenSSL's until tls_finish(). */
+/* Lends IN and OUT to OpenSSL until tls_finish(). */
 static void tls_begin(struct tls_session *s, struct cursor *in, struct buf *out)
 {
     if (ERR_peek_error() != 0) { /* clearing an empty queue takes longer */
@@ -649,7 +649,7 @@ enum tls_result tls_handshake(struct tls_session *s, struct cursor *in, struct b
     enum tls_result result = tls_finish(s, SSL_do_handshake(s->ssl), e);
 
     if (result == TLS_OK) {
-        SSL_set_read_ahead(s->ssl, 1); /* a record comes in one read, not in two */
+        SSL_set_read_ahead(s->ssl, 1); /* OpenSSL then gets a record in one read, not in two */
     }
     return result;
 }
@@ -671,7 +671,8 @@ bool tls_writable(const struct tls_session *s)
     return SSL_is_init_finished(s->ssl) != 0;
 }
 
-/* The new one is announced with the next record. */
+/* Counts the records for N bytes, and renews the TLS 1.3 key at its limit. The next write sends the
+ * KeyUpdate. */
 static void renew_key(struct tls_session *s, size_t n)
 {
     s->records += n / TLS_RECORD_MAX + 1;
@@ -704,7 +705,7 @@ int tls_write(struct tls_session *s, const void *p, size_t n, struct buf *out, s
 void tls_end(struct tls_session *s, struct buf *out)
 {
     tls_begin(s, NULL, out);
-    SSL_shutdown(s->ssl); /* what fails here only leaves out the notice */
+    SSL_shutdown(s->ssl); /* a failure only omits the close_notify */
     s->out = NULL;
     ERR_clear_error();
 }

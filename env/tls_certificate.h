@@ -10,12 +10,13 @@
 
 struct tls_subject {
     const char *common_name; /* for people; at most 64 bytes */
-    /* Its subjects: "DNS:db1.example", "IP:10.0.0.1", "email:a@example.com", "URI:quorate://a/1". */
+    /* Subject alternative names: "DNS:db1.example", "IP:10.0.0.1", "email:a@example.com",
+     * "URI:quorate://a/1". */
     const char *const *names;
     unsigned name_count;
     int64_t begins, expires; /* seconds since 1970 */
-    bool is_ca;              /* may sign others */
-    const char *ca, *ca_key; /* PEM, the signer; NULL: itself */
+    bool is_ca;              /* true if the certificate may sign others */
+    const char *ca, *ca_key; /* the signing CA, in PEM; NULL: self-signed */
 };
 
 /* Makes a P-256 key and a certificate for it, as PEM without a terminator. The buffers are emptied first;

@@ -7,7 +7,7 @@
 #include "env/crypt/block_layout.h"
 
 enum {
-    SPAN_BYTES = 31 * 4120, /* of one raw call: SQLite's own VFS writes less than 128 KiB at once */
+    SPAN_BYTES = 31 * 4120, /* of one raw read or write; SQLite's own VFS writes less than 128 KiB at once */
     PLAIN_WAL_KEPT = 4,     /* bytes of SQLite's magic number */
 };
 
@@ -51,8 +51,8 @@ static bool is_known(const struct block_file *f)
     return f->plain || f->xts != NULL;
 }
 
-/* *RET_STORED is the raw size, if the file is not known afterwards. The size is read first: another object
- * may be writing the header. */
+/* Identifies the file from its header. If that is not possible, *RET_STORED is the raw size. Reads the size
+ * first, because another object may be writing the header. */
 static int read_header(struct block_file *f, uint64_t *ret_stored, struct error *e)
 {
     uint8_t bytes[BLOCK_HEADER_BYTES] = {0};
@@ -71,7 +71,7 @@ static int read_header(struct block_file *f, uint64_t *ret_stored, struct error 
         return 0;
     }
     if (found.repaired && f->writable) {
-        f->ops->write(f->raw, 0, bytes, sizeof bytes, NULL); /* after a failure one copy is still intact */
+        f->ops->write(f->raw, 0, bytes, sizeof bytes, NULL); /* if this fails, one copy is still intact */
     }
     f->shape = found.identity.header.shape;
     return take_key(f, &found.key, BLOCK_HEADER_BYTES, e);
@@ -103,7 +103,7 @@ static int write_header(struct block_file *f, struct error *e)
     return rv;
 }
 
-/* Afterwards the file is known. */
+/* Identifies the file; if it has no valid header, writes one or decides that the file is plain. */
 static int prepare_write(struct block_file *f, struct error *e)
 {
     uint64_t stored = 0;
@@ -139,8 +139,8 @@ int block_file_size(struct block_file *f, uint64_t *ret_size, struct error *e)
     return 0;
 }
 
-/* An encrypted file keeps its header, and a plain WAL its first bytes: other objects have the file open, and
- * rely on what they have found. Other plain files have one user when they become empty. */
+/* An encrypted file keeps its header, and a plain WAL its first bytes, because other objects have the file
+ * open and have already identified it. Other plain files have only one user when they become empty. */
 int block_file_truncation(struct block_file *f, uint64_t size, uint64_t *ret_stored, struct error *e)
 {
     uint64_t stored = 0;
@@ -159,19 +159,19 @@ int block_file_truncation(struct block_file *f, uint64_t size, uint64_t *ret_sto
 /* ---- spans: what one raw call reads or writes ---- */
 
 struct span {
-    uint64_t offset, end; /* plain */
-    uint64_t from, to;    /* stored, behind the header */
+    uint64_t offset, end; /* offsets in the plain content */
+    uint64_t from, to;    /* offsets in the stored bytes after the header */
 };
 
-/* The plain bytes of a span that lie in one unit. */
+/* The plain bytes of a span that lie in one XTS unit. */
 struct part {
     uint64_t tweak;
-    size_t skip, n;     /* plain bytes of the unit before them, and their number */
+    size_t skip, n;     /* their offset in the unit, and their number */
     size_t first, last; /* the same range, widened to multiples of XTS_BYTES */
-    uint8_t *stored;    /* of FIRST, in the buffer */
+    uint8_t *stored;    /* the position of FIRST in the buffer */
 };
 
-/* The first span of N bytes at OFFSET, with room for it in the buffer. */
+/* Sets S to the first span of the N bytes at OFFSET, and makes the buffer large enough for it. */
 static int begin_span(struct block_file *f, uint64_t offset, size_t n, struct span *s, struct error *e)
 {
     struct block_unit unit = block_layout_unit(f->shape, offset);
@@ -217,7 +217,7 @@ static int decrypt_part(struct block_file *f, const struct part *part, uint8_t *
     return 0;
 }
 
-/* At the end of the file S becomes shorter. */
+/* Reads and decrypts the span S into P. Shortens S if the file ends within it. */
 static int read_span(struct block_file *f, struct span *s, uint8_t *p, struct error *e)
 {
     size_t got = 0;
@@ -270,7 +270,7 @@ int block_file_read(struct block_file *f, uint64_t offset, void *p, size_t n, si
 
 /* ---- writing ---- */
 
-/* The old bytes that share XTS_BYTES with the first and the last byte of a write. */
+/* The existing bytes that share a cipher block (XTS_BYTES) with the first or the last byte of a write. */
 struct edges {
     uint8_t before[XTS_BYTES], after[XTS_BYTES];
     uint64_t end; /* of the write */
@@ -310,7 +310,7 @@ static int encrypt_part(struct block_file *f, const struct part *part, const uin
     return 0;
 }
 
-/* The zeros that end a FILE_LOOSE are written only where the file grows. */
+/* Adds the zeros that end a FILE_LOOSE file to the span S, but only if the write makes the file grow. */
 static int end_loose_span(struct block_file *f, struct span *s, struct error *e)
 {
     uint64_t encrypted = xts_ceiling(s->end), stored = 0;

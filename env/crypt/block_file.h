@@ -1,9 +1,9 @@
 /* block_file: reads and writes a file of a node that changes in place, encrypted or plain, for crypt_env and
  * crypt_vfs. block_header.h and block_layout.h describe the bytes.
  *
- * A new file is empty until its first write, which the keyring's state makes encrypted or plain. Until then
- * each call looks at the file again, so several objects may have it open while one writes. The header is
- * durable before any content, except in FILE_LOOSE.
+ * A new file is empty until its first write, which makes it encrypted or plain, depending on the keyring's
+ * state. Until then each call examines the file again, so several objects may have it open while one writes.
+ * The header is durable before any content, except in FILE_LOOSE.
  *
  * A file whose header is damaged, or missing where the keyring demands one, reads as UNREADABLE_BYTE, which
  * fails the checksums of the layers above. A write gives it a new header. If only one copy of the header is
@@ -18,7 +18,7 @@
 
 enum { UNREADABLE_BYTE = 0xff };
 
-/* The stored bytes; as the functions of base/env.h. */
+/* Access to the stored bytes, with the contracts of the file functions of base/env.h. */
 struct raw_file_ops {
     int (*size)(void *raw, uint64_t *ret_size, struct error *e);
     int (*read)(void *raw, uint64_t offset, void *p, size_t n, size_t *ret_n, struct error *e);
@@ -26,36 +26,37 @@ struct raw_file_ops {
     int (*sync)(void *raw, struct error *e);
 };
 
-/* Memory of the owner, which sets the first part; the rest begins as zeros. */
+/* The owner allocates and zeroes this struct, and sets the fields from OPS to WRITABLE. */
 struct block_file {
     const struct raw_file_ops *ops;
     void *raw;
     struct env *env; /* for random numbers */
     struct keyring *ring;
-    enum file_shape shape; /* of a file without a header yet */
+    enum file_shape shape; /* used until the file has a header, which then decides */
     bool writable;
 
-    bool plain; /* to be read: a call has found the file plain */
+    bool plain; /* output: true once a call has found the file to be plain */
     /* Private. */
-    struct xts *xts; /* NULL and not PLAIN: not known yet */
+    struct xts *xts; /* NULL if the file is plain, or not identified yet */
     uint64_t header_bytes;
     uint8_t *buffer; /* of stored bytes */
     size_t buffer_bytes;
 };
 
-/* Before the first use of a new file that only this object reads: no header, and a key that is not stored. */
+/* Gives F a random key that is not stored, and no header. Call it before the first use of a new file that
+ * only this object reads. */
 int block_file_make_temporary(struct block_file *f, struct error *e);
-/* Does not close the raw file. Afterwards F can be used again, and looks at the raw file anew. */
+/* Does not close the raw file. F can be used again afterwards, and then reads the header again. */
 void block_file_close(struct block_file *f);
 
 int block_file_size(struct block_file *f, uint64_t *ret_size, struct error *e);
 int block_file_read(struct block_file *f, uint64_t offset, void *p, size_t n, size_t *ret_n, struct error *e);
 int block_file_write(struct block_file *f, uint64_t offset, const void *p, size_t n, struct error *e);
-/* The size to which the owner then truncates the raw file, for SIZE plain bytes. */
+/* Returns the size to which the owner must truncate the raw file, so that it holds SIZE plain bytes. */
 int block_file_truncation(struct block_file *f, uint64_t size, uint64_t *ret_stored, struct error *e);
 
-/* For an owner that writes whole blocks of FILE_BLOCKS itself. *RET_BYTES, aligned to ENV_BLOCK and given,
- * are to be written at *RET_OFFSET; NULL: the file is plain, and takes P. */
+/* Encrypts whole blocks of a FILE_BLOCKS file, for an owner that writes them itself, at *RET_OFFSET. The
+ * caller frees *RET_BYTES, which is aligned to ENV_BLOCK. It is NULL if the file is plain: write P then. */
 int block_file_encrypt(struct block_file *f, uint64_t offset, const void *p, size_t n, void **ret_bytes,
                        uint64_t *ret_offset, struct error *e);
 

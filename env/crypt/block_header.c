@@ -58,7 +58,7 @@ static bool repair(uint8_t bytes[BLOCK_HEADER_BYTES], const uint8_t *intact)
     return true;
 }
 
-/* Of a file that no key opens. */
+/* Returns the kind of a file that no key opens. */
 static enum file_kind kind_without_key(const uint8_t *bytes, size_t n)
 {
     if (!file_header_has_magic(bytes, n) && !file_header_has_magic(bytes + ENV_BLOCK, ENV_BLOCK)) {

@@ -13,31 +13,31 @@
 
 enum { BLOCK_HEADER_BYTES = 2 * ENV_BLOCK };
 
-/* What the beginning of a file says. */
+/* The kind of a file, as its first bytes show it. */
 enum file_kind {
     FILE_EMPTY,
     FILE_PLAIN, /* it has no header */
     FILE_ENCRYPTED,
     FILE_DAMAGED, /* no copy of its header is intact */
-    FILE_FOREIGN, /* both copies are the same, and the keyring has no key that fits */
+    FILE_FOREIGN, /* both copies of the header are equal, but no key of the keyring fits */
 };
 
 struct file_identity {
     enum file_kind kind;
-    struct file_header header; /* of FILE_ENCRYPTED */
+    struct file_header header; /* valid only for FILE_ENCRYPTED */
 };
 
-/* A new header, with the newest key of RING. The caller wipes RET_KEY. Errors: Q_NOMEM. */
+/* Makes a new header, with the newest key of RING. The caller wipes RET_KEY. Errors: Q_NOMEM. */
 int block_header_make(struct env *env, struct keyring *ring, enum file_shape shape,
                       uint8_t ret_header[BLOCK_HEADER_BYTES], struct file_key *ret_key, struct error *e);
 
 struct block_header_reading {
     struct file_identity identity;
-    struct file_key key; /* of FILE_ENCRYPTED; the caller wipes it */
-    bool repaired;       /* one copy was damaged, and BYTES now holds the header as it was written */
+    struct file_key key; /* valid only for FILE_ENCRYPTED; the caller wipes it */
+    bool repaired;       /* true if one copy was damaged; BYTES then holds the repaired header */
 };
-/* BYTES holds the first N bytes of a file, and zeros. Of a sealed file N is at most FILE_HEADER_BYTES. RING
- * may be NULL. Errors: Q_NOMEM. */
+/* Identifies a file from BYTES, which holds its first N bytes, and then zeros. For a sealed file, N is at
+ * most FILE_HEADER_BYTES. RING may be NULL. Errors: Q_NOMEM. */
 int block_header_read(struct keyring *ring, uint8_t bytes[BLOCK_HEADER_BYTES], size_t n,
                       struct block_header_reading *ret_reading, struct error *e);
 

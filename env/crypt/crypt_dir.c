@@ -9,14 +9,15 @@
 
 enum { FIRST_KEY = 1 };
 
-/* An encrypted directory has at least one of these encrypted, once it holds anything of a node. */
+/* Files that show whether a directory is encrypted. If it holds any data of a node, at least one of them
+ * is. */
 static const struct {
     const char *name, *plain_magic;
 } witnesses[] = {{"meta", "QRTMETA"}, {"db.sqlite", "SQLite format 3"}, {"joining", "quorate-joining"}};
 
 enum { WITNESSES = sizeof witnesses / sizeof witnesses[0] };
 
-/* FILE_EMPTY also if it cannot be read: the part that needs the file says why. */
+/* Returns the kind of the file NAME; FILE_EMPTY if it cannot be read, which its user will report later. */
 static enum file_kind kind_of(const struct crypt_dir *d, const char *name)
 {
     char path[WHOLE_FILE_PATH_MAX];
@@ -45,7 +46,8 @@ static bool has_key(const struct crypt_dir_config *config)
     return config->masters.key[0] != NULL || config->masters.key[1] != NULL;
 }
 
-/* A plain directory may have a file `keys` of the operator. With a key, one that cannot be read counts. */
+/* True if the directory is encrypted. A plain one may have an unrelated file `keys` of the operator. If a
+ * master key is given, an unreadable `keys` counts as a keyring. */
 static bool is_encrypted(const struct crypt_dir *d, const struct crypt_dir_config *config)
 {
     const struct keyring_path path = {.env = d->below, .dir = d->dir};
@@ -72,7 +74,7 @@ static bool begins_with(const struct crypt_dir *d, const char *name, const char 
     return rv == 0 && n == strlen(magic) && memcmp(found, magic, n) == 0;
 }
 
-/* The node would take such files for damaged ones, and replace them. */
+/* Refuses files that do not match the keyring: the node would take them for damaged, and replace them. */
 static int check_files_fit(const struct crypt_dir *d, struct error *e)
 {
     for (unsigned i = 0; i < WITNESSES; i++) {
@@ -113,7 +115,7 @@ static int open_keyring(struct crypt_dir *d, const struct master_keys *masters, 
     return check_files_fit(d, e);
 }
 
-/* A full disk does not keep a node from starting with a keyring that it can read. */
+/* Updates the keyring for CONFIG. A full disk does not keep a node from starting with a readable keyring. */
 static int update_keyring(const struct crypt_dir *d, const struct crypt_dir_config *config, struct error *e)
 {
     enum keyring_state state = keyring_state(d->ring);
@@ -137,7 +139,7 @@ static bool creates_keyring(const struct crypt_dir_config *config)
     return (config->use == CRYPT_DIR_ENCRYPT || config->use == CRYPT_DIR_NEW) && has_key(config);
 }
 
-/* Under the lock. */
+/* Opens or creates the keyring, if the directory needs one. The caller holds the directory's lock. */
 static int find_keyring(struct crypt_dir *d, const struct crypt_dir_config *config, struct error *e)
 {
     const struct keyring_path path = {.env = d->below, .dir = d->dir};

@@ -1,8 +1,8 @@
-/* crypt_dir: opens the directory of a node with its master key, and gives the env and the SQLite VFS with
- * which its files are used. For a plain directory these are the ones below: no layer is there.
+/* crypt_dir: opens the directory of a node with its master key, and provides the env and the SQLite VFS for
+ * its files. For a plain directory these are the caller's own env and VFS, without an encrypting layer.
  *
- * The key is checked under the directory's lock, before any file changes. The layer keeps that lock for the
- * first env_lock() of DIR/lock.
+ * The key is checked under the directory's lock, before any file changes. The layer keeps that lock, and
+ * passes it to the first env_lock() of DIR/lock.
  *
  * Threads: one at a time for each object; calls block. */
 #ifndef QUORATE_ENV_CRYPT_CRYPT_DIR_H
@@ -12,7 +12,8 @@
 
 enum crypt_dir_use {
     CRYPT_DIR_AS_IT_IS, /* for a command on a stopped node. A plain directory ignores the key */
-    /* For a node. With a key, DIR and its keyring are made if need be, and exactly MASTERS open it. */
+    /* For a node. With a key, DIR and its keyring are created if necessary; afterwards only MASTERS open
+     * it. */
     CRYPT_DIR_ENCRYPT,
     CRYPT_DIR_DECRYPT, /* for a node whose new files are to be plain */
     /* For a restore, which has made and locked DIR. Plain files can be read, also outside of DIR. */
@@ -27,7 +28,7 @@ struct crypt_dir_config {
     enum crypt_dir_use use;
 };
 
-/* Memory of the caller, to be read. All zeros can be closed. */
+/* The caller allocates this struct, and only reads it. A zeroed struct can be closed. */
 struct crypt_dir {
     struct env *env;
     const char *vfs;
@@ -41,7 +42,7 @@ struct crypt_dir {
  * another directory's, or a plain database was put there; Q_CONFLICT the directory is in use. Also
  * Q_NO_SPACE, Q_IO, Q_NOMEM. */
 int crypt_dir_open(const struct crypt_dir_config *config, struct crypt_dir *ret_dir, struct error *e);
-/* Its files and connections are closed. */
+/* All files and SQLite connections that use D must be closed before. */
 void crypt_dir_close(struct crypt_dir *d);
 
 #endif

@@ -17,41 +17,41 @@ enum { HANDLE_MAGIC = 0x43525946, USERS_MAX = 16 };
 
 struct handle;
 
-/* The locks are taken in this order: NAMES, that of a handle, LISTS. */
+/* Locks are taken in this order: NAMES, the lock of a handle, LISTS. */
 struct crypt_env {
     struct env_layer layer;
     struct keyring *ring;
     struct hidden_names *hidden; /* NULL: chunks have their plain names */
-    pthread_rwlock_t names;      /* shared: a file is opened, renamed or removed; alone: one is replaced */
+    pthread_rwlock_t names; /* held shared to open, rename or remove a file; exclusively to replace one */
     _Atomic uint64_t renames_begun, renames_ended;
 
     pthread_mutex_t lists; /* guards what follows, and the paths of the handles */
     struct list handles;
     struct handle *kept_lock, *watched;
-    uint64_t changed_from, changed_to; /* of the watched file */
+    uint64_t changed_from, changed_to; /* the written range of the watched file */
 
-    /* Of the loop. */
+    /* Loop only. */
     struct list refused; /* struct env_write that could not be submitted */
     struct env_work refusal;
     struct error refusal_error;
 };
 
-/* What users have as struct env_file. */
+/* The struct env_file of this layer. */
 struct handle {
     OBJECT_MAGIC;
     struct crypt_env *owner;
     struct list link;
-    pthread_mutex_t lock; /* of FILE and BROKEN */
+    pthread_mutex_t lock; /* guards FILE and BROKEN */
     struct crypt_file file;
-    bool broken;                    /* its name may not be durable */
-    struct list submitted;          /* struct submitted; of the loop */
-    char path[WHOLE_FILE_PATH_MAX]; /* follows renames; "": it has no name any more */
+    bool broken;                    /* true if the rename that replaced the file may not be durable */
+    struct list submitted;          /* struct submitted; loop only */
+    char path[WHOLE_FILE_PATH_MAX]; /* updated by renames; "" if the file was removed */
 };
 
 struct submitted {
-    struct env_write write; /* to the env below */
+    struct env_write write; /* the write to the env below */
     struct env_write *of_user;
-    void *bytes; /* NULL: those of the user */
+    void *bytes; /* the encrypted bytes; NULL if the file is plain */
     struct list link;
 };
 
@@ -67,7 +67,7 @@ static struct handle *handle_of(struct env_file *file)
 
 /* ---- paths ---- */
 
-/* Without repeated slashes, so that paths can be compared. */
+/* Copies PATH without repeated slashes, so that paths can be compared. */
 static void copy_path(char to[WHOLE_FILE_PATH_MAX], const char *path)
 {
     size_t n = 0;
@@ -80,7 +80,7 @@ static void copy_path(char to[WHOLE_FILE_PATH_MAX], const char *path)
     to[n] = '\0';
 }
 
-/* The path below the layer. */
+/* Returns the path in the env below, in which the name of a chunk is hidden. */
 static int stored_path(const struct crypt_env *c, const char *path, char ret_path[WHOLE_FILE_PATH_MAX],
                        struct error *e)
 {
@@ -98,7 +98,8 @@ static int stored_path(const struct crypt_env *c, const char *path, char ret_pat
     return 0;
 }
 
-/* FROM, a file or a directory, is now called TO; NULL: it is gone. */
+/* Updates the paths of open handles after the file or directory FROM was renamed to TO, or removed (TO
+ * NULL). */
 static void move_handles(struct crypt_env *c, const char *from, const char *to)
 {
     char old[WHOLE_FILE_PATH_MAX], moved[2 * WHOLE_FILE_PATH_MAX];
@@ -132,10 +133,10 @@ static void crypt_env_close(struct env_file *file)
     list_remove(&h->link);
     c->watched = c->watched == h ? NULL : c->watched;
     pthread_mutex_unlock(&c->lists);
-    pthread_mutex_lock(&h->lock); /* a replacement may have found it before */
+    pthread_mutex_lock(&h->lock); /* crypt_env_replace() may still be using the handle */
     crypt_file_close(&h->file);
     pthread_mutex_unlock(&h->lock);
-    while ((item = list_pop(&h->submitted)) != NULL) { /* the env has died with them in flight */
+    while ((item = list_pop(&h->submitted)) != NULL) { /* left if the env ended with writes in flight */
         struct submitted *s = CONTAINER_OF(item, struct submitted, link);
 
         free(s->bytes);
@@ -146,7 +147,7 @@ static void crypt_env_close(struct env_file *file)
     free(h);
 }
 
-/* BELOW is given, also after an error. */
+/* Wraps BELOW in a handle. Takes ownership of BELOW, even after an error. */
 static int wrap_file(struct crypt_env *c, const char *path, unsigned flags, struct env_file *below,
                      struct env_file **ret_file, struct error *e)
 {
@@ -215,7 +216,8 @@ static int crypt_env_read(struct env_file *file, uint64_t offset, void *p, size_
     return rv;
 }
 
-/* After the write, so that a copy either has its bytes or hears of them. */
+/* Records a write to the watched file. Call it after the write, so that a copy either reads the new bytes or
+ * finds them in the recorded range. */
 static void note_change(const struct handle *h, uint64_t offset, size_t n)
 {
     struct crypt_env *c = h->owner;
@@ -290,7 +292,7 @@ static void tell_refused(struct env_work *work)
     }
 }
 
-/* DONE never comes inside the call that has submitted the write. */
+/* Fails WRITE with WHY in a later turn of the loop, because DONE must not be called inside the submit. */
 static void refuse_write(struct crypt_env *c, struct env_write *write, const struct error *why)
 {
     bool under_way = !list_empty(&c->refused);
@@ -439,7 +441,7 @@ int crypt_env_keep_lock(struct env *env, const char *path, struct env_file *lock
     return rv;
 }
 
-/* NULL if no lock of PATH is kept. */
+/* Takes the lock that crypt_env_keep_lock() has stored for PATH; NULL if there is none. */
 static struct env_file *take_lock(struct crypt_env *c, const char *path)
 {
     char wanted[WHOLE_FILE_PATH_MAX];
@@ -481,15 +483,17 @@ void crypt_env_watch(struct env *env, struct env_file *source)
     pthread_mutex_unlock(&c->lists);
 }
 
-/* The other handles of the watched file, each locked. A sealed file does not change: its readers keep it. */
+/* The other handles of the watched file, each locked. Readers of a sealed file are not included: its content
+ * never changes, so they keep the old file. */
 struct users {
     struct handle *handle[USERS_MAX];
-    struct env_file *copy[USERS_MAX]; /* of the env below */
+    struct env_file *copy[USERS_MAX]; /* the copy, opened in the env below for each handle */
     unsigned count;
     uint64_t changed_from, changed_to;
 };
 
-/* It only tries the locks, since it holds LISTS. False: the file is busy, or no longer at PATH. */
+/* Locks the other handles of the file. It only tries their locks, because it holds LISTS. Returns false if
+ * the file is busy, or is no longer at its path. */
 static bool stop_users(struct crypt_env *c, const struct crypt_replacement *r, struct users *u)
 {
     const struct handle *source = handle_of(r->source);
@@ -580,7 +584,7 @@ int crypt_env_new(struct env *below, struct keyring *ring, struct env **ret_env,
     c->layer.ops.rename = crypt_env_rename;
     c->layer.ops.unlink = crypt_env_unlink;
     c->layer.ops.list_dir = crypt_env_list_dir;
-    c->layer.ops.expect = NULL; /* it would have to hide names */
+    c->layer.ops.expect = NULL; /* not supported: it would have to hide names */
     c->layer.ops.lock = crypt_env_lock;
     c->layer.ops.submit_write = crypt_env_submit_write;
     *ret_env = &c->layer.env;

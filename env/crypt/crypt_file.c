@@ -91,7 +91,7 @@ static int open_sealed(struct crypt_file *f, const uint8_t *bytes, size_t n, str
     return rv;
 }
 
-/* A sealed file is looked at when it is first used: many are opened only to see that they are there. */
+/* Reads the header of a sealed file only at its first use: many are opened only to check that they exist. */
 static int identify_sealed(struct crypt_file *f, struct error *e)
 {
     uint8_t bytes[FILE_HEADER_BYTES];

@@ -9,23 +9,23 @@
 #include "env/crypt/block_file.h"
 #include "env/crypt/sealed_file.h"
 
-/* Memory of the owner, which sets the first part; the rest begins as zeros. It does not move. */
+/* The owner allocates and zeroes this struct, and sets the fields that are not private. It must not move. */
 struct crypt_file {
-    struct env *env; /* one that does not encrypt */
+    struct env *env; /* the env below, which does not encrypt */
     struct env_file *below;
     struct keyring *ring;
     enum file_shape shape; /* 0: never encrypted */
-    unsigned flags;        /* with which BELOW was opened */
+    unsigned flags;        /* the flags with which BELOW was opened */
 
-    /* Private, but for block_file_encrypt(). */
+    /* Private, except that the owner may pass BLOCKS to block_file_encrypt(). */
     struct block_file blocks;
     enum { CRYPT_UNKNOWN, CRYPT_PLAIN, CRYPT_BLOCKS, CRYPT_SEALED, CRYPT_UNREADABLE } kind;
     struct sealed_file *sealed;
 };
 
 int crypt_file_init(struct crypt_file *f, struct error *e);
-void crypt_file_close(struct crypt_file *f); /* also BELOW */
-/* F, which is not sealed, goes on with BELOW, another file of the same content. Closes the old one. */
+void crypt_file_close(struct crypt_file *f); /* also closes BELOW */
+/* Switches F to BELOW, another file with the same content, and closes the old one. F must not be sealed. */
 void crypt_file_switch(struct crypt_file *f, struct env_file *below);
 
 int crypt_file_size(struct crypt_file *f, uint64_t *ret_size, struct error *e);

@@ -15,7 +15,7 @@ struct crypt_vfs {
 struct crypt_vfs_file {
     struct vfs_layer_file file;
     struct block_file blocks;
-    int rc; /* of the last call of the file below */
+    int rc; /* SQLite's code from the last call to the file below */
 };
 
 static struct crypt_vfs_file *self(void *file)
@@ -31,7 +31,7 @@ static int keep_code(struct crypt_vfs_file *f, int rc)
     return rc == SQLITE_OK ? 0 : Q_IO;
 }
 
-/* SQLite's code for what block_file has returned. */
+/* Converts RV, a result of block_file, to SQLite's code. */
 static int code_for(const struct crypt_vfs_file *f, int rv)
 {
     if (rv == 0) {
@@ -50,7 +50,8 @@ static int raw_size(void *raw, uint64_t *ret_size, UNUSED struct error *e)
     return keep_code(raw, rc);
 }
 
-/* A short read does not tell how much it has read, and the file may have grown since: read again. */
+/* SQLite's short read does not report its length, and the file may have grown since. So this gets the size,
+ * and reads again. */
 static int raw_read(void *raw, uint64_t offset, void *p, size_t n, size_t *ret_n, struct error *e)
 {
     sqlite3_file *b = self(raw)->file.below;
@@ -145,7 +146,8 @@ static int tell_encrypted(struct crypt_vfs_file *f, bool *ret_encrypted)
     return code_for(f, rv);
 }
 
-/* The file below must not grow by itself: its size says how much it holds. */
+/* Ignores size hints: the file below must not be extended in advance, as its size gives that of the
+ * content. */
 static int crypt_vfs_control(sqlite3_file *file, int op, void *p)
 {
     sqlite3_file *b = self(file)->file.below;

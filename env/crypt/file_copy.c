@@ -10,11 +10,11 @@
 #include "env/crypt/node_files.h"
 
 enum {
-    PIECE_BYTES = 1024 * 1024,      /* each is synced: the log's writes would wait behind one large sync */
-    CATCH_UP_MAX = 4 * 1024 * 1024, /* bytes that the loop copies */
+    PIECE_BYTES = 1024 * 1024,      /* synced one by one, as one large sync would delay the log's writes */
+    CATCH_UP_MAX = 4 * 1024 * 1024, /* most bytes that the loop copies */
 };
 
-/* Not the name that whole_file.h uses for the same file. */
+/* Differs from the ".new" that whole_file.h uses for the same file. */
 static const char fresh_end[] = ".new.new";
 
 static int copy_piece(struct file_copy *c, uint64_t offset, uint8_t *buffer, size_t wanted, struct error *e)
@@ -70,7 +70,7 @@ int file_copy_write(struct file_copy *c, const char *path, struct error *e)
     if (size == 0) {
         return env_sync(c->env, c->target, e);
     }
-    /* A sealed file takes one write. */
+    /* A sealed file must be written in one piece. */
     return copy_range(c, 0, size, node_files_find(path)->shape == FILE_SEALED ? (size_t)size : PIECE_BYTES,
                       e);
 }
@@ -106,7 +106,7 @@ int file_copy_finish(struct file_copy *c, struct error *e)
 void file_copy_close(struct file_copy *c)
 {
     if (c->target != NULL && !c->finished) {
-        env_unlink(c->env, c->fresh, NULL); /* a start finds what is left */
+        env_unlink(c->env, c->fresh, NULL); /* if this fails, the next start removes the file */
     }
     env_close(c->env, c->target);
     env_close(c->env, c->source);

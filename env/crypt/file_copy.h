@@ -1,5 +1,5 @@
-/* file_copy: gives one file of a node the newest key, or makes it plain, by a copy that takes its place. The
- * file may be in use. A power loss leaves the old file or the new one, and perhaps NAME.new.new.
+/* file_copy: encrypts one file of a node with the newest key, or decrypts it, by replacing it with a copy.
+ * The file may be in use. A power loss leaves the old file or the new one, and perhaps NAME.new.new.
  *
  *     file_copy_write() on any thread -> file_copy_finish() on the loop -> file_copy_close() on any thread
  *
@@ -11,7 +11,7 @@
 
 #include "base/whole_file.h"
 
-/* Memory of the owner, which sets the first part; the rest begins as zeros. */
+/* The owner allocates and zeroes this struct, and sets ENV and IS_CANCELLED. */
 struct file_copy {
     struct env *env;                 /* a crypt_env */
     const atomic_bool *is_cancelled; /* may be NULL */
@@ -22,10 +22,11 @@ struct file_copy {
     bool finished;
 };
 
-/* Errors: Q_NOT_FOUND the file is gone; Q_NO_SPACE, also if the copy would take more than half of the free
- * space; Q_CLOSED it gave up; Q_IO, Q_NOMEM. */
+/* Writes a copy of PATH. Errors: Q_NOT_FOUND if the file is gone; Q_NO_SPACE, also if the copy would take
+ * more than half of the free space; Q_CLOSED if it was cancelled; Q_IO, Q_NOMEM. */
 int file_copy_write(struct file_copy *c, const char *path, struct error *e);
-/* Errors: those of crypt_env_replace(); Q_BUSY also if too much of the file has changed. */
+/* Replaces the file with its copy. Errors: those of crypt_env_replace(); Q_BUSY also if too much has
+ * changed. */
 int file_copy_finish(struct file_copy *c, struct error *e);
 /* Removes a copy that was not finished. C can be used again. */
 void file_copy_close(struct file_copy *c);

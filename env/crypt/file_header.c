@@ -25,7 +25,8 @@ int file_header_decode(const void *p, size_t n, struct file_header *ret_header, 
         return error_set(e, Q_CORRUPT, "the encryption header is cut off after %zu bytes", n);
     }
     uint32_t shape = get_le32(bytes + AT_SHAPE);
-    /* A release with another format also writes another keyring, which is read first. */
+    /* An unknown version means damage: a release with another format writes another keyring, which is read
+     * first. */
     if (bytes[AT_VERSION] != header_magic[AT_VERSION] || shape < FILE_BLOCKS || shape > FILE_LOOSE) {
         return error_set(e, Q_CORRUPT, "the encryption header is damaged: unknown version or shape");
     }
@@ -34,7 +35,7 @@ int file_header_decode(const void *p, size_t n, struct file_header *ret_header, 
     return 0;
 }
 
-/* The file's key and the check that belong to the bytes of HEADER before its check. */
+/* Derives the file's key and the expected check from the first AT_CHECK bytes of HEADER. */
 static int derive_file_key(const uint8_t *header, const struct data_key *key, struct file_key *ret_key,
                            uint8_t ret_check[CRYPT_HASH_BYTES], struct error *e)
 {

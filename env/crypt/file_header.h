@@ -1,5 +1,5 @@
 /* file_header: the first bytes of each encrypted file. They name its data key, so no registry is needed, and
- * give it keys of its own.
+ * hold the salt from which the file's own keys are derived.
  *
  *      0  "QRTCRYP1"
  *      8  u8 shape, 3 zero bytes
@@ -19,7 +19,7 @@
 
 enum { FILE_HEADER_BYTES = 64, FILE_KEY_BYTES = 64 };
 
-/* How the bytes behind the header are laid out. Stored. */
+/* The layout of the bytes after the header. These numbers are stored in files. */
 enum file_shape {
     FILE_BLOCKS = 1, /* whole blocks that change in place */
     FILE_WAL,        /* the frames of SQLite's WAL */
@@ -43,18 +43,18 @@ struct file_key {
     uint8_t bytes[FILE_KEY_BYTES];
 };
 
-/* Whether the first N bytes of a file begin as a header of any version does. */
+/* True if P, the first N bytes of a file, has the magic of a header of any version. */
 bool file_header_has_magic(const void *p, size_t n);
-/* Reads the first N bytes of a file without a key, so the result is not authenticated. Errors: Q_CORRUPT they
- * are no header. */
+/* Parses the first N bytes of a file without a key, so the result is not authenticated. Errors: Q_CORRUPT if
+ * they are not a header. */
 int file_header_decode(const void *p, size_t n, struct file_header *ret_header, struct error *e);
 /* Checks a header that file_header_decode() accepts, with the data key that it names. Errors: Q_CORRUPT,
  * Q_NOMEM. */
 int file_header_open(const uint8_t header[FILE_HEADER_BYTES], const struct data_key *key,
                      struct file_key *ret_key, struct error *e);
-/* Whether HEADER is intact but for the number that it names, and KEY is the right one. */
+/* True if HEADER was made with KEY and is intact, except perhaps for its key number. */
 bool file_header_was_made_with(const uint8_t header[FILE_HEADER_BYTES], const struct data_key *key);
-/* The header of a new file, with a salt from ENV. Errors: Q_NOMEM. */
+/* Makes the header of a new file, with a salt from ENV. Errors: Q_NOMEM. */
 int file_header_make(struct env *env, enum file_shape shape, const struct data_key *key,
                      uint8_t ret_header[FILE_HEADER_BYTES], struct file_key *ret_key, struct error *e);
 

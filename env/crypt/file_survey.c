@@ -28,7 +28,7 @@ int file_identify(struct env *env, struct keyring *ring, const char *path, struc
     return rv;
 }
 
-/* A power loss has come between the first write of a file and the sync of its header. */
+/* True if a power loss came between the first write to PATH and the sync of its header. */
 static bool is_unfinished(const struct file_survey *s, const char *path)
 {
     uint8_t bytes[BLOCK_HEADER_BYTES + 1];

@@ -12,42 +12,42 @@
 enum {
     ROTATION_MAGIC = 0x524f5441,
     RUNNING_PAUSE_MS = 100, /* between two rounds of a rotation */
-    IDLE_PAUSE_MS = 2000,   /* between two other rounds */
+    IDLE_PAUSE_MS = 2000,   /* between two rounds outside of a rotation */
     PAUSE_FACTOR = 10,      /* a pause is at least so many times as long as the survey before it */
-    REPLACE_TRIES = 20,     /* for a file that is being written, */
-    REPLACE_AGAIN_US = 700, /* so far apart */
+    REPLACE_TRIES = 20,     /* attempts to replace a file that is being written */
+    REPLACE_AGAIN_US = 700, /* interval between those attempts */
 };
 
 struct key_rotation {
     OBJECT_MAGIC;
     struct key_rotation_config config;
-    struct env *env; /* the layer */
+    struct env *env; /* the crypt_env */
     struct keyring *ring;
     struct key_rotation_view view;
     struct env_timer *pause, *retry;
     atomic_bool stopped;
     bool in_round;
-    bool wants_key; /* the next round begins the rotation */
-    uint64_t run;   /* of the rotation whose key is there; 0: none */
+    bool wants_key; /* true if the next round is to begin a rotation */
+    uint64_t run;   /* random id of the rotation, once its key is added; 0: none */
 
-    pthread_mutex_t lock; /* of REMOVED, and of the changes that depend on it */
-    bool removed;         /* the keyring */
+    pthread_mutex_t lock; /* guards REMOVED, and the changes that depend on it */
+    bool removed;         /* true once the keyring is removed */
 
-    /* Of the round; on the thread while WORK is. */
+    /* The state of the round. It belongs to the scan thread while WORK runs. */
     struct env_work work;
     bool adds_key;
-    bool settled; /* no file is stale, and the keyring is as it stays */
+    bool settled; /* true if no file is stale, and the keyring needs no more changes */
     struct file_survey survey;
     uint64_t survey_ms;
-    size_t next; /* in the survey's TO_COPY */
+    size_t next; /* offset of the next path in the survey's TO_COPY */
     struct file_copy copy;
-    unsigned tries; /* more than 0: the copy waits for RETRY */
+    unsigned tries; /* above 0 while the copy waits for the timer RETRY */
     bool progressed;
     int rv;
-    struct error error, failure; /* of the last work; the first of the round */
+    struct error error, failure; /* the error of the last work; the first error of the round */
 };
 
-/* ---- the survey, and what follows from it for the keyring: blocking ---- */
+/* ---- the survey, and the changes to the keyring that follow from it; blocking ---- */
 
 static int remove_keyring(struct key_rotation *r, struct error *e)
 {
@@ -58,7 +58,7 @@ static int remove_keyring(struct key_rotation *r, struct error *e)
     return rv;
 }
 
-/* The survey has missed no file. */
+/* Drops unused keys and updates the keyring's state. The survey must not have missed any file. */
 static int settle_keyring(struct key_rotation *r, struct error *e)
 {
     const struct file_survey *s = &r->survey;
@@ -74,8 +74,9 @@ static int settle_keyring(struct key_rotation *r, struct error *e)
     return s->plain == 0 ? keyring_set_state(r->ring, KEYRING_ENCRYPTED, e) : 0;
 }
 
-/* A file that is renamed during the survey may escape it; chunks do not move. In a directory that has only
- * one key, and refuses plain files, no chunk can be stale, and a start does not read thousands of headers. */
+/* Surveys all files; returns Q_BUSY if a rename may have hidden one. Chunks do not move. They are skipped if
+ * the directory has only one key and refuses plain files: no chunk can be stale then, and a start need not
+ * read thousands of headers. */
 static int survey_files(struct key_rotation *r, struct error *e)
 {
     struct keyring_summary keys;
@@ -116,7 +117,7 @@ static void update_view(struct key_rotation *r)
     }
 }
 
-/* The next path of the survey; NULL: there is none. On the way back to plain, `meta` waits for all others. */
+/* Returns the next path to copy, or NULL. When decrypting, skips `meta` until it is the last stale file. */
 static const char *next_to_copy(struct key_rotation *r)
 {
     const struct file_survey *s = &r->survey;
@@ -147,7 +148,7 @@ static int copy_now(struct key_rotation *r, const char *path, struct error *e)
     return rv;
 }
 
-/* `meta` comes first: it makes releases without encryption refuse the directory. */
+/* Encrypts `meta` first, because that makes releases without encryption refuse the directory. */
 static int renew_at_start(struct key_rotation *r, struct error *e)
 {
     const struct crypt_dir *d = r->config.dir;
@@ -194,7 +195,7 @@ static void note_failure(struct key_rotation *r, int rv, const struct error *why
     }
 }
 
-/* What only the node itself can renew. */
+/* Asks the node to renew the files that a copy cannot replace: the snapshots and the database. */
 static void ask_node(struct key_rotation *r)
 {
     struct error e;
@@ -252,7 +253,7 @@ static void try_to_replace(void *owner)
     copy_next(r);
 }
 
-/* Closing the file before frees its blocks: not on the loop. */
+/* Also closes the previous file, because that frees its disk blocks, which is too slow for the loop. */
 static void copy_on_thread(struct env_work *work)
 {
     struct key_rotation *r = rotation_of(work);
@@ -313,7 +314,7 @@ static void on_surveyed(struct env_work *work)
     }
     if (r->adds_key) {
         env_random(r->env, &r->run, sizeof r->run);
-        r->run |= 1; /* 0 is none */
+        r->run |= 1; /* 0 means no rotation */
     }
     if (r->rv == 0) {
         update_view(r);
@@ -380,7 +381,7 @@ void key_rotation_stop(struct key_rotation *r)
     env_timer_free(r->env, r->pause);
     env_timer_free(r->env, r->retry);
     if (r->tries > 0) {
-        file_copy_close(&r->copy); /* it has waited for RETRY */
+        file_copy_close(&r->copy); /* the copy was waiting for the timer RETRY */
     }
 }
 
@@ -390,7 +391,7 @@ void key_rotation_free(struct key_rotation *r)
         return;
     }
     if (r->copy.source != NULL) {
-        file_copy_close(&r->copy); /* the env has died with the work under way */
+        file_copy_close(&r->copy); /* the env has ended during the copy */
     }
     file_survey_reset(&r->survey);
     pthread_mutex_destroy(&r->lock);

@@ -1,11 +1,12 @@
-/* key_rotation: brings the files of a running node to the newest data key, or makes them plain, and drops the
- * keys that no file names any more. It works in rounds while a file is stale (file_survey.h), and then costs
- * nothing.
+/* key_rotation: encrypts the files of a running node with the newest data key, or decrypts them, and drops
+ * the keys that no file uses any more. It works in rounds while any file is stale (file_survey.h), and is
+ * idle otherwise.
  *
  *     survey, drop keys (ENV_SCAN) -> for each file: copy (ENV_SCAN), replace (loop) -> pause -> survey ...
  *
- * The database and the snapshots are renewed only in a rotation that was asked for. On the way back to plain,
- * `meta` is the last file, and then the keyring is removed: so no release reads a directory that it cannot.
+ * The database and the snapshots are renewed only in a requested rotation. When the directory is decrypted,
+ * `meta` is the last file, and then the keyring is removed. So a release without encryption refuses the
+ * directory until it can read all of it.
  *
  * Threads: loop only, unless a function says otherwise. */
 #ifndef QUORATE_ENV_CRYPT_KEY_ROTATION_H
@@ -15,39 +16,39 @@
 
 enum disk_state { DISK_PLAIN, DISK_PARTLY, DISK_ENCRYPTED };
 
-/* As of the last survey. */
+/* The state as of the last survey. */
 struct key_rotation_view {
     enum disk_state state;
-    uint64_t stale;         /* files */
-    uint64_t oldest_key_ms; /* when the oldest data key that a file names was made; 0: none does */
-    bool running;           /* a rotation that was asked for */
+    uint64_t stale;         /* number of stale files */
+    uint64_t oldest_key_ms; /* when the oldest data key in use was made; 0: none is in use */
+    bool running;           /* true during a requested rotation */
     struct error failure;   /* of the last rotation or round; Q_OK: none */
 };
 
 struct key_rotation_config {
     const struct crypt_dir *dir; /* with a keyring; kept */
-    /* Writes the database anew, once for each RUN. Q_BUSY: it is not done yet. */
+    /* Rewrites the database, once for each value of RUN. Returns Q_BUSY until that is done. */
     int (*rewrite_database)(void *ctx, uint64_t run, struct error *e);
     void (*drop_snapshots)(void *ctx);
-    /* After each round. May be NULL. */
+    /* Called after each round. May be NULL. */
     void (*changed)(void *ctx);
     void *ctx;
 };
 
 struct key_rotation;
 
-/* Blocks. Before any part of the node opens a file: renews all stale files but databases, as far as the disk
- * has room. Errors: Q_IO, Q_NOMEM. */
+/* Renews all stale files except databases, as far as the disk has room. Blocks. Call it before any part of
+ * the node opens a file. Errors: Q_IO, Q_NOMEM. */
 int key_rotation_new(const struct key_rotation_config *config, struct key_rotation **ret_rotation,
                      struct error *e);
-/* The rounds begin. */
+/* Starts the rounds, if any file is stale. */
 void key_rotation_start(struct key_rotation *r);
-/* No callback comes any more, and work under way ends soon. The env is still there. NULL is fine. */
+/* Ends all callbacks; work in progress ends soon. Call it while the env still exists. R may be NULL. */
 void key_rotation_stop(struct key_rotation *r);
-/* After the stop, when the env has ended or died. NULL is fine. */
+/* Call it after key_rotation_stop(), when the env has ended. R may be NULL. */
 void key_rotation_free(struct key_rotation *r);
 
-/* Begins a rotation, unless one is running: a new data key, unless the files become plain, and all files. */
+/* Begins a rotation, unless one is running. It adds a data key, unless it decrypts, and renews all files. */
 void key_rotation_begin(struct key_rotation *r);
 const struct key_rotation_view *key_rotation_view(const struct key_rotation *r);
 /* Any thread; blocks. As keyring_set_masters(), but it does nothing once the keyring is removed. */

@@ -9,7 +9,7 @@
 
 enum { COPIES = 2, COPY_NAME_MAX = 64 };
 
-/* Lives in key_memory_new(). */
+/* Allocated with key_memory_new(). */
 struct keyring {
     pthread_mutex_t change_lock; /* held during a change; guards NEXT */
     pthread_mutex_t read_lock;   /* NOW changes under both locks, and is read under either */
@@ -60,7 +60,7 @@ static bool is_replaceable(const struct copy *copy)
     return code == Q_OK || code == Q_NOT_FOUND || code == Q_CORRUPT || code == Q_IO;
 }
 
-/* The copy that counts, or whose failure is reported. */
+/* Returns the index of the copy to use, or of the copy whose failure is to be reported. */
 static unsigned choose_copy(const struct copy copy[COPIES])
 {
     enum error_code first = copy[0].failure.code, second = copy[1].failure.code;
@@ -146,7 +146,7 @@ int keyring_check_masters(const struct keyring_summary *s, const struct master_k
     return Q_DENIED;
 }
 
-/* With a new ring key: the holder of a master key that goes may have read the old one. */
+/* Seals NEXT for MASTERS, with a new ring key: the holder of a removed master key may know the old one. */
 static int seal_for(struct keyring *ring, const struct master_keys *masters, struct error *e)
 {
     struct keyring_content *next = &ring->next;
@@ -191,7 +191,8 @@ static int write_copies(struct keyring *ring, struct error *e)
     return env_sync_dir(ring->env, ring->dir, e);
 }
 
-/* After a failure the files may have NEXT. The change after it then overwrites them. */
+/* Writes NEXT, and makes it current. After a failure the files may hold NEXT; the next change overwrites
+ * them. */
 static int store_next(struct keyring *ring, struct error *e)
 {
     ring->next.summary.generation++;
@@ -207,7 +208,8 @@ static int store_next(struct keyring *ring, struct error *e)
     return rv;
 }
 
-/* RV is the result of preparing NEXT; DIFFERS: it is not as NOW. */
+/* Stores NEXT if necessary, and unlocks. RV is the result of preparing NEXT; DIFFERS says that it is not
+ * NOW. */
 static int end_change(struct keyring *ring, int rv, bool differs, struct error *e)
 {
     if (rv == 0 && (differs || ring->now.summary.needs_repair)) {
@@ -228,7 +230,7 @@ static void draw_key(struct keyring *ring, uint32_t number)
     s->keys++;
 }
 
-/* S->keys if there is none. */
+/* Returns the index of the data key NUMBER, or S->keys if there is none. */
 static unsigned find_key(const struct keyring_summary *s, uint32_t number)
 {
     unsigned i = 0;
@@ -346,7 +348,7 @@ void keyring_close(struct keyring *ring)
     }
 }
 
-/* One of MASTERS fits. */
+/* Decrypts COPY into RING. The caller has checked that one of MASTERS fits. */
 static int unseal(struct keyring *ring, const struct copy *copy, const struct master_keys *masters,
                   struct error *e)
 {

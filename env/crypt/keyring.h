@@ -1,10 +1,10 @@
 /* keyring: the data keys of a directory, in a file that one or two master keys open. The file is replaced as
- * a whole, and has a copy with ".2" behind its name. Of the copies that are intact, the one with the higher
+ * a whole, and has a copy with ".2" after its name. Of the copies that are intact, the one with the higher
  * generation counts. A change returns when both are durable; after a power loss or an error the keyring is
  * the old one or the new one.
  *
- * Threads: any thread, several at once. Functions that read or write the file block. The others do not wait
- * for those. One process at a time changes a keyring. */
+ * Threads: any thread, several at once. Functions that read or write the file block. The other functions do
+ * not wait for them. One process at a time changes a keyring. */
 #ifndef QUORATE_ENV_CRYPT_KEYRING_H
 #define QUORATE_ENV_CRYPT_KEYRING_H
 
@@ -12,12 +12,12 @@
 #include "env/crypt/keyring_format.h"
 
 struct keyring_path {
-    struct env *env;  /* one that does not encrypt; kept */
-    const char *dir;  /* exists; copied */
+    struct env *env;  /* must not encrypt; kept */
+    const char *dir;  /* must exist; copied */
     const char *name; /* NULL: "keys"; copied */
 };
 
-/* Each may be NULL. Borrowed until the call returns. */
+/* Each key may be NULL. They are borrowed until the call returns. */
 struct master_keys {
     const struct master_key *key[KEYRING_MASTERS_MAX];
 };
@@ -27,41 +27,43 @@ struct keyring;
 /* Reads the summary without a key, so it is not authenticated. Errors: Q_NOT_FOUND neither copy is there;
  * Q_CORRUPT no copy is intact; Q_MISMATCH a newer release wrote it; Q_IO, Q_NOMEM. */
 int keyring_inspect(const struct keyring_path *path, struct keyring_summary *ret_summary, struct error *e);
-/* 0 if one of MASTERS opens the keyring of S; else the Q_DENIED of keyring_open(), which names DIR. */
+/* Returns 0 if one of MASTERS opens the keyring of S; otherwise Q_DENIED as keyring_open() does, naming
+ * DIR. */
 int keyring_check_masters(const struct keyring_summary *s, const struct master_keys *masters, const char *dir,
                           struct error *e);
-/* Any one of MASTERS opens it. It writes nothing: call keyring_repair() before encrypting files. Errors:
- * those of keyring_inspect(); Q_DENIED no key is given, or none fits: the text has the ids of both sides and
- * ends in "nothing was changed". */
+/* Opens the keyring with any one of MASTERS. It writes nothing: call keyring_repair() before encrypting
+ * files. Errors: those of keyring_inspect(); Q_DENIED if no key is given or none fits. That text has the ids
+ * of the needed and the given keys, and ends in "nothing was changed". */
 int keyring_open(const struct keyring_path *path, const struct master_keys *masters,
                  struct keyring **ret_ring, struct error *e);
-/* Writes a keyring with one data key, which gets NUMBER (not 0). Errors: Q_CONFLICT there is one; Q_INVALID
- * no master key; Q_NO_SPACE, Q_IO, Q_NOMEM. */
+/* Writes a keyring with one data key, which gets NUMBER (not 0). Errors: Q_CONFLICT if a keyring exists;
+ * Q_INVALID without a master key; Q_NO_SPACE, Q_IO, Q_NOMEM. */
 int keyring_create(const struct keyring_path *path, const struct master_keys *masters,
                    enum keyring_state state, uint32_t number, struct keyring **ret_ring, struct error *e);
 void keyring_close(struct keyring *ring); /* NULL is fine */
 
 void keyring_summary(struct keyring *ring, struct keyring_summary *ret_summary);
 enum keyring_state keyring_state(struct keyring *ring);
-/* The caller wipes what these three copy. False: the keyring has no key of this number. */
+/* The next three functions copy a key, which the caller wipes. keyring_find() returns false if the keyring
+ * has no key with NUMBER. */
 bool keyring_find(struct keyring *ring, uint32_t number, struct data_key *ret_key);
 void keyring_newest(struct keyring *ring, struct data_key *ret_key);
-/* For hidden_names.h. It stays the same for the life of the keyring. */
+/* Copies the key for hidden_names.h. It stays the same for the life of the keyring. */
 void keyring_name_key(struct keyring *ring, uint8_t ret_key[CRYPT_KEY_BYTES]);
 
-/* Changes. They write nothing if the files are already as wanted. Errors: Q_NO_SPACE, Q_IO, Q_NOMEM; the
- * object is then as before. */
+/* The functions below change the keyring. They write nothing if the files already have that content. Errors:
+ * Q_NO_SPACE, Q_IO, Q_NOMEM; RING is then unchanged. */
 
 /* Makes the two copies the same. */
 int keyring_repair(struct keyring *ring, struct error *e);
-/* Afterwards exactly MASTERS open it. Q_INVALID there is none. */
+/* Makes MASTERS the only keys that open the keyring. Q_INVALID if MASTERS has no key. */
 int keyring_set_masters(struct keyring *ring, const struct master_keys *masters, struct error *e);
 int keyring_set_state(struct keyring *ring, enum keyring_state state, struct error *e);
-/* A new newest data key, with the next number. Q_TOO_BIG there are KEYRING_KEYS_MAX. */
+/* Adds a data key with the next number, as the newest. Q_TOO_BIG if there are KEYRING_KEYS_MAX already. */
 int keyring_add_key(struct keyring *ring, struct error *e);
-/* The caller knows that no file names it, also after a power loss. Q_INVALID it is the newest. */
+/* Drops the data key NUMBER. No file may use it, even after a power loss. Q_INVALID if it is the newest. */
 int keyring_drop_key(struct keyring *ring, uint32_t number, struct error *e);
-/* Removes both copies, durably. The caller knows that no file is encrypted. RING is still to be closed. */
+/* Removes both copies, durably. No file may be encrypted any more. The caller must still close RING. */
 int keyring_remove(struct keyring *ring, struct error *e);
 
 #endif

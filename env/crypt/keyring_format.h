@@ -24,14 +24,14 @@ enum {
     KEYRING_SLOT_BYTES = GCM_NONCE_BYTES + CRYPT_KEY_BYTES + GCM_TAG_BYTES,
 };
 
-/* Stored. */
+/* These numbers are stored in the keyring's file. */
 enum keyring_state {
     KEYRING_ENCRYPTING = 1, /* new files are encrypted; a file without a header is plain */
     KEYRING_ENCRYPTED,      /* a file without a header is refused */
     KEYRING_DECRYPTING,     /* new files are plain */
 };
 
-/* The part of a keyring that is no secret. */
+/* The part of a keyring that is not secret. */
 struct keyring_summary {
     uint64_t generation; /* grows with each change */
     enum keyring_state state;
@@ -44,7 +44,7 @@ struct keyring_summary {
     bool needs_repair;       /* not stored: one copy is missing, damaged or older */
 };
 
-/* Belongs into key_memory_new(). */
+/* Holds secrets, so it must be in memory of key_memory_new(). */
 struct keyring_content {
     struct keyring_summary summary;
     uint8_t slot[KEYRING_MASTERS_MAX][KEYRING_SLOT_BYTES]; /* the ring key, sealed by each master key */
@@ -54,13 +54,14 @@ struct keyring_content {
 
 /* Needs no key. Errors: Q_CORRUPT; Q_MISMATCH a newer release wrote it; Q_NOMEM. */
 int keyring_format_summary(const void *p, size_t n, struct keyring_summary *ret_summary, struct error *e);
-/* Errors, after which RET_CONTENT is undefined: those above; Q_DENIED it is not sealed for MASTER. */
+/* Errors: those of keyring_format_summary(); Q_DENIED if the keyring is not sealed for MASTER. RET_CONTENT is
+ * undefined after an error. */
 int keyring_format_decode(const void *p, size_t n, const struct master_key *master,
                           struct keyring_content *ret_content, struct error *e);
 /* Appends to RET_BYTES, which is empty. Errors: Q_NOMEM. */
 int keyring_format_encode(struct env *env, const struct keyring_content *content, struct buf *ret_bytes,
                           struct error *e);
-/* Seals the ring key for one more master key, for which there is room. Errors: Q_NOMEM. */
+/* Seals the ring key for one more master key. CONTENT must have a free slot. Errors: Q_NOMEM. */
 int keyring_format_add_master(struct env *env, struct keyring_content *content,
                               const struct master_key *master, struct error *e);
 

@@ -7,7 +7,7 @@
 #include "env/shell_command.h"
 #include "env/text_file.h"
 
-enum { KEY_TEXT_MAX = 1024 }; /* bytes that are read; a longer text is no key */
+enum { KEY_TEXT_MAX = 1024 }; /* most bytes that are read; a longer text is refused */
 
 static bool is_white_space(char c)
 {
@@ -27,7 +27,7 @@ static int decode_key(const char *p, size_t n, struct master_key *key, struct er
     int rv = 0;
 
     buf_init(&bytes, KEY_TEXT_MAX);
-    /* All at once: a buffer that grows leaves copies behind. */
+    /* Reserves the whole buffer at once: growing it would leave copies of the key in freed memory. */
     if (buf_reserve(&bytes, KEY_TEXT_MAX) == NULL) {
         rv = buf_check(&bytes, "a key", e);
     } else if (n == 0) {

@@ -12,8 +12,8 @@ enum {
     KEY_ID_BYTES = 8,
     KEY_ID_TEXT = 9,          /* the first 4 bytes in hexadecimal, and a NUL */
     MASTER_KEY_TEXT = 45,     /* 44 characters, and a NUL */
-    MASTER_KEY_ORIGIN = 160,  /* bytes; a longer one is cut */
-    KEY_COMMAND_SECONDS = 60, /* after which key-command is killed */
+    MASTER_KEY_ORIGIN = 160,  /* bytes of master_key.origin; a longer text is cut */
+    KEY_COMMAND_SECONDS = 60, /* key-command is killed after this time */
 };
 
 /* Names a master key, and tells nothing about it: HKDF-SHA256(key, no salt, "quorate key id 1"). */
@@ -21,22 +21,23 @@ struct key_id {
     uint8_t bytes[KEY_ID_BYTES];
 };
 
-/* Lives in key_memory_new(). To be read. */
+/* Allocated with key_memory_new(). Callers only read it. */
 struct master_key {
     struct key_id id;
     char origin[MASTER_KEY_ORIGIN]; /* for messages, such as "key file /etc/quorate/key" */
     uint8_t bytes[CRYPT_KEY_BYTES];
 };
 
-/* Where a key comes from. NULL and "" are not set. */
+/* Where a key comes from. A field that is NULL or "" is not set. */
 struct master_key_source {
     const char *file;
     const char *text;    /* the key itself, from the option `key` (QUORATE_KEY) */
     const char *command; /* for /bin/sh; it prints the key */
 };
 
-/* *RET_KEY is NULL if no source is set. Errors: Q_INVALID more than one is set, the file cannot be opened,
- * the command fails, or as master_key_parse(); Q_DENIED every user can change the file; Q_IO, Q_NOMEM. */
+/* Reads the key from SOURCE; *RET_KEY is NULL if no source is set. Errors: Q_INVALID if more than one source
+ * is set, the file cannot be opened, the command fails, or as master_key_parse(); Q_DENIED if every user can
+ * change the file; Q_IO, Q_NOMEM. */
 int master_key_read(const struct master_key_source *source, struct master_key **ret_key, struct error *e);
 /* White space around the key and a byte order mark are ignored. Errors: Q_INVALID with ORIGIN and the cause;
  * Q_NOMEM. */
@@ -44,7 +45,7 @@ int master_key_parse(const void *text, size_t n, const char *origin, struct mast
                      struct error *e);
 void master_key_free(struct master_key *key); /* NULL is fine */
 
-/* The text of a new key. The caller wipes it. */
+/* Generates a new key, in base64. The caller wipes RET_TEXT. */
 int master_key_generate(struct env *env, char ret_text[MASTER_KEY_TEXT], struct error *e);
 
 bool key_id_equal(const struct key_id *a, const struct key_id *b);

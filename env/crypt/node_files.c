@@ -8,7 +8,7 @@
 
 enum { NAMES_MAX = 256 * 1024 * 1024 };
 
-/* The first that fits counts. NAME.new, which becomes NAME, has the shape of NAME. */
+/* The first matching row applies. NAME.new, which becomes NAME, has the shape of NAME. */
 static const struct node_file files[] = {
     {"lock", 0, RENEW_NEVER},
     {"ballast", 0, RENEW_NEVER},
@@ -46,12 +46,12 @@ static const struct node_file files[] = {
 static const char chunks[] = "chunks";
 static const char *const directories[] = {chunks,       "manifests",   "log",   "log.new",
                                           "log.mended", "log.damaged", "stage", "spool"};
-/* Each has the files of a node again. */
+/* The folders of a recovery. Each has the layout of a node's directory. */
 static const char *const recoveries[] = {"recovery", "recovered", "before-recovery"};
 
 static const char fresh_end[] = ".new";
 
-/* The last PARTS names of PATH. */
+/* Returns the last PARTS components of PATH. */
 static const char *end_of(const char *path, unsigned parts)
 {
     const char *p = path + strlen(path);
@@ -130,7 +130,8 @@ static int visit_names(const struct node_files_walk *w, const char *dir, const s
     return 0;
 }
 
-/* At the top only names count: the node's directory may itself be called `spool`. */
+/* At the top level, files are matched by name alone, because the node's directory may itself be named
+ * `spool`. */
 static int walk_directory(const struct node_files_walk *w, const char *dir, bool is_top, bool in_use,
                           struct error *e)
 {
@@ -175,7 +176,8 @@ static int visit_temporary(void *ctx, const char *path, UNUSED enum file_renewal
     return w->each(w->ctx, path, RENEW_TEMPORARY, in_use, e);
 }
 
-/* The files of a restore test have the names of a node's. With `meta`, the folder is another node's. */
+/* Visits the files of a restore test as temporary ones. A folder with `meta` is another node's, and is
+ * skipped. */
 static int walk_restore_test(struct node_files_walk w, const char *dir, struct error *e)
 {
     const struct node_files_walk temporary = {w.env, w.chunks, w.syncs, visit_temporary, &w};

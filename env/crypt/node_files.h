@@ -8,37 +8,38 @@
 
 #include "env/crypt/file_header.h"
 
-/* How a file that is plain, or has an old key, leaves the directory. */
+/* How a stale file (plain, or with an old key) is replaced or removed. */
 enum file_renewal {
-    RENEW_NEVER,     /* it holds no data, or is not the node's */
+    RENEW_NEVER,     /* the file holds no data, or is not the node's */
     RENEW_COPY,      /* a copy takes its place */
-    RENEW_DATABASE,  /* a vacuum writes it anew; one that SQLite does not use is copied */
+    RENEW_DATABASE,  /* a vacuum rewrites it; it is copied if SQLite does not use it */
     RENEW_SNAPSHOT,  /* the node drops its snapshots */
-    RENEW_TEMPORARY, /* its user removes it soon; a start does so after a crash */
+    RENEW_TEMPORARY, /* its user removes it soon, or the next start after a crash */
 };
 
 struct node_file {
-    const char *pattern;   /* for the end of the path */
+    const char *pattern;   /* an fnmatch() pattern for the end of the path */
     enum file_shape shape; /* 0: never encrypted */
     enum file_renewal renewal;
 };
 
-/* Never NULL. */
+/* Returns the table's row for PATH, or a default row; never NULL. */
 const struct node_file *node_files_find(const char *path);
 /* Whether PATH is in a directory of chunks. */
 bool node_files_is_chunk(const char *path);
 
 struct node_files_walk {
     struct env *env;
-    bool chunks; /* only the chunks; else all but them */
-    bool syncs;  /* each directory, after its files */
-    /* For each file with a RENEWAL, which is that of its place. IN_USE: not in the state before or of a
-     * recovery. It may change the directory. */
+    bool chunks; /* true to visit only the chunks, false to visit all other files */
+    bool syncs;  /* true to sync each directory after its files */
+    /* Called for each file that can be renewed; RENEWAL also depends on the file's location. IN_USE is false
+     * for files in the folders of a recovery. EACH may change the directory. */
     int (*each)(void *ctx, const char *path, enum file_renewal renewal, bool in_use, struct error *e);
     void *ctx;
 };
 
-/* Blocks. A directory that is not there has no files. Errors: those of EACH; Q_IO, Q_NOMEM. */
+/* Calls EACH for the node's files in DIR, and skips missing directories. Blocks. Errors: those of EACH; Q_IO,
+ * Q_NOMEM. */
 int node_files_walk(const struct node_files_walk *walk, const char *dir, struct error *e);
 
 #endif

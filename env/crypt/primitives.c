@@ -17,7 +17,7 @@ void *key_memory_new(size_t n)
     if (p == MAP_FAILED) {
         return NULL;
     }
-    /* A container may forbid either. The key works all the same. */
+    /* A container may forbid these two calls. The memory is usable without them. */
     (void)madvise(p, n, MADV_DONTDUMP);
     (void)mlock(p, n);
     return p;
@@ -31,7 +31,7 @@ void key_memory_free(void *p, size_t n)
     }
 }
 
-/* TLS reads the same queue of errors, so none stays in it. */
+/* Clears OpenSSL's error queue, because the TLS code reads the same queue. */
 static int libcrypto_failed(const char *algorithm, struct error *e)
 {
     ERR_clear_error();
@@ -94,7 +94,7 @@ void gcm_free(struct gcm *g)
     EVP_CIPHER_CTX_free((EVP_CIPHER_CTX *)g);
 }
 
-/* All of a message but its tag. */
+/* Encrypts or decrypts a message. The caller handles the tag. */
 static bool gcm_process(EVP_CIPHER_CTX *ctx, bool seals, const struct gcm_message *m, const uint8_t *from,
                         uint8_t *to)
 {

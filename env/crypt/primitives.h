@@ -11,15 +11,15 @@
 
 enum { CRYPT_KEY_BYTES = 32, CRYPT_HASH_BYTES = 32, GCM_NONCE_BYTES = 12, GCM_TAG_BYTES = 16 };
 
-/* N zero bytes that stay out of core dumps, and out of swap as far as RLIMIT_MEMLOCK allows. They take whole
- * pages. NULL when out of memory. */
+/* Allocates N zeroed bytes, in whole pages, that stay out of core dumps, and out of swap as far as
+ * RLIMIT_MEMLOCK allows. Returns NULL if out of memory. */
 void *key_memory_new(size_t n);
-void key_memory_free(void *p, size_t n); /* wipes them; NULL is fine */
+void key_memory_free(void *p, size_t n); /* wipes the bytes first; P may be NULL */
 
 int crypt_sha256(const void *p, size_t n, uint8_t ret_hash[CRYPT_HASH_BYTES], struct error *e);
 int crypt_hmac(const uint8_t key[CRYPT_KEY_BYTES], const void *p, size_t n,
                uint8_t ret_hash[CRYPT_HASH_BYTES], struct error *e);
-/* N bytes of HKDF-SHA256 (RFC 5869). SALT has CRYPT_KEY_BYTES; NULL: zeros. */
+/* Derives N bytes with HKDF-SHA256 (RFC 5869). SALT has CRYPT_KEY_BYTES; NULL means zeros. */
 int crypt_derive(const uint8_t key[CRYPT_KEY_BYTES], const uint8_t *salt, const char *info, void *ret_bytes,
                  size_t n, struct error *e);
 
@@ -32,7 +32,7 @@ struct gcm_message {
     const uint8_t *nonce; /* GCM_NONCE_BYTES; never the same for two messages with one key */
     const void *context;  /* authenticated, but not encrypted or stored */
     size_t context_len;
-    size_t len; /* of the plain bytes; the sealed ones have the tag behind them */
+    size_t len; /* of the plaintext; a sealed message is longer by its tag */
 };
 int gcm_seal(struct gcm *g, const struct gcm_message *m, const void *plain, uint8_t *ret_sealed,
              struct error *e);

@@ -26,7 +26,7 @@ static uint64_t count_pieces(uint64_t size)
     return size == 0 ? 1 : (size - 1) / SEALED_PIECE_BYTES + 1;
 }
 
-/* NONCE is filled, and borrowed by the result. */
+/* Returns the GCM message for PIECE. It points to NONCE, which this function fills. */
 static struct gcm_message describe_piece(const struct sealed_file *s, uint64_t piece,
                                          uint8_t nonce[GCM_NONCE_BYTES])
 {
@@ -44,7 +44,7 @@ static struct gcm_message describe_piece(const struct sealed_file *s, uint64_t p
 
 /* ---- reading ---- */
 
-/* COUNT pieces from FIRST on, which the file has. STORED has room for them. */
+/* Reads COUNT pieces, beginning with FIRST, into STORED. The pieces must exist. */
 static int fetch_pieces(struct sealed_file *s, uint64_t first, size_t count, uint8_t *stored, struct error *e)
 {
     uint64_t from = first * STORED_PIECE_BYTES;
@@ -71,7 +71,7 @@ static int open_piece(struct sealed_file *s, uint64_t piece, const uint8_t *stor
                                        FILE_HEADER_BYTES + piece * STORED_PIECE_BYTES);
 }
 
-/* N bytes at OFFSET, which the file has; N is not 0. */
+/* Reads and decrypts N bytes at OFFSET. They must lie within the file, and N must not be 0. */
 static int read_pieces(struct sealed_file *s, uint64_t offset, uint8_t *to, size_t n, struct error *e)
 {
     uint64_t first = offset / SEALED_PIECE_BYTES;

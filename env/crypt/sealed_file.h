@@ -1,11 +1,11 @@
 /* sealed_file: an encrypted file that is written once (FILE_SEALED). A reader gets the bytes that were
  * written, or Q_CORRUPT.
  *
- * Behind the header come pieces of 4080 bytes, each with a tag of 16 (AES-256-GCM). The last piece may be
+ * The header is followed by pieces of 4080 bytes, each with a tag of 16 (AES-256-GCM). The last piece may be
  * shorter; an empty file has one without bytes. A piece's nonce is its number (u64), then 1 for the last
  * piece, else 0 (u32). So pieces cannot be reordered or cut off, and the salt of the header keeps them from
- * fitting into another file. Each tag also covers the file's label, which is not stored: a caller that passes
- * the file's name finds a file that was put under another name. With "" a file survives any rename.
+ * fitting into another file. Each tag also covers the file's label, which is not stored: if the caller passes
+ * the file's name, it detects a file that was renamed. With "" a file survives any rename.
  *
  * Threads: any thread, one at a time for each object; calls block. */
 #ifndef QUORATE_ENV_CRYPT_SEALED_FILE_H
@@ -17,8 +17,8 @@ enum { SEALED_PIECE_BYTES = 4080, SEALED_LABEL_MAX = 256 };
 
 struct sealed_file;
 
-/* Both borrow FILE, a file of BELOW, until sealed_file_free(), and copy KEY and LABEL. Errors: Q_TOO_BIG the
- * label; Q_NOMEM. */
+/* sealed_file_create() and sealed_file_open() borrow FILE, a file of BELOW, until sealed_file_free(). They
+ * copy KEY and LABEL. Errors: Q_TOO_BIG if LABEL is too long; Q_NOMEM. */
 
 /* FILE is new and empty. Nothing is written yet. */
 int sealed_file_create(struct env *below, struct env_file *file, const struct data_key *key,
@@ -29,14 +29,14 @@ int sealed_file_open(struct env *below, struct env_file *file, const struct data
                      struct sealed_file **ret_sealed, struct error *e);
 void sealed_file_free(struct sealed_file *s); /* does not close the file; NULL is fine */
 
-/* As those of base/env.h, in plain bytes. A read may also fail with Q_CORRUPT. */
+/* Like the file functions of base/env.h, in plaintext bytes. A read may also fail with Q_CORRUPT. */
 uint64_t sealed_file_size(const struct sealed_file *s);
 int sealed_file_read(struct sealed_file *s, uint64_t offset, void *p, size_t n, size_t *ret_n,
                      struct error *e);
-/* Takes the whole content, and makes one write to the file below. Q_INVALID: OFFSET is not 0, or it is not
- * the first write or sync, even if that one failed: a second one would repeat nonces. */
+/* Writes the whole content, with one write to the file below. Q_INVALID if OFFSET is not 0, or if a write or
+ * sync came before, even one that failed: a second write would repeat nonces. */
 int sealed_file_write(struct sealed_file *s, uint64_t offset, const void *p, size_t n, struct error *e);
-/* A new file that had no write becomes an empty one. */
+/* Syncs the file. A new file that was never written is first sealed with empty content. */
 int sealed_file_sync(struct sealed_file *s, struct error *e);
 
 #endif

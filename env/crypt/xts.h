@@ -15,10 +15,11 @@ struct xts;
 int xts_new(const struct file_key *key, struct xts **ret_xts, struct error *e);
 void xts_free(struct xts *x); /* NULL is fine */
 
-/* The first N bytes of a unit. Input and output do not overlap. */
+/* Encrypts the first N bytes of a unit. Input and output must not overlap. */
 int xts_encrypt(struct xts *x, uint64_t tweak, const uint8_t *plain, size_t n, uint8_t *ret_stored,
                 struct error *e);
-/* XTS_BYTES zeros stay zeros: they are a hole of the file, or a sector that a power loss has dropped. */
+/* A block of XTS_BYTES zeros decrypts to zeros: it is a hole in the file, or a sector that a power loss
+ * dropped. */
 int xts_decrypt(struct xts *x, uint64_t tweak, const uint8_t *stored, size_t n, uint8_t *ret_plain,
                 struct error *e);
 
