@@ -7,7 +7,7 @@
 #include "cli/local/local_cluster.h"
 #include "cli/net/answer.h"
 
-/* In the order of the help. Commands with the same first word stand together. */
+/* The command tables, in the order of --help. Commands with the same first word are adjacent. */
 static const struct command *const tables[] = {
     sql_commands,        kv_commands,      kv_list_commands, blob_commands,          run_commands,
     file_commands,       call_commands,    follow_commands,  procedure_commands,     rule_commands,
@@ -93,8 +93,8 @@ static int check_key(const char *key, struct error *e)
     return 0;
 }
 
-/* In each command that has both options, OPTION has no effect with OTHER, or without it. Earlier releases
- * took these in silence, so they get a warning and no error. */
+/* In a command that has both options, OPTION has no effect with OTHER (or without it, if WITH is false).
+ * Earlier releases accepted these combinations silently, so they cause a warning, not an error. */
 static const struct {
     const char *option;
     bool with;

@@ -23,8 +23,8 @@
 enum {
     EXIT_MISUSED = 2,
     EXIT_DIFFERS = 3,
-    EXIT_REASONS = 10 /* plus the reason */,
-    HELP_COLUMN = 36 /* characters before what a command does */
+    EXIT_REASONS = 10 /* base for --exit-codes: the error's reason is added */,
+    HELP_COLUMN = 36 /* width of the help's column of commands */
 };
 
 static char help_option[] = "--help";
@@ -71,7 +71,7 @@ static void help_command(const struct command *c, FILE *to)
     args_help(c->options, c->option_count, to);
 }
 
-/* Whether there are commands of a FAMILY such as "kv"; prints a line for each, unless TO is NULL. */
+/* True if FAMILY, such as "kv", is the first word of some commands. Lists them on TO, unless TO is NULL. */
 static bool is_family(const char *family, FILE *to)
 {
     const struct command *c;
@@ -89,7 +89,7 @@ static bool is_family(const char *family, FILE *to)
     return found;
 }
 
-/* The command that the first one or two words name, and how many they were. */
+/* Returns the command that the first one or two words name, or NULL. RET_WORDS gets their number. */
 static const struct command *find(int argc, char **argv, int *ret_words)
 {
     const struct command *c;
@@ -127,7 +127,7 @@ static void explain_command(const char *first, const char *second, struct error 
     for (unsigned i = 0; command_at(i) != NULL; i++) {
         spelling_try(&meant, command_at(i)->name);
     }
-    meant.n = strlen(first); /* behind the name of a command there may be other words */
+    meant.n = strlen(first); /* try the first word alone: the second may be an argument */
     for (unsigned i = 0; command_at(i) != NULL && meant.best == NULL; i++) {
         spelling_try(&meant, command_at(i)->name);
     }
@@ -140,7 +140,7 @@ static void explain_command(const char *first, const char *second, struct error 
     }
 }
 
-/* No command has this name: it is the name of a family, or a mistake. */
+/* Handles words that name no command: prints the help of a group such as "kv", or a usage error. */
 static int run_other(int argc, char **argv)
 {
     const char *first = argv[0], *second = argc > 1 ? argv[1] : NULL;
@@ -163,7 +163,7 @@ static int run_other(int argc, char **argv)
     return complain(e.text);
 }
 
-/* A dump to standard output is no report. */
+/* True if --quiet is in effect. It does not suppress a dump to standard output. */
 static bool is_quiet(const struct command *c, const struct args *a)
 {
     return args_knows(a, "quiet") && args_flag(a, "quiet") &&
@@ -178,7 +178,7 @@ static int run_command(const struct command *c, const struct args *a, struct err
 
     if (c->ask != NULL) {
         rv = command_client(a, &client, e) == 0 ? c->ask(a, client, e) : OUTCOME_USAGE;
-        if (rv == Q_IO && e->reason == 0 && client != NULL) { /* the node has refused it as a whole */
+        if (rv == Q_IO && e->reason == 0 && client != NULL) { /* the node refused the whole request */
             error_because(e, client->reason, 0);
         }
         client_free(client);
@@ -194,7 +194,7 @@ static int run_command(const struct command *c, const struct args *a, struct err
     return rv;
 }
 
-/* What the command prints is kept until it is known whether it is to be shown. */
+/* Runs the command with its standard output captured, and prints that output only if the command fails. */
 static int run_quietly(const struct command *c, const struct args *a, struct error *e)
 {
     int real = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0);
@@ -217,8 +217,7 @@ static int run_quietly(const struct command *c, const struct args *a, struct err
     return outcome;
 }
 
-/* Names the word that is missing behind COUNT others, as the usage calls it, or the first that is too many.
- */
+/* Checks the number of positional arguments. The error names the first missing or surplus argument. */
 static int check_words(const struct command *c, const struct args *a, struct error *e)
 {
     unsigned most = c->words_max > 0 ? c->words_max : c->words_min;
@@ -239,12 +238,13 @@ static int check_words(const struct command *c, const struct args *a, struct err
     return error_set(e, Q_INVALID, "%.*s is missing (usage: quorate %s %s)", n, word, c->name, c->usage);
 }
 
-/* The environment may name the files of a cluster that is gone. A local cluster has its own CA. */
+/* Reads --database, the trusted certificates and the credentials. `quorate local` ignores a certificate
+ * error: a local cluster has its own CA, and the environment may name the files of a deleted cluster. */
 static int take_access(const struct command *c, const struct args *a, struct error *e)
 {
     bool is_local = strncmp(c->name, "local ", strlen("local ")) == 0;
 
-    if (!is_local && strcmp(c->name, "setup") != 0) { /* these have the directory in their arguments */
+    if (!is_local && strcmp(c->name, "setup") != 0) { /* these two take the directory as an argument */
         TRY(databases_take(a, e));
     }
     if (c->offline || c->files != NULL) {
@@ -303,8 +303,8 @@ static int run(const struct command *c, int argc, char **argv)
     return EXIT_FAILURE;
 }
 
-/* Moves the options that stand before the command, or between its two words, behind it. Returns how many
- * words of the command come first now. */
+/* Moves the one or two words of the command to the front of ARGV, ahead of any common options. Returns the
+ * number of these words. */
 static int command_first(int argc, char **argv)
 {
     int words = 0, at = 0, n;
@@ -366,7 +366,7 @@ int main(int argc, char **argv)
     int status;
 
     signal(SIGPIPE, SIG_IGN);
-    signal(SIGXFSZ, SIG_IGN); /* a file that reaches a limit is an error that names it */
+    signal(SIGXFSZ, SIG_IGN); /* report the file size limit as an error that names the file */
     descriptors_fill();
     status = run_words(argc - 1, argv + 1);
     return status != EXIT_SUCCESS || output_finish("quorate") ? status : EXIT_FAILURE;
