@@ -21,24 +21,24 @@ enum {
     LENGTH_BYTES = 4,
     DOCUMENT_LEAST = 5,
     DOCUMENT_MOST = 16 * 1024 * 1024 + 16 * 1024, /* MongoDB's limit, and what its server may add */
-    DEPTH_MAX = 200,                              /* the same */
+    DEPTH_MAX = 200,                              /* also MongoDB's limit with a margin */
 };
 
 static const uint32_t archive_magic = 0x8199e26d;
 
 struct reader {
     FILE *plain;
-    gzFile gzip; /* in place of PLAIN; NULL: it is not compressed */
+    gzFile gzip; /* read instead of PLAIN; NULL if the file is not compressed */
     bool keeps_wrappers, is_archive;
     struct buf document, text, wrapped;
-    unsigned depth; /* of the document or array that is being read; 1: the outermost */
+    unsigned depth; /* nesting level of the current document or array; 1 is the outermost */
 };
 
 /* ---- a document ---- */
 
 static int put_document(struct reader *r, const uint8_t *p, uint32_t n, bool is_array, struct error *e);
 
-/* Not js_text(): it escapes < and &, and the same document from mongoexport must be the same text. */
+/* Appends a JSON string. js_text() would escape < and &, so the text would differ from mongoexport's. */
 static int put_string(struct reader *r, const char *p, size_t n, struct error *e)
 {
     json_t *string = json_stringn(p, n);
@@ -53,7 +53,7 @@ static int put_string(struct reader *r, const char *p, size_t n, struct error *e
     return 0;
 }
 
-/* In the fewest digits: libbson writes 0.1 as 0.10000000000000000555. */
+/* Appends REAL with the fewest digits that preserve it. libbson would write 0.1 as 0.10000000000000000555. */
 static void put_real(struct buf *to, double real)
 {
     char text[sizeof "-1.2345678901234567e-308"];
@@ -67,7 +67,7 @@ static void put_real(struct buf *to, double real)
     buf_printf(to, "%s%s", text, strpbrk(text, ".e") == NULL ? ".0" : "");
 }
 
-/* A value without documents in it, as libbson writes it. */
+/* Appends a value that contains no document, using libbson's Extended JSON for it. */
 static int put_wrapped(struct reader *r, const bson_iter_t *at, struct error *e)
 {
     const size_t before = strlen("{\"v\":");
@@ -127,7 +127,7 @@ static int put_value(struct reader *r, const bson_iter_t *at, struct error *e)
         buf_printf(&r->text, "%" PRId64, bson_iter_as_int64(at));
         return 0;
     }
-    if (BSON_ITER_HOLDS_DATE_TIME(at) && !r->keeps_wrappers) { /* its reader needs both forms (mongo.h) */
+    if (BSON_ITER_HOLDS_DATE_TIME(at) && !r->keeps_wrappers) { /* the reader needs both forms (mongo.h) */
         buf_printf(&r->text, "{\"$date\":%" PRId64 "}", bson_iter_date_time(at));
         return 0;
     }
@@ -235,12 +235,12 @@ static void reader_init(struct reader *r, FILE *from, bool keeps_wrappers)
                          .text = {.max = RECORD_MAX_BYTES},
                          .wrapped = {.max = RECORD_MAX_BYTES}};
     rewind(from);
-    /* The length of a document may begin as gzip's files do. */
+    /* Try BSON first: the length field of a document can look like the gzip magic. */
     bool is_gzip = !begins_with_document(r) && r->document.len >= sizeof gzip_magic &&
                    memcmp(r->document.data, gzip_magic, sizeof gzip_magic) == 0;
     rewind(from);
     if (is_gzip) {
-        lseek(fileno(from), 0, SEEK_SET); /* rewind() may stay within its buffer */
+        lseek(fileno(from), 0, SEEK_SET); /* rewind() may not move the descriptor's offset */
         r->gzip = memory_or_end(gzdopen(fcntl(fileno(from), F_DUPFD_CLOEXEC, 0), "rb"));
     }
 }

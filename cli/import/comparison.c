@@ -8,19 +8,19 @@
 #include "cli/records/moment.h"
 #include "cli/records/quoting.h"
 
-enum { SHOWN_EVERY = 4096 }; /* records between two looks at the clock */
+enum { SHOWN_EVERY = 4096 }; /* records between progress updates */
 
 struct run {
     const struct comparison *c;
     struct target *target;
-    struct digest_set keys; /* of the file */
+    struct digest_set keys; /* the keys of the file */
     struct buf before, behind, all_keys;
     struct value_rows rows;
-    uint64_t lines[VALUE_ROWS_MAX]; /* of these */
+    uint64_t lines[VALUE_ROWS_MAX]; /* the input line of each row in ROWS */
     unsigned sent, answered;
 };
 
-/* The values of the key in ROW, to be released by the caller. */
+/* Returns the key values in ROW as an array, which the caller releases. */
 static json_t *key_of(const struct run *r, const json_t *row)
 {
     json_t *key = memory_or_end(json_array());
@@ -31,7 +31,7 @@ static json_t *key_of(const struct run *r, const json_t *row)
     return key;
 }
 
-/* FLAGS: more for json_dumpb(). Returns TO. */
+/* Writes an excerpt of VALUE as JSON to TO, and returns TO. FLAGS are additional flags for json_dumps(). */
 static const char *show(const json_t *value, size_t flags, char to[QUOTING_EXCERPT_MAX])
 {
     char *text = memory_or_end(
@@ -42,7 +42,7 @@ static const char *show(const json_t *value, size_t flags, char to[QUOTING_EXCER
     return to;
 }
 
-/* RET_ORDER is above 0 if the file is newer. */
+/* Compares the two times in D. RET_ORDER is above 0 if the file's time is newer. */
 static int compare_times(const struct target *t, const struct target_difference *d, const json_t *key,
                          int *ret_order, struct error *e)
 {
@@ -66,7 +66,7 @@ static int compare_times(const struct target *t, const struct target_difference 
                      show(d->cluster_time, 0, shown[2]));
 }
 
-/* The side whose row stays, for the report. ORDER is above 0 if the file wins. NULL: no side is chosen. */
+/* Names the winning side for the report; NULL for CONFLICT_FAIL. ORDER is above 0 if the file wins. */
 static const char *winner_name(const struct comparison *c, int order)
 {
     if (c->rule == CONFLICT_FAIL) {
@@ -78,7 +78,7 @@ static const char *winner_name(const struct comparison *c, int order)
     return order > 0 ? "file" : "cluster";
 }
 
-/* Of a key that both sides have. RET_REPLACES: the file wins. */
+/* Counts and reports a key that is in both the file and the cluster. Sets RET_REPLACES if the file wins. */
 static int comparison_judge(const struct run *r, const json_t *row, json_t *key, bool *ret_replaces,
                             struct error *e)
 {
@@ -246,7 +246,7 @@ int comparison_run(const struct comparison *c, struct records *from, struct erro
     int rv = survey(&r, from, e);
 
     if (rv == 0) {
-        c->target->takes_former = c->rule != CONFLICT_REPLACE; /* which gives the dates their new form */
+        c->target->takes_former = c->rule != CONFLICT_REPLACE; /* replace converts dates to the new form */
         c->target->put_selects(c->target, &r.before, &r.behind, &r.all_keys);
         rv = compare_records(&r, from, e);
     }

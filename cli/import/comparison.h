@@ -6,22 +6,22 @@
 #include "cli/import/differences.h"
 #include "cli/import/target.h"
 
-/* What happens to a key that both sides have with different values. */
+/* The rule for a key that has different values in the file and in the cluster. */
 enum conflict_rule { CONFLICT_FAIL, CONFLICT_KEEP, CONFLICT_REPLACE, CONFLICT_NEWER };
 
-/* A line for each record begins with one of these. DECISION_REPLACE has the guard (target.h) behind it. */
+/* The first byte of a record's line in the decisions file. The guard (target.h) follows DECISION_REPLACE. */
 enum decision { DECISION_NONE = '-', DECISION_ADD = '+', DECISION_REPLACE = '=' };
 
 struct comparison {
     struct target *target;
     enum conflict_rule rule;
     struct differences *report;
-    struct difference_counts *counts; /* are added to */
-    FILE *decisions;                  /* are appended to */
+    struct difference_counts *counts; /* the comparison adds to these counts */
+    FILE *decisions;                  /* the comparison appends a line for each record */
 };
 
-/* Reads FROM twice, from where it stands. Errors: those of records.h and import_select(); Q_INVALID a record
- * has no key, or that of another one, or a time cannot be compared. */
+/* Runs the comparison, reading FROM twice from its current position. Errors: those of records.h and
+ * import_select(); Q_INVALID if a record has no key or a duplicate key, or a time cannot be compared. */
 int comparison_run(const struct comparison *c, struct records *from, struct error *e);
 
 #endif

@@ -1,4 +1,4 @@
-/* dump and load: the whole database as a file, and a file as the whole database. */
+/* `quorate dump` writes the whole database to a file; `quorate load` replaces it with a file, or runs SQL. */
 #include "cli/import/copy_command.h"
 
 #include <errno.h>
@@ -75,7 +75,7 @@ static int put_target(const struct args *a, char target[TARGET_LONGEST], struct 
     return rv;
 }
 
-/* The first bytes of FROM, which is then at its begin again; the rest of HEAD is zero. */
+/* Reads the first N bytes of FROM into HEAD, padded with zeros, and rewinds FROM. */
 static void peek(FILE *from, char *head, size_t n)
 {
     memset(head, 0, n);
@@ -84,8 +84,8 @@ static void peek(FILE *from, char *head, size_t n)
     rewind(from);
 }
 
-/* Q_CONFLICT: PATH holds something else than a dump of ours, which has eight bytes for a checksum in each
- * page, or begins as all SQL dumps do. */
+/* Returns Q_CONFLICT if PATH holds anything but an earlier dump. A dump is an SQLite file that reserves eight
+ * bytes in each page for a checksum, or text with the header of all SQL dumps. */
 static int check_replaceable(const char *path, struct error *e)
 {
     static const char sql_head[] = "PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;";
@@ -152,7 +152,7 @@ static int run_dump(const struct args *a, struct error *e)
                                          : transfer_get(&config, stdout, &bytes, e);
 }
 
-/* What can be read once only becomes a file that can be sent again. */
+/* Copies FROM, which may be a pipe, to a temporary file, so that it can be sent again. */
 static int keep(FILE *from, const char *path, FILE **ret_kept, uint64_t *ret_bytes, struct error *e)
 {
     FILE *kept = input_temporary();
@@ -170,7 +170,7 @@ static int keep(FILE *from, const char *path, FILE **ret_kept, uint64_t *ret_byt
     return rv;
 }
 
-/* A directory may be that of backups. */
+/* Returns the error for a PATH that is a directory, with special advice for a backup directory. */
 static int refuse_directory(const char *path, struct error *e)
 {
     char manifests[PATH_MAX];
@@ -221,8 +221,8 @@ static const json_t *first_value(const json_t *root, size_t statement)
     return json_array_get(json_array_get(json_object_get(result, "values"), 0), 0);
 }
 
-/* Tables and views, without those that the cluster keeps for itself. RET_FILES: the first names of the stored
- * files; "": none. */
+/* Counts the tables and views, except the cluster's internal ones. RET_FILES gets the first few names of the
+ * stored files, or "" if there are none. */
 static int count_tables(const struct args *a, int64_t *ret_count, char ret_files[FILE_NAMES_MAX],
                         struct error *e)
 {
@@ -256,8 +256,8 @@ static int count_tables(const struct args *a, int64_t *ret_count, char ret_files
     return rv;
 }
 
-/* What a file of the whole content would take the place of. The nodes check for stored files too, but only at
- * the end of the load, and only from command version 4 on. */
+/* Refuses a load that would replace tables or stored files without the option that allows it. The nodes check
+ * for stored files too, but only at the end of the load, and only from command version 4 on. */
 static int check_content(const struct args *a, int64_t *ret_tables, struct error *e)
 {
     char files[FILE_NAMES_MAX];
@@ -302,7 +302,7 @@ static void print_load(const struct args *a, uint64_t bytes, int64_t before)
 
 enum { DIALECT_BYTES = 1024 * 1024 };
 
-/* What a dump says of itself in its first bytes, and how the tables get here. */
+/* Advice for dumps of other databases, and the texts in their first bytes that identify them. */
 static const char of_postgres[] =
     "this is a dump of PostgreSQL, whose SQL is not that of SQLite: export each "
     "table with psql -c \"\\copy TABLE TO 'TABLE.csv' CSV HEADER\", and import "
@@ -328,8 +328,8 @@ static const struct {
      "--escape '\\' --null NULL"},
 };
 
-/* For a file without such a head: two tokens that follow each other only in the SQL of another database. ""
- * is any token. */
+/* Pairs of adjacent tokens that occur only in the SQL of other databases. They identify a dump that has no
+ * known header. "" matches any token. */
 static const struct {
     const char *first, *second, *advice;
 } dialects[] = {
@@ -347,7 +347,7 @@ static bool is_token(const struct token *t, const char *text)
     return text[0] == 0 || (text[1] == 0 ? token_is_byte(t, text[0]) : token_is(t, text));
 }
 
-/* The advice for the first DIALECT_BYTES of FROM, without their strings and comments; NULL: none. */
+/* Returns advice for the SQL dialect in FROM's first DIALECT_BYTES, or NULL. Skips strings and comments. */
 static const char *advice_by_tokens(FILE *from)
 {
     char *text = memory_or_end(malloc(DIALECT_BYTES));
@@ -367,7 +367,7 @@ static const char *advice_by_tokens(FILE *from)
     return advice;
 }
 
-/* Whether TEXT stands anywhere in FROM. Its first character is in it only once. */
+/* True if FROM contains TEXT. The first character of TEXT must not occur again in TEXT. */
 static bool has_text(FILE *from, const char *text)
 {
     size_t matched = 0;
@@ -403,7 +403,7 @@ static void add_advice(FILE *from, struct error *e)
     }
 }
 
-/* Sends FROM and reads what SQLite says. TIMEOUT_MS 0: the node's own. */
+/* Posts FROM to /db/load and checks the answer. If TIMEOUT_MS is 0, the node uses its default timeout. */
 static int post(const struct args *a, FILE *from, uint64_t bytes, int64_t timeout_ms, bool replaces_files,
                 struct error *e)
 {
@@ -423,7 +423,7 @@ static int post(const struct args *a, FILE *from, uint64_t bytes, int64_t timeou
     if (rv == 0) {
         rv = transfer_send(&config, from, bytes, &answer, e);
     }
-    if (rv == 0 && (rv = sql_result_check(&answer, e)) == Q_IO) { /* the node refuses all of it */
+    if (rv == 0 && (rv = sql_result_check(&answer, e)) == Q_IO) { /* the node refused the whole request */
         const struct error whole = *e;
         rv = statement_error_of(e, whole.text);
     }
@@ -434,7 +434,7 @@ static int post(const struct args *a, FILE *from, uint64_t bytes, int64_t timeou
     return rv;
 }
 
-/* Whether the file can be SQL, by its name and its HEAD. */
+/* Returns Q_INVALID if the file's NAME or its first bytes, HEAD, show that it is CSV or JSON. */
 static int check_sql(const char *name, const char *head, struct error *e)
 {
     bool json = head[0] == '{' || head[0] == '[';
@@ -448,7 +448,7 @@ static int check_sql(const char *name, const char *head, struct error *e)
     return 0;
 }
 
-/* *FROM becomes the text of the SQL in it, if that has another encoding than UTF-8, or a byte-order mark. */
+/* Replaces *FROM with a UTF-8 copy if it has another encoding or a byte-order mark. */
 static int copy_decode(const char *name, FILE **from, uint64_t *bytes, struct error *e)
 {
     unsigned char head[2];
@@ -460,7 +460,7 @@ static int copy_decode(const char *name, FILE **from, uint64_t *bytes, struct er
     if (*bytes < sizeof head || (head[0] != 0 && head[1] != 0 && head[0] < 0xef)) {
         return 0;
     }
-    snprintf(path, sizeof path, "/proc/self/fd/%d", fileno(*from)); /* it may have no name */
+    snprintf(path, sizeof path, "/proc/self/fd/%d", fileno(*from)); /* the file may have no name */
     int rv = text_input_open(path, NULL, &input, e);
     if (rv == 0) {
         rv = keep(input.from, name, &kept, bytes, e);

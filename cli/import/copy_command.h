@@ -1,4 +1,4 @@
-/* copy_command: what `quorate load` does with SQL, for other commands. */
+/* copy_command: lets other commands run SQL the way `quorate load` does. */
 #ifndef QUORATE_CLI_IMPORT_COPY_COMMAND_H
 #define QUORATE_CLI_IMPORT_COPY_COMMAND_H
 
@@ -7,12 +7,12 @@
 #include "cli/common/args.h"
 #include "storage/transfer/dump.h"
 
-/* Both run SQL as one transaction: all of it happens, or nothing. A is of a command with the common options
- * and one word, the file's name. Errors: those of transfer_send(); Q_SQL what SQLite says. */
-/* FROM: text, from where it stands to its end. RET_BYTES: its length. */
+/* Both functions run SQL as one transaction. The arguments A must have the common options and one word, the
+ * file name. Errors: those of transfer_send(); Q_SQL with SQLite's message. */
+/* Runs the SQL in FROM, from its current position to its end. RET_BYTES is the length of that SQL. */
 int import_sql(const struct args *a, FILE *from, uint64_t *ret_bytes, struct error *e);
-/* PATH: a file of its own, which nobody uses. TABLES: names with commas between; NULL: all tables. Views stay
- * out. None of them may be in the cluster already. Errors also: Q_NOT_FOUND, Q_CONFLICT, Q_INVALID. */
+/* Adds TABLES (comma-separated; NULL for all) from the SQLite file PATH, which must be self-contained and not
+ * in use. Skips views. The tables must not exist yet. Errors also: Q_NOT_FOUND, Q_CONFLICT, Q_INVALID. */
 int import_sqlite(const struct args *a, const char *path, const char *tables,
                   struct dump_file_facts *ret_facts, uint64_t *ret_bytes, struct error *e);
 

@@ -6,11 +6,11 @@
 #include "storage/command/token.h"
 #include "storage/sql/own_tables.h"
 
-/* How import writes each column but the first. ALTER TABLE keeps it so. */
+/* The text of each column definition after the first. ALTER TABLE ADD COLUMN produces the same text. */
 #define COLUMN_FORMAT         ", %w%s%s"
 #define COLUMN_OF(name, type) name, (type)[0] != 0 ? " " : "", type
 
-enum { SURVEY_SHOWN = 4096 }; /* records between two looks at the clock */
+enum { SURVEY_SHOWN = 4096 }; /* records between progress updates */
 
 void destination_close(struct destination *t)
 {
@@ -19,7 +19,7 @@ void destination_close(struct destination *t)
 
 /* ---- columns ---- */
 
-/* ROWS: of PRAGMA table_info. */
+/* Adds the columns in ROWS, the result of PRAGMA table_info. */
 static int take_columns(struct destination *t, const json_t *rows, struct error *e)
 {
     unsigned keys = 0;
@@ -105,7 +105,7 @@ static const char *first_column_type(const struct destination *t)
     return t->line == 0 ? "INTEGER PRIMARY KEY AUTOINCREMENT" : t->fields.types[0];
 }
 
-/* Without a type a key keeps what it is. */
+/* Creates the table. The key column has no declared type, so SQLite does not convert keys. */
 static int create_destination(struct destination *t, const struct records *from, struct error *e)
 {
     const struct fields *f = &t->fields;
@@ -144,7 +144,7 @@ static int add_columns(struct destination *t, unsigned from, unsigned to, struct
         rv = import_ask(t->im, &body, NULL, NULL, e);
     }
     buf_close(&body);
-    /* It was sent twice because the first answer was lost, or another import has made some of them. */
+    /* A column exists: the request was retried after a lost answer, or another import added the column. */
     if (rv == Q_SQL && e->reason == REASON_EXISTS) {
         rv = 0;
         for (unsigned i = from; rv == 0 && to - from > 1 && i < to; i++) {
@@ -168,7 +168,7 @@ int destination_create(struct destination *t, const struct records *from, struct
 
 /* ---- the schema ---- */
 
-/* Rows of type, whether it belongs to the table, and SQL: first the table, then all that may use it. */
+/* Selects (type, belongs to the table, SQL) for the table, then for each schema object that may use it. */
 static int read_schema(const struct destination *t, json_t **ret_rows, struct error *e)
 {
     const char *table = t->im->table;
@@ -200,7 +200,7 @@ static const char *name_of_rowid(const struct destination *t, const json_t *sche
     const json_t *row = import_result_row(schema, 0);
     bool tells = strcmp(import_text_at(row, 0), "table") == 0 && !has_word(import_text_at(row, 2), "without");
 
-    /* A row that is ignored has no rowid of its own. */
+    /* A row skipped by ON CONFLICT IGNORE or RAISE(IGNORE) gets no rowid. */
     for (size_t i = 0; (row = import_result_row(schema, i)) != NULL; i++) {
         tells = tells && !(import_integer_at(row, 1) != 0 && has_word(import_text_at(row, 2), "ignore") &&
                            (i == 0 || has_word(import_text_at(row, 2), "raise")));
@@ -253,9 +253,9 @@ int destination_check_unreferenced(const struct destination *t, struct error *e)
     return rv;
 }
 
-/* ---- other types ---- */
+/* ---- changing column types ---- */
 
-/* NULL: FROM has no field for it. */
+/* Returns the type that FROM has for COLUMN, or NULL if FROM has no field for that column. */
 static const char *type_in_file(struct destination *t, const struct records *from, unsigned column)
 {
     for (unsigned i = 0; from->columns.types != NULL && i < from->columns.count; i++) {
@@ -290,7 +290,7 @@ static bool is_used(const json_t *schema, const char *column)
     return false;
 }
 
-/* Where the text that FORMAT gives stands in SQL, as all of a column's definition; NULL: nowhere. */
+/* Finds the text built from FORMAT in SQL, as a complete column definition. Returns NULL if it is absent. */
 static const char *find_definition(const char *sql, size_t *ret_len, const char *format, const char *name,
                                    const char *blank, const char *type)
 {
@@ -308,8 +308,8 @@ static const char *find_definition(const char *sql, size_t *ret_len, const char 
     return sql;
 }
 
-/* Appends the table's statement with the columns that fit FROM, and to KEPT the names of those that stay;
- * each with a NUL. False: that changes nothing. */
+/* Appends to TO the CREATE TABLE with columns that fit FROM, and to KEPT the names of the remaining columns.
+ * Terminates both with a NUL. Returns false if no column changes. */
 static bool put_refitted(struct buf *to, struct buf *kept, struct destination *t, const struct records *from,
                          const json_t *schema, bool has_rows)
 {
@@ -353,7 +353,7 @@ static bool put_refitted(struct buf *to, struct buf *kept, struct destination *t
     return sql != begin;
 }
 
-/* In one transaction, and without RENAME, which would rewrite the views. */
+/* Recreates the table from CREATE_SQL in one transaction. Avoids RENAME, which would rewrite the views. */
 static int rebuild(const struct destination *t, const char *create_sql, const char *kept,
                    const json_t *schema, struct error *e)
 {

@@ -1,55 +1,51 @@
-/* destination: the table that an import fills: what the cluster has of it, and the columns that the file
- * adds. These are collected first, and created in one write. Errors of all functions: those of import_ask().
- */
+/* destination: the table that an import fills: its columns in the cluster, and those that the file adds. New
+ * columns are collected, then created in one write. Errors of all functions: as import_ask(). */
 #ifndef QUORATE_CLI_IMPORT_DESTINATION_H
 #define QUORATE_CLI_IMPORT_DESTINATION_H
 
 #include "cli/import/import.h"
 
-/* Zeroed, but for the first two. */
+/* The caller sets IM and KEY, and zeroes the rest. */
 struct destination {
     struct import *im;
     const char *key; /* the field that is the primary key; NULL: none */
     struct fields fields;
-    unsigned existing; /* the first so many columns are in the cluster; 0: there is no table */
-    int line;          /* the column IMPORT_LINE_COLUMN of a table that import has created; -1: none */
+    unsigned existing; /* number of leading columns that exist in the cluster; 0: there is no table */
+    int line;          /* index of IMPORT_LINE_COLUMN, in a table that import created; -1: none */
     int rowid;         /* the column that is INTEGER PRIMARY KEY; -1: none */
 };
 
 void destination_close(struct destination *t);
 
-/* Reads the columns, and forgets those that were collected. Without a table, the first one is the key or
- * IMPORT_LINE_COLUMN; a file with FROM's columns may leave no room for the latter. */
+/* Reads the table's columns, and discards the collected ones. If the table does not exist, the first column
+ * is the key or else IMPORT_LINE_COLUMN, which is omitted if FROM has the maximum number of columns. */
 int destination_read(struct destination *t, const struct records *from, struct error *e);
-/* Reads the records of FROM up to the limit, collects their columns, and returns to where it began. So a
- * record that cannot be read is an error before anything is written. CHECK, unless NULL, may refuse each.
- * Errors: those of records.h and of CHECK. */
+/* Reads FROM up to the import's limit, collects the columns, and seeks back, so that an unreadable record
+ * fails before anything is written. CHECK, unless NULL, may refuse a record. Errors: those of records.h and
+ * of CHECK. */
 int destination_survey(struct destination *t, struct records *from,
                        int (*check)(void *ctx, const struct record *record, struct error *e), void *ctx,
                        uint64_t *ret_records, struct error *e);
-/* Creates the table, or the columns that it lacks. A table is read again, since another import may have been
- * first. */
+/* Creates the table, or adds its missing columns. Rereads a new table: another import may have created it. */
 int destination_create(struct destination *t, const struct records *from, struct error *e);
 
 struct destination_facts {
     bool has_rows;
-    const char *rowid; /* SQL's name for the rowid; NULL: it does not tell which rows an INSERT has added */
-    bool never_reuses; /* a rowid: AUTOINCREMENT */
+    const char *rowid; /* the rowid's name in SQL; NULL if rowids do not identify the inserted rows */
+    bool never_reuses; /* the table has AUTOINCREMENT, so no rowid is reused */
     int64_t last;      /* the highest rowid; 0: none */
 };
 
-/* Of a table that exists. */
+/* Queries the cluster for the facts of the table, which must exist. */
 int destination_look(const struct destination *t, struct destination_facts *ret_facts, struct error *e);
-/* Q_CONFLICT if rows of a table may refer to those of this one: they would be deleted, too, or lose their
- * parents. */
+/* Returns Q_CONFLICT if a foreign key refers to this table: a delete would cascade or leave orphans. */
 int destination_check_unreferenced(const struct destination *t, struct error *e);
-/* Whether a column that import has made TEXT has numbers in FROM; NULL, or its name. FROM's columns must have
- * been matched. */
+/* Returns the name of a TEXT column for which FROM has numbers, or NULL. FROM's columns must have been
+ * matched (fields_match()). */
 const char *destination_text_for_numbers(struct destination *t, const struct records *from);
-/* Builds a table that import has created anew, with its rows, indexes and triggers, if its columns do not fit
- * FROM's: those that are TEXT and get numbers lose their type. In an empty table all get the type that they
- * have in FROM, and those go that FROM does not have and the schema does not use. Then as destination_read().
- */
+/* Rebuilds a table that import created, with its rows, indexes and triggers, if its columns do not fit FROM.
+ * TEXT columns that receive numbers lose their type. In an empty table, all columns take their type from
+ * FROM, and columns that neither FROM nor the schema uses are dropped. Then calls destination_read(). */
 int destination_refit(struct destination *t, const struct records *from, struct error *e);
 
 #endif

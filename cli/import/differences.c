@@ -23,7 +23,7 @@ void differences_close(struct differences *d)
     }
 }
 
-/* A name from a file must not command the terminal. */
+/* Prints NAME with '?' for control characters, so that a file cannot send terminal escape sequences. */
 static void put_name(FILE *to, const char *name)
 {
     for (const unsigned char *p = (const unsigned char *)name; *p != 0; p++) {

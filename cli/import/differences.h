@@ -1,5 +1,5 @@
-/* differences: the report of a merge, for people or as one line of JSON. The list of keys waits in a
- * temporary file, so a failure prints no half of it. */
+/* differences: the report of a merge, as text or as one line of JSON. The list of keys is buffered in a
+ * temporary file, so a failure does not print a partial list. */
 #ifndef QUORATE_CLI_IMPORT_DIFFERENCES_H
 #define QUORATE_CLI_IMPORT_DIFFERENCES_H
 
@@ -11,26 +11,26 @@
 
 enum difference_state { ONLY_IN_CLUSTER, ONLY_IN_FILE, DIFFERENT, EQUAL, DIFFERENCE_STATES };
 
-/* Of one table or namespace. */
+/* The result of comparing one table or namespace. */
 struct difference_counts {
     const char *kind, *name, *prefix; /* as in struct target */
     bool is_new, has_schema; /* a new table without rows is created only if the file has its schema */
     uint64_t rows[DIFFERENCE_STATES];
-    uint64_t replaced; /* of the different ones */
+    uint64_t replaced; /* DIFFERENT rows for which the file wins */
 };
 
-/* Zeroed, but for the first three. */
+/* The caller sets the first three fields and zeroes the rest. */
 struct differences {
     bool json;
-    bool is_dry_run; /* the keys are listed */
-    bool has_rule;   /* that decides which side wins */
+    bool is_dry_run; /* only a dry run lists the keys */
+    bool has_rule;   /* a conflict rule decides which side wins */
     /* Private. */
     FILE *list;
 };
 
 void differences_close(struct differences *d);
-/* Lists a key of IN, which is not EQUAL. KEY and COLUMNS are arrays. WINNER: "file", "cluster", or "neither"
- * for the same time. COLUMNS and WINNER may be NULL. Errors: Q_IO, Q_NO_SPACE. */
+/* Lists KEY, whose STATE is not EQUAL, under the table or namespace IN. KEY and COLUMNS are arrays. WINNER is
+ * "file", "cluster", or "neither" (equal times). COLUMNS and WINNER may be NULL. Errors: Q_IO, Q_NO_SPACE. */
 int differences_add(struct differences *d, const struct difference_counts *in, enum difference_state state,
                     json_t *key, json_t *columns, const char *winner, struct error *e);
 /* Prints the list, and the counts of each table or namespace. IS_WRITTEN: the merge was done. */

@@ -10,13 +10,13 @@
 
 struct digest_set {
     FILE *file;
-    uint64_t slots, room; /* room: for so many more texts */
+    uint64_t slots, room; /* ROOM: how many more texts may be added */
 };
 
-/* For up to MOST texts. To be closed also after an error. */
+/* Creates a set for up to MOST texts. The caller closes it even after an error. */
 int digest_set_init(struct digest_set *s, uint64_t most, struct error *e);
-void digest_set_close(struct digest_set *s); /* a zeroed one is fine */
-/* RET_HAS: TEXT was in the set. With ADDS it is afterwards. Errors also: Q_TOO_BIG the set is full. */
+void digest_set_close(struct digest_set *s); /* accepts a zeroed set */
+/* Looks TEXT up, and inserts it if ADDS is true. Errors also: Q_TOO_BIG if the set is full. */
 int digest_set_find(struct digest_set *s, const char *text, bool adds, bool *ret_has, struct error *e);
 
 #endif

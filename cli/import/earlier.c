@@ -4,7 +4,7 @@
 
 #include "cli/common/memory.h"
 
-enum { COMPARED_SHOWN = 4096 }; /* records between two looks at the clock */
+enum { COMPARED_SHOWN = 4096 }; /* records between progress updates */
 
 /* ---- the tables ---- */
 
@@ -104,9 +104,9 @@ int earlier_keeps_rowids(const struct history *h, const struct earlier *one, boo
     return rv;
 }
 
-/* ---- which file this is ---- */
+/* ---- recognizing the file ---- */
 
-/* A hash of a sample, and where it stands. */
+/* One hash from the sample of ENTRY, and its bit in entry->shared. */
 struct sampled {
     uint64_t hash;
     struct earlier *entry;
@@ -179,7 +179,7 @@ int earlier_compare(const struct history *h, struct earlier_list *all, struct hi
     }
     progress_end(&progress);
     free(samples);
-    return rv == (int)Q_INVALID ? 0 : rv; /* a record that cannot be read is behind the limit */
+    return rv == (int)Q_INVALID ? 0 : rv; /* an unreadable record can only lie beyond --limit */
 }
 
 bool earlier_has_path(const struct history *h, const struct earlier *one)

@@ -66,7 +66,7 @@ int fields_find_column(const struct fields *f, const char *name)
     return -1;
 }
 
-/* Objects mostly have the same fields in the same order, so the next one is looked at first. */
+/* Returns the index of the field NAME, or -1. Starts after the last match: field order rarely varies. */
 static int find_field(struct fields *f, const char *name)
 {
     for (unsigned i = 0; i < f->count; i++) {
@@ -117,11 +117,11 @@ static bool is_exact(const struct fields *f, int column, const char *name)
     return column >= 0 && strcmp(f->columns[column], name) == 0;
 }
 
-/* A column with exactly the field's name is the field's. */
+/* Claims for the field NAME the column that has exactly that name, including its case. */
 static void take_exact(struct fields *f, const char *name)
 {
     int column = fields_column(f, name);
-    struct error ignored; /* fields_take() meets it again */
+    struct error ignored; /* fields_take() reports the same error later */
 
     if (column < 0) {
         column = fields_find_column(f, name);
@@ -133,7 +133,7 @@ static void take_exact(struct fields *f, const char *name)
     }
 }
 
-/* A field that has its column already, if no other field of the object has it. */
+/* True if the field NAME already has a column that no other field of this object uses. Claims that column. */
 static bool keep_column(struct fields *f, const char *name)
 {
     int column = fields_column(f, name);
@@ -153,7 +153,7 @@ static bool is_among(const char *name, const char *const *names, unsigned count)
     return count > 0;
 }
 
-/* NAME is one of the COUNT NAMES of an object. */
+/* Finds or adds a column for the field NAME, which is one of the COUNT NAMES of an object. */
 static int fields_take(struct fields *f, const char *name, const char *type, const char *const *names,
                        unsigned count, struct error *e)
 {
@@ -164,7 +164,7 @@ static int fields_take(struct fields *f, const char *name, const char *type, con
     }
     int column = fields_find_column(f, name), other = column, rv = 0;
     char *numbered = memory_or_end(malloc(max));
-    /* name_2 is there if the two have met before, perhaps in another file. */
+    /* The column name_2 exists if two spellings of NAME collided before, perhaps in another file. */
     snprintf(numbered, max, "%s", name);
     for (unsigned i = 2; other >= 0 || (i > 2 && is_among(numbered, names, count)); i++) {
         snprintf(numbered, max, "%s_%u", name, i);
@@ -176,7 +176,7 @@ static int fields_take(struct fields *f, const char *name, const char *type, con
     if (other >= 0) {
         column = other;
     } else if (fields_column(f, name) >= 0) {
-        column = -1; /* once apart, always apart */
+        column = -1; /* a field that lost its column in a collision gets a new one */
     }
     if (!is_free(f, column)) {
         column = (int)f->column_count;

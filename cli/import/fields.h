@@ -1,8 +1,8 @@
-/* fields: which column of a table each field of the imported objects goes to.
+/* fields: maps each field of the imported objects to a column of the table.
  *
- * SQL does not distinguish Name from name, JSON does. Two fields of one object never share a column: the
- * second of them goes to name_2, then name_3, and stays there in later objects. Otherwise a field goes to the
- * column whose name is equal to SQL, so files may spell the columns of a table as they like. */
+ * JSON distinguishes Name from name; SQL does not. Two fields of one object never share a column: the second
+ * goes to name_2 (the third to name_3), also in later objects. Otherwise a field goes to the column with its
+ * name, ignoring case, so a file need not match the case of the table's columns. */
 #ifndef QUORATE_CLI_IMPORT_FIELDS_H
 #define QUORATE_CLI_IMPORT_FIELDS_H
 
@@ -10,64 +10,64 @@
 
 #include "cli/records/records.h"
 
-enum { FIELDS_COLUMNS_MAX = INSERT_COLUMNS_MAX - 1 }; /* of a table: its rowid is read with them */
+enum { FIELDS_COLUMNS_MAX = INSERT_COLUMNS_MAX - 1 }; /* one less, to read the rowid with them */
 
 struct fields {
-    char *columns[INSERT_COLUMNS_MAX];   /* of the table */
-    char *types[INSERT_COLUMNS_MAX];     /* that they are declared with */
-    bool holds_text[INSERT_COLUMNS_MAX]; /* the column makes texts of numbers */
+    char *columns[INSERT_COLUMNS_MAX];   /* the table's column names */
+    char *types[INSERT_COLUMNS_MAX];     /* their declared types */
+    bool holds_text[INSERT_COLUMNS_MAX]; /* the column has TEXT affinity */
     bool holds_blobs[INSERT_COLUMNS_MAX];
-    bool has_default[INSERT_COLUMNS_MAX]; /* other than NULL */
+    bool has_default[INSERT_COLUMNS_MAX]; /* the column has a default other than NULL */
     uint64_t used_by[INSERT_COLUMNS_MAX]; /* the last object that uses the column */
     unsigned column_count;
-    int reserved;                    /* the column of the key, which other fields do not get; -1: none */
-    char *names[INSERT_COLUMNS_MAX]; /* of fields */
+    int reserved;                    /* the key column, which no other field may use; -1: none */
+    char *names[INSERT_COLUMNS_MAX]; /* the field names */
     unsigned column_of[INSERT_COLUMNS_MAX];
-    unsigned count, last; /* last: the field that was found last */
+    unsigned count, last; /* LAST: index of the field found most recently */
     uint64_t object;
 };
 
 void fields_init(struct fields *f);
 void fields_close(struct fields *f);
 
-/* A column that the table has, with the TYPE that it was declared with. Errors: Q_TOO_BIG more than
- * FIELDS_COLUMNS_MAX. */
+/* Adds a column with its declared TYPE. Errors: Q_TOO_BIG beyond FIELDS_COLUMNS_MAX columns. */
 int fields_add_column(struct fields *f, const char *name, const char *type, struct error *e);
-/* The column that was added last has this DEFAULT, as SQL; "": none. */
+/* Sets the DEFAULT expression of the column added last. SQL is "" if the column has none. */
 void fields_set_default(struct fields *f, const char *sql);
-/* What VALUE is in the column: 1.50 stays that where it becomes text, and x'00' is a blob among blobs. */
+/* Converts VALUE for COLUMN: 1.50 keeps its spelling in a TEXT column; x'00' is a blob in a BLOB column. */
 struct insert_value fields_value(const struct fields *f, unsigned column, const struct insert_value *value);
-/* The column with this name as SQL compares names, or -1. */
+/* Returns the index of the column NAME, ignoring case as SQL does, or -1. */
 int fields_find_column(const struct fields *f, const char *name);
-/* COLUMN is for the key alone, whose field is NAME; NULL: for no field. Errors: as fields_match(). */
+/* Reserves COLUMN for the key field NAME, or for no field if NAME is NULL. Errors: as fields_match(). */
 int fields_reserve(struct fields *f, int column, const char *name, struct error *e);
 
-/* Gives each of the COUNT fields of an object a column, and adds those that are missing, with the TYPES of
- * their fields (NULL: none). Errors: Q_TOO_BIG too many fields or columns. */
+/* Maps each of an object's COUNT fields to a column. Adds missing columns with the TYPES of their fields
+ * (untyped if TYPES is NULL). Errors: Q_TOO_BIG for too many fields or columns. */
 int fields_match(struct fields *f, const char *const *names, const char *const *types, unsigned count,
                  struct error *e);
 
-/* Whether the last object of fields_match() has a field for the column; whether any has had one. */
+/* True if the last object passed to fields_match() has a field for COLUMN. */
 static inline bool fields_are_giving(const struct fields *f, unsigned column)
 {
     return f->used_by[column] == f->object;
 }
 
+/* True if any object so far had a field for COLUMN. */
 static inline bool fields_have_given(const struct fields *f, unsigned column)
 {
     return f->used_by[column] != 0;
 }
 
-/* The column of a field that has one, else -1. */
+/* Returns the column of the field NAME, or -1 if the field has none yet. */
 int fields_column(struct fields *f, const char *name);
 
 /* The value of the field NAME; NULL: RECORD has none. */
 const struct insert_value *fields_value_of(const struct record *record, const char *name);
 
 enum { FIELDS_NUMBER_MAX = 64 };
-/* VALUE as the text of a key: its own, or a number's digits in NUMBER. */
+/* Returns VALUE as key text: the value's own text, or else its digits, which are written to NUMBER. */
 const char *fields_text(const struct insert_value *value, char number[FIELDS_NUMBER_MAX], size_t *ret_len);
-/* The value of the field NAME, as a key. Errors: Q_INVALID there is none, or it is null or an array. */
+/* Gets the key from the field NAME. Errors: Q_INVALID if the field is missing, null or an array. */
 int fields_key(const struct record *record, const char *name, const struct insert_value **ret_value,
                struct error *e);
 

@@ -7,7 +7,7 @@
 
 enum { GATHERED_MAX = 1024, PART_BYTES = 64 * 1024 };
 
-/* The bytes of one record: short ones are hashed together, which takes less time. */
+/* The state of hashing one record. Short values are gathered and hashed together, which is faster. */
 struct hashing {
     crypto_hash_sha256_state *digest;
     uint64_t hash;
@@ -31,7 +31,7 @@ static void hash_bytes(struct hashing *h, const void *p, size_t n)
     h->hash = mix(h->hash, get_le64(hash));
 }
 
-/* With its length, so that no two lists of texts are the same bytes. */
+/* Hashes KIND, the length N and the bytes at P. The length keeps different lists of texts distinct. */
 static void fingerprint_put(struct hashing *h, char kind, const void *p, size_t n)
 {
     uint64_t len = n;

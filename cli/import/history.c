@@ -5,8 +5,8 @@
 
 #include "cli/common/json_text.h"
 
-/* The statements of a batch have neither loops nor subqueries: else the leader would run it twice, once to
- * try it (storage/execute/bounded.h). */
+/* The statements of a batch avoid loops and subqueries. Otherwise the leader would run the batch twice, first
+ * as a trial (storage/execute/bounded.h). */
 
 void history_note_rowid(struct history_rowids *ids, const struct insert_value *value)
 {
@@ -36,7 +36,7 @@ int history_put_before(const struct history *h, const struct fingerprint *to, st
     char digest[FINGERPRINT_TEXT];
 
     fingerprint_digest(to, digest);
-    if (h->continues) { /* the shorter file may come again, too */
+    if (h->continues) { /* copy the old entry: the shorter file may be imported again */
         TRY(insert_statement(
             body, e,
             "REPLACE INTO _import_files SELECT tbl, (SELECT max(n) + 1 FROM _imports WHERE tbl = %Q), "
@@ -48,7 +48,7 @@ int history_put_before(const struct history *h, const struct fingerprint *to, st
     }
     TRY(insert_statement(body, e, "DELETE FROM _imports WHERE tbl = %Q AND n = %d AND digest = %Q", table,
                          h->number, h->digest));
-    /* n can be neither NULL nor taken. */
+    /* Fails if the digest did not match: n is then NULL or a duplicate. */
     return insert_statement(body, e,
                             "INSERT INTO _imports VALUES (%Q, CASE WHEN changes() = %d THEN %d "
                             "END, %d, %Q, datetime())",

@@ -1,22 +1,22 @@
-/* history: which files were added to a table without a key, and which rows they brought.
+/* history: records which files were imported into a table without a key, and which rows each file added.
  *
- * Nothing in a table shows that, and its rows may be changed or deleted later. So three tables have it, under
- * the table's name (tbl) and a number for each file (n). They change in the transaction that adds the rows:
+ * The table does not show this, and its rows may be changed or deleted later. So three tables record it, by
+ * table name (tbl) and a number for each file (n). They change in the transaction that adds the rows:
  *
  *     _imports       records  how many of the file's first records were added
- *                    digest   of these (fingerprint.h)
- *                    Earlier releases read and write this table alone, so it keeps its columns
- *     _import_files  counts only while digest and time are those in _imports
- *                    path, content, options, types, sample: what the file is known by when it is read in
- *                             another way, or was corrected
- *                    stopped  the table has refused a row
- *                    located  _import_rows has all its rows
- *                    owner    the n that they stand under: another one if a longer file has continued it
- *                    last_row a hash of that row, where rowids may be given again
+ *                    digest   the digest of these records (fingerprint.h)
+ *                    Earlier releases use only this table, so its columns must not change
+ *     _import_files  A row is valid only while its digest and time equal those in _imports
+ *                    path, content, options, types, sample: identify the file even if it is read with
+ *                             other options, or was corrected
+ *                    stopped  the table refused a row
+ *                    located  _import_rows lists all rows of the file
+ *                    owner    the n that lists these rows; differs if a longer file continued this one
+ *                    last_row a hash of the file's last row, if the table may reuse rowids
  *     _import_rows   first, last: a range of rowids
  *
- * A batch fails, and changes nothing, unless the digest in _imports is that of the records before it. So a
- * request may be repeated, and an import goes on behind its last row, also if the rest of the file was
+ * A batch fails, and changes nothing, unless _imports has the digest of the records before the batch. So a
+ * request may be repeated, and an import resumes after its last row, even if the rest of the file was
  * corrected or has grown. Errors of all functions: those of import_ask(). */
 #ifndef QUORATE_CLI_IMPORT_HISTORY_H
 #define QUORATE_CLI_IMPORT_HISTORY_H
@@ -32,45 +32,45 @@ struct history_position {
     struct fingerprint print;
 };
 
-/* The rowids of a batch, as far as the file gives them. */
+/* The rowids that the file specifies for the rows of a batch. */
 struct history_rowids {
-    unsigned given, ranges; /* RANGES may be more than there is room for */
+    unsigned given, ranges; /* RANGES may exceed HISTORY_RANGES_MAX */
     struct {
         int64_t first, last;
     } range[HISTORY_RANGES_MAX];
 };
 
-/* Zeroed, but for the first three. */
+/* The caller sets the first three fields and zeroes the rest. */
 struct history {
-    struct destination *table; /* which exists */
+    struct destination *table; /* must exist in the cluster */
     struct records *from;
-    uint64_t records; /* of FROM, up to the limit of the import */
+    uint64_t records; /* number of records in FROM, up to the import's limit */
     struct destination_facts facts;
-    /* The entry of this file, as it is in the database. */
+    /* The current file's entry in the history tables, as the database has it. */
     int64_t number;
     char digest[FINGERPRINT_TEXT], content[FINGERPRINT_TEXT];
-    bool continues; /* it is that of an earlier import, whose file stays known */
+    bool continues; /* the entry is from an earlier import; the next batch keeps a copy of it */
     bool located, stopped, has_written;
 };
 
-/* The next row of a batch has this value in the column that is the rowid. */
+/* Records in IDS that the next row of a batch has VALUE in its rowid column. */
 void history_note_rowid(struct history_rowids *ids, const struct insert_value *value);
-/* Append to BODY what stands before and behind the INSERT of a batch, which has ROWS rows and ends at TO. */
+/* Append to BODY the statements before and after the INSERT of a batch of ROWS rows that ends at TO. */
 int history_put_before(const struct history *h, const struct fingerprint *to, struct buf *body,
                        struct error *e);
 int history_put_behind(const struct history *h, const struct fingerprint *to, unsigned rows,
                        const struct history_rowids *ids, struct buf *body, struct error *e);
-/* Whether E, of import_ask() with such a body, says that the digest in _imports was another one. */
+/* True if E, the error of import_ask() for a batch, means that _imports did not have the expected digest. */
 bool history_has_moved(const struct history *h, const struct error *e);
-/* Whether it is that of TO. */
+/* Sets RET_IS if the file's digest in _imports is the digest of TO. */
 int history_is_at(const struct history *h, const struct fingerprint *to, bool *ret_is, struct error *e);
-/* That batch is in the table. */
+/* Updates H after the batch that ends at TO has been committed. */
 void history_advance(struct history *h, const struct fingerprint *to, unsigned rows,
                      const struct history_rowids *ids);
-/* Of the row with the highest rowid that the file with this NUMBER brought. */
+/* Hashes the row with the highest rowid among the rows that the file with this NUMBER added. */
 int history_hash_last_row(const struct history *h, int64_t number, char ret_text[FINGERPRINT_TEXT],
                           struct error *e);
-/* No more batches come. STOPPED: the table refuses the next row. */
+/* Updates _import_files after the last batch. STOPPED means that the table refused the next row. */
 int history_finish(const struct history *h, bool stopped, struct error *e);
 
 #endif

@@ -13,16 +13,16 @@
 enum {
     BATCH_ROWS = 256,
     BATCH_BYTES = 256 * 1024,
-    TURN_EVERY = 64, /* rows read between two looks at the wire */
+    TURN_EVERY = 64, /* jobs taken between two polls of the connections */
     WAIT_MS = 50,
     PACE_MS = 2,
-    LOOK_AFTER_US = 300 * 1000, /* from the last failure to the question for the new leader */
+    LOOK_AFTER_US = 300 * 1000, /* delay from the last failure to asking for the new leader */
     LOOK_MS = 300,
     SILENCE_US = 3000 * 1000,
 };
 
-/* After a failure the connections went to whichever node came next; it forwards what it gets. When the load
- * goes on again, one question finds the new leader and saves that work. */
+/* After a failure, the connections move to the next node, which may have to forward each write. Once writes
+ * succeed again, this asks for the new leader and moves the connections there. */
 static void look_for_leader(struct import *im, uint64_t now)
 {
     const struct loader_totals *t = loader_totals(im->loader);
@@ -44,7 +44,7 @@ static void look_for_leader(struct import *im, uint64_t now)
     cluster_view_close(&view);
 }
 
-/* Says once in each silence why nothing goes on. */
+/* Prints the last failure when no write has been acknowledged for SILENCE_US, once for each such stall. */
 static void explain_silence(struct import *im, uint64_t now)
 {
     const struct loader_totals *t = loader_totals(im->loader);
@@ -84,7 +84,7 @@ static int write_range(struct import *im, const struct loader_job *job, struct r
     return rv;
 }
 
-/* Sends the rows again with a statement for each: the number of the one that fails names the row. */
+/* Resends the job's rows with one statement each, so that the failed statement identifies the bad row. */
 static int look_for_refused_rows(struct import *im, const struct loader_job *job, struct error *e)
 {
     for (struct row_range rest = {.end = job->rows, .apart = true}; rest.first < rest.end;) {
@@ -133,7 +133,7 @@ static int turn(struct import *im, uint64_t timeout_ms, struct error *e)
     return rv;
 }
 
-/* Holds back what would come too early for the rate. Rows do not wait for company then. */
+/* Waits while the import is ahead of --rate. Sends pending rows first, even if their batch is not full. */
 static int keep_pace(struct import *im, struct error *e)
 {
     while (im->rate != 0 &&
@@ -144,7 +144,7 @@ static int keep_pace(struct import *im, struct error *e)
     return 0;
 }
 
-/* Ends the target of a write. A node must not go on for longer than the import does. */
+/* Terminates the URL of a write. Adds a timeout, so that the node gives up no later than the import. */
 static void end_target(const struct import *im, struct loader_job *job, char separator)
 {
     if (im->node_ms != 0) {
@@ -167,7 +167,7 @@ static int take_job(struct import *im, struct loader_job **ret_job, struct error
     return rv;
 }
 
-/* Sends the packed INSERT of no rows, which older nodes refuse. */
+/* Tests whether the nodes accept packed rows: sends an empty packed INSERT, which older nodes refuse. */
 static void ask_for_packing(struct import *im, const struct insert *like)
 {
     struct insert none = *like;
@@ -276,7 +276,7 @@ int import_drain(struct import *im, struct error *e)
     return rv;
 }
 
-/* ROOT: an answer of /db/. */
+/* Returns the first error in ROOT, the answer to a /db/ request, or 0. */
 static int check_answer(const json_t *root, struct error *e)
 {
     const json_t *results = json_object_get(root, "results");

@@ -1,4 +1,4 @@
-/* import: files of rows into a table and a namespace. */
+/* `quorate import`: writes the rows of a file to a table, a key-value namespace, or both. */
 #include <inttypes.h>
 #include <jansson.h>
 #include <limits.h>
@@ -53,9 +53,9 @@ struct request {
     enum import_format format; /* FORMAT_UNKNOWN: not known before the file is opened */
     struct records_options reading;
     struct source source;
-    bool merges; /* it compares first (merge.h) */
+    bool merges; /* the import is a merge, which compares before it writes (merge.h) */
     struct merge_options merging;
-    bool differs; /* a merge has found */
+    bool differs; /* the merge found differences */
 };
 
 static int read_path(const struct args *a, struct request *r, struct error *e)
@@ -80,7 +80,7 @@ static int read_path(const struct args *a, struct request *r, struct error *e)
     if (r->source.kind != SOURCE_TEXT ||
         (args_given(a, "format") && strcasecmp(args_text(a, "format"), "bson") == 0)) {
         r->source.kind = source_kind_of(r->path) == SOURCE_MONGODUMP ? SOURCE_MONGODUMP : SOURCE_BSON;
-        r->format = FORMAT_JSON; /* which it becomes */
+        r->format = FORMAT_JSON; /* BSON is converted to JSON */
     } else if (args_given(a, "format")) {
         r->format = import_format_of(args_text(a, "format"));
         if (r->format == FORMAT_UNKNOWN) {
@@ -92,7 +92,7 @@ static int read_path(const struct args *a, struct request *r, struct error *e)
     return 0;
 }
 
-/* The first of NAMES, a list that ends with NULL, that is given; NULL: none. */
+/* Returns the first option in the NULL-terminated list NAMES that the user gave, or NULL. */
 static const char *first_given(const struct args *a, const char *const *names)
 {
     while (*names != NULL && !args_given(a, *names)) {
@@ -103,7 +103,7 @@ static const char *first_given(const struct args *a, const char *const *names)
 
 #define FIRST_GIVEN(a, ...) first_given(a, (const char *const[]){__VA_ARGS__, NULL})
 
-/* It names its tables and their keys itself. */
+/* True if the source is a whole database, which defines its own table names and keys. */
 static bool is_database(const struct request *r)
 {
     return r->source.kind == SOURCE_MONGODUMP || r->source.kind == SOURCE_TINYDB;
@@ -123,7 +123,7 @@ static int import_check(const struct args *a, struct request *r, struct error *e
         r->format = FORMAT_JSON;
     }
     r->merges = FIRST_GIVEN(a, "dry-run", "on-conflict") != NULL || is_database(r);
-    if (r->merges) { /* notes must not propose --replace */
+    if (r->merges) { /* hints must not suggest --replace, which a merge refuses */
         r->reading.csv.again = r->reading.json.again = "";
     }
     if (args_flag(a, "append") && args_flag(a, "replace")) {
@@ -207,7 +207,7 @@ static int check_format(const struct args *a, const struct request *r, struct er
     return 0;
 }
 
-/* The leader first, then the other nodes that answer: that is the way that the connections go. */
+/* Lists the leader, then the other nodes that answer. The connections try the nodes in this order. */
 static int find_nodes(struct client *client, struct endpoints *ret_nodes, struct error *e)
 {
     struct endpoints nodes = {0};
@@ -222,9 +222,9 @@ static int find_nodes(struct client *client, struct endpoints *ret_nodes, struct
     }
     cluster_view_close(&view);
     for (unsigned i = 0; i < nodes.count && client->endpoints.count < ENDPOINTS_MAX; i++) {
-        endpoints_add(&client->endpoints, nodes.url[i], NULL); /* for the time when the named node fails */
+        endpoints_add(&client->endpoints, nodes.url[i], NULL); /* fallbacks if the given endpoint fails */
     }
-    /* An account may write and not ask for the state: any node forwards. */
+    /* The account may be allowed to write but not to read the status. Any node forwards writes. */
     *ret_nodes = rv == Q_DENIED ? client->endpoints : nodes;
     return rv == Q_DENIED ? 0 : rv;
 }
@@ -256,7 +256,7 @@ static void print_totals(const struct import *im, bool json, bool failed)
         return;
     }
     if (failed && t->rows == 0) {
-        return; /* the error says all */
+        return; /* the error message is enough */
     }
     printf("read          %" PRIu64 "\n", im->read);
     print_count("rows", im->rows, "");
@@ -275,7 +275,7 @@ static void say_how_to_continue(int signal_number)
     static const char text[] = "\nquorate: interrupted: repeat the command to continue\n";
 
     if (write(STDERR_FILENO, text, sizeof text - 1) >= 0) {
-        raise(signal_number); /* ends the process: the handler is in force once */
+        raise(signal_number); /* ends the process: SA_RESETHAND has restored the default action */
     }
     _exit(EXIT_FAILURE);
 }
@@ -291,7 +291,7 @@ static void tell_when_interrupted(void)
     }
 }
 
-/* Whether the namespace has entries. */
+/* Asks the cluster whether the namespace has entries, and sets im->ns_has_entries. */
 static int look_at_namespace(struct import *im, struct error *e)
 {
     struct buf target;
@@ -308,7 +308,7 @@ static int look_at_namespace(struct import *im, struct error *e)
     return 0;
 }
 
-/* RECORDS: NULL for a merge. */
+/* Imports RECORDS and prints the totals. If RECORDS is NULL, runs a merge instead. */
 static int write_records(struct import *im, const struct args *a, struct request *r, struct records *records,
                          struct error *e)
 {
@@ -316,12 +316,12 @@ static int write_records(struct import *im, const struct args *a, struct request
 
     if (args_given(a, "limit")) {
         im->limit = (uint64_t)args_number(a, "limit");
-        im->bytes_total = 0; /* how much of the file that is, nobody knows yet */
+        im->bytes_total = 0; /* the size of the first --limit records is unknown */
     }
     im->node_ms = args_number(a, "timeout") < NODE_MS ? (uint64_t)args_number(a, "timeout") : 0;
     im->rate = (uint64_t)args_number(a, "rate");
     im->begin_us = clock_us();
-    if (!im->append && !args_flag(a, "dry-run")) { /* which begin anew each time */
+    if (!im->append && !args_flag(a, "dry-run")) { /* these two cannot be resumed */
         tell_when_interrupted();
     }
     progress_init(&im->progress, stderr, isatty(STDERR_FILENO), (uint64_t)args_number(a, "progress"),
@@ -376,11 +376,11 @@ static int import_load(struct import *im, const struct args *a, struct request *
     return rv;
 }
 
-/* Of an SQLite file whose tables are all imported. */
+/* Tells the user which views were left out, if all tables of the SQLite file PATH were imported. */
 static void note_views(const struct args *a, const char *path)
 {
     struct buf names = {.max = SIZE_MAX};
-    struct error ignored; /* the import meets it again */
+    struct error ignored; /* the import itself reports a file that cannot be read */
 
     if (FIRST_GIVEN(a, "table", "namespace") == NULL &&
         sqlite_records_list_views(path, &names, &ignored) == 0) {
@@ -420,7 +420,7 @@ static int run_script(const struct args *a, const struct request *r, FILE *from,
     return 0;
 }
 
-/* Bytes beyond ASCII as %XX: a name need not be UTF-8, and a note in the cluster must be. */
+/* Appends TEXT for the history tables, which need UTF-8. If TEXT is not UTF-8, non-ASCII bytes become %XX. */
 static void put_noted(struct buf *to, const char *text)
 {
     bool is_utf8 = utf8_valid(text, strlen(text));
@@ -446,7 +446,7 @@ static void describe_file(struct import *im, const struct args *a, const char *p
     for (unsigned i = 0; i < sizeof reading / sizeof reading[0]; i++) {
         const char *name = reading[i].name, *value;
 
-        if (args_given(a, name) && strcmp(name, "skip-bad") != 0) { /* which changes no value */
+        if (args_given(a, name) && strcmp(name, "skip-bad") != 0) { /* --skip-bad changes no value */
             buf_printf(noted, "%s--%s", noted->len > at ? " " : "", name);
             for (unsigned k = 0; (value = args_value(a, name, k)) != NULL; k++) {
                 buf_put_u8(noted, ' ');

@@ -1,8 +1,8 @@
-/* Records without a key as rows of a table, each once (history.h), in the order of the file.
+/* Imports records without a key into a table, each exactly once (history.h), in the order of the file.
  *
- * One batch follows the other, and each is a transaction of some milliseconds. While a thread sends one, the
- * next is read. A table that import creates has the column _line, which numbers its rows, and gets a column
- * for each new field. Other tables must have them. */
+ * Batches are sent one at a time, each as a transaction of a few milliseconds. While a thread sends a batch,
+ * the next is read. A table that import creates has the column _line, which numbers its rows, and gets a
+ * column for each new field. Any other table must already have a column for each field. */
 #include <inttypes.h>
 #include <pthread.h>
 #include <string.h>
@@ -13,7 +13,7 @@
 enum {
     BATCH_ROWS = 4000,
     BATCH_BYTES = 512 * 1024,
-    PACKED_LEAST = 1000, /* values of a batch; SQLite compiles a statement with fewer quickly */
+    PACKED_LEAST = 1000, /* fewest values in a packed batch; SQLite compiles fewer quickly enough */
 };
 
 /* Columns of the table, with a value for each. */
@@ -27,11 +27,11 @@ struct batch {
     bool is_last;
     unsigned rows;
     uint64_t first_line;
-    size_t bytes; /* of input */
+    size_t bytes; /* size of the batch in the input */
     struct history_rowids ids;
 };
 
-/* A batch on its way. */
+/* A batch that is being sent. */
 struct sending {
     struct import *im;
     struct batch batch;
@@ -47,22 +47,22 @@ struct once {
     struct destination table;
     struct history history;
     bool by_order; /* the file has no names, and its fields go to the columns in their order */
-    struct history_position begin, done; /* of the file; of what is in the table */
+    struct history_position begin, done; /* start of the file; end of the records that are in the table */
     uint64_t packs_from;                 /* the first record that may be in a packed batch */
-    unsigned most;                       /* rows of a batch */
-    /* The batch that is read: */
+    unsigned most;                       /* current maximum of rows in a batch */
+    /* The batch that is being read: */
     struct batch batch;
     struct insert insert;
-    struct row row;                         /* the last one */
-    unsigned column_of[INSERT_COLUMNS_MAX]; /* each of its fields */
-    unsigned columns[INSERT_COLUMNS_MAX];   /* of the INSERT */
-    const char *names[INSERT_COLUMNS_MAX];  /* of these */
+    struct row row;                         /* the row read last */
+    unsigned column_of[INSERT_COLUMNS_MAX]; /* the column of each field of the record */
+    unsigned columns[INSERT_COLUMNS_MAX];   /* the columns of the INSERT */
+    const char *names[INSERT_COLUMNS_MAX];  /* their names */
     struct insert_value values[INSERT_COLUMNS_MAX];
 };
 
 /* ---- columns ---- */
 
-/* "id, name, town" */
+/* Writes the names of the table's existing columns to TO, as in "id, name, town". */
 static void list_columns(const struct destination *t, char *to, size_t max)
 {
     size_t n = 0;
@@ -73,7 +73,7 @@ static void list_columns(const struct destination *t, char *to, size_t max)
     }
 }
 
-/* Q_INVALID if the table is not import's, and lacks a column. */
+/* Returns Q_INVALID if the table lacks a column for a field and was not created by import. */
 static int check_columns(struct once *x, struct error *e)
 {
     struct destination *t = &x->table;
@@ -121,7 +121,7 @@ static int match_file(struct once *x, struct error *e)
     return 0;
 }
 
-/* Creates what the table lacks, if it may. */
+/* Creates the table or its missing columns. Fails if the file does not fit and columns cannot be added. */
 static int fit_table(struct once *x, struct error *e)
 {
     const struct destination *t = &x->table;
@@ -135,7 +135,7 @@ static int fit_table(struct once *x, struct error *e)
     return destination_create(&x->table, x->from, e);
 }
 
-/* Sets x->row to that of RECORD. It has all columns but those whose default it leaves to the table. */
+/* Builds x->row from RECORD. Omits each column that has a default and no field in RECORD. */
 static int make_row(struct once *x, const struct record *record, struct error *e)
 {
     const struct fields *f = &x->table.fields;
@@ -187,7 +187,7 @@ static void add_row(struct once *x, const struct record *record)
     b->rows++;
 }
 
-/* Reads the records behind FROM into x->batch and x->insert. */
+/* Reads the next batch, which starts at the position FROM, into x->batch and x->insert. */
 static int read_batch(struct once *x, const struct history_position *from, struct error *e)
 {
     struct batch *b = &x->batch;
@@ -245,7 +245,7 @@ static void *send_body(void *ctx)
     return NULL;
 }
 
-/* The table refuses a row of the batch. Smaller batches find it. */
+/* Handles a batch that the table refused: halves the batch size until the bad row is alone in its batch. */
 static int look_for_bad_row(struct once *x, const struct sending *s, struct error *e)
 {
     const char *why = s->failed.text;
@@ -255,7 +255,7 @@ static int look_for_bad_row(struct once *x, const struct sending *s, struct erro
         return 0;
     }
     if (!x->im->skip_bad) {
-        history_finish(&x->history, true, e); /* the refusal says more than a failure of this would */
+        history_finish(&x->history, true, e); /* ignore its error: the refused row matters more */
         return error_set(e, Q_SQL,
                          "line %" PRIu64
                          ": %s; the rows before it are in table %s: correct the line and repeat "
@@ -272,14 +272,14 @@ static int begin_history(struct once *x, bool *ret_by_line, struct error *e)
 {
     x->done = x->begin;
     int rv = resume_find(&x->history, &x->done, ret_by_line, e);
-    x->im->replace = false; /* what the history has of this file from now on is this import's */
+    x->im->replace = false; /* from now on, the file's history entries belong to this import */
     if (rv != 0) {
         return rv;
     }
     return match_file(x, e);
 }
 
-/* Another import has written at the same time, perhaps of this file. */
+/* Rereads the history after a concurrent import, perhaps of the same file, has changed it. */
 static int give_way(struct once *x, struct error *e)
 {
     bool ignored;
@@ -293,8 +293,8 @@ static int give_way(struct once *x, struct error *e)
     return begin_history(x, &ignored, e);
 }
 
-/* After the answer. RET_WRITTEN: the batch is in the table; else the import goes on at x->done in another
- * way. */
+/* Handles the answer to a batch. Sets RET_WRITTEN if the batch is in the table. Otherwise the caller reads a
+ * new batch from x->done, which may be smaller or unpacked. */
 static int import_once_settle(struct once *x, const struct sending *s, bool *ret_written, struct error *e)
 {
     const struct batch *b = &s->batch;
@@ -303,15 +303,16 @@ static int import_once_settle(struct once *x, const struct sending *s, bool *ret
 
     *ret_written = code == Q_OK;
     if (history_has_moved(&x->history, &s->failed)) {
-        /* An attempt whose answer was lost has done it, or another import of this file, unless both shall add
-         * it. */
+        /* The batch may be in the table already, from an attempt whose answer was lost or from another import
+         * of this file. With --append, another import's batch does not count. */
         rv = history_is_at(&x->history, &b->end.print, ret_written, e);
         *ret_written = *ret_written && (!x->im->append || s->attempts > 1);
         if (rv == 0 && !*ret_written) {
             rv = give_way(x, e);
         }
     } else if (s->packed && (code == Q_INVALID || code == Q_SQL)) {
-        /* Older nodes know no packed rows. And in one statement a row may come before its parent. */
+        /* Retry unpacked: older nodes refuse packed rows, and only one multi-row INSERT lets a row precede
+         * its foreign key parent. */
         bool unknown = code == Q_INVALID || s->failed.reason == REASON_MISSING_PARAMETER;
         x->packs_from = unknown ? UINT64_MAX : b->end.print.records;
     } else if (code == Q_SQL) {
@@ -329,7 +330,7 @@ static int import_once_settle(struct once *x, const struct sending *s, bool *ret
     return import_wrote(x->im, b->rows, b->bytes, e);
 }
 
-/* Writes x->batch, and reads the one that is to be written then. */
+/* Writes x->batch, and reads the next batch meanwhile. */
 static int write_batch(struct once *x, struct sending *s, struct error *e)
 {
     struct error unread;
@@ -392,7 +393,8 @@ static int import_once_run(struct once *x, struct error *e)
     if (x->history.records == 0 && x->from->columns.count == 0) {
         return import_nothing(x->im, e);
     }
-    /* Only a table of import's own gets columns, and only when rows come: they may have been dropped. */
+    /* Only a table that import created gets new columns, and not until there are rows to send: the user may
+     * have dropped these columns. */
     if (x->table.existing == 0 || (x->table.line < 0 && x->from->columns.count > 0)) {
         TRY(fit_table(x, e));
         TRY(match_file(x, e));

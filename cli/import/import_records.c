@@ -1,11 +1,11 @@
-/* The records of a file (records.h) as rows and entries of a key. (Rows without one: import_once.c.)
+/* Imports records (records.h) that have a key, as rows and key-value entries. For no key, see import_once.c.
  *
- * Each field has a column (fields.h). In JSON, numbers, texts and null are what
- * they are, true and false become 1 and 0, arrays and objects their JSON text. The primary key is the field
- * that --key names. The entry is the record as JSON.
+ * Each field has a column (fields.h). JSON numbers, strings and null keep their types, true and false become
+ * 1 and 0, and arrays and objects become their JSON text. The primary key is the field that --key names. The
+ * value of an entry is the record as JSON.
  *
- * A column is left to the table if the file has no field for it, or if the record has none and the column has
- * a default: a new row gets the default, and a row that exists keeps its value. Else a missing field is NULL.
+ * The INSERT omits a column if the file has no field for it, or if the record has none and the column has a
+ * default: a new row gets the default, and an existing row keeps its value. Any other missing field is NULL.
  * A merge does the same (target_table.c). */
 #include <inttypes.h>
 #include <string.h>
@@ -20,23 +20,23 @@ struct rows {
     struct import *im;
     struct records *from;
     const char *key;
-    bool by_line;       /* the key of a record that does not have this field is its line */
-    uint64_t last_line; /* of the survey */
+    bool by_line;       /* a record without the field KEY uses its line number as its key */
+    uint64_t last_line; /* line of the last record that check_record() saw */
     struct record now;
     struct destination table;
-    bool begun; /* the table is there */
+    bool begun; /* the table exists */
     struct insert_value by_column[INSERT_COLUMNS_MAX];
-    struct insert_value values[INSERT_COLUMNS_MAX]; /* of the INSERT */
-    const char *names[INSERT_COLUMNS_MAX];          /* the same */
+    struct insert_value values[INSERT_COLUMNS_MAX]; /* the values of the INSERT */
+    const char *names[INSERT_COLUMNS_MAX];          /* the column names of the INSERT */
     bool told_null;
     struct former_keys former_rows, former_entries;
     struct key_forms forms;
-    struct seen seen; /* the keys of rows and entries that may be on their way */
+    struct seen seen; /* the keys of rows and entries that may still be in flight */
 };
 
 /* ---- columns ---- */
 
-/* An INSERT of no rows: SQLite says whether the key can be one. */
+/* Tests whether the key column is unique, with an upsert of no rows, which SQLite refuses if it is not. */
 static int check_key(struct rows *r, struct error *e)
 {
     const char *table = r->im->table, *key = r->table.fields.columns[r->table.fields.reserved];
@@ -58,7 +58,7 @@ static int match(struct rows *r, const struct record *record, struct error *e)
     return fields_match(&r->table.fields, record->names, record->types, record->count, e);
 }
 
-/* Of a format that has its own table. */
+/* Creates the table for an input format that defines its own schema. */
 static int create_with_schema(struct rows *r, struct error *e)
 {
     const struct record *columns = &r->from->columns;
@@ -76,7 +76,7 @@ static int create_with_schema(struct rows *r, struct error *e)
     return fields_reserve(f, fields_find_column(f, r->key), r->key, e);
 }
 
-/* Options that make numbers of texts change nothing in a column that an earlier import has made TEXT. */
+/* With --replace, adapts the column types to the file. Warns if a TEXT column defeats the number options. */
 static int refit(struct rows *r, struct error *e)
 {
     const struct import *im = r->im;
@@ -93,7 +93,7 @@ static int refit(struct rows *r, struct error *e)
     return 0;
 }
 
-/* Creates the table with the columns that were collected, or those of them that it lacks. */
+/* Creates the table with the collected columns, or adds the missing columns to an existing table. */
 static int create_table(struct rows *r, struct error *e)
 {
     struct destination *t = &r->table;
@@ -124,7 +124,7 @@ static int begin_table(struct rows *r, struct error *e)
 
 /* ---- rows ---- */
 
-/* KEY: NULL for the number of the line. */
+/* Fills r->by_column from the current record. If KEY is NULL, the line number is the key. */
 static void set_values(struct rows *r, const struct insert_value *key)
 {
     const struct record *record = &r->now;
@@ -176,7 +176,7 @@ static struct insert choose_values(struct rows *r)
     return like;
 }
 
-/* Rows of a known key replace those of the table. KEY: as for set_values(). */
+/* Queues the current record as a row, which replaces any row with its key. KEY is as for set_values(). */
 static int take_row(struct rows *r, const struct insert_value *key, size_t bytes, struct error *e)
 {
     const struct fields *f = &r->table.fields;
@@ -198,7 +198,7 @@ static int take_row(struct rows *r, const struct insert_value *key, size_t bytes
     return import_row(im, &like, r->values, r->now.line, bytes, e);
 }
 
-/* After the last row. */
+/* Tells the user, after the last row, which columns the file lacks: existing rows keep their values there. */
 static void note_kept(const struct rows *r)
 {
     const struct fields *f = &r->table.fields;
@@ -213,7 +213,7 @@ static void note_kept(const struct rows *r)
 
 /* ---- records ---- */
 
-/* RET_KEY: NULL if the key is the number of the line. */
+/* Gets and checks the key of the current record. RET_KEY is NULL if the line number is the key. */
 static int key_of(struct rows *r, const struct insert_value **ret_key, struct error *e)
 {
     *ret_key = NULL;
@@ -224,7 +224,7 @@ static int key_of(struct rows *r, const struct insert_value **ret_key, struct er
     return key_forms_check(&r->forms, &r->now, r->key, r->im->ns != NULL, e);
 }
 
-/* Requests overtake each other, and the last record of a key must win. */
+/* Waits for all writes if KEY may be in flight: requests can be reordered, and the last record must win. */
 static int await_same_key(struct rows *r, const struct insert_value *key, struct error *e)
 {
     const struct insert_value line = {.type = INSERT_INTEGER, .integer = (int64_t)r->now.line};
@@ -287,7 +287,7 @@ static int check_record(void *ctx, const struct record *record, struct error *e)
     return key_of(r, &key, e);
 }
 
-/* Collects the columns. A pipe is read once: its columns are added as they come. */
+/* Collects the file's columns. A pipe can be read only once, so its columns are added as they appear. */
 static int survey(struct rows *r, struct error *e)
 {
     uint64_t records;
@@ -299,7 +299,7 @@ static int survey(struct rows *r, struct error *e)
     return 0;
 }
 
-/* The same without a table: a record that cannot be read is an error before any entry is written. */
+/* Checks all records if there is no table, so that a bad record fails before any entry is written. */
 static int check_records(struct rows *r, struct error *e)
 {
     struct records_place begin = r->from->place;
@@ -372,7 +372,7 @@ static int import_keyed(struct import *im, struct records *from, const char *key
     return rv;
 }
 
-/* KEY as the names of COLUMNS spell it. Like SQL, a header may have another case. */
+/* Returns KEY as COLUMNS spells it. As in SQL, the case of a name in the header may differ. */
 static const char *spell_key(const struct record *columns, const char *key)
 {
     const char *found = key;

@@ -10,7 +10,7 @@ enum { FORMS_KEPT = 1 << 19 };
 
 /* ---- keys of release 0.2 ---- */
 
-/* Whether the text k has a date, with or without a time, and none in today's form. */
+/* An SQL condition: the text k contains a date, with or without a time, that is not in the current form. */
 #define DAY_PATTERN "[0-9][0-9][0-9][0-9]-[0-9][0-9]-[0-9][0-9]"
 #define IS_FORMER                                                                                            \
     "(k GLOB '*" DAY_PATTERN "T??:??:??[Z+-]*' OR k GLOB '*" DAY_PATTERN "T??:??:??.???[0-9+-]*' OR "        \
@@ -21,7 +21,7 @@ static const struct insert_value *former_of(const struct record *record, const s
     return record_former_value(record, (unsigned)(value - record->values));
 }
 
-/* KEYS, which is closed, selects the keys as the column k. */
+/* Asks the cluster for keys of release 0.2. KEYS is a SELECT of the keys as column k; it is closed here. */
 static int ask_for_former(struct former_keys *k, struct import *im, struct buf *keys, const char *kind,
                           const char *name, struct error *e)
 {

@@ -1,37 +1,37 @@
-/* key_forms: keys of MongoDB whose text does not identify them.
+/* key_forms: handles MongoDB keys that their text alone does not identify.
  *
- * Release 0.2 wrote dates in other forms (mongo.h). A table or namespace that has such keys keeps these forms
- * in its keys, or each of its documents would come a second time. And values that differ for MongoDB, such as
- * an $oid and a text with its digits, may become the same key here. */
+ * Release 0.2 wrote dates in other forms (mongo.h). A table or namespace with such keys must keep these forms
+ * in its keys, or each document would be imported a second time. Also, values that differ in MongoDB, such as
+ * an $oid and a string with the same digits, may become the same key here. */
 #ifndef QUORATE_CLI_IMPORT_KEY_FORMS_H
 #define QUORATE_CLI_IMPORT_KEY_FORMS_H
 
 #include "cli/import/import.h"
 #include "cli/records/seen.h"
 
-/* Whether a column or a namespace has keys of release 0.2. A zeroed one has not been asked. */
+/* Caches whether a column or namespace has keys in the form of release 0.2. A zeroed struct means unknown. */
 struct former_keys {
     bool is_known, has;
 };
 
-/* Sets *VALUE, a value of RECORD that goes to COLUMN of TABLE, to its former form if the column has keys of
- * that form. The cluster is asked once. Errors: those of import_ask(). */
+/* Replaces *VALUE, the value of RECORD for COLUMN of TABLE, with its form in release 0.2 if the column has
+ * keys of that form. Asks the cluster only once. Errors: those of import_ask(). */
 int former_keys_of_table(struct former_keys *k, struct import *im, const char *table, const char *column,
                          const struct record *record, const struct insert_value **value, struct error *e);
-/* The same for the namespace of IM. PREFIX: of its keys, before a slash; NULL: none. */
+/* Like former_keys_of_table(), for IM's namespace. PREFIX, unless NULL, precedes a slash in each key. */
 int former_keys_of_namespace(struct former_keys *k, struct import *im, const char *prefix,
                              const struct record *record, const struct insert_value **value, struct error *e);
 
-/* The keys of a file that were met. A zeroed struct has none. */
+/* The keys seen so far in a file. A zeroed struct is empty. */
 struct key_forms {
     struct seen keys, with_forms;
     uint32_t first;
 };
 
 void key_forms_close(struct key_forms *k);
-/* Q_INVALID if the field NAME of RECORD gives the key that another record has given with a value of another
- * type. AS_TEXT: 1 and "1" are one key. Memory is limited: of the first type, only half a million keys are
- * kept, and as many of all others. So two readings of a file find more than one. */
+/* Returns Q_INVALID if an earlier record had the key in the field NAME of RECORD, but with another type. With
+ * AS_TEXT, 1 and "1" are the same key. To limit memory, only half a million keys of the first type are kept,
+ * and as many of all other types. So a second pass over a file can find more collisions. */
 int key_forms_check(struct key_forms *k, const struct record *record, const char *name, bool as_text,
                     struct error *e);
 

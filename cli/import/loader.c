@@ -10,7 +10,7 @@
 
 enum {
     TRY_EVERY_US = 10 * 1000,
-    TRIES_QUICK = 300, /* so many at that pace, then the slower one */
+    TRIES_QUICK = 300, /* tries at TRY_EVERY_US before slowing to TRY_SLOWLY_US */
     TRY_SLOWLY_US = 100 * 1000,
     TURN_MS = 10,
     STATUS_CONDITION_FAILED = 412,
@@ -22,7 +22,8 @@ struct loader {
     struct loader_job *jobs;
     struct list unused, waiting, refused;
     unsigned under_way, next; /* next: the connection to try first */
-    /* Since the last failure nothing was acknowledged: only TRYING is sent, from TRY_AT_US on. */
+    /* FAILING: nothing was acknowledged since the last failure. Only one job, TRYING, is then sent at a time,
+     * and not before TRY_AT_US. */
     bool failing;
     struct loader_job *trying;
     uint64_t try_at_us;
@@ -52,7 +53,7 @@ uint64_t loader_replaced_by(const json_t *results)
     return rows;
 }
 
-/* Why the load must end, or Q_OK. ret_again: the write may not have been done, and should be sent again. */
+/* Sets E if the answer to a /db/ request has an error. RET_AGAIN is true if the outcome is unknown: retry. */
 static void judge_sql(const struct loader_job *job, const struct reply *reply, bool *ret_again,
                       uint64_t *ret_replaced, struct error *e)
 {
@@ -121,7 +122,7 @@ static void acknowledge(struct loader *l, struct loader_job *job, unsigned conne
     list_push(&l->unused, &job->link);
 }
 
-/* It waits again, before those that were never sent. */
+/* Requeues JOB ahead of the jobs that were never sent. Fails the load if the job has timed out. */
 static void send_again(struct loader *l, struct loader_job *job, const struct error *why)
 {
     uint64_t now = clock_us();
@@ -156,16 +157,16 @@ static void on_done(void *ctx, unsigned connection, void *tag, const struct repl
         return;
     }
     if (job->if_absent && reply->status == STATUS_CONDITION_FAILED) {
-        /* The key is there; after a lost answer perhaps from this very job. */
+        /* The key exists. If an earlier answer was lost, this job itself may have created it. */
         job->if_absent = false;
-        job->attempts--; /* it did what it was for */
+        job->attempts--; /* the next attempt does not count as a retry */
         job->replaces = !job->maybe;
         l->totals.replaced_more = l->totals.replaced_more || job->maybe;
         list_push(l->waiting.next, &job->link);
         return;
     }
     if (job->condition[0] != 0 && reply->status == STATUS_CONDITION_FAILED) {
-        l->totals.unmet += !job->maybe; /* else this very job may have written the key */
+        l->totals.unmet += !job->maybe; /* after an unknown outcome, this job may have written the key */
     } else {
         loader_judge(job, reply, &again, &replaced, &e);
     }
@@ -187,7 +188,7 @@ static void on_done(void *ctx, unsigned connection, void *tag, const struct repl
 
 /* ---- sending ---- */
 
-/* A connection with room, from the one behind the last one used: each gets its share. */
+/* Finds a connection that can take another request, in round-robin order. */
 static bool find_room(struct loader *l, unsigned *ret_connection)
 {
     for (unsigned i = 0; i < l->config.connections; i++) {
@@ -201,7 +202,7 @@ static bool find_room(struct loader *l, unsigned *ret_connection)
     return false;
 }
 
-/* Whether anything may be sent now. While the load fails, each call that says so is one try. */
+/* True if a job may be sent now. While l->failing, each true result counts as one try. */
 static bool may_send(struct loader *l)
 {
     uint64_t now;
@@ -217,7 +218,7 @@ static bool may_send(struct loader *l)
     return true;
 }
 
-/* NULL: the job has no condition. */
+/* Returns the job's precondition header, or NULL if it has none. */
 static const char *condition_header(const struct loader_job *job)
 {
     if (job->if_absent) {
@@ -247,7 +248,7 @@ static int send_waiting(struct loader *l, struct error *e)
     return rv;
 }
 
-/* ---- from outside ---- */
+/* ---- public functions ---- */
 
 int loader_new(const struct loader_config *config, struct loader **ret_loader, struct error *e)
 {

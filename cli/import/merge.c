@@ -10,10 +10,10 @@
 #include "cli/import/copy_command.h"
 #include "cli/import/sqlite_records.h"
 
-/* A part of the source on its way to one target. */
+/* The merge of one part of the source into one target. */
 struct step {
     unsigned part;
-    struct target *target; /* NULL: a table of an SQLite file that is new, and is added with its schema */
+    struct target *target; /* NULL for a new table from an SQLite file, which is added with its schema */
     off_t decisions_at;
 };
 
@@ -24,7 +24,7 @@ struct merge {
     const struct merge_options *options;
     struct differences report;
     FILE *decisions;
-    unsigned count; /* of both: */
+    unsigned count; /* length of STEPS and of COUNTS */
     struct step *steps;
     struct difference_counts *counts;
 };
@@ -67,7 +67,7 @@ static int name_target(const struct target *t, struct error *e)
 
 /* ---- comparing ---- */
 
-/* Takes TARGET. */
+/* Compares PART with TARGET and adds a step, which takes ownership of TARGET. */
 static int compare(struct merge *m, unsigned part, struct target *target, struct error *e)
 {
     const struct comparison c = {.target = target,
@@ -94,7 +94,7 @@ static int discard(void *ctx, const void *p, size_t n, struct error *e)
     return 0;
 }
 
-/* Reads it as import_sqlite() will. */
+/* Counts the rows of a table that the cluster lacks, by reading the table as import_sqlite() will. */
 static int count_new_table(struct merge *m, unsigned part, struct error *e)
 {
     const char *name = source_name(m->source, part);
@@ -170,7 +170,7 @@ static int write_step(struct merge *m, const struct step *step, const struct dif
     return rv == 0 ? 0 : name_target(t, e);
 }
 
-/* Those of the steps from *AT on that follow each other, in one transaction: they may refer to each other. */
+/* Adds the new tables of consecutive steps from *AT on in one transaction: they may refer to each other. */
 static int add_new_tables(struct merge *m, unsigned *at, struct error *e)
 {
     struct buf names = {.max = SIZE_MAX};
@@ -193,7 +193,7 @@ static int write_all(struct merge *m, struct error *e)
     uint64_t unmet = 0;
     int rv = 0;
 
-    im->begin_us = im->progress.begun_us = clock_us(); /* of the rate */
+    im->begin_us = im->progress.begun_us = clock_us(); /* --rate counts from now */
     for (unsigned i = 0; rv == 0 && i < m->count;) {
         if (m->steps[i].target == NULL) {
             rv = add_new_tables(m, &i, e);

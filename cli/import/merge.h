@@ -5,7 +5,7 @@
  *     --dry-run, or a conflict with the rule "fail":  end here
  *     for each part and target:  write what was decided, unless the row has changed since
  *
- * So a merge can be repeated, and a fault anywhere in the source changes nothing. It never deletes. */
+ * So a merge can be repeated, and an error anywhere in the source prevents all writes. It never deletes. */
 #ifndef QUORATE_CLI_IMPORT_MERGE_H
 #define QUORATE_CLI_IMPORT_MERGE_H
 
@@ -17,11 +17,11 @@ struct merge_options {
     const char *time; /* the column of CONFLICT_NEWER */
 };
 
-/* TEXT: of --on-conflict, and is kept. Errors: Q_INVALID. */
+/* Parses TEXT, the value of --on-conflict. RET_OPTIONS may point into TEXT. Errors: Q_INVALID. */
 int merge_read_rule(const char *text, struct merge_options *ret_options, struct error *e);
-/* Prints its report. Parts with a name go to the table of that name, or else to the namespace of IM. A: those
- * of import. RET_DIFFERS: the two sides were not equal. Errors: those of comparison_run() and of the writes;
- * Q_CONFLICT by the rule, or rows have changed between comparing and writing. */
+/* Runs the merge and prints its report. A named part goes to the table of that name, or to IM's namespace if
+ * there is one. A holds import's arguments. Sets RET_DIFFERS if source and cluster differed. Errors: those of
+ * comparison_run() and of the writes; Q_CONFLICT from the rule, or if rows changed after the comparison. */
 int merge_run(struct import *im, struct source *source, const struct args *a,
               const struct merge_options *options, bool *ret_differs, struct error *e);
 

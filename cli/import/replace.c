@@ -14,7 +14,7 @@ static struct earlier *entry_numbered(const struct earlier_list *all, int64_t nu
     return NULL;
 }
 
-/* Marks the entries whose rows this file brought: by their records, else the latest of its name. */
+/* Sets GOES in the entries that match this file's records, or else in the latest entry with its path. */
 static bool mark_going(const struct history *h, const struct earlier_list *all, struct earlier *longest)
 {
     struct earlier *conflict = earlier_find_conflict(h, all, longest), *named = NULL;
@@ -37,8 +37,8 @@ static bool mark_going(const struct history *h, const struct earlier_list *all, 
     return any || named != NULL;
 }
 
-/* An earlier release has noted no rowids. In a table that import has created they follow from the numbers of
- * records, if nothing else has added rows. RET_FIRST: of the rows of ONE; 0: it has none of its own. */
+/* Derives the rowids of ONE from record counts, for earlier releases, which recorded none. Returns false
+ * unless import created the table and added all rows. RET_FIRST is the first rowid, or 0 if ONE owns none. */
 static bool locate_by_counts(const struct history *h, const struct earlier_list *all,
                              const struct earlier *one, int64_t *ret_first)
 {
@@ -51,7 +51,7 @@ static bool locate_by_counts(const struct history *h, const struct earlier_list 
         before += other->number < one->number ? other->records : 0;
         all_go = all_go && other->goes;
     }
-    if (all_go && longest->records == (uint64_t)h->facts.last) { /* one file, and its shorter states */
+    if (all_go && longest->records == (uint64_t)h->facts.last) { /* one file, imported as it grew */
         *ret_first = one == longest;
         return known;
     }
@@ -68,8 +68,8 @@ static int unlocated(const struct history *h, struct error *e)
         h->table->im->table);
 }
 
-/* Appends what makes ONE the entry of rows that are being deleted: no file begins with it, and this one is
- * told of it. */
+/* Appends to BODY the statements that mark the entry ONE as being deleted. The entry then is a prefix of no
+ * file, but a later import of this file still recognizes it. */
 static int put_going(const struct history *h, const struct earlier_list *all, const struct earlier *one,
                      struct buf *body, struct error *e)
 {
@@ -93,7 +93,7 @@ static int put_going(const struct history *h, const struct earlier_list *all, co
                             h->content, one->options);
 }
 
-/* The rows of a file that a longer one has continued are that one's. */
+/* Moves each GOES mark to the entry that owns the rows: a longer file owns those of the file it continued. */
 static int mark_owners(const struct history *h, const struct earlier_list *all, struct error *e)
 {
     for (struct earlier *one = all->entry; one < all->entry + all->count; one++) {
@@ -115,7 +115,7 @@ static int mark_owners(const struct history *h, const struct earlier_list *all, 
     return 0;
 }
 
-/* Refuses rowids that were free in between: the last row has changed, or a later file has them, too. */
+/* Fails if the rowids of ONE may have been reused: its last row changed, or a later file lists them too. */
 static int check_apart(const struct history *h, const struct earlier_list *all, const struct earlier *one,
                        struct error *e)
 {
@@ -142,7 +142,7 @@ static int check_apart(const struct history *h, const struct earlier_list *all, 
     return rv;
 }
 
-/* Deletes the rows of the next RANGES from *AT on, as many as a batch had, together with these. */
+/* Deletes about DELETED_AT_ONCE rows, those in RANGES from *AT on, and their ranges in _import_rows. */
 static int delete_some(const struct history *h, int64_t number, const json_t *ranges, size_t *at,
                        struct error *e)
 {
@@ -215,8 +215,8 @@ static int plan_deletion(struct history *h, const struct earlier_list *all, stru
     return 0;
 }
 
-/* Nothing is changed before all is known to be possible. The entries stay to the end, so that the command can
- * be repeated. */
+/* Deletes the rows of the marked entries, after checking that all can be deleted. The entries remain until
+ * the end, so that an interrupted command can be repeated. */
 static int delete_going(struct history *h, const struct earlier_list *all, bool *ret_other_options,
                         struct error *e)
 {

@@ -27,8 +27,8 @@ static int refuse_conflict(const struct history *h, const struct earlier *one, s
                      one->time, advice);
 }
 
-/* A table has the column _line and rows, and no entries. The first release took JSON alone, and wrote
- * no _imports; the entries of a table that was renamed stand under a name that no table has. */
+/* Handles a table with rows and the column _line, but no history. Either release 0.1 filled it, which read
+ * only JSON and wrote no _imports, or the table was renamed, and its history is under the old name. */
 static int explain_unknown_rows(const struct history *h, bool *ret_by_line, struct error *e)
 {
     struct import *im = h->table->im;
@@ -101,7 +101,7 @@ static int read_history(struct history *h, struct earlier_list *all, struct erro
         TRY(fingerprint_content(h->from->from, h->content, e));
     }
 
-    /* The rows are looked at before the entries: an import at the same time writes both at once. */
+    /* Check for rows before reading the history: a concurrent import writes both in one transaction. */
     TRY(destination_look(h->table, &h->facts, e));
     TRY(earlier_prepare(h, e));
     return earlier_read(h, all, e);

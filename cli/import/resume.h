@@ -1,15 +1,15 @@
-/* resume: where in its file an import without a key begins: behind the rows that are in the table already,
- * or, with
- * --append and --replace, at the first one; or nowhere, since rows would be there twice. */
+/* resume: decides where in its file an import without a key starts: after the records that are already in the
+ * table, or at the first record with --append and --replace. It refuses an import that would duplicate
+ * rows. */
 #ifndef QUORATE_CLI_IMPORT_RESUME_H
 #define QUORATE_CLI_IMPORT_RESUME_H
 
 #include "cli/import/history.h"
 
-/* Finds out which of FROM's records are in the table. *AT is the begin of the file, and moves behind them.
- * With im->replace the rows of this file are deleted instead, and the table is refitted. RET_BY_LINE: the
- * first release has filled the table, and there is no history. Errors: those of import_ask(); Q_CONFLICT says
- * why rows would be there twice, or cannot be replaced; those of records.h. */
+/* Finds the records of h->from that are already in the table, and moves *AT from the start of the file past
+ * them. With im->replace, deletes their rows and adapts the column types instead. Sets RET_BY_LINE if release
+ * 0.1 filled the table, so that it has no history. Errors: those of import_ask() and records.h; Q_CONFLICT if
+ * rows would be duplicated or cannot be replaced. */
 int resume_find(struct history *h, struct history_position *at, bool *ret_by_line, struct error *e);
 
 #endif

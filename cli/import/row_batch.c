@@ -4,8 +4,8 @@
 
 enum { RUNS_IN_ORDER = 16 };
 
-/* In b->rows each row has this head. Its names follow, unless an earlier row has the same, and then its
- * values as a command has them. */
+/* The header of each row in b->rows. The column names follow, unless an earlier row has the same names. Then
+ * come the values, encoded as in a command (storage/command/command.h). */
 struct row_head {
     struct insert like; /* without names and values */
     uint64_t line;
@@ -24,7 +24,7 @@ void row_batch_clear(struct row_batch *b)
     *b = (struct row_batch){.rows = b->rows};
 }
 
-/* Moves *AT to the next row. */
+/* Returns the header of the row at offset *AT, and moves *AT to the next row. */
 static struct row_head take_head(const struct row_batch *b, size_t *at)
 {
     struct row_head head;
@@ -40,7 +40,7 @@ static bool has_names(const struct row_batch *b, const struct row_head *head, co
            memcmp(b->rows.data + head->names_at, like->names, head->names_len) == 0;
 }
 
-/* Where the names of LIKE are in b->rows; 0: nowhere. */
+/* Returns the offset of LIKE's column names in b->rows, or 0 if they are not there. */
 static size_t find_names(const struct row_batch *b, const struct insert *like)
 {
     for (size_t at = 0; at < b->rows.len;) {
@@ -87,7 +87,7 @@ uint64_t row_batch_line(const struct row_batch *b, unsigned row)
     return take_head(b, &at).line;
 }
 
-/* ONLY: the place of the names of those rows that are put; 0: all are. */
+/* Appends the statements for RANGE. Unless ONLY is 0, takes only the rows whose names are at offset ONLY. */
 static int put_rows(const struct row_batch *b, struct row_range range, size_t only, unsigned parts,
                     struct buf *to, struct error *e)
 {
@@ -134,7 +134,7 @@ int row_batch_put(const struct row_batch *b, struct row_range range, unsigned pa
     for (size_t at = 0, last = 0; rv == 0 && at < b->rows.len;) {
         size_t names_at = take_head(b, &at).names_at;
 
-        if (names_at > last) { /* the first row that has them */
+        if (names_at > last) { /* the first row with these column names */
             last = names_at;
             rv = put_rows(b, range, names_at, parts, to, e);
         }

@@ -35,7 +35,7 @@ static void add_name(struct buf *names, const char *p, size_t n)
 
 /* ---- mongodump ---- */
 
-/* The length of NAME without the ending of a BSON file; 0: it has none. */
+/* Returns the length of NAME without its extension .bson or .bson.gz, or 0 if it has neither. */
 static size_t stem_of(const char *name)
 {
     for (unsigned i = 0; i < sizeof bson_endings / sizeof bson_endings[0]; i++) {
@@ -66,7 +66,7 @@ enum source_kind source_kind_of(const char *path)
     return is_bson ? SOURCE_BSON : SOURCE_TEXT;
 }
 
-/* Not the files of MongoDB itself, nor those that macOS puts beside others. */
+/* A scandir() filter that skips MongoDB's system data, and hidden files such as those that macOS adds. */
 static int is_of_user(const struct dirent *entry)
 {
     const char *name = entry->d_name;
@@ -75,8 +75,7 @@ static int is_of_user(const struct dirent *entry)
            strcmp(name, "config") != 0 && strcmp(name, "local") != 0;
 }
 
-/* Appends the collections in FOLDER to NAMES. With DATABASES, also the folders in it that have collections.
- */
+/* Appends the collections in FOLDER to NAMES, and subfolders with collections to DATABASES, unless NULL. */
 static int list_folder(const char *folder, struct buf *names, struct buf *databases, struct error *e)
 {
     struct dirent **entries;
@@ -108,7 +107,7 @@ static int list_folder(const char *folder, struct buf *names, struct buf *databa
     return rv;
 }
 
-/* mongodump writes the name of a collection as the query of a URL has it: order+items%2F2024.bson. */
+/* Appends the collection name for STEM, which mongodump URL-encodes: order+items%2F2024.bson. */
 static void add_unescaped(struct buf *names, const char *stem)
 {
     for (const char *p = stem; *p != 0; p++) {
@@ -155,7 +154,7 @@ static int list_collections(struct source *s, struct error *e)
     return rv;
 }
 
-/* The documents of FROM, which can be read only once if it is a pipe. */
+/* Converts the BSON in FROM to JSON in TO. Copies a pipe to a temporary file first, to be able to rewind. */
 static int convert(const struct source *s, FILE *from, FILE *to, struct error *e)
 {
     struct stat st;
@@ -205,7 +204,7 @@ static int open_bson(struct source *s, const char *path, struct error *e)
     return 0;
 }
 
-/* NAME is in s->names. */
+/* Opens the file of the collection NAME, which must point into s->names. */
 static int open_collection(struct source *s, const char *name, struct error *e)
 {
     const char *stem = (const char *)s->stems.data;
@@ -225,7 +224,7 @@ static int open_collection(struct source *s, const char *name, struct error *e)
 
 /* ---- TinyDB: {"TABLE": {"1": {...}, "2": {...}}, ...} ---- */
 
-/* False: something else stands there. */
+/* Skips one table's object of documents, and counts them in *DOCUMENTS. Returns false for any other JSON. */
 static bool skip_documents(struct json_stream *j, struct buf *id, uint64_t *documents)
 {
     int c = json_stream_next(j) == '{' ? ',' : EOF;
@@ -241,7 +240,7 @@ static bool skip_documents(struct json_stream *j, struct buf *id, uint64_t *docu
     return (c == ',' ? json_stream_next(j) : c) == '}';
 }
 
-/* Appends the tables to NAMES. False: the file is no whole database. */
+/* Appends the table names to NAMES. Returns false if the file is not a complete TinyDB database. */
 static bool list_tinydb(struct json_stream *j, struct buf *names, uint64_t *documents)
 {
     struct buf text = {.max = RECORD_MAX_BYTES};
@@ -280,7 +279,7 @@ bool source_is_tinydb(const char *path, const char *encoding)
     return whole || documents > 0;
 }
 
-/* s->tinydb gets the text, in a file that can be read again. */
+/* Copies the input to the temporary file s->tinydb, which can be read again, and lists its tables. */
 static int list_tinydb_tables(struct source *s, struct error *e)
 {
     uint64_t documents = 0;
@@ -301,7 +300,7 @@ static int list_tinydb_tables(struct source *s, struct error *e)
 
 static int open_tinydb_table(struct source *s, const char *name, struct error *e)
 {
-    /* Plain: there is no note for each table. */
+    /* is_plain avoids a note to the user for each table. */
     const struct records_json_options options = {
         .rows = name, .is_plain = true, .again = "", .told = &s->told};
 
@@ -311,7 +310,7 @@ static int open_tinydb_table(struct source *s, const char *name, struct error *e
 
 /* ---- parts ---- */
 
-/* In LIST, which has commas between its names. */
+/* True if NAME is in the comma-separated LIST, ignoring case. */
 static bool is_listed(const char *list, const char *name)
 {
     for (const char *p = list; *p != 0; p += *p == ',') {

@@ -11,9 +11,9 @@
 #include "storage/transfer/file_rows.h"
 
 struct rows {
-    struct records records; /* first */
+    struct records records; /* must be the first member */
     struct file_rows *file;
-    bool has_text; /* in the column behind the fields */
+    bool has_text; /* the column after the fields holds the record's text */
     struct buf labels, blobs;
     const char *names[INSERT_COLUMNS_MAX];
     struct insert_value values[INSERT_COLUMNS_MAX];
@@ -21,7 +21,7 @@ struct rows {
 
 /* ---- the schema ---- */
 
-/* Takes SQL. */
+/* Runs the SELECT in the buffer SQL on the file PATH, and closes that buffer. */
 static int open_select(const char *path, struct buf *sql, struct file_rows **ret_rows, struct error *e)
 {
     buf_put_u8(sql, 0);
@@ -31,7 +31,7 @@ static int open_select(const char *path, struct buf *sql, struct file_rows **ret
     return rv;
 }
 
-/* Appends the texts that FORMAT selects. It may have a %Q for ARGUMENT. */
+/* Appends to NAMES the texts that the query FORMAT selects. FORMAT may have one %Q, for ARGUMENT. */
 static int sqlite_records_list(const char *path, const char *format, const char *argument, struct buf *names,
                                struct error *e)
 {
@@ -54,7 +54,7 @@ static int sqlite_records_list(const char *path, const char *format, const char 
     return buf_check(names, "the names", e);
 }
 
-/* A merge would mix the pages of two states of a stored file. */
+/* Detects the tables of stored files. A merge skips them: it would mix pages from two versions of a file. */
 #define HAS_FILES "EXISTS(SELECT 1 FROM temp.pragma_table_info('stored_files') WHERE name = 'cookie_tag')"
 
 int sqlite_records_list_tables(const char *path, struct buf *names, struct error *e)
@@ -100,7 +100,7 @@ static void rows_free(struct records *records)
     free(r);
 }
 
-/* Sets r->values, and returns their bytes. */
+/* Reads the current row into r->values. Returns the total size of its texts and blobs. */
 static size_t read_values(struct rows *r)
 {
     static const enum insert_type types[] = {[VALUE_NULL] = INSERT_NULL,
@@ -130,7 +130,7 @@ static size_t read_values(struct rows *r)
             r->values[i].len = 2 * n + strlen("x''");
         }
     }
-    for (unsigned i = 0; i < count; i++) { /* now that the buffer moves no more */
+    for (unsigned i = 0; i < count; i++) { /* set pointers last: r->blobs may move while it grows */
         if (r->values[i].type == INSERT_BLOB) {
             r->values[i].text = (const char *)r->blobs.data + at;
             at += r->values[i].len;
@@ -166,7 +166,7 @@ static int rows_next(struct records *records, struct record *ret_record, bool *r
                            RECORD_MAX_BYTES);
 }
 
-/* Takes LABELS, the names of the fields, and SQL. */
+/* Opens a reader for the SELECT in SQL. Takes ownership of SQL and of LABELS, the field names. */
 static int open_rows(const char *path, struct buf *labels, struct buf *sql, bool has_text,
                      struct records **ret_records, struct error *e)
 {
@@ -183,7 +183,7 @@ static int open_rows(const char *path, struct buf *labels, struct buf *sql, bool
     }
     int rv = open_select(path, sql, &r->file, e);
     if (rv == 0) {
-        records->from = fopen(path, "rbe"); /* records.c asks it for its position */
+        records->from = fopen(path, "rbe"); /* records.c calls ftello() on this stream */
         records->owns_from = records->from != NULL;
         rv = records->from != NULL ? 0 : error_errno(e, errno, "%s", path);
     }
@@ -232,7 +232,7 @@ int sqlite_records_of_namespace(const char *path, const char *ns, struct records
     }
     buf_clear(&labels);
     buf_put_bytes(&labels, fields, sizeof fields);
-    clock_gettime(CLOCK_REALTIME, &now); /* once: each reading must find the same entries */
+    clock_gettime(CLOCK_REALTIME, &now); /* read once, so that every pass finds the same entries */
     insert_format(&sql,
                   expires ? "SELECT CAST(key AS TEXT), (SELECT until - %d FROM quorate_kv_expiry AS e WHERE "
                             "e.ns = k.ns AND e.key = k.key)"

@@ -1,5 +1,5 @@
-/* A namespace as the target of a merge (target.h). Values are equal if their bytes are, or if they are the
- * same JSON. The columns of a difference are the members of two JSON objects. */
+/* A namespace as the target of a merge (target.h). Two values are equal if they have the same bytes or parse
+ * to the same JSON. If both are JSON objects, their differing members are reported as columns. */
 #include <inttypes.h>
 #include <string.h>
 
@@ -9,14 +9,14 @@
 #include "storage/command/command.h"
 
 struct entries {
-    struct target target; /* first */
+    struct target target; /* must be the first member */
     const char *field;
     int ttl_at;
-    struct buf key; /* of the last record */
+    struct buf key; /* the key of the last record */
     struct former_keys former;
 };
 
-/* Sets x->key. */
+/* Builds the key of RECORD, with the prefix, in x->key. */
 static int survey(struct target *t, const struct record *record, struct error *e)
 {
     struct entries *x = (struct entries *)t;
@@ -56,7 +56,7 @@ static int put_given(struct target *t, const struct record *record, struct value
     return rv;
 }
 
-/* The values come back only if their bytes differ, also from those with former dates. */
+/* The comparison returns both values only if the stored bytes match neither the record nor its 0.2 form. */
 static void put_selects(struct target *t, struct buf *before, struct buf *behind, struct buf *keys)
 {
     buf_put_text(
@@ -71,14 +71,14 @@ static void put_selects(struct target *t, struct buf *before, struct buf *behind
                   "AS BLOB) ORDER BY given.column1",
                   t->name);
     insert_format(keys, "SELECT hex(key), CAST(key AS TEXT) FROM quorate_kv WHERE ns = %Q", t->name);
-    if (t->prefix != NULL) { /* 0 follows the slash */
+    if (t->prefix != NULL) { /* '0' is the byte after '/' */
         insert_format(keys, " AND key >= CAST(%Q || '/' AS BLOB) AND key < CAST(%Q || '0' AS BLOB)",
                       t->prefix, t->prefix);
     }
 }
 
-/* NULL: TEXT is no JSON. Clears IS_EXACT if values that differ may be read as the same: integers beyond 64
- * bits, and bytes that are not UTF-8, which the node has sent as U+FFFD. */
+/* Parses TEXT; returns NULL if it is not JSON. Clears *IS_EXACT if different values could parse as equal:
+ * integers beyond 64 bits, and bytes that are not UTF-8, which the node sends as U+FFFD. */
 static json_t *target_namespace_parse(const json_t *text, bool *is_exact)
 {
     const char *p = json_string_value(text);

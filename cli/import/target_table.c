@@ -1,8 +1,8 @@
 /* A table as the target of a merge (target.h). Only the columns that the file has are compared and written.
- * Where a record lacks the field of a column with a default, that column is left to the table, too.
+ * If a record has no field for a column with a default, that column is skipped for that record too.
  *
- * In the comparison and the UPDATE, remarks may follow the values of a record: a JSON object that has "lN" if
- * the record leaves column N to the table, and "fN" with the former form of its dates (mongo.h). */
+ * In the comparison and the UPDATE, "remarks" may follow a record's values: a JSON object with the member
+ * "lN" if the record skips column N, and "fN" with the value in the date form of release 0.2 (mongo.h). */
 #include <inttypes.h>
 #include <string.h>
 
@@ -14,30 +14,30 @@
 
 enum {
     KEYS_MAX = 32,
-    TERMS_TOGETHER = 50, /* in parentheses: SQLite limits the depth of an expression */
+    TERMS_TOGETHER = 50, /* terms in one pair of parentheses; SQLite limits the depth of an expression */
     INSERTS_BYTES = 512 * 1024,
     FIRST_GIVEN = 2, /* column1 of VALUES is the row's number, or its guard */
 };
 
 struct table {
-    struct target target; /* first */
+    struct target target; /* must be the first member */
     struct destination cluster;
-    unsigned keys[KEYS_MAX]; /* columns */
+    unsigned keys[KEYS_MAX]; /* indexes of the key columns */
     bool is_key[INSERT_COLUMNS_MAX];
-    unsigned columns[INSERT_COLUMNS_MAX], count; /* those of the file, after the survey; first the keys */
-    int time;                                    /* index in COLUMNS; -1: none */
-    bool is_created;                             /* with all of them */
+    unsigned columns[INSERT_COLUMNS_MAX], count; /* the file's columns, keys first; set after the survey */
+    int time;                                    /* index of the time column in COLUMNS; -1: none */
+    bool is_created;                             /* the table exists with all COLUMNS */
     struct former_keys former_keys[KEYS_MAX];
     bool has_remarks;
-    /* By column: */
-    bool is_left[INSERT_COLUMNS_MAX];                      /* to the table, by some record */
-    bool has_former[INSERT_COLUMNS_MAX];                   /* dates, in some record */
-    struct insert_value values[INSERT_COLUMNS_MAX];        /* of a record */
-    const struct insert_value *former[INSERT_COLUMNS_MAX]; /* the same; NULL: it has no former dates */
-    bool is_added[INSERT_COLUMNS_MAX];                     /* the rows in ADDED have a value for it */
-    /* What waits to be written: */
+    /* Indexed by table column: */
+    bool is_left[INSERT_COLUMNS_MAX];                      /* some record skips the column */
+    bool has_former[INSERT_COLUMNS_MAX];                   /* some record has a date with a 0.2 form */
+    struct insert_value values[INSERT_COLUMNS_MAX];        /* the values of the current record */
+    const struct insert_value *former[INSERT_COLUMNS_MAX]; /* their form in release 0.2; NULL if the same */
+    bool is_added[INSERT_COLUMNS_MAX];                     /* the rows in ADDED include the column */
+    /* Rows that wait to be written: */
     struct value_rows added, replaced;
-    struct buf inserts; /* a request with the rows before ADDED, which have other columns */
+    struct buf inserts; /* a request with earlier added rows, whose columns differ from those in ADDED */
     unsigned inserts_rows;
     size_t inserts_bytes;
 };
@@ -79,7 +79,7 @@ static int add_named_keys(struct table *x, const char *key, struct error *e)
     return rv;
 }
 
-/* Each name in FORMAT, with commas between. */
+/* Appends the names of the key columns, each formatted with FORMAT, separated by commas. */
 static void put_keys(struct buf *sql, const struct table *x, const char *format)
 {
     for (unsigned i = 0; i < x->target.key_count; i++) {
@@ -164,7 +164,7 @@ static int read_table(struct table *x, const char *key, struct error *e)
 
 /* ---- records ---- */
 
-/* Whether the last record leaves the column to the table. */
+/* True if the last record skips COLUMN: the record has no field for it, and the column has a default. */
 static bool leaves(const struct table *x, unsigned column)
 {
     return x->cluster.fields.has_default[column] && !fields_are_giving(&x->cluster.fields, column);
@@ -189,7 +189,7 @@ static int set_value(struct table *x, const struct record *record, unsigned fiel
     return rv;
 }
 
-/* Sets x->values and x->former. */
+/* Reads RECORD into x->values and x->former, and checks that it has a key. */
 static int survey(struct target *t, const struct record *record, struct error *e)
 {
     struct table *x = (struct table *)t;
@@ -248,7 +248,7 @@ static int put_given(struct target *t, const struct record *record, struct value
     return rv;
 }
 
-/* Sets x->columns, and says which columns only one side has. */
+/* Sets x->columns, and tells the user about columns that only the file or only the table has. */
 static void choose_columns(struct table *x)
 {
     const struct target *t = &x->target;
@@ -280,20 +280,20 @@ static void choose_columns(struct table *x)
 
 /* ---- comparing ---- */
 
-/* The value of column I in the cluster. */
+/* Appends the SQL for the cluster's value of column I. */
 static void put_here(struct buf *sql, const struct table *x, unsigned i)
 {
     insert_format(sql, x->columns[i] < x->cluster.existing ? "here.%w" : "NULL", name_at(x, i));
 }
 
-/* The remark of this KIND on column I, or NULL. */
+/* Appends the SQL that extracts the remark KIND ("l" or "f") for column I; it yields NULL without one. */
 static void put_remark(struct buf *sql, const struct table *x, const char *kind, unsigned i)
 {
     insert_format(sql, "json_extract(given.column%d, '$.%s%d')", (int64_t)x->count + FIRST_GIVEN, kind,
                   (int64_t)i);
 }
 
-/* The + takes the affinity from a value, so that it gets the one of the column. */
+/* Appends the join condition. Unary + removes a value's affinity, so that the column's affinity applies. */
 static void put_same_key(struct buf *sql, const struct table *x)
 {
     for (unsigned i = 0; i < x->target.key_count; i++) {
@@ -302,7 +302,7 @@ static void put_same_key(struct buf *sql, const struct table *x)
     }
 }
 
-/* The identity and the values of the key. OR_GIVEN: that of the record, if the cluster has none. */
+/* Appends the SQL for the key's identifying text and values. OR_GIVEN falls back to the record's key. */
 static void put_key(struct buf *sql, const struct table *x, bool or_given)
 {
     static const char *const terms[][2] = {{"typeof(", ")||"}, {"hex(", ")||','||"}, {",", ""}};
@@ -329,7 +329,7 @@ static void put_guard(struct buf *sql, const struct table *x)
     buf_put_u8(sql, ')');
 }
 
-/* A text with a digit for each column behind the key: 1 if it differs. */
+/* Appends the SQL for a text with one digit for each non-key column: 1 if the column differs, 0 if not. */
 static void put_digits(struct buf *sql, const struct table *x)
 {
     buf_put_text(sql, "(''");
@@ -399,7 +399,7 @@ static void read_difference(const struct target *t, const json_t *row, size_t at
 
 /* ---- writing ---- */
 
-/* The table, or the columns that it lacks. */
+/* Creates the table, or adds the columns that it lacks. */
 static int target_table_create(struct table *x, struct error *e)
 {
     const struct target *t = &x->target;
@@ -455,7 +455,7 @@ static void put_update(struct buf *before, struct buf *behind, const struct tabl
     put_guard(behind, x);
 }
 
-/* Appends the statement of ROWS to BODY, and drops them. */
+/* Appends the INSERT or UPDATE for ROWS to BODY, and empties ROWS. */
 static int finish_rows(struct table *x, struct value_rows *rows, struct buf *body, struct error *e)
 {
     struct buf before = {.max = SIZE_MAX}, behind = {.max = SIZE_MAX};
@@ -477,7 +477,7 @@ static int finish_added(struct table *x, struct error *e)
     return finish_rows(x, &x->added, &x->inserts, e);
 }
 
-/* BODY has COUNT rows. */
+/* Sends BODY, which has COUNT rows, and adds the rows that were not written to x->target.unmet. */
 static int send_rows(struct table *x, const struct buf *body, unsigned count, size_t bytes, struct error *e)
 {
     unsigned attempts = 0;
@@ -492,7 +492,7 @@ static int send_rows(struct table *x, const struct buf *body, unsigned count, si
         written += json_integer_value(json_object_get(json_array_get(results, i), "rows_affected"));
     }
     if (rv == 0 && attempts == 1 &&
-        written < count) { /* else an attempt without an answer may have written them */
+        written < count) { /* after a retry, a lost attempt may have written them */
         x->target.unmet += count - (uint64_t)written;
     }
     json_decref(results);
@@ -502,7 +502,7 @@ static int send_rows(struct table *x, const struct buf *body, unsigned count, si
     return import_wrote(x->target.im, count, bytes, e);
 }
 
-/* Replaced rows come first: a new row may have a unique value that a replaced one gives up. */
+/* Sends the replaced rows, then the new rows: a new row may take a unique value from a replaced row. */
 static int send_pending_rows(struct table *x, struct buf *update, struct error *e)
 {
     unsigned count = x->replaced.count;
@@ -527,7 +527,7 @@ static int target_table_flush(struct target *t, struct error *e)
     return rv;
 }
 
-/* A record that leaves other columns to the table than the one before begins another INSERT. */
+/* Adds RECORD to x->added. Starts a new INSERT if RECORD skips other columns than the previous record. */
 static int add_record(struct table *x, const struct record *record, struct error *e)
 {
     int rv = survey(&x->target, record, e);
@@ -567,7 +567,7 @@ static int write_row(struct target *t, const struct record *record, const char *
     return rv;
 }
 
-/* ---- from outside ---- */
+/* ---- public functions ---- */
 
 static void table_free(struct target *t)
 {

@@ -25,7 +25,7 @@ void value_rows_begin(struct value_rows *r)
     r->columns = 0;
 }
 
-/* PARAMETER is taken. */
+/* Appends the placeholder PLACE and its PARAMETER. Takes ownership of PARAMETER. */
 static void put_value_rows(struct value_rows *r, const char *place, json_t *parameter)
 {
     buf_put_bytes(&r->places, ",", r->columns++ > 0);
@@ -39,8 +39,8 @@ void value_rows_put_integer(struct value_rows *r, int64_t integer)
     put_value_rows(r, "?", json_integer(integer));
 }
 
-/* A node takes a parameter such as x'00' for a blob, and JSON has only UTF-8: such texts go as blobs. Without
- * the +, the CAST would give its affinity to the other rows. */
+/* A node treats a parameter such as x'00' as a blob, and JSON holds only UTF-8. So such texts are sent as
+ * blobs and cast back. Without the +, the CAST would give its affinity to the other rows. */
 void value_rows_put_text(struct value_rows *r, const char *p, size_t n)
 {
     bool looks_like_blob = n > 0 && (memmem(p, n, "x'", 2) != NULL || memmem(p, n, "X'", 2) != NULL);
@@ -98,7 +98,7 @@ int value_rows_finish(struct value_rows *r, const struct buf *before, const stru
     int rv = json_array_set_new(r->parameters, 0, json_stringn((const char *)sql.data, sql.len)) == 0
                  ? 0
                  : error_set(e, Q_INVALID, "a name is not UTF-8");
-    body->len -= body->len > 0; /* the list goes on */
+    body->len -= body->len > 0; /* remove the closing bracket to extend the list */
     buf_put_u8(body, body->len > 0 ? ',' : '[');
     done_or_end(json_dump_callback(r->parameters, append, body, JSON_COMPACT) == 0);
     buf_put_u8(body, ']');

@@ -1,4 +1,4 @@
-/* value_rows: rows as the VALUES of any statement, with their values as its parameters. */
+/* value_rows: collects rows for the VALUES clause of any statement, with the values bound as parameters. */
 #ifndef QUORATE_CLI_IMPORT_VALUE_ROWS_H
 #define QUORATE_CLI_IMPORT_VALUE_ROWS_H
 
@@ -10,24 +10,24 @@ enum { VALUE_ROWS_MAX = 500 };
 
 /* A zeroed struct has no rows. */
 struct value_rows {
-    unsigned count; /* to be read */
-    size_t bytes;   /* of their texts and blobs; the same */
+    unsigned count; /* number of rows; read-only */
+    size_t bytes;   /* size of their texts and blobs; read-only */
     /* Private. */
     unsigned columns;
     struct buf places;  /* "(?,?),(?,?)" */
-    json_t *parameters; /* behind a place for the SQL */
+    json_t *parameters; /* a JSON array; element 0 is reserved for the SQL */
 };
 
 void value_rows_close(struct value_rows *r); /* drops the rows */
-/* Begins a row, whose values follow. All rows have as many. */
+/* Begins a row; the put functions add its values. All rows must have the same number of values. */
 void value_rows_begin(struct value_rows *r);
 void value_rows_put(struct value_rows *r, const struct insert_value *value);
 void value_rows_put_integer(struct value_rows *r, int64_t integer);
 void value_rows_put_text(struct value_rows *r, const char *p, size_t n);
 /* Whether the rows should be sent now. */
 bool value_rows_is_full(const struct value_rows *r);
-/* Appends to the request BODY the statement BEFORE VALUES (...), (...) BEHIND, and drops the rows. Errors:
- * Q_INVALID the SQL is not UTF-8, Q_TOO_BIG. */
+/* Appends the statement "BEFORE VALUES (...), (...) BEHIND" to the request BODY, and drops the rows. Errors:
+ * Q_INVALID if the SQL is not UTF-8, Q_TOO_BIG. */
 int value_rows_finish(struct value_rows *r, const struct buf *before, const struct buf *behind,
                       struct buf *body, struct error *e);
 
