@@ -9,7 +9,7 @@
 
 enum { TIMEOUT_MS = 5000 };
 
-/* The answer to STATEMENTS, which are taken; NULL: there is none. */
+/* Runs STATEMENTS on the node at URL, and releases them. Returns the answer, or NULL after an error. */
 static json_t *query(struct client *client, const char *url, json_t *statements)
 {
     const struct client_request request = {.method = "POST",
@@ -37,7 +37,8 @@ void broken_rules_warn(struct client *client, const char *url)
     {
         const char *name = json_string_value(json_array_get(rule, 0));
 
-        /* Behind the last rowid it reads no row. EXPLAIN would pass what the node has compiled before. */
+        /* Call the rule's check from the highest rowid, so that it reads no row. EXPLAIN would miss the error
+         * if the node has the statement compiled already. */
         json_array_append_new(
             checks, json_sprintf("CALL \"rule:%s.ready\"(9223372036854775807)", name != NULL ? name : ""));
     }

@@ -1,11 +1,11 @@
-/* broken_rules: warns of retention rules whose table or columns a change of the schema has taken away. */
+/* broken_rules: warns about retention rules whose table or columns a schema change has removed. */
 #ifndef QUORATE_CLI_SQL_BROKEN_RULES_H
 #define QUORATE_CLI_SQL_BROKEN_RULES_H
 
 #include "cli/net/client.h"
 
-/* Asks the node URL, and shows a note for each such rule. It shows nothing if the node does not answer soon,
- * or if the account may not see the rules. */
+/* Asks the node at URL, and prints a note for each broken rule. Prints nothing if the node does not answer
+ * soon, or if the account may not read the rules. */
 void broken_rules_warn(struct client *client, const char *url);
 
 #endif

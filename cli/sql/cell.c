@@ -21,7 +21,7 @@ static void set_word(struct cell *c, const char *word)
     set_text(c, word, strlen(word), false);
 }
 
-/* DIGITS with a point before the last DECIMALS of them. */
+/* Sets C to the number DIGITS, with a decimal point before its last DECIMALS digits. */
 static void set_decimal(struct cell *c, bool negative, uint64_t digits, unsigned decimals)
 {
     char *end = c->number + sizeof c->number, *p = end;
@@ -40,8 +40,8 @@ static void set_decimal(struct cell *c, bool negative, uint64_t digits, unsigned
     c->is_integer = decimals == 0;
 }
 
-/* Most stored reals have few decimals, and printf() takes ten times as long for them. With at most 15 digits
- * the division is exact enough to show that the text reads back as V. */
+/* Fast path for reals with few decimals: most stored reals are such, and printf() is ten times slower. With
+ * at most 15 digits, the division proves that the text parses back to V. Returns false for other reals. */
 static bool set_short_real(struct cell *c, double v)
 {
     double size = fabs(v), scale = 10;
@@ -97,7 +97,7 @@ void cell_of_json(struct cell *c, const json_t *v, const char *null_text)
     case JSON_REAL: set_real(c, json_real_value(v)); break;
     case JSON_STRING: set_text(c, json_string_value(v), json_string_length(v), true); break;
     case JSON_ARRAY:
-    case JSON_OBJECT: set_text(c, "?", 1, true); break; /* not asked for, so not sent */
+    case JSON_OBJECT: set_text(c, "?", 1, true); break; /* the client never requests these */
     }
 }
 

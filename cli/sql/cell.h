@@ -8,7 +8,7 @@
 
 enum { CELL_NUMBER_MAX = 40 };
 
-/* Every real has a point or an exponent. One that could be an INTEGER has no exponent. */
+/* A value as text. A real always has a point or an exponent, but no exponent if it could be an INTEGER. */
 struct cell {
     const char *bytes; /* borrowed from the value, or in NUMBER */
     size_t n;
@@ -17,7 +17,7 @@ struct cell {
 };
 
 void cell_of_json(struct cell *c, const json_t *v, const char *null_text);
-/* False for a blob, an infinity, and a text that is not UTF-8. */
+/* Sets C from V. Returns false for a blob, an infinity, or a text that is not UTF-8. */
 bool cell_of_value(struct cell *c, const struct value *v, const char *null_text);
 
 #endif

@@ -14,11 +14,11 @@
 struct pager {
     const char *command;
     struct winsize screen;
-    struct buf held;        /* while it fits the screen */
-    unsigned lines, column; /* that it takes there */
-    FILE *to;               /* NULL: it still fits; stdout: the pager did not start */
+    struct buf held;        /* the output, buffered while it fits the screen */
+    unsigned lines, column; /* how much of the screen HELD would fill */
+    FILE *to;               /* the pager's input; NULL while the output fits; stdout if it failed to start */
     pid_t pid;
-    void (*on_pipe)(int), (*on_interrupt)(int); /* from before it started */
+    void (*on_pipe)(int), (*on_interrupt)(int); /* the signal handlers to restore */
 };
 
 static void pager_start(struct pager *p)

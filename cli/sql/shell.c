@@ -1,4 +1,4 @@
-/* What helps a person who types SQL: a shell with history, completion and Ctrl-C, and advice after errors. */
+/* The interactive SQL shell, with history, completion and Ctrl-C, and the hints that follow SQL errors. */
 #include <ctype.h>
 #include <histedit.h>
 #include <locale.h>
@@ -18,7 +18,7 @@
 
 enum { MATCHES_MAX = 1000 };
 
-/* In the form of the names. */
+/* The keywords for completion, one per line, like the result of list_names(). */
 static const char keywords[] =
     "ALTER TABLE\nAND\nAS\nBETWEEN\nCASE\nCAST\nCHECK\nCOLLATE\nCOLUMN\nCONFLICT\nCREATE\nCROSS\n"
     "CURRENT_TIMESTAMP\nDEFAULT\nDELETE FROM\nDESC\nDISTINCT\nDROP\nELSE\nEND\nEXCEPT\nEXISTS\n"
@@ -27,7 +27,7 @@ static const char keywords[] =
     "PRIMARY KEY\nREFERENCES\nREPLACE\nRETURNING\nSELECT\nSET\nTABLE\nTEXT\nTHEN\nTRIGGER\nUNION\n"
     "UNIQUE\nUPDATE\nVALUES\nVIEW\nWHEN\nWHERE\nWITH\nWITHOUT ROWID\n";
 
-/* The names of tables and columns, one a line, to be freed by the caller. */
+/* Returns the names of all tables and columns, one per line. The caller frees the text. */
 static char *list_names(const struct sql_session *s)
 {
     static const char sql[] =
@@ -50,7 +50,7 @@ static bool continues_letter(char c)
     return (c & 0xc0) == 0x80; /* in UTF-8 */
 }
 
-/* How many bytes at the end of LINE are the word that is completed. */
+/* Returns the length of the word to complete, at the end of the N bytes of LINE. */
 static size_t word_at_end(const char *line, size_t n)
 {
     size_t at = n;
@@ -64,10 +64,10 @@ static size_t word_at_end(const char *line, size_t n)
 struct matches {
     const char *word;
     size_t n, count;
-    char *name[MATCHES_MAX]; /* owned; sorted, and each once */
+    char *name[MATCHES_MAX]; /* owned; sorted, without duplicates */
 };
 
-/* A keyword is written as the word begins: select, SELECT. */
+/* Adds NAME to M if it starts with the typed word. A keyword takes the typed case: select or SELECT. */
 static void offer(struct matches *m, const char *name, size_t n, bool keyword)
 {
     bool lower = keyword && m->n > 0 && islower((unsigned char)m->word[m->n - 1]);
@@ -94,7 +94,7 @@ static void offer(struct matches *m, const char *name, size_t n, bool keyword)
     m->name[at] = copy;
 }
 
-/* One a line. */
+/* Calls offer() for each line of NAMES, which may be NULL. */
 static void offer_all(struct matches *m, const char *names, bool are_keywords)
 {
     for (const char *p = names; p != NULL && *p != 0;) {
@@ -104,8 +104,8 @@ static void offer_all(struct matches *m, const char *names, bool are_keywords)
     }
 }
 
-/* Finds what the word at the end of the N bytes of LINE may become, whatever its case: names in KNOWN, as
- * list_names() has them, and keywords. */
+/* Finds the completions of the word at the end of the N bytes of LINE, ignoring case. The candidates are the
+ * names in KNOWN (from list_names()) and keywords, or the dot commands. */
 static void find_matches(struct matches *m, const char *known, const char *line, size_t n)
 {
     *m = (struct matches){.n = word_at_end(line, n)};
@@ -120,7 +120,7 @@ static void find_matches(struct matches *m, const char *known, const char *line,
     offer_all(m, line[0] != '.' && m->n > 0 ? keywords : NULL, true);
 }
 
-/* How many bytes all matches have in common, whatever their case: the first and the last one differ most. */
+/* Returns the length of the matches' common prefix, ignoring case. The first and last differ the most. */
 static size_t shared(const struct matches *m)
 {
     const char *a = m->name[0], *b = m->name[m->count - 1];
@@ -140,7 +140,7 @@ static size_t shared(const struct matches *m)
 static const struct {
     enum node_words says;
     const char *cure;
-    bool names; /* what follows does not exist: the cure, or a name that is nearly the same */
+    bool names; /* the error names a missing table or column: suggest a similar name, or else CURE */
 } cures[] = {
     {WORDS_PRAGMA_REFUSED, "each node sets its journal mode, its syncs and its checkpoints itself", false},
     {WORDS_QUERY_TIMEOUT, "a longer --timeout gives it more time", false},
@@ -153,7 +153,8 @@ static const struct {
     {WORDS_MISSING_INSERT_COLUMN, ".schema TABLE shows the columns", true},
 };
 
-/* WORD may be the column or table behind a dot, and followed by more text. */
+/* Appends to E a known name similar to WORD, or else the hint LIST. WORD may have a qualifier, as in t.c, and
+ * more text may follow it. */
 static void add_name(struct sql_session *s, const char *word, const char *list, struct error *e)
 {
     const char *end = word + strcspn(word, " ("), *dot = memrchr(word, '.', (size_t)(end - word));
@@ -201,15 +202,15 @@ struct shell {
     struct sql_session *session;
     EditLine *line;
     History *history;
-    char *names;                         /* of list_names(); NULL: to be asked for */
-    struct sql_script script;            /* what was typed and not run yet */
-    bool is_cancelled;                   /* Ctrl-C was typed where it had no statement to drop */
-    bool pastes;                         /* the terminal marks what is pasted */
-    bool unsaved;                        /* the history has lines that its file has not */
+    char *names;                         /* cached result of list_names(); NULL: not fetched yet */
+    struct sql_script script;            /* input that was typed but has not run yet */
+    bool is_cancelled;                   /* Ctrl-C at an empty prompt: roll back the transaction */
+    bool pastes;                         /* bracketed paste mode is in use */
+    bool unsaved;                        /* the history has lines that are not in its file yet */
     char history_path[HISTORY_PATH_MAX]; /* "": there is none */
 };
 
-/* Ctrl-C, in the line that is typed or while it runs. */
+/* Set by Ctrl-C, while a line is being typed or while it runs. */
 static volatile sig_atomic_t cancelled;
 
 static void on_interrupt(int signal_number)
@@ -218,7 +219,7 @@ static void on_interrupt(int signal_number)
     cancelled = 1;
 }
 
-/* WORD alone, as other shells know it. */
+/* True if LINE is only WORD, such as "quit", which other SQL shells accept without a dot. */
 static bool says(const char *line, const char *word)
 {
     size_t n = strcspn(line, " ;\r\n");
@@ -261,16 +262,16 @@ static void take_line(struct shell *shell, const char *line, size_t n)
         fprintf(stderr, "error: %s\n", e.text);
         tell_way_out(shell->session->stream);
         if (cancelled) {
-            script->text.len = script->held; /* what stands behind the statement is not run */
+            script->text.len = script->held; /* drop the input after the cancelled statement */
         }
         if (!is_within_statement(shell)) {
             break;
         }
-        line = ""; /* the rest */
+        line = ""; /* run the rest of the buffered input */
         n = 0;
     }
     if (!is_within_statement(shell)) {
-        free(shell->names); /* they may have changed */
+        free(shell->names); /* the statements may have changed the schema */
         shell->names = NULL;
     }
     fflush(shell->session->out);
@@ -303,7 +304,7 @@ static char *prompt(EditLine *line)
     return first;
 }
 
-/* Ctrl-C is a key while a line is typed, and a signal while a statement runs. */
+/* Handles Ctrl-C while a line is being typed. While a statement runs, Ctrl-C is a signal instead. */
 static unsigned char drop_line(EditLine *line, int key)
 {
     struct shell *shell = shell_of(line);
@@ -316,14 +317,14 @@ static unsigned char drop_line(EditLine *line, int key)
     return CC_NEWLINE;
 }
 
-/* Whether more input has come: the last key is part of a text that was pasted. */
+/* True if more input is waiting, which means that the last key was part of pasted text. */
 static bool input_waits(void)
 {
-    enum { GAP_MS = 10 }; /* between two parts of it */
+    enum { GAP_MS = 10 }; /* the longest pause within pasted text */
     return poll(&(struct pollfd){.fd = STDIN_FILENO, .events = POLLIN}, 1, GAP_MS) > 0;
 }
 
-/* Whether the statement ends within a string behind the N bytes of LINE. */
+/* True if the pending statement, with the N bytes of LINE appended, ends inside a string literal. */
 static bool is_in_string(struct shell *shell, const char *line, size_t n)
 {
     struct buf *text = &shell->script.text;
@@ -361,7 +362,7 @@ static unsigned char complete(EditLine *line, int key)
         result = CC_ERROR; /* a beep */
     } else if (m.count == 1 || shared(&m) > typed) {
         for (size_t i = n - typed; i < n; i++) {
-            el_deletestr(line, continues_letter(info->buffer[i]) ? 0 : 1); /* the name has its own case */
+            el_deletestr(line, continues_letter(info->buffer[i]) ? 0 : 1); /* the match may differ in case */
         }
         m.name[0][shared(&m)] = 0;
         el_insertstr(line, m.name[0]);
@@ -380,8 +381,8 @@ static unsigned char complete(EditLine *line, int key)
     return result;
 }
 
-/* A pasted text is no keys: tabs complete nothing, and its lines run when Enter is typed. The terminal sends
- * ESC[200~ before it and ESC[201~ behind it. */
+/* Inserts pasted text literally: tabs do not complete, and its lines run only when the user types Enter. The
+ * terminal sends ESC[200~ before the text and ESC[201~ after it. */
 static unsigned char insert_pasted(EditLine *line, int key)
 {
     static const wchar_t end[] = L"\033[201~";
@@ -411,8 +412,8 @@ static void find_history(struct shell *shell)
     }
 }
 
-/* Saves it at once, so that no end of the process loses it, but not for each of many lines that come
- * together: the whole file is written. */
+/* Adds LINE to the history and saves it at once, so that it survives a crash. Saving rewrites the whole file,
+ * so it is put off while more input is waiting. */
 static void remember(struct shell *shell, const char *line)
 {
     HistEvent event;
@@ -500,11 +501,11 @@ static void shell_prepare(struct shell *shell)
     el_wset(line, EL_ADDFN, L"quorate-paste", L"insert a text", insert_pasted);
     el_set(line, EL_BIND, "\033[200~", "quorate-paste", NULL);
     el_source(line, NULL);
-    el_get(line, EL_EDITOR, &editor); /* vi's needs the escape key alone, and has none of the keys above */
+    el_get(line, EL_EDITOR, &editor); /* vi mode needs a bare ESC, and lacks the bindings above */
     shell->pastes = isatty(STDIN_FILENO) && strcmp(editor, "emacs") == 0 && terminal != NULL &&
                     strcmp(terminal, "dumb") != 0;
 
-    el_set(line, EL_PREP_TERM, 1); /* the first time it forgets what was set before */
+    el_set(line, EL_PREP_TERM, 1); /* the first EL_PREP_TERM discards earlier tty settings */
     el_set(line, EL_SETTY, "-d", "intr=", NULL);
     el_set(line, EL_PREP_TERM, 0);
     el_wset(line, EL_ADDFN, L"quorate-drop", L"drop the statement", drop_line);
@@ -515,7 +516,7 @@ static void shell_prepare(struct shell *shell)
 
 void sql_session_shell(struct sql_session *s)
 {
-    setlocale(LC_CTYPE, "C.UTF-8"); /* for letters that are typed; SQL is UTF-8 whatever the user's locale */
+    setlocale(LC_CTYPE, "C.UTF-8"); /* for typed characters; SQL is UTF-8 in any locale */
     struct shell shell = {.session = s,
                           .line = memory_or_end(el_init("quorate", stdin, stdout, stderr)),
                           .history = memory_or_end(history_init()),

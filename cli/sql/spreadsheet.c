@@ -5,8 +5,8 @@
 
 enum { FORMULA_TEXT_MAX = 255, MONTH_LETTERS_MIN = 3 };
 
-/* Whether the N bytes at P are one of WORDS, each of which ends in a blank, or LEAST or more of its first
- * letters. */
+/* True if the N bytes at P equal one of WORDS, or are a prefix of one and at least LEAST bytes long. A space
+ * ends each word in WORDS. */
 static bool is_one_of(const char *p, size_t n, const char *words, size_t least)
 {
     for (size_t length; *words != '\0'; words += length + 1) {
@@ -18,7 +18,7 @@ static bool is_one_of(const char *p, size_t n, const char *words, size_t least)
     return false;
 }
 
-/* The N letters at P may stand beside the digits of a number or a date. */
+/* True if the N letters at P can be part of a number or a date, such as "pm", "usd" or a month. */
 static bool goes_with_digits(const char *p, size_t n)
 {
     return is_one_of(
@@ -45,7 +45,7 @@ bool spreadsheet_converts(const char *text, size_t n)
              i + letters < n && (unsigned char)text[i + letters] < 0x80 && isalpha(text[i + letters]);) {
             letters++;
         }
-        /* Signs of currencies are beyond ASCII. */
+        /* Any non-ASCII byte may be part of a currency sign. */
         if (letters > 0 ? !goes_with_digits(text + i, letters)
                         : c < 0x80 && (c == 0 || strchr("0123456789 .,:/+-%$()'", c) == NULL)) {
             return false;

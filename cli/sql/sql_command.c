@@ -1,4 +1,4 @@
-/* sql: statements from the command line, from files and standard input, or typed into a shell. */
+/* `quorate sql`: runs statements from the command line, files, standard input or an interactive shell. */
 #include <string.h>
 #include <unistd.h>
 
@@ -32,7 +32,7 @@ static const struct args_option options[] = {
     COMMAND_KEY,
 };
 
-/* Whether somebody forgot the quotes: several words, and none has a blank. */
+/* True if the user probably forgot to quote a statement: there are several words, none with a space. */
 static bool are_one_statement(const struct args *a, unsigned first, unsigned end)
 {
     for (unsigned i = first; i < end; i++) {
@@ -43,8 +43,8 @@ static bool are_one_statement(const struct args *a, unsigned first, unsigned end
     return end - first > 1;
 }
 
-/* One request for the words from FIRST on that are SQL; each is a statement, whether or not it ends in a
- * semicolon. Returns through ret_next the first that is not. */
+/* Runs the arguments from FIRST up to the next dot command in one request. Each is a statement, with or
+ * without a semicolon. RET_NEXT is the index of the first argument that was not included. */
 static int run_statements(struct sql_session *s, const struct args *a, unsigned first, unsigned *ret_next,
                           struct error *e)
 {
@@ -148,7 +148,7 @@ static int run_all(struct sql_session *s, const struct args *a, struct error *e)
     return given ? rv : sql_dots_run_file(s, stdin, e);
 }
 
-/* RV is the outcome of statements that left their transaction open. */
+/* Reports that the statements left a transaction open, which was rolled back. RV is their result. */
 static int say_rolled_back(const struct sql_stream *stream, int rv, struct error *e)
 {
     if (rv == 0) {

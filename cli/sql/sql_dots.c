@@ -31,13 +31,13 @@ struct words {
 struct dot {
     const char *name, *psql; /* psql's name for it; NULL: none */
     const char *words, *help;
-    unsigned min, max; /* words */
+    unsigned min, max; /* limits for the number of arguments */
     int (*run)(struct sql_session *s, const struct words *w, struct error *e);
 };
 
 /* ---- what the database holds ---- */
 
-/* The text in quotes as an SQL string in which _ stands for itself. */
+/* Appends TEXT as a quoted LIKE pattern in which _ matches only itself. */
 static void put_pattern(struct buf *sql, const char *text)
 {
     buf_printf(sql, "'");
@@ -52,7 +52,7 @@ static void put_pattern(struct buf *sql, const char *text)
     buf_printf(sql, "' ESCAPE '\\'");
 }
 
-/* SELECT of COLUMNS from sqlite_schema without the store's own tables; the rest of the query behind it. */
+/* Selects COLUMNS from sqlite_schema, without internal tables. A word in W is a pattern for NAME_COLUMN. */
 static int run_schema(struct sql_session *s, const char *columns, const char *where, const char *name_column,
                       const struct words *w, const char *order, struct error *e)
 {
@@ -87,14 +87,14 @@ static int dot_indexes(struct sql_session *s, const struct words *w, struct erro
     return run_schema(s, "name, tbl_name AS \"table\"", "type = 'index'", "tbl_name", w, "tbl_name, name", e);
 }
 
-/* In an order in which it can be run: as the tables were made, each with its indexes and triggers behind it.
- * A virtual table makes its shadow tables itself. A semicolon must not get into a comment. */
+/* Prints the schema in an order that can be run: tables as created, each followed by its indexes and
+ * triggers. Omits shadow tables, which their virtual table creates. Keeps the ';' out of a final comment. */
 static int dot_schema(struct sql_session *s, const struct words *w, struct error *e)
 {
     struct sql_format before = s->format;
     int rv;
 
-    s->format = (struct sql_format){.mode = SQL_MODE_LIST}; /* as it was written, with its lines */
+    s->format = (struct sql_format){.mode = SQL_MODE_LIST}; /* print the SQL verbatim, with line breaks */
     rv = run_schema(
         s,
         "rtrim(sql, char(10, 32)) || iif(type IN ('view', 'index') AND instr(sql, '--'), char(10), '') || "
@@ -121,7 +121,7 @@ static int dot_databases(struct sql_session *s, const struct words *w, struct er
 
 /* ---- other commands of the tool ---- */
 
-/* Runs the tool itself with the COUNT words, for the same nodes. */
+/* Runs `quorate` as a child process with the COUNT WORDS, and the same endpoints and credentials. */
 static int run_tool(struct sql_session *s, const char *const *words, unsigned count, struct error *e)
 {
     static const char *const reaches[] = {"--ca-cert", "--cert",          "--cert-key",
@@ -161,7 +161,7 @@ static int run_tool(struct sql_session *s, const char *const *words, unsigned co
     if (rv != 0) {
         return error_errno(e, rv, "starting quorate %s", words[0]);
     }
-    while (waitpid(pid, &status, 0) < 0 && errno == EINTR) { /* Ctrl-C is for it, too */
+    while (waitpid(pid, &status, 0) < 0 && errno == EINTR) { /* the child gets Ctrl-C too */
     }
     rv = WIFEXITED(status) && WEXITSTATUS(status) == 0
              ? 0
@@ -169,7 +169,7 @@ static int run_tool(struct sql_session *s, const char *const *words, unsigned co
     return sql_session_end_output(s, rv, e);
 }
 
-/* sqlite3 takes the name of the database before the file. */
+/* Runs .backup as `quorate dump`. Skips the database name "main", which sqlite3 accepts before the file. */
 static int dot_backup(struct sql_session *s, const struct words *w, struct error *e)
 {
     const char *words[WORDS_MAX + 1] = {"dump"};
@@ -199,7 +199,7 @@ static int dot_dump(struct sql_session *s, const struct words *w, struct error *
     return rv;
 }
 
-/* .import [OPTIONS] FILE TABLE, as sqlite3 has it: --csv has no file behind it. */
+/* Runs .import [OPTIONS] FILE TABLE. As in sqlite3, --csv takes no value, so it becomes --format csv. */
 static int dot_import(struct sql_session *s, const struct words *w, struct error *e)
 {
     static const char *const formats[] = {"csv", "jsonl", "deb822"};
@@ -327,7 +327,7 @@ static int dot_param(struct sql_session *s, const struct words *w, struct error 
         parameters_close(&s->parameters);
     } else if (strcmp(what, "list") == 0 && w->count <= 1) {
         list_parameters(s);
-    } else if (strcmp(what, "init") != 0) { /* sqlite3 needs that first */
+    } else if (strcmp(what, "init") != 0) { /* init is accepted because sqlite3 scripts use it */
         return error_set(e, Q_INVALID, "write .param set NAME VALUE, unset NAME, clear or list");
     }
     return 0;
@@ -454,7 +454,7 @@ static void help_row(const struct dot *d, FILE *to)
             d->psql != NULL ? d->psql : "", d->psql != NULL ? ")" : "");
 }
 
-/* By its name, with or without the dot, or by a beginning of it that no other has. */
+/* Finds a dot command by its name, with or without the dot, or by a unique prefix. Returns NULL if none. */
 static const struct dot *sql_dots_find(const char *name)
 {
     const struct dot *found = NULL;
@@ -480,7 +480,7 @@ static const struct dot *sql_dots_find(const char *name)
     return found;
 }
 
-/* Commands of sqlite3, and what does their work here. */
+/* Commands of sqlite3 that do not exist here, and what to use instead. */
 static const struct {
     const char *name, *counterpart;
 } others[] = {
@@ -534,7 +534,7 @@ static int dot_help(struct sql_session *s, const struct words *w, struct error *
 
 /* ---- lines ---- */
 
-/* Splits LINE, which is changed. The first word is the command; RET_NAME stays NULL if there is none. */
+/* Splits LINE in place into the command, RET_NAME, and its arguments. A blank line leaves RET_NAME unset. */
 static int split(char *line, char **ret_name, struct words *ret_words, struct error *e)
 {
     char *p = line;
@@ -581,7 +581,7 @@ int sql_dots_run(struct sql_session *s, const char *line, size_t n, struct error
     while (n > 0 && isspace((unsigned char)line[n - 1])) {
         n--;
     }
-    n -= n > 1 && line[n - 1] == ';' && !isspace((unsigned char)line[n - 2]); /* out of habit */
+    n -= n > 1 && line[n - 1] == ';' && !isspace((unsigned char)line[n - 2]); /* ignore a trailing ';' */
     copy = memory_or_end(strndup(line, n));
     rv = split(copy, &name, &words, e);
     d = rv == 0 && name != NULL ? sql_dots_find(name) : NULL;
@@ -616,7 +616,7 @@ static unsigned count_lines(const char *p, size_t n)
     return lines;
 }
 
-/* The N bytes at P may be a dump that adds to a database. */
+/* Runs the N bytes of SQL at P. If they are a dump, preserves the AUTOINCREMENT counters of other tables. */
 static int run_text(struct sql_session *s, const char *p, size_t n, struct error *e)
 {
     struct buf text = {.max = SIZE_MAX};
@@ -633,8 +633,8 @@ static int run_text(struct sql_session *s, const char *p, size_t n, struct error
     return rv;
 }
 
-/* Whether the statement waits for the end of its transaction, to be sent in one request with it. A savepoint
- * cannot be in one: a script opens the transaction then. */
+/* True if a statement of this KIND is held, to be sent in one request with the rest of its transaction. One
+ * request cannot contain a savepoint, so a script file opens the transaction on a stream then. */
 static bool holds(struct sql_session *s, const struct sql_script *script, enum sql_kind kind)
 {
     if (script->held == 0) {
@@ -643,7 +643,7 @@ static bool holds(struct sql_session *s, const struct sql_script *script, enum s
     return kind != SQL_COMMIT && kind != SQL_ROLLBACK && (script->typed || kind != SQL_SAVEPOINT);
 }
 
-/* Runs the N bytes at P, which begin in the script's line, and goes on to the line behind them. */
+/* Runs the N bytes at P, which start at script->line, and advances script->line past them. */
 static int run_piece(struct sql_session *s, struct sql_script *script, const char *p, size_t n,
                      struct error *e)
 {
@@ -653,7 +653,7 @@ static int run_piece(struct sql_session *s, struct sql_script *script, const cha
         const char *at = p;
         struct token first = {.p = at};
 
-        token_next(&at, p + n, &first); /* behind comments */
+        token_next(&at, p + n, &first); /* skip leading comments */
         error_wrap(e, "the statement that begins in line %u",
                    script->line + count_lines(p, (size_t)(first.p - p)));
     }
@@ -662,7 +662,7 @@ static int run_piece(struct sql_session *s, struct sql_script *script, const cha
     return rv;
 }
 
-/* Runs what is whole and takes it out of there. */
+/* Runs or holds the complete statements in script->text, and removes those that have run. */
 static int run_whole(struct sql_session *s, struct sql_script *script, struct error *e)
 {
     struct buf *text = &script->text;
@@ -708,7 +708,7 @@ static bool is_between_statements(const struct sql_script *script)
     return blank;
 }
 
-/* The command must see what the statements before it have done, so it opens their transaction. */
+/* Runs a dot command of a file. Runs the held statements first, since the command must see their effects. */
 static int run_command_of_file(struct sql_session *s, struct sql_script *script, const char *row, size_t n,
                                struct error *e)
 {

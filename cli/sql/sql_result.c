@@ -25,7 +25,7 @@ const char *const sql_mode_names[SQL_MODE_COUNT] = {
 
 int sql_mode_parse(const char *name, enum sql_mode *ret_mode, struct error *e)
 {
-    if (strcmp(name, "column") == 0 || strcmp(name, "box") == 0) { /* of sqlite3 */
+    if (strcmp(name, "column") == 0 || strcmp(name, "box") == 0) { /* sqlite3's names for it */
         name = sql_mode_names[SQL_MODE_TABLE];
     }
     for (unsigned i = 0; i < SQL_MODE_COUNT; i++) {
@@ -43,12 +43,12 @@ enum { SPREADSHEET_DIGITS = 15, PROGRESS_ROWS = 4096 };
 struct rows {
     const struct sql_format *format;
     const json_t *columns;
-    size_t count;      /* of columns */
-    struct cell *cell; /* of the row at hand, or the names of the columns */
+    size_t count;      /* number of columns */
+    struct cell *cell; /* the cells of the current row, or the column names */
     uint64_t done;     /* rows that were printed */
     bool header;
-    size_t name_width;  /* of lines */
-    struct table table; /* of that mode */
+    size_t name_width;  /* for SQL_MODE_LINE: length of the longest column name */
+    struct table table; /* for SQL_MODE_TABLE */
     FILE *to;
 };
 
@@ -81,7 +81,8 @@ static const char *separator_of(const struct sql_format *f)
 
 /* ---- CSV ---- */
 
-/* Spreadsheet programs show ="01067" as the text in the quotes. Their numbers have 15 digits. */
+/* If a spreadsheet would alter the cell (01067, or an integer of more than 15 digits), writes it as the
+ * formula ="01067", which displays the quoted text, and returns true. */
 static bool put_code(const struct rows *r, const struct cell *c)
 {
     const char *separator = separator_of(r->format);
@@ -106,8 +107,8 @@ static bool needs_quotes(const struct cell *c, const char *separator)
                                  : memmem(c->bytes, c->n, separator, strlen(separator))) != NULL;
 }
 
-/* Spreadsheet programs compute a field that begins as a formula; a ' before it prevents that. What has such a
- * ' already gets another one, so that import can take one away. */
+/* Writes a CSV field. In spreadsheet mode, a leading ' keeps a text from being evaluated as a formula. A
+ * formula that already starts with ' gets a second one, so that import can always remove one. */
 static void put_csv(const struct rows *r, const struct cell *c)
 {
     bool formula = r->format->mode == SQL_MODE_SPREADSHEET && c->is_text && csv_is_formula(c->bytes, c->n);
@@ -194,8 +195,8 @@ static void put_lines(const struct rows *r)
 
 /* ---- tables ---- */
 
-/* The heading, too. A column with a width of its own is aligned as that says; any other as its first value.
- */
+/* Adds r->cell, a row or the heading, to the table. A column with a set width is aligned by the sign of that
+ * width; any other is right-aligned if its first value is a number. */
 static void add_cells(struct rows *r)
 {
     for (size_t k = 0; k < r->count; k++) {
@@ -242,7 +243,7 @@ static void begin_rows(struct rows *r)
     }
     table_init(&r->table, (unsigned)r->count);
     r->table.headless = !r->header;
-    /* Without the byte-order mark some take UTF-8 for another encoding. */
+    /* Without a byte-order mark, some spreadsheet programs read UTF-8 as another encoding. */
     if (mode == SQL_MODE_SPREADSHEET) {
         fputs("\xef\xbb\xbf", r->to);
     } else if (mode == SQL_MODE_JSON) {
@@ -284,7 +285,7 @@ static int put_row(struct rows *r, const json_t *row, struct error *e)
     return put_cells(r, e);
 }
 
-/* Several rows in one string: http/sql/result_json.h. */
+/* Prints the rows that the base64 string PACKED encodes (http/sql/result_json.h). */
 static int put_packed(struct rows *r, const json_t *packed, struct error *e)
 {
     struct buf bytes = {.max = SIZE_MAX};
@@ -328,7 +329,7 @@ static int put_rows(struct rows *r, FILE *body, const json_t *values, struct err
     const json_t *row;
     int rv;
 
-    shows = shows && fileno(body) >= 0 && fstat(fileno(body), &st) == 0; /* else it is small */
+    shows = shows && fileno(body) >= 0 && fstat(fileno(body), &st) == 0; /* an answer in memory is small */
     progress_begin(&progress, "rows", "written");
     json_elements_init(&rows, body, values);
     while ((rv = json_elements_next(&rows, &row, e)) == 0 && row != NULL && !ferror(r->to) &&
@@ -342,8 +343,8 @@ static int put_rows(struct rows *r, FILE *body, const json_t *values, struct err
     return rv;
 }
 
-/* RESULT, of the outline of BODY, has "columns" and, unless it is empty, "values". Errors: Q_CORRUPT (rows
- * that do not fit the columns), Q_CLOSED, those of table_print(). */
+/* Prints the rows of RESULT, a part of json_outline() of BODY with "columns" and, if it has rows, "values".
+ * Errors: Q_CORRUPT if rows do not fit the columns, Q_CLOSED, those of table_print(). */
 static int print_rows(FILE *body, const json_t *result, const struct sql_format *format, FILE *to,
                       struct error *e)
 {
@@ -369,7 +370,7 @@ static int print_rows(FILE *body, const json_t *result, const struct sql_format 
 
 /* ---- answers ---- */
 
-/* CHANGES: it is a statement that is meant to change rows. */
+/* Prints how many rows a write changed. Prints 0 only if CHANGES: the statement is meant to change rows. */
 static void print_write(const json_t *result, bool changes, FILE *to)
 {
     json_int_t rows = json_integer_value(json_object_get(result, "rows_affected"));
@@ -404,14 +405,14 @@ static int visit(FILE *body, const json_t *result, size_t number, size_t count,
         const struct buf *changes = format->changes;
         print_write(result, changes != NULL && changes->len == count && changes->data[number - 1] != 0, to);
     }
-    if (format->times && took != NULL) { /* a program that reads the rows must not meet it */
+    if (format->times && took != NULL) { /* keep the time out of output that programs parse */
         fprintf(format->mode == SQL_MODE_TABLE ? to : stderr, "took %.3f ms\n",
                 json_number_value(took) * 1000);
     }
     return rv;
 }
 
-/* After an error in a transaction no statement has done anything, whatever its result says. */
+/* True if the statements were one transaction and one of them failed, so that none had any effect. */
 static bool was_undone(const json_t *results, const struct sql_format *format)
 {
     for (size_t i = 0; format != NULL && format->all_or_none && i < json_array_size(results); i++) {

@@ -1,4 +1,4 @@
-/* sql_result: the answer of /db/request, for people and for scripts. */
+/* sql_result: prints the answer of /db/request, as a table or in a format for programs. */
 #ifndef QUORATE_CLI_SQL_SQL_RESULT_H
 #define QUORATE_CLI_SQL_SQL_RESULT_H
 
@@ -25,30 +25,29 @@ enum { SQL_FORMAT_TEXT_MAX = 32, SQL_FORMAT_WIDTHS = 32 };
 struct sql_format {
     enum sql_mode mode;
     enum sql_header header;
-    bool has_null_text; /* else NULL in tables, nothing elsewhere */
+    bool has_null_text; /* if false, NULL prints as "NULL" in tables and as nothing elsewhere */
     char null_text[SQL_FORMAT_TEXT_MAX];
-    char separator[SQL_FORMAT_TEXT_MAX]; /* "": , in CSV and | in lists */
+    char separator[SQL_FORMAT_TEXT_MAX]; /* "" means "," in CSV and "|" in lists */
     bool times;                          /* say how long each statement took */
-    int width[SQL_FORMAT_WIDTHS];        /* of the first columns of a table; below 0: to the right; 0: any */
-    /* Of one answer: */
+    int width[SQL_FORMAT_WIDTHS];        /* column widths in a table; negative: right-aligned; 0: automatic */
+    /* Set for each answer: */
     bool all_or_none; /* the statements were a transaction: after an error none of them has a result */
-    bool terminal;    /* it ends on one: control characters are escaped */
+    bool terminal;    /* the output goes to a terminal, so control characters are escaped */
     const struct buf
         *changes; /* a byte for each statement: 1 for INSERT, UPDATE or DELETE. NULL: not known */
     const volatile sig_atomic_t *cancel; /* as in struct client */
 };
 
 extern const char *const sql_mode_names[SQL_MODE_COUNT];
-/* Errors: Q_INVALID, names those that there are. */
+/* Parses the name of a mode. Errors: Q_INVALID, with a list of the known modes. */
 int sql_mode_parse(const char *name, enum sql_mode *ret_mode, struct error *e);
 
-/* Prints each result of BODY, which may have any size: rows as FORMAT says, writes as a line in tables and
- * not at all elsewhere. Ends early if TO fails, which the caller sees there. Errors: Q_SQL with SQLite's
- * words if a statement failed (the others are printed all the same), Q_UNKNOWN and Q_IO for an error of the
- * whole request, Q_CORRUPT for what is not such an answer, Q_CLOSED cancelled. FORMAT and TO NULL: prints
- * nothing. */
+/* Prints each result in BODY, which may have any size. Rows follow FORMAT; a write prints one line, in table
+ * mode only. Prints nothing if FORMAT and TO are NULL. Stops early if writing fails; the caller checks TO.
+ * Errors: Q_SQL with SQLite's message if a statement failed (other results are still printed); Q_UNKNOWN or
+ * Q_IO if the whole request failed; Q_CORRUPT for a malformed answer; Q_CLOSED if cancelled. */
 int sql_result_print(FILE *body, const struct sql_format *format, FILE *to, struct error *e);
-/* The same errors, printing nothing. */
+/* Returns the error that sql_result_print() would return for BODY, and prints nothing. */
 int sql_result_check(const struct buf *body, struct error *e);
 
 #endif

@@ -95,7 +95,7 @@ void parameters_unset(struct parameters *p, const char *name)
     json_object_del(p->values, without_mark(name));
 }
 
-/* An object or array becomes its text, so that its numbers keep their digits. NULL: TEXT is no JSON. */
+/* Parses TEXT as JSON, or returns NULL. An object or array stays text, so its numbers keep their digits. */
 static json_t *typed_value(const char *text)
 {
     struct buf copy = {.max = SIZE_MAX};
@@ -154,14 +154,14 @@ json_t *parameters_literal(const char *text)
 
 /* ---- binding ---- */
 
-/* The names of one statement's parameters, in the order of SQLite's numbers. */
+/* The state of binding one statement's parameters, in the order in which SQLite numbers them. */
 struct binding {
     const struct parameters *parameters;
-    json_t *names, *statement; /* names: as they stand in the SQL -> their number */
+    json_t *names, *statement; /* NAMES: the set of named parameters seen so far */
     size_t count;
 };
 
-/* Number NUMBER of the statement's parameters has the value of NAME. */
+/* Binds the value of NAME to parameter NUMBER of the statement. MARK is the parameter as the SQL has it. */
 static int bind_one(struct binding *b, const char *mark, size_t number, const char *name, struct error *e)
 {
     json_t *value = json_object_get(b->parameters->values, name);
@@ -173,7 +173,7 @@ static int bind_one(struct binding *b, const char *mark, size_t number, const ch
             "set %s VALUE in the shell",
             mark, name, name);
     }
-    while (b->count < number) { /* ?3 makes three, whether or not the others are used */
+    while (b->count < number) { /* ?3 implies three parameters, even if the others are unused */
         json_array_append_new(b->statement, json_null());
         b->count++;
     }
@@ -181,7 +181,7 @@ static int bind_one(struct binding *b, const char *mark, size_t number, const ch
     return 0;
 }
 
-/* The parameter of N bytes at P, its mark included. */
+/* Binds the parameter whose N bytes, including its prefix, are at P. */
 static int take_parameter(struct binding *b, const char *p, size_t n, struct error *e)
 {
     char mark[PARAMETER_NAME_MAX + 1], number[24];
@@ -238,22 +238,22 @@ json_t *parameters_bind(const struct parameters *p, const char *sql, size_t n, s
 
 enum { ASK_MS = 1000, TARGET_MAX = 128, KEY_MAX = 300, NOT_MODIFIED = 304, UNAUTHORIZED = 401 };
 
-/* One request can be a transaction only from BEGIN to its end, with nothing but PRAGMAs outside
- * (storage/command/transaction_control.h). */
+/* How a list of statements uses transactions. One request can be a transaction only from BEGIN to its end,
+ * with nothing but PRAGMAs outside (storage/command/transaction_control.h). */
 enum shape { SHAPE_EMPTY, SHAPE_LIST, SHAPE_BEGUN, SHAPE_ENDED, SHAPE_OTHER };
 
 /* What the statements of a request do. */
 struct nature {
     enum shape shape;
-    bool sets;       /* one is a PRAGMA that belongs to a connection */
-    bool names_keys; /* one is PRAGMA foreign_keys */
-    bool wants_keys; /* the first of these says ON */
-    bool reads;      /* all of them can only read */
+    bool sets;       /* a statement is a PRAGMA that sets connection state */
+    bool names_keys; /* a statement is PRAGMA foreign_keys */
+    bool wants_keys; /* the first PRAGMA foreign_keys says ON */
+    bool reads;      /* all statements only read */
     bool whole;      /* a BEGIN comes first: all or nothing */
     bool dropped;    /* a ROLLBACK comes last */
     bool vacuums;
-    bool explains;      /* the answer of one differs between nodes, so they cannot keep it with a key */
-    bool alters;        /* a table, or drops one */
+    bool explains;      /* has EXPLAIN, whose answer varies by node and cannot be stored with a key */
+    bool alters;        /* a statement alters or drops a table */
     struct buf changes; /* as in struct sql_format */
 };
 
@@ -268,8 +268,8 @@ static bool pragma_reads(const struct token_statement *s)
             !token_is_one_of(&s->word[at], "optimize wal_checkpoint incremental_vacuum"));
 }
 
-/* The N bytes at P are one statement, which is not empty. Behind WITH, its first word is the first keyword
- * outside of parentheses. */
+/* Returns the first words of the non-empty statement at P. If it starts with WITH, the main verb (the first
+ * outside of parentheses) replaces that word. */
 static struct token_statement first_words(const char *p, size_t n)
 {
     const char *at = p, *end = p + n;
@@ -310,7 +310,7 @@ static enum shape next_shape(enum shape shape, enum sql_kind kind)
     return kind == SQL_BEGIN && shape == SHAPE_EMPTY ? SHAPE_BEGUN : SHAPE_OTHER;
 }
 
-/* Adds the statement of N bytes at P. */
+/* Updates NATURE with the statement of N bytes at P. */
 static void learn(struct nature *nature, const char *p, size_t n)
 {
     struct token_statement words = first_words(p, n);
@@ -334,7 +334,7 @@ static void learn(struct nature *nature, const char *p, size_t n)
     buf_put_u8(&nature->changes, token_is_one_of(verb, "insert replace update delete"));
 }
 
-/* The statements of TEXT as an array for /db/request. NATURE is that of none at first. */
+/* Appends the statements of TEXT to ARRAY for /db/request, and updates NATURE with each. */
 static int split(const struct parameters *parameters, const char *text, size_t n, json_t *array,
                  struct nature *nature, struct error *e)
 {
@@ -392,8 +392,7 @@ static int print_answer(const struct sql_session *s, const struct nature *nature
     return rv;
 }
 
-/* VACUUM succeeds if the files of some nodes were rewritten. The others are named, if the account may know.
- */
+/* Names the nodes that VACUUM left out, if the account may see them. VACUUM succeeds even without them. */
 static void name_left_out(struct sql_session *s, const char *url)
 {
     struct error ignored;
@@ -432,7 +431,7 @@ static bool has_rows_or_errors(struct client_response *response)
     return has;
 }
 
-/* The answer with the first row, or an error when the time is over. */
+/* Repeats REQUEST until its answer has a row or an error. Errors: Q_TIMEOUT after s->wait_ms. */
 static int wait_for_rows(struct sql_session *s, const struct client_request *request,
                          struct client_response *ret_response, struct error *e)
 {
@@ -460,7 +459,7 @@ static void put_target(const struct sql_session *s, const struct nature *nature,
 {
     bool reads = s->wait_ms != 0 || (s->may_only_read && nature->reads);
     bool exports = nature->reads && s->client->patient && s->timeout_ms == 0 && s->wait_ms == 0;
-    /* The first release refuses BEGIN alone, and would keep the statements behind it. */
+    /* Without &transaction, release 0.1 refuses the BEGIN but commits the statements after it. */
     bool together = s->transaction || nature->shape == SHAPE_ENDED;
 
     snprintf(to, TARGET_MAX, "/db/%s?level=%s%s%s%s%s%s", reads ? "query" : "request", s->level,
@@ -476,7 +475,7 @@ static enum client_policy request_policy(const struct sql_session *s, const stru
     return nature->explains && s->key == NULL ? CLIENT_ONCE : CLIENT_KEYED;
 }
 
-/* BODY is that of /db/request. */
+/* Sends BODY, the statements as JSON for /db/request, in one request, and prints the results. */
 static int run_request(struct sql_session *s, const struct nature *nature, const char *body, struct error *e)
 {
     struct client_response response;
@@ -501,7 +500,7 @@ static int run_request(struct sql_session *s, const struct nature *nature, const
     int rv = s->wait_ms != 0 ? wait_for_rows(s, &request, &response, e)
                              : client_call(s->client, &request, &response, e);
     if (rv == 0 && response.status == UNAUTHORIZED && nature->reads && !s->may_only_read) {
-        s->may_only_read = true; /* perhaps this account may do that */
+        s->may_only_read = true; /* the account may still be allowed to use /db/query */
         put_target(s, nature, target);
         client_response_close(&response);
         rv = client_call(s->client, &request, &response, e);
@@ -553,7 +552,7 @@ static int print_items(const struct sql_session *s, const struct nature *nature,
     return rv;
 }
 
-/* Reads BODY as a node does, so that parameters have the same values as in one request. */
+/* Runs BODY through the stream. Parses it as a node would, so parameters get the same values either way. */
 static int run_in_stream(struct sql_session *s, struct nature *nature, const char *body, struct error *e)
 {
     struct buf bytes = {.max = SIZE_MAX}, items = {.max = SIZE_MAX};
@@ -588,7 +587,7 @@ static int run_in_stream(struct sql_session *s, struct nature *nature, const cha
     return rv;
 }
 
-/* These options belong to whole requests. */
+/* False with --transaction, --dry-run, --idempotency-key or --wait, which apply to a whole request. */
 static bool may_use_stream(const struct sql_session *s)
 {
     return !s->transaction && !s->dry && s->key == NULL && s->wait_ms == 0;
@@ -608,7 +607,8 @@ static bool cluster_enforces_keys(const struct sql_session *s)
     return enforces;
 }
 
-/* A script sets PRAGMAs for one request, as dumps expect it, unless the node would refuse that. */
+/* True if the statements must go through the stream. A script's PRAGMAs normally last for one request, as
+ * dumps expect; they use the stream only if the node would refuse them in a request. */
 static bool needs_stream(struct sql_session *s, const struct nature *nature)
 {
     bool needs = nature->shape == SHAPE_BEGUN || nature->shape == SHAPE_OTHER;
@@ -629,7 +629,7 @@ bool sql_session_begins_at_once(struct sql_session *s)
            (is_typed(s) && may_use_stream(s) && sql_stream_is_offered(s->stream));
 }
 
-/* ---- either way ---- */
+/* ---- running statements ---- */
 
 int sql_session_run(struct sql_session *s, const char *text, size_t n, struct error *e)
 {
@@ -671,7 +671,7 @@ int sql_session_end_output(struct sql_session *s, int rv, struct error *e)
     struct error failed = {.code = Q_OK};
 
     if (s->out == stdout) {
-        output_flush(stdout); /* main() tells of a failure */
+        output_flush(stdout); /* main() reports a failure */
     } else if (fflush(s->out) != 0 || ferror(s->out)) {
         error_errno(&failed, errno != 0 ? errno : EIO, "writing the file of .output");
         clearerr(s->out);

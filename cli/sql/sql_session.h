@@ -1,5 +1,4 @@
-/* sql_session: statements to a node and their results to a person or a program, as `sql` and its shell do it.
- */
+/* sql_session: sends statements to a node and prints their results, for `quorate sql` and its shell. */
 #ifndef QUORATE_CLI_SQL_SQL_SESSION_H
 #define QUORATE_CLI_SQL_SQL_SESSION_H
 
@@ -9,84 +8,82 @@
 #include "cli/sql/sql_result.h"
 #include "cli/sql/sql_stream.h"
 
-/* Where one SQL statement ends and the next begins in a text that may go on. */
+/* The splitter finds the ends of SQL statements in a text that may still be incomplete. */
 
-/* The length of the first statement in N bytes at P, with its semicolon; 0 if it has not ended. ret_blank: it
- * (or what there is of it) is made of white space, comments and the semicolon only. */
+/* Returns the length of the first statement in the N bytes at P, with its semicolon, or 0 if it is
+ * incomplete. Sets RET_BLANK if the statement so far is only white space, comments and the semicolon. */
 size_t splitter_next(const char *p, size_t n, bool *ret_blank);
 
-/* The values for ?, ?1, :name, @name and $name in SQL statements. They travel beside the statement, so what
- * they hold is never read as SQL. */
+/* The values for ?, ?1, :name, @name and $name in SQL statements. They are sent separately from the
+ * statement, so they are never parsed as SQL. */
 
 struct parameters {
-    json_t *values; /* by name, without what marks it in SQL; the first ? is "1". NULL: none was ever set */
+    json_t *values; /* by name without the prefix (:@$?); the first ? is "1". NULL if none was set */
 };
 
 void parameters_close(struct parameters *p);
-/* NAME may have its mark. VALUE is taken also after an error. Errors: Q_INVALID (no name, not UTF-8). */
+/* Sets NAME, with or without its prefix. Always takes VALUE. Errors: Q_INVALID (no name, or not UTF-8). */
 int parameters_set(struct parameters *p, const char *name, json_t *value, struct error *e);
 void parameters_unset(struct parameters *p, const char *name);
-/* "name=text": exactly this text. "name:=5": a JSON number, text, true, false or null. Errors: Q_INVALID. */
+/* Sets a parameter from --param: "name=text" is literal text, "name:=5" is JSON. Errors: Q_INVALID. */
 int parameters_set_option(struct parameters *p, const char *option, struct error *e);
-/* A value as it is written in SQL: 5, 1.5, 'text', NULL; anything else is text. */
+/* Converts TEXT to a value: 5 and 1.5 are numbers, NULL is null, and anything else is text as it stands. */
 json_t *parameters_literal(const char *text);
 
-/* The statement as /db/request takes it: a string, or an array with the values behind it. To be released by
- * the caller. NULL with Q_INVALID: not UTF-8, or a parameter without a value, which is named. */
+/* Returns SQL as /db/request takes it: a string, or an array of the SQL and its values. The caller releases
+ * it. Returns NULL with Q_INVALID if SQL is not UTF-8, or a parameter (which is named) has no value. */
 json_t *parameters_bind(const struct parameters *p, const char *sql, size_t n, struct error *e);
 
 struct sql_session {
     struct client *client;
     struct sql_stream *stream;
-    bool shell;              /* statements are typed, but for those of .read */
-    const struct args *args; /* of the command: how others reach the same nodes */
-    const char *level;       /* of reads */
+    bool shell;              /* interactive: statements are typed, except those from .read */
+    const struct args *args; /* the command line, which tells child commands how to reach the nodes */
+    const char *level;       /* the read level */
     bool json;               /* print the node's answers as they are */
     bool transaction;
-    bool dry;            /* statements are only tried */
-    uint64_t timeout_ms; /* 0: the client's */
-    uint64_t wait_ms;    /* how long reads wait for a row; 0: not */
+    bool dry;            /* --dry-run: statements change nothing */
+    uint64_t timeout_ms; /* 0: use the client's timeout */
+    uint64_t wait_ms;    /* how long a read waits for a row; 0: no waiting */
     const char *key; /* idempotency key of the first request that writes; the next has KEY/2, ...; or NULL */
-    unsigned keyed;  /* how many had one */
+    unsigned keyed;  /* number of requests that have used KEY */
     struct sql_format format;
     struct parameters parameters;
     FILE *out;
     bool hints;         /* adds advice to the error of a statement */
-    bool may_only_read; /* a node has said that this account may not send both reads and writes */
+    bool may_only_read; /* a node refused /db/request for this account, so reads use /db/query */
     bool left_out;      /* a VACUUM did not shrink the files of all nodes */
     bool altered;       /* the open transaction has changed or dropped a table */
     /* Set by dot commands. */
     char level_text[16];
-    bool once;      /* OUT is for the next statements or command alone */
-    bool left;      /* .quit */
-    unsigned depth; /* of .read in .read */
+    bool once;      /* .once: OUT applies only to the next statements or command */
+    bool left;      /* .quit was given */
+    unsigned depth; /* nesting depth of .read */
 };
 
-/* Results go to TO from now on; what .output has opened before is closed. Errors: what could not be written
- * there. */
+/* Sends later results to TO, and closes the previous .output file. Errors: writing that file failed. */
 int sql_session_output(struct sql_session *s, FILE *to, struct error *e);
 
-/* Behind the output of statements or a command, whose outcome is RV: ends that of .once. Returns RV, or else
- * an error if the file of .output did not take all. */
+/* Flushes the output after statements or a command whose result is RV, and ends a .once. Returns RV, or, if
+ * RV is 0, any error from writing the .output file. */
 int sql_session_end_output(struct sql_session *s, int rv, struct error *e);
 
-/* Whether BEGIN would open a transaction, and is not to be kept for one request with the statements up to its
- * COMMIT. One request has no limit of time and takes any size, so scripts use it where they can. */
+/* True if BEGIN opens a transaction at once, instead of being held for one request up to its COMMIT. One
+ * request has no limit of time or size, so scripts use it where they can. */
 bool sql_session_begins_at_once(struct sql_session *s);
-/* The rows of SQL, a line each, to be freed by the caller. Nobody waits long for them: without an answer
- * there are none. */
+/* Runs SQL with a short timeout and returns its rows, one per line, or "" without an answer. The caller frees
+ * the text. */
 char *sql_session_ask(const struct sql_session *s, const char *sql);
 
-/* Sends the statements in TEXT and prints the results: all in one request, or, where that cannot do what they
- * say, through the stream, up to the first that fails. Statements that only read may be
- * repeated; anything else has an idempotency key, so that it is done once. Errors: those of client_call(),
- * client_refusal() and sql_result_print(); Q_INVALID for an unfinished statement or a parameter without
- * value. */
+/* Runs the statements in TEXT and prints the results. Sends them in one request if possible, otherwise
+ * through the stream, up to the first that fails. Reads may be retried; other requests have an idempotency
+ * key, so that they run once. Errors: those of client_call(), client_refusal() and sql_result_print();
+ * Q_INVALID for an unfinished statement or a parameter without a value. */
 int sql_session_run(struct sql_session *s, const char *text, size_t n, struct error *e);
 /* The interactive shell on standard input; returns when the user leaves. (shell.c) */
 void sql_session_shell(struct sql_session *s);
-/* Adds to the text of E, of a statement, what a user can do about it, where that is known, such as the table
- * that was meant. Asks a node for the names of tables and columns, for a second at most. (shell.c) */
+/* Appends a hint, if there is one, to E, the error of a statement: for example the table that was meant. May
+ * ask a node for the names of tables and columns, for at most a second. (shell.c) */
 void sql_session_hint(struct sql_session *s, struct error *e);
 
 #endif

@@ -15,7 +15,7 @@
 #include "storage/command/token.h"
 #include "storage/command/unknown_outcome.h"
 
-enum { BRIEF_MS = 2000 /* for a request that nothing depends on */, STATUS_OK = 200 };
+enum { BRIEF_MS = 2000 /* timeout of a best-effort request */, STATUS_OK = 200 };
 
 enum sql_kind sql_stream_kind(const char *p, size_t n)
 {
@@ -27,11 +27,11 @@ enum sql_kind sql_stream_kind(const char *p, size_t n)
     };
     enum sql_kind kind = kinds[step_kind_of(cursor_of(p, n))];
 
-    /* What follows a BEGIN with a typing error was meant for a transaction, too. */
+    /* A mistyped BEGIN counts too: the statements after it were meant to run in a transaction. */
     return kind == SQL_OTHER && token_first_is(p, p + n, "begin") ? SQL_BEGIN : kind;
 }
 
-/* Returns the status of the answer, 0 if there is none; RET_NUMBER, which may be NULL, gets its body. */
+/* GETs TARGET and returns the HTTP status, or 0. RET_NUMBER, unless NULL, gets the body as a number. */
 static int sql_stream_ask(const struct sql_stream *s, const char *target, long *ret_number)
 {
     const struct client_request request = {
@@ -57,7 +57,7 @@ bool sql_stream_is_offered(struct sql_stream *s)
 
     if (status == STATUS_OK) {
         sql_stream_ask(s, "/status?key=quorate.rules_wait_for_member", &old_member);
-        if (old_member != 0) { /* its release may have open transactions, too */
+        if (old_member != 0) { /* the older member may still support open transactions */
             sql_stream_ask(s, "/status?key=quorate.rules_next", &version);
         }
         s->offered = old_member == 0 || command_version_has((unsigned)version, ABILITY_STREAMS);
@@ -93,7 +93,8 @@ static void put_argument(struct json *j, const struct value *v)
     js_end_object(j);
 }
 
-/* If the statement fails, a second step finds out whether its transaction has failed with it. */
+/* Writes a Hrana batch for STATEMENT. If that fails, a second step tests whether the transaction failed
+ * too. */
 static void put_batch(struct json *j, const struct command_sql *statement)
 {
     static const char probe[] =
@@ -121,8 +122,8 @@ static void put_batch(struct json *j, const struct command_sql *statement)
     js_end_object(j);
 }
 
-/* The request for STATEMENT, whose last two results are its batch and the autocommit; NULL: for the end of
- * the stream. To be freed by the caller. */
+/* Builds the request for STATEMENT, or one that closes the stream if STATEMENT is NULL. The answer to a
+ * statement ends with the results of its batch and of get_autocommit. The caller frees the request. */
 static char *make_request(const struct sql_stream *s, const struct command_sql *statement)
 {
     struct buf body = {.max = SIZE_MAX};
@@ -137,7 +138,7 @@ static char *make_request(const struct sql_stream *s, const struct command_sql *
         js_null(&j);
     }
     js_put_array(&j, "requests");
-    if (s->baton == NULL && s->settings != NULL) { /* they were set on an earlier stream */
+    if (s->baton == NULL && s->settings != NULL) { /* replay the PRAGMAs on the new stream */
         js_begin_object(&j);
         js_put_string(&j, "type", "sequence");
         js_put_string(&j, "sql", s->settings);
@@ -156,7 +157,7 @@ static char *make_request(const struct sql_stream *s, const struct command_sql *
     return (char *)body.data;
 }
 
-/* HAS_OUTCOME: it may change the database. */
+/* Posts BODY to /v3/pipeline. HAS_OUTCOME means that the request may change the database. */
 static int send_request(const struct sql_stream *s, const char *body, bool has_outcome, uint64_t timeout_ms,
                         struct client_response *ret_response, struct error *e)
 {
@@ -181,7 +182,7 @@ static void replace(char **text, const char *with)
     *text = with != NULL ? memory_or_end(strdup(with)) : NULL;
 }
 
-/* Gives the stream up. The leader is told, so that the next writer need not wait; also after Ctrl-C. */
+/* Abandons the stream. Tells the leader, even after Ctrl-C, so that the next writer need not wait. */
 static void sql_stream_drop(struct sql_stream *s)
 {
     const volatile sig_atomic_t *cancel = s->client->cancel;
@@ -231,7 +232,7 @@ static void put_value(struct buf *result, const json_t *from)
     free(bytes);
 }
 
-/* DONE is the result of a statement in the outline of BODY. */
+/* Converts DONE, a statement's Hrana result in json_outline() of BODY, and appends it to RESULT. */
 static int put_item(struct buf *result, FILE *body, const json_t *done, struct error *e)
 {
     const json_t *columns = json_object_get(done, "cols"), *row, *column;
@@ -266,8 +267,8 @@ static int put_item(struct buf *result, FILE *body, const json_t *done, struct e
     return rv;
 }
 
-/* Takes the state of the stream from the answer to make_request(). Errors: Q_SQL the statement has failed;
- * Q_CORRUPT, Q_IO. */
+/* Updates S from BODY, the answer to a request of make_request(), and appends the result to RESULT. Errors:
+ * Q_SQL if the statement failed; Q_CORRUPT, Q_IO. */
 static int take_answer(struct sql_stream *s, FILE *body, struct buf *result, struct error *e)
 {
     json_t *root = json_outline(body, "rows", e);
@@ -319,7 +320,7 @@ static bool is_answered(int rv)
     return rv == 0 || rv == Q_SQL;
 }
 
-/* Sends BODY, which is taken. */
+/* Sends BODY, and takes ownership of it. Keeps an unanswered COMMIT in s->commit for a retry. */
 static int exchange(struct sql_stream *s, char *body, enum sql_kind kind, bool has_outcome,
                     struct buf *result, struct error *e)
 {
@@ -343,7 +344,7 @@ static int exchange(struct sql_stream *s, char *body, enum sql_kind kind, bool h
     return rv;
 }
 
-/* The last COMMIT again: the same request has the same outcome. */
+/* Resends the COMMIT whose outcome is unknown. This is safe: the same request has the same outcome. */
 static int repeat_commit(struct sql_stream *s, struct buf *result, struct error *e)
 {
     int rv = send_and_take_answer(s, s->commit, true, result, e);
@@ -356,8 +357,8 @@ static int repeat_commit(struct sql_stream *s, struct buf *result, struct error 
     return rv;
 }
 
-/* As in SQLite, a rollback undoes no PRAGMA but defer_foreign_keys, and foreign_keys changes only OUTSIDE of
- * a transaction. */
+/* Records the PRAGMA in SQL, for replay on a new stream. As in SQLite, a rollback undoes no PRAGMA except
+ * defer_foreign_keys, and foreign_keys takes effect only OUTSIDE of a transaction. */
 static void keep_setting(struct sql_stream *s, const struct cursor *sql, bool outside)
 {
     struct step_setting setting;

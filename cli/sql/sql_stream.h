@@ -1,8 +1,8 @@
-/* sql_stream: statements that need a connection's state, as SQLite keeps it: an open transaction, or a PRAGMA
- * that holds for later statements. They go to /v3/pipeline one by one, and each may be repeated at any node.
+/* sql_stream: runs statements that need the state of an SQLite connection: an open transaction, or a PRAGMA
+ * that affects later statements. Each goes to /v3/pipeline by itself, and may be retried on any node.
  *
- * A transaction is FAILED when the cluster has ended it, when a statement had no answer, and when its BEGIN
- * has failed. It then refuses statements, so that those of a pasted text do not run outside of it. */
+ * A transaction is SQL_FAILED if the cluster ended it, a statement got no answer, or its BEGIN failed. It
+ * then refuses statements, so that the rest of a pasted text does not run outside of the transaction. */
 #ifndef QUORATE_CLI_SQL_SQL_STREAM_H
 #define QUORATE_CLI_SQL_SQL_STREAM_H
 
@@ -17,35 +17,35 @@ enum sql_kind {
     SQL_COMMIT,
     SQL_ROLLBACK,
     SQL_SAVEPOINT, /* also RELEASE and ROLLBACK TO */
-    SQL_SETTING,   /* a PRAGMA that belongs to a connection */
+    SQL_SETTING,   /* a PRAGMA that sets connection state */
 };
 
-/* A new one is zeros but for CLIENT. */
+/* The caller sets CLIENT and zeroes the rest. */
 struct sql_stream {
     struct client *client;
-    enum sql_phase phase; /* to be read */
-    char *settings;       /* to be read: the PRAGMAs that were set; NULL: none */
-    char *commit;         /* to be read: the request of a COMMIT with an unknown outcome; NULL: none */
-    bool told_outcome;    /* to be read: the last failure said what became of the transaction */
+    enum sql_phase phase; /* read-only */
+    char *settings;       /* read-only: the PRAGMAs that were set; NULL: none */
+    char *commit;         /* read-only: the request of a COMMIT with an unknown outcome; NULL: none */
+    bool told_outcome;    /* read-only: the last error message stated the transaction's outcome */
     /* Private. */
-    char *baton;       /* NULL: the cluster knows no stream */
+    char *baton;       /* Hrana's token for the stream; NULL if no stream is open */
     bool by_savepoint; /* SAVEPOINT has opened the transaction, so RELEASE may commit it */
     bool offered;
 };
 
-/* Of the one statement in N bytes at P. */
+/* Classifies the single statement in the N bytes at P. */
 enum sql_kind sql_stream_kind(const char *p, size_t n);
 
-/* False: a member runs a release without open transactions. Asks a node until it has said true. */
+/* False if a member's release lacks open transactions. Asks a node each time until the answer is true. */
 bool sql_stream_is_offered(struct sql_stream *s);
-/* Runs the statement, and appends its item to RESULT (storage/command/result.h). READS: it changes nothing.
- * False: the item is an error. */
+/* Runs STATEMENT, and appends its result item to RESULT (storage/command/result.h). READS means that the
+ * statement changes nothing. Returns false if the item is an error. */
 struct command_sql;
 bool sql_stream_run(struct sql_stream *s, const struct command_sql *statement, bool reads,
                     struct buf *result);
-/* Ends the transaction, whether or not a node answers. False: there was none. */
+/* Rolls back the transaction, even if no node answers. Returns false if none was open. */
 bool sql_stream_roll_back(struct sql_stream *s);
-/* The same, and frees what S holds. */
+/* Like sql_stream_roll_back(), and also frees the memory of S. */
 bool sql_stream_close(struct sql_stream *s);
 
 #endif
