@@ -1,4 +1,4 @@
-/* blob put, get, list, delete: files beside the rows. */
+/* `quorate blob put|get|list|delete`: manages files that the cluster stores beside its tables. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -23,7 +23,7 @@ static int read_condition(const struct args *a, char line[COMMAND_CONDITION_MAX]
     return 0;
 }
 
-/* To be closed also after an error. */
+/* Prepares the transfer of the blob that the first word names. The caller closes TARGET even on error. */
 static int open_transfer(const struct args *a, const char *file, struct endpoints *endpoints,
                          struct buf *target, struct transfer_config *ret_config, struct error *e)
 {
@@ -99,7 +99,7 @@ static int blob_put(const struct args *a, struct error *e)
     }
     int rv = open_transfer(a, is_input ? "standard input" : path, &endpoints, &target, &config, e);
     if (rv == 0) {
-        client_draw_key(drawn); /* with a key it is done once, at whichever node */
+        client_draw_key(drawn); /* an idempotency key makes retries safe on any node */
         snprintf(key_line, sizeof key_line, "Idempotency-Key: %s", key != NULL ? key : drawn);
         snprintf(type, sizeof type, "Content-Type: %s", args_text(a, "type"));
         config.method = "PUT";
@@ -187,7 +187,7 @@ static const struct args_option list_options[] = {
 
 static const char json_begin[] = "{\"blobs\":[";
 
-/* Prints the blobs of a page. NEXT becomes the parameter that leads to the next one, or empty. */
+/* Prints the blobs of one page. Sets NEXT to the query parameter for the next page, or empties it. */
 static int print_page(const struct args *a, const json_t *root, struct table *table, uint64_t *count,
                       struct buf *next, struct error *e)
 {

@@ -1,4 +1,4 @@
-/* call: runs a procedure. And audit, which calls those of its store. */
+/* `quorate call` runs a stored procedure. `quorate audit` configures and searches the audit. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -18,7 +18,7 @@ static const struct args_option call_options[] = {
     COMMAND_KEY,
 };
 
-/* NULL: it is not JSON. Objects and arrays become their text, as in the node. */
+/* Parses TEXT as JSON, or returns NULL. Objects and arrays become their JSON text, as on the node. */
 static json_t *call_parse(const char *text)
 {
     struct buf nested;
@@ -37,7 +37,7 @@ static json_t *call_parse(const char *text)
     return value;
 }
 
-/* NAME=TEXT, or NAME:=JSON. */
+/* Adds WORD, which is NAME=TEXT or NAME:=JSON, to PARAMETERS. */
 static int add_parameter(json_t *parameters, const char *word, struct error *e)
 {
     const char *equals = strchr(word, '=');

@@ -1,4 +1,4 @@
-/* follow: prints the changes of a table, of keys or of a log as they happen, or waits for a queue. */
+/* `quorate follow`: prints changes to a table, keys or an event log as they happen, or waits for a queue. */
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
@@ -46,11 +46,11 @@ struct follow {
     struct client *client;
     enum kind kind;
     const char *name, *group;
-    bool latest;  /* FROM is still to be found */
-    int64_t from; /* 0: the node knows */
+    bool latest;  /* --from latest: the position is not known yet */
+    int64_t from; /* the next position to read; 0: the node chooses */
 };
 
-/* Takes PARAMETERS. */
+/* Posts PARAMETERS to TARGET, and releases them. */
 static int call(struct follow *f, const char *target, json_t *parameters, struct error *e)
 {
     const struct client_request request = {
@@ -58,7 +58,8 @@ static int call(struct follow *f, const char *target, json_t *parameters, struct
     return answer_fetch(f->client, &request, NULL, e);
 }
 
-/* What /v1/follow answers in place of the error GONE, whose number is the position to go on from. */
+/* Builds the "reset" change that /v1/follow sends in place of the error GONE. The error's number is the
+ * position to continue from. */
 static json_t *reset_of(const struct error *gone)
 {
     json_int_t next = (json_int_t)error_number(gone);
@@ -69,7 +70,7 @@ static json_t *reset_of(const struct error *gone)
                      (json_int_t)now.tv_sec * 1000 + now.tv_nsec / 1000000, "op", "reset", "next", next);
 }
 
-/* Tables are read from /v1/changes, which nodes of earlier releases have. */
+/* Fetches the next changes. Uses /v1/changes for tables, because nodes of earlier releases have it too. */
 static int read_changes(struct follow *f, json_t **ret_root, struct error *e)
 {
     struct buf target;
@@ -98,7 +99,7 @@ static int read_changes(struct follow *f, json_t **ret_root, struct error *e)
     return rv;
 }
 
-/* One line for each. */
+/* Writes each change to TO as one line of JSON. */
 static int write_to(FILE *to, const json_t *changes, struct error *e)
 {
     json_t *change;
@@ -113,7 +114,7 @@ static int write_to(FILE *to, const json_t *changes, struct error *e)
     return fflush(to) != 0 ? error_errno(e, errno, "writing changes") : 0;
 }
 
-/* A command may end before it has read all: its exit status decides. */
+/* Pipes CHANGES to the shell COMMAND. Only its exit status counts: it need not read all of them. */
 static int give_to(const char *command, const json_t *changes, struct error *e)
 {
     void (*before)(int) = signal(SIGPIPE, SIG_IGN);
@@ -136,7 +137,7 @@ static int give_to(const char *command, const json_t *changes, struct error *e)
     return error_set(e, Q_IO, "%s: ended by signal %d", command, WTERMSIG(status));
 }
 
-/* The parameter of the commit procedure that names what is followed. */
+/* Returns the name of the commit procedure's parameter for the followed table, namespace or log. */
 static const char *source_parameter(const struct follow *f)
 {
     switch (f->kind) {
@@ -146,7 +147,7 @@ static const char *source_parameter(const struct follow *f)
     }
 }
 
-/* Saves the position before FROM. A group that is ahead of it stays there. */
+/* Commits f->from - 1 as the group's position. A group that is already further keeps its position. */
 static int commit(struct follow *f, struct error *e)
 {
     const char *source = source_parameter(f);
@@ -161,7 +162,8 @@ static int commit(struct follow *f, struct error *e)
     return rv;
 }
 
-/* Then they count as read. So do the changes of keys with another prefix, which could be trimmed else. */
+/* Delivers the changes in ROOT, then commits the group's position. Also commits past changes that --prefix
+ * filtered out: otherwise they could be trimmed while the group still points at them. */
 static int hand_over(struct follow *f, const json_t *root, struct error *e)
 {
     const json_t *changes = json_object_get(root, "changes");
@@ -224,7 +226,7 @@ static int read_options(struct follow *f, struct error *e)
     return read_from(f, e);
 }
 
-/* A queue stays ready until a command takes its messages. */
+/* True if the command continues. Without --exec it ends at a ready queue, which would stay ready. */
 static bool goes_on(const struct follow *f, const json_t *root)
 {
     bool found = json_array_size(json_object_get(root, "changes")) > 0;

@@ -1,4 +1,4 @@
-/* kv get, put, patch, add, touch, delete: one key at a time. */
+/* `quorate kv get|put|patch|add|touch|delete`: the commands for a single key. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -20,7 +20,7 @@ static const struct args_option get_options[] = {
     {"ttl", ARGS_TEXT, "DURATION", .help = "in the same step, let the key expire after this time from now"},
 };
 
-/* Waits, if --wait is given. With --ttl it is a write that may be repeated. */
+/* Reads the key, and waits for it with --wait. With --ttl, the request is an idempotent write. */
 static int read_key(const struct args *a, struct client *client, const char *target,
                     struct client_response *ret_response, struct error *e)
 {
@@ -43,7 +43,7 @@ static int read_key(const struct args *a, struct client *client, const char *tar
     return rv;
 }
 
-/* The value's bytes and nothing else; a line end is added on a terminal only. */
+/* Prints the value's exact bytes, or an object with --json. Adds a newline only on a terminal. */
 static int print_value(const struct args *a, const struct client_response *response, struct error *e)
 {
     const struct buf *body = &response->body;
@@ -124,7 +124,7 @@ static const struct args_option put_options[] = {VALUE_OPTIONS, CONDITIONS};
 static const struct args_option add_options[] = {VALUE_OPTIONS};
 static const struct args_option delete_options[] = {COMMAND_QUIET, COMMAND_KEY, CONDITIONS};
 
-/* The value is word AT of the command, or in a file. */
+/* Reads the value into TO: from word AT of the command, standard input ("-") or --file. */
 static int read_value(const struct args *a, unsigned at, struct buf *to, struct error *e)
 {
     const char *path = args_text(a, "file"), *word = a->word_count > at ? a->words[at] : NULL;
@@ -166,10 +166,10 @@ static int print_version(const struct args *a, const struct client_response *res
     return rv;
 }
 
-/* A write has an idempotency key: a second put under a condition would fail after the first succeeded. Where
- * the cluster knows none, one without a condition may be repeated all the same. So may a delete, which has
- * the condition that the key exists only to be told whether it did: that there is no such key is true after
- * two of them, too. */
+/* Writes VALUE, or deletes the key if VALUE is NULL. The request has an idempotency key, since a repeated
+ * conditional put would fail after the first succeeded. If the cluster lacks idempotency keys, a write
+ * without a user's condition is still retried. That includes a delete, whose If-Match only serves to learn
+ * whether the key existed: "there is no key" is true after a repeated delete too. */
 static int write_key(const struct args *a, struct client *client, const struct buf *value, struct error *e)
 {
     bool deletes = value == NULL, adds = strcmp(a->how, "POST") == 0;
@@ -246,7 +246,7 @@ static const struct args_option touch_options[] = {
     {"if-version", ARGS_NUMBER, "N", NULL, 1, INT64_MAX, "only if the key has this version"},
 };
 
-/* The version stays, so it may be repeated also under a condition. */
+/* Renews the key's time to live. The version stays, so even a conditional request may be retried. */
 static int touch(const struct args *a, struct client *client, struct error *e)
 {
     struct client_response response;

@@ -1,4 +1,4 @@
-/* kv list, namespaces, clear: many keys at a time, page by page. */
+/* `quorate kv list|namespaces|clear`: the commands for many keys, which work page by page. */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -28,7 +28,7 @@ static bool kv_list_decode(const json_t *base64, struct buf *to)
            base64_put_decoded(to, json_string_value(base64), json_string_length(base64));
 }
 
-/* The bytes of ITEM's key, which may be in base64; false if it has none. */
+/* Appends the key of ITEM to TO, decoding base64 if needed. Returns false if ITEM has no key. */
 static bool key_of(const json_t *item, struct buf *to)
 {
     const json_t *text = json_object_get(item, "key");
@@ -53,7 +53,7 @@ struct listing {
     struct buf cursor; /* the query part that leads to the next page: "&after=..." */
     uint64_t count, limit;
     bool more;
-    bool counted; /* by the node, all at once */
+    bool counted; /* the node returned the total count in one answer */
 };
 
 static const char json_begin[] = "{\"keys\":[";
@@ -89,7 +89,7 @@ static int take_key(struct listing *l, const json_t *item, struct error *e)
     return good ? 0 : error_set(e, Q_CORRUPT, "the answer lists a key without name, version or value");
 }
 
-/* A node of an older release does not count, and answers with the first page. */
+/* Takes the node's count of keys. Older releases do not count: they return the first page instead. */
 static void take_count(struct listing *l, const json_t *root)
 {
     uint64_t count = answer_number(root, "count");
@@ -99,7 +99,7 @@ static void take_count(struct listing *l, const json_t *root)
     l->count = l->more ? l->limit : count;
 }
 
-/* Where the next page begins. */
+/* Sets l->cursor to the start of the next page. Returns false if ROOT does not name it. */
 static bool take_cursor(struct listing *l, const json_t *root)
 {
     const json_t *base64 = json_object_get(root, "next_base64"), *next = json_object_get(root, "next");
@@ -111,7 +111,7 @@ static bool take_cursor(struct listing *l, const json_t *root)
     return json_is_string(from) && l->cursor.failed == Q_OK;
 }
 
-/* ROOT is the outline of PAGE. */
+/* Processes the keys of one PAGE. ROOT is the json_outline() of PAGE. */
 static int take_page(struct listing *l, FILE *page, const json_t *root, struct error *e)
 {
     const json_t *keys = json_object_get(root, "keys"), *item;
@@ -146,7 +146,7 @@ static int fetch_page(struct listing *l, struct client *client, struct error *e)
 
     buf_init(&target, TARGET_MAX);
     percent_add(&target, "/v1/kv/", l->args->words[0]);
-    /* Counting goes over all keys, whatever the limit. */
+    /* &count scans all keys regardless of the limit, so use it only for more than one page. */
     buf_printf(&target, "?limit=%" PRIu64 "&level=%s%s%s", left < page ? left : page,
                args_text(l->args, "level"), l->values ? "&values" : "",
                l->counts && left > page ? "&count" : "");
@@ -199,7 +199,7 @@ static const struct args_option namespaces_options[] = {
     {"level", ARGS_TEXT, "LEVEL", "linearizable", 0, 0, "read level: none, weak, linearizable or strong"},
 };
 
-/* The member LIST of the answer is an array. RET_ROOT is set also after that error. */
+/* GETs TARGET, and checks that the answer has the array LIST. Sets RET_ROOT even if that check fails. */
 static int fetch_list(struct client *client, const char *target, const char *list, json_t **ret_root,
                       struct error *e)
 {
@@ -299,7 +299,7 @@ static int delete_keys(struct loader *loader, const char *ns, const json_t *keys
     return 0;
 }
 
-/* Page by page; each is gone before the next is asked for. */
+/* Deletes the keys with PREFIX in NS. Deletes each page of keys before it fetches the next. */
 static int clear_all(struct client *client, struct loader *loader, const char *ns, const char *prefix,
                      struct error *e)
 {

@@ -12,7 +12,7 @@
 
 enum { FILL_BYTES = 256 * 1024, TOLD_BYTES = 16 * 1024 * 1024, PAUSE_MS = 100 };
 
-/* Half of the smallest segment at most: an entry must fit into one. */
+/* Returns the size of a filler entry: at most half of the smallest log segment, so that it fits in one. */
 static size_t choose_bytes(const struct cluster_view *view)
 {
     uint64_t bytes = FILL_BYTES;
@@ -47,7 +47,7 @@ static int ask_to_compact(struct client *client, const struct node_view *node, s
 
 struct round {
     bool needs_entries;
-    const struct node_view *unfinished; /* NULL: all are wiped */
+    const struct node_view *unfinished; /* a node that is not wiped yet; NULL if all are */
 };
 
 static int ask_to_wipe(struct client *client, const struct node_view *node, uint64_t index,
@@ -98,7 +98,7 @@ int log_filler_run(struct client *client, const struct cluster_view *view, uint6
         } else if ((written += bytes) % TOLD_BYTES < bytes) {
             progress_note("replacing the log files: %" PRIu64 " MiB written", written >> 20);
         }
-        /* A node compacts what all members have, and learns that from later entries. */
+        /* A node compacts only entries that all members have, and it learns that from later entries. */
         rv = fill(client, round.needs_entries ? bytes : 1, e);
     }
     return rv;

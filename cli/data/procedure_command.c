@@ -1,4 +1,4 @@
-/* procedure list, show, history, put, delete: SQL with a name and parameters, which the cluster keeps. */
+/* `quorate procedure list|show|history|put|delete`: manages stored procedures (named SQL with parameters). */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -19,7 +19,7 @@ static const char *const settings[] = {"parameters", "every", "at", "cron"};
 
 /* ---- reading ---- */
 
-/* ROOT is taken. */
+/* Prints the procedures in ROOT, and releases ROOT. TIME names the column to show as a date, or is NULL. */
 static int print_procedures(const struct args *a, json_t *root, const char *time, struct error *e)
 {
     char date[CLOCK_DATE_MAX];
@@ -43,7 +43,8 @@ static int list_procedures(const struct args *a, struct client *client, struct e
     return print_procedures(a, root, "ran_at", e);
 }
 
-/* QUERY: "", or one that asks for versions, which release 0.2 ignores. */
+/* Fetches the procedure that the first word names. QUERY is "" or asks for versions; release 0.2 ignores
+ * it. */
 static int fetch_procedure(const struct args *a, struct client *client, const char *query, json_t **ret_root,
                            struct error *e)
 {
@@ -93,8 +94,8 @@ static int list_versions(const struct args *a, struct client *client, struct err
 
 /* ---- one procedure by its name ---- */
 
-/* Sends REQUEST with the condition that the options make. A second attempt under a condition would fail after
- * the first has succeeded, so it has an idempotency key. */
+/* Sends REQUEST with the condition from the --if-* options. A conditional request gets an idempotency key,
+ * since a retry would fail after the first attempt succeeded. */
 static int change(const struct args *a, struct client *client, struct client_request request,
                   json_t **ret_root, struct error *e)
 {
@@ -107,7 +108,7 @@ static int change(const struct args *a, struct client *client, struct client_req
         return OUTCOME_USAGE;
     }
     request.named = "the name";
-    request.headers[0] = condition[0] != '\0' && request.json == NULL ? condition : NULL; /* JSON has it */
+    request.headers[0] = condition[0] != '\0' && request.json == NULL ? condition : NULL; /* or in the JSON */
     request.policy = condition[0] != '\0' ? CLIENT_KEYED : CLIENT_REPEATABLE;
     TRY(client_call(client, &request, &response, e));
     int rv =
@@ -181,7 +182,7 @@ static int read_sql(const char *path, struct buf *text, struct error *e)
     return 0;
 }
 
-/* The request that release 0.2 knows, too. */
+/* Stores one procedure with PUT /v1/procedures/NAME, which release 0.2 also supports. */
 static int put_named(const struct args *a, struct client *client, json_t **ret_root, struct error *e)
 {
     struct buf target = {.max = TARGET_MAX}, body = {.max = BODY_MAX};
@@ -215,14 +216,14 @@ static const char *file_name(const char *path)
     return slash != NULL ? slash + 1 : path;
 }
 
-/* Whether the words are NAME FILE. The name may be that of the file, with its ending. */
+/* True if the words are NAME FILE rather than two .sql files. NAME may equal the file's name, with .sql. */
 static bool has_name(const struct args *a)
 {
     return a->word_count == 2 && (!is_sql_file(a->words[0]) || !is_sql_file(a->words[1]) ||
                                   strcmp(a->words[0], file_name(a->words[1])) == 0);
 }
 
-/* TEXT NULL sets nothing. False: it is not UTF-8. */
+/* Sets KEY in OBJECT to TEXT, unless TEXT is NULL. Returns false if TEXT is not UTF-8. */
 static bool set_text(json_t *object, const char *key, const char *text)
 {
     return text == NULL || json_object_set_new(object, key, json_string(text)) == 0;
@@ -298,7 +299,7 @@ static int put_together(const struct args *a, struct client *client, json_t **re
                   ret_root, e);
 }
 
-/* Release 0.2 would ignore the newer options in a PUT. It refuses the POST. */
+/* Runs `procedure put`. Newer options use POST, which release 0.2 refuses; it would ignore them in a PUT. */
 static int put_procedures(const struct args *a, struct client *client, struct error *e)
 {
     bool named = has_name(a) && !args_given(a, "at") && !args_given(a, "cron") && !args_flag(a, "dry-run");

@@ -21,7 +21,7 @@ enum { PROBE_MS = 10000, LOOK_MS = 100 };
 
 /* ---- the nodes ---- */
 
-/* Leaves the members in VIEW. Errors: one of them cannot take part; all such are named. */
+/* Removes non-members from VIEW. Errors: Q_BUSY, which names each member that is away or too old. */
 static int check_members(struct cluster_view *view, struct error *e)
 {
     struct buf text = {.max = SIZE_MAX};
@@ -95,7 +95,8 @@ static int check_vacuum(const json_t *state, struct error *e)
     return 0;
 }
 
-/* A new database file has neither unused pages nor the old WAL. A run that is under way began too early. */
+/* Vacuums all nodes: a new database file has neither unused pages nor the old WAL. First waits for any
+ * running vacuum, which began too early to count. */
 static int vacuum_nodes(struct client *client, const struct node_view *node, struct error *e)
 {
     json_t *state = NULL;
@@ -149,7 +150,7 @@ struct directories {
     const struct args *args;
     struct env *env;
     uint64_t index; /* a copy from before this entry may have the data */
-    json_t *all;    /* an object for each */
+    json_t *all;    /* a JSON array with an object for each directory */
     struct history_mark owner;
 };
 
@@ -173,8 +174,8 @@ static int open_backups(const struct directories *d, const char *dir, const stru
     return backup_open((*ret_place)->env, (*ret_place)->dir, BACKUP_READ, ret_backup, e);
 }
 
-/* The indexes of another history say nothing of this one. A directory that is to be purged must have backups
- * of this one. */
+/* Adds to d->all which backups in DIR may still have the data. Log indexes of another cluster history cannot
+ * be compared with ours. With PURGES, DIR must contain backups of this history. */
 static int add_directory(struct directories *d, const char *dir, bool purges, struct error *e)
 {
     struct backup_place *place = NULL;
@@ -222,8 +223,8 @@ static int add_directories(struct directories *d, const char *option, struct err
     return rv;
 }
 
-/* A vacuum changes no index. After this write no older backup has the index of a new one, and so counts as
- * that: also for a later quorate backup purge. */
+/* Writes an entry that changes nothing, since a vacuum does not advance the log index. Then no older backup
+ * has the index of a new one and is mistaken for it, even by a later `quorate backup purge`. */
 static int write_marker(struct client *client, uint64_t *ret_index, struct error *e)
 {
     const struct client_request request = {.method = "POST",
@@ -255,7 +256,7 @@ static int purge_directory(struct directories *d, const struct backup_copy *copy
     return 0;
 }
 
-/* Behind the purge of the nodes: a backup copies unused pages, too. */
+/* Purges each --purge-backups directory. Runs after the nodes' purge: a backup copies unused pages too. */
 static int purge_directories(struct directories *d, struct client *client, struct error *e)
 {
     struct backup_copy copy = {.args = d->args,
@@ -272,7 +273,7 @@ static int purge_directories(struct directories *d, struct client *client, struc
     return rv;
 }
 
-/* Whether DIR of an option is PATH of a node. */
+/* True if DIR, from an option, is the same directory as PATH, which a node reported. */
 static bool is_same_path(const char *dir, const char *path)
 {
     char resolved[PATH_MAX];
@@ -293,15 +294,15 @@ static bool is_purged_path(const struct args *a, const char *path)
     return false;
 }
 
-/* The same path on another machine may be another directory. */
+/* True if PATH is surely the same place here and on NODE: it is an object store, or NODE is local. */
 static bool shares_directory(const struct node_view *node, const char *path)
 {
     return backup_place_is_object_store(path) || strstr(node->url, "://127.") != NULL ||
            strstr(node->url, "://localhost:") != NULL || strstr(node->url, "://[::1]") != NULL;
 }
 
-/* A node knows its directory as of its last look, once in its interval. An archive begins behind the oldest
- * backup, if there is one. */
+/* True if a node's BACKUP status shows no backup before INDEX. The status dates from the node's last check,
+ * once per backup interval. A log archive starts after the oldest backup, if there is one. */
 static bool is_reported_clean(const json_t *backup, uint64_t index)
 {
     uint64_t oldest = answer_number(backup, "oldest_index");
@@ -311,7 +312,7 @@ static bool is_reported_clean(const json_t *backup, uint64_t index)
            (is_empty || oldest >= index);
 }
 
-/* Whether this command has found FLAG in DIR. */
+/* True if d->all has an entry for DIR in which FLAG is set. */
 static bool has_found(const struct directories *d, const char *dir, const char *flag)
 {
     const json_t *one;
@@ -398,7 +399,7 @@ static void print_directories(const struct directories *d)
     }
 }
 
-/* By the node that is furthest. */
+/* Returns the cluster's history and position, as reported by the node that has applied the most entries. */
 static struct history_mark owner_of(const struct cluster_view *view)
 {
     const json_t *furthest = NULL;
@@ -411,7 +412,7 @@ static struct history_mark owner_of(const struct cluster_view *view)
     return place_owner(furthest);
 }
 
-/* FORGOTTEN gets "backups". */
+/* Purges and inspects the backup directories, and adds the result to FORGOTTEN as "backups". */
 static int handle_backups(const struct args *a, struct client *client, const struct cluster_view *view,
                           json_t *forgotten, struct error *e)
 {

@@ -1,4 +1,4 @@
-/* rule add, list, show, confirm, delete and forget: how long rows stay, and whose go now. */
+/* `quorate rule ...` manages retention rules; `quorate forget` applies them to one subject's rows now. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -27,7 +27,7 @@ static const struct args_option add_options[] = {
     {"confirm", .help = "confirm the rule in the same step, so that it is never off"},
 };
 
-/* COLUMN, or COLUMN:ARGUMENT: the last colon counts before DIGITS, the first one before a TEXT. */
+/* Adds ACTION on TEXT to CHANGES. TEXT is COLUMN, COLUMN:DIGITS (last colon) or COLUMN:TEXT (first colon). */
 static int add_change(json_t *changes, const char *action, const char *text, struct error *e)
 {
     bool rounds = strcmp(action, "round") == 0, has_argument = rounds || strcmp(action, "replace") == 0;
@@ -90,7 +90,7 @@ static int read_rule(const struct args *a, json_t **ret_rule, struct error *e)
     return rv;
 }
 
-/* What the rule would do now, with examples. ADDED, the answer of rule.add or NULL, becomes part of JSON. */
+/* Prints what the rule would do now, with examples. JSON output includes ADDED, rule.add's answer, if any. */
 static int show_rule(const struct args *a, struct client *client, const char *name, json_t *added,
                      struct error *e)
 {
@@ -122,7 +122,7 @@ static int show_rule(const struct args *a, struct client *client, const char *na
     return rv;
 }
 
-/* ADDED is NULL while the cluster has the procedures of an older release. */
+/* Reports the result of `rule add`. ADDED is NULL while the cluster has an older release's procedures. */
 static void tell_result(const struct args *a, const char *name, const json_t *added)
 {
     bool is_on = answer_number(added, "confirmed") != 0;
@@ -130,7 +130,7 @@ static void tell_result(const struct args *a, const char *name, const json_t *ad
 
     if (!is_on && strcmp(result, "changed") == 0) {
         fflush(stdout);
-        /* Also with --quiet: a script has turned a rule off. */
+        /* Warn even with --quiet: the change has turned the rule off, which a script could miss. */
         fprintf(stderr, "quorate: warning: %s: quorate rule confirm %s\n", answer_text(added, "warning"),
                 name);
     } else if (args_flag(a, "json") || args_flag(a, "quiet")) {
@@ -211,7 +211,7 @@ static const struct args_option forget_options[] = {
      "give up if a step takes this long; the command may be repeated"},
 };
 
-/* Whether the answer ROOT tells of a row. Nodes of older releases do not say "found". */
+/* True if the answer ROOT reports a row of the subject. Nodes of older releases do not send "found". */
 static bool has_found(const json_t *root)
 {
     uint64_t rows = answer_number(root, "changes") + answer_flag(root, "found");
@@ -263,7 +263,8 @@ static bool has_rules(const json_t *root)
            0;
 }
 
-/* A refusal has the rules, too, if some of them were applied. RET_ROOT is to be released in any case. */
+/* Posts /v1/forget. A refusal also lists the rules, if some were applied. The caller always releases
+ * RET_ROOT. */
 static int ask_to_forget(const struct args *a, struct client *client, json_t **ret_root, struct error *e)
 {
     const struct client_request request = {.method = "POST",
@@ -304,7 +305,7 @@ static int check_found(const struct args *a, const json_t *root, struct error *e
     return 0;
 }
 
-/* A purge follows also after a rule has failed, and for a subject that is gone already. */
+/* Runs `quorate forget`. --purge runs even if a rule has failed, or if the subject is already gone. */
 static int rule_forget(const struct args *a, struct client *client, struct error *e)
 {
     bool purges = args_flag(a, "purge");
@@ -325,7 +326,7 @@ static int rule_forget(const struct args *a, struct client *client, struct error
         return OUTCOME_USAGE;
     }
     int rv = purges ? purge_check(a, client, e) : 0;
-    /* First, so that each backup from the index of the answer on is without the old pages. */
+    /* Sweep the stored files first, so that no backup from the answer's log index on has their old pages. */
     bool keeps_pages = purges && rv == 0 && file_store_sweep(client, &unswept) != 0;
     if (rv == 0) {
         rv = ask_to_forget(a, client, &root, e);
