@@ -1,4 +1,4 @@
-/* file link, unlink, import, export, shell, list, delete: the SQLite databases of `quorate run`. */
+/* `quorate file ...`: manages the SQLite databases that the cluster stores for `quorate run`. */
 #include "cli/common/command.h"
 #include "cli/file/file_copy.h"
 #include "cli/file/file_link.h"
@@ -48,7 +48,7 @@ static int file_export(const struct args *a, struct client *client, struct error
     TRY(check_name(a, e));
     TRY(args_given(a, "from")
             ? 0
-            : file_store_find(client, a->words[0], e)); /* the library waits for the nodes */
+            : file_store_find(client, a->words[0], e)); /* fail early: the library would wait for the nodes */
     TRY(run_pass_settings(a, &client->endpoints, e));
     TRY(file_copy_out(a->words[0], args_text(a, "from"), a->words[1], &bytes, e));
     command_print_bytes(a, a->words[1], (uint64_t)bytes);

@@ -16,7 +16,7 @@
 #include "clients/file/pages.h"
 #include "clients/file/vfs.h"
 
-static struct error reported; /* by the VFS */
+static struct error reported; /* the last error that the VFS reported */
 
 static void keep_report(const char *name, const struct error *e)
 {
@@ -35,7 +35,7 @@ static int take_number(void *ret_number, UNUSED int columns, char **values, UNUS
     return SQLITE_OK;
 }
 
-/* Opens PATH, and runs SQL, whose last value is RET_NUMBER. RET_DB is to be closed also after an error. */
+/* Opens PATH and runs SQL, whose last value goes to RET_NUMBER. The caller closes RET_DB even on error. */
 static int open_with(const char *path, int flags, const char *sql, sqlite3 **ret_db, int64_t *ret_number,
                      struct error *e)
 {
@@ -46,7 +46,8 @@ static int open_with(const char *path, int flags, const char *sql, sqlite3 **ret
     return is_open ? 0 : explain(*ret_db, path, e);
 }
 
-/* DB is the target of BACKUP. An exclusive connection that has lost its lease goes on with a newer state. */
+/* Starts BACKUP, and checks again that its target DB is empty: an exclusive connection that has lost its
+ * lease (the right to write) continues with a newer state of the file. */
 static bool is_still_empty(sqlite3_backup *backup, sqlite3 *db, int *ret_rc)
 {
     sqlite3_file *f = NULL;
@@ -60,7 +61,8 @@ static bool is_still_empty(sqlite3_backup *backup, sqlite3 *db, int *ret_rc)
     return size == 0;
 }
 
-/* DB gets the two connections. The exclusive mode keeps other writers out from the check on. */
+/* Copies PATH, opened as DB[0], to NAME, opened as DB[1]. Exclusive mode keeps other writers out from the
+ * check for emptiness on. */
 static int copy_in(struct client *client, const char *name, const char *path, sqlite3 *db[2],
                    int64_t *ret_bytes, struct error *e)
 {
@@ -71,8 +73,7 @@ static int copy_in(struct client *client, const char *name, const char *path, sq
     int rc = SQLITE_OK;
 
     TRY(input_check_whole(path, e));
-    /* For writing, so that SQLite ends a WAL or a journal that a program has left. PATH is then whole alone.
-     */
+    /* Open for writing, so that SQLite recovers a leftover WAL or journal. PATH is then self-contained. */
     TRY(open_with(path, SQLITE_OPEN_READWRITE,
                   "BEGIN; SELECT page_count * page_size FROM temp.pragma_page_count, temp.pragma_page_size",
                   &db[0], ret_bytes, e));
@@ -102,7 +103,7 @@ int file_copy_in(struct client *client, const char *name, const char *path, int6
 {
     sqlite3 *db[2] = {NULL, NULL};
 
-    setenv("QUORATE_FILE_CACHE_BYTES", "0", 1); /* nothing is read again */
+    setenv("QUORATE_FILE_CACHE_BYTES", "0", 1); /* no page is read twice */
     vfs_install(&(struct vfs_host){sqlite3_vfs_find, sqlite3_db_config, sqlite3_exec, sqlite3_mprintf,
                                    sqlite3_uri_parameter, sqlite3_filename_journal, sqlite3_filename_wal,
                                    keep_report, .is_import = true});
@@ -116,7 +117,7 @@ int file_copy_in(struct client *client, const char *name, const char *path, int6
 }
 
 struct source {
-    struct pages *pages; /* NULL: it is a dump */
+    struct pages *pages; /* the file in the cluster; NULL when reading from DUMP */
     sqlite3 *dump;
     sqlite3_stmt *select;
     int64_t size;

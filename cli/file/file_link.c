@@ -14,7 +14,7 @@
 struct place {
     char folder[PATH_MAX], path[LINK_PATH_MAX]; /* without symbolic links */
     bool exists;
-    struct stat owner; /* of the link that is there, or else of the folder */
+    struct stat owner; /* the status of the existing link, or else of the folder */
 };
 
 static bool read_link(const char *path, char text[LINK_BYTES], struct link *ret_link)
@@ -67,7 +67,8 @@ static int find_place(const char *path, struct place *p, struct error *e)
                                                                  : error_errno(e, errno, "%s exists", path);
 }
 
-/* SQLite opens a link for writing only if its mode allows that, so root gives it to the folder's owner. */
+/* Writes the link's text to FD. When root creates a link, the folder's owner gets it, because SQLite opens a
+ * link for writing only if its permissions allow that. */
 static int write_text(int fd, const char *name, const struct place *p, struct error *e)
 {
     if (fchown(fd, p->owner.st_uid, p->exists || geteuid() == 0 ? p->owner.st_gid : (gid_t)-1) != 0 &&
@@ -87,7 +88,7 @@ static int write_text(int fd, const char *name, const struct place *p, struct er
     return is_done ? 0 : error_errno(e, errno, "%s", p->path);
 }
 
-/* A link that exists is replaced at once: programs may be opening it. */
+/* Writes the link and its mark. Replaces an existing link atomically: programs may be opening it. */
 static int write_link(const char *name, const struct place *p, struct error *e)
 {
     char new[LINK_PATH_MAX + 8];
@@ -136,12 +137,12 @@ int file_link_make(struct client *client, const char *name, const char *path, bo
     }
     TRY(link_check_alone(p.path, e));
     bool is_right = old.path != NULL && strcmp(old.path, p.path) == 0;
-    if (!is_right && access(p.folder, W_OK) != 0) { /* before the cluster gets a file */
+    if (!is_right && access(p.folder, W_OK) != 0) { /* fail before the file is created in the cluster */
         return error_errno(e, errno, "cannot create %s", path);
     }
     TRY(file_store_create(client, name, ret_is_new, e));
     TRY(is_right ? link_add_mark(p.path, e) : write_link(name, &p, e));
-    /* PATH may be a symbolic link. Where that cannot get a mark, a program cannot replace it either. */
+    /* Mark PATH too, as it may be a symbolic link. If that fails, a program cannot replace PATH either. */
     link_add_mark(path, &(struct error){.code = Q_OK});
     return 0;
 }

@@ -1,17 +1,17 @@
-/* file_link: writes and removes the links of clients/file/link.h, with their marks. */
+/* file_link: writes and removes link files and their mark files (clients/file/link.h). */
 #ifndef QUORATE_CLI_FILE_FILE_LINK_H
 #define QUORATE_CLI_FILE_FILE_LINK_H
 
 #include "cli/net/client.h"
 
-/* Makes PATH a link to the file NAME, which is created if it is new. PATH may be such a link already: one of
- * an older release, a copy, or one that was moved. Errors: Q_CONFLICT something else is at PATH, or beside
- * it. */
+/* Makes PATH a link to the file NAME, and creates that file if needed. PATH may already be a link to NAME:
+ * from an older release, copied or moved. Errors: Q_CONFLICT if PATH is something else, is in use as a local
+ * database, or has a WAL or journal beside it. */
 int file_link_make(struct client *client, const char *name, const char *path, bool *ret_is_new,
                    struct error *e);
-/* Anything at PATH that is no link stays. Errors: Q_NOT_FOUND there is neither a link nor a mark. */
+/* Removes the link at PATH and its mark, but no other file. Errors: Q_NOT_FOUND if there is neither. */
 int file_link_remove(const char *path, struct error *e);
-/* True if a program has the database PATH open in WAL mode. In other modes nothing shows that. */
+/* True if a program has the database PATH open in WAL mode. Use in other modes cannot be detected. */
 bool file_link_is_in_use(const char *path);
 
 #endif

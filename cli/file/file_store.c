@@ -43,7 +43,7 @@ int file_store_find(struct client *client, const char *name, struct error *e)
     return is_missing ? error_set(e, Q_NOT_FOUND, "there is no file %s", name) : rv;
 }
 
-/* The text from FROM to END, with the values of {name} and {now}. */
+/* Returns the template text from FROM to END as a JSON string, with {name} and {now} substituted. */
 static json_t *text_for(const char *name, const char *from, const char *end)
 {
     static const char now[] = "CAST((julianday('now') - 2440587.5) * 86400000 AS INTEGER)";
@@ -84,7 +84,7 @@ static int install(struct client *client, struct error *e)
 {
     json_t *tables = text_for("", file_store_sql, strstr(file_store_sql, heading));
 
-    /* If this fails with status 200, the procedures do not compile. */
+    /* An SQL error here comes with status 200 and goes unnoticed, but deploy() then fails to compile. */
     TRY(post(client, "/db/execute?transaction", json_pack("[o]", tables), false, NULL, e));
     return deploy(client, NULL, e);
 }
@@ -107,7 +107,7 @@ int file_store_create(struct client *client, const char *name, bool *ret_is_new,
     TRY(post(client, "/v1/call/file.create", json_pack("{s:s}", "name", name), false, &root, e));
     *ret_is_new = answer_number(first_row(root), "version") == 0;
     json_decref(root);
-    return deploy(client, name, e); /* last: with them the file can be found */
+    return deploy(client, name, e); /* last: file_store_find() needs these procedures */
 }
 
 int file_store_list(struct client *client, json_t **ret_files, struct error *e)
@@ -115,7 +115,7 @@ int file_store_list(struct client *client, json_t **ret_files, struct error *e)
     json_t *root = NULL;
     int rv = post(client, "/v1/call/file.list?level=linearizable", json_object(), true, &root, e);
 
-    if (rv != 0 && rv != Q_NOT_FOUND && !lacks_table(rv, e)) { /* else there is no file */
+    if (rv != 0 && rv != Q_NOT_FOUND && !lacks_table(rv, e)) { /* these two errors mean: no files */
         return rv;
     }
     *ret_files = rv == 0 ? json_incref(json_object_get(root, "rows")) : json_array();
@@ -123,7 +123,7 @@ int file_store_list(struct client *client, json_t **ret_files, struct error *e)
     return 0;
 }
 
-/* The procedures go first, so that none stays without its file. */
+/* Deletes the file's procedures first, so that none outlives the file. */
 int file_store_delete(struct client *client, const char *name, struct error *e)
 {
     struct progress progress;
@@ -187,7 +187,7 @@ int file_store_sweep(struct client *client, struct error *e)
 
 void file_store_warn(struct client *client, const char *what)
 {
-    struct error ignored; /* the account may not list them */
+    struct error ignored; /* the account may lack the permission to list files */
     json_t *files = NULL;
 
     if (file_store_list(client, &files, &ignored) == 0 && json_array_size(files) > 0) {

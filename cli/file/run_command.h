@@ -10,7 +10,7 @@
 /* Puts the nodes, the login, the certificates and the timeout of this command into the environment. */
 int run_pass_settings(const struct args *a, const struct endpoints *endpoints, struct error *e);
 int run_find_library(char ret_path[PATH_MAX], struct error *e);
-/* Replaces the process. Returns only an error. */
+/* Replaces this process with the command WORDS, a NULL-terminated list. Returns only on error. */
 int run_execute(const char *const *words, struct error *e);
 
 #endif
