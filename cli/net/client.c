@@ -23,19 +23,18 @@ enum {
     PAUSE_MAX_MS = 500,
     RETRY_AFTER_MAX_MS = 1000,
     ATTEMPT_LEAST_MS = 50,
-    LATE_MS = 500,              /* how long the node's own last word is waited for */
-    NODE_DEFAULT_MS = 10000,    /* linearizable_timeout, if it is not given */
-    MAJORITY_LOOK_MS = 500,     /* without a leader, until it is asked whether there can be one */
-    MAJORITY_MISSING_MS = 2000, /* how long nodes have to come back */
+    LATE_MS = 500,              /* extra time for the node's own timeout answer to arrive */
+    NODE_DEFAULT_MS = 10000,    /* the node's default for linearizable_timeout */
+    MAJORITY_LOOK_MS = 500,     /* interval of the checks for a majority while there is no leader */
+    MAJORITY_MISSING_MS = 2000, /* how long to wait for a missing majority to return */
     PROBE_MS = 500,
-    SECOND_OPINIONS = 3, /* at least: one endpoint may be a load balancer */
+    SECOND_OPINIONS = 3, /* fewest /status probes for a majority: an endpoint may be a load balancer */
     QUESTION_MAX = 64,
     OUTCOME_BODY_MAX = 4096, /* an answer that says "unknown" is short */
     NOT_MODIFIED = 304,
     REDIRECTS_MAX = 4,
-    WAIT_PIECE_MS =
-        20000, /* of one request that waits: a connection through a proxy may end after a minute */
-    MEMORY_MAX = 4 * 1024 * 1024, /* bytes of a large answer that need no file */
+    WAIT_PIECE_MS = 20000, /* longest wait in one request: a proxy may close a connection after a minute */
+    MEMORY_MAX = 4 * 1024 * 1024, /* a large answer moves to a file above this many bytes */
     PATIENT_MS = 3600 * 1000,
     SHOW_AFTER_MS = 2000,
     SHOW_MS = 200,
@@ -121,7 +120,7 @@ FILE *client_response_file(struct client_response *response)
 
 /* ---- one attempt ---- */
 
-/* False: FILE_FAILED says why not. */
+/* Appends N bytes to the temporary file of RESPONSE. On failure, sets FILE_FAILED and returns false. */
 static bool put_to_file(struct client_response *response, const void *p, size_t n)
 {
     errno = 0;
@@ -150,7 +149,7 @@ static size_t on_bytes(char *p, size_t size, size_t n, void *ctx)
     return body->failed == Q_OK && response->file_failed == 0 ? n : 0;
 }
 
-/* Whether the body could not be kept, which no other node would change. */
+/* Returns an error if the body could not be stored locally. A retry at another node would not help. */
 static int check_body(const struct client_response *response, struct error *e)
 {
     return response->file_failed != 0
@@ -165,7 +164,8 @@ static const char *header(CURL *curl, const char *name)
     return curl_easy_header(curl, name, 0, CURLH_HEADER, -1, &h) == CURLHE_OK ? h->value : NULL;
 }
 
-/* For X-Requested-With a node says which permission is missing, with 403 in place of 401. */
+/* Returns the HTTP status, with 403 mapped to 401. Because the client sends X-Requested-With, a node answers
+ * 403 instead of 401 if a permission is missing, and names that permission. */
 static long status_of(CURL *curl)
 {
     long status = 0;
@@ -174,7 +174,7 @@ static long status_of(CURL *curl)
     return status == 403 ? 401 : status;
 }
 
-/* For a new attempt. SECRET: with the credentials. */
+/* Builds the headers for a new attempt. Includes the credentials if SECRET is true. */
 static struct curl_slist *make_headers(struct client *c, const struct client_request *request, bool secret)
 {
     char key[IDEMPOTENCY_KEY_MAX + 32];
@@ -205,7 +205,7 @@ static struct curl_slist *make_headers(struct client *c, const struct client_req
     return list;
 }
 
-/* RESPONSE is emptied, and gets the body. */
+/* Configures CURL for REQUEST. Empties RESPONSE, which will receive the body. */
 static void client_prepare(CURL *curl, const struct client_request *request, const char *url,
                            struct curl_slist *headers, uint64_t timeout_ms, struct client_response *response)
 {
@@ -223,26 +223,26 @@ static void client_prepare(CURL *curl, const struct client_request *request, con
     trust_set(curl, url);
     curl_easy_setopt(curl, CURLOPT_FOLLOWLOCATION, credentials_header() == NULL ? 1L : 0L); /* see follow() */
     curl_easy_setopt(curl, CURLOPT_MAXREDIRS, (long)REDIRECTS_MAX);
-    curl_easy_setopt(curl, CURLOPT_POSTREDIR, (long)CURL_REDIR_POST_ALL); /* with the body */
+    curl_easy_setopt(curl, CURLOPT_POSTREDIR, (long)CURL_REDIR_POST_ALL); /* a redirect keeps the body */
     curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS,
                      (long)(timeout_ms < CONNECT_MS ? timeout_ms : CONNECT_MS));
     curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS,
                      (long)(timeout_ms + (request->policy != CLIENT_PROBE ? LATE_MS : 0)));
-    /* curl sends a request again, unasked, when a kept connection turns out to be closed. */
+    /* libcurl silently resends a request if a reused connection turns out to be closed. */
     curl_easy_setopt(curl, CURLOPT_FRESH_CONNECT, request->policy == CLIENT_ONCE ? 1L : 0L);
     curl_easy_setopt(curl, CURLOPT_DNS_CACHE_TIMEOUT, 1L); /* a node may get a new address */
     curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_bytes);
     curl_easy_setopt(curl, CURLOPT_WRITEDATA, response);
 }
 
-/* The next request gets a new connection. */
+/* Closes the cached connections, so that the next request opens a new one. */
 static void drop_connections(struct client *c)
 {
     curl_easy_cleanup(c->curl);
     c->curl = memory_or_end(curl_easy_init());
 }
 
-/* A short question to ENDPOINT, of which nothing else depends. NULL: no answer that is JSON. */
+/* Sends one GET for TARGET to ENDPOINT, without retries. Returns the JSON answer, or NULL on any failure. */
 static json_t *inquire(struct client *c, const char *endpoint, const char *target, uint64_t timeout_ms)
 {
     const struct client_request request = {.method = "GET", .policy = CLIENT_PROBE};
@@ -262,7 +262,7 @@ static json_t *inquire(struct client *c, const char *endpoint, const char *targe
     return root;
 }
 
-/* ---- while it is under way ---- */
+/* ---- during an attempt ---- */
 
 static void show_progress(struct client *c, curl_off_t all, curl_off_t received)
 {
@@ -279,7 +279,7 @@ static void show_progress(struct client *c, curl_off_t all, curl_off_t received)
     }
 }
 
-/* Other than 0 ends the request. */
+/* libcurl's progress callback. A nonzero result aborts the request. */
 static int on_waiting(void *ctx, curl_off_t all_down, curl_off_t down, curl_off_t all_up UNUSED,
                       curl_off_t up)
 {
@@ -306,7 +306,7 @@ static bool is_patient(const struct client *c, const struct client_request *requ
            only_reads(request);
 }
 
-/* Nothing has left this machine for the node: the request cannot have been done. */
+/* True if no byte of the request was sent, so the node cannot have executed it. */
 static bool nothing_sent(CURL *curl, CURLcode code)
 {
     curl_off_t sent_at = 0;
@@ -321,8 +321,7 @@ static int on_send(void *client, UNUSED char *to, UNUSED char *from, UNUSED int 
     return CURL_PREREQFUNC_OK;
 }
 
-/* Whether the transfer that has ended with CODE has sent a request that got no answer, before its last one.
- */
+/* True if libcurl resent an unanswered request during the transfer that ended with CODE. */
 static bool was_resent(const struct client *c, CURLcode code)
 {
     bool last_began = !nothing_sent(c->curl, code) || curl_handshake_failed(code);
@@ -332,8 +331,8 @@ static bool was_resent(const struct client *c, CURLcode code)
     return c->sends > redirects + last_began;
 }
 
-/* Sends what is prepared. A request that may be repeated leaves time for another node to be asked; any other
- * has all of its time. */
+/* Sends the prepared request. A repeatable request gives up early on a silent node, to leave time for another
+ * node. Any other request waits for its whole timeout. */
 static CURLcode perform(struct client *c, const struct client_request *request, uint64_t timeout_ms)
 {
     enum { SHARE = 4 };
@@ -370,7 +369,7 @@ static CURLcode perform(struct client *c, const struct client_request *request, 
     return code;
 }
 
-/* ENDPOINT and target, and how long the node may take. To be freed by the caller. */
+/* Returns the URL for REQUEST at ENDPOINT, with the node's time limits as parameters. The caller frees it. */
 static char *make_url(const struct client_request *request, const char *endpoint, uint64_t timeout_ms)
 {
     enum { PARAMETERS_MAX = 128, SHARE = 20 };
@@ -424,7 +423,7 @@ static bool says_unknown(const struct client_response *response)
     return unknown;
 }
 
-/* 0: it is an answer. Q_UNKNOWN, or Q_NO_LEADER: nothing was done. */
+/* Returns 0 if RESPONSE is a final answer, Q_NO_LEADER if nothing was done, or Q_UNKNOWN. */
 static int client_judge(const struct client_request *request, const struct client_response *response,
                         struct error *e)
 {
@@ -478,7 +477,7 @@ static bool begins_at(const char *url, const char *endpoint)
     return n > 0 && strncmp(url, endpoint, n) == 0 && (url[n] == '/' || url[n] == '?' || url[n] == '\0');
 }
 
-/* Whether URL is at a node of the cluster that ENDPOINT belongs to. */
+/* True if URL points to one of the client's endpoints, or to a member of the cluster of ENDPOINT. */
 static bool is_member(struct client *c, const char *endpoint, const char *url)
 {
     bool found = false;
@@ -500,7 +499,7 @@ static bool is_member(struct client *c, const char *endpoint, const char *url)
     return found;
 }
 
-/* Follows the redirects of an answer. Only a member gets the credentials. */
+/* Follows the redirects of an answer, and sends the credentials only to members. */
 static CURLcode follow(struct client *c, const struct client_request *request, const char *endpoint,
                        uint64_t timeout_ms, struct client_response *response)
 {
@@ -516,7 +515,7 @@ static CURLcode follow(struct client *c, const struct client_request *request, c
         to = memory_or_end(strdup(to));
         if (endpoint_is_https(endpoint) && !endpoint_is_https(to)) {
             free(to);
-            return CURLE_UNSUPPORTED_PROTOCOL; /* as libcurl says it, see trust_set() */
+            return CURLE_UNSUPPORTED_PROTOCOL; /* libcurl's own code for this case; see trust_set() */
         }
         struct curl_slist *headers = make_headers(c, request, is_member(c, endpoint, to));
         client_prepare(c->curl, request, to, headers, timeout_ms, response);
@@ -527,7 +526,7 @@ static CURLcode follow(struct client *c, const struct client_request *request, c
     return code;
 }
 
-/* Errors: as client_judge(). */
+/* Sends REQUEST once to ENDPOINT. Errors: as client_judge(). */
 static int attempt(struct client *c, const struct client_request *request, const char *endpoint,
                    uint64_t timeout_ms, struct client_response *response, uint64_t *ret_retry_after_ms,
                    struct error *e)
@@ -558,7 +557,7 @@ static int attempt(struct client *c, const struct client_request *request, const
         error_because(e, why, 0);
     }
     if (code == CURLE_ABORTED_BY_CALLBACK) {
-        drop_connections(c); /* what has silenced one may have silenced all */
+        drop_connections(c); /* the other cached connections may be dead, too */
     }
     c->code = code;
     curl_slist_free_all(headers);
@@ -570,13 +569,13 @@ static int attempt(struct client *c, const struct client_request *request, const
 
 struct round {
     uint64_t deadline_ms, pause_ms;
-    unsigned tried;         /* endpoints since the last pause */
+    unsigned tried;         /* attempts so far; a pause follows each round of the endpoints */
     bool maybe;             /* an attempt had an unknown outcome */
-    struct error reason;    /* the last one that a node gave; code Q_OK: none did */
+    struct error reason;    /* the last error that a node returned; code Q_OK: none */
     uint64_t leaderless_ms; /* since when nodes have said that there is no leader; 0: they have not */
-    uint64_t majority_ms;   /* when to ask next whether there can be one */
-    struct error missing;   /* there cannot, as it was found last; code Q_OK: there can */
-    unsigned vacant;        /* signs, one after the other, that no node listens at the endpoints */
+    uint64_t majority_ms;   /* when to check next whether a majority of voters answers */
+    struct error missing;   /* set if the last check found no majority; otherwise code Q_OK */
+    unsigned vacant;        /* count of consecutive signs that no node listens at the endpoints */
 };
 
 static uint64_t time_left(const struct round *round, uint64_t now_ms)
@@ -584,7 +583,7 @@ static uint64_t time_left(const struct round *round, uint64_t now_ms)
     return now_ms < round->deadline_ms ? round->deadline_ms - now_ms : 1;
 }
 
-/* A node's own reason says more than that another one could not be reached. */
+/* Sets the final error of a call. An error from a node takes precedence over a failure to reach a node. */
 static int client_give_up(const struct client *c, const struct client_request *request,
                           const struct round *round, uint64_t timeout_ms, struct error *e)
 {
@@ -614,7 +613,7 @@ static int client_give_up(const struct client *c, const struct client_request *r
                               : "no node answered within %.1f s (last: %s)%s",
                          (double)timeout_ms / 1000, last.text, maybe ? unknown : "");
     }
-    /* There was no point in waiting longer. */
+    /* The call gave up before its deadline, because waiting would not help. */
     if (round->vacant > 0 && has_choice(c, request)) {
         return error_set(e, last.code, "none of %u endpoints answers (last: %s)%s", c->endpoints.count,
                          last.text, maybe ? unknown : "");
@@ -622,7 +621,7 @@ static int client_give_up(const struct client *c, const struct client_request *r
     return error_set(e, last.code, "%s%s", last.text, maybe ? unknown : "");
 }
 
-/* Chooses the next endpoint and waits if all have been tried. False: no time is left. */
+/* Chooses the next endpoint, and pauses if all have been tried. Returns false if no time is left. */
 static bool client_go_on(struct client *c, const struct client_request *request, struct round *round,
                          uint64_t retry_after_ms)
 {
@@ -639,12 +638,12 @@ static bool client_go_on(struct client *c, const struct client_request *request,
         clock_pause(pause);
         round->pause_ms = round->pause_ms * 2 < PAUSE_MAX_MS ? round->pause_ms * 2 : PAUSE_MAX_MS;
     }
-    /* With less than a few moments left an attempt would only end in another timeout. */
+    /* With less time left than this, an attempt would only time out again. */
     return clock_ms() + ATTEMPT_LEAST_MS < round->deadline_ms;
 }
 
-/* Whether ROOT, of /status, has no leader and fewer voters that answer than are needed to elect one; then
- * RET_WHY counts them. */
+/* True if ROOT, an answer of /status, shows no leader and too few reachable voters to elect one. RET_WHY then
+ * gets an error with the numbers. */
 static bool lacks_majority(const json_t *root, struct error *ret_why)
 {
     const json_t *q = json_object_get(root, "quorate"), *leader = json_object_get(q, "leader");
@@ -666,7 +665,7 @@ static bool lacks_majority(const json_t *root, struct error *ret_why)
     return true;
 }
 
-/* Whether a node at some endpoint sees a majority. A node that is cut off from the others sees none. */
+/* True if the node at any endpoint sees a majority. One node is not enough to ask: it may be cut off. */
 static bool majority_is_elsewhere(struct client *c)
 {
     unsigned at = c->current,
@@ -684,8 +683,8 @@ static bool majority_is_elsewhere(struct client *c)
     return is_seen;
 }
 
-/* Asks ENDPOINT, which at ASKED_MS knew no leader, whether there can be one. False: there cannot, for long
- * enough now that nobody should wait. */
+/* Asks ENDPOINT, which had no leader at ASKED_MS, whether a majority of voters answers. Returns false if the
+ * majority has been missing for so long that the call should give up. */
 static bool may_find_leader(struct client *c, const struct client_request *request, struct round *round,
                             const char *endpoint, uint64_t asked_ms)
 {
@@ -714,8 +713,8 @@ static bool says_no_leader(const struct client_response *response)
     return response->status == 503 && (response->reason == Q_NO_LEADER || response->reason == Q_NOT_LEADER);
 }
 
-/* Whether to give up since no endpoint is a node's. A refused connection shows it at once. A closed one may
- * be a node that has just ended: it has to happen twice. */
+/* True if the call should give up because no node listens at any endpoint. One refused connection proves that
+ * for an endpoint. A closed connection must occur twice, because a node may have just stopped. */
 static bool nobody_there(struct client *c, const struct client_request *request, struct round *round)
 {
     enum { SIGNS = 2 };
@@ -724,7 +723,7 @@ static bool nobody_there(struct client *c, const struct client_request *request,
     bool closed = c->code == CURLE_GOT_NOTHING || curl_handshake_was_cut(c->code);
 
     if (curl_handshake_failed(c->code) && !closed) {
-        round->vacant += SIGNS; /* waiting changes no certificate */
+        round->vacant += SIGNS; /* a retry cannot fix a certificate */
         return round->vacant >= SIGNS * count;
     }
     if (!c->hasty || c->answered || (refused && round->maybe)) {
@@ -740,8 +739,8 @@ static bool nobody_there(struct client *c, const struct client_request *request,
     return round->vacant >= SIGNS * count;
 }
 
-/* Learns whether the rules that TARGET names have idempotency keys. Errors: Q_NO_LEADER ENDPOINT does not
- * answer. */
+/* Reads a command version from the route TARGET, and sets KNOWS_KEYS if it has idempotency keys. Errors:
+ * Q_NO_LEADER if ENDPOINT does not answer. */
 static int ask_command_version(struct client *c, const struct client_request *request, const char *target,
                                const char *endpoint, uint64_t timeout_ms, struct error *e)
 {
@@ -755,21 +754,21 @@ static int ask_command_version(struct client *c, const struct client_request *re
 
     buf_init(&response.body, OUTCOME_BODY_MAX);
     int rv = attempt(c, &question, endpoint, timeout_ms, &response, &retry_after_ms, e);
-    /* A node with accounts knows them, and refuses a key that others do not. */
+    /* A node that has accounts supports keys, and itself refuses a key if other members do not. */
     c->knows_keys = response.status == 401 ||
                     (response.status == 200 && response.body.failed == Q_OK &&
                      command_version_has((unsigned)strtoul((const char *)response.body.data, NULL, 10),
                                          ABILITY_IDEMPOTENCY_KEYS));
     client_response_close(&response);
     if (rv != 0) {
-        e->code = Q_NO_LEADER; /* REQUEST has not left */
+        e->code = Q_NO_LEADER; /* REQUEST itself was not sent */
         return Q_NO_LEADER;
     }
     return 0;
 }
 
-/* Learns whether the cluster uses the rules that have idempotency keys, or will for its next write, as a new
- * cluster does. They never go back, so what is sent from now on is done once by whichever node. */
+/* Sets KNOWS_KEYS if the cluster's command version has idempotency keys, or will at the next write, as in a
+ * new cluster. The version never decreases, so any node applies a later keyed request only once. */
 static int ask_for_keys(struct client *c, const struct client_request *request, const char *endpoint,
                         uint64_t timeout_ms, struct error *e)
 {
@@ -780,8 +779,9 @@ static int ask_for_keys(struct client *c, const struct client_request *request, 
     return 0;
 }
 
-/* REQUEST as it is sent to ENDPOINT. KEY is a new one. What cannot be repeated goes only to a node that has
- * just answered. Errors: Q_NO_LEADER the node is silent, or REQUEST needs a key and cannot have one yet. */
+/* Sets RET_REQUEST to REQUEST with the final policy and key for ENDPOINT. KEY is an unused key. If there is a
+ * choice, an unrepeatable request goes only to a node that has just answered. Errors: Q_NO_LEADER if the node
+ * is silent, or if REQUEST needs a key and the cluster does not support keys yet. */
 static int client_settle(struct client *c, const struct client_request *request, const char *endpoint,
                          uint64_t timeout_ms, char *key, struct client_request *ret_request, struct error *e)
 {
@@ -863,7 +863,7 @@ static int call(struct client *c, const struct client_request *asked, struct cli
             round.reason = last;
         }
         if (says_no_leader(&response) && c->endpoints.count == 1) {
-            drop_connections(c); /* a load balancer may choose another node for a new one */
+            drop_connections(c); /* a load balancer may send a new connection to another node */
         }
         again = !is_cancelled(c) && request->policy != CLIENT_PROBE &&
                 (rv == Q_NO_LEADER || request->policy == CLIENT_REPEATABLE) &&

@@ -1,7 +1,7 @@
-/* client: one request at a time to whichever node answers. It does not know what the requests mean, nor which
- * node leads: every node forwards, and a redirect is followed.
+/* client: sends one HTTP request at a time to any node that answers, with retries. It need not know the
+ * leader: every node forwards requests, and the client follows redirects.
  *
- * What may be tried again is said by each call, in its policy:
+ * The policy of each request says when the client may retry it:
  *
  *     what happened                                    ONCE      REPEATABLE   PROBE
  *     connection refused, host unknown                 next      next         error
@@ -11,18 +11,18 @@
  *     the node says itself that it does not know       UNKNOWN   next         UNKNOWN
  *     any other status                                 an answer
  *
- * The node is told to give up slightly before the client does (timeout=), so that it does not go on with what
- * nobody waits for, and can say itself what became of a write.
+ * The parameter timeout= makes the node give up slightly before the client does. So the node stops work that
+ * the client no longer waits for, and can still report the outcome of a write.
  *
- * A KEYED request is a write with an idempotency key, so that the cluster does it once, however often it is
- * sent: it is REPEATABLE. Where a member runs a release that knows no such keys, it is sent without, and is a
- * ONCE, unless it may be repeated all the same. The first such call asks a node for that.
+ * A KEYED request is a write with an idempotency key. The cluster applies it only once, so it is treated as
+ * REPEATABLE. If a member runs a release without such keys, the request is sent without a key and treated as
+ * ONCE, unless its field REPEATS is set. The first KEYED call asks a node whether keys are supported.
  *
- * "next": the next endpoint, after a pause that grows once all of them were tried, until the timeout. UNKNOWN
- * is an error that says so; it is also what a repeatable request ends with if the time runs out after an
- * attempt of unknown outcome. A request that reads has no outcome: it ends with Q_TIMEOUT or Q_NO_LEADER. If
- * so few voters answer that there can be no leader, and no endpoint says otherwise, the client gives up after
- * two seconds. */
+ * "next" means that the client tries the next endpoint, until the timeout. After each round of all endpoints
+ * it pauses, longer each time. UNKNOWN is the error Q_UNKNOWN. A repeatable write also ends with it if time
+ * runs out after an attempt with an unknown outcome. A read ends with Q_TIMEOUT or Q_NO_LEADER instead. If
+ * too few voters answer to elect a leader, and no endpoint sees a majority, the client gives up after two
+ * seconds. */
 #ifndef QUORATE_CLI_NET_CLIENT_H
 #define QUORATE_CLI_NET_CLIENT_H
 
@@ -35,18 +35,17 @@
 #include "cli/net/silence.h"
 
 struct client {
-    struct endpoints endpoints; /* to be read */
-    /* May be set. A call ends soon after *CANCEL has become something else than 0, with Q_CLOSED, or
-     * Q_UNKNOWN if it may have written something. A signal handler may set it. NULL: nobody cancels. */
+    struct endpoints endpoints; /* read-only for callers */
+    /* Optional. When *CANCEL becomes nonzero, a call soon ends with Q_CLOSED, or with Q_UNKNOWN if it may
+     * have written something. A signal handler may set *CANCEL. */
     const volatile sig_atomic_t *cancel;
-    /* May be set. A call does not wait for nodes to start: it ends when all endpoints refuse the connection,
-     * as long as no node has answered an earlier request. */
+    /* Optional. If true, a call does not wait for nodes to start: it fails as soon as all endpoints refuse
+     * the connection, unless a node has answered an earlier request. */
     bool hasty;
-    /* May be set. A LARGE read without a timeout of its own is waited for while its node is alive, for an
-     * hour at most; the timeout limits the search for a node, and the time in which the node finds no more
-     * rows. */
+    /* Optional. If true, a LARGE read without its own timeout may take up to an hour while its node is alive.
+     * The client's timeout then limits only the search for a node, and each wait for more rows. */
     bool patient;
-    int reason; /* to be read: that of the last answer */
+    int reason; /* X-Quorate-Reason of the last answer; read-only for callers */
     /* Private. */
     void *curl;
     struct silence silence;
@@ -56,8 +55,8 @@ struct client {
     uint64_t timeout_ms;
     bool answered;   /* a node has answered a request */
     bool knows_keys; /* all members know idempotency keys */
-    int code;        /* of libcurl for the last attempt */
-    long sends;      /* of the last transfer: requests that libcurl began to send */
+    int code;        /* libcurl's result code for the last attempt */
+    long sends;      /* requests that libcurl began to send in the last transfer */
     bool resent;     /* in the last attempt, libcurl sent the request again after a kept connection broke */
 };
 
@@ -68,28 +67,29 @@ enum { CLIENT_HEADERS_MAX = 4, CLIENT_BODY_MAX = 1 << 30, CLIENT_KEY_MAX = 33 };
 struct client_request {
     const char *method;
     const char *target; /* path and query, already percent-encoded */
-    struct buf *path;   /* in place of TARGET, without a zero byte behind it; closed by the call */
-    const char *named;  /* what an error calls PATH, if that is too long */
+    struct buf *path;   /* replaces TARGET; needs no terminating NUL; the call closes it */
+    const char *named;  /* the name for PATH in the error message if PATH is too long */
     const void *body;   /* NULL: none */
     size_t len;
-    json_t *json;                            /* in place of BODY; released by the call */
-    const char *headers[CLIENT_HEADERS_MAX]; /* "Name: value"; NULL ends them early */
+    json_t *json;                            /* replaces BODY; the call releases it */
+    const char *headers[CLIENT_HEADERS_MAX]; /* "Name: value"; a NULL ends the list */
     enum client_policy policy;
-    const char *key;      /* of a KEYED: it must have this one; NULL: a new one, if the cluster knows them */
-    bool repeats;         /* of a KEYED: it is REPEATABLE without a key, too */
-    bool reads;           /* changes nothing; so does every GET */
+    const char *key;      /* KEYED: the key that must be sent; NULL: a new key, if keys are supported */
+    bool repeats;         /* KEYED: the request is safe to repeat even without a key */
+    bool reads;           /* the request changes nothing; implied for GET */
     bool large;           /* the answer may have any size: read it with client_response_file() */
-    bool own_time;        /* timeout= means something else to this path, or is in TARGET already */
-    const char *endpoint; /* only this one; NULL: any */
-    bool has_spare;       /* the caller can turn to another endpoint: a silent one is left early */
-    uint64_t timeout_ms;  /* 0: the client's */
-    uint64_t
-        wait_ms; /* for a change, besides the timeout; a repetition waits for the rest. TARGET has a query */
+    bool own_time;        /* do not add timeout=: TARGET has it, or this path gives it another meaning */
+    const char *endpoint; /* the only endpoint to ask; NULL: any */
+    bool has_spare;       /* the caller has another endpoint, so give up early on a silent node */
+    uint64_t timeout_ms;  /* 0: the client's timeout */
+    /* How long the node may wait for a change, on top of the timeout. A retry waits only for the rest. TARGET
+     * must have a query. */
+    uint64_t wait_ms;
 };
 
 struct client_response {
     int status;
-    struct buf body;     /* terminated by a zero byte behind len */
+    struct buf body;     /* NUL-terminated; the NUL is not counted in len */
     uint64_t index;      /* X-Quorate-Index, 0 if there is none */
     uint64_t expires_ms; /* X-Quorate-Expires, 0 if there is none */
     int reason;          /* X-Quorate-Reason (base/error.h), 0 if there is none */
@@ -97,10 +97,10 @@ struct client_response {
     char etag[64];       /* "" if there is none */
     char endpoint[ENDPOINT_MAX];
     unsigned attempts;
-    FILE *file; /* has the body in place of BODY, if that is large; NULL: none */
+    FILE *file; /* holds a large body instead of BODY; otherwise NULL */
     /* Private. */
     bool large;
-    int file_failed; /* errno */
+    int file_failed; /* errno of a failed write to FILE, or 0 */
 };
 
 /* ENDPOINTS is copied. Errors: Q_INVALID no endpoint, Q_NOMEM. */
@@ -108,38 +108,37 @@ int client_new(const struct endpoints *endpoints, uint64_t timeout_ms, struct cl
                struct error *e);
 void client_free(struct client *c); /* NULL is fine */
 
-/* Errors: Q_NO_LEADER (no node took the request in time: nothing was done), Q_UNKNOWN, Q_TOO_BIG (the
- * answer), Q_NO_SPACE and Q_IO (its temporary file), Q_NOMEM. On success the response is to be closed by the
- * caller. */
+/* Sends REQUEST, with the retries that its policy allows. On success the caller closes the response. Errors:
+ * Q_NO_LEADER (no node accepted the request in time, so nothing was done), Q_UNKNOWN, Q_TOO_BIG (the answer
+ * is too large), Q_NO_SPACE and Q_IO (from the temporary file for the answer), Q_NOMEM. */
 int client_call(struct client *c, const struct client_request *request, struct client_response *ret_response,
                 struct error *e);
 void client_response_close(struct client_response *response);
-/* The whole body, of any size, from its beginning. Borrowed from the response. */
+/* Returns the whole body, of any size, as a file at offset 0. The response owns the file. */
 FILE *client_response_file(struct client_response *response);
-/* client_call() and client_refusal(): the response is to be closed only on success. */
+/* Calls client_call(), then client_refusal(). The caller closes the response only on success. */
 int client_ask(struct client *c, const struct client_request *request, struct client_response *ret_response,
                struct error *e);
-/* client_call() for a read, with an answer that has not the ETag TAG ("" : any), or that has it still after
- * WAIT_MS: its status is 304 then. REQUEST has one header less than it could, and TARGET a query. */
+/* Repeats the read REQUEST until the ETag of the answer differs from TAG; "" accepts any answer. After
+ * WAIT_MS the answer has status 304. REQUEST needs a free slot in HEADERS, and a query in TARGET. */
 int client_wait(struct client *c, const struct client_request *request, const char *tag, uint64_t wait_ms,
                 struct client_response *ret_response, struct error *e);
 
-/* A new idempotency key. */
+/* Generates a random idempotency key. */
 void client_draw_key(char key[CLIENT_KEY_MAX]);
 
-/* Says in WHY (Q_NO_LEADER) that there is no leader, and whether so few of the VOTERS answer that there can
- * be none. Returns its code. */
+/* Sets WHY to Q_NO_LEADER, and returns that code. The message says whether enough of the VOTERS are ANSWERING
+ * to elect a leader. */
 int client_explain_majority(unsigned answering, unsigned voters, struct error *why);
 
-/* The reason of the last answer of the libcurl handle CURL, which has BODY; 0: none. Earlier releases name
- * none: of them only Q_NO_LEADER is known, by rqlite's words. */
+/* Returns the reason (base/error.h) of the last answer on the libcurl handle CURL, or 0. Older releases send
+ * no reason: for them only Q_NO_LEADER is recognized, by rqlite's message in BODY. */
 int client_reason(void *curl, const struct buf *body);
-/* What a node says in BODY: the "error" of JSON, or the text; cut to MAX bytes. */
+/* Copies the node's message into TO, truncated to MAX bytes: the JSON member "error", or else all of BODY. */
 void client_words(const struct buf *body, char *to, size_t max);
-/* The error CODE for an answer without words. Nodes give a 404 without words for paths that they do not know.
- */
+/* Sets the error CODE for an answer without a message. Such a 404 means that the node lacks the route. */
 int client_bare_refusal(const char *endpoint, long status, enum error_code code, struct error *e);
-/* Turns a status of 400 and above into an error with the node's own words; 0 for all others. */
+/* Turns a status of 400 or above into an error with the node's message. Returns 0 for any other status. */
 int client_refusal(const struct client_response *response, struct error *e);
 
 #endif

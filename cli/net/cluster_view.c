@@ -8,7 +8,7 @@
 #include "cli/net/answer.h"
 #include "cli/net/trust.h"
 
-/* ID 0: an unknown one, which is none of those that are there. NULL: there is no room. */
+/* Returns the entry for ID, and adds it if needed. ID 0 always adds one. Returns NULL if VIEW is full. */
 static struct node_view *find_or_add(struct cluster_view *view, uint64_t id)
 {
     for (unsigned i = 0; id != 0 && i < view->count; i++) {
@@ -23,7 +23,7 @@ static struct node_view *find_or_add(struct cluster_view *view, uint64_t id)
     return &view->nodes[view->count++];
 }
 
-/* M is what another member says of its connection to NODE. The weakest protection of all counts. */
+/* Merges M, another member's report of its connection to NODE. NODE keeps the weakest encryption. */
 static void take_protection(struct node_view *node, const json_t *m)
 {
     static const char *const kinds[] = {"none", "tls", "certificate"};
@@ -38,7 +38,7 @@ static void take_protection(struct node_view *node, const json_t *m)
     }
 }
 
-/* The other members, as one node knows them. What a node said about itself is not touched. */
+/* Merges one node's list of MEMBERS into VIEW. Keeps the addresses that a node has reported itself. */
 static void take_members(struct cluster_view *view, const json_t *members)
 {
     for (size_t i = 0; i < json_array_size(members); i++) {
@@ -71,7 +71,8 @@ static void take_members(struct cluster_view *view, const json_t *members)
     }
 }
 
-/* What a node that was removed knows of the cluster is old: it counts only if OLD_TOO. */
+/* Merges the /status answer ROOT into VIEW. A removed node has a stale leader and stale members, so these are
+ * used only if OLD_TOO is true. */
 static int take_answer(struct cluster_view *view, const char *url, const json_t *root, bool old_too,
                        struct error *e)
 {
@@ -104,7 +105,7 @@ static int probe(struct client *c, struct cluster_view *view, const char *url, u
     json_t *root = NULL;
     int rv = answer_probe(c, url, "GET", "/status", probe_ms, &root, e);
 
-    if (rv == 0 || rv == Q_CORRUPT) { /* no JSON */
+    if (rv == 0 || rv == Q_CORRUPT) { /* Q_CORRUPT: the answer is not JSON */
         rv = take_answer(view, url, root, old_too, e);
         json_array_append_new(view->answers, root);
     }
@@ -124,7 +125,7 @@ void cluster_view_reason(const struct error *e, char *ret_why, size_t max)
     snprintf(ret_why, max, "%.*s", (int)(n > advice ? n - advice : n), e->text);
 }
 
-/* An endpoint that did not answer is a node of its own only if no other node has named it. */
+/* Records WHY the endpoint URL did not answer. Adds an entry only if no known node has that URL. */
 static void add_silent(struct cluster_view *view, const char *url, const struct error *why)
 {
     struct node_view *node = NULL;
@@ -164,7 +165,8 @@ int cluster_view_fetch(struct client *c, uint64_t probe_ms, struct cluster_view 
         member = member || (view->nodes[i].answered && !view->nodes[i].removed);
     }
     for (unsigned i = 0; i < given->count && !member; i++) {
-        probe(c, view, given->url[i], probe_ms, true, &last); /* better than nothing */
+        /* Only removed nodes answered, so use their view. */
+        probe(c, view, given->url[i], probe_ms, true, &last);
     }
     for (unsigned i = 0; i < given->count; i++) {
         if (why[i].code != Q_OK) {
@@ -228,7 +230,7 @@ const char *cluster_view_leader_url(const struct cluster_view *view)
 
 /* ---- accounts ---- */
 
-/* The first of those that most nodes have; NULL: no node says anything. */
+/* Returns the first list with the most common digest, or NULL if no node reported a digest. */
 static const struct account_list *usual(const struct account_list *lists, unsigned count)
 {
     const struct account_list *found = NULL;
@@ -269,7 +271,7 @@ bool account_list_differs(const struct account_list *lists, unsigned count, unsi
 
 /* ---- the roster ---- */
 
-/* ENDPOINT NULL: of any, again and again; else of that one, once. */
+/* Asks ENDPOINT once for the members. If it is NULL, asks any node, with retries. */
 static int fetch(struct client *c, const char *target, const char *endpoint, uint64_t timeout_ms,
                  json_t **ret_roster, struct error *e)
 {
@@ -277,7 +279,7 @@ static int fetch(struct client *c, const char *target, const char *endpoint, uin
                                            .target = target,
                                            .policy = endpoint != NULL ? CLIENT_PROBE : CLIENT_REPEATABLE,
                                            .endpoint = endpoint,
-                                           .own_time = true, /* for members that do not answer */
+                                           .own_time = true, /* here timeout= is the wait for members */
                                            .timeout_ms = timeout_ms};
     struct client_response response;
     int rv = client_ask(c, &request, &response, e);
@@ -297,7 +299,7 @@ static int fetch(struct client *c, const char *target, const char *endpoint, uin
     return rv;
 }
 
-/* A removed node answers, too, but the others know more. */
+/* Fetches the members. If a removed node answers, tries each endpoint for a current list. */
 static int fetch_newest(struct client *c, const char *target, uint64_t timeout_ms, json_t **ret_roster,
                         struct error *e)
 {
@@ -319,7 +321,7 @@ static int fetch_newest(struct client *c, const char *target, uint64_t timeout_m
 int roster_fetch(struct client *c, bool removed_too, uint64_t timeout_ms, json_t **ret_roster,
                  struct error *e)
 {
-    uint64_t part = timeout_ms > 1 ? timeout_ms / 2 : 1; /* for the leader; as much is left for the others */
+    uint64_t part = timeout_ms > 1 ? timeout_ms / 2 : 1; /* half for the leader, half for the other nodes */
 
     if (fetch_newest(c, removed_too ? "/v1/cluster/members?redirect&all" : "/v1/cluster/members?redirect",
                      part, ret_roster, e) == 0) {
@@ -338,7 +340,7 @@ const char *cluster_view_disk(const json_t *own)
     const char *key = json_string_value(json_array_get(json_object_get(disk, "master_keys"), 0));
 
     if (disk == NULL) {
-        return own != NULL ? "plain" : ""; /* releases that do not say it cannot encrypt */
+        return own != NULL ? "plain" : ""; /* releases without this field cannot encrypt */
     }
     return strcmp(answer_text(disk, "state"), "encrypted") == 0 && key != NULL ? key
                                                                                : answer_text(disk, "state");

@@ -11,9 +11,9 @@
 #include "base/base64.h"
 #include "env/text_file.h"
 
-enum { INTERRUPT = 3 /* Ctrl-C, where the terminal makes no signal of it */ };
+enum { INTERRUPT = 3 /* Ctrl-C, read as a byte while ISIG is off */ };
 
-static char *header; /* of the process */
+static char *header; /* one for the whole process */
 
 const char *credentials_header(void)
 {
@@ -30,7 +30,7 @@ char *credentials_replace(char *next)
 
 /* ---- the header ---- */
 
-/* SCHEME and N bytes, in base64 if ENCODED. */
+/* Sets the header to SCHEME and the N bytes at P, which it encodes in base64 if ENCODED is true. */
 static int set_header(const char *scheme, const char *p, size_t n, bool encoded, struct error *e)
 {
     struct buf text;
@@ -83,7 +83,7 @@ static int set_token(const char *token, const char *where, struct error *e)
 
 /* ---- files and the terminal ---- */
 
-/* The first line of what FD gives. */
+/* Reads one line from FD into TO, without the line end. WHERE names the source in errors. */
 static int read_line(int fd, const char *where, char to[CREDENTIALS_TEXT_MAX], struct error *e)
 {
     size_t used = 0;
@@ -129,7 +129,7 @@ static int read_file(const char *path, char to[CREDENTIALS_TEXT_MAX], struct err
     return rv;
 }
 
-/* One line that is not shown. */
+/* Prints PROMPT, and reads one line from the terminal without echo. */
 static int ask_terminal(int fd, const char *prompt, char to[CREDENTIALS_TEXT_MAX], struct error *e)
 {
     struct termios shown, hidden;
@@ -175,7 +175,7 @@ int credentials_ask(const char *prompt, bool twice, char ret_text[CREDENTIALS_TE
     return rv;
 }
 
-/* ---- where they come from ---- */
+/* ---- sources of credentials ---- */
 
 static int take_user(const struct args *a, const char *name, struct error *e)
 {
@@ -225,7 +225,7 @@ int credentials_take(const struct args *a, struct error *e)
     }
     for (unsigned i = 0; i < a->endpoint_count; i++) {
         if (strchr(a->endpoints[i], '@') != NULL) {
-            return 0; /* they come with the endpoint */
+            return 0; /* endpoints_add() takes the credentials from the URL */
         }
     }
     if (args_variable("QUORATE_TOKEN") != NULL) {
@@ -234,7 +234,7 @@ int credentials_take(const struct args *a, struct error *e)
     return args_variable("QUORATE_USER") != NULL ? take_user(a, args_variable("QUORATE_USER"), e) : 0;
 }
 
-/* Percent-encoded. */
+/* Percent-decodes the N bytes at P into TO. Returns false for an invalid escape or %00. */
 static bool credentials_decode(const char *p, size_t n, char to[CREDENTIALS_TEXT_MAX])
 {
     size_t used = 0;

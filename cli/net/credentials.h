@@ -1,10 +1,10 @@
-/* credentials: what this process shows to nodes, so that they know its account: one header for all its
- * requests, as the members of a cluster share their accounts. The first of these counts:
+/* credentials: the Authorization header of this process. One header serves all requests, because the members
+ * of a cluster share their accounts. The first of these sources that is present is used:
  *
  *     --token-file; --user; user:password@ in an endpoint; QUORATE_TOKEN; QUORATE_USER
  *
- * The password of a user is in --password-file or QUORATE_PASSWORD, or asked for at the terminal. With
- * QUORATE_USER, QUORATE_PASSWORD is for that user alone. */
+ * A user's password comes from --password-file, QUORATE_PASSWORD, or a prompt at the terminal. If
+ * QUORATE_USER is set, QUORATE_PASSWORD applies only to that user. */
 #ifndef QUORATE_CLI_NET_CREDENTIALS_H
 #define QUORATE_CLI_NET_CREDENTIALS_H
 
@@ -12,22 +12,22 @@
 
 enum { CREDENTIALS_TEXT_MAX = 512 }; /* bytes of a name, a password or a token */
 
-/* Before the first request. Errors: Q_INVALID, Q_DENIED others can read the file, the system's. */
+/* Reads the credentials that A or the environment names. Call it before the first request. Errors: Q_INVALID,
+ * Q_DENIED if other users can read the file, and system errors. */
 int credentials_take(const struct args *a, struct error *e);
-/* "NAME:PASSWORD", N bytes, as an endpoint has it, percent-encoded; unless there are others. Errors:
- * Q_INVALID. */
+/* Uses the percent-encoded "NAME:PASSWORD" of an endpoint, N bytes at TEXT, unless credentials are already
+ * set. Errors: Q_INVALID. */
 int credentials_take_url(const char *text, size_t n, struct error *e);
-/* "Authorization: ..."; NULL: there are none. Borrowed. */
+/* Returns the header "Authorization: ...", borrowed, or NULL if there are no credentials. */
 const char *credentials_header(void);
 
-/* A password from standard input, or the terminal, where it is not shown and with TWICE asked for twice.
- * Errors: Q_INVALID, the system's. */
+/* Asks for a password at the terminal, without echo. With TWICE it asks twice, or reads one line from
+ * standard input if that is not a terminal. Errors: Q_INVALID, and system errors. */
 int credentials_ask(const char *prompt, bool twice, char ret_text[CREDENTIALS_TEXT_MAX], struct error *e);
 
-/* These from now on. Errors: as credentials_take(). */
+/* Uses NAME and PASSWORD for all later requests. Errors: as credentials_take(). */
 int credentials_use(const char *name, const char *password, struct error *e);
-/* From now on the header is NEXT, which is given; NULL: there is none. Returns the earlier one, to be freed.
- */
+/* Replaces the header with NEXT, which may be NULL, and owns it. The caller frees the returned old header. */
 char *credentials_replace(char *next);
 
 #endif

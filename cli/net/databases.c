@@ -89,7 +89,7 @@ void databases_close(struct database_folders *folders)
     free(folders->entry);
 }
 
-/* NAME is NULL for the default database. Returns PATH. */
+/* Builds and returns the PATH of FILE in the database NAME, which is NULL for the default database. */
 static const char *path_of(const char *dir, const char *name, const char *file, char path[FILE_PATH_MAX])
 {
     snprintf(path, FILE_PATH_MAX, "%s/%s%s%s%s", dir, name != NULL ? "@" : "", name != NULL ? name : "",
@@ -129,7 +129,7 @@ static bool find_directory(char dir[PATH_MAX])
     return home != NULL && input_line(path_of(home, NULL, DATABASES_LAST, path), dir, PATH_MAX);
 }
 
-/* Otherwise a command for the cluster in QUORATE_ENDPOINT would go to a database of another cluster. */
+/* Fails if QUORATE_ENDPOINT is set and names no node in DIR: the command would reach an unrelated cluster. */
 static int check_directory(const char *dir, struct error *e)
 {
     const char *set = args_variable("QUORATE_ENDPOINT");
@@ -181,15 +181,16 @@ bool databases_of_shell(const struct args *a, char ret_name[DATABASE_NAME_MAX + 
     return found;
 }
 
-/* ---- reaching one ---- */
+/* ---- connecting to a database ---- */
 
-/* A NULL VALUE removes it. */
+/* Sets the environment variable NAME, or unsets it if VALUE is NULL. */
 static void set_variable(const char *name, const char *value)
 {
     done_or_end((value != NULL ? setenv(name, value, 1) : unsetenv(name)) == 0);
 }
 
-/* Whether FILE, which may be NULL, is the key of a database in DIR, and no key that the user has chosen. */
+/* True if FILE is the backup.key of a database in DIR, and not a key of the user's choice. FILE may be
+ * NULL. */
 static bool is_key_in(const char *dir, const char *file)
 {
     char top[PATH_MAX], key[PATH_MAX];
@@ -243,7 +244,7 @@ int databases_take(const struct args *a, struct error *e)
     return set_variables(dir, databases_chosen(a), e);
 }
 
-/* All requests of this process have the login of that database from now on. */
+/* Switches all later requests of this process to the login and the CA of the database NAME. */
 static int log_in(const char *dir, const char *name, struct error *e)
 {
     char path[FILE_PATH_MAX], password[CREDENTIALS_TEXT_MAX];
@@ -265,7 +266,7 @@ static int connect_to(const struct args *a, const char *dir, const char *name, s
     char urls[URLS_MAX];
 
     if (!read_endpoints(dir, name, urls)) {
-        return 0; /* it is being created or dropped */
+        return 0; /* the database is being created or dropped */
     }
     TRY(endpoints_add(&list, urls, e));
     TRY(log_in(dir, name, e));
@@ -297,7 +298,7 @@ int databases_visit(const struct args *a, const struct client *client,
         client_free(own);
     }
     if (rv == 0 && folders.count > 0) {
-        rv = log_in(dir, NULL, e); /* for its CA */
+        rv = log_in(dir, NULL, e); /* restores the CA of the default database */
     }
     free(credentials_replace(login));
     databases_close(&folders);

@@ -1,11 +1,12 @@
-/* databases: the databases of one directory of quorate setup or quorate local, and how a command reaches one
- * of them. Each is a cluster of its own.
+/* databases: finds the databases in a directory of quorate setup or quorate local, and connects a command to
+ * one of them. Each database is a separate cluster.
  *
  * The default database has its files in the directory, and the database NAME in the folder @NAME. This module
  * reads these: endpoints, and if they exist ca.pem, admin/password, backup.key, cluster and source.
  *
- * The directory is QUORATE_DIRECTORY, or else that of the named local database that was started last
- * (HOME/.quorate_databases). It counts only if QUORATE_ENDPOINT is not set or belongs to it. */
+ * The directory is QUORATE_DIRECTORY, or else the directory of the named local database that was started last
+ * (stored in HOME/.quorate_databases). It is used only if QUORATE_ENDPOINT is unset or names one of its
+ * nodes. */
 #ifndef QUORATE_CLI_NET_DATABASES_H
 #define QUORATE_CLI_NET_DATABASES_H
 
@@ -18,8 +19,8 @@
 #define DATABASE_DEFAULT    "default"
 #define DATABASE_ENDPOINTS  "endpoints" /* one line: URLs with commas between them */
 #define DATABASE_CLUSTER    "cluster"   /* one line: the cluster-name of a named database */
-#define DATABASE_SOURCE     "source"    /* one line, only in a copy: the database that it is a copy of */
-#define DATABASE_ANY_SOURCE "*"         /* that line, if the source is not known */
+#define DATABASE_SOURCE     "source"    /* one line, only in a copy: the name of the original database */
+#define DATABASE_ANY_SOURCE "*"         /* content of DATABASE_SOURCE if the original is unknown */
 #define DATABASES_LAST      ".quorate_databases"
 
 enum {
@@ -28,39 +29,39 @@ enum {
     DATABASE_HEADROOM_MIB = 256, /* a named database refuses writes this much earlier than the default one */
 };
 
-/* The value of --database; NULL if that is not given, or is DATABASE_DEFAULT. */
+/* Returns the value of --database, or NULL if the option is missing or is DATABASE_DEFAULT. */
 const char *databases_chosen(const struct args *a);
-/* NAME may be NULL. Errors: Q_INVALID. */
+/* Returns Q_INVALID unless NAME is a valid database name or NULL. */
 int databases_check_name(const char *name, struct error *e);
 
-/* Makes the name for the cluster of the new database NAME: that, a dot, and 8 random hex digits. */
+/* Makes the cluster name for the new database NAME: NAME, a dot, and 8 random hex digits. */
 void databases_name_cluster(const char *name, char *ret_cluster, size_t max);
-/* Returns whether CLUSTER is such a name. RET_NAME is then its database. Else it is DATABASE_DEFAULT for a
- * cluster with the default name, or CLUSTER itself. */
+/* True if CLUSTER has the form that databases_name_cluster() makes; RET_NAME is then the database. Otherwise
+ * RET_NAME is DATABASE_DEFAULT for the default cluster name, or CLUSTER itself. */
 bool databases_of_cluster(const char *cluster, char ret_name[DATABASE_CLUSTER_MAX]);
 
 struct database_folders {
-    struct dirent **entry; /* by name; d_name begins with @ */
+    struct dirent **entry; /* sorted by name; d_name begins with @ */
     unsigned count;
 };
 
-/* The folders in DIR; none if it cannot be read. DROPPED_TOO: also those of dropped databases. */
+/* Lists the database folders in DIR, or none if DIR is unreadable. DROPPED_TOO includes dropped databases. */
 void databases_scan(const char *dir, bool dropped_too, struct database_folders *ret_folders);
 void databases_close(struct database_folders *folders);
 
-/* Reads the line in FILE of the named database NAME in the directory. False: there is none. */
+/* Reads the first line of FILE in the folder of the database NAME. Returns false if there is none. */
 bool databases_read(const char *name, const char *file, char ret_line[DATABASE_CLUSTER_MAX]);
-/* Whether A has no endpoint, and QUORATE_ENDPOINT is of a named database, as after its admin/env or
- * databases_take(). */
+/* True if A has no --endpoint and QUORATE_ENDPOINT points to a named database, as it does after that
+ * database's admin/env or databases_take(). RET_NAME is then the name of the database. */
 bool databases_of_shell(const struct args *a, char ret_name[DATABASE_NAME_MAX + 1]);
 
-/* With --database: sets the variables of admin/env for that database, before they are read. Errors:
- * Q_INVALID, Q_NOT_FOUND. */
+/* If --database is given, sets the environment variables that the admin/env of that database sets. Call it
+ * before they are read. Errors: Q_INVALID, Q_NOT_FOUND. */
 int databases_take(const struct args *a, struct error *e);
 
-/* If A names no database, endpoint or login, and CLIENT asks the default database of the directory: calls
- * VISIT for each named database, with a client that is logged in there. Errors: VISIT's, and those of the
- * files. */
+/* Calls VISIT for each named database, with a client that is logged in to it. Does nothing if A names a
+ * database, endpoint or login, or if CLIENT is not for the directory's default database. Errors: those of
+ * VISIT, and those from reading the files. */
 int databases_visit(const struct args *a, const struct client *client,
                     int (*visit)(void *ctx, const char *name, struct client *client, struct error *e),
                     void *ctx, struct error *e);

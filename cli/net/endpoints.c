@@ -19,7 +19,7 @@ static bool is_port(const char *p)
     return p[0] >= '0' && p[0] <= '9' && *end == 0 && port > 0 && port < 65536 && end - p <= PORT_DIGITS_MAX;
 }
 
-/* Where the port begins in what stands behind the scheme; NULL if it has none. */
+/* Returns the start of the port in ADDRESS, a URL without its scheme, or NULL if it has no port. */
 static const char *port_of(const char *address)
 {
     const char *bracket = strrchr(address, ']'), *colon = strrchr(address, ':');

@@ -1,5 +1,5 @@
-/* endpoints: where the nodes are, as a short list of "http://host:port" or "https://host:port" without a
- * slash behind. */
+/* endpoints: a short list of the HTTP addresses of nodes, each "http://host:port" or "https://host:port"
+ * without a trailing slash. */
 #ifndef QUORATE_CLI_NET_ENDPOINTS_H
 #define QUORATE_CLI_NET_ENDPOINTS_H
 
@@ -14,22 +14,22 @@ struct endpoints {
     char url[ENDPOINTS_MAX][ENDPOINT_MAX];
 };
 
-/* Adds each of a list, separated by commas or blanks, unless it is there already. NAME:PASSWORD@ before a
- * host goes to credentials.h. "host:port" is taken as http. Errors: Q_INVALID (another scheme, no host, a
+/* Adds the URLS, separated by commas or blanks, and skips duplicates. Passes a NAME:PASSWORD@ before a host
+ * to credentials_take_url(). A bare "host:port" means http. Errors: Q_INVALID (another scheme, no host, a
  * path, too long), Q_TOO_BIG (too many). */
 int endpoints_add(struct endpoints *list, const char *urls, struct error *e);
 bool endpoints_has(const struct endpoints *list, const char *url);
-/* Host (without the brackets of an IPv6 address) and port, both terminated. PORT is "80", or "443" for https,
- * if the URL has none. */
+/* Splits URL into its host, without the brackets of an IPv6 address, and its port. The default port is "80",
+ * or "443" for https. */
 void endpoint_split(const char *url, char ret_host[ENDPOINT_MAX], char ret_port[8]);
 bool endpoint_is_https(const char *url);
-/* What stands behind the scheme. */
+/* Returns the part of URL after "://". */
 const char *endpoint_address(const char *url);
 
 /* For a segment of a path or a value in a query (RFC 3986, section 2.1): appends N bytes; all but letters,
  * digits and -._~ become %XX. */
 void percent_put(struct buf *b, const void *p, size_t n);
-/* Appends BEFORE as it is, and TEXT so. Nothing if TEXT is NULL. */
+/* Appends BEFORE unchanged, and then TEXT percent-encoded. Appends nothing if TEXT is NULL. */
 void percent_add(struct buf *b, const char *before, const char *text);
 
 #endif

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-/* In any case, as SQLite repeats a keyword as it was typed. */
+/* The search ignores case, because SQLite quotes a keyword as the user typed it. */
 static const char *const table[] = {
     [WORDS_NO_LEADER] = "leader not found",
     [WORDS_REMOVED] = "\n[-]removed:",

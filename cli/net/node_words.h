@@ -1,5 +1,5 @@
-/* node_words: the only module of the command line that searches what a node says. It is for texts that come
- * without a reason (docs/internals/decisions/0025-reasons.md). */
+/* node_words: searches the messages of nodes for known phrases; no other module of the command line may. It
+ * is for messages that carry no reason code (docs/internals/decisions/0025-reasons.md). */
 #ifndef QUORATE_CLI_NET_NODE_WORDS_H
 #define QUORATE_CLI_NET_NODE_WORDS_H
 
@@ -7,15 +7,15 @@
 #include <stddef.h>
 
 enum node_words {
-    /* An answer of release 0.1 or 0.2. */
+    /* In an answer of release 0.1 or 0.2. */
     WORDS_NO_LEADER,
-    /* /readyz, which is text. */
+    /* In the plain text of /readyz. */
     WORDS_REMOVED,
     WORDS_ADVISES_MOVE,
-    /* Why a member refuses a connection: the handshake carries a code and a text. */
+    /* In a member's refusal of a connection. The handshake carries only an error code and a text. */
     WORDS_ADVISES_REPLACE,
     WORDS_ENDED_EARLY,
-    /* The result of a statement. */
+    /* In the error of an SQL statement. */
     WORDS_NOTHING_DONE,
     WORDS_PRAGMA_REFUSED,
     WORDS_QUERY_TIMEOUT,
@@ -23,13 +23,13 @@ enum node_words {
     WORDS_SHOW,
     WORDS_DESCRIBE,
     WORDS_USE,
-    /* The same; a name follows. */
+    /* In the error of an SQL statement, followed by a name. */
     WORDS_MISSING_TABLE,
     WORDS_MISSING_COLUMN,
     WORDS_MISSING_INSERT_COLUMN,
 };
 
-/* What follows the WORDS in TEXT; NULL: it does not have them. */
+/* Returns the part of TEXT after the phrase WORDS, or NULL if TEXT does not contain the phrase. */
 const char *node_words_find(const char *text, enum node_words words);
 
 static inline bool node_words_in(const char *text, enum node_words words)

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The value if LINE is header NAME, which ends in a colon; NULL: it is another. The end of the line, which is
- * before END, ends it. */
+/* Returns the start of the value if LINE is the header NAME, and otherwise NULL. NAME includes the colon. The
+ * value runs to the line end, which must come before END. */
 static const char *value_of(const char *line, const char *end, const char *name)
 {
     size_t n = strlen(name);
@@ -13,7 +13,7 @@ static const char *value_of(const char *line, const char *end, const char *name)
                                                                        : NULL;
 }
 
-/* Takes the status of "HTTP/1.1 200 OK". */
+/* Parses a status line such as "HTTP/1.1 200 OK". */
 static bool parse_status(const char *p, size_t n, struct reply *reply)
 {
     char *end;
@@ -27,7 +27,7 @@ static bool parse_status(const char *p, size_t n, struct reply *reply)
     return end == p + 12 && (*end == ' ' || *end == '\r');
 }
 
-/* The N bytes at P are whole lines. */
+/* Parses the status line and the headers. The N bytes at P must be complete lines. */
 static int parse_head(const char *p, size_t n, struct reply *reply, struct error *e)
 {
     enum { DIGITS_MAX = 18 };

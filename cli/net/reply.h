@@ -1,5 +1,5 @@
-/* reply: one HTTP/1.1 answer, read from bytes that may hold only its beginning or several of them. For
- * clients that keep many connections busy. It does not know sockets.
+/* reply: parses one HTTP/1.1 answer from a buffer that may hold a partial answer, or several answers. It is
+ * for clients that keep many connections busy, and does no I/O.
  *
  * Answers must say their length (Content-Length), as those of quorated do; a chunked one is refused. */
 #ifndef QUORATE_CLI_NET_REPLY_H
@@ -16,13 +16,13 @@ enum { REPLY_HEAD_MAX = 64 * 1024, REPLY_BODY_MAX = 1 << 30 };
 struct reply {
     int status;
     bool close;       /* the connection ends with this answer */
-    const char *body; /* borrowed from the bytes */
+    const char *body; /* points into the parsed buffer */
     size_t len;
     size_t total; /* bytes of head and body */
 };
 
-/* ret_whole says whether N bytes hold a whole answer; only then RET_REPLY is set. Errors: Q_CORRUPT (not
- * HTTP, chunked, no length), Q_TOO_BIG (a head or body over the limit). */
+/* Sets RET_WHOLE if the N bytes at P hold a complete answer, and only then sets RET_REPLY. Errors: Q_CORRUPT
+ * (not HTTP, chunked, no length), Q_TOO_BIG (a head or body over the limit). */
 int reply_parse(const char *p, size_t n, bool *ret_whole, struct reply *ret_reply, struct error *e);
 
 #endif

@@ -11,8 +11,8 @@
 #include "cli/net/trust.h"
 
 enum {
-    QUIET_MS = 900,  /* until the first question; an idle libcurl calls back once a second */
-    AGAIN_MS = 1900, /* from an answer to the next question */
+    QUIET_MS = 900,  /* silence before the first probe; an idle libcurl calls back once a second */
+    AGAIN_MS = 1900, /* time from an answered probe to the next probe */
     DOUBLINGS_MAX = 4,
 };
 
@@ -49,7 +49,7 @@ void silence_close(struct silence *s)
     s->question = NULL;
 }
 
-/* The length of scheme, host and port. */
+/* Returns the length of the scheme, host and port at the start of URL. */
 static int endpoint_length(const char *url)
 {
     const char *address = endpoint_address(url);
@@ -72,7 +72,8 @@ static size_t on_finding(char *p, size_t size, size_t n, void *ret_is_missed)
     return size * n;
 }
 
-/* Any status will do. The route needs no account. RET_IS_MISSED: no node has the attempt. */
+/* Probes /healthz, which needs no login, at the node of URL. Any HTTP status counts as an answer.
+ * RET_IS_MISSED is true if no node has the current attempt. */
 static CURLcode silence_ask(struct silence *s, const char *url, uint64_t timeout_ms, bool *ret_is_missed)
 {
     char health[ENDPOINT_MAX + sizeof "/healthz"], find[sizeof s->header + sizeof "Find-"];
@@ -85,7 +86,7 @@ static CURLcode silence_ask(struct silence *s, const char *url, uint64_t timeout
     curl_easy_setopt(s->question, CURLOPT_URL, health);
     trust_set(s->question, health);
     curl_easy_setopt(s->question, CURLOPT_HTTPHEADER, s->header[0] != '\0' ? &header : NULL);
-    /* A kept connection may be silent, too, and the name may have a new address. */
+    /* A reused connection may be dead, too, and the host name may have a new address. */
     curl_easy_setopt(s->question, CURLOPT_FORBID_REUSE, 1L);
     curl_easy_setopt(s->question, CURLOPT_DNS_CACHE_TIMEOUT, 0L);
     curl_easy_setopt(s->question, CURLOPT_TIMEOUT_MS, (long)timeout_ms);
@@ -94,8 +95,8 @@ static CURLcode silence_ask(struct silence *s, const char *url, uint64_t timeout
     return curl_easy_perform(s->question);
 }
 
-/* The node has answered the question. After one miss, the request or its answer may be on its way. The
- * patience grows with each lost attempt: a proxy may only hold bytes back. */
+/* Handles the answer to a probe. True if the request is lost. One miss is no proof: the request or its answer
+ * may be in transit. Each lost attempt doubles the misses allowed, as a proxy may only delay bytes. */
 static bool take_finding(struct silence *s, bool is_missed)
 {
     s->misses = is_missed ? s->misses + 1 : 0;
@@ -115,7 +116,7 @@ bool silence_lasts(struct silence *s, uint64_t sent, uint64_t received)
         note_progress(s, sent + received);
         return false;
     }
-    curl_easy_getinfo(s->request, CURLINFO_EFFECTIVE_URL, &url); /* behind a redirect it is another node */
+    curl_easy_getinfo(s->request, CURLINFO_EFFECTIVE_URL, &url); /* differs after a redirect */
     if (now < s->ask_ms || url == NULL || strstr(url, "://") == NULL) {
         return false;
     }

@@ -1,8 +1,9 @@
-/* silence: tells a node that hangs, and a connection that loses its bytes, from a long request. When no byte
- * of a request has moved for a second, the node is asked on a new connection whether the request still runs
- * (http/status/health_api.h). Then it is waited for, however long its work takes.
+/* silence: distinguishes a long request from a hung node or a connection that loses bytes. When no byte has
+ * moved for a second, a probe on a new connection asks the node whether the request is still running
+ * (http/status/health_api.h). If it is, the client waits as long as the work takes.
  *
- * The process remembers the nodes that were silent, so that the next step of a command begins elsewhere. */
+ * The process remembers the nodes that were silent, so that a command's next request starts at another
+ * node. */
 #ifndef QUORATE_CLI_NET_SILENCE_H
 #define QUORATE_CLI_NET_SILENCE_H
 
@@ -10,36 +11,36 @@
 
 #include "cli/net/endpoints.h"
 
-/* The patience with a node if another one can take the request. */
+/* How long a node may be silent if another node can take the request. */
 enum { SILENCE_BRIEF_MS = 2000 };
 
-/* Begins as zeros. */
+/* Initialize it with zeros. */
 struct silence {
-    /* The first three may change during a request. */
-    uint64_t patience_ms; /* how long the node may leave the question unanswered */
-    uint64_t stall_ms;    /* how long an answer that has begun may stand still, even at a live node */
-    bool stays;   /* no other node can be asked: one that does not answer the question is waited for */
-    bool is_lost; /* to be read: the request was given up because no node has it */
+    /* The caller sets these three, and may change them during a request. */
+    uint64_t patience_ms; /* how long the node may leave a probe unanswered */
+    uint64_t stall_ms;    /* how long a partly received answer may stall, even if the node is alive */
+    bool stays;           /* there is no other node, so keep waiting even if probes get no answer */
+    bool is_lost;         /* read-only: the request was abandoned because no node has it */
     /* Private. */
     char header[sizeof "Quorate-Attempt: 123456789abcdef"];
-    unsigned misses;          /* questions in a row that did not find the request */
+    unsigned misses;          /* consecutive probes that did not find the request */
     unsigned losses;          /* attempts in a row that were lost */
     void *request, *question; /* handles of libcurl */
     uint64_t bytes, moved_ms, ask_ms;
 };
 
-/* Returns the header that names a new attempt. Borrowed from S. */
+/* Returns a Quorate-Attempt header with a new random id. The string is borrowed from S. */
 char *silence_name_attempt(struct silence *s);
-/* CURL is about to send a request. Kept. */
+/* Starts watching the request that the libcurl handle CURL is about to send. S keeps the pointer. */
 void silence_begin(struct silence *s, void *curl);
 void silence_close(struct silence *s);
-/* For libcurl's progress callback: whether to give up the request, of which so many bytes have moved. Blocks
- * for SILENCE_BRIEF_MS at most. */
+/* True if the request should be abandoned. Call it from libcurl's progress callback, with the bytes SENT and
+ * RECEIVED so far. Blocks for at most SILENCE_BRIEF_MS. */
 bool silence_lasts(struct silence *s, uint64_t sent, uint64_t received);
-/* Before a request that cannot be repeated: whether the node of URL leaves the question unanswered for
- * SILENCE_BRIEF_MS. A refused connection is no silence. */
+/* True if the node at URL leaves a probe unanswered for SILENCE_BRIEF_MS; false if it refuses the connection.
+ * Call it before a request that cannot be repeated. */
 bool silence_node_hangs(struct silence *s, const char *url);
-/* The index of the first endpoint that was never silent; 0 if all were. */
+/* Returns the index of the first endpoint that was never silent, or 0 if all were. */
 unsigned silence_first_endpoint(const struct endpoints *endpoints);
 
 #endif

@@ -23,20 +23,20 @@ enum { SHOW_US = 200000, STATUS_OK = 200, LOSSES_MAX = 3, ANSWER_MAX = 65536, TA
 struct transfer {
     const struct transfer_config *config;
     CURL *curl;
-    FILE *to, *from; /* TO NULL: the body goes to ANSWER */
-    bool truncates;  /* TO is a file of our own, which each node writes anew */
+    FILE *to, *from; /* if TO is NULL, the body goes to ANSWER */
+    bool truncates;  /* TO is our own file, so each attempt rewrites it from the start */
     uint64_t size;   /* of FROM; UINT64_MAX: not known yet */
-    FILE *kept;      /* what was read from FROM, if that is a pipe and there is another node to send it to */
+    FILE *kept;      /* copy of the bytes read from FROM, if it is a pipe and other endpoints exist */
     uint64_t kept_bytes;
     uint64_t received, sent;                /* in this attempt */
     uint64_t written;                       /* to TO, in all attempts */
-    XXH3_state_t *of_written, *of_received; /* hashes; the second ends where the first began this attempt */
-    bool differs;                           /* they are not equal */
+    XXH3_state_t *of_written, *of_received; /* hashes of all bytes written, and of those sent again */
+    bool differs;                           /* this node's body differs from the bytes written */
     struct silence silence;
-    struct curl_slist attempt; /* its header, before the others */
-    int disk_failed;           /* errno; 0: it did not */
-    struct buf answer;         /* of a refusal, or of a post */
-    bool shows;                /* its progress */
+    struct curl_slist attempt; /* the Quorate-Attempt header; first in the list */
+    int disk_failed;           /* errno of a failed read or write, or 0 */
+    struct buf answer;         /* body of a refusal, or of the answer to an upload */
+    bool shows;                /* true if progress is displayed */
     uint64_t shown_us;
 };
 
@@ -55,7 +55,8 @@ static void show(struct transfer *t, uint64_t all, bool last)
     }
 }
 
-/* A node does nothing with a request that it has not got whole. */
+/* True if the request may be sent again. A node never executes a request that it has received only in
+ * part. */
 static bool may_repeat(const struct transfer *t)
 {
     return t->from == NULL || t->config->repeats || t->sent < t->size;
@@ -74,7 +75,7 @@ static int on_progress(void *ctx, curl_off_t all_down, curl_off_t down UNUSED, c
     return silence_lasts(&t->silence, (uint64_t)up + t->sent, t->received);
 }
 
-/* 0 while there is no answer: "100 Continue" is none. */
+/* Returns the HTTP status, or 0 before the final answer. "100 Continue" is not final. */
 static long status_of(struct transfer *t)
 {
     long status = 0;
@@ -90,7 +91,7 @@ static bool disk_fails(struct transfer *t)
     return false;
 }
 
-/* TO gets what it has not got from an earlier node. */
+/* Writes the received bytes to TO, except those that an earlier node delivered, which it only compares. */
 static bool write_new(struct transfer *t, const char *p, size_t n)
 {
     size_t known = t->written - t->received < n ? (size_t)(t->written - t->received) : n;
@@ -120,7 +121,7 @@ static size_t on_body(char *p, size_t size, size_t n, void *ctx)
     return n;
 }
 
-/* The next bytes to send; -1 after an error. */
+/* Reads up to MOST bytes to send into P. Returns their number, or -1 after an error. */
 static ssize_t read_next(struct transfer *t, char *p, size_t most)
 {
     if (t->sent < t->kept_bytes) {
@@ -189,7 +190,7 @@ static int broken(struct transfer *t, const char *endpoint, CURLcode rc, struct 
     return error_set(e, t->received > 0 ? Q_CORRUPT : Q_IO, "%s: %s", endpoint, reason);
 }
 
-/* For the next attempt. False: errno says why not. */
+/* Resets T and its files for the next attempt. On failure, returns false with errno set. */
 static bool start_over(struct transfer *t)
 {
     buf_clear(&t->answer);
@@ -204,7 +205,7 @@ static bool start_over(struct transfer *t)
     return t->from == NULL || fseeko(t->from, 0, SEEK_SET) == 0 || errno == ESPIPE;
 }
 
-/* RET_AGAIN: another endpoint may be asked. */
+/* Makes one attempt at ENDPOINT. After a failure, RET_AGAIN says whether another endpoint may be tried. */
 static int transfer_ask(struct transfer *t, const char *endpoint, bool *ret_again, struct error *e)
 {
     char url[ENDPOINT_MAX + TARGET_MAX], reason[CURL_REASON_MAX];
@@ -238,7 +239,7 @@ static int transfer_ask(struct transfer *t, const char *endpoint, bool *ret_agai
     return is_refused ? refused(t, endpoint, e) : broken(t, endpoint, rc, e);
 }
 
-/* What a node said counts more than that another one cannot be reached. */
+/* Tries the endpoints in turn. An error from a node takes precedence over a failure to reach a node. */
 static int ask_in_turn(struct transfer *t, struct error *e)
 {
     const struct endpoints *all = t->config->endpoints;
@@ -256,17 +257,17 @@ static int ask_in_turn(struct transfer *t, struct error *e)
         }
         heard = heard || answered || why.code == Q_UNKNOWN;
         if (all->count > 1 && attempts == all->count && why.code != Q_NO_LEADER) {
-            attempts *= 2; /* the others may have been electing a leader in place of this node */
+            attempts *= 2; /* the others may have been electing a successor to this node */
         }
         if (is_alone && t->silence.is_lost && attempts < LOSSES_MAX &&
             (t->from == NULL || ftello(t->from) >= 0)) {
-            attempts++; /* on a new connection; a pipe cannot be read again */
+            attempts++; /* retry on a new connection, unless FROM is a pipe */
         }
     }
     return (int)e->code;
 }
 
-/* The whole transfer; of FROM, BYTES. T->ANSWER is to be closed by the caller. */
+/* Runs the whole transfer. BYTES is the size of T->FROM. The caller closes T->ANSWER. */
 static int transfer_run(struct transfer *t, uint64_t bytes, struct error *e)
 {
     const struct transfer_config *config = t->config;
@@ -353,15 +354,15 @@ int transfer_get_file(const struct transfer_config *config, const char *path, ui
     char part[PATH_MAX + 8], real[PATH_MAX];
     struct stat st;
 
-    path = realpath(path, real) != NULL ? real : path;          /* a link stays one */
-    bool is_file = stat(path, &st) != 0 || S_ISREG(st.st_mode); /* a device or a pipe stays what it is, too */
+    path = realpath(path, real) != NULL ? real : path;          /* do not replace a symbolic link */
+    bool is_file = stat(path, &st) != 0 || S_ISREG(st.st_mode); /* nor a device or a pipe */
     if (snprintf(part, sizeof part, is_file ? "%s.part" : "%s", path) >= (int)sizeof part) {
         return error_set(e, Q_INVALID, "the name of the file is too long");
     }
     if (is_file) {
-        unlink(part); /* of a command that was killed */
+        unlink(part); /* left over from a command that was killed */
     }
-    mode_t before = umask(S_IRWXG | S_IRWXO); /* only its user may read it, as the database itself */
+    mode_t before = umask(S_IRWXG | S_IRWXO); /* readable only by the owner, like the database */
     FILE *to = fopen(part, is_file ? "wbex" : "we");
     umask(before);
     if (to == NULL) {

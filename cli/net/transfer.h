@@ -1,8 +1,8 @@
-/* transfer: a file that goes to a node, or comes from one, by HTTP, of any size, with its progress shown. It
- * does not know what is in it.
+/* transfer: uploads a file of any size to a node, or downloads one, over HTTP, and shows the progress.
  *
- * A node that cannot be reached, has done nothing, dies or is silent (silence.h) is left for the next
- * endpoint, also in the middle. Only a request without REPEATS that has left whole is never sent again. */
+ * If a node is unreachable, answers 503, dies or is silent (silence.h), the transfer moves to the next
+ * endpoint, even midway. The exception is a completely sent upload without REPEATS, which may have taken
+ * effect. */
 #ifndef QUORATE_CLI_NET_TRANSFER_H
 #define QUORATE_CLI_NET_TRANSFER_H
 
@@ -17,23 +17,24 @@ enum { TRANSFER_HEADERS_MAX = 4 };
 struct transfer_config {
     const struct endpoints *endpoints;
     const char *target;  /* path and query */
-    const char *file;    /* what errors call the file */
-    uint64_t connect_ms; /* to each of them; also how long a node may be silent if no other can take over */
-    /* Of transfer_send(): */
+    const char *file;    /* the name of the file in error messages */
+    uint64_t connect_ms; /* connect timeout per endpoint; also the silence allowed if no node can take over */
+    /* Only for transfer_send(): */
     const char *method;                        /* NULL: POST */
-    const char *headers[TRANSFER_HEADERS_MAX]; /* "Name: value"; NULL ends them early */
-    bool repeats;                              /* sending it twice does no harm */
+    const char *headers[TRANSFER_HEADERS_MAX]; /* "Name: value"; a NULL ends the list */
+    bool repeats;                              /* the request is safe to repeat */
 };
 
-/* GET: the body goes to TO; RET_BYTES. The next node goes on where one broke off, if its body begins with the
- * same bytes. Errors: Q_NO_LEADER nobody is there; Q_IO: what the node refused;
- * Q_CORRUPT the body ended early; Q_NO_SPACE, Q_IO: TO. */
+/* Downloads the target into TO. If a node breaks off, the next node continues, provided that its body begins
+ * with the same bytes. Errors: Q_NO_LEADER if no node is reachable; Q_IO if a node refuses; Q_CORRUPT if the
+ * body ends early; Q_NO_SPACE or Q_IO if writing to TO fails. */
 int transfer_get(const struct transfer_config *config, FILE *to, uint64_t *ret_bytes, struct error *e);
-/* The same to the file PATH, which is there whole or as it was; a pipe or a device gets the bytes alone. */
+/* Like transfer_get(), but replaces the file PATH atomically. A pipe or a device is written directly. */
 int transfer_get_file(const struct transfer_config *config, const char *path, uint64_t *ret_bytes,
                       struct error *e);
-/* Sends FROM, which has BYTES (UINT64_MAX: until its end, which may be a pipe's); RET_ANSWER gets the body of
- * the answer, which is 200. Q_UNKNOWN: the connection broke when all was sent. Others as above. */
+/* Uploads BYTES bytes of FROM, which may be a pipe; UINT64_MAX means up to its end. After status 200,
+ * RET_ANSWER gets the body. Errors: as transfer_get(); Q_UNKNOWN if the connection broke after the last
+ * byte. */
 int transfer_send(const struct transfer_config *config, FILE *from, uint64_t bytes, struct buf *ret_answer,
                   struct error *e);
 

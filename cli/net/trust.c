@@ -14,9 +14,9 @@
 
 enum { FILE_MAX = 4 * 1024 * 1024 };
 
-/* Files; NULL: not given. They live as long as the arguments, or the environment. */
+/* Paths, or NULL if not given. They point into the arguments or the environment. */
 static const char *ca_file, *cert_file, *key_file;
-static struct tls_context *context; /* of the process */
+static struct tls_context *context; /* one for the whole process */
 static _Thread_local char failure[CURL_ERROR_SIZE];
 
 static const char *option(const struct args *a, const char *name, const char *variable)
@@ -66,7 +66,7 @@ int trust_take(const struct args *a, struct error *e)
     if (key_file != NULL && cert_file == NULL) {
         return error_set(e, Q_INVALID, "--cert-key needs --cert, the certificate that it belongs to");
     }
-    key_file = key_file != NULL ? key_file : cert_file; /* it may hold both */
+    key_file = key_file != NULL ? key_file : cert_file; /* one file may hold certificate and key */
     return ca_file != NULL || cert_file != NULL ? make_context(e) : 0;
 }
 
@@ -105,7 +105,7 @@ void trust_set(void *curl, const char *url)
 
     failure[0] = '\0';
     curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, failure);
-    curl_easy_setopt(curl, CURLOPT_PROXY, ""); /* nodes are reached directly, whatever the environment says */
+    curl_easy_setopt(curl, CURLOPT_PROXY, ""); /* ignore proxies in the environment */
     curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
     curl_easy_setopt(curl, CURLOPT_REDIR_PROTOCOLS_STR, endpoint_is_https(url) ? "https" : "http,https");
@@ -121,19 +121,20 @@ void trust_set(void *curl, const char *url)
 
 /* ---- why a request got no answer ---- */
 
-/* What OpenSSL calls them (x509_vfy.h). */
+/* OpenSSL's codes for certificate verification errors (x509_vfy.h). */
 enum { NOT_YET_VALID = 9, HAS_EXPIRED = 10 };
 
 #define DEMANDED "the node demands a certificate: --cert FILE --cert-key FILE ("
 #define FAILED   "the TLS handshake failed: "
 
-/* The first row that fits says why. libcurl has no codes for TLS alerts, only OpenSSL's words. */
+/* Explanations of failures; the first match wins. libcurl reports TLS alerts only in OpenSSL's message
+ * text. */
 static const struct cause {
     CURLcode code;
     int reason;
-    long verified;          /* what OpenSSL says of the certificate; 0: anything */
-    const char *part;       /* of what libcurl says; "": anything */
-    const char *text, *end; /* END, if not NULL: between the two stands what libcurl says */
+    long verified;          /* OpenSSL's verification result; 0 matches any */
+    const char *part;       /* substring of libcurl's message; "" matches any */
+    const char *text, *end; /* if END is not NULL, libcurl's message goes between TEXT and END */
 } causes[] = {
     {CURLE_COULDNT_RESOLVE_HOST, REASON_UNKNOWN_HOST, 0, "",
      "unknown host name: check --endpoint and QUORATE_ENDPOINT", NULL},
@@ -169,7 +170,7 @@ static const struct cause {
     {CURLE_ABORTED_BY_CALLBACK, 0, 0, "", "the node does not respond", NULL},
 };
 
-/* NULL: no row fits. */
+/* Returns the first matching row of the table of causes, or NULL. */
 static const struct cause *find_cause(int code, long verified)
 {
     for (const struct cause *c = causes; c < causes + sizeof causes / sizeof causes[0]; c++) {

@@ -29,12 +29,12 @@ enum { TIMEOUT_CHECK_US = 20 * 1000, TIMEOUT_GROWS_MAX = 8 };
 /* Connections that are opened within RESOLVED_US share one answer of the resolver. */
 enum { RESOLVED_US = 200 * 1000, ADDRESSES_MAX = 16 };
 
-/* What the name of an endpoint has been resolved to. */
+/* The resolved addresses of one endpoint. */
 struct place {
     struct sockaddr_storage address[ADDRESSES_MAX];
     socklen_t len[ADDRESSES_MAX];
-    unsigned count, good; /* good: the last address that has taken a connection */
-    int failure;          /* of getaddrinfo() */
+    unsigned count, good; /* GOOD: index of the last address that accepted a connection */
+    int failure;          /* the last result of getaddrinfo() */
     uint64_t resolved_us; /* 0: never */
 };
 
@@ -47,16 +47,16 @@ struct connection {
     int fd; /* -1: closed */
     bool connecting, writing, dirty, leaving;
     unsigned endpoint, index;
-    unsigned address, tries_left; /* while it connects: of its place; so many others may follow */
+    unsigned address, tries_left; /* while connecting: index in struct place; addresses not yet tried */
     uint64_t connect_us;          /* when that address was tried */
     struct buf out, in;
-    struct buf ready; /* for the network as it is, from READY_AT on: OUT of before, encrypted with TLS */
+    struct buf ready; /* bytes to send, from READY_AT on: earlier content of OUT, encrypted if TLS is on */
     size_t ready_at;
     struct tls_session *tls; /* NULL: plain */
-    bool shaking;            /* its handshake is not done */
+    bool shaking;            /* the TLS handshake is in progress */
     struct waiting waiting[WIRE_DEPTH_MAX];
-    unsigned first, count; /* a ring */
-    unsigned queued;       /* the last ones of the ring: in OUT */
+    unsigned first, count; /* WAITING is a ring buffer */
+    unsigned queued;       /* how many of the newest requests are still in OUT */
 };
 
 struct wire {
@@ -64,7 +64,7 @@ struct wire {
     struct endpoints endpoints;
     struct place places[ENDPOINTS_MAX];
     int epoll;
-    int preferred; /* an endpoint, or -1 */
+    int preferred; /* index of the preferred endpoint, or -1 */
     uint64_t checked_us, timeout_us;
     unsigned dirty_count;
     unsigned *dirty;   /* connections with something new to write */
@@ -89,7 +89,7 @@ static void hang_up(struct connection *c)
     buf_clear(&c->ready);
 }
 
-/* Closes C and tells its requests WHY. False, so that it ends what it is said in. */
+/* Closes C and fails its requests with WHY. Returns false, for callers to return as "connection closed". */
 static bool fail_with(struct wire *w, struct connection *c, const struct error *why)
 {
     struct waiting waiting[WIRE_DEPTH_MAX];
@@ -102,7 +102,7 @@ static bool fail_with(struct wire *w, struct connection *c, const struct error *
     c->leaving = false;
     c->count = c->first = c->queued = 0;
     buf_clear(&c->out);
-    if (count > 0) { /* else the node has only closed what was idle */
+    if (count > 0) { /* otherwise the node only closed an idle connection */
         w->preferred = w->preferred == (int)c->endpoint ? -1 : w->preferred;
         c->endpoint = (c->endpoint + 1) % w->endpoints.count;
     }
@@ -112,7 +112,7 @@ static bool fail_with(struct wire *w, struct connection *c, const struct error *
     return false;
 }
 
-/* The same; FORMAT says it, behind the URL. */
+/* Like fail_with(), with an error message that is the endpoint's URL followed by FORMAT. */
 __attribute__((format(printf, 3, 4))) static bool fail(struct wire *w, struct connection *c,
                                                        const char *format, ...)
 {
@@ -144,7 +144,7 @@ static void resolve(struct wire *w, unsigned endpoint)
     place->failure = getaddrinfo(host, port, &hints, &found);
     place->resolved_us = clock_us();
     if (place->failure != 0) {
-        return; /* other connections may still go through the earlier addresses */
+        return; /* other connections may still be trying the old addresses */
     }
     place->count = 0;
     for (const struct addrinfo *a = found; a != NULL && place->count < ADDRESSES_MAX; a = a->ai_next) {
@@ -154,7 +154,7 @@ static void resolve(struct wire *w, unsigned endpoint)
     freeaddrinfo(found);
 }
 
-/* Returns 0, or the errno. */
+/* Starts a non-blocking connect to the current address of C. Returns 0 or an errno. */
 static int begin_connecting(struct wire *w, struct connection *c)
 {
     const struct place *place = &w->places[c->endpoint];
@@ -175,7 +175,7 @@ static int begin_connecting(struct wire *w, struct connection *c)
     return watch(w, c, EPOLL_CTL_ADD) != 0 ? errno : 0;
 }
 
-/* The address of C has failed with the errno FAILED. The requests fail with the last address. */
+/* If FAILED, an errno, is not 0, tries the next addresses for C. Fails its requests if none is left. */
 static void try_other_addresses(struct wire *w, struct connection *c, int failed)
 {
     for (; failed != 0 && c->tries_left > 0; c->tries_left--) {
@@ -214,7 +214,7 @@ static void want_writing(struct wire *w, struct connection *c, bool writing)
     }
 }
 
-/* Sends what is queued, as much as the network takes. */
+/* Sends the queued bytes until the socket would block. */
 static void wire_flush(struct wire *w, struct connection *c)
 {
     struct error e;
@@ -251,7 +251,7 @@ static void wire_flush(struct wire *w, struct connection *c)
     }
 }
 
-/* Takes the whole answers out of what came. False: the connection is gone. */
+/* Passes each complete answer in the input buffer to the callback. Returns false if the connection closed. */
 static bool take_replies(struct wire *w, struct connection *c)
 {
     size_t used = 0;
@@ -283,7 +283,7 @@ static bool take_replies(struct wire *w, struct connection *c)
     return !ended || fail(w, c, " closed the connection");
 }
 
-/* Ciphertext from the network. False: the connection is gone. */
+/* Decrypts LEN received bytes into the input buffer of C. Returns false if the connection closed. */
 static bool take_encrypted(struct wire *w, struct connection *c, size_t len)
 {
     struct cursor in = cursor_of(w->received, len);
@@ -307,7 +307,7 @@ static bool take_encrypted(struct wire *w, struct connection *c, size_t len)
             break;
         }
     }
-    /* After TLS_ENDED comes the end of the connection. */
+    /* TLS_ENDED needs no action: the peer closes the socket next. */
     return result != TLS_FAILED || fail(w, c, ": %s", e.text);
 }
 
@@ -323,7 +323,7 @@ static void receive(struct wire *w, struct connection *c)
             continue;
         }
         if (n < 0 && p != NULL && errno == EAGAIN) {
-            return; /* epoll tells again */
+            return; /* epoll reports when more arrives */
         }
         if (n < 0) {
             fail(w, c, ": receiving: %s", strerror(p != NULL ? errno : ENOMEM));
@@ -347,7 +347,7 @@ static void receive(struct wire *w, struct connection *c)
     }
 }
 
-/* False: the connection is gone. */
+/* Starts the TLS handshake. On failure, closes the connection and returns false. */
 static bool begin_tls(struct wire *w, struct connection *c)
 {
     char host[ENDPOINT_MAX], port[8];
@@ -379,7 +379,7 @@ static void finish_connecting(struct wire *w, struct connection *c)
     }
 }
 
-/* ---- all of them ---- */
+/* ---- the set of connections ---- */
 
 int wire_new(const struct wire_config *config, struct wire **ret_wire, struct error *e)
 {
@@ -392,7 +392,7 @@ int wire_new(const struct wire_config *config, struct wire **ret_wire, struct er
     w->endpoints = *config->endpoints;
     w->preferred = -1;
     w->timeout_us = config->timeout_ms * 1000;
-    /* Old and new ones in one turn. */
+    /* During one wire_poll(), a callback can add a connection to the list a second time. */
     w->dirty = memory_or_end(calloc(2 * (size_t)config->connections, sizeof *w->dirty));
     w->connections = memory_or_end(calloc(config->connections, sizeof *w->connections));
     w->received = memory_or_end(malloc(READ_AT_ONCE));
@@ -403,7 +403,7 @@ int wire_new(const struct wire_config *config, struct wire **ret_wire, struct er
         *c = (struct connection){
             .fd = -1, .index = i, .endpoint = config->spread ? i % w->endpoints.count : 0};
         buf_init(&c->out, OUT_MAX);
-        buf_init(&c->ready, OUT_MAX + OUT_MAX / 8); /* encrypted, it is longer */
+        buf_init(&c->ready, OUT_MAX + OUT_MAX / 8); /* TLS adds overhead */
         buf_init(&c->in, IN_MAX);
     }
     if (rv != 0) {
@@ -435,7 +435,7 @@ void wire_free(struct wire *w)
     free(w);
 }
 
-/* It should use another endpoint, and does not yet. */
+/* True if C should move to another endpoint. */
 static bool misplaced(const struct wire *w, const struct connection *c)
 {
     return c->leaving || (w->preferred >= 0 && c->endpoint != (unsigned)w->preferred);
@@ -461,7 +461,7 @@ void wire_prefer(struct wire *w, const char *url)
     }
 }
 
-/* Goes to the preferred endpoint, or to the next one, if nothing is under way. */
+/* Moves a misplaced C to the preferred endpoint, or else to the next, if no request is in flight. */
 static void move(struct wire *w, struct connection *c)
 {
     if (misplaced(w, c) && c->count == c->queued) {
@@ -487,7 +487,7 @@ int wire_send(struct wire *w, unsigned connection, const char *method, const cha
     int rv;
 
     assert(c->count < w->config.depth);
-    /* Requests of different connections have no order either, so the node may run these at the same time. */
+    /* X-Quorate-Order lets the node run these requests concurrently, like those of separate connections. */
     buf_printf(&c->out, "%s %s HTTP/1.1\r\nHost: %s\r\nX-Quorate-Order: any\r\n", method, target,
                endpoint_address(w->endpoints.url[c->endpoint]));
     if (header != NULL) {
@@ -532,7 +532,7 @@ static void check_timeouts(struct wire *w)
             any = true;
         } else if (c->connecting && c->tries_left > 0 &&
                    now - c->connect_us > timeout_us / w->places[c->endpoint].count) {
-            try_other_addresses(w, c, ETIMEDOUT); /* a silent address gets its share of the time */
+            try_other_addresses(w, c, ETIMEDOUT); /* a silent address has used its share of the timeout */
         }
     }
     if (any && w->timeout_us < w->config.timeout_ms * 1000 * TIMEOUT_GROWS_MAX) {
@@ -546,7 +546,7 @@ int wire_poll(struct wire *w, uint64_t timeout_ms, struct error *e)
     unsigned dirty = w->dirty_count;
     int n;
 
-    /* Failures call back, and callbacks queue: those are for the next turn, behind the ones that are here. */
+    /* A failure runs callbacks, which may append to the dirty list. Those entries wait for the next call. */
     for (unsigned i = 0; i < dirty; i++) {
         struct connection *c = &w->connections[w->dirty[i]];
         c->dirty = false;

@@ -1,11 +1,9 @@
-/* wire: many HTTP connections in one thread, kept open, with several requests under way on each. For loading
- * and measuring, where the tool must cost less than what it loads. It does not know what requests mean, and
- * never sends one twice.
+/* wire: many persistent HTTP connections in one thread, with pipelined requests on each. It is for imports
+ * and benchmarks, where the client must use less CPU than the nodes. It never sends a request twice.
  *
- * A connection is opened by its first request and again after a failure, then to the next endpoint. Each
- * time, the name is resolved, which may block, and its addresses are tried one after the other.
- * Its answers come in the order of its requests. Memory is taken while the buffers grow to what the requests
- * need and not after. */
+ * The first request opens a connection. After a failure the connection reopens to the next endpoint. Opening
+ * resolves the host name, which may block, and tries its addresses in turn. Answers come in the order of the
+ * connection's requests. Memory is allocated only until the buffers have grown to fit the requests. */
 #ifndef QUORATE_CLI_NET_WIRE_H
 #define QUORATE_CLI_NET_WIRE_H
 
@@ -14,9 +12,9 @@
 
 struct wire;
 
-/* One call for each request, never inside wire_send(). REPLY is NULL if there was no answer; then WHY says
- * why: Q_NO_LEADER if the request has not left, Q_UNKNOWN if it may have. Both are borrowed. The callback may
- * send. */
+/* Called once for each request, never inside wire_send(). If there was no answer, REPLY is NULL and WHY is
+ * Q_NO_LEADER if the request was not sent, or Q_UNKNOWN if it may have been. Both are borrowed. The callback
+ * may call wire_send(). */
 typedef void (*wire_done)(void *ctx, unsigned connection, void *tag, const struct reply *reply,
                           const struct error *why);
 
@@ -25,10 +23,10 @@ enum { WIRE_CONNECTIONS_MAX = 16384, WIRE_DEPTH_MAX = 64 };
 struct wire_config {
     const struct endpoints *endpoints;
     unsigned connections; /* 1 to WIRE_CONNECTIONS_MAX */
-    unsigned depth;       /* requests under way on each, 1 to WIRE_DEPTH_MAX */
+    unsigned depth;       /* requests in flight per connection, 1 to WIRE_DEPTH_MAX */
     bool spread;          /* connection i begins at endpoint i modulo their number; else all at the first */
-    /* Of the oldest request of a connection. Doubled up to 8 times what is given here each time that it
-     * passes, so that requests to nodes which are only slow do not all fail for ever. */
+    /* Timeout for the oldest request of a connection. Each expiry doubles it, up to 8 times this value, so
+     * that requests to slow nodes do not fail for ever. */
     uint64_t timeout_ms;
     wire_done done;
     void *ctx;
@@ -40,19 +38,20 @@ int wire_new(const struct wire_config *config, struct wire **ret_wire, struct er
 void wire_free(struct wire *w);
 
 bool wire_has_room(const struct wire *w, unsigned connection);
-/* Queues a request; the bytes are copied. TARGET is path and query. HEADER is one more, "Name: value"; NULL:
- * none. TYPE is the body's Content-Type, NULL for no body. Only where there is room. Errors: Q_NOMEM; then
- * there is no callback. */
+/* Queues a copy of a request; wire_has_room() must be true. TARGET is path and query. HEADER is an extra
+ * "Name: value", or NULL. TYPE is the body's Content-Type, or NULL for no body. Errors: Q_NOMEM; then there
+ * is no callback. */
 int wire_send(struct wire *w, unsigned connection, const char *method, const char *target, const char *header,
               const char *type, const void *body, size_t len, void *tag, struct error *e);
-/* Sends what is queued, waits up to TIMEOUT_MS for something to happen, and takes what came. Errors: Q_IO. */
+/* Sends the queued requests, waits up to TIMEOUT_MS for events, and handles the answers. Errors: Q_IO. */
 int wire_poll(struct wire *w, uint64_t timeout_ms, struct error *e);
 /* The endpoint that the connection uses or will use. Borrowed. */
 const char *wire_endpoint(const struct wire *w, unsigned connection);
-/* All connections go to URL, if it is an endpoint: each as soon as nothing is under way on it, for which it
- * takes no more requests until then. Forgotten when a connection fails there. */
+/* Moves all connections to URL, if it is one of the endpoints. Each accepts no new requests until those in
+ * flight are answered, and then moves. The preference ends when a connection to URL fails. */
 void wire_prefer(struct wire *w, const char *url);
-/* The connection goes to the next endpoint in the same way: the one it uses answers, but is of no use. */
+/* Moves CONNECTION to the next endpoint once its requests are answered. For a node that is up but
+ * unusable. */
 void wire_leave(struct wire *w, unsigned connection);
 
 #endif
