@@ -12,23 +12,23 @@
 
 enum {
     PHONE_DIGITS = 7,
-    SURELY_TEXT = 100, /* words more than numbers, before the rest is not looked at */
+    SURELY_TEXT = 100, /* stop parsing values once non-numbers outnumber numbers by this many */
     NULL_WORDS_MAX = 4,
     MAJORS = 256,
     UNIT_MAX = 3,
 };
 
-/* What a value shows. The first value that shows it is remembered for those before EXAMPLES. */
+/* Properties of values. For each trait before EXAMPLES, the first value that has it is kept as an example. */
 enum trait {
-    WORD,      /* no number */
+    WORD,      /* not a number */
     NOTATION,  /* a number with another --decimal */
     PADDED,    /* 007 */
-    TOO_LONG,  /* a double would lose digits, and no program wrote it from one */
+    TOO_LONG,  /* a double would lose digits, and the value is not a printed double */
     DOUBTFUL,  /* 1E5 */
     PHONE,     /* +4930123456 */
     PLUS,      /* +5 */
     FRACTION,  /* has a point or an ordinary exponent */
-    ROUNDED,   /* its last digit changes */
+    ROUNDED,   /* a double changes its last digit */
     ZERO,      /* 1.50 */
     VERSION,   /* 1.10 beside 1.1 */
     THOUSANDS, /* 1.234 */
@@ -41,9 +41,9 @@ enum trait {
     NO_PLUS,
     NO_VERSION,
     NO_BLOB,
-    NO_COMMA, /* no number with --decimal , */
-    NO_POINT, /* nor with --decimal . */
-    NO_NULL,  /* a word that neither --null nor --decimal helps with */
+    NO_COMMA, /* not a number with --decimal , */
+    NO_POINT, /* not a number with --decimal . */
+    NO_NULL,  /* a non-number for which --null is not suggested */
     NO_REASON,
 };
 
@@ -57,14 +57,14 @@ struct example {
 struct column_type {
     const char *name;
     enum column_kind given, kind;
-    enum trait reason; /* why it is text */
+    enum trait reason; /* why the column is text */
     int decimal;
     unsigned traits;
     struct example first[EXAMPLES];
     uint64_t numbers, words;
-    uint64_t amounts, dates; /* among the words; amounts: such as $5, and words for NULL */
-    int decimals;            /* of the last number with a point */
-    uint16_t minors[MAJORS]; /* by the digits before the point: bits of learn_version() */
+    uint64_t amounts, dates; /* how many of WORDS are such as $5 or N/A, and how many are dates */
+    int decimals;            /* digits after the point in the last number that had one */
+    uint16_t minors[MAJORS]; /* minor versions seen, by major version; see learn_version() */
     char null_words[NULL_WORDS_MAX][QUOTING_EXCERPT_MAX];
 };
 
@@ -111,7 +111,7 @@ bool column_cell_is_figure(struct column_cell x)
     return is_date(x) || is_any_number(x);
 }
 
-/* Such as $5, 5 %, 5 kg, (5) and 5-. */
+/* True if X is a number with a currency, unit or accounting sign, such as $5, 5 %, 5 kg, (5) or 5-. */
 static bool is_amount(struct column_cell x)
 {
     static const char *const signs[] = {"-", "(", "$", "€", "£", "¥", " ", "\u00a0", "%", ")"};
@@ -159,10 +159,11 @@ static bool is_doubtful(const struct numeral *n)
     return n->is_spaced || !n->is_integer;
 }
 
-/* Of a number with a point. */
+/* Returns the traits that say whether X, a number with a point, may be a version. */
 static unsigned learn_version(struct column_type *c, struct column_cell x, const struct numeral *n)
 {
-    /* Bits 1 to 9: MAJOR.1 to MAJOR.9; 11 to 13: MAJOR.10, .20 and .30. Prices have 2.50 beside 2.5. */
+    /* Bits 1 to 9 stand for MAJOR.1 to MAJOR.9, and 11 to 13 for MAJOR.10, .20 and .30. Higher tens do not
+     * count, because prices have 2.50 beside 2.5. */
     enum { TENS = 10, TENS_MAX = 3, WHOLE_MAX = 4, DECIMALS_MAX = 3 };
     const char *minor = x.p + x.len - n->decimals;
 
@@ -222,7 +223,7 @@ static unsigned learn_number(struct column_type *c, struct column_cell x, const 
     return traits | BIT(REAL);
 }
 
-/* False: there are too many different ones. */
+/* Adds X to the column's words that look like NULL. Returns false if the list is full. */
 static bool remember_null(struct column_type *c, struct column_cell x)
 {
     for (unsigned i = 0; i < NULL_WORDS_MAX; i++) {
@@ -237,7 +238,7 @@ static bool remember_null(struct column_type *c, struct column_cell x)
     return false;
 }
 
-/* FAILS is returned if X is no number with this DECIMAL. */
+/* Returns the traits of X when it is read with this DECIMAL: the trait FAILS if X is then not a number. */
 static unsigned try_notation(struct column_cell x, int decimal, enum trait fails)
 {
     struct numeral n;
@@ -312,7 +313,7 @@ static enum trait reason_for_text(const struct column_type *c)
         }
     }
     if (c->numbers > 0 && !column_type_has(c, FINITE)) {
-        return MARKED; /* Infinity alone is a word */
+        return MARKED; /* a column with only "Infinity" is text */
     }
     if (column_type_has(c, FRACTION)) {
         if (c->decimal != 0) {
@@ -358,7 +359,7 @@ void column_type_decide(struct column_type *c, const char *name)
 
 const char *column_type_declared(const struct column_type *c)
 {
-    /* Numbers get no type: a later file may have codes, which must keep their zeros. */
+    /* A numeric column gets no declared type: a later file may have codes, which must keep their zeros. */
     if (c->kind == COLUMN_TEXT) {
         return "TEXT";
     }
@@ -384,13 +385,13 @@ int column_type_decimal(const struct column_type *c)
 
 /* ---- values ---- */
 
-/* Whether a double has every integer up to this one. */
+/* True if a double holds every integer up to the magnitude of REAL exactly. */
 static bool is_small(double real)
 {
     return fabs(real) < 0x1p53;
 }
 
-/* False: it is no number of the KIND. */
+/* Converts X to a number for a column of this KIND. Returns false if X is not such a number. */
 static bool read_number(const struct column_type *c, enum column_kind kind, struct column_cell x,
                         struct insert_value *ret_value)
 {
@@ -467,7 +468,7 @@ static void propose_type(const struct line *l, const char *type, const char *eff
     free(option);
 }
 
-/* The options that make numbers and NULL of all words. */
+/* Prints the options that would turn every non-number of the column into a number or NULL. */
 static void propose_options(const struct line *l, const char *decimal)
 {
     fputs(decimal, l->to);
@@ -477,7 +478,7 @@ static void propose_options(const struct line *l, const char *decimal)
     fputs(l->again, l->to);
 }
 
-/* Such as 31.01.2024 and 1/31/2024. */
+/* True if TEXT is a date with the year last, such as 31.01.2024 or 1/31/2024. */
 static bool is_local_date(const char *text)
 {
     const char *digits = "0123456789";

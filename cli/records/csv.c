@@ -38,7 +38,7 @@ bool csv_is_formula(const char *text, size_t n)
     return n > 0 && *text != 0 && strchr("=+-@\t\r", *text) != NULL;
 }
 
-/* A line end of any kind is '\n'. */
+/* Reads one character. Returns '\n' for a line end of any kind. */
 static int next_char(struct csv *c)
 {
     int ch = getc_unlocked(c->from);
@@ -70,8 +70,8 @@ static void csv_put(struct csv *c, int ch)
     }
 }
 
-/* Most of a file goes through here: copies what precedes STOP, the escape character or a control character,
- * as far as the text has room. */
+/* The fast path for most of a file: copies bytes up to STOP, the escape character or a control character, as
+ * far as the row's buffer has room. */
 static void copy_ordinary(struct csv *c, int stop)
 {
     FILE *from = c->from;
@@ -92,13 +92,13 @@ static bool ends_field(const struct csv *c, int ch)
     return ch == EOF || ch == '\n' || ch == c->separator;
 }
 
-/* Behind the escape character: whether CH means itself. */
+/* True if CH, after the escape character, stands for itself. */
 static bool is_escaped(const struct csv *c, int ch)
 {
     return ch != EOF && (ch == c->quote || ch == c->separator || ch == c->escape || ch == '\n');
 }
 
-/* The same without quotes around it. */
+/* Handles an escape sequence in an unquoted field. Sets CH to the next character to process. */
 static void put_escaped(struct csv *c, struct csv_field *f, int *ch)
 {
     static const char names[] = "nrtbfv0", meant[] = "\n\r\t\b\f\v";
@@ -113,12 +113,12 @@ static void put_escaped(struct csv *c, struct csv_field *f, int *ch)
     } else {
         f->is_null = *ch == 'N' && c->text.len == f->at;
         buf_put_u8(&c->text, (uint8_t)c->escape);
-        return; /* CH is read as any other */
+        return; /* the caller treats CH as an ordinary character */
     }
     *ch = next_char(c);
 }
 
-/* Behind the opening quote. CH: what follows the closing one and its blanks. */
+/* Reads a quoted field after its opening quote. Sets CH to the first non-blank after the closing quote. */
 static int read_quoted(struct csv *c, int *ch, struct error *e)
 {
     uint64_t line = c->line;

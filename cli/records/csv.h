@@ -1,12 +1,13 @@
-/* csv: lines of fields with separators between them, as spreadsheets and databases write them (RFC 4180, any
- * line ends). It does not know what the fields mean.
+/* csv: splits a file into rows and fields, as spreadsheets and databases write them (RFC 4180, with any line
+ * ends).
  *
- * A field in quotes may hold separators, line ends and doubled quotes; blanks around the quotes are none of
- * it. Without quotes a field is what stands there, blanks included.
+ * A quoted field may hold separators, line ends and doubled quotes; blanks around its quotes are dropped. An
+ * unquoted field is taken as it is, blanks included.
  *
- * With an escape character, mostly \, the quote, separator, line end or escape character behind it is text.
- * Databases write more without quotes: \n \r \t \b \f \v \0 are the characters that C means, and \N alone is
- * NULL. Where there are no quotes, a field is exactly what they wrote, and may be the empty text. */
+ * After the escape character, usually \, a quote, separator, line end or escape character is plain text. In
+ * unquoted fields, as databases write them, \n \r \t \b \f \v \0 mean the same as in C, and \N alone is NULL.
+ * In a file with escapes and no quoting, each field is taken exactly, and an empty field is the empty
+ * text. */
 #ifndef QUORATE_CLI_RECORDS_CSV_H
 #define QUORATE_CLI_RECORDS_CSV_H
 
@@ -21,7 +22,7 @@
 enum { CSV_FIELDS_MAX = 1999, CSV_ROW_MAX = 4 * 1024 * 1024 };
 
 struct csv_field {
-    uint32_t at, len; /* in the row's text; a zero byte is behind it */
+    uint32_t at, len; /* position in the row's TEXT; a NUL follows the field */
     bool quoted, is_null;
 };
 
@@ -29,15 +30,15 @@ struct csv {
     FILE *from;
     int separator, quote; /* quote -1: none */
     int escape;           /* 0: none */
-    bool drops_blanks;    /* before a field without quotes */
-    uint64_t line;        /* the one that is read next, from 1 */
-    /* Of the row: */
+    bool drops_blanks;    /* drop blanks at the start of an unquoted field */
+    uint64_t line;        /* number of the next line to read, from 1 */
+    /* The current row: */
     uint64_t first_line;
-    size_t bytes; /* of input */
+    size_t bytes; /* input bytes that the row occupied */
     struct buf text;
     struct csv_field fields[CSV_FIELDS_MAX + 1];
     unsigned count;
-    bool is_empty; /* no field has more than blanks, or quotes */
+    bool is_empty; /* all fields are unquoted, and empty or blank */
 };
 
 /* Where a line begins. */
@@ -49,20 +50,20 @@ struct csv_place {
 /* FROM is kept. */
 void csv_init(struct csv *c, FILE *from, int separator, int quote);
 void csv_close(struct csv *c);
-/* Reads the next row; RET_END: there is none. Empty fields beyond CSV_FIELDS_MAX are left out. Errors:
- * Q_INVALID the line and what is wrong with its quotes; Q_TOO_BIG; reading may go on after both, with the
- * next line. Q_IO, Q_NOMEM. */
+/* Reads the next row, or sets RET_END if there is none. Drops empty fields beyond CSV_FIELDS_MAX. Errors:
+ * Q_INVALID for wrong quoting, and Q_TOO_BIG; after these two, reading may continue with the next line. Also
+ * Q_IO, Q_NOMEM. */
 int csv_next(struct csv *c, bool *ret_end, struct error *e);
-/* Reads over a line, whatever quotes it has. False: the file ends in it. */
+/* Skips the rest of the line, ignoring quotes. Returns false if the file ends before the line does. */
 bool csv_skip_line(struct csv *c);
-/* Of the next row. The file must be seekable. */
+/* Returns the position of the next row, for csv_return(). The file must be seekable. */
 struct csv_place csv_place(const struct csv *c);
 int csv_return(struct csv *c, struct csv_place place, struct error *e);
-/* Whether spreadsheet programs compute a field with this text, or would without the ' before it. */
+/* True if a spreadsheet would evaluate TEXT as a formula, ignoring any leading apostrophes. */
 bool csv_is_formula(const char *text, size_t n);
-/* Whether the file is one of a database, with an escape character and without quotes. */
+/* True if the file has an escape character and no quoting, like the output of PostgreSQL's COPY. */
 bool csv_is_copy(const struct csv *c);
-/* Terminated. */
+/* Returns the NUL-terminated text of FIELD in the current row. */
 const char *csv_text(const struct csv *c, unsigned field);
 
 #endif

@@ -9,24 +9,24 @@
 
 enum { SAMPLE_ROWS = 60, HALF = 50 /* percent */, SEP_LINE = 8, YEAR_MIN = 1900, YEAR_MAX = 2100 };
 
-/* One that is not empty. */
+/* Summary of a non-empty row. */
 struct row {
     struct csv_place place;
-    unsigned count;  /* of fields; 0: it cannot be read */
+    unsigned count;  /* number of fields; 0: the row is malformed */
     unsigned filled; /* fields with text */
-    unsigned extent; /* the last of them, from 1 */
+    unsigned extent; /* position of the last field with text, from 1 */
     bool follows_empty, has_figure;
-    bool may_be_number;             /* such as 1,5 */
-    char text[QUOTING_EXCERPT_MAX]; /* the first one */
+    bool may_be_number;             /* the row may be one number, such as 1,5 */
+    char text[QUOTING_EXCERPT_MAX]; /* the first field with text */
 };
 
 struct sample {
     struct row rows[SAMPLE_ROWS];
     unsigned count;
-    unsigned width, share; /* the most common number of fields, and its rows in percent */
+    unsigned width, share; /* the most common number of fields; percentage of rows that have it */
 };
 
-/* Columns are often called by years. */
+/* True if X looks like a year. Years are common as column names. */
 static bool is_year(struct column_cell x)
 {
     long year = x.len == 4 ? strtol(x.p, NULL, 10) : 0;
@@ -53,7 +53,7 @@ static void describe(const struct csv *c, struct row *row)
     row->filled += c->count > 1 && c->fields[0].len == 0 && c->fields[1].len > 0;
 }
 
-/* Counts the fields behind a separator, and those that begin with a blank, as in "1, Ann". */
+/* Counts the unquoted fields after a separator, and those of them that begin with a blank, as in "1, Ann". */
 static void look_for_blanks(const struct csv *c, unsigned *fields, unsigned *blanks)
 {
     for (unsigned i = 1; i < c->count; i++) {
@@ -81,7 +81,7 @@ static void find_width(struct sample *s)
     }
 }
 
-/* Reads rows with this SEPARATOR, and returns to where C was. */
+/* Reads the first rows with this SEPARATOR into S, then seeks back to where C was. */
 static int take_sample(struct csv *c, int separator, struct sample *s, struct error *e)
 {
     struct csv_place begin = csv_place(c);
@@ -124,7 +124,7 @@ static int read_separator_line(struct csv *c, int *separator, struct error *e)
     return rv;
 }
 
-/* One name above numbers with a decimal comma. */
+/* True if the sample is one column: a name above numbers with a decimal comma. */
 static bool is_one_column(const struct sample *s)
 {
     bool is = s->rows[0].count == 1 && !s->rows[0].has_figure;
@@ -158,8 +158,8 @@ static int choose_separator(struct csv *c, int likely, int *ret_separator, struc
     return rv;
 }
 
-/* How many columns have values: what more than a quarter of the rows reach. Separators at the end of lines
- * and a remark beside the table do not count. */
+/* Returns the number of columns in use: the width that more than a quarter of the rows reach. So trailing
+ * separators and a remark beside the table do not count. */
 static unsigned used_width(const struct sample *s)
 {
     unsigned width = 0;
@@ -174,7 +174,7 @@ static unsigned used_width(const struct sample *s)
     return width < s->width ? width : s->width;
 }
 
-/* Whether row AT has names, although the sparse row directly above it has a field for each column, too. */
+/* True if row AT has the column names, even if the sparse row above it also has a field for each column. */
 static bool has_names(const struct sample *s, unsigned at, unsigned width)
 {
     const struct row *row = &s->rows[at];

@@ -9,11 +9,11 @@
 #include "cli/records/quoting.h"
 #include "storage/command/utf8.h"
 
-enum { PROPOSALS_MAX = 3, WORD_MAX = 128, USUAL = 2 /* points for a byte of a usual character */ };
+enum { PROPOSALS_MAX = 3, WORD_MAX = 128, USUAL = 2 /* points per byte of a common character */ };
 
 enum script {
-    LATIN,    /* a few letters of a word are beyond ASCII */
-    ALPHABET, /* all are */
+    LATIN,    /* a few letters of a word are non-ASCII */
+    ALPHABET, /* all letters are non-ASCII */
     WIDE,     /* characters of two bytes */
 };
 
@@ -24,10 +24,10 @@ enum script {
 static const struct encoding {
     const char *name, *known_as;
     enum script script;
-    const wchar_t *letters;    /* the usual small ones; a blank stands between languages */
-    unsigned char first, last; /* WIDE: the first bytes of usual characters */
+    const wchar_t *letters;    /* common lower-case letters; a blank separates languages */
+    unsigned char first, last; /* WIDE: range of the first byte of common characters */
 } encodings[] = {
-    /* Of two that fit equally well, the earlier one is more common. */
+    /* The more common encodings come first, and win a tie. */
     {"windows-1252", "", LATIN, .letters = WESTERN},
     {"windows-1250", "", LATIN, .letters = CENTRAL},
     {"macintosh", "", LATIN, .letters = WESTERN},
@@ -49,7 +49,7 @@ static const struct encoding {
 };
 enum { ENCODINGS = sizeof encodings / sizeof encodings[0], LANGUAGES_MAX = 8 };
 
-/* Of Latin, Greek and Cyrillic capitals; the program has no locale that would know. */
+/* Returns the lower case of a Latin, Greek or Cyrillic letter. The program sets no locale for towlower(). */
 static wchar_t small_letter(wchar_t c)
 {
     bool even_are_capitals = (c >= L'Ā' && c <= L'ķ' && c != L'İ') || (c >= L'Ŋ' && c <= L'ŷ');
@@ -78,16 +78,16 @@ static bool is_letter(wchar_t c)
     return is_ascii_letter(c) || (c >= L'À' && c < 0x2000 && c != L'×' && c != L'÷');
 }
 
-/* How the words of a sample read in one encoding. */
+/* The score of one encoding for a sample. */
 struct rating {
     const struct encoding *encoding;
     iconv_t iconv;
     long points, of_language[LANGUAGES_MAX];
     bool fails;
-    uint64_t hash; /* of the text */
+    uint64_t hash; /* of the decoded text */
 };
 
-/* A letter of a language counts fully only for the language that the whole sample has most of. */
+/* Scores the letter C. It counts fully only if it belongs to the language that fits the whole sample best. */
 static void rate_letter(struct rating *r, wchar_t c)
 {
     unsigned language = 0;
@@ -101,7 +101,7 @@ static void rate_letter(struct rating *r, wchar_t c)
     r->points += known;
 }
 
-/* C is beyond ASCII, and has two characters before it and one behind it, which may be 0. */
+/* Scores the non-ASCII character at C by its neighbours. C[-2] to C[1] must be readable, and may be 0. */
 static void rate_narrow(struct rating *r, const wchar_t *c)
 {
     bool within = is_letter(c[-1]) && is_letter(c[1]);
@@ -149,8 +149,8 @@ static void rate_word(struct rating *r, const char *p, size_t n)
     }
 }
 
-/* The next run of bytes from AT on that has some beyond ASCII; its length is returned, 0: there is none. No
- * byte below '@' is a part of a character. The last word may be cut, and is left out. */
+/* Advances AT to the next word with a non-ASCII byte, and returns its length, or 0 if there is none. Bytes
+ * below '@' separate words. The last word of SAMPLE may be truncated, so it is skipped. */
 static size_t next_word(const char *sample, size_t n, size_t *at)
 {
     for (size_t end = *at, high = 0; end < n; end++) {
@@ -216,7 +216,7 @@ static struct rating *best_of(struct rating *ratings)
     return best;
 }
 
-/* The best ones that make different texts. Returns how many there are. */
+/* Picks the best-rated encodings that decode the sample differently. Returns their number. */
 static unsigned encodings_choose(struct rating *ratings, const struct rating *ret_best[PROPOSALS_MAX])
 {
     unsigned count = 0;

@@ -1,5 +1,6 @@
-/* encodings: which of the common encodings fit bytes that are not UTF-8. Nearly all bytes are some text in
- * each, so it rates how much that text looks like words of a language. It proposes, and never decides. */
+/* encodings: guesses the encoding of bytes that are not UTF-8. Nearly any bytes are valid in each common
+ * encoding, so it rates how much the decoded text looks like words. The result is only advice for the
+ * user. */
 #ifndef QUORATE_CLI_RECORDS_ENCODINGS_H
 #define QUORATE_CLI_RECORDS_ENCODINGS_H
 
@@ -8,11 +9,11 @@
 
 enum { ENCODINGS_ADVICE_MAX = 260 };
 
-/* Writes a part of a message: the best values of --encoding for the N bytes of SAMPLE, each with the text
- * that it makes of WORD, or of another word if they do not differ in this one. */
+/* Writes advice for an error message: the best values of --encoding for the N bytes of SAMPLE. Each comes
+ * with its decoding of WORD, or of another word if the best two decode WORD alike. */
 void encodings_advise(const char *sample, size_t n, const char *word, size_t word_len,
                       char to[ENCODINGS_ADVICE_MAX]);
-/* Whether more of the words beyond ASCII are UTF-8 than are not. */
+/* True if most of the non-ASCII words in SAMPLE are valid UTF-8. */
 bool encodings_is_mostly_utf8(const char *sample, size_t n);
 
 #endif

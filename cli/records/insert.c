@@ -11,7 +11,7 @@
 #include "storage/command/command.h"
 #include "storage/command/utf8.h"
 
-enum { STATEMENTS_AT = 4 }; /* command.h: behind version, op and flags */
+enum { STATEMENTS_AT = 4 }; /* offset of the statement count in a command, after version, op and flags */
 
 void insert_init(struct insert *in)
 {
@@ -47,7 +47,7 @@ bool insert_is_blob(const char *text, size_t n)
            strspn(text + 2, "0123456789abcdefABCDEF") == n - 3;
 }
 
-/* The bytes that the text x'00ff' stands for. */
+/* Appends the blob value that a TEXT such as x'00ff' stands for. */
 static void put_blob(struct buf *b, const char *text, size_t n)
 {
     size_t bytes = (n - strlen("x''")) / 2;
@@ -94,7 +94,7 @@ bool insert_is_full(const struct insert *in, unsigned rows, size_t bytes)
 
 /* ---- values as JSON ---- */
 
-/* x'..' or X'..' around an even number of hex digits, white space around it aside: a blob to rqlite. */
+/* True if rqlite may take the text for a blob: it is x'..' or X'..', apart from surrounding white space. */
 static bool looks_like_blob(const char *p, size_t n)
 {
     while (n > 0 && isspace((unsigned char)p[0])) {
@@ -116,7 +116,7 @@ static void put_bytes(struct buf *b, const char *p, size_t n)
     buf_put_u8(b, ']');
 }
 
-/* False if the text is not UTF-8. */
+/* Appends the N bytes at P as a JSON string. Returns false if they are not UTF-8. */
 static bool put_string(struct buf *b, const char *p, size_t n)
 {
     json_t *text = json_stringn(p, n);
@@ -141,7 +141,7 @@ static void put_real(struct buf *b, double v)
     char text[40];
 
     snprintf(text, sizeof text, "%.17g", v);
-    /* A whole number must not become an integer on its way. */
+    /* The ".0" keeps the node from reading a whole REAL as an INTEGER. */
     buf_printf(b, "%s%s", text, strpbrk(text, ".e") == NULL ? ".0" : "");
 }
 
@@ -158,7 +158,7 @@ static void put_hex(struct buf *b, struct cursor bytes)
     buf_put_text(b, "'\"");
 }
 
-/* Appends V as a parameter, and returns its place in SQL. */
+/* Appends V as a JSON parameter, and returns the SQL expression for its placeholder. */
 static const char *put_parameter(struct buf *b, const struct value *v)
 {
     const char *text = (const char *)v->bytes.p;
@@ -181,7 +181,8 @@ static const char *put_parameter(struct buf *b, const struct value *v)
     return "?";
 }
 
-/* Appends "(?,?),(?,?)" to PLACES, and the values to PARAMETERS. NULL: one row of places alone. */
+/* Appends "(?,?),(?,?)" to PLACES, and the values to PARAMETERS. If PARAMETERS is NULL, appends only the
+ * placeholders of one row. */
 static void put_rows(struct buf *places, struct buf *parameters, const struct insert *in)
 {
     struct cursor values = cursor_of(in->values.data, in->values.len);
@@ -202,7 +203,7 @@ static void put_rows(struct buf *places, struct buf *parameters, const struct in
 
 /* ---- statements ---- */
 
-/* A QUOTE in TEXT is doubled. */
+/* Appends TEXT between two QUOTE characters, and doubles each QUOTE inside it. */
 static void put_quoted(struct buf *sql, char quote, const char *text)
 {
     buf_put_u8(sql, (uint8_t)quote);
@@ -239,7 +240,7 @@ void insert_format(struct buf *sql, const char *format, ...)
     va_end(args);
 }
 
-/* Each name but that of column BUT, in FORMAT, which may have it twice; with commas between. */
+/* Appends FORMAT for each column except number BUT, with commas between. FORMAT may use the name twice. */
 static void put_names(struct buf *sql, const struct insert *in, unsigned but, const char *format)
 {
     const char *comma = "";
@@ -253,7 +254,8 @@ static void put_names(struct buf *sql, const struct insert *in, unsigned but, co
     }
 }
 
-/* The rest of an INSERT with kept columns, behind the names of the others. */
+/* Appends the rest of an INSERT with kept columns (see struct insert), after the names of the other
+ * columns. */
 static void put_kept(struct buf *sql, const struct insert *in, const struct buf *places)
 {
     const char *const *kept = in->names + in->columns;
@@ -291,8 +293,8 @@ static void put_insert(struct buf *sql, const struct insert *in, const struct bu
     }
 }
 
-/* _import_given must not be the name of a table. Comparing whole rows keeps the expression flat, however many
- * columns there are. */
+/* Appends the SELECT for INSERT_COMPARISON. No table may be named _import_given. Comparing whole rows keeps
+ * the expression flat, however many columns there are. */
 static void put_comparison(struct buf *sql, const struct insert *in, const struct buf *places)
 {
     const char *key = in->names[in->key];
@@ -336,7 +338,7 @@ static void add_packed(struct buf *to, const struct buf *sql, const struct buf *
 
 static void add_json(struct buf *to, const struct buf *sql, const struct buf *parameters)
 {
-    to->len -= to->len > 0; /* the list goes on */
+    to->len -= to->len > 0; /* removes the closing bracket to extend the list */
     buf_put_text(to, to->len > 0 ? "," : "[");
     buf_put_text(to, parameters != NULL ? "[" : "");
     if (!put_string(to, (const char *)sql->data, sql->len)) {
@@ -349,7 +351,7 @@ static void add_json(struct buf *to, const struct buf *sql, const struct buf *pa
     buf_put_u8(to, ']');
 }
 
-/* Appends SQL, which is closed, with its PARAMETERS (NULL: none) to the statements in TO. */
+/* Appends SQL with its PARAMETERS, which may be NULL, to the statements in TO. Closes the buffer SQL. */
 static int add_statement(struct buf *to, struct buf *sql, const struct buf *parameters, struct error *e)
 {
     int rv = buf_check(sql, "a statement", e);

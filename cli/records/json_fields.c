@@ -18,22 +18,22 @@
 
 enum { GROWN_MAX = 4 * RECORD_MAX_BYTES };
 
-/* Each is told once. */
+/* Kinds of notes for the user. Each is printed only once. */
 enum note { NOTE_MONGO = 1, NOTE_NAN = 2, NOTE_TOO_LONG = 4, NOTE_ROUNDED = 8, NOTE_OWN_ID = 16 };
 
 struct json_fields {
     struct records_json_options options;
     enum mongo_dates dates;
-    struct json_fields *former; /* reads an object again for its former dates; NULL: none had any */
+    struct json_fields *former; /* second reader, for dates in the form of release 0.2; NULL until needed */
     struct record former_record;
-    unsigned told; /* enum note; unless the options have a place for them */
+    unsigned told; /* notes already printed (enum note); unused if OPTIONS has its own */
     uint64_t line;
-    bool unwrapped, has_former;       /* the object had values of MongoDB; as in struct mongo_found */
+    bool unwrapped, has_former;       /* the object had MongoDB values; see struct mongo_found */
     struct buf finite;                /* the object without NaN and Infinity, if it has them */
     struct buf compact;               /* the object without white space */
     struct buf plain;                 /* a value, or the object, without the wrappers of MongoDB */
-    struct buf labels, labels_before; /* the names, each terminated; those of the last object that differed */
-    struct buf texts;                 /* of the values, one behind the other */
+    struct buf labels, labels_before; /* NUL-terminated field names; the last such list that was checked */
+    struct buf texts;                 /* the texts of the values, concatenated */
     unsigned count;
     size_t label_at[INSERT_COLUMNS_MAX];
     const char *names[INSERT_COLUMNS_MAX];
@@ -82,7 +82,7 @@ static const char *text_of(const struct buf *b)
 
 /* ---- the object ---- */
 
-/* Copies TEXT with words of JSON for those that Python adds. */
+/* Copies TEXT to f->finite, with valid JSON in place of Python's NaN and Infinity. */
 static void replace_words(struct json_fields *f, const char *text, size_t n)
 {
     for (const char *p = text, *end = text + n, *next; p < end; p = next) {
@@ -104,7 +104,7 @@ static void replace_words(struct json_fields *f, const char *text, size_t n)
     }
 }
 
-/* jansson says what is wrong with the N bytes, which begin in the object's line. */
+/* Returns the error for N bytes of invalid JSON, with jansson's explanation. TEXT begins in line f->line. */
 static int json_fields_refuse(const struct json_fields *f, const char *text, size_t n, struct error *e)
 {
     json_error_t where;
@@ -121,7 +121,7 @@ static int json_fields_refuse(const struct json_fields *f, const char *text, siz
                          : "");
 }
 
-/* Sets f->compact, and the text of RECORD. */
+/* Validates the text of RECORD and copies it to f->compact. Replaces that text if it has NaN or Infinity. */
 static int read_object(struct json_fields *f, struct record *record, struct error *e)
 {
     char shown[QUOTING_EXCERPT_MAX];
@@ -162,7 +162,7 @@ static int put_string(const struct json_fields *f, struct buf *to, const char *p
     return 0;
 }
 
-/* False: it stays text. */
+/* Converts the JSON number at P into V. Returns false if it fits no number type and must stay text. */
 static bool read_number(struct json_fields *f, const char *p, size_t n, struct insert_value *v)
 {
     char shown[QUOTING_EXCERPT_MAX];
@@ -190,7 +190,7 @@ static bool read_number(struct json_fields *f, const char *p, size_t n, struct i
     return true;
 }
 
-/* Its text is appended to f->texts. */
+/* Converts the JSON value at P into the next value of the row, and appends any text of it to f->texts. */
 static int read_value(struct json_fields *f, const char *p, size_t n, struct error *e)
 {
     struct insert_value *v = &f->values[f->count];
@@ -233,7 +233,7 @@ static int read_value(struct json_fields *f, const char *p, size_t n, struct err
 
 /* ---- fields ---- */
 
-/* NAME and VALUE are JSON. */
+/* Adds a field to the row. NAME and VALUE are JSON text. */
 static int add_field(struct json_fields *f, const char *name, size_t name_len, const char *value, size_t len,
                      struct error *e)
 {
@@ -314,7 +314,7 @@ static int check_names(struct json_fields *f, struct error *e)
     return 0;
 }
 
-/* Now that the buffers move no more. */
+/* Points the names and values into the buffers. Call it only after the buffers have stopped growing. */
 static void set_pointers(struct json_fields *f)
 {
     const char *text = text_of(&f->texts);

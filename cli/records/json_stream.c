@@ -39,7 +39,7 @@ int json_stream_peek(struct json_stream *s)
     return c;
 }
 
-/* False: TO is full, and C is left to be read. */
+/* Appends C to TO, unless TO is NULL. If TO is full, pushes C back to the stream and returns false. */
 static bool json_stream_put(struct json_stream *s, struct buf *to, int c)
 {
     if (to != NULL && to->len < to->cap) {
@@ -54,7 +54,7 @@ static bool json_stream_put(struct json_stream *s, struct buf *to, int c)
     return true;
 }
 
-/* Behind its first quote. */
+/* Reads the rest of a string whose opening quote is already read. */
 static bool read_string(struct json_stream *s, struct buf *to)
 {
     for (bool escaped = false;;) {
@@ -79,7 +79,7 @@ bool json_stream_value(struct json_stream *s, struct buf *to)
     json_stream_peek(s);
     for (;;) {
         int c = json_stream_take(s);
-        if (depth == 0 && (c == ',' || c == '}' || c == ']')) { /* behind a number or a word */
+        if (depth == 0 && (c == ',' || c == '}' || c == ']')) { /* the end of a number or literal */
             put_back(s, c);
             return true;
         }

@@ -1,5 +1,5 @@
-/* json_stream: cuts JSON values out of a file of any size. It follows only strings and brackets: whether a
- * value is valid is up to the caller. Reading errors are those of the file (ferror()). */
+/* json_stream: extracts JSON values from a file of any size. It tracks only strings and brackets, so the
+ * caller must validate each value. The caller detects read errors with ferror(). */
 #ifndef QUORATE_CLI_RECORDS_JSON_STREAM_H
 #define QUORATE_CLI_RECORDS_JSON_STREAM_H
 
@@ -9,21 +9,21 @@
 
 struct json_stream {
     FILE *from;
-    uint64_t line;  /* that is being read */
-    uint64_t bytes; /* that were read */
+    uint64_t line;  /* the current line */
+    uint64_t bytes; /* bytes read so far */
 };
 
 /* Reads the next character that is no white space; EOF at the end. */
 int json_stream_next(struct json_stream *s);
-/* The same, but leaves that character to be read. */
+/* Like json_stream_next(), but does not consume the character that it returns. */
 int json_stream_peek(struct json_stream *s);
-/* Reads the value that begins with the next character into TO, which is emptied first; NULL: nowhere. False:
- * the file ends within it, a line ends within a string, or TO is full. */
+/* Reads the next value into TO, which is emptied first, or skips it if TO is NULL. Returns false if the file
+ * ends within the value, a line ends within a string, or TO is full. */
 bool json_stream_value(struct json_stream *s, struct buf *to);
-/* Reads "NAME": and puts the name, with its quotes, into TO. False: there is something else. */
+/* Reads "NAME": and puts the name, with its quotes, into TO. Returns false if the input is anything else. */
 bool json_stream_name(struct json_stream *s, struct buf *to);
 
-/* The end of the value at P, in memory; no white space follows it. */
+/* Returns the end of the JSON value at P, in memory. The value must not be followed by white space. */
 const char *json_stream_end_of(const char *p, const char *end);
 
 #endif

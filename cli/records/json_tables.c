@@ -10,11 +10,11 @@
 
 enum { NAME_MAX_BYTES = 200, LIST_MAX = 200 };
 
-/* A field whose value has only objects. */
+/* A field whose value is an array or object that contains only objects. */
 struct table {
     char name[NAME_MAX_BYTES + 1];
-    struct records_place place; /* behind its opening bracket */
-    int closer;                 /* 0: there is no such table */
+    struct records_place place; /* the position after its opening bracket */
+    int closer;                 /* its closing bracket; 0: there is no such table */
     uint64_t rows;
 };
 
@@ -26,10 +26,10 @@ struct survey {
     struct progress progress;
     uint64_t values;
     bool is_closed;            /* the object was read to its end */
-    bool has_other;            /* a field that is no object */
-    bool is_tinydb;            /* each field so far has only objects, by number */
+    bool has_other;            /* some field is not an object */
+    bool is_tinydb;            /* every field so far maps numbers to objects */
     unsigned filled;           /* tables with rows */
-    struct table first, named; /* first: with rows, else any; named: by the user */
+    struct table first, named; /* the first table, preferably with rows; the one that the user named */
     char list[LIST_MAX];       /* names of the tables with rows */
 };
 
@@ -38,7 +38,7 @@ static bool is_number(const struct buf *name)
     return name->len > 2 && strspn((const char *)name->data + 1, "0123456789") == name->len - 2;
 }
 
-/* Reads an array or object to its end. False: the file is damaged. Its closer is 0 if it is no table. */
+/* Reads an array or object to its end; T->CLOSER is 0 if it is no table. False if the file is damaged. */
 static bool read_table(struct survey *v, struct table *t)
 {
     struct json_stream *s = &v->stream;
@@ -105,7 +105,7 @@ static bool read_field(struct survey *v)
     return whole;
 }
 
-/* False: the file is not one whole object. */
+/* Scans the whole file. Returns false if it is not exactly one complete object. */
 static bool read_file(struct survey *v)
 {
     struct json_stream *s = &v->stream;
@@ -143,7 +143,7 @@ static int choose_tinydb(const struct survey *v, const struct table **ret_table,
     return 0;
 }
 
-/* RET_TABLE is not set if the object is one row. */
+/* Chooses the table to import. Leaves RET_TABLE unset if the whole object is to be one row. */
 static int choose_json_tables(const struct survey *v, bool whole, const struct table **ret_table,
                               struct error *e)
 {
@@ -154,7 +154,7 @@ static int choose_json_tables(const struct survey *v, bool whole, const struct t
 
     if (!whole) {
         if (o->rows == NULL && (!is_tinydb || v->is_closed)) {
-            return 0; /* the reader of objects names the fault */
+            return 0; /* records_json.c reports the error later */
         }
         return error_set(e, Q_INVALID,
                          "the file is not one whole JSON object%s: it is damaged or cut off in line %" PRIu64,

@@ -15,7 +15,7 @@ static bool skip(const char **p, const char *one_of)
     return found;
 }
 
-/* Two digits, up to MOST. */
+/* Reads a number of two digits. Returns false if there is none, or if it exceeds MOST. */
 static bool read_pair(const char **p, int most, int *ret_number)
 {
     if (!isdigit((unsigned char)(*p)[0]) || !isdigit((unsigned char)(*p)[1])) {
@@ -36,7 +36,7 @@ static bool read_date(const char **p, int64_t *ret_seconds)
     }
     struct tm t = {.tm_year = century * 100 + year - 1900, .tm_mon = month - 1, .tm_mday = day};
     *ret_seconds = timegm(&t);
-    return month > 0 && t.tm_mday == day; /* timegm() makes 1 March of 30 February */
+    return month > 0 && t.tm_mday == day; /* timegm() turns 30 February into a day of March */
 }
 
 /* Adds the time of day to M. */
@@ -57,7 +57,7 @@ static bool read_clock(const char **p, struct moment *m)
     return true;
 }
 
-/* Makes M a time in UTC. */
+/* Reads an optional time zone, and converts M to UTC. */
 static bool read_zone(const char **p, struct moment *m)
 {
     int hours, minutes = 0;

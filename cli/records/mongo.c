@@ -21,12 +21,12 @@ struct span {
 struct match {
     const char *json, *end;
     size_t len;          /* of the wrapped value */
-    struct span part[2]; /* of what the pattern leaves open */
+    struct span part[2]; /* the texts that matched 0 and 1 in the pattern */
     enum mongo_dates dates;
     bool has_former; /* as in struct mongo_found */
 };
 
-/* In PATTERN, ' is a quote, and 0 and 1 are parts: the content of a string, or a number. */
+/* True if M begins with PATTERN, in which ' stands for ", and 0 and 1 capture string content or a number. */
 static bool matches(struct match *m, const char *pattern)
 {
     const char *p = m->json;
@@ -47,7 +47,7 @@ static bool matches(struct match *m, const char *pattern)
 
 static void put_string(struct buf *to, struct span x)
 {
-    buf_put_bytes(to, x.p - 1, x.len + 2); /* with the quotes that it has */
+    buf_put_bytes(to, x.p - 1, x.len + 2); /* including the quotes around X */
 }
 
 static bool put_number(struct buf *to, struct span x, bool is_real)
@@ -84,7 +84,7 @@ static bool put_decimal(struct buf *to, struct span x)
     return put_number(to, x, false);
 }
 
-/* False: its year does not have four digits, and nothing was appended. */
+/* Appends UNIX_MS as a JSON string. Appends nothing and returns false if the year is not 0 to 9999. */
 static bool put_time(struct buf *to, int64_t unix_ms, enum mongo_dates dates)
 {
     int ms = (int)((unix_ms % 1000 + 1000) % 1000);
@@ -103,7 +103,7 @@ static bool put_time(struct buf *to, int64_t unix_ms, enum mongo_dates dates)
     return true;
 }
 
-/* The part of M is milliseconds since 1970. */
+/* Appends the date that M has captured as milliseconds since 1970. */
 static bool put_date(struct buf *to, struct match *m)
 {
     struct numeral n;
@@ -115,7 +115,8 @@ static bool put_date(struct buf *to, struct match *m)
     return put_time(to, n.integer, m->dates);
 }
 
-/* X: a time as text. Only a fraction of one or two digits before Z got its zeros. */
+/* Appends the time X as release 0.2 did: unchanged, but a fraction of 1 or 2 digits before Z is padded to
+ * 3. */
 static void put_former_text(struct buf *to, struct span x)
 {
     const char *point = memchr(x.p, '.', x.len);
@@ -128,7 +129,7 @@ static void put_former_text(struct buf *to, struct span x)
     }
 }
 
-/* X: the content of a JSON string. MongoDB drops what is below a millisecond. */
+/* Parses X, the content of a JSON string, as a time. Truncates to milliseconds, as MongoDB does. */
 static bool read_time(struct span x, int64_t *ret_unix_ms)
 {
     json_t *text = json_loadb(x.p - 1, x.len + 2, JSON_DECODE_ANY, NULL);
@@ -136,13 +137,13 @@ static bool read_time(struct span x, int64_t *ret_unix_ms)
     bool is_time = moment_read(text, &m) && m.kind == MOMENT_TIME;
 
     if (is_time) {
-        *ret_unix_ms = m.whole * 1000 + (int64_t)(m.fraction * 1000 + 1e-9); /* 0.3 is a little less */
+        *ret_unix_ms = m.whole * 1000 + (int64_t)(m.fraction * 1000 + 1e-9); /* the double 0.3 is below 0.3 */
     }
     json_decref(text);
     return is_time;
 }
 
-/* The part of M is a text. One that is no time stays as it is. */
+/* Appends the date that M has captured as text. A text that is not a valid time is appended unchanged. */
 static void put_date_text(struct buf *to, struct match *m)
 {
     struct span x = m->part[0];
@@ -156,7 +157,7 @@ static void put_date_text(struct buf *to, struct match *m)
     }
 }
 
-/* Puts the content of a $binary into BYTES, which is to be closed in any case. */
+/* Decodes the content of a $binary into BYTES. The caller closes BYTES, even after a failure. */
 static bool read_binary(struct match *m, struct buf *bytes, bool *ret_is_uuid)
 {
     buf_init(bytes, (size_t)(m->end - m->json));
@@ -197,7 +198,7 @@ static bool put_binary(struct buf *to, struct match *m)
     return found;
 }
 
-/* False: nothing was appended. */
+/* Appends the plain form of the wrapped value at M. Returns false and appends nothing if it has none. */
 static bool put_value(struct buf *to, struct match *m)
 {
     if (matches(m, "{'$oid':'0'}") || matches(m, "{'$uuid':'0'}") || matches(m, "{'$symbol':'0'}")) {
@@ -227,7 +228,7 @@ static bool put_value(struct buf *to, struct match *m)
     return put_binary(to, m);
 }
 
-/* A letter for the type of a value that has become a text. $uuid is a $binary. */
+/* Returns a letter for the type of a value that has become text. $uuid gets the letter of $binary. */
 static uint32_t letter_of(const struct match *m)
 {
     char first = m->json[strlen("{\"$")];

@@ -1,4 +1,4 @@
-/* mongo: the values that MongoDB's Extended JSON wraps in objects, in its relaxed, canonical and older forms.
+/* mongo: unwraps the typed values of MongoDB's Extended JSON, in its relaxed, canonical and older forms:
  *
  *     $oid, $uuid, $symbol                     text
  *     $date                                    text as 2024-03-05T10:00:00.000Z: in UTC, and of one length
@@ -7,10 +7,11 @@
  *     $binary                                  base64 text; a UUID (subtype 4) in its usual form
  *     $undefined                               null
  *
- * Release 0.2 left out .000 and copied zones. Clusters have these former dates, and digests of them.
+ * Release 0.2 omitted .000 and kept time zones unconverted. Existing clusters hold dates in that "former"
+ * form, and digests of them.
  *
- * Others, such as $timestamp and $regularExpression, stay objects. JSON is valid and has no white space, as
- * js_copy() writes it. Failures are the buffer's sticky ones. */
+ * Other types, such as $timestamp and $regularExpression, stay objects. The input must be valid JSON without
+ * white space, as js_copy() writes it. Failures are recorded in the output buffer. */
 #ifndef QUORATE_CLI_RECORDS_MONGO_H
 #define QUORATE_CLI_RECORDS_MONGO_H
 
@@ -19,12 +20,12 @@
 enum mongo_dates { MONGO_DATES, MONGO_FORMER_DATES };
 
 struct mongo_found {
-    bool any;        /* wrapped value */
-    bool has_former; /* a date whose two forms differ */
+    bool any;        /* some value was unwrapped */
+    bool has_former; /* some date differs from its form in release 0.2 */
     uint32_t form;   /* a hash of the types that became text; 0: none did */
 };
 
-/* Appends the N bytes of JSON with plain values for all wrapped ones. */
+/* Appends the N bytes of JSON to TO, with each wrapped value replaced by its plain value. */
 struct mongo_found mongo_put_plain(struct buf *to, const char *json, size_t n, enum mongo_dates dates);
 /* If all of JSON is a $binary other than a UUID, appends its bytes as x'00ff' and returns true. */
 bool mongo_put_blob(struct buf *to, const char *json, size_t n);

@@ -9,7 +9,7 @@
 
 enum { GROUP = 3, INTEGER_DIGITS = 19, EXPONENT_MAX = 99999, EXPONENT_OF_INFINITY = 999, POWER_MAX = 22 };
 
-/* All that a double holds exactly. */
+/* All powers of ten that a double holds exactly. */
 static const double powers[POWER_MAX + 1] = {1e0,  1e1,  1e2,  1e3,  1e4,  1e5,  1e6,  1e7,
                                              1e8,  1e9,  1e10, 1e11, 1e12, 1e13, 1e14, 1e15,
                                              1e16, 1e17, 1e18, 1e19, 1e20, 1e21, 1e22};
@@ -43,7 +43,7 @@ static char take_sign(struct reader *r)
     return 0;
 }
 
-/* Returns how many there are. */
+/* Reads a run of digits into X, and returns the length of the run. */
 static int take_digits(struct reader *r, struct numeral *x)
 {
     struct reader at = *r;
@@ -58,7 +58,7 @@ static int take_digits(struct reader *r, struct numeral *x)
     return taken;
 }
 
-/* The digits before the point. False: marks are not where thousands end. */
+/* Reads the digits before the point. Returns false if a thousands separator is misplaced. */
 static bool take_whole(struct reader *r, int decimal, struct numeral *x)
 {
     const char *const marks[] = {decimal == ',' ? "." : ",", " ", "'", "\u2019", "\u00a0", "\u202f"};
@@ -99,7 +99,7 @@ static bool take_exponent(struct reader *r, struct numeral *x)
     return true;
 }
 
-/* Of at most INTEGER_DIGITS digits. */
+/* Returns the digits of X as an integer. X must have at most INTEGER_DIGITS digits. */
 static uint64_t mantissa(const struct numeral *x)
 {
     uint64_t value = 0;

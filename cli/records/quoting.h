@@ -1,4 +1,4 @@
-/* quoting: text of a file within a message. */
+/* quoting: makes text from an input file safe to show in a message. */
 #ifndef QUORATE_CLI_RECORDS_QUOTING_H
 #define QUORATE_CLI_RECORDS_QUOTING_H
 
@@ -6,11 +6,11 @@
 
 enum { QUOTING_EXCERPT_MAX = 48, QUOTING_WORD_MAX = 4096 }; /* bytes */
 
-/* The beginning of any N bytes as one line of UTF-8. Returns TO. */
+/* Copies the start of N arbitrary bytes to TO as one line of valid UTF-8. Returns TO. */
 const char *quoting_excerpt(const char *p, size_t n, char to[QUOTING_EXCERPT_MAX]);
-/* TEXT as it is typed in a shell. Returns TEXT or TO. */
+/* Quotes TEXT for a shell, if it needs quotes. Returns TEXT or TO. */
 const char *quoting_for_shell(const char *text, char to[QUOTING_WORD_MAX]);
-/* Bytes of the first character of the N at P; 0: it is not UTF-8. */
+/* Returns the length of the first character of the N bytes at P, or 0 if it is not valid UTF-8. */
 size_t quoting_character(const char *p, size_t n);
 
 #endif

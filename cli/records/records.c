@@ -96,7 +96,7 @@ static bool is_of_word(char c)
     return (unsigned char)c >= '@';
 }
 
-/* Appends bytes that do not end within a word. */
+/* Appends up to SAMPLE_BYTES of the N bytes at P to SAMPLE, without a truncated last word. */
 static void add_sample(struct buf *sample, const char *p, size_t n)
 {
     size_t len = n < SAMPLE_BYTES ? n : SAMPLE_BYTES;
@@ -108,8 +108,8 @@ static void add_sample(struct buf *sample, const char *p, size_t n)
     buf_put_u8(sample, '\n');
 }
 
-/* Rates the encodings by the N bytes of TEXT, which begin with a word, and by the beginning of the file and
- * what follows, where these can be read. */
+/* Writes advice on encodings to TO. The sample is TEXT, which begins with the bad word, and, where readable,
+ * the start of the file and the bytes after the read position. */
 static void advise(struct records *r, const char *text, size_t n, size_t word_len,
                    char to[ENCODINGS_ADVICE_MAX])
 {

@@ -1,7 +1,7 @@
-/* records: the rows of a file that is imported, one after the other, whatever its format is.
+/* records: reads the rows of an imported file one at a time, through one interface for all formats.
  *
- * The text is UTF-8 (text_input.h sees to that). Errors of all functions: Q_INVALID names the line and what
- * is wrong there, Q_TOO_BIG, Q_IO, Q_NOMEM. */
+ * The input is UTF-8 (text_input.h converts it). Errors of all functions: Q_INVALID, with the line and what
+ * is wrong there; Q_TOO_BIG, Q_IO, Q_NOMEM. */
 #ifndef QUORATE_CLI_RECORDS_RECORDS_H
 #define QUORATE_CLI_RECORDS_RECORDS_H
 
@@ -15,114 +15,114 @@
 
 enum { RECORD_MAX_BYTES = 4 * 1024 * 1024, RECORDS_NULLS_MAX = 16 };
 
-/* Everything in it is borrowed until the next call. */
+/* One row of the input. All pointers are borrowed until the next records_next(). */
 struct record {
-    uint64_t line;    /* in which it begins */
-    size_t bytes;     /* of input, with what stands before it */
-    const char *text; /* the record as one JSON object, for an entry */
+    uint64_t line;    /* the line in which the record begins */
+    size_t bytes;     /* input bytes consumed, including separators before the record */
+    const char *text; /* the record as one JSON object, for the value of a key */
     size_t text_len;
     unsigned count; /* of fields */
     const char *const *names;
-    const char *const *types; /* that a new column gets, such as "TEXT" or ""; NULL: none has one */
+    const char *const *types; /* SQL types for new columns, such as "TEXT" or ""; NULL: no types */
     const struct insert_value *values;
-    /* Of JSON, else NULL. For each value, a hash of the types that it has lost, such as $oid or true. */
+    /* For each value, a hash of the JSON types lost in conversion, such as $oid or true. NULL if not JSON. */
     const uint32_t *forms;
     /* The record as release 0.2 read it, if its dates had another form there (mongo.h); else NULL. */
     const struct record *former;
 };
 
-enum { RECORD_FORM_ARRAY = '[' }; /* the form of each array */
+enum { RECORD_FORM_ARRAY = '[' }; /* the entry in FORMS for any array */
 
-/* Value I as release 0.2 read it; NULL: it is the same. */
+/* Returns value I as release 0.2 read it, or NULL if that equals the current value. */
 const struct insert_value *record_former_value(const struct record *record, unsigned i);
 
-/* Where a file is read. */
+/* A read position in the input file. */
 struct records_place {
     off_t at;
-    uint64_t line, records; /* records: before this place; only JSON counts them */
+    uint64_t line, records; /* RECORDS counts those before this position; JSON only */
     bool in_array;
 };
 
 struct records {
     FILE *from;
     bool owns_from;
-    struct records_place place, before; /* place.at is only set in BEFORE; BEFORE: the last record */
-    bool unnamed;                       /* the names of fields are made up: only their order counts */
+    struct records_place place, before; /* current position, without AT; position before the last record */
+    bool unnamed;                       /* field names are generated; only their order counts */
     struct record columns;              /* names and types that are known without a record; count 0: none */
-    const char *key, *schema; /* the column that is the key, and what follows "CREATE TABLE t (" for these
-                               * columns; NULL: both are up to the caller */
-    uint64_t rows, skipped;   /* of CSV: records, and bad rows that are left out */
-    bool has_advised;         /* an error has proposed encodings */
+    /* The key column, and the SQL after "CREATE TABLE t (" for these columns. If NULL, the caller chooses. */
+    const char *key, *schema;
+    uint64_t rows, skipped; /* CSV only: good rows, and bad rows that are left out */
+    bool has_advised;       /* an error message has already suggested encodings */
     int (*next)(struct records *r, struct record *ret_record, bool *ret_end, struct error *e);
     void (*free)(struct records *r);
 };
 
-/* Stanzas of a Debian package list. FROM is kept. */
+/* Creates a reader for the stanzas of a Debian package list. FROM is kept. */
 struct records *records_deb822_new(FILE *from);
 
 struct records_json_options {
-    const char *rows;  /* the field of the file's object that has the rows; NULL: found (json_tables.h) */
-    const char *table; /* that will be filled; may be NULL */
-    bool is_plain;     /* files of MongoDB and TinyDB are JSON like any other */
-    bool is_bson;      /* the file was BSON: no note tells that it is of MongoDB */
-    bool wants_text;   /* the text of a record has the values of MongoDB unwrapped, too */
-    const char *again; /* notes put it behind an option that they propose */
-    unsigned *told;    /* kept: the notes that readers of this file have given, at first 0; may be NULL */
+    const char *rows;  /* the top-level field that has the rows; NULL: detect it (json_tables.h) */
+    const char *table; /* the destination table; may be NULL */
+    bool is_plain;     /* treat files of MongoDB and TinyDB as ordinary JSON */
+    bool is_bson;      /* the file was BSON, so omit the note that it comes from MongoDB */
+    bool wants_text;   /* also unwrap MongoDB's values in the TEXT of each record */
+    const char *again; /* text that notes append to an option that they suggest */
+    unsigned *told;    /* bits of the notes already printed for this file, at first 0; kept; may be NULL */
 };
 
-/* JSON objects: one a line, on several lines, in an array, or in a table within the file's one object. FROM
- * is kept. */
+/* Opens a reader for JSON objects: one per line, spread over lines, in an array, or in a table within a
+ * single top-level object. FROM is kept. */
 int records_json_open(FILE *from, const struct records_json_options *options, struct records **ret_records,
                       struct error *e);
 
 /* The type that the user gives a column. */
 struct records_type {
-    const char *column; /* NULL: all that have no other */
+    const char *column; /* NULL: all columns without a type of their own */
     size_t len;
     enum column_kind kind;
 };
 
 struct records_csv_options {
-    int separator;         /* 0: the one that suits the file */
-    int likely_separator;  /* tried before the others; 0: none */
+    int separator;         /* 0: detect it */
+    int likely_separator;  /* preferred during detection; 0: none */
     int quote;             /* 0: '"'; -1: none */
-    int escape;            /* the character behind it is itself, as in \"; 0: none (csv.h) */
-    int64_t header;        /* the line of the column names; 0: there is none; -1: found */
+    int escape;            /* the escape character, as in \"; 0: none (csv.h) */
+    int64_t header;        /* the line of the column names; 0: there is none; -1: detect it */
     int decimal;           /* ',': numbers are written 1.234,50; '.': 1,234.50; 0: 1234.50 */
     bool for_spreadsheets; /* the file begins with a byte-order mark: "'=1" in quotes is the text =1 */
     bool skip_bad;         /* leave out rows that cannot be read */
-    bool wants_text;       /* struct record has its text */
-    uint64_t last_line;    /* rows that begin behind it are left out; 0: none */
-    const char *again;     /* notes put it behind an option that they propose; may be NULL */
+    bool wants_text;       /* fill in the TEXT of each record */
+    uint64_t last_line;    /* rows that begin after this line are left out; 0: no limit */
+    const char *again;     /* text that notes append to an option that they suggest; may be NULL */
 
-    const char *null_texts[RECORDS_NULLS_MAX]; /* fields that mean NULL: without quotes, or among numbers */
+    const char *null_texts[RECORDS_NULLS_MAX]; /* mean NULL if unquoted, or in a numeric column */
     const struct records_type *types;          /* kept */
     unsigned type_count;
 };
 
-/* Rows of fields with separators between them. Reads all of the file first: a row that cannot be read is an
- * error before any record is given, and a column has one type. Notes on standard error say what was decided
- * and left out. FROM is kept. */
+/* Creates a CSV reader. It scans the whole file first, so a malformed row fails before any record is
+ * returned, and each column has one type. Notes on standard error say what it decided and left out. FROM is
+ * kept. */
 int records_csv_new(FILE *from, const struct records_csv_options *options, struct records **ret_records,
                     struct error *e);
 
 void records_free(struct records *r); /* NULL is fine */
-/* RET_END: there is none; RET_RECORD is not set then. */
+/* Reads the next record. At the end of the input, sets RET_END and leaves RET_RECORD unset. */
 int records_next(struct records *r, struct record *ret_record, bool *ret_end, struct error *e);
-/* Makes records_return() possible, before the first record: what can be read only once goes into a temporary
- * file. */
+/* Makes records_return() possible: copies input that is not seekable into a temporary file. Call it before
+ * the first record. */
 int records_keep(struct records *r, struct error *e);
-/* The last record is given again by the next records_next(). PLACE: an earlier value of r->before. */
+/* Seeks back to PLACE, an earlier value of r->before, so that records_next() returns that record again. */
 int records_return(struct records *r, const struct records_place *place, struct error *e);
 
 /* ---- for the formats ---- */
 
-/* Q_INVALID if text that begins in line LINE is not UTF-8: names the byte, and encodings that fit the file.
- */
+/* Returns Q_INVALID if TEXT, which begins in line LINE, is not UTF-8. The message names the bad byte, and
+ * encodings that fit the file. */
 int records_check_text(struct records *r, const char *text, size_t n, uint64_t line, struct error *e);
-/* To be called for each row of a reading that comes before the first record. */
+/* Updates PROGRESS. Call it for each row of a scan that precedes the first record. */
 void records_show_progress(const struct records *r, struct progress *progress, uint64_t rows);
-/* What a read that failed in line LINE says. */
+/* Sets E from errno for a read that failed in line LINE, and returns its code. */
 int records_read_error(uint64_t line, struct error *e);
 
 #endif

@@ -1,8 +1,8 @@
-/* The rows of a CSV file as records. The file is read twice: first for its bad rows and the types of its
- * columns (column_type.h), so a value in the last line counts like one in the first.
+/* Reads the rows of a CSV file as records. A first pass finds the bad rows and the types of the columns
+ * (column_type.h), so a value in the last line counts as much as one in the first.
  *
- * An empty field is NULL, "" is the empty text. In a file of a database (csv_is_copy()) \N is NULL, and the
- * empty field the empty text. */
+ * An empty field is NULL, and "" is the empty text. In a database export (csv_is_copy()), \N is NULL and an
+ * empty field is the empty text. */
 #include <inttypes.h>
 #include <jansson.h>
 #include <math.h>
@@ -18,38 +18,38 @@
 enum { NAME_MAX_BYTES = 1000, NOTES_MAX = 20, NOTE_MAX_BYTES = 2 * QUOTING_WORD_MAX };
 
 struct column {
-    char *name, *title; /* title: as the header has it */
+    char *name, *title; /* TITLE is the original text in the header */
     struct column_type *type;
-    uint64_t first_line; /* with text in this column; 0: none */
+    uint64_t first_line; /* the first line with text in this column; 0: none */
 };
 
-/* Rows of one sort. */
+/* Counts the rows of one kind, such as empty rows, for a note. */
 struct tally {
     uint64_t count, first_line;
 };
 
 /* Rows at the end that may be no part of the table. */
 struct footer {
-    uint64_t line, line_before; /* line 0: there is none; line_before: the end of the row above */
+    uint64_t line, line_before; /* LINE is 0 if there is no footer; LINE_BEFORE ends the row above */
     char text[QUOTING_EXCERPT_MAX];
 };
 
 struct table {
-    struct records records; /* first */
+    struct records records; /* must be the first member */
     struct csv csv;
     struct records_csv_options options;
     struct csv_layout layout;
     struct column columns[CSV_FIELDS_MAX];
-    unsigned width;       /* columns */
+    unsigned width;       /* number of columns */
     unsigned named;       /* columns up to the last one with a name */
     uint64_t header_line; /* 0: none */
     const char *names[CSV_FIELDS_MAX], *types[CSV_FIELDS_MAX];
     struct insert_value values[CSV_FIELDS_MAX];
-    char *text; /* of the record as JSON */
+    char *text; /* the current record as JSON */
     /* For the notes: */
     struct tally headers, short_rows, empty;
     uint64_t empty_within, gaps;  /* empty rows that have rows below them, and runs of them */
-    struct footer below_gap, sum; /* sum: the last row, if it looks like one or has a single field */
+    struct footer below_gap, sum; /* SUM: the last row, if it looks like a total or has a single field */
 };
 
 static void drop_columns(struct table *t, unsigned width)
@@ -99,8 +99,8 @@ static bool is_null_text(const struct table *t, struct column_cell x)
     return false;
 }
 
-/* False: the field is NULL. A spreadsheet writes ="007" for a number that it must not touch, and `quorate sql
- * --mode spreadsheet` writes "'=x" for the text =x. */
+/* Reads FIELD of the current row, or returns false if it is NULL. Unwraps ="007", which spreadsheets write to
+ * protect a number, and "'=x", which `quorate sql --mode spreadsheet` writes for the text =x. */
 static inline bool read_cell(const struct table *t, unsigned field, struct column_cell *ret_cell)
 {
     const struct csv_field *f = &t->csv.fields[field];
@@ -130,7 +130,7 @@ static inline bool read_cell(const struct table *t, unsigned field, struct colum
 
 /* ---- rows ---- */
 
-/* The last field that has text, counted from 1. */
+/* Returns the position of the last field that has text, counted from 1. */
 static unsigned last_filled(const struct table *t)
 {
     unsigned last = t->csv.count;
@@ -141,7 +141,8 @@ static unsigned last_filled(const struct table *t)
     return last;
 }
 
-/* As where files were joined. In a list of words, one may be the same as the title. */
+/* True if the row repeats the header, as in concatenated files. Never true for a single column, where a value
+ * may equal the name. */
 static bool is_header_again(const struct table *t)
 {
     bool same = t->header_line > 0 && t->named > 1 && t->csv.count >= t->named;
@@ -201,8 +202,8 @@ static int check_row(struct table *t, struct error *e)
     return 0;
 }
 
-/* A row whose quotes or fields are wrong ends with its line. What seemed to be a row of several lines may
- * have been good lines behind a quote too many. */
+/* Seeks to the second line of a bad row. A stray quote may have made good lines look like a part of this row,
+ * so only its first line is skipped. */
 static int pass_bad_row(struct csv *c, struct error *e)
 {
     struct csv_place begin = {.at = ftello(c->from) - (off_t)c->bytes, .line = c->first_line};
@@ -212,7 +213,7 @@ static int pass_bad_row(struct csv *c, struct error *e)
     return rv;
 }
 
-/* The next row that is a record. RET_BAD: there is one that cannot be read, and E says why. */
+/* Reads the next row, skipping empty rows and repeated headers. If it is malformed, sets RET_BAD and E. */
 static int next_row(struct table *t, bool *ret_end, bool *ret_bad, struct error *e)
 {
     struct csv *c = &t->csv;
@@ -316,7 +317,7 @@ static bool has_name(const struct table *t, const char *name)
     return false;
 }
 
-/* A name of its own for the next column. */
+/* Adds a column named X. Generates a unique name if X is empty or already used. */
 static int add_column(struct table *t, struct column_cell x, struct error *e)
 {
     char name[NAME_MAX_BYTES + 20], plain[NAME_MAX_BYTES + 1];
@@ -373,7 +374,8 @@ static int read_names(struct table *t, struct error *e)
     return rv;
 }
 
-/* The column that a --type names; -1: none. SQL does not distinguish Name from name. */
+/* Returns the index of the column that a --type names, or -1. Case is ignored, as in SQL, but an exact match
+ * wins. */
 static int find_column(const struct table *t, const struct records_type *type)
 {
     int found = -1;
@@ -416,7 +418,7 @@ static int begin_types(struct table *t, struct error *e)
     return 0;
 }
 
-/* Separators at the end of the lines make no columns. */
+/* Drops the empty unnamed columns that trailing separators create, and decides the types of the others. */
 static void end_types(struct table *t)
 {
     while (t->width > t->named && t->columns[t->width - 1].first_line == 0) {
@@ -430,7 +432,7 @@ static void end_types(struct table *t)
     t->records.columns = (struct record){.count = t->width, .names = t->names, .types = t->types};
 }
 
-/* ---- the first reading ---- */
+/* ---- the first pass ---- */
 
 static bool says_sum(struct column_cell x)
 {
@@ -446,7 +448,7 @@ static bool says_sum(struct column_cell x)
     return false;
 }
 
-/* LINE_BEFORE: where the row above ends; 0: this is the first. */
+/* Records whether the current row may be a footer. LINE_BEFORE is the last line of the row above, or 0. */
 static void look_for_footer(struct table *t, uint64_t line_before)
 {
     struct column_cell x = {.p = ""};
@@ -527,8 +529,8 @@ static int scan(struct table *t, struct error *e)
     return t->records.skipped > 0 && !t->options.skip_bad ? records_csv_refuse(t, &first, e) : 0;
 }
 
-/* Whether the line of the names is a row: it has a figure where the others have figures, and nowhere a word
- * above them. 0 or an error that asks for --header. */
+/* Fails with advice to use --header if the header line looks like data: it has a number or date above a
+ * column of such values, and no word above any such column. */
 static int check_header(const struct table *t, struct error *e)
 {
     const struct column *figure = NULL;
@@ -556,7 +558,7 @@ static int check_header(const struct table *t, struct error *e)
 
 /* ---- notes ---- */
 
-/* The one that a column proves, else the one that goes with the separator. */
+/* Returns the decimal separator that a column proves, or else the usual one for the field separator. */
 static int likely_decimal(const struct table *t)
 {
     int decimal = 0;
@@ -601,7 +603,7 @@ static void tell_of_columns(const struct table *t, const char *again)
 
 static void tell_of_footer(const struct table *t, const char *again)
 {
-    /* Some files have an empty line behind each row. */
+    /* Some files have an empty line after each row. Such gaps do not mark a footer. */
     bool below_gap = t->below_gap.line > 0 && (t->gaps == 1 || t->gaps * 2 <= t->records.rows);
     const struct footer *f = t->sum.line > 0 ? &t->sum : &t->below_gap;
 

@@ -4,9 +4,8 @@
  * with a space or tab continues the field before it; one that begins with # is a comment, and belongs to no
  * field. Everything else is "Name: value". The last line may lack its line end.
  *
- * The key is "name/version/architecture"; where that was seen before in the same input, "#2", "#3" ...
- * follows, so that the same input makes the same keys each time. Fields that have no column stand in `rest`,
- * a JSON object. */
+ * The key is "name/version/architecture". A repeated key gets the suffix "#2", "#3" and so on, so the same
+ * input always gives the same keys. Fields that have no column go into the column `rest`, a JSON object. */
 #include <errno.h>
 #include <inttypes.h>
 #include <jansson.h>
@@ -22,7 +21,7 @@ enum { KEY, NAME, ARCHITECTURE = 3, INSTALLED_SIZE = 7, REST = 9, COLUMNS };
 static const char *const names[COLUMNS] = {"key",         "name",     "version",    "architecture",
                                            "section",     "priority", "maintainer", "installed_size",
                                            "description", "rest"};
-/* The fields that they have; "" is none. */
+/* The stanza field that fills each column, or "" if there is none. */
 static const char *const sources[COLUMNS] = {
     "",         "Package",    "Version",        "Architecture", "Section",
     "Priority", "Maintainer", "Installed-Size", "Description",  ""};
@@ -30,17 +29,17 @@ static const char schema[] =
     "key TEXT PRIMARY KEY, name TEXT, version TEXT, architecture TEXT, section TEXT, priority TEXT, "
     "maintainer TEXT, installed_size INTEGER, description TEXT, rest TEXT) WITHOUT ROWID";
 
-struct field { /* where in the stanza's bytes */
+struct field { /* offsets into the stanza's bytes */
     size_t name, name_len;
     size_t value, value_len; /* without white space around it; continuation lines as they stand */
 };
 
 struct deb822 {
-    struct records records; /* first; place.line: the one that is read next */
+    struct records records; /* must be the first member; place.line is the next line to read */
     char *line;
     size_t line_cap;
     uint64_t first_line;
-    struct buf bytes; /* of the stanza, each line with "\n" behind it */
+    struct buf bytes; /* the stanza; each line ends in "\n" */
     struct field fields[FIELDS_MAX];
     unsigned field_count;
     struct seen seen;
@@ -114,7 +113,7 @@ static bool is_space(char c)
     return c == ' ' || c == '\t' || c == '\r' || c == '\n';
 }
 
-/* Takes the white space from around the value, once all its lines are there. */
+/* Trims the white space around the value of F. Call it after all lines of the value are read. */
 static void trim(const char *p, struct field *f)
 {
     while (f->value_len > 0 && is_space(p[f->value])) {
@@ -126,8 +125,7 @@ static void trim(const char *p, struct field *f)
     }
 }
 
-/* Reads the next stanza; without fields: there is none. RET_BYTES: of input, with the blank lines around it.
- */
+/* Reads the next stanza; FIELD_COUNT is 0 at the end of the input. RET_BYTES includes the blank lines. */
 static int read_stanza(struct deb822 *d, size_t *ret_bytes, struct error *e)
 {
     struct records *r = &d->records;
@@ -162,7 +160,7 @@ static int read_stanza(struct deb822 *d, size_t *ret_bytes, struct error *e)
 
 /* ---- columns ---- */
 
-/* The first field of this name, in any case; NULL: there is none. */
+/* Returns the first field called NAME, ignoring case, or NULL. */
 static const struct field *records_deb822_find(const struct deb822 *d, const char *name)
 {
     for (const struct field *f = d->fields; f < d->fields + d->field_count; f++) {
@@ -211,7 +209,7 @@ static bool has_column(const char *name, size_t n)
     return false;
 }
 
-/* A value that is not UTF-8 is null here. */
+/* Builds the JSON object for the column `rest`. A value that is not UTF-8 becomes null. */
 static void make_rest(struct deb822 *d)
 {
     const char *p = (const char *)d->bytes.data;

@@ -1,5 +1,5 @@
-/* JSON objects as records, one at a time: those of lines, of an array, or of a table within the file's one
- * object (json_tables.h). */
+/* Reads JSON objects as records, one at a time: from lines, from an array, or from a table within a single
+ * top-level object (json_tables.h). */
 #include <inttypes.h>
 #include <string.h>
 
@@ -11,11 +11,11 @@
 #include "cli/records/records.h"
 
 struct objects {
-    struct records records; /* first */
+    struct records records; /* must be the first member */
     struct json_fields *fields;
-    int closer;      /* the bracket behind the table; 0: the rows are all of the file */
-    struct buf id;   /* of the object in its table */
-    struct buf text; /* of the object, as it stands */
+    int closer;      /* the bracket that closes the table; 0: the rows fill the whole file */
+    struct buf id;   /* the object's key in its table */
+    struct buf text; /* the object's original text */
 };
 
 static void objects_free(struct records *r)
@@ -28,7 +28,7 @@ static void objects_free(struct records *r)
     free(j);
 }
 
-/* Reads over the marks before a value, and returns its first character. EOF: the rows end. */
+/* Skips brackets and commas before a value. Returns its first character, or EOF at the end of the rows. */
 static int find_value(struct objects *j, struct json_stream *s)
 {
     struct records_place *place = &j->records.place;
@@ -50,7 +50,7 @@ static int find_value(struct objects *j, struct json_stream *s)
     }
 }
 
-/* Cuts the next object, or the beginning of a line that is none. */
+/* Reads the next object into j->text. If the input is not an object, reads the start of its line instead. */
 static int read_text(struct objects *j, struct json_stream *s, uint64_t line, struct error *e)
 {
     if (json_stream_peek(s) == '{') {
@@ -128,8 +128,8 @@ static struct objects *objects_new(FILE *from, const struct records_json_options
     return j;
 }
 
-/* Whether another value follows the first object. Gives back what it has read, so that lines from a pipe need
- * no temporary file. */
+/* True if another value follows the first object. Pushes back the bytes that it has read, so that JSON lines
+ * from a pipe need no temporary file. */
 static bool has_second_value(struct objects *j)
 {
     struct json_stream s = {.from = j->records.from};

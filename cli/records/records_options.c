@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-/* One character, or one of the NAMES, which stands for VALUE. */
+/* Parses OPTION, whose value is one character, or the word NAME, which stands for VALUE. */
 static int read_character(const struct args *a, const char *option, const char *name, int value,
                           int *ret_character, struct error *e)
 {
@@ -21,7 +21,7 @@ static int read_character(const struct args *a, const char *option, const char *
     return 0;
 }
 
-/* COLUMN=TYPE, or TYPE. */
+/* Parses a value of --type: COLUMN=TYPE, or TYPE for all columns. */
 static int read_type(const char *text, struct records_type *ret_type, struct error *e)
 {
     static const char *const names[] = {
@@ -61,7 +61,7 @@ static int read_lists(const struct args *a, struct records_options *o, struct er
 int records_options_read(const struct args *a, struct records_options *ret_options, struct error *e)
 {
     struct records_csv_options *csv = &ret_options->csv;
-    /* A note comes too late for the rows of this run. */
+    /* This run imports its rows anyway, so a second run with a suggested option needs --replace. */
     const char *again = args_given(a, "table") ? " --replace" : "";
 
     *csv = (struct records_csv_options){.header = args_given(a, "header") ? args_number(a, "header") : -1,
@@ -129,7 +129,7 @@ int records_open(const struct text_input *input, enum import_format format,
         return 0;
     }
     csv.types = options->types;
-    csv.likely_separator = format == FORMAT_TSV ? '\t' : 0; /* the name may be wrong */
+    csv.likely_separator = format == FORMAT_TSV ? '\t' : 0; /* the file extension may be wrong */
     csv.for_spreadsheets = input->marked;
     return records_csv_new(input->from, &csv, ret_records, e);
 }

@@ -1,4 +1,5 @@
-/* records_options: the options of import that say how a file is read, and the reader that they lead to. */
+/* records_options: parses the options of import that say how to read a file, and opens the matching
+ * reader. */
 #ifndef QUORATE_CLI_RECORDS_RECORDS_OPTIONS_H
 #define QUORATE_CLI_RECORDS_RECORDS_OPTIONS_H
 
@@ -6,8 +7,8 @@
 #include "cli/records/records.h"
 #include "cli/records/text_input.h"
 
-/* Rows of the command's table of options. A help that begins with "CSV:" or "JSON:" limits its option to that
- * format. */
+/* Rows for the command's table of options. An option whose help begins with "CSV:" or "JSON:" is valid only
+ * for that format. */
 /* clang-format off */
 #define RECORDS_OPTIONS \
     {"encoding", ARGS_TEXT, "NAME", \
@@ -31,17 +32,17 @@
 /* clang-format on */
 
 struct records_options {
-    struct records_csv_options csv; /* without its types */
+    struct records_csv_options csv; /* records_open() sets its TYPES */
     struct records_type types[INSERT_COLUMNS_MAX];
     struct records_json_options json;
 };
 
-/* A also has --table and --namespace, and is kept. Errors: Q_INVALID names the option. */
+/* Parses the options in A, which must also know --table and --namespace, and is kept. Errors: Q_INVALID. */
 int records_options_read(const struct args *a, struct records_options *ret_options, struct error *e);
-/* Q_INVALID if an option is given that is not for the FORMAT of the file PATH. */
+/* Returns Q_INVALID if A has an option that does not apply to FORMAT, the format of the file PATH. */
 int records_options_check(const struct args *a, enum import_format format, const char *path, struct error *e);
-/* The records of INPUT, which is kept. FORMAT: one that has records; FORMAT_UNKNOWN: the one that INPUT
- * suggests. OPTIONS are kept. Errors: those of records.h; Q_INVALID also for HTML and XML. */
+/* Opens a reader for INPUT. FORMAT must be a format with records, or FORMAT_UNKNOWN to use the one that INPUT
+ * suggests. INPUT and OPTIONS are kept. Errors: those of records.h; Q_INVALID also for HTML and XML. */
 int records_open(const struct text_input *input, enum import_format format,
                  const struct records_options *options, struct records **ret_records, struct error *e);
 

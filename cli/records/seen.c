@@ -20,7 +20,7 @@ static uint64_t hash_of(const uint8_t *p, size_t n)
     return h != 0 ? h : 1;
 }
 
-/* The slot that has HASH, or is free for it. */
+/* Returns the index of the slot that holds HASH, or of the free slot where it belongs. */
 static size_t slot_of(const uint64_t *slots, size_t cap, uint64_t hash)
 {
     size_t i = (size_t)(hash ^ (hash >> 32)) & (cap - 1);

@@ -1,5 +1,5 @@
-/* seen: a set of keys that only grows, kept as 64-bit hashes. Two keys of one hash are taken for the same:
- * callers must only lose time or beauty by that. */
+/* seen: a set of keys that only grows, kept as 64-bit hashes. Two keys with the same hash count as equal, so
+ * use it only where a collision costs time or has a cosmetic effect. */
 #ifndef QUORATE_CLI_RECORDS_SEEN_H
 #define QUORATE_CLI_RECORDS_SEEN_H
 

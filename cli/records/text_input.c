@@ -14,7 +14,7 @@
 
 enum { HEAD_BYTES = 4096, PART_BYTES = 16 * 1024, MAGIC_MAX = 16 };
 
-/* What reads a file that is not plain UTF-8 or cannot be read twice. */
+/* State of the stream for input that is not UTF-8 or not seekable. */
 struct decoder {
     int fd; /* -1: none */
     bool converts, ended;
@@ -72,7 +72,7 @@ static enum import_format format_of_text(const char *text)
     return FORMAT_CSV;
 }
 
-/* Web applications call such files .xls. */
+/* Returns "HTML" or "XML" if TEXT begins like one, or NULL. Web applications export such files as .xls. */
 static const char *markup_of(const char *text)
 {
     static const char *const html[] = {"<!DOCTYPE html", "<html",  "<head", "<body",        "<meta",
@@ -93,7 +93,7 @@ static const char *markup_of(const char *text)
     return NULL;
 }
 
-/* The content decides where it is unmistakable, else the name, else the content. */
+/* Guesses the format: from SQLite's magic, or else from the file extension, or else from the first text. */
 static void suggest(const char *path, const char *head, size_t n, struct text_input *input)
 {
     const char *dot = strrchr(path, '.');
@@ -101,7 +101,7 @@ static void suggest(const char *path, const char *head, size_t n, struct text_in
     char text[HEAD_BYTES + 1];
     size_t len = 0;
 
-    for (size_t i = 0; i < n; i++) { /* the ASCII in any encoding */
+    for (size_t i = 0; i < n; i++) { /* extract the ASCII characters, whatever the encoding */
         if (head[i] != 0 && (unsigned char)head[i] < 0x80) {
             text[len++] = head[i];
         }
@@ -122,7 +122,7 @@ static int refuse_binary(const char *path, const char *head, size_t n, struct er
 #define MAGIC(at, bytes) (at), sizeof(bytes) - 1, (bytes)
     static const struct {
         size_t at, len;
-        const char *magic, *text, *program; /* program: writes the text of such a file */
+        const char *magic, *text, *program; /* PROGRAM converts such a file to text */
     } rows[] = {
         {MAGIC(0, "\x1f\x8b"), "compressed", "gunzip -c"},
         {MAGIC(4, "1AY&SY"), "compressed", "bunzip2 -c"},
@@ -159,7 +159,7 @@ static int refuse_binary(const char *path, const char *head, size_t n, struct er
 
 /* ---- encodings ---- */
 
-/* RET_MARK: how long the byte-order mark is. */
+/* Returns the encoding that P suggests, or NULL for UTF-8. RET_MARK is the length of the byte-order mark. */
 static const char *find_encoding(const unsigned char *p, size_t n, size_t *ret_mark)
 {
     size_t even = 0, odd = 0;
@@ -181,7 +181,8 @@ static const char *find_encoding(const unsigned char *p, size_t n, size_t *ret_m
         even += p[i] == 0;
         odd += p[i + 1] == 0;
     }
-    /* Texts of any language have many line ends, separators and digits. */
+    /* Text in any language has many ASCII line ends, separators and digits, each with a zero byte in
+     * UTF-16. */
     if (n >= 4 && odd > n / 8 && even == 0) {
         return "UTF-16LE";
     }
@@ -213,7 +214,7 @@ static ssize_t convert(struct decoder *d)
 
     d->out_at = d->out_len = 0;
     if (iconv(d->iconv, &in, &in_left, &out, &out_left) == (size_t)-1 && errno == EILSEQ && out == d->out) {
-        return -1; /* first what stands before the bad character is read */
+        return -1; /* only after the text before the bad character was delivered */
     }
     d->in_at = d->in_len - in_left;
     d->out_len = sizeof d->out - out_left;
@@ -266,7 +267,7 @@ static int decoder_close(void *cookie)
 
 /* ---- opening ---- */
 
-/* The decoder's file takes what D has read. Frees D on failure. */
+/* Wraps D in a FILE, which begins with the bytes that D has already read. Frees D on failure. */
 static int open_decoder(struct decoder *d, const char *encoding, FILE **ret_from, struct error *e)
 {
     static const cookie_io_functions_t functions = {.read = decoder_read, .close = decoder_close};
@@ -324,7 +325,7 @@ int text_input_open(const char *path, const char *encoding, struct text_input *r
     if (input.suggested == FORMAT_SQLITE) {
         found = encoding = NULL;
     }
-    /* The mark is stronger than the option: it is never text. */
+    /* A byte-order mark overrides --encoding, because those bytes are never text. */
     if (mark > 0 || encoding == NULL) {
         encoding = found;
     } else if (is_utf8(encoding)) {
@@ -336,7 +337,7 @@ int text_input_open(const char *path, const char *encoding, struct text_input *r
     }
     input.bytes = encoding == NULL && S_ISREG(st.st_mode) ? (uint64_t)st.st_size : 0;
     if (encoding == NULL && !is_stdin && S_ISREG(st.st_mode)) {
-        lseek(d->fd, (off_t)mark, SEEK_SET); /* it cannot fail in such a file */
+        lseek(d->fd, (off_t)mark, SEEK_SET); /* cannot fail on a regular file */
         input.from = memory_or_end(fdopen(d->fd, "rb"));
         d->fd = -1;
         decoder_close(d);

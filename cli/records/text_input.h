@@ -1,5 +1,5 @@
-/* text_input: a file that is imported, as UTF-8 without a byte-order mark, whatever its encoding is; and the
- * format that its name and content suggest. */
+/* text_input: opens a file for import, converts it to UTF-8 without a byte-order mark, and guesses its format
+ * from its name and content. */
 #ifndef QUORATE_CLI_RECORDS_TEXT_INPUT_H
 #define QUORATE_CLI_RECORDS_TEXT_INPUT_H
 
@@ -20,20 +20,20 @@ enum import_format {
 };
 
 struct text_input {
-    FILE *from;         /* seekable if the file is and was UTF-8 already */
+    FILE *from;         /* seekable only for a regular file in UTF-8 */
     uint64_t bytes;     /* 0: unknown */
-    bool marked;        /* it begins with a byte-order mark */
+    bool marked;        /* the file begins with a byte-order mark */
     const char *markup; /* "HTML" or "XML" if it begins as these do, else NULL */
     enum import_format suggested;
 };
 
-/* Opens PATH, "-" for standard input. ENCODING: as iconv knows it; NULL: what the byte-order mark or the zero
- * bytes of UTF-16 say, else UTF-8. Errors: Q_NOT_FOUND, Q_IO; Q_INVALID an encoding that is not known, or a
- * file that is compressed or of a known binary format. */
+/* Opens PATH; "-" is standard input. ENCODING is a name for iconv. If it is NULL, a byte-order mark or the
+ * zero bytes of UTF-16 decide, and the default is UTF-8. Errors: Q_NOT_FOUND, Q_IO; Q_INVALID for an unknown
+ * encoding, or a file that is compressed or has a known binary format. */
 int text_input_open(const char *path, const char *encoding, struct text_input *ret_input, struct error *e);
-void text_input_close(struct text_input *input); /* a zeroed one is fine */
+void text_input_close(struct text_input *input); /* INPUT may be all zeros */
 
-/* FORMAT_UNKNOWN if there is none of this name. */
+/* Returns the format with this NAME or file extension, or FORMAT_UNKNOWN. */
 enum import_format import_format_of(const char *name);
 
 #endif
