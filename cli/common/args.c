@@ -32,7 +32,7 @@ static const struct args_option common[] = {
 };
 enum { COMMON_COUNT = sizeof common / sizeof common[0] };
 
-/* What a single letter stands for, in each command that has the option. */
+/* The short forms of options. Each works in every command that has the long option. */
 static const struct {
     char letter;
     const char *name;
@@ -87,7 +87,7 @@ static int parse_number(const struct args_option *o, const char *value, int64_t 
         noun = "a time";
         hint = " milliseconds (write 250ms, 10s or 2m)";
     }
-    /* Whole numbers are read as such: a double does not hold all of them. */
+    /* Integers are parsed with strtoll(), because a double cannot hold every 64-bit value. */
     errno = 0;
     number = strtoll(value, &whole_end, 10);
     while (unit->name != NULL && strcasecmp(unit->name, end) != 0) {
@@ -176,7 +176,7 @@ static bool has_value(const struct args *a, const char *name, const char *value)
     return false;
 }
 
-/* Option number I has come again. RET_VALUE: its text from now on; NULL: VALUE is nothing new. */
+/* Handles a repeat of option I. RET_VALUE is the option's new text, or NULL if VALUE adds nothing. */
 static int take_again(struct args *a, unsigned i, const char *value, const char **ret_value, struct error *e)
 {
     const struct args_option *o = a->option[i];
@@ -200,7 +200,7 @@ static int take_again(struct args *a, unsigned i, const char *value, const char 
     return 0;
 }
 
-/* Option number I, which stands at ARGV; ATTACHED: its value behind a "="; NULL: there is none. */
+/* Parses option I at ARGV[0]. ATTACHED is the value after its "=", or NULL. */
 static int args_take(struct args *a, int i, const char *attached, int left, char **argv, int *ret_taken,
                      struct error *e)
 {
@@ -228,7 +228,7 @@ static int args_take(struct args *a, int i, const char *attached, int left, char
     return assign(a, (unsigned)i, text, e);
 }
 
-/* One option, and how many words of the command line it took. */
+/* Parses the long option at ARGV[0]. RET_TAKEN is the number of arguments that it occupies. */
 static int take_option(struct args *a, int left, char **argv, int *ret_taken, struct error *e)
 {
     const char *name = argv[0] + 2;
@@ -241,7 +241,7 @@ static int take_option(struct args *a, int left, char **argv, int *ret_taken, st
     return args_take(a, i, name[n] == '=' ? name + n + 1 : NULL, left, argv, ret_taken, e);
 }
 
-/* The same for one letter. */
+/* Like take_option(), for a short option such as -h. */
 static int take_letter(struct args *a, int left, char **argv, int *ret_taken, struct error *e)
 {
     const char *word = argv[0];

@@ -1,13 +1,13 @@
-/* args: the words behind a command, read by a table of options. One table feeds parsing, defaults and help.
- * It does not know what the options do.
+/* args: parses the arguments of a command according to a table of options. The same table supplies the
+ * defaults and the help.
  *
- * Forms: --name value, --name=value, --name for a flag, and anything else is a word. A lone "-" is a word;
- * behind "--" everything is. Options may stand before, between and behind the words. Besides the command's
- * own table each command knows: --endpoint (repeatable), --json, --timeout, --help. A row of the command's
- * table with one of these names takes its place. -h, -f and -q stand for --help, --file and --quiet. Times
- * are "1500ms", "10s", "2m", "1h", "7d" or seconds ("1.5"); sizes take K, M and G.
+ * An option is --name value, --name=value, or --name for a flag. Any other argument is a word (a positional
+ * argument), as are a lone "-" and everything after "--". Options and words may be mixed. Every command also
+ * has the common options, such as --endpoint (repeatable), --json, --timeout and --help; a row of the same
+ * name in its table overrides them. -h, -f and -q stand for --help, --file and --quiet. Times are "1500ms",
+ * "10s", "2m", "1h", "7d" or seconds ("1.5"); sizes take K, M and G.
  *
- * No value is dropped: an option may come again only with the same value, unless its kind says otherwise. */
+ * No value is silently dropped: only ARGS_TEXTS and ARGS_LIST may be repeated with a different value. */
 #ifndef QUORATE_CLI_COMMON_ARGS_H
 #define QUORATE_CLI_COMMON_ARGS_H
 
@@ -20,8 +20,8 @@
 enum args_kind {
     ARGS_FLAG,
     ARGS_TEXT,
-    ARGS_TEXTS, /* repeatable: args_value() has each */
-    ARGS_LIST,  /* A,B. Repeatable: args_text() has all values, with commas between */
+    ARGS_TEXTS, /* repeatable; args_value() returns each value */
+    ARGS_LIST,  /* comma-separated and repeatable; args_text() joins all values with commas */
     ARGS_NUMBER,
     ARGS_SIZE, /* bytes */
     ARGS_TIME, /* milliseconds */
@@ -44,7 +44,7 @@ struct args_value {
 };
 
 struct args {
-    const char *how; /* struct command; set by main() */
+    const char *how; /* the field HOW of struct command; set by main() */
     const struct args_option *option[ARGS_OPTIONS_MAX];
     const char *text[ARGS_OPTIONS_MAX]; /* as typed or the default; NULL: not given */
     int64_t number[ARGS_OPTIONS_MAX];
@@ -57,12 +57,12 @@ struct args {
     unsigned value_count;
     const char **words; /* owned array of borrowed words */
     unsigned word_count;
-    unsigned tail; /* the first word behind "--"; word_count if there is none */
+    unsigned tail; /* index of the first word after "--"; word_count if there is none */
 };
 
-/* Reads ARGC words of ARGV (the first one counts) by TABLE of COUNT rows, which is kept, as is ARGV. Errors:
- * Q_INVALID (an unknown option, a value that is missing or refused, a second value: the text says which). To
- * be closed also after an error. */
+/* Parses ARGC arguments, starting with ARGV[0], by the COUNT rows of TABLE. Keeps pointers to TABLE and ARGV.
+ * Errors: Q_INVALID for an unknown option, or a missing, invalid or conflicting value. Call args_close() even
+ * after an error. */
 int args_parse(struct args *a, const struct args_option *table, unsigned count, int argc, char **argv,
                struct error *e);
 void args_close(struct args *a);
@@ -74,22 +74,22 @@ bool args_flag(const struct args *a, const char *name);
 bool args_given(const struct args *a, const char *name);
 const char *args_text(const struct args *a, const char *name);
 int64_t args_number(const struct args *a, const char *name);
-/* Value number I, from 0, of an option that may be repeated; NULL if it was given less often. */
+/* Returns value number I, from 0, of a repeatable option, or NULL if it has fewer values. */
 const char *args_value(const struct args *a, const char *name, unsigned i);
-/* For a repeatable option where it takes one value. Errors: Q_INVALID it has two that differ. */
+/* Returns Q_INVALID if the repeatable option NAME was given with two different values. */
 int args_check_one(const struct args *a, const char *name, struct error *e);
 
-/* The environment variable NAME; NULL: it is not set, or empty. */
+/* Returns the environment variable NAME, or NULL if it is unset or empty. */
 const char *args_variable(const char *name);
 
-/* How many words of ARGV the common option takes that it begins with; 0: it begins with none. */
+/* If ARGV begins with a common option, returns how many arguments that option occupies, and otherwise 0. */
 int args_common(int argc, char *const *argv);
 
 /* The options that every command knows. */
 const struct args_option *args_common_options(unsigned *ret_count);
-/* The letter that stands for this option, such as h for help; 0: none. */
+/* Returns the short form of the option NAME, such as 'h' for help, or 0 if it has none. */
 char args_letter(const char *name);
-/* A line for each option of TABLE, and one that names the common ones that are not in it. */
+/* Prints the help for each option of TABLE, then the names of the common options that TABLE lacks. */
 void args_help(const struct args_option *table, unsigned count, FILE *to);
 
 #endif

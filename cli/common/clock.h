@@ -9,7 +9,7 @@ uint64_t clock_ms(void);
 void clock_pause(uint64_t ms);
 
 enum { CLOCK_DATE_MAX = 32 };
-/* Unix time as "2026-01-31T12:00:00Z"; "" for 0, and for what has no date. */
+/* Formats UNIX_MS as "2026-01-31T12:00:00Z". TEXT is "" if UNIX_MS is 0 or out of range. */
 void clock_date(uint64_t unix_ms, char text[CLOCK_DATE_MAX]);
 
 #endif

@@ -1,20 +1,20 @@
-/* command: what every command of the tool is: a row of words, a function, and what they share. The table of
- * them all is in commands.c. */
+/* command: describes a command of the tool (name, options, function), and declares the helpers that commands
+ * share. cli/commands.c has the table of all commands. */
 #ifndef QUORATE_CLI_COMMON_COMMAND_H
 #define QUORATE_CLI_COMMON_COMMAND_H
 
 #include "cli/common/args.h"
 
-/* What a command's function returns besides 0, and besides the code of its error, which ends the process
- * with 1. */
+/* Special results of a command's function. It may also return 0, or an error code, which makes the process
+ * exit with 1. */
 enum outcome {
-    OUTCOME_USAGE = -1,   /* it was called wrongly, and the error says how: exits with 2 */
-    OUTCOME_SILENT = -2,  /* failed, and the function has said so itself: exits with 1 */
+    OUTCOME_USAGE = -1,   /* wrong usage, which the error explains: exits with 2 */
+    OUTCOME_SILENT = -2,  /* failed, and the function has printed the error itself: exits with 1 */
     OUTCOME_DIFFERS = -3, /* a comparison is done, and has found differences: exits with 3 */
 };
 
-/* For the table of a command whose output is a report: main() prints it only if the command fails, and no
- * progress and no notes. */
+/* The option --quiet, for a command that prints a report. With it, main() prints the report only if the
+ * command fails, and progress and notes are suppressed. */
 #define COMMAND_QUIET                                                                                        \
     {                                                                                                        \
         "quiet", .help = "print nothing unless it fails (for cron)"                                          \
@@ -36,18 +36,18 @@ struct local_node;
 
 struct command {
     const char *name;    /* one word, or two such as "kv get" */
-    const char *usage;   /* what follows the name */
+    const char *usage;   /* the arguments after the name, for the usage line */
     const char *summary; /* one line */
     const char *details; /* more for --help; ends in a newline; NULL: none */
     const struct args_option *options;
     unsigned option_count;
-    const char *how; /* where several commands share a function: what it does for this one, as a->how */
-    unsigned words_min, words_max; /* how many words may follow; words_max 0: no more than words_min */
-    bool offline; /* it asks no node, like those with FILES: certificates and logins do not matter */
-    /* One of these does the work. It returns 0, the code of E, or an outcome. ASK gets a client for the
-     * endpoints and the timeout that the arguments name; FILES the files of this machine as an env
-     * (local_files.h); LOCAL the cluster on this machine that --dir names, and the node whose number is the
-     * first word, or NULL. */
+    const char *how;               /* tells a shared function which command it runs; passed as a->how */
+    unsigned words_min, words_max; /* positional arguments; if words_max is 0, exactly words_min */
+    bool offline; /* contacts no node, so certificates and logins are not read; implied by FILES */
+    /* Exactly one of these functions is set. It returns 0, the code of E, or an enum outcome. ASK gets a
+     * client with the endpoints and timeout of the arguments. FILES gets an env for local files
+     * (local_files.h). LOCAL gets the local cluster in --dir, and the node whose number is the first
+     * positional argument, or NULL. */
     int (*run)(const struct args *a, struct error *e);
     int (*ask)(const struct args *a, struct client *client, struct error *e);
     int (*files)(const struct args *a, struct env *env, struct error *e);
@@ -55,13 +55,13 @@ struct command {
                  struct error *e);
 };
 
-/* Calls COMMAND->local(). Of its errors, Q_INVALID is wrong usage. (local_command.c) */
+/* Calls COMMAND->local(), and treats Q_INVALID as wrong usage. Defined in local_command.c. */
 int local_run(const struct command *command, const struct args *a, struct error *e);
 
-/* Command number I, from 0, in the order of the help; NULL behind the last. */
+/* Returns command number I, from 0, in the order of the help, or NULL after the last. */
 const struct command *command_at(unsigned i);
 
-/* The tables that it looks into, each of which ends with a row without a name. */
+/* The tables that command_at() reads. Each ends with a row whose name is NULL. */
 extern const struct command sql_commands[], kv_commands[], kv_list_commands[], blob_commands[],
     call_commands[], follow_commands[], procedure_commands[], rule_commands[], audit_commands[],
     account_commands[], status_commands[], events_commands[], doctor_commands[], verify_commands[],
@@ -72,28 +72,28 @@ extern const struct command sql_commands[], kv_commands[], kv_list_commands[], b
 
 enum { COMMAND_DEFAULT_PORT = 4001 };
 
-/* A client for the endpoints and the timeout that the arguments name: --endpoint, else QUORATE_ENDPOINT, else
- * the default. To be freed by the caller. */
+/* Creates a client with the timeout of the arguments. The endpoints come from --endpoint, or else from
+ * QUORATE_ENDPOINT, or else are the default. The caller frees the client. */
 int command_client(const struct args *a, struct client **ret_client, struct error *e);
-/* The endpoints alone. Errors: as endpoints_add(). */
+/* Returns the endpoints that command_client() would use. Errors: as endpoints_add(). */
 int command_endpoints(const struct args *a, struct endpoints *ret_endpoints, struct error *e);
 
 /* Checks the values of --level and --idempotency-key, in commands that have them, and warns of options
  * that have no effect beside others. Errors: Q_INVALID. */
 int command_check_options(const struct args *a, struct error *e);
-/* If OPTION is given: a warning that it has no effect. FORMAT goes on with the cause, such as "with SQL". */
+/* If OPTION is given, warns that it has no effect. FORMAT ends the sentence, as in "with SQL". */
 void command_warn_unused(const struct args *a, const char *option, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-/* The level words of reads. Q_INVALID names those that there are. */
+/* Checks that LEVEL is a read level. Errors: Q_INVALID, with a list of the valid levels. */
 int command_check_level(const char *level, struct error *e);
 
 enum { COMMAND_CONDITION_MAX = 100 };
-/* The condition of a write, as a header: OPTION, which is a number or a text, --if-absent or --if-exists.
- * LINE is "" if none is given. Errors: Q_INVALID more than one. */
+/* Writes the If-Match or If-None-Match header for OPTION (a number or a text), --if-absent or --if-exists to
+ * LINE, or "" if none of them is given. Errors: Q_INVALID if more than one is given. */
 int command_condition(const struct args *a, const char *option, char line[COMMAND_CONDITION_MAX],
                       struct error *e);
 
-/* How large the file PATH is that was copied. */
+/* Prints the size of the copied file PATH, as text or, with --json, as JSON. */
 void command_print_bytes(const struct args *a, const char *path, uint64_t bytes);
 
 #endif

@@ -75,7 +75,7 @@ FILE *input_temporary(void)
     return fd >= 0 ? fdopen(fd, "w+b") : NULL;
 }
 
-/* A file that begins with a zero, or is empty, is one that SQLite is through with. */
+/* True if the WAL or journal PATH may hold data. A finished one is missing, empty, or begins with a zero. */
 static bool counts(const char *path)
 {
     FILE *f = fopen(path, "rbe");
@@ -99,7 +99,7 @@ int input_check_whole(const char *path, struct error *e)
     if (fd >= 0) {
         close(fd);
     }
-    if (!is_database) { /* who opens it names the cause */
+    if (!is_database) { /* the code that opens the file reports the error */
         return 0;
     }
     int64_t page_bytes = head[16] << 8 | head[17] << 16; /* 1 stands for 65,536 */
@@ -115,7 +115,7 @@ int input_check_alone(const char *path, struct error *e)
     char real[PATH_MAX], beside[PATH_MAX + 16];
     struct stat st;
 
-    if (realpath(path, real) == NULL) { /* they lie beside the file itself, not beside a link to it */
+    if (realpath(path, real) == NULL) { /* SQLite puts its journals beside the target of a link */
         return error_errno(e, errno, "cannot read %s", path);
     }
     for (unsigned i = 0; i < sizeof endings / sizeof endings[0]; i++) {

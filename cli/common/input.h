@@ -1,4 +1,5 @@
-/* input: what a command reads as a whole: files, and standard input, which can be read only once. */
+/* input: reads and checks the input files of a command, including standard input, and makes temporary
+ * files. */
 #ifndef QUORATE_CLI_COMMON_INPUT_H
 #define QUORATE_CLI_COMMON_INPUT_H
 
@@ -6,22 +7,22 @@
 
 #include "base/buf.h"
 
-/* Appends the file PATH to TO, which knows whether it had room; "-" is standard input. Errors: those of the
- * system. */
+/* Appends the file PATH to TO; "-" is standard input. The caller must check TO for overflow. Errors: system
+ * errors. */
 int input_read_file(const char *path, struct buf *to, struct error *e);
-/* The first line of the file PATH, cut to MAX bytes; false: there is none. */
+/* Reads the first line of the file PATH into TO, truncated to MAX bytes. Returns false if there is none. */
 bool input_line(const char *path, char *to, size_t max);
-/* Copies what is left of FROM to TO; RET_BYTES, if not NULL. False: one of them has failed. */
+/* Copies the rest of FROM to TO. RET_BYTES may be NULL. Returns false if a read or write failed. */
 bool input_copy(FILE *from, FILE *to, uint64_t *ret_bytes);
-/* SQLite notices missing pages, but fills a last page that is cut off with zeros. Q_INVALID: PATH is such a
- * file. Call it before SQLite opens PATH: to close a file drops the locks that the process has on it. */
+/* Returns Q_INVALID if the database PATH ends inside a page. SQLite notices missing pages, but pads a partial
+ * page with zeros. Call it before SQLite opens PATH: closing a file drops the process's locks on it. */
 int input_check_whole(const char *path, struct error *e);
-/* Whether the SQLite file PATH is all there is of its database. While somebody uses it, and after a crash,
- * SQLite keeps a part in files beside it. Q_CONFLICT names the file that has the rest, and says what to do.
- * Errors: Q_INVALID it is empty or truncated; Q_NOT_FOUND, Q_IO. */
+/* Checks that the SQLite file PATH holds its whole database. While in use and after a crash, a part is in the
+ * -wal or -journal file. Errors: Q_CONFLICT, which names that file and gives advice; Q_INVALID if PATH is
+ * empty or truncated; Q_NOT_FOUND, Q_IO. */
 int input_check_alone(const char *path, struct error *e);
-/* A file without a name, in TMPDIR, /var/tmp or /tmp, or in memory where these cannot be written. NULL: errno
- * says why. */
+/* Creates an unlinked file in TMPDIR, /var/tmp or /tmp, or in memory if none of them is writable. On failure,
+ * returns NULL with errno set. */
 FILE *input_temporary(void);
 
 #endif

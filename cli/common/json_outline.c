@@ -11,11 +11,11 @@
 
 enum { NAME_BYTES = 64 };
 
-/* TO NULL: nowhere. */
+/* Appends the byte C to TO, or discards it if TO is NULL. */
 static void keep(struct buf *to, int c)
 {
     if (to != NULL && to->len < to->cap) {
-        to->data[to->len++] = (uint8_t)c; /* all bytes of all rows come here */
+        to->data[to->len++] = (uint8_t)c; /* fast path: runs for every byte of every row */
     } else if (to != NULL) {
         buf_put_u8(to, (uint8_t)c);
     }
@@ -31,7 +31,7 @@ static bool ends_escaped(const char *piece, size_t n)
     return backslashes % 2 == 1;
 }
 
-/* Behind the opening quote. */
+/* Reads the rest of a string whose opening quote is already read, and appends it to TO unless TO is NULL. */
 static void read_string(FILE *from, struct buf *to)
 {
     char *piece = NULL;
@@ -49,7 +49,7 @@ static void read_string(FILE *from, struct buf *to)
     free(piece);
 }
 
-/* Returns what ends the element: ',', ']' or EOF. */
+/* Reads one array element into TO, which may be NULL. Returns the character after it: ',', ']' or EOF. */
 static int read_element(FILE *from, struct buf *to)
 {
     int64_t depth = 0;
@@ -65,7 +65,7 @@ static int read_element(FILE *from, struct buf *to)
     return c;
 }
 
-/* Behind the opening bracket. In the outline the array is [OFFSET,COUNT]. */
+/* Skips an array whose opening bracket is already read. The outline gets [OFFSET,COUNT] in its place. */
 static void skip_array(FILE *from, struct buf *outline)
 {
     int64_t at = ftello(from);
@@ -95,7 +95,7 @@ static json_t *json_outline_parse(const struct buf *text, struct error *e)
     }
     if (text->len >= 2 && p[0] == '"' && p[text->len - 1] == '"' && memchr(p, '\\', text->len) == NULL) {
         return memory_or_end(
-            json_stringn_nocheck(p + 1, text->len - 2)); /* base64: too long for the parser */
+            json_stringn_nocheck(p + 1, text->len - 2)); /* base64 can be too long for the parser */
     }
     json_t *value = json_loadb(p, text->len, flags, &where);
     /* An older node writes large REALs, and -0, as integers. */

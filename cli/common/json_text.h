@@ -1,4 +1,4 @@
-/* json_text: JSON whose numbers have the fewest digits that read back as the same; jansson writes 0.1 as
+/* json_text: writes JSON with the fewest digits that read back as the same number. jansson would write 0.1 as
  * 0.10000000000000001. */
 #ifndef QUORATE_CLI_COMMON_JSON_TEXT_H
 #define QUORATE_CLI_COMMON_JSON_TEXT_H
@@ -8,7 +8,7 @@
 enum { JSON_TEXT_REAL_MAX = 32 };
 
 void json_text_real(double v, char to[JSON_TEXT_REAL_MAX]);
-/* Any value in one line, to be freed by the caller; "" for NULL. */
+/* Returns V as one line of JSON, or "" if V is NULL. The caller frees the string. */
 char *json_text(const json_t *v);
 
 #endif

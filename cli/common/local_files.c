@@ -7,7 +7,7 @@
 #include "base/object.h"
 #include "env/env_uv.h"
 
-static uv_loop_t loop; /* of the process */
+static uv_loop_t loop; /* one for the whole process */
 static struct env_uv *world;
 
 struct env *local_files_open(struct error *e)
@@ -19,7 +19,7 @@ struct env *local_files_open(struct error *e)
         return NULL;
     }
     if (env_uv_new(&config, &world, e) != 0) {
-        uv_run(&loop, UV_RUN_DEFAULT); /* there may be handles that close */
+        uv_run(&loop, UV_RUN_DEFAULT); /* lets handles finish closing */
         uv_loop_close(&loop);
         return NULL;
     }

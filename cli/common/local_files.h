@@ -5,12 +5,12 @@
 
 #include "base/env.h"
 
-/* Until local_files_close(), which frees it. NULL: E says why. */
+/* Returns the env, which is valid until local_files_close(). On failure, returns NULL and sets E. */
 struct env *local_files_open(struct error *e);
-/* Everything that was opened there is closed. */
+/* Frees the env. All files that were opened through it must be closed by now. */
 void local_files_close(void);
 
-/* Deletes what it can of DIR and all that is in it. Follows no link, and needs no env. */
+/* Deletes DIR recursively, and ignores errors. Follows no symbolic link, and needs no env. */
 void local_files_remove(const char *dir);
 
 #endif

@@ -1,6 +1,5 @@
-/* memory: a command that cannot have the little memory that it needs ends at once, and says so. What a user
- * makes large, such as a file or an answer, is in a buf (base/buf.h), whose errors are those of the command.
- */
+/* memory: exits with a message if a small allocation fails. Data whose size the user controls, such as a file
+ * or an answer, is in a buf (base/buf.h) instead, and the command returns the buf's errors. */
 #ifndef QUORATE_CLI_COMMON_MEMORY_H
 #define QUORATE_CLI_COMMON_MEMORY_H
 
@@ -8,7 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* DONE: false if a library has failed, which it does for want of memory alone. */
+/* Exits if DONE is false. Use it for library calls that can fail only for lack of memory. */
 static inline void done_or_end(bool done)
 {
     if (!done) {
@@ -17,7 +16,7 @@ static inline void done_or_end(bool done)
     }
 }
 
-/* P, which is not NULL. */
+/* Returns P, or exits if P is NULL. */
 static inline void *memory_or_end(void *p)
 {
     done_or_end(p != NULL);

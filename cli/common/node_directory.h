@@ -6,7 +6,7 @@
 #include "cli/common/args.h"
 #include "env/crypt/crypt_dir.h"
 
-/* For the table of a command that calls node_directory_open(). */
+/* The option --key-file, which a command needs if it calls node_directory_open(). */
 #define NODE_KEY_OPTION                                                                                      \
     {                                                                                                        \
         "key-file", ARGS_TEXTS, "FILE",                                                                      \
@@ -14,8 +14,9 @@
                     "QUORATE_KEY_COMMAND)"                                                                   \
     }
 
-/* Use the env and the VFS of RET_DIR for all files of DIR, then crypt_dir_close() it. Of several --key-file
- * the first that fits is taken. Errors: those of master_key_read() and crypt_dir_open(). */
+/* Opens DIR. Use the env and the VFS of RET_DIR for all its files, then call crypt_dir_close(). Of several
+ * --key-file options, the first with a matching key is used. Errors: as master_key_read(),
+ * crypt_dir_open(). */
 int node_directory_open(const struct args *a, struct env *env, const char *dir, enum crypt_dir_use use,
                         struct crypt_dir *ret_dir, struct error *e);
 

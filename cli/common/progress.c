@@ -41,7 +41,7 @@ static double share(const struct progress_facts *f)
     return done < 1 ? done : 1;
 }
 
-/* "ETA 4 s" or "ETA 2:05 min"; empty if nothing can be said. */
+/* Writes "ETA 4 s" or "ETA 2:05 min" after SEPARATOR, or "" if there is no estimate. */
 static void format_eta(const struct progress_facts *f, const char *separator, char text[PART_MAX])
 {
     double left_s;

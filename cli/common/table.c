@@ -68,7 +68,7 @@ void table_add_bytes(struct table *t, const void *p, size_t n)
     t->cells++;
     if (t->text.len > TABLE_MEMORY_MAX && t->text.failed == Q_OK &&
         (t->file != NULL || (t->file = input_temporary()) != NULL)) {
-        fwrite(t->text.data, 1, t->text.len, t->file); /* table_print() sees a failure */
+        fwrite(t->text.data, 1, t->text.len, t->file); /* table_print() reports a failure */
         buf_clear(&t->text);
     }
 }
@@ -89,7 +89,7 @@ void table_addf(struct table *t, const char *format, ...)
     table_add(t, text);
 }
 
-/* Characters of a UTF-8 text: bytes that do not continue one. */
+/* Returns the number of characters in the UTF-8 TEXT. */
 static size_t width_of(const char *text)
 {
     size_t n = 0;
@@ -127,7 +127,7 @@ static void print_rule(const size_t *width, unsigned columns, FILE *to)
     fputc('\n', to);
 }
 
-/* Where the next cell is read. */
+/* A read position among the cells of a table. */
 struct place {
     bool in_file;
     char *line; /* owned */
@@ -140,7 +140,7 @@ static void go_to_first(const struct table *t, struct place *p)
     p->at = 0;
 }
 
-/* Borrowed until the next call; "" if the file has failed. */
+/* Returns the next cell, borrowed until the next call, or "" if reading the file has failed. */
 static const char *next_cell(const struct table *t, struct place *p)
 {
     p->in_file = p->in_file && getdelim(&p->line, &p->cap, '\0', t->file) > 0;

@@ -1,7 +1,7 @@
-/* table: cells that become aligned columns of text. It does not know what they say.
+/* table: prints cells of text as aligned columns.
  *
- * Control characters are printed as escapes, so that a value can neither break the table nor command the
- * terminal. A column's width is counted in characters, not bytes. A large table waits in a temporary
+ * Control characters are printed as escapes, so that a value can neither break the table nor control the
+ * terminal. A column's width is counted in characters, not bytes. A large table is buffered in a temporary
  * file. */
 #ifndef QUORATE_CLI_COMMON_TABLE_H
 #define QUORATE_CLI_COMMON_TABLE_H
@@ -16,10 +16,10 @@ enum { TABLE_COLUMNS_MAX = 2000 };
 
 struct table {
     unsigned columns;
-    struct buf text; /* the cells, each terminated */
-    FILE *file;      /* those before them, in a large table; NULL: none */
-    bool *right;     /* the columns that are aligned to the right; may be set */
-    size_t *width;   /* of each column; may be set: longer cells are cut, and end in "...". 0: any */
+    struct buf text; /* the cells, each NUL-terminated */
+    FILE *file;      /* the earlier cells of a large table; NULL: none */
+    bool *right;     /* per column, true aligns it to the right; callers may set it */
+    size_t *width;   /* per column; callers may set it: longer cells are cut and end in "..."; 0: no limit */
     size_t cells;
     bool headless; /* the first row is no heading */
     bool brief;    /* the last column is left out if only its heading has text */
@@ -27,16 +27,17 @@ struct table {
 
 /* COLUMNS is 1 to TABLE_COLUMNS_MAX. */
 void table_init(struct table *t, unsigned columns);
-/* The same with its HEADING: names with | between them. A > before a name aligns its column to the right. */
+/* Like table_init(), with the column names in HEADING, separated by |. A leading > aligns to the right. */
 void table_begin(struct table *t, const char *heading);
 void table_close(struct table *t);
-/* The next cell, row by row; the first row is the heading. Copied. */
+/* Appends a copy of TEXT as the next cell. Cells fill row by row, and the first row is the heading. */
 void table_add(struct table *t, const char *text);
 void table_add_bytes(struct table *t, const void *p, size_t n);
 void table_addf(struct table *t, const char *format, ...) __attribute__((format(printf, 2, 3)));
-/* Prints the whole rows. Errors: Q_NOMEM, Q_TOO_BIG, those of the file, also of the puts before. */
+/* Prints all complete rows. Errors, also from adding cells: Q_NOMEM, Q_TOO_BIG, those of the temporary
+ * file. */
 int table_print(const struct table *t, FILE *to, struct error *e);
-/* Prints to standard output, and closes. Errors: the same. */
+/* Prints T to standard output, and closes T. Errors: as table_print(). */
 int table_end(struct table *t, struct error *e);
 
 #endif

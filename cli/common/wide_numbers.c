@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-/* Behind the string whose opening quote is at AT. */
+/* Returns the offset after the string whose opening quote is at AT. */
 static size_t skip_string(const char *json, size_t n, size_t at)
 {
     for (at++; at < n && json[at] != '"'; at++) {
@@ -16,7 +16,7 @@ static bool is_digit(char c)
     return c >= '0' && c <= '9';
 }
 
-/* JSON has no leading zeros, so the longer number is the larger one. -0 is no integer, either. */
+/* True if the N DIGITS exceed 64 bits, or are -0. JSON has no leading zeros, so longer means larger. */
 static bool is_wide(const char *digits, size_t n, bool negative)
 {
     const char *most = negative ? "9223372036854775808" : "9223372036854775807";
@@ -46,7 +46,7 @@ bool wide_numbers_rewrite(const char *json, size_t n, struct buf *to)
         }
         if (at < n && (json[at] == '.' || json[at] == 'e' || json[at] == 'E')) {
             while (at < n && (is_digit(json[at]) || strchr(".eE+-", json[at]) != NULL)) {
-                at++; /* a real already */
+                at++; /* skip a number that is already a real */
             }
             if (at - begin == strlen(infinity) && memcmp(json + begin, infinity, at - begin) == 0) {
                 buf_put_bytes(to, json + copied, begin - negative - copied);
