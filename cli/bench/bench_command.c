@@ -22,11 +22,11 @@ enum phase { FILLING, WARMING, MEASURING, ENDED };
 
 struct bench_client {
     uint64_t sent_us, pause_until_us;
-    uint64_t due_us; /* 0: at once */
+    uint64_t due_us; /* when the next request is due; 0: at once */
     unsigned key;
     bool put, idle;
     enum { PUT, TAKE, ACK } step; /* of BENCH_QUEUE */
-    char message[24], lease[24];  /* that it has taken */
+    char message[24], lease[24];  /* ids from the last TAKE */
 };
 
 struct bench {
@@ -36,12 +36,12 @@ struct bench {
     unsigned connections;
     struct bench_client *clients;
     struct rng rng;
-    uint8_t *value; /* VALUES - 1 bytes longer than one: each of the first VALUES bytes begins another */
+    uint8_t *value; /* random bytes; a value starts at any of the first VALUES offsets */
     char *body;     /* of the request that is sent next */
     size_t body_size;
     enum phase phase;
     unsigned idle;
-    unsigned fill_next, filled, fill_errors; /* keys */
+    unsigned fill_next, filled, fill_errors; /* progress of the phase FILLING */
     uint64_t last_ack_us, next_due_us;
     struct error failed;
 };
@@ -58,7 +58,7 @@ static void copy_number(const struct reply *reply, const char *key, char number[
     number[n] = '\0';
 }
 
-/* After a step that was done. True: the next one of the same message follows. */
+/* Advances C after a successful queue step. Returns true if the same message needs another step. */
 static bool goes_on(struct bench_client *c, const struct reply *reply)
 {
     if (c->step == TAKE) {
@@ -128,7 +128,7 @@ static void send_next(struct bench *b, unsigned number)
     }
 }
 
-/* Chooses what the client does next; it is idle if there is nothing to fill any more. */
+/* Chooses and starts the client's next operation. The client goes idle if none is left or due yet. */
 static void start_next(struct bench *b, unsigned number)
 {
     struct bench_client *c = &b->clients[number];
@@ -160,7 +160,7 @@ static void start_next(struct bench *b, unsigned number)
     send_next(b, number);
 }
 
-/* NOW something succeeded, or the run is over. */
+/* Updates the longest gap between successes. NOW is the time of a success, or the end of the run. */
 static void end_silence(struct bench *b, uint64_t now)
 {
     if (now - b->last_ack_us > b->result->longest_gap_us) {
@@ -180,7 +180,7 @@ static void count_success(struct bench *b, const struct bench_client *c, uint64_
     end_silence(b, now);
 }
 
-/* A statement that fails is answered with 200, too. */
+/* True if REPLY reports success. A failed statement also has status 200, so the body is checked. */
 static bool succeeded(const struct bench *b, const struct reply *reply)
 {
     static const char error[] = "\"error\"";
@@ -198,7 +198,7 @@ static void on_done(void *ctx, unsigned connection UNUSED, void *tag, const stru
     uint64_t now = clock_us();
 
     if (succeeded(b, reply) && b->plan->kind == BENCH_QUEUE && b->phase != ENDED && goes_on(c, reply)) {
-        c->due_us = c->sent_us; /* the message's time goes on */
+        c->due_us = c->sent_us; /* latency covers all steps of the message */
         send_next(b, number);
         return;
     }
@@ -224,7 +224,7 @@ static void on_done(void *ctx, unsigned connection UNUSED, void *tag, const stru
     if (reply != NULL && reply->status == 409) { /* another consumer has the message by now */
         c->step = PUT;
     }
-    /* The same again, a little later: a cluster without a leader is not to be flooded. */
+    /* Retry after a pause, so as not to flood a cluster that has no leader. */
     c->pause_until_us = now + PAUSE_US;
     c->idle = true;
     b->idle++;
@@ -289,7 +289,7 @@ static int measure(struct bench *b, struct error *e)
     for (unsigned i = 0; i < plan->pid_count; i++) {
         uint64_t after = process_cpu_us(plan->pids[i]);
 
-        b->result->nodes_cpu_us += after > before[i] ? after - before[i] : 0; /* it may have ended */
+        b->result->nodes_cpu_us += after > before[i] ? after - before[i] : 0; /* the process may have ended */
     }
     return rv;
 }
@@ -466,7 +466,7 @@ static int use_dir(const char *dir, struct bench_plan *plan, struct endpoints *e
     return rv;
 }
 
-/* The leader becomes the first endpoint; the others stay, for the case that it fails. */
+/* Makes the leader the first endpoint. The others stay in the list in case the leader fails. */
 static int lead(struct endpoints *endpoints, struct error *e)
 {
     struct cluster_view view = {0};

@@ -1,5 +1,5 @@
-/* bench: measures how fast a cluster answers one kind of request, as fast as its clients can send or at a
- * given rate. Each client has one request under way, on a connection of its own or one that it shares. */
+/* bench: measures how fast a cluster answers one kind of request, at full speed or at a given rate. Each
+ * client has one request in flight, on its own connection or a shared one. */
 #ifndef QUORATE_CLI_BENCH_BENCH_COMMAND_H
 #define QUORATE_CLI_BENCH_BENCH_COMMAND_H
 
@@ -12,40 +12,41 @@ enum { BENCH_PIDS_MAX = 64 };
 
 enum bench_kind {
     BENCH_KEYS,    /* puts and gets of keys */
-    BENCH_INSERTS, /* rows of the table, each with an id of its own */
-    BENCH_UPDATES, /* of rows by their id */
-    BENCH_QUEUE,   /* a message is put, taken and acknowledged: together one operation */
+    BENCH_INSERTS, /* inserts of rows, each with a new id */
+    BENCH_UPDATES, /* updates of rows by id */
+    BENCH_QUEUE,   /* one operation puts, takes and acknowledges a message */
 };
 
 struct bench_plan {
     const struct endpoints *endpoints;
-    bool spread;          /* clients over all endpoints, else all at the first */
+    bool spread;          /* spread clients over all endpoints; false: all use the first */
     unsigned clients;     /* 1 to WIRE_CONNECTIONS_MAX */
     unsigned connections; /* at most WIRE_DEPTH_MAX clients share one; 0: each has its own */
     enum bench_kind kind;
     unsigned put_percent;      /* of BENCH_KEYS; the rest are gets */
-    unsigned keys, value_size; /* KEYS: also how many rows are updated */
+    unsigned keys, value_size; /* for BENCH_UPDATES, KEYS is the number of rows */
     bool filled;               /* all keys or rows are there already */
-    unsigned rate; /* requests a second, at even intervals; 0: as many as go. Then latency counts from when a
-                      request was due, so that what waits behind a pause is not left out */
-    uint64_t warmup_ms, duration_ms, timeout_ms; /* timeout: of one request */
-    const char *ns, *level; /* NS: of the keys; for SQL the name of the table, which is created if need be */
-    int pids[BENCH_PIDS_MAX]; /* of the nodes, for their CPU time */
+    /* Requests per second, at even intervals; 0 means unlimited. With a rate, latency counts from the time
+     * when a request was due, so that it includes the wait behind a stall. */
+    unsigned rate;
+    uint64_t warmup_ms, duration_ms, timeout_ms; /* TIMEOUT_MS is per request */
+    const char *ns, *level;   /* NS: namespace of the keys, queue name, or SQL table (created if missing) */
+    int pids[BENCH_PIDS_MAX]; /* node processes whose CPU time is measured */
     unsigned pid_count;
 };
 
 struct bench_result {
     uint64_t errors, elapsed_us;
-    struct latencies latency; /* of what succeeded, as are the rest */
-    uint64_t puts;            /* of BENCH_KEYS; the others are gets */
+    struct latencies latency; /* successful operations only, as in PUTS and MAX_US */
+    uint64_t puts;            /* for BENCH_KEYS; all other operations were gets */
     uint64_t max_us, longest_gap_us;
     uint64_t client_cpu_us, nodes_cpu_us;
     char first_error[200];
 };
 
-/* Writes all keys or rows first if there are gets or updates and not FILLED, warms up, measures. Errors: as
- * wire_new() and client_call(); Q_SQL if there is no such table and none can be created; Q_NO_LEADER if the
- * keys could not be written. RET_RESULT is large: not for a small stack. */
+/* Warms up, then measures. For gets or updates it first writes all keys or rows, unless FILLED is set.
+ * Errors: as wire_new() and client_call(); Q_SQL if the table cannot be created; Q_NO_LEADER if the keys
+ * could not be written. RET_RESULT is too large for a small stack. */
 int bench_run(const struct bench_plan *plan, struct bench_result *ret_result, struct error *e);
 
 #endif

@@ -1,4 +1,4 @@
-/* latencies: how long many requests took, with quantiles that are right within 2 %. For one thread. */
+/* latencies: a histogram of request latencies, with quantiles accurate to 2 %. Not thread-safe. */
 #ifndef QUORATE_CLI_BENCH_LATENCIES_H
 #define QUORATE_CLI_BENCH_LATENCIES_H
 
