@@ -11,7 +11,7 @@
 #include "node/options/settings.h"
 #include "node/options/small.h"
 
-/* Whether this user may not read the file, which says nothing about the user of the node. */
+/* True if this process may not read the file that OPTION names. The node's user may still be able to. */
 static bool is_hidden(const struct options *o, enum option option)
 {
     const char *path = options_text(o, option);
@@ -45,8 +45,8 @@ static int check_accounts(const struct options *o, struct error *e)
     return rv;
 }
 
-/* What the environment of the node may give is not missing here. Nor are secret files that are not there, or
- * that others can read, said here: doctor_machine_look() finds them. */
+/* Skips the check if O lacks the directory or the secret, which the node's environment may supply. Does not
+ * report secret files that are missing or readable by others: doctor_machine_look() finds those. */
 static int check_settings(const struct options *o, struct error *e)
 {
     const char *file = options_text(o, OPTION_secret_file);
@@ -92,7 +92,7 @@ unsigned config_check(const char *path, struct error ret_reasons[CONFIG_CHECK_MA
     return count;
 }
 
-/* 0 if the file cannot be read. */
+/* Returns the sum of the memory limits in the configuration file at PATH, or 0 if it cannot be read. */
 static uint64_t memory_limits(const char *path)
 {
     static const enum option limits[] = {OPTION_http_memory, OPTION_write_memory_max, OPTION_queue_bytes,

@@ -1,5 +1,5 @@
-/* config_check: whether a node would start with a configuration file, and with the files that it names. The
- * environment of the node is not known here, so what it may give is not missing. */
+/* config_check: checks whether a node would start with a configuration file and the files that it names. A
+ * missing option is no error if the node's environment, which is unknown here, may supply it. */
 #ifndef QUORATE_CLI_CLUSTER_CONFIG_CHECK_H
 #define QUORATE_CLI_CLUSTER_CONFIG_CHECK_H
 
@@ -7,11 +7,11 @@
 
 enum { CONFIG_CHECK_MAX = 4 };
 
-/* Returns how many reasons there are why it would not, or would do something else than it says. */
+/* Returns the number of reasons why a node would not start with the file at PATH, or would misread it. */
 unsigned config_check(const char *path, struct error ret_reasons[CONFIG_CHECK_MAX]);
 
-/* The sum of the memory limits, in bytes, of the node with the file at PATH and of those with a file of the
- * same name in the folders beside it. */
+/* Returns the sum of the memory limits, in bytes, in the configuration file at PATH and in the files of the
+ * same name in the folders beside it. RET_NODES gets the number of those files. */
 uint64_t config_memory_limits(const char *path, unsigned *ret_nodes);
 
 #endif

@@ -33,18 +33,18 @@
 #include "env/text_file.h"
 
 enum {
-    CLOCK_MS = 500,        /* by which two clocks may differ */
+    CLOCK_MS = 500,        /* tolerated difference between two clocks */
     BEHIND = 1000,         /* entries that a node may lack */
-    SYNC_MS = 20,          /* that a disk may take to sync a block */
-    TRANSACTION_MS = 1000, /* that a transaction may be open while writes wait */
-    BACKUP_MS = 86400000,  /* age of the newest backup */
-    TEST_MS = 3600000,     /* that a restore test may be later than two intervals */
+    SYNC_MS = 20,          /* tolerated time to sync a block */
+    TRANSACTION_MS = 1000, /* tolerated age of a transaction that blocks writes */
+    BACKUP_MS = 86400000,  /* tolerated age of the newest backup */
+    TEST_MS = 3600000,     /* tolerated delay of a restore test beyond two intervals */
     CERTIFICATE_MS = 14 * 86400000,
 };
 #define DATA_KEY_MS (365 * UINT64_C(86400000))
 #define FREE_BYTES  UINT64_C(2000000000)
 
-/* A name for scripts, why it matters, and what to do if the finding does not say it better. */
+/* For each check: its name for scripts, why it matters, and the default advice. */
 static const struct {
     const char *name, *why, *fix;
 } rows[DOCTOR_CHECKS] = {
@@ -130,7 +130,7 @@ static const char *cure_refusal(const char *refusal)
                  "docs/run/recovery.md";
 }
 
-/* FIX: NULL for that of the table. */
+/* Adds a finding, unless CHECK is ignored or the list is full. A NULL FIX means the default advice. */
 __attribute__((format(printf, 5, 6))) static void add(struct doctor *d, enum doctor_check check,
                                                       uint64_t node, const char *fix, const char *what, ...)
 {
@@ -151,7 +151,7 @@ __attribute__((format(printf, 5, 6))) static void add(struct doctor *d, enum doc
 
 /* ---- what a status says ---- */
 
-/* What NODE says of itself; NULL if it does not answer, or another one does at its URL. */
+/* Returns the "quorate" object of NODE's status; NULL if there is none, or another node answered. */
 static const json_t *own(const struct doctor_node *node)
 {
     const json_t *said = json_object_get(node->status, "quorate");
@@ -159,7 +159,7 @@ static const json_t *own(const struct doctor_node *node)
     return node->id != 0 && answer_number(said, "id") == node->id ? said : NULL;
 }
 
-/* It has a new directory, and says itself what it needs. That it lacks entries, or is refused, follows. */
+/* True if NODE has a new directory and reports why it waits. That explains its lag and refusals, too. */
 static bool is_waiting(const struct doctor_node *node)
 {
     return answer_text(own(node), "waits")[0] != '\0';
@@ -167,7 +167,7 @@ static bool is_waiting(const struct doctor_node *node)
 
 /* ---- addresses ---- */
 
-/* What to do about a node that gives no status, by the REASON; NULL: start it. */
+/* Returns the advice for a node that gives no status because of REASON, or NULL for the default advice. */
 static const char *cure_silence(int reason)
 {
     static const char certificate[] = "correct the certificate, or give the option that the reason names";
@@ -191,7 +191,7 @@ static const char *cure_silence(int reason)
     }
 }
 
-/* What the node that gave STATUS says of member ID; NULL: nothing. */
+/* Returns member ID from the list of members in STATUS, or NULL. */
 static const json_t *member_in(const json_t *status, uint64_t id)
 {
     const json_t *members = json_object_get(json_object_get(status, "quorate"), "members");
@@ -209,7 +209,7 @@ static bool is_connected(const json_t *status, uint64_t id)
     return answer_flag(member_in(status, id), "reachable");
 }
 
-/* Why another node has no connection to member ID, if one of them refuses the other; "": none does. */
+/* Returns why member ID and another node refuse a connection with each other, or "" if none does. */
 static const char *refusal_of(const struct doctor *d, uint64_t id)
 {
     const char *refusal = "";
@@ -265,7 +265,7 @@ static void look_at_address(const struct doctor_node *node, const char *cluster,
     }
 }
 
-/* The leader alone knows that of all; another node that of those it hears. */
+/* Reports members that NODE cannot reach. The leader knows this of all, a follower of those it hears. */
 static void look_at_peers(const struct doctor_node *node, struct doctor *d)
 {
     const json_t *members = json_object_get(own(node), "members");
@@ -295,20 +295,20 @@ static void look_at_peers(const struct doctor_node *node, struct doctor *d)
 
 /* ---- clocks ---- */
 
-/* How far a node's clock is ahead of this machine's, between LEAST and MOST. */
+/* Computes bounds for how far NODE's clock is ahead of this machine's. False if NODE reports no time. */
 static bool clock_of(const struct doctor_node *node, int64_t *ret_least, int64_t *ret_most)
 {
     int64_t its = (int64_t)answer_number(own(node), "time_ms");
 
     if (its == 0) {
-        return false; /* it is older than the field */
+        return false; /* older releases lack the field */
     }
     *ret_least = its - node->answered_ms;
     *ret_most = its + 1 - node->asked_ms;
     return true;
 }
 
-/* Against the clock in the middle: of three, the one that is wrong is named. */
+/* Reports each node whose clock is more than CLOCK_MS ahead of all other nodes, or behind all of them. */
 static void look_at_clocks(struct doctor *d)
 {
     for (unsigned i = 0; i < d->count; i++) {
@@ -421,7 +421,7 @@ static void look_at_one(const struct doctor_node *node, uint64_t applied, uint64
 
 /* ---- all together ---- */
 
-/* "": unknown. The first release does not name its version. */
+/* Returns the version under KEY in NODE's status, or "" if unknown. Release 0.1 does not report its own. */
 static const char *version_of(const struct doctor_node *node, const char *key)
 {
     const char *version = answer_text(own(node), key);
@@ -469,7 +469,7 @@ static bool has_text(const json_t *texts, const char *text)
     return false;
 }
 
-/* Their order may differ: all are accepted. A node with a certificate of its own may have none. */
+/* Compares the secrets in any order, since nodes accept all. A node with a certificate may have none. */
 static void look_at_secrets(struct doctor *d)
 {
     const struct doctor_node *first = NULL;
@@ -497,7 +497,7 @@ static const json_t *backup_of(const struct doctor_node *node)
     return json_object_get(own(node), "backup");
 }
 
-/* Older releases do not name all settings. */
+/* Reports backup settings of NODE that differ from those of FIRST. Older releases do not report all. */
 static void compare_backups(const struct doctor_node *node, const struct doctor_node *first, struct doctor *d)
 {
     static const char fix[] =
@@ -531,7 +531,7 @@ static void look_at_archive(const struct doctor_node *node, const struct doctor_
         add(d, DOCTOR_BACKUP, node->id, "wait for the node's next backup, or make one: quorate backup create",
             "finds that the newest writes cannot be restored: %s", damage);
     }
-    /* One cause, such as a missing directory, is one finding. */
+    /* If backups fail, too, the cause is likely the same, such as a missing directory: report it once. */
     if (error[0] != '\0' && answer_text(backup_of(node), "error")[0] == '\0') {
         add(d, DOCTOR_BACKUP, node->id, cure_in_reason, "cannot archive the log: %s", error);
     }
@@ -542,7 +542,7 @@ static void look_at_archive(const struct doctor_node *node, const struct doctor_
     }
 }
 
-/* The restore test of the node that knows the newest result; NULL: no node has the option. */
+/* Returns the newest restore test status of any node, or NULL if no node has backup-test-every. */
 static const json_t *restore_test_of(const struct doctor *d)
 {
     const json_t *newest = NULL;
@@ -557,7 +557,8 @@ static const json_t *restore_test_of(const struct doctor *d)
     return newest;
 }
 
-/* Only a node that archives notices lost files. The others keep the time of their last turn. */
+/* Ranks how reliable the archive time in a node's BACKUP status is. Only the node that archives now notices
+ * lost files; the others still report the time when they last archived. */
 static unsigned archive_rank(const json_t *backup)
 {
     if (!answer_flag(backup, "turn")) {
@@ -608,7 +609,7 @@ static void look_at_restore_test(uint64_t now_ms, struct doctor *d)
     }
 }
 
-/* A copy needs no backups. */
+/* Reports that the nodes make no backups, unless the database is a copy of another, which needs none. */
 static void add_no_backups(const struct doctor_node *node, struct doctor *d)
 {
     char name[DATABASE_CLUSTER_MAX], source[DATABASE_CLUSTER_MAX], fix[DOCTOR_FIX_MAX];
@@ -661,7 +662,7 @@ static const json_t *encryption_of(const struct doctor_node *node)
     return json_object_get(own(node), "disk_encryption");
 }
 
-/* Older releases have no such field, and no encryption. */
+/* True if NODE's files are not encrypted. Older releases report no state, and cannot encrypt. */
 static bool has_plain_disk(const struct doctor_node *node)
 {
     const char *state = answer_text(encryption_of(node), "state");
@@ -669,7 +670,7 @@ static bool has_plain_disk(const struct doctor_node *node)
     return state[0] == '\0' || strcmp(state, "plain") == 0;
 }
 
-/* ENCRYPTING is a node with encrypted files, or NULL. Master keys may differ. */
+/* ENCRYPTING is a node with encrypted files, or NULL. Different master keys on the nodes are no problem. */
 static void look_at_node_encryption(const struct doctor_node *node, const struct doctor_node *encrypting,
                                     uint64_t now_ms, struct doctor *d)
 {
@@ -812,7 +813,7 @@ static void look_at_port(const json_t *machine, struct doctor *d)
     }
 }
 
-/* As quorated itself demands it at its start. OPTIONAL: it need not be there. */
+/* Checks the mode of the secret FILE as quorated does at its start. An OPTIONAL file may be missing. */
 static void look_at_secret(const char *file, bool optional, struct doctor *d)
 {
     char fix[DOCTOR_FIX_MAX];
@@ -833,7 +834,7 @@ static void look_at_secret(const char *file, bool optional, struct doctor *d)
     }
 }
 
-/* The key in the file of OPTION encrypts the directory of DIR_OPTION. OPTIONAL: it need not be there. */
+/* Checks the key file of OPTION, which encrypts the directory of DIR_OPTION. OPTIONAL: may be missing. */
 static void look_at_key(const json_t *machine, const char *option, const char *dir_option, bool optional,
                         struct doctor *d)
 {
@@ -868,7 +869,7 @@ static int by_time(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-/* The median; 0: it cannot be measured. */
+/* Returns the median time to write and sync a block in DIR, or 0 if it cannot be measured. */
 static uint64_t sync_us(const char *dir)
 {
     static const uint8_t block[ENV_BLOCK];
@@ -959,7 +960,7 @@ static int64_t wall_ms(void)
     return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
-/* The value of a metric; 0: it is not there. NAME with the line break before it, and the blank behind it. */
+/* Returns the value of a metric, or 0 if it is absent. NAME begins with a newline and ends with a space. */
 static uint64_t metric(const struct client_response *response, const char *name)
 {
     const char *at = strstr((const char *)response->body.data, name);
@@ -972,7 +973,7 @@ static int ask_status(struct doctor *d, const char *url, json_t **ret_status, st
     return answer_probe(d->client, url, "GET", "/status", CLUSTER_VIEW_PROBE_MS, ret_status, e);
 }
 
-/* Clients are sent to another URL than the one that was given here. */
+/* Checks that the node answers at its advertised URL, which differs from the URL that this command used. */
 static void ask_told(struct doctor *d, const struct node_view *view, struct doctor_node *node)
 {
     json_t *root = NULL;
@@ -987,8 +988,7 @@ static void ask_told(struct doctor *d, const struct node_view *view, struct doct
     json_decref(root);
 }
 
-/* AT is behind the quote that begins the value of a label. Returns where the value ends; NULL: it does not.
- */
+/* Reads the label value that begins at AT, after its quote. Returns its closing quote, or NULL if none. */
 static const char *read_label(const char *at, char *ret_value, size_t max)
 {
     size_t n = 0;
@@ -1003,7 +1003,8 @@ static const char *read_label(const char *at, char *ret_value, size_t max)
     return *at == '"' ? at : NULL;
 }
 
-/* Only the leader has these METRICS. Other than /v1/rules, they need no permission but that of /status. */
+/* Reports retention rules that are unconfirmed, failed or overdue, by the leader's METRICS. Unlike /v1/rules,
+ * metrics need only the permission for /status. */
 static void look_at_rules(const char *metrics, struct doctor *d)
 {
     static const char begins[] = "\nquorate_rule_state{rule=\"";
@@ -1073,7 +1074,7 @@ static void doctor_ask(struct doctor *d, const struct node_view *view)
     }
 }
 
-/* Without an answer the machine can still be looked at, if it is to be. */
+/* Asks all nodes, and runs the checks. If none answers, that is a finding, and --config is still checked. */
 static int ask_all(struct doctor *d, struct error *e)
 {
     struct cluster_view view;
@@ -1094,8 +1095,8 @@ static int ask_all(struct doctor *d, struct error *e)
     return 0;
 }
 
-/* A member that is CONNECTED can have made the connections itself, while its address is wrong. Others are
- * asked for their ids, which nodes log as a refused connection. */
+/* Probes the peer address of NODE. A CONNECTED member may have dialed the connections itself, so its address
+ * may still be wrong. Only other members are asked for their id: nodes log that as a refused connection. */
 static void check_peer(struct doctor *d, struct peer_probe probe, const struct doctor_node *node,
                        bool connected)
 {
@@ -1116,7 +1117,7 @@ static void check_peer(struct doctor *d, struct peer_probe probe, const struct d
     }
 }
 
-/* From the machine of a node, what answers where its members should be. */
+/* Probes the peer address of each member in the name of the node that MACHINE configures. */
 static void ask_peers(struct doctor *d, const json_t *machine)
 {
     struct peer_probe probe = {.timeout_ms = CLUSTER_VIEW_PROBE_MS};
@@ -1126,7 +1127,7 @@ static void ask_peers(struct doctor *d, const json_t *machine)
 
     doctor_machine_url(machine, url);
     if (url[0] == '\0' || ask_status(d, url, &root, &e) != 0) {
-        return; /* that it does not answer is known */
+        return; /* a node that does not answer is reported already */
     }
     probe.self = answer_number(json_object_get(root, "quorate"), "id");
     const char *hex = answer_text(json_object_get(root, "quorate"), "cluster_id");
@@ -1148,7 +1149,7 @@ struct survey {
     json_t
         *voters; /* {database, id, host, from}: each follower that could lead, and the host of its leader */
     json_t *places; /* for each backup-dir, the first database that has it */
-    json_t *leads;  /* for each host, how many databases it leads */
+    json_t *leads;  /* for each host, the number of leaders on it */
     struct progress progress;
 };
 
@@ -1184,7 +1185,7 @@ static void note_leader(struct survey *s, const char *name, const struct doctor 
     }
 }
 
-/* Elections leave small differences, which do no harm. */
+/* Reports hosts that lead far more databases than others. Small differences after elections do no harm. */
 static void look_at_leaders(struct survey *s)
 {
     const char *moved = "";
@@ -1209,8 +1210,8 @@ static void look_at_leaders(struct survey *s)
     }
 }
 
-/* D is of the database NAME. One of two databases in a place would get a folder that looks like a later
- * history of the other one. */
+/* Reports it if the database NAME, whose nodes are in D, shares a backup-dir with another database. One of
+ * the two would get a folder there that looks like a later history of the other. */
 static void note_backup_dir(struct survey *s, const char *name, struct doctor *d)
 {
     for (const struct doctor_node *node = d->nodes; node < d->nodes + d->count; node++) {
@@ -1246,7 +1247,7 @@ static int ask_named(void *ctx, const char *name, struct client *client, UNUSED 
 {
     struct survey *s = ctx;
     struct doctor *all = s->doctor, *d = memory_or_end(calloc(1, sizeof *d));
-    struct error refused; /* it is a finding, too */
+    struct error refused; /* ask_all() also adds this error as a finding */
 
     d->args = all->args;
     d->client = client;
@@ -1366,7 +1367,7 @@ static int read_ignored(struct doctor *d, struct error *e)
     return 0;
 }
 
-/* --endpoint, or else the node of the configuration file. */
+/* Opens a client for --endpoint or, without that option, for the node that MACHINE configures. */
 static int open_client(struct doctor *d, const json_t *machine, struct error *e)
 {
     struct args a = *d->args;

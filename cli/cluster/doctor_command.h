@@ -1,5 +1,5 @@
-/* doctor: what is wrong with a cluster, out of what its nodes say, and with the machine of a node, by its
- * configuration file. For the command, and for tests, which look without a cluster. */
+/* doctor: finds problems of a cluster in the status of its nodes, and problems of a node's machine by its
+ * configuration file. This header lets tests run the checks without a cluster. */
 #ifndef QUORATE_CLI_CLUSTER_DOCTOR_COMMAND_H
 #define QUORATE_CLI_CLUSTER_DOCTOR_COMMAND_H
 
@@ -53,21 +53,21 @@ enum doctor_check {
 
 struct doctor_finding {
     enum doctor_check check;
-    char database[DATABASE_NAME_MAX + 1]; /* "": the one that was asked */
+    char database[DATABASE_NAME_MAX + 1]; /* "" for the database that the command connects to */
     uint64_t node;                        /* 0: the cluster, or this machine */
     char what[DOCTOR_WHAT_MAX], fix[DOCTOR_FIX_MAX];
 };
 
-/* A member, as the cluster names it, and what was heard at its URL. */
+/* A member from the cluster's list of members, and the response at its URL. */
 struct doctor_node {
-    uint64_t id; /* 0: an endpoint that no member names */
+    uint64_t id; /* 0 for an endpoint that belongs to no member */
     char url[300], peers[260], error[ERROR_TEXT_MAX];
-    char told[ERROR_TEXT_MAX]; /* what is wrong at the URL that members tell clients; "": nothing */
-    json_t *status;            /* of /status; NULL: no answer, and ERROR says why */
-    int reason;                /* of ERROR; 0: none */
-    bool denied;               /* it refused the login, which at least one other node accepts */
+    char told[ERROR_TEXT_MAX]; /* the problem at the URL that is advertised to clients, or "" */
+    json_t *status;            /* the response to /status; if NULL, ERROR says why */
+    int reason;                /* the reason code of ERROR, or 0 */
+    bool denied;               /* the node refused a login that another node accepts */
     bool votes;
-    int64_t asked_ms, answered_ms;    /* this machine's clock around it, Unix time */
+    int64_t asked_ms, answered_ms;    /* this machine's Unix time before and after the request */
     uint64_t files_open, files_limit; /* 0: not known */
 };
 
@@ -76,24 +76,24 @@ struct doctor {
     struct client *client;
     unsigned count; /* nodes */
     struct doctor_node nodes[DOCTOR_NODES_MAX];
-    unsigned other_nodes;        /* of the named databases */
-    json_t *named;               /* for each of them, the times of its restore test and its archive */
-    bool ignored[DOCTOR_CHECKS]; /* not wanted */
+    unsigned other_nodes;        /* the number of nodes of the named databases */
+    json_t *named;               /* the restore test and archive times of each named database */
+    bool ignored[DOCTOR_CHECKS]; /* the checks that --ignore names */
     unsigned found;
     struct doctor_finding finding[DOCTOR_FINDINGS_MAX];
 };
 
-/* All checks that need the nodes' answers alone. NOW_MS: Unix time. */
+/* Runs all checks that need only the responses of the nodes. NOW_MS is Unix time. */
 void doctor_look(struct doctor *d, uint64_t now_ms);
-/* Unix time up to which the archive is complete; 0: no node knows, or it cannot be restored. */
+/* Returns the Unix time up to which the archive is complete; 0 if unknown or if it cannot be restored. */
 uint64_t doctor_archived_ms(const struct doctor *d);
 
-/* MACHINE has the options of its node, by name. RET_URL: where a program on the machine reaches it; "" if it
- * has no HTTP port. */
+/* MACHINE has the options of a node, by name. Sets RET_URL to the URL at which a program on the same machine
+ * reaches that node, or to "" if the node has no HTTP port. */
 void doctor_machine_url(const json_t *machine, char ret_url[ENDPOINT_MAX]);
-/* Writes a few blocks into a file without a name in its directory, to measure the disk. */
+/* Checks the port, secrets, keys and disk in MACHINE. Times a few writes to an unnamed file in its dir. */
 void doctor_machine_look(const json_t *machine, struct doctor *d);
-/* Whether a node would start with the configuration file at PATH, and the files that it names. */
+/* Checks that a node would start with the configuration file at PATH and the files that it names. */
 void doctor_config_look(const char *path, struct doctor *d);
 
 #endif

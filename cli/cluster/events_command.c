@@ -1,4 +1,4 @@
-/* events: what happened on all nodes, by time. */
+/* events: prints the events of all nodes, sorted by time. */
 #include <inttypes.h>
 #include <string.h>
 
@@ -20,11 +20,11 @@ static const struct args_option options[] = {
 struct history {
     const struct args *args;
     struct client *client;
-    json_t *last;   /* event that is known of each node, by its id */
+    json_t *last;   /* the id of the newest known event, by node id */
     json_t *events; /* not printed yet */
 };
 
-/* A node that does not answer, or is older than this, has no events. */
+/* Fetches the new events of NODE. A node that does not answer, or whose release lacks events, adds none. */
 static int events_ask(struct history *h, const struct node_view *node, struct error *e)
 {
     char target[TARGET_MAX], name[24];
@@ -53,7 +53,7 @@ static int by_time(const void *a, const void *b)
     return (one > other) - (one < other);
 }
 
-/* What nodes say comes from other machines, too: nothing in it may command the terminal. */
+/* Prints TEXT with "?" for control characters: text from other machines must not control the terminal. */
 static void print_text(const char *text)
 {
     for (; *text != '\0'; text++) {
@@ -103,7 +103,7 @@ static void print_event(const json_t *event)
     putchar('\n');
 }
 
-/* The newest LAST of those that wait. */
+/* Prints the newest LAST of the collected events, and clears all of them. */
 static void print(struct history *h, size_t last)
 {
     size_t count = json_array_size(h->events);
@@ -153,7 +153,7 @@ static int events_run(const struct args *a, struct client *client, struct error 
     int rv = events_look(&h, true, e);
 
     while (rv == 0 && args_flag(a, "follow") && !ferror(stdout)) {
-        struct error ignored; /* a cluster without any node comes back */
+        struct error ignored; /* if no node answers now, one may answer later */
 
         clock_pause(LOOK_MS);
         events_look(&h, false, &ignored);

@@ -1,4 +1,4 @@
-/* key rotate: one node after the other gets a new data key, and writes its files anew. */
+/* key rotate: makes one node at a time create a new data key and rewrite its files. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -19,7 +19,7 @@ static const struct args_option options[] = {
 
 struct rotation {
     struct client *client;
-    json_t *nodes; /* node, disk, state and reason of each that had its turn */
+    json_t *nodes; /* {node, disk, state, reason} for each node handled so far */
     unsigned done, failed;
 };
 
@@ -28,7 +28,7 @@ static const json_t *encryption_of(const json_t *own)
     return json_object_get(own, "disk_encryption");
 }
 
-/* Asks URL until its rotation is over. *RET_STATUS, its last /status, is the caller's also after an error. */
+/* Polls URL until the rotation ends. The caller owns *RET_STATUS, the last /status, also after an error. */
 static int wait_for_node(struct client *client, const char *url, json_t **ret_status, struct error *e)
 {
     const json_t *disk;
@@ -55,7 +55,7 @@ static void add_result(struct rotation *r, const struct node_view *node, const j
                                               cluster_view_disk(own), "state", state, "reason", reason));
 }
 
-/* Q_DENIED: the account may not, and no other node is asked. */
+/* Rotates NODE's key and records the result. Fails only with Q_DENIED, so that no other node is asked. */
 static int rotate_node(struct rotation *r, const struct node_view *node, struct error *e)
 {
     json_t *status = NULL;
@@ -85,7 +85,7 @@ static int rotate_node(struct rotation *r, const struct node_view *node, struct 
     return rv == Q_DENIED ? rv : 0;
 }
 
-/* The leader is last. */
+/* Rotates the key of node ONLY or, if ONLY is 0, of all nodes. The leader comes last. */
 static int rotate_nodes(struct rotation *r, const struct cluster_view *view, uint64_t only, struct error *e)
 {
     int rv = 0;

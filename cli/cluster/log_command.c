@@ -1,4 +1,4 @@
-/* log verify: what is damaged in the log of a node that is off. */
+/* log verify: reports damage in the Raft log of a stopped node. */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -12,7 +12,7 @@ static const struct args_option options[] = {
     NODE_KEY_OPTION,
 };
 
-/* What was found, printed as it comes; or kept for the one document. */
+/* The damage that was found. It is printed at once or, with --json, collected for one JSON document. */
 struct findings {
     bool json;
     uint64_t places;

@@ -1,6 +1,4 @@
-/* member: the members of the cluster, and changes of that: each is asked for, and then watched until it is
- * done.
- */
+/* member: lists and changes the members of the cluster. Requests a change, then polls until it is done. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -95,7 +93,7 @@ static int member_command_list(const struct args *a, struct client *client, stru
 
 /* ---- changes ---- */
 
-/* The member with this id that is in, or NULL. */
+/* Returns member ID of ROSTER, or NULL if it is unknown or removed. */
 static const json_t *member_find(const json_t *roster, uint64_t id)
 {
     json_t *member;
@@ -110,21 +108,21 @@ static const json_t *member_find(const json_t *roster, uint64_t id)
     return NULL;
 }
 
-/* What is asked for, and how one sees that it is done. */
+/* A request for a membership change, and the conditions under which the change is done. */
 struct member_request {
     const char *method;
     char target[TARGET_MAX];
-    json_t *body;     /* taken by change(); NULL: none */
-    uint64_t gone;    /* this member is not in any more; 0: not asked for */
-    uint64_t settled; /* this one is in, and what is wanted of it; 0: not asked for */
-    const char *done; /* what to say then */
+    json_t *body;     /* released by change(); may be NULL */
+    uint64_t gone;    /* the member that must have left; 0 if none */
+    uint64_t settled; /* the member that must have reached its wanted role; 0 if none */
+    const char *done; /* the message to print when the change is done */
 };
 
 enum outlook {
     UNDER_WAY,
     IS_DONE,
-    LACKS_A_THIRD, /* a promotion that another one has to follow: of one voter there are never two */
-    OUT_OF_SIGHT,  /* the old member is out, and it alone was asked: it hears nothing of the new one */
+    LACKS_A_THIRD, /* the promotion waits for a second one: one voter grows to three, never to two */
+    OUT_OF_SIGHT,  /* only the replaced member answered, and it gets no news of the new member */
 };
 
 static bool is_done(const struct member_request *w, const json_t *r, uint64_t index)
@@ -166,7 +164,7 @@ static enum outlook member_look(const struct member_request *w, const json_t *r,
     return UNDER_WAY;
 }
 
-/* How far member ID is, in one line. */
+/* Writes one line about the progress of member ID, by the member list R, into TO. */
 static void describe(const json_t *r, uint64_t id, char *to, size_t max)
 {
     const json_t *m = member_find(r, id);
@@ -188,7 +186,7 @@ static void describe(const json_t *r, uint64_t id, char *to, size_t max)
     }
 }
 
-/* Watches until nothing more is to be seen; says how far it is, where people look. */
+/* Polls the member list until the change is no longer UNDER_WAY, and prints progress notes meanwhile. */
 static int wait_done(const struct args *a, struct client *client, const struct member_request *w,
                      uint64_t index, enum outlook *ret_outlook, struct error *e)
 {
@@ -234,7 +232,7 @@ static int change(const struct args *a, struct client *client, const struct memb
         .target = w->target,
         .body = strcmp(w->method, "POST") == 0 ? "" : NULL,
         .json = w->body,
-        .policy = CLIENT_REPEATABLE, /* asked for again it is so already */
+        .policy = CLIENT_REPEATABLE, /* a repeated request changes nothing */
     };
     enum outlook outlook = UNDER_WAY;
     json_t *root;
@@ -269,7 +267,7 @@ static int change(const struct args *a, struct client *client, const struct memb
     return 0;
 }
 
-/* {"id":ID,"address":ADDRESS}; ID 0 is left out. Q_INVALID: ADDRESS has what no address has. */
+/* Sets W's body to {"id":ID,"address":ADDRESS}, without ID if that is 0. Q_INVALID: a malformed ADDRESS. */
 static int put_body(struct member_request *w, uint64_t id, const char *address, struct error *e)
 {
     if (strlen(address) < ADDRESS_MAX && strpbrk(address, "\"\\ \t\r\n") == NULL) {
@@ -294,10 +292,10 @@ static int member_add(const struct args *a, struct client *client, struct error 
     return rv;
 }
 
-/* What is done to the member that the first word names. */
+/* The actions on the member whose id is the first argument of the command. */
 static const struct {
     const char *how, *done;
-    bool leaves; /* it is not in any more then */
+    bool leaves; /* the action removes the member */
 } changes[] = {
     {"promote", "it is a voter now", false},
     {"demote", "it is a standby now, and does not vote", false},

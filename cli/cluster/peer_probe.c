@@ -14,12 +14,12 @@
 #include "env/address.h"
 
 struct talk {
-    CURL *curl; /* connects, over TLS or not, and then passes bytes on */
+    CURL *curl; /* connects, with or without TLS, then sends and receives raw bytes */
     uint64_t deadline_ms;
     struct peer_found *found;
 };
 
-/* False, so that it ends what it is said in. */
+/* Records ANSWER and its reason. Returns false, so that a failing step can end with "return say(...)". */
 __attribute__((format(printf, 3, 4))) static bool say(struct talk *t, enum peer_answer answer,
                                                       const char *format, ...)
 {
@@ -37,7 +37,7 @@ static bool say_silent(struct talk *t, const char *why)
     return say(t, PEER_SILENT, "does not answer: %.200s", why);
 }
 
-/* Whether libcurl finds the same host and port in a URL with it. */
+/* True if TEXT is an address that libcurl, given it in a URL, would read as the same host and port. */
 static bool is_address(struct talk *t, const char *text)
 {
     struct address address;
@@ -49,7 +49,7 @@ static bool is_address(struct talk *t, const char *text)
     return strpbrk(address.host, "/?#@\\") == NULL || say_silent(t, gai_strerror(EAI_NONAME));
 }
 
-/* Without TLS if the other side does not know it: it closes at the first message then, or says anything. */
+/* Connects to ADDRESS. Falls back to no TLS if the peer closes at the first message or answers garbage. */
 static bool dial(struct talk *t, const char *address, bool tls)
 {
     char url[ADDRESS_TEXT_MAX + 16];
@@ -94,7 +94,7 @@ static bool send_hello(struct talk *t, const struct peer_probe *probe, uint64_t 
            say_silent(t, strerror(errno));
 }
 
-/* Waits for bytes. False: there are none. */
+/* Waits for bytes. Returns false if the time runs out or the connection closes. */
 static bool receive(struct talk *t, void *p, size_t max, size_t *ret_n)
 {
     curl_socket_t fd = CURL_SOCKET_BAD;

@@ -1,4 +1,4 @@
-/* recover: a new cluster out of the most advanced of the nodes that are left. */
+/* recover: makes a new cluster from the surviving node with the most recent log. */
 #include <inttypes.h>
 #include <limits.h>
 #include <sodium.h>
@@ -20,7 +20,7 @@
 enum {
     DIRS_MAX = 8,
     PROBE_MS = 2000,
-    RESULT_MAX = 64 * 1024 * 1024, /* as quorated has it */
+    RESULT_MAX = 64 * 1024 * 1024, /* the same limit as in quorated */
     DIGEST_SHOWN = 6,              /* bytes, as in quorate status */
     ANSWER_MAX = 16,
 };
@@ -38,7 +38,7 @@ static const struct args_option options[] = {
 /* A voter of the old cluster. */
 struct voter {
     const struct peers_member *member;
-    const struct recovery *here; /* its directory; NULL: it was not given, and FOUND says what answers */
+    const struct recovery *here; /* its directory; if none was given, NULL, and FOUND is set */
     bool votes;                  /* it could take part in an election */
     struct peer_found found;
 };
@@ -48,9 +48,9 @@ struct run {
     struct crypt_dir files[DIRS_MAX];
     struct recovery at[DIRS_MAX];
     unsigned count;
-    struct recovery *best; /* NULL: none can be recovered */
+    struct recovery *best; /* the directory to recover; NULL if none can be */
     struct voter voters[PEERS_MAX];
-    unsigned voter_count, votes; /* of them */
+    unsigned voter_count, votes; /* VOTES counts the voters that could take part in an election */
     struct progress progress;
 };
 
@@ -90,7 +90,7 @@ static int check_same_cluster(const struct run *r, struct error *e)
     return 0;
 }
 
-/* The most advanced one. */
+/* Sets R->best to the recoverable directory with the most recent log. */
 static void recover_choose(struct run *r)
 {
     for (unsigned i = 0; i < r->count; i++) {
@@ -112,7 +112,7 @@ static const struct recovery *directory_of(const struct run *r, uint64_t id)
     return NULL;
 }
 
-/* The members that the cluster itself names, and no other address. */
+/* Probes the voters whose directories were not given. Contacts only addresses that the cluster lists. */
 static void ask_voters(struct run *r)
 {
     struct peer_probe probe = {.self = r->best->id, .timeout_ms = PROBE_MS};
@@ -142,7 +142,7 @@ static void ask_voters(struct run *r)
     }
 }
 
-/* ---- what is told ---- */
+/* ---- the report ---- */
 
 static int print_directories(const struct run *r, struct error *e)
 {
@@ -269,7 +269,7 @@ static void print_json(const struct run *r, bool recovered)
                            voters));
 }
 
-/* ---- what is refused ---- */
+/* ---- checks ---- */
 
 static int check_majority(const struct run *r, struct error *e)
 {
@@ -339,7 +339,7 @@ static int confirm(const struct args *a, struct error *e)
     return 0;
 }
 
-/* ---- what is done ---- */
+/* ---- the recovery ---- */
 
 static void on_copied(void *ctx, uint64_t bytes, uint64_t all)
 {
@@ -362,7 +362,7 @@ static void print_next(const struct recovery *which)
         which->dir, which->dir, which->self.address[0] != '\0' ? which->self.address : "HOST:PORT");
 }
 
-/* Makes WHICH the new cluster, and tells what comes next. */
+/* Makes the new cluster from the directory WHICH, and prints the next steps. */
 static int recover(struct run *r, struct recovery *which, struct error *e)
 {
     struct recovery_options how = {
@@ -383,7 +383,7 @@ static int recover(struct run *r, struct recovery *which, struct error *e)
     }
     r->best = which;
     snprintf(done, sizeof done, "%s/" RECOVERY_DONE, which->dir);
-    rmdir(done); /* empty, and of no use: that it stays would do no harm */
+    rmdir(done); /* it is empty and unused now, so a failure does no harm */
     if (args_flag(r->args, "json")) {
         print_json(r, true);
     } else {
@@ -424,7 +424,7 @@ static int work(struct run *r, struct error *e)
     for (unsigned i = 0; i < r->count; i++) {
         struct recovery *one = &r->at[i];
 
-        if (one->under_way && !dry) { /* it was confirmed before it was interrupted */
+        if (one->under_way && !dry) { /* the user confirmed the interrupted recovery already */
             return recover(r, one, e);
         }
         if (one->under_way) {

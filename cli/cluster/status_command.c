@@ -1,4 +1,4 @@
-/* status: one line a node. */
+/* status: prints one line for each node. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -21,7 +21,7 @@ static const struct args_option options[] = {
 
 enum { DIGEST_SHOWN = 12 };
 
-/* What a snapshot on its way to the node has come to. */
+/* Prints the progress of the snapshot that node N receives, if there is one. */
 static void print_snapshot_transfer(const struct node_view *n)
 {
     const json_t *s = json_object_get(n->own, "shipment");
@@ -47,7 +47,7 @@ static void print_snapshot_transfer(const struct node_view *n)
     puts("");
 }
 
-/* What is wrong with the files that a key rotation would rewrite. */
+/* Describes the state of the files that a key rotation would rewrite. */
 static const char *describe_stale_files(const json_t *disk)
 {
     if (!answer_flag(disk, "encrypts")) {
@@ -59,7 +59,7 @@ static const char *describe_stale_files(const json_t *disk)
     return "encrypted with an old data key";
 }
 
-/* While a master key or a data key is changed: how far the node is. */
+/* Prints the progress of node N during a change of its master key or data key. */
 static void print_key_changes(const struct node_view *n)
 {
     const json_t *disk = json_object_get(n->own, "disk_encryption");
@@ -81,7 +81,7 @@ static void print_key_changes(const struct node_view *n)
     }
 }
 
-/* While the secret is changed: how far each node is. */
+/* Prints the ids of the secrets that each node accepts, during a change of the secret. */
 static void print_secrets(const struct cluster_view *view)
 {
     const json_t *first = NULL;
@@ -124,7 +124,7 @@ static void print_accounts(const struct cluster_view *view)
     }
 }
 
-/* As the first node that knows of it says. */
+/* Prints the first report by any node that the members have different SQLite versions. */
 static void print_sqlite_versions(const struct cluster_view *view)
 {
     for (unsigned i = 0; i < view->count; i++) {
@@ -137,7 +137,7 @@ static void print_sqlite_versions(const struct cluster_view *view)
     }
 }
 
-/* As the first node that knows it says. */
+/* Prints the id of the cluster's history, from the first node that reports one. */
 static void print_history(const struct cluster_view *view)
 {
     for (unsigned i = 0; i < view->count; i++) {
@@ -207,7 +207,7 @@ static void add_row(struct table *t, const struct node_view *n)
     add_or_dash(t, cluster_view_disk(n->own));
 }
 
-/* What is wrong with a node, or on its way. */
+/* Prints the notes on node N below the table: its problems and its work in progress. */
 static void print_notes(const struct node_view *n)
 {
     const json_t *fence = json_object_get(n->own, "fence"), *dispute = json_object_get(n->own, "dispute"),
@@ -321,7 +321,7 @@ static json_t *json_of(const struct cluster_view *view)
                      "nodes", nodes, "transaction", transaction);
 }
 
-/* So that a check in cron notices. */
+/* Fails if there is no leader, so that a cron job can see that in the exit status. */
 static int check_leader(const struct cluster_view *view, struct error *e)
 {
     unsigned voters = 0, answering = 0;
@@ -334,13 +334,13 @@ static int check_leader(const struct cluster_view *view, struct error *e)
     return view->leader != 0 ? 0 : client_explain_majority(answering, voters, e);
 }
 
-/* The named databases beside the one that was asked. */
+/* The status of the named databases, which is printed after that of the default database. */
 struct named {
     uint64_t probe_ms;
     json_t *rows;
     struct table table;
     struct progress progress;
-    struct error failure; /* of one that has no leader */
+    struct error failure; /* the error of a database that has no leader */
 };
 
 static int look_at_named(void *ctx, const char *name, struct client *client, UNUSED struct error *e)
@@ -370,7 +370,7 @@ static int look_at_named(void *ctx, const char *name, struct client *client, UNU
     return 0;
 }
 
-/* VIEW is NULL if no node of the database that was asked answers. */
+/* Prints VIEW and the named databases. VIEW is NULL if no node of the command's own database answers. */
 static int print_all(const struct args *a, const struct cluster_view *view, const struct named *named,
                      struct error *e)
 {
@@ -406,7 +406,7 @@ static int status_look(const struct args *a, struct client *client, bool clear, 
     int rv = databases_visit(a, client, look_at_named, &named, e);
     progress_end(&named.progress);
     if (clear) {
-        fputs("\033[H\033[J", stdout); /* only now: asking takes time */
+        fputs("\033[H\033[J", stdout); /* clear the screen only now, since the requests take time */
     }
     if (rv == 0) {
         rv = print_all(a, asked == 0 ? &view : NULL, &named, e);
@@ -432,7 +432,7 @@ static int status_run(const struct args *a, struct client *client, struct error 
     if (!args_flag(a, "watch")) {
         return status_look(a, client, false, e);
     }
-    /* Looks again whatever happened: a watch is most wanted while things break. */
+    /* Go on after errors: --watch is most useful while things break. */
     while (!ferror(stdout)) {
         if (status_look(a, client, clear, e) != 0) {
             printf("quorate: %s\n", e->text);

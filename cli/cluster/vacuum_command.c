@@ -21,7 +21,7 @@ static int vacuum_command_ask(struct client *client, const char *url, const char
     return answer_probe(client, url, method, "/v1/vacuum", 0, ret_state, e);
 }
 
-/* The node that runs one already, or else any that answers and knows how; returned in RET_URL. */
+/* Finds the node that runs a vacuum already, or starts one on any node that can. RET_URL gets its URL. */
 static int vacuum_begin(struct client *client, const struct cluster_view *view, const char **ret_url,
                         json_t **ret_state, struct error *e)
 {
@@ -47,7 +47,7 @@ static int vacuum_begin(struct client *client, const struct cluster_view *view, 
     return rv;
 }
 
-/* What changes on the way, for people. */
+/* The state that was last shown for each node, so that only changes are printed. */
 struct shown {
     bool bar;
     char state[NODES_MAX][16];

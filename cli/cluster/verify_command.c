@@ -1,4 +1,4 @@
-/* verify: each node compares its whole database with its digest, and the digests are compared. */
+/* verify: makes each node check its whole database against its digest, then compares the nodes' digests. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -10,15 +10,15 @@
 
 enum { DIGEST_SHOWN = 12, HOUR_MS = 3600000, JUDGE_MS = 10000, WHY_MAX = ERROR_TEXT_MAX + 160 };
 
-/* What a node said: BODY, or else why there is none in FAILED. */
+/* The response of one node. If BODY is NULL, FAILED says why. */
 struct verdict {
     const struct node_view *node;
     json_t *body;
     struct error failed;
-    char wrong[WHY_MAX]; /* what is wrong with its content; "": it has what it should have */
+    char wrong[WHY_MAX]; /* what is wrong with the node's content; "" if nothing is */
 };
 
-/* Digests can be compared at the same index alone. */
+/* True if both nodes answered at the same log index: only then can their digests be compared. */
 static bool comparable(const struct verdict *a, const struct verdict *b)
 {
     return a->body != NULL && b->body != NULL &&
@@ -40,7 +40,7 @@ static unsigned count_like(const struct verdict *all, unsigned count, const stru
     return n;
 }
 
-/* A node that has another content than V, and no fewer that agree with it; NULL if there is none. */
+/* Returns a node whose digest differs from V's and is shared by at least as many nodes, or NULL. */
 static const struct verdict *find_other(const struct verdict *all, unsigned count, const struct verdict *v)
 {
     for (unsigned i = 0; i < count; i++) {
@@ -52,13 +52,13 @@ static const struct verdict *find_other(const struct verdict *all, unsigned coun
     return NULL;
 }
 
-/* The digest was wrong, and the content right. */
+/* True if the node's content was right, and its stored digest was wrong and has been corrected. */
 static bool was_corrected(const struct verdict *v)
 {
     return strcmp(answer_text(v->body, "verdict"), "corrected") == 0;
 }
 
-/* Once all have answered: only then it is known which node differs. */
+/* Sets V->wrong. Call it after all nodes have answered: only then is it known which node differs. */
 static void verify_judge(const struct verdict *all, unsigned count, struct verdict *v)
 {
     const struct verdict *other = find_other(all, count, v);
@@ -109,7 +109,7 @@ static int print_table(const struct verdict *all, unsigned count, struct error *
     return table_end(&t, e);
 }
 
-/* Of a node that did not answer, index is 0 and digest "". */
+/* Prints the results as JSON. A node that did not answer has index 0 and digest "". */
 static int print_json(const struct verdict *all, unsigned count, struct error *e)
 {
     json_t *nodes = json_array();
@@ -162,7 +162,7 @@ static int verify_all(struct client *client, const struct cluster_view *view, bo
     return rv;
 }
 
-/* The operator decides what the members cannot. */
+/* Sends node ID the operator's decision on its disputed data: CONTENT is "keep" or "discard". */
 static int decide(struct client *client, const struct cluster_view *view, const char *content, uint64_t id,
                   struct error *e)
 {
