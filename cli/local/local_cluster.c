@@ -50,7 +50,7 @@ static int bind_port(unsigned port, unsigned *ret_port)
     socklen_t n = sizeof address;
     int one = 1, fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
 
-    /* So that connections of an earlier process that linger do not count. */
+    /* SO_REUSEADDR, so that lingering connections of an earlier process do not block the port. */
     if (fd >= 0 && (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one) != 0 ||
                     bind(fd, (struct sockaddr *)&address, n) != 0 || listen(fd, 1) != 0 ||
                     getsockname(fd, (struct sockaddr *)&address, &n) != 0)) {
@@ -63,8 +63,8 @@ static int bind_port(unsigned port, unsigned *ret_port)
     return fd;
 }
 
-/* The ports between LOCAL_PORTS_FIRST and those that the kernel gives to outgoing connections. A node that
- * takes one of the latter may find it gone when it is started, and started again. */
+/* Counts the quiet ports: those from LOCAL_PORTS_FIRST up to the kernel's range for outgoing connections. A
+ * port in that range may be taken by the time that its node starts or restarts. */
 static unsigned count_quiet_ports(void)
 {
     char line[64];
@@ -74,7 +74,7 @@ static unsigned count_quiet_ports(void)
     return first > LOCAL_PORTS_FIRST && first <= UINT16_MAX ? (unsigned)first - LOCAL_PORTS_FIRST : 0;
 }
 
-/* Any free port, a quiet one if there is one. Returns its socket, or -1 with errno. */
+/* Binds any free port, if possible below the ephemeral range. Returns its socket, or -1 with errno. */
 static int bind_any_port(unsigned *ret_port)
 {
     unsigned count = count_quiet_ports();
@@ -94,7 +94,7 @@ int local_ports_free(unsigned count, unsigned *ret_ports, struct error *e)
     unsigned n = 0;
 
     assert(count <= LOCAL_PORTS_MAX);
-    /* All are held until all are known: else the same one could come twice. */
+    /* Keep all sockets open until the end; otherwise the same port could be chosen twice. */
     for (; rv == 0 && n < count; n++) {
         fds[n] = bind_any_port(&ret_ports[n]);
         if (fds[n] < 0) {
@@ -108,7 +108,7 @@ int local_ports_free(unsigned count, unsigned *ret_ports, struct error *e)
     return rv;
 }
 
-/* Q_CONFLICT if somebody listens on the port. */
+/* Fails with Q_CONFLICT if another process listens on PORT. */
 static int check_port(unsigned port, struct error *e)
 {
     unsigned bound;
@@ -129,7 +129,7 @@ static int check_port(unsigned port, struct error *e)
 
 static int set_paths(struct local_cluster *c, struct error *e)
 {
-    char dir[sizeof c->dir]; /* gcc takes C's parts for one buffer */
+    char dir[sizeof c->dir]; /* a copy, since gcc warns that the fields of C may overlap */
     memcpy(dir, c->dir, sizeof dir);
     bool fits = snprintf(c->secret, PATH_MAX, "%s/secret", dir) < PATH_MAX;
 
@@ -162,7 +162,7 @@ static void put_path(const struct local_cluster *c, const char *name, char path[
     snprintf(path, LOCAL_FILE_MAX, "%s/%s", c->dir, name);
 }
 
-/* NULL, which json_pack() leaves out, if it is false. */
+/* Returns JSON true if IS_SET, and otherwise NULL, which json_pack() leaves out. */
 static json_t *flag(bool is_set)
 {
     return is_set ? json_true() : NULL;
@@ -220,7 +220,7 @@ static int plan_nodes(struct local_cluster *c, const struct local_plan *plan, st
     return rv;
 }
 
-/* Q_CONFLICT: something is where the cluster's own files are to be. */
+/* Fails with Q_CONFLICT if the secret or a node's directory exists already. */
 static int check_unused(const struct local_cluster *c, struct error *e)
 {
     const char *taken = access(c->secret, F_OK) == 0 ? c->secret : NULL;
@@ -254,7 +254,7 @@ int local_cluster_create(const char *dir, const struct local_plan *plan, struct 
     c->chosen = plan->chosen;
     c->tls = plan->tls;
     c->flags = json_incref(plan->flags);
-    /* The certificates before the secret: they may be there from an attempt that failed. */
+    /* The secret comes after the certificates: check_unused() tolerates only those from a failed attempt. */
     TRY(plan_nodes(c, plan, e));
     TRY(set_paths(c, e));
     TRY(check_unused(c, e));
@@ -392,7 +392,7 @@ bool local_flags_are_temporary(const json_t *flags)
 
 /* ---- members that come and go ---- */
 
-/* Ports behind those of the nodes before, if they are free; else any. */
+/* Gives N the ports after those of the last node if they are free, and otherwise any free ports. */
 static int choose_ports(const struct local_cluster *c, struct local_node *n, struct error *e)
 {
     const struct local_node *last = &c->nodes[c->count - 1];
@@ -512,7 +512,7 @@ int local_write_file(const char *path, struct error *e, const char *format, ...)
 
 /* ---- processes ---- */
 
-/* What the process of NODE was started with. */
+/* Returns the path of the program that NODE was last started with. */
 static const char *read_program(const struct local_cluster *c, const struct local_node *node,
                                 char text[PATH_MAX])
 {
@@ -576,7 +576,7 @@ static int spawn(const struct local_cluster *c, const struct local_node *node, p
                  struct error *e)
 {
     char *argv[ARGUMENTS_MAX];
-    struct buf line; /* the arguments, each with a zero byte behind it */
+    struct buf line; /* the arguments, each followed by a NUL */
     unsigned n = 0;
 
     buf_init(&line, ARGUMENT_BYTES_MAX);
@@ -676,7 +676,7 @@ static void why_not_joined(const struct local_node *node, char why[LOCAL_WHY_MAX
     }
 }
 
-/* What /readyz refused with says it in its last line, behind [+] or [-]. */
+/* Writes into WHY why NODE is not ready: usually the last line of REFUSED, after its [+] or [-]. */
 static void why_not_ready(const struct local_node *node, const struct error *refused, char why[LOCAL_WHY_MAX])
 {
     const char *line = strrchr(refused->text, '\n');
@@ -716,7 +716,7 @@ int local_node_ready(const struct local_cluster *c, const struct local_node *nod
     ret_why[0] = 0;
     if (client_call(client, &request, &response, &refused) == 0) {
         *ret_ready = response.status == 200;
-        rv = response.status == 401 ? client_refusal(&response, e) : 0; /* nor will it be allowed later */
+        rv = response.status == 401 ? client_refusal(&response, e) : 0; /* a refused login stays refused */
         client_response_close(&response);
     } else {
         why_not_ready(node, &refused, ret_why);
@@ -729,7 +729,7 @@ int local_node_ready(const struct local_cluster *c, const struct local_node *nod
                      node->dir);
 }
 
-/* ---- how commands reach it ---- */
+/* ---- how commands reach the cluster ---- */
 
 int local_access_take(const struct local_cluster *c, struct error *e)
 {
@@ -741,9 +741,9 @@ int local_access_take(const struct local_cluster *c, struct error *e)
         return 0;
     }
     snprintf(ca, sizeof ca, "%s/ca.pem", c->dir);
-    /* First, so that nobody gets the password if the CA cannot be read. */
+    /* Load the CA first, so that no server gets the password if the CA cannot be read. */
     int rv = trust_use(ca, e);
-    if (rv != 0 || credentials_header() != NULL) { /* of another account */
+    if (rv != 0 || credentials_header() != NULL) { /* the process has another login already */
         return rv;
     }
     rv = setup_files_get(&files, "admin/password", &password, e);
@@ -791,7 +791,7 @@ void local_access_remember(const struct local_cluster *c)
         return;
     }
     if (c->tls) {
-        local_write_file(path, NULL, "%s\n", c->dir); /* without it, commands need options */
+        local_write_file(path, NULL, "%s\n", c->dir); /* if this fails, commands need options */
     } else if (c->nodes[0].http_port == COMMAND_DEFAULT_PORT) {
         unlink(path);
     }

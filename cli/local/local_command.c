@@ -1,4 +1,4 @@
-/* local: the commands that start, stop and torment a cluster on this machine. */
+/* local: the commands that start, stop, pause and kill the nodes of a cluster on this machine. */
 #include <errno.h>
 #include <inttypes.h>
 #include <libgen.h>
@@ -73,7 +73,7 @@ static int find_program(char path[PATH_MAX], struct error *e)
                : error_set(e, Q_INVALID, "the path is too long");
 }
 
-/* The directory of the database NAME in --dir; of the default one if that is NULL. */
+/* Writes the directory of the database NAME in --dir into DIR. A NULL NAME means the default database. */
 static int find_dir(const struct args *a, const char *name, char dir[PATH_MAX], struct error *e)
 {
     const char *top = args_text(a, "dir");
@@ -104,8 +104,8 @@ static int take_access(const struct args *a, const char *name, const struct loca
     return local_access_take(c, e);
 }
 
-/* That database, to be closed also after an error. Its nodes start with that program, unless --quorated
- * chose one. */
+/* Loads the database NAME in --dir. Close RET_CLUSTER also after an error. Its nodes will start with the
+ * quorated beside this program, unless --quorated chose another. */
 static int local_load(const struct args *a, const char *name, struct local_cluster *ret_cluster,
                       struct error *e)
 {
@@ -198,7 +198,7 @@ int local_run(const struct command *command, const struct args *a, struct error 
     return rv == Q_INVALID ? OUTCOME_USAGE : rv;
 }
 
-/* SIGKILL to NODE, whose process is FD, and waits. */
+/* Sends SIGKILL to NODE, whose pidfd is FD, and waits until it has ended. */
 static int kill_node(const struct local_node *node, int fd, struct error *e)
 {
     TRY(process_signal(fd, SIGKILL, e));
@@ -208,7 +208,7 @@ static int kill_node(const struct local_node *node, int fd, struct error *e)
     return 0;
 }
 
-/* SIGTERM, and SIGKILL for what has not ended after a while. STOPPED, if not NULL, counts it if it ran. */
+/* Sends SIGTERM to NODE, and SIGKILL after STOP_MS. If NODE ran, increments *STOPPED, which is optional. */
 static int stop_node(const struct local_cluster *c, const struct local_node *node, unsigned *stopped,
                      struct error *e)
 {
@@ -231,9 +231,9 @@ static int stop_node(const struct local_cluster *c, const struct local_node *nod
     return rv;
 }
 
-/* Waits until the nodes that this command has started are ready. Says so if it takes long, and why.
- * Q_TIMEOUT, with the reason; Q_CLOSED: one has ended, with its last words; Q_CONFLICT: one was removed from
- * the cluster: it is stopped, and C knows it now. */
+/* Waits until the nodes that this command has started are ready. Prints the reason if that takes long.
+ * Errors: Q_TIMEOUT; Q_CLOSED a node has ended, and the text has its last log line; Q_CONFLICT a node was
+ * removed from the cluster, and is now stopped and marked as removed in C. */
 static int wait_ready(struct local_cluster *c, uint64_t limit_ms, struct error *e)
 {
     char why[LOCAL_WHY_MAX], said[LOCAL_WHY_MAX] = "-";
@@ -268,7 +268,7 @@ static int wait_ready(struct local_cluster *c, uint64_t limit_ms, struct error *
     return 0;
 }
 
-/* Starts NODE alone, and waits in the same way. */
+/* Starts NODE, and waits for it with wait_ready(). */
 static int start_node(struct local_cluster *c, const struct local_node *node, uint64_t limit_ms,
                       struct error *e)
 {
@@ -295,8 +295,8 @@ static const char *flag_value(const struct args *a, const char *name)
     return NULL;
 }
 
-/* A named database has HTTPS if the default one has, and stops writing before that one does. CLUSTER gets the
- * name of its cluster, unless the flags have one. */
+/* Adapts PLAN for a named database: it has HTTPS if the default database has, and refuses writes earlier when
+ * the disk fills. CLUSTER gets a new cluster name, unless the flags have one. */
 static void plan_named(const struct args *a, struct local_plan *plan, char cluster[DATABASE_CLUSTER_MAX])
 {
     struct local_cluster first;
@@ -362,7 +362,7 @@ static int restore_first(const struct args *a, const struct local_cluster *c, st
     return 0;
 }
 
-/* Writes the files that tell the backups of a named database from others (cli/backup/whose.h). */
+/* Writes the files by which commands recognize the backups of a named database (cli/backup/whose.h). */
 static int put_names(const struct local_cluster *c, const char *cluster, bool is_copy, struct error *e)
 {
     struct setup_files files = {.dir = c->dir};
@@ -393,8 +393,8 @@ static int local_create(const struct args *a, const char *dir, struct local_clus
     if (databases_chosen(a) != NULL) {
         plan_named(a, &plan, cluster);
     }
-    for (unsigned i = a->tail; i < a->word_count;
-         i++) { /* one that is not UTF-8 is refused by local_create() */
+    /* local_cluster_save() refuses a flag that is not UTF-8. */
+    for (unsigned i = a->tail; i < a->word_count; i++) {
         json_array_append_new(plan.flags, json_string_nocheck(a->words[i]));
     }
     if (args_flag(a, "temporary")) {
@@ -417,7 +417,7 @@ static int local_create(const struct args *a, const char *dir, struct local_clus
     return rv;
 }
 
-/* What is there decides; options that say otherwise are a mistake. */
+/* Refuses options that would change the settings of the existing cluster C. */
 static int check_existing(const struct args *a, const struct local_cluster *c, struct error *e)
 {
     static const char *const fixed[] = {"nodes", "http-port", "peer-port", "quorated", "restore"};
@@ -446,7 +446,7 @@ static int check_existing(const struct args *a, const struct local_cluster *c, s
                : 0;
 }
 
-/* It can be used from now on. */
+/* Lets later commands find the started cluster C, and prints how to use it. */
 static int announce(const struct args *a, const struct local_cluster *c, struct error *e)
 {
     const char *name = databases_chosen(a);
@@ -495,7 +495,7 @@ static int start_all(struct local_cluster *c, uint64_t limit_ms, struct error *e
     bool off[LOCAL_NODES_MAX] = {false};
     int rv = 0;
 
-    for (unsigned i = 0; rv == 0 && i < c->count; i++) { /* the ports of all, before the first one begins */
+    for (unsigned i = 0; rv == 0 && i < c->count; i++) { /* check all ports before any node starts */
         pid_t pid;
         off[i] = !c->nodes[i].removed && local_node_find(c, &c->nodes[i], &pid, NULL, NULL) != 0;
         rv = off[i] ? local_node_check_ports(&c->nodes[i], e) : 0;
@@ -504,13 +504,13 @@ static int start_all(struct local_cluster *c, uint64_t limit_ms, struct error *e
         rv = off[i] ? local_node_start(c, &c->nodes[i], e) : 0;
     }
     if (rv == 0) {
-        /* Without those that were removed the others are a cluster all the same. */
+        /* Q_CONFLICT means that a node was removed. The others still form the cluster, so wait on. */
         while ((rv = wait_ready(c, limit_ms, e)) == Q_CONFLICT) {
             fprintf(stderr, "%s\n", e->text);
         }
     }
     for (unsigned i = 0; rv != 0 && i < c->count; i++) {
-        if (c->nodes[i].started) { /* half a cluster helps nobody */
+        if (c->nodes[i].started) { /* do not leave a part of the cluster running */
             stop_node(c, &c->nodes[i], NULL, NULL);
         }
     }
@@ -537,7 +537,7 @@ static int start_named(void *ctx, const char *name, struct local_cluster *c, str
     return 0;
 }
 
-/* Without --database, also the named databases that do not run. */
+/* Starts the stopped nodes of an existing database; without --database, also those of the named ones. */
 static int start_again(const struct args *a, struct local_cluster *c, struct error *e)
 {
     struct starting others = {.args = a};
@@ -562,7 +562,7 @@ static int start_new(const struct args *a, const char *dir, struct local_cluster
     if (rv == 0) {
         rv = take_access(a, databases_chosen(a), c, e);
     }
-    if (rv == 0) { /* the nodes of a copy need as long as its size says */
+    if (rv == 0) { /* no timeout by default for a restored database: it may be large */
         rv = start_all(
             c, restores && !args_given(a, "timeout") ? UINT64_MAX : (uint64_t)args_number(a, "timeout"), e);
     }
@@ -597,8 +597,7 @@ static int local_start(const struct args *a, struct error *e)
 
 /* ---- all databases ---- */
 
-/* Calls VISIT for the database of --database, or else for all. The default one need not exist beside others.
- */
+/* Calls VISIT for the database of --database, or else for all. Named ones need no default database. */
 static int visit_all(const struct args *a,
                      int (*visit)(void *ctx, const char *name, struct local_cluster *c, struct error *e),
                      void *ctx, struct error *e)
@@ -788,7 +787,7 @@ static const struct args_option add_options[] = {
 };
 static const struct args_option remove_options[] = {MEMBER_OPTIONS};
 
-/* The id that the next member gets: others may have joined from elsewhere. */
+/* Finds the id for the next member. Asks the cluster, since members may have joined from elsewhere. */
 static int next_id(const struct local_cluster *c, unsigned *ret_id, struct error *e)
 {
     uint64_t highest = c->nodes[c->count - 1].id;
@@ -809,8 +808,7 @@ static int next_id(const struct local_cluster *c, unsigned *ret_id, struct error
     }
     json_array_foreach(json_object_get(roster, "members"), i, member)
     {
-        uint64_t id =
-            answer_number(member, "id"); /* somebody may have chosen a huge one: it is passed over */
+        uint64_t id = answer_number(member, "id"); /* ignored if a user chose one of LOCAL_ID_MAX or more */
         highest = id > highest && id < LOCAL_ID_MAX ? id : highest;
     }
     json_decref(roster);
@@ -818,7 +816,7 @@ static int next_id(const struct local_cluster *c, unsigned *ret_id, struct error
     return 0;
 }
 
-/* Its directory is a member's. */
+/* True if NODE has joined the cluster: its directory has the file meta. */
 static bool has_joined(const struct local_node *node)
 {
     char meta[PATH_MAX + 8];
@@ -827,7 +825,7 @@ static bool has_joined(const struct local_node *node)
     return access(meta, F_OK) == 0;
 }
 
-/* A node that is a member stays one and is left to go on; of any other nothing is left. */
+/* Handles a failed add of NODE. If NODE has joined, it keeps running; if not, stops it and undoes the add. */
 static void clean_up(struct local_cluster *c, const struct local_node *node, struct error *e)
 {
     struct error why = *e;
@@ -835,7 +833,7 @@ static void clean_up(struct local_cluster *c, const struct local_node *node, str
     if (!has_joined(node)) {
         stop_node(c, node, NULL, NULL);
     }
-    if (!has_joined(node)) { /* nor at the last moment */
+    if (!has_joined(node)) { /* check again: it may have joined just before it stopped */
         local_cluster_undo_add(c, NULL);
         if (why.code == Q_TIMEOUT) {
             error_set(e, why.code, "%.460s; it was stopped and is no member", why.text);
@@ -846,7 +844,7 @@ static void clean_up(struct local_cluster *c, const struct local_node *node, str
     }
 }
 
-/* Whether ROSTER shows that member OLD is out, and that member NEXT has the role that it will keep. */
+/* True if ROSTER shows that member OLD is removed, and that member NEXT has its final role. */
 static bool shows_replacement(const json_t *roster, unsigned old, unsigned next)
 {
     bool settled = false;
@@ -863,8 +861,8 @@ static bool shows_replacement(const json_t *roster, unsigned old, unsigned next)
     return settled;
 }
 
-/* NODE is ready as a standby already. The cluster survives a failure only when NODE itself knows of its vote.
- */
+/* Waits until NODE, which is ready as a standby, has replaced the old member. Asks NODE itself, since the
+ * cluster survives a failure only once NODE knows that it is a voter. */
 static int wait_replaced(const struct local_cluster *c, const struct local_node *node, uint64_t limit_ms,
                          struct error *e)
 {
@@ -930,8 +928,8 @@ static int local_add(const struct args *a, struct local_cluster *c, const struct
         "node %u has joined and is ready: %s", node->id, local_node_url(c, node, url));
 }
 
-/* Asks the other nodes to take NODE out, and waits until they have. Where there are none any more, NODE
- * itself says why it stays. */
+/* Asks the other nodes to remove NODE, and waits until they have. If no other node is left, NODE itself is
+ * asked, and says why it cannot leave. */
 static int ask_to_remove(const struct args *a, const struct local_cluster *c, const struct local_node *node,
                          struct error *e)
 {

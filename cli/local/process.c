@@ -16,7 +16,7 @@
 
 enum { STAT_MAX = 1024, CMDLINE_MAX = 64 * 1024 };
 
-/* Whole files of /proc; terminated. */
+/* Reads /proc/PID/NAME into TO, and appends a NUL. Returns the length, or -1. */
 static ssize_t read_proc(pid_t pid, const char *name, char *to, size_t max)
 {
     char path[64];
@@ -61,7 +61,7 @@ int process_spawn(char *const argv[], const char *log, pid_t *ret_pid, struct er
     if (failed != 0) {
         return error_errno(e, failed, "starting %s", argv[0]);
     }
-    /* process_open() finds it by its arguments, which Linux shows a moment after it runs. */
+    /* Wait until Linux shows the arguments, a moment after the start: process_open() needs them. */
     while (read_proc(pid, "cmdline", argument, sizeof argument) == 0 && waitpid(pid, NULL, WNOHANG) == 0) {
         clock_pause(1);
     }
@@ -88,7 +88,7 @@ int process_run(char *const argv[], struct error *e)
     return status == 0 ? 0 : error_set(e, Q_IO, "%s failed", argv[0]);
 }
 
-/* FIRST: only the name that it was started with counts. */
+/* True if ARGUMENT is on the command line of PID. With FIRST, only argv[0] is compared. */
 static bool has_argument(pid_t pid, const char *argument, bool first)
 {
     char *line = memory_or_end(malloc(CMDLINE_MAX));
@@ -102,8 +102,8 @@ static bool has_argument(pid_t pid, const char *argument, bool first)
     return found;
 }
 
-/* A program that was replaced since has another name in /proc: the old one, or what the installer or linker
- * gave it before it was deleted. */
+/* True if PID runs the program EXE. If the file was replaced since, /proc shows it as deleted, perhaps under
+ * a temporary name from the installer or linker; then argv[0] is compared. */
 static bool runs(pid_t pid, const char *exe)
 {
     static const char deleted[] = " (deleted)";
@@ -140,7 +140,7 @@ int process_open(pid_t pid, const char *exe, const char *mark, int *ret_fd, stru
         return pid <= 1 || errno == ESRCH ? error_set(e, Q_NOT_FOUND, "there is no process %d", (int)pid)
                                           : error_errno(e, errno, "process %d", (int)pid);
     }
-    /* Still alive after the check: what was checked is what the fd names. */
+    /* If FD's process is still alive after the checks, its pid was not reused during them. */
     if (!runs(pid, exe) || !has_argument(pid, mark, false) || process_wait_end(fd, 0)) {
         close(fd);
         return error_set(e, Q_NOT_FOUND, "process %d is not ours", (int)pid);
@@ -156,7 +156,7 @@ int process_signal(int fd, int signal_number, struct error *e)
                : error_errno(e, errno, "signal %d", signal_number);
 }
 
-/* The fields of /proc/PID/stat behind the name, which may hold anything: "S 1 ..." */
+/* Returns the fields of /proc/PID/stat after the name, which may hold any byte: "S 1 ...". NULL if gone. */
 static const char *read_stat(pid_t pid, char text[STAT_MAX])
 {
     const char *end = read_proc(pid, "stat", text, STAT_MAX) > 0 ? strrchr(text, ')') : NULL;

@@ -1,9 +1,8 @@
-/* process: starting a daemon, and finding it again by a pid that may long belong to somebody else. It does
- * not know what the daemon is.
+/* process: starts a daemon, and finds it again by its pid, which another process may have by then.
  *
  * A process is ours if its executable is EXE and one of its arguments is MARK, a path that only it has.
- * Everything that is done to it goes through a pidfd that was opened before the check, so it cannot hit
- * another process that got the same pid in between. */
+ * Signals and waits use a pidfd that was opened before this check, so they cannot reach another process that
+ * got the same pid in between. */
 #ifndef QUORATE_CLI_LOCAL_PROCESS_H
 #define QUORATE_CLI_LOCAL_PROCESS_H
 
@@ -17,14 +16,14 @@
  * Errors: Q_IO, Q_NOT_FOUND (no such program). */
 int process_spawn(char *const argv[], const char *log, pid_t *ret_pid, struct error *e);
 
-/* Runs ARGV[0] to its end, with its output on standard error. Errors: those of the start; Q_IO it failed. */
+/* Runs ARGV[0] to its end, with output on standard error. Errors: as process_spawn(); Q_IO it failed. */
 int process_run(char *const argv[], struct error *e);
 
-/* Errors: Q_NOT_FOUND if there is no such process or it is not ours; Q_IO. RET_FD is to be closed with
- * close(). */
+/* Opens a pidfd for PID, which the caller closes with close(). Errors: Q_NOT_FOUND if there is no such
+ * process, or it does not match EXE and MARK; Q_IO. */
 int process_open(pid_t pid, const char *exe, const char *mark, int *ret_fd, struct error *e);
 int process_signal(int fd, int signal_number, struct error *e);
-/* Waits up to TIMEOUT_MS; whether it has ended. */
+/* Waits up to TIMEOUT_MS for the process of the pidfd FD to end. Returns true if it has ended. */
 bool process_wait_end(int fd, uint64_t timeout_ms);
 bool process_is_stopped(pid_t pid);
 /* CPU time that the process has used, in microseconds; 0 if it is gone. */
