@@ -1,4 +1,4 @@
-/* account hash, account token: values for the file of accounts. */
+/* account hash, account token: print password hashes and tokens for the accounts file. */
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -34,7 +34,7 @@ static const struct args_option token_options[] = {
      .help = "such as execute, call:NAME or follow:TABLE, in place of query; may be repeated"},
 };
 
-/* The values of --perm as a JSON array, to be freed. Errors: Q_INVALID: a node would refuse them; Q_NOMEM. */
+/* Lists the values of --perm as JSON, to be freed. Errors: Q_INVALID a node would refuse them; Q_NOMEM. */
 static int list_permissions(const struct args *a, char **ret_json, struct error *e)
 {
     json_t *all = args_given(a, "perm") ? json_array() : json_pack("[s]", "query");
@@ -66,7 +66,7 @@ static int run_token(const struct args *a, struct error *e)
     char *permissions = NULL;
     struct stat st;
 
-    if (name[0] == '\0' || strpbrk(name, "\"\\:") != NULL) { /* it goes into a line of JSON as it is */
+    if (name[0] == '\0' || strpbrk(name, "\"\\:") != NULL) { /* the name goes into JSON unescaped */
         error_set(e, Q_INVALID, "the name of an account has no colon, quote or backslash");
         return OUTCOME_USAGE;
     }
@@ -75,7 +75,7 @@ static int run_token(const struct args *a, struct error *e)
         return e->code == Q_INVALID ? OUTCOME_USAGE : (int)e->code;
     }
     if (fstat(STDOUT_FILENO, &st) == 0 && S_ISREG(st.st_mode)) {
-        fchmod(STDOUT_FILENO, SETUP_OWNER); /* as --token-file demands it; which says so if this fails */
+        fchmod(STDOUT_FILENO, SETUP_OWNER); /* --token-file demands this mode, and reports any other */
     }
     if (args_flag(a, "json")) {
         printf("{\"token\":\"%s\",\"token_sha256\":\"%s\",\"perms\":%s}\n", token, hash, permissions);

@@ -13,9 +13,9 @@
 #include "env/path_advice.h"
 
 #define LINKS "/usr/local/bin"
-/* The first line of each unit. Later releases must know their own units by it. */
+/* The first line of each unit. Do not change it: later releases recognize their own units by it. */
 #define MARK "# Written by quorate setup --install."
-/* In the units of the archive, it stands for the archive's folder (scripts/lib/archive.sh). */
+/* Stands for the archive's folder in the archive's unit templates (scripts/lib/archive.sh). */
 #define PLACEHOLDER "@ARCHIVE@"
 
 enum { UNITS = 2, PROGRAMS = 2, NAME_BYTES = 64 };
@@ -25,7 +25,7 @@ static const char *const programs[PROGRAMS] = {"quorate", "quorated"};
 
 struct archive {
     char top[PATH_MAX];
-    struct buf unit[UNITS]; /* as they are installed */
+    struct buf unit[UNITS]; /* the texts of the units to install */
 };
 
 /* ---- the archive ---- */
@@ -94,7 +94,8 @@ static int check_machine(struct error *e)
     return 0;
 }
 
-/* NAME in the archive, and each folder above it. The user quorate must reach it, and root runs it, too. */
+/* Checks NAME in TOP, and each folder above it. The user quorate must be able to reach it. Only root may
+ * change it, since root runs the programs, too. */
 static int check_rights(const char *top, const char *name, struct error *e)
 {
     char path[PATH_MAX + NAME_BYTES];
@@ -134,7 +135,8 @@ static int check_place(const char *top, struct error *e)
     return check_rights(top, "lib/quorate", e);
 }
 
-/* Units in SETUP_UNITS would hide those of a package or of cmake --install, also after their upgrades. */
+/* Fails if another installation has UNIT. A unit in SETUP_UNITS would hide that of a package or of cmake
+ * --install, also after their upgrades. */
 static int check_unit(const char *unit, struct error *e)
 {
     static const char *const others[] = {"/usr/local/lib", "/usr/lib", "/lib"};
@@ -198,7 +200,7 @@ static int run_shell(const char *command, struct error *e)
     return 0;
 }
 
-/* As packaging/debian/postinst does. An administrator's own user and modes stay. */
+/* Makes the user and the directories as packaging/debian/postinst does. Existing ones stay unchanged. */
 static int make_user_and_directories(struct error *e)
 {
     static const char *const commands[] = {
@@ -216,7 +218,7 @@ static int make_user_and_directories(struct error *e)
     return 0;
 }
 
-/* The commands that quorate setup prints for a restore call quorate on the servers. */
+/* Links PROGRAM into LINKS: the restore commands that quorate setup prints run quorate on the servers. */
 static int put_link(const char *top, const char *program, struct error *e)
 {
     char path[NAME_BYTES], next[NAME_BYTES], target[PATH_MAX + NAME_BYTES];
@@ -224,7 +226,7 @@ static int put_link(const char *top, const char *program, struct error *e)
     snprintf(path, sizeof path, LINKS "/%s", program);
     snprintf(next, sizeof next, LINKS "/.%s.new", program);
     snprintf(target, sizeof target, "%s/bin/%s", top, program);
-    unlink(next); /* of a run that was interrupted */
+    unlink(next); /* left by an interrupted run */
     if (symlink(target, next) != 0 || rename(next, path) != 0) {
         return error_errno(e, errno, "cannot make the link %s", path);
     }

@@ -33,7 +33,7 @@ static const char *next_word(char **rest)
     return word != NULL ? word : "";
 }
 
-/* Behind the nodes, "ID removed" has the last id, if its node was removed. */
+/* Reads the file "nodes". A final line "ID removed" keeps the highest id if that node was removed. */
 static int read_nodes(struct setup *s, struct error *e)
 {
     struct buf text;
@@ -70,7 +70,7 @@ int setup_read_word(const char *word, struct setup_node *ret_node, struct error 
     size_t n = strcspn(word, "=");
     const char *host = word[n] == '=' ? word + n + 1 : word;
     struct setup_node node = {.added = true};
-    bool number = strchr(host, ':') != NULL && host[0] != '['; /* an IPv6 address as people write it */
+    bool number = strchr(host, ':') != NULL && host[0] != '['; /* an IPv6 address without brackets */
     char url[SETUP_HOST_BYTES + 8];
     struct sockaddr_storage ignored;
     struct address address;
@@ -123,7 +123,7 @@ static int add_node(struct setup *s, struct setup_node node, struct error *e)
     return 0;
 }
 
-/* NODE is in S, and then behind the others. */
+/* Takes NODE out of the list of S, and stores it right after the remaining nodes. */
 static void take_out(struct setup *s, struct setup_node *node)
 {
     struct setup_node out = *node;
@@ -133,7 +133,8 @@ static void take_out(struct setup *s, struct setup_node *node)
     s->node[s->count] = out;
 }
 
-/* The option is for one database: that of --database, or else the default one. */
+/* Returns the port of OPTION, or USED if that is not 0 and OPTION is not given for S. The option applies only
+ * to the database of --database, or else to the default one. */
 static unsigned port_of(const struct setup *s, const char *option, unsigned used)
 {
     bool is_meant = args_given(s->args, option) && (!is_named(s) || args_given(s->args, "database"));
@@ -153,7 +154,7 @@ static int replace_node(struct setup *s, struct setup_node *old, struct setup_no
     return add_node(s, node, e);
 }
 
-/* The id is all that the messages of nodes know. */
+/* Ids are accepted because the messages of nodes name only ids. */
 struct setup_node *setup_find(struct setup *s, const char *name, bool by_id)
 {
     struct setup_node *with_id = NULL;
@@ -175,7 +176,7 @@ int setup_take(struct setup *s, struct setup_node node, bool has_host, struct er
     bool renews = args_flag(s->args, "renew");
     struct setup_node *old = setup_find(s, node.name, false);
 
-    /* Only the first node of a copy restores: the archive grows, so others could get another moment. */
+    /* Only the first node of a copy restores: the archive grows, so the others could get a later state. */
     node.joins = s->state == SETUP_EXISTS || (s->is_copy && s->count > 0);
     node.peer_port = port_of(s, "peer-port", old != NULL ? old->peer_port : s->peer_port);
     node.http_port = port_of(s, "http-port", old != NULL ? old->http_port : s->http_port);
@@ -229,7 +230,7 @@ static int write_nodes(struct setup *s, struct error *e)
     return rv;
 }
 
-/* ---- what all have ---- */
+/* ---- shared files and configurations ---- */
 
 static int setup_copy(struct setup *s, const char *from, const char *to, mode_t mode, struct error *e)
 {
@@ -243,7 +244,7 @@ static int setup_copy(struct setup *s, const char *from, const char *to, mode_t 
     return rv;
 }
 
-/* Which member NODE is, and how it finds the others. */
+/* Appends the options that say which member NODE is, and how it finds the other members. */
 static void put_identity(const struct setup *s, const struct setup_node *node, struct buf *text)
 {
     const char *between = "";
@@ -266,7 +267,7 @@ static void put_identity(const struct setup *s, const struct setup_node *node, s
                node->http_port);
 }
 
-/* Whether put_identity() decides the option whose name is the first N bytes of NAME. */
+/* True if put_identity() writes the option whose name is the first N bytes of NAME. */
 static bool is_identity(const char *name, size_t n)
 {
     static const char *const own[] = {"id", "members", "join", "replace", "advertise", "http-advertise"};
@@ -278,8 +279,8 @@ static bool is_identity(const char *name, size_t n)
     return found;
 }
 
-/* The configuration OLD, of NODE at another address or of the one that it replaces, with what a person has
- * changed in it. */
+/* Appends the configuration OLD with new lines from put_identity(); manual changes in other lines stay. OLD
+ * belongs to NODE at its former address, or to the node that NODE replaces. */
 static void put_changed(const struct setup *s, const struct setup_node *node, const char *old,
                         struct buf *text)
 {
@@ -377,8 +378,8 @@ static bool is_of_backups(const char *option)
     return strncmp(option, "backup-", strlen("backup-")) == 0;
 }
 
-/* The options of one database that another must not get. `small` would limit its transactions, and a copy
- * makes no backups. */
+/* True if S must not inherit OPTION from another database. `small` would limit the transactions of S, and a
+ * copy makes no backups. */
 static bool is_private(const struct setup *s, const char *option)
 {
     static const char *const own[] = {"small",      "key",        "key-file",
@@ -409,7 +410,7 @@ static int inherit_line(void *ctx, const struct ini_pair *pair, UNUSED struct er
     if (heir->only_backups && !is_of_backups(option)) {
         return 0;
     }
-    /* How a node proves its identity depends on the files that it gets. */
+    /* Options for authentication between nodes are not inherited: they depend on the node's own files. */
     bool is_proof = strncmp(option, "node-", strlen("node-")) == 0 || strcmp(option, "secret") == 0;
     if (!is_identity(option, strlen(option)) && !is_proof && !sets(heir->text, option) &&
         !(heir->of_model && is_private(heir->setup, option))) {
@@ -418,8 +419,8 @@ static int inherit_line(void *ctx, const struct ini_pair *pair, UNUSED struct er
     return 0;
 }
 
-/* Adds the options that a person has added for the machines of FROM, such as backup-every. A database that
- * exists gets only those for backups from another one. */
+/* Appends the options that an operator has added for the machines of FROM, such as backup-every. An existing
+ * database S inherits only the backup options from another database. */
 static int inherit(const struct setup *s, const struct setup *from, struct buf *text, struct error *e)
 {
     struct heir heir = {.setup = s,
@@ -436,7 +437,7 @@ static int inherit(const struct setup *s, const struct setup *from, struct buf *
     return rv;
 }
 
-/* The backups of S are in a folder of the model's, so on the same disk. False: the model makes none. */
+/* Sets RET_DIR to a folder for S in MODEL's backup-dir, so on the same disk. False if MODEL has none. */
 static bool name_backup_folder(const struct setup *s, const struct setup *model, char ret_dir[PATH_MAX])
 {
     size_t n = strlen(setup_backup_dir(model, model->node, ret_dir));
@@ -444,7 +445,7 @@ static bool name_backup_folder(const struct setup *s, const struct setup *model,
     return n > 0 && (size_t)snprintf(ret_dir + n, PATH_MAX - n, "/%s", s->cluster) < PATH_MAX - n;
 }
 
-/* The options of a new named database. */
+/* Appends the options that a new named database derives from its model. */
 static int follow_model(const struct setup *s, struct buf *text, struct error *e)
 {
     char dir[PATH_MAX];
@@ -532,8 +533,8 @@ static int put_configuration(struct setup *s, const struct setup_node *node, con
     return rv;
 }
 
-/* For clients, by its name, its host, and on the machine itself; and for the other nodes, by the name of
- * the cluster and its id: one CA signs for all databases. */
+/* Writes NODE's certificate. For clients, it has NODE's name, its host and the loopback addresses. For other
+ * nodes, it has the cluster's name and NODE's id, since one CA signs for all databases. */
 static int put_node_certificate(struct setup *s, const struct setup_node *node, const char *name,
                                 const char *key_name, struct error *e)
 {
@@ -587,8 +588,8 @@ bool setup_encrypts(const struct setup *s)
     return encrypts;
 }
 
-/* A key that was lost here must not be replaced by one that the machines lack, and no machine goes without
- * it. */
+/* Fails if the key FILE is missing although a machine's folder has a copy. A new key would differ from the
+ * one that the machines use, and a new machine must not go without the key. */
 static int check_not_lost(const struct setup *s, const char *file, struct error *e)
 {
     char copy[SETUP_NAME_BYTES + 32];
@@ -603,7 +604,7 @@ static int check_not_lost(const struct setup *s, const char *file, struct error 
     return 0;
 }
 
-/* All machines must have the same key for backups, so a new one would not do. */
+/* Fails if backup.key is missing although a node has backup-key-file: all machines need the same key. */
 static int check_backup_key_is_new(const struct setup *s, struct error *e)
 {
     int rv = 0;
@@ -641,7 +642,7 @@ int setup_check_keys(const struct setup *s, struct error *e)
     return 0;
 }
 
-/* Unlike the secret, a key of a machine is never overwritten: it may be the only copy. */
+/* Copies the master keys to NODE's folder. Never overwrites a key there: it may be the only copy. */
 static int copy_keys(struct setup *s, const struct setup_node *node, struct error *e)
 {
     char copy[SETUP_NAME_BYTES + 32];
@@ -656,7 +657,7 @@ static int copy_keys(struct setup *s, const struct setup_node *node, struct erro
     return rv;
 }
 
-/* Appends the options that O, of NODE, lacks. The keys are in the directory KEYS. */
+/* Appends the key options that are missing in O, the options of NODE. The keys are in the directory KEYS. */
 static void put_key_options(struct setup_node *node, const struct options *o, const char *keys,
                             struct buf *text)
 {
@@ -699,7 +700,7 @@ static int configure_keys(struct setup *s, struct setup_node *node, struct error
     return rv;
 }
 
-/* After the configurations are written. A machine that is added later inherits the options. */
+/* Writes the master keys, and adds their options to the configurations. Later machines inherit those. */
 static int put_keys(struct setup *s, struct error *e)
 {
     bool encrypts = setup_encrypts(s);
@@ -776,7 +777,7 @@ int setup_write_admin(struct setup *s, struct error *e)
 
 /* ---- the database ---- */
 
-/* Whether all nodes that have a configuration also have the CA, which older releases gave to none. */
+/* True if all nodes that have a configuration also have ca.pem. Older releases gave it to no node. */
 static bool know_ca(const struct setup *s)
 {
     char configuration[SETUP_NAME_BYTES + 32], ca[SETUP_NAME_BYTES + 32];
@@ -833,12 +834,12 @@ int setup_read(struct setup *s, const struct args *a, const char *folder, struct
         s->state = SETUP_EXISTS;
     }
     for (unsigned i = 0; s->state == SETUP_NEW && i < s->count; i++) {
-        s->node[i].added = true; /* by a run that was interrupted */
+        s->node[i].added = true; /* an interrupted run added the node */
     }
     return 0;
 }
 
-/* The files that come before those of the machines. */
+/* Writes the shared files, which must exist before the files of the machines are written. */
 static int put_common(struct setup *s, struct error *e)
 {
     const struct args *a = s->args;
@@ -866,8 +867,8 @@ int setup_write(struct setup *s, struct error *e)
     } else if (s->trial) {
         TRY(setup_put_line(&s->files, "trial", "All nodes run on this machine.", e));
     }
-    /* First, so that a run which ends early is known to have begun. One that replaces or moves a node is
-     * repeated as a whole, with the same id. */
+    /* Write the list of nodes first, so that an interrupted run leaves a record. A run that replaces or moves
+     * a node writes it last, so that a repeated run does all steps again, with the same id. */
     if (!is_repeated) {
         TRY(write_nodes(s, e));
     }

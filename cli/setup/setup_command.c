@@ -22,9 +22,9 @@
 
 struct run {
     const struct args *args;
-    struct setup **all; /* the default database, then the others by name, with the dropped ones */
+    struct setup **all; /* the default database, then the others by name, including dropped ones */
     unsigned count;
-    struct setup *chosen; /* by --database, or else the default one */
+    struct setup *chosen; /* the database of --database, or else the default one */
     struct setup **changed;
     unsigned changed_count;
     char moment[64]; /* as in struct steps */
@@ -69,7 +69,7 @@ static const char *name_of(const struct setup *s)
     return s->database[0] != '\0' ? s->database : DATABASE_DEFAULT;
 }
 
-/* Another database than S that has or had PORT; NULL: there is none. */
+/* Returns a database other than S that uses or used PORT, or NULL. */
 static const struct setup *port_owner(const struct run *r, const struct setup *s, unsigned port)
 {
     for (struct setup **d = r->all; d < r->all + r->count; d++) {
@@ -90,7 +90,7 @@ static unsigned next_port(const struct run *r, unsigned port, unsigned but)
     return port;
 }
 
-/* A node that missed a drop still answers at its port, so no other database ever gets that. */
+/* Fails if another database uses or used PORT: a node that missed a drop may still answer there. */
 static int check_port(const struct run *r, const struct setup *s, unsigned port, struct error *e)
 {
     const struct setup *owner = port_owner(r, s, port);
@@ -105,9 +105,9 @@ static int check_port(const struct run *r, const struct setup *s, unsigned port,
                      owner->state == SETUP_DROPPED ? "dropped " : "", name_of(owner));
 }
 
-/* ---- whose backups --restore names ---- */
+/* ---- the database that the backups of --restore belong to ---- */
 
-/* The database NAME, if it exists; else NULL. */
+/* Returns the existing database whose name or cluster name is NAME, or NULL. */
 static const struct setup *find_database(const struct run *r, const char *name)
 {
     for (struct setup **d = r->all; d < r->all + r->count; d++) {
@@ -136,8 +136,8 @@ static bool backs_up_to(const struct setup *s, const char *from)
     return rest[strspn(rest, "/")] == '\0';
 }
 
-/* The database that --backups-of names, or else the only one whose nodes write to the place of --restore.
- * NULL: it is not known. */
+/* Returns the database that --backups-of names, or else the only one whose backup-dir --restore names.
+ * Returns NULL if the database is not known. */
 static const struct setup *source_of(const struct run *r)
 {
     const struct setup *source = NULL;
@@ -155,8 +155,8 @@ static const struct setup *source_of(const struct run *r)
     return count == 1 ? source : NULL;
 }
 
-/* Decides whose backups the database that exists is restored from. This command cannot read them, so the
- * printed commands check that. */
+/* Decides which database's backups the chosen, existing database is restored from. This command cannot read
+ * the backups, so the printed commands check them. */
 static int choose_backups(const struct run *r, struct steps *t, struct error *e)
 {
     const struct setup *s = r->chosen, *source = source_of(r);
@@ -167,7 +167,7 @@ static int choose_backups(const struct run *r, struct steps *t, struct error *e)
         t->source = source != NULL ? source : s;
         return 0;
     }
-    if (source == NULL && is_copy) { /* as at its creation */
+    if (source == NULL && is_copy) { /* use the same source as when the copy was created */
         source = find_database(r, s->source);
         t->source = source != NULL ? source : r->all[0];
         return 0;
@@ -221,7 +221,7 @@ static int begin_database(struct run *r, struct error *e)
 
 /* ---- the machines ---- */
 
-/* The machine NAME in any database that exists; NULL: there is none. */
+/* Returns the machine NAME from any existing database, or NULL. */
 static const struct setup_node *find_machine(const struct run *r, const char *name)
 {
     const struct setup_node *found = NULL;
@@ -232,7 +232,7 @@ static const struct setup_node *find_machine(const struct run *r, const char *na
     return found;
 }
 
-/* A database that has moved to machines of its own does not get those that the default one gets. */
+/* True if S shares a machine with the default database. Only then does S get that database's new machines. */
 static bool is_beside_default(const struct run *r, const struct setup *s)
 {
     bool found = s == r->all[0];
@@ -243,7 +243,7 @@ static bool is_beside_default(const struct run *r, const struct setup *s)
     return found;
 }
 
-/* Does with the machine in WORD what the options say. */
+/* Adds, renews, replaces or removes the machine in WORD, in each database that the request concerns. */
 static int take_word(struct run *r, const char *word, struct error *e)
 {
     const struct args *a = r->args;
@@ -254,7 +254,7 @@ static int take_word(struct run *r, const char *word, struct error *e)
     TRY(setup_read_word(word, &node, e));
     const struct setup_node *own = setup_find(r->chosen, node.name, !adds);
     const struct setup_node *known = own != NULL ? own : find_machine(r, node.name);
-    bool is_known = own != NULL; /* to name it again brings it back to no database that it has left */
+    bool is_known = own != NULL; /* a known machine does not return to databases that it has left */
     if (known != NULL) {
         memcpy(node.name, known->name, sizeof node.name);
     }
@@ -290,7 +290,7 @@ static int check_changed(const struct run *r, struct setup *s, struct error *e)
     return setup_check_keys(s, e);
 }
 
-/* Whether the request only names a named database that exists. */
+/* True if the request only names an existing named database. Such a request sets up its backups. */
 static bool adds_backups(const struct run *r)
 {
     const struct args *a = r->args;
@@ -328,7 +328,7 @@ static int change(struct run *r, struct error *e)
     if (adds_backups(r)) {
         TRY(setup_add_backups(r->chosen, r->all[0], e));
     }
-    /* The admin/env of an older release does not name the directory. */
+    /* Rewrite the default database's admin/env: older releases did not set QUORATE_DIRECTORY in it. */
     return r->chosen != r->all[0] ? setup_write_admin(r->all[0], e) : 0;
 }
 
@@ -394,7 +394,8 @@ static int confirm_drop(struct setup *s, struct error *e)
     return 0;
 }
 
-/* Two machines that missed the drop are a majority, and go on. So it ends only when all have confirmed it. */
+/* Begins or continues a drop. It ends only when all machines have confirmed it, since two machines that
+ * missed it could be a majority and keep running. */
 static int drop(struct run *r, struct steps *t, struct error *e)
 {
     struct setup *s = r->chosen;
@@ -431,7 +432,7 @@ static int drop(struct run *r, struct steps *t, struct error *e)
 
 /* ---- the request ---- */
 
-/* A time such as "2h ago" becomes one that is the same on each machine. */
+/* Sets R->moment. A time such as "2h ago" becomes an absolute time, which is the same on each machine. */
 static int read_moment(struct run *r, struct error *e)
 {
     const struct args *a = r->args;
@@ -490,7 +491,7 @@ static int check_options(const struct args *a, struct error *e)
     return databases_check_name(databases_chosen(a), e);
 }
 
-/* Whether the chosen database is in a state for the request. */
+/* Checks that the state of the chosen database allows the request. */
 static int check_database(const struct run *r, struct error *e)
 {
     const struct args *a = r->args;

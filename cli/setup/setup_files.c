@@ -27,7 +27,7 @@ static int make_directory(const char *path, struct error *e)
     return mkdir(path, 0700) == 0 || errno == EEXIST ? 0 : error_errno(e, errno, "cannot make %s", path);
 }
 
-/* The directory of the file PATH, and the one above it. */
+/* Makes F's directory, and in it the folder of the file PATH. */
 static int make_folders(const struct setup_files *f, char *path, struct error *e)
 {
     char *last = strrchr(path, '/');
@@ -68,7 +68,7 @@ int setup_files_put(struct setup_files *f, const char *name, mode_t mode, bool r
     put_path(f, name, path);
     TRY(make_folders(f, path, e));
     snprintf(next, sizeof next, "%s.new", path);
-    unlink(next); /* of a run that was interrupted */
+    unlink(next); /* left by an interrupted run */
     fd = open(next, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0) {
         return error_errno(e, errno, "cannot write %s", next);
@@ -125,7 +125,7 @@ int setup_files_delete(const struct setup_files *f, const char *name, struct err
                : error_errno(e, errno, "cannot delete %s", path);
 }
 
-/* ---- what they hold ---- */
+/* ---- the content of the files ---- */
 
 enum { RANDOM_MAX = 32, PASSWORD_BYTES = 15, TOKEN_BYTES = 32, CA_DAYS = 3650, DAY_S = 86400 };
 
@@ -167,12 +167,12 @@ static int put_pair(struct setup_files *f, const char *name, const char *key_nam
     int rv;
 
     clock_gettime(CLOCK_REALTIME, &now);
-    subject->begins = now.tv_sec - DAY_S; /* clocks differ */
+    subject->begins = now.tv_sec - DAY_S; /* allow for clocks that are behind */
     subject->expires = now.tv_sec + (int64_t)days * DAY_S;
     buf_init(&certificate, SETUP_TEXT_MAX);
     buf_init(&key, SETUP_TEXT_MAX);
     rv = tls_make_certificate(subject, &certificate, &key, e);
-    /* The key first: a certificate without a key is of no use, and would be kept. */
+    /* Write the key first: a later run would keep a certificate whose key is missing. */
     if (rv == 0) {
         rv = setup_files_put(f, key_name, key_mode, true, &key, e);
     }
@@ -266,7 +266,7 @@ int setup_put_accounts(struct setup_files *f, struct error *e)
     return rv;
 }
 
-/* TEXT becomes the accounts OLD with one more in the first line; the others stay as they are written. */
+/* Sets TEXT to the accounts file OLD with a new account at the top. The other lines stay as they are. */
 static void put_with_account(struct buf *text, const char *old, const char *name, const char *field,
                              const char *hash, const char *perms)
 {
@@ -282,7 +282,7 @@ static void put_with_account(struct buf *text, const char *old, const char *name
     buf_printf(text, "]}%s%s", strchr(rest, '{') != NULL ? "," : "", rest);
 }
 
-/* As a node reads them. ABSENT, if not NULL, is a name that none of them may have. */
+/* Parses the accounts in TEXT as a node does. Fails if one has the name ABSENT, which may be NULL. */
 static int check_accounts(const struct buf *text, const char *absent, struct error *e)
 {
     struct accounts *accounts = NULL;
@@ -298,7 +298,7 @@ static int check_accounts(const struct buf *text, const char *absent, struct err
     return rv;
 }
 
-/* Replaces the file: an account that was deleted and is added again must not get its old token back. */
+/* Replaces FILE with a new token: an account that is deleted and added again must not get its old one. */
 static int put_token(struct setup_files *f, const char *file, char ret_hash[ACCOUNT_HASH_MAX],
                      struct error *e)
 {
@@ -370,7 +370,7 @@ int setup_put_env(struct setup_files *f, const char *name, const char *endpoints
         return error_set(e, Q_IO, "cannot find %s", f->dir);
     }
     buf_init(&text, SETUP_TEXT_MAX);
-    /* The key that the file of another database has set goes. A key that the user has chosen stays. */
+    /* The script unsets a backup key that another database's script set, but not one that the user set. */
     buf_put_text(&text,
                  "# For a shell: . env\ncase ${QUORATE_BACKUP_KEY_FILE-} in "
                  "\"${QUORATE_DIRECTORY:-none}\"/backup.key | \"${QUORATE_DIRECTORY:-none}\"/@*/backup.key) "
@@ -387,15 +387,15 @@ int setup_put_env(struct setup_files *f, const char *name, const char *endpoints
         put_quoted_path(&text, path, "backup.key");
         buf_put_u8(&text, '\n');
     }
-    /* It has nothing that people change, and must name new nodes. */
+    /* Always replace the file: users do not edit it, and it must list new nodes. */
     int rv = setup_files_put(f, name, SETUP_OWNER, true, &text, e);
     buf_close(&text);
     return rv;
 }
 
 enum {
-    HASH_BYTES_OF_MEMORY = 19 * 1024 * 1024, /* as OWASP recommends it; */
-    HASH_PASSES = 2,                         /* about 50 ms */
+    HASH_BYTES_OF_MEMORY = 19 * 1024 * 1024, /* memory and passes as OWASP recommends */
+    HASH_PASSES = 2,                         /* a hash takes about 50 ms */
 };
 
 static_assert(ACCOUNT_HASH_MAX >= crypto_pwhash_STRBYTES, "a hash has room");

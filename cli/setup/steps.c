@@ -19,7 +19,7 @@ struct word {
     char text[4 * PATH_MAX];
 };
 
-/* TEXT as one word of a shell. */
+/* Returns TEXT, quoted as one shell word if necessary. */
 static struct word word(const char *text)
 {
     struct buf quoted = {.max = SIZE_MAX};
@@ -53,7 +53,7 @@ __attribute__((format(printf, 2, 3))) static void here(struct steps *t, const ch
     free(command);
 }
 
-/* Prints COMMAND for the machine of NODE, and closes it. BEHIND follows it, for this machine. */
+/* Prints COMMAND so that it runs on NODE's machine, and closes it. The suffix BEHIND runs on this machine. */
 static void there(struct steps *t, const struct setup *s, const struct setup_node *node, struct buf *command,
                   const char *behind)
 {
@@ -91,7 +91,7 @@ static void put_option(struct buf *command, const char *name, const char *value)
     buf_printf(command, " --%s %s", name, word(value).text);
 }
 
-/* BEFORE precedes it in its line. */
+/* Prints the command that starts NODE of a --trial setup, with the prefix BEFORE. */
 static void print_trial_start(struct steps *t, const struct setup *s, const struct setup_node *node,
                               const char *before)
 {
@@ -105,7 +105,8 @@ static void print_trial_start(struct steps *t, const struct setup *s, const stru
 
 /* ---- restore ---- */
 
-/* The option of this setup, or else that of the node. An empty one counts where admin/env may name a key. */
+/* Appends OPTION with its value from the command line, or else from the node's options O. With --trial, an
+ * empty value from the command line is passed on, too, to override a key that admin/env names. */
 static void put_file_option(const struct setup *s, const struct options *o, enum option option,
                             struct buf *command)
 {
@@ -117,7 +118,7 @@ static void put_file_option(const struct setup *s, const struct options *o, enum
     }
 }
 
-/* What opens the backups, by the options SOURCE, and whose they must be. */
+/* Appends the key and credentials for the backups, from the options SOURCE, and --backups-of. */
 static void put_source(const struct steps *t, const struct setup *s, const struct options *source,
                        struct buf *command)
 {
@@ -130,8 +131,8 @@ static void put_source(const struct steps *t, const struct setup *s, const struc
     }
 }
 
-/* For a cluster of the first MEMBERS nodes, with the ids that the certificates have, and the options O that
- * decide results. */
+/* Appends the quorate restore command for NODE in a cluster of the first MEMBERS nodes. They keep the ids in
+ * their certificates. The command repeats those of NODE's options O that affect the results of SQL. */
 static void put_restore(const struct steps *t, const struct setup *s, const struct setup_node *node,
                         unsigned members, const struct options *o, const struct options *source,
                         struct buf *command)
@@ -146,7 +147,7 @@ static void put_restore(const struct steps *t, const struct setup *s, const stru
     }
     if (o->source[OPTION_cluster_name] == FROM_FILE) {
         put_option(command, "cluster-name", options_text(o, OPTION_cluster_name));
-    } else if (args_given(s->args, "backups-of")) { /* or it would get the name of that database */
+    } else if (args_given(s->args, "backups-of")) { /* otherwise the source's cluster name is used */
         put_option(command, "cluster-name", s->cluster);
     }
     if (options_number(o, OPTION_foreign_keys) != 0) {
@@ -183,7 +184,7 @@ static int print_first_of_copy(struct steps *t, const struct setup *s, struct er
     return rv;
 }
 
-/* The old directory may be lost, and an earlier restore may have left its own. */
+/* Appends a command that moves DATA to DATA.old. DATA may be missing, and DATA.old may exist already. */
 static void put_move_away(const char *data, struct buf *command)
 {
     buf_printf(command, "mkdir -p %s && mv -T --backup=numbered %s %s.old", data, data, data);
@@ -201,7 +202,7 @@ static void print_restart(struct steps *t, const struct setup *s, const struct s
     }
 }
 
-/* The old directory stays in its place until the restore has succeeded: the backup may lie in it. */
+/* Prints NODE's restore. The old directory is moved only after a success: it may contain the backup. */
 static void print_restore_command(struct steps *t, const struct setup *s, const struct setup_node *node,
                                   unsigned members, const struct options *o, const struct options *source)
 {
@@ -215,7 +216,7 @@ static void print_restore_command(struct steps *t, const struct setup *s, const 
     print_restart(t, s, node, dir.text, &command);
 }
 
-/* NODE begins without data, and gets them from the first one. */
+/* Prints the commands that restart NODE with an empty directory, so that it joins the first node. */
 static void print_join_command(struct steps *t, const struct setup *s, const struct setup_node *node,
                                const struct options *o)
 {
@@ -247,14 +248,14 @@ static bool others_join(const struct setup *s)
     return join;
 }
 
-/* The options with which NODE opens the backups. They are to be closed also after an error. */
+/* Reads the options with which NODE opens the backups. Close RET_OPTIONS also after an error. */
 static int source_options(const struct steps *t, const struct setup *s, const struct setup_node *node,
                           struct options *ret_options, struct error *e)
 {
     return setup_options(t->source, t->source == s ? node : t->source->node, ret_options, e);
 }
 
-/* Backups that cannot be read, or are of another database, are found while the nodes still run. */
+/* Prints a command that detects unreadable backups, or those of another database, before nodes stop. */
 static int print_check(struct steps *t, const struct setup *s, struct error *e)
 {
     const char *from = args_text(s->args, "restore");
@@ -278,7 +279,7 @@ static int print_check(struct steps *t, const struct setup *s, struct error *e)
     return rv;
 }
 
-/* The first MEMBERS nodes restore, and the others join them. */
+/* Prints the commands for NODE. The first MEMBERS nodes restore, and the others join them. */
 static int print_restore_of(struct steps *t, const struct setup *s, const struct setup_node *node,
                             unsigned members, struct error *e)
 {
@@ -301,7 +302,7 @@ int steps_restore(struct steps *t, const struct setup *s, struct error *e)
 {
     const struct setup_node *end = s->node + s->count;
     const char *from = args_text(s->args, "restore");
-    /* The archive of another database grows, so each machine could get another moment. */
+    /* The archive of another database keeps growing, so each machine could restore a different moment. */
     bool grows = t->source != s;
     unsigned members = grows && others_join(s) ? 1 : s->count;
 
@@ -335,7 +336,7 @@ int steps_restore(struct steps *t, const struct setup *s, struct error *e)
 
 /* ---- install ---- */
 
-/* As a unit of systemd takes it, and with its end. */
+/* Appends the line ReadWritePaths=DIR, escaped for a systemd unit, and a NUL. */
 static void put_writable_path(const char *dir, struct buf *line)
 {
     const char *quote = strpbrk(dir, " \t\"'\\") != NULL ? "\"" : "";
@@ -353,7 +354,7 @@ static void put_writable_path(const char *dir, struct buf *line)
     done_or_end(line->failed == Q_OK);
 }
 
-/* The systemd unit lets a node write to its state directory only. */
+/* Prints the command that lets NODE write to its backup-dir: the unit allows only the state directory. */
 static void print_backup_rights(struct steps *t, const struct setup *s, const struct setup_node *node)
 {
     struct options o;
@@ -408,7 +409,8 @@ static int is_no_key(const struct dirent *entry)
            strncmp(name, "key.", strlen("key.")) != 0 && strcmp(name, setup_key_files[SETUP_BACKUP_KEY]) != 0;
 }
 
-/* A machine with data keeps its master keys: they may have changed there, and no other key opens the data. */
+/* Prints the scp command for all files of NODE except the master keys. The keys on the machine may have
+ * changed since, and no other key opens its data. */
 static void print_files_but_keys(struct steps *t, const struct setup *s, const struct setup_node *node)
 {
     struct buf command = {.max = SIZE_MAX};
@@ -428,7 +430,7 @@ static void print_files_but_keys(struct steps *t, const struct setup *s, const s
     buf_close(&command);
 }
 
-/* This command asks no node, so it cannot know whether a key has been retired. */
+/* Prints the id of NODE's master key for the operator to check: setup cannot know whether it was retired. */
 static void print_given_key(const struct setup *s, const struct setup_node *node)
 {
     struct master_key *key = NULL;
@@ -447,7 +449,7 @@ static void print_given_key(const struct setup *s, const struct setup_node *node
     master_key_free(key);
 }
 
-/* The files that a person has put on the other machines. */
+/* Names the key and credential files that NODE needs and setup does not copy: an operator must do that. */
 static void print_lacking_files(const struct setup *s, const struct setup_node *node)
 {
     static const enum option files[] = {OPTION_key_file, OPTION_backup_key_file, OPTION_backup_credentials};
@@ -500,7 +502,7 @@ static void print_copying(struct steps *t, const struct setup *s, const struct s
 
 static void print_start(struct steps *t, const struct setup *s, const struct setup_node *node)
 {
-    /* A first member is ready only when the others run. */
+    /* A member of a new cluster is ready only when the others run, so only the last start may wait. */
     bool waits = s->model == NULL || s->is_copy || node == s->node + s->count - 1;
     struct buf command = {.max = SIZE_MAX};
 
@@ -556,7 +558,7 @@ static void print_account(struct steps *t, const struct setup *s, const char *na
     }
 }
 
-/* For machines that ran without encryption. A key that a machine already uses is not copied over. */
+/* Prints the steps that turn on encryption on existing machines. A key that is in use is not overwritten. */
 static void print_switch(struct steps *t, const struct setup *s)
 {
     const struct word shown = word(s->dir);
@@ -595,7 +597,7 @@ static void print_switch(struct steps *t, const struct setup *s)
     }
 }
 
-/* For machines that ran without backups. */
+/* Prints the steps that turn on backups on existing machines. */
 static void print_new_backups(struct steps *t, const struct setup *s)
 {
     char dir[PATH_MAX];

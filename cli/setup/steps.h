@@ -6,21 +6,22 @@
 #include "cli/setup/setup.h"
 
 struct steps {
-    const char *moment;         /* options for quorate restore that choose the moment, each behind a blank */
+    const char *moment;         /* options that choose the moment to restore, each after a space */
     const char *backups_of;     /* the database whose backups are restored; NULL: any */
-    const struct setup *source; /* for steps_restore(): its options open the backups */
-    struct buf commands;        /* those that were printed, each terminated */
+    const struct setup *source; /* for steps_restore(): the database whose options open the backups */
+    struct buf commands;        /* the printed commands, each followed by a NUL */
 };
 
-/* For the machines that this run has added, renewed or changed. Errors: as setup_options(). */
+/* Prints the steps for the machines that this run added, renewed or changed. Errors: as setup_options(). */
 int steps_install(struct steps *t, const struct setup *s, struct error *e);
-/* How to use S, and how to remove the members that this run has removed from the COUNT databases of ALL. */
+/* Prints how to use S, and `quorate member remove` for each node removed from the COUNT databases of ALL. */
 void steps_use(const struct setup *s, struct setup *const *all, unsigned count);
-/* For a database that exists. Errors: Q_INVALID a moment is needed; as setup_options(). */
+/* Prints the steps that restore the existing database S. Errors: Q_INVALID if --at, --before or --index is
+ * needed; as setup_options(). */
 int steps_restore(struct steps *t, const struct setup *s, struct error *e);
-/* For the machines that have not confirmed the drop. */
+/* Prints the commands that drop S on the machines that have not confirmed the drop. */
 void steps_drop(struct steps *t, const struct setup *s);
-/* Runs the printed commands with sh. A failure ends that unless GOES_ON. Errors: Q_IO a command failed. */
+/* Runs the printed commands with sh. Stops at a failure unless GOES_ON. Errors: Q_IO a command failed. */
 int steps_run(const struct steps *t, bool goes_on, struct error *e);
 
 #endif
