@@ -1,5 +1,4 @@
-/* backup list, verify, prune: what a directory of backups holds, whether it is sound, and less of it. They
- * need no node. */
+/* backup list, verify, prune: list, check and remove the backups in a directory. They need no node. */
 #include <inttypes.h>
 #include <sodium.h>
 #include <stdio.h>
@@ -21,7 +20,7 @@
 #include "cli/common/table.h"
 #include "cli/net/answer.h"
 
-/* The clock of the node that made it counts only where the log's time does not show it to be wrong. */
+/* Returns when ENTRY was made, or the time of its last write if the node's clock was evidently wrong. */
 static uint64_t made_ms_of(const struct restore_source *s, const struct catalog_entry *entry)
 {
     return entry->made_ms < entry->time_ms || restore_source_is_future(s, entry->made_ms) ? entry->time_ms
@@ -32,11 +31,11 @@ static uint64_t made_ms_of(const struct restore_source *s, const struct catalog_
 struct opened {
     struct backup_place *place;
     struct restore_source source;
-    struct whose whose; /* by the newest one */
-    bool *has_chunks;   /* by the place in the catalog; NULL: all backups have theirs */
+    struct whose whose; /* the database of the newest backup */
+    bool *has_chunks;   /* for each entry of the catalog; NULL: all backups have their chunks */
 };
 
-/* O is zeroed, and is to be closed also after an error. */
+/* Opens the backups that A names. The caller zeroes O before, and closes it also after an error. */
 static int open_backups(const struct args *a, struct env *env, enum backup_use use, struct opened *o,
                         struct error *e)
 {
@@ -53,7 +52,7 @@ static void close_backups(struct opened *o)
     backup_place_close(o->place);
 }
 
-/* The backups of several databases may have been copied into one directory. */
+/* Returns the database of ENTRY. The backups of several databases may have been copied into one directory. */
 static struct whose whose_entry(const struct opened *o, const struct catalog_entry *entry)
 {
     struct whose whose = o->whose;
@@ -104,13 +103,14 @@ static int list_table(const struct opened *o, struct error *e)
     return table_end(&t, e);
 }
 
-/* A hole has archived entries behind it. A backup may be ahead of the log, or older than all of it. */
+/* True if a hole in the archived log ends REACH. A backup may also be ahead of the log, or older than all of
+ * it; neither is a hole. */
 static bool has_hole(const struct restore_source *s, const struct restore_reach *reach)
 {
     return reach->log_goes_on && reach->hole_last + 1 >= s->log.range[0].first;
 }
 
-/* Each stretch of the log once, from the oldest backup that it follows. */
+/* Prints the moments that can be restored: each stretch of the log once, from the oldest backup before it. */
 static void list_moments(const struct opened *o)
 {
     const struct restore_source *s = &o->source;
@@ -215,8 +215,8 @@ static int run_list(const struct args *a, struct env *env, struct error *e)
 }
 
 struct findings {
-    json_t *damages, *each; /* NULL: they are printed as they come */
-    unsigned told;          /* damages */
+    json_t *damages, *each; /* arrays for --json; if NULL, findings are printed at once */
+    unsigned told;          /* the number of damages reported */
     struct progress progress;
     struct archive_verify log;
 };
@@ -262,7 +262,7 @@ static void on_log_progress(void *ctx, uint64_t objects_done, UNUSED uint64_t ob
     progress_step(&f->progress, objects_done, 0, 0);
 }
 
-/* Its objects must be of the history of the newest backup. */
+/* Verifies the archived log. Its objects must belong to the history of the newest backup. */
 static int verify_log(const struct backup_place *place, const struct catalog *catalog, struct findings *f,
                       struct error *e)
 {
@@ -377,7 +377,7 @@ static int run_prune(const struct args *a, struct env *env, struct error *e)
         answer_print(root);
     } else {
         printf("removed %u backups and %" PRIu64 " chunks", prune.backups, prune.chunks);
-        if (prune.bytes > 0 || prune.chunks == 0) { /* an object store does not say how many */
+        if (prune.bytes > 0 || prune.chunks == 0) { /* an object store reports no bytes */
             printf(", %.1f MB", (double)prune.bytes / 1e6);
         }
         printf("; %u backups are left, of %s\n", prune.kept, o.whose.text);

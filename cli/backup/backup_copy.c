@@ -14,18 +14,18 @@
 #include "cli/net/wire.h"
 
 enum {
-    LAG_MAX = 10000, /* entries by which a follower is not far behind */
+    LAG_MAX = 10000, /* entries that a follower may lag and still be chosen */
     ASK_AGAIN_MS = 200,
-    TAKE_TURN_MS = 20000, /* the node answers after so long that it is not done */
+    TAKE_TURN_MS = 20000, /* the longest wait in one request for the snapshot */
     CONNECTIONS = 4,
     DEPTH = 2,
     FETCHES = CONNECTIONS * DEPTH,
-    CHUNK_TRIES = 4, /* of a chunk that comes damaged */
+    CHUNK_TRIES = 4, /* attempts for a chunk that arrives damaged */
     TURN_MS = 100,
     RETRY_MS = 100,
     SILENCE_MS = 10000,
-    QUIET_MS = 1000,    /* without a chunk, until the node is asked whether it is alive */
-    GIVE_UP_MS = 30000, /* of a node that gives chunks, if no other one can */
+    QUIET_MS = 1000,    /* time without a chunk before the node is probed */
+    GIVE_UP_MS = 30000, /* time without a chunk before retries on the same node end */
     TRIES = 4,
     TRY_AGAIN_MS = 1000,
 };
@@ -33,7 +33,7 @@ enum {
 /* A chunk that is under way, or waits to be asked for again. */
 struct fetch {
     bool used, waiting;
-    bool delta, whole; /* a delta was asked for; only the whole chunk will do */
+    bool delta, whole; /* DELTA: a delta was requested. WHOLE: a retry must not ask for one */
     uint32_t chunk;
     unsigned tries;
 };
@@ -42,11 +42,11 @@ struct copy {
     const struct backup_copy *config;
     struct backup_place *place;
     struct backup *backup;
-    struct endpoints only; /* --from is a URL; none: it is a word */
-    bool lacks_key;        /* and no node was asked yet whether the cluster encrypts */
+    struct endpoints only; /* the URL in --from; empty if --from is not a URL */
+    bool lacks_key;        /* there is no key, and place_check_plain() has not run yet */
     /* The node that was chosen: */
     char url[ENDPOINT_MAX];
-    uint64_t id, index;    /* index: what was committed then, and a backup holds */
+    uint64_t id, index;    /* INDEX: the commit index at the choice; the backup must reach it */
     bool leads, has_spare; /* has_spare: another node could give the backup */
     struct history_mark position;
     struct manifest manifest;
@@ -95,8 +95,8 @@ static uint64_t applied(const struct node_view *n)
     return answer_number(n->own, "applied");
 }
 
-/* FROM "follower": one that is ready and not far behind, of several the one that is furthest; "leader": only
- * that; "any": a follower, else the leader. NULL: none serves. */
+/* Chooses the node to copy from; NULL if none is ready. FROM "follower" means the most advanced ready
+ * follower within LAG_MAX entries. "leader" means the leader. "any" prefers such a follower to the leader. */
 static const struct node_view *backup_create_choose(const struct cluster_view *view, const char *from)
 {
     const struct node_view *leader = cluster_view_leader(view), *best = NULL;
@@ -112,8 +112,8 @@ static const struct node_view *backup_create_choose(const struct cluster_view *v
     return best == NULL && from[0] != 'f' && leader != NULL && serves(leader) ? leader : best;
 }
 
-/* After a restore, a follower that lacks the first write would fit the folder of each history that began at
- * the same backup. The leader has the id of the right one. */
+/* Returns N's history mark, or the leader's if only that has a history id. After a restore, a follower that
+ * lacks the first write would match the folder of every history that began with the same backup. */
 static struct history_mark owner_in(const struct cluster_view *view, const struct node_view *n)
 {
     const struct history_mark own = place_owner(n->own);
@@ -142,7 +142,7 @@ static void note_node(struct copy *c, const struct cluster_view *view, const str
     }
 }
 
-/* Errors: Q_NO_LEADER nobody answers; Q_NOT_FOUND there is no such node, and why; as place_check_plain(). */
+/* Chooses the node. Errors: Q_NO_LEADER none answers; Q_NOT_FOUND none is ready; as place_check_plain(). */
 static int choose_node(struct copy *c, struct error *e)
 {
     const char *from = c->config->from;
@@ -184,7 +184,7 @@ static int choose_node(struct copy *c, struct error *e)
 
 /* ---- the snapshot ---- */
 
-/* One request to the node alone. */
+/* Sends one request to the chosen node, without retries. */
 static int backup_create_ask(const struct copy *c, const char *method, const char *target,
                              uint64_t timeout_ms, struct client_response *ret_response, struct error *e)
 {
@@ -197,7 +197,7 @@ static int backup_create_ask(const struct copy *c, const char *method, const cha
     return client_call(c->config->client, &request, ret_response, e);
 }
 
-/* RET_AGAIN: the snapshot is being taken, or cannot be now. */
+/* Asks the node for a snapshot. Sets *RET_AGAIN if the node is still taking it, or cannot take it now. */
 static int ask_to_take(struct copy *c, uint64_t timeout_ms, bool *ret_again, uint64_t *ret_index,
                        uint64_t *ret_term, struct error *e)
 {
@@ -225,7 +225,7 @@ static int ask_to_take(struct copy *c, uint64_t timeout_ms, bool *ret_again, uin
     return rv;
 }
 
-/* It is there: a node that does not give it at once has died since, and another one can be asked. */
+/* Fetches the manifest with a short timeout: the snapshot exists, so a slow node has probably died. */
 static int read_manifest(struct copy *c, uint64_t index, uint64_t term, struct error *e)
 {
     struct client_response response;
@@ -264,7 +264,7 @@ static bool should_leave_node(const struct copy *c)
     return hangs;
 }
 
-/* Has the node take a snapshot of all that it has applied, and reads its manifest. */
+/* Makes the node take a snapshot of all entries that it has applied, and reads the manifest. */
 static int take_snapshot(struct copy *c, struct error *e)
 {
     uint64_t left = c->config->timeout_ms, end_ms = clock_ms() + left, now, index, term;
@@ -287,7 +287,7 @@ static int take_snapshot(struct copy *c, struct error *e)
 
 /* ---- the chunks ---- */
 
-/* It is tried again, unless it was in vain for too long. */
+/* Schedules a retry of the fetch ONE. Fails the copy if no chunk has arrived for GIVE_UP_MS. */
 static void try_again(struct copy *c, struct fetch *one, const struct error *why)
 {
     uint64_t now = clock_ms();
@@ -326,7 +326,7 @@ static void backup_create_take(struct copy *c, struct fetch *one, const struct r
     }
 }
 
-/* The node refuses connections, or has been silent for as long as a request may take. */
+/* True if the node refuses connections, or has been silent for as long as a request may take. */
 static bool is_dead(const struct copy *c, const struct error *why)
 {
     return why->code == Q_NO_LEADER || clock_ms() - c->answered_ms >= SILENCE_MS - TURN_MS;
@@ -361,7 +361,7 @@ static void on_done(void *ctx, unsigned connection, void *tag, const struct repl
     }
 }
 
-/* A chunk to ask for: one that failed, or the next one that is missing. NULL: none now. */
+/* Returns the next fetch to send: a retry, or the next missing chunk. Returns NULL if there is none now. */
 static struct fetch *next_fetch(struct copy *c)
 {
     struct fetch *unused = NULL;
@@ -381,7 +381,7 @@ static struct fetch *next_fetch(struct copy *c)
     return unused;
 }
 
-/* As a delta, if the backup before has something in its place. */
+/* Requests the chunk of ONE; as a delta, if the previous backup has a chunk at the same position. */
 static int send_one(struct copy *c, unsigned connection, struct fetch *one, struct error *e)
 {
     char target[160], hex[CHUNK_HEX];
@@ -406,7 +406,7 @@ static int send_some(struct copy *c, struct error *e)
         return 0;
     }
     if (!pace_allows(&c->pace, clock_us())) {
-        c->answered_ms = clock_ms(); /* nobody was asked */
+        c->answered_ms = clock_ms(); /* a pause for the rate limit is not silence of the node */
         return 0;
     }
     for (unsigned i = 0; rv == 0 && i < CONNECTIONS; i++) {
@@ -429,7 +429,7 @@ static bool is_done(const struct copy *c)
     return !backup_find_missing(c->backup, c->next, &chunk);
 }
 
-/* A node that hangs is left early if another one can give the backup. */
+/* Probes a silent node, and fails the attempt early if it hangs and another node can give the backup. */
 static void check_alive(struct copy *c)
 {
     uint64_t now = clock_ms();
@@ -445,9 +445,9 @@ static void check_alive(struct copy *c)
     c->checked_ms = clock_ms();
 }
 
-/* Fetches what the backup lacks of the manifest, several chunks at once. One that comes damaged is asked for
- * again. Errors: Q_CORRUPT it stays so; Q_NOT_FOUND the node does not keep the snapshot any more;
- * Q_NO_LEADER, Q_UNKNOWN the node does not answer; as backup_put(). */
+/* Fetches the manifest's chunks that the backup lacks, several at once. Fetches a damaged chunk again.
+ * Errors: Q_CORRUPT a chunk stays damaged; Q_NOT_FOUND the node no longer has the snapshot; Q_NO_LEADER,
+ * Q_UNKNOWN the node does not answer; as backup_put(). */
 static int fetch_chunks(struct copy *c, struct error *e)
 {
     struct endpoints one = {0};
@@ -492,7 +492,8 @@ static int fetch_chunks(struct copy *c, struct error *e)
 
 /* ---- the directory ---- */
 
-/* A purge waits for the backup of a node. The other conflict is the directory of a node. */
+/* Opens the backups. A purge waits while another process, such as a node, writes to them. It does not wait if
+ * the Q_CONFLICT means that the directory is a node's data directory. */
 static int open_backup(struct copy *c, enum backup_use use, struct error *e)
 {
     uint64_t end_ms = clock_ms() + c->config->timeout_ms;
@@ -511,7 +512,7 @@ static int open_backup(struct copy *c, enum backup_use use, struct error *e)
     return rv;
 }
 
-/* A purge creates no directory: after a typing error it would report a success. */
+/* Opens the backup directory. A purge does not create it, or a mistyped name would look like a success. */
 static int open_directory(struct copy *c, struct error *e)
 {
     const struct backup_copy *config = c->config;
@@ -528,7 +529,7 @@ static int open_directory(struct copy *c, struct error *e)
     return rv;
 }
 
-/* A prune keeps the backup with the highest index, which must not be an old one. */
+/* Fails if an old backup has a higher index than the new one: a purge would keep that old backup. */
 static int check_not_ahead(const struct copy *c, struct error *e)
 {
     const struct catalog *catalog = c->backup->catalog;
@@ -576,7 +577,7 @@ static int copy_snapshot(struct copy *c, struct error *e)
     rv = backup_begin(c->backup, &c->manifest, e);
     if (rv != 0) {
         c->totals = (struct backup_totals){.chunks_all = c->manifest.chunks};
-        return rv == Q_CONFLICT ? 0 : rv; /* nothing has changed since the last one */
+        return rv == Q_CONFLICT ? 0 : rv; /* Q_CONFLICT: this backup exists already */
     }
     do {
         rv = fetch_chunks(c, e);
@@ -588,7 +589,7 @@ static int copy_snapshot(struct copy *c, struct error *e)
     return rv;
 }
 
-/* Another node may do, or the same one later: what was fetched is kept. */
+/* True if a retry may succeed, on this node or another. Fetched chunks are kept. */
 static bool may_try_again(int rv)
 {
     return rv == Q_NO_LEADER || rv == Q_UNKNOWN || rv == Q_NOT_FOUND || rv == Q_CORRUPT || rv == Q_BUSY;
@@ -623,8 +624,8 @@ static void put_made(const struct copy *c, uint64_t started_us, struct backup_ma
     memcpy(ret_made->dir, c->place->dir, sizeof ret_made->dir);
 }
 
-/* The history of the cluster decides the folder. That is opened next: no node takes a snapshot for one that
- * is in use. */
+/* Chooses the node first, since the cluster's history decides the folder. Opens the folder before the
+ * snapshot, so that no node takes a snapshot for a folder that is in use. */
 static int copy_and_prune(struct copy *c, struct error *e)
 {
     TRY(read_from(c->config->from, &c->only, e));

@@ -1,5 +1,5 @@
-/* backup_copy: a directory or an object store gets what it lacks of the cluster's database as it is now.
- * Blocking; progress and notes go to standard error. */
+/* backup_copy: backs up the cluster's present database to a directory or an object store, and copies only the
+ * chunks that are missing there. Calls block. Progress and notes go to standard error. */
 #ifndef QUORATE_CLI_BACKUP_BACKUP_COPY_H
 #define QUORATE_CLI_BACKUP_BACKUP_COPY_H
 
@@ -16,8 +16,8 @@ struct backup_copy {
     const char *from;    /* "any", "follower", "leader", or the URL of a node */
     uint64_t rate;       /* bytes a second; 0: no limit */
     uint64_t timeout_ms; /* for the snapshot, and for the lock of a purge */
-    unsigned keep;       /* backups; 0: all */
-    /* All that is older goes, the archive of the log included. DIR must have backups already. */
+    unsigned keep;       /* the number of backups to keep; 0 keeps all */
+    /* If true, all older backups and their archived log are removed. DIR must have backups already. */
     bool purges;
     uint64_t min_index; /* the backup has at least this entry, and all that was committed before the call */
 };
@@ -34,15 +34,15 @@ struct backup_made {
     struct backup_prune prune;
 };
 
-/* Errors: Q_INVALID. */
+/* Checks that FROM is a valid value for the field `from`. Errors: Q_INVALID. */
 int backup_copy_check_from(const char *from, struct error *e);
-/* Errors: those of place_open(), place_check_plain(), backup_open(), backup_begin() and backup_prune();
- * Q_NO_LEADER, Q_UNKNOWN, Q_NOT_FOUND no node gives a backup; Q_TIMEOUT. Of a purge also: Q_CORRUPT damaged
- * manifests stay; Q_MISMATCH DIR has a backup that is ahead of the cluster. A purge removes nothing before
- * the new backup is durable. */
+/* Makes the backup. Errors: those of place_open(), place_check_plain(), backup_open(), backup_begin() and
+ * backup_prune(); Q_NO_LEADER, Q_UNKNOWN, Q_NOT_FOUND no node gives a backup; Q_TIMEOUT. For a purge also:
+ * Q_CORRUPT damaged manifests remain; Q_MISMATCH DIR has a backup that is ahead of the cluster. A purge
+ * removes nothing before the new backup is durable. */
 int backup_copy_run(const struct backup_copy *config, struct backup_made *ret_made, struct error *e);
 
-/* What was copied and removed, for people; and as an object, to be released by the caller. */
+/* These report what was copied and removed: as text, or as a JSON object that the caller releases. */
 void backup_made_print(const struct backup_made *made);
 json_t *backup_made_json(const struct backup_made *made);
 

@@ -1,4 +1,4 @@
-/* backup create and backup purge: a new backup of the running cluster. */
+/* backup create and backup purge: make a new backup of the running cluster. */
 #include <inttypes.h>
 
 #include "cli/backup/backup_copy.h"
@@ -35,7 +35,7 @@ static const struct args_option purge_options[] = {
     PLACE_PLAIN_OPTION,
 };
 
-/* COPY gets the options that both commands have. */
+/* Fills in COPY with the options that both commands have, makes the backup, and prints the result. */
 static int run_copy(const struct args *a, struct client *client, struct backup_copy *copy, struct error *e)
 {
     struct backup_made made;

@@ -1,4 +1,4 @@
-/* backup log: the writes in the archived log, with the index and time that quorate restore takes. */
+/* backup log: lists the writes in the archived log, with the index and time that quorate restore takes. */
 #include <ctype.h>
 #include <inttypes.h>
 #include <jansson.h>
@@ -17,7 +17,7 @@
 #include "storage/command/utf8.h"
 
 enum {
-    SHOWN_BYTES = 200, /* of a text, without --full */
+    SHOWN_BYTES = 200, /* bytes of a statement that are shown without --full */
     BEFORE_MATCH_BYTES = 60,
 };
 
@@ -31,11 +31,11 @@ static const struct args_option options[] = {
 };
 
 struct listing {
-    const char *find; /* NULL: all */
+    const char *find; /* the text of --find; NULL lists all writes */
     uint64_t since_ms, until_ms;
     bool json, full;
     struct whose whose;
-    struct archive_entry entry; /* the one that is being told */
+    struct archive_entry entry; /* the current entry */
     uint64_t printed, bytes;
     bool damaged;
     struct buf line;
@@ -90,7 +90,7 @@ static size_t character_bytes(const uint8_t *p, const uint8_t *end)
     return n <= (size_t)(end - p) && (n == 1 || utf8_valid(p, n)) ? n : 0;
 }
 
-/* Valid UTF-8, and unless it KEEPS_CONTROLS one line that cannot command a terminal. */
+/* Appends the bytes, escaping invalid UTF-8. Unless KEEPS_CONTROLS, escapes control characters, too. */
 static void put_printable(struct buf *b, const uint8_t *p, const uint8_t *end, bool keeps_controls)
 {
     while (p < end) {
@@ -116,7 +116,7 @@ static const uint8_t *next_character(const uint8_t *p, const uint8_t *end)
     return p;
 }
 
-/* The beginning of a long TEXT, or the part around MATCH if that lies further behind. */
+/* Appends TEXT to L->line. Shortens a long TEXT to its beginning, or to the part around a later MATCH. */
 static void put_short(struct listing *l, struct cursor text, const uint8_t *match)
 {
     const uint8_t *from = text.p, *to = text.end;
@@ -176,12 +176,12 @@ static void on_write(void *ctx, const struct logged_write *write)
 
 /* ---- all entries ---- */
 
-/* The entries that may lie between the times, by the names of the objects: from *RET_FIRST to *RET_LAST. An
- * object's name has its latest time, so the first one behind UNTIL counts, too. */
+/* Finds the range of entries that may lie between --since and --until, by the names of the archive's objects.
+ * A name has the latest time in the object, so the first object after --until counts, too. */
 static void bound_entries(const struct listing *l, const struct archive_list *log, uint64_t *ret_first,
                           uint64_t *ret_last)
 {
-    uint64_t early_last = 0; /* of the objects up to UNTIL */
+    uint64_t early_last = 0; /* the last index in the objects up to --until */
 
     *ret_first = UINT64_MAX;
     for (const struct archive_name *o = log->object; o < log->object + log->objects; o++) {
@@ -201,7 +201,7 @@ static void bound_entries(const struct listing *l, const struct archive_list *lo
     }
 }
 
-/* A hole or damage is told, and the listing goes on behind it. ENTRY.index is 0 at the end. */
+/* Reads the next entry into L->entry, whose index is 0 at the end. Reports and skips holes and damage. */
 static int next_entry(struct listing *l, struct archive_reader *reader, struct error *e)
 {
     int rv;

@@ -11,19 +11,19 @@
 #include "storage/command/batch.h"
 #include "storage/command/command.h"
 
-enum { LINE_BYTES = 512, PARTS_MAX = 256 /* of 1 MiB each, of all large commands together */ };
+enum { LINE_BYTES = 512, PARTS_MAX = 256 /* parts of 1 MiB, for all large commands together */ };
 
 struct part {
-    uint64_t command, number; /* COMMAND 0: the place is free */
+    uint64_t command, number; /* COMMAND is 0 in a free slot */
     struct buf bytes;
 };
 
 struct log_text {
     void (*tell)(void *ctx, const struct logged_write *write);
     void *ctx;
-    struct cursor sender; /* of the command that is being told */
+    struct cursor sender; /* of the current command */
     struct buf text;
-    struct part part[PARTS_MAX]; /* the newest ones */
+    struct part part[PARTS_MAX]; /* the newest parts of large commands */
     unsigned next_part;
 };
 
@@ -54,7 +54,7 @@ static void put_cursor(struct buf *b, struct cursor bytes)
     buf_put_bytes(b, bytes.p, cursor_left(&bytes));
 }
 
-/* The text that was put. */
+/* Passes T->text to the callback as a write of KIND, and clears it. */
 static void tell_text(struct log_text *t, const char *kind)
 {
     done_or_end(t->text.failed == Q_OK);
@@ -170,7 +170,7 @@ static bool decode(struct log_text *t, struct cursor bytes, struct command *ret_
     return true;
 }
 
-/* Any but a step of a load. */
+/* Reports the writes of C, which may be any command but a step of a load. */
 static void tell_command(struct log_text *t, struct command *c)
 {
     if (c->op == COMMAND_SQL_EXECUTE || c->op == COMMAND_SQL_REQUEST) {
@@ -218,7 +218,7 @@ static void drop_parts(struct log_text *t, uint64_t command)
     }
 }
 
-/* storage/transfer/script_parts.h, behind the first byte. */
+/* Reports each piece of SCRIPT, which has the format of storage/transfer/script_parts.h without byte 0. */
 static void tell_script(struct log_text *t, struct cursor script)
 {
     cursor_blob(&script);

@@ -1,5 +1,5 @@
-/* backup_log_text: what log entries ask for, as one text for each statement or other write. Reads are left
- * out. An entry does not say whether its statements succeeded. */
+/* backup_log_text: turns log entries into one text for each statement or other write. Reads are left out. An
+ * entry does not say whether its statements succeeded. */
 #ifndef QUORATE_CLI_BACKUP_BACKUP_LOG_TEXT_H
 #define QUORATE_CLI_BACKUP_BACKUP_LOG_TEXT_H
 
@@ -7,16 +7,16 @@
 
 struct logged_write {
     const char *kind;     /* "sql", "transaction" (a statement of one), "key", "load", "member", "unknown" */
-    struct cursor text;   /* any bytes. SQL has its parameters behind it, as a comment */
+    struct cursor text;   /* any bytes; the parameters of SQL follow as an SQL comment */
     struct cursor sender; /* empty unless the audit was on */
 };
 
 struct log_text;
 
-/* TELL gets each write, which is borrowed. Ends the process if there is no memory. */
+/* Makes a decoder that calls TELL with each write, which is borrowed. Ends the process if out of memory. */
 struct log_text *log_text_new(void (*tell)(void *ctx, const struct logged_write *write), void *ctx);
 void log_text_free(struct log_text *t);
-/* The payload of the next entry with commands. A command that comes in parts is told with its last step. */
+/* Decodes the payload of the next entry with commands. A command in parts is reported at its last step. */
 void log_text_add(struct log_text *t, const void *p, size_t n);
 
 #endif

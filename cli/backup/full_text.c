@@ -17,7 +17,7 @@ static bool is_of_type(const json_t *object, const char *type)
     return strcmp(object_text(object, OBJECT_TYPE), type) == 0;
 }
 
-/* SEEN has a flag for each object, since views may name each other. */
+/* True if the view NAME may read TABLE, also indirectly. SEEN flags visited views, which may form a cycle. */
 static bool reads(const json_t *objects, const char *name, const char *table, bool *seen)
 {
     const char *sql = NULL;

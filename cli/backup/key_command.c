@@ -1,4 +1,4 @@
-/* quorate key new, show and change: master keys, and the keyrings of directories. They ask no node. */
+/* key new, show and change: manage master keys, and the keyrings of directories. They contact no node. */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -18,7 +18,7 @@
 
 /* ---- key new ---- */
 
-/* For its user alone, and durable. It never replaces a file, which may be the only copy of a key. */
+/* Writes the key durably, with mode 0600. Never replaces a file, which may be the only copy of a key. */
 static int write_key_file(struct env *env, const char *path, const char *text, struct error *e)
 {
     char parent[WHOLE_FILE_PATH_MAX];
@@ -118,7 +118,7 @@ static void report_keyring(json_t *report, const struct keyring_summary *s)
     }
 }
 
-/* REPORT is taken. */
+/* Prints REPORT, and releases it. */
 static int print_key_report(const struct args *a, json_t *report)
 {
     const json_t *masters = json_object_get(report, "master_keys");
@@ -135,7 +135,7 @@ static int print_key_report(const struct args *a, json_t *report)
     }
     for (size_t i = 0; i < json_array_size(keys); i++) {
         clock_date(answer_number(json_array_get(keys, i), "made_ms"), date);
-        /* That of backups as its file is called. */
+        /* A data key of backups is shown in hexadecimal, like the name of its file. */
         printf(is_node ? "data key %" PRIu64 ", made %s\n" : "data key %08" PRIx64 ", made %s\n",
                answer_number(json_array_get(keys, i), "number"), date);
     }
@@ -179,7 +179,7 @@ static int show_backup_keys(const struct args *a, const struct backup_keys *keys
     return print_key_report(a, report);
 }
 
-/* The directory has no keyrings of backups. */
+/* Shows the keys of a directory that has no keyrings of backups: a node's directory, or plain backups. */
 static int show_other_directory(const struct args *a, const struct backup_place *place, struct error *e)
 {
     struct keyring_summary summary;
@@ -211,7 +211,7 @@ static const char *given_or_set(const struct args *a, const char *option, const 
     return args_given(a, option) ? args_text(a, option) : args_variable(variable);
 }
 
-/* The caller closes the place and KEYS, also after an error. */
+/* Opens the place of CONFIG, and lists its keyrings. The caller closes both, also after an error. */
 static int list_backup_keys(const struct backup_place_config *config, struct backup_keys *keys,
                             struct backup_place **ret_place, struct error *e)
 {

@@ -24,7 +24,7 @@ static const char *key_file(const struct args *a)
     return option_or_variable(a, "backup-key-file", "QUORATE_BACKUP_KEY_FILE");
 }
 
-/* An empty --backup-key-file asks for nothing: it may come from a variable that cron does not set. */
+/* An empty --backup-key-file does not count as --plain: it may come from a variable that cron lacks. */
 bool place_lacks_key(const struct args *a)
 {
     return !is_set(key_file(a)) && !args_flag(a, "plain");
@@ -35,7 +35,8 @@ static bool has_encrypted_files(const json_t *own)
     return own != NULL && strcmp(cluster_view_disk(own), "plain") != 0;
 }
 
-/* Older releases tell it only if they make backups themselves. Else encrypted files stand for both keys. */
+/* True if the node with the status OWN has a key for backups. Older releases report that only if they make
+ * backups; otherwise a node with encrypted files is assumed to have one. */
 static bool has_backup_key(const json_t *own)
 {
     const json_t *told = json_object_get(json_object_get(own, "disk_encryption"), "backup_key");

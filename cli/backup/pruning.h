@@ -4,7 +4,7 @@
 
 #include "backup/format/backup.h"
 
-/* Notes it if damaged manifests keep the chunks from being removed. Errors: as backup_prune(). */
+/* Prunes BACKUP, with a note if damaged manifests keep chunks from removal. Errors: as backup_prune(). */
 int pruning_run(struct backup *backup, struct backup_prune *prune, struct error *e);
 
 #endif

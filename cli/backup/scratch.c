@@ -14,8 +14,8 @@
 static const int endings[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT};
 enum { ENDINGS = sizeof endings / sizeof endings[0] };
 
-static volatile sig_atomic_t remover;       /* the id of the child; 0: there is none */
-static volatile sig_atomic_t remover_waits; /* until this end of a pipe is closed */
+static volatile sig_atomic_t remover;       /* the pid of the child; 0 if there is none */
+static volatile sig_atomic_t remover_waits; /* the child waits until this end of a pipe is closed */
 
 static void run_remover(const char *dir, const int ends[2])
 {
@@ -45,7 +45,8 @@ static void on_ending(int number)
     raise(number);
 }
 
-/* So that the directory is gone when the shell goes on. A signal that is ignored stays so. */
+/* Catches the signals that end the process, to remove the directory before the shell goes on. An ignored
+ * signal stays ignored. */
 static void catch_endings(void)
 {
     const struct sigaction once = {.sa_handler = on_ending, .sa_flags = (int)SA_RESETHAND};
@@ -105,7 +106,7 @@ static const char *temporary_dir(void)
     if (set != NULL) {
         return set;
     }
-    return access("/var/tmp", W_OK) == 0 ? "/var/tmp" : "/tmp"; /* often in memory */
+    return access("/var/tmp", W_OK) == 0 ? "/var/tmp" : "/tmp"; /* /tmp is often in memory */
 }
 
 int scratch_make(const char *parent, char ret_dir[PATH_MAX], struct error *e)
@@ -116,7 +117,7 @@ int scratch_make(const char *parent, char ret_dir[PATH_MAX], struct error *e)
     for (unsigned i = 0; i < ENDINGS; i++) {
         sigaddset(&held, endings[i]);
     }
-    pthread_sigmask(SIG_BLOCK, &held, &before); /* for the child, for ever */
+    pthread_sigmask(SIG_BLOCK, &held, &before); /* the child keeps them blocked for ever */
     int rv = make_in(parent != NULL ? parent : temporary_dir(), ret_dir, e);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
     return rv;

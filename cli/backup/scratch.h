@@ -1,5 +1,5 @@
-/* scratch: a directory for work in progress, which only its user can enter and which goes when the process
- * ends. A child process removes it, so nothing stays after SIGKILL either. One at a time. */
+/* scratch: a private temporary directory that is removed when the process ends. A child process removes it,
+ * so nothing stays even after SIGKILL. A process can have only one at a time. */
 #ifndef QUORATE_CLI_BACKUP_SCRATCH_H
 #define QUORATE_CLI_BACKUP_SCRATCH_H
 
@@ -7,9 +7,9 @@
 
 #include "base/error.h"
 
-/* Makes it in the directory PARENT; NULL: in TMPDIR, /var/tmp or /tmp. Errors: those of the system. */
+/* Makes the directory in PARENT or, if that is NULL, in TMPDIR, /var/tmp or /tmp. Errors: those of errno. */
 int scratch_make(const char *parent, char ret_dir[PATH_MAX], struct error *e);
-/* Returns when it is gone. */
+/* Removes the directory, and waits until it is gone. */
 void scratch_remove(void);
 
 #endif

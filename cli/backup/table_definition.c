@@ -11,7 +11,7 @@ struct rewriter {
     const char *copied, *at, *end;
 };
 
-/* The next token, which is not taken. At the end it is empty. A name with doubled quotes is one token. */
+/* Returns the next token, not yet taken; an empty one at the end. A name with doubled quotes is one token. */
 static struct token peek(const struct rewriter *r)
 {
     struct token t = {TOKEN_OTHER, r->end, 0};
@@ -63,7 +63,7 @@ static void replace_name(struct rewriter *r, const char *name)
     schema_put_name(r->out, name, strlen(name));
 }
 
-/* Unlike token_names(), it knows doubled quotes, and takes no number for a name. */
+/* True if T is NAME. Unlike token_names(), it handles doubled quotes, and never matches a number. */
 static bool is_name(const struct token *t, const char *name)
 {
     const struct token word = token_unquoted(*t);
@@ -114,7 +114,7 @@ static void take_parent(struct rewriter *r)
     }
 }
 
-/* Behind REFERENCES. The foreign key began at FROM; COMMA is the one before it, or NULL. */
+/* Rewrites a foreign key; R is after REFERENCES. It began at FROM. COMMA is the comma before it, or NULL. */
 static void rewrite_foreign_key(struct rewriter *r, const char *from, const char *comma, const char *table,
                                 struct table_definition *d)
 {
@@ -130,7 +130,7 @@ static void rewrite_foreign_key(struct rewriter *r, const char *from, const char
     }
 }
 
-/* Columns and constraints, or the rest of an index. A column loses the TABLE before its name. */
+/* Rewrites the columns and constraints, or the rest of an index. Removes "TABLE." before column names. */
 static void rewrite_body(struct rewriter *r, const char *table, struct table_definition *d)
 {
     const char *comma = NULL, *schema = NULL;
@@ -193,7 +193,7 @@ bool table_definition_names(const char *sql, const char *name)
     return false;
 }
 
-/* Takes the statement up to its module. */
+/* Takes the statement up to and including its module name. Returns true if it creates an FTS5 table. */
 static bool take_full_text(struct rewriter *r)
 {
     if (!take_word(r, "create") || !take_word(r, "virtual")) {
@@ -211,7 +211,7 @@ bool table_definition_is_full_text(const char *sql)
     return take_full_text(&(struct rewriter){.at = sql, .end = sql + strlen(sql)});
 }
 
-/* "" if T is no name. */
+/* Returns an unquoted copy of T, to be freed; "" if T is not a name. */
 static char *copy_name(struct token t)
 {
     const struct token word = token_unquoted(t);
@@ -225,7 +225,7 @@ static char *copy_name(struct token t)
     return name;
 }
 
-/* FTS5 takes each beginning of the option's name for it. */
+/* FTS5 accepts any prefix of "content" as the name of the option. */
 char *table_definition_content(const char *sql)
 {
     struct rewriter r = {.at = sql, .end = sql + strlen(sql)};

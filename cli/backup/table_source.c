@@ -13,7 +13,7 @@
 #include "storage/stores/store_tables.h"
 
 enum {
-    LISTED_BYTES = 250, /* of names in an error */
+    LISTED_BYTES = 250, /* the limit for the list of tables in an error */
     PARENT_COLUMN = 2,  /* of PRAGMA foreign_key_list */
     BATCH_BYTES = 1024 * 1024,
     BATCH_ROWS = 10000,
@@ -72,7 +72,7 @@ static int find_table(struct table_source *s, const char *name, struct error *e)
                : error_set(e, Q_INVALID, "%.80s is not a table; create it with: %s", name, s->table->sql);
 }
 
-/* Whether SQL has WORD. RET_NEXT: the token behind it. */
+/* True if SQL has the token WORD, and another token after it, which is stored in RET_NEXT. */
 static bool find_word(const char *sql, const char *word, struct token *ret_next)
 {
     const char *end = sql + strlen(sql);
@@ -86,7 +86,7 @@ static bool find_word(const char *sql, const char *word, struct token *ret_next)
     return false;
 }
 
-/* FORMAT has the name of the table once. */
+/* Prepares the statement FORMAT, whose one conversion gets the name of the table. */
 static int prepare(const struct table_source *s, const char *format, sqlite3_stmt **ret_rows, struct error *e)
 {
     char *sql = sqlite3_mprintf(format, s->table->name);
@@ -187,7 +187,7 @@ int table_source_open(struct table_source *s, const char *path, const char *name
     if (connection_open_immutable(path, NULL, &s->db, e)) {
         return error_wrap(e, "%s", path);
     }
-    int rv = determinism_attach_own(&s->authorizer, s->db, e); /* a newer SQLite reads the file for that */
+    int rv = determinism_attach_own(&s->authorizer, s->db, e); /* newer SQLites read the file here */
     if (sqlite3_exec(s->db, "SELECT 1 FROM sqlite_schema LIMIT 1", NULL, NULL, NULL) != SQLITE_OK) {
         return error_set(e, Q_INVALID, "cannot read %s as an SQLite file: %s", path, sqlite3_errmsg(s->db));
     }

@@ -1,5 +1,5 @@
-/* table_source: one table of an SQLite file: its schema, and its rows one after the other. No process may
- * write to the file meanwhile, and nothing is written beside it. */
+/* table_source: reads the schema and the rows of one table of an SQLite file. No process may write to the
+ * file meanwhile. The module creates no file beside it. */
 #ifndef QUORATE_CLI_BACKUP_TABLE_SOURCE_H
 #define QUORATE_CLI_BACKUP_TABLE_SOURCE_H
 
@@ -12,31 +12,31 @@ enum table_content {
     TABLE_IS_VIEW,  /* fts5vocab: it shows another table */
 };
 
-/* All of it may be read. */
+/* Callers may read all fields. */
 struct table_source {
     struct schema_list list; /* of the whole file */
     const struct schema_object *table;
     enum table_content content;
-    struct schema_rows rows; /* with TABLE_HAS_ROWS */
+    struct schema_rows rows; /* set only for TABLE_HAS_ROWS */
     uint64_t rows_all, rows_read;
     bool at_end; /* no row follows BATCH */
     bool autoincrement, has_counter;
     int64_t counter;
-    struct buf settings; /* of FTS5: "KEY,VALUE" as SQL, each with a NUL behind it */
-    struct buf parents;  /* the tables that its foreign keys name, each with a NUL behind it */
+    struct buf settings; /* the FTS5 settings: "KEY,VALUE" as SQL, each followed by a NUL */
+    struct buf parents;  /* the tables that its foreign keys name, each followed by a NUL */
     struct buf batch;    /* the rows that were read last */
     sqlite3 *db;
     struct authorizer authorizer;
 };
 
-/* S must not move until it is closed, which is needed also after an error. Errors: Q_NOT_FOUND there is no
- * such file or table, with the tables that there are; Q_INVALID NAME is a view or a part of another table, or
- * has no text to copy; as input_check_alone(); SQLite's. */
+/* Opens the table NAME in the file PATH. S must not move until it is closed; close it also after an error.
+ * Errors: Q_NOT_FOUND no such file or table, and the text lists the tables; Q_INVALID NAME is a view, a
+ * shadow table or a contentless FTS5 table; as input_check_alone(); SQLite's. */
 int table_source_open(struct table_source *s, const char *path, const char *name, struct error *e);
 void table_source_close(struct table_source *s);
 
-/* Reads the next rows, about 1 MiB, into BATCH, which is empty at the end. A row is values (command.h): the
- * rowid if rows.rowid names one, and then the columns. Errors: SQLite's; Q_NOMEM. */
+/* Reads the next rows, about 1 MiB, into S->batch, which is empty at the end. A row is a list of values
+ * (command.h): the rowid if S->rows.rowid is set, then the columns. Errors: SQLite's; Q_NOMEM. */
 int table_source_next(struct table_source *s, struct error *e);
 
 #endif

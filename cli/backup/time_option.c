@@ -17,7 +17,7 @@ enum { TEXT_MAX = 80, DATE_BYTES = sizeof "2026-03-05" - 1, DAY_MS = 86400 * 100
 static const double end_of_time_ms = 253402300800000.0;
 
 static const struct {
-    const char *names; /* each between blanks */
+    const char *names; /* the unit's spellings, each between spaces */
     double ms;
 } units[] = {
     {" ms ", 1},
@@ -28,7 +28,7 @@ static const struct {
     {" w week weeks ", 7.0 * DAY_MS},
 };
 
-/* Digits, with or without a fraction. False: there are none. */
+/* Reads digits, with or without a fraction, and advances *P. Returns false if there is no such number. */
 static bool read_number(const char **p, double *ret_number)
 {
     char *end;
@@ -42,7 +42,7 @@ static bool read_number(const char **p, double *ret_number)
     return plain;
 }
 
-/* "2h ago", "1 hour 30 minutes ago". */
+/* Parses a time such as "2h ago" or "1 hour 30 minutes ago". */
 static bool read_ago(const char *p, uint64_t now_ms, double *ret_ms)
 {
     char name[TEXT_MAX + 3];
@@ -72,7 +72,7 @@ static bool read_ago(const char *p, uint64_t now_ms, double *ret_ms)
     return false;
 }
 
-/* TEXT as moment_read() takes it: a date for "today" and "yesterday", a time of day, and Z for UTC. */
+/* Rewrites TEXT for moment_read(): "today" and "yesterday" become dates, UTC becomes Z, no time 00:00. */
 static void spell_out(const char *text, uint64_t now_ms, char ret_text[2 * TEXT_MAX])
 {
     size_t day = strcspn(text, " "), n = strlen(text);

@@ -1,4 +1,4 @@
-/* time_option: a point in time as an operator types it.
+/* time_option: parses a point in time as an operator types it.
  *
  *     2026-03-05[ 14:03[:10[.25]]][Z | UTC | +01 | +0100 | +01:00]     T may stand for the blank
  *     today, yesterday, each with or without [ 14:03[:10[.25]]][zone]
@@ -13,11 +13,11 @@
 #include "cli/common/args.h"
 #include "cli/common/clock.h"
 
-/* RET_MS is Unix time, above 0. RET_HAS_ZONE: TEXT means the same in every time zone. Errors: Q_INVALID. */
+/* Parses TEXT as a Unix time above 0. RET_HAS_ZONE: TEXT means the same in every zone. Errors: Q_INVALID. */
 int time_option_read(const char *text, uint64_t now_ms, uint64_t *ret_ms, bool *ret_has_zone,
                      struct error *e);
-/* The same for the option NAME; 0 if it is not given. Prints a note if the time has no zone and this
- * machine's zone is not UTC. */
+/* Parses the option NAME with time_option_read(); *RET_MS is 0 if it is not given. Prints a note if the time
+ * has no zone and this machine's zone is not UTC. */
 int time_option(const struct args *a, const char *name, uint64_t now_ms, uint64_t *ret_ms, struct error *e);
 
 #endif

@@ -55,9 +55,9 @@ void whose_put_json(const struct whose *w, json_t *object)
     }
 }
 
-/* ---- whether they may be used ---- */
+/* ---- whether a command may use the backups ---- */
 
-/* The cluster of the default database may have any name but that of a named one. */
+/* True if W is the database or cluster NAME. Any cluster that is not a named database counts as "default". */
 static bool is_of(const struct whose *w, const char *name)
 {
     return strcmp(name, w->database) == 0 || strcmp(name, w->cluster) == 0 ||
@@ -72,7 +72,7 @@ static bool is_source_of(const struct whose *w, const char *name)
            (strcmp(source, DATABASE_ANY_SOURCE) == 0 || is_of(w, source));
 }
 
-/* quorate local of 0.3.0 gave all its clusters the same name. */
+/* True if the named database NAME has no cluster name of its own: quorate local 0.3.0 gave all the same. */
 static bool may_lack_name(const char *name)
 {
     char cluster[DATABASE_CLUSTER_MAX];
@@ -111,7 +111,7 @@ int whose_check(const struct whose *w, const struct args *a, const char *dir, en
     return refuse(w, dir, name, e);
 }
 
-/* OWN is the status of a node. NAME is the named database that the command is for; NULL: none. */
+/* Checks W against OWN, the status of a node. NAME is the named database of the command, or NULL. */
 static int compare_with_node(const struct whose *w, const json_t *own, const char *name, const char *dir,
                              struct error *e)
 {
@@ -148,7 +148,7 @@ int whose_check_cluster(const struct whose *w, const struct args *a, const char 
     int rv = answer_fetch(client, &request, &status, e);
     if (rv == 0) {
         rv = compare_with_node(w, json_object_get(status, "quorate"), name, dir, e);
-    } else if (rv == Q_DENIED) { /* a restore needs no permission status */
+    } else if (rv == Q_DENIED) { /* a restore must work without the permission "status" */
         rv = name != NULL && is_source_of(w, name) ? 0 : whose_check(w, a, dir, BACKUP_WRITE, e);
     }
     json_decref(status);

@@ -1,4 +1,4 @@
-/* whose: the database that backups belong to, and whether a command may use them.
+/* whose: finds the database that backups belong to, and decides whether a command may use them.
  *
  * A backup has the name of its cluster, which gives the name of its database (databases_of_cluster()). A
  * restored cluster keeps that name, so the backups of its earlier histories are its own. */
@@ -8,7 +8,7 @@
 #include "backup/backup_place.h"
 #include "cli/net/databases.h"
 
-/* For the table of each command that calls whose_check() or whose_check_cluster(). */
+/* For the option table of each command that calls whose_check() or whose_check_cluster(). */
 #define WHOSE_OPTION                                                                                         \
     {                                                                                                        \
         "backups-of", ARGS_TEXT, "NAME",                                                                     \
@@ -25,19 +25,20 @@ struct whose {
 };
 
 void whose_of(const struct manifest *m, struct whose *ret_whose);
-/* By the backup ENTRY of PLACE, or by its newest one if ENTRY is NULL or gone. Errors: Q_IO, Q_NOMEM. */
+/* Finds the database of the backup ENTRY in PLACE, or of the newest backup if ENTRY is NULL or gone. Errors:
+ * Q_IO, Q_NOMEM. */
 int whose_read(const struct backup_place *place, const struct catalog_entry *entry, struct whose *ret_whose,
                struct error *e);
 /* Adds "database" and "backup_cluster_name" to OBJECT, if they are known. */
 void whose_put_json(const struct whose *w, json_t *object);
 
-/* W is of the backups in DIR. Compares it with --backups-of, or else with --database. A command that writes
- * to DIR, as USE says, is also for the named database of QUORATE_ENDPOINT. A copy may read the backups of its
- * source. Errors: Q_MISMATCH. */
+/* Checks that W, the database of the backups in DIR, matches --backups-of, or else --database. Without both,
+ * a command that writes to DIR, as USE says, must match the named database of QUORATE_ENDPOINT. A database
+ * that is a copy may read the backups of its source. Errors: Q_MISMATCH. */
 int whose_check(const struct whose *w, const struct args *a, const char *dir, enum backup_use use,
                 struct error *e);
-/* The same before the backups go into the cluster of CLIENT, whose own name counts if the account may read
- * it. Errors: also those of client_ask(). */
+/* Like whose_check(), before a restore into the cluster of CLIENT. Compares W with that cluster's own name if
+ * the account may read its status. Errors: Q_MISMATCH, and those of client_ask(). */
 int whose_check_cluster(const struct whose *w, const struct args *a, const char *dir, struct client *client,
                         struct error *e);
 
