@@ -29,7 +29,7 @@ struct quorate_db {
     uint64_t index;        /* the highest log index that an answer reflected */
     bool unknown;          /* true if the last request may have written; its number is not used up yet */
     uint64_t unknown_hash; /* hash of that request's steps */
-    bool own_schema;       /* true if the transaction may have changed the schema, on the leader only */
+    bool own_schema;       /* true if the transaction may have schema changes, which only the leader has */
     int code;              /* SQLite's extended result code */
     struct quorate_error error;
     struct descriptions descriptions; /* cache for the open transaction */
@@ -336,7 +336,8 @@ static int describe_at(struct quorate_db *db, const struct steps *steps, enum re
 
 /* Describes a statement with this node's own schema, which saves a round trip to the leader. Asks again, in
  * the transaction or at a stronger level, if this node is behind the connection, or the statement does not
- * compile here. */
+ * compile here; but not at READ_NONE outside of a transaction. A transaction that has failed, or may have
+ * changed the schema, does not use this node's schema at all. */
 static int describe(struct quorate_db *db, const struct steps *steps, struct stream_reply *ret_reply)
 {
     /* A program may prepare its statements before it repeats a BEGIN that has failed. */

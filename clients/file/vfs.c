@@ -123,7 +123,7 @@ static int file_read(sqlite3_file *f, void *to, int n, sqlite3_int64 at)
 
 /* Writes to the file. A copy of a database in WAL mode has no WAL here, so its header is switched to rollback
  * mode; no other byte is ever changed. Such a copy is refused if its pages have reserved bytes, because they
- * may hold a checksum that would become wrong. */
+ * may hold a checksum that would become wrong. An import (is_import) is exempt. */
 static int file_write(sqlite3_file *f, const void *bytes, int n, sqlite3_int64 at)
 {
     struct connection *c = connection_of(f);
@@ -265,8 +265,8 @@ static int pragma_locking_mode(struct connection *c, char **words)
     return answer(c, words, "exclusive");
 }
 
-/* Handles PRAGMA journal_mode. The default is "wal", because readers and the writer do not wait for each
- * other. WAL is never passed to SQLite, so OFF must not be either: the attached databases would stay in
+/* Handles PRAGMA journal_mode. By default it answers "wal", because readers and the writer do not wait for
+ * each other. WAL is never passed to SQLite, so OFF must not be either: the attached databases would stay in
  * OFF. */
 static int pragma_journal_mode(struct connection *c, char **words)
 {

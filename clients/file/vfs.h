@@ -31,7 +31,7 @@ struct vfs_host {
     __typeof__(sqlite3_filename_wal) *filename_wal;
     /* Reports the cause of an error, because SQLite passes on only a code. */
     void (*report)(const char *name, const struct error *e);
-    bool is_import; /* true for a copy by the CLI: no other VFS layer, and any path may be a local database */
+    bool is_import; /* true in `quorate file import`: no other VFS layer, and any path may be local */
 };
 
 /* Patches the VFS of HOST, which is copied. A second call for the same SQLite does nothing. Returns false if

@@ -53,7 +53,7 @@ int origin_check(const char *allowed, struct error *e)
     return 0;
 }
 
-/* Finds the entry of ALLOWED that matches ORIGIN, which may be "*". Returns false if there is none. */
+/* Finds the entry of ALLOWED that is ORIGIN or "*". Returns false if there is none. */
 static bool find_allowed(const char *allowed, const char *origin, char ret_entry[ORIGIN_MAX])
 {
     while (next_origin(&allowed, ret_entry)) {

@@ -18,7 +18,7 @@
 /* The value of WWW-Authenticate, the same as rqlite's. */
 #define CHALLENGE "Basic realm=\"rqlite\""
 
-/* A request that waits for the check of its password. */
+/* A request that waits for the check of its password, or for the delay after a wrong login. */
 struct undecided {
     struct login_wait wait;
     struct api *api;

@@ -325,7 +325,7 @@ static void put_outcome(struct json *j, const char *name, const struct forget_ru
 }
 
 /* Writes "stores": the searched places that have a subject of their own, and the other places if they have
- * rows or an error. */
+ * rows or an error. CHANGES is left out: the answer has its count in "changes". */
 static void put_stores(struct json *j, const struct forget_exchange *f)
 {
     bool begun = false;

@@ -16,7 +16,7 @@
 #define PROCEDURE_API_VERSION                                                                                \
     "(SELECT iif(v.body = p.body AND v.parameters IS p.parameters, v.version, NULL)"                         \
     " FROM stored_procedure_versions v WHERE v.name = p.name ORDER BY v.version DESC LIMIT 1)"
-/* Selects the same rows as job.list. Calling job.list needs a permission; reading the tables does not. */
+/* Selects the same rows as job.list, whose call needs a permission beyond that for reading the tables. */
 #define PROCEDURE_API_JOBS                                                                                   \
     "SELECT j.name, iif(t.name IS NULL, every, NULL) AS every, ran_at, error, at, cron,"                     \
     " ifnull(next_at, ran_at + ms(every)) AS next_at"                                                        \

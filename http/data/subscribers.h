@@ -35,7 +35,8 @@ struct subscriber {
     bool paused, parked;
 };
 
-/* True if SOURCE has subscribers that have caught up, and their next position is FROM. */
+/* True if SOURCE has subscribers that have caught up, and their next position is FROM. Always false for a
+ * queue. */
 bool subscribers_are_at(struct api *api, const struct follow_source *source, uint64_t from);
 /* Subscribes F to SOURCE, and keeps F until it leaves. Its first page reflects all writes that were
  * acknowledged before this call. If F is already CHECKED, it gets no page until something changes. FAILED may

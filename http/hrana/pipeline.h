@@ -42,7 +42,7 @@ struct pipeline_request {
     bool explains;  /* PIPELINE_DESCRIBE: the statement is an EXPLAIN */
 };
 
-/* The caller zeroes the struct, and fills the fields up to STEPS. */
+/* The caller zeroes the struct, and fills IS_CURSOR, BATON and STEPS. */
 struct pipeline {
     bool is_cursor;     /* true for /v3/cursor, whose batch becomes the only request */
     struct baton baton; /* a new baton; the body's baton replaces it */

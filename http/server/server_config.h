@@ -44,7 +44,7 @@ struct http_server_config {
     size_t output_max;
     size_t memory_max;         /* bytes of requests and unsent answers, over all connections */
     uint64_t handshake_ms;     /* limit of a TLS handshake, not counting its waits for this server */
-    uint64_t head_ms, body_ms; /* time limits for receiving the head, and then the body; else 408 */
+    uint64_t head_ms, body_ms; /* from the first byte to the head's end; then to the body's end; else 408 */
     uint64_t idle_ms, write_ms;
 };
 
