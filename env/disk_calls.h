@@ -90,7 +90,8 @@ struct disk_wait disk_calls_look(struct disk_calls *calls);
 /* CALL is kept until disk_call_remove(). CALLS may be NULL if FILE is DISK_OTHER. */
 void disk_call_add(struct disk_call *call, struct disk_calls *calls, enum disk_file file);
 void disk_call_remove(struct disk_call *call); /* also ends a call in progress */
-/* Marks the start of a call. For a sync, BYTES is used only for a side file: pass the size of the file. */
+/* Marks the start of a call. For a sync, BYTES is used only for a side file: pass the size of the file, which
+ * limits what the sync has to write. */
 void disk_call_begin(struct disk_call *call, enum disk_verb verb, uint64_t bytes);
 
 static inline void disk_call_end(struct disk_call *call)

@@ -30,7 +30,7 @@ enum {
     THREAD_POOL_MAX = 16,
     THREAD_BRIEF_MS = 100,     /* time on the brief thread, divided among all waiting items */
     THREAD_BRIEF_LEAST_MS = 2, /* least share of that time for one item */
-    THREAD_STUCK_MS = 2,       /* the brief thread starts if no other has taken an item for this long */
+    THREAD_STUCK_MS = 2,       /* the brief thread takes an item if no other has for this long */
     THREAD_GATHERED_MAX = 16,  /* most items that a pool gets before its threads are woken */
 };
 

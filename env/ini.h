@@ -1,6 +1,6 @@
 /* ini: parses the "name = value" lines of a configuration file. Lines may have any length, and any name.
  *
- * Blank lines, lines that begin with ; or #, and a byte order mark are ignored. Every other line is a
+ * Blank lines, lines that begin with ; or #, and a byte order mark are ignored. Any other line is a
  * [section], or a name, = or :, and a value that may be empty. Blanks around name and value are removed,
  * including no-break spaces (blanks.h). A ; or # after a blank begins a comment. One pair of quotes, " or ',
  * around the whole name or value is removed, and no comment begins between them. There are no continuation

@@ -25,7 +25,7 @@ enum {
     TLS_RECORD_MAX = 16 * 1024,    /* bytes of plaintext in one record */
     TLS_OVERHEAD_MAX = 64,         /* bytes that a record may add to its plaintext */
     TLS_SESSION_BYTES = 16 * 1024, /* memory of an idle session, for callers that count it */
-    TLS_BUFFER_BYTES = 34 * 1024,  /* memory of a session with its buffers */
+    TLS_BUFFER_BYTES = 34 * 1024,  /* additional memory of a session that keeps its buffers */
     TLS_NAME_MAX = 512,
     TLS_KEY_RECORDS = 1 << 22, /* records for one key: a sixth of AES-GCM's limit (RFC 8446, section 5.5) */
 };

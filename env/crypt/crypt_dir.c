@@ -9,8 +9,8 @@
 
 enum { FIRST_KEY = 1 };
 
-/* Files that show whether a directory is encrypted. If it holds any data of a node, at least one of them
- * is. */
+/* Files that show whether a directory is encrypted. In an encrypted directory that holds any data of a node,
+ * at least one of them is encrypted. */
 static const struct {
     const char *name, *plain_magic;
 } witnesses[] = {{"meta", "QRTMETA"}, {"db.sqlite", "SQLite format 3"}, {"joining", "quorate-joining"}};

@@ -28,7 +28,7 @@ struct file_survey {
     bool named[KEYRING_KEYS_MAX]; /* true for each key of KEYS that a file uses */
     uint64_t plain, stale;        /* numbers of files, without empty ones and those with a damaged header */
     bool stale_database, stale_snapshots;
-    struct buf to_copy;    /* NUL-terminated paths of stale files; at the start only small files */
+    struct buf to_copy;    /* NUL-terminated paths of the stale files to copy; at the start no databases */
     struct error obstacle; /* explains a stale file that cannot be renewed; Q_OK: there is none */
 };
 
