@@ -43,7 +43,8 @@ struct certificates {
  * file. */
 int certificates_new(const struct certificates_config *config, struct certificates **ret_certificates,
                      struct error *e);
-/* Checks that the files of CONFIG can be read and used. Errors: as certificates_new(). */
+/* Checks that the files of CONFIG can be read and used. Only the paths and IS_NODE need to be set. Errors: as
+ * certificates_new(). */
 int certificates_check(const struct certificates_config *config, struct error *e);
 /* Call it only after the env has closed: until then a thread of the env may read C. C may be NULL. */
 void certificates_free(struct certificates *c);

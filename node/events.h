@@ -31,8 +31,9 @@ void events_free(struct events *v);
 /* Adds the log line LINE if its event belongs to the history. For a rate-limited event (log_events.h), it
  * replaces a recent line that differs only in numbers. NODE is 0 if the id is not known yet. */
 void events_add(struct events *v, uint64_t node, uint64_t wall_ms, const char *line);
-/* Loads DIR/events before the events in memory, skips damaged lines, and enables saving. Blocks. RET_ENDED_MS
- * gets the Unix time of the last saved event if that run ended without a stop, otherwise 0. */
+/* Loads DIR/events, skips its damaged lines, puts its events before those in memory, and enables saving.
+ * Blocks. RET_ENDED_MS gets the Unix time of the last saved event if that run ended without a stop, otherwise
+ * 0. */
 void events_open(struct events *v, struct env *env, const char *dir, uint64_t *ret_ended_ms);
 /* Saves new events on ENV_WORKER, at most once in EVENTS_SAVE_MS. */
 void events_tick(struct events *v);

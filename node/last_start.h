@@ -12,7 +12,7 @@ struct json;
 
 struct start_figures {
     uint64_t ready_ms; /* from the start until the node was ready; 0: it has not been ready yet */
-    uint64_t replayed; /* entries of the node's own log that it has applied since the start */
+    uint64_t replayed; /* entries that the log had at the start and the database lacked, applied so far */
     bool after_crash;  /* true if the previous run ended without a stop */
 };
 

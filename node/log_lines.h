@@ -43,7 +43,8 @@ void log_lines_put(struct log_lines *l, uint64_t node, const char *line, uint64_
 /* Writes the repeated lines that have been held back for a minute; call it regularly. If ALL is true, as at
  * the end of the node, writes all lines that are held back. */
 void log_lines_tick(struct log_lines *l, uint64_t node, uint64_t now_ms, bool all);
-/* Reports that the node has failed. ENDED is called after LOG_PATIENCE_MS at the latest. */
+/* Reports that the node has failed. ENDED is called after LOG_PATIENCE_MS at the latest, unless the callback
+ * LINE blocks. */
 void log_lines_end(struct log_lines *l, const struct error *why);
 /* Writes the queued lines, for at most LOG_PATIENCE_MS, and frees L. It does not wait longer for a callback
  * that hangs, and no callback begins afterwards. May be called within ENDED. L may be NULL. */

@@ -150,8 +150,9 @@ void quorate_free(void *memory);
  *   join, listen instead of id and members, for the first start of a node that joins a cluster: addresses of
  *                members, "db1:7001,db2:7001", and the node's own address, "db4:7001"
  *   http         "127.0.0.1:4001" by default. Set it to "" if only this program is to reach the database
- *   small        "true" on small hosts: 1 MB of disk instead of 112 MB, and less memory. It limits an open
- *                transaction to 8 MiB (256 KB before an upgrade is complete). Members may differ
+ *   small        "true" on small hosts: 1 MB of disk instead of 112 MB, and less memory. Members may differ.
+ *                While a small node leads, the statements that write in an open transaction may have 8 MiB
+ *                (option transaction-bytes), or 256 KB until all members run this release
  *   temporary    "true", for tests, instead of dir, secret, id and members: a single node in a directory in
  *                TMPDIR, which quorate_stop() deletes
  *
@@ -166,7 +167,8 @@ void quorate_options_free(struct quorate_options *options); /* NULL is fine */
 int quorate_options_set(struct quorate_options *options, const char *name, const char *value,
                         struct quorate_error *error);
 /* Reads an INI file of name = value lines; values of quorate_options_set() override them. A file with the
- * option secret must have the mode 0600. After an error, the lines before the bad one stay in effect. */
+ * option secret or key must have the mode 0600. After an error, the lines before the bad one stay in
+ * effect. */
 int quorate_options_file(struct quorate_options *options, const char *path, struct quorate_error *error);
 /* quorate_options_list() returns a row for each option of the running library, with the columns name, kind
  * ("text", "number", "size", "time" or "boolean"), default, min, max and help. Min and max are in bytes for a
@@ -356,10 +358,11 @@ struct quorate_result;
  * EXPLAIN and PRAGMAs about one node (page_count) return rows only in quorate_query(). Free *RET_RESULT with
  * quorate_result_free(); RET_RESULT may be NULL.
  *
- * If CONDITION is false, SELECT assert(CONDITION, 'conflict', TEXT) undoes the whole call, which fails with
- * QUORATE_CONFLICT; 'not_found' and 'invalid' work likewise. QUORATE_INVALID: too few or too many parameters.
- * QUORATE_TOO_BIG: a parameter of 64 MiB or more. QUORATE_SQL: a statement failed, and quorate_reason() says
- * why, such as QUORATE_LIMIT_EXCEEDED for a write that needs more than half of the call's timeout. */
+ * If CONDITION is false or NULL, SELECT assert(CONDITION, 'conflict', TEXT) undoes the whole call, which
+ * fails with QUORATE_CONFLICT; 'not_found' and 'invalid' work likewise. QUORATE_INVALID: too few or too many
+ * parameters. QUORATE_TOO_BIG: a parameter of 64 MiB or more. QUORATE_SQL: a statement failed, and
+ * quorate_reason() says why, such as QUORATE_LIMIT_EXCEEDED for a write that needs more than half of the
+ * call's timeout. */
 int quorate_execute(struct quorate *node, const char *sql, const struct quorate_value *parameters,
                     size_t count, struct quorate_result **ret_result, struct quorate_error *error);
 /* Runs read-only SQL, with parameters and result as in quorate_execute(). QUORATE_TIMEOUT: the SQL ran longer
@@ -622,8 +625,9 @@ size_t quorate_queue_pending(const struct quorate_queue *queue);
  * running, continues until its result or its timeout.
  *
  * A submit fails with QUORATE_INVALID or QUORATE_TOO_BIG for a bad argument, with QUORATE_BUSY or
- * QUORATE_NOMEM, or with QUORATE_CLOSED if the node has stopped. If a callback gets QUORATE_CONFLICT,
- * quorate_reason_number() returns the current version of the key. */
+ * QUORATE_NOMEM, or with QUORATE_CLOSED if the node has stopped. If a callback gets QUORATE_CONFLICT because
+ * the condition on a key is false (QUORATE_CONDITION_FAILED), quorate_reason_number() returns the current
+ * version of the key. */
 int quorate_submit_execute(struct quorate_queue *queue, const struct quorate_call_options *options,
                            const char *sql, const struct quorate_value *parameters, size_t count,
                            quorate_callback *done, void *ctx, struct quorate_error *error);
@@ -682,8 +686,8 @@ int quorate_submit_kv_list(struct quorate_queue *queue, const struct quorate_cal
  * quorate_transaction apply. BEGIN READONLY does not wait, and reads one state of the database. A transaction
  * fails if it exceeds a limit, the leader changes, or a call gets no answer. Its changes are then discarded,
  * and each statement returns QUORATE_DB_ABORT until you run ROLLBACK, or COMMIT, which fails. Run the
- * transaction again from its BEGIN. Statements also return QUORATE_DB_ABORT after a plain BEGIN or a
- * SAVEPOINT has failed to open a transaction, until you repeat that BEGIN or SAVEPOINT.
+ * transaction again from its BEGIN. The same applies after a plain BEGIN or a SAVEPOINT has failed to open a
+ * transaction; there, repeating that BEGIN or SAVEPOINT also ends the failed state.
  *
  * Each statement of a transaction is a round trip to the leader, and counts with its SQL towards
  * transaction-bytes: 8 MiB are about 70,000 short INSERTs. For a large load, insert many rows with each
@@ -727,8 +731,8 @@ struct quorate_stmt;
 int quorate_db_open(struct quorate *node, struct quorate_db **ret_db);
 /* Replaces sqlite3_open(): starts a node with the options in the INI file CONFIG, waits up to request-timeout
  * for it to be ready, and opens a connection. Closing that connection stops the node. The call succeeds even
- * if there is no leader yet. It also returns a connection with QUORATE_DB_CANTOPEN: get the cause from
- * quorate_errmsg(), and close the connection. */
+ * if there is no leader yet. If the node cannot start, it returns QUORATE_DB_CANTOPEN and still sets *RET_DB:
+ * get the cause from quorate_errmsg(), and close the connection. */
 int quorate_db_start(const char *config, struct quorate_db **ret_db);
 /* Returns the node of DB, borrowed. Use it for more connections, and for the other functions of this
  * header. */

@@ -14,7 +14,7 @@
 #include "env/text_file.h"
 #include "node/options/secret.h"
 
-enum { NAME_MAX_BYTES = 40, NUMBER_MAX_BYTES = 64 }; /* of an option's name, and of its value */
+enum { NAME_MAX_BYTES = 40, NUMBER_MAX_BYTES = 64 }; /* of an option's name, and of a numeric value */
 
 #define ROW(field, name, kind, initial, min, max, help, change)                                              \
     [OPTION_##field] = {name, kind, initial, min, max, help, change},
@@ -330,8 +330,8 @@ static void note_repeated(struct reading *r, enum option option, const char *val
     r->line[option] = line;
 }
 
-/* Returns the value of PAIR for OPTION. A secret keeps its quotes and comment, which settings.c interprets. A
- * path keeps its no-break spaces if an earlier release may have used it with them. */
+/* Returns the value of PAIR for OPTION. A secret keeps its quotes and # comment, which settings.c interprets.
+ * A path keeps its no-break spaces if an earlier release may have used it with them. */
 static const char *value_of(enum option option, const struct ini_pair *pair)
 {
     if (options_is_secret(option)) {
