@@ -11,7 +11,8 @@ int file_store_find(struct client *client, const char *name, struct error *e);
 int file_store_create(struct client *client, const char *name, bool *ret_is_new, struct error *e);
 /* Sets RET_FILES to an array with an object for each file. The caller releases it. */
 int file_store_list(struct client *client, json_t **ret_files, struct error *e);
-/* Deletes NAME in many small writes. If interrupted, the file is unusable until a second call finishes. */
+/* Deletes NAME in many small writes. An interrupted call leaves the file unusable; a second call deletes the
+ * rest. */
 int file_store_delete(struct client *client, const char *name, struct error *e);
 /* Deletes the page versions of all files that were replaced before this call. Older transactions may fail. */
 int file_store_sweep(struct client *client, struct error *e);

@@ -127,7 +127,7 @@ static int put_value(struct reader *r, const bson_iter_t *at, struct error *e)
         buf_printf(&r->text, "%" PRId64, bson_iter_as_int64(at));
         return 0;
     }
-    if (BSON_ITER_HOLDS_DATE_TIME(at) && !r->keeps_wrappers) { /* the reader needs both forms (mongo.h) */
+    if (BSON_ITER_HOLDS_DATE_TIME(at) && !r->keeps_wrappers) { /* json_fields needs both forms (mongo.h) */
         buf_printf(&r->text, "{\"$date\":%" PRId64 "}", bson_iter_date_time(at));
         return 0;
     }

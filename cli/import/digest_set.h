@@ -16,7 +16,8 @@ struct digest_set {
 /* Creates a set for up to MOST texts. The caller closes it even after an error. */
 int digest_set_init(struct digest_set *s, uint64_t most, struct error *e);
 void digest_set_close(struct digest_set *s); /* accepts a zeroed set */
-/* Looks TEXT up, and inserts it if ADDS is true. Errors also: Q_TOO_BIG if the set is full. */
+/* Sets RET_HAS if TEXT was already in the set, and inserts it if ADDS is true. Errors also: Q_TOO_BIG if the
+ * set is full. */
 int digest_set_find(struct digest_set *s, const char *text, bool adds, bool *ret_has, struct error *e);
 
 #endif

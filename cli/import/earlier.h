@@ -35,7 +35,8 @@ int earlier_prepare(const struct history *h, struct error *e);
 int earlier_read(const struct history *h, struct earlier_list *all, struct error *e);
 void earlier_close(struct earlier_list *all);
 /* Without AUTOINCREMENT, SQLite reuses rowids after the highest rows are deleted. Sets RET_KEEPS if the last
- * row of the import ONE is unchanged, so that none of its rowids can have been reused. */
+ * row of the import ONE is unchanged, so that none of its rowids can have been reused. Also sets it if no
+ * last row was recorded. */
 int earlier_keeps_rowids(const struct history *h, const struct earlier *one, bool *ret_keeps,
                          struct error *e);
 /* Reads the file from *AT on, and compares each entry of ALL with it. If entries are a prefix of the file,

@@ -10,7 +10,7 @@
 
 #include "cli/records/records.h"
 
-enum { FIELDS_COLUMNS_MAX = INSERT_COLUMNS_MAX - 1 }; /* one less, to read the rowid with them */
+enum { FIELDS_COLUMNS_MAX = INSERT_COLUMNS_MAX - 1 }; /* of a table; leaves room for the rowid */
 
 struct fields {
     char *columns[INSERT_COLUMNS_MAX];   /* the table's column names */

@@ -76,9 +76,10 @@ int import_put(struct import *im, const void *key, size_t key_len, const void *v
 int import_flush(struct import *im, struct error *e);
 /* Waits until everything is acknowledged. */
 int import_drain(struct import *im, struct error *e);
-/* Runs BODY synchronously as one transaction, which may be retried. Any one thread may call this. RET_RESULTS
- * gets the list of results, which the caller releases; RET_ATTEMPTS, how often BODY was sent. Both may be
- * NULL. Errors also: Q_SQL with SQLite's message; e->number is the failed statement, from 1. */
+/* Runs BODY synchronously as one transaction, which may be retried. Any thread may call this, but only one at
+ * a time. RET_RESULTS gets the list of results, which the caller releases; RET_ATTEMPTS, how often BODY was
+ * sent. Both may be NULL. Errors also: Q_SQL with SQLite's message; e->number is the failed statement,
+ * counted from 1. */
 int import_ask(struct import *im, const struct buf *body, json_t **ret_results, unsigned *ret_attempts,
                struct error *e);
 /* Calls import_ask() with one statement. FORMAT is as for insert_statement(). */

@@ -311,8 +311,8 @@ static int import_once_settle(struct once *x, const struct sending *s, bool *ret
             rv = give_way(x, e);
         }
     } else if (s->packed && (code == Q_INVALID || code == Q_SQL)) {
-        /* Retry unpacked: older nodes refuse packed rows, and only one multi-row INSERT lets a row precede
-         * its foreign key parent. */
+        /* Retry unpacked: older nodes refuse packed rows, and a row may precede its foreign key parent
+         * only if both are in the same INSERT. */
         bool unknown = code == Q_INVALID || s->failed.reason == REASON_MISSING_PARAMETER;
         x->packs_from = unknown ? UINT64_MAX : b->end.print.records;
     } else if (code == Q_SQL) {

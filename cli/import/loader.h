@@ -89,7 +89,7 @@ void loader_count(struct loader *l, unsigned rows, uint64_t bytes);
 
 /* Returns the endpoint that sent the last acknowledgement, or NULL before the first. */
 const char *loader_answering(const struct loader *l);
-/* Moves all connections to the endpoint URL. */
+/* Moves all connections to URL, if it is one of the endpoints (see wire_prefer()). */
 void loader_prefer(struct loader *l, const char *url);
 
 #endif

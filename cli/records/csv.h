@@ -51,8 +51,8 @@ struct csv_place {
 void csv_init(struct csv *c, FILE *from, int separator, int quote);
 void csv_close(struct csv *c);
 /* Reads the next row, or sets RET_END if there is none. Drops empty fields beyond CSV_FIELDS_MAX. Errors:
- * Q_INVALID for wrong quoting, and Q_TOO_BIG; after these two, reading may continue with the next line. Also
- * Q_IO, Q_NOMEM. */
+ * Q_INVALID, with the line, for wrong quoting, and Q_TOO_BIG; after these two, reading may continue with the
+ * next line. Also Q_IO, Q_NOMEM. */
 int csv_next(struct csv *c, bool *ret_end, struct error *e);
 /* Skips the rest of the line, ignoring quotes. Returns false if the file ends before the line does. */
 bool csv_skip_line(struct csv *c);

@@ -13,7 +13,7 @@
 /* Scans the seekable file of R, which is positioned before the object, and prints a note about its choice. If
  * it chooses a table, leaves R after its opening bracket and sets RET_CLOSER to the closing one. Otherwise R
  * stays in place and RET_CLOSER is 0. Errors: Q_INVALID if the user must choose, --rows names no table, or
- * the file is damaged; Q_IO. */
+ * the file is damaged; Q_TOO_BIG if the object is too long for one row; Q_IO. */
 int json_tables_choose(struct records *r, const struct records_json_options *options, int *ret_closer,
                        struct error *e);
 

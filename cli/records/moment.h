@@ -1,7 +1,7 @@
 /* moment: parses and compares values that say when a row was written. These forms are accepted:
  *
  *     2024-03-05[T10:00[:00[.123456789]]][ ][Z | +01 | +0100 | +01:00]    T may be a blank; default: UTC
- *     1709632800, 7, "1709632800.5"                                       numbers in any unit, or versions */
+ *     1709632800, 7, "1709632800.5"                                       numbers in any unit, or counters */
 #ifndef QUORATE_CLI_RECORDS_MOMENT_H
 #define QUORATE_CLI_RECORDS_MOMENT_H
 

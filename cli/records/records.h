@@ -19,7 +19,7 @@ enum { RECORD_MAX_BYTES = 4 * 1024 * 1024, RECORDS_NULLS_MAX = 16 };
 struct record {
     uint64_t line;    /* the line in which the record begins */
     size_t bytes;     /* input bytes consumed, including separators before the record */
-    const char *text; /* the record as one JSON object, for the value of a key */
+    const char *text; /* the value of a key-value entry; for CSV and JSON, the record as one JSON object */
     size_t text_len;
     unsigned count; /* of fields */
     const char *const *names;
@@ -39,7 +39,7 @@ const struct insert_value *record_former_value(const struct record *record, unsi
 /* A read position in the input file. */
 struct records_place {
     off_t at;
-    uint64_t line, records; /* RECORDS counts those before this position; JSON only */
+    uint64_t line, records; /* RECORDS counts those before this position; JSON and SQLite only */
     bool in_array;
 };
 

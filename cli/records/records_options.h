@@ -37,7 +37,8 @@ struct records_options {
     struct records_json_options json;
 };
 
-/* Parses the options in A, which must also know --table and --namespace, and is kept. Errors: Q_INVALID. */
+/* Parses the options in A, which must also know --table and --namespace, and is kept. Errors: Q_INVALID,
+ * which names the option. */
 int records_options_read(const struct args *a, struct records_options *ret_options, struct error *e);
 /* Returns Q_INVALID if A has an option that does not apply to FORMAT, the format of the file PATH. */
 int records_options_check(const struct args *a, enum import_format format, const char *path, struct error *e);

@@ -25,7 +25,7 @@ enum { SQL_FORMAT_TEXT_MAX = 32, SQL_FORMAT_WIDTHS = 32 };
 struct sql_format {
     enum sql_mode mode;
     enum sql_header header;
-    bool has_null_text; /* if false, NULL prints as "NULL" in tables and as nothing elsewhere */
+    bool has_null_text; /* if false, NULL prints as "NULL" in tables, null in JSON, and nothing elsewhere */
     char null_text[SQL_FORMAT_TEXT_MAX];
     char separator[SQL_FORMAT_TEXT_MAX]; /* "" means "," in CSV and "|" in lists */
     bool times;                          /* say how long each statement took */

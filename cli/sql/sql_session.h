@@ -69,16 +69,16 @@ int sql_session_output(struct sql_session *s, FILE *to, struct error *e);
 int sql_session_end_output(struct sql_session *s, int rv, struct error *e);
 
 /* True if BEGIN opens a transaction at once, instead of being held for one request up to its COMMIT. One
- * request has no limit of time or size, so scripts use it where they can. */
+ * request avoids the time and size limits of an open transaction, so scripts use it where they can. */
 bool sql_session_begins_at_once(struct sql_session *s);
 /* Runs SQL with a short timeout and returns its rows, one per line, or "" without an answer. The caller frees
  * the text. */
 char *sql_session_ask(const struct sql_session *s, const char *sql);
 
-/* Runs the statements in TEXT and prints the results. Sends them in one request if possible, otherwise
- * through the stream, up to the first that fails. Reads may be retried; other requests have an idempotency
- * key, so that they run once. Errors: those of client_call(), client_refusal() and sql_result_print();
- * Q_INVALID for an unfinished statement or a parameter without a value. */
+/* Runs the statements in TEXT and prints the results. Sends them all in one request if possible. Otherwise
+ * runs them through the stream, and stops at the first that fails. Reads may be retried. Other requests run
+ * once: they have an idempotency key or, with EXPLAIN and no s->key, are not retried. Errors: those of
+ * client_call(), client_refusal() and sql_result_print(); Q_INVALID as for parameters_bind(). */
 int sql_session_run(struct sql_session *s, const char *text, size_t n, struct error *e);
 /* The interactive shell on standard input; returns when the user leaves. (shell.c) */
 void sql_session_shell(struct sql_session *s);

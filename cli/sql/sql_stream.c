@@ -31,7 +31,8 @@ enum sql_kind sql_stream_kind(const char *p, size_t n)
     return kind == SQL_OTHER && token_first_is(p, p + n, "begin") ? SQL_BEGIN : kind;
 }
 
-/* GETs TARGET and returns the HTTP status, or 0. RET_NUMBER, unless NULL, gets the body as a number. */
+/* GETs TARGET and returns the HTTP status, or 0 without an answer. RET_NUMBER, unless NULL, gets the body of
+ * a 200 answer as a number. */
 static int sql_stream_ask(const struct sql_stream *s, const char *target, long *ret_number)
 {
     const struct client_request request = {
