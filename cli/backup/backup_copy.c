@@ -225,7 +225,8 @@ static int ask_to_take(struct copy *c, uint64_t timeout_ms, bool *ret_again, uin
     return rv;
 }
 
-/* Fetches the manifest with a short timeout: the snapshot exists, so a slow node has probably died. */
+/* Fetches the manifest with a short timeout. The snapshot exists, so a slow node has probably died, and
+ * another one can be asked. */
 static int read_manifest(struct copy *c, uint64_t index, uint64_t term, struct error *e)
 {
     struct client_response response;

@@ -90,7 +90,8 @@ static size_t character_bytes(const uint8_t *p, const uint8_t *end)
     return n <= (size_t)(end - p) && (n == 1 || utf8_valid(p, n)) ? n : 0;
 }
 
-/* Appends the bytes, escaping invalid UTF-8. Unless KEEPS_CONTROLS, escapes control characters, too. */
+/* Appends the bytes, and escapes invalid UTF-8. Unless KEEPS_CONTROLS, also escapes control characters, so
+ * that the text is one line and cannot control a terminal. */
 static void put_printable(struct buf *b, const uint8_t *p, const uint8_t *end, bool keeps_controls)
 {
     while (p < end) {

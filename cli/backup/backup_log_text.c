@@ -218,7 +218,8 @@ static void drop_parts(struct log_text *t, uint64_t command)
     }
 }
 
-/* Reports each piece of SCRIPT, which has the format of storage/transfer/script_parts.h without byte 0. */
+/* Reports each piece of SCRIPT, which is in the format of storage/transfer/script_parts.h without the first
+ * byte. */
 static void tell_script(struct log_text *t, struct cursor script)
 {
     cursor_blob(&script);

@@ -72,7 +72,8 @@ static bool read_ago(const char *p, uint64_t now_ms, double *ret_ms)
     return false;
 }
 
-/* Rewrites TEXT for moment_read(): "today" and "yesterday" become dates, UTC becomes Z, no time 00:00. */
+/* Rewrites TEXT for moment_read(): "today" and "yesterday" become dates, UTC becomes Z, and a day without a
+ * time gets 00:00. */
 static void spell_out(const char *text, uint64_t now_ms, char ret_text[2 * TEXT_MAX])
 {
     size_t day = strcspn(text, " "), n = strlen(text);

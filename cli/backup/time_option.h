@@ -13,7 +13,8 @@
 #include "cli/common/args.h"
 #include "cli/common/clock.h"
 
-/* Parses TEXT as a Unix time above 0. RET_HAS_ZONE: TEXT means the same in every zone. Errors: Q_INVALID. */
+/* Parses TEXT, and sets *RET_MS to its Unix time, which is above 0. *RET_HAS_ZONE is true if TEXT means the
+ * same in every time zone. Errors: Q_INVALID. */
 int time_option_read(const char *text, uint64_t now_ms, uint64_t *ret_ms, bool *ret_has_zone,
                      struct error *e);
 /* Parses the option NAME with time_option_read(); *RET_MS is 0 if it is not given. Prints a note if the time

@@ -72,7 +72,8 @@ static bool is_source_of(const struct whose *w, const char *name)
            (strcmp(source, DATABASE_ANY_SOURCE) == 0 || is_of(w, source));
 }
 
-/* True if the named database NAME has no cluster name of its own: quorate local 0.3.0 gave all the same. */
+/* True if NAME is a named database whose cluster name is not recorded. quorate local 0.3.0 gave all its
+ * clusters the same name. */
 static bool may_lack_name(const char *name)
 {
     char cluster[DATABASE_CLUSTER_MAX];

@@ -32,9 +32,9 @@ int whose_read(const struct backup_place *place, const struct catalog_entry *ent
 /* Adds "database" and "backup_cluster_name" to OBJECT, if they are known. */
 void whose_put_json(const struct whose *w, json_t *object);
 
-/* Checks that W, the database of the backups in DIR, matches --backups-of, or else --database. Without both,
- * a command that writes to DIR, as USE says, must match the named database of QUORATE_ENDPOINT. A database
- * that is a copy may read the backups of its source. Errors: Q_MISMATCH. */
+/* Checks that W, the database of the backups in DIR, matches --backups-of, or else --database. If neither is
+ * given, a command that writes to DIR, as USE says, must match the named database of QUORATE_ENDPOINT. A
+ * database that is a copy may read the backups of its source. Errors: Q_MISMATCH. */
 int whose_check(const struct whose *w, const struct args *a, const char *dir, enum backup_use use,
                 struct error *e);
 /* Like whose_check(), before a restore into the cluster of CLIENT. Compares W with that cluster's own name if

@@ -265,7 +265,8 @@ static void look_at_address(const struct doctor_node *node, const char *cluster,
     }
 }
 
-/* Reports members that NODE cannot reach. The leader knows this of all, a follower of those it hears. */
+/* Reports members that NODE cannot reach. Only the leader knows the state of all members; a follower knows
+ * that of the members that it hears from. */
 static void look_at_peers(const struct doctor_node *node, struct doctor *d)
 {
     const json_t *members = json_object_get(own(node), "members");
@@ -1096,7 +1097,8 @@ static int ask_all(struct doctor *d, struct error *e)
 }
 
 /* Probes the peer address of NODE. A CONNECTED member may have dialed the connections itself, so its address
- * may still be wrong. Only other members are asked for their id: nodes log that as a refused connection. */
+ * may still be wrong. Only a member that is not CONNECTED is asked for its id, because nodes log that
+ * question as a refused connection. */
 static void check_peer(struct doctor *d, struct peer_probe probe, const struct doctor_node *node,
                        bool connected)
 {

@@ -72,8 +72,8 @@ extern const struct command sql_commands[], kv_commands[], kv_list_commands[], b
 
 enum { COMMAND_DEFAULT_PORT = 4001 };
 
-/* Creates a client with the timeout of the arguments. The endpoints come from --endpoint, or else from
- * QUORATE_ENDPOINT, or else are the default. The caller frees the client. */
+/* Creates a client with the timeout of the arguments. The endpoints come from the first of these that exists:
+ * --endpoint, QUORATE_ENDPOINT, local_access_find(), the default. The caller frees the client. */
 int command_client(const struct args *a, struct client **ret_client, struct error *e);
 /* Returns the endpoints that command_client() would use. Errors: as endpoints_add(). */
 int command_endpoints(const struct args *a, struct endpoints *ret_endpoints, struct error *e);

@@ -64,7 +64,7 @@ static int bind_port(unsigned port, unsigned *ret_port)
 }
 
 /* Counts the quiet ports: those from LOCAL_PORTS_FIRST up to the kernel's range for outgoing connections. A
- * port in that range may be taken by the time that its node starts or restarts. */
+ * port in the kernel's range may be taken by the time that its node starts or restarts. */
 static unsigned count_quiet_ports(void)
 {
     char line[64];
@@ -254,7 +254,7 @@ int local_cluster_create(const char *dir, const struct local_plan *plan, struct 
     c->chosen = plan->chosen;
     c->tls = plan->tls;
     c->flags = json_incref(plan->flags);
-    /* The secret comes after the certificates: check_unused() tolerates only those from a failed attempt. */
+    /* The certificates come first: after a failed attempt, check_unused() accepts them, but not a secret. */
     TRY(plan_nodes(c, plan, e));
     TRY(set_paths(c, e));
     TRY(check_unused(c, e));

@@ -28,7 +28,7 @@ enum {
     MAJORITY_LOOK_MS = 500,     /* interval of the checks for a majority while there is no leader */
     MAJORITY_MISSING_MS = 2000, /* how long to wait for a missing majority to return */
     PROBE_MS = 500,
-    SECOND_OPINIONS = 3, /* fewest /status probes for a majority: an endpoint may be a load balancer */
+    SECOND_OPINIONS = 3, /* least number of /status probes: one endpoint may be a load balancer */
     QUESTION_MAX = 64,
     OUTCOME_BODY_MAX = 4096, /* an answer that says "unknown" is short */
     NOT_MODIFIED = 304,

@@ -23,7 +23,8 @@ int trust_use(const char *ca, struct error *e);
 const char *trust_file(unsigned i);
 /* Applies the TLS, proxy and redirect settings to a libcurl handle that is about to request URL. */
 void trust_set(void *curl, const char *url);
-/* Returns the process's TLS context, borrowed, for connections without libcurl. Errors: Q_NOMEM. */
+/* Returns the process's TLS context, for connections without libcurl. It is borrowed until the next
+ * trust_use(). Errors: Q_NOMEM. */
 int trust_context(struct tls_context **ret_context, struct error *e);
 
 enum { CURL_REASON_MAX = 400 };

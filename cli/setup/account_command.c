@@ -75,7 +75,7 @@ static int run_token(const struct args *a, struct error *e)
         return e->code == Q_INVALID ? OUTCOME_USAGE : (int)e->code;
     }
     if (fstat(STDOUT_FILENO, &st) == 0 && S_ISREG(st.st_mode)) {
-        fchmod(STDOUT_FILENO, SETUP_OWNER); /* --token-file demands this mode, and reports any other */
+        fchmod(STDOUT_FILENO, SETUP_OWNER); /* --token-file refuses a file that all users can read */
     }
     if (args_flag(a, "json")) {
         printf("{\"token\":\"%s\",\"token_sha256\":\"%s\",\"perms\":%s}\n", token, hash, permissions);

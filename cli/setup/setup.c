@@ -133,8 +133,8 @@ static void take_out(struct setup *s, struct setup_node *node)
     s->node[s->count] = out;
 }
 
-/* Returns the port of OPTION, or USED if that is not 0 and OPTION is not given for S. The option applies only
- * to the database of --database, or else to the default one. */
+/* Returns the port in OPTION if the option is given for S or USED is 0, and otherwise USED. The option is
+ * meant only for the database of --database, or else for the default one. */
 static unsigned port_of(const struct setup *s, const char *option, unsigned used)
 {
     bool is_meant = args_given(s->args, option) && (!is_named(s) || args_given(s->args, "database"));
@@ -700,7 +700,8 @@ static int configure_keys(struct setup *s, struct setup_node *node, struct error
     return rv;
 }
 
-/* Writes the master keys, and adds their options to the configurations. Later machines inherit those. */
+/* Writes the master keys, and adds their options to the configurations, which must exist already. A machine
+ * that is added later inherits the options. */
 static int put_keys(struct setup *s, struct error *e)
 {
     bool encrypts = setup_encrypts(s);

@@ -131,8 +131,8 @@ static void put_source(const struct steps *t, const struct setup *s, const struc
     }
 }
 
-/* Appends the quorate restore command for NODE in a cluster of the first MEMBERS nodes. They keep the ids in
- * their certificates. The command repeats those of NODE's options O that affect the results of SQL. */
+/* Appends the quorate restore command for NODE in a cluster of the first MEMBERS nodes. Each keeps the id
+ * in its certificate. The command repeats those of NODE's options O that affect the results of SQL. */
 static void put_restore(const struct steps *t, const struct setup *s, const struct setup_node *node,
                         unsigned members, const struct options *o, const struct options *source,
                         struct buf *command)
@@ -502,7 +502,7 @@ static void print_copying(struct steps *t, const struct setup *s, const struct s
 
 static void print_start(struct steps *t, const struct setup *s, const struct setup_node *node)
 {
-    /* A member of a new cluster is ready only when the others run, so only the last start may wait. */
+    /* For a new, empty named database only the last start waits: no member is ready until others run. */
     bool waits = s->model == NULL || s->is_copy || node == s->node + s->count - 1;
     struct buf command = {.max = SIZE_MAX};
 
