@@ -25,12 +25,13 @@ enum {
     DIRS_OPEN = 8,
 };
 
-/* ---- where to ---- */
+/* ---- the target directory ---- */
 
-/* A new file system has it. */
+/* The root of a new file system has this folder, and still counts as empty. */
 static const char lost_and_found[] = "lost+found";
 
-/* Keeps a name in CTX. That of a database says most, wherever the file system lists it. */
+/* Stores the name of one entry in CTX for the error message. Prefers the database file, whatever the order of
+ * the listing. */
 static void on_entry(void *ctx, const char *name)
 {
     if (strcmp(name, lost_and_found) != 0 && strcmp(ctx, RESTORE_DATABASE_NAME) != 0) {
@@ -51,11 +52,11 @@ static int make_empty_dir(struct restore *r, struct error *e)
                          r->dir, found);
     }
     int rv = restoring_begin(r->env, r->dir, e);
-    r->made = rv != Q_CONFLICT; /* else another restore has begun since */
+    r->made = rv != Q_CONFLICT; /* Q_CONFLICT: another restore has begun meanwhile */
     return rv;
 }
 
-/* With a key, no plain byte gets into DIR. */
+/* Makes and opens the empty directory. With a key, no unencrypted data is ever written to it. */
 static int prepare_dir(struct restore *r, struct seed_config *config, struct error *e)
 {
     int rv = make_empty_dir(r, e);
@@ -82,7 +83,8 @@ static bool is_in_lost_and_found(const char *path, const struct FTW *at)
            strncmp(top, lost_and_found, strlen(lost_and_found)) == 0;
 }
 
-/* The mark goes last, and stays with what cannot be removed. */
+/* Removes PATH, unless it is the directory itself, the marker file, or in lost+found. The caller removes the
+ * marker last, so it stays if a file cannot be removed. */
 static int remove_one(const char *path, const struct stat *st, int type, struct FTW *at)
 {
     (void)st;
@@ -92,7 +94,8 @@ static int remove_one(const char *path, const struct stat *st, int type, struct 
                : remove(path);
 }
 
-/* The next attempt finds DIR as this one did. A walk does not follow a link, not even at its beginning. */
+/* Empties the directory after a failure, so that the restore can be repeated. Resolves the path first,
+ * because nftw() with FTW_PHYS follows no symbolic link, not even at its starting point. */
 static void remove_made(const struct restore *r)
 {
     char real[PATH_MAX];
@@ -104,14 +107,15 @@ static void remove_made(const struct restore *r)
     }
 }
 
-/* ---- out of a backup ---- */
+/* ---- from a backup ---- */
 
 bool restore_is_of_one_backup(const struct restore_database *d)
 {
     return d->at.index == d->manifest.index && d->target.before == 0 && d->target.at_ms == 0;
 }
 
-/* The same content gives the same origin, whichever backup the replay began with. */
+/* Computes the origin, from which the new cluster's id derives. With --at or --before, the same content gives
+ * the same origin, whichever backup the replay began with. */
 static void name_origin(const struct restore_database *d, uint8_t ret_origin[CLUSTER_ORIGIN_BYTES])
 {
     const struct manifest *m = &d->manifest;
@@ -131,7 +135,9 @@ static void name_origin(const struct restore_database *d, uint8_t ret_origin[CLU
     buf_close(&text);
 }
 
-/* They are not taken from the backup: each node that starts or joins later must be given them, too. */
+/* Adds a note for each of foreign-keys and sql-instructions that the old cluster had and the new one lacks.
+ * They are not taken from the backup, because each node that starts or joins later must be given them,
+ * too. */
 static void note_old_options(struct restore *r)
 {
     uint64_t instructions;
@@ -162,7 +168,7 @@ static int from_backup(struct restore *r, struct seed_config *config, struct err
     return 0;
 }
 
-/* ---- out of a plain file ---- */
+/* ---- from an SQLite file ---- */
 
 static bool same_file(const struct stat *a, const struct stat *b)
 {
@@ -170,7 +176,7 @@ static bool same_file(const struct stat *a, const struct stat *b)
            a->st_mtim.tv_nsec == b->st_mtim.tv_nsec;
 }
 
-/* The same file names the same cluster on each machine. */
+/* Computes the SHA-256 of the source file as the origin, so that all machines get the same cluster id. */
 static int hash_file(struct restore *r, uint8_t ret_hash[CLUSTER_ORIGIN_BYTES], struct error *e)
 {
     EVP_MD_CTX *hash = memory_or_end(EVP_MD_CTX_new());
@@ -192,7 +198,8 @@ static int hash_file(struct restore *r, uint8_t ret_hash[CLUSTER_ORIGIN_BYTES], 
     return rv;
 }
 
-/* Nothing is said of a file in which another program has written, and whose rows are those of the node. */
+/* Adds a note that the file has changed since a node wrote it, if rows differ or a bit has flipped. There is
+ * no note if another program wrote to the file but left the rows unchanged. */
 static void note_pages(struct restore *r, const struct adopt_notes *notes)
 {
     char flipped[80] = "";
@@ -243,8 +250,8 @@ static int copy_content(const struct restore *r, struct env *from_env, const cha
     return rv;
 }
 
-/* The data keys of an encrypted node's database are in its directory, and SQLite reads through those of DIR:
- * so it gets a copy in DIR. */
+/* Copies the database of an encrypted node into R->dir. The data keys of the source are in that node's
+ * directory, but SQLite reads through the keys of R->dir. */
 static int copy_encrypted(const struct restore *r, char ret_copy[WHOLE_FILE_PATH_MAX], struct error *e)
 {
     char path[PATH_BYTES];
@@ -341,7 +348,7 @@ static int make_node(struct restore *r, struct error *e)
         .instructions_max = r->instructions_max,
         .result_max = RESTORE_RESULT_MAX,
         .scan = r->scan,
-        .adopts_pinned = true, /* the systems of the members may have different SQLites */
+        .adopts_pinned = true, /* the members' machines may have different versions of SQLite */
     };
     int rv = r->database != NULL ? from_backup(r, &config, e) : from_file(r, &config, e);
 

@@ -1,8 +1,9 @@
-/* restore: the directory of a node of a new cluster, out of a directory of backups or of a plain SQLite file.
- * No node runs meanwhile. It does not know the command line.
+/* restore: makes the data directory of a node of a new cluster, from backups or from an SQLite file. No node
+ * runs in that directory meanwhile. The module does not read the command line.
  *
- * What it reads stays as it is. DIR is marked (cluster/directory/restoring.h) until it is a node's: one that
- * was broken off is refused by quorated, and by a second restore. One that fails leaves DIR empty. */
+ * The source stays unchanged. DIR has a marker file (cluster/directory/restoring.h) until it is complete, so
+ * quorated and a second restore refuse the directory of an interrupted restore. A failed restore leaves DIR
+ * empty. */
 #ifndef QUORATE_CLI_BACKUP_RESTORE_H
 #define QUORATE_CLI_BACKUP_RESTORE_H
 
@@ -14,41 +15,42 @@ enum { RESTORE_NAME_MAX = 256 };
 
 struct restore {
     struct env *env;
-    /* As crypt_dir_open(), with the operator's key, if there is one. NULL: DIR is plain. */
+    /* Opens a directory like crypt_dir_open(), with the operator's key if there is one. If this field is
+     * NULL, DIR is not encrypted. */
     int (*open_dir)(void *ctx, const char *dir, enum crypt_dir_use use, struct crypt_dir *ret_dir,
                     struct error *e);
     void *ctx;
-    struct restore_database *database; /* open; NULL: FROM counts */
+    struct restore_database *database; /* the opened backups; if NULL, the source is FROM */
     const char *from;                  /* an SQLite file */
-    const char *dir;                   /* must be empty, or is made */
+    const char *dir;                   /* must be empty; created if it is missing */
     uint64_t id;
     const struct peers_member *members;
     unsigned count;
-    const char *cluster_name;  /* NULL: that of the backup, or "quorate" */
+    const char *cluster_name;  /* NULL: the name in the backup, or "quorate" for a file */
     uint64_t instructions_max; /* 0: the default */
     bool foreign_keys;
-    bool scan;                   /* read all of the content once more and compare it with its digest */
-    struct restore_notes *notes; /* what did not match on the way, though the content is sound */
-    /* What was made. */
+    bool scan;                   /* read the new database again, and compare it with its digest */
+    struct restore_notes *notes; /* gets warnings about differences that do not stop the restore */
+    /* Results: */
     uint64_t at_index, at_term;
     char name[RESTORE_NAME_MAX]; /* of the new cluster */
     bool encrypted;
     /* Private: */
     struct crypt_dir files; /* for all files in DIR */
-    bool made;              /* DIR was empty: what is in it now was made here */
+    bool made;              /* DIR was empty, so this restore made all files in it */
 };
 
-/* Blocking. Errors: Q_NOT_FOUND there is no FROM; Q_CONFLICT DIR is not empty, or an SQLite file is in use or
- * lacks what is in its WAL; Q_INVALID it is empty; as OPEN_DIR, restore_database_make(), store_adopt() and
- * seed_make().
- */
+/* Restores the node. Blocks. Errors: Q_NOT_FOUND FROM does not exist; Q_CONFLICT DIR is not empty, or FROM is
+ * in use or has data in its WAL; Q_INVALID FROM is empty; as OPEN_DIR, restore_database_make(), store_adopt()
+ * and seed_make(). */
 int restore_run(struct restore *r, struct error *e);
 
-/* Whether PATH is a file of an encrypted node. Only a restore into a directory can read it. */
+/* True if PATH is a file of an encrypted node. Only a restore into a directory can read it. */
 bool restore_is_encrypted(const char *path);
 
-/* After a run from backups: whether the new cluster is named after the backup, as --index names it, and not
- * after the content, as --at and --before name it. All members must be restored in the same way. */
+/* Call it after a restore from backups. True if the new cluster's identity derives from one backup, as with
+ * --index; false if it derives from the restored content, as with --at and --before. All members must be
+ * restored in the same way. */
 bool restore_is_of_one_backup(const struct restore_database *d);
 
 #endif

@@ -1,5 +1,5 @@
-/* restore: the database of a backup, of any moment behind it, or of an SQLite file, as a file, as tables
- * of the running cluster, or as the directory of a node of a new cluster. */
+/* restore: restores a backup, any later moment of the archived log, or an SQLite file. The result is a file,
+ * tables in the running cluster, or the directory of a node of a new cluster. */
 #include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
@@ -58,7 +58,7 @@ struct job {
     const struct args *args;
     struct env *env;
     const char *from;
-    bool of_backups; /* else FROM is an SQLite file */
+    bool of_backups; /* true if FROM has backups; false if it is an SQLite file */
     struct backup_place *place;
     struct whose whose;
     struct restore_database database;
@@ -75,7 +75,7 @@ static const char *const of_table[] = {"as", "replace", NULL};
 static const char *const of_dir[] = {
     "id", "members", "cluster-name", "foreign-keys", "no-scan", "sql-instructions", NULL};
 
-/* The first of NAMES that is given; the NULL at their end if none is. */
+/* Returns a pointer to the first option in NAMES that is given, or to the NULL that ends NAMES. */
 static const char *const *first_given(const struct args *a, const char *const *names)
 {
     while (*names != NULL && !args_given(a, *names)) {
@@ -123,7 +123,7 @@ static int check_options(const struct args *a, struct error *e)
     return check_belong(a, of_dir, "dir", e);
 }
 
-/* INDEX or INDEX-TERM. */
+/* Parses NAME, which is INDEX or INDEX-TERM, into T. */
 static int take_backup_name(const char *name, struct restore_target *t, struct error *e)
 {
     char *end = NULL;
@@ -150,7 +150,7 @@ static int take_target(struct job *job, struct error *e)
                                   : time_option(a, "at", env_wall_ms(job->env), &t->at_ms, e);
 }
 
-/* ---- where from ---- */
+/* ---- the source ---- */
 
 static int check_whose(const struct job *job, struct client *client, struct error *e)
 {
@@ -173,7 +173,8 @@ static int open_backups(struct job *job, struct client *client, struct error *e)
     return check_whose(job, client, e);
 }
 
-/* CLIENT: of the cluster that gets the data; NULL: none does. */
+/* Opens the backups in --from, or checks the options for an SQLite file. CLIENT is connected to the cluster
+ * that gets the data, or NULL if no running cluster does. */
 static int open_source(struct job *job, struct client *client, struct error *e)
 {
     const struct args *a = job->args;
@@ -200,7 +201,7 @@ static int open_source(struct job *job, struct client *client, struct error *e)
                : 0;
 }
 
-/* ---- what is told ---- */
+/* ---- progress and the report ---- */
 
 static void show_phase(void *progress, const char *unit, const char *done)
 {
@@ -223,7 +224,7 @@ static double seconds_of(const struct job *job)
     return (double)(clock_us() - job->started_us) / 1e6;
 }
 
-/* OBJECT is taken. */
+/* Adds the members that all results have to OBJECT, prints it, and releases it. */
 static int tell_json(const struct job *job, json_t *object)
 {
     const struct restore_database *d = &job->database;
@@ -270,7 +271,7 @@ static void tell_moment(const struct job *job)
     }
 }
 
-/* PATH is plain. */
+/* If the backups are encrypted, prints a note that the result PATH is not, followed by ADVICE. */
 static void note_decrypted(const struct job *job, const char *path, const char *advice)
 {
     if (job->of_backups && job->place->sealed != NULL) {
@@ -401,7 +402,7 @@ static void tell_node(const struct job *job, const struct restore *r)
     printf("restored node %" PRIu64 " into %s at index %" PRIu64 " of term %" PRIu64 ", in %.1f s\n", r->id,
            r->dir, r->at_index, r->at_term, seconds_of(job));
     tell_moment(job);
-    /* Quorated has to be told at each start what decides results. */
+    /* quorated needs the options that affect the results of SQL at each start. */
     printf("Start it with: quorated --dir %s%s", r->dir, r->foreign_keys ? " --foreign-keys" : "");
     if (r->instructions_max != 0) {
         printf(" --sql-instructions %" PRIu64, r->instructions_max);

@@ -36,8 +36,9 @@ int restore_file_check(const char *path, struct error *e)
     return 0;
 }
 
-/* SQLite cannot read a file in WAL mode where it cannot create the -shm file, as on a read-only disk. The
- * database is closed, so two bytes of its header are all that is left of that mode. */
+/* Switches the file FD from WAL mode to a rollback journal. SQLite cannot read a file in WAL mode where it
+ * cannot create the -shm file, as on a read-only disk. The database is closed, so only two bytes of its
+ * header record the mode. */
 static bool leave_wal_mode(int fd)
 {
     enum { FILE_FORMAT_OFFSET = 18 };
@@ -64,7 +65,7 @@ static int finish_file(const char *path, uint64_t *ret_bytes, struct error *e)
     return rv;
 }
 
-/* Some file systems, such as NFS, do not know the flag. */
+/* Renames FROM to TO unless TO exists. Uses link() where RENAME_NOREPLACE is unsupported, as on NFS. */
 static int rename_to_new(const char *from, const char *to, struct error *e)
 {
     if (renameat2(AT_FDCWD, from, AT_FDCWD, to, RENAME_NOREPLACE) == 0 ||

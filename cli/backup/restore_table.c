@@ -20,20 +20,21 @@
 
 /* The staging table of table T is _restore_RUN_T. Each run has its own, so two runs never mix their rows. */
 #define STAGING_PREFIX "_restore_"
-/* The name of AUTOINCREMENT counters during the last transaction. No table can have it. */
+/* The last transaction keeps AUTOINCREMENT counters under this name in sqlite_sequence. No table can have
+ * it. */
 #define PARKED "'sqlite_parked'"
 
 enum {
     RUN_DIGITS = 12,
     STAGING_HEAD = sizeof STAGING_PREFIX + RUN_DIGITS, /* bytes before T */
     BATCH_MS = 60 * 1000,
-    LONG_WRITE_MS = 3600 * 1000, /* of a write whose time grows with the table */
-    MANY_ROWS = 100000,          /* copying or indexing them takes a second or more */
+    LONG_WRITE_MS = 3600 * 1000, /* timeout of a write whose duration grows with the table */
+    MANY_ROWS = 100000,          /* copying or indexing so many takes a second or more */
 };
 
 struct cluster_schema {
     json_t *objects;   /* rows of sqlite_schema; NULL: none */
-    bool foreign_keys; /* the cluster enforces them */
+    bool foreign_keys; /* the cluster enforces foreign keys */
 };
 
 /* The restore of one table. */
@@ -42,13 +43,13 @@ struct run {
     struct run *next;
     struct table_source source;
     const char *name; /* of the table in the cluster */
-    bool is_copy;     /* NAME is another one than in the file */
-    char *staging;    /* sqlite3_free() it */
-    bool renames;     /* the staging table becomes the table; else its rows are copied */
-    struct buf first; /* the transaction before the rows */
+    bool is_copy;     /* NAME differs from the name in the file */
+    char *staging;    /* name of the staging table; free it with sqlite3_free() */
+    bool renames;     /* true: the staging table is renamed; false: its rows are copied */
+    struct buf first; /* the transaction that creates the staging table */
     bool has_staging; /* FIRST was sent */
     unsigned indexes, triggers;
-    unsigned late_indexes; /* that the last transaction builds */
+    unsigned late_indexes; /* the indexes that the last transaction builds */
     struct table_definition definition;
     unsigned triggers_left_out;
 };
@@ -56,8 +57,8 @@ struct run {
 struct runs {
     struct restore_table *r;
     struct cluster_schema cluster;
-    struct run *first; /* in the order of the command */
-    struct buf last;   /* the transaction behind the rows, without the rebuilds */
+    struct run *first; /* a list, in the order of the command line */
+    struct buf last;   /* the last transaction, without the rebuilds of full text indexes */
     bool last_was_sent;
 };
 
@@ -81,8 +82,8 @@ static size_t count_results(const struct client_response *response)
     return count;
 }
 
-/* Runs the statements of BODY, all or none. The number of an error Q_SQL is that of the statement, from 1, or
- * 0 for the end of the transaction. */
+/* Runs the statements of BODY in one transaction. After Q_SQL, E->number is the number of the failed
+ * statement, from 1, or 0 if the commit failed. */
 static int execute(struct client *client, const struct buf *body, enum client_policy policy,
                    uint64_t timeout_ms, struct error *e)
 {
@@ -104,7 +105,7 @@ static int execute(struct client *client, const struct buf *body, enum client_po
             rv = sql_result_check(&response.body, e);
         }
     }
-    if (rv == Q_IO && response.status == 200) { /* the end of the transaction has failed */
+    if (rv == Q_IO && response.status == 200) { /* the commit has failed */
         const struct error whole = *e;
         rv = statement_error_of(e, whole.text);
         error_because(e, e->reason, 0);
@@ -115,7 +116,7 @@ static int execute(struct client *client, const struct buf *body, enum client_po
     return rv;
 }
 
-/* RET_RESULTS, one for each statement of the JSON text BODY, is to be released. */
+/* Runs the queries in the JSON text BODY. The caller releases *RET_RESULTS, which has one result for each. */
 static int query(struct client *client, const char *body, size_t len, json_t **ret_results, struct error *e)
 {
     const struct client_request request = {.method = "POST",
@@ -153,7 +154,7 @@ static json_int_t number_of(const json_t *results, size_t statement)
 
 /* ---- the schema of the cluster ---- */
 
-/* Replaces what SCHEMA has. */
+/* Reads the cluster's schema, and replaces the content of SCHEMA with it. */
 static int read_schema(struct client *client, struct cluster_schema *schema, struct error *e)
 {
     static const char body[] =
@@ -171,7 +172,8 @@ static int read_schema(struct client *client, struct cluster_schema *schema, str
     return rv;
 }
 
-/* Triggers have names of their own; tables, views and indexes share theirs. NULL: there is none. */
+/* Returns the object NAME, or NULL. TRIGGER chooses the namespace: triggers have their own, and tables, views
+ * and indexes share one. */
 static const json_t *find_object(const struct cluster_schema *schema, const char *name, bool trigger)
 {
     const json_t *object;
@@ -195,7 +197,7 @@ static bool is_reserved(const char *name)
            sqlite3_strnicmp(name, "sqlite_", sizeof "sqlite_" - 1) == 0;
 }
 
-/* NAME and SQL are those of a table in the file or in the cluster. */
+/* Fails if the table with this NAME and SQL, in the file or in the cluster, belongs to a built-in store. */
 static int check_not_of_store(const char *name, const char *sql, struct error *e)
 {
     if (store_tables_has_with_files(name, sql)) {
@@ -245,7 +247,8 @@ static int check_free(const struct cluster_schema *schema, const char *name, boo
     return 0;
 }
 
-/* RET_OLD: TARGET of /status names rules without packed rows. An account may have no right to ask. */
+/* Reads a command version from the route TARGET, and sets *RET_OLD if it lacks packed rows. If the account
+ * may not ask, *RET_OLD is false. */
 static int ask_command_version(struct client *client, const char *target, bool *ret_old, struct error *e)
 {
     const struct client_request request = {
@@ -260,7 +263,7 @@ static int ask_command_version(struct client *client, const char *target, bool *
     return 0;
 }
 
-/* A new cluster takes the newest rules with its first write. */
+/* Fails unless the cluster supports packed rows, or will at its next write, as a new cluster does. */
 static int check_release(struct client *client, struct error *e)
 {
     bool old = false;
@@ -285,7 +288,7 @@ static int check_table(const struct restore_table *r, const struct cluster_schem
     return check_free(schema, name, r->replace, e);
 }
 
-/* Only the file tells whether a name with a comma is a list. */
+/* Skips names with a comma: only the file shows whether such a name is a table or a list. */
 int restore_table_check(const struct restore_table *r, struct error *e)
 {
     struct cluster_schema schema = {.objects = NULL};
@@ -301,7 +304,7 @@ int restore_table_check(const struct restore_table *r, struct error *e)
     return check_release(r->client, e);
 }
 
-/* The run that gives the cluster a table of this name; NULL: none. */
+/* Returns the run that creates the table NAME in the cluster, or NULL. */
 static const struct run *run_of(const struct runs *all, const char *name)
 {
     const struct run *run = all->first;
@@ -334,7 +337,8 @@ static bool is_staging(const char *name)
            name[n + RUN_DIGITS] == '_';
 }
 
-/* Of two runs for one table, the later one wins. A run for another table may still be at work. */
+/* Drops the staging tables of earlier restores of the same tables, so the later restore wins. Only reports
+ * other staging tables, since their restores may still be running. */
 static int drop_leftovers(struct runs *all, struct error *e)
 {
     bool dropped = false;
@@ -356,12 +360,12 @@ static int drop_leftovers(struct runs *all, struct error *e)
         }
     }
     if (rv == 0 && dropped) {
-        return read_schema(all->r->client, &all->cluster, e); /* without its indexes */
+        return read_schema(all->r->client, &all->cluster, e); /* the dropped indexes are gone, too */
     }
     return rv;
 }
 
-/* "c1,c2,c3", or with PLACES "?,?,?"; a NUL is behind it. */
+/* Returns the list "c1,c2,c3" of the columns, or with PLACES "?,?,?", followed by a NUL. */
 static struct buf staging_columns(const struct run *run, bool places)
 {
     struct buf list = {.max = SIZE_MAX};
@@ -378,8 +382,8 @@ static struct buf staging_columns(const struct run *run, bool places)
     return list;
 }
 
-/* The statement for one row of the source, and a NUL. OR ABORT: a conflict clause of the table must not drop
- * rows silently. */
+/* Appends the INSERT for one row of the source, and a NUL. It has OR ABORT, so that a conflict clause of the
+ * table cannot drop rows silently. */
 static int put_insert(const struct run *run, struct buf *sql, struct error *e)
 {
     const struct schema_rows *rows = &run->source.rows;
@@ -418,7 +422,7 @@ static int send_batch(const struct run *run, const struct buf *sql, struct error
     return rv;
 }
 
-/* The first batch has been read. */
+/* Sends all rows to the staging table. choose_method() has read the first batch already. */
 static int fill_staging(struct run *run, struct error *e)
 {
     struct table_source *source = &run->source;
@@ -457,7 +461,8 @@ static int put_definition(struct run *run, const struct schema_object *o, const 
     return rv;
 }
 
-/* The columns of a staging table that is copied have no type, so they change no value. */
+/* Adds the CREATE TABLE of the staging table. If its rows will be copied, its columns have no type, so that
+ * they convert no value. */
 static int put_staging(struct run *run, struct error *e)
 {
     if (run->renames) {
@@ -473,7 +478,8 @@ static int put_staging(struct run *run, struct error *e)
     return rv;
 }
 
-/* With legacy_alter_table, SQLite does not refuse the views and triggers that name the missing table. */
+/* Adds the rename of the staging table. Without legacy_alter_table, SQLite would refuse it because of views
+ * and triggers that name the dropped table. */
 static int put_rename(const struct run *run, struct buf *body, struct error *e)
 {
     TRY(insert_statement(body, e, "PRAGMA legacy_alter_table = ON"));
@@ -501,7 +507,7 @@ static int put_rows(const struct run *run, struct buf *body, struct error *e)
     return insert_statement(body, e, "DROP TABLE %w", run->staging);
 }
 
-/* The counter of the old table is kept. */
+/* Adds the DROP of the old table. Keeps its AUTOINCREMENT counter under the name PARKED. */
 static int put_drop(const struct run *run, struct buf *body, struct error *e)
 {
     if (run->source.autoincrement && find_object(&run->all->cluster, "sqlite_sequence", false) != NULL) {
@@ -512,7 +518,7 @@ static int put_drop(const struct run *run, struct buf *body, struct error *e)
     return insert_statement(body, e, "DROP TABLE IF EXISTS %w", run->name);
 }
 
-/* The larger of the two counters stays: AUTOINCREMENT never gives an id twice. */
+/* Keeps the larger of the old and the restored counter: AUTOINCREMENT never reuses an id. */
 static int put_counter(const struct run *run, struct buf *body, struct error *e)
 {
     if (run->source.has_counter) {
@@ -527,7 +533,8 @@ static int put_counter(const struct run *run, struct buf *body, struct error *e)
     return insert_statement(body, e, "DELETE FROM sqlite_sequence WHERE name = " PARKED);
 }
 
-/* The objects of the replaced table go with it. */
+/* True if an index or trigger cannot get NAME. The names of the replaced table's objects count as free, since
+ * they are dropped with it. */
 static bool is_taken(const struct run *run, const char *name, bool trigger)
 {
     const json_t *object = find_object(&run->all->cluster, name, trigger);
@@ -536,7 +543,8 @@ static bool is_taken(const struct run *run, const char *name, bool trigger)
            (object != NULL && sqlite3_stricmp(object_text(object, OBJECT_TABLE), run->name) != 0);
 }
 
-/* An index of a copy gets the copy's name as a suffix. A name that is taken gets a number. */
+/* Adds the CREATE of the index or trigger O. An index of a copy gets the copy's name as a suffix. A name that
+ * is taken gets a number. */
 static int put_dependent(struct run *run, const struct schema_object *o, bool trigger, struct error *e)
 {
     const char *joint = run->is_copy ? "_" : "", *suffix = run->is_copy ? run->name : "";
@@ -562,7 +570,7 @@ static int put_dependent(struct run *run, const struct schema_object *o, bool tr
     return rv;
 }
 
-/* Triggers come behind the rows, so none fires. */
+/* Adds the indexes and triggers of the table. Triggers are created after the rows, so none fires. */
 static int put_dependents(struct run *run, struct error *e)
 {
     const struct schema_list *list = &run->source.list;
@@ -605,9 +613,10 @@ static int put_table(struct run *run, struct error *e)
     return put_dependents(run, e);
 }
 
-/* With foreign_keys off, DROP TABLE cascades to no other table, rows may come before their parents, and the
- * node checks all keys at the end. A staging table that is renamed has been checked row by row. A full text
- * index comes behind the tables, since it reads one. */
+/* Builds the first transaction of each run, and the last one. With foreign_keys off, DROP TABLE cascades to
+ * no other table, rows may come before their parents, and the node checks all keys at the end. The keys of a
+ * staging table that is renamed were checked row by row. Full text indexes come after the tables that they
+ * read. */
 static int put_transactions(struct runs *all, struct error *e)
 {
     bool checks_at_end = all->r->replace;
@@ -628,7 +637,7 @@ static int put_transactions(struct runs *all, struct error *e)
 
 /* ---- full text indexes of the cluster ---- */
 
-/* Their content has changed, and no trigger has told them. */
+/* Lists the full text indexes to rebuild: their content table is restored, and that fires no trigger. */
 static void choose_rebuilds(const struct runs *all)
 {
     const json_t *objects = all->cluster.objects;
@@ -646,7 +655,7 @@ static void choose_rebuilds(const struct runs *all)
     }
 }
 
-/* Puts the last transaction into BODY, and behind it the statements that rebuild full text indexes. */
+/* Puts the last transaction into BODY, followed by the statements that rebuild full text indexes. */
 static int put_last_request(const struct runs *all, struct buf *body, struct error *e)
 {
     const json_t *rebuilt = all->r->rebuilt;
@@ -661,8 +670,8 @@ static int put_last_request(const struct runs *all, struct buf *body, struct err
     return 0;
 }
 
-/* An index that does not fit the restored table, or whose view lacks another table, does not keep the table
- * from coming back. */
+/* Runs the last transaction. If the rebuild of a full text index fails, warns and runs it again without that
+ * rebuild. The index may not fit the restored table, or its view may lack another table. */
 static int execute_last(struct runs *all, struct error *e)
 {
     json_t *rebuilt = all->r->rebuilt;
@@ -689,7 +698,7 @@ static int execute_last(struct runs *all, struct error *e)
     }
 }
 
-/* Whether a trigger that came back with the table names NAME. */
+/* True if a trigger that was restored with the table names NAME. */
 static bool feeds(const struct run *run, const char *name)
 {
     const struct schema_list *list = &run->source.list;
@@ -731,7 +740,8 @@ static void note_full_text(const struct run *run)
 
 /* ---- the run ---- */
 
-/* FAILED: the run whose rows were being sent; NULL: none. */
+/* Adds the outcome and advice to E. FAILED is the run that failed to stage its rows, or NULL if the last
+ * transaction failed. */
 static void explain(const struct runs *all, const struct run *failed, struct error *e)
 {
     const struct run *run = failed != NULL ? failed : all->first;
@@ -752,7 +762,7 @@ static void explain(const struct runs *all, const struct run *failed, struct err
     error_wrap(e, "table %s%s not restored", run->name, several ? " and the others were" : " was");
 }
 
-/* If the cluster does not answer, the next run drops it. */
+/* Drops the staging table after the error FAILURE. If the cluster does not answer, the next restore does. */
 static void abandon_staging(const struct run *run, int failure)
 {
     struct error ignored;
@@ -797,7 +807,8 @@ static int copy_tables(struct runs *all, struct error *e)
     return (int)e->code;
 }
 
-/* A rule names its table, so it does not apply to a copy. The account may have no right to ask. */
+/* Prints a note if the table has retention rules. A rule names its table, so it does not apply to a copy.
+ * Errors are ignored: the account may lack the permission to ask. */
 static void note_rules(const struct run *run)
 {
     struct buf body = {.max = SIZE_MAX};
@@ -847,7 +858,8 @@ static int choose_names(struct run *run, struct error *e)
     return run->staging != NULL ? 0 : error_set(e, Q_NOMEM, "out of memory for a name");
 }
 
-/* Whether a row's foreign keys can be checked when it arrives: each names a table that exists and stays. */
+/* True if a row's foreign keys can be checked when it arrives: each names a table that exists in the cluster
+ * and is not restored. */
 static bool has_its_parents(const struct run *run)
 {
     const struct buf *parents = &run->source.parents;
@@ -863,7 +875,8 @@ static bool has_its_parents(const struct run *run)
     return true;
 }
 
-/* Reads the first batch. A table without a second one is copied, which keeps the text of its definition. */
+/* Reads the first batch, and sets RUN->renames. A table of a single batch is copied, not renamed, which keeps
+ * the text of its definition unchanged. */
 static int choose_method(struct run *run, struct error *e)
 {
     struct table_source *s = &run->source;
@@ -881,7 +894,7 @@ static void run_free(struct run *run)
     free(run);
 }
 
-/* A table that is named twice is restored once. */
+/* Appends a run for TABLE to ALL. A table that is named twice is restored once. */
 static int add_run(struct runs *all, const char *path, const char *table, struct error *e)
 {
     struct run *run = memory_or_end(calloc(1, sizeof *run)), **end = &all->first;
@@ -940,7 +953,7 @@ static void report(const struct runs *all)
         const char *table = run->source.table->name;
         bool replaced = find_object(&all->cluster, run->name, false) != NULL;
 
-        /* The only table keeps the spelling of the command. */
+        /* A single table is reported as the command line spells it. */
         table = r->count == 1 && sqlite3_stricmp(r->tables[0], table) == 0 ? r->tables[0] : table;
         json_array_append_new(
             r->restored, json_pack("{s:s,s:I,s:i,s:i,s:b}", "table", r->as != NULL ? r->as : table, "rows",
