@@ -50,6 +50,19 @@ TEST_CASE(reals_with_few_decimals_look_as_printf_writes_them)
     }
 }
 
+TEST_CASE(reals_with_exponents_keep_their_values_in_json)
+{
+    json_t *reals = json_pack("[f,f,f,f,s]", 1.5e20, 2.5e-5, 0.1, 2.0, "1.50");
+    char *text = json_text(reals);
+    json_t *again = json_loads(text, 0, NULL);
+
+    assert_true(json_equal(reals, again));
+    assert_non_null(strstr(text, ",0.1,2.0,"));
+    json_decref(again);
+    free(text);
+    json_decref(reals);
+}
+
 TEST_CASE(values_that_a_node_never_packs_are_refused)
 {
     struct cell c;
