@@ -36,9 +36,14 @@ static int add_change(json_t *changes, const char *action, const char *text, str
     if (has_argument && (colon == NULL || colon == text)) {
         return error_set(e, Q_INVALID, "--%s %s: write COLUMN:%s", action, text, rounds ? "DIGITS" : "TEXT");
     }
+    char *end = NULL;
+    long digits = rounds ? strtol(colon + 1, &end, 10) : 0;
+    if (rounds && (end == colon + 1 || *end != '\0')) {
+        return error_set(e, Q_INVALID, "--round %s: DIGITS must be a whole number, as in price:2", text);
+    }
     json_t *change;
     if (has_argument) {
-        json_t *argument = rounds ? json_integer(strtol(colon + 1, NULL, 10)) : json_string(colon + 1);
+        json_t *argument = rounds ? json_integer(digits) : json_string(colon + 1);
 
         change = json_pack("[s,s#,o]", action, text, (int)(colon - text), argument);
     } else {
