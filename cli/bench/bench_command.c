@@ -16,6 +16,7 @@
 #include "cli/sql/sql_result.h"
 
 enum { PAUSE_US = 20 * 1000, POLL_MS = 20, TARGET_MAX = 512, FILL_ERRORS_MAX = 1000, VALUES = 64 };
+enum { NAMESPACE_MAX = 128 }; /* the limit of the nodes; such a name fits into TARGET_MAX */
 
 /* FILLING -> WARMING -> MEASURING -> ENDED; FILLING only where there are gets or updates */
 enum phase { FILLING, WARMING, MEASURING, ENDED };
@@ -42,7 +43,8 @@ struct bench {
     enum phase phase;
     unsigned idle;
     unsigned fill_next, filled, fill_errors; /* progress of the phase FILLING */
-    uint64_t last_ack_us, next_due_us;
+    uint64_t last_ack_us;
+    uint64_t first_due_us, scheduled; /* with --rate: when the first request was due, and their count */
     struct error failed;
 };
 
@@ -147,8 +149,8 @@ static void start_next(struct bench *b, unsigned number)
         c->key = (unsigned)((dice >> 32) % b->plan->keys);
         c->due_us = 0;
         if (b->plan->rate > 0) {
-            c->due_us = b->next_due_us != 0 ? b->next_due_us : clock_us();
-            b->next_due_us = c->due_us + 1000000 / b->plan->rate;
+            b->first_due_us = b->scheduled > 0 ? b->first_due_us : clock_us();
+            c->due_us = b->first_due_us + b->scheduled++ * 1000000 / b->plan->rate;
         }
     }
     if (c->due_us > clock_us()) {
@@ -514,6 +516,9 @@ static int make_plan(const struct args *a, struct bench_plan *plan, struct endpo
                                 .level = args_text(a, "level")};
     if (strspn(ns, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-") != strlen(ns)) {
         return error_set(e, Q_INVALID, "--namespace: a name has only letters, digits, _, . and -");
+    }
+    if (strlen(ns) > NAMESPACE_MAX) {
+        return error_set(e, Q_INVALID, "--namespace: a name has at most %d characters", NAMESPACE_MAX);
     }
     if (plan->connections > 0 &&
         (plan->connections > plan->clients || plan->clients > WIRE_DEPTH_MAX * plan->connections)) {
