@@ -427,6 +427,11 @@ static int work(struct run *r, struct error *e)
         if (one->under_way && !dry) { /* the user confirmed the interrupted recovery already */
             return recover(r, one, e);
         }
+        if (one->under_way && json) {
+            answer_print(
+                json_pack("{s:b,s:b,s:s}", "recovered", false, "interrupted", true, "dir", one->dir));
+            return 0;
+        }
         if (one->under_way) {
             printf("A recovery of %s was interrupted. Without --dry-run, this command completes it.\n",
                    one->dir);

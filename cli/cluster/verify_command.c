@@ -164,7 +164,7 @@ static int verify_all(struct client *client, const struct cluster_view *view, bo
 
 /* Sends node ID the operator's decision on its disputed data: CONTENT is "keep" or "discard". */
 static int decide(struct client *client, const struct cluster_view *view, const char *content, uint64_t id,
-                  struct error *e)
+                  bool json, struct error *e)
 {
     const char *url = NULL;
     char target[64];
@@ -177,6 +177,10 @@ static int decide(struct client *client, const struct cluster_view *view, const 
     }
     snprintf(target, sizeof target, "/v1/verify?content=%s", content);
     TRY(answer_probe(client, url, "POST", target, JUDGE_MS, NULL, e));
+    if (json) {
+        answer_print(json_pack("{s:I,s:s}", "node", (json_int_t)id, "content", content));
+        return 0;
+    }
     printf("node %" PRIu64 " %s\n", id,
            strcmp(content, "keep") == 0 ? "answers out of its own content again"
                                         : "gets the content of the others");
@@ -199,8 +203,9 @@ static int verify_run(const struct args *a, struct client *client, struct error 
     }
     int rv = cluster_view_fetch(client, client->timeout_ms, &view, e); /* a slow node is no failure */
     if (rv == 0) {
-        rv = content != NULL ? decide(client, &view, content, (uint64_t)args_number(a, content), e)
-                             : verify_all(client, &view, args_flag(a, "json"), e);
+        rv = content != NULL
+                 ? decide(client, &view, content, (uint64_t)args_number(a, content), args_flag(a, "json"), e)
+                 : verify_all(client, &view, args_flag(a, "json"), e);
     }
     cluster_view_close(&view);
     return rv;

@@ -1,4 +1,6 @@
 """Two of three nodes run, and have different content."""
+import json
+
 from kit import scene
 
 
@@ -58,7 +60,8 @@ def an_operator_sees_it_and_may_decide(nodes):
 
     status = nodes.shell("quorate status", at=[leader])
     assert "leader (disputed)" in status and "quorate verify --discard" in status
-    nodes.shell(f"quorate verify --discard {changed.number}", at=[leader])
+    decided = nodes.shell(f"quorate verify --discard {changed.number} --json", at=[leader])
+    assert json.loads(decided) == {"node": changed.number, "content": "discard"}
 
     changed.wait_said(" rebuilt ")
     leader.wait_said("dispute_ended")
