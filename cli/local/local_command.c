@@ -400,6 +400,9 @@ static int local_create(const struct args *a, const char *dir, struct local_clus
     if (args_flag(a, "temporary")) {
         json_array_append_new(plan.flags, json_string("--temporary"));
     }
+    if (rv == 0 && json_array_size(plan.flags) > LOCAL_FLAGS_MAX) {
+        rv = error_set(e, Q_INVALID, "the nodes take at most %d flags, with --temporary", LOCAL_FLAGS_MAX);
+    }
     if (rv == 0 && local_flags_are_temporary(plan.flags)) {
         rv = args_given(a, "nodes") && plan.nodes != 1
                  ? error_set(e, Q_INVALID, "--temporary starts one node, not %u: leave out --nodes",
