@@ -199,7 +199,7 @@ static void *log_lines_run(void *arg)
         l->ending = false;
         pthread_mutex_unlock(&l->lock);
         tell_all(l, &mine, dropped);
-        if (ends && l->config.ended != NULL) {
+        if (ends && l->config.ended != NULL && !atomic_load(&l->left)) {
             l->config.ended(l->config.ended_ctx, &l->why); /* WHY is set once, before ENDING */
         }
         pthread_mutex_lock(&l->lock);
@@ -384,11 +384,12 @@ void log_lines_close(struct log_lines *l)
     }
     done = l->done;
     l->left = !done;
+    if (!done) {
+        pthread_detach(l->thread); /* after the unlock, the thread may destroy L at any time */
+    }
     pthread_mutex_unlock(&l->lock);
     if (done) {
         pthread_join(l->thread, NULL);
         destroy(l);
-    } else {
-        pthread_detach(l->thread); /* the thread destroys L when it ends */
     }
 }

@@ -1,6 +1,9 @@
 /* What is written of lines that come again and again. */
 #include "node/log_lines.h"
 
+#include <pthread.h>
+#include <semaphore.h>
+
 #include "node/events.h"
 #include "node/log_events.h"
 #include "tests/unit/test.h"
@@ -152,4 +155,50 @@ TEST_CASE(an_event_that_needs_an_operator_is_no_info)
             fail_msg("%s", events[i].name);
         }
     }
+}
+
+static struct {
+    sem_t began, may_return, thread_ended;
+    pthread_key_t key; /* its destructor runs when the log's thread ends */
+    bool told_end;
+} blocked;
+
+static void post(void *semaphore)
+{
+    sem_post(semaphore);
+}
+
+static void on_line_blocking(UNUSED void *ctx, UNUSED const char *line)
+{
+    pthread_setspecific(blocked.key, &blocked.thread_ended);
+    sem_post(&blocked.began);
+    sem_wait(&blocked.may_return);
+}
+
+static void on_ended(UNUSED void *ctx, UNUSED const struct quorate_error *why)
+{
+    blocked.told_end = true;
+}
+
+TEST_CASE(no_callback_begins_after_a_close_has_given_up_on_a_blocked_one)
+{
+    struct log_lines_config config = {.line = on_line_blocking, .ended = on_ended};
+    const struct error why = {.code = Q_IO};
+    struct log_lines *log;
+    sem_init(&blocked.began, 0, 0);
+    sem_init(&blocked.may_return, 0, 0);
+    sem_init(&blocked.thread_ended, 0, 0);
+    pthread_key_create(&blocked.key, post);
+    assert_int_equal(events_new(&config.events, NULL), 0);
+    assert_int_equal(log_lines_new(&config, &log, NULL), 0);
+    log_lines_put(log, 1, "stopping", 1000);
+    sem_wait(&blocked.began);
+    log_lines_end(log, &why);
+
+    log_lines_close(log);
+    sem_post(&blocked.may_return);
+    sem_wait(&blocked.thread_ended);
+
+    assert_false(blocked.told_end);
+    events_free(config.events);
 }
