@@ -378,6 +378,11 @@ int quorate_stmt_readonly(struct quorate_stmt *s)
                                  : s->kind == STEP_READ || s->reads || !step_is_statement(s->kind);
 }
 
+bool stmt_is_query(struct quorate_stmt *s)
+{
+    return step_is_statement(s->kind) && quorate_stmt_readonly(s);
+}
+
 struct quorate_db *quorate_db_handle(struct quorate_stmt *s)
 {
     return s != NULL ? s->db : NULL;

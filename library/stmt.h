@@ -21,6 +21,8 @@ int stmt_prepare(struct quorate_db *db, const char *sql, size_t n, struct quorat
 struct rows *stmt_rows(struct quorate_stmt *s);
 struct bindings *stmt_bindings(struct quorate_stmt *s);
 bool stmt_is_reset(const struct quorate_stmt *s);
+/* As quorate_stmt_readonly(), but false for statements such as BEGIN and COMMIT. */
+bool stmt_is_query(struct quorate_stmt *s);
 
 /* Resets S and runs it. Its next step gives the first row. */
 int stmt_run(struct quorate_stmt *s);

@@ -8,7 +8,7 @@ static int run_query(struct quorate_stmt *s)
 {
     struct quorate_db *db = quorate_db_handle(s);
 
-    if (!quorate_stmt_readonly(s)) {
+    if (!stmt_is_query(s)) {
         return db_refuse(db, QUORATE_DB_MISUSE, "only a query can wait for a change");
     }
     if (!quorate_get_autocommit(db)) {

@@ -354,6 +354,16 @@ static void *insert_twenty(void *db)
     return NULL;
 }
 
+CONNECTED_TEST(a_begin_cannot_wait_for_a_change)
+{
+    struct quorate_stmt *begin = prepare(c->db, "BEGIN");
+
+    assert_int_equal(quorate_wait_change(begin, 0), QUORATE_DB_MISUSE);
+
+    assert_true(quorate_get_autocommit(c->db));
+    quorate_finalize(begin);
+}
+
 CONNECTED_TEST(a_query_waits_until_it_has_other_rows_while_threads_share_its_connection)
 {
     struct quorate_stmt *s = prepare(c->db, "SELECT count(*) = 40 FROM t"), *write = prepare(c->db, INSERT);
