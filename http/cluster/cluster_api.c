@@ -450,7 +450,7 @@ static bool read_target(const struct http_request *r, uint64_t *ret_id)
     const uint8_t *body = http_body(r, &n);
 
     *ret_id = 0;
-    if (type == NULL || strcmp(type, "application/json") != 0 || n == 0) {
+    if (type == NULL || strncasecmp(type, "application/json", strlen("application/json")) != 0 || n == 0) {
         return true;
     }
     json_t *root = json_loadb((const char *)body, n, JSON_REJECT_DUPLICATES, NULL);
