@@ -289,7 +289,7 @@ static const struct http_route routes[] = {
     {"/v1/key/rotate", POST, RIGHT_SNAPSHOT, key_api_rotate,
      .help = "give this node a [new data key](../run/key-changes.md), and encrypt its files again; "
              "`disk_encryption` in `/status` shows the progress",
-     "pretty", NULL, "202 `{\"rotating\":true}`; 409 if the node has no key"},
+     "pretty", NULL, "202 `{\"rotating\":true}`; 503 with the reason `conflict` if the node has no key"},
     {"/snapshot", POST, RIGHT_SNAPSHOT, compact_api_snapshot,
      .help = "make a checkpoint, and remove log entries that no member needs", NULL, NULL,
      "204 if there were none"},
