@@ -16,9 +16,10 @@ struct file_loan;
  * Q_NO_SPACE (a snapshot did not fit on the disk a moment ago). */
 int replica_take(struct replica *r, struct replica_take *take, struct error *e);
 void replica_forget_take(struct replica_take *take);
-/* Lends the database file of this node, for a copy that must not use space on its disk; see file_loan.h. LOAN
- * is kept until replica_return_file(). Errors, without READY: those of replica_take() except Q_NO_SPACE, and
- * Q_BUSY (a snapshot is being taken, or the file is already lent). */
+/* Lends the database file of this node, for a copy that must not use space on its disk; see struct
+ * file_loan in cluster/disk/snapshots.h. LOAN is kept until replica_return_file(). Errors, without READY:
+ * those of replica_take() except Q_NO_SPACE, and Q_BUSY (a snapshot is being taken, or the file is already
+ * lent). */
 int replica_lend_file(struct replica *r, struct file_loan *loan, struct error *e);
 void replica_return_file(struct replica *r, struct file_loan *loan);
 /* Restarts the time for which a snapshot is kept. Returns false if the snapshot no longer exists. */

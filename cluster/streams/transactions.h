@@ -8,8 +8,11 @@
  *                           |  v          v   v
  *                           BLOCKED <───> COMMITTING
  *
- * A transaction can end in each state. If it may have a snapshot then, it is DISCARDING until a thread has
- * released that. transactions.c lists the invariants of each state.
+ *     IDLE, RUNNING, CONFIRMING, BLOCKED, COMMITTING ──> DISCARDING
+ *
+ * COMMITTING returns to BLOCKED if the check of a concurrent COMMIT takes too long: the transaction then
+ * waits for the turn. A transaction can end in each state. If it may have a snapshot then, it is DISCARDING
+ * until a thread has released that. transactions.c lists the invariants of each state.
  *
  *                  its BEGIN waits for    a request waits for               a majority confirms the leader
  *     exclusive    the turn (turn.h)                                        before its first answer
