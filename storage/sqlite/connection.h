@@ -44,7 +44,7 @@ int connection_open_immutable(const char *path, const char *vfs, sqlite3 **ret_d
 int connection_reserve(sqlite3 *db, int bytes, struct error *e);
 /* DB's statements call STOPS while they run, and end with SQLITE_INTERRUPT when it returns nonzero. */
 void connection_watch(sqlite3 *db, int (*stops)(void *ctx), void *ctx);
-/* DB's statements end with SQLITE_INTERRUPT once *GIVES_UP is true. The pointer is kept. */
+/* DB's statements end with SQLITE_INTERRUPT once *IS_CANCELLED is true. The pointer is kept. */
 void connection_may_give_up(sqlite3 *db, atomic_bool *is_cancelled);
 /* After this call, closing DB leaves the database file and the WAL unchanged, even if it is the last
  * connection. */

@@ -12,8 +12,8 @@
 struct load_source;
 
 /* Opens the file at PATH through SQLite's VFS named VFS (NULL: the default), and checks the integrity of the
- * whole file. Returns Q_TIMEOUT when *GIVES_UP, which is kept, becomes true. Errors: Q_INVALID if it is not
- * an SQLite file, is damaged, or has a virtual table of an unavailable module; SQLite's. */
+ * whole file. Returns Q_TIMEOUT when *IS_CANCELLED, which is kept, becomes true. Errors: Q_INVALID if it is
+ * not an SQLite file, is damaged, or has a virtual table of an unavailable module; SQLite's. */
 int load_source_open(const char *path, const char *vfs, atomic_bool *is_cancelled,
                      struct load_source **ret_source, struct error *e);
 void load_source_close(struct load_source *s); /* S may be NULL. */
