@@ -44,28 +44,42 @@ static const char *end_of_string(const char *p)
     return *p == quote ? p + 1 : p;
 }
 
-/* Returns the end of the string or comment at P, or P + 1. JSON5 has single quotes and comments. */
-static const char *end_of_item(const char *p)
+/* In JSON5, U+2028 and U+2029 end a line, too. */
+static const char *end_of_line(const char *p)
 {
-    if (*p == '"' || *p == '\'') {
+    while (*p != '\0' && *p != '\r' && *p != '\n' && strncmp(p, "\xe2\x80\xa8", 3) != 0 &&
+           strncmp(p, "\xe2\x80\xa9", 3) != 0) {
+        p++;
+    }
+    return p;
+}
+
+/* Returns the end of the string or comment at P, or P + 1. With JSON5, there are single quotes and comments.
+ */
+static const char *end_of_item(const char *p, bool json5)
+{
+    if (*p == '"' || (json5 && *p == '\'')) {
         return end_of_string(p);
     }
-    if (p[0] == '/' && p[1] == '*') {
+    if (!json5 || p[0] != '/') {
+        return p + 1;
+    }
+    if (p[1] == '*') {
         const char *close = strstr(p + 2, "*/");
 
         return close != NULL ? close + 2 : p + strlen(p);
     }
-    return p[0] == '/' && p[1] == '/' ? p + strcspn(p, "\r\n") : p + 1;
+    return p[1] == '/' ? end_of_line(p) : p + 1;
 }
 
 /* Of a text that may as well be no JSON. */
-static struct keys count_keys(const char *p)
+static struct keys count_keys(const char *p, bool json5)
 {
     uint64_t level[DEPTH_MAX] = {0};
     struct keys keys = {0};
     unsigned depth = 0;
 
-    for (; *p != '\0'; p = end_of_item(p)) {
+    for (; *p != '\0'; p = end_of_item(p, json5)) {
         if (*p == '{' && depth + 1 < DEPTH_MAX) {
             level[++depth] = 0;
         } else if (*p == '}' && depth > 0) {
@@ -89,7 +103,7 @@ static int keys_of(const struct patcher *p, sqlite3_value *json, struct keys *re
     if (is_jsonb && rc == SQLITE_OK && (rc = sqlite3_step(p->as_text)) == SQLITE_ROW) {
         text = sqlite3_column_text(p->as_text, 0);
     }
-    *ret_keys = text != NULL ? count_keys((const char *)text) : (struct keys){.all = 0};
+    *ret_keys = text != NULL ? count_keys((const char *)text, p->takes_jsonb) : (struct keys){.all = 0};
     if (is_jsonb) {
         statement_end(p->as_text);
     }
@@ -145,10 +159,10 @@ static void put_key(struct buf *b, const char *p, const char *end)
 }
 
 /* Appends the text at P, which may as well be no JSON, with no more escapes in its keys than they need. */
-static void unescape_keys(struct buf *b, const char *p)
+static void unescape_keys(struct buf *b, const char *p, bool json5)
 {
     while (*p != '\0') {
-        const char *end = end_of_item(p);
+        const char *end = end_of_item(p, json5);
 
         if (*p == '"' && end[strspn(end, " \t\r\n")] == ':') {
             put_key(b, p, end);
@@ -169,7 +183,7 @@ static int bind_json(const struct patcher *p, int at, sqlite3_value *json)
     if (!p->unescapes || text == NULL || strchr(text, '\\') == NULL) {
         return sqlite3_bind_value(p->patch, at, json);
     }
-    unescape_keys(&plain, text);
+    unescape_keys(&plain, text, p->takes_jsonb);
     int rc = plain.failed != Q_OK ? SQLITE_NOMEM
                                   : sqlite3_bind_text64(p->patch, at, (const char *)plain.data, plain.len,
                                                         SQLITE_TRANSIENT, SQLITE_UTF8);
@@ -272,7 +286,7 @@ static int attach(sqlite3 *db, const char *name, struct patcher kind, struct err
     return rc == SQLITE_OK ? 0 : sql_error(db, rc, "replacing json_patch()", e);
 }
 
-/* On the system's SQLite, earlier releases have read JSONB as text. */
+/* On the system's SQLite, earlier releases have read JSONB as text, and JSON5 as JSON. */
 int json_patch_attach(sqlite3 *db, bool unescapes, struct error *e)
 {
     struct patcher kind = {.unescapes = unescapes,
