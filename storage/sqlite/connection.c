@@ -156,7 +156,7 @@ int connection_open_immutable(const char *path, const char *vfs, sqlite3 **ret_d
 {
     struct buf uri = {.max = SIZE_MAX};
 
-    buf_printf(&uri, "file:");
+    buf_printf(&uri, "file:%s", path[0] == '/' ? "//" : ""); /* or //a/b would name the host a */
     for (const char *p = path; *p != '\0'; p++) {
         buf_printf(&uri, strchr("%?#", *p) != NULL ? "%%%02x" : "%c", *p);
     }
