@@ -6,8 +6,9 @@
 #include "cluster/disk/drain.h"
 
 enum {
-    AGAIN_MS = 200,  /* the pause after a checkpoint that has left the WAL full */
-    HURRY_MS = 1000, /* the pause between the attempts for HURRIES: members or the archive may need the log */
+    AGAIN_MS = 200,    /* the pause after a checkpoint that has left the WAL full */
+    HURRY_MS = 1000,   /* the pause between the attempts for HURRIES: a checkpoint may not get that far */
+    FIRST_ENTRIES = 2, /* the fewest entries that can be compacted */
 };
 
 static void checkpoint_on_thread(struct env_work *work)
@@ -46,6 +47,10 @@ static uint64_t removable_index(struct compactor *c)
         within = lower_to(c, within, limit, 2 * c->keep_bytes);
         within = lower_to(c, within, connected, bytes);
         spare = within > spare ? within : spare;
+    }
+    /* The archive may hold the log back, but it never needs these entries: it begins after a backup. */
+    if (c->hurries && spare < FIRST_ENTRIES && c->floor >= FIRST_ENTRIES) {
+        spare = FIRST_ENTRIES;
     }
     return spare < last ? spare : last;
 }
@@ -119,7 +124,7 @@ void compactor_poll(struct compactor *c, uint64_t applied, uint64_t floor)
     bool due = bytes - c->last_bytes >= c->log_bytes ||
                wal - c->last_wal >= (half > c->wal_bytes ? half : c->wal_bytes) ||
                (store_wal_is_full(c->context->store) && env_now_ms(c->context->env) >= c->again_ms) ||
-               (c->hurries && floor > 1 && env_now_ms(c->context->env) >= c->hurry_ms);
+               (c->hurries && floor >= FIRST_ENTRIES && env_now_ms(c->context->env) >= c->hurry_ms);
 
     if (!c->busy && !c->held && !c->no_room && c->finished == NULL && due && applied > 0) {
         c->floor = floor;
