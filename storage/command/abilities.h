@@ -90,7 +90,7 @@ enum ability {
     ABILITY_DUE_TIMES = COMMAND_VERSION_4,         /* they move back when the time falls (due_times.h) */
     ABILITY_TABLE_FUNCTIONS = COMMAND_VERSION_4,   /* no client's table hides one (table_function.h) */
     ABILITY_PINNED_SQLITE = COMMAND_VERSION_4,     /* an entry can change the SQLite (sqlite_choice.h) */
-    ABILITY_GUARDED_START = COMMAND_VERSION_4,     /* guards find a statement after token_skip_ignored() */
+    ABILITY_WIDER_GUARDS = COMMAND_VERSION_4,      /* they see past rare spaces (token.h), and FROM (WITH */
 };
 
 static inline bool command_version_has(unsigned command_version, enum ability ability)

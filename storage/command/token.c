@@ -126,20 +126,42 @@ bool token_is_byte(const struct token *t, char byte)
     return t->kind == TOKEN_OTHER && t->n == 1 && *t->p == byte;
 }
 
-size_t token_rare_space(const struct token *t)
-{
-    static const char mark[] = "\xef\xbb\xbf";
+static const char byte_order_mark[] = {'\xef', '\xbb', '\xbf'};
 
-    return t->n >= strlen(mark) && memcmp(t->p, mark, strlen(mark)) == 0 ? strlen(mark)
-                                                                         : token_is_byte(t, '\v');
+/* Returns the bytes of the rare space at P, which is before END, or 0. */
+static size_t rare_space_at(const char *p, const char *end)
+{
+    size_t n = sizeof byte_order_mark;
+
+    return (size_t)(end - p) >= n && memcmp(p, byte_order_mark, n) == 0 ? n : *p == '\v';
+}
+
+bool token_has_rare_space(const char *sql, size_t n)
+{
+    return memchr(sql, '\v', n) != NULL || (memchr(sql, byte_order_mark[0], n) != NULL &&
+                                            memmem(sql, n, byte_order_mark, sizeof byte_order_mark) != NULL);
+}
+
+void token_blank_rare_spaces(char *sql, size_t n)
+{
+    const char *end = sql + n;
+    struct token t;
+
+    for (const char *at = skip_blank(sql, end); at < end; at = skip_blank(at, end)) {
+        size_t space = rare_space_at(at, end);
+
+        if (space > 0) {
+            memset(sql + (at - sql), ' ', space);
+        } else {
+            token_next(&at, end, &t);
+        }
+    }
 }
 
 const char *token_skip_ignored(const char *sql, const char *end)
 {
     for (sql = skip_blank(sql, end); sql < end; sql = skip_blank(sql, end)) {
-        /* Not token_next(): it would read a long run of marks again for each of them. */
-        const struct token rest = {TOKEN_WORD, sql, (size_t)(end - sql)};
-        size_t n = *sql == ';' || *sql == '\v' ? 1 : token_rare_space(&rest);
+        size_t n = *sql == ';' ? 1 : rare_space_at(sql, end);
 
         if (n == 0) {
             break;

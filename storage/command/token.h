@@ -34,10 +34,15 @@ bool token_begins(const struct token *t, const char *prefix);
 /* True if it is this one byte, outside of names and strings. */
 bool token_is_byte(const struct token *t, char byte);
 
-/* SQLite takes a byte order mark and a vertical tab for white space, and token_next() does not: it cannot
- * change, because it decides what old entries do. Returns the bytes of the one that begins T, or 0. */
-size_t token_rare_space(const struct token *t);
-/* Returns the start of the first token from SQL on that is neither such a space nor a semicolon, or END. */
+/* A rare space is a byte order mark or a vertical tab. SQLite takes it for white space, and token_next() does
+ * not: that function cannot change, because it decides what old entries do. So a guard reads a copy with
+ * blanks. */
+
+/* True if the N bytes of SQL contain a rare space anywhere, also in a string. */
+bool token_has_rare_space(const char *sql, size_t n);
+/* Overwrites the rare spaces between the tokens in the N bytes of SQL with blanks. */
+void token_blank_rare_spaces(char *sql, size_t n);
+/* Returns the start of the first token from SQL on that is neither a rare space nor a semicolon, or END. */
 const char *token_skip_ignored(const char *sql, const char *end);
 
 /* True if the first token from SQL to END is one of WORDS. */

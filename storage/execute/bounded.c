@@ -199,7 +199,7 @@ static bool is_bounded_opcode(struct program *r)
 static bool is_bounded_program(sqlite3 *db, int sequence, const char *text)
 {
     struct program r = {.sequence = sequence};
-    bool bounded = expansion_check(db, text, text + strlen(text), true, NULL) == 0 &&
+    bool bounded = expansion_check(db, text, text + strlen(text), COMMAND_VERSION_MAX, NULL) == 0 &&
                    sqlite3_prepare_v2(db, text, -1, &r.explain, NULL) == SQLITE_OK && r.explain != NULL;
     int rc = SQLITE_ROW;
 

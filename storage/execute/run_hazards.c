@@ -1,9 +1,11 @@
 #include "storage/execute/run_hazards.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "storage/command/token.h"
+#include "storage/execute/run_rights.h"
 #include "storage/functions/functions.h"
 #include "storage/sql/function_list.h"
 #include "storage/sqlite/foreign_keys.h"
@@ -200,9 +202,6 @@ static int check_alter(struct run *run, const char *sql, const char *end, struct
     for (; token_next(&sql, end, &t); before = t) {
         const struct token *name = token_is_byte(&t, '(') ? &before : &t;
 
-        if (token_rare_space(&t) > 0) {
-            return run_fail(run, e, "ALTER TABLE has a byte order mark or a vertical tab between its words");
-        }
         if (adds_check && (name == &before || token_is_one_of(&t, "like glob")) && is_replaced(*name)) {
             return run_fail(run, e,
                             "ALTER TABLE cannot add a CHECK that uses %.*s: put the CHECK into the CREATE "
@@ -214,23 +213,22 @@ static int check_alter(struct run *run, const char *sql, const char *end, struct
     return 0;
 }
 
-int run_hazards_check(struct run *run, sqlite3_stmt *statement, struct error *e)
+/* ---- all guards ---- */
+
+int run_hazards_check_words(const struct run *run, const char *sql, size_t n, struct error *e)
 {
-    /* SQLite's text begins with the empty statements before this one. */
-    const char *text = sqlite3_sql(statement), *end = text + strlen(text);
-    const char *start = token_skip_ignored(text, end);
-    const char *sql = sql_can(run->s, ABILITY_GUARDED_START) ? start : text;
+    TRY(run_rights_check_names(run, sql, n, e));
+    TRY(determinism_check(sql, n, e));
+    return sql_can(run->s, ABILITY_TOKENIZER_CHECK) ? extensions_check_tokenizers(sql, n, e) : 0;
+}
+
+static int check_hazards(struct run *run, const char *sql, struct error *e)
+{
+    const char *end = sql + strlen(sql);
     bool changes_schema = token_first_is(sql, end, "create alter drop");
 
-    if (sqlite3_libversion_number() >= ALTERS_CONSTRAINTS && token_first_is(start, end, "alter")) {
-        TRY(check_alter(run, start, end, e));
-    }
     if (!sql_can(run->s, ABILITY_HAZARDS)) {
         return 0;
-    }
-    /* run_statement_check_text() has not seen a statement that follows a rare space. */
-    if (changes_schema && sql != text && extensions_check_tokenizers(sql, (size_t)(end - sql), e)) {
-        return run_fail_with(run, e);
     }
     if (changes_schema && defines_rows(sql, end) && newer_dates_check_definition(sql, end, e)) {
         return run_fail_with(run, e);
@@ -239,4 +237,42 @@ int run_hazards_check(struct run *run, sqlite3_stmt *statement, struct error *e)
         TRY(check_drop(run, sql, end, e));
     }
     return (run->s->settings.in_force & STREAM_CASE_SENSITIVE_LIKE) != 0 ? check_like(run, sql, end, e) : 0;
+}
+
+/* TEXT is SQLite's text of a CREATE, ALTER or DROP. PLAIN is that from its first word on, without rare
+ * spaces. */
+static int check_change_of_schema(struct run *run, const char *text, const char *plain, struct error *e)
+{
+    const char *end = plain + strlen(plain);
+
+    if (sqlite3_libversion_number() >= ALTERS_CONSTRAINTS && token_first_is(plain, end, "alter")) {
+        TRY(check_alter(run, plain, end, e));
+    }
+    if (!sql_can(run->s, ABILITY_WIDER_GUARDS)) {
+        return check_hazards(run, text, e);
+    }
+    /* A rare space has hidden words from the checks before the compilation. */
+    if (token_has_rare_space(text, strlen(text)) && run_hazards_check_words(run, plain, strlen(plain), e)) {
+        return run_fail_with(run, e);
+    }
+    return check_hazards(run, plain, e);
+}
+
+int run_hazards_check(struct run *run, sqlite3_stmt *statement, struct error *e)
+{
+    const char *text = sqlite3_sql(statement), *end = text + strlen(text);
+    const char *start =
+        token_skip_ignored(text, end); /* the text begins with the empty statements before it */
+
+    if (!token_first_is(start, end, "create alter drop")) {
+        return check_hazards(run, text, e);
+    }
+    char *plain = strdup(start);
+    if (plain == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory for a statement");
+    }
+    token_blank_rare_spaces(plain, (size_t)(end - start));
+    int rv = check_change_of_schema(run, text, plain, e);
+    free(plain);
+    return rv;
 }

@@ -7,4 +7,8 @@
 /* Called before STATEMENT, which writes, runs. Returns as the functions of run.h do. */
 int run_hazards_check(struct run *run, sqlite3_stmt *statement, struct error *e);
 
+/* Checks the N bytes of SQL, which may write, for names and tokenizers that SQLite's authorizer does not
+ * report. Errors: Q_DENIED. */
+int run_hazards_check_words(const struct run *run, const char *sql, size_t n, struct error *e);
+
 #endif

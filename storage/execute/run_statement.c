@@ -25,18 +25,12 @@ int run_statement_check_text(const struct run *run, const struct cursor *sql, bo
     size_t n = cursor_left(sql);
 
     TRY(command_check_text(sql, e));
-    TRY(run_rights_check_names(run, p, n, e));
-    if (!may_write) {
-        return 0;
-    }
-    TRY(determinism_check(p, n, e));
-    return sql_can(run->s, ABILITY_TOKENIZER_CHECK) ? extensions_check_tokenizers(p, n, e) : 0;
+    return may_write ? run_hazards_check_words(run, p, n, e) : run_rights_check_names(run, p, n, e);
 }
 
 int run_statement_check_size(struct run *run, const char *sql, const char *end, struct error *e)
 {
-    sql = sql_can(run->s, ABILITY_GUARDED_START) ? token_skip_ignored(sql, end) : sql;
-    if (expansion_check(run->s->db, sql, end, sql_can(run->s, ABILITY_DEPTH_LIMIT), e) == 0) {
+    if (expansion_check(run->s->db, sql, end, sql_command_version(run->s), e) == 0) {
         return 0;
     }
     if (e->code == Q_SQL) {

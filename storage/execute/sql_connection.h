@@ -81,6 +81,12 @@ static inline bool sql_can(const struct sql *s, enum ability ability)
     return s->transaction == NULL || command_version_has(s->command_version, ability);
 }
 
+/* Returns the command version by which sql_can() decides. */
+static inline uint8_t sql_command_version(const struct sql *s)
+{
+    return s->transaction == NULL ? COMMAND_VERSION_MAX : s->command_version;
+}
+
 /* sqlite3_step(), within the budget if there is one. */
 static inline int sql_step(const struct sql *s, sqlite3_stmt *statement)
 {

@@ -58,9 +58,7 @@ static bool check_statements(struct run *run, struct cursor text, bool reads)
             }
             continue;
         }
-        const char *start = (const char *)text.p;
-        start = sql_can(run->s, ABILITY_GUARDED_START) ? token_skip_ignored(start, end) : start;
-        if (expansion_check(run->s->db, start, end, sql_can(run->s, ABILITY_DEPTH_LIMIT), NULL)) {
+        if (expansion_check(run->s->db, (const char *)text.p, end, sql_command_version(run->s), NULL)) {
             return reads; /* a reader refuses it */
         }
         ok = run_statement_compile(run, &text, NULL, &compiled) == SQLITE_OK &&
@@ -150,7 +148,7 @@ static void add_tables(struct search *search, const char *text, size_t n)
             sql = after;
             continue;
         }
-        int rc = expansion_check(db, sql, end, true, NULL) != 0
+        int rc = expansion_check(db, sql, end, COMMAND_VERSION_MAX, NULL) != 0
                      ? SQLITE_TOOBIG
                      : sqlite3_prepare_v2(db, sql, (int)(end - sql) + 1, &statement, &sql);
 

@@ -45,6 +45,7 @@ struct graph {
     struct list parts, tables, withs; /* struct part, struct named, uint32_t: the WITH around each */
     bool failed;                      /* True if out of memory. */
     bool limits_depth;
+    bool is_wider; /* ABILITY_WIDER_GUARDS */
 };
 
 /* Appends an item of SIZE bytes. Returns NULL if out of memory. */
@@ -207,6 +208,9 @@ static bool read_text(struct reader *r, uint32_t part, const char *sql, const ch
             };
             l->place = l->place == BODY ? AFTER_BODY : l->place;
             l->table = false;
+            if (r->g->is_wider && token_first_is(sql, end, "with")) { /* a subquery, and no name of a table */
+                l[1].tables = l[1].table = false;
+            }
             r->depth++;
         } else if (token_is_byte(&t, ')')) {
             close_level(r);
@@ -473,6 +477,9 @@ static int add_views(sqlite3 *db, struct reader *r, struct buf *texts, struct er
     struct token_statement s;
 
     TRY(statement_ask_long(db, sql, "reading the views", texts, e));
+    if (r->g->is_wider) {
+        token_blank_rare_spaces((char *)texts->data, texts->len - 1);
+    }
     const char *at = (const char *)texts->data, *end = at + texts->len - 1;
     while (token_next_statement(&at, end, &s)) {
         add_view(r, s.from, s.to);
@@ -506,23 +513,18 @@ static int check_statement(sqlite3 *db, const struct token_statement *s, bool ma
     return rv;
 }
 
-int expansion_check(sqlite3 *db, const char *sql, const char *end, bool limits_depth, struct error *e)
+static int check_first(sqlite3 *db, const struct token_statement *s, uint8_t command_version, struct error *e)
 {
-    struct graph g = {.limits_depth = limits_depth};
-    struct token_statement s;
+    struct graph g = {.limits_depth = command_version_has(command_version, ABILITY_DEPTH_LIMIT),
+                      .is_wider = command_version_has(command_version, ABILITY_WIDER_GUARDS)};
     struct token name;
-    struct error mine;
 
-    e = e != NULL ? e : &mine;
-    if (!token_next_statement(&sql, end, &s)) {
-        return 0;
+    if (s->to - s->from > LONG_WORDS) {
+        TRY(check_columns(s->from, s->to, e));
     }
-    if (s.to - s.from > LONG_WORDS) {
-        TRY(check_columns(s.from, s.to, e));
-    }
-    const char *from = s.from;
-    bool makes_view = read_view(&from, s.to, &name);
-    if (!makes_view && !may_grow(s.from, s.to, limits_depth)) {
+    const char *from = s->from;
+    bool makes_view = read_view(&from, s->to, &name);
+    if (!makes_view && !may_grow(s->from, s->to, g.limits_depth)) {
         return 0;
     }
     struct reader *r = malloc(sizeof *r);
@@ -530,10 +532,36 @@ int expansion_check(sqlite3 *db, const char *sql, const char *end, bool limits_d
         return error_set(e, Q_NOMEM, "out of memory");
     }
     r->g = &g;
-    int rv = check_statement(db, &s, makes_view, r, e);
+    int rv = check_statement(db, s, makes_view, r, e);
     free(r);
     free(g.parts.items);
     free(g.tables.items);
     free(g.withs.items);
+    return rv;
+}
+
+int expansion_check(sqlite3 *db, const char *sql, const char *end, uint8_t command_version, struct error *e)
+{
+    bool is_wider = command_version_has(command_version, ABILITY_WIDER_GUARDS);
+    struct token_statement s;
+    struct error mine;
+
+    e = e != NULL ? e : &mine;
+    sql = is_wider ? token_skip_ignored(sql, end) : sql;
+    if (!token_next_statement(&sql, end, &s)) {
+        return 0;
+    }
+    size_t n = (size_t)(s.to - s.from);
+    if (!is_wider || !token_has_rare_space(s.from, n)) {
+        return check_first(db, &s, command_version, e);
+    }
+    char *plain = malloc(n);
+    if (plain == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory");
+    }
+    token_blank_rare_spaces(memcpy(plain, s.from, n), n);
+    sql = plain;
+    int rv = token_next_statement(&sql, plain + n, &s) ? check_first(db, &s, command_version, e) : 0;
+    free(plain);
     return rv;
 }

@@ -9,9 +9,10 @@
 #define QUORATE_STORAGE_SQL_EXPANSION_H
 
 #include <sqlite3.h>
-#include <stdbool.h>
+#include <stdint.h>
 
 #include "base/error.h"
+#include "storage/command/abilities.h"
 
 enum {
     EXPANSION_COPIES_MAX = 10000, /* of common table expressions and views in one statement */
@@ -21,8 +22,8 @@ enum {
 };
 
 /* Checks the first statement from SQL to END before it is compiled on DB. If it creates a view, all views are
- * counted with it. LIMITS_DEPTH is false only for entries before COMMAND_VERSION_2. Errors: Q_SQL if it
+ * counted with it. COMMAND_VERSION decides which limits apply. Errors: Q_SQL if it
  * exceeds a limit, with a text for the client; SQLite's. */
-int expansion_check(sqlite3 *db, const char *sql, const char *end, bool limits_depth, struct error *e);
+int expansion_check(sqlite3 *db, const char *sql, const char *end, uint8_t command_version, struct error *e);
 
 #endif

@@ -1,5 +1,6 @@
 #include "storage/transfer/load.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "storage/command/token.h"
@@ -348,6 +349,27 @@ static bool is_create(const char *sql, size_t n)
     return memchr(sql, 0, n) == NULL && token_first_is(sql, sql + n, "create");
 }
 
+/* Checks the N bytes of SQL, a CREATE, for names that the authorizer does not report, and WITH_TOKENIZERS for
+ * those. */
+static int check_words(const struct stream *s, const char *sql, size_t n, bool with_tokenizers,
+                       struct error *e)
+{
+    char *plain = strndup(sql, n);
+
+    if (plain == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory for a definition");
+    }
+    if (command_version_has(s->w->command_version, ABILITY_WIDER_GUARDS)) {
+        token_blank_rare_spaces(plain, n);
+    }
+    int rv = determinism_check(plain, n, e);
+    if (rv == 0 && with_tokenizers) {
+        rv = extensions_check_tokenizers(plain, n, e);
+    }
+    free(plain);
+    return rv;
+}
+
 /* The statement is compiled and run untrusted, with the restrictions of a client. */
 static int run_schema(struct stream *s, struct cursor *c, struct error *e)
 {
@@ -358,10 +380,7 @@ static int run_schema(struct stream *s, struct cursor *c, struct error *e)
     if (!is_create(sql, n)) {
         return malformed(e);
     }
-    TRY(determinism_check(sql, n, e));
-    if (command_version_has(s->w->command_version, ABILITY_TOKENIZER_CHECK)) {
-        TRY(extensions_check_tokenizers(sql, n, e));
-    }
+    TRY(check_words(s, sql, n, command_version_has(s->w->command_version, ABILITY_TOKENIZER_CHECK), e));
     authorizer_trust(s->w->authorizer, false);
     int rc = sqlite3_prepare_v2(s->w->db, sql, (int)n, &statement, &tail);
     if (rc == SQLITE_OK) {
@@ -539,7 +558,11 @@ static int stage_record(struct stream *s, uint8_t kind, struct cursor *c, struct
     if (kind == LOAD_SCHEMA && !stage->ended) {
         const char *sql = (const char *)c->p;
         size_t n = cursor_left(c);
-        rv = is_create(sql, n) && determinism_check(sql, n, NULL) == 0 ? make_twin(s->w, sql, n, e) : 0;
+        int words = is_create(sql, n) ? check_words(s, sql, n, false, e) : Q_DENIED;
+
+        if (words != Q_DENIED) { /* the end of the load reports a refused definition */
+            rv = words == 0 ? make_twin(s->w, sql, n, e) : words;
+        }
     } else if (kind == LOAD_TABLE && !stage->ended) {
         buf_clear(&stage->table);
         buf_put_bytes(&stage->table, c->p, cursor_left(c));

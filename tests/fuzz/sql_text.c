@@ -95,7 +95,7 @@ static void run(const uint8_t *bytes, size_t n)
     pragma_disallowed(p, n);
     FUZZ_CHECK(determinism_check(p, n, &e) == 0 || e.code == Q_DENIED, "it is denied or not");
     FUZZ_CHECK(extensions_check_tokenizers(p, n, &e) == 0 || e.code == Q_DENIED, "it is denied or not");
-    FUZZ_CHECK(expansion_check(database(), p, p + n, true, &e) == 0 || e.code == Q_SQL,
+    FUZZ_CHECK(expansion_check(database(), p, p + n, COMMAND_VERSION_MAX, &e) == 0 || e.code == Q_SQL,
                "it is too large or not");
     check_patterns(p, n);
 }

@@ -42,9 +42,10 @@ static void expect_refused(struct kit *k, char *sql)
     sqlite3_free(write);
 }
 
-KIT_TEST(a_byte_order_mark_does_not_hide_expressions_that_double_each_other, kit_open_file)
+KIT_TEST(neither_a_subquery_nor_a_byte_order_mark_hides_expressions_that_double_each_other, kit_open_file)
 {
-    char *sql = chain("SELECT 1 x", 40, 2, ""), *marked = sqlite3_mprintf("\xef\xbb\xbf%s", sql);
+    char *sql = chain("SELECT 1 x", 14, 2, ""),
+         *marked = sqlite3_mprintf("\xef\xbb\xbf;SELECT * FROM (\xef\xbb\xbf%s)", sql);
 
     expect_write(k, marked, "...too many references...");
     expect_read(k, marked, "...too many references...");

@@ -31,7 +31,7 @@ KIT_TEST(a_check_is_added_unless_sqlite_would_test_it_with_a_function_that_the_n
                  "; \v;\xef\xbb\xbf"
                  "ALTER TABLE t ADD CHECK (random() > 0)",
                  "error ...uses random...");
-    expect_write(k, "ALTER TABLE t ADD \v CHECK (random() > 0)", "error ...vertical tab...");
+    expect_write(k, "ALTER TABLE t ADD \v CHECK (random() > 0)", "error ...uses random...");
     RUN(k, "ALTER TABLE t ADD CHECK (length(lower(a)) > 0 AND b IN (2, 3))");
 
     expect_write(k, "INSERT INTO t VALUES ('', 2, 3)", "error CHECK...");

@@ -224,3 +224,14 @@ KIT_TEST(the_tables_of_the_files_are_hidden_and_guarded_from_rules_4_on, kit_ope
     RUN(k, "DROP TABLE main.stored_files", "CREATE TABLE stored_files(name TEXT PRIMARY KEY)");
     expect_both(k, TABLES, "... | 'stored_files'");
 }
+
+KIT_TEST(a_byte_order_mark_does_not_hide_a_reserved_name, kit_open_file)
+{
+    RUN(k, "CREATE TABLE t (\xef\xbb\xbfid)");
+
+    expect_write(k, "CREATE TABLE r (a REFERENCES \xef\xbb\xbfquorate_state (x))", "error ...reserved...");
+    expect_write(k, "ALTER TABLE t ADD a REFERENCES \vquorate_state (x)", "error ...reserved...");
+    expect_write(k, "ALTER TABLE t RENAME TO \xef\xbb\xbfquorate_mine", "error ...reserved...");
+
+    expect_read(k, "SELECT id FROM t", "rows id...");
+}

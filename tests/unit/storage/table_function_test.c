@@ -38,6 +38,7 @@ KIT_TEST(foreign_keys_are_checked_beside_such_tables, set_up)
     expect_write(k, "PRAGMA foreign_keys = OFF; INSERT INTO child VALUES (7)", "...has no parent in t...");
     RUN(k, "CREATE TABLE copy AS SELECT * FROM t");
     expect_write(k, "DROP TABLE t", "error table t was copied...");
+    expect_write(k, "DROP \vTABLE \xef\xbb\xbft", "error table t was copied...");
 }
 
 KIT_TEST(the_stores_work_beside_such_tables, set_up)
