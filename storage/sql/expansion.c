@@ -472,8 +472,11 @@ static bool add_view(struct reader *r, const char *sql, const char *end)
 /* TEXTS receives the SQL of the views. The names of the parts point into it. */
 static int add_views(sqlite3 *db, struct reader *r, struct buf *texts, struct error *e)
 {
-    static const char sql[] =
-        "SELECT group_concat(sql, char(10) || ';') FROM sqlite_schema WHERE type = 'view'";
+    /* The wider form also ends a comment that a definition has left open. */
+    const char *sql =
+        r->g->is_wider
+            ? "SELECT group_concat(sql, char(10) || '/**/;') FROM sqlite_schema WHERE type = 'view'"
+            : "SELECT group_concat(sql, char(10) || ';') FROM sqlite_schema WHERE type = 'view'";
     struct token_statement s;
 
     TRY(statement_ask_long(db, sql, "reading the views", texts, e));
@@ -551,10 +554,11 @@ int expansion_check(sqlite3 *db, const char *sql, const char *end, uint8_t comma
     if (!token_next_statement(&sql, end, &s)) {
         return 0;
     }
-    size_t n = (size_t)(s.to - s.from);
-    if (!is_wider || !token_has_rare_space(s.from, n)) {
+    if (!is_wider || !token_has_rare_space(s.from, (size_t)(s.to - s.from))) {
         return check_first(db, &s, command_version, e);
     }
+    /* With blanks, a CREATE may turn out to be that of a trigger, which ends later. */
+    size_t n = (size_t)((token_is(&s.word[0], "create") ? end : s.to) - s.from);
     char *plain = malloc(n);
     if (plain == NULL) {
         return error_set(e, Q_NOMEM, "out of memory");

@@ -54,6 +54,22 @@ KIT_TEST(neither_a_subquery_nor_a_byte_order_mark_hides_expressions_that_double_
     free(sql);
 }
 
+KIT_TEST(neither_a_trigger_nor_an_open_comment_of_a_view_hides_them, kit_open_file)
+{
+    char *sql = chain("SELECT 1 x", 14, 2, ""), *half = chain("SELECT 1 x", 12, 2, "");
+    char *trigger = sqlite3_mprintf("CREATE \vTRIGGER r AFTER INSERT ON t BEGIN SELECT 1; %s; END", sql);
+    char *view = sqlite3_mprintf("CREATE VIEW large AS %s", half);
+    RUN(k, "CREATE TABLE t (x)", "CREATE VIEW first AS SELECT 1 x /* open", view);
+
+    expect_write(k, trigger, "...too many references...");
+    expect_read(k, "WITH w AS (SELECT 1) SELECT 1 FROM large, large", "...too many references...");
+
+    sqlite3_free(view);
+    sqlite3_free(trigger);
+    free(half);
+    free(sql);
+}
+
 KIT_TEST(expressions_that_double_each_other_are_refused_at_once, kit_open_file)
 {
     kit_execute(k, "CREATE TABLE t (x)");
