@@ -93,13 +93,12 @@ DRIVER_TEST(a_barrier_of_the_core_has_no_payload_in_the_log)
 
 DRIVER_TEST(role_is_told_when_state_term_or_leader_changes)
 {
-    struct script script;
     assert_int_equal(s->roles, 0);
 
     server_hear_append(s, 2, 1, 1, 1, 1, NULL);
     assert_int_equal(s->roles, 1);
     assert_int_equal(s->leader, 2);
-    server_hear(s, script.message);
+    server_hear_append(s, 2, 1, 1, 1, 1, NULL);
     assert_int_equal(s->roles, 1);
     server_hear_append(s, 3, 2, 1, 1, 1, NULL);
     assert_int_equal(s->roles, 2);
