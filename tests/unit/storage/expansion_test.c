@@ -203,8 +203,8 @@ static char *named_column(unsigned words, const char *as, const char *name, cons
 KIT_TEST(a_long_column_is_not_named_too_often, kit_open_file)
 {
     RUN(k, "CREATE TABLE t (x)", "INSERT INTO t VALUES (1)");
-    expect_refused(k, named_column(9000, "AS", "a", "a"));
-    expect_refused(k, named_column(9000, "", "\"a\"", "A"));
+    expect_refused(k, named_column(1000, "AS", "a", "a"));
+    expect_refused(k, named_column(1000, "", "\"a\"", "A"));
     expect_row(k, named_column(9000, "AS", "a", "x"), "rows a | 1");
     expect_row(k, named_column(200, "AS", "a", "a"), "rows a | 1");
 }

@@ -230,7 +230,7 @@ PAIR_TEST(a_patch_with_too_many_keys_is_an_error)
 
     snprintf(sql, sizeof sql, "%s%d)", patch, 500);
     plain_run(p->stores, sql);
-    snprintf(sql, sizeof sql, "%s%d)", patch, 200000);
+    snprintf(sql, sizeof sql, "%s%d)", patch, 32000);
     assert_int_equal(plain_try(p->stores, sql), SQLITE_ERROR);
     assert_says(sqlite3_errmsg(p->stores), "too many keys");
 }
