@@ -61,12 +61,12 @@ drop_log() {
 
 # ---- writes
 
-# execute SQL...: one transaction that can be repeated. Asks nodes 1 to 3 in turn while the answer is 503 or none. Any other error fails.
+# execute SQL...: one transaction that can be repeated. Asks nodes 1 to 3 in turn while the answer is 503, none, or an unknown outcome. Any other error fails.
 execute() {
     local end=$((SECONDS + 60)) statements got
     printf -v statements '"%s",' "$@"
     until ((turn = turn % 3 + 1)) && got=$(curl -s -m 20 -w '%{http_code}' "$(url "$turn")/db/execute?transaction&timeout=5s" -d "[${statements%,}]")
-        [[ $got != *503 && $got != *000 ]] || ((SECONDS >= end)); do
+        [[ $got != *503 && $got != *000 && $got != *'"outcome":"unknown"'* ]] || ((SECONDS >= end)); do
         sleep 0.05
     done
     [[ $got == *200 && $got != *'"error"'* ]] || { echo "$*: $got" >&2 && return 1; }
