@@ -32,6 +32,7 @@ enum env_thread {
     ENV_BACKUP,  /* one thread, first in first out: I/O on a directory that may hang; see LEFT */
     ENV_ARCHIVE, /* as ENV_BACKUP, for the archive of the log, which must not wait for a backup */
     ENV_TRANSACTION, /* one thread, first in first out: the statements of open transactions that may write */
+    ENV_TRIAL,       /* one thread, first in first out: trials of long writes; may take minutes */
     ENV_THREADS
 };
 

@@ -555,6 +555,7 @@ static int start_threads(struct env_uv *u, unsigned readers, struct error *e)
         [ENV_BACKUP] = "quorate-backup",     [NET_TLS_THREAD] = "quorate-tls",
         [WRITER] = "quorate-writer",         [ENV_REQUEST] = "quorate-request",
         [ENV_TRANSACTION] = "quorate-begin", [ENV_ARCHIVE] = "quorate-archive",
+        [ENV_TRIAL] = "quorate-trial",
     };
 
     for (unsigned i = 0; i < THREADS; i++) {

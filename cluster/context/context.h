@@ -24,6 +24,7 @@ enum frame_type {
     FRAME_SQLITE = 12,
     FRAME_FITNESS = 13,
     FRAME_CLOCK = 14,
+    FRAME_LONG_WRITES = 17,
 };
 
 struct context {
@@ -67,6 +68,8 @@ struct context {
     struct compactor *compactor;
     struct drain *drain;
     struct trials *trials;
+    struct long_writes *long_writes;
+    struct long_entries *long_entries;
     struct turn *turn;
     struct handover *handover;
     struct repair *repair;

@@ -19,6 +19,7 @@
 #include "base/buf.h"
 #include "base/metrics.h"
 #include "cluster/context/context.h"
+#include "cluster/context/requester.h"
 
 enum rpc_kind {
     /* Writes a command into the log. Body: the command. Reply: its result. */
@@ -49,6 +50,11 @@ enum rpc_kind {
     /* For nodes with ABILITY_STREAMS: a request with an open transaction. Body and reply are described in
      * cluster/streams/stream_request_body.h. */
     RPC_STREAM = 11,
+    /* As RPC_COMMAND_WITHIN, for nodes with ABILITY_LONG_WRITES. The requester (requester.h) comes between
+     * the milliseconds and the command. */
+    RPC_COMMAND_OF_REQUESTER = 12,
+    /* Ends a long write (cluster/requests/long_writes.h). Body: u64 its id. */
+    RPC_END_WRITE = 13,
     RPC_KINDS
 };
 
@@ -93,6 +99,9 @@ struct rpc_call {
  * RPC_COMMAND to a node that knows COMMAND_VERSION_1, and otherwise 0. */
 bool rpc_send(struct rpc *rpc, uint64_t to, enum rpc_kind kind, uint64_t within_ms, const void *body,
               size_t n, struct rpc_call *call);
+/* As rpc_send() with RPC_COMMAND, to a node that has ABILITY_LONG_WRITES. */
+bool rpc_send_command(struct rpc *rpc, uint64_t to, uint64_t within_ms, const struct requester *requester,
+                      struct cursor command, struct rpc_call *call);
 /* True from rpc_send() or rpc_end() until DONE or rpc_forget(). A call that was never used must be zeroed. */
 static inline bool rpc_is_pending(const struct rpc_call *call)
 {
@@ -125,6 +134,7 @@ struct rpc_request {
     enum rpc_kind kind;
     uint64_t within_ms;  /* how long the client waits; 0: unknown */
     bool version_0;      /* true if it arrived as RPC_COMMAND_VERSION_0 */
+    bool has_requester;  /* true if it arrived as RPC_COMMAND_OF_REQUESTER; BODY begins with the requester */
     const uint8_t *body; /* the bytes after the head */
     size_t len;
     /* Private. */

@@ -80,8 +80,9 @@ struct replica_request {
     /* The time until DONE, which may come REQUESTS_WITHDRAW_MS later. A statement that is still running on a
      * reader is stopped ("query timeout"). */
     uint64_t timeout_ms;
-    uint64_t index_timeout_ms; /* READ_LINEARIZABLE: a shorter limit until reading begins; 0: none */
-    uint64_t sql_timeout_ms;   /* a shorter limit for each reading statement; 0: none */
+    struct requester requester; /* for a write; its account is kept until DONE */
+    uint64_t index_timeout_ms;  /* READ_LINEARIZABLE: a shorter limit until reading begins; 0: none */
+    uint64_t sql_timeout_ms;    /* a shorter limit for each reading statement; 0: none */
     /* For a read that does not go through the log. True if the request ends without a result as soon as this
      * node could read. The INDEX of the answer is then applied here. */
     bool only_index;

@@ -30,6 +30,7 @@ struct stream_request_body {
     struct cursor sender; /* for the audit, as in command_add_sender() */
     enum read_level level; /* for reads outside of a transaction */
     uint64_t timeout_ms; /* for each wait: for a leader, for the turn, for a step outside of a transaction */
+    struct requester requester;
 };
 
 struct stream_answer {

@@ -91,6 +91,9 @@ enum ability {
     ABILITY_TABLE_FUNCTIONS = COMMAND_VERSION_4,   /* no client's table hides one (table_function.h) */
     ABILITY_PINNED_SQLITE = COMMAND_VERSION_4,     /* an entry can change the SQLite (sqlite_choice.h) */
     ABILITY_WIDER_GUARDS = COMMAND_VERSION_4,      /* they see past rare spaces (token.h), and FROM (WITH */
+    ABILITY_STABLE_SUMS = COMMAND_VERSION_4,       /* a new column or name keeps the sum of a table */
+    ABILITY_CHANGING_LIMIT = COMMAND_VERSION_4,    /* an entry carries its limit of instructions */
+    ABILITY_LONG_WRITES = COMMAND_VERSION_4,       /* the leader applies a long entry first (batch.h) */
 };
 
 static inline bool command_version_has(unsigned command_version, enum ability ability)

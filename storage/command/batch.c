@@ -10,7 +10,9 @@ void batch_put_header(struct buf *b, const struct batch *batch)
     assert(batch->commands >= 1 && batch->commands <= BATCH_COMMANDS_MAX);
     buf_put_u8(b, BATCH_VERSION);
     buf_put_u8(b, batch->command_version);
-    buf_put_u8(b, command_version_has(batch->command_version, ABILITY_BUDGET) ? batch->budget : 0);
+    uint8_t budget = command_version_has(batch->command_version, ABILITY_BUDGET) ? batch->budget : 0;
+    bool is_long = command_version_has(batch->command_version, ABILITY_LONG_WRITES) && batch->is_long;
+    buf_put_u8(b, is_long ? budget | BATCH_LONG : budget);
     bool keys = command_version_has(batch->command_version, ABILITY_KEYS_DEFAULT) && batch->keys_by_client;
     buf_put_u8(b, (uint8_t)(batch->pinned_sqlite << PINNED_SQLITE_SHIFT | keys));
     buf_put_u32(b, batch->commands);
@@ -42,6 +44,10 @@ int batch_decode(const void *p, size_t n, struct batch *ret_batch, struct error 
     }
     batch.command_version = cursor_u8(&c);
     batch.budget = cursor_u8(&c);
+    if (command_version_has(batch.command_version, ABILITY_LONG_WRITES)) {
+        batch.is_long = (batch.budget & BATCH_LONG) != 0;
+        batch.budget &= (uint8_t)~BATCH_LONG;
+    }
     uint8_t flags = cursor_u8(&c);
     batch.keys_by_client = (flags & FLAG_KEYS_BY_CLIENT) != 0;
     batch.pinned_sqlite = flags >> PINNED_SQLITE_SHIFT;

@@ -6,7 +6,9 @@
  *                         with Q_MISMATCH
  *     u8  budget          0, or with ABILITY_BUDGET: a command may take 2^budget instructions (budget.h);
  *                         one that needs more is not done, and its result is a Q_BUSY error. With
- *                         BATCH_SAVES added, the pages that it frees are not overwritten
+ *                         BATCH_SAVES added, the pages that it frees are not overwritten. BATCH_LONG,
+ *                         with ABILITY_LONG_WRITES, is added if applying the entry may take long: other
+ *                         nodes then apply it only after its leader (cluster/requests/long_entries.h)
  *     u8  flags           bit 0, with ABILITY_KEYS_DEFAULT: if this is the first entry with that ability,
  *                         the default of foreign keys becomes KEYS_BY_CLIENT. Without it, the bit is refused
  *                         with Q_MISMATCH. Bits 1 to 7: 0, or N if the database changes to the pinned SQLite
@@ -37,6 +39,7 @@ enum {
     BATCH_SEED_BYTES = 16,
     BATCH_BUDGET_LEAST = 17, /* some milliseconds */
     BATCH_BUDGET_MAX = 62,
+    BATCH_LONG = 64,
     BATCH_SAVES = 128, /* added to a budget: freed pages are not overwritten, which saves disk space */
     DIGEST_BYTES = 16,
 };
@@ -44,6 +47,7 @@ enum {
 struct batch {
     uint64_t term, index, time_ms;
     uint8_t command_version, budget;
+    bool is_long; /* BUDGET does not include BATCH_LONG */
     bool keys_by_client;
     uint8_t pinned_sqlite;
     uint8_t seed[BATCH_SEED_BYTES];

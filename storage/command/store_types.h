@@ -82,6 +82,8 @@ struct store_shared {
     _Atomic uint64_t members_version; /* grows with each new writer and each change of quorate_members */
     _Atomic uint64_t schema_version;  /* changes with each new writer and each change of the schema */
     _Atomic uint64_t changes;         /* changes after each commit, before it is reported */
+    _Atomic uint64_t shown;           /* store_shown_index() */
+    _Atomic uint64_t database_bytes;  /* store_database_bytes() */
     _Atomic enum foreign_keys_default keys; /* store_foreign_keys() */
     _Atomic enum which_sqlite sqlite;       /* of the writer; other connections follow it */
     struct touched touched;                 /* the tables that each entry changes */
@@ -103,6 +105,7 @@ struct store_entry {
     uint64_t index, term;
     const void *p;
     size_t n;
+    bool is_long;                /* as in struct batch */
     size_t results, results_len; /* in the buffer that all share */
     struct store_position after;
 };
@@ -131,6 +134,7 @@ struct trial_limits {
     uint64_t memory;         /* bytes that SQLite may need besides what it has */
     uint64_t bytes;          /* to the WAL and to temporary files */
     bool always;             /* run it also if it is bounded */
+    bool may_skip;           /* do not run it if it only changes the schema, and ends by itself */
     bool exact;              /* count also what would only be written at the commit */
     bool saves;              /* run it with BATCH_SAVES, if the command version has that */
     struct buf *results;     /* gets the command's result; may be NULL */
@@ -139,6 +143,7 @@ struct trial_limits {
 
 enum trial_end {
     TRIAL_BOUNDED, /* it is known to be cheap (bounded.h) and was not run */
+    TRIAL_SKIPPED, /* with MAY_SKIP: it was not run, and its cost is an estimate */
     TRIAL_PASSED,  /* it ran, with any result, and was rolled back */
     TRIAL_REFUSED, /* it exceeded a limit, which WHY names: it must not go into the log */
 };
