@@ -24,6 +24,7 @@ enum gauge {
     DATABASE_BYTES,
     WAL_BYTES,
     LOG_BYTES,
+    INSTRUCTIONS,
     CPU_SECONDS,
     RESIDENT_BYTES,
     VIRTUAL_BYTES,
@@ -41,6 +42,8 @@ static const struct metric gauge_table[GAUGES] = {
     [DATABASE_BYTES] = {METRIC_GAUGE, "quorate_database_bytes", NULL, "Size of the database file."},
     [WAL_BYTES] = {METRIC_GAUGE, "quorate_wal_bytes", NULL, "Size of the database's write-ahead log."},
     [LOG_BYTES] = {METRIC_GAUGE, "quorate_log_bytes", NULL, "Size of the log files, with prepared ones."},
+    [INSTRUCTIONS] = {METRIC_GAUGE, "quorate_sql_instructions_limit", NULL,
+                      "SQLite instructions that one write may run while this node leads."},
     [CPU_SECONDS] = {METRIC_COUNTER_MILLI, "process_cpu_seconds_total", NULL,
                      "Total user and system CPU time spent in seconds."},
     [RESIDENT_BYTES] = {METRIC_GAUGE, "process_resident_memory_bytes", NULL,
@@ -136,6 +139,7 @@ static void refresh(void *ctx)
     replica_status(m->replica, &status);
     metric_set(&m->gauges[READY], status.ready);
     metric_set(&m->gauges[HAS_LEADER], status.leader != 0);
+    metric_set(&m->gauges[INSTRUCTIONS], (int64_t)status.instructions_max);
     snprintf(log, sizeof log, "%.*s/log", PATH_BYTES - 8, m->dir);
     metric_set(&m->gauges[LOG_BYTES], size_of_files(log));
     metric_set(&m->gauges[DATABASE_BYTES], size_in(m->dir, "db.sqlite"));

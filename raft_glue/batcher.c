@@ -302,7 +302,7 @@ void batcher_halt(struct batcher *b)
 
 int batcher_check(struct batcher *b, const struct batcher_command *command, struct error *e)
 {
-    uint64_t max = b->payload.max - BATCH_HEADER_BYTES - 4;
+    uint64_t max = b->payload.max - BATCH_HEADER_MAX - 4;
 
     if (!consensus_leads(b->config.consensus)) {
         return error_set(e, Q_NOT_LEADER, "this node does not lead");
@@ -371,7 +371,7 @@ static uint32_t next_batch_size(const struct batcher *b)
 {
     size_t max = b->payload.max < BATCH_BYTES_MAX ? b->payload.max : BATCH_BYTES_MAX;
     uint32_t count = 0;
-    size_t bytes = BATCH_HEADER_BYTES;
+    size_t bytes = BATCH_HEADER_MAX;
     LIST_EACH (&b->queue, item) {
         const struct batcher_command *command = CONTAINER_OF(item, struct batcher_command, link);
         bytes += 4 + command->len;
@@ -416,6 +416,8 @@ static void encode_batch(struct batcher *b, const struct store_position *positio
         .digest_index = position->index,
         .command_version = position->command_version,
         .budget = budget_of(b, sent->count),
+        .instructions_max =
+            b->config.instructions_max != NULL ? b->config.instructions_max(b->config.ctx) : 0,
         .keys_by_client = b->conditions.keys_by_client,
         .pinned_sqlite = b->conditions.pinned_sqlite,
         .commands = sent->count,

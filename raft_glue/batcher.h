@@ -68,6 +68,7 @@ struct batcher_config {
      * COMMAND NULL, returns an error if some commands may be refused. */
     int (*refuses)(void *ctx, const struct batcher_command *command, struct error *e);
     uint64_t (*time_ms)(void *ctx); /* returns the Unix time of the next entry; NULL: env_wall_ms() */
+    uint64_t (*instructions_max)(void *ctx); /* returns the limit of the next entry (batch.h); may be NULL */
     void *ctx;
 };
 

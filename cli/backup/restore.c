@@ -17,6 +17,7 @@
 #include "cluster/directory/restoring.h"
 #include "cluster/directory/seed.h"
 #include "env/crypt/file_header.h"
+#include "storage/command/instruction_limit.h"
 #include "storage/transfer/adopt.h"
 
 enum {
@@ -137,8 +138,8 @@ static void name_origin(const struct restore_database *d, uint8_t ret_origin[CLU
 
 /* Adds a note for each of foreign-keys and sql-instructions that the old cluster had and the new one lacks.
  * They are not taken from the backup, because each node that starts or joins later must be given them,
- * too. */
-static void note_old_options(struct restore *r)
+ * too. AT is the position of the new cluster. */
+static void note_old_options(struct restore *r, const struct store_position *at)
 {
     uint64_t instructions;
     bool foreign_keys;
@@ -148,7 +149,7 @@ static void note_old_options(struct restore *r)
         restore_note(r->notes, "the old cluster enforced foreign keys, and the new one does not: to keep "
                                "them, restore again with --foreign-keys");
     }
-    if (instructions != 0 && r->instructions_max == 0) {
+    if (instructions != 0 && r->instructions_max == 0 && at->instructions == INSTRUCTIONS_AS_OPTION) {
         restore_note(r->notes,
                      "the new cluster has the default of sql-instructions: to keep the old limit, restore "
                      "again with --sql-instructions %" PRIu64,
@@ -163,7 +164,6 @@ static int from_backup(struct restore *r, struct seed_config *config, struct err
     TRY(restore_database_make(d, r->files.env, r->files.vfs, r->dir, e));
     config->digest = d->at.digest;
     name_origin(d, config->origin);
-    note_old_options(r);
     snprintf(r->name, sizeof r->name, "%s", d->manifest.cluster_name);
     return 0;
 }
@@ -346,6 +346,7 @@ static int make_node(struct restore *r, struct error *e)
         .foreign_keys = r->foreign_keys,
         .forgets_keys = r->foreign_keys,
         .instructions_max = r->instructions_max,
+        .forgets_instructions = r->instructions_max != 0,
         .result_max = RESTORE_RESULT_MAX,
         .scan = r->scan,
         .adopts_pinned = true, /* the members' machines may have different versions of SQLite */
@@ -363,6 +364,9 @@ static int make_node(struct restore *r, struct error *e)
     }
     r->at_index = at.index;
     r->at_term = at.term;
+    if (r->database != NULL) {
+        note_old_options(r, &at);
+    }
     note_digests(r, &notes);
     return restoring_end(r->env, r->dir, e);
 }

@@ -41,7 +41,7 @@ struct replica_config {
     bool foreign_keys;           /* the same on all members */
     bool keys_by_client;         /* true if no option sets FOREIGN_KEYS: a new cluster has KEYS_BY_CLIENT */
     bool has_accounts;           /* true if clients of this node have accounts */
-    uint64_t instructions_max;   /* of one command; the same on all members; 0: the store's default */
+    uint64_t instructions_max;   /* as in struct store_config; the same on all members */
     /* Limits of a write that this node tries as leader. 0 selects half of the request's time, 512 MiB, and
      * the free disk space. */
     uint64_t write_time_max_ms, write_memory_max, write_disk_max;

@@ -9,6 +9,7 @@
 
 #include "base/crc32c.h"
 #include "base/whole_file.h"
+#include "storage/command/instruction_limit.h"
 #include "storage/engine/store.h"
 
 /* The default instruction limit is omitted, so the text equals that of releases without a limit. */
@@ -56,6 +57,21 @@ void cluster_semantics_differ(const char *one, const char *other, char ret_one[C
             snprintf(ret[i], CLUSTER_SEMANTICS_MAX, "%s", texts[i]);
         }
     }
+}
+
+const char *cluster_semantics_advice(const char *one, const char *other)
+{
+    uint64_t instructions[2];
+    bool foreign_keys[2];
+
+    cluster_semantics_read(one, &foreign_keys[0], &instructions[0]);
+    cluster_semantics_read(other, &foreign_keys[1], &instructions[1]);
+    if (foreign_keys[0] != foreign_keys[1]) {
+        return "; on the running cluster, set PRAGMA " FOREIGN_KEYS_DEFAULT_PRAGMA;
+    }
+    return instructions[0] != instructions[1]
+               ? "; on the running cluster, set PRAGMA " INSTRUCTION_LIMIT_PRAGMA
+               : "";
 }
 
 static int by_id(const void *a, const void *b)

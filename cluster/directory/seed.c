@@ -52,6 +52,9 @@ static int reset_store(const struct seed_config *config, struct store *s, struct
     if (config->forgets_keys) {
         TRY(store_forget_keys(s, e));
     }
+    if (config->forgets_instructions) {
+        TRY(store_forget_instructions(s, e));
+    }
     return store_checkpoint(s, &durable, e);
 }
 

@@ -29,7 +29,8 @@ struct seed_config {
     bool foreign_keys;
     bool forgets_keys; /* true if FOREIGN_KEYS overrides a default that the database stores */
     uint64_t instructions_max;
-    uint64_t result_max;                  /* as configured on the nodes */
+    bool forgets_instructions; /* true if INSTRUCTIONS_MAX overrides a setting that the database stores */
+    uint64_t result_max;       /* as configured on the nodes */
     uint8_t origin[CLUSTER_ORIGIN_BYTES]; /* the same on all members */
     const uint8_t *digest;                /* the digest that the backup records; NULL: none */
     bool adopts_pinned;                   /* as in struct store_config, unless an index forbids that */

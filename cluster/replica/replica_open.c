@@ -341,9 +341,7 @@ static int check_cluster_info(struct replica *r, const struct cluster_info *kept
                          "the cluster of %.200s works with %s, and this node is started with %s: the option "
                          "is the same on all members and cannot be changed%s",
                          r->dir, stored, given,
-                         strstr(given, "foreign-keys") != NULL
-                             ? "; on the running cluster, set PRAGMA " FOREIGN_KEYS_DEFAULT_PRAGMA
-                             : "");
+                         cluster_semantics_advice(kept->semantics, r->context.info.semantics));
     }
     if (kept->name[0] != '\0') {
         snprintf(r->context.info.name, sizeof r->context.info.name, "%s", kept->name);
@@ -600,6 +598,11 @@ static int open_snapshots(struct replica *r, struct error *e)
     return snapshot_receiver_new(&r->context, &r->installer.receiver, e);
 }
 
+static uint64_t limit_of_entry(void *ctx)
+{
+    return store_instructions_max(replica_of(ctx)->context.store);
+}
+
 static uint64_t time_of_entry(void *ctx)
 {
     return clocks_time_ms(&replica_of(ctx)->clocks);
@@ -618,6 +621,7 @@ static int open_batcher_and_applier(struct replica *r, struct error *e)
         .grace_ms = r->config.election_ms / 2,
         .refuses = capacity_refuses,
         .time_ms = time_of_entry,
+        .instructions_max = limit_of_entry,
         .ctx = r,
     };
     struct applier_config applier = {

@@ -131,6 +131,7 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
         s->behind = "its database was rebuilt, and is older than before";
     }
     s->foreign_keys = store_foreign_keys(r->context.store) == KEYS_ON;
+    s->instructions_max = store_instructions_max(r->context.store);
     s->disk_hangs = fitness_disk_hangs(&r->fitness);
     s->disk_slow = (r->fitness.own.reasons & UNFIT_DISK_SLOW) != 0;
     disk_watch_describe(&r->disk_watch, s->disk_trouble);

@@ -673,7 +673,7 @@ static void on_parts_done(struct replica_request *q, const struct replica_answer
 /* The maximum size of one command in a log entry, if that is below LIMIT. */
 static size_t whole_max(const struct requests *rs, size_t limit)
 {
-    size_t max = consensus_entry_max(rs->context->consensus) - BATCH_HEADER_BYTES - 4;
+    size_t max = consensus_entry_max(rs->context->consensus) - BATCH_HEADER_MAX - 4;
 
     return max < limit ? max : limit;
 }

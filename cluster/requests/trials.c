@@ -12,6 +12,7 @@
 #include "cluster/disk/capacity.h"
 #include "cluster/disk/disk_watch.h"
 #include "raft_glue/applier.h"
+#include "storage/command/instruction_limit.h"
 #include "storage/execute/bounded.h"
 #include "storage/execute/idempotency.h"
 #include "storage/execute/row_ids.h"
@@ -348,6 +349,14 @@ int trials_push(struct trials *t, struct trials_command *c, const struct command
     if (!consensus_leads(t->context->consensus)) {
         return error_set(e, Q_NOT_LEADER, "this node does not lead");
     }
+    if (sql && !command_version_has(command_version_next(t->context), ABILITY_CHANGING_LIMIT) &&
+        instruction_setting_is_in(decoded)) { /* in the log, it must fail as on the older member */
+        error_set(e, Q_BUSY,
+                  "PRAGMA " INSTRUCTION_LIMIT_PRAGMA
+                  " needs all members of the cluster to run this release: nothing was done");
+        error_because(e, REASON_OLD_MEMBER, 0);
+        return Q_BUSY;
+    }
     c->shape = c->tried == TRIALS_BY_SHAPE ? bounded_shape(decoded) : 0;
     return take_turn(t, c, decoded, e);
 }
@@ -532,6 +541,7 @@ static void trials_add(struct trials *t, struct trials_run *run, struct trials_c
     run->of[i].limits.exact = full || run->of[i].limits.bytes < COUNTED_BELOW;
     run->of[i].limits.always = c->again || c->dry || full;
     run->of[i].limits.saves = c->saves;
+    run->of[i].limits.instructions = store_instructions_max(t->context->store);
     run->of[i].limits.results = c->dry ? &run->results : NULL;
     buf_put_bytes(&run->bytes, c->bytes, c->len);
     c->stage = TRIALS_RUNNING;

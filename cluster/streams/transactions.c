@@ -35,7 +35,7 @@ enum {
     ORDER_UNSURE_MS = 100,
     KEPT_ANSWER_MAX = IDEMPOTENCY_ANSWER_MAX - 256, /* leaves room for the rest of the result */
     /* The bytes of an entry besides the statements: headers, the answer, rights and sender. */
-    ENTRY_EXTRA = BATCH_HEADER_BYTES + IDEMPOTENCY_ANSWER_MAX + RIGHTS_CALLS_MAX + COMMAND_SENDER_MAX + 256,
+    ENTRY_EXTRA = BATCH_HEADER_MAX + IDEMPOTENCY_ANSWER_MAX + RIGHTS_CALLS_MAX + COMMAND_SENDER_MAX + 256,
 };
 
 enum counter { C_COMMITTED, C_ROLLED_BACK, C_FAILED, C_CONFLICT, G_OPEN, C_CHECKED_AGAIN, C_MADE_EXCLUSIVE };

@@ -111,7 +111,8 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
       "Set it on every node. See [extensions](../use/sql.md#extensions).")                                   \
     X(sql_instructions, "sql-instructions", OPTION_NUMBER, "1000000000", 100000, INT64_C(1) << 50,           \
       "SQLite instructions that one write may run; the same on each node",                                   \
-      "It cannot be changed after the first start. The default is about 20 s of work.")                      \
+      "The default is about 20 s of work, and grows with the database. After the first start, use [`PRAGMA " \
+      "cluster_sql_instructions`](../use/sql.md#the-limit-of-instructions).")                                \
     X(write_time_max, "write-time-max", OPTION_TIME, "0", 0, INT64_C(31) * 86400000,                         \
       "time that a write may take when the leader tries it; 0: half of the request's time limit", "")        \
     X(write_memory_max, "write-memory-max", OPTION_SIZE, "512M", 1 << 20, INT64_C(1) << 50,                  \

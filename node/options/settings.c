@@ -371,7 +371,9 @@ static int make(const struct options *o, struct settings *s, struct error *e)
     s->replica.foreign_keys = options_number(o, OPTION_foreign_keys) != 0;
     s->replica.keys_by_client = o->source[OPTION_foreign_keys] == FROM_DEFAULT;
     s->replica.extensions = options_text(o, OPTION_extensions);
-    s->replica.instructions_max = (uint64_t)options_number(o, OPTION_sql_instructions);
+    s->replica.instructions_max = o->source[OPTION_sql_instructions] != FROM_DEFAULT
+                                      ? (uint64_t)options_number(o, OPTION_sql_instructions)
+                                      : 0;
     s->replica.write_time_max_ms = (uint64_t)options_number(o, OPTION_write_time_max);
     s->replica.write_memory_max = (uint64_t)options_number(o, OPTION_write_memory_max);
     s->replica.write_disk_max = (uint64_t)options_number(o, OPTION_write_disk_max);

@@ -5,12 +5,23 @@
 
 enum { FLAG_KEYS_BY_CLIENT = 1, PINNED_SQLITE_SHIFT = 1 };
 
+/* Returns UINT64_MAX for a batch without a budget. */
+static uint64_t budget_instructions(const struct batch *batch)
+{
+    return batch->budget > 0 ? UINT64_C(1) << batch->budget % BATCH_SAVES : UINT64_MAX;
+}
+
 void batch_put_header(struct buf *b, const struct batch *batch)
 {
     assert(batch->commands >= 1 && batch->commands <= BATCH_COMMANDS_MAX);
     buf_put_u8(b, BATCH_VERSION);
     buf_put_u8(b, batch->command_version);
     uint8_t budget = command_version_has(batch->command_version, ABILITY_BUDGET) ? batch->budget : 0;
+    bool has_limit = command_version_has(batch->command_version, ABILITY_CHANGING_LIMIT) &&
+                     batch->instructions_max > 0 && budget_instructions(batch) >= batch->instructions_max;
+    if (has_limit) {
+        budget = (budget & BATCH_SAVES) | BATCH_AT_LIMIT;
+    }
     bool is_long = command_version_has(batch->command_version, ABILITY_LONG_WRITES) && batch->is_long;
     buf_put_u8(b, is_long ? budget | BATCH_LONG : budget);
     bool keys = command_version_has(batch->command_version, ABILITY_KEYS_DEFAULT) && batch->keys_by_client;
@@ -23,6 +34,9 @@ void batch_put_header(struct buf *b, const struct batch *batch)
     buf_put_u64(b, batch->durable_index);
     buf_put_u64(b, batch->digest_index);
     buf_put_bytes(b, batch->digest, sizeof batch->digest);
+    if (has_limit) {
+        buf_put_u64(b, batch->instructions_max);
+    }
 }
 
 static int corrupt(struct error *e)
@@ -48,11 +62,13 @@ int batch_decode(const void *p, size_t n, struct batch *ret_batch, struct error 
         batch.is_long = (batch.budget & BATCH_LONG) != 0;
         batch.budget &= (uint8_t)~BATCH_LONG;
     }
+    bool has_limit = command_version_has(batch.command_version, ABILITY_CHANGING_LIMIT) &&
+                     batch.budget % BATCH_SAVES == BATCH_AT_LIMIT;
     uint8_t flags = cursor_u8(&c);
     batch.keys_by_client = (flags & FLAG_KEYS_BY_CLIENT) != 0;
     batch.pinned_sqlite = flags >> PINNED_SQLITE_SHIFT;
     if ((batch.keys_by_client && !command_version_has(batch.command_version, ABILITY_KEYS_DEFAULT)) ||
-        batch.budget % BATCH_SAVES > BATCH_BUDGET_MAX ||
+        (batch.budget % BATCH_SAVES > BATCH_BUDGET_MAX && !has_limit) ||
         (batch.budget > 0 && !command_version_has(batch.command_version, ABILITY_BUDGET))) {
         return error_set(e, Q_MISMATCH, "unknown flags in the header of a batch");
     }
@@ -69,8 +85,10 @@ int batch_decode(const void *p, size_t n, struct batch *ret_batch, struct error 
     batch.durable_index = cursor_u64(&c);
     batch.digest_index = cursor_u64(&c);
     memcpy(batch.digest, cursor_bytes(&c, sizeof batch.digest), sizeof batch.digest);
+    batch.instructions_max = has_limit ? cursor_u64(&c) : 0;
     batch.command = c;
-    if (batch.commands < 1 || batch.commands > BATCH_COMMANDS_MAX) {
+    if (batch.commands < 1 || batch.commands > BATCH_COMMANDS_MAX ||
+        (has_limit && (batch.instructions_max == 0 || batch.instructions_max > INT64_MAX))) {
         return corrupt(e);
     }
     for (uint32_t i = 0; i < batch.commands; i++) {
@@ -81,4 +99,18 @@ int batch_decode(const void *p, size_t n, struct batch *ret_batch, struct error 
     }
     *ret_batch = batch;
     return 0;
+}
+
+struct batch_instructions batch_instructions(const struct batch *batch, uint64_t option)
+{
+    uint64_t budget = budget_instructions(batch);
+
+    if (batch->instructions_max > 0) {
+        return (struct batch_instructions){.max = batch->instructions_max};
+    }
+    bool is_own = batch->budget > 0 && command_version_has(batch->command_version, ABILITY_CHANGING_LIMIT);
+    if (is_own || budget < option) {
+        return (struct batch_instructions){.max = budget, .is_estimate = true};
+    }
+    return (struct batch_instructions){.max = option};
 }

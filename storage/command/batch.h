@@ -8,7 +8,10 @@
  *                         one that needs more is not done, and its result is a Q_BUSY error. With
  *                         BATCH_SAVES added, the pages that it frees are not overwritten. BATCH_LONG,
  *                         with ABILITY_LONG_WRITES, is added if applying the entry may take long: other
- *                         nodes then apply it only after its leader (cluster/requests/long_entries.h)
+ *                         nodes then apply it only after its leader (cluster/requests/long_entries.h).
+ *                         With ABILITY_CHANGING_LIMIT, BATCH_AT_LIMIT in place of the exponent means that
+ *                         the field `limit` follows. Without that ability, and with 0, the option
+ *                         sql-instructions is the limit
  *     u8  flags           bit 0, with ABILITY_KEYS_DEFAULT: if this is the first entry with that ability,
  *                         the default of foreign keys becomes KEYS_BY_CLIENT. Without it, the bit is refused
  *                         with Q_MISMATCH. Bits 1 to 7: 0, or N if the database changes to the pinned SQLite
@@ -24,6 +27,8 @@
  *     u64 durable_index   all members had the log up to here durable: compaction may not pass it
  *     u64 digest_index    0, or the index at which the leader's database had the digest that follows
  *     16 bytes digest
+ *     u64 limit           only with BATCH_AT_LIMIT, which a leader writes unless the budget is below its
+ *                         limit (instruction_limit.h): a command that needs more instructions fails
  *     then each command: blob (command.h) */
 #ifndef QUORATE_STORAGE_COMMAND_BATCH_H
 #define QUORATE_STORAGE_COMMAND_BATCH_H
@@ -36,9 +41,11 @@ enum {
     BATCH_COMMANDS_MAX = 1024,
     BATCH_BYTES_MAX = 64 * 1024, /* a batch of more than one command is no larger */
     BATCH_HEADER_BYTES = 80,
+    BATCH_HEADER_MAX = BATCH_HEADER_BYTES + 8, /* with the limit */
     BATCH_SEED_BYTES = 16,
     BATCH_BUDGET_LEAST = 17, /* some milliseconds */
     BATCH_BUDGET_MAX = 62,
+    BATCH_AT_LIMIT = 63,
     BATCH_LONG = 64,
     BATCH_SAVES = 128, /* added to a budget: freed pages are not overwritten, which saves disk space */
     DIGEST_BYTES = 16,
@@ -54,6 +61,7 @@ struct batch {
     uint64_t durable_index;
     uint64_t digest_index;
     uint8_t digest[DIGEST_BYTES];
+    uint64_t instructions_max; /* the leader's limit; after decoding, 0 without BATCH_AT_LIMIT */
     uint32_t commands;
     struct cursor command; /* the first of them; borrowed. Walk with cursor_blob() */
 };
@@ -63,5 +71,13 @@ void batch_put_header(struct buf *b, const struct batch *batch);
 /* Checks the header and that the commands' lengths fill the bytes exactly. Commands themselves are not
  * decoded. Errors: Q_MISMATCH, Q_CORRUPT. */
 int batch_decode(const void *p, size_t n, struct batch *ret_batch, struct error *e);
+
+/* The instructions that each command of an entry may take. */
+struct batch_instructions {
+    uint64_t max;
+    bool is_estimate; /* true if MAX is below the limit, so that the leader may try the command again */
+};
+/* BATCH is decoded. OPTION is the limit of an entry that carries none. */
+struct batch_instructions batch_instructions(const struct batch *batch, uint64_t option);
 
 #endif

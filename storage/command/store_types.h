@@ -33,7 +33,7 @@ enum {
 };
 
 /* The settings that affect results (result_max, foreign_keys, instructions_max) must be the same on every
- * member. Strings are copied. */
+ * member; for that, an instructions_max of 0 equals STORE_INSTRUCTIONS_DEFAULT. Strings are copied. */
 struct store_config {
     const char *path;    /* of the database file */
     const char *vfs;     /* name of a registered SQLite VFS to build on; NULL for SQLite's default */
@@ -44,7 +44,9 @@ struct store_config {
     bool keys_by_client; /* if the database has had no batch yet, its first ones ask for KEYS_BY_CLIENT */
     const char
         *extensions; /* files for sqlite3_load_extension(), with commas between them; kept. May be NULL */
-    uint64_t instructions_max; /* of one command (budget.h), from STORE_INSTRUCTIONS_MIN; 0 for the default */
+    /* The option of instruction_limit.h, from STORE_INSTRUCTIONS_MIN, or 0. It also limits the commands of
+     * entries that carry no limit. */
+    uint64_t instructions_max;
     /* For these three, 0 selects the default. */
     uint64_t cache_bytes; /* as in struct connection_place */
     uint64_t
@@ -74,16 +76,17 @@ static inline uint64_t store_now_ns(const struct store_config *config)
 
 /* State that the parts of a store share, from any thread. */
 struct store_shared {
-    atomic_bool is_cancelled;         /* store_cancel_scans() */
-    atomic_bool ends;                 /* store_end_reads() */
-    atomic_bool saves_room;           /* store_save_room() */
-    atomic_bool audits;               /* true if the audit is on */
-    _Atomic uint64_t wal_bytes;       /* of the WAL, as of the last commit or checkpoint */
-    _Atomic uint64_t members_version; /* grows with each new writer and each change of quorate_members */
-    _Atomic uint64_t schema_version;  /* changes with each new writer and each change of the schema */
-    _Atomic uint64_t changes;         /* changes after each commit, before it is reported */
-    _Atomic uint64_t shown;           /* store_shown_index() */
-    _Atomic uint64_t database_bytes;  /* store_database_bytes() */
+    atomic_bool is_cancelled;          /* store_cancel_scans() */
+    atomic_bool ends;                  /* store_end_reads() */
+    atomic_bool saves_room;            /* store_save_room() */
+    atomic_bool audits;                /* true if the audit is on */
+    _Atomic uint64_t wal_bytes;        /* of the WAL, as of the last commit or checkpoint */
+    _Atomic uint64_t members_version;  /* grows with each new writer and each change of quorate_members */
+    _Atomic uint64_t schema_version;   /* changes with each new writer and each change of the schema */
+    _Atomic uint64_t changes;          /* changes after each commit, before it is reported */
+    _Atomic uint64_t shown;            /* store_shown_index() */
+    _Atomic uint64_t database_bytes;   /* store_database_bytes() */
+    _Atomic uint64_t instructions_max; /* store_instructions_max() */
     _Atomic enum foreign_keys_default keys; /* store_foreign_keys() */
     _Atomic enum which_sqlite sqlite;       /* of the writer; other connections follow it */
     struct touched touched;                 /* the tables that each entry changes */
@@ -99,6 +102,7 @@ struct store_position {
     uint8_t digest[DIGEST_BYTES];
     struct history_id history;
     enum foreign_keys_default keys;
+    uint64_t instructions; /* the setting of instruction_limit.h */
 };
 /* An entry to be applied: the arguments of store_apply() and its outcome. */
 struct store_entry {
@@ -131,6 +135,7 @@ struct store_recount {
 struct trial_limits {
     uint64_t time_ms;        /* the time that the write sees, Unix ms */
     uint64_t elapsed_ns;     /* how long it may run */
+    uint64_t instructions;   /* store_instructions_max(); 0: the limit of an entry that carries none */
     uint64_t memory;         /* bytes that SQLite may need besides what it has */
     uint64_t bytes;          /* to the WAL and to temporary files */
     bool always;             /* run it also if it is bounded */

@@ -2,6 +2,8 @@
 
 #include <sqlite3.h>
 
+#include "storage/command/instruction_limit.h"
+
 enum { VERSION_PLAIN = 1, VERSION_WITH_BEGINS = 2 };
 
 void stream_put(struct buf *b, const struct stream *stream)
@@ -72,7 +74,7 @@ const char *stream_failure_text(enum stream_failure failure)
         [STREAM_TOO_MUCH_MEMORY] =
             ROLLED_BACK "it needs too much memory (option write-memory-max): commit more often",
         [STREAM_TOO_MANY_INSTRUCTIONS] = ROLLED_BACK
-        "its writes take too many instructions of SQLite (option sql-instructions): commit more often",
+        "its writes take too many instructions of SQLite " INSTRUCTION_LIMIT_NAMES ": commit more often",
         [STREAM_NO_ROOM] = ROLLED_BACK "its temporary files need more room than the leader's disk has "
                                        "(options space-min-bytes and write-disk-max)",
         [STREAM_CHANGED] =

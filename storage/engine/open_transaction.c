@@ -313,8 +313,7 @@ static int need_snapshot(struct open_transaction *t, struct error *e)
 
 static uint64_t instructions_left(const struct open_transaction *t)
 {
-    const struct store_config *config = t->limits.config;
-    uint64_t max = config->instructions_max != 0 ? config->instructions_max : STORE_INSTRUCTIONS_DEFAULT;
+    uint64_t max = atomic_load(&t->limits.shared->instructions_max);
 
     return max > t->trail.cost.instructions ? max - t->trail.cost.instructions : 0;
 }

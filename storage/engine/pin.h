@@ -21,6 +21,7 @@ struct pin {
     uint64_t index;                 /* applied index of the snapshot */
     uint8_t command_version;        /* at that index */
     enum foreign_keys_default keys; /* at that index */
+    uint64_t instructions_max;      /* at that index */
     uint64_t changes;               /* the store's count of changes then (store_types.h) */
     uint64_t ids_clock;             /* row_ids_clock() then */
     unsigned users;

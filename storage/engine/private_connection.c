@@ -150,6 +150,7 @@ static int begin_transaction(struct private_connection *c, struct error *e)
     c->kept.suspended = false;
     stream_settings_use_default(&c->writes.settings, c->pin->keys);
     c->reads.settings.keys = c->pin->keys;
+    c->reads.instructions_max = c->pin->instructions_max;
     TRY(digest_follow(c->digest, e));
     return transaction_begin(&c->transaction, e);
 }

@@ -125,8 +125,7 @@ static int replay_item(struct private_run *r, struct private_connection *c, stru
                        bool compares, bool *ret_same, struct error *e)
 {
     struct trail_item *item = &trail->item[i];
-    uint64_t most =
-        r->config->instructions_max != 0 ? r->config->instructions_max : STORE_INSTRUCTIONS_DEFAULT;
+    uint64_t most = atomic_load(&r->shared->instructions_max);
     uint8_t answer[PRIVATE_HASH_BYTES];
     struct stream_result result;
 

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/object.h"
+#include "storage/command/instruction_limit.h"
 #include "storage/engine/checkpoint.h"
 #include "storage/engine/gate.h"
 #include "storage/engine/private_pool.h"
@@ -128,6 +129,19 @@ static void publish_position(struct store *s)
     atomic_store(&s->shared.keys, will_be_by_client
                                       ? KEYS_BY_CLIENT
                                       : foreign_keys_default_or(s->position.keys, s->config.foreign_keys));
+    atomic_store(
+        &s->shared.instructions_max,
+        instruction_limit_of(s->position.instructions, s->config.instructions_max, store_database_bytes(s)));
+}
+
+uint64_t store_instructions_max(const struct store *s)
+{
+    return atomic_load(&s->shared.instructions_max);
+}
+
+uint64_t store_database_bytes(const struct store *s)
+{
+    return atomic_load(&s->shared.database_bytes);
 }
 
 enum foreign_keys_default store_foreign_keys(const struct store *s)
@@ -228,6 +242,7 @@ static int new_store(const struct store_config *config, struct store **ret_store
     row_ids_init(&s->row_ids);
     s->shared.row_ids = &s->row_ids;
     s->shared.keys = foreign_keys_default_or(KEYS_AS_OPTION, config->foreign_keys);
+    s->shared.instructions_max = instruction_limit_of(INSTRUCTIONS_AS_OPTION, config->instructions_max, 0);
     s->wal_max = UINT64_MAX;
     s->path = strdup(config->path);
     s->vfs = config->vfs != NULL ? strdup(config->vfs) : NULL;
@@ -871,6 +886,7 @@ static int run_on_snapshot(const struct store *s, struct reader *reader, const s
     TRY(use_settings(s, reader, command->stream.flags, e));
     TRY(begin_snapshot(s, reader, e));
     if (command_is_sql(command->op)) {
+        reader->sql.instructions_max = store_instructions_max(s);
         return sql_run(&reader->sql, command, timeout_ms, result, e);
     }
     if (command_reads(command->op)) {
@@ -1487,6 +1503,13 @@ int store_verify(struct store *s, struct error *e)
 int store_forget_keys(struct store *s, struct error *e)
 {
     TRY(writer_forget_keys(s->writer, e));
+    publish_position(s);
+    return 0;
+}
+
+int store_forget_instructions(struct store *s, struct error *e)
+{
+    TRY(writer_forget_instructions(s->writer, e));
     publish_position(s);
     return 0;
 }

@@ -71,6 +71,11 @@ int store_try(struct store *s, const struct trial_limits *limits, const void *co
 uint64_t store_schema_version(const struct store *s);
 /* Returns the foreign key default for the next entry; never KEYS_AS_OPTION. Any thread. */
 enum foreign_keys_default store_foreign_keys(const struct store *s);
+/* Returns the limit of instructions that is in force for new writes (instruction_limit.h). Any thread. */
+uint64_t store_instructions_max(const struct store *s);
+/* Returns the size of the database as of the last commit, with the pages that are only in the WAL. It differs
+ * between nodes. Any thread. */
+uint64_t store_database_bytes(const struct store *s);
 /* True if the database was new when it was opened, and the configuration has KEYS_BY_CLIENT. */
 bool store_begins_keys_by_client(const struct store *s);
 
@@ -194,6 +199,8 @@ uint64_t store_members_version(const struct store *s);
 int store_leave_cluster(struct store *s, struct error *e);
 /* Deletes the database's foreign key default, so that the option applies. No other call may be running. */
 int store_forget_keys(struct store *s, struct error *e);
+/* The same for the database's setting of the limit of instructions. */
+int store_forget_instructions(struct store *s, struct error *e);
 
 /* How often a page of the file or the WAL failed its checksum since the store was opened. */
 uint64_t store_bad_pages(const struct store *s);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/object.h"
+#include "storage/command/instruction_limit.h"
 #include "storage/command/parts.h"
 #include "storage/command/result.h"
 #include "storage/command/stream.h"
@@ -23,6 +24,7 @@
 #include "storage/sqlite/memory_watch.h"
 #include "storage/sqlite/page_sum.h"
 #include "storage/sqlite/statement.h"
+#include "storage/sqlite/wal_index.h"
 #include "storage/sqlite/wal_sums.h"
 #include "storage/sqlite/write_quota.h"
 #include "storage/stores/due_times.h"
@@ -48,7 +50,7 @@ struct writer {
     struct transaction transaction;
     struct changes changes;
     struct budget budget;
-    uint64_t instructions_max; /* limit of a command, unless its entry sets a lower one */
+    uint64_t instructions_max; /* limit of a command whose entry carries none */
     struct sql sql;
     struct procedures procedures; /* used by SQL */
     struct kept_statements kept;
@@ -74,12 +76,26 @@ enum {
     SHARED_BUDGET_MAX = 20,          /* largest budget that shares a transaction: about 10 ms a command */
 };
 
-static int on_commit(void *ctx, UNUSED sqlite3 *db, UNUSED const char *schema, int pages)
+static int on_commit(void *ctx, sqlite3 *db, UNUSED const char *schema, int pages)
 {
     struct writer *w = CAST(struct writer, ctx, WRITER_MAGIC);
     atomic_store(&w->shared->wal_bytes, (uint64_t)pages * PAGE_BYTES);
     w->wal_frames = pages;
+    uint32_t size = wal_index_database_pages(db);
+    if (size > 0) {
+        atomic_store(&w->shared->database_bytes, (uint64_t)size * PAGE_BYTES);
+    }
     return SQLITE_OK;
+}
+
+/* The index of the WAL knows the size only after a commit. */
+static int publish_first_size(struct writer *w, struct error *e)
+{
+    int64_t pages;
+
+    TRY(statement_ask(w->db, "PRAGMA page_count", NULL, &pages, e));
+    atomic_store(&w->shared->database_bytes, (uint64_t)pages * PAGE_BYTES);
+    return 0;
 }
 
 /* One statement saves all four values, because it runs for every entry. */
@@ -103,6 +119,7 @@ static int open_writer(struct writer *w, const struct store_config *config, cons
     TRY(statement_once(w->db, "PRAGMA secure_delete = ON", e));
     sqlite3_wal_hook(w->db, on_commit, w);
     TRY(state_open(w->db, other, &w->state, &w->sums, e));
+    TRY(publish_first_size(w, e));
     /* The digest reads generated columns, which may call the functions of this command version. */
     if (command_version_has(w->state.command_version, ABILITY_NEWER_FUNCTIONS)) {
         TRY(determinism_set_version(w->determinism, w->state.command_version, e));
@@ -285,7 +302,7 @@ static void use_keys_of(struct writer *w, const struct store_position *state)
 {
     stream_settings_use_default(&w->sql.settings,
                                 foreign_keys_default_or(state->keys, w->sql.config->foreign_keys));
-    w->sql.has_set_keys = false;
+    w->sql.has_changed_setting = false;
 }
 
 static int configure_connection(struct writer *w, uint8_t command_version, bool saves, struct error *e)
@@ -675,7 +692,7 @@ static int apply_command(struct writer *w, struct entry *entry, uint32_t positio
     budget_begin(&w->budget);
     determinism_begin(w->determinism, entry->state.time_ms, entry->batch.seed, position);
     TRY(run_keeping_base(w, entry, bytes, e));
-    if (budget_exceeded(&w->budget) && w->budget.max < w->instructions_max) {
+    if (budget_exceeded(&w->budget) && batch_instructions(&entry->batch, w->instructions_max).is_estimate) {
         /* The command exceeded its entry's budget: its data has changed since the leader tried it. */
         buf_clear(&w->result);
         result_refuse(&w->result, Q_BUSY,
@@ -729,15 +746,16 @@ static void note_recount(struct writer *w, uint64_t index)
     }
 }
 
-/* Reads the foreign key default from the table, because the statement that set it may have been rolled
+/* Reads the cluster's settings from the table, because the statement that set one may have been rolled
  * back. */
-static int read_keys(struct writer *w, struct entry *entry, struct error *e)
+static int read_settings(struct writer *w, struct entry *entry, struct error *e)
 {
     struct store_position saved;
 
     w->state_sum.known = false;
     TRY(state_read(w->db, &saved, NULL, NULL, e));
     entry->state.keys = saved.keys;
+    entry->state.instructions = saved.instructions;
     return 0;
 }
 
@@ -745,13 +763,12 @@ static int read_keys(struct writer *w, struct entry *entry, struct error *e)
 static int run_commands(struct writer *w, struct entry *entry, struct error *e)
 {
     struct cursor commands = entry->batch.command;
-    uint64_t max = entry->batch.budget > 0 ? UINT64_C(1) << entry->batch.budget % BATCH_SAVES : UINT64_MAX;
 
     assert(w->transaction.depth > 0);
     assert(entry->state.index > w->state.index);
     entry->refused = cursor_of(w->refused.data, w->refused.len);
     entry->is_base = false;
-    budget_limit(&w->budget, max < w->instructions_max ? max : w->instructions_max);
+    budget_limit(&w->budget, batch_instructions(&entry->batch, w->instructions_max).max);
     w->sql.index = entry->state.index;
     w->sql.time_ms = entry->state.time_ms;
     use_keys_of(w, &entry->state);
@@ -765,8 +782,8 @@ static int run_commands(struct writer *w, struct entry *entry, struct error *e)
     if (transaction_lost(&w->transaction)) {
         return 0;
     }
-    if (w->sql.has_set_keys) {
-        TRY(read_keys(w, entry, e));
+    if (w->sql.has_changed_setting) {
+        TRY(read_settings(w, entry, e));
     }
     return buf_check(entry->results, "the results of a batch", e);
 }
@@ -1002,6 +1019,13 @@ int writer_forget_keys(struct writer *w, struct error *e)
     return 0;
 }
 
+int writer_forget_instructions(struct writer *w, struct error *e)
+{
+    TRY(writer_change_outside_entry(w, STATE_FORGET_INSTRUCTIONS_SQL, e));
+    w->state.instructions = INSTRUCTIONS_AS_OPTION;
+    return 0;
+}
+
 /* Decodes FROM into ENTRY, which is applied after position BEFORE. */
 static int read_entry(const struct writer *w, const struct store_position *before,
                       const struct store_entry *from, struct entry *entry, struct error *e)
@@ -1030,6 +1054,7 @@ static int read_entry(const struct writer *w, const struct store_position *befor
                                                                             : before->command_version,
         .history = before->history,
         .keys = before->keys,
+        .instructions = before->instructions,
     };
     if (batch->keys_by_client &&
         !command_version_has(before->command_version,
@@ -1077,7 +1102,9 @@ static bool can_share_transaction(const struct writer *w, const struct entry *en
         }
         *ret_sql = *ret_sql || command_is_sql(op);
     }
-    return !*ret_sql || (entry->batch.budget > 0 && entry->batch.budget <= SHARED_BUDGET_MAX);
+    return !*ret_sql ||
+           (entry->batch.budget > 0 && entry->batch.budget < BATCH_SAVES &&
+            batch_instructions(&entry->batch, UINT64_MAX).max <= UINT64_C(1) << SHARED_BUDGET_MAX);
 }
 
 /* Runs ENTRY in the shared transaction, which the first entry begins. STATE is the position before ENTRY. */
@@ -1229,11 +1256,11 @@ static int judge_trial(const struct watch *watch, int rv, bool over, struct tria
     } else if (rv != 0) {
         error_set(why, e->code, "%s: nothing was done", e->text);
     } else if (budget_exceeded(&watch->w->budget)) {
-        error_set(
-            why, Q_SQL,
-            "this takes more than %" PRIu64
-            " instructions of SQLite, the limit of one request (option sql-instructions): nothing was done",
-            watch->w->instructions_max);
+        error_set(why, Q_SQL,
+                  "this takes more than %" PRIu64
+                  " instructions of SQLite, the limit of one request " INSTRUCTION_LIMIT_NAMES
+                  ": nothing was done",
+                  watch->w->budget.max);
     }
     trial->end = why->code != Q_OK ? TRIAL_REFUSED : trial->end;
     return 0;
@@ -1316,7 +1343,7 @@ static int try_watched(struct watch *watch, const void *p, size_t n, struct tria
         return 0;
     }
     ret_trial->end = TRIAL_PASSED;
-    budget_limit(&w->budget, w->instructions_max);
+    budget_limit(&w->budget, limits->instructions != 0 ? limits->instructions : w->instructions_max);
     budget_watch(&w->budget, w->db, trial_must_stop, watch);
     write_quota_begin(limits->bytes, trial_must_stop, watch);
     w->is_in_trial = true;

@@ -61,6 +61,7 @@ int writer_try(struct writer *w, const struct trial_limits *limits, const void *
 int writer_change_outside_entry(struct writer *w, const char *sql, struct error *e);
 int writer_leave_cluster(struct writer *w, struct error *e);
 int writer_forget_keys(struct writer *w, struct error *e);
+int writer_forget_instructions(struct writer *w, struct error *e);
 /* As store_position() and store_last_recount(). */
 void writer_position(const struct writer *w, struct store_position *ret_position,
                      struct store_recount *ret_recount);

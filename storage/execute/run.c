@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "storage/command/instruction_limit.h"
 #include "storage/sqlite/foreign_keys.h"
 #include "storage/sqlite/statement.h"
 
@@ -62,9 +63,10 @@ int run_fail_with(struct run *run, struct error *e)
 int run_fail_budget(struct run *run, struct error *e)
 {
     return run_fail(run_with_code(run, SQLITE_INTERRUPT), e,
-                    "this takes more than %llu instructions of SQLite, the limit of one request (option "
-                    "sql-instructions)",
-                    (unsigned long long)run->s->budget->max);
+                    "this takes more than %llu instructions of SQLite, the limit of one request %s",
+                    (unsigned long long)run->s->budget->max,
+                    sql_can(run->s, ABILITY_CHANGING_LIMIT) ? INSTRUCTION_LIMIT_NAMES
+                                                            : "(option sql-instructions)");
 }
 
 int run_fail_sqlite(struct run *run, int rc, struct error *e)

@@ -1,7 +1,9 @@
 #include "storage/execute/run_pragma.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 
+#include "storage/command/instruction_limit.h"
 #include "storage/execute/statistics.h"
 #include "storage/integrity/state.h"
 #include "storage/sqlite/statement.h"
@@ -66,20 +68,28 @@ static int optimize(struct run *run, int mask, struct error *e)
     return rc == SQLITE_OK ? 0 : run_fail_sqlite(run, rc, e);
 }
 
-/* The writer applies the new default when the entry ends. */
-static int set_keys_default(struct run *run, enum foreign_keys_default keys, struct error *e)
+/* Changes a setting of the cluster. The writer applies it when the entry ends. */
+static int change_setting(struct run *run, const struct authorizer_pragma *pragma, struct error *e)
 {
     if (run->rights != NULL && !rights_have(run->rights, RIGHT_ALL)) {
         return run_fail(run_with_code(run, SQLITE_AUTH), e,
-                        "permission denied: PRAGMA " FOREIGN_KEYS_DEFAULT_PRAGMA " needs the permission all");
+                        "permission denied: PRAGMA %s needs the permission all",
+                        pragma->sets_keys ? FOREIGN_KEYS_DEFAULT_PRAGMA : INSTRUCTION_LIMIT_PRAGMA);
     }
-    if (keys == KEYS_AS_OPTION) {
+    if (pragma->sets_keys && pragma->keys == KEYS_AS_OPTION) {
         return run_fail(run, e, "PRAGMA " FOREIGN_KEYS_DEFAULT_PRAGMA " must be on, off or by_client");
     }
+    if (pragma->sets_limit && pragma->limit == INSTRUCTIONS_AS_OPTION) {
+        return run_fail(run, e,
+                        "PRAGMA " INSTRUCTION_LIMIT_PRAGMA " must be default, or a whole number from %" PRIu64
+                        " to %" PRIu64,
+                        STORE_INSTRUCTIONS_MIN, INSTRUCTION_LIMIT_MAX);
+    }
     const struct command_counters counters = determinism_counters(run->s->determinism);
-    run->s->has_set_keys = true;
+    run->s->has_changed_setting = true;
     sql_trust(run->s, true);
-    int rv = state_save_keys(run->s->db, keys, e);
+    int rv = pragma->sets_keys ? state_save_keys(run->s->db, pragma->keys, e)
+                               : state_save_instructions(run->s->db, pragma->limit, e);
     int code = rv == 0 ? determinism_set_counters(run->s->determinism, &counters) : SQLITE_OK;
     sql_trust(run->s, false);
     return code == SQLITE_OK ? rv : run_fail_sqlite(run, code, e);
@@ -93,8 +103,8 @@ int run_pragma(struct run *run, const struct authorizer_pragma *pragma, bool fol
     if (pragma->changes && run->t == NULL) {
         return run_refuse_write(run, e);
     }
-    if (pragma->sets_keys) {
-        return set_keys_default(run, pragma->keys, e);
+    if (pragma->sets_keys || pragma->sets_limit) {
+        return change_setting(run, pragma, e);
     }
     if (pragma->optimizes) {
         return optimize(run, pragma->mask, e);

@@ -65,11 +65,14 @@ int run_statement_compile(struct run *run, struct cursor *sql, const struct comm
 {
     const char *at = (const char *)sql->p, *end = (const char *)sql->end, *tail = at;
     struct buf changed = {.max = INT_MAX};
-    enum foreign_keys_default keys =
-        sql_can(run->s, ABILITY_KEYS_DEFAULT) ? run->s->settings.keys : KEYS_AS_OPTION;
+    const struct tuning_settings shown = {
+        .keys = sql_can(run->s, ABILITY_KEYS_DEFAULT) ? run->s->settings.keys : KEYS_AS_OPTION,
+        .shows_limit = run->s->transaction == NULL,
+        .instructions_max = run->s->instructions_max,
+    };
     int rc;
 
-    if ((sql_can(run->s, ABILITY_TUNING_PRAGMAS) && tuning_replace(&at, end, keys, &changed)) ||
+    if ((sql_can(run->s, ABILITY_TUNING_PRAGMAS) && tuning_replace(&at, end, &shown, &changed)) ||
         (run->lists_schema && hide_tables(run, &at, end, given, &changed))) {
         rc = changed.failed != Q_OK ? SQLITE_NOMEM
                                     : sqlite3_prepare_v2(run->s->db, (const char *)changed.data,

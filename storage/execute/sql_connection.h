@@ -42,7 +42,8 @@ struct sql {
     /* True if the commands are parts of one open transaction: deferred foreign keys are not checked, and
      * settings stay in force. */
     bool stays_open;
-    bool has_set_keys;            /* True if a statement may have changed the default of foreign keys. */
+    bool has_changed_setting;     /* True if a PRAGMA may have changed a setting in quorate_state. */
+    uint64_t instructions_max;    /* On a reader: the limit in force, which its PRAGMA shows. */
     uint64_t schema_without_like; /* The last digest_schema_sum() at which run_hazards.c found no LIKE. */
     uint64_t link;                /* Set by a COMMIT that the next COMMIT may follow (command_link()). */
 

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "storage/command/instruction_limit.h"
 #include "storage/integrity/state_sum.h"
 #include "storage/sql/build.h"
 #include "storage/sqlite/statement.h"
@@ -81,6 +82,20 @@ static int read_keys(sqlite3_stmt *row, enum foreign_keys_default *ret_keys, str
                                        : error_set(e, Q_CORRUPT, "quorate_state has invalid foreign_keys");
 }
 
+static int read_instructions(sqlite3_stmt *row, uint64_t *ret_setting, struct error *e)
+{
+    bool is_text = sqlite3_column_type(row, 1) == SQLITE_TEXT;
+    const char *text = is_text ? (const char *)sqlite3_column_text(row, 1) : "";
+
+    if (text == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory to read quorate_state");
+    }
+    *ret_setting = instruction_setting_read(text);
+    return *ret_setting != INSTRUCTIONS_AS_OPTION
+               ? 0
+               : error_set(e, Q_CORRUPT, "quorate_state has invalid instructions");
+}
+
 int state_read(sqlite3 *db, struct store_position *ret_state, struct buf *ret_digest, struct buf *ret_sqlite,
                struct error *e)
 {
@@ -88,6 +103,7 @@ int state_read(sqlite3 *db, struct store_position *ret_state, struct buf *ret_di
     unsigned seen = 0; /* one bit for each */
     struct history_id history = {.since = 0};
     enum foreign_keys_default keys = KEYS_AS_OPTION;
+    uint64_t instructions = INSTRUCTIONS_AS_OPTION;
     size_t digest_at = ret_digest != NULL ? ret_digest->len : 0;
     sqlite3_stmt *rows = NULL;
     int rv = statement_new(db, "SELECT key, value FROM quorate_state", &rows, e);
@@ -115,6 +131,8 @@ int state_read(sqlite3 *db, struct store_position *ret_state, struct buf *ret_di
             rv = read_history(rows, &history, e);
         } else if (key != NULL && strcmp(key, "foreign_keys") == 0) {
             rv = read_keys(rows, &keys, e);
+        } else if (key != NULL && strcmp(key, "instructions") == 0) {
+            rv = read_instructions(rows, &instructions, e);
         }
     }
     sqlite3_finalize(rows);
@@ -136,7 +154,8 @@ int state_read(sqlite3 *db, struct store_position *ret_state, struct buf *ret_di
                                          .time_ms = (uint64_t)number[TIME_MS],
                                          .command_version = (uint8_t)(number[FORMAT] - 1),
                                          .history = history,
-                                         .keys = keys};
+                                         .keys = keys,
+                                         .instructions = instructions};
     return 0;
 }
 
@@ -287,6 +306,15 @@ int state_save_keys(sqlite3 *db, enum foreign_keys_default keys, struct error *e
 {
     return statement_run_with(db, "REPLACE INTO quorate_state VALUES ('foreign_keys', ?1)",
                               "writing quorate_state", e, "s", foreign_keys_default_name(keys));
+}
+
+int state_save_instructions(sqlite3 *db, uint64_t setting, struct error *e)
+{
+    char text[INSTRUCTION_SETTING_TEXT_MAX];
+
+    instruction_setting_format(setting, text);
+    return statement_run_with(db, "REPLACE INTO quorate_state VALUES ('instructions', ?1)",
+                              "writing quorate_state", e, "s", text);
 }
 
 int state_save_command_version(sqlite3 *db, uint8_t command_version, struct error *e)

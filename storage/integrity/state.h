@@ -18,6 +18,8 @@
  *                   version, means that a restore or a recovery has begun a history that has no id yet.
  *     foreign_keys  From COMMAND_VERSION_3 on: the foreign key default, as text (foreign_keys_default.h). If
  *                   the row is missing, the option applies.
+ *     instructions  From COMMAND_VERSION_4 on: the setting of the limit of instructions, as text
+ *                   (instruction_limit.h). If the row is missing, the option applies.
  *   quorate_kv (ns, key, version, value): the KV store
  *   quorate_kv_floor (ns, version): the highest version that a deleted key of the namespace had
  * One more table is created at its first use:
@@ -79,6 +81,10 @@ int state_save_history(sqlite3 *db, const struct history_id *history, struct err
 /* Records KEYS, which is not KEYS_AS_OPTION, in the open transaction. */
 int state_save_keys(sqlite3 *db, enum foreign_keys_default keys, struct error *e);
 #define STATE_FORGET_KEYS_SQL "DELETE FROM quorate_state WHERE key = 'foreign_keys'"
+
+/* Records SETTING, which is not INSTRUCTIONS_AS_OPTION, in the open transaction. */
+int state_save_instructions(sqlite3 *db, uint64_t setting, struct error *e);
+#define STATE_FORGET_INSTRUCTIONS_SQL "DELETE FROM quorate_state WHERE key = 'instructions'"
 
 /* Records the selected SQLite build, as COMMAND_VERSION writes it, in the open transaction. */
 int state_save_sqlite(sqlite3 *db, uint8_t command_version, struct error *e);

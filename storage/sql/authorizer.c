@@ -7,6 +7,7 @@
 
 #include "base/object.h"
 #include "base/stack.h"
+#include "storage/command/instruction_limit.h"
 #include "storage/sql/expansion.h"
 #include "storage/sql/function_list.h"
 #include "storage/sql/insert_form.h"
@@ -216,6 +217,9 @@ static const char *why_unknown(const struct authorizer *a, const char *pragma)
     if (sqlite3_stricmp(pragma, FOREIGN_KEYS_DEFAULT_PRAGMA) == 0) {
         return " can be set only by a write, and when all members of the cluster run this release";
     }
+    if (sqlite3_stricmp(pragma, INSTRUCTION_LIMIT_PRAGMA) == 0 && !a->writer) {
+        return " can be set only by a write";
+    }
     if (sqlite3_stricmp(pragma, "transactions") == 0 && (a->sets_keys || !a->writer)) {
         return " belongs to a connection, and this request has none: write BEGIN CONCURRENT";
     }
@@ -232,6 +236,12 @@ static int authorize_pragma(struct authorizer *a, const char *name, const char *
         sqlite3_stricmp(name, FOREIGN_KEYS_DEFAULT_PRAGMA) == 0) {
         a->pragma->sets_keys = a->pragma->changes = true;
         a->pragma->keys = foreign_keys_default_read(value);
+        return SQLITE_IGNORE;
+    }
+    if (a->pragma != NULL && a->sets_limit && sqlite3_stricmp(name, INSTRUCTION_LIMIT_PRAGMA) == 0) {
+        a->pragma->local = value == NULL;
+        a->pragma->sets_limit = a->pragma->changes = value != NULL;
+        a->pragma->limit = value != NULL ? instruction_setting_read(value) : INSTRUCTIONS_AS_OPTION;
         return SQLITE_IGNORE;
     }
     if (p == NULL && !replicated) {

@@ -36,6 +36,8 @@ struct authorizer_pragma {
     bool flag_on;
     bool sets_keys; /* True if it makes KEYS the cluster's default; KEYS_AS_OPTION: invalid value. */
     enum foreign_keys_default keys;
+    bool sets_limit; /* True if it makes LIMIT the setting of instruction_limit.h; 0: invalid value. */
+    uint64_t limit;
     bool changes;   /* True if it changes the content. */
     bool optimizes; /* True for PRAGMA optimize with MASK, which SQLite does not run. */
     int mask;
@@ -54,6 +56,7 @@ struct authorizer {
      * functions of FUNCTION_CLIENTS, and REINDEX skips the store's own indexes. */
     bool sets_flags;
     bool sets_keys;  /* ABILITY_KEYS_DEFAULT */
+    bool sets_limit; /* ABILITY_CHANGING_LIMIT */
     bool gives_ids;  /* True if the statement may call INSERT_ID_FUNCTION (insert_form.h). */
     bool planner;    /* True if a compiled statement changes the schema or the planner's statistics. */
     bool statistics; /* True if a compiled statement changes the statistics. */

@@ -1,5 +1,8 @@
 #include "storage/sql/tuning.h"
 
+#include <inttypes.h>
+
+#include "storage/command/instruction_limit.h"
 #include "storage/command/token.h"
 
 static const struct tuning {
@@ -75,7 +78,8 @@ static size_t count_digits(const struct token *t)
     return n;
 }
 
-bool tuning_replace(const char **sql, const char *end, enum foreign_keys_default keys, struct buf *out)
+bool tuning_replace(const char **sql, const char *end, const struct tuning_settings *settings,
+                    struct buf *out)
 {
     const char *at = *sql;
     struct token first = next(&at, end), name, value = {TOKEN_WORD, "", 0};
@@ -84,8 +88,14 @@ bool tuning_replace(const char **sql, const char *end, enum foreign_keys_default
     if (!token_is(&first, "pragma") || !read_pragma(&at, end, &name, &negative, &value)) {
         return false;
     }
-    if (keys != KEYS_AS_OPTION && value.n == 0 && token_is(&name, FOREIGN_KEYS_DEFAULT_PRAGMA)) {
-        buf_printf(out, "SELECT '%s' AS " FOREIGN_KEYS_DEFAULT_PRAGMA "%c", foreign_keys_default_name(keys),
+    if (settings->keys != KEYS_AS_OPTION && value.n == 0 && token_is(&name, FOREIGN_KEYS_DEFAULT_PRAGMA)) {
+        buf_printf(out, "SELECT '%s' AS " FOREIGN_KEYS_DEFAULT_PRAGMA "%c",
+                   foreign_keys_default_name(settings->keys), 0);
+        *sql = at;
+        return true;
+    }
+    if (settings->shows_limit && value.n == 0 && token_is(&name, INSTRUCTION_LIMIT_PRAGMA)) {
+        buf_printf(out, "SELECT %" PRIu64 " AS " INSTRUCTION_LIMIT_PRAGMA "%c", settings->instructions_max,
                    0);
         *sql = at;
         return true;

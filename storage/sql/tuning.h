@@ -8,10 +8,17 @@
 #include "base/buf.h"
 #include "storage/command/foreign_keys_default.h"
 
+/* The settings of the cluster that a PRAGMA without a value returns. */
+struct tuning_settings {
+    enum foreign_keys_default keys; /* KEYS_AS_OPTION: its PRAGMA is not replaced */
+    bool shows_limit;               /* false: the same; the limit in force differs between nodes */
+    uint64_t instructions_max;
+};
+
 /* Returns true if the first statement from *SQL to END is such a PRAGMA. OUT then has a NUL-terminated
  * statement that has no effect and returns SQLite's columns, and *SQL moves past the PRAGMA. OUT may have
- * failed (buf_check()). The PRAGMA that reads the default of foreign keys is replaced too, unless KEYS is
- * KEYS_AS_OPTION. */
-bool tuning_replace(const char **sql, const char *end, enum foreign_keys_default keys, struct buf *out);
+ * failed (buf_check()). The PRAGMAs that read SETTINGS are replaced too. */
+bool tuning_replace(const char **sql, const char *end, const struct tuning_settings *settings,
+                    struct buf *out);
 
 #endif

@@ -12,6 +12,7 @@ enum {
     HEADER_BYTES = 136, /* at the beginning of the first region, in place of some frames */
     HEADER_FRAMES = HEADER_BYTES / 4,
     LAST_FRAME_AT = 16,
+    DATABASE_PAGES_AT = 20,
     SALTS_AT = 32, /* the salts change when the WAL restarts */
     SALTS_BYTES = 8,
 };
@@ -88,4 +89,17 @@ int wal_index_take(struct wal_index *index, sqlite3 *pin, struct error *e)
 int wal_index_copy(struct wal_index *index, const struct wal_index *from, struct error *e)
 {
     return copy_changed(index, (struct source){.copy = from}, e);
+}
+
+uint32_t wal_index_database_pages(sqlite3 *db)
+{
+    sqlite3_file *file = NULL;
+    void volatile *region = NULL;
+    uint32_t pages = 0;
+
+    sqlite3_file_control(db, "main", SQLITE_FCNTL_FILE_POINTER, (void *)&file);
+    if (file->pMethods->xShmMap(file, 0, WAL_INDEX_REGION_BYTES, 0, &region) == SQLITE_OK && region != NULL) {
+        memcpy(&pages, (const uint8_t *)(uintptr_t)region + DATABASE_PAGES_AT, sizeof pages);
+    }
+    return pages;
 }

@@ -31,4 +31,8 @@ int wal_index_take(struct wal_index *index, sqlite3 *pin, struct error *e);
 /* Errors: Q_NOMEM. */
 int wal_index_copy(struct wal_index *index, const struct wal_index *from, struct error *e);
 
+/* Returns the pages of the database after the commit that DB has just made, without a statement; 0 if the
+ * index cannot be read. */
+uint32_t wal_index_database_pages(sqlite3 *db);
+
 #endif

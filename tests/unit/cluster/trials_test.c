@@ -168,6 +168,12 @@ uint32_t consensus_entry_max(const struct consensus *c)
     return UINT32_MAX;
 }
 
+uint64_t store_instructions_max(const struct store *s)
+{
+    (void)s;
+    return STORE_INSTRUCTIONS_DEFAULT;
+}
+
 uint64_t store_schema_version(const struct store *s)
 {
     return s->schema;

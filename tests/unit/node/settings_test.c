@@ -81,6 +81,16 @@ SCENE_TEST(certificates_of_nodes_need_three_files_and_may_replace_the_secret)
     expect_invalid(s, "peer-security", "tls", "no secret is given");
 }
 
+SCENE_TEST(a_given_limit_of_instructions_is_fixed_also_if_it_equals_the_default)
+{
+    make(s);
+    assert_int_equal(s->settings.replica.instructions_max, 0);
+
+    set(s, "sql-instructions", "1000000000");
+    make(s);
+    assert_int_equal(s->settings.replica.instructions_max, 1000000000);
+}
+
 SCENE_TEST(the_options_become_a_replicas_configuration)
 {
     const struct replica_config *r = &s->settings.replica;

@@ -229,7 +229,7 @@ BATCHER_TEST(a_batch_holds_at_most_1024_commands)
 
 BATCHER_TEST(a_batch_of_several_commands_holds_at_most_64_kib)
 {
-    size_t half = (BATCH_BYTES_MAX - BATCH_HEADER_BYTES) / 2 - 4;
+    size_t half = (BATCH_BYTES_MAX - BATCH_HEADER_MAX) / 2 - 4;
 
     push_large(s, half);
     push_large(s, half);
@@ -237,7 +237,7 @@ BATCHER_TEST(a_batch_of_several_commands_holds_at_most_64_kib)
     poll(s);
 
     assert_int_equal(batch_at(s, 1).commands, 2);
-    assert_int_equal(s->consensus.entries[0].len, BATCH_BYTES_MAX);
+    assert_int_equal(s->consensus.entries[0].len, BATCH_BYTES_MAX - sizeof(uint64_t)); /* room for a limit */
     assert_int_equal(batch_at(s, 2).commands, 1);
 }
 
@@ -258,9 +258,9 @@ BATCHER_TEST(a_larger_command_goes_alone)
 
 BATCHER_TEST(a_command_that_fits_into_no_entry_is_refused)
 {
-    s->callers[0].command.len = FAKE_ENTRY_MAX - BATCH_HEADER_BYTES - 4 + 1;
+    s->callers[0].command.len = FAKE_ENTRY_MAX - BATCH_HEADER_MAX - 4 + 1;
     assert_int_equal(push(s, 0, &s->error), Q_TOO_BIG);
-    assert_says(s->error.text, "3145644"); /* names the limit */
+    assert_says(s->error.text, "3145636"); /* names the limit */
     assert_int_equal(s->callers[0].done, 0);
 }
 

@@ -107,6 +107,51 @@ SCENE_TEST(a_budget_says_whether_deletes_save_room)
     }
 }
 
+SCENE_TEST(a_header_has_the_limit_unless_the_budget_is_below_it)
+{
+    enum { OPTION = 500000, LIMIT = 3000000 };
+    static const struct {
+        uint8_t command_version, budget;
+        size_t bytes;
+        struct batch_instructions expected;
+    } cases[] = {{COMMAND_VERSION_4, 21, BATCH_HEADER_BYTES, {1 << 21, true}},
+                 {COMMAND_VERSION_4, 22, BATCH_HEADER_MAX, {LIMIT, false}},
+                 {COMMAND_VERSION_4, 22 + BATCH_SAVES, BATCH_HEADER_MAX, {LIMIT, false}},
+                 {COMMAND_VERSION_4, 0, BATCH_HEADER_MAX, {LIMIT, false}},
+                 {COMMAND_VERSION_3, 18, BATCH_HEADER_BYTES, {1 << 18, true}},
+                 {COMMAND_VERSION_3, 21, BATCH_HEADER_BYTES, {OPTION, false}},
+                 {COMMAND_VERSION_3, 0, BATCH_HEADER_BYTES, {OPTION, false}}};
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        buf_clear(&s->b);
+        batch_put_header(&s->b, &(struct batch){.command_version = cases[i].command_version,
+                                                .budget = cases[i].budget,
+                                                .instructions_max = LIMIT,
+                                                .commands = 1});
+        assert_int_equal(s->b.len, cases[i].bytes);
+        buf_put_blob(&s->b, "x", 1);
+
+        assert_int_equal(decode(&s->b, &s->batch, &s->e), 0);
+        struct batch_instructions found = batch_instructions(&s->batch, OPTION);
+        assert_int_equal(found.max, cases[i].expected.max);
+        assert_int_equal(found.is_estimate, cases[i].expected.is_estimate);
+        assert_int_equal(s->batch.budget & BATCH_SAVES, cases[i].budget & BATCH_SAVES);
+    }
+}
+
+SCENE_TEST(a_limit_that_is_zero_or_cut_off_is_refused)
+{
+    buf_clear(&s->b);
+    batch_put_header(
+        &s->b, &(struct batch){.command_version = COMMAND_VERSION_4, .instructions_max = 1, .commands = 1});
+    buf_put_blob(&s->b, "x", 1);
+
+    s->b.data[BATCH_HEADER_BYTES] = 0;
+    assert_int_equal(decode(&s->b, &s->batch, &s->e), Q_CORRUPT);
+    s->b.len = BATCH_HEADER_BYTES + 4;
+    assert_int_equal(decode(&s->b, &s->batch, &s->e), Q_CORRUPT);
+}
+
 SCENE_TEST(the_number_of_commands_has_bounds)
 {
     const uint32_t bad[] = {0, 1, 3, BATCH_COMMANDS_MAX + 1, UINT32_MAX};

@@ -2,10 +2,11 @@
 
 #include <sqlite3.h>
 
+#include "storage/command/instruction_limit.h"
 #include "storage/sqlite/budget.h"
 
 #define OVER                                                                                                 \
-    "this takes more than 100000 instructions of SQLite, the limit of one request (option sql-instructions)"
+    "this takes more than 100000 instructions of SQLite, the limit of one request " INSTRUCTION_LIMIT_NAMES
 #define ENDLESS "WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c) "
 
 static void open_small(struct kit *k)

@@ -26,9 +26,10 @@ struct kit {
     uint64_t tick_ms;       /* by which time goes on with each; at first a second */
     uint64_t clock_ns;      /* of kit_open_ticking() */
     uint8_t seed;
-    uint8_t command_version; /* of the next entry; at first the newest */
-    uint8_t budget;          /* as well; at first none */
-    struct buf commands;     /* blobs, of the next entry */
+    uint8_t command_version;   /* of the next entry; at first the newest */
+    uint8_t budget;            /* as well; at first none */
+    uint64_t instructions_max; /* as well; at first none */
+    struct buf commands;       /* blobs, of the next entry */
     uint32_t count;
     struct buf results; /* of the last entry */
     bool damaged;       /* by the test, so that the digest need not be right in the end */
