@@ -157,3 +157,14 @@ KIT_TEST(a_trial_has_the_limit_that_it_is_given, open_with_option)
     assert_int_equal(trial.end, TRIAL_REFUSED);
     assert_says(trial.why.text, "PRAGMA cluster_sql_instructions");
 }
+
+KIT_TEST(the_limit_in_force_grows_with_the_commit_that_enlarges_the_database, kit_open_file)
+{
+    RUN(k, "CREATE TABLE t (x)");
+    assert_int_equal(store_instructions_max(k->s), STORE_INSTRUCTIONS_DEFAULT);
+
+    RUN(k, "WITH RECURSIVE n(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM n LIMIT 63) "
+           "INSERT INTO t SELECT zeroblob(1000000) FROM n");
+
+    assert_in_range(store_instructions_max(k->s), 16 * 63000000, 16 * 65000000);
+}
