@@ -39,8 +39,11 @@ static const struct kept_snapshot *find_newest(const struct snapshots *s, uint64
     const struct kept_snapshot *best = NULL;
 
     for (const struct kept_snapshot *i = s->kept.of; i < s->kept.of + s->kept.count; i++) {
-        if (i->index >= index && i->index + 1 >= consensus_first(s->context->consensus) &&
-            !(only_stored && i->is_in_place) && (best == NULL || i->index > best->index)) {
+        bool is_continued = i->index + 1 >= consensus_first(s->context->consensus);
+
+        /* A backup needs no log, and a busy node may compact that right after a long snapshot. */
+        if (i->index >= index && (only_stored || is_continued) && !(only_stored && i->is_in_place) &&
+            (best == NULL || i->index > best->index)) {
             best = i;
         }
     }

@@ -151,7 +151,7 @@ void snapshots_return(struct snapshots *s, struct file_loan *loan);
 /* The newest kept snapshot that is not older than INDEX and from which this node's log continues, or NULL.
  * Borrowed until the next call. */
 const struct kept_snapshot *snapshots_find(const struct snapshots *s, uint64_t index);
-/* The same among the stored ones. */
+/* The same among the stored ones, whether or not the log continues from them. */
 const struct kept_snapshot *snapshots_find_stored(const struct snapshots *s, uint64_t index);
 struct kept_snapshot *snapshots_find_exact(struct snapshots *s, uint64_t index, uint64_t term);
 /* Extend the expiry of a snapshot: for a transfer, to SNAPSHOTS_SEND_MS from now; or to KEEP_MS from now (0:

@@ -260,7 +260,12 @@ static void on_taken(struct replica_take *take, const struct error *failed)
 
 int snapshot_take(struct group_node *node, struct replica_take *ret_take, struct error *e)
 {
-    struct taking t = {.take = {.keep_ms = 60000, .done = on_taken}};
+    return snapshot_take_at(node, 0, ret_take, e);
+}
+
+int snapshot_take_at(struct group_node *node, uint64_t index, struct replica_take *ret_take, struct error *e)
+{
+    struct taking t = {.take = {.at_least = index, .keep_ms = 60000, .done = on_taken}};
 
     if (replica_take(node->replica, &t.take, e) != 0) {
         return (int)e->code;

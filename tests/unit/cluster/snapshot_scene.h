@@ -46,6 +46,8 @@ void snapshot_change_last_page(struct group_node *node);
 void snapshot_scanned(struct group_node *node);
 /* Has NODE take a snapshot for somebody else, which is kept for a minute: 0, or why there is none. */
 int snapshot_take(struct group_node *node, struct replica_take *ret_take, struct error *e);
+/* The same for any snapshot that has INDEX. */
+int snapshot_take_at(struct group_node *node, uint64_t index, struct replica_take *ret_take, struct error *e);
 /* The number behind KEY= in a line. */
 uint64_t snapshot_number(const char *line, const char *key);
 /* Flips a bit of each file whose path begins with PREFIX. */

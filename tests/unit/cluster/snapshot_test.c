@@ -348,6 +348,21 @@ CLUSTER_TEST(a_snapshot_that_is_taken_holds_all_that_was_applied, snapshot_set_u
     assert_false(replica_touch_snapshot(node->replica, first.index, first.term));
 }
 
+CLUSTER_TEST(a_backup_gets_its_snapshot_although_the_log_was_compacted_beyond_it, snapshot_set_up)
+{
+    struct replica_take first, second;
+    struct error e;
+
+    snapshot_start(1);
+    assert_int_equal(snapshot_take(cluster_leader(), &first, &e), 0);
+    snapshot_write_past(first.index);
+
+    assert_int_equal(snapshot_take_at(cluster_leader(), first.index, &second, &e), 0);
+
+    assert_int_equal(second.index, first.index);
+    assert_int_equal(cluster_said(cluster_leader(), "image_taken", NULL), 1);
+}
+
 static void limit(struct group_node *node, uint64_t free)
 {
     sim_disk_capacity(node->machine, sim_disk_used(sim_node_disk(node->machine)) + free);
