@@ -157,6 +157,8 @@ static void send_slot(struct slot *s)
 
     s->again = false;
     s->request = (struct replica_request){
+        /* Not only the last commands take long: BEGIN and ABORT drop the rows of an unfinished load. */
+        .requester = {.is_patient = r->patience_ms <= LOAD_API_FINISH_MS},
         .command = s->command.data,
         .len = s->command.len,
         .timeout_ms = may_take_long(r) && long_ms > r->patience_ms ? long_ms : r->patience_ms,
@@ -400,8 +402,11 @@ static void send_pieces(struct load *r)
     for (unsigned i = 0; i < LOAD_API_WINDOW && r->at < r->stream.len && r->failed.code == Q_OK; i++) {
         size_t left = r->stream.len - r->at, n = left < piece_bytes(r) ? left : piece_bytes(r);
 
+        /* A piece that waited behind an index would time out. */
+        bool has_room = may_take_long(r) ? is_idle(r) : !r->slot[i].busy;
+
         /* A short piece waits for more bytes, unless it is the last. */
-        if (!r->slot[i].busy && (n == piece_bytes(r) || r->read_all)) {
+        if (has_room && (n == piece_bytes(r) || r->read_all)) {
             r->pieces++;
             r->bytes += n;
             put_command(&r->slot[i], steps[r->kind].piece, r->pieces, r->stream.data + r->at, n);

@@ -13,7 +13,8 @@
  *
  * Any node can run a load, not only the leader. After a temporary failure (no leader, a full queue, an
  * unknown outcome) a command is sent again, until the request's timeout passes without progress; so every
- * command may arrive twice. If the client leaves, the load is aborted, unless FINISH is under way.
+ * command may arrive twice. If the client leaves, the load is aborted, unless FINISH is under way. The
+ * commands are patient (cluster/context/requester.h), unless the timeout is above LOAD_API_FINISH_MS.
  *
  * Any other body is one SQL script, which runs atomically. BEGIN and COMMIT, which dumps contain, are left
  * out. A small script is one request. A large one goes through the phases above, with other commands:
@@ -30,7 +31,7 @@ enum {
     LOAD_API_WINDOW = 4,                   /* pieces in flight */
     LOAD_API_WHOLE_MAX = 16 * 1024 * 1024, /* bytes of a small script, unless request-max is less */
     LOAD_API_AGAIN_MS = 100,
-    LOAD_API_FINISH_MS = 10 * 60 * 1000, /* timeout of the commands after the last row: indexes, FINISH */
+    LOAD_API_FINISH_MS = 10 * 60 * 1000, /* least timeout of the commands after the last row */
     LOAD_API_SCRIPT_BYTES_PER_MS = 1000, /* a script's FINISH gets 1 ms more for this many bytes */
     LOAD_API_SAY_MS = 5000,
 };

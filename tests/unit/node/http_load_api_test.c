@@ -137,6 +137,42 @@ COPY_TEST(a_piece_with_an_index_has_as_long_as_the_end)
     assert_int_equal(last_piece_ms, LOAD_API_FINISH_MS);
 }
 
+static unsigned most_under_way;
+
+static void count_pieces_under_way(struct replica *r, const struct command *command)
+{
+    bool was_slow = r->submitted > 0 && r->seen.timeout_ms == LOAD_API_FINISH_MS;
+
+    most_under_way = was_slow && r->under_way > most_under_way ? r->under_way : most_under_way;
+}
+
+COPY_TEST(no_piece_waits_behind_one_that_builds_an_index)
+{
+    s->w->api->config.piece_bytes = 16;
+    s->w->replica.asked = count_pieces_under_way;
+
+    post_file(s, "CREATE TABLE t (a); CREATE INDEX i ON t (a); CREATE INDEX j ON t (a DESC)");
+
+    copy_world_expect(s, 200, "{\"results\":[]}");
+    assert_int_equal(most_under_way, 1);
+}
+
+COPY_TEST(the_end_of_a_load_may_take_any_time_unless_its_client_has_set_a_long_timeout)
+{
+    size_t n;
+    uint8_t *p = make_file(s, "CREATE TABLE t (a)", &n);
+
+    copy_world_post(s, "/db/load", p, n);
+    assert_int_equal(s->status, 200);
+    assert_true(s->w->replica.seen.requester.is_patient);
+
+    copy_world_post(s, "/db/load?timeout=1h", p, n);
+    assert_int_equal(s->status, 200);
+    assert_false(s->w->replica.seen.requester.is_patient);
+    assert_int_equal(s->w->replica.seen.timeout_ms, 3600000);
+    free(p);
+}
+
 /* There is no leader until the load is given up. */
 static void find_a_leader_at_the_end(struct replica *r, const struct command *command)
 {
