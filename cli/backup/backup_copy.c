@@ -48,6 +48,7 @@ struct copy {
     char url[ENDPOINT_MAX];
     uint64_t id, index;    /* INDEX: the commit index at the choice; the backup must reach it */
     bool leads, has_spare; /* has_spare: another node could give the backup */
+    uint64_t taken_bytes;  /* of the snapshot that it was taking at the last look */
     struct history_mark position;
     struct manifest manifest;
     /* Its chunks: */
@@ -248,40 +249,89 @@ static int read_manifest(struct copy *c, uint64_t index, uint64_t term, struct e
     return rv;
 }
 
+/* Asks the chosen node for its status. The caller releases the result, which is NULL after a failure. */
+static json_t *ask_for_status(const struct copy *c)
+{
+    json_t *root = NULL, *own;
+    struct error ignored;
+
+    answer_probe(c->config->client, c->url, "GET", "/status", CLUSTER_VIEW_PROBE_MS, &root, &ignored);
+    own = json_incref(json_object_get(root, "quorate"));
+    json_decref(root);
+    return own;
+}
+
 /* True if the node says that its disk hangs, and another node may give the backup. */
 static bool should_leave_node(const struct copy *c)
 {
-    struct cluster_view view = {0};
-    struct error ignored;
-    bool hangs = false;
+    json_t *own = c->has_spare && c->only.count == 0 ? ask_for_status(c) : NULL;
+    bool hangs = work_disk_hangs(own);
 
-    if (c->has_spare && c->only.count == 0 &&
-        cluster_view_ask(c->config->client, c->url, CLUSTER_VIEW_PROBE_MS, &view, &ignored) == 0) {
-        for (const struct node_view *n = view.nodes; n < view.nodes + view.count; n++) {
-            hangs = hangs || (n->id == c->id && answer_flag(json_object_get(n->own, "disk"), "hangs"));
-        }
-    }
-    cluster_view_close(&view);
+    json_decref(own);
     return hangs;
 }
 
-/* Makes the node take a snapshot of all entries that it has applied, and reads the manifest. */
+/* True if the node has written more of a snapshot since the last call, or is on its way to the index. */
+static bool is_taking(void *ctx)
+{
+    struct copy *c = ctx;
+    json_t *own = ask_for_status(c);
+    uint64_t bytes = answer_number(json_object_get(own, "taking"), "bytes");
+    bool applies = answer_number(own, "applied") < c->index && c->index <= answer_number(own, "commit");
+    bool works = (bytes != 0 && bytes != c->taken_bytes) || applies || work_node_catches_up(own);
+
+    works = works && !work_disk_hangs(own);
+    c->taken_bytes = bytes != 0 ? bytes : c->taken_bytes;
+    json_decref(own);
+    return works;
+}
+
+/* True if the node lists a snapshot that has the index. Up to 0.3.0, a node that is being written begins
+ * another snapshot for each request, and never answers with one that takes longer than a turn. */
+static bool find_listed(const struct copy *c, uint64_t *ret_index, uint64_t *ret_term)
+{
+    json_t *root = NULL, *one;
+    struct error ignored;
+    bool found = false;
+    size_t i;
+
+    answer_probe(c->config->client, c->url, "GET", "/v1/snapshots", CLUSTER_VIEW_PROBE_MS, &root, &ignored);
+    json_array_foreach(json_object_get(root, "snapshots"), i, one)
+    {
+        if (c->index != 0 && answer_number(one, "index") >= (found ? *ret_index : c->index)) {
+            *ret_index = answer_number(one, "index");
+            *ret_term = answer_number(one, "term");
+            found = true;
+        }
+    }
+    json_decref(root);
+    return found;
+}
+
+/* Makes the node take a snapshot that has the index, and reads the manifest. */
 static int take_snapshot(struct copy *c, struct error *e)
 {
-    uint64_t left = c->config->timeout_ms, end_ms = clock_ms() + left, now, index, term;
+    struct work_limit limit = c->config->limit;
+    uint64_t index, term;
     bool again;
     int rv;
 
-    while ((rv = ask_to_take(c, left < TAKE_TURN_MS ? left : TAKE_TURN_MS, &again, &index, &term, e)) != 0 &&
-           again && (now = clock_ms()) + ASK_AGAIN_MS < end_ms) {
+    work_limit_start(&limit);
+    while ((rv = ask_to_take(c, work_limit_turn_ms(&limit, TAKE_TURN_MS), &again, &index, &term, e)) != 0) {
+        if (!again) {
+            return rv;
+        }
         if (should_leave_node(c)) {
             return error_set(e, Q_UNKNOWN, "node %" PRIu64 " gives no snapshot: its disk hangs", c->id);
         }
-        left = end_ms - now;
+        if (rv == Q_TIMEOUT && find_listed(c, &index, &term)) {
+            break;
+        }
         clock_pause(ASK_AGAIN_MS);
-    }
-    if (rv != 0) {
-        return rv;
+        if (work_limit_is_over(&limit, is_taking, c)) {
+            return error_append(e, " after %.1f s%s (--timeout)", (double)limit.ms / 1000,
+                                limit.is_default ? " without progress" : "");
+        }
     }
     return read_manifest(c, index, term, e);
 }
@@ -497,7 +547,7 @@ static int fetch_chunks(struct copy *c, struct error *e)
  * the Q_CONFLICT means that the directory is a node's data directory. */
 static int open_backup(struct copy *c, enum backup_use use, struct error *e)
 {
-    uint64_t end_ms = clock_ms() + c->config->timeout_ms;
+    uint64_t end_ms = clock_ms() + c->config->limit.ms;
     bool told = false;
     int rv;
 

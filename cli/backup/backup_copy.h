@@ -6,17 +6,17 @@
 #include "backup/format/backup.h"
 #include "cli/backup/whose.h"
 #include "cli/common/args.h"
-#include "cli/net/client.h"
+#include "cli/net/work_limit.h"
 
 struct backup_copy {
     const struct args *args; /* has PLACE_OPTIONS and PLACE_PLAIN_OPTION */
     struct client *client;
     struct env *env; /* the files of this machine */
     const char *dir;
-    const char *from;    /* "any", "follower", "leader", or the URL of a node */
-    uint64_t rate;       /* bytes a second; 0: no limit */
-    uint64_t timeout_ms; /* for the snapshot, and for the lock of a purge */
-    unsigned keep;       /* the number of backups to keep; 0 keeps all */
+    const char *from;        /* "any", "follower", "leader", or the URL of a node */
+    uint64_t rate;           /* bytes a second; 0: no limit */
+    struct work_limit limit; /* for the snapshot, and for the lock of a purge */
+    unsigned keep;           /* the number of backups to keep; 0 keeps all */
     /* If true, all older backups and their archived log are removed. DIR must have backups already. */
     bool purges;
     uint64_t min_index; /* the backup has at least this entry, and all that was committed before the call */

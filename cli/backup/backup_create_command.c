@@ -21,7 +21,8 @@ static const struct args_option create_options[] = {
      "node to copy from: any (a follower, else the leader), follower, leader or a URL"},
     RATE_OPTION,
     {"keep", ARGS_NUMBER, "N", NULL, 1, 1000000, "keep the newest N backups, remove the others"},
-    {"timeout", ARGS_TIME, "TIME", "10m", 1, 86400000, "give up if the snapshot takes longer than this"},
+    {"timeout", ARGS_TIME, "TIME", "10m", 1, 86400000,
+     "give up if the snapshot takes longer; the default counts only time without progress"},
     PLACE_OPTIONS,
     PLACE_PLAIN_OPTION,
 };
@@ -30,7 +31,8 @@ static const struct args_option purge_options[] = {
     COMMAND_QUIET,
     RATE_OPTION,
     {"timeout", ARGS_TIME, "TIME", "10m", 1, 86400000,
-     "give up if the snapshot, or another process in DIR, takes longer than this"},
+     "give up if the snapshot, or another process in DIR, takes longer; the default does not count time in "
+     "which the snapshot makes progress"},
     PLACE_OPTIONS,
     PLACE_PLAIN_OPTION,
 };
@@ -43,7 +45,7 @@ static int run_copy(const struct args *a, struct client *client, struct backup_c
     copy->args = a;
     copy->client = client;
     copy->rate = (uint64_t)args_number(a, "rate");
-    copy->timeout_ms = (uint64_t)args_number(a, "timeout");
+    copy->limit = work_limit_of(a, "timeout");
     copy->env = local_files_open(e);
     if (copy->env == NULL) {
         return (int)e->code;
@@ -79,9 +81,9 @@ static int run_backup_purge(const struct args *a, struct client *client, struct 
 
 const struct command backup_create_commands[] = {
     {"backup create", "--to DIR", "back up the database into a directory or an object store",
-     "The first backup copies everything, each later one what has changed. An interrupted backup\n"
-     "is continued by the next one. If DIR has the backups of another history, as after a restore,\n"
-     "the backup goes to a folder in it.\n",
+     "The first backup copies everything. Each later one fetches what has changed, and stores each\n"
+     "changed chunk of 256 KiB whole. An interrupted backup is continued by the next one. If DIR has\n"
+     "the backups of another history, as after a restore, the backup goes to a folder in it.\n",
      COMMAND_OPTIONS(create_options), .ask = run_backup_create},
     {"backup purge", "DIR", "make a backup, then remove all older ones and their archived log",
      "No moment before the new backup can be restored afterwards. Nodes may go on backing up to DIR.\n"

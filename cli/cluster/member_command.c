@@ -10,7 +10,7 @@
 #include "cli/common/progress.h"
 #include "cli/common/table.h"
 #include "cli/net/answer.h"
-#include "cli/net/cluster_view.h"
+#include "cli/net/work_limit.h"
 
 enum { ADDRESS_MAX = 256, TARGET_MAX = 128, LOOK_EVERY_MS = 200, SAY_EVERY_MS = 1000, PROGRESS_MAX = 480 };
 
@@ -21,7 +21,7 @@ static const struct args_option change_options[] = {
     COMMAND_QUIET,
     {"no-wait", .help = "return when the change is decided, before it is done"},
     {"wait", ARGS_TIME, "TIME", "10m", 1, INT64_C(7) * 86400000,
-     "give up if the change is not done after this long"},
+     "give up if the change takes longer; the default counts only time in which no node catches up"},
 };
 static const struct args_option transfer_options[] = {
     COMMAND_QUIET,
@@ -190,9 +190,11 @@ static void describe(const json_t *r, uint64_t id, char *to, size_t max)
 static int wait_done(const struct args *a, struct client *client, const struct member_request *w,
                      uint64_t index, enum outlook *ret_outlook, struct error *e)
 {
-    uint64_t begin = clock_ms(), limit = (uint64_t)args_number(a, "wait"), said_ms = begin;
+    struct work_limit limit = work_limit_of(a, "wait");
+    uint64_t begin = clock_ms(), said_ms = begin;
     char said[PROGRESS_MAX] = "", now[PROGRESS_MAX];
 
+    work_limit_start(&limit);
     for (;;) {
         struct error why;
         json_t *r;
@@ -208,12 +210,12 @@ static int wait_done(const struct args *a, struct client *client, const struct m
         if (*ret_outlook != UNDER_WAY) {
             return 0;
         }
-        if (clock_ms() - begin >= limit) {
+        if (work_limit_is_over(&limit, work_cluster_catches_up, client)) {
             return error_set(e, Q_TIMEOUT,
                              "the change is accepted (index %" PRIu64
                              ") but not done after %.1f s: %.300s; it continues, and quorate member list "
                              "shows its progress",
-                             index, (double)limit / 1000, now);
+                             index, (double)(limit.is_default ? clock_ms() - begin : limit.ms) / 1000, now);
         }
         if (clock_ms() - said_ms >= SAY_EVERY_MS && strcmp(now, said) != 0) {
             progress_note("%s ...", now);

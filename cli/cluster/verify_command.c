@@ -6,9 +6,9 @@
 #include "cli/common/command.h"
 #include "cli/common/table.h"
 #include "cli/net/answer.h"
-#include "cli/net/cluster_view.h"
+#include "cli/net/work_limit.h"
 
-enum { DIGEST_SHOWN = 12, HOUR_MS = 3600000, JUDGE_MS = 10000, WHY_MAX = ERROR_TEXT_MAX + 160 };
+enum { DIGEST_SHOWN = 12, HANG_MS = 10 * 60 * 1000, JUDGE_MS = 10000, WHY_MAX = ERROR_TEXT_MAX + 160 };
 
 /* The response of one node. If BODY is NULL, FAILED says why. */
 struct verdict {
@@ -129,24 +129,78 @@ static int print_json(const struct verdict *all, unsigned count, struct error *e
     return rv == 0 ? 0 : error_set(e, Q_IO, "the answers could not be printed as JSON");
 }
 
-static void verify_ask(struct client *client, struct verdict *v)
+/* Watches the node at URL while it checks its database. */
+struct check_watch {
+    struct client *client; /* not the one that waits for the answer */
+    const char *url;
+    struct work_limit limit;
+    struct error trouble; /* what the last look has found */
+    bool is_over;
+};
+
+static bool is_checking(void *ctx)
+{
+    struct check_watch *w = ctx;
+    json_t *root = NULL;
+    int rv = answer_probe(w->client, w->url, "GET", "/status", CLUSTER_VIEW_PROBE_MS, &root, &w->trouble);
+
+    if (rv == 0 && work_disk_hangs(json_object_get(root, "quorate"))) {
+        rv = error_set(&w->trouble, Q_TIMEOUT, "its disk hangs");
+    }
+    json_decref(root);
+    return rv == 0;
+}
+
+static bool verify_gives_up(void *ctx)
+{
+    struct check_watch *w = ctx;
+
+    w->is_over = w->is_over || work_limit_is_over(&w->limit, is_checking, w);
+    return w->is_over;
+}
+
+/* Waits for the check of V's node, however long it takes, unless the node hangs for HANG_MS. */
+static void verify_await(struct client *client, uint64_t hang_ms, struct verdict *v)
+{
+    struct check_watch watch = {.url = v->node->url, .limit = {.ms = hang_ms, .is_default = true}};
+    const struct client_request request = {.method = "POST",
+                                           .target = "/v1/verify",
+                                           .policy = CLIENT_PROBE,
+                                           .endpoint = v->node->url,
+                                           .timeout_ms = hang_ms,
+                                           .gives_up = verify_gives_up,
+                                           .ctx = &watch};
+
+    if (client_new(&client->endpoints, hang_ms, &watch.client, &v->failed) != 0) {
+        return;
+    }
+    work_limit_start(&watch.limit);
+    if (answer_fetch(client, &request, &v->body, &v->failed) != 0 && watch.is_over) {
+        error_set(&v->failed, Q_TIMEOUT, "no progress for %.1f s (--timeout): %.300s", (double)hang_ms / 1000,
+                  watch.trouble.text);
+    }
+    client_free(watch.client);
+}
+
+static void verify_ask(struct client *client, uint64_t hang_ms, struct verdict *v)
 {
     if (v->node->answered) {
-        answer_probe(client, v->node->url, "POST", "/v1/verify", HOUR_MS, &v->body, &v->failed);
+        verify_await(client, hang_ms, v);
     } else {
         error_set(&v->failed, Q_NO_LEADER, "%s",
                   v->node->error[0] != '\0' ? v->node->error : "it cannot be reached");
     }
 }
 
-static int verify_all(struct client *client, const struct cluster_view *view, bool json, struct error *e)
+static int verify_all(struct client *client, const struct cluster_view *view, uint64_t hang_ms, bool json,
+                      struct error *e)
 {
     struct verdict all[CLUSTER_VIEW_MAX];
     unsigned wrong = 0;
 
     for (unsigned i = 0; i < view->count; i++) {
         all[i] = (struct verdict){.node = &view->nodes[i]};
-        verify_ask(client, &all[i]);
+        verify_ask(client, hang_ms, &all[i]);
     }
     for (unsigned i = 0; i < view->count; i++) {
         verify_judge(all, view->count, &all[i]);
@@ -189,6 +243,7 @@ static int decide(struct client *client, const struct cluster_view *view, const 
 
 static int verify_run(const struct args *a, struct client *client, struct error *e)
 {
+    uint64_t hang_ms = args_given(a, "timeout") ? client->timeout_ms : HANG_MS;
     const char *content = NULL;
     struct cluster_view view;
 
@@ -205,7 +260,7 @@ static int verify_run(const struct args *a, struct client *client, struct error 
     if (rv == 0) {
         rv = content != NULL
                  ? decide(client, &view, content, (uint64_t)args_number(a, content), args_flag(a, "json"), e)
-                 : verify_all(client, &view, args_flag(a, "json"), e);
+                 : verify_all(client, &view, hang_ms, args_flag(a, "json"), e);
     }
     cluster_view_close(&view);
     return rv;
@@ -222,7 +277,8 @@ const struct command verify_commands[] = {
     {"verify", "", "check the content of each node against its digest",
      "Each node reads its whole database, one node after the other, and compares it with its\n"
      "digest. A node with wrong data stops serving and fetches the data of the others. Exits with\n"
-     "1 if data is wrong or disputed, or if a node did not answer.\n"
+     "1 if data is wrong or disputed, or if a node did not answer. A check may take any time; it\n"
+     "fails if the node or its disk hangs for 10 minutes, or for --timeout if that is given.\n"
      "\n"
      "If no majority can decide which of two contents is right, both are kept and the leader's is\n"
      "served, until --discard or --keep decides.\n",

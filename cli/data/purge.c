@@ -263,7 +263,7 @@ static int purge_directories(struct directories *d, struct client *client, struc
                                .client = client,
                                .env = d->env,
                                .from = "any",
-                               .timeout_ms = (uint64_t)args_number(d->args, "timeout"),
+                               .limit = work_limit_of(d->args, "timeout"),
                                .purges = true};
     int rv = write_marker(client, &copy.min_index, e);
 

@@ -20,6 +20,7 @@
 #include "cli/net/cluster_view.h"
 #include "cli/net/credentials.h"
 #include "cli/net/databases.h"
+#include "cli/net/work_limit.h"
 #include "cli/setup/setup_files.h"
 
 #define DIR_OPTIONS                                                                                          \
@@ -32,7 +33,7 @@
     DIR_OPTIONS,                                                                                             \
     {                                                                                                        \
         "timeout", ARGS_TIME, "TIME", "30s", 1, 86400000,                                                    \
-            "give up if the nodes are not ready after this long"                                             \
+            "give up if the nodes need longer; the default counts only time in which none catches up"        \
     }
 
 static const struct args_option dir_options[] = {DIR_OPTIONS};
@@ -231,14 +232,29 @@ static int stop_node(const struct local_cluster *c, const struct local_node *nod
     return rv;
 }
 
+/* True if a node of CLUSTER, a struct local_cluster, catches up. */
+static bool catches_up(void *cluster)
+{
+    struct client *client = NULL;
+    struct endpoints all;
+    struct error ignored;
+
+    local_cluster_endpoints(cluster, NULL, &all);
+    bool works =
+        client_new(&all, CLUSTER_VIEW_PROBE_MS, &client, &ignored) == 0 && work_cluster_catches_up(client);
+    client_free(client);
+    return works;
+}
+
 /* Waits until the nodes that this command has started are ready. Prints the reason if that takes long.
  * Errors: Q_TIMEOUT; Q_CLOSED a node has ended, and the text has its last log line; Q_CONFLICT a node was
  * removed from the cluster, and is now stopped and marked as removed in C. */
-static int wait_ready(struct local_cluster *c, uint64_t limit_ms, struct error *e)
+static int wait_ready(struct local_cluster *c, struct work_limit limit, struct error *e)
 {
     char why[LOCAL_WHY_MAX], said[LOCAL_WHY_MAX] = "-";
     uint64_t begin = clock_ms();
 
+    work_limit_start(&limit);
     for (unsigned i = 0; i < c->count;) {
         const struct local_node *n = &c->nodes[i];
         bool ready = !n->started || n->removed;
@@ -255,9 +271,9 @@ static int wait_ready(struct local_cluster *c, uint64_t limit_ms, struct error *
             i++;
             continue;
         }
-        if (clock_ms() - begin > limit_ms) {
+        if (work_limit_is_over(&limit, catches_up, c)) {
             return error_set(e, Q_TIMEOUT, "node %u is not ready after %.1f s%s%s (see %s)", n->id,
-                             (double)limit_ms / 1000, why[0] != 0 ? ": " : "", why, n->log);
+                             (double)limit.ms / 1000, why[0] != 0 ? ": " : "", why, n->log);
         }
         if (clock_ms() - begin > SAY_AFTER_MS && strcmp(said, why) != 0) {
             fprintf(stderr, "waiting for node %u to be ready%s%s ...\n", n->id, why[0] != 0 ? ": " : "", why);
@@ -269,11 +285,11 @@ static int wait_ready(struct local_cluster *c, uint64_t limit_ms, struct error *
 }
 
 /* Starts NODE, and waits for it with wait_ready(). */
-static int start_node(struct local_cluster *c, const struct local_node *node, uint64_t limit_ms,
+static int start_node(struct local_cluster *c, const struct local_node *node, struct work_limit limit,
                       struct error *e)
 {
     TRY(local_node_start(c, &c->nodes[node - c->nodes], e));
-    return wait_ready(c, limit_ms, e);
+    return wait_ready(c, limit, e);
 }
 
 /* ---- start ---- */
@@ -493,7 +509,7 @@ static int announce(const struct args *a, const struct local_cluster *c, struct 
     return 0;
 }
 
-static int start_all(struct local_cluster *c, uint64_t limit_ms, struct error *e)
+static int start_all(struct local_cluster *c, struct work_limit limit, struct error *e)
 {
     bool off[LOCAL_NODES_MAX] = {false};
     int rv = 0;
@@ -508,7 +524,7 @@ static int start_all(struct local_cluster *c, uint64_t limit_ms, struct error *e
     }
     if (rv == 0) {
         /* Q_CONFLICT means that a node was removed. The others still form the cluster, so wait on. */
-        while ((rv = wait_ready(c, limit_ms, e)) == Q_CONFLICT) {
+        while ((rv = wait_ready(c, limit, e)) == Q_CONFLICT) {
             fprintf(stderr, "%s\n", e->text);
         }
     }
@@ -533,7 +549,7 @@ static int start_named(void *ctx, const char *name, struct local_cluster *c, str
     if (count_running(c, &members) == members) {
         return 0;
     }
-    TRY(start_all(c, (uint64_t)args_number(s->args, "timeout"), e));
+    TRY(start_all(c, work_limit_of(s->args, "timeout"), e));
     local_access_remember_databases(args_text(s->args, "dir"));
     progress_note("started the database %s", name);
     s->started++;
@@ -549,7 +565,7 @@ static int start_again(const struct args *a, struct local_cluster *c, struct err
     TRY(local_load(a, databases_chosen(a), c, e));
     TRY(check_existing(a, c, e));
     bool was_running = count_running(c, &members) == members;
-    TRY(was_running ? 0 : start_all(c, (uint64_t)args_number(a, "timeout"), e));
+    TRY(was_running ? 0 : start_all(c, work_limit_of(a, "timeout"), e));
     TRY(visit_named(a, start_named, &others, e));
     return was_running && others.started == 0
                ? error_set(e, Q_CONFLICT, "the cluster in %s is already running", c->dir)
@@ -566,8 +582,10 @@ static int start_new(const struct args *a, const char *dir, struct local_cluster
         rv = take_access(a, databases_chosen(a), c, e);
     }
     if (rv == 0) { /* no timeout by default for a restored database: it may be large */
-        rv = start_all(
-            c, restores && !args_given(a, "timeout") ? UINT64_MAX : (uint64_t)args_number(a, "timeout"), e);
+        struct work_limit limit = work_limit_of(a, "timeout");
+
+        limit.ms = restores && limit.is_default ? UINT64_MAX : limit.ms;
+        rv = start_all(c, limit, e);
     }
     if (rv != 0) {
         local_cluster_undo_create(c);
@@ -768,7 +786,7 @@ static int restart(const struct args *a, struct local_cluster *c, const struct l
 {
     TRY(stop_node(c, node, NULL, e));
     uint64_t begin = clock_us();
-    TRY(start_node(c, node, (uint64_t)args_number(a, "timeout"), e));
+    TRY(start_node(c, node, work_limit_of(a, "timeout"), e));
     printf(args_flag(a, "json") ? "{\"node\":%u,\"ready_ms\":%.1f}\n"
                                 : "node %u is ready, %.1f ms after it was started\n",
            node->id, (double)(clock_us() - begin) / 1000);
@@ -781,7 +799,7 @@ enum { TARGET_MAX = 96, ASK_MS = 10000 };
     DIR_OPTIONS,                                                                                             \
     {                                                                                                        \
         "wait", ARGS_TIME, "TIME", "5m", 1, INT64_C(7) * 86400000,                                           \
-            "give up if the change is not done after this long"                                              \
+            "give up if the change takes longer; the default counts only time in which no node catches up"   \
     }
 
 static const struct args_option add_options[] = {
@@ -866,8 +884,8 @@ static bool shows_replacement(const json_t *roster, unsigned old, unsigned next)
 
 /* Waits until NODE, which is ready as a standby, has replaced the old member. Asks NODE itself, since the
  * cluster survives a failure only once NODE knows that it is a voter. */
-static int wait_replaced(const struct local_cluster *c, const struct local_node *node, uint64_t limit_ms,
-                         struct error *e)
+static int wait_replaced(const struct local_cluster *c, const struct local_node *node,
+                         struct work_limit limit, struct error *e)
 {
     uint64_t begin = clock_ms();
     char url[ENDPOINT_MAX];
@@ -877,6 +895,7 @@ static int wait_replaced(const struct local_cluster *c, const struct local_node 
 
     local_cluster_endpoints(c, NULL, &all);
     int rv = client_new(&all, ASK_MS, &client, e);
+    work_limit_start(&limit);
     while (rv == 0 && !done) {
         json_t *roster = NULL;
         struct error ignored;
@@ -885,11 +904,11 @@ static int wait_replaced(const struct local_cluster *c, const struct local_node 
                             &roster, &ignored) == 0 &&
                shows_replacement(roster, node->replaces, node->id);
         json_decref(roster);
-        if (!done && clock_ms() - begin > limit_ms) {
+        if (!done && work_limit_is_over(&limit, work_cluster_catches_up, client)) {
             rv = error_set(
                 e, Q_TIMEOUT,
                 "node %u has joined, but has not replaced node %u after %.1f s: quorate member list says why",
-                node->id, node->replaces, (double)limit_ms / 1000);
+                node->id, node->replaces, (double)limit.ms / 1000);
         } else if (!done && !said && clock_ms() - begin > SAY_AFTER_MS) {
             fprintf(stderr, "waiting for node %u to replace node %u ...\n", node->id, node->replaces);
             said = true;
@@ -917,12 +936,12 @@ static int local_add(const struct args *a, struct local_cluster *c, const struct
     TRY(next_id(c, &id, e));
     TRY(local_cluster_add(c, id, &node, e));
     node->replaces = old != NULL ? old->id : 0;
-    if (start_node(c, node, (uint64_t)args_number(a, "wait"), e) != 0) {
+    if (start_node(c, node, work_limit_of(a, "wait"), e) != 0) {
         clean_up(c, node, e);
         return (int)e->code;
     }
     if (old != NULL) {
-        TRY(wait_replaced(c, node, (uint64_t)args_number(a, "wait"), e));
+        TRY(wait_replaced(c, node, work_limit_of(a, "wait"), e));
         TRY(stop_node(c, old, NULL, e));
         TRY(local_cluster_mark_removed(c, old->id, e));
     }
@@ -952,6 +971,11 @@ static int ask_to_remove(const struct args *a, const struct local_cluster *c, co
     snprintf(target, sizeof target, "/v1/cluster/members/%u?wait&timeout=%" PRIu64 "ms", node->id, wait_ms);
     rv = client_new(&all, request.timeout_ms, &client, e);
     if (rv == 0) {
+        rv = client_ask(client, &request, &response, e);
+    }
+    /* A voter leaves only when its successor has caught up. */
+    while (rv == 0 && response.status != 200 && !args_given(a, "wait") && work_cluster_catches_up(client)) {
+        client_response_close(&response);
         rv = client_ask(client, &request, &response, e);
     }
     client_free(client);

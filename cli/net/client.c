@@ -286,7 +286,7 @@ static int on_waiting(void *ctx, curl_off_t all_down, curl_off_t down, curl_off_
     struct client *c = ctx;
 
     show_progress(c, all_down, down);
-    return is_cancelled(c) ||
+    return is_cancelled(c) || (c->request->gives_up != NULL && c->request->gives_up(c->request->ctx)) ||
            (c->silence.patience_ms != 0 && silence_lasts(&c->silence, (uint64_t)up, (uint64_t)down));
 }
 
@@ -354,6 +354,11 @@ static CURLcode perform(struct client *c, const struct client_request *request, 
     if (patient) {
         curl_easy_setopt(c->curl, CURLOPT_TIMEOUT_MS, (long)PATIENT_MS);
     }
+    if (request->gives_up != NULL) {
+        c->silence.patience_ms = timeout_ms;
+        curl_easy_setopt(c->curl, CURLOPT_TIMEOUT_MS, 0L);
+    }
+    c->request = request;
     c->shown_ms = request->large && progress_is_shown(NULL) ? clock_ms() + SHOW_AFTER_MS : 0;
     c->shown = false;
     silence_begin(&c->silence, c->curl);

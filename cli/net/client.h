@@ -49,7 +49,8 @@ struct client {
     /* Private. */
     void *curl;
     struct silence silence;
-    uint64_t shown_ms; /* when to show the progress of the attempt next; 0: never */
+    const struct client_request *request; /* of the attempt that is under way */
+    uint64_t shown_ms;                    /* when to show the progress of the attempt next; 0: never */
     bool shown;
     unsigned current;
     uint64_t timeout_ms;
@@ -85,6 +86,10 @@ struct client_request {
     /* How long the node may wait for a change, on top of the timeout. A retry waits only for the rest. TARGET
      * must have a query. */
     uint64_t wait_ms;
+    /* Optional, for a PROBE. The timeout then limits only the node's silence. GIVES_UP is called about once a
+     * second, must not use this client, and ends the call by returning true. */
+    bool (*gives_up)(void *ctx);
+    void *ctx;
 };
 
 struct client_response {

@@ -1,0 +1,85 @@
+#include "cli/net/work_limit.h"
+
+#include <string.h>
+
+#include "cli/common/clock.h"
+#include "cli/net/answer.h"
+
+enum { LOOKS = 10 };
+
+struct work_limit work_limit_of(const struct args *a, const char *name)
+{
+    return (struct work_limit){.ms = (uint64_t)args_number(a, name), .is_default = !args_given(a, name)};
+}
+
+void work_limit_start(struct work_limit *limit)
+{
+    limit->since_ms = limit->looked_ms = clock_ms();
+}
+
+uint64_t work_limit_turn_ms(const struct work_limit *limit, uint64_t most_ms)
+{
+    uint64_t spent_ms = clock_ms() - limit->since_ms;
+    uint64_t left_ms = spent_ms < limit->ms ? limit->ms - spent_ms : 1;
+
+    return left_ms < most_ms ? left_ms : most_ms;
+}
+
+bool work_limit_is_over(struct work_limit *limit, bool (*is_working)(void *ctx), void *ctx)
+{
+    uint64_t now = clock_ms();
+    bool is_due = now - limit->looked_ms >= limit->ms / LOOKS || now - limit->since_ms >= limit->ms;
+
+    if (limit->is_default && is_due) {
+        limit->looked_ms = now;
+        limit->since_ms = is_working(ctx) ? now : limit->since_ms;
+    }
+    return now - limit->since_ms >= limit->ms;
+}
+
+/* ---- signs of work in /status ---- */
+
+bool work_disk_hangs(const json_t *own)
+{
+    return answer_flag(json_object_get(own, "disk"), "hangs");
+}
+
+static bool can_write(const json_t *own)
+{
+    return own != NULL && !work_disk_hangs(own) && !answer_flag(json_object_get(own, "disk"), "full");
+}
+
+static bool needs_snapshot(const json_t *own)
+{
+    return strcmp(answer_text(json_object_get(own, "shipment"), "role"), "target") == 0;
+}
+
+bool work_node_catches_up(const json_t *own)
+{
+    if (!can_write(own)) {
+        return false;
+    }
+    if (needs_snapshot(own)) { /* a transfer that stalls goes back to "asking" */
+        return strcmp(answer_text(json_object_get(own, "shipment"), "state"), "asking") != 0;
+    }
+    return !answer_flag(own, "ready") && !answer_flag(own, "fenced") &&
+           answer_number(own, "applied") < answer_number(own, "commit");
+}
+
+bool work_cluster_catches_up(void *client)
+{
+    bool catches_up = false, waits = false, takes = false;
+    struct cluster_view view;
+    struct error ignored;
+
+    cluster_view_fetch(client, CLUSTER_VIEW_PROBE_MS, &view, &ignored);
+    for (const struct node_view *n = view.nodes; n < view.nodes + view.count; n++) {
+        if (!n->removed && can_write(n->own)) {
+            catches_up = catches_up || work_node_catches_up(n->own);
+            waits = waits || needs_snapshot(n->own);
+            takes = takes || json_object_get(n->own, "taking") != NULL;
+        }
+    }
+    cluster_view_close(&view);
+    return catches_up || (waits && takes);
+}

@@ -1,0 +1,35 @@
+/* work_limit: how long a command waits for work whose duration grows with the database. A limit that the user
+ * has set counts from the beginning. A default counts from the last time at which the nodes were seen to do
+ * the work, so it ends only a wait for nodes that hang or are blocked. */
+#ifndef QUORATE_CLI_NET_WORK_LIMIT_H
+#define QUORATE_CLI_NET_WORK_LIMIT_H
+
+#include "cli/common/args.h"
+#include "cli/net/cluster_view.h"
+
+struct work_limit {
+    uint64_t ms;
+    bool is_default;
+    /* Private. */
+    uint64_t since_ms, looked_ms;
+};
+
+/* Returns the limit in the time option NAME. */
+struct work_limit work_limit_of(const struct args *a, const char *name);
+/* Starts the time. A limit may be started again for other work. */
+void work_limit_start(struct work_limit *limit);
+/* Returns the time for which one request may wait for the work: at least 1, and at most MOST_MS. */
+uint64_t work_limit_turn_ms(const struct work_limit *limit, uint64_t most_ms);
+/* True if the command should give up. For a default, it asks IS_WORKING ten times within the limit, and once
+ * more before it returns true. */
+bool work_limit_is_over(struct work_limit *limit, bool (*is_working)(void *ctx), void *ctx);
+
+/* True if OWN, as in struct node_view, says that the node's disk hangs. */
+bool work_disk_hangs(const json_t *own);
+/* True if that node receives a snapshot, or applies the entries that it needs to become ready. */
+bool work_node_catches_up(const json_t *own);
+/* An IS_WORKING for changes of members: true if a node in the cluster of CLIENT, a struct client, catches up,
+ * or takes the snapshot for a node that waits for one. */
+bool work_cluster_catches_up(void *client);
+
+#endif
