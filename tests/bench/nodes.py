@@ -11,6 +11,7 @@ import ssl
 import subprocess
 import sys
 import urllib.request
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
@@ -58,7 +59,9 @@ def prepare() -> None:
 class Cluster:
     """Its nodes run until stop()."""
 
-    def __init__(self, directory: Path, scheme: str, options: list[str], login: dict[str, str] | None = None) -> None:
+    def __init__(self, directory: Path, scheme: str, options: list[str], login: dict[str, str] | None = None,
+                 fill: Callable[[str], None] | None = None) -> None:
+        """FILL gets the list of members, and makes the nodes' directories before they start."""
         ports = free_ports(6)
         members = ",".join(f"{i + 1}=127.0.0.1:{ports[i]}" for i in range(3))
         self.login = login or {}  # variables for the command line
@@ -67,6 +70,8 @@ class Cluster:
         self.nodes: list[subprocess.Popen[bytes]] = []
         self.commands: list[subprocess.Popen[str]] = []
         directory.mkdir()
+        if fill:
+            fill(members)
         for i in range(3):
             with (directory / f"{i}.log").open("wb") as log:
                 self.nodes.append(subprocess.Popen([PROGRAMS / "quorated", "--id", str(i + 1), "--dir", directory / str(i), "--members",
