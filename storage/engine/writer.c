@@ -21,8 +21,10 @@
 #include "storage/integrity/added_defaults.h"
 #include "storage/integrity/computed_indexes.h"
 #include "storage/integrity/state_sum.h"
+#include "storage/sqlite/journal_vfs.h"
 #include "storage/sqlite/memory_watch.h"
 #include "storage/sqlite/page_sum.h"
+#include "storage/sqlite/read_stop.h"
 #include "storage/sqlite/statement.h"
 #include "storage/sqlite/wal_index.h"
 #include "storage/sqlite/wal_sums.h"
@@ -44,6 +46,7 @@ struct writer {
     bool is_in_trial; /* true while a trial runs */
     uint8_t command_version_max;
     struct determinism *determinism;
+    struct journal_vfs *journal;   /* below the VFS of DETERMINISM */
     struct authorizer *authorizer; /* owned by DETERMINISM */
     sqlite3 *db;
     struct digest *digest;
@@ -109,12 +112,14 @@ static int open_writer(struct writer *w, const struct store_config *config, cons
 {
     struct connection_place place = *at;
 
-    TRY(determinism_new(place.vfs, &w->determinism, e));
+    TRY(journal_vfs_new(place.vfs, &w->journal, e));
+    TRY(determinism_new(journal_vfs_name(w->journal), &w->determinism, e));
     w->authorizer = determinism_authorizer(w->determinism);
     place.vfs = determinism_vfs(w->determinism);
     TRY(connection_open(&place, CONNECTION_WRITE, &w->db, e));
     TRY(extensions_load(w->db, config->extensions, e));
     TRY(determinism_attach(w->determinism, w->db, e));
+    journal_vfs_attach(w->journal, w->db);
     /* Some builds of SQLite leave deleted content in the file. */
     TRY(statement_once(w->db, "PRAGMA secure_delete = ON", e));
     sqlite3_wal_hook(w->db, on_commit, w);
@@ -258,6 +263,7 @@ void writer_free(struct writer *w)
     int rc = sqlite3_close(w->db);
     assert(rc == SQLITE_OK);
     determinism_free(w->determinism);
+    journal_vfs_free(w->journal);
     buf_close(&w->result);
     buf_close(&w->sums);
     buf_close(&w->refused);
@@ -336,6 +342,26 @@ static int prepare_transaction(struct writer *w, uint8_t command_version, bool s
         return rv;
     }
     return given_ids_attach(&w->ids, w->db, w->digest, e);
+}
+
+/* Under older command versions, a transaction that is rolled back leaves traces in the connection. So a
+ * second run could have other results. */
+static void begin_short_journal(struct writer *w)
+{
+    if (command_version_has(w->state.command_version, ABILITY_LONG_WRITES)) {
+        journal_vfs_begin_short(w->journal);
+    }
+}
+
+/* Returns as journal_vfs_end_short(). Unless that is 0, the transaction's results and errors mean nothing. */
+static uint64_t end_short_journal(struct writer *w)
+{
+    uint64_t missed_bytes = journal_vfs_end_short(w->journal);
+
+    if (missed_bytes > 0) {
+        w->authorizer->planner = true; /* FTS5 adopts a setting before it writes it */
+    }
+    return missed_bytes;
 }
 
 /* ---- one command; the transaction is open, and may be lost when a function returns ---- */
@@ -897,13 +923,26 @@ static int abandon_state(struct writer *w, struct error *e)
 static int run_entry(struct writer *w, struct entry *entry, struct error *e)
 {
     size_t at = entry->results->len;
-    bool done = false;
+    bool done = false, needs_journal = false;
     int rv = 0;
 
     buf_clear(&w->refused);
     while (rv == 0 && !done) {
+        const struct entry before = *entry;
+        size_t refused = w->refused.len;
+
         entry->results->len = at;
+        if (!needs_journal) {
+            begin_short_journal(w);
+        }
         rv = attempt_entry(w, entry, &done, e);
+        if (end_short_journal(w) > 0) { /* this attempt does not count */
+            assert(!done);
+            needs_journal = true;
+            *entry = before;
+            w->refused.len = refused;
+            rv = 0;
+        }
         if (!done && abandon_state(w, e) != 0) {
             rv = (int)e->code;
         }
@@ -1154,7 +1193,12 @@ static int apply_together(struct writer *w, struct store_entry *entries, unsigne
 
     buf_clear(&w->refused);
     e->code = Q_OK;
+    begin_short_journal(w);
     unsigned n = run_together(w, entries, count, &state, results, e);
+    if (end_short_journal(w) > 0) {
+        n = 0;
+        e->code = Q_OK;
+    }
     if (n > 0 && save_state(w, &state, e) == 0 && transaction_commit(&w->transaction, e) == 0) {
         publish_commit(w, &state);
         *ret_applied = n;
@@ -1346,9 +1390,11 @@ static int try_watched(struct watch *watch, const void *p, size_t n, struct tria
     budget_limit(&w->budget, limits->instructions != 0 ? limits->instructions : w->instructions_max);
     budget_watch(&w->budget, w->db, trial_must_stop, watch);
     write_quota_begin(limits->bytes, trial_must_stop, watch);
+    read_stop_begin(trial_must_stop, watch);
     w->is_in_trial = true;
     int rv = run_trial(w, limits, &bytes, e);
     w->is_in_trial = false;
+    read_stop_end();
     bool over = write_quota_end(&ret_trial->bytes);
     ret_trial->rolls_back = transaction_lost(&w->transaction);
     ret_trial->instructions = budget_spent(&w->budget);
@@ -1367,13 +1413,45 @@ static int try_watched(struct watch *watch, const void *p, size_t n, struct tria
     /* Under every command version the schema is reloaded, because the other nodes know nothing of a trial.
      * FTS5 adopts a setting before it writes it. */
     if (digest_take_settings(w->digest) || watch->end != RUNNING || over) {
+        struct file_failure refusal; /* it would explain a later error */
+
         w->authorizer->planner = true;
+        vfs_layer_take_failure(w->db, &refusal);
     }
     if (ret_trial->bytes > (limits->exact ? 0 : TRIAL_WAL_KEPT_BYTES)) {
         shorten_wal(w);
     }
     ret_trial->elapsed_ns = store_now_ns(config) - watch->began_ns;
     return judge_trial(watch, rv, over, ret_trial, e);
+}
+
+/* Runs the trial as an entry runs: with a short journal, and again if that was not enough. */
+static int try_as_entry(struct watch *watch, const void *p, size_t n, struct trial *ret_trial,
+                        struct error *e)
+{
+    const struct trial_limits *limits = watch->limits;
+    size_t at = limits->results != NULL ? limits->results->len : 0;
+
+    begin_short_journal(watch->w);
+    int rv = try_watched(watch, p, n, ret_trial, e);
+    uint64_t missed_bytes = end_short_journal(watch->w);
+    if (missed_bytes == 0 || watch->end != RUNNING) {
+        return rv;
+    }
+    if (limits->results != NULL) {
+        limits->results->len = at;
+    }
+    if (missed_bytes <= limits->memory) {
+        return try_watched(watch, p, n, ret_trial, e);
+    }
+    *ret_trial = (struct trial){.end = TRIAL_REFUSED};
+    error_set(
+        &ret_trial->why, Q_SQL,
+        "this write fails, and its rollback needs more than %" PRIu64
+        " bytes of memory (option write-memory-max): nothing was done; UPDATE OR ROLLBACK and INSERT OR "
+        "ROLLBACK show a violated constraint",
+        limits->memory);
+    return 0;
 }
 
 int writer_try(struct writer *w, const struct trial_limits *limits, const void *p, size_t n,
@@ -1383,7 +1461,7 @@ int writer_try(struct writer *w, const struct trial_limits *limits, const void *
     struct watch watch = {.w = w, .limits = limits, .began_ns = store_now_ns(w->sql.config)};
 
     memory_watch_begin(&watch.memory, limits->memory);
-    int rv = try_watched(&watch, p, n, ret_trial, e);
+    int rv = try_as_entry(&watch, p, n, ret_trial, e);
     memory_watch_end(&watch.memory);
     return rv;
 }

@@ -383,6 +383,9 @@ static int note(struct changes *c, struct changes_table *t, int64_t rowid, bool 
     if (rv == 0) {
         rv = buf_check(&c->keys, "the keys of rows that change", e);
     }
+    if (rv == 0 && c->limits_keys && c->keys.len > CHANGES_KEY_BYTES_MAX) {
+        rv = Q_TOO_BIG;
+    }
     if (rv == Q_SQL || rv == Q_TOO_BIG) { /* the columns are changing under the statement; too many to keep */
         c->keys.len = at;
         c->keys.failed = Q_OK;
@@ -787,6 +790,7 @@ void changes_use_version(struct changes *c, uint8_t command_version)
     c->with_keys = command_version_has(command_version, ABILITY_KEY_CHANGES);
     c->checks = command_version_has(command_version, ABILITY_FOLLOWED_TABLES);
     c->jumps = command_version_has(command_version, ABILITY_HISTORY);
+    c->limits_keys = command_version_has(command_version, ABILITY_LONG_WRITES);
 }
 
 int changes_has_namespace(struct changes *c, const struct cursor *ns, bool *ret_has, struct error *e)

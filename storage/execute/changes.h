@@ -6,7 +6,9 @@
  *     {"op":"delete","key":{...}}             there is no row with this key
  *     {"op":"reset"}                          read the whole table: following has begun, the table was
  *                                             recreated or altered, the database was replaced, or one
- *                                             command changed more than CHANGES_ROWS_MAX rows
+ *                                             command changed more than CHANGES_ROWS_MAX rows, or with
+ *                                             ABILITY_LONG_WRITES rows whose keys have more than
+ *                                             CHANGES_KEY_BYTES_MAX
  * KEY has the columns of the primary key; "rowid" if there is none. Blobs are base64.
  *
  * The digest's hook reports which rows change; they are read when the command ends. So a row that changed
@@ -33,8 +35,9 @@
 
 enum {
     CHANGES_ROWS_MAX = 100000,
-    CHANGES_RECORD_MAX = 1024 * 1024, /* a larger one has "large":true in place of its row or value */
-    CHANGES_DEPTH = 5,                /* savepoints at once */
+    CHANGES_KEY_BYTES_MAX = 32 * 1024 * 1024, /* the keys stay in memory until the command ends */
+    CHANGES_RECORD_MAX = 1024 * 1024,         /* a larger one has "large":true in place of its row or value */
+    CHANGES_DEPTH = 5,                        /* savepoints at once */
 };
 
 struct changes_table;
@@ -50,6 +53,7 @@ struct changes {
     bool with_keys;   /* True if the command version has ABILITY_KEY_CHANGES. */
     bool checks;      /* ABILITY_FOLLOWED_TABLES */
     bool jumps;       /* ABILITY_HISTORY */
+    bool limits_keys; /* ABILITY_LONG_WRITES */
     int64_t schema;   /* the schema version when the command began */
     uint64_t made;    /* digest_table_made() of log_changes, at the same time */
     struct changes_note *note;

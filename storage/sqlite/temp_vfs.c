@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "storage/sqlite/pristine.h"
+#include "storage/sqlite/read_stop.h"
 #include "storage/sqlite/write_quota.h"
 
 enum { NAMES = 32 /* a name is in use only while its file is being opened, so they can be few */ };
@@ -44,7 +45,14 @@ static int temp_write(sqlite3_file *file, const void *p, int n, sqlite3_int64 of
     if (f->name == NULL) {
         return pristine_is_opening() ? SQLITE_READONLY : b->pMethods->xWrite(b, p, n, offset);
     }
-    return write_quota_take((uint64_t)n) ? b->pMethods->xWrite(b, p, n, offset) : SQLITE_FULL;
+    return write_quota_take((uint64_t)n) ? b->pMethods->xWrite(b, p, n, offset) : WRITE_QUOTA_REFUSED;
+}
+
+static int temp_read(sqlite3_file *file, void *p, int n, sqlite3_int64 offset)
+{
+    sqlite3_file *b = self(file)->file.below;
+
+    return read_stop_is_due() ? SQLITE_IOERR_READ : b->pMethods->xRead(b, p, n, offset);
 }
 
 /* With the lock to write a new file, SQLite would fix its page size and layout. */
@@ -56,7 +64,8 @@ static int temp_lock(sqlite3_file *file, int level)
                                                                : b->pMethods->xLock(b, level);
 }
 
-static const sqlite3_io_methods methods = {.xClose = temp_close, .xWrite = temp_write, .xLock = temp_lock};
+static const sqlite3_io_methods methods = {
+    .xClose = temp_close, .xRead = temp_read, .xWrite = temp_write, .xLock = temp_lock};
 
 static char *name_of(const struct temp_vfs *v, uint64_t number)
 {

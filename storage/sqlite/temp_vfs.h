@@ -5,7 +5,8 @@
  * A temporary file is opened as PATH-temp-NUMBER with mode 0600, and SQLite's own VFS removes that name at
  * once. A name that is there after a power loss is removed when this VFS is made.
  *
- * Every file of a node passes this VFS, so it also refuses the writes of a host's extensions (pristine.h).
+ * Every file of a node passes this VFS, so it also refuses the writes of a host's extensions (pristine.h),
+ * and the reads of a statement that must stop (read_stop.h).
  *
  * Threads: any number of connections, each used by one thread at a time. */
 #ifndef QUORATE_STORAGE_SQLITE_TEMP_VFS_H

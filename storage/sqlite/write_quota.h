@@ -9,6 +9,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* SQLite's code for a refused write to a temporary file. It ends the whole transaction. After SQLITE_FULL,
+ * SQLite would take back only the statement, and for that load all its changed pages into memory. */
+#define WRITE_QUOTA_REFUSED SQLITE_IOERR_WRITE
+
 /* Starts counting this thread's writes. They are refused beyond MAX bytes, or when ENDS returns true. */
 void write_quota_begin(uint64_t max, bool (*ends)(void *ctx), void *ctx);
 /* Call before writing N bytes. Returns false if the write is refused. Nothing is counted outside of a

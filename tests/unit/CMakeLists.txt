@@ -32,5 +32,5 @@ set_property(TEST
     cluster_vacuum_test crypt_key_rotation_test node_archiver_test node_http_admission_test node_http_sql_json_test node_https_limits
     node_library_caller_reads node_library_host_test node_library_statements_test raft_glue_log_crash_test storage_load_test
     storage_pages_test storage_private_connection_test storage_queues_test storage_stores_test storage_temp_files_test
-    storage_text_functions_test storage_trial_test
+    storage_large_writes_test storage_text_functions_test storage_trial_test
     APPEND PROPERTY LABELS heavy)
