@@ -152,6 +152,7 @@ static int begin_transaction(struct private_connection *c, struct error *e)
     c->reads.settings.keys = c->pin->keys;
     c->reads.instructions_max = c->pin->instructions_max;
     TRY(digest_follow(c->digest, e));
+    TRY(state_give_layouts(c->db, c->digest, e));
     return transaction_begin(&c->transaction, e);
 }
 

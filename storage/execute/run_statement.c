@@ -308,6 +308,23 @@ static int check_write(struct run *run, sqlite3_stmt *statement, struct error *e
     return begins_with(statement, "vacuum") ? refuse_vacuum(run, e) : run_hazards_check(run, statement, e);
 }
 
+/* Calls a function of the digest while a client's statement has the authorizer. */
+static int tell_digest(struct run *run, int (*tell)(struct digest *d, struct error *e), struct error *e)
+{
+    sql_trust(run->s, true);
+    int rv = tell(run->s->digest, e);
+    sql_trust(run->s, false);
+    return rv == Q_INVALID ? run_fail_with(run, e) : rv;
+}
+
+/* As step(), for ALTER TABLE with ABILITY_STABLE_SUMS. */
+static int step_alter(struct run *run, sqlite3_stmt *statement, bool rows, struct error *e)
+{
+    TRY(tell_digest(run, digest_begin_alter, e));
+    TRY(step(run, statement, rows, e));
+    return tell_digest(run, digest_end_alter, e);
+}
+
 int run_statement(struct run *run, sqlite3_stmt *statement, struct sql_bind *given,
                   const struct authorizer_pragma *pragma, bool followed, struct error *e)
 {
@@ -350,7 +367,9 @@ int run_statement(struct run *run, sqlite3_stmt *statement, struct sql_bind *giv
     }
     bool columns = sqlite3_column_count(statement) > 0;
     bool rows = columns && !done && (run->called != NULL || !(reads && run->op == COMMAND_SQL_EXECUTE));
-    if (!done) {
+    if (!reads && sql_can(s, ABILITY_STABLE_SUMS) && begins_with(statement, "alter")) {
+        TRY(step_alter(run, statement, rows, e));
+    } else if (!done) {
         TRY(step(run, statement, rows, e));
     }
     if (s->counts_rows && !reads) {

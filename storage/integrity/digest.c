@@ -12,7 +12,8 @@
 
 enum {
     DIGEST_MAGIC = 0x51444947,
-    SAVED_VERSION = 1,
+    SAVED_PLAIN = 1, /* versions */
+    SAVED_WITH_LAYOUTS = 2,
     SAVED_HEADER_BYTES = 24,
     SAVED_TABLE_BYTES = 40,
 };
@@ -42,6 +43,10 @@ struct digest {
     bool hooked, blind;
     bool settings;     /* FTS5 settings were written, and digest_settle() has not handled that yet */
     bool had_settings; /* digest_settle() has handled some since digest_take_settings() */
+    bool ends_alter;   /* within digest_end_alter() */
+    bool missed_rows;  /* the hook has shown a row of an unknown table since digest_begin_alter() */
+    bool has_layouts;  /* digest_use_layouts() was called, at LAYOUTS_VERSION of the schema */
+    int64_t layouts_version;
     uint8_t command_version;
     sqlite3 *db;
     struct digest_table **table; /* sorted by name */
@@ -257,6 +262,7 @@ static void on_change(void *context, UNUSED sqlite3 *db, int operation, const ch
     }
     if (t == NULL || strcmp(t->name, name) != 0) {
         t = digest_find(d, name);
+        d->missed_rows = d->missed_rows || (t == NULL && is_counted(name));
     }
     /* An unknown table is either not part of the digest, or is being created by this statement;
      * digest_follow() will then scan it. */
@@ -311,6 +317,8 @@ struct saved {
     const uint8_t *tables;
     uint32_t count;
     uint8_t schema[16];
+    struct cursor layouts;
+    bool is_doubted; /* only the layouts are used, and the tables are scanned */
 };
 
 static void put_sum(uint8_t *p, digest_sum sum)
@@ -324,16 +332,88 @@ static digest_sum get_sum(const uint8_t *p)
     return (digest_sum)get_le64(p + 8) << 64 | get_le64(p);
 }
 
-static int find_saved(const struct saved *saved, struct digest_table *t, struct error *e)
+static const uint8_t *saved_table(const struct saved *saved, uint32_t i)
 {
-    for (uint32_t i = 0; i < saved->count; i++) {
-        const uint8_t *p = saved->tables + (size_t)i * SAVED_TABLE_BYTES;
-        if (get_le64(p) == t->seed && get_sum(p + 8) == t->schema) {
-            t->sum = get_sum(p + 24);
-            return Q_OK;
+    return saved->tables + (size_t)i * SAVED_TABLE_BYTES;
+}
+
+/* Returns the number of T in SAVED, or the count if SAVED does not know T as it is. */
+static uint32_t find_saved(const struct saved *saved, const struct digest_table *t)
+{
+    uint32_t i = 0;
+
+    while (i < saved->count && (get_le64(saved_table(saved, i)) != t->name_hash ||
+                                get_sum(saved_table(saved, i) + 8) != t->schema)) {
+        i++;
+    }
+    return i;
+}
+
+/* Returns false if table I of SAVED has the plain layout. *RET_LAYOUT borrows from SAVED. */
+static bool find_layout(const struct saved *saved, uint32_t i, struct digest_layout *ret_layout)
+{
+    for (struct cursor c = saved->layouts; i < saved->count && cursor_left(&c) > 0;) {
+        uint32_t table = cursor_u32(&c);
+
+        *ret_layout = digest_layout_get(&c);
+        if (table == i) {
+            return true;
         }
     }
-    return error_set(e, Q_CORRUPT, "the saved digest does not know table %s as it is", t->name);
+    return false;
+}
+
+static int use_saved_layout(const struct saved *saved, uint32_t i, struct digest_table *t, struct error *e)
+{
+    struct digest_layout layout;
+
+    return digest_table_use_layout(t, find_layout(saved, i, &layout) ? &layout : NULL, e);
+}
+
+/* Gives the new table T its layout and its sum: from SAVED, or by a scan. */
+static int count_table(struct digest *d, struct digest_table *t, const struct saved *saved, struct error *e)
+{
+    uint32_t i = find_saved(saved, t);
+
+    TRY(use_saved_layout(saved, i, t, e));
+    if (saved->tables == NULL || saved->is_doubted) {
+        return scan_changed(d, t, e);
+    }
+    if (i == saved->count) {
+        return error_set(e, Q_CORRUPT, "the saved digest does not know table %s as it is", t->name);
+    }
+    t->sum = get_sum(saved_table(saved, i) + 24);
+    return Q_OK;
+}
+
+/* ALTER TABLE leaves the root page of a table as it is. Returns NULL if there is none. */
+static const struct digest_table *find_by_root(const struct digest *d, int64_t root)
+{
+    for (size_t i = 0; i < d->count; i++) {
+        if (d->table[i]->root == root) {
+            return d->table[i];
+        }
+    }
+    return NULL;
+}
+
+/* Adds T, which it takes, in place of the table of its name. *RET_INHERITS: as digest_table_inherit(). */
+static int replace_table(struct digest *d, struct digest_table *t, bool *ret_inherits, struct error *e)
+{
+    const struct digest_table *altered = d->ends_alter ? find_by_root(d, t->root) : NULL;
+    struct digest_table *old = digest_find(d, t->name);
+    int rv = altered != NULL ? digest_table_inherit(t, altered, d->db, &d->rows.row, ret_inherits, e) : Q_OK;
+
+    if (rv == Q_OK && old != NULL) {
+        rv = digest_drop(d, old, e);
+    }
+    if (rv == Q_OK) {
+        rv = digest_add(d, t, e);
+    }
+    if (rv != Q_OK) {
+        digest_table_free(t);
+    }
+    return rv;
 }
 
 static int check_names(struct digest *d, const struct digest_table *t, struct error *e)
@@ -356,29 +436,30 @@ static bool knows_namesakes(const struct digest *d)
 
 /* Handles a schema row of a table that has rows of its own: keeps the table if it is known and unchanged, and
  * adds it otherwise. */
-static int follow_table(struct digest *d, const char *name, const char *sql, digest_sum schema,
+static int follow_table(struct digest *d, const char *name, const char *sql, digest_sum schema, int64_t root,
                         const struct saved *saved, struct error *e)
 {
     struct digest_table *t = digest_find(d, name);
+    bool inherits = false;
 
     if (t != NULL && t->schema == schema) {
         t->seen = true;
+        t->root = root;
         return Q_OK;
     }
-    if (t != NULL) {
-        TRY(digest_drop(d, t, e));
-    }
     TRY(digest_table_new(d->db, name, schema, &t, e));
-    if (digest_add(d, t, e)) {
-        digest_table_free(t);
-        return (int)e->code;
-    }
+    t->root = root;
+    TRY(replace_table(d, t, &inherits, e));
     t->seen = true;
     t->made = ++d->made;
     t->is_namesake = stores_has_name(name) && !store_tables_has(name, sql);
     t->of_store = t->is_namesake ? !knows_namesakes(d) : stores_has_name(name);
     digest_table_use_version(t, d->command_version);
-    TRY(saved->tables != NULL ? find_saved(saved, t, e) : scan_changed(d, t, e));
+    if (!inherits) {
+        TRY(count_table(d, t, saved, e));
+    } else if (t->stale || d->missed_rows) {
+        TRY(scan_changed(d, t, e));
+    }
     return d->hooked && !d->blind ? check_names(d, t, e) : Q_OK;
 }
 
@@ -417,7 +498,7 @@ static int read_schema(struct digest *d, sqlite3_stmt *rows, const struct saved 
         digest_sum hash = digest_schema_hash(type, name, table, sql);
         sum += hash;
         if (strcmp(type, "table") == 0 && sqlite3_column_int64(rows, 4) > 0) {
-            rv = follow_table(d, name, sql, hash, saved, e);
+            rv = follow_table(d, name, sql, hash, sqlite3_column_int64(rows, 4), saved, e);
         }
         if (!stores_has_name(table)) {
             clients += (uint64_t)hash;
@@ -468,11 +549,17 @@ static int decode_saved(const void *p, size_t n, struct saved *ret_saved, struct
     struct saved saved = {.count = cursor_u32(&c)};
     const uint8_t *schema = cursor_bytes(&c, sizeof saved.schema);
 
-    if (c.bad || version != SAVED_VERSION || cursor_left(&c) != (size_t)saved.count * SAVED_TABLE_BYTES) {
+    saved.tables = cursor_bytes(&c, (size_t)saved.count * SAVED_TABLE_BYTES);
+    saved.layouts = c;
+    bool is_valid = version == (cursor_left(&c) > 0 ? SAVED_WITH_LAYOUTS : SAVED_PLAIN);
+    while (is_valid && !c.bad && cursor_left(&c) > 0) {
+        is_valid = cursor_u32(&c) < saved.count;
+        digest_layout_get(&c);
+    }
+    if (c.bad || !is_valid) {
         return error_set(e, Q_CORRUPT, "the saved digest does not decode");
     }
     memcpy(saved.schema, schema, sizeof saved.schema);
-    saved.tables = c.p;
     *ret_saved = saved;
     return Q_OK;
 }
@@ -539,6 +626,28 @@ int digest_new_blind(sqlite3 *db, struct digest **ret_digest, struct error *e)
 
     TRY(new_unhooked(db, &(struct saved){.tables = NULL}, true, &d, e));
     *ret_digest = hook(d);
+    return Q_OK;
+}
+
+bool digest_needs_layouts(const struct digest *d)
+{
+    return !d->has_layouts || d->layouts_version != d->version;
+}
+
+int digest_use_layouts(struct digest *d, const void *saved_bytes, size_t n, struct error *e)
+{
+    struct saved saved = {.tables = NULL};
+
+    assert(d->blind && d->marks == 0);
+    d->has_layouts = false;
+    if (saved_bytes != NULL) {
+        TRY(decode_saved(saved_bytes, n, &saved, e));
+    }
+    for (size_t i = 0; i < d->count; i++) {
+        TRY(use_saved_layout(&saved, find_saved(&saved, d->table[i]), d->table[i], e));
+    }
+    d->has_layouts = true;
+    d->layouts_version = d->version;
     return Q_OK;
 }
 
@@ -616,7 +725,7 @@ int digest_effect(struct digest *d, bool whole, uint64_t *ret_effect, struct err
             TRY(save_old_sum(d, t, e));
             TRY(digest_table_scan(t, d->db, &d->rows.row, e));
         }
-        effect += t->scanned ? t->sum : t->sum - t->before;
+        effect += digest_table_share(t, t->scanned ? t->sum : t->sum - t->before);
     }
     *ret_effect = (uint64_t)effect;
     return Q_OK;
@@ -627,7 +736,7 @@ int digest_swap(struct digest *d, const char *a, const char *b, struct error *e)
     struct digest_table *first = digest_find(d, a);
     struct digest_table *second = digest_find(d, b);
 
-    if (first == NULL || second == NULL || first->seed != second->seed) {
+    if (first == NULL || second == NULL || first->name_hash != second->name_hash) {
         return error_set(e, Q_CORRUPT, "the digest does not know tables %s and %s as a pair", a, b);
     }
     TRY(save_old_sum(d, first, e));
@@ -635,6 +744,9 @@ int digest_swap(struct digest *d, const char *a, const char *b, struct error *e)
     digest_sum sum = first->sum;
     first->sum = second->sum;
     second->sum = sum;
+    if (digest_table_has_layout(first) || digest_table_has_layout(second)) { /* the sums do not fit */
+        first->stale = second->stale = d->rows.any_stale = true;
+    }
     return Q_OK;
 }
 
@@ -644,7 +756,7 @@ void digest_value(const struct digest *d, uint8_t ret_value[DIGEST_BYTES])
 
     assert(d->rows.pending == NULL);
     for (size_t i = 0; i < d->count; i++) {
-        sum += d->table[i]->sum;
+        sum += digest_table_share(d->table[i], d->table[i]->sum);
     }
     put_sum(ret_value, sum);
 }
@@ -656,16 +768,26 @@ void digest_save(const struct digest *d, struct buf *out)
     if (p == NULL) {
         return;
     }
-    put_le32(p, SAVED_VERSION);
+    bool has_layouts = false;
+    for (size_t i = 0; i < d->count; i++) {
+        has_layouts = has_layouts || digest_table_has_layout(d->table[i]);
+    }
+    put_le32(p, has_layouts ? SAVED_WITH_LAYOUTS : SAVED_PLAIN);
     put_le32(p + 4, (uint32_t)d->count);
     put_sum(p + 8, d->schema);
     p += SAVED_HEADER_BYTES;
     for (size_t i = 0; i < d->count; i++, p += SAVED_TABLE_BYTES) {
-        put_le64(p, d->table[i]->seed);
+        put_le64(p, d->table[i]->name_hash);
         put_sum(p + 8, d->table[i]->schema);
         put_sum(p + 24, d->table[i]->sum);
     }
     out->len += SAVED_HEADER_BYTES + d->count * SAVED_TABLE_BYTES;
+    for (size_t i = 0; has_layouts && i < d->count; i++) {
+        if (digest_table_has_layout(d->table[i])) {
+            buf_put_u32(out, (uint32_t)i);
+            digest_layout_put(&d->table[i]->layout, out);
+        }
+    }
 }
 
 bool digest_saved_value(const void *saved_bytes, size_t n, uint8_t ret_value[DIGEST_BYTES])
@@ -677,7 +799,12 @@ bool digest_saved_value(const void *saved_bytes, size_t n, uint8_t ret_value[DIG
     }
     digest_sum sum = get_sum(saved.schema);
     for (uint32_t i = 0; i < saved.count; i++) {
-        sum += get_sum(saved.tables + (size_t)i * SAVED_TABLE_BYTES + 24);
+        const uint8_t *table = saved_table(&saved, i);
+        uint64_t name_hash = get_le64(table);
+        struct digest_layout layout;
+
+        sum += digest_layout_share(find_layout(&saved, i, &layout) ? layout.seed : name_hash, name_hash,
+                                   get_sum(table + 24));
     }
     put_sum(ret_value, sum);
     return true;
@@ -719,12 +846,12 @@ uint8_t digest_command_version(const struct digest *d)
     return d->command_version;
 }
 
-static bool is_among(uint64_t seed, const uint64_t *tables, unsigned count)
+static bool is_among(uint64_t name_hash, const uint64_t *tables, unsigned count)
 {
     bool found = count == 0;
 
     for (unsigned i = 0; i < count; i++) {
-        found = found || tables[i] == seed;
+        found = found || tables[i] == name_hash;
     }
     return found;
 }
@@ -739,7 +866,7 @@ int digest_recount(struct digest *d, const uint64_t *tables, unsigned count, str
         put_name(wrong, "sqlite_schema");
     }
     for (size_t i = 0; i < d->count; i++) {
-        if (is_among(d->table[i]->seed, tables, count)) {
+        if (is_among(d->table[i]->name_hash, tables, count)) {
             TRY(recount_table(d, d->table[i], wrong, e));
         }
     }
@@ -791,6 +918,21 @@ int digest_follow(struct digest *d, struct error *e)
     return sequence != NULL ? scan_changed(d, sequence, e) : Q_OK;
 }
 
+int digest_begin_alter(struct digest *d, struct error *e)
+{
+    TRY(digest_follow(d, e));
+    d->missed_rows = false;
+    return follow_schema(d, d->version, &(struct saved){.tables = NULL}, e); /* for the root pages */
+}
+
+int digest_end_alter(struct digest *d, struct error *e)
+{
+    d->ends_alter = true;
+    int rv = digest_follow(d, e);
+    d->ends_alter = false;
+    return rv;
+}
+
 static void compare(const struct digest *fresh, const struct saved *saved, struct buf *ret_names,
                     struct digest_difference *ret_difference)
 {
@@ -800,13 +942,13 @@ static void compare(const struct digest *fresh, const struct saved *saved, struc
     ret_difference->miscounted = true;
     for (size_t i = 0; i < fresh->count; i++) {
         const struct digest_table *t = fresh->table[i];
-        struct digest_table wanted = {.seed = t->seed, .schema = t->schema};
+        uint32_t found = find_saved(saved, t);
 
-        if (find_saved(saved, &wanted, NULL) != Q_OK || wanted.sum != t->sum) {
+        if (found == saved->count || get_sum(saved_table(saved, found) + 24) != t->sum) {
             put_name(ret_names, t->name);
-            ret_difference->miscounted = ret_difference->miscounted && t->misread;
+            ret_difference->miscounted = ret_difference->miscounted && t->misread && !t->irregular;
             if (count++ < RECOUNT_TABLES_MAX) {
-                recount->table[count - 1] = t->seed;
+                recount->table[count - 1] = t->name_hash;
             }
         }
     }
@@ -827,7 +969,8 @@ int digest_check(sqlite3 *db, const void *saved_bytes, size_t n, uint8_t ret_fou
     if (saved_bytes != NULL) {
         TRY(decode_saved(saved_bytes, n, &saved, e));
     }
-    TRY(new_unhooked(db, &(struct saved){.tables = NULL}, false, &fresh, e));
+    saved.is_doubted = true;
+    TRY(new_unhooked(db, &saved, false, &fresh, e));
     if (saved_bytes != NULL) {
         compare(fresh, &saved, names, ret_difference != NULL ? ret_difference : &unused);
     }
@@ -877,7 +1020,9 @@ uint64_t digest_clients_version(const struct digest *d)
     uint64_t version = d->clients_schema + (knows_namesakes(d) ? d->namesakes_schema : 0);
 
     for (size_t i = 0; i < d->count; i++) {
-        version += d->table[i]->of_store ? 0 : (uint64_t)d->table[i]->sum;
+        const struct digest_table *t = d->table[i];
+
+        version += t->of_store ? 0 : (uint64_t)digest_table_share(t, t->sum);
     }
     return version;
 }

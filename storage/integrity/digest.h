@@ -1,5 +1,6 @@
 /* digest: a checksum of the content of the database: the sum, modulo 2^128, of XXH3-128 of every row of every
- * table, and of the schema. Equal content gives an equal digest whatever the history; it is kept up to date
+ * table, and of the schema. Equal content gives an equal digest, whatever statements wrote the rows; only the
+ * way in which ALTER TABLE has changed a table with rows counts too (digest_layout.h). It is kept up to date
  * by SQLite's preupdate hook at a few per cent of the writer's time.
  *
  * The hash of a row covers the table's name, the rowid (0 where SQL cannot see one: WITHOUT ROWID tables, and
@@ -15,7 +16,8 @@
  *   sums are saved and restored with each savepoint, so the caller gives each statement that may fail a
  *   savepoint.
  * - ALTER TABLE ADD or DROP COLUMN, CREATE TABLE AS and DROP TABLE: digest_follow() compares the schema with
- *   what it was and scans the tables whose schema rows changed.
+ *   what it was and scans the tables whose schema rows changed. digest_end_alter() spares most of these
+ * scans.
  * - The rows that AUTOINCREMENT writes in sqlite_sequence: digest_follow() reads that table each time, if
  *   there is one.
  * - A row from before an ALTER TABLE ADD COLUMN shows NULL where SELECT shows the default, and tables with
@@ -52,8 +54,13 @@ struct digest_difference {
  * if SAVED does not decode or names other tables than DB has; SQLite's. */
 int digest_new(sqlite3 *db, const void *saved, size_t n, struct digest **ret_digest, struct error *e);
 /* As digest_new(), for a connection that never commits. It follows the schema and the rows that change, but
- * scans no table. So its sums are meaningless, but digest_effect() is valid. */
+ * scans no table. So its sums are meaningless, but digest_effect() is valid, once it has the layouts. */
 int digest_new_blind(sqlite3 *db, struct digest **ret_digest, struct error *e);
+/* For a blind digest, after digest_follow() and outside of savepoints: true if the schema has changed since
+ * digest_use_layouts(). That takes the layouts from SAVED, the N bytes of the writer's digest_save() for the
+ * same content, or NULL. Errors: Q_CORRUPT if SAVED does not decode; Q_NOMEM. */
+bool digest_needs_layouts(const struct digest *d);
+int digest_use_layouts(struct digest *d, const void *saved, size_t n, struct error *e);
 /* From now on rows are counted as COMMAND_VERSION (batch.h) defines, even if the open transaction is rolled
  * back. The initial version is COMMAND_VERSION_0, and a lower version never returns. If WRONG is not NULL,
  * the tables that older versions may have miscounted are scanned, and WRONG gets the names of those that were
@@ -84,7 +91,8 @@ bool digest_take_settings(struct digest *d);
 /* The effect of a statement is a hash of the rows that it has deleted and inserted. Effects add up. Call the
  * first function before the statement, and the second after digest_settle(). Only the WHOLE effect has the
  * indexes of virtual tables, which differ between versions of SQLite, and the tables that must be scanned:
- * new ones, altered ones and those of DIGEST_BY_SCAN. Errors: SQLite's; Q_NOMEM. */
+ * new ones, rewritten ones, those of DIGEST_BY_SCAN, and those whose rows SQL cannot name. Errors: SQLite's;
+ * Q_NOMEM. */
 void digest_begin_effect(struct digest *d);
 int digest_effect(struct digest *d, bool whole, uint64_t *ret_effect, struct error *e);
 /* Records that tables A and B have exchanged their rows without a statement. They have the same columns, and
@@ -93,7 +101,13 @@ int digest_effect(struct digest *d, bool whole, uint64_t *ret_effect, struct err
 int digest_swap(struct digest *d, const char *a, const char *b, struct error *e);
 /* The digest of the whole content, little-endian. */
 void digest_value(const struct digest *d, uint8_t ret_value[DIGEST_BYTES]);
-/* The sums of all tables as bytes, to be kept beside the content: 24 bytes and 40 a table. */
+/* The sums of all tables as bytes, to be kept beside the content. Little-endian:
+ *     u32  version       1, or 2 if layouts follow
+ *     u32  number of tables
+ *     u128 sum of the schema
+ *   for each table, in the order of the names: u64 hash of the name, u128 hash of its schema row, u128 sum
+ *   to the end, for each table whose layout is not plain: u32 its number, from 0; the layout
+ * (digest_layout.h) */
 void digest_save(const struct digest *d, struct buf *out);
 /* Computes the digest from SAVED, the N bytes of digest_save(). Returns false if they are damaged. */
 bool digest_saved_value(const void *saved, size_t n, uint8_t ret_value[DIGEST_BYTES]);
@@ -115,6 +129,11 @@ int digest_follow(struct digest *d, struct error *e);
 /* As digest_follow(), after statements that changed only rows, of tables without AUTOINCREMENT. It skips
  * those two statements. */
 int digest_follow_rows(struct digest *d, struct error *e);
+/* Call the first before one ALTER TABLE, and the second instead of digest_follow() if it has succeeded. The
+ * tables then keep their sums without a scan, except after DROP COLUMN. That gives another digest than
+ * digest_follow(), so all nodes call them, and only with ABILITY_STABLE_SUMS. Errors: as digest_follow(). */
+int digest_begin_alter(struct digest *d, struct error *e);
+int digest_end_alter(struct digest *d, struct error *e);
 
 /* Call after a rollback of the whole transaction: clears an error that the hook has recorded in it. */
 void digest_forget_failure(struct digest *d);
@@ -166,8 +185,9 @@ void digest_watch_rows(struct digest *d,
 void digest_watch(struct digest *d,
                   void (*changed)(void *ctx, const char *table, int operation, int64_t before, int64_t after),
                   void *ctx);
-/* Computes RET_FOUND by a full scan of DB. Unless SAVED is NULL, compares the sums with SAVED, the N bytes
- * from digest_save(). NAMES gets the names of the tables that differ, including sqlite_schema, separated by
+/* Computes RET_FOUND by a full scan of DB. Unless SAVED is NULL, it uses the layouts of SAVED, the N bytes
+ * from digest_save(), and compares the sums. NAMES gets the names of the tables that differ, including
+ * sqlite_schema, separated by
  * ", "; RET_DIFFERENCE, if not NULL, gets details. The caller holds one read transaction, or no connection
  * writes. Errors: as digest_new(). */
 int digest_check(sqlite3 *db, const void *saved, size_t n, uint8_t ret_found[DIGEST_BYTES], struct buf *names,

@@ -18,6 +18,9 @@ enum {
     COLUMN_STORED = 3,
 };
 
+/* Versions of SQLite. */
+enum { HOOK_SHOWS_DEFAULTS = 3047000, HOOK_SKIPS_VIRTUAL_COLUMNS = 3049000 };
+
 /* SQLite limits the number of columns (SQLITE_MAX_COLUMN: 2,000, at most 32,767), which bounds the bytes of a
  * row. */
 #define ROW_BYTES_MAX ((size_t)32767 * (LONG_VALUE + 16))
@@ -100,26 +103,52 @@ static void put_real(struct buf *b, double real)
     }
 }
 
-static void put_value(struct buf *row, sqlite3_value *value)
+/* Returns the type of VALUE. */
+static int put_value(struct buf *row, sqlite3_value *value)
 {
     int type = sqlite3_value_type(value);
-    const void *bytes;
+    size_t n;
 
     switch (type) {
     case SQLITE_INTEGER: put_number(row, SQLITE_INTEGER, (uint64_t)sqlite3_value_int64(value)); break;
     case SQLITE_FLOAT: put_real(row, sqlite3_value_double(value)); break;
     case SQLITE_TEXT:
-    case SQLITE_BLOB: /* the pointer first: asking for it may convert the value, and so change its length */
-        bytes = type == SQLITE_TEXT ? sqlite3_value_text(value) : sqlite3_value_blob(value);
-        put_bytes(row, type, bytes, (size_t)sqlite3_value_bytes(value));
+    case SQLITE_BLOB:
+        /* Asking for the length converts a text to UTF-8. sqlite3_value_text() would also copy it, to append
+         * a zero. */
+        n = (size_t)sqlite3_value_bytes(value);
+        put_bytes(row, type, sqlite3_value_blob(value), n);
         break;
     case SQLITE_NULL: buf_put_u8(row, SQLITE_NULL); break;
     }
+    return type;
 }
 
-static digest_sum hash_row(const struct buf *row, const struct digest_table *t)
+/* The place of the first stored column that the layout may leave out. */
+static int first_added(const struct digest_table *t)
 {
-    return sum_of(XXH3_128bits_withSeed(row->data, row->len, t->seed));
+    return t->stored - (int)t->layout.added;
+}
+
+/* Appends the VALUE of the stored column at PLACE, and returns its type. *END is the length of ROW without
+ * the absent values at its end. */
+static inline int put_column(struct buf *row, const struct digest_table *t, int place, sqlite3_value *value,
+                             size_t *end)
+{
+    size_t at = row->len;
+    int type = put_value(row, value), added = place - first_added(t);
+
+    if (added < 0 || row->failed != Q_OK ||
+        !digest_layout_is_absent(&t->layout, (uint32_t)added, row->data + at, row->len - at)) {
+        *end = row->len;
+    }
+    return type;
+}
+
+/* Hashes the first N bytes of ROW. */
+static digest_sum hash_row(const struct buf *row, size_t n, const struct digest_table *t)
+{
+    return sum_of(XXH3_128bits_withSeed(row->data, n, t->layout.seed));
 }
 
 static bool is_column(const struct digest_table *t, const char *name)
@@ -186,7 +215,10 @@ static int read_columns(struct digest_table *t, sqlite3 *db, sqlite3_stmt *info,
             .stored = hidden != COLUMN_VIRTUAL,
             .has_default = hidden != COLUMN_STORED && sqlite3_column_type(info, 4) != SQLITE_NULL,
             .key = sqlite3_column_int(info, 5),
+            .place = t->stored,
         };
+        t->stored += t->column[t->columns].stored;
+        t->keys += t->column[t->columns].key > 0;
         if (t->column[t->columns++].name == NULL) {
             return error_set(e, Q_NOMEM, "out of memory");
         }
@@ -200,20 +232,70 @@ static int read_columns(struct digest_table *t, sqlite3 *db, sqlite3_stmt *info,
     return rc == SQLITE_DONE ? Q_OK : sql_error(db, rc, "PRAGMA table_xinfo", e);
 }
 
+static int compile_pragma(sqlite3 *db, const char *pragma, const struct digest_table *t,
+                          sqlite3_stmt **ret_statement, struct error *e)
+{
+    char *sql = sqlite3_mprintf("PRAGMA main.%s(%Q)", pragma, t->name);
+    int rc = sql != NULL ? sqlite3_prepare_v2(db, sql, -1, ret_statement, NULL) : SQLITE_NOMEM;
+
+    sqlite3_free(sql);
+    return rc == SQLITE_OK ? Q_OK : sql_error(db, rc, pragma, e);
+}
+
+/* Reads the collations of the key of a table WITHOUT ROWID. *RET_PARTS is the number of its parts; 0 for a
+ * table with rowids. */
+static int read_key(struct digest_table *t, sqlite3 *db, int *ret_parts, struct error *e)
+{
+    enum { COLUMN = 1, COLLATION = 4, IS_KEY = 5 };
+    sqlite3_stmt *rows = NULL;
+    int parts = 0, rv = compile_pragma(db, "index_xinfo", t, &rows, e);
+
+    while (statement_next(rows, "PRAGMA index_xinfo", &rv, e) && sqlite3_column_int(rows, IS_KEY) != 0) {
+        const char *collation = (const char *)sqlite3_column_text(rows, COLLATION);
+        int i = sqlite3_column_int(rows, COLUMN);
+
+        parts++;
+        if (i >= 0 && i < t->columns && t->column[i].collation == NULL &&
+            (collation == NULL || (t->column[i].collation = strdup(collation)) == NULL)) {
+            rv = error_set(e, Q_NOMEM, "out of memory");
+        }
+    }
+    sqlite3_finalize(rows);
+    *ret_parts = parts;
+    return rv;
+}
+
+/* For a table with rowids. Each primary key but an INTEGER PRIMARY KEY has an index. */
+static int find_key_is_rowid(struct digest_table *t, sqlite3 *db, struct error *e)
+{
+    enum { ORIGIN = 3 };
+    sqlite3_stmt *rows = NULL;
+    int rv = compile_pragma(db, "index_list", t, &rows, e);
+
+    t->key_is_rowid = t->keys == 1;
+    while (statement_next(rows, "PRAGMA index_list", &rv, e)) {
+        const char *origin = (const char *)sqlite3_column_text(rows, ORIGIN);
+
+        rv = origin != NULL ? Q_OK : error_set(e, Q_NOMEM, "out of memory");
+        t->key_is_rowid = t->key_is_rowid && origin != NULL && strcmp(origin, "pk") != 0;
+    }
+    sqlite3_finalize(rows);
+    return rv;
+}
+
 /* Finds out whether the hook applies the affinity of a REAL column to another column, and which key columns
  * that affects. A table WITHOUT ROWID stores its key first, then the other columns. */
 static void find_misread(struct digest_table *t)
 {
-    int place = 0;
+    int place = t->keys;
 
-    for (int i = 0; i < t->columns; i++) {
-        t->keys += t->column[i].key > 0;
-    }
-    place = t->keys;
     for (int i = 0; i < t->columns; i++) {
         struct digest_column *c = &t->column[i];
-        int at = c->key > 0 ? c->key - 1 : place++;
 
+        if (!c->stored) {
+            continue;
+        }
+        int at = c->key > 0 ? c->key - 1 : place++;
         c->rounded = c->key > 0 && at != i && t->column[at].real;
         t->misread = t->misread || (at != i && t->column[at].real);
     }
@@ -226,16 +308,17 @@ static int low_of(const struct digest_table *t, int key)
     return t->keys + 2 * key - 1;
 }
 
-/* The condition that finds a row by its primary key, in the key's order. Compared byte by byte, whatever the
- * column's collation: a key that is unique in its own collation is so in this one. GROUP is true for
- * DIGEST_BY_GROUP. For a rounded column, ?N is then the value that the hook shows, and two more parameters
- * bound the integers that it may stand for. */
+/* The condition that finds a row by its primary key, in the key's order. The comparison in the key's
+ * collation lets SQLite search; the one byte by byte decides. GROUP is true for DIGEST_BY_GROUP. For a
+ * rounded column, ?N is then the value that the hook shows, and two more parameters bound the integers that
+ * it may stand for. */
 static void put_key(const struct digest_table *t, bool group, sqlite3_str *condition)
 {
     for (int key = 1; key <= t->keys; key++) {
         for (int i = 0; i < t->columns; i++) {
             const struct digest_column *c = &t->column[i];
             const char *and = key > 1 ? " AND " : "";
+            const char *collation = c->collation != NULL ? c->collation : "BINARY";
             int low = low_of(t, key);
 
             if (c->key != key) {
@@ -243,68 +326,102 @@ static void put_key(const struct digest_table *t, bool group, sqlite3_str *condi
             }
             if (group && c->rounded) {
                 sqlite3_str_appendf(condition,
-                                    "%s\"%w\" >= ?%d AND \"%w\" <= ?%d AND"
+                                    "%s\"%w\" COLLATE \"%w\" BETWEEN ?%d AND ?%d AND"
                                     " (\"%w\" = ?%d COLLATE BINARY OR CAST(\"%w\" AS REAL) = ?%d)",
-                                    and, c->name, low, c->name, low + 1, c->name, key, c->name, key);
-            } else if (group) {
-                sqlite3_str_appendf(condition, "%s\"%w\" = ?%d AND \"%w\" = ?%d COLLATE BINARY", and, c->name,
-                                    key, c->name, key);
-            } else {
-                sqlite3_str_appendf(condition, "%s\"%w\" = ?%d COLLATE BINARY", and, c->name, key);
+                                    and, c->name, collation, low, low + 1, c->name, key, c->name, key);
+                continue;
+            }
+            sqlite3_str_appendf(condition, "%s\"%w\" = ?%d COLLATE BINARY", and, c->name, key);
+            if (sqlite3_stricmp(collation, "BINARY") != 0) {
+                sqlite3_str_appendf(condition, " AND \"%w\" = ?%d COLLATE \"%w\"", c->name, key, collation);
             }
         }
     }
 }
 
+static bool has_virtual_columns(const struct digest_table *t)
+{
+    return t->stored < t->columns;
+}
+
+/* With ABILITY_STABLE_SUMS. */
+static enum digest_source choose_irregular_source(const struct digest_table *t)
+{
+    if (t->key_is_rowid && has_virtual_columns(t)) {
+        return DIGEST_BY_KEY;
+    }
+    return t->misread ? DIGEST_BY_GROUP : DIGEST_BY_HOOK;
+}
+
 void digest_table_use_version(struct digest_table *t, uint8_t command_version)
 {
-    if (command_version_has(command_version, ABILITY_EXACT_DIGEST) && t->misread &&
-        t->source != DIGEST_BY_GROUP) {
-        sqlite3_finalize(t->by_key);
-        t->by_key = NULL;
+    if (!t->irregular && t->misread && command_version_has(command_version, ABILITY_EXACT_DIGEST)) {
         t->source = DIGEST_BY_GROUP;
+    }
+    if (t->irregular && command_version_has(command_version, ABILITY_STABLE_SUMS)) {
+        t->reads_back = t->key_sql != NULL;
+        t->unnamed_rows = !t->reads_back && !t->without_rowid;
+        t->source = t->reads_back || t->unnamed_rows ? choose_irregular_source(t) : DIGEST_BY_SCAN;
     }
 }
 
-static enum digest_source choose_source(const struct digest_table *t, bool has_virtual_columns)
+/* For COMMAND_VERSION_0. */
+static enum digest_source choose_source(const struct digest_table *t)
 {
     if (t->sequence) {
         return DIGEST_BY_SCAN;
     }
-    if (!has_virtual_columns) {
+    if (!has_virtual_columns(t)) {
         return DIGEST_BY_HOOK;
     }
     return t->rowid != NULL ? DIGEST_BY_KEY : DIGEST_BY_SCAN;
+}
+
+/* Finds out how SQL can name a row of T, and writes the CONDITION for one row and that for a GROUP. */
+static int describe_key(struct digest_table *t, sqlite3 *db, sqlite3_str *condition, sqlite3_str *group,
+                        struct error *e)
+{
+    bool hidden;
+    int parts;
+
+    TRY(find_rowid(t, db, &hidden, e));
+    t->irregular = t->rowid == NULL && (hidden || has_virtual_columns(t));
+    t->reads_back = !t->irregular;
+    if (t->rowid != NULL) {
+        sqlite3_str_appendf(condition, "%s = ?1", t->rowid);
+        return Q_OK;
+    }
+    TRY(read_key(t, db, &parts, e));
+    t->without_rowid = parts > 0 || !hidden;
+    if (!t->without_rowid) {
+        TRY(find_key_is_rowid(t, db, e));
+        if (t->key_is_rowid) {
+            put_key(t, false, condition);
+        }
+    } else if (!t->irregular || parts == t->keys) { /* a key can name a column twice, with two collations */
+        find_misread(t);
+        put_key(t, false, condition);
+        put_key(t, true, group);
+    }
+    return Q_OK;
 }
 
 static int describe(struct digest_table *t, sqlite3 *db, struct error *e)
 {
     sqlite3_stmt *info = NULL;
     sqlite3_str *list = sqlite3_str_new(db), *condition = sqlite3_str_new(db), *group = sqlite3_str_new(db);
-    char *sql = sqlite3_mprintf("PRAGMA main.table_xinfo(%Q)", t->name);
-    int rc = sql != NULL ? sqlite3_prepare_v2(db, sql, -1, &info, NULL) : SQLITE_NOMEM;
-    int rv =
-        rc == SQLITE_OK ? read_columns(t, db, info, list, e) : sql_error(db, rc, "PRAGMA table_xinfo", e);
-    bool hidden = false, virtual_columns = false, failed;
+    int rv = compile_pragma(db, "table_xinfo", t, &info, e);
+    bool failed;
 
-    if (rv == Q_OK && !t->sequence) {
-        rv = find_rowid(t, db, &hidden, e);
-    }
     if (rv == Q_OK) {
-        for (int i = 0; i < t->columns; i++) {
-            virtual_columns = virtual_columns || !t->column[i].stored;
-        }
-        if (t->rowid != NULL) {
-            sqlite3_str_appendf(condition, "%s = ?1", t->rowid);
-        } else if (!hidden && !t->sequence && !virtual_columns) {
-            find_misread(t);
-            put_key(t, false, condition);
-            put_key(t, true, group);
-        }
-        t->source = choose_source(t, virtual_columns);
+        rv = read_columns(t, db, info, list, e);
     }
+    if (rv == Q_OK && !t->sequence) {
+        rv = describe_key(t, db, condition, group, e);
+    }
+    t->source = choose_source(t);
+    t->shifted = has_virtual_columns(t) && sqlite3_libversion_number() < HOOK_SKIPS_VIRTUAL_COLUMNS;
     sqlite3_finalize(info);
-    sqlite3_free(sql);
     failed = sqlite3_str_errcode(list) != SQLITE_OK || sqlite3_str_errcode(condition) != SQLITE_OK ||
              sqlite3_str_errcode(group) != SQLITE_OK;
     t->columns_sql = sqlite3_str_finish(list);
@@ -355,7 +472,8 @@ int digest_table_new(sqlite3 *db, const char *name, digest_sum schema, struct di
         return error_set(e, Q_NOMEM, "out of memory");
     }
     t->schema = schema;
-    t->seed = XXH3_64bits(digest_table_shown(t), strlen(digest_table_shown(t)));
+    t->name_hash = XXH3_64bits(digest_table_shown(t), strlen(digest_table_shown(t)));
+    t->layout.seed = t->name_hash;
     t->sequence = sqlite3_stricmp(name, "sqlite_sequence") == 0;
     int rv = describe(t, db, e);
     if (rv != Q_OK) {
@@ -371,12 +489,15 @@ void digest_table_free(struct digest_table *t)
 {
     if (t != NULL) {
         sqlite3_finalize(t->by_key);
+        sqlite3_finalize(t->by_group);
         sqlite3_finalize(t->scan);
+        digest_layout_close(&t->layout);
         sqlite3_free(t->columns_sql);
         sqlite3_free(t->key_sql);
         sqlite3_free(t->group_sql);
         for (int i = 0; i < t->columns; i++) {
             free(t->column[i].name);
+            free(t->column[i].collation);
         }
         free(t->column);
         free(t->name);
@@ -389,12 +510,7 @@ void digest_table_free(struct digest_table *t)
 static int compile(struct digest_table *t, sqlite3 *db, const char *condition, unsigned flags,
                    sqlite3_stmt **ret_statement, struct error *e)
 {
-    int stored = 0;
-
-    for (int i = 0; i < t->columns; i++) {
-        stored += t->column[i].stored;
-    }
-    TRY(schema_check_width(db, t->name, stored, e));
+    TRY(schema_check_width(db, t->name, t->stored, e));
     char *sql =
         sqlite3_mprintf("SELECT %s%s FROM main.\"%w\" NOT INDEXED%s%s", t->rowid != NULL ? t->rowid : "0",
                         t->columns_sql != NULL ? t->columns_sql : "", t->name,
@@ -421,13 +537,12 @@ static int read_rows(struct digest_table *t, sqlite3_stmt *statement, struct buf
 
     while (statement_next(statement, t->name, &rv, e)) {
         begin_row(row, t, sqlite3_column_int64(statement, 0));
-        for (int i = 0, value = 1; i < t->columns; i++) {
-            if (t->column[i].stored) {
-                put_value(row, sqlite3_column_value(statement, value++));
-            }
+        size_t end = row->len;
+        for (int place = 0; place < t->stored; place++) {
+            put_column(row, t, place, sqlite3_column_value(statement, 1 + place), &end);
         }
         rv = buf_check(row, "a row to hash", e);
-        rows.sum += hash_row(row, t);
+        rows.sum += hash_row(row, end, t);
         rows.any = true;
         rows.full = rows.full || (t->rowid != NULL && sqlite3_column_int64(statement, 0) == INT64_MAX) ||
                     (t->sequence && sqlite3_column_int64(statement, 2) == INT64_MAX);
@@ -451,11 +566,79 @@ int digest_table_scan(struct digest_table *t, sqlite3 *db, struct buf *row, stru
         t->scan = NULL;
     }
     if (rv == Q_OK) {
-        t->sum = rows.sum;
+        t->sum = rows.sum + digest_layout_sum(&t->layout);
         t->full = rows.full;
         t->stale = false;
     }
     return rv;
+}
+
+digest_sum digest_table_share(const struct digest_table *t, digest_sum sum)
+{
+    return digest_layout_share(t->layout.seed, t->name_hash, sum);
+}
+
+bool digest_table_has_layout(const struct digest_table *t)
+{
+    return t->layout.seed != t->name_hash || t->layout.added > 0;
+}
+
+int digest_table_use_layout(struct digest_table *t, const struct digest_layout *layout, struct error *e)
+{
+    digest_layout_close(&t->layout);
+    t->layout.seed = t->name_hash;
+    return layout != NULL && layout->added < (uint32_t)t->stored ? digest_layout_copy(&t->layout, layout, e)
+                                                                 : Q_OK;
+}
+
+/* Puts into ROW the value that some row of T has in its last column, or NULL unless LAST is set. ROW stays
+ * empty if T has no rows. */
+static int read_any_row(const struct digest_table *t, sqlite3 *db, bool last, struct buf *row,
+                        struct error *e)
+{
+    sqlite3_stmt *first = NULL;
+    char *sql = last ? sqlite3_mprintf("SELECT \"%w\" FROM main.\"%w\" NOT INDEXED",
+                                       t->column[t->columns - 1].name, t->name)
+                     : sqlite3_mprintf("SELECT NULL FROM main.\"%w\" NOT INDEXED", t->name);
+    int rc = sql != NULL ? sqlite3_prepare_v2(db, sql, -1, &first, NULL) : SQLITE_NOMEM;
+    int rv = rc == SQLITE_OK ? Q_OK : sql_error(db, rc, t->name, e);
+
+    row->max = ROW_BYTES_MAX;
+    buf_clear(row);
+    if (statement_next(first, t->name, &rv, e)) {
+        put_value(row, sqlite3_column_value(first, 0));
+        rv = buf_check(row, "a row to hash", e);
+    }
+    sqlite3_finalize(first);
+    sqlite3_free(sql);
+    return rv;
+}
+
+int digest_table_inherit(struct digest_table *t, const struct digest_table *old, sqlite3 *db, struct buf *row,
+                         bool *ret_inherits, struct error *e)
+{
+    bool adds = t->stored == old->stored + 1;
+
+    *ret_inherits = false;
+    /* DROP COLUMN rewrites the rows. And the hashes have the rowid only while SQL has a name for it. */
+    if ((!adds && t->stored != old->stored) || (t->rowid == NULL) != (old->rowid == NULL)) {
+        return Q_OK;
+    }
+    TRY(schema_check_width(db, t->name, t->stored, e));
+    TRY(read_any_row(t, db, adds, row, e));
+    if (row->len == 0) {
+        return Q_OK;
+    }
+    TRY(digest_layout_copy(&t->layout, &old->layout, e));
+    if (adds) {
+        TRY(digest_layout_add(&t->layout, row->data, row->len, e));
+    }
+    t->sum = old->sum - digest_layout_sum(&old->layout) + digest_layout_sum(&t->layout);
+    t->before = t->sum - (old->sum - old->before);
+    t->scanned = old->scanned;
+    t->stale = old->stale;
+    *ret_inherits = true;
+    return Q_OK;
 }
 
 #define RANDOM_NAMES_SQL(in)                                                                                 \
@@ -503,7 +686,7 @@ int digest_rows_settle(struct digest_rows *r, struct error *e)
         return Q_OK;
     }
     r->pending = NULL;
-    int rv = read_rows(t, t->by_key, &r->row, &rows, e);
+    int rv = read_rows(t, t->bound, &r->row, &rows, e);
     if (rv == Q_OK && !rows.any && t->source == DIGEST_BY_GROUP) {
         return Q_OK; /* the last of its group was deleted */
     }
@@ -515,9 +698,18 @@ int digest_rows_settle(struct digest_rows *r, struct error *e)
     return rv;
 }
 
-enum { HOOK_SHOWS_DEFAULTS = 3047000 }; /* a version of SQLite */
-
 typedef int (*preupdate_value)(sqlite3 *db, int column, sqlite3_value **ret_value);
+
+/* Gets the value of T's stored column I from the hook. An older SQLite expects the place among the stored
+ * columns, unless it looks into a record of a table WITHOUT ROWID. */
+static inline int get_shown(const struct digest_rows *r, const struct digest_table *t, preupdate_value get,
+                            int i, sqlite3_value **ret_value)
+{
+    bool by_place =
+        t->shifted && (!t->without_rowid || (r->operation == SQLITE_UPDATE && get == sqlite3_preupdate_new));
+
+    return get(r->db, by_place ? t->column[i].place : i, ret_value);
+}
 
 /* From SQLite 3.47 on, the hook shows the default of a column that the stored row lacks. In a REAL column it
  * leaves an integer as it is, but SELECT rounds it. */
@@ -530,6 +722,47 @@ static bool may_be_unrounded(const struct digest_column *column, sqlite3_value *
            sqlite3_libversion_number() >= HOOK_SHOWS_DEFAULTS;
 }
 
+/* True if VALUE may be an integer that has lost digits as a double. */
+static bool may_be_rounded(sqlite3_value *value)
+{
+    return sqlite3_value_type(value) == SQLITE_FLOAT && fabs(sqlite3_value_double(value)) >= 0x1p53;
+}
+
+/* As hash_shown(), for a row that cannot be read back, so that a doubt costs a scan. The hook shows a column
+ * that the stored row lacks as SQLite's one constant NULL, which tells it from a stored NULL. */
+static int hash_unnamed(struct digest_rows *r, const struct digest_table *t, preupdate_value get,
+                        bool *ret_ambiguous, digest_sum *ret_hash, struct error *e)
+{
+    const sqlite3_value *lacking = sqlite3_column_value(NULL, 0);
+    bool ambiguous = false;
+
+    begin_row(&r->row, t, 0);
+    size_t end = r->row.len;
+    for (int i = 0; i < t->columns; i++) {
+        const struct digest_column *column = &t->column[i];
+        sqlite3_value *value;
+
+        if (!column->stored) {
+            continue;
+        }
+        int rc = get_shown(r, t, get, i, &value);
+        if (rc != SQLITE_OK) {
+            return sql_error(NULL, rc, "preupdate hook", e);
+        }
+        if (value == lacking && column->place >= first_added(t)) {
+            break; /* this column and the rest have their absent values */
+        }
+        put_column(&r->row, t, column->place, value, &end);
+        bool has_wrong_affinity = t->shifted && column->place != i && t->column[column->place].real;
+        ambiguous = ambiguous || (value == lacking && column->has_default) ||
+                    may_be_unrounded(column, value) || (has_wrong_affinity && may_be_rounded(value));
+    }
+    TRY(buf_check(&r->row, "a row to hash", e));
+    *ret_ambiguous = ambiguous;
+    *ret_hash = hash_row(&r->row, end, t);
+    return Q_OK;
+}
+
 /* Hashes the row as the hook shows it. *RET_AMBIGUOUS is true if it ends in NULLs that may stand for columns
  * that the stored row lacks, or if such a column may have another value. */
 static int hash_shown(struct digest_rows *r, const struct digest_table *t, preupdate_value get,
@@ -537,22 +770,29 @@ static int hash_shown(struct digest_rows *r, const struct digest_table *t, preup
 {
     bool ambiguous = false, unrounded = false;
 
+    if (t->unnamed_rows) {
+        return hash_unnamed(r, t, get, ret_ambiguous, ret_hash, e);
+    }
     begin_row(&r->row, t, rowid);
+    size_t end = r->row.len;
     for (int i = 0; i < t->columns; i++) {
         const struct digest_column *column = &t->column[i];
         sqlite3_value *value;
 
-        int rc = get(r->db, i, &value);
+        if (!column->stored) {
+            continue;
+        }
+        int rc = get_shown(r, t, get, i, &value);
         if (rc != SQLITE_OK) {
             return sql_error(NULL, rc, "preupdate hook", e);
         }
-        put_value(&r->row, value);
-        ambiguous = sqlite3_value_type(value) == SQLITE_NULL && (ambiguous || column->has_default);
+        int type = put_column(&r->row, t, column->place, value, &end);
+        ambiguous = type == SQLITE_NULL && (ambiguous || column->has_default);
         unrounded = unrounded || may_be_unrounded(column, value);
     }
     TRY(buf_check(&r->row, "a row to hash", e));
     *ret_ambiguous = ambiguous || unrounded;
-    *ret_hash = hash_row(&r->row, t);
+    *ret_hash = hash_row(&r->row, end, t);
     return Q_OK;
 }
 
@@ -572,25 +812,47 @@ static int bind_range(sqlite3_stmt *statement, int low, sqlite3_value *shown)
                    : sqlite3_bind_value(statement, low + 1, shown);
 }
 
-/* Binds the key of the row that is changing to T's by_key statement. */
+/* Sets T->bound to the statement that finds the row that is changing, or its group. The statement for a group
+ * reads all rows that share the key up to its first rounded column, so it is used only where it is needed. */
+static int choose_statement(struct digest_rows *r, struct digest_table *t, preupdate_value get,
+                            struct error *e)
+{
+    bool group = false;
+
+    for (int i = 0; t->source == DIGEST_BY_GROUP && i < t->columns && !group; i++) {
+        sqlite3_value *value;
+
+        if (t->column[i].rounded) {
+            int rc = get_shown(r, t, get, i, &value);
+            if (rc != SQLITE_OK) {
+                return sql_error(NULL, rc, "preupdate hook", e);
+            }
+            group = may_be_rounded(value);
+        }
+    }
+    sqlite3_stmt **statement = group ? &t->by_group : &t->by_key;
+    if (*statement == NULL) {
+        TRY(compile(t, r->db, group ? t->group_sql : t->key_sql, SQLITE_PREPARE_PERSISTENT, statement, e));
+    }
+    t->bound = *statement;
+    return Q_OK;
+}
+
+/* Binds the key of the row that is changing to T->bound. */
 static int bind_key(struct digest_rows *r, struct digest_table *t, preupdate_value get, sqlite3_int64 rowid,
                     struct error *e)
 {
-    const char *condition = t->source == DIGEST_BY_GROUP ? t->group_sql : t->key_sql;
-
-    if (t->by_key == NULL) {
-        TRY(compile(t, r->db, condition, SQLITE_PREPARE_PERSISTENT, &t->by_key, e));
-    }
-    int rc = t->rowid != NULL ? sqlite3_bind_int64(t->by_key, 1, rowid) : SQLITE_OK;
-    for (int i = 0; t->rowid == NULL && i < t->columns && rc == SQLITE_OK; i++) {
+    TRY(choose_statement(r, t, get, e));
+    int rc = t->without_rowid ? SQLITE_OK : sqlite3_bind_int64(t->bound, 1, rowid);
+    for (int i = 0; t->without_rowid && i < t->columns && rc == SQLITE_OK; i++) {
         sqlite3_value *value;
         if (t->column[i].key > 0) {
-            rc = get(r->db, i, &value);
+            rc = get_shown(r, t, get, i, &value);
             if (rc == SQLITE_OK) {
-                rc = sqlite3_bind_value(t->by_key, t->column[i].key, value);
+                rc = sqlite3_bind_value(t->bound, t->column[i].key, value);
             }
-            if (rc == SQLITE_OK && t->column[i].rounded && t->source == DIGEST_BY_GROUP) {
-                rc = bind_range(t->by_key, low_of(t, t->column[i].key), value);
+            if (rc == SQLITE_OK && t->column[i].rounded && t->bound == t->by_group) {
+                rc = bind_range(t->bound, low_of(t, t->column[i].key), value);
             }
         }
     }
@@ -608,9 +870,9 @@ static int subtract_old(struct digest_rows *r, struct digest_table *t, sqlite3_i
         rv = hash_shown(r, t, sqlite3_preupdate_old, rowid, &read_back, &old.sum, e);
     }
     if (rv == Q_OK && read_back) {
-        rv = t->key_sql != NULL ? bind_key(r, t, sqlite3_preupdate_old, rowid, e) : Q_SQL;
+        rv = t->reads_back ? bind_key(r, t, sqlite3_preupdate_old, rowid, e) : Q_SQL;
         if (rv == Q_OK) {
-            rv = read_rows(t, t->by_key, &r->row, &old, e);
+            rv = read_rows(t, t->bound, &r->row, &old, e);
         }
     }
     if (rv == Q_SQL || (rv == Q_OK && !old.any)) {
@@ -625,7 +887,7 @@ static int subtract_old(struct digest_rows *r, struct digest_table *t, sqlite3_i
 static int read_back_later(struct digest_rows *r, struct digest_table *t, preupdate_value get,
                            sqlite3_int64 rowid, struct error *e)
 {
-    int rv = t->key_sql != NULL ? bind_key(r, t, get, rowid, e) : Q_SQL;
+    int rv = t->reads_back ? bind_key(r, t, get, rowid, e) : Q_SQL;
 
     if (rv == Q_SQL) {
         make_stale(r, t);
@@ -698,9 +960,9 @@ static int stays_in_group(struct digest_rows *r, const struct digest_table *t, b
     for (int i = 0; i < t->columns && rc == SQLITE_OK && stays; i++) {
         sqlite3_value *shown, *now;
         if (t->column[i].key > 0) {
-            rc = sqlite3_preupdate_old(r->db, i, &shown);
+            rc = get_shown(r, t, sqlite3_preupdate_old, i, &shown);
             if (rc == SQLITE_OK) {
-                rc = sqlite3_preupdate_new(r->db, i, &now);
+                rc = get_shown(r, t, sqlite3_preupdate_new, i, &now);
             }
             stays = rc == SQLITE_OK && same_in_key(shown, now, t->column[i].rounded);
         }
@@ -718,11 +980,11 @@ static int name_group(struct digest_rows *r, const struct digest_table *t, preup
     begin_row(&r->row, t, 0);
     for (int i = 0; i < t->columns && rc == SQLITE_OK; i++) {
         sqlite3_value *value;
-        if (t->column[i].key > 0 && (rc = get(r->db, i, &value)) == SQLITE_OK) {
+        if (t->column[i].key > 0 && (rc = get_shown(r, t, get, i, &value)) == SQLITE_OK) {
             put_value(&r->row, value);
         }
     }
-    *ret_name = hash_row(&r->row, t);
+    *ret_name = hash_row(&r->row, r->row.len, t);
     return rc == SQLITE_OK ? buf_check(&r->row, "a key to hash", e)
                            : sql_error(NULL, rc, "preupdate hook", e);
 }
@@ -744,7 +1006,7 @@ static int subtract_group(struct digest_rows *r, struct digest_table *t, preupda
     assert(t->source == DIGEST_BY_GROUP);
     int rv = bind_key(r, t, get, 0, e);
     if (rv == Q_OK) {
-        rv = read_rows(t, t->by_key, &r->row, &group, e);
+        rv = read_rows(t, t->bound, &r->row, &group, e);
     }
     if (rv == Q_SQL || (rv == Q_OK && !group.any && operation != SQLITE_INSERT)) {
         make_stale(r, t);
@@ -789,6 +1051,8 @@ static int change_group(struct digest_rows *r, struct digest_table *t, int opera
 int digest_rows_change(struct digest_rows *r, struct digest_table *t, int operation, sqlite3_int64 before,
                        sqlite3_int64 after, struct error *e)
 {
+    r->operation = operation;
+    t->scanned = t->scanned || t->unnamed_rows; /* so that its effect does not depend on the SQLite */
     if (t->source == DIGEST_BY_SCAN || sqlite3_preupdate_count(r->db) != t->columns) {
         make_stale(r, t);
     }

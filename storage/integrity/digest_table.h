@@ -7,10 +7,10 @@
  * before it begins the next. If a change cannot be followed in either way, the table becomes stale and needs
  * a scan.
  *
- * A row hashes as XXH3-128, with a seed made of the table's name (see also DIGEST_TWIN_PREFIX), over these
- * bytes, little-endian:
+ * A row hashes as XXH3-128, with the seed of the table's layout (digest_layout.h), over these bytes,
+ * little-endian:
  *     u64 rowid          0 where SQL shows none
- *   then for each stored column, in the order of the table:
+ *   then for each stored column, in the order of the table, unless the layout leaves it out:
  *     u8  type           of SQLite: 1 integer, 2 real, 3 text, 4 blob, 5 null; 16 more for a long value
  *         integer        u64
  *         real           u64 (IEEE 754 bits); one that equals an integer, and is not -0.0, counts as that
@@ -24,8 +24,7 @@
 #include <stdbool.h>
 
 #include "storage/command/batch.h"
-
-typedef unsigned __int128 digest_sum;
+#include "storage/integrity/digest_layout.h"
 
 /* A table whose name has this prefix hashes its rows as if it had the rest of the name; see digest_swap(). */
 #define DIGEST_TWIN_PREFIX "quorate_new_"
@@ -37,6 +36,8 @@ struct digest_column {
     bool real;        /* may have REAL affinity */
     bool rounded;     /* in the key, and the hook shows its large integers rounded: see DIGEST_BY_GROUP */
     int key;          /* place in the primary key, from 1; 0 if not in it */
+    int place;        /* among the stored columns, from 0 */
+    char *collation;  /* that the key of a table WITHOUT ROWID has for it; or NULL */
 };
 
 enum digest_source {
@@ -59,32 +60,46 @@ enum digest_shadow {
 
 struct digest_table {
     char *name;
-    digest_sum schema; /* hash of its schema row */
-    digest_sum sum;    /* of its rows */
-    uint64_t seed;
-    int columns, keys; /* KEYS: how many of them are in the primary key */
+    digest_sum schema;  /* hash of its schema row */
+    digest_sum sum;     /* of its rows */
+    uint64_t name_hash; /* XXH3-64 of digest_table_shown() */
+    struct digest_layout layout;
+    int64_t root;              /* its root page when the schema was last read; set by the digest */
+    int columns, stored, keys; /* how many there are, are stored, and are in the primary key */
     struct digest_column *column;
     enum digest_source source;
     enum digest_shadow shadow;
-    bool misread;            /* needs DIGEST_BY_GROUP, which COMMAND_VERSION_0 does not know */
-    bool of_store;           /* digest_is_of_store(); set by the digest */
-    bool is_namesake;        /* digest_is_namesake(); set by the digest */
-    bool sequence;           /* it is sqlite_sequence */
-    const char *rowid;       /* SQL's name for the rowid; NULL if there is none or columns hide it. Static */
-    char *columns_sql;       /* the stored columns, quoted, each after a comma */
-    char *key_sql;           /* a condition with parameters that finds one row; NULL if there can be none */
-    char *group_sql;         /* for DIGEST_BY_GROUP: also finds the rows that the hook shows as equal */
-    sqlite3_stmt *by_key;    /* these two are made when first needed */
-    sqlite3_stmt *scan;      /* kept for sqlite_sequence only, which is scanned all the time */
-    uint64_t touched;        /* serial of the savepoint under which the sum was last remembered */
-    uint64_t made;           /* digest_table_made() */
-    digest_sum reported_sum; /* SUM at the last digest_report_changed() */
-    bool written;            /* written since then; only for a client's table */
-    digest_sum before;       /* SUM at the last digest_begin_effect() */
-    bool scanned;            /* scanned since then */
-    bool seen;               /* while the schema is compared: it is still there */
-    bool stale;              /* the sum is unknown until the next scan */
-    bool full;               /* holds the largest rowid (sqlite_sequence: as a value) */
+    bool misread; /* needs DIGEST_BY_GROUP, which COMMAND_VERSION_0 does not know */
+    /* Columns hide its rowid, or it has none and has a virtual column. Without ABILITY_STABLE_SUMS no row of
+     * it is read back. */
+    bool irregular;
+    /* With ABILITY_STABLE_SUMS: SQL has no name for its rowid, so only the hook shows a row. A doubt costs a
+     * scan: before SQLite 3.47, that is a row which lacks a column that an older command version has added.
+     */
+    bool unnamed_rows;
+    bool reads_back; /* a row can be read back by its key */
+    bool without_rowid;
+    bool key_is_rowid;   /* columns hide the rowid, but one of them is its INTEGER PRIMARY KEY */
+    bool shifted;        /* it has virtual columns, and the hook of this SQLite does not skip them */
+    bool of_store;       /* digest_is_of_store(); set by the digest */
+    bool is_namesake;    /* digest_is_namesake(); set by the digest */
+    bool sequence;       /* it is sqlite_sequence */
+    const char *rowid;   /* SQL's name for the rowid; NULL if there is none or columns hide it. Static */
+    char *columns_sql;   /* the stored columns, quoted, each after a comma */
+    char *key_sql;       /* a condition with parameters that finds one row; NULL if there can be none */
+    char *group_sql;     /* for DIGEST_BY_GROUP: also finds the rows that the hook shows as equal */
+    sqlite3_stmt *bound; /* the one of the next two that was bound last */
+    sqlite3_stmt *by_key, *by_group; /* these and SCAN are made when first needed */
+    sqlite3_stmt *scan;              /* kept for sqlite_sequence only, which is scanned all the time */
+    uint64_t touched;                /* serial of the savepoint under which the sum was last remembered */
+    uint64_t made;                   /* digest_table_made() */
+    digest_sum reported_sum;         /* SUM at the last digest_report_changed() */
+    bool written;                    /* written since then; only for a client's table */
+    digest_sum before;               /* SUM at the last digest_begin_effect() */
+    bool scanned;                    /* scanned since then, at least with some SQLite */
+    bool seen;                       /* while the schema is compared: it is still there */
+    bool stale;                      /* the sum is unknown until the next scan */
+    bool full;                       /* holds the largest rowid (sqlite_sequence: as a value) */
 };
 
 /* Hash of a schema row. SQL may be NULL. */
@@ -101,6 +116,17 @@ const char *digest_table_shown(const struct digest_table *t);
 /* From now on T's rows are read as COMMAND_VERSION (batch.h) defines. The initial version is
  * COMMAND_VERSION_0, and a lower version never returns. */
 void digest_table_use_version(struct digest_table *t, uint8_t command_version);
+/* T's part of the digest, if its rows have the sum SUM. */
+digest_sum digest_table_share(const struct digest_table *t, digest_sum sum);
+/* True unless T has the plain layout. */
+bool digest_table_has_layout(const struct digest_table *t);
+/* Gives T a copy of LAYOUT, or the plain layout if that is NULL or has too many columns. Errors: Q_NOMEM. */
+int digest_table_use_layout(struct digest_table *t, const struct digest_layout *layout, struct error *e);
+/* T is new, and is what one ALTER TABLE has made of OLD. If the rows can keep their hashes, T gets the layout
+ * and the sum for that, and *RET_INHERITS is true. It reads one row. A table without rows stays plain. ROW is
+ * as in digest_table_scan(). Errors: as digest_table_scan(). */
+int digest_table_inherit(struct digest_table *t, const struct digest_table *old, sqlite3 *db, struct buf *row,
+                         bool *ret_inherits, struct error *e);
 
 /* Finds out whether SQLite chose the names of some columns at random: CREATE TABLE AS with six columns of one
  * name "a" calls them "a", "a:1" to "a:4", and then "a:" with any number above. QUALIFIES is as in
@@ -115,8 +141,8 @@ int digest_table_scan(struct digest_table *t, sqlite3 *db, struct buf *row, stru
 struct digest_rows {
     sqlite3 *db;
     struct buf row;
-    /* The table whose by_key statement is bound to a new row that must still be read back and added; or
-     * NULL. */
+    int operation; /* of the change that is being followed */
+    /* The table whose bound statement finds a new row that must still be read back and added; or NULL. */
     struct digest_table *pending;
     digest_sum group; /* if a whole group is pending: the hash that identifies it */
     bool any_stale;   /* some table became stale; cleared by the scan */

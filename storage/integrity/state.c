@@ -235,25 +235,54 @@ int state_index(sqlite3_stmt *index, uint64_t *ret_index, struct error *e)
     return 0;
 }
 
-int state_check_content(sqlite3 *db, uint8_t ret_found[DIGEST_BYTES], struct buf *names,
-                        struct digest_difference *ret_difference, struct error *e)
+/* *RET_SUMS are the saved sums, with a NULL pointer if there are none. They are borrowed from *RET_ROW, which
+ * the caller finalizes, also after an error. */
+static int read_sums(sqlite3 *db, sqlite3_stmt **ret_row, const void **ret_sums, size_t *ret_n,
+                     struct error *e)
 {
-    sqlite3_stmt *saved = NULL;
     int rv = statement_new(db,
                            "SELECT value, (SELECT value FROM quorate_state WHERE key = 'format')"
                            " FROM quorate_state WHERE key = 'digest'",
-                           &saved, e);
+                           ret_row, e);
 
-    if (rv == 0 && statement_next(saved, "reading the digest", &rv, e)) {
-        const void *sums = sqlite3_column_blob(saved, 0);
-        size_t n =
-            state_sum_digest_bytes(sqlite3_column_int64(saved, 1), (size_t)sqlite3_column_bytes(saved, 0));
-
-        rv = digest_check(db, sums, n, ret_found, names, ret_difference, e);
-    } else if (rv == 0) {
-        rv = error_set(e, Q_CORRUPT, "quorate_state has no digest");
+    if (rv != 0 || !statement_next(*ret_row, "reading the digest", &rv, e)) {
+        return rv != 0 ? rv : error_set(e, Q_CORRUPT, "quorate_state has no digest");
     }
-    sqlite3_finalize(saved);
+    *ret_sums = sqlite3_column_blob(*ret_row, 0);
+    *ret_n =
+        state_sum_digest_bytes(sqlite3_column_int64(*ret_row, 1), (size_t)sqlite3_column_bytes(*ret_row, 0));
+    return 0;
+}
+
+int state_check_content(sqlite3 *db, uint8_t ret_found[DIGEST_BYTES], struct buf *names,
+                        struct digest_difference *ret_difference, struct error *e)
+{
+    sqlite3_stmt *row = NULL;
+    const void *sums = NULL;
+    size_t n = 0;
+    int rv = read_sums(db, &row, &sums, &n, e);
+
+    if (rv == 0) {
+        rv = digest_check(db, sums, n, ret_found, names, ret_difference, e);
+    }
+    sqlite3_finalize(row);
+    return rv;
+}
+
+int state_give_layouts(sqlite3 *db, struct digest *blind, struct error *e)
+{
+    sqlite3_stmt *row = NULL;
+    const void *sums = NULL;
+    size_t n = 0;
+
+    if (!digest_needs_layouts(blind)) {
+        return 0;
+    }
+    int rv = read_sums(db, &row, &sums, &n, e);
+    if (rv == 0) {
+        rv = digest_use_layouts(blind, sums, n, e);
+    }
+    sqlite3_finalize(row);
     return rv;
 }
 

@@ -65,6 +65,8 @@ int state_check_names(sqlite3 *db, struct error *e);
 /* Compares the rows of DB with the digest that is saved in it. Otherwise as digest_check(). */
 int state_check_content(sqlite3 *db, uint8_t ret_found[DIGEST_BYTES], struct buf *names,
                         struct digest_difference *ret_difference, struct error *e);
+/* Gives BLIND the layouts that are saved in DB, if it needs them. Otherwise as digest_use_layouts(). */
+int state_give_layouts(sqlite3 *db, struct digest *blind, struct error *e);
 
 #define STATE_FORMAT_SQL "SELECT value FROM quorate_state WHERE key = 'format'"
 #define STATE_INDEX_SQL  "SELECT value FROM quorate_state WHERE key = 'index'"

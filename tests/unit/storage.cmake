@@ -15,6 +15,8 @@ target_link_libraries(storage_settle_test PRIVATE quorate_testlib)
 if(pinned_sqlite_header) # these tests select the SQLite of their own calls, too
     target_sources(storage_wal_chain_test PRIVATE storage/plain.c)
     target_include_directories(storage_wal_chain_test BEFORE PRIVATE ${PROJECT_BINARY_DIR}/storage/dispatched)
+    target_sources(storage_digest_alter_test PRIVATE storage/plain.c)
+    target_include_directories(storage_digest_alter_test BEFORE PRIVATE ${PROJECT_BINARY_DIR}/storage/dispatched)
     target_include_directories(storage_wal_reset_test BEFORE PRIVATE ${PROJECT_BINARY_DIR}/storage/dispatched)
 endif()
 quorate_threaded(storage_long_reads_test storage_private_connection_test)

@@ -65,13 +65,17 @@ static inline int hashed_try_quietly(struct hashed *h, const char *sql)
     struct error e;
     char *message = NULL;
     int rc;
+    bool alters = strncmp(sql, "ALTER", 5) == 0;
 
     hashed_savepoint(h);
+    if (alters) {
+        must(digest_begin_alter(h->digest, &e), &e);
+    }
     rc = sqlite3_exec(h->db, sql, NULL, NULL, &message);
     snprintf(h->message, sizeof h->message, "%s", message != NULL ? message : "");
     sqlite3_free(message);
     if (rc == SQLITE_OK) {
-        int followed = digest_follow(h->digest, &e);
+        int followed = alters ? digest_end_alter(h->digest, &e) : digest_follow(h->digest, &e);
         if (followed != Q_OK && followed != Q_INVALID) {
             fail_msg("%s: %s", sql, e.text);
         }

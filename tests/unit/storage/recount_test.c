@@ -74,3 +74,33 @@ KIT_TEST(what_the_first_release_counted_wrongly_is_right_from_the_first_entry_of
     kit_reopen(k);
     kit_execute(k, "UPDATE m SET price = 6.5");
 }
+
+KIT_TEST(an_older_entry_hashes_an_altered_table_as_a_new_one, kit_open_file)
+{
+    struct kit same;
+    kit_open_file(&same);
+    k->command_version = same.command_version = ABILITY_STABLE_SUMS - 1;
+
+    RUN(k, "CREATE TABLE old (a)", "INSERT INTO old VALUES (1)", "ALTER TABLE old ADD b DEFAULT 2",
+        "ALTER TABLE old RENAME TO t");
+    RUN(&same, "CREATE TABLE \"t\" (a, b DEFAULT 2)", "INSERT INTO t VALUES (1, 2)");
+
+    assert_memory_equal(kit_position(k).digest, kit_position(&same).digest, DIGEST_BYTES);
+    kit_close(&same);
+}
+
+KIT_TEST(the_wrong_digest_of_a_renamed_table_is_corrected, kit_open_file)
+{
+    struct store_check check;
+    RUN(k, "CREATE TABLE old (a)", "INSERT INTO old VALUES (1)", "ALTER TABLE old ADD b DEFAULT 2",
+        "ALTER TABLE old RENAME TO t");
+    kit_stop(k);
+    assert_int_equal(behind_run(NULL, k->path, "UPDATE t SET b = 3"), 1);
+    kit_start(k);
+    assert_int_equal(store_check(k->s, &check, NULL), 0);
+    assert_string_equal(check.differing, "t");
+
+    expect_answer(k, recount(&check.recount), "digest changed");
+
+    assert_memory_equal(kit_position(k).digest, check.digest, DIGEST_BYTES);
+}
