@@ -263,6 +263,7 @@ static const struct log_event events[] = {
     {"vacuumed", "info", LOG_ALWAYS, "the database file was rewritten", NULL},
     {"wal_rescued", "warn", LOG_ALWAYS,
      "an earlier release left commits without checksums in the WAL; the content is right", NULL},
+    {"write_ended", "warn", LOG_ALWAYS, "an operator has ended a long write", NULL},
     {"write_hangs", "warn", LOG_ALWAYS, "a write takes long and cannot be stopped; another node is to lead",
      NULL},
 };

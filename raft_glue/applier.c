@@ -65,6 +65,7 @@ struct applier {
     uint64_t last_queued;       /* last index given to the thread */
     uint64_t limit;             /* applier_limit() */
     uint64_t needed;            /* applier_need() */
+    uint64_t held, held_term;   /* applier_held_index(), and the term of that entry */
     uint64_t pace_us, began_us; /* applier_pace(); when the last run began */
     struct env_timer *pace_timer;
     struct store_position position;
@@ -235,7 +236,22 @@ void applier_free(struct applier *a)
     free(a);
 }
 
-/* Copies one entry into the run. Returns false if the run is full, or after a fatal error. */
+static bool is_long_run(const struct run *run)
+{
+    return run->count > 0 && run->store_entries[0].is_long;
+}
+
+static bool holds_back(struct applier *a, uint64_t index, uint64_t term)
+{
+    bool holds = a->config.may_apply_long != NULL && !a->config.may_apply_long(a->config.ctx, index, term);
+
+    a->held = holds ? index : 0;
+    a->held_term = term;
+    return holds;
+}
+
+/* Copies one entry into the run. Returns false if the run is full, if the entry is held back, or after a
+ * fatal error. */
 static bool add_entry(struct applier *a, struct run *run, uint64_t index)
 {
     struct run_entry *to = &run->entries[run->count];
@@ -245,6 +261,9 @@ static bool add_entry(struct applier *a, struct run *run, uint64_t index)
 
     assert(!run->busy);
     assert(run->count < RUN_ENTRIES_MAX);
+    if (is_long_run(run) || (index == a->held && holds_back(a, index, a->held_term))) {
+        return false;
+    }
     if (consensus_entry(a->config.consensus, index, &entry, &e) != 0) {
         error_wrap(&e, "entry %" PRIu64 " to be applied", index);
         die(a, &e);
@@ -258,6 +277,10 @@ static bool add_entry(struct applier *a, struct run *run, uint64_t index)
     if (entry.type == LOG_COMMANDS) {
         run->store_entries[run->count].n = entry.len;
         if (batch_decode(entry.data, entry.len, &batch, &e) == 0) { /* the store reports a bad batch */
+            if (batch.is_long && (holds_back(a, index, entry.term) || run->count > 0)) {
+                return false;
+            }
+            run->store_entries[run->count].is_long = batch.is_long;
             to->digest_index = batch.digest_index;
             to->commands = batch.commands;
             to->floor = batch.durable_index;
@@ -278,7 +301,7 @@ static void submit_run(struct applier *a, struct run *run)
     assert(run->busy);
     assert(!run->on_thread);
     run->on_thread = true;
-    run->work.is_urgent = a->pace_us == 0 && run->payload.len <= URGENT_BYTES_MAX;
+    run->work.is_urgent = a->pace_us == 0 && run->payload.len <= URGENT_BYTES_MAX && !is_long_run(run);
     env_run(a->config.env, &run->work);
 }
 
@@ -404,11 +427,27 @@ void applier_restart(struct applier *a)
     }
     store_position(a->config.store, &a->position);
     a->last_queued = a->position.index;
+    a->held = 0;
     a->store_rv = 0;
     a->stopped = a->failed = false;
     memset(a->own, 0, sizeof a->own);
     note_digest(a, &a->position);
     metric_set(&a->counters[G_APPLIED], (int64_t)a->position.index);
+}
+
+uint64_t applier_held_index(const struct applier *a)
+{
+    return a->held;
+}
+
+bool applier_has_long_run(const struct applier *a)
+{
+    for (unsigned i = 0; i < RUNS; i++) {
+        if (a->runs[i].busy && is_long_run(&a->runs[i])) {
+            return true;
+        }
+    }
+    return false;
 }
 
 bool applier_idle(const struct applier *a)

@@ -6,6 +6,9 @@
  * applier_pace() makes the runs longer, and their entries share transactions. Every batch header carries the
  * leader's digest at an earlier index; the applier compares it with this node's digest at that index.
  *
+ * A long entry (BATCH_LONG) has a run of its own, so that the entries before it are reported without delay.
+ * The owner decides when it may begin.
+ *
  * If the disk is too full for an entry, the database stays unchanged. That entry and all later ones wait for
  * applier_retry(). Every other failure of the store is fatal.
  *
@@ -27,6 +30,8 @@ struct applier_config {
     /* Called instead of batcher_applied() if there is no batcher, or after applier_divert(). Entry INDEX of
      * TERM has been applied. RESULTS is borrowed, and holds one blob for each command. */
     void (*applied)(void *ctx, uint64_t index, uint64_t term, struct cursor results);
+    /* Optional. Returns false if the long entry INDEX of TERM must wait. Each applier_poll() asks again. */
+    bool (*may_apply_long)(void *ctx, uint64_t index, uint64_t term);
     /* Called after each run of entries, when the position has advanced. */
     void (*advanced)(void *ctx);
     /* Called if a leader's digest at INDEX differs from this node's. One of the two databases is wrong. */
@@ -56,6 +61,10 @@ void applier_stop(struct applier *a);
 /* Applies no entry after INDEX until the limit changes; UINT64_MAX removes the limit. INDEX must be at least
  * the applicable index, because entries up to that index may already be in a run. */
 void applier_limit(struct applier *a, uint64_t index);
+/* The long entry that may_apply_long() holds back; 0 if there is none. */
+uint64_t applier_held_index(const struct applier *a);
+/* True if the run of a long entry has begun and not ended. */
+bool applier_has_long_run(const struct applier *a);
 /* True if no run is on the apply thread. */
 bool applier_idle(const struct applier *a);
 /* True if an entry waits for disk space. All later entries wait too. */

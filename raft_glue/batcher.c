@@ -40,6 +40,7 @@ static const struct metric counter_table[BATCHER_COUNTERS] = {
 struct batcher_batch {
     struct list link;
     uint64_t index, term, sent_us;
+    bool is_long; /* true if its entry has BATCH_LONG */
     uint32_t count;
     struct batcher_command *commands[];
 };
@@ -161,7 +162,7 @@ static void complete_batch(struct batcher *b, struct batcher_batch *sent, struct
     uint64_t now = env_now_us(b->config.env);
     b->answered = failed == NULL ? single : 0;
     b->gather_until_us = now + BATCHER_GATHER_US;
-    b->took_us = (3 * b->took_us + now - sent->sent_us) / 4;
+    b->took_us = sent->is_long ? b->took_us : (3 * b->took_us + now - sent->sent_us) / 4;
     free(sent);
 }
 
@@ -374,12 +375,14 @@ static uint32_t next_batch_size(const struct batcher *b)
     size_t bytes = BATCH_HEADER_MAX;
     LIST_EACH (&b->queue, item) {
         const struct batcher_command *command = CONTAINER_OF(item, struct batcher_command, link);
+        bool alone = command->alone || command->is_long;
+
         bytes += 4 + command->len;
-        if (count > 0 && (bytes > max || count == BATCH_COMMANDS_MAX || command->alone)) {
+        if (count > 0 && (bytes > max || count == BATCH_COMMANDS_MAX || alone)) {
             break;
         }
         count++;
-        if (command->alone) {
+        if (alone) {
             break;
         }
     }
@@ -418,6 +421,7 @@ static void encode_batch(struct batcher *b, const struct store_position *positio
         .budget = budget_of(b, sent->count),
         .instructions_max =
             b->config.instructions_max != NULL ? b->config.instructions_max(b->config.ctx) : 0,
+        .is_long = sent->is_long,
         .keys_by_client = b->conditions.keys_by_client,
         .pinned_sqlite = b->conditions.pinned_sqlite,
         .commands = sent->count,
@@ -472,6 +476,8 @@ static bool submit_batch(struct batcher *b, const struct store_position *positio
                                    .term = consensus_term(consensus),
                                    .sent_us = b->sent_us,
                                    .count = count};
+    sent->is_long = CONTAINER_OF(b->queue.next, struct batcher_command, link)->is_long &&
+                    command_version_has(position->command_version, ABILITY_LONG_WRITES);
     encode_batch(b, position, sent);
     if (buf_check(&b->payload, "a batch", &e) != 0) {
         free(sent);
@@ -503,6 +509,18 @@ static unsigned count_own_batches(const struct batcher *b)
     return n;
 }
 
+uint64_t batcher_long_index(const struct batcher *b)
+{
+    LIST_EACH (&b->batches, item) {
+        const struct batcher_batch *sent = CONTAINER_OF(item, struct batcher_batch, link);
+
+        if (sent->is_long && !is_from_lost_term(b, sent)) {
+            return sent->index;
+        }
+    }
+    return 0;
+}
+
 uint64_t batcher_poll(struct batcher *b)
 {
     struct consensus *consensus = b->config.consensus;
@@ -524,7 +542,7 @@ uint64_t batcher_poll(struct batcher *b)
     }
     b->command_version = position.command_version;
     while (!list_empty(&b->queue) && consensus_leads(consensus) && gathers_until(b) == 0 &&
-           count_own_batches(b) < b->config.inflight_max &&
+           count_own_batches(b) < b->config.inflight_max && batcher_long_index(b) == 0 &&
            consensus_last(consensus) < position.index + b->config.backlog_max && submit_batch(b, &position)) {
     }
     start_grace_period(b);

@@ -9,6 +9,9 @@
  * BATCHER_GATHER_US for most of the others. The client of a transaction takes longer to write again, so its
  * COMMIT states how many commands it wants to wait for.
  *
+ * A long command has an entry of its own, and no entry follows until it is applied. The commands that wait
+ * meanwhile are still in the queue, so at their timeout it is known that nothing was done.
+ *
  * The outcome of a command is known when an entry is applied at its index. If that entry has the batch's
  * term, it has the command's result; otherwise the command was never executed. If the node loses leadership
  * and no entry is applied at that index within a grace period, the outcome is unknown.
@@ -44,6 +47,7 @@ struct batcher_command {
      * commands. */
     uint8_t budget;
     bool alone;     /* true if the command needs an entry of its own */
+    bool is_long;   /* true if applying it may take long (BATCH_LONG) */
     bool version_0; /* true if it needs an entry of COMMAND_VERSION_0; it fails with Q_BUSY otherwise */
     uint64_t cost;  /* bytes of disk space that the command needs; 0: unknown */
     /* The number of commands, itself included, that the command wants in its entry; 0: any. It waits for them
@@ -112,6 +116,9 @@ uint64_t batcher_poll(struct batcher *b);
 /* Completes the commands of entry INDEX of TERM, which was applied. RESULTS holds one blob for each command,
  * in order; it is empty for other kinds of entries. */
 void batcher_applied(struct batcher *b, uint64_t index, uint64_t term, struct cursor results);
+/* The index of the entry with BATCH_LONG that this node has written in the term in which it leads, until that
+ * entry has its results; else 0. */
+uint64_t batcher_long_index(const struct batcher *b);
 /* True if commands wait for the results of entry INDEX. */
 bool batcher_waits_for(const struct batcher *b, uint64_t index);
 /* Instead of batcher_applied(): fails the commands of entry INDEX with Q_UNKNOWN and REASON. */

@@ -24,6 +24,7 @@ static const struct {
     [RPC_QUERY] = {.to_leader = true},
     [RPC_STREAM] = {true, "the outcome is unknown, a repeat of the request tells it"},
     [RPC_TRANSFER] = {true, "leadership may or may not be transferred"},
+    [RPC_END_WRITE] = {true, "the write may or may not be ended"},
     [RPC_MEMBER] = {false, "the members may or may not be changed"},
 };
 
@@ -80,8 +81,8 @@ struct rpc_head rpc_get_head(struct cursor *c)
 
 /* ---- Client ---- */
 
-static bool send_request(struct rpc *rpc, uint64_t to, enum rpc_kind kind, uint64_t within_ms, const void *p,
-                         size_t n)
+/* Begins the frame of the next request in RPC->body. */
+static void begin_request(struct rpc *rpc, enum rpc_kind kind, uint64_t within_ms)
 {
     rpc->last.number++;
     buf_clear(&rpc->body);
@@ -90,18 +91,21 @@ static bool send_request(struct rpc *rpc, uint64_t to, enum rpc_kind kind, uint6
     if (within_ms > 0) {
         buf_put_u64(&rpc->body, within_ms);
     }
+}
+
+/* Ends that frame with the N bytes of P, and sends it. */
+static bool send_request(struct rpc *rpc, uint64_t to, const void *p, size_t n)
+{
     buf_put_bytes(&rpc->body, p, n);
     return rpc->body.failed == Q_OK &&
            context_send(rpc->context, to, PEERS_BULK, FRAME_QUESTION, rpc->body.data, rpc->body.len);
 }
 
-bool rpc_send(struct rpc *rpc, uint64_t to, enum rpc_kind kind, uint64_t within_ms, const void *body,
-              size_t n, struct rpc_call *call)
+static bool send_call(struct rpc *rpc, uint64_t to, enum rpc_kind kind, const void *body, size_t n,
+                      struct rpc_call *call)
 {
-    assert(kind < RPC_KINDS);
-    assert(within_ms == 0 || kind == RPC_COMMAND || kind == RPC_COMMAND_VERSION_0);
     list_init(&call->link);
-    if (!send_request(rpc, to, kind, within_ms, body, n)) {
+    if (!send_request(rpc, to, body, n)) {
         return false;
     }
     call->number = rpc->last.number;
@@ -114,6 +118,24 @@ bool rpc_send(struct rpc *rpc, uint64_t to, enum rpc_kind kind, uint64_t within_
     return true;
 }
 
+bool rpc_send(struct rpc *rpc, uint64_t to, enum rpc_kind kind, uint64_t within_ms, const void *body,
+              size_t n, struct rpc_call *call)
+{
+    assert(kind < RPC_KINDS);
+    assert(within_ms == 0 || kind == RPC_COMMAND || kind == RPC_COMMAND_VERSION_0);
+    begin_request(rpc, kind, within_ms);
+    return send_call(rpc, to, kind, body, n, call);
+}
+
+bool rpc_send_command(struct rpc *rpc, uint64_t to, uint64_t within_ms, const struct requester *requester,
+                      struct cursor command, struct rpc_call *call)
+{
+    assert(within_ms > 0);
+    begin_request(rpc, RPC_COMMAND_OF_REQUESTER, within_ms);
+    requester_put(&rpc->body, requester);
+    return send_call(rpc, to, RPC_COMMAND, command.p, cursor_left(&command), call);
+}
+
 void rpc_forget(struct rpc_call *call)
 {
     list_remove(&call->link);
@@ -124,7 +146,8 @@ void rpc_withdraw(struct rpc *rpc, const struct rpc_call *call)
     uint8_t number[8];
 
     put_le64(number, call->number);
-    send_request(rpc, call->to, RPC_WITHDRAW, 0, number, sizeof number);
+    begin_request(rpc, RPC_WITHDRAW, 0);
+    send_request(rpc, call->to, number, sizeof number);
 }
 
 static void rpc_finish(struct rpc_call *call, const struct rpc_reply *reply)
@@ -420,8 +443,9 @@ static int receive_request(struct rpc *rpc, uint64_t from, const uint8_t *body, 
     struct rpc_request request = {.from = from, .kind = (enum rpc_kind)cursor_u8(&c)};
     struct rpc_head head = rpc_get_head(&c);
 
-    if (request.kind == RPC_COMMAND_WITHIN || request.kind == RPC_COMMAND_VERSION_0) {
-        request.version_0 = request.kind == RPC_COMMAND_VERSION_0;
+    request.version_0 = request.kind == RPC_COMMAND_VERSION_0;
+    request.has_requester = request.kind == RPC_COMMAND_OF_REQUESTER;
+    if (request.kind == RPC_COMMAND_WITHIN || request.version_0 || request.has_requester) {
         request.kind = RPC_COMMAND;
         request.within_ms = cursor_u64(&c);
     }

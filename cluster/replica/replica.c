@@ -316,6 +316,7 @@ static int dispatch_frame(struct replica *r, uint64_t from, uint8_t type, const 
     case FRAME_SPACE: return capacity_received(&r->capacity, from, body, n, e);
     case FRAME_FITNESS: return fitness_received(&r->fitness, from, body, n, e);
     case FRAME_CLOCK: return clocks_received(&r->clocks, from, body, n, e);
+    case FRAME_LONG_WRITES: return long_writes_received(&r->long_writes, from, body, n, e);
     case FRAME_SNAPSHOT_QUESTION: return snapshot_sender_received(r->snapshot_sender, from, body, n, e);
     case FRAME_SNAPSHOT_ANSWER: return snapshot_receiver_received(r->installer.receiver, from, body, n, e);
     case FRAME_COMMAND_VERSION:
@@ -582,6 +583,7 @@ void replica_abandon(struct replica *r)
     refuse_new_work(r);
     store_end_reads(r->context.store);
     applier_stop(r->context.applier);
+    trials_abandon(r->context.trials);
     EACH_PART(r, abort);
     requests_abort_waiting(&r->requests);
     requests_deliver_answers(&r->requests);
@@ -671,6 +673,8 @@ void replica_on_tick(void *owner)
     EACH_PART(r, tick);
     turn_poll(&r->turn);
     trials_tick(r->context.trials);
+    long_writes_tick(&r->long_writes);
+    long_entries_tick(&r->long_entries);
     key_clock_tick(&r->key_clock, &r->context);
     membership_tick(&r->membership);
     sqlite_versions_tick(&r->sqlite_versions);

@@ -28,6 +28,7 @@
 #include "cluster/replica/operator_log.h"
 #include "cluster/replica/replica.h"
 #include "cluster/requests/key_clock.h"
+#include "cluster/requests/long_entries.h"
 #include "cluster/requests/requests.h"
 #include "cluster/snapshot/installer.h"
 #include "cluster/snapshot/snapshot_sender.h"
@@ -49,6 +50,8 @@ struct replica {
 
     struct env_file *lock;
     struct requests requests;
+    struct long_writes long_writes;
+    struct long_entries long_entries;
     struct turn turn;
     struct drain drain;
     struct list parts; /* struct replica_part */

@@ -629,6 +629,7 @@ static int open_batcher_and_applier(struct replica *r, struct error *e)
         .consensus = r->context.consensus,
         .store = r->context.store,
         .applied = confirmations_applied,
+        .may_apply_long = long_entries_may_apply,
         .advanced = replica_on_advanced,
         .differs = fence_differs,
         .fatal = fence_apply_failed,
@@ -682,6 +683,7 @@ static int open_modules(struct replica *r, struct error *e)
     r->logged_version = applier_position(r->context.applier)->command_version;
     TRY(confirmations_open(&r->confirmations, e));
     TRY(rpc_new(&r->context, &r->context.rpc, e));
+    long_writes_init(&r->long_writes);
     TRY(trials_new(&r->context, fence_apply_failed, replica_on_trial_hung, &r->context.trials, e));
     TRY(turn_open(&r->turn, e));
     TRY(drain_open(&r->drain, e));
@@ -705,6 +707,10 @@ static void link_modules(struct replica *r, struct env *env)
     r->context.fatal = replica_on_fatal;
     r->context.waits_to_begin = operator_log_waits_to_begin;
     r->context.requests = &r->requests;
+    r->context.long_writes = &r->long_writes;
+    r->long_writes.context = &r->context;
+    r->context.long_entries = &r->long_entries;
+    r->long_entries.context = &r->context;
     r->context.turn = &r->turn;
     r->context.handover = &r->handover;
     r->turn.context = &r->context;

@@ -223,6 +223,7 @@ void replica_metrics(struct replica *r, struct metrics *metrics)
     consensus_metrics(r->context.consensus, metrics);
     batcher_metrics(r->context.batcher, metrics);
     trials_metrics(r->context.trials, metrics);
+    long_writes_metrics(&r->long_writes, metrics);
     metrics_register(metrics, r->turn.counters, TURN_COUNTERS);
     EACH_PART(r, register_metrics, metrics);
     applier_metrics(r->context.applier, metrics);

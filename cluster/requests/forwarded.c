@@ -3,6 +3,7 @@
 #include "base/object.h"
 #include "cluster/context/command_version.h"
 #include "cluster/context/rpc.h"
+#include "cluster/requests/long_entries.h"
 #include "cluster/requests/requests.h"
 #include "cluster/requests/trials.h"
 #include "raft_glue/member/consensus.h"
@@ -66,18 +67,22 @@ static void serve_command(void *ctx, struct rpc_request *request)
     struct forwarded_command *q = CONTAINER_OF(request, struct forwarded_command, request);
     struct rpc_reply refused = {.result = NULL};
     uint64_t within_ms = request->within_ms > 0 ? request->within_ms : WITHIN_MS;
+    struct cursor body = cursor_of(request->body, request->len);
+    struct requester requester = request->has_requester ? requester_get(&body) : (struct requester){0};
     struct command decoded;
 
     q->context = ctx;
-    q->writing = (struct trials_command){.bytes = request->body,
-                                         .len = request->len,
+    q->writing = (struct trials_command){.bytes = body.p,
+                                         .len = body.bad ? 0 : cursor_left(&body),
+                                         .requester = requester,
+                                         .listed = {.from = request->from, .call = request->number},
                                          .deadline_ms = env_now_ms(q->context->env) + within_ms,
                                          .version_0 = request->version_0,
                                          .done = on_written};
     if (request->version_0 && command_version_has(command_version_next(q->context), ABILITY_PERMISSIONS)) {
         error_set(&refused.error, Q_BUSY, BATCHER_OTHER_VERSION);
         rpc_reply(request, &refused);
-    } else if (command_decode(request->body, request->len, &decoded, &refused.error) != 0 ||
+    } else if (command_decode(q->writing.bytes, q->writing.len, &decoded, &refused.error) != 0 ||
                trials_push(q->context->trials, &q->writing, &decoded, &refused.error) != 0) {
         rpc_reply(request, &refused);
     }
@@ -94,10 +99,12 @@ static void withdraw_command(void *ctx, struct rpc_request *request)
 
 /* Reads. */
 
-/* The follower can apply INDEX only when it knows that INDEX is committed. Without a notification, it would
+/* The follower can apply the index only when it knows that it is committed. Without a notification, it would
  * wait for the next heartbeat. */
-static void reply_index(const struct context *c, struct rpc_request *request, uint64_t index)
+static void reply_index(const struct context *c, struct rpc_request *request, uint64_t commit)
 {
+    uint64_t index = long_entries_read_index(c, commit);
+
     consensus_send_commit(c->consensus, request->from, index);
     rpc_reply(request, &(struct rpc_reply){.index = index});
 }

@@ -56,6 +56,9 @@ static void large_submit(struct slot *s,
         .abandoned = is_abandoned,
         .done = done,
     };
+    if (done == on_run) {
+        s->request.requester = l->whole->requester;
+    }
     if (done == on_run && l->whole->submit_last_step != NULL) {
         l->whole->submit_last_step(l->whole, &s->request);
     } else {

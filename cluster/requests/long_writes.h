@@ -4,8 +4,8 @@
  * While there are any, the leader sends the list to all members several times a second. A node that has
  * forwarded such a write learns in this way that it should go on waiting.
  *
- * FRAME_LONG_WRITES, little-endian, for nodes with ABILITY_LONG_WRITES. For each write: u64 id, u8 stage,
- * u64 age_ms, u64 from, u64 call, blob account, blob sql.
+ * FRAME_LONG_WRITES, little-endian, for nodes with ABILITY_LONG_WRITES. A u8 count, then for each write:
+ * u64 id, u8 stage, u64 age_ms, u64 from, u64 call, blob account, blob sql.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_REQUESTS_LONG_WRITES_H
@@ -37,8 +37,7 @@ struct long_write_view {
 
 /* A long write on the leader. The caller embeds it, starts it zeroed, and sets the first part. */
 struct long_write {
-    /* Returns the stage, and the SQL that runs now, which is borrowed. */
-    enum long_write_stage (*describe)(const struct long_write *, struct cursor *ret_sql);
+    enum long_write_stage (*stage)(const struct long_write *);
     /* Ends the write, so that nothing of it is done. Never called in LONG_WRITE_APPLYING. */
     void (*end)(struct long_write *);
     uint64_t since_ms;
@@ -47,7 +46,7 @@ struct long_write {
     /* Private. */
     struct list link;
     uint64_t id;
-    char account[LONG_WRITE_ACCOUNT_MAX];
+    char account[LONG_WRITE_ACCOUNT_MAX], sql[LONG_WRITE_SQL_MAX];
 };
 
 /* The owner provides the memory and sets CONTEXT; the rest starts zeroed. */
@@ -66,6 +65,7 @@ struct long_writes {
     struct metric gauge;
 };
 
+/* Call once the context has its rpc. */
 void long_writes_init(struct long_writes *l);
 void long_writes_metrics(struct long_writes *l, struct metrics *metrics);
 void long_writes_tick(struct long_writes *l); /* call about every 50 ms */
@@ -75,6 +75,10 @@ int long_writes_received(struct long_writes *l, uint64_t from, const uint8_t *bo
 
 /* Adds W to the list, unless it is there. ACCOUNT is copied. */
 void long_writes_add(struct long_writes *l, struct long_write *w, struct cursor account);
+/* Sets the statement of W, which is in the list. SQL is copied without its values. */
+void long_write_set_sql(struct long_write *w, struct cursor sql);
+/* TO, which is not in the list, takes the place and the content of FROM. */
+void long_writes_move(struct long_write *from, struct long_write *to);
 /* Removes W from the list, if it is there. */
 void long_writes_remove(struct long_write *w);
 static inline bool long_write_is_listed(const struct long_write *w)
@@ -94,6 +98,9 @@ bool long_writes_has_call(const struct long_writes *l, const struct rpc_call *ca
 /* If a long write makes other writes wait, sets RET_WHY to Q_BUSY with its statement, account and age, and
  * returns true. WAITED_MS is how long the refused request has waited. */
 bool long_writes_explain_wait(const struct long_writes *l, uint64_t waited_ms, struct error *ret_why);
+
+/* True if the leader applies a long write, so that nothing else gets into the log. */
+bool long_writes_block_log(const struct long_writes *l);
 
 /* The time that a long write may run without a limit that somebody has chosen: ten minutes, and a second for
  * each megabyte of the database. */

@@ -108,7 +108,7 @@ struct replica_request {
     struct list link;
     enum request_phase phase;
     struct requests *owner;
-    uint64_t deadline_ms, index_deadline_ms, seek_until_ms;
+    uint64_t deadline_ms, index_deadline_ms, seek_until_ms, patient_until_ms;
     bool withdrawn;      /* FORWARDED: true if the leader was asked not to begin the write */
     bool sent_to_leader; /* true if the whole read was sent to the leader, which happens at most once */
     struct {             /* the read that runs while the read index is requested */

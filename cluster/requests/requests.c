@@ -11,6 +11,7 @@
 #include "cluster/directory/members.h"
 #include "cluster/disk/capacity.h"
 #include "cluster/requests/large.h"
+#include "cluster/requests/long_entries.h"
 #include "cluster/requests/split.h"
 #include "raft_glue/applier.h"
 #include "storage/command/vacuum_statement.h"
@@ -252,10 +253,17 @@ static uint64_t behind_ms(const struct requests *rs)
     return applied(rs) < rs->goal ? env_now_ms(rs->context->env) - rs->goal_ms : 0;
 }
 
+/* No read needs an entry that is held back. */
 static void note_goal(struct requests *rs)
 {
     uint64_t commit = consensus_leader_commit(rs->context->consensus);
+    uint64_t held = applier_held_index(rs->context->applier);
 
+    commit = held != 0 ? held - 1 : commit;
+    bool is_steady =
+        applied(rs) >= rs->goal && env_now_ms(rs->context->env) - rs->goal_ms < REQUESTS_TRAILS_MS;
+    rs->trails_long_entry =
+        applier_has_long_run(rs->context->applier) || (rs->trails_long_entry && !is_steady);
     if (applied(rs) >= rs->goal || commit < rs->goal) {
         rs->goal = commit;
         rs->goal_ms = env_now_ms(rs->context->env);
@@ -330,14 +338,15 @@ static bool send_to_leader(struct replica_request *q)
     return sent;
 }
 
-/* Q is CATCHING_UP. If this node has lagged for long, or its disk hangs, sends Q to the leader. If that is
+/* Q is CATCHING_UP. If this node lags much, or its disk hangs, sends Q to the leader. If that is
  * not possible and the disk is full, fails Q. */
 static void redirect_if_behind(struct replica_request *q)
 {
     const struct requests *rs = q->owner;
     struct error why;
 
-    if ((behind_ms(rs) >= REQUESTS_BEHIND_MS || disk_hangs(rs)) && !send_to_leader(q) && waits_for_room(rs)) {
+    bool is_behind = behind_ms(rs) >= REQUESTS_BEHIND_MS || rs->trails_long_entry || disk_hangs(rs);
+    if (is_behind && !send_to_leader(q) && waits_for_room(rs)) {
         error_set(&why, Q_BUSY,
                   "node %" PRIu64
                   " cannot apply the latest writes because its disk is full: free room there, ask "
@@ -502,7 +511,9 @@ static bool take_index_answer(struct replica_request *q, uint64_t by, bool has_i
 static void on_local_index(struct consensus_read *read, uint64_t index, const struct error *failed)
 {
     struct replica_request *q = CONTAINER_OF(read, struct replica_request, asking);
-    if (!take_index_answer(q, q->owner->context->id, failed == NULL, index)) {
+    const struct context *c = q->owner->context;
+
+    if (!take_index_answer(q, c->id, failed == NULL, long_entries_read_index(c, index))) {
         route(q);
     }
 }
@@ -510,6 +521,10 @@ static void on_local_index(struct consensus_read *read, uint64_t index, const st
 static void on_leader_index(struct rpc_call *call, const struct rpc_reply *answer)
 {
     struct replica_request *q = CONTAINER_OF(call, struct replica_request, call);
+
+    if (answer->error.code == Q_OK) {
+        long_entries_release(q->owner->context->long_entries, answer->index);
+    }
     if (take_index_answer(q, call->to, answer->error.code == Q_OK, answer->index)) {
         return;
     }
@@ -556,7 +571,7 @@ static void route_read(struct replica_request *q)
     } else if (leads && q->level == READ_WEAK) {
         metric_add(&rs->counters[C_READS_WEAK], 1);
         q->answer.served_by = rs->context->id;
-        read_at(q, consensus_commit(consensus));
+        read_at(q, long_entries_read_index(rs->context, consensus_commit(consensus)));
     } else if (leads) {
         metric_add(&rs->counters[C_READS_LINEARIZABLE], 1);
         q->phase = REQUEST_ASKING_HERE;
@@ -781,6 +796,10 @@ static bool forward_command(struct replica_request *q, uint64_t leader)
     const struct requests *rs = q->owner;
     uint64_t now = env_now_ms(rs->context->env), left = q->deadline_ms > now ? q->deadline_ms - now : 1;
 
+    if (!q->version_0 && command_version_has(command_version_next(rs->context), ABILITY_LONG_WRITES)) {
+        return rpc_send_command(rs->context->rpc, leader, left, &q->requester, cursor_of(q->command, q->len),
+                                &q->call);
+    }
     left = supports_parts(rs) || q->version_0 ? left : 0; /* 0 if the leader may not support a timeout */
     return rpc_send(rs->context->rpc, leader, q->version_0 ? RPC_COMMAND_VERSION_0 : RPC_COMMAND, left,
                     q->command, q->len, &q->call);
@@ -848,6 +867,7 @@ static void route_write(struct replica_request *q)
     q->writing = (struct trials_command){.bytes = q->command,
                                          .len = q->len,
                                          .deadline_ms = q->deadline_ms,
+                                         .requester = q->requester,
                                          .version_0 = q->version_0,
                                          .done = on_write_done};
     q->phase = REQUEST_WRITING;
@@ -948,7 +968,7 @@ void requests_submit(struct requests *rs, struct replica_request *q)
         q->index_timeout_ms != 0 && q->index_timeout_ms < q->timeout_ms && q->level == READ_LINEARIZABLE
             ? env_now_ms(rs->context->env) + q->index_timeout_ms
             : q->deadline_ms;
-    q->seek_until_ms = 0;
+    q->seek_until_ms = q->patient_until_ms = 0;
     q->sent_to_leader = false;
     memset(&q->early, 0, sizeof q->early);
     q->withdrawn = q->reads = q->only_reads = false;
@@ -1021,10 +1041,38 @@ static void withdraw(struct replica_request *q, struct error *ret_why)
     }
 }
 
+static bool is_long_write(const struct replica_request *q)
+{
+    if (q->phase == REQUEST_FORWARDED) {
+        return !q->withdrawn && long_writes_has_call(q->owner->context->long_writes, &q->call);
+    }
+    return q->phase == REQUEST_WRITING && trials_is_long(&q->writing);
+}
+
+/* Gives a patient request its timeout anew while its own write is under way. The limit allows for another
+ * long write, a trial and the entry. */
+static bool renew_deadline(struct replica_request *q)
+{
+    const struct context *c = q->owner->context;
+    uint64_t now = env_now_ms(c->env);
+
+    if (!q->requester.is_patient || !is_long_write(q) || (q->abandoned != NULL && q->abandoned(q))) {
+        return false;
+    }
+    if (q->patient_until_ms == 0) {
+        q->patient_until_ms = now + 3 * long_writes_patience_ms(c);
+    }
+    q->deadline_ms = now < q->patient_until_ms ? now + q->timeout_ms : q->deadline_ms;
+    return now < q->patient_until_ms;
+}
+
 static void expire(struct replica_request *q)
 {
     struct error why;
 
+    if (renew_deadline(q)) {
+        return;
+    }
     if (q->phase == REQUEST_FORWARDED && !q->withdrawn) {
         rpc_withdraw(q->owner->context->rpc, &q->call);
         q->withdrawn = true;

@@ -29,6 +29,8 @@ enum { REQUESTS_WITHDRAW_MS = 100 };
 enum { REQUESTS_EARLY_MS = 2 };
 /* A follower that lags for BEHIND_MS sends its reads to the leader. After FAR_BEHIND_MS it is not ready. */
 enum { REQUESTS_BEHIND_MS = 1000, REQUESTS_FAR_BEHIND_MS = 5000 };
+/* After a long entry, a follower sends its reads to the leader until it lags less than this. */
+enum { REQUESTS_TRAILS_MS = 200 };
 /* A command that is larger than a log entry, or than split_bytes of the configuration, is sent in parts.
  * REQUESTS_WHOLE_MAX is the default and the maximum of that size. */
 enum { REQUESTS_WHOLE_MAX = 8 * 1024 * 1024, REQUESTS_COUNTERS = 13 };
@@ -49,10 +51,11 @@ struct requests {
     struct request_sender sender;
     struct list answered; /* ended requests whose DONE the timer will call */
     struct env_timer *soon;
-    bool defers_answers;  /* true inside requests_submit() and while a list is traversed */
-    uint64_t advanced_ms; /* env_wall_ms() when an entry was last applied; 0: not yet */
-    uint64_t goal;        /* the next commit index that this node has to apply */
-    uint64_t goal_ms;     /* when this node learned of GOAL */
+    bool defers_answers;    /* true inside requests_submit() and while a list is traversed */
+    uint64_t advanced_ms;   /* env_wall_ms() when an entry was last applied; 0: not yet */
+    uint64_t goal;          /* the next commit index that this node has to apply */
+    uint64_t goal_ms;       /* when this node learned of GOAL */
+    bool trails_long_entry; /* true from a long entry until the entries that waited for it are applied */
     unsigned count;
     struct metric counters[REQUESTS_COUNTERS];
 };

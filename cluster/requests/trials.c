@@ -22,8 +22,8 @@ enum {
     RUN_COMMANDS = 32,
     RUN_BYTES = 1024 * 1024,           /* the limit of a run, unless it is one larger command */
     RUN_US = 10000,                    /* after this time, the remaining commands wait for the next run */
-    LONG_US = 50000,                   /* a transaction that ran this long needs a trial */
-    LARGE_BYTES = 16 * 1024 * 1024,    /* the next long trial waits until a write of this size is done */
+    LONG_US = 50000,                   /* the COMMIT of a transaction that ran this long is a long entry */
+    LARGE_BYTES = 16 * 1024 * 1024,    /* so is a write of this size */
     COUNTED_BELOW = 256 * 1024 * 1024, /* with less disk space, the bytes of a write are counted exactly */
     MEMORY_MAX = 512 * 1024 * 1024,    /* the default limit of one trial */
     BOUNDED_MAX = 4096,                /* shapes that are remembered */
@@ -47,7 +47,7 @@ static const struct metric counter_table[TRIALS_COUNTERS] = {
     [H_TIME] = {METRIC_HISTOGRAM, "quorate_try_seconds", NULL, "Time of one try."},
 };
 
-/* Commands that the apply thread tries one after the other. Each is rolled back before the next. */
+/* Commands that a thread tries one after the other. Each is rolled back before the next. */
 struct trials_run {
     struct env_work work;
     struct trials *owner;
@@ -76,7 +76,7 @@ struct trials {
     void (*hangs)(void *ctx);
     struct list waiting, waiting_long; /* struct trials_command */
     uint64_t count;                    /* the commands in both lists */
-    struct trials_command *large;      /* the large write that is in the batcher, or NULL */
+    struct list passed;                /* long writes between their trial and their result */
     uint64_t term, from_index; /* the term in which this node leads, and its last index at the start */
     uint64_t next_long_us;     /* no long trial starts before this time */
     struct env_timer *timer;
@@ -86,17 +86,12 @@ struct trials {
         bool is_pending;
         uint8_t command_version; /* the last version for which it was sent in this term */
     } raising;                   /* see waits_for_version() */
-    struct trials_run run;
+    struct long_write left;      /* in the list while a long entry is applied whose client has left */
+    struct trials_run short_run, long_run;
     uint64_t bounded[BOUNDED_MAX]; /* shapes, mixed with the version of the schema */
     struct histogram time;
     struct metric counters[TRIALS_COUNTERS];
 };
-
-static void take_out(struct trials *t, struct trials_command *c)
-{
-    t->large = t->large == c ? NULL : t->large;
-    list_remove(&c->link);
-}
 
 static void end_ids(const struct trials *t, struct trials_command *c)
 {
@@ -109,7 +104,8 @@ static void end_ids(const struct trials *t, struct trials_command *c)
 /* Afterwards C belongs to the caller again. */
 static void trials_complete(struct trials *t, struct trials_command *c, const struct batcher_answer *answer)
 {
-    take_out(t, c);
+    list_remove(&c->link);
+    long_writes_remove(&c->listed);
     turn_leave(t->context->turn, &c->ticket);
     end_ids(t, c);
     c->done(c, answer);
@@ -158,6 +154,49 @@ static uint8_t budget_for(uint64_t n)
     return budget;
 }
 
+/* ---- As a long write ---- */
+
+static enum long_write_stage stage_of(const struct long_write *listed)
+{
+    const struct trials_command *c = CONTAINER_OF(listed, const struct trials_command, listed);
+
+    if (trials_has_begun(c)) {
+        return LONG_WRITE_APPLYING;
+    }
+    return c->stage == TRIALS_RUNNING ? LONG_WRITE_TRIAL : LONG_WRITE_WAITING;
+}
+
+static void end_for_operator(struct long_write *listed)
+{
+    struct trials_command *c = CONTAINER_OF(listed, struct trials_command, listed);
+    struct batcher_answer answer = {.result = NULL};
+
+    trials_withdraw(c, &answer.error);
+    error_set(&answer.error, Q_SQL, "an operator has ended this write: nothing was done");
+    c->done(c, &answer);
+}
+
+/* A COMMIT is listed by its transaction. */
+static void list_as_long(const struct trials *t, struct trials_command *c)
+{
+    static const char other[] = "(a load, or a request in parts)";
+    struct cursor sql = cursor_of(other, sizeof other - 1);
+    struct command command;
+
+    if (c->tried == TRIALS_BY_RUN || trials_is_long(c)) {
+        return;
+    }
+    if (command_decode(c->bytes, c->len, &command, NULL) == 0 && command_is_sql(command.op) &&
+        command.statements > 0) {
+        sql = command_statement(&command.statement).sql;
+    }
+    c->listed.stage = stage_of;
+    c->listed.end = end_for_operator;
+    c->listed.since_ms = c->since_us / 1000;
+    long_writes_add(t->context->long_writes, &c->listed, c->requester.account);
+    long_write_set_sql(&c->listed, sql);
+}
+
 /* ---- Into the log ---- */
 
 static void count_waiting(struct trials *t, int more)
@@ -193,7 +232,7 @@ static void on_written(struct batcher_command *writing, const struct batcher_ans
     if (writing->budget > 0 && exceeded_budget(answer)) {
         metric_add(&t->counters[C_AGAIN], 1);
         remember(t, c->shape, false);
-        take_out(t, c);
+        list_remove(&c->link);
         end_ids(t, c);
         c->again = true;
         wait_for_trial(t, c);
@@ -229,18 +268,37 @@ static int write(struct trials *t, struct trials_command *c, struct error *e)
         return (int)e->code;
     }
     c->stage = TRIALS_WRITING;
+    if (c->writing.is_long) {
+        list_as_long(t, c);
+        list_remove(&c->link);
+        list_push(&t->passed, &c->link);
+    }
     return 0;
 }
 
-/* True if the run of C's transaction can replace a trial. A trial would make a bulk load a third slower, so
- * for a bulk load it is enough that the disk has ROOM for the rows, for their changes in the feed, and for
- * both again in the WAL. */
-static bool can_skip_trial(const struct trials_command *c, uint64_t room)
+/* True if the run of C's transaction can replace a trial, with ROOM bytes on the disk. */
+static bool can_skip_trial(const struct trials *t, const struct trials_command *c, uint64_t room)
 {
-    if (c->runs_commit) {
-        return room >= COUNTED_BELOW + 8 * c->ran.bytes;
+    uint64_t time_max_ms = t->context->config->write_time_max_ms;
+
+    return room >= COUNTED_BELOW + c->ran.disk_bytes &&
+           (time_max_ms == 0 || c->runs_commit || c->ran.elapsed_ns / 1000000 < time_max_ms);
+}
+
+/* C has the turn again after its long trial. A new trigger or index may have made it far more expensive. It
+ * keeps the turn during the next trial, so that no migration comes between again. */
+static int write_tried(struct trials *t, struct trials_command *c, struct error *e)
+{
+    c->is_tried = false;
+    if (c->again || c->schema == store_schema_version(t->context->store)) {
+        return write(t, c, e);
     }
-    return room >= COUNTED_BELOW && c->ran.elapsed_ns / 1000 < LONG_US && c->ran.bytes < LARGE_BYTES;
+    metric_add(&t->counters[C_AGAIN], 1);
+    c->again = true;
+    list_remove(&c->link);
+    wait_for_trial(t, c);
+    env_timer_start(t->context->env, t->timer, 0);
+    return 0;
 }
 
 /* C has the turn, or needs none. */
@@ -251,6 +309,9 @@ static int admit(struct trials *t, struct trials_command *c, struct error *e)
     if (c->tried == TRIALS_NEVER) {
         return write(t, c, e);
     }
+    if (c->is_tried) {
+        return write_tried(t, c, e);
+    }
     TRY(batcher_check(t->context->batcher, &c->writing, e));
     uint64_t room = capacity_for_write(t->context, &full);
     if (c->tried == TRIALS_BY_SHAPE && !full && is_known_bounded(t, c->shape)) {
@@ -258,7 +319,8 @@ static int admit(struct trials *t, struct trials_command *c, struct error *e)
         c->writing.budget = budget_for(c->len * INSTRUCTIONS_PER_BYTE);
         return write(t, c, e);
     }
-    if (c->tried == TRIALS_BY_RUN && !full && can_skip_trial(c, room)) {
+    if (c->tried == TRIALS_BY_RUN && !full && can_skip_trial(t, c, room)) {
+        c->writing.is_long = c->ran.elapsed_ns / 1000 >= LONG_US || c->ran.disk_bytes >= 4 * LARGE_BYTES;
         c->writing.budget = budget_for(c->ran.instructions * 4);
         return write(t, c, e);
     }
@@ -312,13 +374,22 @@ static int take_turn(struct trials *t, struct trials_command *c, const struct co
     return rv;
 }
 
+/* True for the commands without a trial that may work on whole tables. */
+static bool may_take_long(const struct command *decoded)
+{
+    enum load_step step = decoded->load.step;
+
+    return decoded->op == COMMAND_RECOUNT ||
+           (decoded->op == COMMAND_LOAD && (step == LOAD_FINISH || step == LOAD_ADD || step == LOAD_ABORT));
+}
+
 int trials_push(struct trials *t, struct trials_command *c, const struct command *decoded, struct error *e)
 {
     bool sql = command_is_sql(decoded->op);
     bool parts = decoded->op == COMMAND_LOAD && decoded->load.step == LOAD_RUN;
 
     c->owner = t;
-    c->again = c->is_long = c->saves = false;
+    c->again = c->is_long = c->is_tried = c->saves = false;
     c->ids = NULL;
     c->dry = (decoded->flags & COMMAND_DRY) != 0;
     c->since_us = env_now_us(t->context->env);
@@ -326,6 +397,7 @@ int trials_push(struct trials *t, struct trials_command *c, const struct command
                                           .len = c->len,
                                           .done = on_written,
                                           .budget = sql || parts ? 0 : BATCH_BUDGET_LEAST,
+                                          .is_long = may_take_long(decoded),
                                           .version_0 = c->version_0,
                                           .wanted_commands = c->wanted_commands};
     if ((!sql && !parts) || t->context->config->first_release) {
@@ -373,10 +445,22 @@ static void run_on_thread(struct env_work *work)
         if (i > 0 && env_now_us(t->context->env) - began_us > RUN_US) {
             break;
         }
-        run->rv = store_try(t->context->store, &run->of[i].limits, run->bytes.data + run->of[i].at,
-                            run->of[i].len, &run->of[i].trial, &run->error);
+        run->rv = (run->is_long ? store_try_aside : store_try)(
+            t->context->store, &run->of[i].limits, run->bytes.data + run->of[i].at, run->of[i].len,
+            &run->of[i].trial, &run->error);
         atomic_store(&run->tried, i + 1);
     }
+}
+
+static struct trials_run *run_of(struct trials *t, const struct trials_command *c)
+{
+    return c->is_long ? &t->long_run : &t->short_run;
+}
+
+/* True if nobody has chosen a time limit for C. */
+static bool is_patient(const struct trials *t, const struct trials_command *c)
+{
+    return c->requester.is_patient && t->context->config->write_time_max_ms == 0;
 }
 
 /* The time limit of a trial: half of the remaining time, because applying the write takes as long again. */
@@ -384,17 +468,18 @@ static uint64_t time_for(const struct trials *t, const struct trials_command *c)
 {
     uint64_t now = env_now_ms(t->context->env), left = c->deadline_ms > now ? (c->deadline_ms - now) / 2 : 1;
 
+    left = c->requester.is_patient ? long_writes_patience_ms(t->context) : left;
     return t->context->config->write_time_max_ms > 0 && t->context->config->write_time_max_ms < left
                ? t->context->config->write_time_max_ms
                : left;
 }
 
 /* C has exceeded its time limit. Sets RET_WHY to a message that names the limit and how to raise it. */
-static void explain_too_long(const struct trials *t, const struct trials_command *c, struct error *ret_why)
+static void explain_too_long(struct trials *t, const struct trials_command *c, struct error *ret_why)
 {
     uint64_t minutes = 20 * c->allowed_ms / MINUTE_MS; /* ten times its timeout */
 
-    if (t->context->disk_watch->stalled_ms > t->run.began_ms) {
+    if (t->context->disk_watch->stalled_ms > run_of(t, c)->began_ms) {
         error_set(ret_why, Q_TIMEOUT,
                   "the disk of node %" PRIu64 " did not answer in time: nothing was done, try again",
                   t->context->id);
@@ -411,12 +496,14 @@ static void explain_too_long(const struct trials *t, const struct trials_command
     minutes = minutes < PROPOSED_MINUTES_MIN ? PROPOSED_MINUTES_MIN : minutes;
     minutes = minutes > PROPOSED_MINUTES_MAX ? PROPOSED_MINUTES_MAX : minutes;
     error_set(ret_why, Q_SQL,
-              "this write takes more than %" PRIu64
-              " ms, half of its timeout, and applying it takes as long again: "
+              "this write takes more than %" PRIu64 " ms, %s: "
               "nothing was done. Write less at once, or give it a longer timeout: --timeout %" PRIu64
               "m on the command line, ?timeout=%" PRIu64 "m in HTTP, connect(timeout=%" PRIu64
               ") in Python, quorate_limit_calls(%" PRIu64 ", NULL) in C",
-              c->allowed_ms, minutes, minutes, minutes * MINUTE_MS / 1000, minutes * MINUTE_MS);
+              c->allowed_ms,
+              c->requester.is_patient ? "the limit for a database of this size"
+                                      : "half of its timeout, and applying it takes as long again",
+              minutes, minutes, minutes * MINUTE_MS / 1000, minutes * MINUTE_MS);
 }
 
 /* Answers a dry run with the result of its trial. */
@@ -425,11 +512,36 @@ static void answer_dry(struct trials *t, struct trials_command *c, const struct 
     struct batcher_answer answer = {.len = trial->result_len,
                                     .index = applier_position(t->context->applier)->index};
 
-    if (buf_check(&t->run.results, "the answer of a dry run", &answer.error) == 0) {
+    if (buf_check(&run_of(t, c)->results, "the answer of a dry run", &answer.error) == 0) {
         answer.error.code = Q_OK;
-        answer.result = t->run.results.data + trial->result;
+        answer.result = run_of(t, c)->results.data + trial->result;
     }
     trials_complete(t, c, &answer);
+}
+
+/* From now on C is a long write. */
+static void make_long(struct trials *t, struct trials_command *c)
+{
+    c->is_long = true;
+    list_as_long(t, c);
+    if (!c->again) {
+        turn_leave(t->context->turn, &c->ticket);
+    }
+}
+
+/* C has passed its trial. Errors: see trials_push(). */
+static int write_after_turn(struct trials *t, struct trials_command *c, struct error *e)
+{
+    struct command decoded;
+
+    if (!c->is_long || c->tried == TRIALS_BY_RUN || turn_is_granted(&c->ticket)) {
+        return write(t, c, e);
+    }
+    TRY(command_decode(c->bytes, c->len, &decoded, e));
+    c->is_tried = true;
+    c->stage = TRIALS_BEFORE_TURN;
+    list_push(&t->passed, &c->link);
+    return admit_or_queue(t, c, &decoded, e);
 }
 
 /* After its trial, C goes to the log, waits for another trial, or is answered. */
@@ -442,7 +554,9 @@ static void trials_settle(struct trials *t, struct trials_command *c, const stru
     assert(c->stage == TRIALS_RUNNING);
     if (needs_time || needs_room) {
         list_remove(&c->link);
-        c->is_long = c->is_long || needs_time;
+        if (needs_time) {
+            make_long(t, c);
+        }
         c->saves = c->saves || needs_room;
         wait_for_trial(t, c);
         return;
@@ -466,17 +580,18 @@ static void trials_settle(struct trials *t, struct trials_command *c, const stru
         remember(t, c->shape, true);
         c->writing.budget = budget_for(c->len * INSTRUCTIONS_PER_BYTE);
     } else {
-        metric_add(&t->counters[C_TRIED], 1);
-        histogram_add(&t->time, trial->elapsed_ns / 1000);
+        metric_add(&t->counters[trial->end == TRIAL_SKIPPED ? C_BOUNDED : C_TRIED], 1);
+        if (trial->end != TRIAL_SKIPPED) {
+            histogram_add(&t->time, trial->elapsed_ns / 1000);
+        }
+        c->writing.is_long = c->is_long || trial->bytes > LARGE_BYTES;
         c->writing.budget = (uint8_t)(budget_for(trial->instructions * 4) + (c->saves ? BATCH_SAVES : 0));
         c->writing.alone = trial->rolls_back || c->saves;
         c->writing.cost = trial->bytes + 1;
     }
     list_remove(&c->link);
-    if (write(t, c, &e) != 0) {
+    if (write_after_turn(t, c, &e) != 0) {
         trials_fail(t, c, &e);
-    } else if (c->is_long || trial->bytes > LARGE_BYTES) {
-        t->large = c;
     }
 }
 
@@ -523,6 +638,7 @@ static void trials_add(struct trials *t, struct trials_run *run, struct trials_c
     assert(i < RUN_COMMANDS);
     assert(c->stage == TRIALS_WAITING);
     c->allowed_ms = time_ms;
+    c->schema = store_schema_version(t->context->store);
     run->until_ms = until_ms > run->until_ms ? until_ms : run->until_ms;
     time_ms = c->is_long || time_ms < TRIALS_SHORT_MS ? time_ms : TRIALS_SHORT_MS;
 
@@ -540,6 +656,9 @@ static void trials_add(struct trials *t, struct trials_run *run, struct trials_c
     run->of[i].limits.bytes = capacity_for_write(t->context, &full);
     run->of[i].limits.exact = full || run->of[i].limits.bytes < COUNTED_BELOW;
     run->of[i].limits.always = c->again || c->dry || full;
+    /* Only a trial can show that a write keeps to limits of time or memory that somebody has chosen. */
+    run->of[i].limits.may_skip = c->is_long && is_patient(t, c) &&
+                                 t->context->config->write_memory_max == 0 && !run->of[i].limits.exact;
     run->of[i].limits.saves = c->saves;
     run->of[i].limits.instructions = store_instructions_max(t->context->store);
     run->of[i].limits.results = c->dry ? &run->results : NULL;
@@ -548,12 +667,11 @@ static void trials_add(struct trials *t, struct trials_run *run, struct trials_c
     c->place = i;
 }
 
-static void start_run(struct trials *t, struct list *waiting)
+static void start_run(struct trials *t, struct trials_run *run)
 {
-    struct trials_run *run = &t->run;
+    struct list *waiting = run->is_long ? &t->waiting_long : &t->waiting;
 
     assert(!run->on_thread);
-    run->is_long = waiting == &t->waiting_long;
     run->count = 0;
     run->began_ms = env_now_ms(t->context->env);
     run->until_ms = 0;
@@ -575,27 +693,30 @@ static void start_run(struct trials *t, struct list *waiting)
     env_run(t->context->env, &run->work);
 }
 
-/* True if other writes wait for the apply thread, on which command AT of the run hangs. */
-static bool blocks_other_writes(const struct trials *t, unsigned at)
+/* True if other writes wait for the thread on which command AT of RUN hangs. */
+static bool blocks_other_writes(const struct trials *t, const struct trials_run *run, unsigned at)
 {
-    bool waits =
-        t->count > 0 || applier_position(t->context->applier)->index < consensus_last(t->context->consensus);
+    if (run->is_long) {
+        return !list_empty(&t->waiting_long);
+    }
+    bool waits = !list_empty(&t->waiting) ||
+                 applier_position(t->context->applier)->index < consensus_last(t->context->consensus);
 
-    for (unsigned i = 0; i < t->run.count; i++) {
-        waits = waits || (i != at && t->run.of[i].command != NULL);
+    for (unsigned i = 0; i < run->count; i++) {
+        waits = waits || (i != at && run->of[i].command != NULL);
     }
     return waits;
 }
 
 /* Ends the run for its commands, which go to the next leader. Callbacks may withdraw other commands. */
-static void leave_run(struct trials *t)
+static void leave_run(struct trials *t, struct trials_run *run)
 {
-    for (unsigned i = 0; i < t->run.count; i++) {
-        struct trials_command *c = t->run.of[i].command;
+    for (unsigned i = 0; i < run->count; i++) {
+        struct trials_command *c = run->of[i].command;
 
         if (c != NULL) {
-            t->run.of[i].command = NULL;
-            atomic_store(&t->run.of[i].ends, true);
+            run->of[i].command = NULL;
+            atomic_store(&run->of[i].ends, true);
             trials_fail(t, c, ERROR_OF(Q_NOT_LEADER, "this node does not lead any more"));
         }
     }
@@ -642,17 +763,15 @@ static bool changes_sqlite(const struct trials *t)
 /* A trial can hang in a single long instruction of SQLite, or while it is rolled back. Its caller gets a
  * definite refusal, so that the write is not tried on another node. If the trial waits for the disk, the
  * write is not to blame. */
-void trials_tick(struct trials *t)
+static void watch_run(struct trials *t, struct trials_run *run)
 {
-    struct trials_run *run = &t->run;
     struct error why;
     bool leads = consensus_leads(t->context->consensus);
+    bool is_left =
+        run->is_long ? !leads || t->context->stopping : !leads && fitness_disk_hangs(t->context->fitness);
 
-    if (leads && !t->raising.is_pending && changes_sqlite(t)) {
-        write_nothing(t);
-    }
-    if (run->on_thread && !leads && fitness_disk_hangs(t->context->fitness)) {
-        leave_run(t);
+    if (run->on_thread && is_left) {
+        leave_run(t, run);
     }
     if (!run->on_thread || env_now_ms(t->context->env) < run->until_ms || !leads ||
         disk_watch_is_stalled(t->context->disk_watch)) {
@@ -668,9 +787,21 @@ void trials_tick(struct trials *t)
         explain_too_long(t, c, &why);
         trials_fail(t, c, &why);
     }
-    if (blocks_other_writes(t, at)) {
+    if (blocks_other_writes(t, run, at)) {
         t->hangs(t->context);
     }
+}
+
+void trials_tick(struct trials *t)
+{
+    if (consensus_leads(t->context->consensus) && !t->raising.is_pending && changes_sqlite(t)) {
+        write_nothing(t);
+    }
+    if (batcher_long_index(t->context->batcher) == 0) {
+        long_writes_remove(&t->left);
+    }
+    watch_run(t, &t->short_run);
+    watch_run(t, &t->long_run);
 }
 
 /* Callbacks may push new commands. Only the commands that wait now are failed. */
@@ -723,6 +854,17 @@ static bool waits_for_version(struct trials *t)
     return t->raising.is_pending;
 }
 
+/* The next long trial must see the room that this write takes. */
+static bool is_any_writing(const struct trials *t)
+{
+    LIST_EACH (&t->passed, item) {
+        if (CONTAINER_OF(item, struct trials_command, link)->stage == TRIALS_WRITING) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void trials_poll(struct trials *t)
 {
     if (list_empty(&t->waiting) && list_empty(&t->waiting_long)) {
@@ -733,14 +875,18 @@ void trials_poll(struct trials *t)
         fail_waiting(t, &t->waiting_long);
         return;
     }
-    bool free = !t->run.on_thread && has_caught_up(t) && !waits_for_version(t);
-    if (free && !list_empty(&t->waiting)) {
-        start_run(t, &t->waiting);
-    } else if (free && !list_empty(&t->waiting_long) && t->large == NULL) {
+    /* A short trial would wait behind a long entry, and count as hanging. */
+    if (!has_caught_up(t) || waits_for_version(t) || batcher_long_index(t->context->batcher) != 0) {
+        return;
+    }
+    if (!t->short_run.on_thread && !list_empty(&t->waiting)) {
+        start_run(t, &t->short_run);
+    }
+    if (!t->long_run.on_thread && !list_empty(&t->waiting_long) && !is_any_writing(t)) {
         if (env_now_us(t->context->env) < t->next_long_us) {
             env_timer_start(t->context->env, t->timer, t->next_long_us);
         } else {
-            start_run(t, &t->waiting_long);
+            start_run(t, &t->long_run);
         }
     }
 }
@@ -752,13 +898,21 @@ static void on_timer(void *owner)
 
 /* ---- Withdrawal, lifecycle and status ---- */
 
-int trials_withdraw(struct trials_command *c, struct error *e)
+static enum long_write_stage stage_of_left(UNUSED const struct long_write *listed)
 {
-    struct trials *t = c->owner;
-    double waited = (double)(env_now_us(t->context->env) - c->since_us) / 1e6;
+    return LONG_WRITE_APPLYING;
+}
 
-    take_out(t, c);
-    turn_leave(t->context->turn, &c->ticket);
+/* The client of C stops waiting, but the entry goes on, and makes others wait. */
+static void keep_listed(struct trials *t, struct trials_command *c)
+{
+    long_writes_remove(&t->left);
+    long_writes_move(&c->listed, &t->left);
+    t->left.stage = stage_of_left;
+}
+
+static int leave_stage(struct trials *t, struct trials_command *c, double waited, struct error *e)
+{
     switch (c->stage) {
     case TRIALS_BEFORE_TURN:
         return error_set(e, Q_BUSY,
@@ -772,17 +926,51 @@ int trials_withdraw(struct trials_command *c, struct error *e)
     }
     case TRIALS_WAITING: count_waiting(t, -1); break;
     case TRIALS_RUNNING:
-        assert(t->run.of[c->place].command == c);
-        t->run.of[c->place].command = NULL;
-        atomic_store(&t->run.of[c->place].ends, true);
+        assert(run_of(t, c)->of[c->place].command == c);
+        run_of(t, c)->of[c->place].command = NULL;
+        atomic_store(&run_of(t, c)->of[c->place].ends, true);
         break;
     }
     return error_set(e, Q_TIMEOUT, "the write waited for %.1f s and had not begun: nothing was done", waited);
 }
 
+int trials_withdraw(struct trials_command *c, struct error *e)
+{
+    struct trials *t = c->owner;
+    uint64_t waited_us = env_now_us(t->context->env) - c->since_us;
+
+    list_remove(&c->link);
+    turn_leave(t->context->turn, &c->ticket);
+    if (trials_is_long(c) && trials_has_begun(c)) {
+        keep_listed(t, c);
+    }
+    long_writes_remove(&c->listed);
+    if (leave_stage(t, c, (double)waited_us / 1e6, e) != Q_UNKNOWN &&
+        (c->stage == TRIALS_BEFORE_TURN || long_writes_block_log(t->context->long_writes))) {
+        long_writes_explain_wait(t->context->long_writes, waited_us / 1000, e);
+    }
+    env_timer_start(t->context->env, t->timer, 0); /* a long trial may have waited for it */
+    return (int)e->code;
+}
+
 bool trials_has_begun(const struct trials_command *c)
 {
     return c->stage == TRIALS_WRITING && c->writing.batch != NULL;
+}
+
+static void init_run(struct trials *t, struct trials_run *run, enum env_thread thread)
+{
+    buf_init(&run->bytes, SIZE_MAX);
+    buf_init(&run->results, SIZE_MAX);
+    run->owner = t;
+    run->is_long = thread == ENV_TRIAL;
+    run->work = (struct env_work){.run = run_on_thread, .done = run_done, .thread = thread};
+}
+
+static void close_run(struct trials_run *run)
+{
+    buf_close(&run->bytes);
+    buf_close(&run->results);
 }
 
 int trials_new(struct context *context, void (*fatal)(void *ctx, const struct error *why),
@@ -803,11 +991,10 @@ int trials_new(struct context *context, void (*fatal)(void *ctx, const struct er
     t->hangs = hangs;
     list_init(&t->waiting);
     list_init(&t->waiting_long);
-    buf_init(&t->run.bytes, SIZE_MAX);
-    buf_init(&t->run.results, SIZE_MAX);
+    list_init(&t->passed);
+    init_run(t, &t->short_run, ENV_APPLY);
+    init_run(t, &t->long_run, ENV_TRIAL);
     buf_init(&t->raising.bytes, RUN_BYTES);
-    t->run.owner = t;
-    t->run.work = (struct env_work){.run = run_on_thread, .done = run_done, .thread = ENV_APPLY};
     memcpy(t->counters, counter_table, sizeof counter_table);
     t->counters[H_TIME].histogram = &t->time;
     *ret_trials = t;
@@ -818,22 +1005,39 @@ void trials_free(struct trials *t)
 {
     if (t != NULL) {
         env_timer_free(t->context->env, t->timer);
-        buf_close(&t->run.bytes);
-        buf_close(&t->run.results);
+        close_run(&t->short_run);
+        close_run(&t->long_run);
         buf_close(&t->raising.bytes);
         t->magic = 0;
         free(t);
     }
 }
 
+void trials_abandon(struct trials *t)
+{
+    atomic_store(&t->long_run.of[0].ends, true);
+}
+
 bool trials_idle(const struct trials *t)
 {
-    return !t->run.on_thread;
+    return !t->short_run.on_thread && !t->long_run.on_thread;
 }
 
 uint64_t trials_commands(const struct trials *t)
 {
-    return t->count + (t->run.on_thread ? t->run.count : 0);
+    return t->count + (t->short_run.on_thread ? t->short_run.count : 0) + t->long_run.on_thread;
+}
+
+static const char *check_run(const struct trials_run *run)
+{
+    for (unsigned i = 0; run->on_thread && i < run->count; i++) {
+        const struct trials_command *c = run->of[i].command;
+
+        if (c != NULL && (c->stage != TRIALS_RUNNING || c->place != i || c->is_long != run->is_long)) {
+            return "trials: a write that is being tried knows its run, and its place there";
+        }
+    }
+    return NULL;
 }
 
 const char *trials_check_state(const struct trials *t)
@@ -854,16 +1058,15 @@ const char *trials_check_state(const struct trials *t)
     if (count != t->count) {
         return "trials: the count is that of the waiting writes";
     }
-    for (unsigned i = 0; t->run.on_thread && i < t->run.count; i++) {
-        const struct trials_command *c = t->run.of[i].command;
+    LIST_EACH (&t->passed, item) {
+        const struct trials_command *c = CONTAINER_OF(item, struct trials_command, link);
 
-        if (c != NULL && (c->stage != TRIALS_RUNNING || c->place != i)) {
-            return "trials: a write that is being tried knows its place in the run";
+        if (c->stage != TRIALS_WRITING && (c->stage != TRIALS_BEFORE_TURN || !c->is_tried)) {
+            return "trials: a long write that has passed waits for the turn, or is in the batcher";
         }
     }
-    return t->large != NULL && t->large->stage != TRIALS_WRITING
-               ? "trials: long tries wait only for a write that is in the batcher"
-               : NULL;
+    const char *broken = check_run(&t->short_run);
+    return broken != NULL ? broken : check_run(&t->long_run);
 }
 
 void trials_metrics(struct trials *t, struct metrics *metrics)

@@ -19,15 +19,19 @@
  * A new leader starts no trial before it has applied the entries that were in its log. Otherwise a write
  * could fail in its trial only because its table does not exist yet.
  *
- * Trials alternate with the applying of entries. So that a long trial delays no short one, each write first
- * gets TRIALS_SHORT_MS. Writes that need more are tried one at a time, when no other write waits. After each
- * long trial, the next long one waits for the same length of time.
+ * Each write first gets a short trial of TRIALS_SHORT_MS, between the applying of entries. A write that needs
+ * more is a long write (long_writes.h). It gives up the turn, and is tried on a private snapshot, so that it
+ * delays nobody if it is refused. A change of the schema whose cost has a bound is not even run there. Long
+ * writes are tried one at a time. After each, the next waits for the same length of time.
  *
- * Threads: loop only; the trials run on the apply thread. */
+ * The run of an open transaction counts as the trial of its COMMIT, unless the disk is short of room.
+ *
+ * Threads: loop only; short trials run on the apply thread, long ones on ENV_TRIAL. */
 #ifndef QUORATE_CLUSTER_REQUESTS_TRIALS_H
 #define QUORATE_CLUSTER_REQUESTS_TRIALS_H
 
 #include "cluster/context/context.h"
+#include "cluster/requests/long_writes.h"
 #include "cluster/requests/turn.h"
 #include "raft_glue/batcher.h"
 #include "storage/engine/store.h"
@@ -51,7 +55,10 @@ struct trials_command {
     bool runs_commit;
     struct {
         uint64_t instructions, elapsed_ns, bytes;
-    } ran; /* for a COMMAND_RECORDED: the cost of its transaction. A cheap one needs no trial */
+        uint64_t disk_bytes;    /* an estimate of the room that it needs */
+    } ran;                      /* for a COMMAND_RECORDED: the cost of its transaction */
+    struct requester requester; /* its account is kept until DONE */
+    struct long_write listed;   /* the caller sets only FROM and CALL */
     /* Like the batcher's DONE, with further errors from a trial: Q_SQL the write exceeded a limit;
      * Q_NO_SPACE, Q_NOMEM and the like. Nothing was done then, and there is no point in asking another
      * node. */
@@ -64,10 +71,12 @@ struct trials_command {
     unsigned place; /* RUNNING: its position in the run */
     bool again;     /* true if it was in the log and exceeded its budget */
     bool is_long;   /* true if it needs more than a short trial */
+    bool is_tried;  /* BEFORE_TURN: true if it has passed a long trial, and needs only the turn */
     bool saves;     /* true if the disk has room for it only with BATCH_SAVES */
     bool dry;       /* true if it is only tried, and never appended */
     enum { TRIALS_NEVER, TRIALS_BY_SHAPE, TRIALS_BY_RUN, TRIALS_ALWAYS } tried; /* when it needs a trial */
     uint64_t shape, since_us;
+    uint64_t schema;           /* store_schema_version() when its last trial began */
     uint64_t allowed_ms;       /* the time limit of its last trial, if that is a long one */
     struct row_ids_write *ids; /* owns the bytes of WRITING if they differ from BYTES */
     struct batcher_command writing;
@@ -85,6 +94,11 @@ void trials_free(struct trials *t);
 int trials_push(struct trials *t, struct trials_command *c, const struct command *decoded, struct error *e);
 /* See batcher_cancel(). */
 int trials_withdraw(struct trials_command *c, struct error *e);
+/* True if C is listed as a long write. */
+static inline bool trials_is_long(const struct trials_command *c)
+{
+    return long_write_is_listed(&c->listed);
+}
 /* True if C may be in the log. */
 bool trials_has_begun(const struct trials_command *c);
 
@@ -92,7 +106,9 @@ bool trials_has_begun(const struct trials_command *c);
 void trials_poll(struct trials *t);
 /* Call about every 50 ms. */
 void trials_tick(struct trials *t);
-/* True if no trial is on the apply thread. */
+/* Stops the long trial, after a fatal error. */
+void trials_abandon(struct trials *t);
+/* True if no trial is on a thread. */
 bool trials_idle(const struct trials *t);
 /* At least the number of commands that wait for a trial, or are being tried. */
 uint64_t trials_commands(const struct trials *t);

@@ -288,9 +288,11 @@ uint64_t turn_held_ms(const struct turn *t)
                                                        : UINT64_MAX;
 }
 
-bool turn_is_over(const struct turn *t)
+bool turn_is_over(const struct turn *t, uint64_t excused_ms)
 {
-    return t->holder != NULL && now_us(t) - t->holder->since_us >= turn_us(t) &&
+    uint64_t limit_us = turn_us(t) + (t->context->config->transaction_turn_ms == 0 ? excused_ms * 1000 : 0);
+
+    return t->holder != NULL && now_us(t) - t->holder->since_us >= limit_us &&
            others_wait_since_us(t, 0) != UINT64_MAX;
 }
 

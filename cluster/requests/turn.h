@@ -102,8 +102,9 @@ static inline uint64_t turn_waiting(const struct turn *t)
 }
 /* How long an exclusive transaction has had the turn; UINT64_MAX if none has it. */
 uint64_t turn_held_ms(const struct turn *t);
-/* True if a transaction has had the turn for too long, and a write is waiting. */
-bool turn_is_over(const struct turn *t);
+/* True if a transaction has had the turn for too long, and a write is waiting. EXCUSED_MS of its time do not
+ * count, unless the operator has set the limit. */
+bool turn_is_over(const struct turn *t, uint64_t excused_ms);
 
 /* As replica_check_state(). WRITES is at least the number of commands between the turn and their answer. */
 const char *turn_check_state(const struct turn *t, uint64_t writes);

@@ -5,6 +5,10 @@
 
 #include "cluster/requests/requests.h"
 
+/* The disk needs room for the rows of a bulk load, for their changes in the feed, and for both again in the
+ * WAL. */
+enum { COMMIT_COPIES = 5 };
+
 struct large_commit {
     struct context *context;
     struct trials_command *commit;
@@ -47,8 +51,10 @@ static void submit_last_step(struct replica_request *whole, struct replica_reque
                                      .deadline_ms = l->commit->deadline_ms,
                                      .runs_commit = true,
                                      .ran = l->commit->ran,
+                                     .requester = l->commit->requester,
                                      .done = on_run};
     l->run.ran.bytes += whole->len;
+    l->run.ran.disk_bytes += COMMIT_COPIES * l->run.ran.bytes;
     if (!is_in_its_term(l) || command_decode(step->command, step->len, &decoded, &refused.error) != 0 ||
         trials_push(l->context->trials, &l->run, &decoded, &refused.error) != 0) {
         on_run(&l->run, &refused);

@@ -259,11 +259,11 @@ static void take_refusal(struct runner *r, const struct error *why)
 }
 
 /* True if the error concerns the statement, and not this node or the cluster. For a read, Q_BUSY concerns the
- * node. */
+ * node. So it does while a long write is applied: the refusal could not be recorded in the log. */
 static bool is_step_error(const struct runner *r, enum error_code code)
 {
     return code == Q_SQL || code == Q_INVALID || code == Q_TOO_BIG || code == Q_NO_SPACE ||
-           (code == Q_BUSY && r->writes);
+           (code == Q_BUSY && r->writes && !long_writes_block_log(r->part.attempt.context->long_writes));
 }
 
 /* A read that was ended by the node's shutdown has that error in its result. */
@@ -355,6 +355,7 @@ static void send_steps(struct runner *r, struct cursor steps, uint32_t count, bo
         .len = a->command.len,
         .level = surely_writes ? READ_STRONG : a->body->level,
         .spill = surely_writes ? NULL : r->spill,
+        .requester = a->body->requester,
         .abandoned = r->abandoned != NULL ? is_abandoned : NULL,
         .done = on_answer,
     };

@@ -1,6 +1,6 @@
 #include "cluster/streams/stream_request_body.h"
 
-enum { TIMEOUT_MAX_MS = 31 * 24 * 3600 * 1000u };
+enum { TIMEOUT_MAX_MS = 31 * 24 * 3600 * 1000u, HAS_REQUESTER = 128 };
 
 void stream_request_body_put(struct buf *b, const struct stream_request_body *body)
 {
@@ -10,8 +10,12 @@ void stream_request_body_put(struct buf *b, const struct stream_request_body *bo
     buf_put_u32(b, body->rights.bits);
     buf_put_blob(b, body->rights.calls.p, cursor_left(&body->rights.calls));
     buf_put_blob(b, body->sender.p, cursor_left(&body->sender));
-    buf_put_u8(b, (uint8_t)body->level);
+    bool has_requester = body->requester.is_patient || cursor_left(&body->requester.account) > 0;
+    buf_put_u8(b, (uint8_t)(body->level + (has_requester ? HAS_REQUESTER : 0)));
     buf_put_u64(b, body->timeout_ms);
+    if (has_requester) {
+        requester_put(b, &body->requester);
+    }
     buf_put_bytes(b, body->steps.p, cursor_left(&body->steps));
 }
 
@@ -27,6 +31,8 @@ int stream_request_body_get(struct cursor bytes, struct stream_request_body *ret
     body.sender = cursor_blob(&bytes);
     uint8_t level = cursor_u8(&bytes);
     body.timeout_ms = cursor_u64(&bytes);
+    body.requester = level >= HAS_REQUESTER ? requester_get(&bytes) : (struct requester){.is_patient = false};
+    level %= HAS_REQUESTER;
     if (!good || bytes.bad || level > READ_STRONG || cursor_left(&body.rights.calls) > RIGHTS_CALLS_MAX) {
         return error_set(e, Q_CORRUPT, "the request of a stream does not follow its format");
     }

@@ -230,6 +230,7 @@ static int ask_stream_server(struct stream_server *s, struct cursor bytes, struc
     if (last != NULL && last->request == body.stream.request && last->hash == hash) {
         if (last->run != NULL) {
             wait_for(last, waiter);
+            transactions_resume(&last->run->runner.part);
         } else {
             waiter->done(waiter, &(struct rpc_reply){.result = last->answer.data,
                                                      .len = last->answer.len,

@@ -43,8 +43,8 @@ struct routed_request {
     enum state state; /* only set_state() changes it */
     bool submitting;  /* true only inside streams_submit() */
     bool may_have_written;
-    uint64_t seek_until_ms; /* 0 until it first waits for a leader */
-    uint64_t deadline_ms;   /* SERVED and FORWARDED */
+    uint64_t seek_until_ms;        /* 0 until it first waits for a leader */
+    uint64_t sent_ms, deadline_ms; /* SERVED and FORWARDED */
 
     struct runner runner;
     struct stream_waiter waiter;
@@ -210,15 +210,19 @@ static void on_forwarded(struct rpc_call *call, const struct rpc_reply *reply)
 static void send_to_leader(struct routed_request *q, uint64_t leader)
 {
     struct context *c = q->owner->context;
+    struct stream_request_body body = q->request->body;
     struct error e;
 
-    if (q->bytes.len == 0) {
-        stream_request_body_put(&q->bytes, &q->request->body);
+    if (leader != c->id && !command_version_has(command_version_next(c), ABILITY_LONG_WRITES)) {
+        body.requester = (struct requester){.is_patient = false};
     }
+    buf_clear(&q->bytes);
+    stream_request_body_put(&q->bytes, &body);
     if (buf_check(&q->bytes, "a request with an open transaction", &e)) {
         streams_fail(q, &e);
         return;
     }
+    q->sent_ms = now_ms(q);
     q->deadline_ms = now_ms(q) + 2 * (q->request->body.timeout_ms + transactions_timeout_ms(c));
     if (leader == c->id) {
         set_state(q, SERVED);
@@ -355,11 +359,28 @@ static void for_each_waiting(struct streams *s, void (*each)(struct routed_reque
     }
 }
 
+/* The leader enforces the limits of a request. The deadline is only for a leader that does not answer, so it
+ * does not end while the leader reports a long write, which may be this request. */
+static bool is_late(struct routed_request *q)
+{
+    const struct context *c = q->owner->context;
+    struct long_write_view writes[LONG_WRITES_MAX];
+
+    if (q->state == SEEKING || now_ms(q) + transactions_timeout_ms(c) < q->deadline_ms) {
+        return false;
+    }
+    if (q->request->body.requester.is_patient && now_ms(q) < q->sent_ms + 3 * long_writes_patience_ms(c) &&
+        long_writes_list(c->long_writes, writes) > 0) {
+        q->deadline_ms = now_ms(q) + transactions_timeout_ms(c) + q->request->body.timeout_ms;
+    }
+    return now_ms(q) >= q->deadline_ms;
+}
+
 static void tick(struct routed_request *q)
 {
     static const struct error late = {.code = Q_TIMEOUT, .text = "the leader did not answer in time"};
 
-    if (is_abandoned(q) || (q->state != SEEKING && now_ms(q) >= q->deadline_ms)) {
+    if (is_abandoned(q) || is_late(q)) {
         abort_request(q, &late);
     } else if (q->state == SEEKING) {
         route(q);

@@ -2,6 +2,7 @@
 
 #include <assert.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <xxhash.h>
 
@@ -11,6 +12,7 @@
 #include "cluster/context/handover.h"
 #include "cluster/disk/capacity.h"
 #include "cluster/disk/drain.h"
+#include "cluster/requests/long_entries.h"
 #include "cluster/requests/requests.h"
 #include "cluster/streams/large_commit.h"
 #include "cluster/streams/skip_record.h"
@@ -23,6 +25,9 @@ enum {
     TIMEOUT_MS = 30000,
     BYTES_MAX = 256 * 1024 * 1024,
     MEMORY_MAX = 512 * 1024 * 1024,
+
+    LISTED_MS = 200,     /* from this age on, a migration or a COMMIT is listed as a long write */
+    ABANDONED_MS = 3000, /* for the client of a running migration to repeat its request, after it has left */
 
     /* Row ids are watched this long after the last concurrent transaction (row_ids.h). */
     WATCH_IDS_MS = 10000,
@@ -102,6 +107,7 @@ struct led_transaction {
 
     uint8_t id[STREAM_ID_BYTES];
     uint64_t account, request; /* of its stream; REQUEST is the number of the current or the next request */
+    char account_name[LONG_WRITE_ACCOUNT_MAX];
     uint64_t term, number;
     uint64_t since_ms;                 /* when it began to wait, then when it began */
     uint64_t renewed_ms, renewed_rows; /* when its time limit began, and the rows that it had changed then */
@@ -111,11 +117,17 @@ struct led_transaction {
     bool has_place;   /* true if it counts as concurrent, even after it has become exclusive */
     bool is_in_drain; /* true between drain_enter() and drain_leave() */
     bool is_confirmed, stopped;
+    bool is_on_thread;                   /* RUNNING: true unless the request needs no thread */
     bool waits_for_ids, is_order_needed; /* it is BLOCKED by lower ids; some were ORDER_NEEDED */
     enum stream_failure failure;         /* valid if STOPPED */
     struct leader_moment began;
-    uint64_t needs; /* the commit index at BEGAN */
-    uint64_t entry; /* the log index of its COMMIT, once that is done */
+    uint64_t needs;              /* the commit index at BEGAN */
+    uint64_t entry;              /* the log index of its COMMIT, once that is done */
+    uint64_t run_ms;             /* when its last run on a thread began */
+    uint64_t excused_ms;         /* of the runs that have ended: see excused_ms() */
+    uint64_t renewed_excused_ms; /* excused_ms() at RENEWED_MS */
+    uint64_t abandoned_ms;       /* when the client of its request left; 0 if it waits */
+    struct long_write listed;
 
     struct open_transaction *open;
     struct turn_ticket ticket;
@@ -163,6 +175,22 @@ static void set_state(struct led_transaction *t, enum state state)
 
 static void run_blocked(struct led_transaction *t);
 
+/* The time for which the statements of a migration have run. It counts neither for the turn nor for the
+ * timeout of the transaction. A request has at most its own timeout, unless its client is patient. */
+static uint64_t excused_ms(const struct led_transaction *t)
+{
+    uint64_t running = 0, most = long_writes_patience_ms(t->owner->context);
+
+    if (t->is_on_thread && open_transaction_migrates(t->open)) {
+        const struct stream_request_body *body = t->part->attempt.body;
+
+        running = now_ms(t) - t->run_ms;
+        running = body->requester.is_patient || running < body->timeout_ms ? running : body->timeout_ms;
+    }
+    most = most > t->excused_ms ? most : t->excused_ms; /* a vacuum may have made the database smaller */
+    return t->excused_ms + running < most ? t->excused_ms + running : most;
+}
+
 /* ---- ending ---- */
 
 static void transactions_forget(struct led_transaction *t)
@@ -170,6 +198,7 @@ static void transactions_forget(struct led_transaction *t)
     list_remove(&t->link);
     list_remove(&t->same_id);
     list_remove(&t->blocked);
+    long_writes_remove(&t->listed);
     open_transaction_free(t->open);
     free(t->large);
     free(t);
@@ -217,6 +246,7 @@ static void transactions_end(struct led_transaction *t, enum counter how)
     open_transaction_release_ids(t->open);
     turn_leave(ts->context->turn, &t->ticket);
     list_remove(&t->blocked);
+    long_writes_remove(&t->listed);
     leave_drain(t);
     if (t->part != NULL) {
         t->part->transaction = NULL;
@@ -303,6 +333,7 @@ static void stop_transaction(struct led_transaction *t, enum stream_failure fail
         t->stopped = true;
         t->failure = failure;
         open_transaction_stop(t->open, failure);
+        long_writes_remove(&t->listed);
         turn_leave(t->owner->context->turn, &t->ticket);
     } else if (t->state == WAITING) {
         struct transaction_part *part = stop_waiting(t);
@@ -523,7 +554,11 @@ static void send_commit(struct led_transaction *t)
         .bytes = a->command.data,
         .len = a->command.len,
         .deadline_ms = env_now_ms(a->context->env) + 2 * transactions_timeout_ms(a->context),
-        .ran = {.instructions = work.instructions, .elapsed_ns = work.elapsed_ns, .bytes = work.memory},
+        .requester = a->body->requester,
+        .ran = {.instructions = work.instructions,
+                .elapsed_ns = work.elapsed_ns,
+                .bytes = work.memory,
+                .disk_bytes = work.disk_bytes},
         .wanted_commands = t->kind == CONCURRENT ? wanted_commands_of(t) : 0,
         .done = on_committed,
     };
@@ -545,7 +580,12 @@ static void refuse_commit(struct led_transaction *t, enum stream_failure failure
         stream_run_fail(run, stream_failure_code(failure), "%s (at: %s)", why, note_conflict(t));
         transactions_end(t, C_CONFLICT);
     } else {
-        stream_run_fail(run, stream_failure_code(failure), "%s", why);
+        struct error blocked;
+        bool is_blocked =
+            failure == STREAM_NO_TURN &&
+            long_writes_explain_wait(t->owner->context->long_writes, now_ms(t) - t->asked_ms, &blocked);
+
+        stream_run_fail(run, stream_failure_code(failure), "%s", is_blocked ? blocked.text : why);
         end_failed(t, failure);
     }
     finish_part(part, NULL);
@@ -725,9 +765,13 @@ static void run_done(struct env_work *work)
 
     assert(t->state == RUNNING);
     attempt_note_index(&t->part->attempt, done.index);
+    t->excused_ms = excused_ms(t);
+    t->owner->exclusive_runs -= t->is_on_thread && t->kind == EXCLUSIVE;
+    t->is_on_thread = false;
     if (t->kind == EXCLUSIVE && done.rows_affected >= t->renewed_rows + OPEN_TRANSACTION_BULK_ROWS) {
         t->renewed_ms = now_ms(t);
         t->renewed_rows = done.rows_affected;
+        t->renewed_excused_ms = t->excused_ms;
     }
     finish_run(t);
 }
@@ -785,9 +829,14 @@ static void run_blocked(struct led_transaction *t)
     if (confirms_early(t) && !is_confirmed(t)) {
         leader_check_ask(&t->owner->leader_check, &t->began);
     }
+    /* A concurrent transaction may only read, and must then not wait behind a long statement. */
     bool runs_on_reader =
-        t->kind == READING || (t->kind == CONCURRENT && open_transaction_work(t->open).is_long);
+        t->kind == READING ||
+        (t->kind == CONCURRENT && (open_transaction_work(t->open).is_long || t->owner->exclusive_runs > 0));
     set_state(t, RUNNING);
+    t->owner->exclusive_runs += t->kind == EXCLUSIVE;
+    t->is_on_thread = true;
+    t->run_ms = now_ms(t);
     t->time_ms = clocks_time_ms(c->clocks);
     t->disk_bytes = capacity_for_write(c, &full);
     t->work = (struct env_work){.run = run_on_thread,
@@ -803,12 +852,56 @@ static void run_statements(struct led_transaction *t, struct transaction_part *p
     set_state(t, RUNNING);
     t->part = part;
     t->active_ms = now_ms(t);
+    t->abandoned_ms = 0;
     t->end = OPEN_CONTINUES;
     part->transaction = t;
     if (open_transaction_run_at_once(t->open, &part->attempt.run, &t->end)) {
         run_done(&t->work);
     } else {
         run_blocked(t);
+    }
+}
+
+/* ---- as a long write ---- */
+
+static enum long_write_stage stage_of(const struct long_write *listed)
+{
+    const struct led_transaction *t = CONTAINER_OF(listed, const struct led_transaction, listed);
+
+    return t->state == COMMITTING ? LONG_WRITE_APPLYING : LONG_WRITE_TRANSACTION;
+}
+
+static void end_for_operator(struct long_write *listed)
+{
+    struct led_transaction *t = CONTAINER_OF(listed, struct led_transaction, listed);
+    bool is_known = command_version_has(command_version_next(t->owner->context), ABILITY_LONG_WRITES);
+
+    stop_transaction(t, is_known ? STREAM_ENDED : STREAM_LOST);
+}
+
+/* Lists T if it is a migration, or if its COMMIT is long. It keeps the last statement that was seen
+ * running. */
+static void list_if_long(struct led_transaction *t)
+{
+    const struct context *c = t->owner->context;
+
+    if (t->kind != EXCLUSIVE || t->state == WAITING || t->state == DISCARDING || t->stopped) {
+        return;
+    }
+    bool is_long =
+        open_transaction_migrates(t->open) || (t->state == COMMITTING && batcher_long_index(c->batcher) != 0);
+    if (!long_write_is_listed(&t->listed) && is_long && now_ms(t) - t->since_ms >= LISTED_MS) {
+        const char *first = t->state == COMMITTING ? "COMMIT" : "BEGIN";
+
+        t->listed = (struct long_write){.stage = stage_of, .end = end_for_operator, .since_ms = t->since_ms};
+        long_writes_add(c->long_writes, &t->listed, cursor_of(t->account_name, strlen(t->account_name)));
+        long_write_set_sql(&t->listed, cursor_of(first, strlen(first)));
+    }
+    const uint8_t *running = t->is_on_thread ? open_transaction_statement(t->open) : NULL;
+    if (long_write_is_listed(&t->listed) && running != NULL) {
+        struct cursor statement = {.p = running, .end = t->part->attempt.body->steps.end};
+
+        long_write_set_sql(&t->listed, command_statement(&statement).sql);
     }
 }
 
@@ -956,6 +1049,10 @@ static int create_transaction(struct transaction_part *part, bool writes, struct
     t->part = part;
     memcpy(t->id, body->stream.id, sizeof t->id);
     t->account = body->account;
+    if (writes && cursor_left(&body->requester.account) > 0) {
+        snprintf(t->account_name, sizeof t->account_name, "%.*s", (int)cursor_left(&body->requester.account),
+                 (const char *)body->requester.account.p);
+    }
     t->request = body->stream.request;
     t->term = consensus_term(c->consensus);
     t->number = ++ts->numbers;
@@ -966,7 +1063,7 @@ static int create_transaction(struct transaction_part *part, bool writes, struct
         t->kind = READING;
     }
     t->began = leader_check_now(&ts->leader_check);
-    t->needs = consensus_commit(c->consensus);
+    t->needs = long_entries_read_index(c, consensus_commit(c->consensus));
     list_init(&t->blocked);
     t->ticket = (struct turn_ticket){.called = on_turn,
                                      .is_exclusive = true,
@@ -1128,6 +1225,15 @@ void transactions_abandon(struct transaction_part *part)
     if (part->transaction != NULL && part->transaction->state == WAITING) {
         stop_waiting(part->transaction);
         part->done(part, &left);
+    } else if (part->transaction != NULL) {
+        part->transaction->abandoned_ms = now_ms(part->transaction);
+    }
+}
+
+void transactions_resume(struct transaction_part *part)
+{
+    if (part->transaction != NULL) {
+        part->transaction->abandoned_ms = 0;
     }
 }
 
@@ -1190,7 +1296,7 @@ static void refuse_waiting(struct led_transaction *t, uint64_t ms)
     } else if (t->kind == CONCURRENT) {
         error_set(&e, Q_BUSY, TURN_LOCKED ": %u concurrent transactions, the limit, were open for %.1f s",
                   t->owner->concurrent, (double)ms / 1000);
-    } else {
+    } else if (!long_writes_explain_wait(t->owner->context->long_writes, ms, &e)) {
         error_set(&e, Q_BUSY, TURN_LOCKED ": other transactions had the turn to write for %.1f s",
                   (double)ms / 1000);
     }
@@ -1214,6 +1320,14 @@ static bool end_if_unconfirmed(struct led_transaction *t, bool is_late)
         return false;
     }
     return true;
+}
+
+static bool is_timed_out(const struct led_transaction *t)
+{
+    const struct context *c = t->owner->context;
+    uint64_t excused = c->config->transaction_timeout_ms == 0 ? excused_ms(t) - t->renewed_excused_ms : 0;
+
+    return now_ms(t) - t->renewed_ms >= transactions_timeout_ms(c) + excused;
 }
 
 /* Returns true if T may be freed, and other transactions with it. */
@@ -1242,10 +1356,13 @@ static bool end_if_over(struct led_transaction *t)
         stop_transaction(t, STREAM_OTHER_LEADER);
     } else if (t->state == WAITING && t->part != NULL && ms >= t->part->attempt.body->timeout_ms) {
         refuse_waiting(t, ms);
-    } else if (t->state != WAITING && now_ms(t) - t->renewed_ms >= transactions_timeout_ms(c)) {
+    } else if (t->state != WAITING && is_timed_out(t)) {
         stop_transaction(t, STREAM_TIME_OVER);
-    } else if (t->state != WAITING && t->kind == EXCLUSIVE && turn_is_over(c->turn)) {
+    } else if (t->state != WAITING && t->kind == EXCLUSIVE && turn_is_over(c->turn, excused_ms(t))) {
         stop_transaction(t, STREAM_TURN_OVER);
+    } else if (t->is_on_thread && t->abandoned_ms != 0 && now_ms(t) - t->abandoned_ms >= ABANDONED_MS &&
+               open_transaction_migrates(t->open)) {
+        stop_transaction(t, STREAM_LOST);
     } else if (t->kind == CONCURRENT && turn_is_requested(&t->ticket) && is_late) {
         stop_transaction(t, STREAM_NO_TURN);
     } else {
@@ -1264,6 +1381,9 @@ void transactions_poll(struct transactions *ts)
         link = end_if_over(CONTAINER_OF(link, struct led_transaction, link)) ? ts->all.next : link->next;
     }
     transactions_wake(ts->context);
+    LIST_EACH (&ts->all, link) {
+        list_if_long(CONTAINER_OF(link, struct led_transaction, link));
+    }
     ts->concurrent_ms = ts->concurrent > 0 ? now : ts->concurrent_ms;
     if (now - ts->concurrent_ms > WATCH_IDS_MS) {
         row_ids_watch(store_row_ids(ts->context->store), false);

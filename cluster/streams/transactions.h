@@ -26,8 +26,11 @@
  * a leader that has neither the transaction nor an answer of its COMMIT (attempt.h) knows that the
  * transaction was rolled back.
  *
- * Threads: loop only. Statements run on ENV_TRANSACTION. Those of a reading transaction, and of a
- * long-running concurrent transaction, run on ENV_READER. */
+ * The time limits of a migration (storage/engine/open_transaction.h) rest while its statements run, unless
+ * the operator has set them. It is listed as a long write (long_writes.h).
+ *
+ * Threads: loop only. Statements run on ENV_TRANSACTION. Those of a reading transaction run on ENV_READER, as
+ * do those of a concurrent one that takes long or would wait for an exclusive one. */
 #ifndef QUORATE_CLUSTER_STREAMS_TRANSACTIONS_H
 #define QUORATE_CLUSTER_STREAMS_TRANSACTIONS_H
 
@@ -58,6 +61,7 @@ struct transactions {
     bool wakes_again;    /* true if a transaction has released something that a blocked one may wait for */
     uint64_t numbers;    /* the last transaction number that was assigned */
     unsigned reading, concurrent; /* open transactions that began as such */
+    unsigned exclusive_runs;      /* exclusive transactions that are on a thread */
     const char *broken;           /* see transitions.h */
     uint64_t concurrent_ms;       /* when a concurrent transaction was last open */
     struct commits commits;
@@ -99,8 +103,10 @@ void transactions_run(struct transactions *ts, struct transaction_part *part);
 int transactions_take_answer(struct transaction_part *part, struct cursor result, struct error *e);
 /* True if this node has an open transaction of the stream. */
 bool transactions_has(const struct transactions *ts, const uint8_t id[STREAM_ID_BYTES], uint64_t account);
-/* Call when PART's client has left. If PART is waiting to begin, it ends now, with Q_TIMEOUT. */
+/* Call when PART's client has left. If PART is waiting to begin, it ends now, with Q_TIMEOUT. A statement of
+ * a migration is stopped after some seconds, unless transactions_resume() reports that the client is back. */
 void transactions_abandon(struct transaction_part *part);
+void transactions_resume(struct transaction_part *part);
 /* Fails the transaction of BODY's stream, because its client no longer knows the transaction's state. */
 void transactions_fail_stream(struct transactions *ts, const struct stream_request_body *body);
 

@@ -375,7 +375,9 @@ static int make(const struct options *o, struct settings *s, struct error *e)
                                       ? (uint64_t)options_number(o, OPTION_sql_instructions)
                                       : 0;
     s->replica.write_time_max_ms = (uint64_t)options_number(o, OPTION_write_time_max);
-    s->replica.write_memory_max = (uint64_t)options_number(o, OPTION_write_memory_max);
+    s->replica.write_memory_max = o->source[OPTION_write_memory_max] != FROM_DEFAULT
+                                      ? (uint64_t)options_number(o, OPTION_write_memory_max)
+                                      : 0;
     s->replica.write_disk_max = (uint64_t)options_number(o, OPTION_write_disk_max);
     s->replica.concurrent = strcmp(options_text(o, OPTION_transactions), "concurrent") == 0;
     s->replica.concurrent_max = concurrent_max();

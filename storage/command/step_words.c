@@ -235,6 +235,11 @@ enum stream_begins step_begins(struct cursor sql)
     return c.begins;
 }
 
+bool step_changes_schema(struct cursor sql)
+{
+    return token_first_is((const char *)sql.p, (const char *)sql.end, "create drop alter reindex analyze");
+}
+
 bool step_counts_changes(enum step_kind kind, struct cursor sql)
 {
     return kind != STEP_READ &&

@@ -85,6 +85,7 @@ const char *stream_failure_text(enum stream_failure failure)
             "database is locked: " ROLLED_BACK "another one has changed what it has read: run it again",
         [STREAM_NO_TURN] =
             "database is locked: " ROLLED_BACK "other writes had the turn for too long: run it again",
+        [STREAM_ENDED] = ROLLED_BACK "an operator has ended it",
     };
 #undef ROLLED_BACK
 

@@ -39,6 +39,7 @@ enum stream_failure {
     /* Only of concurrent transactions. */
     STREAM_CONFLICT, /* a statement has another answer now */
     STREAM_NO_TURN,  /* it needed the turn, and has waited for too long */
+    STREAM_ENDED,    /* by an operator. Nodes without ABILITY_LONG_WRITES refuse it */
     STREAM_FAILURES
 };
 

@@ -18,11 +18,16 @@ int gate_init(struct gate *g)
         rc = pthread_rwlock_init(&g->lock, &attributes);
     }
     pthread_rwlockattr_destroy(&attributes);
+    if (rc == 0) {
+        pthread_mutex_init(&g->entrance, NULL);
+        g->is_long = false;
+    }
     return rc;
 }
 
 void gate_close(struct gate *g)
 {
+    pthread_mutex_destroy(&g->entrance);
     pthread_rwlock_destroy(&g->lock);
 }
 
@@ -61,4 +66,32 @@ void gate_unlock(struct gate *g)
 {
     int rc = pthread_rwlock_unlock(&g->lock);
     assert(rc == 0);
+}
+
+void gate_lock_for_long(struct gate *g)
+{
+    pthread_mutex_lock(&g->entrance);
+    assert(!g->is_long);
+    g->is_long = true;
+    pthread_mutex_unlock(&g->entrance);
+    gate_lock_shared(g);
+}
+
+void gate_unlock_after_long(struct gate *g)
+{
+    gate_unlock(g);
+    pthread_mutex_lock(&g->entrance);
+    g->is_long = false;
+    pthread_mutex_unlock(&g->entrance);
+}
+
+bool gate_lock_exclusive_unless_long(struct gate *g)
+{
+    pthread_mutex_lock(&g->entrance);
+    bool locks = !g->is_long;
+    if (locks) {
+        gate_lock_exclusive(g);
+    }
+    pthread_mutex_unlock(&g->entrance);
+    return locks;
 }

@@ -7,6 +7,8 @@
 
 struct gate {
     pthread_rwlock_t lock;
+    pthread_mutex_t entrance; /* guards IS_LONG; held while a thread that must not wait long waits for LOCK */
+    bool is_long;
 };
 
 /* Returns 0 or an errno value. */
@@ -19,5 +21,11 @@ void gate_lock_exclusive(struct gate *g);
  * other threads go first. */
 bool gate_lock_exclusive_within(struct gate *g, unsigned wait_ms);
 void gate_unlock(struct gate *g);
+
+/* Shared access for work that may take minutes. One thread at a time. */
+void gate_lock_for_long(struct gate *g);
+void gate_unlock_after_long(struct gate *g);
+/* As gate_lock_exclusive(), but returns false instead of waiting for such work. */
+bool gate_lock_exclusive_unless_long(struct gate *g);
 
 #endif

@@ -20,7 +20,8 @@ enum {
     BRIEF_NS = 25 * MS,        /* time that a concurrent transaction may occupy the shared thread */
     LONG_READ_NS = 2 * MS,     /* the tables of a longer read are recorded, so that a replay can skip it */
     ANSWERS_FACTOR = 2, /* the limit of a trail that has all answers, in multiples of concurrent_bytes() */
-    FULL_SHARES = 8,    /* all open transactions together get this multiple of the limit of one */
+    DISK_COPIES = 3, /* of a changed page at the COMMIT: the statement journal, the WAL, the database file */
+    FULL_SHARES = 8, /* all open transactions together get this multiple of the limit of one */
 };
 
 /* The flags that may be true between two runs (open_transaction_check_state()):
@@ -52,6 +53,9 @@ struct open_transaction {
     uint32_t numbers;     /* statements that have run */
     uint64_t elapsed_ns;  /* of all of them */
     uint64_t memory;
+    uint64_t spilled;              /* the size of its connection's temporary file */
+    uint64_t written, freed;       /* bytes: to all temporary files; of the pages that it has freed */
+    _Atomic(const uint8_t *) runs; /* open_transaction_statement() */
     bool is_concurrent;
     bool may_hold, is_long, has_violations; /* as of the end of its last run */
     bool has_written;                       /* even if the write was rolled back */
@@ -95,7 +99,8 @@ int open_transaction_new(struct private_pool *pool, const struct open_transactio
                                      .shared = pool->shared,
                                      .seed = t->config.seed,
                                      .memory_max = config->memory_max,
-                                     .stopped = PRIVATE_NOT_STOPPED};
+                                     .stopped = PRIVATE_NOT_STOPPED,
+                                     .has_turn = config->writes && !config->concurrent};
     t->is_concurrent = t->trail.has_answers = config->concurrent;
     t->trail.shares_texts = command_version_has(config->command_version, ABILITY_BULK);
     t->base_covers = true;
@@ -116,7 +121,11 @@ void open_transaction_free(struct open_transaction *t)
     if (t == NULL) {
         return;
     }
-    if (t->may_hold) {
+    if (t->may_hold && t->spilled > 0) { /* deleting a large file takes long, so no lock may be held */
+        private_lease_enter(&t->lease);
+        private_lease_give_up(&t->lease, false);
+        private_lease_leave(&t->lease);
+    } else if (t->may_hold) {
         private_lease_close(&t->lease);
     }
     open_transaction_release_ids(t);
@@ -128,6 +137,16 @@ void open_transaction_free(struct open_transaction *t)
 void open_transaction_stop(struct open_transaction *t, enum stream_failure failure)
 {
     private_run_stop(&t->limits, failure);
+}
+
+bool open_transaction_migrates(const struct open_transaction *t)
+{
+    return atomic_load(&t->limits.migrates);
+}
+
+const uint8_t *open_transaction_statement(const struct open_transaction *t)
+{
+    return atomic_load(&t->runs);
 }
 
 static bool is_stopped(void *transaction)
@@ -145,6 +164,7 @@ struct open_transaction_work open_transaction_work(const struct open_transaction
                                           .elapsed_ns = t->trail.cost.elapsed_ns,
                                           .rows_affected = t->trail.cost.rows_affected,
                                           .memory = t->memory,
+                                          .disk_bytes = DISK_COPIES * (t->memory + t->written + t->freed),
                                           .conflict = t->conflict};
 }
 
@@ -195,6 +215,7 @@ void open_transaction_take_turn(struct open_transaction *t)
 {
     assert(t->is_concurrent && !t->may_hold);
     t->is_concurrent = false;
+    t->limits.has_turn = true;
 }
 
 /* True if something that T has used, and that the base does not cover, may differ on C. The database header
@@ -451,6 +472,22 @@ static int64_t reserve_ids(void *ctx, const char *table, int64_t highest, uint32
     return row_ids_reserve(ids_of(t), &t->ids, table, highest, count);
 }
 
+/* The pages that a write frees are not changed here, but the COMMIT overwrites them. */
+static int run_counting_freed(struct open_transaction *t, const struct trail_item *item,
+                              const struct step *step, struct stream_result *ret_result, struct error *e)
+{
+    struct private_connection *c = t->lease.connection;
+    uint64_t before = 0, after = 0;
+
+    TRY(private_connection_unused_bytes(c, &before, e));
+    TRY(private_run_once(&t->limits, c, item, step->bytes, instructions_left(t), ret_result, e));
+    if (!is_stopped(t) && !t->limits.is_late) {
+        TRY(private_connection_unused_bytes(c, &after, e));
+    }
+    t->freed += after > before ? after - before : 0;
+    return 0;
+}
+
 static int run_write(struct open_transaction *t, struct trail_item *item, const struct step *step,
                      struct stream_result *ret_result, struct error *e)
 {
@@ -461,7 +498,10 @@ static int run_write(struct open_transaction *t, struct trail_item *item, const 
     c->ids.reserve = t->config.concurrent ? reserve_ids : NULL;
     c->ids.ctx = t;
     c->ids.reserved = 0;
-    int rv = private_run_once(&t->limits, c, item, step->bytes, instructions_left(t), ret_result, e);
+    if (step_changes_schema(step->statement.sql)) {
+        atomic_store(&t->limits.migrates, true);
+    }
+    int rv = run_counting_freed(t, item, step, ret_result, e);
     c->ids.reserve = NULL;
     if (rv == 0 && budget_exceeded(&c->budget)) {
         open_transaction_stop(t, STREAM_TOO_MANY_INSTRUCTIONS);
@@ -500,7 +540,7 @@ static bool write_needs_turn(struct open_transaction *t, const struct step *step
     struct cursor rows;
 
     return t->is_concurrent &&
-           (!step_counts_changes(STEP_WRITE, step->statement.sql) ||
+           (t->limits.needs_turn || !step_counts_changes(STEP_WRITE, step->statement.sql) ||
             command_has_rows(&step->statement, COMMAND_MANY_PARAMETER, &rows) || is_large(t, step));
 }
 
@@ -776,13 +816,19 @@ static enum open_transaction_end run_steps(struct open_transaction *t, uint64_t 
 
     while (end == OPEN_CONTINUES && run->stream.phase == STREAM_OPEN && !is_stopped(t) &&
            stream_run_next(run, &step)) {
-        uint64_t written;
+        uint64_t written, spilled = t->spilled;
 
+        atomic_store(&t->runs, step_is_statement(step.kind) ? step.bytes.p : NULL);
         write_quota_begin(disk_bytes, is_stopped, t);
         int rv = run_step(t, &step, &end, &e);
         if (write_quota_end(&written)) {
             open_transaction_stop(t, STREAM_NO_ROOM);
         }
+        atomic_store(&t->runs, NULL);
+        t->written += written;
+        t->spilled = t->lease.connection != NULL ? private_connection_spilled_bytes(t->lease.connection) : 0;
+        uint64_t kept = t->spilled > spilled ? t->spilled - spilled : 0; /* the other files are deleted */
+        disk_bytes -= kept < disk_bytes ? kept : disk_bytes;
         if (rv != 0) {
             private_lease_give_up(&t->lease, false);
         }
@@ -810,6 +856,9 @@ static enum lease_policy habit_of(const struct open_transaction *t)
 
     if (can_move && !t->use.stores && elapsed_ns <= CHEAP_NS) {
         return LEASE_YIELDS;
+    }
+    if (open_transaction_migrates(t)) {
+        return LEASE_INSISTS; /* a replay would run its long statements once more */
     }
     return t->is_concurrent ? LEASE_KEEPS_BRIEFLY : LEASE_KEEPS;
 }
@@ -845,7 +894,7 @@ enum open_transaction_end open_transaction_run(struct open_transaction *t, struc
 static bool commits_at_once(struct open_transaction *t)
 {
     return command_version_has(t->config.command_version, ABILITY_CHECKED_COMMIT) && !t->has_violations &&
-           t->memory <= concurrent_bytes(t) &&
+           t->memory <= concurrent_bytes(t) && t->spilled == 0 &&
            (t->is_concurrent ? fits_head(t) : !t->trail.has_answers && !has_lost_ids(t));
 }
 

@@ -11,6 +11,9 @@
  *                  COMMIT is checked in the same way (head.h). It becomes exclusive if it is large or changes
  *                  the schema.
  *
+ * An exclusive transaction becomes a migration with a statement that changes the schema, or with a write that
+ * passes over a large table. Only the disk limits its changed pages, and no checkpoint takes its snapshot.
+ *
  * If it has used a table of the stores (store_names.h) that has changed since, it is FAILED when it uses the
  * stores on a newer snapshot.
  *
@@ -45,6 +48,10 @@ int open_transaction_new(struct private_pool *pool, const struct open_transactio
 void open_transaction_free(struct open_transaction *t);
 /* Stops the running statement; the transaction is FAILED with FAILURE. Any thread. */
 void open_transaction_stop(struct open_transaction *t, enum stream_failure failure);
+/* True once the transaction is a migration. Any thread. */
+bool open_transaction_migrates(const struct open_transaction *t);
+/* The statement that runs now, as a pointer into the steps of the run (steps.h), or NULL. Any thread. */
+const uint8_t *open_transaction_statement(const struct open_transaction *t);
 /* Frees the reserved row ids. The transaction must not be running, and runs no further statement. */
 void open_transaction_release_ids(struct open_transaction *t);
 
@@ -78,6 +85,7 @@ struct open_transaction_work {
     /* Totals of the kept statements. */
     uint64_t instructions, elapsed_ns, rows_affected;
     uint64_t memory;        /* bytes of the pages that it has read or changed */
+    uint64_t disk_bytes;    /* an estimate of what its COMMIT writes, in all copies */
     struct cursor conflict; /* the SQL whose answer changed, borrowed; empty if not known */
 };
 struct open_transaction_work open_transaction_work(const struct open_transaction *t);

@@ -1,7 +1,9 @@
 #include "storage/engine/private_connection.h"
 
 #include <assert.h>
+#include <inttypes.h>
 #include <openssl/evp.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "storage/command/result.h"
@@ -9,6 +11,7 @@
 #include "storage/functions/functions.h"
 #include "storage/integrity/state.h"
 #include "storage/sqlite/foreign_keys.h"
+#include "storage/sqlite/page_sum.h"
 #include "storage/sqlite/private_vfs.h"
 #include "storage/sqlite/statement.h"
 
@@ -51,6 +54,7 @@ void private_connection_free(struct private_connection *c)
     EVP_MD_free(c->sha256);
     sqlite3_finalize(c->read_index);
     sqlite3_finalize(c->read_base);
+    sqlite3_finalize(c->read_unused);
     procedures_close(&c->procedures);
     store_names_close(&c->names);
     transaction_close(&c->transaction);
@@ -93,6 +97,7 @@ static int open_connection(struct private_connection *c, struct error *e)
     TRY(budget_attach(&c->budget, c->db, UINT64_MAX, e));
     TRY(statement_new(c->db, STATE_INDEX_SQL, &c->read_index, e));
     TRY(statement_new(c->db, STATE_BASE_SQL, &c->read_base, e));
+    TRY(statement_new(c->db, "PRAGMA freelist_count", &c->read_unused, e));
     procedures_init(&c->procedures, c->db);
     c->reads = (struct sql){
         .db = c->db,
@@ -295,6 +300,45 @@ uint64_t private_connection_memory(const struct private_connection *c)
 
     sqlite3_db_status(c->db, SQLITE_DBSTATUS_CACHE_USED, &bytes, &highest, 0);
     return (uint32_t)bytes;
+}
+
+int private_connection_spill_above(struct private_connection *c, uint64_t bytes, struct error *e)
+{
+    uint64_t pages = bytes / PAGE_BYTES < INT32_MAX ? bytes / PAGE_BYTES : INT32_MAX;
+    char sql[64];
+
+    if (bytes == c->spills_above) {
+        return 0;
+    }
+    /* SQLite also reads the lowest byte of this number as ON or OFF. */
+    snprintf(sql, sizeof sql, "PRAGMA cache_spill = %" PRIu64, pages | 1);
+    TRY(statement_once(c->db, sql, e));
+    c->spills_above = bytes;
+    return 0;
+}
+
+bool private_connection_has_spilled(const struct private_connection *c)
+{
+    return private_vfs_has_spilled(c->vfs);
+}
+
+uint64_t private_connection_spilled_bytes(const struct private_connection *c)
+{
+    return private_vfs_spilled_bytes(c->vfs);
+}
+
+uint64_t private_connection_read_bytes(const struct private_connection *c)
+{
+    return private_vfs_reads(c->vfs) * PAGE_BYTES;
+}
+
+int private_connection_unused_bytes(struct private_connection *c, uint64_t *ret_bytes, struct error *e)
+{
+    int64_t pages = 0;
+
+    TRY(statement_integer(c->read_unused, &pages, e));
+    *ret_bytes = (uint64_t)pages * PAGE_BYTES;
+    return 0;
 }
 
 bool private_connection_has_violations(const struct private_connection *c)

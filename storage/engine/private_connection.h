@@ -32,9 +32,10 @@ struct private_connection {
     const struct store_config *config;
     const struct connection_place *place;
     struct private_vfs *vfs;
+    uint64_t spills_above; /* bytes; 0 until it is set */
     struct determinism *determinism;
     sqlite3 *db;
-    sqlite3_stmt *read_index, *read_base;
+    sqlite3_stmt *read_index, *read_base, *read_unused;
     struct digest *digest;
     struct procedures procedures;
     struct store_names names;
@@ -89,6 +90,15 @@ int private_connection_hash(struct private_connection *c, struct cursor head, st
 void private_connection_shrink(struct private_connection *c);
 /* Returns the bytes of the pages that the connection has read or changed. */
 uint64_t private_connection_memory(const struct private_connection *c);
+/* From now on, changed pages beyond BYTES of memory go to a temporary file. */
+int private_connection_spill_above(struct private_connection *c, uint64_t bytes, struct error *e);
+/* True if it has used that file. It can then restart, but not begin on another snapshot. */
+bool private_connection_has_spilled(const struct private_connection *c);
+uint64_t private_connection_spilled_bytes(const struct private_connection *c);
+/* Returns the bytes that the running statement has read from files. */
+uint64_t private_connection_read_bytes(const struct private_connection *c);
+/* Gets the bytes of the database's unused pages, as the transaction sees them. */
+int private_connection_unused_bytes(struct private_connection *c, uint64_t *ret_bytes, struct error *e);
 /* True if deferred foreign keys would fail a COMMIT. */
 bool private_connection_has_violations(const struct private_connection *c);
 

@@ -1,6 +1,7 @@
 #include "storage/engine/private_pool.h"
 
 #include <assert.h>
+#include <time.h>
 
 #include "base/object.h"
 #include "storage/execute/row_ids.h"
@@ -28,7 +29,8 @@ static struct private_connection *reset_connection(const struct private_pool *po
     WITH_SQLITE(connection->sqlite);
     struct error ignored;
 
-    if (!sound || private_connection_end(connection, &ignored) != 0) {
+    if (!sound || private_connection_has_spilled(connection) ||
+        private_connection_end(connection, &ignored) != 0) {
         private_connection_free(connection);
         return NULL;
     }
@@ -116,7 +118,8 @@ static void reclaim_connection(struct private_lease *lease)
 
 /* ---- checkpoints ---- */
 
-bool private_pool_yield(struct private_pool *pool, bool force)
+/* Takes the snapshots from the idle leases whose policy is at most MOST. */
+static bool reclaim_up_to(struct private_pool *pool, enum lease_policy most)
 {
     bool is_clear = true;
 
@@ -128,7 +131,7 @@ bool private_pool_yield(struct private_pool *pool, bool force)
         if (lease->running) {
             continue; /* it counts as a read */
         }
-        if (force || habit == LEASE_YIELDS) {
+        if (habit <= most) {
             reclaim_connection(lease);
         } else {
             is_clear = false;
@@ -138,6 +141,11 @@ bool private_pool_yield(struct private_pool *pool, bool force)
     }
     pthread_mutex_unlock(&pool->lock);
     return is_clear;
+}
+
+bool private_pool_yield(struct private_pool *pool, bool force)
+{
+    return reclaim_up_to(pool, force ? LEASE_KEEPS_BRIEFLY : LEASE_YIELDS);
 }
 
 void private_pool_trim(struct private_pool *pool)
@@ -150,7 +158,7 @@ void private_pool_trim(struct private_pool *pool)
 
 void private_pool_disconnect(struct private_pool *pool)
 {
-    private_pool_yield(pool, true);
+    reclaim_up_to(pool, LEASE_INSISTS);
     pthread_mutex_lock(&pool->lock);
     free_spares(pool, pool->spares);
     free_spare_pins(pool, 0);
@@ -227,13 +235,14 @@ static int take_pin(struct private_pool *pool, struct pin **ret_pin, struct erro
     return 0;
 }
 
-/* Returns the newest pin if nothing was committed since it was taken, or else NULL. A commit that has not
- * increased the count of changes yet has not been reported to a client either. */
+/* Returns the newest pin if nothing was committed since it was taken, or else NULL. A commit that is neither
+ * counted nor shown yet has not reached a client. */
 static struct pin *share_pin(struct private_pool *pool)
 {
     pthread_mutex_lock(&pool->lock);
     struct pin *pin = pool->newest;
-    if (pin != NULL && pin->changes == atomic_load(&pool->shared->changes)) {
+    if (pin != NULL && pin->changes == atomic_load(&pool->shared->changes) &&
+        pin->index >= atomic_load(&pool->shared->shown)) {
         pin->users++;
     } else {
         pin = NULL;
@@ -242,19 +251,47 @@ static struct pin *share_pin(struct private_pool *pool)
     return pin;
 }
 
-/* A checkpoint takes the gate and then waits for reads. So the lease stops counting as a read while it waits
- * for the gate. */
-static int pin_newest(struct private_lease *lease, struct pin **ret_pin, struct error *e)
+/* The caller holds the gate exclusively. Another thread may have taken a pin while it waited. */
+static int share_or_take_pin(struct private_pool *pool, struct pin **ret_pin, struct error *e)
 {
-    if ((*ret_pin = share_pin(lease->pool)) != NULL) {
-        return 0;
-    }
-    private_lease_leave(lease);
-    gate_lock_exclusive(lease->pool->writing);
-    private_lease_enter(lease);
-    int rv = take_pin(lease->pool, ret_pin, e);
-    gate_unlock(lease->pool->writing);
+    return (*ret_pin = share_pin(pool)) != NULL ? 0 : take_pin(pool, ret_pin, e);
+}
+
+int private_pool_pin(struct private_pool *pool, struct pin **ret_pin, struct error *e)
+{
+    gate_lock_exclusive(pool->writing);
+    int rv = share_or_take_pin(pool, ret_pin, e);
+    gate_unlock(pool->writing);
     return rv;
+}
+
+void private_pool_unpin(struct private_pool *pool, struct pin *pin)
+{
+    pthread_mutex_lock(&pool->lock);
+    leave_pin(pool, pin);
+    pthread_mutex_unlock(&pool->lock);
+}
+
+/* A checkpoint takes the gate and then waits for reads. So the lease stops counting as a read while it waits
+ * for the gate. The pin of a long entry can be shared until that entry commits, and the gate is free a moment
+ * later. */
+int private_lease_pin(struct private_lease *lease, struct pin **ret_pin, struct error *e)
+{
+    static const struct timespec moment = {.tv_nsec = 1000000};
+    struct private_pool *pool = lease->pool;
+
+    while ((*ret_pin = share_pin(pool)) == NULL) {
+        private_lease_leave(lease);
+        if (gate_lock_exclusive_unless_long(pool->writing)) {
+            private_lease_enter(lease);
+            int rv = share_or_take_pin(pool, ret_pin, e);
+            gate_unlock(pool->writing);
+            return rv;
+        }
+        nanosleep(&moment, NULL);
+        private_lease_enter(lease);
+    }
+    return 0;
 }
 
 /* Returns a spare connection of the selected SQLite, or NULL. */
@@ -277,7 +314,7 @@ int private_lease_borrow(struct private_lease *lease, uint8_t command_version,
     struct pin *pin = NULL;
 
     assert(lease->running);
-    TRY(pin_newest(lease, &pin, e));
+    TRY(private_lease_pin(lease, &pin, e));
     if (lease->connection != NULL && lease->connection->sqlite != pin->sqlite) {
         private_lease_give_up(lease, true);
     }
@@ -291,9 +328,7 @@ int private_lease_borrow(struct private_lease *lease, uint8_t command_version,
         }
     }
     private_connection_free(connection);
-    pthread_mutex_lock(&pool->lock);
-    leave_pin(pool, pin);
-    pthread_mutex_unlock(&pool->lock);
+    private_pool_unpin(pool, pin);
     return (int)e->code;
 }
 

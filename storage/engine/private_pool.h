@@ -1,7 +1,8 @@
 /* private_pool: the private connections (private_connection.h) of one store, and how they yield to
  * checkpoints. A lease has at most one connection, with its snapshot. A checkpoint may take that connection
  * away between two runs of the lease's owner. Connections that begin between the same two commits share one
- * pin, and only the first of them stops the writer.
+ * pin, and only the first of them stops the writer. The writer itself takes a pin before a long entry, so
+ * that nobody waits for that entry.
  *
  * Threads: any for one lease, one at a time; many leases at once. */
 #ifndef QUORATE_STORAGE_ENGINE_PRIVATE_POOL_H
@@ -39,19 +40,24 @@ struct private_pool {
 void private_pool_init(struct private_pool *pool);
 /* After private_pool_disconnect(). */
 void private_pool_close(struct private_pool *pool);
-/* Takes the snapshots from the idle leases that yield, or from all idle ones if FORCE is true. Returns false
- * if an idle lease keeps its snapshot. */
+/* Takes the snapshots from the idle leases that yield, or from all that do not insist if FORCE is true.
+ * Returns false if an idle lease keeps its snapshot. */
 bool private_pool_yield(struct private_pool *pool, bool force);
 /* Closes most of the connections that were not used since the last call. */
 void private_pool_trim(struct private_pool *pool);
 /* Closes all connections, because the database is being closed. No read may be running. */
 void private_pool_disconnect(struct private_pool *pool);
 
+/* Gets a pin of the newest snapshot, outside of a lease's run. Errors: failures of this node. */
+int private_pool_pin(struct private_pool *pool, struct pin **ret_pin, struct error *e);
+void private_pool_unpin(struct private_pool *pool, struct pin *pin);
+
 /* What a lease does with its snapshot when a checkpoint is not forced. */
 enum lease_policy {
     LEASE_YIELDS,
     LEASE_KEEPS,
     LEASE_KEEPS_BRIEFLY, /* its owner is a concurrent transaction, which will probably end soon */
+    LEASE_INSISTS,       /* also against a forced checkpoint: its owner is a migration */
 };
 
 /* Memory of the caller. */
@@ -73,6 +79,8 @@ void private_lease_init(struct private_lease *lease, struct private_pool *pool);
 void private_lease_enter(struct private_lease *lease);
 void private_lease_leave(struct private_lease *lease);
 
+/* As private_pool_pin(), during a run. The pin must be given up in the same run. */
+int private_lease_pin(struct private_lease *lease, struct pin **ret_pin, struct error *e);
 /* During a run: returns a connection that has begun on the newest snapshot, under COMMAND_VERSION or a higher
  * one. The lease may lose its own connection during the call. Pass the new one to private_lease_keep() or
  * private_pool_give_back() in the same run. Errors: failures of this node. */

@@ -4,7 +4,10 @@
 
 #include "storage/sqlite/sql_error.h"
 
-enum { ITEM_HEAD_BYTES = 9 }; /* of a result's item: its kind, and the time that it took */
+enum {
+    ITEM_HEAD_BYTES = 9, /* of a result's item: its kind, and the time that it took */
+    SPILL_SHARE = 4,     /* changed pages go to a file beyond this part of the limit of memory */
+};
 
 void private_run_close(struct private_run *r)
 {
@@ -24,13 +27,28 @@ bool private_run_is_over(struct private_run *r)
     return r->is_late || private_run_is_stopped(r);
 }
 
+static void note_large_write(struct private_run *r)
+{
+    if (!r->writes || private_connection_read_bytes(r->connection) < PRIVATE_MIGRATION_BYTES) {
+        return;
+    }
+    if (r->has_turn) {
+        atomic_store_explicit(&r->migrates, true, memory_order_relaxed);
+    } else if (!r->needs_turn && private_connection_has_spilled(r->connection)) {
+        r->needs_turn = r->is_late = true;
+    }
+}
+
 /* Cached pages count for the whole transaction. SQLite's other memory counts only while one statement runs.
  */
 static bool must_stop(void *ctx)
 {
     struct private_run *r = ctx;
 
-    if (private_connection_memory(r->connection) > r->memory_max || memory_watch_is_exceeded(&r->memory)) {
+    note_large_write(r);
+    uint64_t spilled = atomic_load(&r->migrates) ? 0 : private_connection_spilled_bytes(r->connection);
+    if (private_connection_memory(r->connection) + spilled > r->memory_max ||
+        memory_watch_is_exceeded(&r->memory)) {
         private_run_stop(r, STREAM_TOO_MUCH_MEMORY);
     }
     return private_run_is_over(r);
@@ -56,6 +74,8 @@ int private_run_once(struct private_run *r, struct private_connection *c, const 
     buf_clear(&r->result);
     r->result.max = item->room;
     r->connection = c;
+    r->writes = item->kind != TRAIL_READ;
+    TRY(private_connection_spill_above(c, r->memory_max / SPILL_SHARE, e));
     budget_limit(&c->budget, instructions);
     memory_watch_begin(&r->memory, r->memory_max);
     private_connection_watch(c, must_stop, r);

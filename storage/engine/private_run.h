@@ -10,7 +10,10 @@
 #include "storage/engine/trail.h"
 #include "storage/sqlite/memory_watch.h"
 
-enum { PRIVATE_NOT_STOPPED = -1 };
+enum {
+    PRIVATE_NOT_STOPPED = -1,
+    PRIVATE_MIGRATION_BYTES = 16 * 1024 * 1024, /* a write that reads more passes over a large table */
+};
 
 /* Memory of the caller, which sets the first group of fields. */
 struct private_run {
@@ -21,12 +24,18 @@ struct private_run {
     const struct rights *rights; /* NULL for all permissions */
     uint64_t until_ns;           /* deadline at which a statement is interrupted; 0 for none */
     atomic_int stopped;          /* enum stream_failure, or PRIVATE_NOT_STOPPED */
+    bool has_turn;               /* true if the transaction is exclusive */
+    /* True if the transaction is a migration: the pages in its temporary file then do not count as memory. A
+     * write that passes over a large table sets it, too, if the transaction has the turn. */
+    atomic_bool migrates;
 
-    bool is_late; /* true if UNTIL_NS has interrupted a statement; the caller clears it */
+    bool needs_turn; /* true if such a write has filled the memory without the turn; it is late, once */
+    bool is_late;    /* true if UNTIL_NS has interrupted a statement; the caller clears it */
 
     /* Private. */
     struct private_connection *connection;
     struct memory_watch memory; /* of the statement that runs */
+    bool writes;                /* that statement */
     struct buf result;
 };
 

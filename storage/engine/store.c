@@ -13,6 +13,7 @@
 #include "storage/engine/checkpoint.h"
 #include "storage/engine/gate.h"
 #include "storage/engine/private_pool.h"
+#include "storage/engine/private_trial.h"
 #include "storage/engine/sqlite_choice.h"
 #include "storage/engine/writer.h"
 #include "storage/execute/member_table.h"
@@ -124,6 +125,7 @@ static void publish_position(struct store *s)
     pthread_mutex_lock(&s->position_lock);
     writer_position(s->writer, &s->position, &s->recount);
     pthread_mutex_unlock(&s->position_lock);
+    atomic_store(&s->shared.shown, s->position.index);
     bool will_be_by_client =
         s->config.keys_by_client && !command_version_has(s->position.command_version, ABILITY_STREAMS);
     atomic_store(&s->shared.keys, will_be_by_client
@@ -142,6 +144,20 @@ uint64_t store_instructions_max(const struct store *s)
 uint64_t store_database_bytes(const struct store *s)
 {
     return atomic_load(&s->shared.database_bytes);
+}
+
+uint64_t store_shown_index(const struct store *s)
+{
+    return atomic_load(&s->shared.shown);
+}
+
+/* A snapshot can have an entry whose position is not published yet. */
+static void note_shown(struct store *s, uint64_t index)
+{
+    uint64_t shown = store_shown_index(s);
+
+    while (shown < index && !atomic_compare_exchange_weak(&s->shared.shown, &shown, index)) {
+    }
 }
 
 enum foreign_keys_default store_foreign_keys(const struct store *s)
@@ -790,10 +806,30 @@ static int apply_some(struct store *s, struct store_entry *entries, unsigned cou
     return 0;
 }
 
+/* Transactions that begin meanwhile share the pin. If there is none, they wait. */
+static int apply_long(struct store *s, struct store_entry *entry, struct buf *results, unsigned *ret_applied,
+                      struct error *e)
+{
+    struct pin *pin = NULL;
+    struct error ignored;
+    bool has_pin = private_pool_pin(&s->transactions, &pin, &ignored) == 0;
+
+    gate_lock_for_long(&s->writing);
+    int rv = apply_some(s, entry, 1, results, ret_applied, e);
+    if (has_pin) {
+        private_pool_unpin(&s->transactions, pin);
+    }
+    gate_unlock_after_long(&s->writing);
+    return rv;
+}
+
 int store_apply_some(struct store *s, struct store_entry *entries, unsigned count, struct buf *results,
                      unsigned *ret_applied, struct error *e)
 {
     assert(count > 0);
+    if (entries->is_long) {
+        return apply_long(s, entries, results, ret_applied, e);
+    }
     begin_write(s);
     int rv = apply_some(s, entries, count, results, ret_applied, e);
     end_write(s);
@@ -819,6 +855,12 @@ int store_try(struct store *s, const struct trial_limits *limits, const void *co
     }
     end_write(s);
     return rv;
+}
+
+int store_try_aside(struct store *s, const struct trial_limits *limits, const void *command, size_t n,
+                    struct trial *ret_trial, struct error *e)
+{
+    return private_trial_run(&s->transactions, limits, command, n, ret_trial, e);
 }
 
 struct row_ids *store_row_ids(struct store *s)
@@ -849,17 +891,19 @@ uint64_t store_schema_version(const struct store *s)
 /* ---- reads ---- */
 
 /* Takes a snapshot, unless the kept one is still what the database holds. */
-static int begin_snapshot(const struct store *s, struct reader *reader, struct error *e)
+static int begin_snapshot(struct store *s, struct reader *reader, struct error *e)
 {
     /* Read before the snapshot is taken, so that any later commit counts as a change. */
     uint64_t changes = atomic_load(&s->shared.changes);
 
-    if (reader->has_snapshot && reader->held_changes == changes) {
+    if (reader->has_snapshot && reader->held_changes == changes &&
+        reader->held_index >= store_shown_index(s)) {
         return 0;
     }
     end_snapshot(reader);
     reader->held_changes = changes;
     TRY(state_index(reader->index, &reader->held_index, e));
+    note_shown(s, reader->held_index);
     reader->has_snapshot = true;
     return 0;
 }
@@ -880,7 +924,7 @@ static int use_settings(const struct store *s, struct reader *reader, unsigned f
     return rv;
 }
 
-static int run_on_snapshot(const struct store *s, struct reader *reader, const struct command *command,
+static int run_on_snapshot(struct store *s, struct reader *reader, const struct command *command,
                            uint64_t timeout_ms, struct buf *result, struct error *e)
 {
     TRY(use_settings(s, reader, command->stream.flags, e));
@@ -896,7 +940,7 @@ static int run_on_snapshot(const struct store *s, struct reader *reader, const s
     return 0;
 }
 
-static int run_on_reader(const struct store *s, struct reader *reader, const struct command *command,
+static int run_on_reader(struct store *s, struct reader *reader, const struct command *command,
                          uint64_t timeout_ms, struct buf *result, uint64_t *ret_index, struct error *e)
 {
     int rv = run_on_snapshot(s, reader, command, timeout_ms, result, e);
@@ -1129,6 +1173,7 @@ static struct reader *begin_own_read(struct store *s, struct reading *reading, e
         end_own_read(s, reading, reader);
         return NULL;
     }
+    note_shown(s, *ret_index);
     return reader;
 }
 
@@ -1278,7 +1323,8 @@ bool store_touched(const struct store *s, const struct touched_tables *tables, u
 
 /* Copies most of the WAL while the writer runs. *RET_EXCLUSIVE is true if the rest is small and no read
  * blocks it; the caller then holds S->WRITING exclusively, and reads are paused. If FORCE is true, long
- * queries are stopped. */
+ * queries are stopped. It does not wait for a long entry: stopped queries and the log's segments would wait,
+ * too. */
 static int copy_most(struct store *s, bool force, bool *ret_exclusive, struct error *e)
 {
     struct store_position position;
@@ -1291,7 +1337,9 @@ static int copy_most(struct store *s, bool force, bool *ret_exclusive, struct er
         bool blocked = force ? !reads_stop_long(&s->reads, STOP_LONG_MS) : reads_any_long(&s->reads);
 
         blocked = !private_pool_yield(&s->transactions, force) || blocked;
-        gate_lock_exclusive(&s->writing);
+        if (!gate_lock_exclusive_unless_long(&s->writing)) {
+            return 0;
+        }
         store_position(s, &position);
         uint64_t left = checkpoint_left(s->checkpoint, position.index, store_wal_bytes(s) / PAGE_BYTES);
         bool last =
@@ -1392,8 +1440,7 @@ int store_trim_wal(struct store *s, uint64_t keep_bytes, struct error *e)
     bool more = s->checkpoint != NULL;
     int rv = 0;
 
-    while (more && rv == 0) {
-        gate_lock_exclusive(&s->writing);
+    while (more && rv == 0 && gate_lock_exclusive_unless_long(&s->writing)) {
         uint64_t pages = store_wal_bytes(s) / PAGE_BYTES;
         more = pages > 0;
         rv = more ? checkpoint_trim_wal(s->checkpoint, keep_bytes, pages, &more, e) : 0;

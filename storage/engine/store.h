@@ -43,6 +43,9 @@ int store_open_absent(const struct store_config *config, struct store **ret_stor
 void store_close(struct store *s);
 
 void store_position(struct store *s, struct store_position *ret_position);
+/* The highest index that a reader may have seen. It can be ahead of the position for a moment. No read that
+ * begins later sees a lower one. */
+uint64_t store_shown_index(const struct store *s);
 
 /* Applies entry INDEX of TERM; INDEX must be the applied index + 1. P and N are its payload: a batch
  * (batch.h), or NULL and 0 for an entry that carries no commands (barrier, configuration). For each command,
@@ -67,6 +70,9 @@ int store_apply_some(struct store *s, struct store_entry *entries, unsigned coun
  * a refusal, too. Errors: Q_CORRUPT, Q_IO. */
 int store_try(struct store *s, const struct trial_limits *limits, const void *command, size_t n,
               struct trial *ret_trial, struct error *e);
+/* As store_try(), on a private snapshot and on any thread. Entries are applied meanwhile. */
+int store_try_aside(struct store *s, const struct trial_limits *limits, const void *command, size_t n,
+                    struct trial *ret_trial, struct error *e);
 /* Changes with each change of the schema; earlier verdicts of TRIAL_BOUNDED are then void. */
 uint64_t store_schema_version(const struct store *s);
 /* Returns the foreign key default for the next entry; never KEYS_AS_OPTION. Any thread. */

@@ -15,6 +15,7 @@
 #include "storage/execute/bounded.h"
 #include "storage/execute/idempotency.h"
 #include "storage/execute/member_table.h"
+#include "storage/execute/schema_cost.h"
 #include "storage/execute/sql_inspect.h"
 #include "storage/execute/stream_settings.h"
 #include "storage/functions/functions.h"
@@ -44,6 +45,7 @@ struct writer {
     int64_t wal_frames;       /* in use, as of the last commit; 0: none since it was opened */
     bool saving_room;
     bool is_in_trial; /* true while a trial runs */
+    bool only_tries;  /* writer_new_for_trials() */
     uint8_t command_version_max;
     struct determinism *determinism;
     struct journal_vfs *journal;   /* below the VFS of DETERMINISM */
@@ -116,7 +118,7 @@ static int open_writer(struct writer *w, const struct store_config *config, cons
     TRY(determinism_new(journal_vfs_name(w->journal), &w->determinism, e));
     w->authorizer = determinism_authorizer(w->determinism);
     place.vfs = determinism_vfs(w->determinism);
-    TRY(connection_open(&place, CONNECTION_WRITE, &w->db, e));
+    TRY(connection_open(&place, w->only_tries ? CONNECTION_TRIAL : CONNECTION_WRITE, &w->db, e));
     TRY(extensions_load(w->db, config->extensions, e));
     TRY(determinism_attach(w->determinism, w->db, e));
     journal_vfs_attach(w->journal, w->db);
@@ -194,9 +196,9 @@ static void publish_touched_tables(struct writer *w)
 
 static int take_database(struct writer *w, enum writer_takeover takeover, struct error *e);
 
-int writer_take_over(const struct store_config *config, const struct connection_place *place,
-                     struct store_shared *shared, enum writer_takeover takeover, struct writer **ret_writer,
-                     struct error *e)
+static int new_writer(const struct store_config *config, const struct connection_place *place,
+                      struct store_shared *shared, enum writer_takeover takeover, bool only_tries,
+                      struct writer **ret_writer, struct error *e)
 {
     enum state_other_sqlite other = config->adopt_sqlite ? STATE_ADOPTS : STATE_REFUSES;
     struct writer *w = calloc(1, sizeof *w);
@@ -206,6 +208,7 @@ int writer_take_over(const struct store_config *config, const struct connection_
     }
     w->magic = WRITER_MAGIC;
     w->shared = shared;
+    w->only_tries = only_tries;
     w->sqlite = dispatch_current();
     w->instructions_max =
         config->instructions_max != 0 ? config->instructions_max : STORE_INSTRUCTIONS_DEFAULT;
@@ -214,7 +217,7 @@ int writer_take_over(const struct store_config *config, const struct connection_
     buf_init(&w->sums, SIZE_MAX);
     buf_init(&w->refused, SIZE_MAX);
     buf_init(&w->recounted, SIZE_MAX);
-    if (open_writer(w, config, place, takeover != TAKEOVER_NONE ? STATE_IGNORES : other, e) ||
+    if (open_writer(w, config, place, takeover != TAKEOVER_NONE || only_tries ? STATE_IGNORES : other, e) ||
         (takeover != TAKEOVER_NONE && take_database(w, takeover, e))) {
         if (w->db != NULL) {
             writer_keep_wal(w);
@@ -232,10 +235,23 @@ int writer_take_over(const struct store_config *config, const struct connection_
     return 0;
 }
 
+int writer_take_over(const struct store_config *config, const struct connection_place *place,
+                     struct store_shared *shared, enum writer_takeover takeover, struct writer **ret_writer,
+                     struct error *e)
+{
+    return new_writer(config, place, shared, takeover, false, ret_writer, e);
+}
+
 int writer_new(const struct store_config *config, const struct connection_place *place,
                struct store_shared *shared, struct writer **ret_writer, struct error *e)
 {
-    return writer_take_over(config, place, shared, TAKEOVER_NONE, ret_writer, e);
+    return new_writer(config, place, shared, TAKEOVER_NONE, false, ret_writer, e);
+}
+
+int writer_new_for_trials(const struct store_config *config, const struct connection_place *place,
+                          struct store_shared *shared, struct writer **ret_writer, struct error *e)
+{
+    return new_writer(config, place, shared, TAKEOVER_NONE, true, ret_writer, e);
 }
 
 void writer_free(struct writer *w)
@@ -1352,6 +1368,43 @@ static int find_bounded(struct writer *w, const struct command *command, bool *r
     return stream_settings_use(&w->sql.settings, 0, e);
 }
 
+static uint64_t instructions_of(const struct writer *w, const struct trial_limits *limits)
+{
+    return limits->instructions != 0 ? limits->instructions : w->instructions_max;
+}
+
+/* Ends TRIAL as TRIAL_SKIPPED if the cost of COMMAND has a bound that is within the limits. */
+static int skip_if_cost_fits(struct writer *w, const struct trial_limits *limits,
+                             const struct command *command, struct trial *trial, struct error *e)
+{
+    struct schema_cost cost;
+
+    TRY(stream_settings_use(&w->sql.settings, command->stream.flags, e));
+    if (schema_cost_find(w->db, w->authorizer, command, &cost) && cost.bytes <= limits->bytes &&
+        cost.instructions <= instructions_of(w, limits)) {
+        *trial = (struct trial){.end = TRIAL_SKIPPED, .instructions = cost.instructions, .bytes = cost.bytes};
+    }
+    return stream_settings_use(&w->sql.settings, 0, e);
+}
+
+/* Sets the end of TRIAL: TRIAL_PASSED if COMMAND must be run. */
+static int find_need(struct writer *w, const struct trial_limits *limits, const struct command *command,
+                     struct trial *trial, struct error *e)
+{
+    bool bounded = false;
+
+    trial->end = TRIAL_PASSED;
+    if (limits->always || command->op == COMMAND_LOAD || (command->flags & COMMAND_RECORDED) != 0) {
+        return 0;
+    }
+    TRY(find_bounded(w, command, &bounded, e));
+    if (bounded) {
+        trial->end = TRIAL_BOUNDED;
+        return 0;
+    }
+    return limits->may_skip ? skip_if_cost_fits(w, limits, command, trial, e) : 0;
+}
+
 static int try_watched(struct watch *watch, const void *p, size_t n, struct trial *ret_trial, struct error *e)
 {
     struct writer *w = watch->w;
@@ -1376,18 +1429,15 @@ static int try_watched(struct watch *watch, const void *p, size_t n, struct tria
         return judge_trial(watch, (int)e->code, false, ret_trial, e);
     }
     authorizer_watch(w->authorizer, trial_must_stop, watch);
-    bool bounded = false;
-    if (!limits->always && command.op != COMMAND_LOAD && (command.flags & COMMAND_RECORDED) == 0 &&
-        find_bounded(w, &command, &bounded, e)) {
+    if (find_need(w, limits, &command, ret_trial, e)) {
         authorizer_watch(w->authorizer, NULL, NULL);
         return judge_trial(watch, (int)e->code, false, ret_trial, e);
     }
-    if (bounded) {
+    if (ret_trial->end != TRIAL_PASSED) {
         authorizer_watch(w->authorizer, NULL, NULL);
         return 0;
     }
-    ret_trial->end = TRIAL_PASSED;
-    budget_limit(&w->budget, limits->instructions != 0 ? limits->instructions : w->instructions_max);
+    budget_limit(&w->budget, instructions_of(w, limits));
     budget_watch(&w->budget, w->db, trial_must_stop, watch);
     write_quota_begin(limits->bytes, trial_must_stop, watch);
     read_stop_begin(trial_must_stop, watch);

@@ -31,6 +31,9 @@ struct writer;
  * selected SQLite (dispatch.h). CONFIG, PLACE and SHARED are kept. Errors: as store_open(). */
 int writer_new(const struct store_config *config, const struct connection_place *place,
                struct store_shared *shared, struct writer **ret_writer, struct error *e);
+/* As writer_new(), for a PLACE on a private_vfs. Only writer_try() may be called. */
+int writer_new_for_trials(const struct store_config *config, const struct connection_place *place,
+                          struct store_shared *shared, struct writer **ret_writer, struct error *e);
 enum writer_takeover {
     TAKEOVER_NONE,
     /* From the other SQLite of this process. Fails with Q_SQL if a value would change (added_defaults.h). */

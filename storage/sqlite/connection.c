@@ -21,9 +21,8 @@ enum {
 static const char write_settings[] = "PRAGMA page_size = 4096; PRAGMA encoding = 'UTF-8';"
                                      "PRAGMA cell_size_check = ON; PRAGMA auto_vacuum = NONE; " ALL_PAGES;
 static const char read_settings[] = "PRAGMA cell_size_check = ON; PRAGMA query_only = ON";
-/* secure_delete is off, because overwriting freed pages would keep them in memory. */
-static const char private_settings[] = "PRAGMA cell_size_check = ON;"
-                                       "PRAGMA cache_spill = OFF; PRAGMA secure_delete = OFF;" ALL_PAGES;
+/* secure_delete is off, because overwriting freed pages would count them as changed. */
+static const char private_settings[] = "PRAGMA cell_size_check = ON; PRAGMA secure_delete = OFF;" ALL_PAGES;
 
 /* Automatic checkpoints are off, because each would stop the writer for its whole duration. */
 static int use_wal(sqlite3 *db, struct error *e)
@@ -76,6 +75,7 @@ static int configure(sqlite3 *db, const struct connection_place *place, enum con
         TRY(connection_reserve(db, place->reserved, e));
         return use_wal(db, e);
     case CONNECTION_READ: return statement_once(db, read_settings, e);
+    case CONNECTION_TRIAL:
     case CONNECTION_PRIVATE: connection_keep_wal(db); return statement_once(db, private_settings, e);
     case CONNECTION_CHECKPOINT:
         return statement_once(db, "PRAGMA synchronous = NORMAL; PRAGMA wal_autocheckpoint = 0", e);
@@ -89,6 +89,7 @@ static int set_cache(sqlite3 *db, const struct connection_place *place, enum con
     static const unsigned divisors[] = {[CONNECTION_WRITE] = 1,
                                         [CONNECTION_READ] = 4,
                                         [CONNECTION_PRIVATE] = 4,
+                                        [CONNECTION_TRIAL] = 1,
                                         [CONNECTION_CHECKPOINT] = 16};
     uint64_t kib = place->cache_bytes > 0 ? place->cache_bytes / 1024 : CACHE_KIB;
     char sql[64];

@@ -23,7 +23,8 @@ enum connection_use {
     CONNECTION_WRITE, /* creates a missing database; WAL, synchronous=NORMAL, no autocheckpoint */
     CONNECTION_READ,  /* cannot write */
     CONNECTION_CHECKPOINT,
-    CONNECTION_PRIVATE, /* keeps all that it changes in memory, and never commits */
+    CONNECTION_PRIVATE, /* on a private_vfs: it never commits */
+    CONNECTION_TRIAL,   /* the same, with the cache of CONNECTION_WRITE */
 };
 
 enum { CONNECTION_BUSY_MS = 10000 }; /* how long to wait for another process that holds SQLite's locks */

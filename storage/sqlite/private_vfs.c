@@ -1,13 +1,28 @@
 #include "storage/sqlite/private_vfs.h"
 
+#include <assert.h>
+#include <stdlib.h>
+
 #include "base/object.h"
+#include "storage/sqlite/wal_chain.h"
 
 struct private_vfs {
     struct vfs_layer layer;
     struct wal_index index;
     void (*look)(void *ctx);
     void *ctx;
-    unsigned reads; /* since private_vfs_watch() */
+    uint64_t reads; /* since private_vfs_watch() */
+
+    /* The temporary file has the pages of the frames from FIRST_FRAME on, without their headers: only a
+     * commit or a recovery would read those. */
+    bool has_spilled;
+    sqlite3_file *spill; /* NULL until the first page */
+    uint64_t first_frame, spilled_bytes;
+};
+
+struct private_file {
+    struct vfs_layer_file file;
+    bool is_wal;
 };
 
 static struct private_vfs *vfs_of(sqlite3_file *f)
@@ -15,20 +30,88 @@ static struct private_vfs *vfs_of(sqlite3_file *f)
     return (struct private_vfs *)(void *)((struct vfs_layer_file *)(void *)f)->layer;
 }
 
+static bool is_wal(sqlite3_file *f)
+{
+    return ((struct private_file *)(void *)f)->is_wal;
+}
+
+/* True if the N bytes at AT of the WAL are the page of a frame. */
+static bool is_page(int n, sqlite3_int64 at)
+{
+    return n == PAGE_BYTES && at == wal_frame_offset(wal_frame_at((uint64_t)at)) + WAL_FRAME_HEADER_BYTES;
+}
+
+static sqlite3_int64 spill_offset(const struct private_vfs *v, sqlite3_int64 at)
+{
+    return (sqlite3_int64)(wal_frame_at((uint64_t)at) - v->first_frame) * PAGE_BYTES;
+}
+
 static int read_watched(sqlite3_file *f, void *p, int n, sqlite3_int64 at)
 {
     sqlite3_file *below = ((struct vfs_layer_file *)(void *)f)->below;
     struct private_vfs *v = vfs_of(f);
 
-    if (v->look != NULL && ++v->reads % PRIVATE_VFS_LOOK_READS == 0) {
+    if (++v->reads % PRIVATE_VFS_LOOK_READS == 0 && v->look != NULL) {
         v->look(v->ctx);
     }
-    return below->pMethods->xRead(below, p, n, at);
+    if (v->spill == NULL || !is_wal(f) || wal_frame_at((uint64_t)at) < v->first_frame) {
+        return below->pMethods->xRead(below, p, n, at);
+    }
+    return is_page(n, at) ? v->spill->pMethods->xRead(v->spill, p, n, spill_offset(v, at))
+                          : SQLITE_IOERR_READ;
 }
 
-static int refuse_write(UNUSED sqlite3_file *f, UNUSED const void *p, UNUSED int n, UNUSED sqlite3_int64 at)
+static int open_spill(struct private_vfs *v)
 {
-    return SQLITE_READONLY;
+    sqlite3_vfs *under = v->layer.under;
+    sqlite3_file *file = calloc(1, (size_t)under->szOsFile);
+    int flags = SQLITE_OPEN_TEMP_JOURNAL | SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE |
+                SQLITE_OPEN_EXCLUSIVE | SQLITE_OPEN_DELETEONCLOSE;
+
+    if (file == NULL) {
+        return SQLITE_IOERR_NOMEM;
+    }
+    int rc = under->xOpen(under, NULL, file, flags, &flags);
+    if (rc == SQLITE_OK) {
+        v->spill = file;
+        return SQLITE_OK;
+    }
+    if (file->pMethods != NULL) {
+        file->pMethods->xClose(file);
+    }
+    free(file);
+    return rc;
+}
+
+/* SQLite appends frames after those of the snapshot, or from the first if all of those are in the database
+ * file. It overwrites only its own frames. */
+static int write_aside(sqlite3_file *f, const void *p, int n, sqlite3_int64 at)
+{
+    struct private_vfs *v = vfs_of(f);
+    uint64_t frame = wal_frame_at((uint64_t)at);
+
+    if (!is_wal(f)) {
+        return SQLITE_READONLY;
+    }
+    v->has_spilled = true;
+    if (!is_page(n, at)) {
+        bool commits = n == WAL_FRAME_HEADER_BYTES && wal_frame_commits(p);
+
+        return commits ? SQLITE_READONLY : SQLITE_OK;
+    }
+    int rc = SQLITE_OK;
+    if (v->spill == NULL) {
+        v->first_frame = frame;
+        rc = open_spill(v);
+    }
+    if (rc != SQLITE_OK || frame < v->first_frame) {
+        return rc != SQLITE_OK ? rc : SQLITE_IOERR_WRITE;
+    }
+    sqlite3_int64 offset = spill_offset(v, at);
+    if ((uint64_t)offset >= v->spilled_bytes) {
+        v->spilled_bytes = (uint64_t)offset + PAGE_BYTES;
+    }
+    return v->spill->pMethods->xWrite(v->spill, p, n, offset);
 }
 
 static int refuse_truncate(UNUSED sqlite3_file *f, UNUSED sqlite3_int64 size)
@@ -56,9 +139,13 @@ static void no_barrier(UNUSED sqlite3_file *f)
 {
 }
 
-static int map_copy(sqlite3_file *f, int i, int bytes, UNUSED int extend, void volatile **ret_region)
+static int map_copy(sqlite3_file *f, int i, int bytes, int extend, void volatile **ret_region)
 {
-    const struct private_vfs *v = vfs_of(f);
+    struct private_vfs *v = vfs_of(f);
+
+    if (extend != 0 && v->has_spilled && (size_t)i == v->index.regions && !wal_index_grow(&v->index)) {
+        return SQLITE_IOERR_NOMEM;
+    }
     bool there = bytes == WAL_INDEX_REGION_BYTES && (size_t)i < v->index.regions;
 
     *ret_region = there ? v->index.region[i] : NULL;
@@ -70,9 +157,12 @@ static int open_file(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, int
 {
     struct vfs_layer *layer = (struct vfs_layer *)(void *)vfs;
 
-    return (flags & (SQLITE_OPEN_MAIN_DB | SQLITE_OPEN_WAL)) != 0
-               ? vfs_layer_open(layer, name, (struct vfs_layer_file *)(void *)file, flags, ret_flags)
-               : vfs_layer_pass(layer, name, file, flags, ret_flags);
+    if ((flags & (SQLITE_OPEN_MAIN_DB | SQLITE_OPEN_WAL)) == 0) {
+        return vfs_layer_pass(layer, name, file, flags, ret_flags);
+    }
+    struct private_file *own = (struct private_file *)(void *)file;
+    own->is_wal = (flags & SQLITE_OPEN_WAL) != 0;
+    return vfs_layer_open(layer, name, &own->file, flags, ret_flags);
 }
 
 static int delete_nothing(UNUSED sqlite3_vfs *vfs, UNUSED const char *name, UNUSED int sync_dir)
@@ -84,7 +174,7 @@ int private_vfs_new(const char *under, struct private_vfs **ret_vfs, struct erro
 {
     static const sqlite3_io_methods own = {
         .xRead = read_watched,
-        .xWrite = refuse_write,
+        .xWrite = write_aside,
         .xTruncate = refuse_truncate,
         .xSync = do_nothing,
         .xLock = pretend_lock,
@@ -95,7 +185,7 @@ int private_vfs_new(const char *under, struct private_vfs **ret_vfs, struct erro
         .xShmUnmap = do_nothing,
     };
     struct vfs_layer *layer;
-    TRY(vfs_layer_new(sizeof(struct private_vfs), under, "private", open_file, sizeof(struct vfs_layer_file),
+    TRY(vfs_layer_new(sizeof(struct private_vfs), under, "private", open_file, sizeof(struct private_file),
                       &own, &layer, e));
     layer->vfs.xDelete = delete_nothing;
     *ret_vfs = (struct private_vfs *)(void *)layer;
@@ -105,6 +195,10 @@ int private_vfs_new(const char *under, struct private_vfs **ret_vfs, struct erro
 void private_vfs_free(struct private_vfs *v)
 {
     if (v != NULL) {
+        if (v->spill != NULL) {
+            v->spill->pMethods->xClose(v->spill);
+            free(v->spill);
+        }
         wal_index_close(&v->index);
         vfs_layer_free(&v->layer);
     }
@@ -117,6 +211,7 @@ const char *private_vfs_name(const struct private_vfs *v)
 
 int private_vfs_show(struct private_vfs *v, const struct wal_index *snapshot, struct error *e)
 {
+    assert(!v->has_spilled);
     return wal_index_copy(&v->index, snapshot, e);
 }
 
@@ -125,4 +220,19 @@ void private_vfs_watch(struct private_vfs *v, void (*look)(void *ctx), void *ctx
     v->look = look;
     v->ctx = ctx;
     v->reads = 0;
+}
+
+uint64_t private_vfs_reads(const struct private_vfs *v)
+{
+    return v->reads;
+}
+
+bool private_vfs_has_spilled(const struct private_vfs *v)
+{
+    return v->has_spilled;
+}
+
+uint64_t private_vfs_spilled_bytes(const struct private_vfs *v)
+{
+    return v->spilled_bytes;
 }

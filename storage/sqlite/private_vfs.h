@@ -1,10 +1,10 @@
-/* private_vfs: lets one SQLite connection change a database in WAL mode in its own memory, beside the real
+/* private_vfs: lets one SQLite connection change a database in WAL mode for itself alone, beside the real
  * writer.
  *
  * The connection gets a copy of the WAL index, so it sees one snapshot, and its locks are simulated, so it
- * neither waits for another connection nor blocks one. Every write to the database or the WAL is refused: the
- * connection must not spill its cache, and can only roll back. Nothing here keeps a checkpoint from changing
- * what it reads: another connection, the pin, must hold the same snapshot.
+ * neither waits for another connection nor blocks one. It can only roll back. If it spills its cache, the
+ * pages that it appends to the WAL go to a temporary file instead. Nothing here keeps a checkpoint from
+ * changing what it reads: another connection, the pin, must hold the same snapshot.
  *
  * Threads: one at a time, together with its connection. */
 #ifndef QUORATE_STORAGE_SQLITE_PRIVATE_VFS_H
@@ -24,9 +24,15 @@ void private_vfs_free(struct private_vfs *v);
 const char *private_vfs_name(const struct private_vfs *v);
 
 /* Makes the connection see SNAPSHOT, which is copied. Call before the connection is opened, and between its
- * transactions. Errors: Q_NOMEM. */
+ * transactions, unless it has spilled. Errors: Q_NOMEM. */
 int private_vfs_show(struct private_vfs *v, const struct wal_index *snapshot, struct error *e);
 /* LOOK is called once every PRIVATE_VFS_LOOK_READS file reads. NULL removes the callback. */
 void private_vfs_watch(struct private_vfs *v, void (*look)(void *ctx), void *ctx);
+/* The number of file reads since private_vfs_watch(). */
+uint64_t private_vfs_reads(const struct private_vfs *v);
+/* True once the connection has begun to spill. It cannot be shown another snapshot then. */
+bool private_vfs_has_spilled(const struct private_vfs *v);
+/* The size of the temporary file. */
+uint64_t private_vfs_spilled_bytes(const struct private_vfs *v);
 
 #endif

@@ -31,6 +31,16 @@ void wal_index_close(struct wal_index *index)
     free((void *)index->region);
 }
 
+bool wal_index_grow(struct wal_index *index)
+{
+    if (!array_grow((void *)&index->region, index->regions, &index->cap, sizeof *index->region) ||
+        (index->region[index->regions] = calloc(1, WAL_INDEX_REGION_BYTES)) == NULL) {
+        return false;
+    }
+    index->regions++;
+    return true;
+}
+
 /* Returns SQLite's code. */
 static int copy_region(struct wal_index *index, struct source from, size_t i, size_t bytes)
 {
@@ -46,12 +56,8 @@ static int copy_region(struct wal_index *index, struct source from, size_t i, si
         return SQLITE_IOERR_SHMMAP;
     }
     assert(i <= index->regions);
-    if (i == index->regions) {
-        if (!array_grow((void *)&index->region, index->regions, &index->cap, sizeof *index->region) ||
-            (index->region[i] = calloc(1, WAL_INDEX_REGION_BYTES)) == NULL) {
-            return SQLITE_NOMEM;
-        }
-        index->regions++;
+    if (i == index->regions && !wal_index_grow(index)) {
+        return SQLITE_NOMEM;
     }
     memcpy(index->region[i], (const void *)(uintptr_t)region, bytes);
     return SQLITE_OK;

@@ -28,6 +28,8 @@ void wal_index_close(struct wal_index *index);
 /* Copies the WAL index of PIN, which has just begun to read. No connection may have committed or restarted
  * the WAL since then. Errors: SQLite's; Q_NOMEM. */
 int wal_index_take(struct wal_index *index, sqlite3 *pin, struct error *e);
+/* Adds an empty region. Returns false if there is no memory. */
+bool wal_index_grow(struct wal_index *index);
 /* Errors: Q_NOMEM. */
 int wal_index_copy(struct wal_index *index, const struct wal_index *from, struct error *e);
 

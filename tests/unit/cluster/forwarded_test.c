@@ -3,6 +3,7 @@
 
 #include "cluster/context/command_version.h"
 #include "cluster/context/rpc.h"
+#include "cluster/requests/long_entries.h"
 #include "cluster/requests/requests.h"
 #include "cluster/requests/trials.h"
 #include "raft_glue/member/consensus.h"
@@ -56,6 +57,11 @@ bool consensus_read_with(struct consensus *c, uint64_t id, uint64_t term)
 
 void consensus_send_commit(struct consensus *c, uint64_t id, uint64_t index)
 {
+}
+
+uint64_t long_entries_read_index(const struct context *c, uint64_t commit)
+{
+    return commit;
 }
 
 void requests_submit(struct requests *rs, struct replica_request *request)

@@ -20,12 +20,13 @@ struct consensus {
 struct batcher {
     struct batcher_command *pushed[WRITES * 2];
     unsigned count;
+    uint64_t long_index;
 };
 
 struct store {
     struct trial next; /* what the next try finds */
     struct trial_limits limits;
-    unsigned tries;
+    unsigned tries, tries_aside;
     uint64_t schema;
 };
 
@@ -42,7 +43,7 @@ struct write {
     unsigned answers;
     struct error said;
     size_t result_len;
-    bool dry, keyed;
+    bool dry, keyed, is_patient;
 };
 
 static struct scene {
@@ -51,7 +52,7 @@ static struct scene {
     struct batcher batcher;
     struct store store;
     struct env_timer timer;
-    struct env_work *work;
+    struct env_work *work, *long_work;
     struct turn turn;
     struct trials *trials;
     struct write write[WRITES];
@@ -94,8 +95,10 @@ static void timer_free(struct env_timer *timer)
 
 static void run(struct env *env, struct env_work *work)
 {
-    assert_null(of(env)->work);
-    of(env)->work = work;
+    struct env_work **place = work->thread == ENV_TRIAL ? &of(env)->long_work : &of(env)->work;
+
+    assert_null(*place);
+    *place = work;
 }
 
 static const struct env_ops ops = {
@@ -154,6 +157,51 @@ int store_try(struct store *s, const struct trial_limits *limits, const void *co
         ret_trial->result_len = 5;
     }
     return 0;
+}
+
+int store_try_aside(struct store *s, const struct trial_limits *limits, const void *command, size_t n,
+                    struct trial *ret_trial, struct error *e)
+{
+    s->tries_aside++;
+    return store_try(s, limits, command, n, ret_trial, e);
+}
+
+uint64_t batcher_long_index(const struct batcher *b)
+{
+    return b->long_index;
+}
+
+void long_writes_add(struct long_writes *l, struct long_write *w, struct cursor account)
+{
+    w->id = 1;
+}
+
+void long_write_set_sql(struct long_write *w, struct cursor sql)
+{
+}
+
+void long_writes_move(struct long_write *from, struct long_write *to)
+{
+}
+
+void long_writes_remove(struct long_write *w)
+{
+    w->id = 0;
+}
+
+bool long_writes_block_log(const struct long_writes *l)
+{
+    return false;
+}
+
+bool long_writes_explain_wait(const struct long_writes *l, uint64_t waited_ms, struct error *ret_why)
+{
+    return false;
+}
+
+uint64_t long_writes_patience_ms(const struct context *c)
+{
+    return 600000;
 }
 
 struct row_ids *store_row_ids(struct store *s)
@@ -284,6 +332,7 @@ static int push(unsigned i, const char *sql)
     w->command = (struct trials_command){.bytes = w->bytes.data,
                                          .len = w->bytes.len,
                                          .deadline_ms = scene.now_us / 1000 + 10000,
+                                         .requester.is_patient = w->is_patient,
                                          .done = done};
     return trials_push(scene.trials, &w->command, &w->decoded, &e);
 }
@@ -296,14 +345,19 @@ static void fire(void)
     scene.timer.fire(scene.timer.owner);
 }
 
-static void finish_run(void)
+static void finish(struct env_work **place)
 {
-    struct env_work *work = scene.work;
+    struct env_work *work = *place;
 
     assert_non_null(work);
     work->run(work);
-    scene.work = NULL;
+    *place = NULL;
     work->done(work);
+}
+
+static void finish_run(void)
+{
+    finish(&scene.work);
 }
 
 static void try_all(void)
@@ -464,31 +518,98 @@ TEST_CASE_WITH(one_that_rolls_back_gets_an_entry_of_its_own, set_up, tear_down)
     assert_true(scene.batcher.pushed[0]->alone);
 }
 
-TEST_CASE_WITH(long_writes_are_tried_one_by_one_and_short_ones_before_them, set_up, tear_down)
+/* Write I needs more than a short trial. Its next one passes after 3 s. */
+static void push_long(unsigned i)
 {
     scene.store.next = (struct trial){.end = TRIAL_REFUSED, .too_long = true};
-    push(0, "UPDATE t SET a = 1");
-    push(1, "UPDATE t SET a = 2");
+    push(i, "UPDATE t SET a = 1");
     try_all();
     assert_int_equal(scene.store.limits.elapsed_ns, TRIALS_SHORT_MS * 1000000);
-    assert_int_equal(scene.write[0].answers, 0);
-
+    assert_int_equal(scene.write[i].answers, 0);
     scene.store.next = (struct trial){.end = TRIAL_PASSED, .elapsed_ns = UINT64_C(3000) * 1000000};
-    finish_run(); /* the first, with all its time */
+}
+
+TEST_CASE_WITH(long_writes_are_tried_one_by_one_with_pauses_between_them, set_up, tear_down)
+{
+    push_long(0);
+    push_long(1);
+
+    finish(&scene.long_work);
     assert_int_equal(scene.store.limits.elapsed_ns, UINT64_C(5000) * 1000000);
     assert_int_equal(scene.batcher.count, 1);
-    assert_null(scene.work); /* the second waits until the first is applied */
-
-    scene.store.next.elapsed_ns = 0;
-    push(2, "UPDATE t SET a = 3");
-    try_all();
-    assert_int_equal(scene.batcher.count, 2);
+    assert_true(scene.batcher.pushed[0]->is_long);
+    assert_null(scene.long_work); /* the second waits until the first is applied */
 
     applied(0, Q_OK);
-    assert_null(scene.work); /* and as much time as the try took belongs to others */
+    assert_null(scene.long_work); /* and as much time as the try took belongs to others */
     assert_int_equal(scene.timer.at_us - 1 - scene.now_us, 3000000);
+    fire();
+    finish(&scene.long_work);
+    assert_int_equal(scene.batcher.count, 2);
+}
+
+TEST_CASE_WITH(a_long_trial_holds_neither_the_apply_thread_nor_the_turn, set_up, tear_down)
+{
+    push_long(0);
+    assert_non_null(scene.long_work);
+    assert_int_equal(scene.turn.writing, 0);
+
+    push(1, "UPDATE t SET a = 3");
     try_all();
-    assert_int_equal(scene.batcher.count, 3);
+
+    assert_int_equal(scene.batcher.count, 1);
+    assert_false(scene.batcher.pushed[0]->is_long);
+    assert_int_equal(scene.store.tries_aside, 0);
+}
+
+TEST_CASE_WITH(a_long_write_is_tried_once_more_if_the_schema_has_changed_meanwhile, set_up, tear_down)
+{
+    push_long(0);
+    scene.store.schema++;
+    finish(&scene.long_work);
+    assert_int_equal(scene.batcher.count, 0);
+    assert_int_equal(scene.turn.writing, 1);
+
+    fire();
+    scene.store.schema++;
+    finish(&scene.long_work);
+
+    assert_int_equal(scene.batcher.count, 1);
+    assert_int_equal(scene.store.tries_aside, 2);
+}
+
+TEST_CASE_WITH(the_trial_of_a_patient_write_does_not_end_with_its_timeout, set_up, tear_down)
+{
+    scene.write[0].is_patient = true;
+    push_long(0);
+    finish(&scene.long_work);
+
+    assert_int_equal(scene.store.limits.elapsed_ns, UINT64_C(600000) * 1000000);
+    assert_false(scene.store.limits.may_skip); /* the operator has set a limit of memory */
+}
+
+TEST_CASE_WITH(no_trial_waits_on_the_apply_thread_behind_a_long_entry, set_up, tear_down)
+{
+    scene.batcher.long_index = 7;
+    push(0, "UPDATE t SET a = 1");
+    fire();
+    assert_null(scene.work);
+
+    scene.batcher.long_index = 0;
+    trials_poll(scene.trials);
+    assert_non_null(scene.work);
+}
+
+TEST_CASE_WITH(a_long_trial_ends_with_the_leadership, set_up, tear_down)
+{
+    push_long(0);
+    scene.consensus.leads = false;
+    trials_tick(scene.trials);
+    assert_int_equal(scene.write[0].said.code, Q_NOT_LEADER);
+
+    finish(&scene.long_work);
+    assert_true(atomic_load(scene.store.limits.ends));
+    assert_int_equal(scene.write[0].answers, 1);
 }
 
 TEST_CASE_WITH(one_that_cannot_be_stopped_is_answered_and_another_node_leads, set_up, tear_down)

@@ -173,11 +173,11 @@ TURN_TEST(a_turn_is_over_after_its_time_if_more_than_a_job_waits)
     assert_false(send_write(1, "CALL nightly_job()", true));
     pass(4);
     assert_false(send_write(2, "DELETE FROM t", false));
-    assert_false(turn_is_over(&scene.turn));
+    assert_false(turn_is_over(&scene.turn, 0));
     pass(1);
-    assert_true(turn_is_over(&scene.turn));
+    assert_true(turn_is_over(&scene.turn, 0));
     leave(2);
-    assert_false(turn_is_over(&scene.turn));
+    assert_false(turn_is_over(&scene.turn, 0));
 }
 
 TURN_TEST(a_party_rests_for_as_long_as_it_has_made_others_wait)

@@ -26,8 +26,9 @@ struct scene {
     unsigned all_done, advances, divergences, fatals;
     uint64_t diverged_at;
     struct error fatal;
-    uint64_t stop_at; /* stops the applier when this entry is told */
-    uint64_t full_at; /* the disk is full after this entry was told; 0: never */
+    uint64_t released; /* long entries up to this index may be applied */
+    uint64_t stop_at;  /* stops the applier when this entry is told */
+    uint64_t full_at;  /* the disk is full after this entry was told; 0: never */
 };
 
 static void on_applied(void *ctx, uint64_t index, uint64_t term, struct cursor results)
@@ -53,6 +54,11 @@ static void on_applied(void *ctx, uint64_t index, uint64_t term, struct cursor r
     if (index == s->full_at) {
         faulty_vfs_fail_writes(SQLITE_FULL);
     }
+}
+
+static bool may_apply_long(void *ctx, uint64_t index, uint64_t term)
+{
+    return index <= ((struct scene *)ctx)->released;
 }
 
 static void on_advanced(void *ctx)
@@ -99,6 +105,7 @@ static void open_scene(struct scene *s, const char *vfs)
         .consensus = &s->consensus,
         .store = s->store,
         .applied = on_applied,
+        .may_apply_long = may_apply_long,
         .advanced = on_advanced,
         .differs = on_differs,
         .fatal = on_fatal,
@@ -579,4 +586,38 @@ ROOM_TEST(a_disk_that_fails_while_an_entry_waits_is_fatal)
     assert_int_equal(s->fatals, 1);
     assert_int_equal(s->fatal.code, Q_IO);
     assert_int_equal(s->applied, 0);
+}
+
+static void append_long(struct scene *s)
+{
+    append_batch(s, &(struct batch){.command_version = COMMAND_VERSION_MAX, .is_long = true}, 1, 8);
+}
+
+APPLIER_TEST(a_long_entry_waits_until_it_is_released_and_the_entries_before_it_do_not)
+{
+    append_entries(s, 2);
+    append_long(s);
+    append_entries(s, 2);
+
+    apply_all(s);
+    assert_int_equal(s->applied, 2);
+    assert_int_equal(applier_held_index(s->applier), 3);
+
+    s->released = 3;
+    apply_all(s);
+    assert_int_equal(s->applied, 5);
+    assert_int_equal(applier_held_index(s->applier), 0);
+}
+
+APPLIER_TEST(a_long_entry_has_a_run_of_its_own)
+{
+    s->released = UINT64_MAX;
+    append_entries(s, 2);
+    append_long(s);
+    append_entries(s, 2);
+
+    apply_all(s);
+
+    assert_int_equal(s->applied, 5);
+    assert_int_equal(s->advances, 3);
 }

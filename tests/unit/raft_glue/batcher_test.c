@@ -707,3 +707,37 @@ BATCHER_TEST(a_stop_fails_everything)
     wait_ms(s, 1000);
     expect(s, 0, Q_UNKNOWN, NULL);
 }
+
+BATCHER_TEST(a_long_command_has_an_entry_of_its_own_and_others_stay_in_the_queue_until_it_is_applied)
+{
+    batcher_set_conditions(s->batcher, (struct batcher_conditions){.command_version = COMMAND_VERSION_MAX});
+    s->callers[0].command.is_long = true;
+    submit(s, 3);
+    assert_int_equal(s->consensus.last, 1);
+    assert_true(batch_at(s, 1).is_long);
+    assert_int_equal(batch_at(s, 1).commands, 1);
+    assert_int_equal(batcher_long_index(s->batcher), 1);
+    assert_int_equal(batcher_cancel(s->batcher, &s->callers[1].command, &s->error), Q_TIMEOUT);
+
+    commit(s, 1);
+    apply(s, 1, s->consensus.term, 1);
+    poll(s);
+
+    assert_int_equal(batcher_long_index(s->batcher), 0);
+    assert_false(batch_at(s, 2).is_long);
+}
+
+BATCHER_TEST(an_entry_is_not_marked_as_long_for_older_members_and_counts_only_in_its_term)
+{
+    s->callers[0].command.is_long = s->callers[1].command.is_long = true;
+    submit(s, 1);
+    assert_int_equal(batcher_long_index(s->batcher), 0);
+
+    batcher_set_conditions(s->batcher, (struct batcher_conditions){.command_version = COMMAND_VERSION_MAX});
+    submit(s, 1);
+    assert_int_equal(batcher_long_index(s->batcher), 2);
+
+    lose_leadership(s);
+    lead_again(s);
+    assert_int_equal(batcher_long_index(s->batcher), 0);
+}

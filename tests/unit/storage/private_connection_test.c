@@ -41,15 +41,20 @@ static void open_bank(struct kit *k)
     kit_put(k, "test", "0", "a");
 }
 
-static struct client begin(struct store *s, bool writes)
+static struct client begin_within(struct store *s, bool writes, uint64_t memory_max)
 {
     const struct open_transaction_config config = {
-        .writes = writes, .bytes_max = 65536, .memory_max = 1 << 30};
+        .writes = writes, .bytes_max = 65536, .memory_max = memory_max};
     struct client c = {.stream.phase = STREAM_OPEN};
     struct error e;
 
     CHECK(open_transaction_new(store_transactions(s), &config, &c.transaction, &e) == 0);
     return c;
+}
+
+static struct client begin(struct store *s, bool writes)
+{
+    return begin_within(s, writes, 1 << 30);
 }
 
 /* One request. Returns the first value of the last statement: 0 if it has none, or FAILED. */
@@ -335,4 +340,103 @@ KIT_TEST(transactions_keep_their_snapshots_beside_a_writer_of_keys_and_checkpoin
                 "SELECT sum(balance), max(balance) = 100 + 299 * (SELECT count(*) FROM journal) FROM account",
                 "... | 30000,1");
     expect_read(k, "PRAGMA integrity_check", "... | 'ok'");
+}
+
+enum { SMALL_MEMORY = 1024 * 1024 }; /* less than the accounts take */
+
+static void open_bank_with_small_cache(struct kit *k)
+{
+    open_bank(k);
+    k->config.cache_bytes = 256 * 1024;
+    kit_reopen(k);
+}
+
+KIT_TEST(only_a_migration_may_change_more_pages_than_fit_into_its_memory, open_bank_with_small_cache)
+{
+    struct client c = begin_within(k->s, true, SMALL_MEMORY);
+    assert_int_equal(ask(&c, "UPDATE account SET balance = 7"), FAILED);
+    assert_int_equal(c.stream.failure, STREAM_TOO_MUCH_MEMORY);
+    open_transaction_free(c.transaction);
+
+    c = begin_within(k->s, true, SMALL_MEMORY);
+    ask(&c,
+        "CREATE TABLE new (id INTEGER PRIMARY KEY, filler, balance); INSERT INTO new SELECT * FROM account");
+    ask(&c, "SAVEPOINT s; UPDATE new SET balance = 0; ROLLBACK TO s; UPDATE new SET balance = balance + 1");
+    assert_int_equal(ask(&c, "DROP TABLE account; ALTER TABLE new RENAME TO account"), 0);
+    assert_int_equal(ask(&c, "SELECT sum(balance) FROM account"), SUM + ACCOUNTS);
+    assert_in_range(open_transaction_work(c.transaction).memory, 1, SMALL_MEMORY);
+    assert_in_range(open_transaction_work(c.transaction).disk_bytes, 2 * ACCOUNTS * 4096, UINT32_MAX);
+    expect_read(k, "SELECT sum(balance) FROM account", "rows ... | 30000");
+
+    kit_answer(k, commit(&c));
+    expect_read(k, "SELECT sum(balance) FROM account", "rows ... | 30300");
+}
+
+KIT_TEST(the_next_transaction_sees_no_page_that_a_migration_has_spilled, open_bank_with_small_cache)
+{
+    struct client c = begin_within(k->s, true, SMALL_MEMORY);
+    assert_int_equal(ask(&c, "CREATE TABLE new (x); UPDATE account SET balance = 7"), 0);
+    open_transaction_free(c.transaction);
+    RUN(k, "UPDATE account SET balance = 1");
+
+    c = begin(k->s, false);
+    assert_int_equal(ask(&c, "SELECT sum(balance) FROM account"), ACCOUNTS);
+    open_transaction_free(c.transaction);
+}
+
+/* The store's clock is read while an entry is applied. */
+struct during_entry {
+    struct kit *k;
+    bool is_armed;
+    int64_t sum;
+};
+
+static void *read_and_checkpoint(void *ctx)
+{
+    struct during_entry *d = ctx;
+    struct client c = begin(d->k->s, false);
+    uint64_t index;
+    struct error e;
+
+    d->sum = ask(&c, "SELECT sum(balance) FROM account");
+    open_transaction_free(c.transaction);
+    CHECK(store_checkpoint(d->k->s, &index, &e) == 0);
+    return NULL;
+}
+
+static uint64_t wait_for_other_thread(void *ctx)
+{
+    struct during_entry *d = ctx;
+    pthread_t thread;
+
+    if (d->is_armed) {
+        d->is_armed = false;
+        CHECK(pthread_create(&thread, NULL, read_and_checkpoint, d) == 0 && pthread_join(thread, NULL) == 0);
+    }
+    return 0;
+}
+
+KIT_TEST(neither_a_transaction_nor_a_checkpoint_waits_for_a_long_entry, open_bank)
+{
+    static struct during_entry d;
+    struct buf bytes = {.max = SIZE_MAX}, results = {.max = SIZE_MAX};
+    unsigned applied;
+    struct error e;
+
+    k->config.elapsed_ns = wait_for_other_thread;
+    k->config.ctx = &d;
+    kit_reopen(k);
+    struct store_entry entry = {.index = kit_position(k).index + 1, .term = k->term, .is_long = true};
+    kit_add(k, EXECUTE("UPDATE account SET balance = 7"));
+    kit_build(k, entry.index, &bytes);
+    entry.p = bytes.data;
+    entry.n = bytes.len;
+
+    d = (struct during_entry){.k = k, .is_armed = true};
+    assert_int_equal(store_apply_some(k->s, &entry, 1, &results, &applied, &e), 0);
+
+    assert_int_equal(d.sum, SUM);
+    assert_int_equal(store_shown_index(k->s), entry.index);
+    buf_close(&bytes);
+    buf_close(&results);
 }

@@ -1,0 +1,210 @@
+#include "storage/execute/schema_cost.h"
+
+#include <string.h>
+
+#include "storage/command/token.h"
+#include "storage/sqlite/page_sum.h"
+#include "storage/sqlite/statement.h"
+
+enum {
+    STATEMENTS_MAX = 16,
+    CURSORS_MAX = 16,
+    COLUMNS_MAX = 256,
+    COPIES = 3,           /* of what is written: a temporary file, the WAL, the database file */
+    ROW_BYTES = 24,       /* of a new row or index entry, besides its columns */
+    ROW_INSTRUCTIONS = 8, /* for each row, outside of the loop over the table */
+    OTHER_INSTRUCTIONS = 1000000,
+};
+
+/* The columns of EXPLAIN. */
+enum { OPCODE = 1, P1, P2, P3, P4 };
+
+/* The loop over one table or index. */
+struct pass {
+    int root, cursor; /* ROOT is 0 until the loop begins */
+    unsigned opcodes, columns, defaults;
+    bool reads_column[COLUMNS_MAX];
+};
+
+struct program {
+    sqlite3 *db;
+    sqlite3_stmt *explain;
+    int roots[CURSORS_MAX]; /* by cursor; 0 if it is on no table of a client */
+    bool is_in_loop;
+    struct pass pass;
+};
+
+static bool is_one_of(const char *opcode, const char *opcodes)
+{
+    return token_is_one_of(&(struct token){.kind = TOKEN_WORD, .p = opcode, .n = strlen(opcode)}, opcodes);
+}
+
+/* The names of SQLite's own tables are reserved, and their size follows that of the schema. */
+static bool is_of_client(sqlite3 *db, int root)
+{
+    char *sql = sqlite3_mprintf("SELECT count(*) FROM main.sqlite_schema WHERE rootpage = %d AND "
+                                "substr(name, 1, 7) = 'sqlite_' AND type = 'table'",
+                                root);
+    int64_t own = 0;
+    struct error ignored;
+    bool is_own = root == 1 || (sql != NULL && statement_ask(db, sql, NULL, &own, &ignored) == 0 && own > 0);
+
+    sqlite3_free(sql);
+    return !is_own;
+}
+
+/* A column that is read twice would make the copy larger than the table. */
+static bool add_to_pass(struct program *r, const char *opcode)
+{
+    struct pass *pass = &r->pass;
+    int p1 = sqlite3_column_int(r->explain, P1), column = sqlite3_column_int(r->explain, P2);
+
+    pass->opcodes++;
+    if (is_one_of(opcode, "next")) {
+        r->is_in_loop = false;
+        return p1 == pass->cursor;
+    }
+    if (!is_one_of(opcode, "column")) {
+        return is_one_of(opcode, "rowid realaffinity null makerecord sorterinsert insert idxinsert");
+    }
+    if (p1 != pass->cursor || column < 0 || column >= COLUMNS_MAX || pass->reads_column[column]) {
+        return false;
+    }
+    pass->reads_column[column] = true;
+    pass->columns++;
+    pass->defaults += sqlite3_column_type(r->explain, P4) != SQLITE_NULL;
+    return true;
+}
+
+static bool add_opcode(struct program *r, const char *opcode)
+{
+    int cursor = sqlite3_column_int(r->explain, P1);
+    bool is_known_cursor = cursor >= 0 && cursor < CURSORS_MAX;
+
+    if (r->is_in_loop) {
+        return add_to_pass(r, opcode);
+    }
+    if (is_one_of(opcode, "openread openwrite reopenidx") && is_known_cursor) {
+        r->roots[cursor] = sqlite3_column_int(r->explain, P2);
+        return true;
+    }
+    if (is_one_of(opcode, "rewind") && is_known_cursor) {
+        if (r->roots[cursor] == 0 || !is_of_client(r->db, r->roots[cursor])) {
+            return true;
+        }
+        r->is_in_loop = r->pass.root == 0;
+        r->pass.root = r->roots[cursor];
+        r->pass.cursor = cursor;
+        return r->is_in_loop;
+    }
+    return opcode[0] != 'V' &&
+           !is_one_of(opcode, "openread openwrite rewind last program fkcounter fkifzero sqlexec clear");
+}
+
+static bool read_program(struct program *r, struct authorizer *authorizer, const struct token_statement *s)
+{
+    char *text = sqlite3_mprintf("EXPLAIN %.*s", (int)(s->to - s->from), s->from);
+
+    authorizer_trust(authorizer, false);
+    bool is_plain = text != NULL && sqlite3_prepare_v2(r->db, text, -1, &r->explain, NULL) == SQLITE_OK &&
+                    r->explain != NULL;
+    authorizer_trust(authorizer, true);
+    authorizer_take_reason(authorizer);
+    int rc = SQLITE_ROW;
+    while (is_plain && (rc = sqlite3_step(r->explain)) == SQLITE_ROW) {
+        const char *opcode = (const char *)sqlite3_column_text(r->explain, OPCODE);
+
+        is_plain = opcode != NULL && add_opcode(r, opcode);
+    }
+    sqlite3_finalize(r->explain);
+    sqlite3_free(text);
+    return is_plain && rc == SQLITE_DONE && !r->is_in_loop;
+}
+
+/* Gets the rows of the table at page ROOT, and the length of its definition, which no default exceeds. */
+static bool measure_table(sqlite3 *db, int root, int64_t *ret_rows, int64_t *ret_definition)
+{
+    sqlite3_stmt *table = NULL;
+    struct error ignored;
+    char *count = NULL;
+
+    if (sqlite3_prepare_v2(db,
+                           "SELECT name, sql FROM main.sqlite_schema WHERE rootpage = ? AND type = 'table'",
+                           -1, &table, NULL) == SQLITE_OK &&
+        sqlite3_bind_int64(table, 1, root) == SQLITE_OK && sqlite3_step(table) == SQLITE_ROW) {
+        count = sqlite3_mprintf("SELECT count(*) FROM main.\"%w\"", sqlite3_column_text(table, 0));
+        *ret_definition = sqlite3_column_bytes(table, 1);
+    }
+    sqlite3_finalize(table);
+    bool is_measured = count != NULL && statement_ask(db, count, NULL, ret_rows, &ignored) == 0;
+    sqlite3_free(count);
+    return is_measured;
+}
+
+static bool is_of_known_kind(const struct token_statement *s)
+{
+    const char *at = s->from;
+    struct token word;
+    bool drops_column = false;
+
+    if (s->words < 3 || s->to - s->from > INT16_MAX) {
+        return false;
+    }
+    if (token_is(&s->word[0], "create")) {
+        return token_is(&s->word[token_is(&s->word[1], "unique") ? 2 : 1], "index");
+    }
+    while (token_is(&s->word[0], "alter") && token_next(&at, s->to, &word)) {
+        drops_column = drops_column || token_is(&word, "drop");
+    }
+    return drops_column || token_is(&s->word[0], "drop");
+}
+
+/* Any statement may rewrite or overwrite as many bytes as the database has. A row that is older than a column
+ * does not store its default, but the copy does. */
+static bool add_statement(sqlite3 *db, struct authorizer *authorizer, const struct token_statement *s,
+                          uint64_t database_bytes, struct schema_cost *cost)
+{
+    struct program r = {.db = db};
+    const struct pass *pass = &r.pass;
+    int64_t rows = 0, definition = 0;
+
+    if (!is_of_known_kind(s) || !read_program(&r, authorizer, s) ||
+        (pass->root != 0 && !measure_table(db, pass->root, &rows, &definition))) {
+        return false;
+    }
+    uint64_t row_bytes = ROW_BYTES + pass->columns + (pass->defaults > 0 ? (uint64_t)definition : 0);
+    if (rows > 0 && row_bytes > UINT64_MAX / COPIES / STATEMENTS_MAX / 2 / (uint64_t)rows) {
+        return false;
+    }
+    cost->instructions += OTHER_INSTRUCTIONS + (uint64_t)rows * (pass->opcodes + ROW_INSTRUCTIONS);
+    cost->bytes += COPIES * (database_bytes + (uint64_t)rows * row_bytes);
+    return true;
+}
+
+bool schema_cost_find(sqlite3 *db, struct authorizer *authorizer, const struct command *command,
+                      struct schema_cost *ret_cost)
+{
+    struct schema_cost cost = {.bytes = 0};
+    struct cursor next = command->statement;
+    unsigned statements = 0;
+    int64_t pages = 0;
+    struct error ignored;
+
+    if (statement_ask(db, "PRAGMA page_count", NULL, &pages, &ignored) != 0) {
+        return false;
+    }
+    for (uint32_t i = 0; i < command->statements; i++) {
+        const struct command_sql string = command_statement(&next);
+        const char *at = (const char *)string.sql.p;
+        struct token_statement s;
+
+        while (token_next_statement(&at, (const char *)string.sql.end, &s)) {
+            if (string.parameters > 0 || ++statements > STATEMENTS_MAX ||
+                !add_statement(db, authorizer, &s, (uint64_t)pages * PAGE_BYTES, &cost)) {
+                return false;
+            }
+        }
+    }
+    *ret_cost = cost;
+    return statements > 0;
+}
