@@ -9,6 +9,7 @@
 #include "storage/engine/private_run.h"
 #include "storage/execute/row_ids.h"
 #include "storage/sqlite/foreign_keys.h"
+#include "storage/sqlite/read_stop.h"
 #include "storage/sqlite/write_quota.h"
 
 enum {
@@ -807,6 +808,21 @@ static int run_step(struct open_transaction *t, const struct step *step, enum op
     return rv;
 }
 
+/* A migration can spend minutes in one instruction of SQLite. And the rollback of a statement or a savepoint
+ * loads all pages that it restores into memory. */
+static bool must_stop_reading(void *transaction)
+{
+    struct open_transaction *t = transaction;
+
+    if (!open_transaction_migrates(t) || t->lease.connection == NULL) {
+        return false;
+    }
+    if (private_connection_memory(t->lease.connection) > t->config.memory_max) {
+        open_transaction_stop(t, STREAM_TOO_MUCH_MEMORY);
+    }
+    return is_stopped(t);
+}
+
 static enum open_transaction_end run_steps(struct open_transaction *t, uint64_t disk_bytes)
 {
     enum open_transaction_end end = OPEN_CONTINUES;
@@ -820,7 +836,9 @@ static enum open_transaction_end run_steps(struct open_transaction *t, uint64_t 
 
         atomic_store(&t->runs, step_is_statement(step.kind) ? step.bytes.p : NULL);
         write_quota_begin(disk_bytes, is_stopped, t);
+        read_stop_begin(must_stop_reading, t);
         int rv = run_step(t, &step, &end, &e);
+        read_stop_end();
         if (write_quota_end(&written)) {
             open_transaction_stop(t, STREAM_NO_ROOM);
         }

@@ -361,7 +361,8 @@ KIT_TEST(only_a_migration_may_change_more_pages_than_fit_into_its_memory, open_b
     c = begin_within(k->s, true, SMALL_MEMORY);
     ask(&c,
         "CREATE TABLE new (id INTEGER PRIMARY KEY, filler, balance); INSERT INTO new SELECT * FROM account");
-    ask(&c, "SAVEPOINT s; UPDATE new SET balance = 0; ROLLBACK TO s; UPDATE new SET balance = balance + 1");
+    ask(&c, "SAVEPOINT s; UPDATE new SET balance = 0 WHERE id < 99; ROLLBACK TO s; UPDATE new SET balance = "
+            "balance + 1");
     assert_int_equal(ask(&c, "DROP TABLE account; ALTER TABLE new RENAME TO account"), 0);
     assert_int_equal(ask(&c, "SELECT sum(balance) FROM account"), SUM + ACCOUNTS);
     assert_in_range(open_transaction_work(c.transaction).memory, 1, SMALL_MEMORY);
@@ -370,6 +371,17 @@ KIT_TEST(only_a_migration_may_change_more_pages_than_fit_into_its_memory, open_b
 
     kit_answer(k, commit(&c));
     expect_read(k, "SELECT sum(balance) FROM account", "rows ... | 30300");
+}
+
+KIT_TEST(a_migration_ends_if_a_rollback_to_a_savepoint_needs_more_than_its_memory, open_bank_with_small_cache)
+{
+    struct client c = begin_within(k->s, true, SMALL_MEMORY);
+    assert_int_equal(ask(&c, "CREATE TABLE new (x); SAVEPOINT s; UPDATE account SET balance = 7"), 0);
+
+    assert_int_equal(ask(&c, "ROLLBACK TO s"), FAILED);
+
+    assert_int_equal(c.stream.failure, STREAM_TOO_MUCH_MEMORY);
+    open_transaction_free(c.transaction);
 }
 
 KIT_TEST(the_next_transaction_sees_no_page_that_a_migration_has_spilled, open_bank_with_small_cache)
