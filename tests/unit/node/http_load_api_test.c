@@ -157,7 +157,7 @@ COPY_TEST(no_piece_waits_behind_one_that_builds_an_index)
     assert_int_equal(most_under_way, 1);
 }
 
-COPY_TEST(the_end_of_a_load_may_take_any_time_unless_its_client_has_set_a_long_timeout)
+COPY_TEST(the_end_of_a_load_is_patient_unless_its_client_has_set_a_long_timeout)
 {
     size_t n;
     uint8_t *p = make_file(s, "CREATE TABLE t (a)", &n);
