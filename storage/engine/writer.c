@@ -1441,9 +1441,14 @@ static int try_watched(struct watch *watch, const void *p, size_t n, struct tria
     budget_watch(&w->budget, w->db, trial_must_stop, watch);
     write_quota_begin(limits->bytes, trial_must_stop, watch);
     read_stop_begin(trial_must_stop, watch);
+    /* With MAY_SKIP, no limit needs the true time of the write. A COMMIT, which may also come in parts,
+     * compares the hashes of its rows. */
+    digest_skip_rows(w->digest, limits->may_skip && command_is_sql(command.op) &&
+                                    (command.flags & COMMAND_RECORDED) == 0);
     w->is_in_trial = true;
     int rv = run_trial(w, limits, &bytes, e);
     w->is_in_trial = false;
+    digest_skip_rows(w->digest, false);
     read_stop_end();
     bool over = write_quota_end(&ret_trial->bytes);
     ret_trial->rolls_back = transaction_lost(&w->transaction);

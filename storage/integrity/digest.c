@@ -41,6 +41,7 @@ struct mark {
 struct digest {
     OBJECT_MAGIC;
     bool hooked, blind;
+    bool skips_rows;   /* digest_skip_rows() */
     bool settings;     /* FTS5 settings were written, and digest_settle() has not handled that yet */
     bool had_settings; /* digest_settle() has handled some since digest_take_settings() */
     bool ends_alter;   /* within digest_end_alter() */
@@ -276,7 +277,7 @@ static void on_change(void *context, UNUSED sqlite3 *db, int operation, const ch
             note_clients_row(d, t, operation, before, after);
         }
         rv = save_old_sum(d, t, &e);
-        if (rv == Q_OK) {
+        if (rv == Q_OK && !(d->skips_rows && !t->of_store && t->source == DIGEST_BY_HOOK)) {
             rv = digest_rows_change(&d->rows, t, operation, before, after, &e);
         }
     }
@@ -1091,6 +1092,11 @@ void digest_watch_rows(struct digest *d,
 {
     d->row_watcher = changed;
     d->row_watcher_ctx = ctx;
+}
+
+void digest_skip_rows(struct digest *d, bool skips)
+{
+    d->skips_rows = skips;
 }
 
 void digest_forget_failure(struct digest *d)

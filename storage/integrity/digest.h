@@ -135,6 +135,9 @@ int digest_follow_rows(struct digest *d, struct error *e);
 int digest_begin_alter(struct digest *d, struct error *e);
 int digest_end_alter(struct digest *d, struct error *e);
 
+/* While SKIPS, changed rows of clients' ordinary tables are not hashed, which halves the time of an UPDATE.
+ * Their sums and effects are then wrong, so the transaction must be rolled back. */
+void digest_skip_rows(struct digest *d, bool skips);
 /* Call after a rollback of the whole transaction: clears an error that the hook has recorded in it. */
 void digest_forget_failure(struct digest *d);
 /* PRAGMA schema_version as of the last digest_follow(). */

@@ -146,6 +146,17 @@ KIT_TEST(a_rollback_that_needs_too_much_memory_is_refused_and_leaves_no_page_in_
     expect_write(k, "UPDATE t SET n = n + 10 WHERE id = 6000 RETURNING n", "rows n | 10");
 }
 
+KIT_TEST(a_trial_that_hashes_no_rows_leaves_the_digest_right, set_up)
+{
+    struct trial_limits limits = wide_limits();
+    limits.may_skip = true;
+
+    assert_int_equal(try(k, &limits, "UPDATE t SET n = 1 WHERE id < 99").end, TRIAL_PASSED);
+    RUN(k, "UPDATE t SET n = 2 WHERE id < 9");
+
+    kit_check(k);
+}
+
 /* SQLite would read each of them into memory. */
 KIT_TEST(a_drop_that_is_refused_does_not_read_its_pages_back, set_up)
 {
