@@ -9,13 +9,13 @@
 
 /* The command tables, in the order of --help. Commands with the same first word are adjacent. */
 static const struct command *const tables[] = {
-    sql_commands,        kv_commands,      kv_list_commands, blob_commands,          run_commands,
-    file_commands,       call_commands,    follow_commands,  procedure_commands,     rule_commands,
-    audit_commands,      account_commands, status_commands,  events_commands,        doctor_commands,
-    verify_commands,     vacuum_commands,  member_commands,  backup_create_commands, backup_commands,
-    backup_log_commands, restore_commands, key_commands,     key_rotate_commands,    recover_commands,
-    copy_commands,       import_commands,  bench_commands,   setup_commands,         local_commands,
-    log_commands};
+    sql_commands,     kv_commands,         kv_list_commands, blob_commands,      run_commands,
+    file_commands,    call_commands,       follow_commands,  procedure_commands, rule_commands,
+    audit_commands,   account_commands,    status_commands,  events_commands,    doctor_commands,
+    verify_commands,  vacuum_commands,     write_commands,   member_commands,    backup_create_commands,
+    backup_commands,  backup_log_commands, restore_commands, key_commands,       key_rotate_commands,
+    recover_commands, copy_commands,       import_commands,  bench_commands,     setup_commands,
+    local_commands,   log_commands};
 
 const struct command *command_at(unsigned i)
 {

@@ -14,11 +14,15 @@
 #include "env/env_thread.h"
 #include "env/thread_state.h"
 #include "node/encryption.h"
+#include "storage/command/check_statement.h"
+#include "storage/command/token.h"
 #include "storage/sql/expansion.h"
 
 /* A caller waits this long beyond its timeout, because the loop ends the call at the deadline with a more
  * precise error. */
 enum { LEAVE_MS = 500 };
+
+enum { WATCH_MS = 1000 }; /* interval at which a patient call looks for long writes */
 
 /* Bytes of stack that every caller is assumed to have left: half of what quorate.h requires. */
 enum { CALLER_STACK = 32 * 1024 };
@@ -124,15 +128,53 @@ static int call_submit(struct call *call, struct error *e)
     return node_run_on_loop(call->node, &call->visit, e) ? 0 : Q_CLOSED;
 }
 
+static void on_watch(struct loop_queue_item *watch)
+{
+    struct call *call = CONTAINER_OF(watch, struct call, watch);
+    struct long_write_view writes[LONG_WRITES_MAX];
+
+    if (replica_long_writes(node_replica(call->node), writes) > 0) {
+        atomic_store(&call->saw_long_write, true);
+        if (atomic_load(&call->leave_ms) != UINT64_MAX) {
+            call_prolong(call, node_request_timeout_ms(call->node));
+        }
+    }
+    atomic_store(&call->is_watching, false);
+    call_release(call);
+}
+
+/* Asks the loop to restart the timeout if the leader has a long write. If that is the write of another
+ * client, the replica ends the call in time. CALL is locked and has not ended, so its node exists. */
+static void watch_long_writes(struct call *call)
+{
+    struct error ignored;
+
+    if (atomic_exchange(&call->is_watching, true)) {
+        return;
+    }
+    atomic_fetch_add(&call->uses, 1);
+    call->watch = (struct loop_queue_item){.enter = on_watch};
+    if (!node_run_on_loop(call->node, &call->watch, &ignored)) {
+        atomic_fetch_sub(&call->uses, 1);
+    }
+}
+
 static int wait_for_end(struct call *call, struct error *e)
 {
+    uint64_t watch_ms = call->is_patient ? call_now_ms() + WATCH_MS : UINT64_MAX;
     bool cancelled = false;
     int rv = 0;
 
     pthread_mutex_lock(&call->lock);
     while (!call->done && !cancelled && call_now_ms() < atomic_load(&call->leave_ms)) {
-        struct timespec look = call_next_wakeup(atomic_load(&call->leave_ms));
+        uint64_t leave_ms = atomic_load(&call->leave_ms);
+        struct timespec look = call_next_wakeup(watch_ms < leave_ms ? watch_ms : leave_ms);
+
         pthread_cond_timedwait(&call->over, &call->lock, &look);
+        if (!call->done && call_now_ms() >= watch_ms) {
+            watch_long_writes(call);
+            watch_ms = call_now_ms() + WATCH_MS;
+        }
         cancelled = !call->done && call_is_cancelled();
     }
     if (!call->done) {
@@ -153,6 +195,7 @@ int call_wait(struct call *call, struct error *e)
     int rv = call_submit(call, e);
     if (rv == 0) {
         rv = wait_for_end(call, e);
+        call_limits()->saw_long_write = atomic_load(&call->saw_long_write);
     } else {
         atomic_store(&call->uses, 1); /* the loop never got the call */
     }
@@ -164,6 +207,12 @@ uint64_t call_timeout_ms(const struct quorate *node)
 {
     return call_limits()->timeout_ms != 0 || node == NULL ? call_limits()->timeout_ms
                                                           : node_request_timeout_ms(node);
+}
+
+bool call_is_patient(const struct quorate *node)
+{
+    return node != NULL && node_is_patient(node) &&
+           (call_limits()->timeout_ms == 0 || call_limits()->is_rest_of_default);
 }
 
 struct command_call {
@@ -261,6 +310,15 @@ static bool read_on_caller_thread(struct quorate *node, const struct buf *comman
     return rv == 0;
 }
 
+static bool only_checks(const struct buf *command)
+{
+    struct command decoded;
+
+    return token_holds((const char *)command->data, command->len, "_check") &&
+           command_decode(command->data, command->len, &decoded, NULL) == 0 &&
+           check_statement_is_all(&decoded);
+}
+
 /* Runs COMMAND through the loop. With ONLY_INDEX (see struct replica_request), COMMAND gets its bytes back on
  * success. */
 static int run(struct quorate *node, struct buf *command, enum read_level level, bool only_index,
@@ -273,7 +331,11 @@ static int run(struct quorate *node, struct buf *command, enum read_level level,
         return Q_NOMEM;
     }
     struct submission *s = &c->submission;
-    submission_init(s, node, command, level, call_timeout_ms(node));
+    c->call.is_patient = call_is_patient(node);
+    if (c->call.is_patient && !only_index && only_checks(command)) {
+        call_prolong(&c->call, UINT64_MAX);
+    }
+    submission_init(s, node, command, level, call_timeout_ms(node), c->call.is_patient);
     s->request.only_index = only_index;
     s->cancel = &c->call.left;
     s->ended = command_ended;
@@ -500,6 +562,36 @@ int call_transfer(struct quorate *node, uint64_t to, struct error *e)
     return call_finish(&c->call, NULL, NULL, 0, e);
 }
 
+struct end_call {
+    struct call call;
+    struct write_end end;
+};
+
+static void on_write_ended(struct write_end *end, const struct error *failed)
+{
+    end_with(&CONTAINER_OF(end, struct end_call, end)->call, failed);
+}
+
+static void end_enter(struct loop_queue_item *visit)
+{
+    struct end_call *c = CONTAINER_OF(visit, struct end_call, call.visit);
+
+    replica_end_write(node_replica(c->call.node), &c->end);
+}
+
+int call_end_write(struct quorate *node, uint64_t id, struct error *e)
+{
+    struct end_call *c = call_new(sizeof *c, node, end_enter, call_timeout_ms(node), e);
+
+    if (c == NULL) {
+        return Q_NOMEM;
+    }
+    c->end = (struct write_end){
+        .id = id, .timeout_ms = call_timeout_ms(node), .client = "library", .done = on_write_ended};
+    c->call.changes = true;
+    return call_finish(&c->call, NULL, NULL, 0, e);
+}
+
 struct vacuum_call {
     struct call call;
     struct vacuum_wait wait;
@@ -586,6 +678,7 @@ static void status_enter(struct loop_queue_item *visit)
     struct status_call *c = CONTAINER_OF(visit, struct status_call, call.visit);
 
     replica_status(node_replica(c->call.node), &c->status.replica);
+    c->status.long_write_count = replica_long_writes(node_replica(c->call.node), c->status.long_writes);
     c->status.start = *node_start_figures(c->call.node);
     call_end(&c->call);
 }

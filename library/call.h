@@ -9,6 +9,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+#include "cluster/replica/replica_long_writes.h"
 #include "cluster/replica/replica_status.h"
 #include "library/submission.h"
 
@@ -18,12 +19,15 @@ struct call {
     struct quorate *node;
     void (*close)(struct call *call); /* runs on either thread before the call is freed; may be NULL */
     bool changes;                     /* true if the call may change data, even after the caller has left */
-    struct error error;               /* the loop sets it before call_end() */
+    bool is_patient;    /* true if the caller's timeout restarts while the leader has a long write */
+    struct error error; /* the loop sets it before call_end() */
 
     /* Private. */
     atomic_uint uses; /* references of the caller and the loop; the last release frees the call */
     _Atomic uint64_t leave_ms;
     int left;
+    struct loop_queue_item watch; /* looks for long writes; it has a reference while IS_WATCHING */
+    atomic_bool is_watching, saw_long_write;
     pthread_mutex_t lock;
     pthread_cond_t over;
     bool done;
@@ -36,6 +40,8 @@ int call_check(struct error *e);
 int call_check_node(const struct quorate *node, struct error *e);
 /* Returns this thread's timeout if it has set one, otherwise the node's request timeout. */
 uint64_t call_timeout_ms(const struct quorate *node);
+/* True if neither this thread nor the operator has chosen that timeout (requester.h). */
+bool call_is_patient(const struct quorate *node);
 
 /* Allocates SIZE zeroed bytes that begin with a struct call. ENTER will run on the loop. Returns NULL with
  * Q_NOMEM in E if out of memory. */
@@ -70,6 +76,8 @@ int call_compute(size_t stack_bytes, void *(*main)(void *arg), void *arg, struct
 int call_change(struct quorate *node, const struct replica_change *change, uint64_t wait_ms, struct error *e);
 /* Asks the leader to transfer leadership; see replica_transfer(). */
 int call_transfer(struct quorate *node, uint64_t to, struct error *e);
+/* Asks the leader to end a long write; see replica_end_write(). */
+int call_end_write(struct quorate *node, uint64_t id, struct error *e);
 /* Makes the members rewrite their database files (cluster/vacuum/vacuum.h). RET_VIEW is a copy. Errors: those
  * of replica_vacuum(); Q_TIMEOUT after WAIT_MS, but the vacuum continues. */
 struct vacuum_view;
@@ -83,6 +91,8 @@ int call_wait_ready(struct quorate *node, uint64_t timeout_ms, struct error *e);
 struct node_status {
     struct replica_status replica;
     struct start_figures start;
+    struct long_write_view long_writes[LONG_WRITES_MAX];
+    unsigned long_write_count;
 };
 
 /* Copies the node's status to RET_STATUS. Errors: Q_CLOSED. */

@@ -287,6 +287,8 @@ struct told {
     struct node_status from;
     const struct quorate_member *pointers[PEERS_MAX];
     struct quorate_member members[PEERS_MAX];
+    const struct quorate_long_write *write_pointers[LONG_WRITES_MAX];
+    struct quorate_long_write writes[LONG_WRITES_MAX];
 };
 
 static void library_tell(struct told *t)
@@ -314,7 +316,21 @@ static void library_tell(struct told *t)
         .start_ready_ms = t->from.start.ready_ms,
         .start_replayed_entries = t->from.start.replayed,
         .start_after_crash = t->from.start.after_crash,
+        .long_write_count = t->from.long_write_count,
+        .long_writes = t->write_pointers,
     };
+    for (unsigned i = 0; i < t->from.long_write_count; i++) {
+        const struct long_write_view *w = &t->from.long_writes[i];
+
+        t->writes[i] = (struct quorate_long_write){
+            .id = w->id,
+            .stage = long_write_stage_name(w->stage),
+            .sql = w->sql,
+            .account = w->account,
+            .age_ms = w->age_ms,
+        };
+        t->write_pointers[i] = &t->writes[i];
+    }
     for (unsigned i = 0; i < from->count; i++) {
         const struct replica_member *m = &from->members[i];
 
@@ -400,6 +416,12 @@ int quorate_transfer(struct quorate *node, uint64_t to, struct quorate_error *er
 {
     struct error e;
     return library_report(error, call_transfer(node, to, &e), &e);
+}
+
+int quorate_end_write(struct quorate *node, uint64_t id, struct quorate_error *error)
+{
+    struct error e;
+    return library_report(error, call_end_write(node, id, &e), &e);
 }
 
 static int tell_vacuum(const struct vacuum_view *view, struct quorate_result *r, struct error *e)

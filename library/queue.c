@@ -409,7 +409,8 @@ static int push_call(struct quorate_queue *q, const struct call_limits *limits, 
     c->parse = op->parse;
     c->done = done;
     c->ctx = ctx;
-    submission_init(&c->submission, q->node, &op->command, op->level, limits->timeout_ms);
+    submission_init(&c->submission, q->node, &op->command, op->level, limits->timeout_ms,
+                    limits->timeout_ms == 0 && node_is_patient(q->node));
     c->submission.cancel = limits->cancel;
     c->submission.ended = on_call_ended;
 

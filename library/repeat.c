@@ -4,7 +4,7 @@
 
 #include "storage/command/unknown_outcome.h"
 
-enum { PAUSE_MS = 20, ATTEMPT_MS_MIN = 100 };
+enum { PAUSE_MS = 20, ATTEMPT_MS_MIN = 100, RESTARTS_MAX = 3 };
 
 uint64_t repeat_deadline_ms(uint64_t timeout_ms)
 {
@@ -16,11 +16,15 @@ uint64_t repeat_deadline_ms(uint64_t timeout_ms)
 void repeat_begin(struct repeat *r, const struct quorate *node, const struct call_limits *limits)
 {
     r->before = *call_limits();
-    *call_limits() = (struct call_limits){.timeout_ms = limits->timeout_ms,
-                                          .cancel = limits->cancel,
-                                          .invalid = limits->invalid,
-                                          .in_callback = r->before.in_callback};
-    r->deadline_ms = repeat_deadline_ms(call_timeout_ms(node));
+    *call_limits() =
+        (struct call_limits){.timeout_ms = limits->timeout_ms,
+                             .cancel = limits->cancel,
+                             .invalid = limits->invalid,
+                             .is_rest_of_default = limits->timeout_ms == 0 || limits->is_rest_of_default,
+                             .in_callback = r->before.in_callback};
+    r->restarts = 0;
+    r->timeout_ms = call_timeout_ms(node);
+    r->deadline_ms = repeat_deadline_ms(r->timeout_ms);
     if (call_limits()->timeout_ms > r->deadline_ms) {
         call_limits()->timeout_ms = r->deadline_ms - call_now_ms();
     }
@@ -31,6 +35,10 @@ bool repeat_again(struct repeat *r, int rv, const struct error *e)
     uint64_t next_ms = call_now_ms() + PAUSE_MS;
     int before;
 
+    if (call_limits()->saw_long_write && rv != Q_BUSY && rv != Q_TIMEOUT && r->restarts < RESTARTS_MAX) {
+        r->restarts++; /* the leader has failed during the write, which may have used up the time */
+        r->deadline_ms = repeat_deadline_ms(r->timeout_ms);
+    }
     if (rv == 0 || !error_is_retryable_if_idempotent(e) || call_is_cancelled() ||
         next_ms + ATTEMPT_MS_MIN > r->deadline_ms) {
         return false;

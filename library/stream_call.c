@@ -4,6 +4,7 @@
 #include <xxhash.h>
 
 #include "cluster/streams/streams_part.h"
+#include "storage/command/check_statement.h"
 #include "storage/command/result_spill.h"
 #include "storage/command/steps.h"
 
@@ -126,6 +127,18 @@ static struct stream_call *stream_call_new(struct quorate *node, const struct st
     return c;
 }
 
+static bool has_check(const struct steps *steps)
+{
+    struct cursor next = cursor_of(steps->bytes.data, steps->bytes.len);
+    struct step step;
+    bool found = false;
+
+    while (!found && steps_next(&next, &step)) {
+        found = step_is_statement(step.kind) && check_statement_is(step.statement.sql);
+    }
+    return found;
+}
+
 int stream_call_run(struct quorate *node, struct stream *stream, const struct stream_call_order *order,
                     struct stream_reply *ret_reply, struct error *e)
 {
@@ -135,11 +148,17 @@ int stream_call_run(struct quorate *node, struct stream *stream, const struct st
         return (int)e->code;
     }
     c->call.changes = order->changes;
+    c->call.is_patient = call_is_patient(node);
+    if (c->call.is_patient && has_check(&c->steps)) {
+        call_prolong(&c->call, UINT64_MAX);
+    }
     c->spill.put = order->spills ? put_rows : NULL;
-    c->request = (struct stream_request){
-        .body = {.stream = *stream, .level = order->level, .timeout_ms = call_timeout_ms(node)},
-        .done = stream_call_done,
-        .abandoned = stream_call_is_left};
+    c->request = (struct stream_request){.body = {.stream = *stream,
+                                                  .level = order->level,
+                                                  .timeout_ms = call_timeout_ms(node),
+                                                  .requester = {.is_patient = c->call.is_patient}},
+                                         .done = stream_call_done,
+                                         .abandoned = stream_call_is_left};
     int rv = call_wait(&c->call, e);
     if (rv == 0) {
         *stream = c->stream;

@@ -27,9 +27,10 @@ struct submission {
 
 /* Adds the idempotency key of LIMITS to COMMAND. Errors: Q_INVALID for bad LIMITS; Q_TOO_BIG, Q_NOMEM. */
 int submission_prepare(struct buf *command, const struct call_limits *limits, struct error *e);
-/* Takes the bytes of COMMAND. If TIMEOUT_MS is 0, the option request-timeout applies. */
+/* Takes the bytes of COMMAND. If TIMEOUT_MS is 0, the option request-timeout applies. IS_PATIENT: see
+ * requester.h. */
 void submission_init(struct submission *s, struct quorate *node, struct buf *command, enum read_level level,
-                     uint64_t timeout_ms);
+                     uint64_t timeout_ms, bool is_patient);
 /* Submits the command. If it is already cancelled, calls ENDED before returning. Loop only. */
 void submission_begin(struct submission *s);
 /* If the cancel flag of S is set, records that in S's ERROR and returns true. Use it only while the command

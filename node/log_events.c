@@ -263,6 +263,8 @@ static const struct log_event events[] = {
     {"vacuumed", "info", LOG_ALWAYS, "the database file was rewritten", NULL},
     {"wal_rescued", "warn", LOG_ALWAYS,
      "an earlier release left commits without checksums in the WAL; the content is right", NULL},
+    {"write_end_requested", "info", LOG_HISTORY,
+     "`client` has ended a [long write](../use/large-tables.md#watch-and-end-it) through this node", NULL},
     {"write_ended", "warn", LOG_ALWAYS, "an operator has ended a long write", NULL},
     {"write_hangs", "warn", LOG_ALWAYS, "a write takes long and cannot be stopped; another node is to lead",
      NULL},

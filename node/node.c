@@ -1092,6 +1092,7 @@ static int open_api(struct quorate *node, struct error *e)
         .vfs = encryption_vfs(node->encryption),
         .metrics = &node->metrics,
         .request_timeout_ms = node_request_timeout_ms(node),
+        .is_patient = node_is_patient(node),
         .command_max = (uint64_t)options_number(&node->options, OPTION_request_max),
         .body_max = (uint64_t)settings_body_max(&node->options),
         .piece_bytes = (uint64_t)options_number(&node->options, OPTION_split_bytes) / 2,
@@ -1521,6 +1522,11 @@ void node_http_url(const struct quorate *node, char ret_url[PEERS_ADDRESS_MAX + 
 uint64_t node_request_timeout_ms(const struct quorate *node)
 {
     return (uint64_t)options_number(&node->options, OPTION_request_timeout);
+}
+
+bool node_is_patient(const struct quorate *node)
+{
+    return node->options.source[OPTION_request_timeout] == FROM_DEFAULT;
 }
 
 bool node_run_on_loop(struct quorate *node, struct loop_queue_item *visit, struct error *e)

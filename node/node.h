@@ -42,6 +42,9 @@ int node_http_port(const struct quorate *node);
 /* The URL for clients; "" without HTTP. */
 void node_http_url(const struct quorate *node, char ret_url[PEERS_ADDRESS_MAX + 1]);
 uint64_t node_request_timeout_ms(const struct quorate *node);
+/* True if the operator has not set request-timeout: a call without a timeout is then patient (requester.h).
+ */
+bool node_is_patient(const struct quorate *node);
 
 /* From any thread: runs VISIT on the loop. False, and Q_CLOSED with the reason, if the node is stopping, has
  * ended, or belongs to the process that this one was forked from. */

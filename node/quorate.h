@@ -19,7 +19,8 @@
  * Threads: any thread may call any function, also concurrently, with two exceptions. A transaction or a set
  * of options is for one thread at a time. A function that stops or frees an object must be the last call on
  * that object. A call blocks until it is done or its timeout expires: 10 s, unless the option request-timeout
- * or struct quorate_call_options sets another. Calls submitted to a struct quorate_queue do not block. A call
+ * or struct quorate_call_options sets another. If neither does, the time in which the call's own write runs
+ * does not count (docs/use/large-tables.md). Calls submitted to a struct quorate_queue do not block. A call
  * needs 64 KiB of the caller's stack. It neither depends on nor changes the caller's locale and
  * floating-point mode. pthread_cancel() takes effect after the call.
  *
@@ -224,7 +225,8 @@ int quorate_wait_end(struct quorate *node, uint64_t timeout_ms, struct quorate_e
  * becomes nonzero. A signal handler or another thread may set *CANCEL; it must stay valid until this thread
  * sets other limits. CANCEL may be NULL. Functions with their own timeout, such as quorate_wait_end(), use
  * that instead of TIMEOUT_MS. A call that times out or is cancelled fails with QUORATE_TIMEOUT, or with
- * QUORATE_UNKNOWN if it may still change something. Running SQL continues in the node, up to its time limit.
+ * QUORATE_UNKNOWN if it may still change something. The node ends a write that is not in the log yet; a read
+ * continues up to its time limit.
  *
  * This function and quorate_idempotency_key() store their values in the thread. Use struct
  * quorate_call_options instead in Go, asyncio and wherever else tasks change or share threads. */
@@ -251,6 +253,15 @@ struct quorate_member {
     int disk_full;
 };
 
+/* A write or a migration that takes long on the leader. Later versions may add fields at the end. */
+struct quorate_long_write {
+    uint64_t id;         /* for quorate_end_write() */
+    const char *stage;   /* "waiting", "trial", "transaction" or "applying" */
+    const char *sql;     /* the statement that runs, without its values; a truncated text ends with ... */
+    const char *account; /* "" if it has none */
+    uint64_t age_ms;
+};
+
 struct quorate_status {
     uint64_t id;     /* of this node */
     uint64_t leader; /* the leader's id; 0: unknown */
@@ -272,6 +283,8 @@ struct quorate_status {
     int disk_hangs;                  /* true if I/O on the log or database hangs; the node is not ready */
     /* True if the disk is far slower than those of the other voters; the node leaves leadership to them. */
     int disk_slow;
+    size_t long_write_count;
+    const struct quorate_long_write *const *long_writes; /* an array of LONG_WRITE_COUNT pointers */
 };
 
 /* Returns a copy of the status, including its strings and members. It works without a leader. */
@@ -305,6 +318,10 @@ int quorate_member_change(struct quorate *node, const struct quorate_member_chan
  * has begun, or if TO already leads. QUORATE_CONFLICT: that member does not answer. QUORATE_NOT_FOUND: there
  * is no such member, or no other voter. */
 int quorate_transfer(struct quorate *node, uint64_t to, struct quorate_error *error);
+/* Ends the long write ID of struct quorate_status, as `quorate write end` does: nothing of it is done, and
+ * its client gets an error. QUORATE_NOT_FOUND: there is no such write. QUORATE_CONFLICT: it is in the log,
+ * and every node completes it. */
+int quorate_end_write(struct quorate *node, uint64_t id, struct quorate_error *error);
 /* Makes the nodes rewrite their database files without unused pages, one after the other, as `quorate vacuum`
  * does. Returns when all have finished. After WAIT_MS it fails with QUORATE_TIMEOUT; the vacuum continues,
  * and a repeated call waits for its end. The result has a row for each member, with the columns node,
@@ -361,8 +378,8 @@ struct quorate_result;
  * If CONDITION is false or NULL, SELECT assert(CONDITION, 'conflict', TEXT) undoes the whole call, which
  * fails with QUORATE_CONFLICT; 'not_found' and 'invalid' work likewise. QUORATE_INVALID: too few or too many
  * parameters. QUORATE_TOO_BIG: a parameter of 64 MiB or more. QUORATE_SQL: a statement failed, and
- * quorate_reason() says why, such as QUORATE_LIMIT_EXCEEDED for a write that needs more than half of the
- * call's timeout. */
+ * quorate_reason() says why, such as QUORATE_LIMIT_EXCEEDED for a write that needs more than half of a
+ * timeout that you have set. */
 int quorate_execute(struct quorate *node, const char *sql, const struct quorate_value *parameters,
                     size_t count, struct quorate_result **ret_result, struct quorate_error *error);
 /* Runs read-only SQL, with parameters and result as in quorate_execute(). QUORATE_TIMEOUT: the SQL ran longer

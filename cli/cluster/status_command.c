@@ -1,4 +1,5 @@
 /* status: prints one line for each node. */
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -150,6 +151,39 @@ static void print_history(const struct cluster_view *view)
     }
 }
 
+/* Returns the leader's list of long writes, or another node's copy if the leader does not answer; or NULL. */
+static json_t *long_writes_of(const struct cluster_view *view)
+{
+    const struct node_view *leader = cluster_view_leader(view);
+    json_t *writes = json_object_get(leader != NULL ? leader->own : NULL, "long_writes");
+
+    for (unsigned i = 0; writes == NULL && i < view->count; i++) {
+        writes = json_object_get(view->nodes[i].own, "long_writes");
+    }
+    return json_array_size(writes) > 0 ? writes : NULL;
+}
+
+static void print_long_writes(const struct cluster_view *view)
+{
+    const json_t *writes = long_writes_of(view), *w;
+    size_t i;
+
+    json_array_foreach(writes, i, w)
+    {
+        const char *account = answer_text(w, "account");
+
+        printf("long write %" PRIu64 " (%s, %.1f s%s%s): ", answer_number(w, "id"), answer_text(w, "stage"),
+               (double)answer_number(w, "age_ms") / 1000, account[0] != '\0' ? ", account " : "", account);
+        for (const char *p = answer_text(w, "sql"); *p != '\0'; p++) {
+            putchar(iscntrl((unsigned char)*p) ? ' ' : *p);
+        }
+        putchar('\n');
+    }
+    if (writes != NULL) {
+        puts("To end a long write that is not applying yet: quorate write end ID");
+    }
+}
+
 static void add_or_dash(struct table *t, const char *text)
 {
     table_add(t, text[0] != 0 ? text : "-");
@@ -274,6 +308,7 @@ static int print_table(const struct cluster_view *view, struct error *e)
                "directory, stop its node, and see what it has: quorate recover --dry-run DIR "
                "(docs/run/recovery.md)\n");
     }
+    print_long_writes(view);
     print_sqlite_versions(view);
     print_secrets(view);
     print_accounts(view);
@@ -317,8 +352,9 @@ static json_t *json_of(const struct cluster_view *view)
                 "accounts", answer_text(own, "accounts"), "refusal", n->refusal, "start",
                 json_object_get(own, "start"), "history", json_object_get(own, "history")));
     }
-    return json_pack("{s:I,s:I,s:o,s:O*}", "leader", (json_int_t)view->leader, "term", (json_int_t)view->term,
-                     "nodes", nodes, "transaction", transaction);
+    return json_pack("{s:I,s:I,s:o,s:O*,s:O*}", "leader", (json_int_t)view->leader, "term",
+                     (json_int_t)view->term, "nodes", nodes, "transaction", transaction, "long_writes",
+                     long_writes_of(view));
 }
 
 /* Fails if there is no leader, so that a cron job can see that in the exit status. */

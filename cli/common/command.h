@@ -68,7 +68,7 @@ extern const struct command sql_commands[], kv_commands[], kv_list_commands[], b
     vacuum_commands[], key_rotate_commands[], member_commands[], backup_create_commands[], backup_commands[],
     backup_log_commands[], restore_commands[], key_commands[], recover_commands[], copy_commands[],
     import_commands[], bench_commands[], setup_commands[], local_commands[], log_commands[], run_commands[],
-    file_commands[];
+    file_commands[], write_commands[];
 
 enum { COMMAND_DEFAULT_PORT = 4001 };
 

@@ -8,7 +8,7 @@
 
 #include "cli/common/clock.h"
 
-enum { BAR_EVERY_US = 100 * 1000, LINE_EVERY_MS = 3000, PART_MAX = 48 };
+enum { BAR_EVERY_US = 100 * 1000, LINE_EVERY_MS = 3000, PART_MAX = 48, WAIT_NOTE_MAX_MS = 60000 };
 
 static bool quiet;
 
@@ -32,6 +32,17 @@ void progress_note(const char *format, ...)
         vfprintf(stderr, format, args);
         fputc('\n', stderr);
         va_end(args);
+    }
+}
+
+void progress_note_wait(struct progress_wait *w)
+{
+    uint64_t waited_ms = clock_ms() - w->begun_ms;
+    uint64_t interval_ms = 4 * w->noted_ms < WAIT_NOTE_MAX_MS ? 4 * w->noted_ms : WAIT_NOTE_MAX_MS;
+
+    if (waited_ms >= PROGRESS_WAIT_MS && waited_ms >= w->noted_ms + interval_ms) {
+        w->noted_ms = waited_ms;
+        progress_note("waiting for the answer (%" PRIu64 " s)", waited_ms / 1000);
     }
 }
 

@@ -6,7 +6,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
-enum { PROGRESS_LINE_MAX = 200, PROGRESS_BAR_WIDTH = 30 };
+enum { PROGRESS_LINE_MAX = 200, PROGRESS_BAR_WIDTH = 30, PROGRESS_WAIT_MS = 2000 };
 
 struct progress_facts {
     uint64_t rows;         /* acknowledged */
@@ -38,6 +38,14 @@ void progress_be_quiet(void);
 bool progress_is_shown(FILE *beside);
 /* Prints an informational line on standard error, after the program's name. */
 void progress_note(const char *format, ...) __attribute__((format(printf, 1, 2)));
+
+/* A wait for a statement, where standard error is no terminal. Set BEGUN_MS; the rest starts zeroed. */
+struct progress_wait {
+    uint64_t begun_ms, noted_ms;
+};
+
+/* Prints a note after PROGRESS_WAIT_MS, and then after growing intervals of at most a minute. */
+void progress_note_wait(struct progress_wait *w);
 
 /* A bar is drawn ten times a second; a line is printed every EVERY_MS. */
 void progress_init(struct progress *p, FILE *to, bool bar, uint64_t every_ms, uint64_t now_us);

@@ -6,6 +6,7 @@
 #include "cli/common/command.h"
 #include "cli/common/input.h"
 #include "cli/net/answer.h"
+#include "cli/net/interrupt.h"
 #include "storage/command/json.h"
 
 enum { TARGET_MAX = 64 * 1024, BODY_MAX = 64 * 1024 * 1024 };
@@ -84,9 +85,11 @@ static int call(const struct args *a, struct client *client, struct error *e)
                                            .named = "the name",
                                            .json = parameters,
                                            .wait_ms = (uint64_t)wait_ms,
+                                           .statement = true,
                                            .policy = CLIENT_KEYED,
                                            .key = args_text(a, "idempotency-key")};
-    TRY(answer_fetch(client, &request, &root, e));
+    interrupt_catch(client);
+    TRY(interrupt_end(answer_fetch(client, &request, &root, e), e));
     return answer_print_member(a, root, "rows", NULL, "NULL", e);
 }
 

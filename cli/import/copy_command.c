@@ -413,8 +413,8 @@ static int post(const struct args *a, FILE *from, uint64_t bytes, int64_t timeou
     struct buf answer;
 
     if (timeout_ms != 0) {
-        snprintf(target, sizeof target, "/db/load?timeout=%" PRId64 "ms%s", timeout_ms,
-                 replaces_files ? "&replace_files" : "");
+        snprintf(target, sizeof target, "/db/load?timeout=%" PRId64 "ms%s%s", timeout_ms,
+                 args_given(a, "timeout") ? "" : "&patient", replaces_files ? "&replace_files" : "");
     } else if (replaces_files) {
         snprintf(target, sizeof target, "/db/load?replace_files");
     }
@@ -515,8 +515,8 @@ const struct command copy_commands[] = {
      "An SQLite file replaces all tables, on all nodes at the same moment; if that fails, the old\n"
      "ones stay. Keys and values stay as they are. If the cluster has files of quorate run, the\n"
      "load needs --replace-files. Any other file is SQL that runs as one transaction. FILE - is\n"
-     "standard input. SQL of up to 16 MiB must end within --timeout; other files may take longer\n"
-     "while they make progress.\n",
+     "standard input. If you give --timeout, SQL of up to 16 MiB must end within it; other files\n"
+     "may take longer while they make progress.\n",
      COMMAND_OPTIONS(load_options), .words_min = 1, .run = run_load},
     {.name = NULL},
 };

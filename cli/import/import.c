@@ -307,6 +307,7 @@ int import_ask(struct import *im, const struct buf *body, json_t **ret_results, 
         .target =
             im->only_reads ? "/db/query?level=linearizable" : "/db/request?transaction&level=linearizable",
         .reads = im->only_reads,
+        .statement = true,
         .body = body->data,
         .len = body->len,
         .headers = {insert_is_packed(body) ? "Content-Type: " COMMAND_MEDIA_TYPE : NULL},

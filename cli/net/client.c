@@ -36,7 +36,8 @@ enum {
     WAIT_PIECE_MS = 20000, /* longest wait in one request: a proxy may close a connection after a minute */
     MEMORY_MAX = 4 * 1024 * 1024, /* a large answer moves to a file above this many bytes */
     PATIENT_MS = 3600 * 1000,
-    SHOW_AFTER_MS = 2000,
+    RESTARTS_MAX = 3,     /* of the timeout, after a node has failed during a long statement */
+    NODE_LEAST_MS = 1000, /* a node lets a write wait this long, whatever its timeout */
     SHOW_MS = 200,
 };
 
@@ -266,6 +267,9 @@ static json_t *inquire(struct client *c, const char *endpoint, const char *targe
 
 static void show_progress(struct client *c, curl_off_t all, curl_off_t received)
 {
+    if (c->notes_wait && received == 0 && c->silence.running_ms != 0) {
+        progress_note_wait(&c->wait);
+    }
     if (c->shown_ms == 0 || clock_ms() < c->shown_ms) {
         return;
     }
@@ -275,8 +279,15 @@ static void show_progress(struct client *c, curl_off_t all, curl_off_t received)
         fprintf(stderr, "\r\033[K%.1f MiB of %.1f received", (double)received / 1048576,
                 (double)all / 1048576);
     } else {
-        fputs("\r\033[Kwaiting for the answer", stderr);
+        fprintf(stderr, "\r\033[Kwaiting for the answer (%" PRIu64 " s)",
+                (clock_ms() - c->wait.begun_ms) / 1000);
     }
+}
+
+/* The end of the client's timeout, if that began when a node last said that it runs the request; or 0. */
+static uint64_t restarted_deadline_ms(const struct client *c)
+{
+    return c->silence.running_ms != 0 ? c->silence.running_ms + c->timeout_ms : 0;
 }
 
 /* libcurl's progress callback. A nonzero result aborts the request. */
@@ -286,8 +297,12 @@ static int on_waiting(void *ctx, curl_off_t all_down, curl_off_t down, curl_off_
     struct client *c = ctx;
 
     show_progress(c, all_down, down);
-    return is_cancelled(c) || (c->request->gives_up != NULL && c->request->gives_up(c->request->ctx)) ||
-           (c->silence.patience_ms != 0 && silence_lasts(&c->silence, (uint64_t)up, (uint64_t)down));
+    if (is_cancelled(c) || (c->request->gives_up != NULL && c->request->gives_up(c->request->ctx)) ||
+        (c->silence.patience_ms != 0 && silence_lasts(&c->silence, (uint64_t)up, (uint64_t)down))) {
+        return 1;
+    }
+    c->is_late = c->late_ms != 0 && clock_ms() >= c->late_ms && clock_ms() >= restarted_deadline_ms(c);
+    return c->is_late;
 }
 
 static bool only_reads(const struct client_request *request)
@@ -300,10 +315,20 @@ static bool has_choice(const struct client *c, const struct client_request *requ
     return request->endpoint == NULL && c->endpoints.count > 1;
 }
 
-static bool is_patient(const struct client *c, const struct client_request *request)
+static bool is_patient_read(const struct client *c, const struct client_request *request)
 {
     return c->patient && request->large && request->timeout_ms == 0 && request->wait_ms == 0 &&
            only_reads(request);
+}
+
+static bool is_plain_statement(const struct client_request *request)
+{
+    return request->statement && request->timeout_ms == 0 && request->wait_ms == 0;
+}
+
+static bool is_patient_statement(const struct client *c, const struct client_request *request)
+{
+    return c->patient && is_plain_statement(request);
 }
 
 /* True if no byte of the request was sent, so the node cannot have executed it. */
@@ -331,13 +356,23 @@ static bool was_resent(const struct client *c, CURLcode code)
     return c->sends > redirects + last_began;
 }
 
+static void begin_progress(struct client *c, const struct client_request *request)
+{
+    bool at_terminal = (request->large || is_plain_statement(request)) && progress_is_shown(NULL);
+
+    c->wait = (struct progress_wait){.begun_ms = clock_ms()};
+    c->notes_wait = is_plain_statement(request) && !at_terminal;
+    c->shown_ms = at_terminal ? clock_ms() + PROGRESS_WAIT_MS : 0;
+    c->shown = false;
+}
+
 /* Sends the prepared request. A repeatable request gives up early on a silent node, to leave time for another
  * node. Any other request waits for its whole timeout. */
 static CURLcode perform(struct client *c, const struct client_request *request, uint64_t timeout_ms)
 {
     enum { SHARE = 4 };
     uint64_t brief_ms = timeout_ms / SHARE < SILENCE_BRIEF_MS ? timeout_ms / SHARE : SILENCE_BRIEF_MS;
-    bool patient = is_patient(c, request), repeats = request->policy == CLIENT_REPEATABLE,
+    bool patient = is_patient_read(c, request), repeats = request->policy == CLIENT_REPEATABLE,
          moves = request->has_spare || (repeats && has_choice(c, request));
 
     c->silence.stays = repeats && !moves && !patient;
@@ -351,7 +386,12 @@ static CURLcode perform(struct client *c, const struct client_request *request, 
     } else {
         c->silence.stall_ms = patient ? c->timeout_ms : timeout_ms / 2;
     }
-    if (patient) {
+    c->late_ms = 0;
+    c->is_late = false;
+    if (is_patient_statement(c, request)) {
+        c->late_ms = clock_ms() + (patient ? PATIENT_MS : timeout_ms + LATE_MS);
+        curl_easy_setopt(c->curl, CURLOPT_TIMEOUT_MS, 0L);
+    } else if (patient) {
         curl_easy_setopt(c->curl, CURLOPT_TIMEOUT_MS, (long)PATIENT_MS);
     }
     if (request->gives_up != NULL) {
@@ -359,8 +399,7 @@ static CURLcode perform(struct client *c, const struct client_request *request, 
         curl_easy_setopt(c->curl, CURLOPT_TIMEOUT_MS, 0L);
     }
     c->request = request;
-    c->shown_ms = request->large && progress_is_shown(NULL) ? clock_ms() + SHOW_AFTER_MS : 0;
-    c->shown = false;
+    begin_progress(c, request);
     silence_begin(&c->silence, c->curl);
     curl_easy_setopt(c->curl, CURLOPT_NOPROGRESS, 0L);
     curl_easy_setopt(c->curl, CURLOPT_XFERINFOFUNCTION, on_waiting);
@@ -369,13 +408,15 @@ static CURLcode perform(struct client *c, const struct client_request *request, 
     curl_easy_setopt(c->curl, CURLOPT_PREREQDATA, c);
     c->sends = 0;
     CURLcode code = curl_easy_perform(c->curl);
+    code = c->is_late ? CURLE_OPERATION_TIMEDOUT : code;
     c->resent = c->resent || was_resent(c, code);
     fputs(c->shown ? "\r\033[K" : "", stderr);
     return code;
 }
 
 /* Returns the URL for REQUEST at ENDPOINT, with the node's time limits as parameters. The caller frees it. */
-static char *make_url(const struct client_request *request, const char *endpoint, uint64_t timeout_ms)
+static char *make_url(const struct client *c, const struct client_request *request, const char *endpoint,
+                      uint64_t timeout_ms)
 {
     enum { PARAMETERS_MAX = 128, SHARE = 20 };
     size_t max = strlen(endpoint) + strlen(request->target) + PARAMETERS_MAX;
@@ -387,8 +428,9 @@ static char *make_url(const struct client_request *request, const char *endpoint
         n += snprintf(url + n, max - (size_t)n, "&wait=%" PRIu64 "ms", request->wait_ms);
     }
     if (request->policy != CLIENT_PROBE && !request->own_time) {
-        n += snprintf(url + n, max - (size_t)n, "%ctimeout=%" PRIu64 "ms",
-                      strchr(request->target, '?') != NULL ? '&' : '?', node_ms);
+        n += snprintf(url + n, max - (size_t)n, "%c%stimeout=%" PRIu64 "ms",
+                      strchr(request->target, '?') != NULL ? '&' : '?',
+                      is_patient_statement(c, request) ? "patient&" : "", node_ms);
         if (node_ms > NODE_DEFAULT_MS) {
             snprintf(url + n, max - (size_t)n, "&linearizable_timeout=%" PRIu64 "ms", node_ms);
         }
@@ -537,7 +579,7 @@ static int attempt(struct client *c, const struct client_request *request, const
                    struct error *e)
 {
     struct curl_slist *headers = make_headers(c, request, true);
-    char *url = make_url(request, endpoint, timeout_ms);
+    char *url = make_url(c, request, endpoint, timeout_ms);
     char reason[CURL_REASON_MAX];
     int rv = 0;
 
@@ -580,12 +622,38 @@ struct round {
     uint64_t leaderless_ms; /* since when nodes have said that there is no leader; 0: they have not */
     uint64_t majority_ms;   /* when to check next whether a majority of voters answers */
     struct error missing;   /* set if the last check found no majority; otherwise code Q_OK */
+    unsigned restarts;      /* of the timeout */
     unsigned vacant;        /* count of consecutive signs that no node listens at the endpoints */
 };
 
 static uint64_t time_left(const struct round *round, uint64_t now_ms)
 {
     return now_ms < round->deadline_ms ? round->deadline_ms - now_ms : 1;
+}
+
+/* Call it after an attempt at a patient statement has failed. The statement may have used up the time, and
+ * the next attempts must still find a leader and learn the outcome. A request that only waited is refused
+ * before WAITS_END_MS. */
+static void restart_timeout(const struct client *c, const struct client_response *response,
+                            struct round *round, uint64_t waits_end_ms)
+{
+    bool only_waited = response->status != 0 && !says_unknown(response) &&
+                       (response->reason == Q_BUSY || clock_ms() < waits_end_ms);
+
+    if (!only_waited && restarted_deadline_ms(c) > round->deadline_ms && round->restarts < RESTARTS_MAX) {
+        round->restarts++;
+        round->deadline_ms = restarted_deadline_ms(c);
+    }
+}
+
+/* True if the attempt that began at ASKED_MS has waited for a lock, and a further one would have no answer in
+ * time: its outcome would seem unknown. */
+static bool stays_locked(const struct client_response *response, const struct round *round, uint64_t asked_ms)
+{
+    uint64_t now = clock_ms();
+
+    return response->status != 0 && response->reason == Q_BUSY &&
+           now - asked_ms + ATTEMPT_LEAST_MS >= NODE_LEAST_MS && time_left(round, now) < NODE_LEAST_MS;
 }
 
 /* Sets the final error of a call. An error from a node takes precedence over a failure to reach a node. */
@@ -859,9 +927,12 @@ static int call(struct client *c, const struct client_request *asked, struct cli
             *ret_response = response;
             return 0;
         }
-        if (is_patient(c, request) && response.status == 0 && response.attempts < c->endpoints.count) {
+        if (is_patient_read(c, request) && response.status == 0 && response.attempts < c->endpoints.count) {
             round.deadline_ms =
                 clock_ms() + timeout_ms; /* the node may have worked for long before it failed */
+        }
+        if (is_patient_statement(c, request)) {
+            restart_timeout(c, &response, &round, now + left + 2 * (uint64_t)NODE_LEAST_MS);
         }
         round.maybe = round.maybe || rv == Q_UNKNOWN || c->resent;
         if (response.status != 0) {
@@ -871,6 +942,7 @@ static int call(struct client *c, const struct client_request *asked, struct cli
             drop_connections(c); /* a load balancer may send a new connection to another node */
         }
         again = !is_cancelled(c) && request->policy != CLIENT_PROBE &&
+                !(request->statement && stays_locked(&response, &round, now)) &&
                 (rv == Q_NO_LEADER || request->policy == CLIENT_REPEATABLE) &&
                 (!says_no_leader(&response) || may_find_leader(c, request, &round, endpoint, now)) &&
                 !nobody_there(c, request, &round) && client_go_on(c, request, &round, retry_after);
@@ -904,7 +976,9 @@ int client_call(struct client *c, const struct client_request *request, struct c
         whole.len = strlen(text);
     }
     if (rv == 0) {
+        c->is_calling = 1;
         rv = call(c, &whole, ret_response, e);
+        c->is_calling = 0;
     }
     c->reason = rv == 0 ? ret_response->reason : 0;
     free(text);

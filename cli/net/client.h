@@ -31,6 +31,7 @@
 #include <stdio.h>
 
 #include "base/buf.h"
+#include "cli/common/progress.h"
 #include "cli/net/endpoints.h"
 #include "cli/net/silence.h"
 
@@ -43,15 +44,21 @@ struct client {
      * the connection, unless a node has answered an earlier request. */
     bool hasty;
     /* Optional. If true, a LARGE read without its own timeout may take up to an hour while its node is alive.
-     * The client's timeout then limits only the search for a node, and each wait for more rows. */
+     * The client's timeout then limits only the search for a node, and each wait for more rows. A STATEMENT
+     * without its own timeout may take as long as a node says that it runs. */
     bool patient;
-    int reason; /* X-Quorate-Reason of the last answer; read-only for callers */
+    int reason;                       /* X-Quorate-Reason of the last answer; read-only for callers */
+    volatile sig_atomic_t is_calling; /* true inside client_call(); read-only, for a signal handler */
     /* Private. */
     void *curl;
     struct silence silence;
     const struct client_request *request; /* of the attempt that is under way */
     uint64_t shown_ms;                    /* when to show the progress of the attempt next; 0: never */
     bool shown;
+    struct progress_wait wait; /* for the answer to the attempt */
+    bool notes_wait;           /* true if WAIT is shown as plain lines */
+    uint64_t late_ms;          /* when the attempt ends, unless a node runs it; 0: libcurl ends it */
+    bool is_late;              /* the attempt was ended for that reason */
     unsigned current;
     uint64_t timeout_ms;
     bool answered;   /* a node has answered a request */
@@ -79,6 +86,7 @@ struct client_request {
     bool repeats;         /* KEYED: the request is safe to repeat even without a key */
     bool reads;           /* the request changes nothing; implied for GET */
     bool large;           /* the answer may have any size: read it with client_response_file() */
+    bool statement;       /* the request runs SQL of the user, which may take long */
     bool own_time;        /* do not add timeout=: TARGET has it, or this path gives it another meaning */
     const char *endpoint; /* the only endpoint to ask; NULL: any */
     bool has_spare;       /* the caller has another endpoint, so give up early on a silent node */

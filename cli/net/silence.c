@@ -16,6 +16,8 @@ enum {
     DOUBLINGS_MAX = 4,
 };
 
+enum finding { FOUND_NOTHING, FOUND_LOST, FOUND_RUNNING };
+
 static struct endpoints were_silent;
 
 char *silence_name_attempt(struct silence *s)
@@ -40,6 +42,7 @@ void silence_begin(struct silence *s, void *curl)
     s->request = curl;
     s->losses = s->is_lost ? s->losses + (s->losses < DOUBLINGS_MAX) : 0;
     s->is_lost = false;
+    s->running_ms = 0;
     note_progress(s, 0);
 }
 
@@ -66,20 +69,27 @@ static void remember(const char *url)
     endpoints_add(&were_silent, endpoint, &ignored);
 }
 
-static size_t on_finding(char *p, size_t size, size_t n, void *ret_is_missed)
+static size_t on_finding(char *p, size_t size, size_t n, void *ret_finding)
 {
-    *(bool *)ret_is_missed = size * n == strlen("lost\n") && memcmp(p, "lost\n", size * n) == 0;
+    static const char *const texts[] = {[FOUND_LOST] = "lost\n", [FOUND_RUNNING] = "running\n"};
+
+    for (enum finding f = FOUND_LOST; f <= FOUND_RUNNING; f++) {
+        if (size * n == strlen(texts[f]) && memcmp(p, texts[f], size * n) == 0) {
+            *(enum finding *)ret_finding = f;
+        }
+    }
     return size * n;
 }
 
 /* Probes /healthz, which needs no login, at the node of URL. Any HTTP status counts as an answer.
- * RET_IS_MISSED is true if no node has the current attempt. */
-static CURLcode silence_ask(struct silence *s, const char *url, uint64_t timeout_ms, bool *ret_is_missed)
+ * RET_FINDING says whether a node has the current attempt. */
+static CURLcode silence_ask(struct silence *s, const char *url, uint64_t timeout_ms,
+                            enum finding *ret_finding)
 {
     char health[ENDPOINT_MAX + sizeof "/healthz"], find[sizeof s->header + sizeof "Find-"];
     struct curl_slist header = {.data = find};
 
-    *ret_is_missed = false;
+    *ret_finding = FOUND_NOTHING;
     s->question = s->question != NULL ? s->question : memory_or_end(curl_easy_init());
     snprintf(health, sizeof health, "%.*s/healthz", endpoint_length(url), url);
     snprintf(find, sizeof find, "Quorate-Find-%s", s->header + strlen("Quorate-"));
@@ -91,14 +101,17 @@ static CURLcode silence_ask(struct silence *s, const char *url, uint64_t timeout
     curl_easy_setopt(s->question, CURLOPT_DNS_CACHE_TIMEOUT, 0L);
     curl_easy_setopt(s->question, CURLOPT_TIMEOUT_MS, (long)timeout_ms);
     curl_easy_setopt(s->question, CURLOPT_WRITEFUNCTION, on_finding);
-    curl_easy_setopt(s->question, CURLOPT_WRITEDATA, ret_is_missed);
+    curl_easy_setopt(s->question, CURLOPT_WRITEDATA, ret_finding);
     return curl_easy_perform(s->question);
 }
 
 /* Handles the answer to a probe. True if the request is lost. One miss is no proof: the request or its answer
  * may be in transit. Each lost attempt doubles the misses allowed, as a proxy may only delay bytes. */
-static bool take_finding(struct silence *s, bool is_missed)
+static bool take_finding(struct silence *s, enum finding finding)
 {
+    bool is_missed = finding == FOUND_LOST;
+
+    s->running_ms = finding == FOUND_RUNNING ? clock_ms() : s->running_ms;
     s->misses = is_missed ? s->misses + 1 : 0;
     s->ask_ms = clock_ms() + (is_missed ? QUIET_MS : AGAIN_MS);
     s->is_lost = s->misses > 1U << s->losses;
@@ -110,7 +123,7 @@ bool silence_lasts(struct silence *s, uint64_t sent, uint64_t received)
     uint64_t now = clock_ms(), until_ms = s->ask_ms + s->patience_ms,
              question_ms = s->patience_ms < SILENCE_BRIEF_MS ? s->patience_ms + 1 : SILENCE_BRIEF_MS;
     char *url = NULL;
-    bool is_missed;
+    enum finding finding;
 
     if (sent + received != s->bytes) {
         note_progress(s, sent + received);
@@ -122,8 +135,8 @@ bool silence_lasts(struct silence *s, uint64_t sent, uint64_t received)
     }
     bool stalled = received > 0 && now - s->moved_ms >= s->stall_ms;
     bool last = !s->stays && now + SILENCE_BRIEF_MS >= until_ms;
-    if (!stalled && silence_ask(s, url, question_ms, &is_missed) == CURLE_OK) {
-        return take_finding(s, is_missed);
+    if (!stalled && silence_ask(s, url, question_ms, &finding) == CURLE_OK) {
+        return take_finding(s, finding);
     }
     if (stalled || last) {
         remember(url);
@@ -135,7 +148,8 @@ bool silence_lasts(struct silence *s, uint64_t sent, uint64_t received)
 
 bool silence_node_hangs(struct silence *s, const char *url)
 {
-    bool ignored, silent = silence_ask(s, url, SILENCE_BRIEF_MS, &ignored) == CURLE_OPERATION_TIMEDOUT;
+    enum finding ignored;
+    bool silent = silence_ask(s, url, SILENCE_BRIEF_MS, &ignored) == CURLE_OPERATION_TIMEDOUT;
 
     if (silent) {
         remember(url);

@@ -21,6 +21,7 @@ struct silence {
     uint64_t stall_ms;    /* how long a partly received answer may stall, even if the node is alive */
     bool stays;           /* there is no other node, so keep waiting even if probes get no answer */
     bool is_lost;         /* read-only: the request was abandoned because no node has it */
+    uint64_t running_ms;  /* read-only: when a node last said that it runs the request; 0: none has */
     /* Private. */
     char header[sizeof "Quorate-Attempt: 123456789abcdef"];
     unsigned misses;          /* consecutive probes that did not find the request */

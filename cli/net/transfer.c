@@ -38,6 +38,7 @@ struct transfer {
     struct buf answer;         /* body of a refusal, or of the answer to an upload */
     bool shows;                /* true if progress is displayed */
     uint64_t shown_us;
+    struct progress_wait wait; /* for the answer to an upload */
 };
 
 static void show(struct transfer *t, uint64_t all, bool last)
@@ -70,6 +71,11 @@ static int on_progress(void *ctx, curl_off_t all_down, curl_off_t down UNUSED, c
     bool brief = may_repeat(t) && t->config->endpoints->count > 1 && timeout_ms > SILENCE_BRIEF_MS;
 
     show(t, (uint64_t)(t->from != NULL ? all_up : all_down), false);
+    if (t->from == NULL || t->sent < t->size || t->wait.begun_ms == 0) {
+        t->wait = (struct progress_wait){.begun_ms = clock_ms()};
+    } else if (!t->shows && t->silence.running_ms != 0) {
+        progress_note_wait(&t->wait);
+    }
     t->silence.patience_ms = brief ? SILENCE_BRIEF_MS : timeout_ms;
     t->silence.stall_ms = timeout_ms;
     return silence_lasts(&t->silence, (uint64_t)up + t->sent, t->received);

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "cli/common/command.h"
+#include "cli/net/interrupt.h"
 #include "cli/sql/sql_dots.h"
 #include "storage/command/statement_error.h"
 
@@ -178,6 +179,7 @@ static int sql_command_run(const struct args *a, struct client *client, struct e
     };
     struct error closing;
 
+    interrupt_catch(client);
     int rv = set_format(&s, a, e) != 0 || set_parameters(&s, a, e) != 0 ? OUTCOME_USAGE : run_all(&s, a, e);
     if (sql_stream_close(&stream)) {
         rv = say_rolled_back(&stream, rv, e);
@@ -187,10 +189,7 @@ static int sql_command_run(const struct args *a, struct client *client, struct e
         *e = closing;
         rv = (int)closing.code;
     }
-    if (rv == 0 && s.left_out) {
-        return OUTCOME_SILENT;
-    }
-    return rv;
+    return interrupt_end(rv == 0 && s.left_out ? OUTCOME_SILENT : rv, e);
 }
 
 const struct command sql_commands[] = {

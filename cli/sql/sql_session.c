@@ -495,6 +495,7 @@ static int run_request(struct sql_session *s, const struct nature *nature, const
         .key = s->key != NULL && !nature->reads ? key : NULL,
         .reads = nature->reads,
         .large = true,
+        .statement = true,
         .timeout_ms = s->timeout_ms,
     };
     int rv = s->wait_ms != 0 ? wait_for_rows(s, &request, &response, e)

@@ -171,6 +171,7 @@ static int send_request(const struct sql_stream *s, const char *body, bool has_o
                                            .key = s->baton == NULL ? key : NULL,
                                            .reads = !has_outcome,
                                            .large = true,
+                                           .statement = true,
                                            .timeout_ms = timeout_ms};
 
     client_draw_key(key);

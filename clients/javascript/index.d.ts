@@ -1,5 +1,5 @@
 export interface Options {
-  /** Milliseconds for one request with all its repetitions. The default is 30,000. */
+  /** Milliseconds for one request with all its repetitions. Without it, a request takes as long as a node runs it, and 30 s limit its other waits. */
   timeout?: number;
   /** Sends one attempt. The default is the global `fetch`. */
   fetch?: typeof fetch;

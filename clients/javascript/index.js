@@ -4,6 +4,8 @@
 const REPEATED_STATUSES = new Set([408, 429, 502, 503, 504]);
 const PAUSES_MS = [20, 50, 100, 200]; // after each round of all nodes
 const SILENCE_MS = 1000; // then a second request asks whether the first still runs
+const DEFAULT_MS = 30_000; // for the waits of a request, if the program has set no timeout
+const RESTARTS = 3; // of that time, after a node has failed during a long statement
 const AVOID_MS = 60_000; // after a failure: followers may reach a leader that this process cannot
 
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
@@ -25,6 +27,7 @@ function watch(send, node, attempt, call) {
     try {
       const init = { headers: new Headers({ "quorate-find-attempt": attempt.name }), signal: AbortSignal.timeout(SILENCE_MS), redirect: "manual" };
       const finding = await (await send(`${node.base}/healthz`, init)).text();
+      if (timer && call.isPatient && finding === "running\n") attempt.waitUntil((call.runsUntil = Date.now() + DEFAULT_MS));
       attempt.misses = finding === "lost\n" ? attempt.misses + 1 : 0;
     } catch {
       if (timer && call.hasOthers) attempt.control.abort(new Error("the node hangs"));
@@ -45,7 +48,13 @@ function watch(send, node, attempt, call) {
 // The body is read here, so that an answer which breaks off is repeated, too.
 async function ask(send, node, path, init, call) {
   const attempt = { name: crypto.randomUUID().replaceAll("-", "").slice(-15), control: new AbortController(), misses: 0 };
-  const timer = setTimeout(() => attempt.control.abort(new Error("no answer in time")), call.deadline - Date.now());
+  let timer;
+  attempt.waitUntil = (deadline) => {
+    clearTimeout(timer);
+    timer = setTimeout(() => attempt.control.abort(new Error("no answer in time")), deadline - Date.now());
+  };
+  attempt.waitUntil(call.deadline);
+  call.runsUntil = 0;
   const unwatch = watch(send, node, attempt, call);
   try {
     const signal = init.signal ? AbortSignal.any([init.signal, attempt.control.signal]) : attempt.control.signal;
@@ -76,7 +85,13 @@ function leavesDoubt(answer) {
   return reason === "unknown" || (reason === null && answer.status >= 500);
 }
 
-export function clusterFetch(urls, { timeout = 30_000, fetch: send = globalThis.fetch } = {}) {
+// The failed attempt may have used up the time with its statement. The next ones must still find a leader, and learn the outcome.
+function restartTimeout(call) {
+  if (call.runsUntil > call.deadline && call.restarts++ < RESTARTS) call.deadline = call.runsUntil;
+}
+
+export function clusterFetch(urls, { timeout: chosenTimeout, fetch: send = globalThis.fetch } = {}) {
+  const timeout = chosenTimeout ?? DEFAULT_MS;
   const nodes = parseNodes(urls);
   let preferred = 0;
 
@@ -94,23 +109,30 @@ export function clusterFetch(urls, { timeout = 30_000, fetch: send = globalThis.
     if (!headers.has("idempotency-key")) headers.set("idempotency-key", crypto.randomUUID());
     const body = request.method === "POST" ? await request.arrayBuffer() : undefined;
     const init = { method: request.method, headers, body, signal: request.signal };
-    const call = { deadline: Date.now() + timeout, hasOthers: nodes.length > 1, losses: 0 };
+    const call = { deadline: Date.now() + timeout, hasOthers: nodes.length > 1, losses: 0, isPatient: chosenTimeout === undefined, runsUntil: 0, restarts: 0 };
     const problems = new Map();
     let mayHaveRun = false;
 
     for (let attempts = 1, at = preferred; ; attempts++, at = (at + 1) % nodes.length) {
       const node = nodes[at];
+      const begun = Date.now();
       try {
         const answer = await ask(send, node, path, init, call);
-        if (!REPEATED_STATUSES.has(answer.status)) {
+        const waited = Date.now() - begun;
+        const isBusy = answer.headers.get("x-quorate-reason") === "busy";
+        const staysLocked = isBusy && !mayHaveRun && waited >= SILENCE_MS && Date.now() + waited >= call.deadline; // another wait would be cut off
+        if (!REPEATED_STATUSES.has(answer.status) || staysLocked) {
           moveToLeader(answer);
           return answer;
         }
         mayHaveRun ||= leavesDoubt(answer);
+        const ranLong = waited > DEFAULT_MS / 2; // a node refuses a request that only waits after 10 s
+        if (leavesDoubt(answer) || (ranLong && !isBusy)) restartTimeout(call);
         problems.set(node.base, `status ${answer.status}: ${(await answer.text()).slice(0, 300)}`);
         if (!call.hasOthers && answer.headers.get("x-quorate-reason") === "no_leader") await closeKeptConnection(send, node);
       } catch (error) {
         request.signal?.throwIfAborted();
+        restartTimeout(call);
         mayHaveRun ||= error.cause?.code !== "ECONNREFUSED";
         problems.set(node.base, error.cause?.message || error.message);
       }

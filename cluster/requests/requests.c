@@ -14,6 +14,7 @@
 #include "cluster/requests/long_entries.h"
 #include "cluster/requests/split.h"
 #include "raft_glue/applier.h"
+#include "storage/command/check_statement.h"
 #include "storage/command/vacuum_statement.h"
 #include "storage/functions/determinism.h"
 
@@ -239,6 +240,9 @@ static void start_reading(struct replica_request *q)
         q->answer.index = applied(rs);
         requests_finish(q);
         return;
+    }
+    if (q->requester.is_patient && q->sql_timeout_ms == 0 && check_statement_is_all(&q->decoded)) {
+        q->deadline_ms = env_now_ms(rs->context->env) + long_writes_patience_ms(rs->context);
     }
     q->phase = REQUEST_READING;
     q->work = (struct env_work){.run = read_on_thread, .done = read_done, .thread = ENV_READER};

@@ -32,6 +32,7 @@ struct api_config {
     struct env *env;
     const char *vfs;             /* the VFS for SQLite files in the node's directory; NULL: the default */
     uint64_t request_timeout_ms; /* default for the parameter `timeout`; 0: API_REQUEST_TIMEOUT_MS */
+    bool is_patient;             /* true if a request without `timeout` is patient (requester.h) */
     uint64_t command_max;        /* bytes of one request's body; 0: API_COMMAND_MAX */
     uint64_t body_max;           /* bytes of one body that waits in memory; 0: API_BODY_MAX */
     uint64_t reply_max;          /* bytes of one answer's body in memory; 0: API_REPLY_MAX */

@@ -618,6 +618,15 @@ int exchange_read_key(const struct http_request *r, const char **ret_key, struct
     return key != NULL ? origin_check_key(key, e) : 0;
 }
 
+struct requester exchange_requester(const struct api *api, const struct http_request *r)
+{
+    const struct account *account = http_client(r);
+    const char *name = account != NULL && account->name != NULL ? account->name : "";
+
+    return (struct requester){.account = cursor_of(name, strlen(name)),
+                              .is_patient = params_patient(r, api->config.is_patient)};
+}
+
 size_t exchange_name_sender(struct api *api, const struct http_request *r,
                             char ret_sender[COMMAND_SENDER_MAX])
 {
@@ -675,6 +684,7 @@ void exchange_submit(struct exchange *x)
         return;
     }
     x->request.done = on_done;
+    x->request.requester = exchange_requester(x->api, x->http);
     x->reads = command_reads(op);
     if (!x->reads) {
         x->request.timeout_ms = params_change_timeout_ms(x->http, x->request.timeout_ms);

@@ -126,6 +126,9 @@ int exchange_begin_read(struct exchange *x, struct error *e);
 void exchange_set_level(struct exchange *x, enum read_level level);
 /* Returns the header Idempotency-Key, borrowed from R, or NULL if there is none. Errors: Q_INVALID. */
 int exchange_read_key(const struct http_request *r, const char **ret_key, struct error *e);
+/* Returns the requester of R's writes. Its account is borrowed from R, until R's admission is checked again.
+ */
+struct requester exchange_requester(const struct api *api, const struct http_request *r);
 /* Writes the client and the route of R for the audit log. Returns the length, or 0 if auditing is off. */
 size_t exchange_name_sender(struct api *api, const struct http_request *r,
                             char ret_sender[COMMAND_SENDER_MAX]);

@@ -196,6 +196,13 @@ uint64_t params_duration_us(const struct http_request *r, const char *name, uint
     return duration(r, name, 1000, otherwise);
 }
 
+bool params_patient(const struct http_request *r, bool by_default)
+{
+    const char *text = http_param(r, "patient");
+
+    return text != NULL ? is_on(text) : by_default && params_duration_ms(r, "timeout", 0) == 0;
+}
+
 uint64_t params_change_timeout_ms(const struct http_request *r, uint64_t otherwise)
 {
     uint64_t ms = params_duration_ms(r, "timeout", otherwise);

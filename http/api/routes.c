@@ -19,7 +19,8 @@ enum {
 #define OF_READS   " level freshness freshness_strict linearizable_timeout"
 #define OF_WAITING " wait"
 #define OF_SQL                                                                                               \
-    " dry_run transaction db_timeout timings associative blob_array exact packed raft_index redirect" OF_ALL
+    " dry_run patient transaction db_timeout timings associative blob_array exact packed raft_index "        \
+    "redirect" OF_ALL
 #define STATEMENTS "`[[SQL, VALUE, ...], SQL, ...]`"
 #define RESULTS    "`{\"results\":[...]}`"
 #define IN_COMMON  "wait" OF_ALL
@@ -55,12 +56,13 @@ static const struct http_route routes[] = {
      "timings pretty", STATEMENTS, "the same", .prefix = true},
 
     {"/v3/pipeline", POST, RIGHT_QUERY, hrana_api_pipeline,
-     .help = "run requests on a stream of [Hrana](../use/hrana.md); writes need `execute`, too", "timeout",
-     "`{\"baton\":TEXT,\"requests\":[...]}`", "`{\"baton\":TEXT,\"base_url\":null,\"results\":[...]}`",
-     .group = "The protocol of libSQL", .takes = HTTP_BODY_LARGE},
+     .help = "run requests on a stream of [Hrana](../use/hrana.md); writes need `execute`, too",
+     "patient timeout", "`{\"baton\":TEXT,\"requests\":[...]}`",
+     "`{\"baton\":TEXT,\"base_url\":null,\"results\":[...]}`", .group = "The protocol of libSQL",
+     .takes = HTTP_BODY_LARGE},
     {"/v2/pipeline", POST, RIGHT_QUERY, hrana_api_pipeline, .help = "the same, for clients of version 2",
-     "timeout", "the same", "the same", .takes = HTTP_BODY_LARGE},
-    {"/v3/cursor", POST, RIGHT_QUERY, hrana_api_cursor, .help = "run a batch on a stream", "timeout",
+     "patient timeout", "the same", "the same", .takes = HTTP_BODY_LARGE},
+    {"/v3/cursor", POST, RIGHT_QUERY, hrana_api_cursor, .help = "run a batch on a stream", "patient timeout",
      "`{\"baton\":TEXT,\"batch\":{\"steps\":[...]}}`",
      "lines of JSON: the baton, then the beginning, the rows and the end of each step",
      .takes = HTTP_BODY_LARGE},
@@ -72,7 +74,7 @@ static const struct http_route routes[] = {
      NULL, NULL, "404", .prefix = true},
 
     {"/v1/call/{name}", POST, NEEDS_CALL, call_api_call, .help = "run a procedure as one transaction",
-     "dry_run wait redirect" OF_READS OF_ALL,
+     "dry_run patient wait redirect" OF_READS OF_ALL,
      "`{\"PARAMETER\":VALUE}`, or an array of them: a call for each, all or none",
      "`{\"rows\":[{\"COLUMN\":VALUE}],\"index\":N}`; for an array `results` with `rows` for each, or "
      "`element`, from 0, beside the error. "
@@ -271,12 +273,12 @@ static const struct http_route routes[] = {
      "fmt tables vacuum compress noleader redirect", NULL, "an SQLite file, or SQL", .prefix = true,
      .group = "The whole database"},
     {"/db/load", POST, RIGHT_LOAD, load_api_load,
-     .help = "replace the database by an SQLite file, or run SQL as one transaction", "replace_files timeout",
-     "the file", "`{\"results\":[]}`; 503 if another load is running", .prefix = true,
-     .takes = HTTP_BODY_FILE},
+     .help = "replace the database by an SQLite file, or run SQL as one transaction",
+     "replace_files patient timeout", "the file", "`{\"results\":[]}`; 503 if another load is running",
+     .prefix = true, .takes = HTTP_BODY_FILE},
     {"/boot", POST, RIGHT_LOAD, load_api_boot,
-     .help = "the same with an SQLite file, for a cluster of one node", "replace_files timeout", "the file",
-     "", .takes = HTTP_BODY_FILE},
+     .help = "the same with an SQLite file, for a cluster of one node", "replace_files patient timeout",
+     "the file", "", .takes = HTTP_BODY_FILE},
     {"/v1/verify", POST, RIGHT_SNAPSHOT, verify_api_handle,
      .help = "compare the content of the node with its digest, or decide about disputed content",
      "content pretty", NULL,
@@ -286,6 +288,10 @@ static const struct http_route routes[] = {
      "`{\"running\":true,\"error\":TEXT,\"nodes\":[...]}`"},
     {"/v1/vacuum", GET, RIGHT_SNAPSHOT, vacuum_api_handle,
      .help = "show the progress of the last vacuum that this node started", "pretty", NULL, "the same"},
+    {"/v1/writes/{id}", DELETE, RIGHT_LEADER_OPS, writes_api_end,
+     .help = "end a [long write](../use/large-tables.md#watch-and-end-it) that `long_writes` in `/status` "
+             "lists, so that nothing of it is done",
+     "timeout pretty", NULL, "`{\"ended\":ID}`; 404 there is no such write; 409 it is in the log"},
     {"/v1/key/rotate", POST, RIGHT_SNAPSHOT, key_api_rotate,
      .help = "give this node a [new data key](../run/key-changes.md), and encrypt its files again; "
              "`disk_encryption` in `/status` shows the progress",
@@ -368,6 +374,8 @@ static const struct route_parameter parameters[] = {
     {"nonvoters", "show standbys, too"},
     {"parameters", "parameters with defaults, such as `from, to, amount=1`; empty: those of the SQL, all "
                    "required. Default: as before"},
+    {"patient", "`timeout` limits only the waits, and not the time in which the request's own write runs. "
+                "This is the default without `timeout`: [large tables](../use/large-tables.md#limits)"},
     {"prefix", "only keys that begin with this"},
     {"pretty", "indent the JSON"},
     {"q", "the SQL statement"},

@@ -230,7 +230,8 @@ static void hrana_api_submit(struct hrana_request *h)
                  .rights = account != NULL ? account->rights : (struct rights){.bits = 0},
                  .sender = cursor_of(h->sender, exchange_name_sender(api, r, h->sender)),
                  .level = READ_LINEARIZABLE,
-                 .timeout_ms = params_change_timeout_ms(r, api->config.request_timeout_ms)},
+                 .timeout_ms = params_change_timeout_ms(r, api->config.request_timeout_ms),
+                 .requester = exchange_requester(api, r)},
         .done = on_done,
         .abandoned = is_abandoned,
     };

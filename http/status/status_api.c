@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "cluster/replica/member_status.h"
+#include "cluster/replica/replica_long_writes.h"
 #include "cluster/streams/streams_part.h"
 #include "http/access/login.h"
 #include "http/api/api.h"
@@ -183,6 +184,24 @@ static void put_slow(struct json *j, const struct api *api)
     js_end_array(j);
 }
 
+static void put_long_writes(struct json *j, const struct api *api)
+{
+    struct long_write_view writes[LONG_WRITES_MAX];
+    unsigned n = replica_long_writes(api->config.replica, writes);
+
+    js_put_array(j, "long_writes");
+    for (unsigned i = 0; i < n; i++) {
+        js_begin_object(j);
+        js_put_unsigned(j, "id", writes[i].id);
+        js_put_string(j, "stage", long_write_stage_name(writes[i].stage));
+        js_put_string(j, "sql", writes[i].sql);
+        js_put_string(j, "account", writes[i].account);
+        js_put_unsigned(j, "age_ms", writes[i].age_ms);
+        js_end_object(j);
+    }
+    js_end_array(j);
+}
+
 static void put_conflicts(struct json *j, const struct api *api)
 {
     const struct conflict *conflict;
@@ -291,6 +310,7 @@ static void put_quorate(struct json *j, const struct api *api, const struct repl
     if (api->config.put_status != NULL) {
         api->config.put_status(api->config.ctx, j);
     }
+    put_long_writes(j, api);
     put_slow(j, api);
     put_conflicts(j, api);
     put_members(j, status);

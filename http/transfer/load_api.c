@@ -158,7 +158,8 @@ static void send_slot(struct slot *s)
     s->again = false;
     s->request = (struct replica_request){
         /* Not only the last commands take long: BEGIN and ABORT drop the rows of an unfinished load. */
-        .requester = {.is_patient = r->patience_ms <= LOAD_API_FINISH_MS},
+        .requester = {.account = exchange_requester(r->x.api, r->x.http).account,
+                      .is_patient = r->patience_ms <= LOAD_API_FINISH_MS},
         .command = s->command.data,
         .len = s->command.len,
         .timeout_ms = may_take_long(r) && long_ms > r->patience_ms ? long_ms : r->patience_ms,

@@ -172,6 +172,12 @@ function troublesOf(node, overview) {
 
 /* ---- what is wrong, and what to do ---- */
 
+// The other nodes have a copy of the leader's list.
+function longWritesOf(overview) {
+    const reportOf = (id) => overview.nodes.find((n) => n.id === id)?.report;
+    return (reportOf(overview.leader) ?? reportOf(overview.id))?.status.quorate.long_writes ?? [];
+}
+
 function findingsOf(overview) {
     const found = [], say = (level, text) => found.push({ level, text });
     const here = overview.nodes.find((n) => n.id === overview.id);
@@ -199,11 +205,14 @@ function findingsOf(overview) {
         if (q.disk.full) say("bad", `The disk of node ${node.id} is full: ${bytes(q.disk.free_bytes)} free, ${bytes(q.disk.needed_bytes)} needed. Writes are refused while it leads.`);
         if (q.files_missing) say("bad", `Files of node ${node.id} were deleted or moved: it loses its data when it stops. Move them back, or replace the node.`);
         if (q.recovery) say("warn", `The log of node ${node.id} is damaged: ${q.recovery.lost} entries are being repaired.`);
-        if (q.transaction?.waiting > 0 && q.transaction.open_ms >= 1000) say("warn", `A transaction has been open for ${duration(q.transaction.open_ms)}. SQL writes that wait for it: ${q.transaction.waiting}. Keep transactions short.`);
+        if (q.transaction?.waiting > 0 && q.transaction.open_ms >= 1000 && !q.long_writes?.some((w) => w.stage === "transaction")) say("warn", `A transaction has been open for ${duration(q.transaction.open_ms)}. SQL writes that wait for it: ${q.transaction.waiting}. Keep transactions short.`);
         if (q.applied < appliedBefore) say("warn", `Node ${node.id} is late: it has not applied ${entries(appliedBefore - q.applied)} that another node had at the last refresh.`);
         if (q.waits) say("warn", `Node ${node.id}: ${q.waits}`);
         if (q.backup?.error) say("warn", `Backup on node ${node.id}: ${q.backup.error}`);
         if (q.backup?.log?.error) say("warn", `Node ${node.id} cannot archive the log: ${q.backup.log.error}`);
+    }
+    for (const w of longWritesOf(overview).filter((w) => w.stage === "transaction" || w.stage === "applying")) {
+        say("warn", `Other writes wait for a long write that began ${duration(w.age_ms)} ago. ${w.stage === "applying" ? "It is in the log, and cannot be ended." : `To end it: quorate write end ${w.id}`}`);
     }
     const [test] = overview.nodes.flatMap((n) => n.report?.status.quorate.restore_test ?? []).sort((a, b) => b.last_ms - a.last_ms);
     if (test?.error) say("bad", `The restore test failed on node ${test.last_node}: ${test.error}`);
@@ -371,6 +380,11 @@ function showEvents(rows) {
     }));
 }
 
+function showLongWrites(overview) {
+    const rows = longWritesOf(overview).map((w) => [String(w.id), w.stage, w.account || "-", duration(w.age_ms), w.sql]);
+    showTable("long-writes", ["Id", "Stage", "Account", "Age", "Statement"], rows);
+}
+
 function showSlow(overview) {
     const rows = overview.nodes.flatMap((node) => (node.report?.status.quorate.slow ?? []).map((s) =>
         [s.last_ms, timeOf(s.last_ms), `Node ${node.id}`, s.count, duration(s.max_ms), s.sql]));
@@ -423,6 +437,7 @@ function show(overview, at) {
     appliedBefore = Math.max(0, ...overview.nodes.map((n) => n.report?.status.quorate.applied ?? 0));
     if (focused) $("nodes").querySelector(`[data-node="${focused}"] a`)?.focus({ preventScroll: true });
     showBackups(overview);
+    showLongWrites(overview);
     showSlow(overview);
     showConflicts(overview);
     showEvents(rows);

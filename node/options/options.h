@@ -101,7 +101,8 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
     X(request_max, "request-max", OPTION_SIZE, "256M", 1024, INT64_C(1) << 30,                               \
       "largest body of a request; files to load have no limit", "")                                          \
     X(request_timeout, "request-timeout", OPTION_TIME, "10s", 10, 3600000,                                   \
-      "time limit of requests that name none", "")                                                           \
+      "time limit of requests that name none",                                                               \
+      "Unless you set it, a write may [run for longer](../use/large-tables.md#limits).")                     \
     X(foreign_keys, "foreign-keys", OPTION_FLAG, "false", 0, 1,                                              \
       "enforce foreign keys for all clients, or for none; the same on each node",                            \
       "Without it, only clients of libSQL have them on. After the first start, use [`PRAGMA "                \
@@ -114,7 +115,8 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
       "The default is about 20 s of work, and grows with the database. After the first start, use [`PRAGMA " \
       "cluster_sql_instructions`](../use/sql.md#the-limit-of-instructions).")                                \
     X(write_time_max, "write-time-max", OPTION_TIME, "0", 0, INT64_C(31) * 86400000,                         \
-      "time that a write may take when the leader tries it; 0: half of the request's time limit", "")        \
+      "time that a write may take when the leader tries it; 0: half of the request's time limit",            \
+      "See [the limits of a request without one](../use/large-tables.md#limits).")                           \
     X(write_memory_max, "write-memory-max", OPTION_SIZE, "512M", 1 << 20, INT64_C(1) << 50,                  \
       "memory that a write may need when the leader tries it", "Lower it on a machine with little memory.")  \
     X(write_disk_max, "write-disk-max", OPTION_SIZE, "0", 0, INT64_C(1) << 50,                               \
@@ -124,10 +126,11 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
       "See [concurrent transactions](../use/concurrent.md). Set it on every node.")                          \
     X(transaction_turn, "transaction-turn", OPTION_TIME, "5s", 10, 3600000,                                  \
       "time after which an open transaction is rolled back if other writes wait for it",                     \
-      "Keep it below `request-timeout`, or the writes that wait fail.")                                      \
+      "Keep it below `request-timeout`, or the writes that wait fail. If you set it, it also ends "          \
+      "[migrations](../use/large-tables.md#limits).")                                                        \
     X(transaction_timeout, "transaction-timeout", OPTION_TIME, "30s", 10, 86400000,                          \
       "time after which any open transaction is rolled back; it begins anew with each 1,000 changed rows",   \
-      "Raise it, and `transaction-turn`, for a long migration.")                                             \
+      "If you set it, it also ends [migrations](../use/large-tables.md#limits).")                            \
     X(transaction_bytes, "transaction-bytes", OPTION_SIZE, "256M", 1024, INT64_C(1) << 30,                   \
       "bytes of the statements that write in one open transaction, with their values", "")                   \
     X(readers, "readers", OPTION_NUMBER, "2", 1, 16, "threads that run reads; one more runs short ones",     \

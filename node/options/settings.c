@@ -330,6 +330,12 @@ static int settings_check(const struct options *o, struct settings *s, struct er
     return check_http_advertise(o, e);
 }
 
+/* Returns 0 unless the operator has set OPTION: only a chosen limit applies to a migration. */
+static uint64_t chosen_number(const struct options *o, enum option option)
+{
+    return o->source[option] != FROM_DEFAULT ? (uint64_t)options_number(o, option) : 0;
+}
+
 static int make(const struct options *o, struct settings *s, struct error *e)
 {
     /* A directory with an interrupted restore counts as initialized, too; opening it reports that error. */
@@ -381,8 +387,8 @@ static int make(const struct options *o, struct settings *s, struct error *e)
     s->replica.write_disk_max = (uint64_t)options_number(o, OPTION_write_disk_max);
     s->replica.concurrent = strcmp(options_text(o, OPTION_transactions), "concurrent") == 0;
     s->replica.concurrent_max = concurrent_max();
-    s->replica.transaction_turn_ms = (uint64_t)options_number(o, OPTION_transaction_turn);
-    s->replica.transaction_timeout_ms = (uint64_t)options_number(o, OPTION_transaction_timeout);
+    s->replica.transaction_turn_ms = chosen_number(o, OPTION_transaction_turn);
+    s->replica.transaction_timeout_ms = chosen_number(o, OPTION_transaction_timeout);
     s->replica.transaction_bytes = (uint64_t)options_number(o, OPTION_transaction_bytes);
     s->replica.wal_max = (uint64_t)options_number(o, OPTION_wal_max);
     s->replica.readers = (unsigned)options_number(o, OPTION_readers);

@@ -5,6 +5,7 @@
 #include "cluster/membership/changes.h"
 #include "cluster/replica/peer_call.h"
 #include "cluster/replica/replica_dump.h"
+#include "cluster/replica/replica_long_writes.h"
 #include "cluster/replica/replica_snapshots.h"
 #include "cluster/replica/replica_status.h"
 #include "cluster/streams/streams_part.h"
@@ -161,6 +162,17 @@ void replica_transfer(struct replica *r, uint64_t to, struct peer_call *call)
 unsigned replica_conflicts(struct replica *r, const struct conflict **ret_conflicts)
 {
     return 0;
+}
+
+unsigned replica_long_writes(UNUSED struct replica *r,
+                             UNUSED struct long_write_view ret_writes[LONG_WRITES_MAX])
+{
+    return 0;
+}
+
+void replica_end_write(UNUSED struct replica *r, struct write_end *end)
+{
+    end->done(end, ERROR_OF(Q_NOT_FOUND, "there is no long write with this id"));
 }
 
 unsigned replica_slow_statements(struct replica *r, struct slow_statement ret_statements[SLOW_LIST_MAX])

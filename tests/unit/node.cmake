@@ -59,14 +59,15 @@ quorate_test(node_certificates_test LABEL unit
 
 # The library, with threads of its own and of its callers.
 quorate_test(node_loop_queue_test LABEL unit SOURCES node/loop_queue_test.c LINKS quorate_node)
-foreach(test library library_calls library_encryption library_end library_host library_inherit library_join library_life library_members library_misuse library_queue library_statements library_threads library_transactions library_transfer)
+foreach(test library library_calls library_encryption library_end library_host library_inherit library_join library_life library_long_writes library_members library_misuse library_queue library_statements library_threads library_transactions library_transfer)
     quorate_test(node_${test}_test LABEL unit SOURCES node/${test}_test.c node/embedded.c LINKS quorate_library storage_kit m)
 endforeach()
-foreach(test loop_queue library library_calls library_encryption library_end library_host library_inherit library_join library_life library_members library_misuse library_queue library_statements library_threads library_transactions library_transfer)
+foreach(test loop_queue library library_calls library_encryption library_end library_host library_inherit library_join library_life library_long_writes library_members library_misuse library_queue library_statements library_threads library_transactions library_transfer)
     quorate_threaded(node_${test}_test)
 endforeach()
 quorate_nightly_test(node_library_200_starts ${CMAKE_COMMAND} -E env LIBRARY_STARTS=200 $<TARGET_FILE:node_library_queue_test> starts_and_stops*)
 quorate_move_to_nightly(node_library_200_starts) # for LeakSanitizer
+quorate_nightly_test(node_library_patient_call ${CMAKE_COMMAND} -E env LONG_WRITE_AGE_MS=12000 $<TARGET_FILE:node_library_long_writes_test>)
 # The same with reads on the callers' threads.
 foreach(test library library_end library_inherit library_life library_threads)
     add_test(NAME node_${test}_caller_reads COMMAND node_${test}_test)

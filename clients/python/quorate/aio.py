@@ -1,7 +1,7 @@
 """The driver and the client for asyncio. Their calls run on threads, so they behave as those of connect() and Client do, and never block the event loop.
 
-A call of a connection runs to its end also if its task is cancelled, behind the earlier calls and before the later ones. Its result is dropped.
-A cancelled call of a client ends early if it has not begun, or waits for a change.
+A call of a connection runs also if its task is cancelled, behind the earlier calls and before the later ones. Its result is dropped.
+A cancelled call of a client does not begin. Any cancelled call ends, as after KeyboardInterrupt, when its request has had no answer for a second.
 """
 
 from __future__ import annotations
@@ -41,15 +41,13 @@ class _Threads:
         self._executor = ThreadPoolExecutor(self._count, "quorate")
 
     def start(self, call: Callable[[], Returned], unwanted: threading.Event | None = None) -> Future[Returned]:
-        """The future cannot be cancelled. Once UNWANTED is set, a call that has not begun or that waits for a change ends with transport.Unwanted."""
+        """The future cannot be cancelled. Once UNWANTED is set, a request that takes long ends with transport.Unwanted."""
         future: Future[Returned] = Future()
         future.set_running_or_notify_cancel()
 
         def run() -> None:
             transport.caller.unwanted = unwanted
             try:
-                if unwanted and unwanted.is_set():
-                    raise transport.Unwanted
                 future.set_result(call())
             except BaseException as failure:
                 future.set_exception(failure)
@@ -61,13 +59,23 @@ class _Threads:
         self._executor.shutdown(wait=False)
 
 
-async def _run(threads: _Threads, function: Callable[..., Returned], /, *arguments: Any, **options: Any) -> Returned:
-    """A call of a client."""
+async def _await_call(threads: _Threads, call: Callable[[], Returned]) -> Returned:
     unwanted = threading.Event()
     try:
-        return await asyncio.wrap_future(threads.start(functools.partial(function, *arguments, **options), unwanted))
+        return await asyncio.wrap_future(threads.start(call, unwanted))
     finally:
         unwanted.set()
+
+
+def _if_wanted(function: Callable[..., Returned], /, *arguments: Any, **options: Any) -> Returned:
+    if transport.caller.unwanted and transport.caller.unwanted.is_set():
+        raise transport.Unwanted
+    return function(*arguments, **options)
+
+
+async def _run(threads: _Threads, function: Callable[..., Returned], /, *arguments: Any, **options: Any) -> Returned:
+    """A call of a client."""
+    return await _await_call(threads, functools.partial(_if_wanted, function, *arguments, **options))
 
 
 class _Opening(Generic[Closed]):
@@ -127,7 +135,7 @@ class Connection:
         """Calls FUNCTION on the thread of the connection, behind its earlier calls."""
         if self._thread is None:
             raise misuse("Cannot operate on a closed database.")
-        return await asyncio.wrap_future(self._thread.start(functools.partial(function, *arguments, **options)))
+        return await _await_call(self._thread, functools.partial(function, *arguments, **options))
 
     async def _result_of(self, function: Callable[..., cursor.Cursor], *arguments: Any) -> Cursor:
         return Cursor(await self.run(function, *arguments))
@@ -254,7 +262,7 @@ class Subscription:
         unwanted = threading.Event()
         try:
             while True:
-                reading = self._reading = self._reading or self._threads.start(functools.partial(self._blocking.read, wait), unwanted)
+                reading = self._reading = self._reading or self._threads.start(lambda: _if_wanted(self._blocking.read, wait), unwanted)
                 with contextlib.suppress(Exception):
                     await asyncio.wrap_future(reading)
                 self._reading = None

@@ -55,12 +55,12 @@ class Connection(look_alike.Connection):
 
     _closed = True  # until there is a stream
 
-    def __init__(self, database: str | Sequence[str] | None = None, timeout: float = 30.0, detect_types: int = 0, isolation_level: str | None = "",
+    def __init__(self, database: str | Sequence[str] | None = None, timeout: float | None = None, detect_types: int = 0, isolation_level: str | None = "",
                  check_same_thread: bool = True, factory: object = None, cached_statements: int = 0, uri: bool = False, *,
                  autocommit: int = LEGACY_TRANSACTION_CONTROL, foreign_keys: bool | None = None, user: str | None = None,
                  password: str | None = None, token: str | None = None, ca_cert: File | None = None, cert: File | None = None, cert_key: File | None = None,
                  transactions: str | None = None) -> None:
-        if not timeout >= 0:
+        if timeout is not None and not timeout >= 0:
             raise ValueError(f"invalid timeout {timeout}: must not be negative")
         if transactions not in (None, "concurrent", "exclusive"):
             raise ValueError(f"invalid transactions {transactions!r}: must be 'concurrent', 'exclusive' or None")
@@ -79,7 +79,7 @@ class Connection(look_alike.Connection):
         self._restarts_at_rowid = 0  # those of the stream at the last INSERT
         self._registered: set[str] = set()  # names of functions and collations
         nodes = endpoints.resolve(database, user=user, password=password, token=token, ca_cert=ca_cert, cert=cert, cert_key=cert_key)
-        self._stream = Stream(Transport(nodes, timeout or _NO_WAIT_SECONDS))
+        self._stream = Stream(Transport(nodes, _NO_WAIT_SECONDS if timeout == 0 else timeout))
         self._closed = False
         self.isolation_level = isolation_level
         self.autocommit = autocommit

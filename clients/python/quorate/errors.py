@@ -6,6 +6,9 @@ import sqlite3
 from collections.abc import Mapping
 from typing import Any
 
+INTERRUPTED_WRITE = "the outcome of the write is unknown: the leader ends it, unless it is in the log already"
+INTERRUPTED_STATEMENT = "the statement has changed nothing; if it had a transaction, that is rolled back"
+
 
 class OutcomeUnknown(sqlite3.OperationalError):
     """A COMMIT, or a write outside of a transaction, was sent, and no node told its outcome in time. It was done whole, or not at all."""
@@ -56,6 +59,11 @@ def is_conflict(failure: BaseException) -> bool:
 def is_of_statement(failure: BaseException) -> bool:
     """Whether the statement or its values were refused, and not its transaction or its request."""
     return getattr(failure, "sqlite_errorname", "").startswith(("SQLITE_CONSTRAINT", "SQLITE_ERROR", "SQLITE_MISMATCH", "SQLITE_RANGE", "SQLITE_TOOBIG"))
+
+
+def add_note(failure: BaseException, note: str) -> None:
+    """Python shows it below the traceback, from 3.11 on."""
+    vars(failure).setdefault("__notes__", []).append(note)
 
 
 def misuse(message: str) -> sqlite3.Error:

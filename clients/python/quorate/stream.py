@@ -14,7 +14,7 @@ import json
 import os
 from typing import Any
 
-from .errors import OutcomeUnknown, error, from_answer
+from .errors import INTERRUPTED_STATEMENT, INTERRUPTED_WRITE, OutcomeUnknown, add_note, error, from_answer
 from .journal import Exchange, Journal, is_lost
 from .transport import RequestFailed, Transport
 from .values import Json
@@ -135,8 +135,10 @@ class Stream:
             if commits and failure.may_have_run:
                 raise error("SQLITE_IOERR", f"the outcome of the write is unknown: {failure}", OutcomeUnknown) from None
             raise error(failure.code, str(failure)) from None
-        except BaseException:  # such as KeyboardInterrupt
+        except BaseException as interrupt:  # such as KeyboardInterrupt
+            add_note(interrupt, INTERRUPTED_WRITE if commits else INTERRUPTED_STATEMENT)
             try:
+                self._transport.disconnect()  # ends a write outside of a transaction
                 self._roll_back()
             finally:
                 self._abandon("a request was interrupted")
@@ -166,9 +168,13 @@ class Stream:
         self._abandon("the connection is closed")
 
     def _roll_back(self) -> None:
-        """Frees the turn for others. If this request gets lost, the leader does so after its time limit."""
+        """Frees the turn for others. If this request gets lost, the leader does so after its time limit.
+
+        An interrupted request may have begun a transaction that the baton does not show. A BEGIN takes this request to the leader, which then ends that one.
+        """
+        begin = [] if self.in_transaction else [{"type": "execute", "stmt": {"sql": "BEGIN READONLY"}}]
         if self._baton:
-            self._transport.post_once(_to_json({"baton": self._baton, "requests": [{"type": "close"}]}).encode())
+            self._transport.post_once(_to_json({"baton": self._baton, "requests": [*begin, {"type": "close"}]}).encode())
 
     def _leave_parents_stream(self) -> None:
         if self._process != os.getpid():

@@ -13,6 +13,9 @@ from typing import NamedTuple
 from .endpoints import Endpoint
 from .http import Answer, HttpConnection
 
+_DEFAULT_SECONDS = 30.0  # for the waits of a request, if the program has set no timeout
+_RESTARTS = 3  # of that time, after a node has failed during a long statement
+_NODE_LEAST_SECONDS = 1.0  # that a node gives a write
 _CONNECT_SECONDS = 2.0  # doubles with each round of all endpoints
 _SILENCE_SECONDS = 1.0  # then the driver asks whether its request still runs
 _NODE_SHARE = 0.9  # of the time that is left: the node gives up before the driver, and says why
@@ -34,7 +37,7 @@ caller = _Caller()
 
 
 class Unwanted(Exception):
-    """A request that waits for a change was given up, because nobody waits for its answer."""
+    """A request that takes long was given up, because nobody waits for its answer."""
 
 
 class _ConnectionSilent(OSError):
@@ -47,6 +50,9 @@ class _Attempt:
         self.name = os.urandom(8).hex()[1:]
         self._misses_max = 1 + 2**losses
         self._misses = self._moved = 0
+        self.running_at: float | None = None  # when a node last said that it runs the request
+        self.begun = time.monotonic()
+        self.waits_end = 0.0  # a node refuses a request that only waits before this time
 
     def take_finding(self, is_missed: bool, moved: int) -> None:
         self._misses = (self._misses + 1 if moved == self._moved else 1) if is_missed else 0
@@ -80,17 +86,25 @@ def _serves(request: Request, answer: Answer) -> bool:
     return request.member in answer.json if request.member else answer.header(b"x-quorate-index") is not None
 
 
+def _message(answer: Answer) -> str:
+    return str(answer.json.get("message") or answer.json.get("error") or "no results")
+
+
 def _leaves_doubt(answer: Answer) -> bool:
     """A node says if the outcome is unknown. A proxy that fails cannot know."""
     return answer.json.get("outcome") == "unknown" if answer.reason or "message" in answer.json else answer.status < 300 or answer.status >= 500
 
 
 class Transport:
-    """For one thread at a time. REACHED says that one of the endpoints is known to be a node."""
+    """For one thread at a time. REACHED says that one of the endpoints is known to be a node.
 
-    def __init__(self, endpoints: tuple[Endpoint, ...], timeout: float, reached: bool = False) -> None:
+    Without a TIMEOUT it is patient: it waits as long as a node says that the request runs, and the default limits only the other waits.
+    """
+
+    def __init__(self, endpoints: tuple[Endpoint, ...], timeout: float | None, reached: bool = False) -> None:
         self._endpoints = endpoints
-        self._timeout = timeout
+        self._timeout = timeout or _DEFAULT_SECONDS
+        self._is_patient = timeout is None
         self._current = _preferred.get(endpoints, 0)
         self._http: HttpConnection | None = None
         self._worth_waiting = reached  # false while all endpoints may be wrong ones
@@ -117,20 +131,23 @@ class Transport:
         self._follow_others()
         problems: dict[Endpoint, str] = {}
         may_have_run = False
-        attempts = losses = 0
-        self._unwanted = caller.unwanted if request.wait else None
+        attempts = losses = restarts = 0
+        self._unwanted = caller.unwanted
         while True:
-            self._check_wanted()
+            if request.wait:
+                self._check_wanted()
+            attempt = _Attempt(losses)
             endpoint, reused = self._endpoints[self._current], self._http is not None
             rounds = attempts // len(self._endpoints)
             try:
-                self._http = self._http or self._connect(_CONNECT_SECONDS * 2 ** min(rounds, 3))
-                answer = self._exchange(self._http, request, _Attempt(losses))
+                self._http = self._http or self._connect(_CONNECT_SECONDS * 2 ** min(rounds, 3), self._deadline)
+                answer = self._exchange(self._http, request, attempt)
             except OSError as failure:
                 may_have_run |= self._http is not None
                 self._worth_waiting |= isinstance(failure, (socket.timeout, _ConnectionSilent))
                 losses += isinstance(failure, _ConnectionSilent)
                 problems[endpoint] = failure.strerror or str(failure)
+                restarts += restarts < _RESTARTS and self._restart_timeout(attempt)
                 if reused and not isinstance(failure, socket.timeout):  # only this connection may have failed
                     self.disconnect()
                     continue
@@ -142,6 +159,10 @@ class Transport:
                     return answer
                 may_have_run |= _leaves_doubt(answer)
                 problems[endpoint] = self._problem(answer, may_have_run)
+                if answer.reason == "busy":
+                    self._check_lock(answer, attempt, may_have_run)
+                elif _leaves_doubt(answer) or time.monotonic() > attempt.waits_end:
+                    restarts += restarts < _RESTARTS and self._restart_timeout(attempt)
             self.disconnect()
             _avoided_until[endpoint] = time.monotonic() + _AVOID_SECONDS
             self._current = _preferred[self._endpoints] = (self._current + 1) % len(self._endpoints)
@@ -159,6 +180,14 @@ class Transport:
         with contextlib.suppress(OSError), contextlib.closing(HttpConnection(self._endpoints[self._current], _SILENCE_SECONDS, _SILENCE_SECONDS)) as http:
             http.request("POST", "/v3/pipeline", "Content-Type: application/json\r\n", body, lambda: False)
 
+    def _deadline_after(self, attempt: _Attempt) -> float:
+        return self._deadline if attempt.running_at is None else max(self._deadline, attempt.running_at + self._timeout)
+
+    def _restart_timeout(self, attempt: _Attempt) -> bool:
+        """The failed ATTEMPT may have used up the time with its statement. The next ones must still find a leader, and learn the outcome."""
+        self._deadline = self._deadline_after(attempt)
+        return attempt.running_at is not None
+
     def _follow_others(self) -> None:
         """Leaves a node that another connection has just left: if it hangs, each would wait for it again."""
         preferred = _preferred.get(self._endpoints, 0)
@@ -174,22 +203,25 @@ class Transport:
                 self._current = _preferred[self._endpoints] = index
                 return
 
-    def _connect(self, seconds: float) -> HttpConnection:
-        left = max(self._deadline - time.monotonic(), 0.01)
+    def _connect(self, seconds: float, deadline: float) -> HttpConnection:
+        left = max(deadline - time.monotonic(), 0.01)
         return HttpConnection(self._endpoints[self._current], min(seconds, left), min(_SILENCE_SECONDS, self._timeout))
 
     def _exchange(self, http: HttpConnection, request: Request, attempt: _Attempt) -> Answer:
         """A repeated request waits only for the rest of its time."""
         left = self._deadline - time.monotonic()
-        query = f"timeout={max(int(min(left, self._timeout) * _NODE_SHARE * 1000), 1)}ms"
+        node_seconds = min(left, self._timeout) * _NODE_SHARE
+        attempt.waits_end = time.monotonic() + max(node_seconds, _NODE_LEAST_SECONDS) + _SILENCE_SECONDS
+        is_patient = self._is_patient and not request.wait
+        query = f"timeout={max(int(node_seconds * 1000), 1)}ms{'&patient' if is_patient else ''}"
         if request.wait:
             query += f"&wait={max(int((left - self._timeout) * 1000), 1)}ms"
         return http.request(request.method, f"{request.path}{'&' if '?' in request.path else '?'}{query}", f"{request.headers}Quorate-Attempt: {attempt.name}\r\n",
-                            request.body, functools.partial(self._keep_waiting, http, attempt))
+                            request.body, functools.partial(self._keep_waiting, http, attempt, is_patient))
 
     def _problem(self, answer: Answer, may_have_run: bool) -> str:
         """Describes an answer without results. Raises if another attempt would end in the same way."""
-        status, message = answer.status, answer.json.get("message") or answer.json.get("error") or "no results"
+        status, message = answer.status, _message(answer)
         if status == 404 and not answer.reason:
             return "status 404: not a node, or one that needs an upgrade"
         if status >= 300 and status not in _REPEATED_STATUSES and answer.reason != "corrupt":  # only this node is damaged
@@ -197,19 +229,28 @@ class Transport:
         self._worth_waiting |= status >= 300
         return f"status {status}: {message}"
 
+    def _check_lock(self, answer: Answer, attempt: _Attempt, may_have_run: bool) -> None:
+        """Raises if the request has waited for a lock, and a further attempt would have no answer in time: its outcome would seem unknown."""
+        now = time.monotonic()
+        if now - attempt.begun >= _NODE_LEAST_SECONDS * _NODE_SHARE and self._deadline - now < 2 * _NODE_LEAST_SECONDS:
+            raise RequestFailed("SQLITE_BUSY", _message(answer), may_have_run, answer)
+
     def _check_wanted(self) -> None:
         if self._unwanted and self._unwanted.is_set():
             raise Unwanted
 
-    def _keep_waiting(self, http: HttpConnection, attempt: _Attempt) -> bool:
+    def _keep_waiting(self, http: HttpConnection, attempt: _Attempt, is_patient: bool) -> bool:
         """A long statement, a node that hangs and a connection that loses its bytes are all silent. A question on a second connection tells them apart."""
         self._check_wanted()
-        if time.monotonic() >= self._deadline:
+        deadline = self._deadline_after(attempt)
+        if time.monotonic() >= deadline:
             return False
         try:
-            with contextlib.closing(self._connect(_SILENCE_SECONDS)) as probe:
+            with contextlib.closing(self._connect(_SILENCE_SECONDS, deadline)) as probe:
                 finding = probe.request("GET", "/healthz", f"Quorate-Find-Attempt: {attempt.name}\r\n", b"", lambda: False)
         except OSError:
             return len(self._endpoints) == 1
+        if is_patient and finding.body == b"running\n":
+            attempt.running_at = time.monotonic()
         attempt.take_finding(finding.body == b"lost\n", http.moved)
         return True

@@ -43,7 +43,7 @@ static const struct {
     {"remove", "DELETE /v1/cluster/members/{id}, DELETE /remove"},
     {"join remove", "POST /v1/cluster/members/{id}/promote, POST /v1/cluster/members/{id}/demote, "
                     "POST /v1/cluster/members/{id}/move, POST /v1/cluster/members/{id}/replace"},
-    {"leader-ops", "GET /leader, POST /leader, POST /v1/cluster/transfer"},
+    {"leader-ops", "GET /leader, POST /leader, POST /v1/cluster/transfer, DELETE /v1/writes/{id}"},
     {"ui", "GET /ui, GET /licenses"},
 };
 

@@ -561,3 +561,16 @@ SCENE_TEST(an_open_port_of_another_node_is_told)
     make(s);
     assert_string_equal(s->settings.unprotected, "http-cert and auth");
 }
+
+SCENE_TEST(the_limits_of_transactions_reach_the_replica_only_if_they_are_set)
+{
+    make(s);
+    assert_int_equal(s->settings.replica.transaction_turn_ms, 0);
+    assert_int_equal(s->settings.replica.transaction_timeout_ms, 0);
+
+    set(s, "transaction-turn", "5s");
+    set(s, "transaction-timeout", "30s");
+    make(s);
+    assert_int_equal(s->settings.replica.transaction_turn_ms, 5000);
+    assert_int_equal(s->settings.replica.transaction_timeout_ms, 30000);
+}

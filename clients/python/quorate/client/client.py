@@ -46,9 +46,9 @@ class Client:
     A call that fails raises ClientError, or OutcomeUnknown if it may have changed the database and no node told in time.
     """
 
-    def __init__(self, endpoints: str | Sequence[str] | None = None, timeout: float = 30.0, *, user: str | None = None, password: str | None = None,
+    def __init__(self, endpoints: str | Sequence[str] | None = None, timeout: float | None = None, *, user: str | None = None, password: str | None = None,
                  token: str | None = None, ca_cert: File | None = None, cert: File | None = None, cert_key: File | None = None) -> None:
-        if not isinstance(timeout, (int, float)) or not 0 < timeout < float("inf"):
+        if timeout is not None and not (isinstance(timeout, (int, float)) and 0 < timeout < float("inf")):
             raise invalid(f"invalid timeout {timeout!r}: must be a number of seconds above 0")
         try:
             nodes = resolve(endpoints, user=user, password=password, token=token, ca_cert=ca_cert, cert=cert, cert_key=cert_key)

@@ -6,7 +6,7 @@ import os
 from collections.abc import Iterator
 
 from ..endpoints import Endpoint
-from ..errors import ClientError, OutcomeUnknown, error
+from ..errors import INTERRUPTED_WRITE, ClientError, OutcomeUnknown, add_note, error
 from ..http import Answer
 from ..transport import Request, RequestFailed, Transport
 from ..values import Json
@@ -37,7 +37,7 @@ def _is_verdict(answer: Answer | None) -> bool:
 
 
 class Pool:
-    def __init__(self, endpoints: tuple[Endpoint, ...], timeout: float) -> None:
+    def __init__(self, endpoints: tuple[Endpoint, ...], timeout: float | None) -> None:
         """Fails at once if all endpoints refuse the connection, or are no nodes."""
         self._endpoints, self._timeout = endpoints, timeout
         self._process = os.getpid()
@@ -61,6 +61,10 @@ class Pool:
             if writes and failure.may_have_run and not _is_verdict(failure.answer):
                 raise error("SQLITE_IOERR", f"the outcome of the write is unknown: {failure}", OutcomeUnknown) from None
             raise (_refusal(failure.answer) if failure.answer else ClientError("unavailable", str(failure))) from None
+        except KeyboardInterrupt as interrupt:
+            if writes:
+                add_note(interrupt, INTERRUPTED_WRITE)
+            raise
         if answer.reason:
             raise _refusal(answer)
         return answer

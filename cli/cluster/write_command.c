@@ -1,0 +1,33 @@
+/* write end: ends a long write that quorate status lists. */
+#include <errno.h>
+#include <inttypes.h>
+
+#include "cli/common/command.h"
+#include "cli/net/answer.h"
+
+static int end_write(const struct args *a, struct client *client, struct error *e)
+{
+    char target[sizeof "/v1/writes/18446744073709551615"], *end;
+    /* A repetition would not find the write that the first attempt has ended. */
+    const struct client_request request = {.method = "DELETE", .target = target, .policy = CLIENT_ONCE};
+    const char *word = a->words[0];
+    json_t *root;
+
+    errno = 0;
+    uint64_t id = strtoull(word, &end, 10);
+    if (*word < '0' || *word > '9' || *end != '\0' || errno != 0 || id == 0) {
+        error_set(e, Q_INVALID, "invalid write id \"%s\": must be a number that quorate status shows", word);
+        return OUTCOME_USAGE;
+    }
+    snprintf(target, sizeof target, "/v1/writes/%" PRIu64, id);
+    TRY(answer_fetch(client, &request, &root, e));
+    return answer_tell(a, root, "write %" PRIu64 " is ended: nothing of it was done", id);
+}
+
+const struct command write_commands[] = {
+    {"write end", "ID", "end a long write or a migration",
+     "quorate status lists the long writes with their ids. The client gets an error, and its\n"
+     "transaction is rolled back. A write that is in the log (stage applying) cannot be ended.\n",
+     .words_min = 1, .ask = end_write},
+    {.name = NULL},
+};
