@@ -330,7 +330,7 @@ static int settings_check(const struct options *o, struct settings *s, struct er
     return check_http_advertise(o, e);
 }
 
-/* Returns 0 unless the operator has set OPTION: only a chosen limit applies to a migration. */
+/* Returns 0 unless the operator has set OPTION: a default gives way to a large table. */
 static uint64_t chosen_number(const struct options *o, enum option option)
 {
     return o->source[option] != FROM_DEFAULT ? (uint64_t)options_number(o, option) : 0;
@@ -377,13 +377,9 @@ static int make(const struct options *o, struct settings *s, struct error *e)
     s->replica.foreign_keys = options_number(o, OPTION_foreign_keys) != 0;
     s->replica.keys_by_client = o->source[OPTION_foreign_keys] == FROM_DEFAULT;
     s->replica.extensions = options_text(o, OPTION_extensions);
-    s->replica.instructions_max = o->source[OPTION_sql_instructions] != FROM_DEFAULT
-                                      ? (uint64_t)options_number(o, OPTION_sql_instructions)
-                                      : 0;
+    s->replica.instructions_max = chosen_number(o, OPTION_sql_instructions);
     s->replica.write_time_max_ms = (uint64_t)options_number(o, OPTION_write_time_max);
-    s->replica.write_memory_max = o->source[OPTION_write_memory_max] != FROM_DEFAULT
-                                      ? (uint64_t)options_number(o, OPTION_write_memory_max)
-                                      : 0;
+    s->replica.write_memory_max = chosen_number(o, OPTION_write_memory_max);
     s->replica.write_disk_max = (uint64_t)options_number(o, OPTION_write_disk_max);
     s->replica.concurrent = strcmp(options_text(o, OPTION_transactions), "concurrent") == 0;
     s->replica.concurrent_max = concurrent_max();

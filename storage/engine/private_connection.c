@@ -2,6 +2,7 @@
 
 #include <assert.h>
 #include <inttypes.h>
+#include <malloc.h>
 #include <openssl/evp.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -63,8 +64,12 @@ void private_connection_free(struct private_connection *c)
     int rc = sqlite3_close(c->db);
     assert(rc == SQLITE_OK);
     determinism_free(c->determinism);
+    bool was_large = c->vfs != NULL && private_vfs_has_spilled(c->vfs);
     private_vfs_free(c->vfs);
     free(c);
+    if (was_large) {
+        malloc_trim(0); /* or each thread that has run a migration would keep the memory of its pages */
+    }
 }
 
 /* Refuses next_id(): its counter also advances with the queues, so the COMMIT would get other numbers than

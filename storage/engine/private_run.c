@@ -6,7 +6,7 @@
 
 enum {
     ITEM_HEAD_BYTES = 9, /* of a result's item: its kind, and the time that it took */
-    SPILL_SHARE = 4,     /* changed pages go to a file beyond this part of the limit of memory */
+    SPILL_SHARE = 8,     /* changed pages go to a file beyond this part of the limit of memory */
 };
 
 void private_run_close(struct private_run *r)
