@@ -96,6 +96,20 @@ bool sim_node_paused(const struct sim_node *node);
 /* Call it in a piece of work of the node: that work ends no sooner than AT_US, as if a call had blocked. */
 void sim_node_block_until(struct sim_node *node, uint64_t at_us);
 
+/* From now on a piece of work of the node may sleep, while the loop and the other threads go on. The program
+ * must then turn each wait for a lock into sleeps, as tests/sim/thread_waits.h does. Stays over crashes. */
+void sim_node_let_work_sleep(struct sim_node *node);
+/* The node of the running piece of work, if that may sleep; else NULL. */
+struct sim_node *sim_work_node(void);
+/* Call it in such a piece of work. It keeps its locks. */
+void sim_work_sleep(uint64_t us);
+/* Ends the current sleep of each piece of work at once. Returns false if none slept. Not in a piece of work.
+ */
+bool sim_node_wake_work(struct sim_node *node);
+/* Runs the sleeping work of the node's ended processes to its end, which changes nothing on the disk. Call it
+ * before their objects are freed. Returns false if there was none. */
+bool sim_node_finish_work(struct sim_node *node);
+
 /* Moves the wall clock; stays over crashes. */
 void sim_node_wall_jump(struct sim_node *node, int64_t ms);
 

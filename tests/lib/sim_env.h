@@ -31,9 +31,10 @@ struct sim_node {
     struct sim_world *world;    /* of the running process, or NULL */
     struct list dead;           /* worlds of former processes */
     int64_t wall_offset_ms;
-    unsigned clock_rate; /* of the monotonic clock, in thousandths of the right one */
-    unsigned crash_in;   /* 0: not at all */
-    bool mute;           /* without power, and nobody answers for it */
+    unsigned clock_rate;  /* of the monotonic clock, in thousandths of the right one */
+    unsigned crash_in;    /* 0: not at all */
+    bool lets_work_sleep; /* sim_node_let_work_sleep() */
+    bool mute;            /* without power, and nobody answers for it */
 };
 
 /* Everything of one process. */

@@ -19,9 +19,9 @@ struct sim_thread {
 
 void sim_threads_init(struct sim_world *w);
 void sim_thread_run(struct env *env, struct env_work *work);
-/* Forgets all work but that of ENV_BACKUP, whose owners may be gone: */
+/* Forgets all work but that which sleeps, and that of ENV_BACKUP, whose owners may be gone: */
 void sim_threads_die(struct sim_world *w);
-/* it is left now. */
+/* the latter is left now. */
 void sim_threads_free(struct sim_world *w);
 
 #endif

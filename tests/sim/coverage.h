@@ -86,7 +86,29 @@
     X(ENDED_OTHERWISE, "transaction ended for another reason")                                               \
     X(REPEAT_COMMITTED, "COMMIT repeated, and told that it is done")                                         \
     X(REPEAT_REFUSED, "COMMIT repeated, and told that it is not done")                                       \
-    X(SKIPPED, "request of a stream left without an answer")
+    X(SKIPPED, "request of a stream left without an answer")                                                 \
+    X(LONG_DONE, "long write done")                                                                          \
+    X(LONG_FORWARDED, "long write done through a follower")                                                  \
+    X(LONG_PATIENT, "long write of a patient client done after its timeout")                                 \
+    X(LONG_REFUSED, "long write refused, and nothing was done")                                              \
+    X(LONG_LEFT, "long write left by its client")                                                            \
+    X(LONG_MIGRATED, "migration committed")                                                                  \
+    X(LONG_KEPT_TURN, "migration committed after more than a turn")                                          \
+    X(LONG_LISTED, "long write listed by a follower")                                                        \
+    X(LONG_ENDED, "long write ended by the operator")                                                        \
+    X(LONG_ENDED_MIGRATION, "migration ended by the operator")                                               \
+    X(LONG_NOT_ENDED, "long write not ended, as it was in the log")                                          \
+    X(LONG_HELD, "long entry held back by a follower")                                                       \
+    X(LONG_RELEASED, "held entry released in its term")                                                      \
+    X(LONG_RELEASED_LATER, "held entry released by the leader of a later term")                              \
+    X(LONG_INHERITED, "held entry applied by a new leader")                                                  \
+    X(LONG_DOWN, "node down while it applied a long entry")                                                  \
+    X(LONG_READ_BEFORE, "linearizable read before a committed long entry")                                   \
+    X(LONG_BEGUN_BEFORE, "read-only transaction before a committed long entry")                              \
+    X(LONG_READ_EARLY, "long entry read before the applier reported it")                                     \
+    X(LONG_READ_ELSEWHERE, "read answered while its follower applied a long entry")                          \
+    X(LONG_READ_CALM, "read beside a long write timed in a calm cluster")                                    \
+    X(THREAD_WAITED, "thread waited for another one")
 
 #define PATH_ENUM(NAME, text) PATH_##NAME,
 enum path { PATHS(PATH_ENUM) PATH_COUNT };

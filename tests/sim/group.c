@@ -106,6 +106,7 @@ static struct replica_config config_of(struct group_node *node)
 
 static void free_replica(struct group_node *node)
 {
+    sim_node_finish_work(node->machine);
     if (node->group->before_free != NULL) {
         node->group->before_free(node->group->before_free_ctx, node);
     }

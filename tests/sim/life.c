@@ -9,11 +9,16 @@
 #include "tests/sim/clients.h"
 #include "tests/sim/disk_keys.h"
 #include "tests/sim/invariants.h"
+#include "tests/sim/long_operator.h"
+#include "tests/sim/long_readers.h"
+#include "tests/sim/long_writers.h"
 #include "tests/sim/oracle.h"
 #include "tests/sim/peek.h"
 #include "tests/sim/sizes.h"
+#include "tests/sim/slow_statements.h"
 #include "tests/sim/stream_clients.h"
 #include "tests/sim/survey.h"
+#include "tests/sim/thread_waits.h"
 #include "tests/sim/vacuums.h"
 #include "tests/sim/vault.h"
 #include "tests/sim/wide_client.h"
@@ -40,6 +45,10 @@ struct life {
     struct workers *workers;        /* NULL: there are none */
     struct stream_clients *streams; /* likewise */
     struct wide_client *wide;       /* likewise */
+    struct long_judge long_judge;   /* this and the next three: zeroed if there are no long writes */
+    struct long_writers long_writers;
+    struct long_readers long_readers;
+    struct long_operator long_operator;
     struct nemesis nemesis;
     struct administrator administrator;
     struct vault vault;
@@ -57,7 +66,13 @@ static bool look(struct life *life)
     keeper_look(&life->keeper);
     invariants_check(life->invariants);
     nemesis_look(&life->nemesis);
-    life->vacuums.rests = life->nemesis.episode.phase != EPISODE_IDLE;
+    /* A vacuum ends a calm time, because the leader hands over. */
+    life->vacuums.rests =
+        life->nemesis.episode.phase != EPISODE_IDLE || sim_now_us(life->sim) < life->swarm.calm_us * 2 / 3;
+    if (life->swarm.long_writes) {
+        slow_statements_hurry(life->nemesis.episode.phase != EPISODE_IDLE || life->nemesis.over);
+        long_judge_look(&life->long_judge);
+    }
     elections = invariants_elections(life->invariants);
     if (elections != life->elections && clients_wait(life->clients)) {
         coverage_path(&life->coverage, PATH_PENDING);
@@ -110,6 +125,7 @@ static bool unsettled(void *ctx)
     leader = group_leader(&life->group);
     if (leader == NULL || !clients_idle(life->clients) || !vault_idle(&life->vault) ||
         !vacuums_idle(&life->vacuums) || !wide_client_idle(life->wide) ||
+        !long_writers_idle(&life->long_writers) || !long_readers_idle(&life->long_readers) ||
         (life->workers != NULL && !workers_idle(life->workers)) ||
         (life->streams != NULL && !stream_clients_idle(life->streams)) ||
         !administrator_is_content(&life->administrator, leader, &life->trouble)) {
@@ -193,6 +209,7 @@ static void live(struct life *life, const struct life_limits *limits)
         bool whole;
         clients_stop(life->clients);
         wide_client_stop(life->wide);
+        life->long_judge.is_stopped = true;
         if (life->workers != NULL) {
             workers_stop(life->workers);
         }
@@ -236,8 +253,8 @@ static void tune(struct group_node *node, struct replica_config *config)
     config->compact_bytes = life->swarm.compact_bytes;
     config->log_keep_bytes = life->swarm.keep_bytes;
     config->snapshot_rate = life->swarm.snapshot_rate;
-    config->transaction_turn_ms = life->swarm.turn_ms;
-    config->transaction_timeout_ms = life->swarm.turn_ms * 3;
+    config->transaction_turn_ms = life->swarm.has_default_turn ? 0 : life->swarm.turn_ms;
+    config->transaction_timeout_ms = config->transaction_turn_ms * 3;
     config->transaction_bytes = life->swarm.transaction_bytes;
     sizes_draw(life->swarm.seed, node, config);
     bool is_old = node->founder && node->boots < 1 + node->id % 3;
@@ -246,6 +263,17 @@ static void tune(struct group_node *node, struct replica_config *config)
     config->sqlite_later = life->swarm.other_sqlite && life->ledger.commit > 1 && node->boots > node->id % 3;
     node->backup_role = life->swarm.ruthless ? BACKUP_ROLE_NONE : BACKUP_ROLE_FOLLOWER;
     config->voters = life->swarm.member_request_us > 0 ? life->swarm.voters : life->swarm.nodes;
+    if (life->swarm.long_writes) {
+        sim_node_let_work_sleep(node->machine);
+    }
+}
+
+static void start_long_writes(struct life *life)
+{
+    long_judge_init(&life->long_judge, &life->group, &life->coverage, &life->swarm);
+    long_writers_start(&life->long_writers, &life->long_judge);
+    long_readers_start(&life->long_readers, &life->long_judge);
+    long_operator_start(&life->long_operator, &life->long_judge);
 }
 
 static void sum_up(const struct life *life, struct life_result *r)
@@ -285,6 +313,10 @@ static void apply_limits(struct swarm *s, const struct life_limits *limits)
     } else if (limits->restless && s->member_request_us == 0) {
         s->member_request_us = RESTLESS_US;
     }
+    s->long_writes = (s->long_writes || limits->long_writes) && !limits->no_long_writes;
+    if (s->long_writes) {
+        swarm_draw_long_writes(s);
+    }
 }
 
 void life_run(uint64_t seed, const struct life_limits *limits, bool story, struct life_result *ret_result)
@@ -305,6 +337,10 @@ void life_run(uint64_t seed, const struct life_limits *limits, bool story, struc
     keeper_init(&life->keeper, &life->group, &life->coverage, seed, life->swarm.ruthless);
     if (life->swarm.encrypted) {
         disk_keys_start(&life->disk_keys, &life->group, life->sim, &life->coverage, seed);
+    }
+    if (life->swarm.long_writes) {
+        slow_statements_start(life->sim);
+        thread_waits_start(&life->group, &life->coverage);
     }
     group_init(&life->group, life->sim, life->swarm.nodes);
     if (life->swarm.member_request_us > 0) {
@@ -329,6 +365,9 @@ void life_run(uint64_t seed, const struct life_limits *limits, bool story, struc
         life->streams = stream_clients_new(&life->group, &life->coverage, seed, life->swarm.turn_ms);
     }
     life->wide = wide_client_new(&life->group, &life->coverage, seed);
+    if (life->swarm.long_writes) {
+        start_long_writes(life);
+    }
     nemesis_start(&life->nemesis, &(struct nemesis_config){
                                       .group = &life->group,
                                       .keeper = &life->keeper,
@@ -355,6 +394,8 @@ void life_run(uint64_t seed, const struct life_limits *limits, bool story, struc
     vault_close(&life->vault);
     clients_free(life->clients);
     wide_client_free(life->wide);
+    long_writers_close(&life->long_writers);
+    long_readers_close(&life->long_readers);
     workers_free(life->workers);
     stream_clients_free(life->streams);
     invariants_free(life->invariants);
@@ -362,5 +403,7 @@ void life_run(uint64_t seed, const struct life_limits *limits, bool story, struc
     ledger_close(&life->ledger);
     history_close(&life->history);
     sim_free(life->sim);
+    slow_statements_end();
+    thread_waits_end();
     free(life);
 }

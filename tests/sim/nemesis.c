@@ -189,7 +189,7 @@ static void act(void *ctx)
         return;
     }
     if (n->episode.phase == EPISODE_IDLE && (!n->only->some || n->only->acts[number]) &&
-        !(n->only->without & (UINT32_C(1) << fault))) {
+        sim_now_us(n->group->sim) >= n->swarm->calm_us && !(n->only->without & (UINT32_C(1) << fault))) {
         rng_init(&n->rng, n->swarm->seed ^ (number + 1) * UINT64_C(0x9e3779b97f4a7c15));
         n->done[number] = true;
         group_say(n->group, "act %u: %s", number, fault == FAULT_COUNT ? "heal" : fault_name(fault));

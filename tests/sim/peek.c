@@ -109,6 +109,15 @@ void peek(struct replica *r, struct peek *ret_peek)
     };
 }
 
+struct peek_long peek_long(struct replica *r)
+{
+    return (struct peek_long){.applied = applier_position(r->context.applier)->index,
+                              .held = applier_held_index(r->context.applier),
+                              .written = batcher_long_index(r->context.batcher),
+                              .is_applying = applier_has_long_run(r->context.applier),
+                              .hands_over = handover_blocks_transactions(&r->context)};
+}
+
 uint64_t peek_boots(struct replica *r)
 {
     return consensus_meta(r->context.consensus)->boots;

@@ -28,6 +28,17 @@ struct peek {
 };
 
 void peek(struct replica *r, struct peek *ret_peek);
+
+/* The part that concerns long entries. It is cheap to get. */
+struct peek_long {
+    uint64_t applied;
+    uint64_t held;    /* the entry that waits for the leader; 0: none */
+    uint64_t written; /* the entry that it has written as the leader, and not yet applied; 0: none */
+    bool is_applying;
+    bool hands_over; /* new transactions wait for the next leader */
+};
+struct peek_long peek_long(struct replica *r);
+
 /* How many vote in its newest configuration, and whether ID is in it; 0 and false before it runs. */
 unsigned peek_voters(struct replica *r);
 bool peek_has_member(struct replica *r, uint64_t id);

@@ -11,8 +11,9 @@
  * and what a run may not do, other than its seed says:
  *   --nodes 3|5, --clients N, --until MS (the faults end then), --without KIND (of faults; again and again),
  *   --only-acts N,N,... (of the nemesis; none), --large (database), --encrypted, --plain,
- *   --settled, --restless (operator), --transactions, --no-transactions (clients with streams). The last line
- * is `seeds N, simulated H h, speed xS, violations V`; exit 1 if there was a violation. */
+ *   --settled, --restless (operator), --transactions, --no-transactions (clients with streams),
+ *   --long-writes, --no-long-writes.
+ * The last line is `seeds N, simulated H h, speed xS, violations V`; exit 1 if there was a violation. */
 #include <getopt.h>
 #include <inttypes.h>
 #include <limits.h>
@@ -135,13 +136,14 @@ static bool without(struct nemesis_only *only, const char *name)
 
 static int usage(void)
 {
-    fprintf(stderr, "usage: quorate-sim [--seed S [--trace | --shrink] | --seeds N [--first S] | --seconds T "
-                    "[--hours H]]\n"
-                    "                   [--jobs N] [--twice] [--stop] [--coverage] [--complete]\n"
-                    "                   [--nodes 3|5] [--clients N] [--until MS] [--without KIND]... "
-                    "[--only-acts N,N...]\n"
-                    "                   [--large] [--encrypted | --plain] [--settled | --restless]\n"
-                    "                   [--transactions | --no-transactions]\n");
+    fprintf(stderr,
+            "usage: quorate-sim [--seed S [--trace | --shrink] | --seeds N [--first S] | --seconds T "
+            "[--hours H]]\n"
+            "                   [--jobs N] [--twice] [--stop] [--coverage] [--complete]\n"
+            "                   [--nodes 3|5] [--clients N] [--until MS] [--without KIND]... "
+            "[--only-acts N,N...]\n"
+            "                   [--large] [--encrypted | --plain] [--settled | --restless]\n"
+            "                   [--transactions | --no-transactions] [--long-writes | --no-long-writes]\n");
     return 2;
 }
 
@@ -174,6 +176,8 @@ static bool take_option(struct session *s, int option, const char *text)
     case 'L': s->limits.large = true; return true;
     case 'T': s->limits.transactions = true; return true;
     case 'N': s->limits.no_transactions = true; return true;
+    case 'W': s->limits.long_writes = true; return true;
+    case 'X': s->limits.no_long_writes = true; return true;
     case 'k': s->limits.nodes = (unsigned)number; return number >= 1 && number <= GROUP_MAX;
     case 'c': s->limits.clients = (unsigned)number; return number >= 1 && number <= CLIENTS_MAX;
     case 'u': s->limits.until_us = number * 1000; return number > 0;
@@ -210,6 +214,8 @@ static bool take_options(struct session *s, int argc, char **argv)
         {"only-acts", required_argument, NULL, 'o'},
         {"transactions", no_argument, NULL, 'T'},
         {"no-transactions", no_argument, NULL, 'N'},
+        {"long-writes", no_argument, NULL, 'W'},
+        {"no-long-writes", no_argument, NULL, 'X'},
         {NULL, 0, NULL, 0},
     };
     int c;

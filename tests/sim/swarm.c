@@ -15,7 +15,10 @@ enum {
     UPGRADE_IN = 4,
     STORES_IN = 3,
     ENCRYPTED_IN = 2,
-    TRANSACTIONS_IN = 3
+    TRANSACTIONS_IN = 3,
+    LONG_WRITES_IN = 4,
+    DEFAULT_TURN_MS = 5000,
+    CALM_US = 25000000,
 };
 
 static uint64_t pick(struct rng *rng, const uint64_t *of, size_t n)
@@ -117,10 +120,21 @@ void swarm_draw(struct swarm *s, uint64_t seed)
     s->transaction_bytes = PICK(&rng, 0, 0, 1500);
     s->encrypted = rng_between(&rng, 1, ENCRYPTED_IN) == 1;
     s->rules_2 = rng_between(&rng, 1, UPGRADE_IN) == 1 && s->transactions && !s->upgrade && !s->stores;
+    s->long_writes = one_in(&rng, LONG_WRITES_IN);
     if (s->ruthless) {
         s->faults |= UINT32_C(1) << FAULT_FLIP;
     }
     draw_half_dead(s);
+}
+
+void swarm_draw_long_writes(struct swarm *s)
+{
+    struct rng rng;
+
+    rng_init(&rng, s->seed ^ UINT64_C(0x4c4f4e47));
+    s->has_default_turn = !one_in(&rng, 3);
+    s->turn_ms = s->has_default_turn ? DEFAULT_TURN_MS : s->turn_ms;
+    s->calm_us = s->member_request_us == 0 && !s->upgrade && !s->rules_2 ? CALM_US : 0;
 }
 
 void swarm_print(const struct swarm *s)
@@ -142,6 +156,10 @@ void swarm_print(const struct swarm *s)
     if (s->transactions) {
         printf("; transactions with a turn of %" PRIu64 " ms%s", s->turn_ms,
                s->rules_2 ? ", at first by rules 2" : "");
+    }
+    if (s->long_writes) {
+        printf("; long writes, with %s turn, and calm for %" PRIu64 " s",
+               s->has_default_turn ? "the default" : "a chosen", s->calm_us / 1000000);
     }
     putchar('\n');
 }

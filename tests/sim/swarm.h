@@ -25,6 +25,9 @@ struct swarm {
     bool stores;        /* there are workers (workers.h) */
     bool transactions;  /* there are clients with streams (stream_clients.h) */
     uint64_t turn_ms, transaction_bytes;
+    bool long_writes;                   /* some statements take seconds (long_writers.h) */
+    bool has_default_turn;              /* TURN_MS is the product's default, which a migration may exceed */
+    uint64_t calm_us;                   /* no act is played before this time */
     bool encrypted;                     /* see disk_keys.h */
     bool large;                         /* a snapshot of the database has several chunks */
     uint64_t keep_bytes, snapshot_rate; /* of log for who was away; bytes a second of snapshots, 0: any */
@@ -35,6 +38,8 @@ struct swarm {
 };
 
 void swarm_draw(struct swarm *s, uint64_t seed);
+/* Call it last, if the swarm has LONG_WRITES: draws what only such runs have. */
+void swarm_draw_long_writes(struct swarm *s);
 /* One line. */
 void swarm_print(const struct swarm *s);
 
