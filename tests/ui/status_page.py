@@ -116,6 +116,21 @@ class StatusPage(Cluster):
             page.wait(f"{STATE}.textContent.startsWith('3 of 3 nodes answer') && {STATE}.className == 'good'")
             self.assertEqual(page.problems, [])
 
+    def test_it_shows_a_migration_and_how_to_end_it(self):
+        self.sql("CREATE TABLE t (x)")
+        endless = "CREATE TABLE never AS WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT max(length(hex(zeroblob(9999 + i % 2)))) FROM n"
+        with Browser(390, 844) as page:
+            self.open_at_a_follower(page)
+            client = subprocess.Popen([f"{programs}/quorate", "sql", "--endpoint", self.url[1], "BEGIN", endless], stderr=subprocess.DEVNULL)
+            self.addCleanup(client.wait)
+            self.addCleanup(client.kill)
+            page.wait("document.getElementById('long-writes').innerText.includes('CREATE TABLE never')")
+            advice = page.value("document.getElementById('findings').innerText")
+            self.assert_fits(page)
+            self.run_quorate(*advice[advice.index("quorate write end"):].split()[1:4], "--endpoint", self.url[1])
+            page.wait("document.getElementById('long-writes').hidden")
+            self.assertEqual(page.problems, [])
+
     def test_it_names_the_others_when_its_own_node_dies(self):
         with Browser(390, 844, dark=True) as page:
             page.open(self.url[3] + "/ui")
