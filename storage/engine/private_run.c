@@ -29,7 +29,9 @@ bool private_run_is_over(struct private_run *r)
 
 static void note_large_write(struct private_run *r)
 {
-    if (!r->writes || private_connection_read_bytes(r->connection) < PRIVATE_MIGRATION_BYTES) {
+    uint64_t read = private_connection_read_bytes(r->connection);
+
+    if (!r->writes || (read < PRIVATE_MIGRATION_BYTES && read < r->memory_max / 2)) {
         return;
     }
     if (r->has_turn) {

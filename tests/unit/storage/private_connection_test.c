@@ -354,7 +354,7 @@ static void open_bank_with_small_cache(struct kit *k)
 KIT_TEST(only_a_migration_may_change_more_pages_than_fit_into_its_memory, open_bank_with_small_cache)
 {
     struct client c = begin_within(k->s, true, SMALL_MEMORY);
-    assert_int_equal(ask(&c, "UPDATE account SET balance = 7"), FAILED);
+    assert_int_equal(ask(&c, "INSERT INTO journal VALUES (zeroblob(600000)), (zeroblob(600000))"), FAILED);
     assert_int_equal(c.stream.failure, STREAM_TOO_MUCH_MEMORY);
     open_transaction_free(c.transaction);
 
@@ -371,6 +371,19 @@ KIT_TEST(only_a_migration_may_change_more_pages_than_fit_into_its_memory, open_b
 
     kit_answer(k, commit(&c));
     expect_read(k, "SELECT sum(balance) FROM account", "rows ... | 30300");
+}
+
+KIT_TEST(a_write_that_passes_over_a_large_table_makes_a_migration, open_bank_with_small_cache)
+{
+    struct client c = begin_within(k->s, true, SMALL_MEMORY);
+    assert_int_equal(ask(&c, "UPDATE account SET balance = 7 WHERE id = 1; SELECT sum(balance) FROM account"),
+                     SUM - 93);
+    assert_false(open_transaction_migrates(c.transaction));
+
+    assert_int_equal(ask(&c, "UPDATE account SET balance = 7"), 0);
+
+    assert_true(open_transaction_migrates(c.transaction));
+    open_transaction_free(c.transaction);
 }
 
 KIT_TEST(a_migration_ends_if_a_rollback_to_a_savepoint_needs_more_than_its_memory, open_bank_with_small_cache)
