@@ -842,13 +842,15 @@ static bool has_dry_run(const struct list *waiting)
 }
 
 /* A new command version takes effect with a log entry, and a dry run appends none. So a write that changes
- * nothing goes first. */
+ * nothing goes first. It also does in a large database: a write that the old version refuses at once would
+ * pass its trial, however long it is under the new one. */
 static bool waits_for_version(struct trials *t)
 {
     uint8_t next = command_version_next(t->context);
 
     if (!t->raising.is_pending && next != applier_position(t->context->applier)->command_version &&
-        next != t->raising.command_version && has_dry_run(&t->waiting)) {
+        next != t->raising.command_version &&
+        (has_dry_run(&t->waiting) || store_database_bytes(t->context->store) >= LARGE_BYTES)) {
         write_nothing(t);
     }
     return t->raising.is_pending;

@@ -54,8 +54,9 @@ struct open_transaction {
     uint32_t numbers;     /* statements that have run */
     uint64_t elapsed_ns;  /* of all of them */
     uint64_t memory;
-    uint64_t spilled;              /* the size of its connection's temporary file */
-    uint64_t written, freed;       /* bytes: to all temporary files; of the pages that it has freed */
+    uint64_t spilled;        /* the size of its connection's temporary file */
+    uint64_t written, freed; /* bytes: to all temporary files; of the pages that it has freed */
+    uint64_t passed;         /* bytes that its writes of rows have read: a change feed may copy these rows */
     _Atomic(const uint8_t *) runs; /* open_transaction_statement() */
     bool is_concurrent;
     bool may_hold, is_long, has_violations; /* as of the end of its last run */
@@ -165,7 +166,8 @@ struct open_transaction_work open_transaction_work(const struct open_transaction
                                           .elapsed_ns = t->trail.cost.elapsed_ns,
                                           .rows_affected = t->trail.cost.rows_affected,
                                           .memory = t->memory,
-                                          .disk_bytes = DISK_COPIES * (t->memory + t->written + t->freed),
+                                          .disk_bytes =
+                                              DISK_COPIES * (t->memory + t->written + t->freed + t->passed),
                                           .conflict = t->conflict};
 }
 
@@ -499,10 +501,12 @@ static int run_write(struct open_transaction *t, struct trail_item *item, const 
     c->ids.reserve = t->config.concurrent ? reserve_ids : NULL;
     c->ids.ctx = t;
     c->ids.reserved = 0;
-    if (step_changes_schema(step->statement.sql)) {
+    bool changes_schema = step_changes_schema(step->statement.sql);
+    if (changes_schema) {
         atomic_store(&t->limits.migrates, true);
     }
     int rv = run_counting_freed(t, item, step, ret_result, e);
+    t->passed += changes_schema ? 0 : t->limits.read_bytes;
     c->ids.reserve = NULL;
     if (rv == 0 && budget_exceeded(&c->budget)) {
         open_transaction_stop(t, STREAM_TOO_MANY_INSTRUCTIONS);

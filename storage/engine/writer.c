@@ -45,6 +45,7 @@ struct writer {
     int64_t wal_frames;       /* in use, as of the last commit; 0: none since it was opened */
     bool saving_room;
     bool is_in_trial; /* true while a trial runs */
+    bool is_long;     /* true while the only command of a long entry runs, or a long trial */
     bool only_tries;  /* writer_new_for_trials() */
     uint8_t command_version_max;
     struct determinism *determinism;
@@ -67,9 +68,11 @@ struct writer {
     sqlite3_stmt *save, *read_base, *save_base;
     struct store_position state;
     struct state_sum state_sum;
-    struct buf result;         /* of one command */
-    struct buf sums;           /* output of digest_save() */
-    struct buf refused;        /* of one entry: see apply_command() */
+    struct buf result;  /* of one command */
+    struct buf sums;    /* output of digest_save() */
+    struct buf refused; /* of one entry: see apply_command() */
+    struct buf
+        undone; /* of one long entry: the result of its command if that was taken back; see run_or_recall() */
     struct buf recounted;      /* of one entry: tables whose kept sum was wrong */
     bool has_recounted, asked; /* tables were recounted; a command asked for that */
     struct store_recount last_recount;
@@ -216,6 +219,7 @@ static int new_writer(const struct store_config *config, const struct connection
     buf_init(&w->result, config->result_max);
     buf_init(&w->sums, SIZE_MAX);
     buf_init(&w->refused, SIZE_MAX);
+    buf_init(&w->undone, SIZE_MAX);
     buf_init(&w->recounted, SIZE_MAX);
     if (open_writer(w, config, place, takeover != TAKEOVER_NONE || only_tries ? STATE_IGNORES : other, e) ||
         (takeover != TAKEOVER_NONE && take_database(w, takeover, e))) {
@@ -283,6 +287,7 @@ void writer_free(struct writer *w)
     buf_close(&w->result);
     buf_close(&w->sums);
     buf_close(&w->refused);
+    buf_close(&w->undone);
     buf_close(&w->recounted);
     w->magic = 0;
     free(w);
@@ -502,6 +507,29 @@ static int recount(struct writer *w, const struct recount_command *command, stru
     return rv;
 }
 
+/* The command of a long entry is taken back with the whole transaction. The next attempt gets its result
+ * without running it, and goes on as after any failure. */
+static int run_or_recall(struct writer *w, const struct command *command, struct error *e)
+{
+    size_t max = w->result.max;
+
+    if (w->undone.len > 0) {
+        w->result.max = SIZE_MAX; /* a call has a higher limit */
+        buf_put_bytes(&w->result, w->undone.data, w->undone.len);
+        w->result.max = max;
+        return buf_check(&w->result, "the result", e);
+    }
+    w->sql.undoes_by_restart = w->is_long;
+    int rv = writer_ids_run(&w->noted_ids, &w->sql, command, &w->result, e);
+    w->sql.undoes_by_restart = false;
+    TRY(rv);
+    w->sql.needs_restart = w->sql.needs_restart && w->result.failed == Q_OK && !w->is_in_trial;
+    if (w->sql.needs_restart) {
+        buf_put_bytes(&w->undone, w->result.data, w->result.len);
+    }
+    return buf_check(&w->undone, "the result", e);
+}
+
 static int run_sql(struct writer *w, const struct command *command, struct error *e)
 {
     int64_t base = 0;
@@ -527,7 +555,7 @@ static int run_sql(struct writer *w, const struct command *command, struct error
             "the transaction was rolled back because the cluster was upgraded meanwhile: run it again");
         return 0;
     }
-    return writer_ids_run(&w->noted_ids, &w->sql, command, &w->result, e);
+    return run_or_recall(w, command, e);
 }
 
 /* In a namespace with a change feed, a write is refused if its change cannot be recorded. */
@@ -733,6 +761,7 @@ static int apply_command(struct writer *w, struct entry *entry, uint32_t positio
     buf_clear(&w->result);
     budget_begin(&w->budget);
     determinism_begin(w->determinism, entry->state.time_ms, entry->batch.seed, position);
+    w->sql.needs_restart = false;
     TRY(run_keeping_base(w, entry, bytes, e));
     if (budget_exceeded(&w->budget) && batch_instructions(&entry->batch, w->instructions_max).is_estimate) {
         /* The command exceeded its entry's budget: its data has changed since the leader tried it. */
@@ -740,6 +769,8 @@ static int apply_command(struct writer *w, struct entry *entry, uint32_t positio
         result_refuse(&w->result, Q_BUSY,
                       "other writes came before this one and made it larger: nothing was done, try again");
         transaction_doom(&w->transaction);
+    } else if (w->sql.needs_restart) {
+        return 0;
     }
     if (transaction_lost(&w->transaction)) {
         /* The command is recorded as u32 position, blob result. The entry restarts without it, and the
@@ -810,6 +841,7 @@ static int run_commands(struct writer *w, struct entry *entry, struct error *e)
     assert(entry->state.index > w->state.index);
     entry->refused = cursor_of(w->refused.data, w->refused.len);
     entry->is_base = false;
+    w->is_long = entry->batch.is_long && entry->batch.commands == 1;
     budget_limit(&w->budget, batch_instructions(&entry->batch, w->instructions_max).max);
     w->sql.index = entry->state.index;
     w->sql.time_ms = entry->state.time_ms;
@@ -945,7 +977,7 @@ static int run_entry(struct writer *w, struct entry *entry, struct error *e)
     buf_clear(&w->refused);
     while (rv == 0 && !done) {
         const struct entry before = *entry;
-        size_t refused = w->refused.len;
+        size_t refused = w->refused.len, undone = w->undone.len;
 
         entry->results->len = at;
         if (!needs_journal) {
@@ -957,12 +989,14 @@ static int run_entry(struct writer *w, struct entry *entry, struct error *e)
             needs_journal = true;
             *entry = before;
             w->refused.len = refused;
+            w->undone.len = undone;
             rv = 0;
         }
         if (!done && abandon_state(w, e) != 0) {
             rv = (int)e->code;
         }
     }
+    buf_close(&w->undone);
     if (rv == 0) {
         publish_commit(w, &entry->state);
     } else {
@@ -1145,8 +1179,9 @@ static bool can_share_transaction(const struct writer *w, const struct entry *en
     struct cursor commands = entry->batch.command;
 
     *ret_sql = false;
-    if (entry->batch.commands == 0 || entry->state.command_version != w->state.command_version ||
-        draws_history(entry) || entry->fell_from_ms != 0) {
+    if (entry->batch.commands == 0 || entry->batch.is_long ||
+        entry->state.command_version != w->state.command_version || draws_history(entry) ||
+        entry->fell_from_ms != 0) {
         return false;
     }
     for (uint32_t i = 0; i < entry->batch.commands; i++) {
@@ -1421,6 +1456,7 @@ static int try_watched(struct watch *watch, const void *p, size_t n, struct tria
         return 0;
     }
     w->sql.index = w->state.index + 1;
+    w->is_long = w->only_tries && command_version_has(w->state.command_version, ABILITY_LONG_WRITES);
     w->sql.time_ms = limits->time_ms;
     use_keys_of(w, &w->state);
     if (prepare_transaction(w, w->state.command_version,

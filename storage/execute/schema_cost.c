@@ -7,7 +7,6 @@
 #include "storage/sqlite/statement.h"
 
 enum {
-    STATEMENTS_MAX = 16,
     CURSORS_MAX = 16,
     COLUMNS_MAX = 256,
     COPIES = 3,           /* of what is written: a temporary file, the WAL, the database file */
@@ -159,52 +158,44 @@ static bool is_of_known_kind(const struct token_statement *s)
     return drops_column || token_is(&s->word[0], "drop");
 }
 
-/* Any statement may rewrite or overwrite as many bytes as the database has. A row that is older than a column
- * does not store its default, but the copy does. */
-static bool add_statement(sqlite3 *db, struct authorizer *authorizer, const struct token_statement *s,
-                          uint64_t database_bytes, struct schema_cost *cost)
+/* Returns false unless COMMAND is one statement without parameters. If a later one failed, SQLite would need
+ * memory to take back the first. */
+static bool find_only_statement(const struct command *command, struct token_statement *ret_statement)
 {
-    struct program r = {.db = db};
-    const struct pass *pass = &r.pass;
-    int64_t rows = 0, definition = 0;
+    struct cursor first = command->statement;
+    struct token_statement more;
 
-    if (!is_of_known_kind(s) || !read_program(&r, authorizer, s) ||
-        (pass->root != 0 && !measure_table(db, pass->root, &rows, &definition))) {
+    if (command->statements != 1) {
         return false;
     }
-    uint64_t row_bytes = ROW_BYTES + pass->columns + (pass->defaults > 0 ? (uint64_t)definition : 0);
-    if (rows > 0 && row_bytes > UINT64_MAX / COPIES / STATEMENTS_MAX / 2 / (uint64_t)rows) {
-        return false;
-    }
-    cost->instructions += OTHER_INSTRUCTIONS + (uint64_t)rows * (pass->opcodes + ROW_INSTRUCTIONS);
-    cost->bytes += COPIES * (database_bytes + (uint64_t)rows * row_bytes);
-    return true;
+    const struct command_sql string = command_statement(&first);
+    const char *at = (const char *)string.sql.p, *end = (const char *)string.sql.end;
+    return string.parameters == 0 && token_next_statement(&at, end, ret_statement) &&
+           !token_next_statement(&at, end, &more);
 }
 
+/* The statement may rewrite or overwrite as many bytes as the database has. A row that is older than a column
+ * does not store its default, but the copy does. */
 bool schema_cost_find(sqlite3 *db, struct authorizer *authorizer, const struct command *command,
                       struct schema_cost *ret_cost)
 {
-    struct schema_cost cost = {.bytes = 0};
-    struct cursor next = command->statement;
-    unsigned statements = 0;
-    int64_t pages = 0;
+    struct program r = {.db = db};
+    const struct pass *pass = &r.pass;
+    struct token_statement s;
+    int64_t pages = 0, rows = 0, definition = 0;
     struct error ignored;
 
-    if (statement_ask(db, "PRAGMA page_count", NULL, &pages, &ignored) != 0) {
+    if (!find_only_statement(command, &s) || !is_of_known_kind(&s) || !read_program(&r, authorizer, &s) ||
+        (pass->root != 0 && !measure_table(db, pass->root, &rows, &definition)) ||
+        statement_ask(db, "PRAGMA page_count", NULL, &pages, &ignored) != 0) {
         return false;
     }
-    for (uint32_t i = 0; i < command->statements; i++) {
-        const struct command_sql string = command_statement(&next);
-        const char *at = (const char *)string.sql.p;
-        struct token_statement s;
-
-        while (token_next_statement(&at, (const char *)string.sql.end, &s)) {
-            if (string.parameters > 0 || ++statements > STATEMENTS_MAX ||
-                !add_statement(db, authorizer, &s, (uint64_t)pages * PAGE_BYTES, &cost)) {
-                return false;
-            }
-        }
+    uint64_t row_bytes = ROW_BYTES + pass->columns + (pass->defaults > 0 ? (uint64_t)definition : 0);
+    if (rows > 0 && row_bytes > UINT64_MAX / COPIES / 2 / (uint64_t)rows) {
+        return false;
     }
-    *ret_cost = cost;
-    return statements > 0;
+    *ret_cost = (struct schema_cost){
+        .instructions = OTHER_INSTRUCTIONS + (uint64_t)rows * (pass->opcodes + ROW_INSTRUCTIONS),
+        .bytes = COPIES * ((uint64_t)pages * PAGE_BYTES + (uint64_t)rows * row_bytes)};
+    return true;
 }

@@ -16,7 +16,7 @@ struct schema_cost {
     uint64_t bytes; /* on the disk: temporary files, the WAL, and the growth of the database file */
 };
 
-/* Returns false if COMMAND has another kind of statement, or if there is no bound, or after any failure.
+/* Returns false unless COMMAND is one such statement; also if there is no bound, and after a failure.
  * Counts the rows of the tables. AUTHORIZER is that of DB, and trusts the caller. */
 bool schema_cost_find(sqlite3 *db, struct authorizer *authorizer, const struct command *command,
                       struct schema_cost *ret_cost);

@@ -280,6 +280,17 @@ static int record_changes(struct run *run, bool *ret_refused, struct error *e)
     return 0;
 }
 
+/* To go back to a savepoint, SQLite loads all changed pages into memory. A whole transaction ends without. */
+static int undo_command(const struct run *run, struct error *e)
+{
+    if (!run->s->undoes_by_restart || run->script != NULL) {
+        return transaction_undo(run->t, e);
+    }
+    run->s->needs_restart = true;
+    transaction_doom(run->t);
+    return 0;
+}
+
 static int run_command(struct sql *s, const struct command *command, const struct sql_script *script,
                        uint64_t timeout_ms, struct buf *result, struct error *e)
 {
@@ -340,7 +351,7 @@ static int run_command(struct sql *s, const struct command *command, const struc
         return rv;
     }
     if (!keep) {
-        return transaction_undo(t, e);
+        return undo_command(&run, e);
     }
     bool refused = false;
     rv = record_changes(&run, &refused, e);
@@ -348,7 +359,7 @@ static int run_command(struct sql *s, const struct command *command, const struc
         return rv;
     }
     if (refused) {
-        return transaction_undo(t, e);
+        return undo_command(&run, e);
     }
     bool publishes = s->authorizer->statistics && sql_can(s, ABILITY_STATISTICS);
     if (publishes) {

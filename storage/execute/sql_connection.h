@@ -42,6 +42,8 @@ struct sql {
     /* True if the commands are parts of one open transaction: deferred foreign keys are not checked, and
      * settings stay in force. */
     bool stays_open;
+    /* If true, a command is not taken back alone: its transaction is doomed, and NEEDS_RESTART is set. */
+    bool undoes_by_restart, needs_restart;
     bool has_changed_setting;     /* True if a PRAGMA may have changed a setting in quorate_state. */
     uint64_t instructions_max;    /* On a reader: the limit in force, which its PRAGMA shows. */
     uint64_t schema_without_like; /* The last digest_schema_sum() at which run_hazards.c found no LIKE. */

@@ -27,7 +27,7 @@ struct store {
     struct trial next; /* what the next try finds */
     struct trial_limits limits;
     unsigned tries, tries_aside;
-    uint64_t schema;
+    uint64_t schema, bytes;
 };
 
 struct env_timer {
@@ -164,6 +164,11 @@ int store_try_aside(struct store *s, const struct trial_limits *limits, const vo
 {
     s->tries_aside++;
     return store_try(s, limits, command, n, ret_trial, e);
+}
+
+uint64_t store_database_bytes(const struct store *s)
+{
+    return s->bytes;
 }
 
 uint64_t batcher_long_index(const struct batcher *b)
@@ -458,6 +463,20 @@ TEST_CASE_WITH(a_dry_run_waits_for_one_attempt_to_raise_the_rules, set_up, tear_
     finish_run();
     assert_int_equal(scene.write[0].answers, 1);
     assert_int_equal(scene.batcher.count, 1);
+}
+
+TEST_CASE_WITH(in_a_large_database_no_write_is_tried_under_older_rules_than_its_entry_has, set_up, tear_down)
+{
+    scene.next_version = COMMAND_VERSION_MAX;
+    scene.store.bytes = UINT64_C(1) << 30;
+    push(0, "DROP TABLE t");
+    fire();
+    assert_null(scene.work);
+
+    scene.at.command_version = COMMAND_VERSION_MAX;
+    applied(0, Q_OK);
+
+    assert_non_null(scene.work);
 }
 
 TEST_CASE_WITH(a_refused_write_is_not_in_the_log, set_up, tear_down)

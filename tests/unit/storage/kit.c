@@ -288,6 +288,7 @@ void kit_build(struct kit *k, uint64_t index, struct buf *entry)
         .command_version = k->command_version,
         .pinned_sqlite = command_version_has(k->command_version, ABILITY_PINNED_SQLITE) ? build_pinned() : 0,
         .budget = k->budget,
+        .is_long = k->is_long,
         .instructions_max = k->instructions_max,
         .commands = k->count};
 

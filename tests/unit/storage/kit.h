@@ -29,6 +29,7 @@ struct kit {
     uint8_t command_version;   /* of the next entry; at first the newest */
     uint8_t budget;            /* as well; at first none */
     uint64_t instructions_max; /* as well; at first none */
+    bool is_long;              /* as well */
     struct buf commands;       /* blobs, of the next entry */
     uint32_t count;
     struct buf results; /* of the last entry */

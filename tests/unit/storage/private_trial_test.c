@@ -113,7 +113,7 @@ SCENE_TEST(a_change_of_the_schema_without_expressions_is_not_run)
         "DROP INDEX tb",
         "DROP TABLE t",
         "ALTER TABLE plain DROP COLUMN y",
-        "CREATE INDEX i ON plain (y); DROP TABLE t",
+        "CREATE INDEX i ON plain (y);",
     };
 
     RUN(&s->k, "CREATE TABLE plain (id INTEGER PRIMARY KEY AUTOINCREMENT, x REAL, y DEFAULT 'y')", "ANALYZE");
@@ -158,7 +158,7 @@ SCENE_TEST(what_evaluates_an_expression_or_may_not_fit_is_run)
         "CREATE TABLE copy AS SELECT b FROM t",
         "DROP TABLE words",
         "DROP TABLE missing",
-        "DROP INDEX tb; DELETE FROM t",
+        "DROP TABLE t; DROP TABLE t",
     };
 
     RUN(&s->k, "CREATE VIRTUAL TABLE words USING fts5(a)");
