@@ -15,7 +15,7 @@ from .sql import PLANTED, Sql
 FEATURES = ("case", "long_values", "without_rowid", "generated", "foreign_keys", "triggers", "fts5", "content", "rtree", "counters", "large",
             "transactions", "savepoints", "batches", "dry_runs", "repeats", "migrations", "follow", "imports", "jobs", "rules", "stores",
             "backups", "losses", "encrypted", "clocks", "damage", "kills", "concurrent", "undone", "names", "one_clock", "pauses", "bad_disks",
-            "links", "members")
+            "links", "members", "long_writes")
 SLOW = {"one_clock", "pauses", "bad_disks", "links", "members"}  # Their steps cost seconds, so fewer histories have them.
 FREQUENT = {"concurrent", "names"}  # Their faults need several coincidences.
 # The earlier release has known faults with the others.
@@ -73,9 +73,29 @@ class History(Sql):
             self.add(f"send {self.stream()} {self.way()}", ["BEGIN", *self.migration(rowids=True), self.one("COMMIT", "COMMIT", "ROLLBACK")])
         else:
             self.add(f"request transaction {self.way()}", self.migration(rowids=False))
+        self.catch_up_after_migration()
+
+    def catch_up_after_migration(self) -> None:
         for name in self.tables:  # At a reset a reader reads the whole table. It must do so before the next writes.
             if self.uses("follow", 0.8):
                 self.add(f"catch_up {name}")
+
+    def long_write(self) -> None:
+        """A write or a migration with a slow statement, beside readers. Perhaps its leader dies, and its moment is restored."""
+        mark, migrates = len(self.steps), self.uses("migrations", 0.6)
+        lines = [f"INSERT INTO journal VALUES ('long {mark}', 0)", *(self.migration(rowids=True) if migrates else [self.table_write()]),
+                 f"WITH RECURSIVE s (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM s LIMIT {self.one(500_000, 1_000_000)}) "
+                 f"INSERT INTO journal SELECT 'long {mark}', count(*) FROM s"]
+        death = f"kill=leader {self.one('', 'when=committed', 'when=committed', 'when=answered')}" * self.uses("kills", 0.4)
+        way = f"at={self.node()} {death or self.one('', 'stall=yes')} mark={mark}" + " copy=yes" * self.chance(0.3)
+        if self.chance(0.5):
+            self.add(f"long send {self.stream()} {way}", ["BEGIN", *lines, self.one(*["COMMIT"] * 4, "ROLLBACK")])
+        else:
+            self.add(f"long request transaction {way}", lines)
+        if migrates:
+            self.catch_up_after_migration()
+        if self.uses("backups", 0.5):
+            self.mark()
 
     def undone(self) -> None:
         """A write of many pages is undone. Other writes follow, and perhaps a checkpoint and the death of all nodes."""
@@ -357,7 +377,7 @@ class History(Sql):
             (0.7, "backups", self.outage), (0.5, "backups", lambda: self.add(f"snapshot_in_turns at={self.node()}")),
             (3, "concurrent", self.side_by_side), (0.7, "foreign_keys", lambda: self.add(f"default_keys {self.one('on', 'off')} {self.way()}")),
             (1, "one_clock", self.clock_ahead), (0.7, "pauses", lambda: self.half_dead("pause")), (1, "bad_disks", lambda: self.half_dead("hang")),
-            (0.8, "links", lambda: self.half_dead("silence")), (0.8, "members", self.replace)]
+            (0.8, "links", lambda: self.half_dead("silence")), (0.8, "members", self.replace), (2, "long_writes", self.long_write)]
 
     def draw(self, has_release: bool = True) -> list[Step]:
         options = [feature for feature in ("encrypted", "foreign_keys", "one_clock", "bad_disks", "links") if feature in self.features]

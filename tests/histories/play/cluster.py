@@ -43,6 +43,11 @@ def db_results(answer: Answer) -> list[Result]:
     return [Result(r["error"]) if "error" in r else Result("", r.get("values", []), r.get("rows_affected", 0)) for r in answer.json["results"]]
 
 
+def is_applying(node: Node) -> bool:
+    status = node.try_status()
+    return bool(status) and status["applied"] < status["commit"]
+
+
 def new_key(path: Path) -> None:
     written = path.with_suffix(".part")
     written.touch(mode=0o600)
@@ -131,12 +136,16 @@ class Cluster:
         return answer
 
     def deliver(self, request: Request, step: Step) -> Answer:
-        """With kill=leader, the leader dies while the request is under way. The client then repeats it at another node."""
+        """With kill=leader, the leader dies while the request is under way. The client then repeats it at another node.
+
+        With when=committed it dies while it applies an entry, and with when=answered while its followers do."""
         if step.option("kill"):
             self.nodes.start()
             leader, connection = self.nodes.leader(), self.at(step).connect()
             connection.send(request.method, request.target, request.body, request.headers)
             leader.try_status()
+            if when := step.option("when"):
+                self.nodes.wait(lambda: connection.readable() or (when == "committed" and is_applying(leader)), "a write gets no answer")
             leader.kill()
             connection.close()
         return self.insist(request, self.at(step))

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from script import Step
 
-from . import backups, bulk, changes, concurrent, damage, half_dead, members, nodes, repeats, requests, stores, streams  # noqa: F401 (they register their verbs)
+from . import backups, bulk, changes, concurrent, damage, half_dead, long_writes, members, nodes, repeats, requests, stores, streams  # noqa: F401 (they register their verbs)
 from .judge import Violation, compare, require
 from .majority import Majority
 from .world import VERBS, World
