@@ -75,6 +75,7 @@ static struct buf failing_drop(void)
 {
     struct buf command = TOGETHER("DROP TABLE t", "DROP TABLE t");
 
+    command_add_stream(&command, &(struct command_stream){.flags = 0});
     command_add_key(&command, "", "key", 3, false);
     return command;
 }
@@ -85,10 +86,10 @@ KIT_TEST(a_long_entry_that_fails_reads_no_page_back_and_keeps_its_answer, set_up
     uint64_t before = bytes_of("rchar");
 
     k->is_long = true;
-    expect_answer(k, failing_drop(), "write ...; error no such table: t");
+    expect_answer(k, failing_drop(), "write ...error no such table: t...");
 
     assert_in_range(bytes_of("rchar") - before, 0, TABLE_BYTES + 2 * MIB);
-    expect_answer(k, failing_drop(), "done by ...; error no such table: t");
+    expect_answer(k, failing_drop(), "done by ...error no such table: t...");
     expect_read(k, "SELECT count(*) FROM t", "rows ... | 12000");
     expect_write(k, "DROP TABLE t", "write ...");
 }
