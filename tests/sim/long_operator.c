@@ -5,7 +5,7 @@
 
 #include "cluster/replica/replica_impl.h"
 
-enum { THINK_US = 1500000, ENDS_IN = 6, REQUEST_MS = 2000 };
+enum { THINK_US = 1500000, ENDS_EACH = 3, ENDS_IN = 2, REQUEST_MS = 2000 };
 
 static void on_ended(struct rpc_call *call, const struct rpc_reply *reply)
 {
@@ -38,7 +38,8 @@ static void look_at(struct long_operator *o, struct group_node *node)
     o->judge->coverage->paths[PATH_LONG_LISTED] += node != group_leader(node->group);
     o->number = (unsigned)strtoul(w->account, NULL, 10);
     o->stage = w->stage;
-    if (o->number != 0 && rng_between(&o->rng, 1, ENDS_IN) == 1) {
+    /* It spares most writes for good, because the longest ones would hardly ever survive its looks. */
+    if (o->number != 0 && o->number % ENDS_EACH == 0 && rng_between(&o->rng, 1, ENDS_IN) == 1) {
         o->call = long_call_begin(node);
         o->ending = (struct rpc_call){.done = on_ended, .timeout_ms = REQUEST_MS};
         long_writes_end(list, w->id, &o->ending);

@@ -278,7 +278,7 @@ static void begin_write(struct long_writer *w)
     w->number = is_setup ? 0 : ++w->all->numbers;
     snprintf(w->account, sizeof w->account, "%u", w->number);
     w->takes_ms = DRAW(&w->rng, takes_ms);
-    if (is_migration(w) && rng_between(&w->rng, 1, 5) == 1) {
+    if (is_migration(w) && rng_between(&w->rng, 1, long_judge_is_calm(j) ? 2 : 5) == 1) {
         w->takes_ms = (unsigned)j->swarm->turn_ms * 6 / 5;
     }
     w->timeout_ms = DRAW(&w->rng, timeouts_ms);
