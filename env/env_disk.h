@@ -46,6 +46,7 @@ struct env_file {
     enum disk_file watched_as;
     struct database_file *database; /* with ENV_DATABASE: reads go through it, and FD is -1 */
     size_t writes_in_flight;        /* counted by env_uv; loop only */
+    uint64_t submitted_us;          /* when env_uv last gave a write to io_uring; loop only */
     char path[];
 };
 

@@ -19,6 +19,7 @@
 enum { ENV_UV_MAGIC = 0xe4710001, TIMER_MAGIC = 0x713e0001 };
 
 enum {
+    PAUSE_US = 100000,   /* see note_submission() */
     RING_DEPTH = 64,     /* most writes in the kernel at once; further ones wait in RING_WAITING */
     WRITE_MAX = 1 << 30, /* bytes of one system call; the kernel's own limit is just under 2 GiB */
     WRITE_PARTS_MAX = 16,
@@ -302,6 +303,16 @@ static void on_retry(uv_timer_t *retry)
     submit_ring(CAST(struct env_uv, retry->data, ENV_UV_MAGIC));
 }
 
+/* Returns true if a thread of the kernel should begin the write. The submission itself updates the file's
+ * time. After a pause, ext4 may have to read the inode for that, and the loop would wait for a busy disk. */
+static bool note_submission(struct env_file *file)
+{
+    uint64_t before_us = file->submitted_us;
+
+    file->submitted_us = uv_hrtime() / 1000;
+    return file->submitted_us - before_us >= PAUSE_US;
+}
+
 static void feed_ring(struct env_uv *u)
 {
     while (u->in_kernel < RING_DEPTH && !list_empty(&u->ring_waiting)) {
@@ -318,6 +329,7 @@ static void feed_ring(struct env_uv *u)
             io_uring_prep_nop(sqe); /* its completion ends the write */
         } else {
             io_uring_prep_write(sqe, fd, part.iov_base, (unsigned)part.iov_len, offset);
+            io_uring_sqe_set_flags(sqe, note_submission(write->file) ? IOSQE_ASYNC : 0);
         }
         while (place->write != NULL) {
             place++;
