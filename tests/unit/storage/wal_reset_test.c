@@ -48,6 +48,22 @@ bool gate_lock_exclusive_within(struct gate *g, unsigned patience_ms)
     return true;
 }
 
+bool gate_lock_exclusive_unless_long(struct gate *g)
+{
+    gate_lock_exclusive(g);
+    return true;
+}
+
+void gate_lock_for_long(struct gate *g)
+{
+    gate_lock_shared(g);
+}
+
+void gate_unlock_after_long(struct gate *g)
+{
+    gate_unlock(g);
+}
+
 void gate_unlock(struct gate *g)
 {
     alone = alone == g ? NULL : alone;
