@@ -100,7 +100,7 @@ static const struct {
          "move them back, or replace the node (docs/run/machines.md); if it is the only one, first "
          "run quorate dump FILE"},
     [DOCTOR_TRANSACTION] =
-        {"transaction", "SQL writes wait until it ends, or until transaction-turn is over",
+        {"transaction", "SQL writes wait until it ends, or until its turn is over",
          "commit sooner in the program or shell that has it; begin those that only read with BEGIN READONLY"},
     [DOCTOR_RULE] = {"rule", "rows stay longer than the rule allows",
                      "quorate rule list shows its state and error"},
@@ -369,12 +369,10 @@ static void look_at_one(const struct doctor_node *node, uint64_t applied, uint64
          "certificate for the other nodes"},
     };
     uint64_t has = answer_number(own(node), "applied");
-
     const char *waits = answer_text(own(node), "waits");
+    char fix[DOCTOR_FIX_MAX];
 
     if (!answer_flag(own(node), "ready")) {
-        char fix[DOCTOR_FIX_MAX];
-
         snprintf(fix, sizeof fix, "read the reasons: curl %s/readyz", node->url);
         add(d, DOCTOR_READY, node->id, waits[0] != '\0' ? cure_in_reason : fix, "is not ready%s%s",
             waits[0] != '\0' ? ": " : "", waits);
@@ -384,9 +382,13 @@ static void look_at_one(const struct doctor_node *node, uint64_t applied, uint64
         add(d, DOCTOR_FILES, node->id, NULL, "runs, but files of its directory were deleted or moved");
     }
     const json_t *transaction = json_object_get(own(node), "transaction");
+    const json_t *long_write = json_array_get(json_object_get(own(node), "long_writes"), 0);
     if (answer_number(transaction, "waiting") > 0 &&
         answer_number(transaction, "open_ms") >= TRANSACTION_MS) {
-        add(d, DOCTOR_TRANSACTION, node->id, NULL,
+        snprintf(fix, sizeof fix, "it is a migration: wait for it, or run quorate write end %" PRIu64,
+                 answer_number(long_write, "id"));
+        add(d, DOCTOR_TRANSACTION, node->id,
+            strcmp(answer_text(long_write, "stage"), "transaction") == 0 ? fix : NULL,
             "has had a transaction open for %.1f s; SQL writes that wait for it: %" PRIu64,
             (double)answer_number(transaction, "open_ms") / 1000, answer_number(transaction, "waiting"));
     }

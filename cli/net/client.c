@@ -475,7 +475,7 @@ static int client_judge(const struct client_request *request, const struct clien
                         struct error *e)
 {
     bool unknown = says_unknown(response);
-    char words[ERROR_TEXT_MAX / 2];
+    char words[ERROR_TEXT_MAX * 3 / 4];
 
     if (unknown && only_reads(request)) {
         return error_set(e, Q_NO_LEADER, "%s: the leader changed or was too slow", response->endpoint);
