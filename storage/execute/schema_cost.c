@@ -12,6 +12,8 @@ enum {
     COPIES = 3,           /* of what is written: a temporary file, the WAL, the database file */
     ROW_BYTES = 24,       /* of a new row or index entry, besides its columns */
     ROW_INSTRUCTIONS = 8, /* for each row, outside of the loop over the table */
+    SORTED_ROW_PAGES =
+        4, /* the sorter keeps many keys in memory: only a trial can show that large ones fit */
     OTHER_INSTRUCTIONS = 1000000,
 };
 
@@ -21,7 +23,8 @@ enum { OPCODE = 1, P1, P2, P3, P4 };
 /* The loop over one table or index. */
 struct pass {
     int root, cursor; /* ROOT is 0 until the loop begins */
-    unsigned opcodes, columns, defaults;
+    unsigned opcodes, rowids, defaults;
+    bool sorts;
     bool reads_column[COLUMNS_MAX];
 };
 
@@ -59,6 +62,8 @@ static bool add_to_pass(struct program *r, const char *opcode)
     int p1 = sqlite3_column_int(r->explain, P1), column = sqlite3_column_int(r->explain, P2);
 
     pass->opcodes++;
+    pass->rowids += is_one_of(opcode, "rowid");
+    pass->sorts = pass->sorts || is_one_of(opcode, "sorterinsert");
     if (is_one_of(opcode, "next")) {
         r->is_in_loop = false;
         return p1 == pass->cursor;
@@ -70,7 +75,6 @@ static bool add_to_pass(struct program *r, const char *opcode)
         return false;
     }
     pass->reads_column[column] = true;
-    pass->columns++;
     pass->defaults += sqlite3_column_type(r->explain, P4) != SQLITE_NULL;
     return true;
 }
@@ -190,7 +194,11 @@ bool schema_cost_find(sqlite3 *db, struct authorizer *authorizer, const struct c
         statement_ask(db, "PRAGMA page_count", NULL, &pages, &ignored) != 0) {
         return false;
     }
-    uint64_t row_bytes = ROW_BYTES + pass->columns + (pass->defaults > 0 ? (uint64_t)definition : 0);
+    if (pass->sorts && rows > 0 && pages / rows > SORTED_ROW_PAGES) {
+        return false;
+    }
+    uint64_t row_bytes = ROW_BYTES + pass->opcodes + (uint64_t)pass->rowids * sizeof(int64_t) +
+                         (pass->defaults > 0 ? (uint64_t)definition : 0);
     if (rows > 0 && row_bytes > UINT64_MAX / COPIES / 2 / (uint64_t)rows) {
         return false;
     }
