@@ -319,11 +319,14 @@ static bool only_checks(const struct buf *command)
            check_statement_is_all(&decoded);
 }
 
-/* Runs COMMAND through the loop. With ONLY_INDEX (see struct replica_request), COMMAND gets its bytes back on
- * success. */
-static int run(struct quorate *node, struct buf *command, enum read_level level, bool only_index,
+/* See ONLY_INDEX and TAKES_RESULT of struct replica_request. */
+enum wanted { WANTS_RESULT, WANTS_INDEX, WANTS_INDEX_OR_RESULT };
+
+/* Runs COMMAND through the loop. Unless only its result is WANTED, COMMAND gets its bytes back on success. */
+static int run(struct quorate *node, struct buf *command, enum read_level level, enum wanted wanted,
                struct call_result *ret_result, struct error *e)
 {
+    bool only_index = wanted != WANTS_RESULT;
     struct command_call *c = call_new(sizeof *c, node, command_enter, call_timeout_ms(node), e);
     int rv;
 
@@ -337,6 +340,7 @@ static int run(struct quorate *node, struct buf *command, enum read_level level,
     }
     submission_init(s, node, command, level, call_timeout_ms(node), c->call.is_patient);
     s->request.only_index = only_index;
+    s->request.takes_result = wanted == WANTS_INDEX_OR_RESULT;
     s->cancel = &c->call.left;
     s->ended = command_ended;
     c->call.close = command_close;
@@ -358,16 +362,16 @@ static int read_or_run(struct quorate *node, struct buf *command, enum read_leve
                        struct call_result *ret_result, struct error *e)
 {
     struct call_result at = {.bytes = NULL};
-    int rv = level == READ_LINEARIZABLE ? run(node, command, level, true, &at, e) : 0;
+    int rv = level == READ_LINEARIZABLE ? run(node, command, level, WANTS_INDEX_OR_RESULT, &at, e) : 0;
 
-    if (rv != 0 || at.len > 0) { /* a read through the log already has its result */
+    if (rv != 0 || at.len > 0) { /* a read through the log or at the leader already has its result */
         *ret_result = at;
         return rv;
     }
     free(at.bytes);
     return read_on_caller_thread(node, command, at.index, ret_result)
                ? 0
-               : run(node, command, level, false, ret_result, e);
+               : run(node, command, level, WANTS_RESULT, ret_result, e);
 }
 
 int call_run(struct quorate *node, struct buf *command, enum read_level level, struct call_result *ret_result,
@@ -377,7 +381,7 @@ int call_run(struct quorate *node, struct buf *command, enum read_level level, s
     TRY(call_check_node(node, e));
     TRY(submission_prepare(command, call_limits(), e));
     if ((level != READ_NONE && level != READ_LINEARIZABLE) || !may_read_on_caller_thread(node, command)) {
-        return run(node, command, level, false, ret_result, e);
+        return run(node, command, level, WANTS_RESULT, ret_result, e);
     }
     node_enter(node);
     int rv = read_or_run(node, command, level, ret_result, e);
@@ -392,7 +396,7 @@ int call_catch_up(struct quorate *node, struct buf *command, struct error *e)
     TRY(call_check(e));
     TRY(call_check_node(node, e));
     TRY(submission_prepare(command, call_limits(), e));
-    int rv = run(node, command, READ_LINEARIZABLE, true, &at, e);
+    int rv = run(node, command, READ_LINEARIZABLE, WANTS_INDEX, &at, e);
 
     free(at.bytes);
     return rv;

@@ -46,7 +46,8 @@ struct run {
     unsigned count;    /* number of entries */
     unsigned next;     /* first entry that is not applied; the thread owns it while ON_THREAD */
     unsigned reported; /* first entry whose result is not reported */
-    int rv;            /* error of the entry at which the thread stopped */
+    uint64_t began_us;
+    int rv; /* error of the entry at which the thread stopped */
     struct run_entry entries[RUN_ENTRIES_MAX];
     struct store_entry store_entries[RUN_ENTRIES_MAX]; /* the same entries, as the store takes them */
     struct buf payload, results;
@@ -346,7 +347,7 @@ void applier_poll(struct applier *a)
         if (run->count > 0 && !a->failed) {
             run->busy = true;
             run->next = run->reported = 0;
-            a->began_us = env_now_us(a->config.env);
+            a->began_us = run->began_us = env_now_us(a->config.env);
             metric_add(&a->counters[C_RUNS], 1);
             submit_run(a, run);
         }
@@ -440,14 +441,14 @@ uint64_t applier_held_index(const struct applier *a)
     return a->held;
 }
 
-bool applier_has_long_run(const struct applier *a)
+uint64_t applier_long_run_ms(const struct applier *a)
 {
     for (unsigned i = 0; i < RUNS; i++) {
         if (a->runs[i].busy && is_long_run(&a->runs[i])) {
-            return true;
+            return (env_now_us(a->config.env) - a->runs[i].began_us) / 1000 + 1;
         }
     }
-    return false;
+    return 0;
 }
 
 bool applier_idle(const struct applier *a)

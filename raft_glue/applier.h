@@ -63,8 +63,8 @@ void applier_stop(struct applier *a);
 void applier_limit(struct applier *a, uint64_t index);
 /* The long entry that may_apply_long() holds back; 0 if there is none. */
 uint64_t applier_held_index(const struct applier *a);
-/* True if the run of a long entry has begun and not ended. */
-bool applier_has_long_run(const struct applier *a);
+/* The time since the run of a long entry began, and at least 1; 0 if there is no such run. */
+uint64_t applier_long_run_ms(const struct applier *a);
 /* True if no run is on the apply thread. */
 bool applier_idle(const struct applier *a);
 /* True if an entry waits for disk space. All later entries wait too. */

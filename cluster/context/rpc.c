@@ -218,10 +218,28 @@ static void expire(struct rpc_call *call)
     }
 }
 
+/* A migration would keep the turn for a client that nobody can hear any more. */
+static void withdraw_streams_of(struct rpc *rpc, uint64_t from)
+{
+    const struct rpc_handler *handler = &rpc->handlers[RPC_STREAM];
+    struct list pending, *link;
+
+    list_take(&pending, &rpc->requests); /* a handler may answer other requests, too */
+    while ((link = list_pop(&pending)) != NULL) {
+        struct rpc_request *request = CONTAINER_OF(link, struct rpc_request, link);
+
+        list_push(&rpc->requests, link);
+        if (request->from == from && request->kind == RPC_STREAM && handler->withdraw != NULL) {
+            handler->withdraw(handler->ctx, request);
+        }
+    }
+}
+
 void rpc_down(struct rpc *rpc, uint64_t to)
 {
     struct list pending;
 
+    withdraw_streams_of(rpc, to);
     list_take(&pending, &rpc->calls); /* a callback may send another request */
     while (!list_empty(&pending)) {
         struct rpc_call *call = CONTAINER_OF(pending.next, struct rpc_call, link);

@@ -117,7 +117,7 @@ void rpc_withdraw(struct rpc *rpc, const struct rpc_call *call);
 void rpc_end(struct rpc *rpc, struct rpc_call *call, const struct error *failed);
 
 /* Reports that the connection to TO is down. Its calls fail: with Q_UNKNOWN if they may have been executed,
- * else with Q_NO_LEADER. */
+ * else with Q_NO_LEADER. The requests of streams that it has forwarded are withdrawn. */
 void rpc_down(struct rpc *rpc, uint64_t to);
 /* Reports a new connection with TO; replies on the old one may be lost. Its calls fail as with rpc_down(),
  * but after RPC_LOST_MS. */

@@ -20,6 +20,7 @@ enum {
     SLOW_FACTOR = 8,
     SLOW_PERIODS = 6,
     SLOW_WRITES = 2,
+    BUSY_MS = 2000, /* a shorter write may be long only because the disk is slow */
     /* A slow disk stays so at half of SLOW_US and SLOW_FACTOR, compared with any voter. */
     NORMAL_PERIODS = 4,
     SLOW_KEPT_MS = 15000,
@@ -122,7 +123,7 @@ static void look_for_slowness(struct disk_watch *w, uint64_t late_us)
 {
     uint64_t applied = applier_position(w->context->applier)->index;
     unsigned voters, faster = count_faster(w, SLOW_FACTOR, &voters);
-    bool is_slow = late_us >= SLOW_US && faster > voters / 2;
+    bool is_slow = late_us >= SLOW_US && faster > voters / 2 && !w->is_busy;
 
     if (!is_slow && (w->streak.has_missed || w->streak.periods == 0)) {
         memset(&w->streak, 0, sizeof w->streak);
@@ -186,7 +187,7 @@ static void count_slow_write(struct disk_watch *w, const struct disk_wait *wait)
     }
 }
 
-void disk_watch_tick(struct disk_watch *w)
+void disk_watch_tick(struct disk_watch *w, uint64_t long_ms)
 {
     const struct context *c = w->context;
     struct disk_wait wait;
@@ -194,6 +195,8 @@ void disk_watch_tick(struct disk_watch *w)
     if (c->config->disk_wait == NULL || c->peers == NULL) {
         return;
     }
+    w->is_busy =
+        long_ms >= BUSY_MS || (w->is_busy && store_wal_bytes(c->store) > 2 * c->config->checkpoint_bytes);
     c->config->disk_wait(c->config->ctx, &wait);
     judge_hang(w, &wait);
     judge_majority(w);

@@ -9,7 +9,8 @@
  * moment without a write counts as 0. Writes of 120 ms without a pause give 60 ms. All nodes write the same
  * entries, and announce their wait. A period is slow if the writes are late by 20 ms on average, and the wait
  * is eight times that of a majority of the voters. The disk is slow after six such periods with several slow
- * writes. That ends after 2 s of normal writes, or 15 s without a slow one.
+ * writes. That ends after 2 s of normal writes, or 15 s without a slow one. No period is slow during a
+ * long write and its checkpoint, which the nodes write at different times.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_DISK_DISK_WATCH_H
@@ -30,6 +31,7 @@ struct disk_watch {
     struct metric gauges[DISK_WATCH_GAUGES];
     uint64_t stalled_ms; /* when a call was last seen to be late by a second; 0: never */
     /* Private. */
+    bool is_busy;
     uint64_t late_looks;   /* in a row, at which a call was late by a second */
     struct disk_wait hang; /* the last look at a disk that hung */
     uint64_t counted_us;   /* when a slow write was last counted */
@@ -48,11 +50,17 @@ struct disk_watch {
 };
 
 void disk_watch_init(struct disk_watch *w);
-void disk_watch_tick(struct disk_watch *w); /* call about every 50 ms */
+/* Call about every 50 ms. LONG_MS is the age of the oldest long write that this node runs, or 0. */
+void disk_watch_tick(struct disk_watch *w, uint64_t long_ms);
 /* True if a call is late by a second or more. */
 static inline bool disk_watch_is_stalled(const struct disk_watch *w)
 {
     return w->late_looks > 0;
+}
+/* True from a long write until its pages have left the WAL. */
+static inline bool disk_watch_is_busy(const struct disk_watch *w)
+{
+    return w->is_busy;
 }
 /* True if writes have just waited for long, whatever they do on the other nodes. */
 bool disk_watch_is_strained(const struct disk_watch *w);

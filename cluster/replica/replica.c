@@ -657,6 +657,26 @@ static void schedule_tick(struct replica *r)
         operator_log_clock_tick(&r->clock, &r->context, is_idle ? REPLICA_IDLE_TICK_MS : REPLICA_TICK_MS));
 }
 
+/* The age of the oldest long write that this node runs or applies, or 0. */
+static uint64_t long_work_ms(const struct replica *r)
+{
+    uint64_t own = long_writes_oldest_ms(&r->long_writes), applied = applier_long_run_ms(r->context.applier);
+
+    return own > applied ? own : applied;
+}
+
+/* A long write fills the queue of the disk with gigabytes, so that the save could cost an election. */
+static void save_peer_state_if_due(struct replica *r)
+{
+    uint64_t interval = disk_watch_is_strained(&r->disk_watch) ? SAVE_PEER_STATE_SLOW_MS : SAVE_PEER_STATE_MS;
+
+    if (disk_watch_is_busy(&r->disk_watch)) {
+        r->peer_state_saved_ms = env_now_ms(r->config.env);
+    } else if (env_now_ms(r->config.env) - r->peer_state_saved_ms >= interval) {
+        save_peer_state(r);
+    }
+}
+
 void replica_on_tick(void *owner)
 {
     struct replica *r = replica_of(owner);
@@ -666,7 +686,7 @@ void replica_on_tick(void *owner)
     schedule_tick(r);
     rpc_tick(r->context.rpc, consensus_leader(r->context.consensus));
     capacity_tick(&r->capacity);
-    disk_watch_tick(&r->disk_watch);
+    disk_watch_tick(&r->disk_watch, long_work_ms(r));
     clocks_tick(&r->clocks);
     fitness_tick(&r->fitness);
     requests_tick(&r->requests);
@@ -683,10 +703,7 @@ void replica_on_tick(void *owner)
     repair_poll(&r->repair);
     divergence_tick(&r->divergence);
     confirmations_tick(&r->confirmations);
-    if (env_now_ms(r->config.env) - r->peer_state_saved_ms >=
-        (disk_watch_is_strained(&r->disk_watch) ? SAVE_PEER_STATE_SLOW_MS : SAVE_PEER_STATE_MS)) {
-        save_peer_state(r);
-    }
+    save_peer_state_if_due(r);
     fence_tick(&r->fence);
     content_check_tick(&r->check);
     installer_tick(&r->installer);

@@ -76,13 +76,26 @@ void long_writes_remove(struct long_write *w)
     }
 }
 
-static struct long_write_view view_of(const struct long_writes *l, const struct long_write *w)
+uint64_t long_writes_oldest_ms(const struct long_writes *l)
+{
+    uint64_t now = env_now_ms(l->context->env), since = now;
+
+    LIST_EACH (&l->own, link) {
+        const struct long_write *w = CONTAINER_OF(link, struct long_write, link);
+
+        since = w->since_ms < since ? w->since_ms : since;
+    }
+    return now - since;
+}
+
+static struct long_write_view view_of(const struct long_writes *l, struct long_write *w)
 {
     struct long_write_view view = {.id = w->id,
                                    .stage = w->stage(w),
                                    .age_ms = env_now_ms(l->context->env) - w->since_ms,
                                    .from = w->from,
-                                   .call = w->call};
+                                   .call = w->call,
+                                   .is_inherited = w->is_inherited};
 
     memcpy(view.account, w->account, sizeof view.account);
     memcpy(view.sql, w->sql, sizeof view.sql);
@@ -95,7 +108,7 @@ static unsigned list_own(const struct long_writes *l, struct long_write_view ret
 
     for (unsigned stage = LONG_WRITE_STAGES; stage-- > 0;) {
         LIST_EACH (&l->own, link) {
-            const struct long_write *w = CONTAINER_OF(link, struct long_write, link);
+            struct long_write *w = CONTAINER_OF(link, struct long_write, link);
 
             if (count < LONG_WRITES_MAX && w->stage(w) == stage) {
                 ret_writes[count++] = view_of(l, w);
@@ -136,6 +149,13 @@ bool long_writes_has_call(const struct long_writes *l, const struct rpc_call *ca
     return false;
 }
 
+bool long_writes_has_inherited(const struct long_writes *l)
+{
+    struct long_write_view writes[LONG_WRITES_MAX];
+
+    return long_writes_list(l, writes) > 0 && writes[0].is_inherited;
+}
+
 bool long_writes_block_log(const struct long_writes *l)
 {
     struct long_write_view writes[LONG_WRITES_MAX];
@@ -174,6 +194,7 @@ static void send_list(const struct long_writes *l, const struct long_write_view 
         buf_put_u64(&body, w->age_ms);
         buf_put_u64(&body, w->from);
         buf_put_u64(&body, w->call);
+        buf_put_u8(&body, w->is_inherited);
         buf_put_blob(&body, w->account, strlen(w->account));
         buf_put_blob(&body, w->sql, strlen(w->sql));
     }
@@ -215,6 +236,7 @@ int long_writes_received(struct long_writes *l, uint64_t from, const uint8_t *bo
         w->age_ms = cursor_u64(&c);
         w->from = cursor_u64(&c);
         w->call = cursor_u64(&c);
+        w->is_inherited = cursor_u8(&c) != 0;
         copy_text(w->account, sizeof w->account, cursor_blob(&c));
         copy_text(w->sql, sizeof w->sql, cursor_blob(&c));
     }

@@ -5,7 +5,7 @@
  * forwarded such a write learns in this way that it should go on waiting.
  *
  * FRAME_LONG_WRITES, little-endian, for nodes with ABILITY_LONG_WRITES. A u8 count, then for each write:
- * u64 id, u8 stage, u64 age_ms, u64 from, u64 call, blob account, blob sql.
+ * u64 id, u8 stage, u64 age_ms, u64 from, u64 call, u8 is_inherited, blob account, blob sql.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_REQUESTS_LONG_WRITES_H
@@ -33,15 +33,17 @@ struct long_write_view {
     char account[LONG_WRITE_ACCOUNT_MAX]; /* empty if there are no accounts */
     char sql[LONG_WRITE_SQL_MAX];         /* its statement, without values; a truncated text ends with ... */
     uint64_t from, call;                  /* the node and the request that forwarded it; else 0 */
+    bool is_inherited;                    /* true if an earlier leader has written it to the log */
 };
 
 /* A long write on the leader. The caller embeds it, starts it zeroed, and sets the first part. */
 struct long_write {
-    enum long_write_stage (*stage)(const struct long_write *);
+    enum long_write_stage (*stage)(struct long_write *);
     /* Ends the write, so that nothing of it is done. Never called in LONG_WRITE_APPLYING. */
     void (*end)(struct long_write *);
     uint64_t since_ms;
-    uint64_t from, call; /* as in struct long_write_view */
+    uint64_t from, call; /* these and the next: as in struct long_write_view */
+    bool is_inherited;
 
     /* Private. */
     struct list link;
@@ -86,6 +88,9 @@ static inline bool long_write_is_listed(const struct long_write *w)
     return w->id != 0;
 }
 
+/* The age of the oldest write in this node's own list, or 0. */
+uint64_t long_writes_oldest_ms(const struct long_writes *l);
+
 /* On any node: copies the leader's long writes, and returns their number. Those that make others wait come
  * first. */
 unsigned long_writes_list(const struct long_writes *l, struct long_write_view ret_writes[LONG_WRITES_MAX]);
@@ -99,6 +104,8 @@ bool long_writes_has_call(const struct long_writes *l, const struct rpc_call *ca
  * returns true. WAITED_MS is how long the refused request has waited. */
 bool long_writes_explain_wait(const struct long_writes *l, uint64_t waited_ms, struct error *ret_why);
 
+/* True if the leader applies a long write of an earlier leader. */
+bool long_writes_has_inherited(const struct long_writes *l);
 /* True if the leader applies a long write, so that nothing else gets into the log. */
 bool long_writes_block_log(const struct long_writes *l);
 

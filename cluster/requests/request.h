@@ -86,6 +86,8 @@ struct replica_request {
     /* For a read that does not go through the log. True if the request ends without a result as soon as this
      * node could read. The INDEX of the answer is then applied here. */
     bool only_index;
+    bool takes_result;  /* with ONLY_INDEX: true if a node that lags may get the leader's result instead */
+    bool finds_outcome; /* true for a read that finds out whether an earlier attempt was done */
     /* True if the command is valid only under COMMAND_VERSION_0, because it lacks its sender's rights. */
     bool version_0;
     bool only_here; /* true: fail with Q_NOT_LEADER instead of forwarding, so that the caller can redirect */

@@ -267,7 +267,7 @@ static void note_goal(struct requests *rs)
     bool is_steady =
         applied(rs) >= rs->goal && env_now_ms(rs->context->env) - rs->goal_ms < REQUESTS_TRAILS_MS;
     rs->trails_long_entry =
-        applier_has_long_run(rs->context->applier) || (rs->trails_long_entry && !is_steady);
+        applier_long_run_ms(rs->context->applier) > 0 || (rs->trails_long_entry && !is_steady);
     if (applied(rs) >= rs->goal || commit < rs->goal) {
         rs->goal = commit;
         rs->goal_ms = env_now_ms(rs->context->env);
@@ -318,9 +318,9 @@ static bool send_to_leader(struct replica_request *q)
     struct buf body = {.max = REQUESTS_WHOLE_MAX};
     struct error why;
 
-    if (q->sent_to_leader || q->only_here || q->only_index || leader == 0 || leader == rs->context->id ||
-        now >= q->deadline_ms || !command_version_has(command_version_next(rs->context), ABILITY_READ_HELP) ||
-        !may_answer(rs, &why)) {
+    if (q->sent_to_leader || q->only_here || (q->only_index && !q->takes_result) || leader == 0 ||
+        leader == rs->context->id || now >= q->deadline_ms ||
+        !command_version_has(command_version_next(rs->context), ABILITY_READ_HELP) || !may_answer(rs, &why)) {
         return false;
     }
     buf_put_u8(&body, (uint8_t)q->level);
@@ -868,6 +868,9 @@ static void route_write(struct replica_request *q)
         return;
     }
     metric_add(&rs->counters[C_WRITES], 1);
+    if (command_reads(q->decoded.op)) { /* a strong read: it makes all writes wait while it is applied */
+        q->requester.is_patient = false;
+    }
     q->writing = (struct trials_command){.bytes = q->command,
                                          .len = q->len,
                                          .deadline_ms = q->deadline_ms,
@@ -1045,8 +1048,13 @@ static void withdraw(struct replica_request *q, struct error *ret_why)
     }
 }
 
+/* True if Q is a long write, or may be the repeat of one. */
 static bool is_long_write(const struct replica_request *q)
 {
+    if ((q->finds_outcome || (q->decoded.flags & COMMAND_KEYED) != 0) &&
+        long_writes_has_inherited(q->owner->context->long_writes)) {
+        return true;
+    }
     if (q->phase == REQUEST_FORWARDED) {
         return !q->withdrawn && long_writes_has_call(q->owner->context->long_writes, &q->call);
     }

@@ -26,8 +26,10 @@ enum {
     LARGE_BYTES = 16 * 1024 * 1024,    /* so is a write of this size */
     COUNTED_BELOW = 256 * 1024 * 1024, /* with less disk space, the bytes of a write are counted exactly */
     MEMORY_MAX = 512 * 1024 * 1024,    /* the default limit of one trial */
-    BOUNDED_MAX = 4096,                /* shapes that are remembered */
-    INSTRUCTIONS_PER_BYTE = 64,        /* the budget of a bounded command */
+    TURN_SHARE = 4,   /* a long trial that writes more than this part of its limit of memory needs the turn */
+    SETTLE_US = 2000, /* between two looks at whether earlier writes have left the turn */
+    BOUNDED_MAX = 4096,         /* shapes that are remembered */
+    INSTRUCTIONS_PER_BYTE = 64, /* the budget of a bounded command */
     MINUTE_MS = 60000,
     PROPOSED_MINUTES_MIN = 10,      /* the least timeout that an error message proposes */
     PROPOSED_MINUTES_MAX = 24 * 60, /* the most that the command line accepts */
@@ -56,7 +58,8 @@ struct trials_run {
     unsigned count;
     atomic_uint tried; /* set by the thread: how many commands it has tried */
     uint64_t began_ms;
-    uint64_t until_ms; /* after this time, the run counts as hanging */
+    uint64_t wal_bytes; /* when it began */
+    uint64_t until_ms;  /* after this time, the run counts as hanging */
     struct {
         struct trials_command *command; /* NULL if it was withdrawn */
         size_t at, len;                 /* in BYTES */
@@ -86,7 +89,7 @@ struct trials {
         bool is_pending;
         uint8_t command_version; /* the last version for which it was sent in this term */
     } raising;                   /* see waits_for_version() */
-    struct long_write left;      /* in the list while a long entry is applied whose client has left */
+    struct long_write left;      /* in the list while a long entry is applied that has no client */
     struct trials_run short_run, long_run;
     uint64_t bounded[BOUNDED_MAX]; /* shapes, mixed with the version of the schema */
     struct histogram time;
@@ -156,24 +159,37 @@ static uint8_t budget_for(uint64_t n)
 
 /* ---- As a long write ---- */
 
-static enum long_write_stage stage_of(const struct long_write *listed)
+/* True if other writes wait for C while it is tried. */
+static bool keeps_turn(const struct trials_command *c)
+{
+    return c->again || c->tried == TRIALS_BY_RUN;
+}
+
+static enum long_write_stage stage_of(struct long_write *listed)
 {
     const struct trials_command *c = CONTAINER_OF(listed, const struct trials_command, listed);
 
     if (trials_has_begun(c)) {
         return LONG_WRITE_APPLYING;
     }
+    if (keeps_turn(c) && c->stage != TRIALS_BEFORE_TURN) {
+        return LONG_WRITE_TRANSACTION;
+    }
     return c->stage == TRIALS_RUNNING ? LONG_WRITE_TRIAL : LONG_WRITE_WAITING;
 }
 
-static void end_for_operator(struct long_write *listed)
+void trials_end(struct trials_command *c)
 {
-    struct trials_command *c = CONTAINER_OF(listed, struct trials_command, listed);
     struct batcher_answer answer = {.result = NULL};
 
     trials_withdraw(c, &answer.error);
     error_set(&answer.error, Q_SQL, "an operator has ended this write: nothing was done");
     c->done(c, &answer);
+}
+
+static void end_for_operator(struct long_write *listed)
+{
+    trials_end(CONTAINER_OF(listed, struct trials_command, listed));
 }
 
 /* A COMMIT is listed by its transaction. */
@@ -206,11 +222,29 @@ static void count_waiting(struct trials *t, int more)
     metric_set(&t->counters[G_WAITING], (int64_t)t->count);
 }
 
-static void wait_for_trial(struct trials *t, struct trials_command *c)
+/* The place in the queue of long trials behind the commands that keep the turn. */
+static struct list *behind_keepers(struct trials *t)
+{
+    struct list *link = t->waiting_long.next;
+
+    while (link != &t->waiting_long && keeps_turn(CONTAINER_OF(link, struct trials_command, link))) {
+        link = link->next;
+    }
+    return link;
+}
+
+static void wait_before(struct trials *t, struct list *next, struct trials_command *c)
 {
     c->stage = TRIALS_WAITING;
-    list_push(c->is_long ? &t->waiting_long : &t->waiting, &c->link);
+    list_push(next, &c->link);
     count_waiting(t, 1);
+}
+
+static void wait_for_trial(struct trials *t, struct trials_command *c)
+{
+    struct list *queue = c->is_long ? &t->waiting_long : &t->waiting;
+
+    wait_before(t, c->is_long && keeps_turn(c) ? behind_keepers(t) : queue, c);
 }
 
 static bool exceeded_budget(const struct batcher_answer *answer)
@@ -281,7 +315,7 @@ static bool can_skip_trial(const struct trials *t, const struct trials_command *
 {
     uint64_t time_max_ms = t->context->config->write_time_max_ms;
 
-    return room >= COUNTED_BELOW + c->ran.disk_bytes &&
+    return !c->ran.has_feeds && room >= COUNTED_BELOW + c->ran.disk_bytes &&
            (time_max_ms == 0 || c->runs_commit || c->ran.elapsed_ns / 1000000 < time_max_ms);
 }
 
@@ -544,6 +578,24 @@ static int write_after_turn(struct trials *t, struct trials_command *c, struct e
     return admit_or_queue(t, c, &decoded, e);
 }
 
+/* C changes so much that it is tried again while other writes wait. Otherwise:
+ * 1. An UPDATE of 2 GB passes its trial, while another client inserts a row.
+ * 2. In the log, the UPDATE violates a constraint at that row, which is the last one.
+ * 3. To take it back, SQLite loads 2 GB of pages into memory, on all nodes at once. */
+static void try_with_turn(struct trials *t, struct trials_command *c)
+{
+    struct command decoded;
+    struct error e;
+
+    metric_add(&t->counters[C_AGAIN], 1);
+    list_remove(&c->link);
+    c->again = true;
+    c->stage = TRIALS_BEFORE_TURN;
+    if (command_decode(c->bytes, c->len, &decoded, &e) != 0 || admit_or_queue(t, c, &decoded, &e) != 0) {
+        trials_fail(t, c, &e);
+    }
+}
+
 /* After its trial, C goes to the log, waits for another trial, or is answered. */
 static void trials_settle(struct trials *t, struct trials_command *c, const struct trial *trial)
 {
@@ -552,6 +604,11 @@ static void trials_settle(struct trials *t, struct trials_command *c, const stru
     struct error e;
 
     assert(c->stage == TRIALS_RUNNING);
+    if (trial->end == TRIAL_REFUSED && trial->why.code == Q_NO_SPACE &&
+        run_of(t, c)->of[c->place].limits.run_bytes != 0) {
+        try_with_turn(t, c);
+        return;
+    }
     if (needs_time || needs_room) {
         list_remove(&c->link);
         if (needs_time) {
@@ -622,7 +679,7 @@ static void run_done(struct env_work *work)
             wait_for_trial(t, c);
         }
     }
-    if (run->is_long) {
+    if (run->is_long && run->of[0].trial.end != TRIAL_REFUSED) {
         t->next_long_us = env_now_us(t->context->env) + run->of[0].trial.elapsed_ns / 1000;
     }
     trials_poll(t);
@@ -659,6 +716,10 @@ static void trials_add(struct trials *t, struct trials_run *run, struct trials_c
     /* Only a trial can show that a write keeps to limits of time or memory that somebody has chosen. */
     run->of[i].limits.may_skip = c->is_long && is_patient(t, c) &&
                                  t->context->config->write_memory_max == 0 && !run->of[i].limits.exact;
+    uint64_t without_turn = run->of[i].limits.memory / TURN_SHARE;
+    if (c->is_long && !keeps_turn(c) && !c->dry && without_turn < run->of[i].limits.bytes) {
+        run->of[i].limits.run_bytes = without_turn;
+    }
     run->of[i].limits.saves = c->saves;
     run->of[i].limits.instructions = store_instructions_max(t->context->store);
     run->of[i].limits.results = c->dry ? &run->results : NULL;
@@ -674,6 +735,7 @@ static void start_run(struct trials *t, struct trials_run *run)
     assert(!run->on_thread);
     run->count = 0;
     run->began_ms = env_now_ms(t->context->env);
+    run->wal_bytes = store_wal_bytes(t->context->store);
     run->until_ms = 0;
     run->rv = 0;
     atomic_store(&run->tried, 0);
@@ -708,16 +770,22 @@ static bool blocks_other_writes(const struct trials *t, const struct trials_run 
     return waits;
 }
 
+/* Stops the trial of command AT in RUN, and returns that command. The thread notices it later. */
+static struct trials_command *take_from_run(struct trials_run *run, unsigned at)
+{
+    struct trials_command *c = run->of[at].command;
+
+    run->of[at].command = NULL;
+    atomic_store(&run->of[at].ends, true);
+    return c;
+}
+
 /* Ends the run for its commands, which go to the next leader. Callbacks may withdraw other commands. */
 static void leave_run(struct trials *t, struct trials_run *run)
 {
     for (unsigned i = 0; i < run->count; i++) {
-        struct trials_command *c = run->of[i].command;
-
-        if (c != NULL) {
-            run->of[i].command = NULL;
-            atomic_store(&run->of[i].ends, true);
-            trials_fail(t, c, ERROR_OF(Q_NOT_LEADER, "this node does not lead any more"));
+        if (run->of[i].command != NULL) {
+            trials_fail(t, take_from_run(run, i), ERROR_OF(Q_NOT_LEADER, "this node does not lead any more"));
         }
     }
 }
@@ -781,8 +849,7 @@ static void watch_run(struct trials *t, struct trials_run *run)
     struct trials_command *c = at < run->count ? run->of[at].command : NULL;
     run->until_ms = env_now_ms(t->context->env) + TRIALS_HANG_MS;
     if (c != NULL) {
-        run->of[at].command = NULL;
-        atomic_store(&run->of[at].ends, true);
+        take_from_run(run, at);
         metric_add(&t->counters[C_REFUSED], 1);
         explain_too_long(t, c, &why);
         trials_fail(t, c, &why);
@@ -792,29 +859,19 @@ static void watch_run(struct trials *t, struct trials_run *run)
     }
 }
 
-void trials_tick(struct trials *t)
+/* The snapshot of a long trial keeps the WAL from being emptied, like that of a long read. */
+static void watch_wal(struct trials *t)
 {
-    if (consensus_leads(t->context->consensus) && !t->raising.is_pending && changes_sqlite(t)) {
-        write_nothing(t);
-    }
-    if (batcher_long_index(t->context->batcher) == 0) {
-        long_writes_remove(&t->left);
-    }
-    watch_run(t, &t->short_run);
-    watch_run(t, &t->long_run);
-}
+    struct trials_run *run = &t->long_run;
+    const struct store *store = t->context->store;
 
-/* Callbacks may push new commands. Only the commands that wait now are failed. */
-static void fail_waiting(struct trials *t, struct list *waiting)
-{
-    struct error lost;
-    struct list pending;
-
-    error_set(&lost, Q_NOT_LEADER, "this node does not lead any more");
-    list_take(&pending, waiting);
-    while (!list_empty(&pending)) {
-        count_waiting(t, -1);
-        trials_fail(t, CONTAINER_OF(pending.next, struct trials_command, link), &lost);
+    if (run->on_thread && run->of[0].command != NULL && store_wal_is_full(store) &&
+        store_wal_bytes(store) > 2 * run->wal_bytes) {
+        metric_add(&t->counters[C_REFUSED], 1);
+        trials_fail(t, take_from_run(run, 0),
+                    ERROR_OF(Q_SQL, "other writes have filled the WAL while this write was tried (option "
+                                    "wal-max, or half of the free disk space): nothing was done. Run it "
+                                    "in an open transaction, so that they wait, or raise that option"));
     }
 }
 
@@ -829,6 +886,56 @@ static bool has_caught_up(struct trials *t)
         t->raising.command_version = COMMAND_VERSION_0;
     }
     return applier_position(t->context->applier)->index >= t->from_index;
+}
+
+static enum long_write_stage stage_of_left(UNUSED struct long_write *listed)
+{
+    return LONG_WRITE_APPLYING;
+}
+
+/* Lists a long entry that this node has inherited, and removes one that has been applied. */
+static void update_left(struct trials *t)
+{
+    static const char sql[] = "(a write of an earlier leader)";
+    const struct context *c = t->context;
+    uint64_t run_ms = applier_long_run_ms(c->applier);
+
+    if (run_ms > 0 && consensus_leads(c->consensus) && !has_caught_up(t)) {
+        if (!long_write_is_listed(&t->left)) {
+            t->left =
+                (struct long_write){.stage = stage_of_left, .since_ms = env_now_ms(c->env) + 1 - run_ms};
+            long_writes_add(c->long_writes, &t->left, cursor_of(NULL, 0));
+            long_write_set_sql(&t->left, cursor_of(sql, sizeof sql - 1));
+        }
+        t->left.is_inherited = true;
+    } else if (batcher_long_index(c->batcher) == 0) {
+        long_writes_remove(&t->left);
+    }
+}
+
+void trials_tick(struct trials *t)
+{
+    if (consensus_leads(t->context->consensus) && !t->raising.is_pending && changes_sqlite(t)) {
+        write_nothing(t);
+    }
+    update_left(t);
+    watch_run(t, &t->short_run);
+    watch_run(t, &t->long_run);
+    watch_wal(t);
+}
+
+/* Callbacks may push new commands. Only the commands that wait now are failed. */
+static void fail_waiting(struct trials *t, struct list *waiting)
+{
+    struct error lost;
+    struct list pending;
+
+    error_set(&lost, Q_NOT_LEADER, "this node does not lead any more");
+    list_take(&pending, waiting);
+    while (!list_empty(&pending)) {
+        count_waiting(t, -1);
+        trials_fail(t, CONTAINER_OF(pending.next, struct trials_command, link), &lost);
+    }
 }
 
 static bool has_dry_run(const struct list *waiting)
@@ -867,6 +974,39 @@ static bool is_any_writing(const struct trials *t)
     return false;
 }
 
+/* Makes further single writes wait for the commands that keep the turn. Returns true if the earlier ones are
+ * done. */
+static bool bar_writes(struct trials *t)
+{
+    const struct list *end = behind_keepers(t);
+    uint64_t keepers = 0;
+
+    for (struct list *link = t->waiting_long.next; link != end; link = link->next, keepers++) {
+        turn_bar(t->context->turn, &CONTAINER_OF(link, struct trials_command, link)->ticket);
+    }
+    return !turn_is_granted(&CONTAINER_OF(t->waiting_long.next, struct trials_command, link)->ticket) ||
+           turn_writing(t->context->turn) <= keepers;
+}
+
+/* A command that keeps the turn waits neither for the trial of one that does not, nor for its pause. */
+static void poll_long(struct trials *t)
+{
+    struct trials_run *run = &t->long_run;
+    bool is_urgent = behind_keepers(t) != t->waiting_long.next;
+
+    if (run->on_thread) {
+        if (is_urgent && run->of[0].command != NULL && !keeps_turn(run->of[0].command)) {
+            wait_before(t, behind_keepers(t), take_from_run(run, 0));
+        }
+    } else if (is_urgent && !bar_writes(t)) {
+        env_timer_start(t->context->env, t->timer, env_now_us(t->context->env) + SETTLE_US);
+    } else if (is_urgent || env_now_us(t->context->env) >= t->next_long_us) {
+        start_run(t, run);
+    } else {
+        env_timer_start(t->context->env, t->timer, t->next_long_us);
+    }
+}
+
 void trials_poll(struct trials *t)
 {
     if (list_empty(&t->waiting) && list_empty(&t->waiting_long)) {
@@ -884,12 +1024,8 @@ void trials_poll(struct trials *t)
     if (!t->short_run.on_thread && !list_empty(&t->waiting)) {
         start_run(t, &t->short_run);
     }
-    if (!t->long_run.on_thread && !list_empty(&t->waiting_long) && !is_any_writing(t)) {
-        if (env_now_us(t->context->env) < t->next_long_us) {
-            env_timer_start(t->context->env, t->timer, t->next_long_us);
-        } else {
-            start_run(t, &t->long_run);
-        }
+    if (!list_empty(&t->waiting_long) && !is_any_writing(t)) {
+        poll_long(t);
     }
 }
 
@@ -899,11 +1035,6 @@ static void on_timer(void *owner)
 }
 
 /* ---- Withdrawal, lifecycle and status ---- */
-
-static enum long_write_stage stage_of_left(UNUSED const struct long_write *listed)
-{
-    return LONG_WRITE_APPLYING;
-}
 
 /* The client of C stops waiting, but the entry goes on, and makes others wait. */
 static void keep_listed(struct trials *t, struct trials_command *c)
@@ -929,8 +1060,7 @@ static int leave_stage(struct trials *t, struct trials_command *c, double waited
     case TRIALS_WAITING: count_waiting(t, -1); break;
     case TRIALS_RUNNING:
         assert(run_of(t, c)->of[c->place].command == c);
-        run_of(t, c)->of[c->place].command = NULL;
-        atomic_store(&run_of(t, c)->of[c->place].ends, true);
+        take_from_run(run_of(t, c), c->place);
         break;
     }
     return error_set(e, Q_TIMEOUT, "the write waited for %.1f s and had not begun: nothing was done", waited);
@@ -953,6 +1083,11 @@ int trials_withdraw(struct trials_command *c, struct error *e)
     }
     env_timer_start(t->context->env, t->timer, 0); /* a long trial may have waited for it */
     return (int)e->code;
+}
+
+bool trials_is_being_tried(const struct trials_command *c)
+{
+    return c->stage == TRIALS_WAITING || c->stage == TRIALS_RUNNING;
 }
 
 bool trials_has_begun(const struct trials_command *c)

@@ -22,9 +22,11 @@
  * Each write first gets a short trial of TRIALS_SHORT_MS, between the applying of entries. A write that needs
  * more is a long write (long_writes.h). It gives up the turn, and is tried on a private snapshot, so that it
  * delays nobody if it is refused. A change of the schema whose cost has a bound is not even run there. Long
- * writes are tried one at a time. After each, the next waits for the same length of time.
+ * writes are tried one at a time. After each that passes, the next waits for the same length of time. A
+ * COMMIT, and a write that is tried again, keep the turn. So they go first, and a trial that is in their way
+ * begins again. A long write that changes many pages is soon stopped, and tried again in that way.
  *
- * The run of an open transaction counts as the trial of its COMMIT, unless the disk is short of room.
+ * The run of an open transaction counts as the trial of its COMMIT, unless the disk may be too small.
  *
  * Threads: loop only; short trials run on the apply thread, long ones on ENV_TRIAL. */
 #ifndef QUORATE_CLUSTER_REQUESTS_TRIALS_H
@@ -56,6 +58,7 @@ struct trials_command {
     struct {
         uint64_t instructions, elapsed_ns, bytes;
         uint64_t disk_bytes;    /* an estimate of the room that it needs */
+        bool has_feeds;         /* true if change feeds may need far more than DISK_BYTES */
     } ran;                      /* for a COMMAND_RECORDED: the cost of its transaction */
     struct requester requester; /* its account is kept until DONE */
     struct long_write listed;   /* the caller sets only FROM and CALL */
@@ -69,7 +72,7 @@ struct trials_command {
     struct turn_ticket ticket;
     enum { TRIALS_BEFORE_TURN, TRIALS_WAITING, TRIALS_RUNNING, TRIALS_WRITING } stage;
     unsigned place; /* RUNNING: its position in the run */
-    bool again;     /* true if it was in the log and exceeded its budget */
+    bool again;     /* true if it is tried again, and keeps the turn meanwhile */
     bool is_long;   /* true if it needs more than a short trial */
     bool is_tried;  /* BEFORE_TURN: true if it has passed a long trial, and needs only the turn */
     bool saves;     /* true if the disk has room for it only with BATCH_SAVES */
@@ -94,11 +97,15 @@ void trials_free(struct trials *t);
 int trials_push(struct trials *t, struct trials_command *c, const struct command *decoded, struct error *e);
 /* See batcher_cancel(). */
 int trials_withdraw(struct trials_command *c, struct error *e);
+/* For an operator: withdraws C, which has not begun, and calls its DONE with Q_SQL. */
+void trials_end(struct trials_command *c);
 /* True if C is listed as a long write. */
 static inline bool trials_is_long(const struct trials_command *c)
 {
     return long_write_is_listed(&c->listed);
 }
+/* True if C, whose DONE is still to come, has its trial or waits for it. */
+bool trials_is_being_tried(const struct trials_command *c);
 /* True if C may be in the log. */
 bool trials_has_begun(const struct trials_command *c);
 

@@ -138,7 +138,7 @@ bool turn_take_for(struct turn *t, struct turn_ticket *ticket, const struct comm
     if (!may_need_turn(command)) {
         return true;
     }
-    if (t->holder == NULL && list_empty(&t->writes) && next_transaction(t) == NULL) {
+    if (t->holder == NULL && t->barring == 0 && list_empty(&t->writes) && next_transaction(t) == NULL) {
         set_state(t, ticket, TICKET_HAS); /* cheaper than parsing its statements */
         t->writing++;
         t->passing -= t->passing > 0;
@@ -199,6 +199,15 @@ void turn_share(struct turn *t, struct turn_ticket *ticket)
     *ticket = (struct turn_ticket){.is_exclusive = false};
     set_state(t, ticket, TICKET_HAS);
     t->writing++;
+}
+
+void turn_bar(struct turn *t, struct turn_ticket *ticket)
+{
+    assert(!ticket->is_exclusive);
+    if (ticket->state == TICKET_HAS && !ticket->bars) {
+        ticket->bars = true;
+        t->barring++;
+    }
 }
 
 /* When the oldest ticket in QUEUE began to wait; UINT64_MAX if there is none. Ignores patient tickets and,
@@ -270,6 +279,9 @@ void turn_leave(struct turn *t, struct turn_ticket *ticket)
     } else {
         assert(t->writing > 0);
         t->writing--;
+        t->barring -= ticket->bars;
+        t->writes_first = t->writes_first || ticket->bars;
+        ticket->bars = false;
     }
     set_state(t, ticket, TICKET_OUT);
     if (t->waiting > 0 && t->holder == NULL) {
@@ -337,7 +349,7 @@ void turn_poll(struct turn *t)
         notify_queue(t, &t->transactions, false);
         return;
     }
-    if (t->holder == NULL && (t->writes_first || next_transaction(t) == NULL)) {
+    if (t->holder == NULL && t->barring == 0 && (t->writes_first || next_transaction(t) == NULL)) {
         t->writes_first = false;
         notify_queue(t, &t->writes, true);
     }

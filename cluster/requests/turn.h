@@ -40,6 +40,7 @@ struct turn_ticket {
 
     /* Private. */
     enum turn_ticket_state state;
+    bool bars; /* see turn_bar() */
     struct list link;
     uint64_t since_us, not_before_us;
 };
@@ -52,6 +53,7 @@ struct turn {
     struct list writes, transactions; /* the waiting tickets */
     uint64_t waiting, writing;        /* how many tickets wait; how many single writes have the turn */
     struct turn_ticket *holder;       /* the exclusive ticket that has the turn; WRITING is 0 then */
+    uint64_t barring;                 /* how many of the single writes keep further ones waiting */
     bool writes_first;
     uint64_t passing, passing_until_us; /* single writes that may still go before the next COMMITs */
     uint64_t index;                     /* a withdrawn write may be in the log up to this index */
@@ -76,6 +78,13 @@ void turn_wait(struct turn *t, struct turn_ticket *ticket);
 bool turn_take(struct turn *t, struct turn_ticket *ticket);
 /* For the holder: turns TICKET, which must be unused, into the ticket of a single write that has the turn. */
 void turn_share(struct turn *t, struct turn_ticket *ticket);
+/* If TICKET, that of a single write, has the turn: no further single write gets it until TICKET leaves. */
+void turn_bar(struct turn *t, struct turn_ticket *ticket);
+/* How many single writes have the turn. */
+static inline uint64_t turn_writing(const struct turn *t)
+{
+    return t->writing;
+}
 /* For the holder, before it leaves with COMMITS commits. If more than half as many single writes are waiting,
  * the same number of further writes may go before the next COMMITs, provided that they arrive within some
  * milliseconds. */

@@ -135,7 +135,9 @@ static void read_answers(struct attempt *a, const struct command_key *key, bool 
                                           .len = a->command.len,
                                           .level = READ_LINEARIZABLE,
                                           .timeout_ms = a->body->timeout_ms,
+                                          .requester.is_patient = a->body->requester.is_patient,
                                           .only_index = only_index,
+                                          .finds_outcome = !only_index,
                                           .done = on_read};
     requests_submit(a->context->requests, &a->request);
 }

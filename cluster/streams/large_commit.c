@@ -15,6 +15,7 @@ struct large_commit {
     uint64_t term;
     struct replica_request whole, *last_step;
     struct trials_command run; /* LAST_STEP on its way into the log */
+    bool has_run;              /* true after the DONE of RUN */
 };
 
 static const struct error not_leader = {.code = Q_NOT_LEADER, .text = "this node does not lead any more"};
@@ -26,8 +27,10 @@ static bool is_in_its_term(const struct large_commit *l)
 
 static void on_run(struct trials_command *run, const struct batcher_answer *answer)
 {
-    struct replica_request *step = CONTAINER_OF(run, struct large_commit, run)->last_step;
+    struct large_commit *l = CONTAINER_OF(run, struct large_commit, run);
+    struct replica_request *step = l->last_step;
 
+    l->has_run = true;
     step->done(step, &(struct replica_answer){.error = answer->error,
                                               .result = answer->result,
                                               .len = answer->len,
@@ -92,4 +95,9 @@ int large_commit_send(struct context *context, struct trials_command *commit, ui
                                         .submit_last_step = submit_last_step};
     *ret_large = l;
     return requests_send_in_parts(context->requests, &l->whole, on_done, e);
+}
+
+struct trials_command *large_commit_last_step(struct large_commit *l)
+{
+    return l->last_step != NULL && !l->has_run ? &l->run : NULL;
 }

@@ -13,5 +13,7 @@ struct large_commit;
  * The caller must free() RET_LARGE, in DONE or later. Errors: Q_NOMEM. */
 int large_commit_send(struct context *context, struct trials_command *commit, uint64_t timeout_ms,
                       struct large_commit **ret_large, struct error *e);
+/* The step that runs the COMMIT, while it is on its way into the log; else NULL. */
+struct trials_command *large_commit_last_step(struct large_commit *l);
 
 #endif

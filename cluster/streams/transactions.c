@@ -558,7 +558,8 @@ static void send_commit(struct led_transaction *t)
         .ran = {.instructions = work.instructions,
                 .elapsed_ns = work.elapsed_ns,
                 .bytes = work.memory,
-                .disk_bytes = work.disk_bytes},
+                .disk_bytes = work.disk_bytes,
+                .has_feeds = work.has_feeds},
         .wanted_commands = t->kind == CONCURRENT ? wanted_commands_of(t) : 0,
         .done = on_committed,
     };
@@ -864,11 +865,20 @@ static void run_statements(struct led_transaction *t, struct transaction_part *p
 
 /* ---- as a long write ---- */
 
-static enum long_write_stage stage_of(const struct long_write *listed)
+/* The COMMIT of T, which is exclusive, while that needs a trial; else NULL. */
+static struct trials_command *commit_in_trial(struct led_transaction *t)
 {
-    const struct led_transaction *t = CONTAINER_OF(listed, const struct led_transaction, listed);
+    struct trials_command *c = t->large != NULL ? large_commit_last_step(t->large) : &t->commit;
 
-    return t->state == COMMITTING ? LONG_WRITE_APPLYING : LONG_WRITE_TRANSACTION;
+    return t->state == COMMITTING && c != NULL && trials_is_being_tried(c) ? c : NULL;
+}
+
+static enum long_write_stage stage_of(struct long_write *listed)
+{
+    struct led_transaction *t = CONTAINER_OF(listed, struct led_transaction, listed);
+
+    return t->state == COMMITTING && commit_in_trial(t) == NULL ? LONG_WRITE_APPLYING
+                                                                : LONG_WRITE_TRANSACTION;
 }
 
 static void end_for_operator(struct long_write *listed)
@@ -876,7 +886,11 @@ static void end_for_operator(struct long_write *listed)
     struct led_transaction *t = CONTAINER_OF(listed, struct led_transaction, listed);
     bool is_known = command_version_has(command_version_next(t->owner->context), ABILITY_LONG_WRITES);
 
-    stop_transaction(t, is_known ? STREAM_ENDED : STREAM_LOST);
+    if (commit_in_trial(t) != NULL) {
+        trials_end(commit_in_trial(t));
+    } else {
+        stop_transaction(t, is_known ? STREAM_ENDED : STREAM_LOST);
+    }
 }
 
 /* Lists T if it is a migration, or if its COMMIT is long. It keeps the last statement that was seen
@@ -888,8 +902,8 @@ static void list_if_long(struct led_transaction *t)
     if (t->kind != EXCLUSIVE || t->state == WAITING || t->state == DISCARDING || t->stopped) {
         return;
     }
-    bool is_long =
-        open_transaction_migrates(t->open) || (t->state == COMMITTING && batcher_long_index(c->batcher) != 0);
+    bool is_long = open_transaction_migrates(t->open) || commit_in_trial(t) != NULL ||
+                   (t->state == COMMITTING && batcher_long_index(c->batcher) != 0);
     if (!long_write_is_listed(&t->listed) && is_long && now_ms(t) - t->since_ms >= LISTED_MS) {
         const char *first = t->state == COMMITTING ? "COMMIT" : "BEGIN";
 

@@ -3,10 +3,12 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "storage/command/check_statement.h"
 #include "storage/command/token.h"
 #include "storage/engine/commit_call.h"
 #include "storage/engine/private_pool.h"
 #include "storage/engine/private_run.h"
+#include "storage/execute/changes.h"
 #include "storage/execute/row_ids.h"
 #include "storage/sqlite/foreign_keys.h"
 #include "storage/sqlite/read_stop.h"
@@ -17,6 +19,7 @@ enum {
     SAVEPOINTS_MAX = 10000,
     RESULT_LEAST = 4096,       /* bytes: room for an error */
     CALL_INSTRUCTIONS = 20000, /* expected cost of a call */
+    FEEDS_NS = 50 * MS,        /* see look_for_feeds() */
     CHEAP_NS = 20 * MS,        /* up to this cost, a trail is replayed for a checkpoint, a lock or the head */
     BRIEF_NS = 25 * MS,        /* time that a concurrent transaction may occupy the shared thread */
     LONG_READ_NS = 2 * MS,     /* the tables of a longer read are recorded, so that a replay can skip it */
@@ -56,8 +59,8 @@ struct open_transaction {
     uint64_t memory;
     uint64_t spilled;        /* the size of its connection's temporary file */
     uint64_t written, freed; /* bytes: to all temporary files; of the pages that it has freed */
-    uint64_t passed;         /* bytes that its writes of rows have read: a change feed may copy these rows */
-    _Atomic(const uint8_t *) runs; /* open_transaction_statement() */
+    enum { FEEDS_UNKNOWN, FEEDS_NONE, FEEDS_SOME } feeds; /* known after a long run with writes of rows */
+    _Atomic(const uint8_t *) runs;                        /* open_transaction_statement() */
     bool is_concurrent;
     bool may_hold, is_long, has_violations; /* as of the end of its last run */
     bool has_written;                       /* even if the write was rolled back */
@@ -166,8 +169,8 @@ struct open_transaction_work open_transaction_work(const struct open_transaction
                                           .elapsed_ns = t->trail.cost.elapsed_ns,
                                           .rows_affected = t->trail.cost.rows_affected,
                                           .memory = t->memory,
-                                          .disk_bytes =
-                                              DISK_COPIES * (t->memory + t->written + t->freed + t->passed),
+                                          .disk_bytes = DISK_COPIES * (t->memory + t->written + t->freed),
+                                          .has_feeds = t->feeds == FEEDS_SOME,
                                           .conflict = t->conflict};
 }
 
@@ -491,6 +494,20 @@ static int run_counting_freed(struct open_transaction *t, const struct trail_ite
     return 0;
 }
 
+/* A change feed copies rows at the COMMIT, not here. A short run cannot have changed enough to matter. */
+static int look_for_feeds(struct open_transaction *t, struct error *e)
+{
+    bool any = false;
+
+    if (t->feeds != FEEDS_UNKNOWN || is_stopped(t) || t->limits.is_late ||
+        t->elapsed_ns + (store_now_ns(t->limits.config) - t->statement_ns) < FEEDS_NS) {
+        return 0;
+    }
+    TRY(changes_follow_any(t->lease.connection->db, &any, e));
+    t->feeds = any ? FEEDS_SOME : FEEDS_NONE;
+    return 0;
+}
+
 static int run_write(struct open_transaction *t, struct trail_item *item, const struct step *step,
                      struct stream_result *ret_result, struct error *e)
 {
@@ -506,7 +523,9 @@ static int run_write(struct open_transaction *t, struct trail_item *item, const 
         atomic_store(&t->limits.migrates, true);
     }
     int rv = run_counting_freed(t, item, step, ret_result, e);
-    t->passed += changes_schema ? 0 : t->limits.read_bytes;
+    if (rv == 0 && !changes_schema) {
+        rv = look_for_feeds(t, e);
+    }
     c->ids.reserve = NULL;
     if (rv == 0 && budget_exceeded(&c->budget)) {
         open_transaction_stop(t, STREAM_TOO_MANY_INSTRUCTIONS);
@@ -566,6 +585,9 @@ static int run_statement(struct open_transaction *t, const struct step *step,
         return 0;
     }
     store_use_add(&t->use, &use);
+    if (t->limits.has_turn && step->kind != STEP_WRITE && check_statement_is(step->statement.sql)) {
+        atomic_store(&t->limits.migrates, true); /* Django ends each migration with such a check */
+    }
     if (!writes) {
         TRY(private_run_once(&t->limits, c, &item, step->bytes, 0, &result, e));
     }

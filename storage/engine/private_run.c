@@ -31,7 +31,6 @@ static void note_large_write(struct private_run *r)
 {
     uint64_t read = private_connection_read_bytes(r->connection);
 
-    r->read_bytes = read > r->read_bytes ? read : r->read_bytes;
     if (!r->writes || (read < PRIVATE_MIGRATION_BYTES && read < r->memory_max / 2)) {
         return;
     }
@@ -77,7 +76,6 @@ int private_run_once(struct private_run *r, struct private_connection *c, const 
     buf_clear(&r->result);
     r->result.max = item->room;
     r->connection = c;
-    r->read_bytes = 0;
     r->writes = item->kind != TRAIL_READ;
     TRY(private_connection_spill_above(c, r->memory_max / SPILL_SHARE, e));
     budget_limit(&c->budget, instructions);

@@ -29,9 +29,8 @@ struct private_run {
      * write that passes over a large table sets it, too, if the transaction has the turn. */
     atomic_bool migrates;
 
-    uint64_t read_bytes; /* from files, by the last statement */
-    bool needs_turn;     /* true if such a write has filled the memory without the turn; it is late, once */
-    bool is_late;        /* true if UNTIL_NS has interrupted a statement; the caller clears it */
+    bool needs_turn; /* true if such a write has filled the memory without the turn; it is late, once */
+    bool is_late;    /* true if UNTIL_NS has interrupted a statement; the caller clears it */
 
     /* Private. */
     struct private_connection *connection;

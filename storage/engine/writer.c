@@ -1475,7 +1475,7 @@ static int try_watched(struct watch *watch, const void *p, size_t n, struct tria
     }
     budget_limit(&w->budget, instructions_of(w, limits));
     budget_watch(&w->budget, w->db, trial_must_stop, watch);
-    write_quota_begin(limits->bytes, trial_must_stop, watch);
+    write_quota_begin(limits->run_bytes != 0 ? limits->run_bytes : limits->bytes, trial_must_stop, watch);
     read_stop_begin(trial_must_stop, watch);
     /* With MAY_SKIP, no limit needs the true time of the write. A COMMIT, which may also come in parts,
      * compares the hashes of its rows. */

@@ -114,7 +114,7 @@ struct peek_long peek_long(struct replica *r)
     return (struct peek_long){.applied = applier_position(r->context.applier)->index,
                               .held = applier_held_index(r->context.applier),
                               .written = batcher_long_index(r->context.batcher),
-                              .is_applying = applier_has_long_run(r->context.applier),
+                              .is_applying = applier_long_run_ms(r->context.applier) > 0,
                               .hands_over = handover_blocks_transactions(&r->context)};
 }
 

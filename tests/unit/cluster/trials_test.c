@@ -27,7 +27,7 @@ struct store {
     struct trial next; /* what the next try finds */
     struct trial_limits limits;
     unsigned tries, tries_aside;
-    uint64_t schema, bytes;
+    uint64_t schema, bytes, wal_bytes, wal_max;
 };
 
 struct env_timer {
@@ -43,7 +43,7 @@ struct write {
     unsigned answers;
     struct error said;
     size_t result_len;
-    bool dry, keyed, is_patient;
+    bool dry, keyed, is_patient, runs_commit;
 };
 
 static struct scene {
@@ -227,6 +227,21 @@ uint64_t store_instructions_max(const struct store *s)
     return STORE_INSTRUCTIONS_DEFAULT;
 }
 
+uint64_t applier_long_run_ms(const struct applier *a)
+{
+    return 0;
+}
+
+uint64_t store_wal_bytes(const struct store *s)
+{
+    return s->wal_bytes;
+}
+
+bool store_wal_is_full(const struct store *s)
+{
+    return s->wal_bytes >= s->wal_max;
+}
+
 uint64_t store_schema_version(const struct store *s)
 {
     return s->schema;
@@ -337,6 +352,7 @@ static int push(unsigned i, const char *sql)
     w->command = (struct trials_command){.bytes = w->bytes.data,
                                          .len = w->bytes.len,
                                          .deadline_ms = scene.now_us / 1000 + 10000,
+                                         .runs_commit = w->runs_commit,
                                          .requester.is_patient = w->is_patient,
                                          .done = done};
     return trials_push(scene.trials, &w->command, &w->decoded, &e);
@@ -595,6 +611,86 @@ TEST_CASE_WITH(a_long_write_is_tried_once_more_if_the_schema_has_changed_meanwhi
 
     assert_int_equal(scene.batcher.count, 1);
     assert_int_equal(scene.store.tries_aside, 2);
+}
+
+TEST_CASE_WITH(a_write_that_keeps_the_turn_waits_neither_for_another_trial_nor_for_a_pause, set_up, tear_down)
+{
+    push_long(0);
+    finish(&scene.long_work);
+    push_long(1);
+    applied(0, Q_BUSY); /* it has exceeded its budget */
+    assert_non_null(scene.long_work);
+    finish(&scene.long_work);
+
+    assert_int_equal(scene.batcher.count, 2);
+    assert_ptr_equal(scene.batcher.pushed[1], &scene.write[0].command.writing);
+}
+
+TEST_CASE_WITH(a_long_trial_begins_again_after_that_of_a_commit, set_up, tear_down)
+{
+    push_long(0);
+    scene.full = scene.write[1].runs_commit = true;
+    push_long(1);
+    finish(&scene.long_work);
+    assert_int_equal(scene.batcher.count, 0);
+
+    finish(&scene.long_work);
+    assert_ptr_equal(scene.batcher.pushed[0], &scene.write[1].command.writing);
+    applied(0, Q_OK);
+    fire();
+    finish(&scene.long_work);
+    assert_ptr_equal(scene.batcher.pushed[1], &scene.write[0].command.writing);
+}
+
+TEST_CASE_WITH(a_long_write_that_changes_much_is_tried_after_earlier_writes_and_before_later_ones, set_up,
+               tear_down)
+{
+    const struct trial passed = {.end = TRIAL_PASSED};
+
+    push_long(0);
+    push(1, "UPDATE t SET a = 3");
+    try_all();
+    scene.store.next = (struct trial){.end = TRIAL_REFUSED, .why.code = Q_NO_SPACE};
+    finish(&scene.long_work);
+    assert_int_equal(scene.store.limits.run_bytes, 250);
+    assert_null(scene.long_work);
+
+    push(2, "UPDATE t SET a = 4");
+    applied(0, Q_OK);
+    scene.store.next = passed;
+    finish(&scene.long_work);
+
+    assert_int_equal(scene.store.limits.run_bytes, 0);
+    assert_ptr_equal(scene.batcher.pushed[1], &scene.write[0].command.writing);
+    assert_int_equal(turn_waiting(&scene.turn), 1);
+}
+
+TEST_CASE_WITH(a_long_trial_that_is_refused_causes_no_pause, set_up, tear_down)
+{
+    push_long(0);
+    push_long(1);
+    scene.store.next.end = TRIAL_REFUSED;
+    scene.store.next.why.code = Q_SQL;
+
+    finish(&scene.long_work);
+
+    assert_non_null(scene.long_work);
+}
+
+TEST_CASE_WITH(a_long_trial_ends_when_other_writes_have_filled_the_wal, set_up, tear_down)
+{
+    scene.store.wal_max = 1000;
+    scene.store.wal_bytes = 600;
+    push_long(0);
+
+    scene.store.wal_bytes = 1200;
+    trials_tick(scene.trials);
+    assert_int_equal(scene.write[0].answers, 0);
+    scene.store.wal_bytes = 1201;
+    trials_tick(scene.trials);
+
+    assert_int_equal(scene.write[0].said.code, Q_SQL);
+    assert_non_null(strstr(scene.write[0].said.text, "wal-max"));
 }
 
 TEST_CASE_WITH(the_trial_of_a_patient_write_does_not_end_with_its_timeout, set_up, tear_down)
