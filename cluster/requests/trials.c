@@ -354,7 +354,7 @@ static int admit(struct trials *t, struct trials_command *c, struct error *e)
         return write(t, c, e);
     }
     if (c->tried == TRIALS_BY_RUN && !full && can_skip_trial(t, c, room)) {
-        c->writing.is_long = c->ran.elapsed_ns / 1000 >= LONG_US || c->ran.disk_bytes >= 4 * LARGE_BYTES;
+        c->writing.is_long = c->ran.elapsed_ns / 1000 >= LONG_US || c->ran.disk_bytes / 4 >= LARGE_BYTES;
         c->writing.budget = budget_for(c->ran.instructions * 4);
         return write(t, c, e);
     }
