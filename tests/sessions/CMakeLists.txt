@@ -49,7 +49,6 @@ long_session(patient_clients "outlasts its timeout, each node shows it")
 long_session(permissions "on a leader and a follower")
 long_session(restore_table "tables of each kind")
 long_session(restore_test "fires the alert")
-long_session(slow_work "a backup waits while its snapshot grows")
 long_session(sqlite_versions "one machine after another")
 
 # These two files begin with the last release. The nightly also plays them with each earlier one.

@@ -9,6 +9,13 @@
 
 static long pauses;
 
+/* A node that the program starts keeps the true clock. With this one, it would lose its peers at each step.
+ */
+__attribute__((constructor)) static void spare_children(void)
+{
+    unsetenv("LD_PRELOAD");
+}
+
 static long seconds_ahead(void)
 {
     const char *path = getenv("FAST_CLOCK_FILE"), *pause = getenv("FAST_CLOCK_PAUSE_S");
