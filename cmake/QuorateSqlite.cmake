@@ -66,7 +66,11 @@ function(sqlite_change folder out)
         "sqlite3Fts5StorageIntegrity(pTab->pStorage, 0)" "(rc = fts5NewTransaction(pTab)) ? rc : sqlite3Fts5StorageIntegrity(pTab->pStorage, 0)"
         # FTS5 counts cursors and reads since the connection was opened. Its hidden column, and the queries *id and *reads, show the counts.
         "++pGlobal->iNextId" "pCsr->pNext ? pCsr->pNext->iCsrId + 1 : 1"
-        "iSpecial = sqlite3Fts5IndexReads(" "iSpecial = 0 * sqlite3Fts5IndexReads(")
+        "iSpecial = sqlite3Fts5IndexReads(" "iSpecial = 0 * sqlite3Fts5IndexReads("
+        # SQLite's status does not show a negative count of deferred violations. Its unused second value now says that the count is 0
+        # and defer_foreign_keys is off. This only saves time (storage/sqlite/foreign_keys.c).
+        "*pCurrent = db->nDeferredImmCons>0"
+        "*pHighwtr = !db->nDeferredImmCons && !db->nDeferredCons && !(db->flags & SQLITE_DeferFKs), *pCurrent = db->nDeferredImmCons>0")
     string(SHA1 key "${changes}")
     set(name sqlite3-${key}.c)
     file(LOCK ${folder}/lock GUARD FUNCTION)

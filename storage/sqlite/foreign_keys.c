@@ -201,9 +201,21 @@ static int compile_pragma(sqlite3 *db, const char *sql, struct error *e)
     return 0;
 }
 
+/* True if the count is 0 and defer_foreign_keys is off. Only the built-in SQLite reports that
+ * (cmake/QuorateSqlite.cmake); with any other the answer is false. */
+static bool is_known_to_be_reset(sqlite3 *db)
+{
+    int unresolved, is_reset = 0;
+
+    sqlite3_db_status(db, SQLITE_DBSTATUS_DEFERRED_FKS, &unresolved, &is_reset, 0);
+    return is_reset != 0;
+}
+
 int foreign_keys_reset_count(sqlite3 *db, bool defers, struct error *e)
 {
-    TRY(compile_pragma(db, "PRAGMA defer_foreign_keys = 0", e));
+    if (!is_known_to_be_reset(db)) {
+        TRY(compile_pragma(db, "PRAGMA defer_foreign_keys = 0", e));
+    }
     return defers ? compile_pragma(db, "PRAGMA defer_foreign_keys = 1", e) : 0;
 }
 
