@@ -80,3 +80,7 @@ add_library(twice MODULE twice.c)
 set_target_properties(twice PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 target_include_directories(twice PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(twice PRIVATE quorate_warnings)
+
+# All programs that a session may run or load.
+add_custom_target(session_programs)
+add_dependencies(session_programs quorated quorate libquorate quorate-tables library_backup bad_disk fast_clock wrong_clock late_wakeups twice)
