@@ -10,7 +10,7 @@ import urllib.request
 import quorate
 
 WRITE = "INSERT INTO t VALUES (0)"
-WAYS = [WRITE], ["BEGIN IMMEDIATE"], ["BEGIN", WRITE, "COMMIT"]
+WAYS = [WRITE], ["BEGIN IMMEDIATE", "SELECT n FROM t"], ["BEGIN", WRITE, "COMMIT"]
 
 
 def by_package(url, statements):
