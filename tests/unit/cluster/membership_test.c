@@ -69,6 +69,23 @@ NEWCOMERS_TEST(a_voter_stays_while_the_rest_may_have_died_a_moment_ago)
     CLUSTER_UNTIL(status_of(leaves).removed);
 }
 
+NEWCOMERS_TEST(a_standby_gets_no_vote_while_a_voter_may_have_died_a_moment_ago)
+{
+    newcomers_start(20, 3);
+    struct group_node *leader = cluster_leader(), *dies = cluster_follower(0);
+    machine_joins(4, 1);
+    expect_members("1V 2V 3V 4S");
+    sim_node_pause(dies->machine);
+    cluster_run_ms(2 * GROUP_ELECTION_MS);
+
+    assert_string_equal(members_change(leader, REPLICA_PROMOTE, 4), "done");
+    cluster_run_ms(1000);
+
+    assert_int_equal(reconciler_role(leader->replica->context.consensus, 4), ROLE_STANDBY);
+    sim_node_resume(dies->machine);
+    expect_members("1V 2V 3V 4V");
+}
+
 NEWCOMERS_TEST(without_a_leader_a_change_is_not_made)
 {
     newcomers_start(4, 3);
