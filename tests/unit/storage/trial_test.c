@@ -197,6 +197,19 @@ SCENE_TEST(dropping_a_large_table_stops_at_the_time_limit)
     expect_read(&s->k, "SELECT count(*) AS n FROM log", "rows n | 45");
 }
 
+/* One instruction writes all pages, and reads none. */
+SCENE_TEST(storing_a_large_value_stops_at_the_time_limit)
+{
+    const uint64_t ms = 1000000, mib = 1024 * 1024;
+    s->limits.elapsed_ns = 1000 * ms;
+    s->limits.memory = 256 * mib;
+
+    try(s, "INSERT INTO log VALUES (zeroblob(45000000))");
+
+    assert_true(s->trial.too_long);
+    assert_in_range(s->trial.bytes, 1, 5 * mib);
+}
+
 SCENE_TEST(who_asks_can_end_it)
 {
     atomic_bool ends = true;
