@@ -237,8 +237,11 @@ CLUSTER_TEST(a_node_that_was_away_and_gets_another_result_is_rebuilt_without_a_f
     expect_done(ask_sql(&client.a, node(1), COMMAND_SQL_EXECUTE, "INSERT INTO t SELECT x FROM t"));
 
     group_boot(node(3));
+    uint64_t began_us = sim_now_us(cluster.sim);
 
     CLUSTER_UNTIL(status_of(node(3)).installs == 1);
+    /* The leader has asked: an idle follower compares by itself only after this virtual time. */
+    assert_in_range(sim_now_us(cluster.sim) - began_us, 0, DIVERGENCE_IDLE_MS * 1000);
 }
 
 /* With a snapshot from before the entry, the node would get the other result again, and so on for ever. */

@@ -77,6 +77,15 @@ KIT_TEST(stores_of_rules_1_go_on_with_the_newest_procedures, kit_open_file)
     expect_write(k, "CALL kv.touch('n', 'k', '1h')", "rows until...");
 }
 
+/* Unlike a change to the built-in SQLite, this upgrade keeps the connection and its compiled procedures. */
+KIT_TEST(a_procedure_that_was_called_under_rules_1_is_replaced_under_rules_3, kit_open_file)
+{
+    k->command_version = COMMAND_VERSION_1;
+    RUN(k, "CALL log.append('l', 'a')", "CALL log.read('l', 900)");
+    k->command_version = COMMAND_VERSION_3;
+    expect_write(k, "CALL log.read('l', 900)", "error gone: ...");
+}
+
 KIT_TEST(versions_times_and_limits_wait_for_the_newest_rules, kit_open_file)
 {
     static const struct {

@@ -13,9 +13,10 @@ struct scene {
     struct trial trial;
 };
 
-static void set_up(struct scene *s)
+static void set_up(struct scene *s, uint8_t command_version)
 {
     kit_open_ticking(&s->k);
+    s->k.command_version = command_version;
     s->limits = (struct trial_limits){.time_ms = 1000,
                                       .elapsed_ns = UINT64_C(3600) * 1000000000,
                                       .memory = 64 * 1024 * 1024,
@@ -43,7 +44,9 @@ static void try(struct scene *s, const char *sql)
     buf_close(&b);
 }
 
-#define SCENE_TEST(name) TEST_CASE_OPENED(name, struct scene, s, set_up(s), kit_end(&s->k))
+#define SCENE_TEST_UNDER(name, command_version)                                                              \
+    TEST_CASE_OPENED(name, struct scene, s, set_up(s, command_version), kit_end(&s->k))
+#define SCENE_TEST(name) SCENE_TEST_UNDER(name, COMMAND_VERSION_MAX)
 
 static void expect_end(struct scene *s, const char *const *sql, enum trial_end end)
 {
@@ -161,7 +164,7 @@ SCENE_TEST(a_write_can_be_stopped_at_any_place)
 }
 
 /* Such a trial also stops in a write to the WAL, of which SQLite keeps the error for a while. */
-SCENE_TEST(a_trial_that_is_stopped_while_the_cache_spills_leaves_no_error_for_the_next_write)
+static void stop_trials_while_the_cache_spills(struct scene *s)
 {
     const uint64_t ms = 1000000;
     uint64_t looks = 0;
@@ -181,6 +184,16 @@ SCENE_TEST(a_trial_that_is_stopped_while_the_cache_spills_leaves_no_error_for_th
         expect_write(&s->k, "REPLACE INTO p VALUES (1)", "write 1/1");
     } while (s->trial.end == TRIAL_REFUSED && s->trial.too_long);
     assert_int_equal(s->trial.end, TRIAL_PASSED);
+}
+
+SCENE_TEST(a_trial_that_is_stopped_while_the_cache_spills_leaves_no_error_for_the_next_write)
+{
+    stop_trials_while_the_cache_spills(s);
+}
+
+SCENE_TEST_UNDER(a_stop_while_the_cache_spills_leaves_no_error_in_the_systems_sqlite, COMMAND_VERSION_3)
+{
+    stop_trials_while_the_cache_spills(s);
 }
 
 /* It is one instruction of SQLite, which writes each page that it frees. */
