@@ -197,11 +197,12 @@ PAIR_TEST(long_arguments_take_no_longer_than_reading_them)
     }
 }
 
+/* It needs a fifth more steps than the limit allows. */
 PAIR_TEST(a_pattern_that_cannot_be_matched_quickly_is_an_error)
 {
     assert_int_equal(plain_try(p->stores,
-                               "SELECT hex(zeroblob(500000)) LIKE '%' || hex(zeroblob(10000)) || '_' || "
-                               "hex(zeroblob(10000)) || '1%'"),
+                               "SELECT hex(zeroblob(60000)) LIKE '%' || hex(zeroblob(1000)) || '_' || "
+                               "hex(zeroblob(1000)) || '1%'"),
                      SQLITE_ERROR);
     assert_string_equal(sqlite3_errmsg(p->stores), "LIKE or GLOB pattern too complex");
 }
