@@ -97,15 +97,20 @@ def deploy(world: World, sql: str) -> str:
 
 
 def wait_for_batches(world: World, sql: str) -> None:
-    """A new leader may leave the rest to the next day. Then a client does it."""
-    count = f"SELECT count(*) FROM {sql.split()[2]}"
+    """Waits for each batch by itself: the pause after a batch is nine times as long as the batch, which is long on a busy machine.
 
-    def is_done() -> bool:
+    A new leader may leave the rest to the next day. Then a client does it."""
+    count = f"SELECT count(*) FROM {sql.split()[2]}"
+    rows: list[Any] = []
+
+    def has_changed() -> bool:
         if world.cluster.term() != world.term:
             world.cluster.insist(world.keyed("POST", "/db/execute", [sql]), world.nodes.other())
-        return world.cluster.read(world.nodes.other(), [count])[0].rows == world.plain.keeper.run(count).rows
+        before, rows[:] = rows[:], world.cluster.read(world.nodes.other(), [count])[0].rows
+        return rows != before
 
-    world.nodes.wait(is_done, RUNS)
+    while rows != world.plain.keeper.run(count).rows:
+        world.nodes.wait(has_changed, RUNS)
 
 
 @verb
