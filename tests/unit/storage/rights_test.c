@@ -1,6 +1,8 @@
 /* What statements may do whose sender may not do everything: on the writer and on a reader. */
 #include "storage/command/rights.h"
 
+#include <sqlite3.h>
+
 #include "storage/command/batch.h"
 #include "storage/command/follow_rights.h"
 #include "storage/command/statement_rights.h"
@@ -223,7 +225,12 @@ KIT_TEST(entries_of_rules_3_are_checked_as_their_release_did, kit_open_file)
     k->command_version = COMMAND_VERSION_3;
     RUN(k, "CREATE TABLE t (a)", "CALL audit.configure('1h')");
 
-    expect_allowed(k, "INSERT INTO t " JOINED, WRITE, "");
+    /* Since 3.54, SQLite itself reports the columns of USING to the authorizer, also to that release's. */
+    if (sqlite3_libversion_number() < 3054000) {
+        expect_allowed(k, "INSERT INTO t " JOINED, WRITE, "");
+    } else {
+        expect_denied(k, "INSERT INTO t " JOINED, WRITE, "");
+    }
     expect_denied(k, "ALTER TABLE t RENAME a TO restored_at", WRITE, "");
 }
 

@@ -389,16 +389,19 @@ KIT_TEST(a_name_that_resembles_a_list_of_the_schema_keeps_reserved_ids, kit_open
 
 KIT_TEST(a_cascade_may_be_a_thousand_levels_deep, kit_open_file)
 {
+    const char *too_deep =
+        sqlite3_libversion_number() < 3054000 ? "error too many levels..." : "error triggers nested too...";
+
     k->config.foreign_keys = true;
     kit_reopen(k);
     k->command_version = COMMAND_VERSION_3;
     RUN(k, "CREATE TABLE t(id INTEGER PRIMARY KEY, parent INTEGER UNIQUE REFERENCES t ON DELETE CASCADE)",
         "WITH n(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n LIMIT 1001) "
         "INSERT INTO t SELECT i, nullif(i - 1, 0) FROM n");
-    expect_write(k, "DELETE FROM t WHERE id = 901", "error too many levels...");
+    expect_write(k, "DELETE FROM t WHERE id = 901", too_deep);
 
     k->command_version = COMMAND_VERSION_4;
-    expect_write(k, "DELETE FROM t WHERE id = 1", "error too many levels...");
+    expect_write(k, "DELETE FROM t WHERE id = 1", too_deep);
     RUN(k, "DELETE FROM t WHERE id = 2");
     expect_read(k, "SELECT count(*) FROM t", "... | 1");
 }
