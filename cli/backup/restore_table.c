@@ -752,6 +752,7 @@ static bool feeds(const struct table_run *run, const char *name)
 /* Warns if the rebuilt index NAME had other words in the file than the rows of its content table give. */
 static void note_changed_index(const struct table_source *s, const char *name)
 {
+    /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): only a restored table causes a rebuild */
     for (const struct schema_object *o = s->list.object; o < s->list.object + s->list.count; o++) {
         struct error ignored;
         bool differs;

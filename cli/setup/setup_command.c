@@ -113,6 +113,7 @@ static int check_port(const struct run *r, const struct setup *s, unsigned port,
 static const struct setup *find_database(const struct run *r, const char *name)
 {
     for (struct setup **d = r->all; d < r->all + r->count; d++) {
+        /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): read_one() has allocated each */
         if ((*d)->state == SETUP_EXISTS &&
             (strcmp(name_of(*d), name) == 0 || strcmp((*d)->cluster, name) == 0)) {
             return *d;

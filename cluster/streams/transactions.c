@@ -207,6 +207,7 @@ static uint64_t excused_ms(const struct led_transaction *t)
     uint64_t running = 0, most = long_writes_patience_ms(t->owner->context);
 
     if (t->is_on_thread && open_transaction_migrates(t->open)) {
+        /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): only a request runs on a thread */
         const struct stream_request_body *body = t->part->attempt.body;
 
         running = now_ms(t) - t->run_ms;
@@ -1666,6 +1667,7 @@ static bool end_if_not_served(struct led_transaction *t)
         fail_request(t, STREAM_LOST);
         return true;
     }
+    /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): only a request can need the turn */
     if (t->end != OPEN_NEEDS_TURN || ms < t->part->attempt.body->timeout_ms) {
         return false;
     }
