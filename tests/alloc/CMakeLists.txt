@@ -17,6 +17,7 @@ target_link_options(alloc_test PRIVATE
 quorate_nightly_test(alloc_all ${CMAKE_COMMAND} -E env ALLOC_STEP=1 $<TARGET_FILE:alloc_test>)
 
 quorate_nightly_test(alloc_load_all ${CMAKE_COMMAND} -E env ALLOC_STEP=1 $<TARGET_FILE:alloc_load_test>)
+set_tests_properties(alloc_all alloc_load_all PROPERTIES TIMEOUT 3600)
 quorate_test(alloc_load_test LABEL unit SOURCES load_test.c failing.c
     LINKS storage_kit PkgConfig::SQLITE PkgConfig::RAFT PkgConfig::CRYPTO)
 target_link_options(alloc_load_test PRIVATE
