@@ -72,6 +72,11 @@ def readme_table(r: Results) -> str:
         row("concurrent, mostly reading", "reading", 64)])
 
 
+def readme_means(r: Results) -> str:
+    least, *_, most = sorted((r.mean_ratio(clients) for clients in CLIENTS), key=float)
+    return f"Concurrent transactions average {least}–{most} times PostgreSQL's rate."
+
+
 def page_tables(r: Results) -> dict[str, str]:
     columns = ["1 client", *(f"{clients} clients" for clients in CLIENTS[1:])]
     return {
@@ -109,7 +114,7 @@ def write_pages(folder: Path, root: Path) -> None:
         f"- `scripts/figures --rounds {run['rounds']} --seconds {run['seconds']}`; updates take {run['update_seconds']} seconds. "
         f"The fastest round typically had {r.spread():.2f} times the rate of the slowest.",
         f"- Conflicts and failed requests: {r.errors()}."])
-    pages = {root / "README.md": {"summary": f"{place}; commit {run['commit']}.\n\n{readme_table(r)}"},
+    pages = {root / "README.md": {"summary": f"{place}; commit {run['commit']}.\n\n{readme_table(r)}\n\n{readme_means(r)}"},
              root / "docs/performance.md": {**page_tables(r), "run": conditions}}
     for page, text in [(page, filled(page, sections)) for page, sections in pages.items()]:
         page.write_text(text)
