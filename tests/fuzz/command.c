@@ -10,14 +10,31 @@ enum {
     ADDED_FLAGS = COMMAND_RIGHTS | COMMAND_STREAM | COMMAND_RECORDED | COMMAND_CHECKED
 };
 
+/* AT: where the statement SQL begins in COMMAND. A shared text stays shared. */
+static void put_statement(struct buf *b, const struct command *command, const uint8_t *at,
+                          const struct command_sql *sql)
+{
+    if (sql->sql.p > at) {
+        command_put_statement(b, sql->sql.p, cursor_left(&sql->sql), sql->parameters);
+        return;
+    }
+    FUZZ_CHECK((command->flags & COMMAND_CHECKED) != 0, "only a checked commit shares texts");
+    FUZZ_CHECK(sql->sql.p >= command->statement.p && sql->sql.end <= at,
+               "a shared text lies in the earlier statements");
+    buf_put_u32(b, (uint32_t)cursor_left(&sql->sql) | COMMAND_SHARED_TEXT);
+    buf_put_u32(b, (uint32_t)(at - sql->sql.p));
+    buf_put_u32(b, sql->parameters);
+}
+
 static void put_sql(struct buf *b, const struct command *command)
 {
     struct cursor statements = command->statement, records = command->recorded.records;
 
     command_put_sql(b, command->op, command->flags & ~(unsigned)ADDED_FLAGS, command->statements);
     for (uint32_t i = 0; i < command->statements; i++) {
+        const uint8_t *at = statements.p;
         struct command_sql sql = command_statement(&statements);
-        command_put_statement(b, sql.sql.p, cursor_left(&sql.sql), sql.parameters);
+        put_statement(b, command, at, &sql);
         for (uint32_t j = 0; j < sql.parameters; j++) {
             struct cursor name;
             struct value value = command_parameter(&sql.parameter, &name);

@@ -161,8 +161,21 @@ static void check_side(const struct side *s, int rv, const struct buf *out)
     FUZZ_CHECK(!s->h.guest || s->admitted == 0, "a guest is no member");
 }
 
-/* The frame of OUT, its body changed as the input says; into a block of its own that the caller frees. True:
- * nothing was changed. */
+static bool is_one_refusal(struct cursor in)
+{
+    struct frame_decoder d;
+    struct frame f;
+    struct error e;
+    bool whole = false;
+
+    frame_decoder_init(&d, HANDSHAKE_READ_MAX);
+    bool is_refusal = frame_decode(&d, &in, &f, &whole, &e) == 0 && whole && f.type == HANDSHAKE_REFUSED;
+    frame_decoder_close(&d);
+    return is_refusal && cursor_left(&in) == 0;
+}
+
+/* The first frame of OUT, its body changed as the input says; into a block of its own that the caller frees.
+ * True: nothing was changed. */
 static bool carry(const struct buf *out, struct cursor *input, struct frame *ret_frame, uint8_t **ret_body)
 {
     struct frame_decoder d;
@@ -172,8 +185,9 @@ static bool carry(const struct buf *out, struct cursor *input, struct frame *ret
     size_t len;
 
     frame_decoder_init(&d, HANDSHAKE_READ_MAX);
-    FUZZ_CHECK(frame_decode(&d, &in, ret_frame, &whole, &e) == 0 && whole && cursor_left(&in) == 0,
-               "what is told is one frame");
+    FUZZ_CHECK(frame_decode(&d, &in, ret_frame, &whole, &e) == 0 && whole, "a side sends whole frames");
+    FUZZ_CHECK(cursor_left(&in) == 0 || (ret_frame->type == HANDSHAKE_PROOF && is_one_refusal(in)),
+               "a side sends one frame, or a PROOF and a REFUSED");
     *ret_body = malloc(ret_frame->len + 1);
     FUZZ_CHECK(*ret_body != NULL, "there is memory");
     memcpy(*ret_body, ret_frame->body, ret_frame->len);
