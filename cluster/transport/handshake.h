@@ -151,7 +151,7 @@ void handshake_protect(struct handshake *h, const struct env_protection *protect
 /* Dialler: appends the first message to OUT. Failure is sticky in OUT. */
 void handshake_start(struct handshake *h, struct buf *out);
 
-/* Takes a frame while the state is HANDSHAKE_RUNNING, and appends the frame that answers it, if any, to OUT.
+/* Takes a frame while the state is HANDSHAKE_RUNNING, and appends the frames that answer it, if any, to OUT.
  * 0: the state is HANDSHAKE_RUNNING or HANDSHAKE_DONE. Otherwise it is one of the refused ones, E says why,
  * and OUT may hold a refusal to send before the connection is closed. E is not NULL. Errors: Q_MISMATCH
  * (version, cluster, ids), Q_DENIED (the secrets differ), those of admit(), Q_CORRUPT (not a message of the
