@@ -14,7 +14,7 @@ from kit.process import WAIT_SECONDS, within
 from script import Step
 
 from .judge import compare, require
-from .outages import end_outage
+from .outages import end_outage, listed
 from .plain import Connection, Plain, connect
 from .stores import put
 from .streams import end_turn
@@ -73,10 +73,11 @@ def mark(world: World, step: Step) -> None:
         return
     if not world.place:
         backup(world, Step("backup"))
-    index = world.nodes.leader().status()["applied"]
+    status = world.nodes.leader().status()
     now = round(time.time() + 0.002, 3)
     world.nodes.wait(lambda: time.time() > now + 0.002)
-    world.moments[step.words[0]] = Moment(world.plain.copy(world.new_file("moment.db")), world.place, world.history, index, now)
+    plain = world.plain.copy(world.new_file("moment.db"))
+    world.moments[step.words[0]] = Moment(plain, world.place, world.history, status["history"], status["applied"], now)
 
 
 def wait_archived(world: World) -> None:
@@ -85,10 +86,18 @@ def wait_archived(world: World) -> None:
                      f"the archive reaches index {index}")
 
 
+def place_of(world: World, moment: Moment) -> str:
+    """After a clock went back, the backups may go on in a new folder (docs/run/backup.md#after-a-restore-or-a-loss)."""
+    folder = f"{moment.place}/{moment.history_id[:8]}"
+    has_moved = moment.history in world.wrong_times and any(moment.index in stretch for stretch in listed(world, folder))
+    return folder if has_moved else moment.place
+
+
 def source(world: World, moment: Moment) -> list[object]:
     """The options that name a moment: by its time, if all leaders had the right one."""
     wait_archived(world)
-    return ["--from", moment.place, *(["--before", moment.index + 1] if moment.history in world.wrong_times else ["--at", f"@{moment.time:.3f}"])]
+    when = ["--before", str(moment.index + 1)] if moment.history in world.wrong_times else ["--at", f"@{moment.time:.3f}"]
+    return ["--from", place_of(world, moment), *when]
 
 
 @verb
@@ -152,8 +161,9 @@ def restore_cluster(world: World, step: Step) -> None:
         return
     cluster = world.cluster
     lose_nodes(world)
+    place = place_of(world, moment)
     for node in world.nodes:
-        cluster.command("restore", "--from", moment.place, "--before", moment.index + 1, "--dir", node.dir, "--id", node.number, world.nodes.members_option,
+        cluster.command("restore", "--from", place, "--before", moment.index + 1, "--dir", node.dir, "--id", node.number, world.nodes.members_option,
                         *["--foreign-keys"] * cluster.foreign_keys, *["--key-file", cluster.key_file(node)] * cluster.encrypted)
     world.nodes.start()
     plain = moment.plain.copy(world.new_file("plain.db"))

@@ -33,9 +33,9 @@ def link_if_there(source: str, target: str) -> None:
         os.link(source, target)
 
 
-def listed(world: World) -> list[range]:
+def listed(world: World, place: str) -> list[range]:
     """The indexes that `quorate backup list` calls restorable, for each backup."""
-    done = world.cluster.try_command("backup", "list", world.place, "--json")
+    done = world.cluster.try_command("backup", "list", place, "--json")
     backups = json.loads(done.stdout) if done.returncode == 0 else []
     return [range(backup["index"], backup["until_index"] + 1) for backup in backups if not backup["damaged"] and not backup["lacks_chunks"]]
 
@@ -52,7 +52,7 @@ def wait_restorable(world: World) -> list[range]:
         time.sleep(0.2)
         statuses[:] = world.nodes.backup_statuses()
         has_verdict = any(status["turn"] and (status["log"]["complete_ms"] or status["damage"]) for status in statuses)
-        stretches[:] = listed(world) if has_verdict else []
+        stretches[:] = listed(world, world.place) if has_verdict else []
         return any(stretch.stop > index for stretch in stretches)
 
     # A node waits 30 s after a backup that has failed.

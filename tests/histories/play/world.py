@@ -79,6 +79,7 @@ class Moment:
     plain: Plain
     place: str  # the folder with the backups of its history
     history: int
+    history_id: str
     index: int
     time: float
 
