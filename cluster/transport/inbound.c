@@ -177,7 +177,11 @@ static void on_progress(void *owner)
     if (!i->session.handshake.guest && env_now_ms(i->peers->env) - i->pong_ms >= INBOUND_PONG_MS) {
         pong(i);
     }
-    if (i->member != NULL && i->peers->arriving != NULL && frame_is_partial(&i->session.decoder)) {
+    if (i->member == NULL || !frame_is_partial(&i->session.decoder)) {
+        return;
+    }
+    i->member->last_received_ms = env_now_ms(i->peers->env);
+    if (i->peers->arriving != NULL) {
         i->peers->arriving(i->peers->self.ctx, i->member->id);
     }
 }

@@ -124,16 +124,14 @@ static void on_ready(void *owner)
     }
 }
 
-/* On an outgoing connection, only PONG frames may arrive. */
+/* On an outgoing connection, only PONG frames may arrive. They just keep the session open. */
 static void on_frame(void *owner, const struct frame *f)
 {
     struct peer *p = CAST(struct peer, owner, PEER_MAGIC);
 
     if (f->flags != FRAME_CONTROL || f->type != SESSION_PONG || f->len != 0) {
         session_stray_frame(&p->session, f);
-        return;
     }
-    p->last_received_ms = env_now_ms(p->peers->env);
 }
 
 static void on_drained(void *owner)

@@ -64,7 +64,8 @@ struct peers_protection {
 struct peers_protection peers_protection(const struct peers *p, uint64_t id);
 /* The member's HTTP URL from its last handshake; "" before the first. Borrowed until the next callback. */
 const char *peers_api_address(const struct peers *p, uint64_t id);
-/* When the last frame from this member arrived (env_now_ms); 0 if never. */
+/* When a frame, or a part of one, last arrived on the connection that the member dialled (env_now_ms); 0 if
+ * never. Its PONGs do not count: a member that cannot dial still sends them, but no vote or other answer. */
 uint64_t peers_last_received_ms(const struct peers *p, uint64_t id);
 
 /* Registers connection counters, bytes and frames sent and received, drops, refused handshakes. P must

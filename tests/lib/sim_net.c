@@ -99,6 +99,11 @@ void sim_net_silence(struct sim_net *net, const struct sim_node *from, const str
     }
 }
 
+void sim_net_block_dialler(struct sim_net *net, const struct sim_node *from)
+{
+    set_bit(&net->blocked_diallers, from, true);
+}
+
 static bool carries(const struct sim_net *net, unsigned from, unsigned to)
 {
     return ((net->cut_to[from] | net->clog_to[from]) >> to & 1) == 0 && net->slow_us[from][to] == 0;

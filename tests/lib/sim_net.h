@@ -66,6 +66,9 @@ void sim_net_slow(struct sim_net *net, const struct sim_node *from, const struct
  */
 void sim_net_silence(struct sim_net *net, const struct sim_node *from, const struct sim_node *to,
                      bool replies);
+/* From now on nothing arrives on the connections that FROM dials, open or new, as behind a firewall. Those
+ * that others dial to FROM work in both directions. */
+void sim_net_block_dialler(struct sim_net *net, const struct sim_node *from);
 /* True if neither direction between A and B is cut, clogged or slow. */
 bool sim_net_is_clear(const struct sim_net *net, const struct sim_node *a, const struct sim_node *b);
 /* Undoes every cut and every clog; slow links stay slow. */

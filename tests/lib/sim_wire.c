@@ -252,9 +252,10 @@ void wire_send(struct wire *wire, unsigned side, enum unit_kind kind, uint8_t *b
     struct sim_net *net = wire->net;
     struct unit *unit = unit_new(kind, bytes, n);
     bool spared = kind != UNIT_DATA || p->sent++ < SIM_NET_SPARED;
+    bool blocked = (net->blocked_diallers >> p->wire->node[0]->id & 1) != 0;
     net->counters.units += kind == UNIT_DATA;
     net->counters.bytes += n;
-    if (p->silent || (!spared && sched_chance(net->sched, net->faults.drop))) {
+    if (p->silent || blocked || (!spared && sched_chance(net->sched, net->faults.drop))) {
         net->counters.dropped++;
         unit_free(unit);
         return;

@@ -58,6 +58,7 @@ struct sim_net {
     struct sim_net_faults faults;
     struct sim_net_counters counters;
     uint64_t cut_to[SIM_NODES_MAX], clog_to[SIM_NODES_MAX]; /* one bit per node */
+    uint64_t blocked_diallers;                              /* the same */
     uint64_t slow_us[SIM_NODES_MAX][SIM_NODES_MAX];         /* from, to */
     unsigned bytes_per_ms;                                  /* see sim_bandwidth_limit() */
     struct list wires, listeners;

@@ -187,6 +187,21 @@ NEWCOMERS_TEST(nobody_hands_over_to_who_does_not_answer)
     assert_int_equal(status_of(alive).term, status_of(leader).term);
 }
 
+NEWCOMERS_TEST(a_voter_that_cannot_dial_counts_neither_for_a_majority_nor_as_a_successor)
+{
+    newcomers_start(22, 3);
+    struct group_node *leader = cluster_leader(), *mute = cluster_follower(0), *alive = cluster_follower(1);
+
+    sim_net_block_dialler(sim_network(cluster.sim), mute->machine);
+    cluster_run_ms(4000);
+
+    assert_says(members_change(leader, REPLICA_REMOVE, machine_id(alive)), "conflict: without node");
+    assert_int_equal(cluster_transfer(leader, machine_id(mute)).code, Q_CONFLICT);
+    assert_int_equal(cluster_transfer(leader, 0).code, Q_OK);
+    CLUSTER_UNTIL(cluster_leader() == alive);
+    put_key(alive);
+}
+
 /* Machines that join. */
 
 NEWCOMERS_TEST(one_node_becomes_three_and_never_two_voters)

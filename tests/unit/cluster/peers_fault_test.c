@@ -1,4 +1,5 @@
 #include "cluster/transport/peer.h"
+#include "tests/lib/sim_bandwidth.h"
 #include "tests/unit/cluster/station.h"
 
 static struct station *const s = stations;
@@ -139,6 +140,18 @@ STATION_TEST(a_silent_hour_keeps_the_connections)
         assert_int_equal(s[i].down[1] + s[i].down[2] + s[i].down[3], 0);
         assert_true(peers_last_received_ms(s[i].peers, i % 3 + 1) + 1100 > env_now_ms(s[i].env));
     }
+}
+
+STATION_TEST(a_member_is_heard_while_its_large_frame_arrives)
+{
+    stations_connected(25);
+    sim_bandwidth_limit(sim_network(sim), 100);
+
+    assert_true(station_send(&s[1], 2, PEERS_BULK, 1, 1000000));
+    run_for(8 * SECOND);
+
+    assert_int_equal(s[2].n_heard, 0);
+    assert_in_range(env_now_ms(s[2].env) - peers_last_received_ms(s[2].peers, 1), 0, 1100);
 }
 
 STATION_TEST(a_stopped_process_is_dropped_and_found_again)
