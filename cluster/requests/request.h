@@ -75,8 +75,8 @@ struct replica_request {
     /* For READ_NONE on a follower: the read fails with Q_CONFLICT ("stale read") if the last contact with the
      * leader is older than this. 0: no limit. */
     uint64_t freshness_us;
-    /* True if the read also fails when committed entries are not yet applied here, and the last entry was
-     * applied more than FRESHNESS_US after the leader accepted it. */
+    /* True if the read also fails when committed entries are not yet applied here, and either that has lasted
+     * for over FRESHNESS_US, or the last entry was applied that long after the leader accepted it. */
     bool freshness_strict;
     /* The time until DONE, which may come REQUESTS_WITHDRAW_MS later. A statement that is still running on a
      * reader is stopped ("query timeout"). */

@@ -574,8 +574,12 @@ static uint64_t lag_us(const struct requests *rs)
 static bool is_stale(const struct replica_request *q)
 {
     const struct requests *rs = q->owner;
-    return q->freshness_us != 0 && (context_leader_contact_us(rs->context) > q->freshness_us ||
-                                    (q->freshness_strict && lag_us(rs) > q->freshness_us));
+
+    if (q->freshness_us == 0) {
+        return false;
+    }
+    return context_leader_contact_us(rs->context) > q->freshness_us ||
+           (q->freshness_strict && (lag_us(rs) > q->freshness_us || behind_ms(rs) * 1000 > q->freshness_us));
 }
 
 static void route_read(struct replica_request *q)

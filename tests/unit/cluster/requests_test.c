@@ -112,6 +112,26 @@ CLUSTER_TEST(a_stale_read_is_refused_where_it_is_asked_for, cluster_set_up_encry
     read_at_level(cluster_leader(), READ_NONE); /* the leader is never stale to itself */
 }
 
+CLUSTER_TEST(a_strict_read_is_refused_where_committed_entries_do_not_arrive, cluster_set_up)
+{
+    struct group_node *leader = start();
+    struct group_node *follower = cluster_follower(0);
+    sim_net_block_dialler(sim_network(cluster.sim), follower->machine);
+    cluster_run_ms(2000);
+    for (unsigned i = 0; i < 300; i++) {
+        expect_done(ask_put(&client.a, leader, "key", "x"));
+    }
+    cluster_run_ms(2000);
+
+    client.b.request.level = READ_NONE;
+    client.b.request.freshness_us = SECOND;
+    expect_done(ask_get(&client.b, follower, "key"));
+    client.b.request.freshness_strict = true;
+    expect_failed(ask_get(&client.b, follower, "key"), Q_CONFLICT, "stale read");
+    client.b.request.freshness_us = 60 * (uint64_t)SECOND;
+    expect_done(ask_get(&client.b, follower, "key"));
+}
+
 CLUSTER_TEST(a_strict_read_is_refused_where_entries_wait_that_came_late, cluster_set_up_encrypted)
 {
     struct group_node *leader = start();
