@@ -1,10 +1,14 @@
 """histories.py FIRST COUNT STEPS: for COUNT seeds, three connections send the same random statements to a file of the cluster and to a local file
-in WAL mode. Each answer and each error code must be equal, and so must the export at the end."""
+in WAL mode. Each answer and each error code must be equal, and so must the export at the end. Only a reader whose
+old pages may be gone (docs/use/files.md#old-pages) may get SQLITE_IOERR instead."""
 
+import os
 import random
 import sqlite3
 import subprocess
 import sys
+
+KEPT_BYTES = 12 << 20
 
 
 def statement(r):
@@ -23,9 +27,10 @@ def statement(r):
 
 class Connection:
     def __init__(self, path, cache):
-        self.path, self.cache, self.cursor = path, cache, iter(())
+        self.path, self.cache, self.cursor, self.has_cursor = path, cache, iter(()), False
         self.db = sqlite3.connect(path, timeout=0, isolation_level=None)
         self.db.execute(f"PRAGMA cache_size = {cache}")
+        self.db.execute("PRAGMA wal_autocheckpoint = 0")  # So the size of the local WAL shows how much was written.
 
     def close(self):
         self.cursor = None
@@ -39,9 +44,12 @@ class Connection:
             if sql == "open a cursor":
                 self.cursor = iter(())
                 self.cursor = self.db.execute("SELECT k, v FROM a ORDER BY k")
+                self.has_cursor = True
                 return None
             if sql == "go on with the cursor":
-                return [next(self.cursor, None) for _ in range(9)]
+                rows = [next(self.cursor, None) for _ in range(9)]
+                self.has_cursor = rows[-1] is not None
+                return rows
             return self.db.execute(sql).fetchall(), self.db.in_transaction
         except sqlite3.Error as error:
             return error.sqlite_errorcode & 0xFF, self.db.in_transaction
@@ -57,10 +65,15 @@ def play(seed, steps):
         first.executescript(f"{settings}; CREATE TABLE a(k INTEGER PRIMARY KEY, v)")
         first.close()
         sides.append([Connection(path, cache) for cache in caches])
-    who = 0
+    who, began = 0, [0, 0, 0]
     for step in range(steps):
         who, sql = r.choice([who, who, who, 0, 1, 2]), statement(r)
+        written = os.path.getsize(f"{name}.local-wal")
+        if not sides[1][who].db.in_transaction and not sides[1][who].has_cursor:
+            began[who] = written
         remote, local = (side[who].do(sql) for side in sides)
+        if remote and remote[0] == sqlite3.SQLITE_IOERR and written - began[who] > KEPT_BYTES:
+            remote, local = (side[who].do("open again") for side in sides)
         assert remote == local, f"seed {seed}, step {step}, connection {who}: {sql}: {remote!r:.200}, but SQLite answers {local!r:.200}"
     for connection in sides[0] + sides[1]:
         connection.close()
