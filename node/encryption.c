@@ -250,9 +250,9 @@ static int rewrite_database(void *ctx, uint64_t run, struct error *e)
     return replica_rewrite(((struct encryption *)ctx)->replica, run, e);
 }
 
-static void drop_snapshots(void *ctx)
+static bool drop_snapshots(void *ctx)
 {
-    replica_drop_snapshots(((struct encryption *)ctx)->replica);
+    return replica_drop_snapshots(((struct encryption *)ctx)->replica);
 }
 
 int encryption_rotate(struct encryption *c, struct rotation_wait *wait, struct error *e)

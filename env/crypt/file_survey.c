@@ -131,7 +131,8 @@ static int survey_file(void *ctx, const char *path, enum file_renewal renewal, b
         return 0;
     }
     bool stale = is_stale(s, &file), needless = renewal == RENEW_SNAPSHOT || renewal == RENEW_TEMPORARY;
-    if (stale && needless && (s->at_start || !in_use)) {
+    bool is_unused = s->at_start || !in_use || (renewal == RENEW_SNAPSHOT && s->are_snapshots_dropped);
+    if (stale && needless && is_unused) {
         return env_unlink(s->env, path, e);
     }
     count_file(s, &file);
@@ -157,6 +158,10 @@ int file_survey_add(struct file_survey *s, bool chunks, struct error *e)
 void file_survey_reset(struct file_survey *s)
 {
     buf_close(&s->to_copy);
-    *s = (struct file_survey){
-        .env = s->env, .ring = s->ring, .dir = s->dir, .at_start = s->at_start, .syncs = s->syncs};
+    *s = (struct file_survey){.env = s->env,
+                              .ring = s->ring,
+                              .dir = s->dir,
+                              .at_start = s->at_start,
+                              .syncs = s->syncs,
+                              .are_snapshots_dropped = s->are_snapshots_dropped};
 }

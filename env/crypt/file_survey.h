@@ -16,13 +16,15 @@ int file_identify(struct env *env, struct keyring *ring, const char *path, struc
                   struct error *e);
 
 /* A scan that finds out which key encrypts each file of a node. The owner allocates and zeroes this struct,
- * and sets the fields from ENV to SYNCS. */
+ * and sets the fields from ENV to ARE_SNAPSHOTS_DROPPED. */
 struct file_survey {
     struct env *env; /* the underlying I/O interface, which does not encrypt */
     struct keyring *ring;
     const char *dir;
     bool at_start; /* true if the scan runs at startup, before any other part of the node */
     bool syncs;    /* true to sync directories, so that the results hold after a power loss */
+    /* True if the node has no snapshot from before the newest key, so that no stale file belongs to one. */
+    bool are_snapshots_dropped;
 
     /* file_survey_add() stores its results in the following fields. */
     struct keyring_summary keys;

@@ -226,7 +226,7 @@ static void ask_node(struct key_rotation *r)
     struct error e;
 
     if (r->survey.stale_snapshots) {
-        r->config.drop_snapshots(r->config.ctx);
+        r->survey.are_snapshots_dropped = r->config.drop_snapshots(r->config.ctx);
     }
     if (r->survey.stale_database) {
         note_failure(r, r->config.rewrite_database(r->config.ctx, r->run, &e), &e);
@@ -323,6 +323,7 @@ static void survey_on_thread(struct env_work *work)
     r->rv = 0;
     if (r->adds_key && keyring_state(r->ring) != KEYRING_DECRYPTING && !atomic_load(&r->stopped)) {
         r->settled = false;
+        r->survey.are_snapshots_dropped = false;
         r->rv = keyring_add_key(r->ring, &r->error);
     }
     if (r->rv == 0) {

@@ -31,7 +31,8 @@ struct key_rotation_config {
     /* Rewrites the database file, and returns Q_BUSY until that is done. RUN identifies the key rotation:
      * repeated calls with the same RUN start only one rewrite. */
     int (*rewrite_database)(void *ctx, uint64_t run, struct error *e);
-    void (*drop_snapshots)(void *ctx);
+    /* Returns true once the node has no snapshot. The rotation then deletes the files that they have left. */
+    bool (*drop_snapshots)(void *ctx);
     /* Called after each round of checking and re-encrypting or decrypting the node's files. May be NULL. */
     void (*changed)(void *ctx);
     void *ctx;

@@ -114,9 +114,9 @@ static int rewrite_database(void *ctx, uint64_t run, struct error *e)
     return replica_rewrite(((struct disk_keys_node *)ctx)->node->replica, run, e);
 }
 
-static void drop_snapshots(void *ctx)
+static bool drop_snapshots(void *ctx)
 {
-    replica_drop_snapshots(((struct disk_keys_node *)ctx)->node->replica);
+    return replica_drop_snapshots(((struct disk_keys_node *)ctx)->node->replica);
 }
 
 static struct disk_keys_node *node_of(const struct group_node *node)

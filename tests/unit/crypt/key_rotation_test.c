@@ -39,6 +39,7 @@ struct scene {
     uint8_t acknowledged[SEGMENT_BLOCKS];
     unsigned writes;
     unsigned keys_at_drop; /* when snapshots were last dropped; 0 if the database was rewritten since */
+    bool keeps_snapshots;
     struct error e;
 };
 
@@ -85,14 +86,18 @@ static int rewrite_database(void *ctx, uint64_t run, struct error *e)
     return rv; /* the rotation syncs the directory before it relies on it */
 }
 
-static void drop_snapshots(void *ctx)
+static bool drop_snapshots(void *ctx)
 {
     struct scene *s = ctx;
     struct keyring_summary keys;
 
     keyring_summary(s->dir.ring, &keys);
     s->keys_at_drop = keys.keys;
+    if (s->keeps_snapshots) {
+        return false;
+    }
     env_unlink(s->dir.env, chunk, NULL);
+    return true;
 }
 
 /* Fails only by a power loss. */
@@ -247,6 +252,39 @@ static void assert_all_has_one_key(struct scene *s)
     assert_int_equal(on_disk(s).plain, 0);
     assert_int_equal(on_disk(s).oldest_key, keys.key[0].number);
     assert_true(keys.key[0].number > 1);
+}
+
+TEST_CASE(a_rotation_deletes_saved_pages_that_belong_to_no_snapshot)
+{
+    struct scene s;
+
+    set_up_encrypted(&s, 1);
+    must(dir_make(s.r.env, "a/spool", &s.e), &s.e);
+    rig_put(through(&s.dir, &s.r), "a/spool/pages-7", "AAAAAAAAAAAAAAAA", 16);
+
+    rotate(&s);
+
+    assert_false(whole_file_is_there(s.r.env, "a/spool", "pages-7"));
+    assert_all_has_one_key(&s);
+    tear_down(&s);
+}
+
+TEST_CASE(a_rotation_waits_for_the_files_of_a_snapshot_that_the_node_still_has)
+{
+    struct scene s;
+
+    set_up_encrypted(&s, 1);
+    s.keeps_snapshots = true;
+
+    key_rotation_begin(s.rotation);
+    sim_run_until(s.r.sim, sim_now_us(s.r.sim) + MINUTE_US / 10);
+
+    assert_true(is_rotating(&s));
+    assert_true(whole_file_is_there(s.dir.env, "a/chunks", strrchr(chunk, '/') + 1));
+    s.keeps_snapshots = false;
+    rotate(&s);
+    assert_all_has_one_key(&s);
+    tear_down(&s);
 }
 
 TEST_CASE(the_snapshots_of_the_replaced_database_go_before_their_key)
