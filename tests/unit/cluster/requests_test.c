@@ -61,6 +61,29 @@ CLUSTER_TEST(a_linearizable_read_anywhere_sees_what_was_just_acknowledged, clust
     }
 }
 
+CLUSTER_TEST(a_leader_that_is_cut_off_answers_a_weak_read_but_no_linearizable_one, cluster_set_up)
+{
+    struct group_node *leader = start();
+
+    cluster_cut(leader, true);
+
+    read_at_level(leader, READ_WEAK);
+    expect_failed(ask_get(&client.c, leader, "key"), Q_NO_LEADER, NULL);
+}
+
+CLUSTER_TEST(the_first_read_at_a_new_leader_sees_the_last_write_of_the_old_one, cluster_set_up)
+{
+    struct group_node *old = start();
+    expect_done(ask_put(&client.a, old, "key", "last"));
+    cluster_cut(old, true);
+    group_crash(old);
+
+    CLUSTER_UNTIL(cluster_leader() != NULL);
+
+    assert_true(status_of(cluster_leader()).commit < client.a.index);
+    expect_shown(ask_get(&client.b, cluster_leader(), "key"), "v2 last");
+}
+
 /* In virtual time; nor for the 10 ms that a follower collects entries. */
 CLUSTER_TEST(the_first_read_at_a_follower_after_a_write_waits_for_no_heartbeat, cluster_set_up_encrypted)
 {
