@@ -1014,7 +1014,11 @@ static void on_lasting(struct workers *w, const struct row *row)
 
 static void on_blocked(struct workers *w, const struct row *row)
 {
-    if (row->column[0] > AHEAD_MAX_MS) {
+    bool clocks_wrong_together = w->clocks_jump && !w->one_clock,
+         looks_like_older_delay = row->column[1] != 0;
+
+    /* docs/DURABILITY.md states this exception. */
+    if (row->column[0] > AHEAD_MAX_MS && !(clocks_wrong_together && looks_like_older_delay)) {
         group_fail(w->group, "a message without a delay is blocked for %" PRId64 " s", row->column[0] / 1000);
     }
 }
@@ -1022,7 +1026,8 @@ static void on_blocked(struct workers *w, const struct row *row)
 static bool clocks_did_no_harm(struct workers *w)
 {
     return ask(w,
-               "SELECT max(due_at) - now_ms() FROM queue_messages WHERE queue = 'work' AND failed_at IS NULL",
+               "SELECT due_at - now_ms(), attempts = 0 AND NOT blocked AND id / 1024 <= now_ms()"
+               " FROM queue_messages WHERE queue = 'work' AND failed_at IS NULL",
                on_blocked) &&
            (!w->one_clock ||
             (ask(w,

@@ -39,6 +39,41 @@ KIT_TEST(a_message_without_a_delay_is_due_and_older_delays_stay, set_up)
     expect_write(k, "CALL queue.take('q')", "...'first'...");
 }
 
+/* Makes two older messages due while the clock is ahead: the second of a key, and a dead letter. */
+static void release_older_messages(struct kit *k)
+{
+    RUN(k, "CALL queue.put('q', 'dead', attempts => 1)", "CALL queue.take('q')",
+        "CALL queue.put('q', 'first', key => 'k')",
+        "CALL queue.put('q', 'second', key => 'k', priority => 1)");
+    k->time_ms += HOUR_MS;
+    RUN(k, "DELETE FROM queue_messages WHERE key = 'k' AND NOT blocked", "CALL queue.redrive('q')");
+}
+
+KIT_TEST(an_older_message_that_became_due_in_the_last_ten_minutes_stays_due, set_up)
+{
+    release_older_messages(k);
+    k->time_ms += 10 * MINUTE_MS;
+    RUN(k, "CREATE TABLE t(v)");
+
+    set_clock_right(k);
+
+    expect_read(k, LEFT("due_at", "queue_messages"), "... | '-600 -600'");
+}
+
+KIT_TEST(an_older_message_that_became_due_earlier_is_delayed_until_a_client_sets_its_time, set_up)
+{
+    release_older_messages(k);
+    k->time_ms += 11 * MINUTE_MS;
+    RUN(k, "CREATE TABLE t(v)");
+
+    set_clock_right(k);
+
+    expect_read(k, LEFT("due_at", "queue_messages"), "... | '3600 3600'");
+    RUN(k, "UPDATE queue_messages SET due_at = now_ms()");
+    expect_write(k, "CALL queue.take('q')", "...'second'...");
+    expect_write(k, "CALL queue.take('q')", "...'dead'...");
+}
+
 KIT_TEST(a_lease_keeps_the_time_that_it_had_left_and_older_leases_stay, set_up)
 {
     RUN(k, "CALL task.claim('a', 'ada', '1h')", "CALL queue.put('q', 'm')", "CALL log.append('l', 'r')");
