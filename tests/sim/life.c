@@ -255,7 +255,7 @@ static void live(struct life *life, const struct life_limits *limits)
             vault_judge(&life->vault, still_fine, life);
         }
         if (life->group.failure[0] == 0 && whole && life->workers != NULL) {
-            workers_judge(life->workers, life->invariants);
+            workers_judge(life->workers, life->invariants, life->nemesis.jumped_max_ms);
         }
         if (life->group.failure[0] == 0) {
             judge(life, whole);

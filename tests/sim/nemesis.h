@@ -59,6 +59,7 @@ struct nemesis {
     struct group_node *far_clock; /* the machine whose clock is, or was, ahead by AHEAD_MS */
     uint64_t ahead_ms;
     int64_t jumped_ms[GROUP_MAX]; /* the sum of the jumps of each wall clock */
+    int64_t jumped_max_ms;        /* the highest that such a sum has been */
     uint64_t silent_until_us;     /* a connection may be silent until then */
     struct episode episode;
     struct liveness liveness;

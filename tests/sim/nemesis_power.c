@@ -102,6 +102,9 @@ void act_JUMP(struct nemesis *n)
     nemesis_begin(n, FAULT_JUMP);
     sim_node_wall_jump(node->machine, ms);
     n->jumped_ms[group_number(node)] += ms;
+    if (n->jumped_ms[group_number(node)] > n->jumped_max_ms) {
+        n->jumped_max_ms = n->jumped_ms[group_number(node)];
+    }
     nemesis_finish(n, FAULT_JUMP);
 }
 

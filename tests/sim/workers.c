@@ -29,6 +29,7 @@ enum {
     QUIET_TRIES = 8,
     /* A node computes the others' clocks by its monotonic one, which may run at twice its rate. */
     AHEAD_MAX_MS = 120000,
+    NEAR_MS = 10 * 60 * 1000,
     KEY_MS = 4000, /* until the key expires, at most */
 };
 
@@ -174,6 +175,7 @@ struct workers {
     struct group *group;
     bool clocks_jump; /* a lease may have ended at a time that is to come once more */
     bool one_clock;   /* one clock may be far ahead, and the others are right */
+    int64_t jumped_max_ms;
     bool ready, stopped;
     int64_t calls, appends, records; /* begun */
     int64_t recorded;                /* answered */
@@ -1014,11 +1016,11 @@ static void on_lasting(struct workers *w, const struct row *row)
 
 static void on_blocked(struct workers *w, const struct row *row)
 {
-    bool clocks_wrong_together = w->clocks_jump && !w->one_clock,
-         looks_like_older_delay = row->column[1] != 0;
+    bool looks_like_older_delay = row->column[1] != 0;
+    /* Such a message keeps a due time that was not near the wrong clock's last time (docs/DURABILITY.md). */
+    int64_t kept_ms = looks_like_older_delay && w->jumped_max_ms > NEAR_MS ? w->jumped_max_ms - NEAR_MS : 0;
 
-    /* docs/DURABILITY.md states this exception. */
-    if (row->column[0] > AHEAD_MAX_MS && !(clocks_wrong_together && looks_like_older_delay)) {
+    if (row->column[0] > AHEAD_MAX_MS + kept_ms) {
         group_fail(w->group, "a message without a delay is blocked for %" PRId64 " s", row->column[0] / 1000);
     }
 }
@@ -1109,9 +1111,10 @@ static void jobs_rest(struct workers *w)
     group_fail(w->group, "a cluster without clients goes on writing");
 }
 
-void workers_judge(struct workers *w, struct invariants *invariants)
+void workers_judge(struct workers *w, struct invariants *invariants, int64_t jumped_max_ms)
 {
     w->invariants = invariants;
+    w->jumped_max_ms = jumped_max_ms;
     if (w->ready && create_queue_tables(w) && compare(w) && clocks_did_no_harm(w) && jobs_run(w)) {
         jobs_rest(w);
     }

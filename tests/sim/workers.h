@@ -31,8 +31,9 @@ struct workers *workers_new(struct group *group, const struct swarm *swarm);
 void workers_stop(struct workers *w);
 bool workers_idle(const struct workers *w);
 /* Once all nodes have caught up: compares the database with what the workers were told, waits for the jobs,
- * and ends them. Runs the simulation; group_fail() if something is wrong. */
-void workers_judge(struct workers *w, struct invariants *invariants);
+ * and ends them. Runs the simulation; group_fail() if something is wrong. FAULT_JUMP has put no clock
+ * further ahead than JUMPED_MAX_MS. */
+void workers_judge(struct workers *w, struct invariants *invariants, int64_t jumped_max_ms);
 /* All machines are off. NULL is fine. */
 void workers_free(struct workers *w);
 

@@ -88,6 +88,20 @@ KIT_TEST(a_lease_keeps_the_time_that_it_had_left_and_older_leases_stay, set_up)
     expect_read(k, LEFT("due_at", "stored_log_open"), "... | '3'");
 }
 
+KIT_TEST(a_client_can_end_a_lease_by_setting_its_time, set_up)
+{
+    RUN(k, "CALL task.claim('a', 'ada', '1h')", "CALL queue.put('q', 'm')", "CALL log.append('l', 'r')",
+        "CALL queue.take('q', visible => '1h')", "CALL log.take('l', 'g', visible => '1h')");
+
+    RUN(k, "UPDATE queue_messages SET due_at = now_ms()", "UPDATE stored_log_open SET due_at = now_ms()",
+        "UPDATE task_owners SET until = now_ms()");
+
+    expect_write(k, "CALL queue.take('q')", "...'m'...");
+    expect_write(k, "CALL log.take('l', 'g')", "...'r'...");
+    RUN(k, "CALL task.claim('a', 'bob')");
+    expect_read(k, "SELECT agent FROM task_owners", "... | 'bob'");
+}
+
 KIT_TEST(a_short_life_of_a_key_ends_in_time_and_no_longer_one_ends_early, set_up)
 {
     RUN(k, "CALL kv.put('n', 'a', 'v', ttl => '1h')", "CALL kv.put('n', 'b', 'v', ttl => '7d')");
