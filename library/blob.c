@@ -116,6 +116,7 @@ int quorate_blob_open(struct quorate *node, const struct quorate_call_options *o
                       enum quorate_level level, const char *name, struct quorate_blob **ret_blob,
                       struct quorate_error *error)
 {
+    HOLD_NODE_UNTIL_RETURN(node);
     struct error e;
     struct quorate_blob *b = blob_new(node, options, name, ret_blob, &e);
 
@@ -228,6 +229,7 @@ static int begin_content(struct quorate_blob *b, const char *type, struct error 
 int quorate_blob_create(struct quorate *node, const struct quorate_call_options *options, const char *name,
                         const char *type, struct quorate_blob **ret_blob, struct quorate_error *error)
 {
+    HOLD_NODE_UNTIL_RETURN(node);
     struct error e;
     struct quorate_blob *b = blob_new(node, options, name, ret_blob, &e);
 

@@ -74,6 +74,7 @@ static int end_keyed(int rv)
 int quorate_execute(struct quorate *node, const char *sql, const struct quorate_value *parameters,
                     size_t count, struct quorate_result **ret_result, struct quorate_error *error)
 {
+    HOLD_NODE_UNTIL_RETURN(node);
     struct operation op;
 
     operation_execute(&op, sql, parameters, count);
@@ -84,6 +85,7 @@ int quorate_query(struct quorate *node, enum quorate_level level, const char *sq
                   const struct quorate_value *parameters, size_t count, struct quorate_result **ret_result,
                   struct quorate_error *error)
 {
+    HOLD_NODE_UNTIL_RETURN(node);
     struct operation op;
 
     operation_query(&op, level, sql, parameters, count);
@@ -93,6 +95,7 @@ int quorate_query(struct quorate *node, enum quorate_level level, const char *sq
 int quorate_call(struct quorate *node, const char *procedure, const char *parameters,
                  struct quorate_result **ret_result, struct quorate_error *error)
 {
+    HOLD_NODE_UNTIL_RETURN(node);
     struct operation op;
 
     operation_call(&op, procedure, parameters);
@@ -102,6 +105,7 @@ int quorate_call(struct quorate *node, const char *procedure, const char *parame
 int quorate_kv_put(struct quorate *node, const char *ns, const void *key, size_t key_len, const void *value,
                    size_t len, uint64_t if_version, uint64_t *ret_version, struct quorate_error *error)
 {
+    HOLD_NODE_UNTIL_RETURN(node);
     struct operation op;
 
     operation_put(&op, ns, key, key_len, value, len, if_version);
@@ -111,6 +115,7 @@ int quorate_kv_put(struct quorate *node, const char *ns, const void *key, size_t
 int quorate_kv_create(struct quorate *node, const char *ns, const void *key, size_t key_len,
                       const void *value, size_t len, uint64_t *ret_version, struct quorate_error *error)
 {
+    HOLD_NODE_UNTIL_RETURN(node);
     struct operation op;
 
     operation_create(&op, ns, key, key_len, value, len);
@@ -121,6 +126,7 @@ int quorate_kv_get(struct quorate *node, enum quorate_level level, const char *n
                    size_t key_len, void **ret_value, size_t *ret_len, uint64_t *ret_version,
                    struct quorate_error *error)
 {
+    HOLD_NODE_UNTIL_RETURN(node);
     struct operation op;
 
     operation_get(&op, level, ns, key, key_len);
@@ -131,6 +137,7 @@ int quorate_kv_touch(struct quorate *node, const char *ns, const void *key, size
                      uint64_t if_version, void **ret_value, size_t *ret_len, uint64_t *ret_version,
                      struct quorate_error *error)
 {
+    HOLD_NODE_UNTIL_RETURN(node);
     struct operation op;
 
     operation_touch(&op, ns, key, key_len, ttl_ms, if_version, ret_value != NULL);
@@ -140,6 +147,7 @@ int quorate_kv_touch(struct quorate *node, const char *ns, const void *key, size
 int quorate_kv_delete(struct quorate *node, const char *ns, const void *key, size_t key_len,
                       uint64_t if_version, struct quorate_error *error)
 {
+    HOLD_NODE_UNTIL_RETURN(node);
     struct operation op;
 
     operation_delete(&op, ns, key, key_len, if_version);
@@ -150,6 +158,7 @@ int quorate_kv_list(struct quorate *node, enum quorate_level level, const char *
                     size_t prefix_len, const void *after, size_t after_len, size_t limit,
                     struct quorate_result **ret_result, struct quorate_error *error)
 {
+    HOLD_NODE_UNTIL_RETURN(node);
     struct operation op;
 
     operation_list(&op, level, ns, prefix, prefix_len, after, after_len, limit);
@@ -159,5 +168,6 @@ int quorate_kv_list(struct quorate *node, enum quorate_level level, const char *
 int quorate_kv_namespaces(struct quorate *node, enum quorate_level level, struct quorate_result **ret_result,
                           struct quorate_error *error)
 {
+    HOLD_NODE_UNTIL_RETURN(node);
     return quorate_query(node, level, kv_namespaces_sql, NULL, 0, ret_result, error);
 }

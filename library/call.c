@@ -152,8 +152,7 @@ static void on_watch(struct loop_queue_item *watch)
 
 /* Asks the loop whether the leader is running a long write. If so, the thread that waits for CALL gets more
  * time, because the write may be CALL's own, whose running time must not count towards the timeout. If the
- * write is another client's, the replica still ends CALL at its original deadline. The node cannot be freed
- * during this function, because CALL is locked and has not ended. */
+ * write is another client's, the replica still ends CALL at its original deadline. */
 static void watch_long_writes(struct call *call)
 {
     struct error ignored;
@@ -402,10 +401,7 @@ int call_run(struct quorate *node, struct buf *command, enum read_level level, s
     if ((level != READ_NONE && level != READ_LINEARIZABLE) || !may_read_on_caller_thread(node, command)) {
         return run(node, command, level, WANTS_RESULT, ret_result, e);
     }
-    node_enter(node);
-    int rv = read_or_run(node, command, level, ret_result, e);
-    node_leave(node);
-    return rv;
+    return read_or_run(node, command, level, ret_result, e);
 }
 
 int call_catch_up(struct quorate *node, struct buf *command, struct error *e)

@@ -100,6 +100,7 @@ int quorate_execute_with(struct quorate *node, const struct quorate_call_options
                          const struct quorate_value *parameters, size_t count,
                          struct quorate_result **ret_result, struct quorate_error *error)
 {
+    HOLD_NODE_UNTIL_RETURN(node);
     struct call_limits before = call_options_use(options);
     return call_options_restore(&before, quorate_execute(node, sql, parameters, count, ret_result, error));
 }
@@ -108,6 +109,7 @@ int quorate_query_with(struct quorate *node, const struct quorate_call_options *
                        enum quorate_level level, const char *sql, const struct quorate_value *parameters,
                        size_t count, struct quorate_result **ret_result, struct quorate_error *error)
 {
+    HOLD_NODE_UNTIL_RETURN(node);
     struct call_limits before = call_options_use(options);
     return call_options_restore(&before,
                                 quorate_query(node, level, sql, parameters, count, ret_result, error));
@@ -116,6 +118,7 @@ int quorate_query_with(struct quorate *node, const struct quorate_call_options *
 int quorate_call_with(struct quorate *node, const struct quorate_call_options *options, const char *procedure,
                       const char *parameters, struct quorate_result **ret_result, struct quorate_error *error)
 {
+    HOLD_NODE_UNTIL_RETURN(node);
     struct call_limits before = call_options_use(options);
     return call_options_restore(&before, quorate_call(node, procedure, parameters, ret_result, error));
 }
@@ -124,6 +127,7 @@ int quorate_kv_put_with(struct quorate *node, const struct quorate_call_options 
                         const void *key, size_t key_len, const void *value, size_t len, uint64_t if_version,
                         uint64_t *ret_version, struct quorate_error *error)
 {
+    HOLD_NODE_UNTIL_RETURN(node);
     struct call_limits before = call_options_use(options);
     return call_options_restore(
         &before, quorate_kv_put(node, ns, key, key_len, value, len, if_version, ret_version, error));
@@ -133,6 +137,7 @@ int quorate_kv_create_with(struct quorate *node, const struct quorate_call_optio
                            const void *key, size_t key_len, const void *value, size_t len,
                            uint64_t *ret_version, struct quorate_error *error)
 {
+    HOLD_NODE_UNTIL_RETURN(node);
     struct call_limits before = call_options_use(options);
     return call_options_restore(&before,
                                 quorate_kv_create(node, ns, key, key_len, value, len, ret_version, error));
@@ -142,6 +147,7 @@ int quorate_kv_get_with(struct quorate *node, const struct quorate_call_options 
                         enum quorate_level level, const char *ns, const void *key, size_t key_len,
                         void **ret_value, size_t *ret_len, uint64_t *ret_version, struct quorate_error *error)
 {
+    HOLD_NODE_UNTIL_RETURN(node);
     struct call_limits before = call_options_use(options);
     return call_options_restore(
         &before, quorate_kv_get(node, level, ns, key, key_len, ret_value, ret_len, ret_version, error));
@@ -152,6 +158,7 @@ int quorate_kv_touch_with(struct quorate *node, const struct quorate_call_option
                           void **ret_value, size_t *ret_len, uint64_t *ret_version,
                           struct quorate_error *error)
 {
+    HOLD_NODE_UNTIL_RETURN(node);
     struct call_limits before = call_options_use(options);
     return call_options_restore(&before, quorate_kv_touch(node, ns, key, key_len, ttl_ms, if_version,
                                                           ret_value, ret_len, ret_version, error));
@@ -160,6 +167,7 @@ int quorate_kv_touch_with(struct quorate *node, const struct quorate_call_option
 int quorate_kv_delete_with(struct quorate *node, const struct quorate_call_options *options, const char *ns,
                            const void *key, size_t key_len, uint64_t if_version, struct quorate_error *error)
 {
+    HOLD_NODE_UNTIL_RETURN(node);
     struct call_limits before = call_options_use(options);
     return call_options_restore(&before, quorate_kv_delete(node, ns, key, key_len, if_version, error));
 }
@@ -169,6 +177,7 @@ int quorate_kv_list_with(struct quorate *node, const struct quorate_call_options
                          const void *after, size_t after_len, size_t limit,
                          struct quorate_result **ret_result, struct quorate_error *error)
 {
+    HOLD_NODE_UNTIL_RETURN(node);
     struct call_limits before = call_options_use(options);
     return call_options_restore(&before, quorate_kv_list(node, level, ns, prefix, prefix_len, after,
                                                          after_len, limit, ret_result, error));
@@ -177,6 +186,7 @@ int quorate_kv_list_with(struct quorate *node, const struct quorate_call_options
 int quorate_begin_with(struct quorate *node, const struct quorate_call_options *options, unsigned flags,
                        struct quorate_transaction **ret_transaction, struct quorate_error *error)
 {
+    HOLD_NODE_UNTIL_RETURN(node);
     struct call_limits before = use_without_key(options);
     return call_options_restore(&before, quorate_begin(node, flags, ret_transaction, error));
 }

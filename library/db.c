@@ -8,6 +8,7 @@
 
 #include "cluster/streams/stream_request_body.h"
 #include "library/descriptions.h"
+#include "library/library.h"
 #include "library/repeat.h"
 #include "node/public_error.h"
 #include "storage/command/token.h"
@@ -483,6 +484,7 @@ static struct quorate_db *db_new(struct quorate *node)
 
 int quorate_db_open(struct quorate *node, struct quorate_db **ret_db)
 {
+    HOLD_NODE_UNTIL_RETURN(node);
     if (ret_db == NULL) {
         return QUORATE_DB_MISUSE;
     }

@@ -60,16 +60,8 @@ int export_run(struct quorate *node, const struct quorate_call_options *options,
     struct export_job job = {.write = write, .ctx = ctx, .e = e};
 
     call_options_read(options, &job.limits);
-    node_hold(node); /* Hold a reference, because another thread may stop the node during the export. */
-    int rv = catch_up(node, &job.limits, e);
-
-    if (rv == 0) {
-        rv = call_compute(SIZE_MAX, export_main, &job, e);
-    }
-    node_release(node);
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(catch_up(node, &job.limits, e));
+    TRY(call_compute(SIZE_MAX, export_main, &job, e));
     return job.rv;
 }
 

@@ -202,6 +202,7 @@ static int write_backup(void *ctx, struct env *files, struct error *e)
 int quorate_backup(struct quorate *node, const struct quorate_call_options *options, const char *dir,
                    uint64_t *ret_index, struct quorate_error *error)
 {
+    HOLD_NODE_UNTIL_RETURN(node);
     struct backup_job job = {.node = node, .dir = dir, .encoded = {.max = MANIFEST_BYTES_MAX}};
     struct error e;
     int rv = node != NULL && dir != NULL && dir[0] != '\0'

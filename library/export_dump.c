@@ -186,6 +186,7 @@ int quorate_dump(struct quorate *node, const struct quorate_call_options *option
                  enum quorate_dump_format format, const char *tables, const char *path, uint64_t *ret_index,
                  struct quorate_error *error)
 {
+    HOLD_NODE_UNTIL_RETURN(node);
     struct dump_job job = {
         .node = node, .vacuum = format == QUORATE_DUMP_SQLITE, .tables = tables, .path = path};
     struct error e;

@@ -160,6 +160,7 @@ int quorate_follow(struct quorate *node, const struct quorate_call_options *opti
                    enum quorate_source source, const char *name, const char *prefix, uint64_t from,
                    struct quorate_follower **ret_follower, struct quorate_error *error)
 {
+    HOLD_NODE_UNTIL_RETURN(node);
     struct error e;
 
     if (ret_follower != NULL) {

@@ -44,6 +44,21 @@ SAME_CODE(QUORATE_MEMBER_REPLACE, REPLICA_REPLACE);
 _Static_assert(sizeof((struct quorate_error *)0)->text == ERROR_TEXT_MAX,
                "the public text is the internal one");
 
+struct quorate *library_hold_node(struct quorate *node)
+{
+    if (node != NULL) {
+        node_hold(node);
+    }
+    return node;
+}
+
+void library_release_node(struct quorate *const *node)
+{
+    if (*node != NULL) {
+        node_release(*node);
+    }
+}
+
 int library_report(struct quorate_error *to, int rv, const struct error *e)
 {
     if (rv != 0 && to != NULL) {
@@ -250,6 +265,7 @@ int quorate_start(const struct quorate_options *options, struct quorate **ret_no
 
 void quorate_stop(struct quorate *node)
 {
+    HOLD_NODE_UNTIL_RETURN(node);
     if (node != NULL) {
         node_stop(node);
     }
@@ -257,12 +273,14 @@ void quorate_stop(struct quorate *node)
 
 int quorate_wait_ready(struct quorate *node, uint64_t timeout_ms, struct quorate_error *error)
 {
+    HOLD_NODE_UNTIL_RETURN(node);
     struct error e;
     return library_report(error, call_wait_ready(node, timeout_ms, &e), &e);
 }
 
 int quorate_wait_end(struct quorate *node, uint64_t timeout_ms, struct quorate_error *ret_reason)
 {
+    HOLD_NODE_UNTIL_RETURN(node);
     struct error why = {.code = Q_OK}, e;
     int rv = call_check(&e);
 
@@ -280,6 +298,7 @@ int quorate_wait_end(struct quorate *node, uint64_t timeout_ms, struct quorate_e
 
 int quorate_http_port(struct quorate *node)
 {
+    HOLD_NODE_UNTIL_RETURN(node);
     return node != NULL ? node_http_port(node) : 0;
 }
 
@@ -351,6 +370,7 @@ static void library_tell(struct told *t)
 
 int quorate_get_status(struct quorate *node, struct quorate_status **ret_status, struct quorate_error *error)
 {
+    HOLD_NODE_UNTIL_RETURN(node);
     struct told *t = calloc(1, sizeof *t);
     struct error e;
     int rv =
@@ -404,6 +424,7 @@ static int read_change(const struct quorate_member_change *change, struct replic
 int quorate_member_change(struct quorate *node, const struct quorate_member_change *change, uint64_t wait_ms,
                           struct quorate_error *error)
 {
+    HOLD_NODE_UNTIL_RETURN(node);
     struct replica_change asked;
     struct error e;
     int rv = read_change(change, &asked, &e);
@@ -416,12 +437,14 @@ int quorate_member_change(struct quorate *node, const struct quorate_member_chan
 
 int quorate_transfer(struct quorate *node, uint64_t to, struct quorate_error *error)
 {
+    HOLD_NODE_UNTIL_RETURN(node);
     struct error e;
     return library_report(error, call_transfer(node, to, &e), &e);
 }
 
 int quorate_end_write(struct quorate *node, uint64_t id, struct quorate_error *error)
 {
+    HOLD_NODE_UNTIL_RETURN(node);
     struct error e;
     return library_report(error, call_end_write(node, id, &e), &e);
 }
@@ -446,6 +469,7 @@ static int tell_vacuum(const struct vacuum_view *view, struct quorate_result *r,
 int quorate_vacuum(struct quorate *node, uint64_t wait_ms, struct quorate_result **ret_result,
                    struct quorate_error *error)
 {
+    HOLD_NODE_UNTIL_RETURN(node);
     struct vacuum_view *view = calloc(1, sizeof *view);
     struct quorate_result *r = NULL;
     struct error e;
@@ -466,6 +490,7 @@ int quorate_vacuum(struct quorate *node, uint64_t wait_ms, struct quorate_result
 
 int quorate_rotate_key(struct quorate *node, uint64_t wait_ms, struct quorate_error *error)
 {
+    HOLD_NODE_UNTIL_RETURN(node);
     struct error e;
 
     return library_report(error, call_rotate_key(node, wait_ms, &e), &e);

@@ -6,6 +6,14 @@
 #include "library/library_result.h"
 #include "node/quorate.h"
 
+/* The first statement of each public function that takes a node. It keeps NODE allocated until the function
+ * returns, because another thread may call quorate_stop() meanwhile. NODE may be NULL. */
+#define HOLD_NODE_UNTIL_RETURN(node)                                                                         \
+    struct quorate *const held_node __attribute__((cleanup(library_release_node), unused)) =                 \
+        library_hold_node(node)
+struct quorate *library_hold_node(struct quorate *node);
+void library_release_node(struct quorate *const *node);
+
 /* Returns the error code RV. If RV is not 0, first copies the error E to the program's error struct TO, which
  * may be NULL. */
 int library_report(struct quorate_error *to, int rv, const struct error *e);

@@ -355,6 +355,7 @@ static int queue_new(struct quorate *node, unsigned flags, size_t capacity, stru
 int quorate_queue_new(struct quorate *node, unsigned flags, size_t capacity, struct quorate_queue **ret_queue,
                       struct quorate_error *error)
 {
+    HOLD_NODE_UNTIL_RETURN(node);
     struct error e;
 
     *ret_queue = NULL;

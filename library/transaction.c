@@ -162,6 +162,7 @@ static int begin(struct quorate *node, unsigned flags, struct quorate_transactio
 int quorate_begin(struct quorate *node, unsigned flags, struct quorate_transaction **ret_transaction,
                   struct quorate_error *error)
 {
+    HOLD_NODE_UNTIL_RETURN(node);
     struct error e;
     int rv = check_flags(flags, &e);
 

@@ -5,7 +5,6 @@
 #include <inttypes.h>
 #include <limits.h>
 #include <pthread.h>
-#include <sched.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -142,8 +141,6 @@ struct quorate {
     uv_prepare_t start_watch;
     struct loop_queue loop_queue;
     struct loop_queue_item stop;
-    /* Number of the program's threads that are in a call, between node_enter() and node_leave(). */
-    atomic_uint callers;
     /* The node's reference count: one for each node_hold(), and one for the program until node_stop(). */
     atomic_uint holders;
     uv_prepare_t before_wait;
@@ -589,16 +586,6 @@ static void close_reading(struct quorate *node)
 bool node_reads_on_callers(const struct quorate *node)
 {
     return options_number(&node->options, OPTION_caller_reads) != 0;
-}
-
-void node_enter(struct quorate *node)
-{
-    atomic_fetch_add(&node->callers, 1);
-}
-
-void node_leave(struct quorate *node)
-{
-    atomic_fetch_sub(&node->callers, 1);
 }
 
 int node_read_on_caller_thread(struct quorate *node, struct cursor command, uint64_t min_index,
@@ -1468,14 +1455,16 @@ void node_stop(struct quorate *node)
     if (!is_own_process(node)) {
         return; /* A child of fork() must not stop the node, whose threads and files belong to the parent. */
     }
-    if (call_limits()->in_callback) {
-        say(node, "stop_refused why=\"quorate_stop() is not allowed in a callback of a queue\"");
-        return;
-    }
     pthread_mutex_lock(&node->lock);
     /* Ignore a second stop of the node. That can happen when the program stops the node, and then closes the
      * connection that quorate_db_start() returned. */
     if (node->stopping) {
+        pthread_mutex_unlock(&node->lock);
+        return;
+    }
+    if (call_limits()->in_callback) {
+        /* Log under the lock, so that a stop by another thread cannot close the log first. */
+        say(node, "stop_refused why=\"quorate_stop() is not allowed in a callback of a queue\"");
         pthread_mutex_unlock(&node->lock);
         return;
     }
@@ -1488,10 +1477,6 @@ void node_stop(struct quorate *node)
     pthread_mutex_unlock(&node->lock);
     node_run_on_loop(node, &node->stop, &ignored);
     pthread_join(node->thread, NULL);
-    /* Wait for the threads that are still in a call. They find the loop's queue closed, and return. */
-    while (atomic_load(&node->callers) > 0) {
-        sched_yield();
-    }
     node_close(node);
     node_release(node);
     pthread_setcancelstate(before, NULL);

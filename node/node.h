@@ -55,10 +55,6 @@ bool node_is_patient(const struct quorate *node);
 bool node_run_on_loop(struct quorate *node, struct loop_queue_item *visit, struct error *e);
 /* True if node_read_on_caller_thread() may succeed (option caller-reads). Any thread. */
 bool node_reads_on_callers(const struct quorate *node);
-/* Call node_enter() before and node_leave() after a call that may run first on the calling thread and then on
- * the loop. node_stop() does not free the node while a thread is between the two. */
-void node_enter(struct quorate *node);
-void node_leave(struct quorate *node);
 /* Runs a read on the calling thread, as replica_read_on_caller_thread() does. Any thread. */
 int node_read_on_caller_thread(struct quorate *node, struct cursor command, uint64_t min_index,
                                unsigned brief_ms, struct buf *result, uint64_t *ret_index);

@@ -214,6 +214,10 @@ int quorate_start(const struct quorate_options *options, struct quorate **ret_no
  * responds. With an object store, that thread may still be in libcurl. exit() would then free libraries that
  * the thread is using; _exit() is safe.
  *
+ * No call on NODE may begin after this one, unless a connection (quorate_db_open()) or a queue of NODE is
+ * still open. That keeps NODE allocated, and late calls fail with QUORATE_CLOSED. So if other threads may be
+ * about to call, open a connection, stop the node, join the threads, and then close the connection.
+ *
  * A program may exit() without this call; for the data, that is the same as a kill. If the program itself
  * uses OpenSSL before quorate_start(), it must first call OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL),
  * or stop the node before it exits. Otherwise exit() frees OpenSSL while the node's threads use it. */
