@@ -2,7 +2,7 @@
  * size and the signal mask of a node's thread, while the caller waits. It writes through its own I/O
  * interface (base/env.h), so a hanging target directory blocks neither the node's threads nor its shutdown.
  *
- * Threads: any but the loop. */
+ * Threads: any but the loop. The caller must have a reference to the node. */
 #ifndef QUORATE_LIBRARY_EXPORT_H
 #define QUORATE_LIBRARY_EXPORT_H
 

@@ -157,7 +157,6 @@ struct quorate {
     int start_rv;
     /* START_ERROR says why the node failed to start; WHY is the fatal error that ended the node. */
     struct error start_error, why;
-    unsigned watchers; /* This many threads are waiting in node_wait_end(). */
 };
 
 static struct quorate *node_of(void *ctx)
@@ -1471,9 +1470,6 @@ void node_stop(struct quorate *node)
     pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
     node->stopping = true;
     pthread_cond_broadcast(&node->changed);
-    while (node->watchers > 0) {
-        pthread_cond_wait(&node->changed, &node->lock);
-    }
     pthread_mutex_unlock(&node->lock);
     node_run_on_loop(node, &node->stop, &ignored);
     pthread_join(node->thread, NULL);
@@ -1505,7 +1501,6 @@ int node_wait_end(struct quorate *node, uint64_t timeout_ms, struct error *ret_w
     }
     pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
     pthread_mutex_lock(&node->lock);
-    node->watchers++;
     while (!node->ended && !node->stopping && call_now_ms() < until && !call_is_cancelled()) {
         struct timespec wake_at = call_next_wakeup(until);
         pthread_cond_timedwait(&node->changed, &node->lock, &wake_at);
@@ -1518,8 +1513,6 @@ int node_wait_end(struct quorate *node, uint64_t timeout_ms, struct error *ret_w
     } else {
         error_set(e, Q_TIMEOUT, "this node runs");
     }
-    node->watchers--;
-    pthread_cond_broadcast(&node->changed);
     pthread_mutex_unlock(&node->lock);
     pthread_setcancelstate(before, NULL);
     return rv;

@@ -36,7 +36,7 @@ void node_stop(struct quorate *node);
 void node_hold(struct quorate *node);
 void node_release(struct quorate *node);
 /* Waits until the node fails, and returns 0 with the reason in RET_WHY. Errors: Q_TIMEOUT; Q_CLOSED if
- * node_stop() was called, which waits for this function to return. */
+ * node_stop() was called. The caller must have a reference to NODE. */
 int node_wait_end(struct quorate *node, uint64_t timeout_ms, struct error *ret_why, struct error *e);
 
 /* Any thread. Schedules a reload of accounts, certificates and similar files. False if the node has no such

@@ -18,11 +18,11 @@
  *
  * Threads: any thread may call any function, also concurrently, with two exceptions. A transaction or a set
  * of options is for one thread at a time. A function that stops or frees an object must be the last call on
- * that object. A call blocks until it is done or its timeout expires: 10 s, unless the option request-timeout
- * or struct quorate_call_options sets another. The default timeout excludes the time that the cluster spends
- * executing the call's write (docs/use/large-tables.md). Calls submitted to a struct quorate_queue do not
- * block. A call needs 64 KiB of the caller's stack. It neither depends on nor changes the caller's locale and
- * floating-point mode. pthread_cancel() takes effect after the call.
+ * that object (but see quorate_stop()). A call blocks until it is done or its timeout expires: 10 s, unless
+ * the option request-timeout or struct quorate_call_options sets another. The default timeout excludes the
+ * time that the cluster spends executing the call's write (docs/use/large-tables.md). Calls submitted to a
+ * struct quorate_queue do not block. A call needs 64 KiB of the caller's stack. It neither depends on nor
+ * changes the caller's locale and floating-point mode. pthread_cancel() takes effect after the call.
  *
  * The process: a node has its own threads, which block all signals. It changes no signal handler, and never
  * ends the process. In a child of fork(), calls on the parent's node fail with QUORATE_CLOSED. Change the
@@ -214,9 +214,10 @@ int quorate_start(const struct quorate_options *options, struct quorate **ret_no
  * responds. With an object store, that thread may still be in libcurl. exit() would then free libraries that
  * the thread is using; _exit() is safe.
  *
- * No call on NODE may begin after this one, unless a connection (quorate_db_open()) or a queue of NODE is
- * still open. That keeps NODE allocated, and late calls fail with QUORATE_CLOSED. So if other threads may be
- * about to call, open a connection, stop the node, join the threads, and then close the connection.
+ * No call on NODE may begin after quorate_stop() has begun, unless a connection (quorate_db_open()) or a
+ * queue of NODE is still open. That keeps NODE allocated: a late call that needs the running node fails with
+ * QUORATE_CLOSED, and a second stop returns at once, without waiting for the first. So if other threads may
+ * be about to call, open a connection, stop the node, join the threads, and then close the connection.
  *
  * A program may exit() without this call; for the data, that is the same as a kill. If the program itself
  * uses OpenSSL before quorate_start(), it must first call OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL),

@@ -82,6 +82,10 @@ static void on_done(struct env_work *work)
 
     assert(r->context.dumps > 0);
     r->context.dumps--;
+    if (dump->error.code == Q_TIMEOUT) {
+        /* If a stop has interrupted the dump, report the stop, because callers retry after a timeout. */
+        context_check(&r->context, &dump->error);
+    }
     replica_log(r, "dumped index=%" PRIu64 " bytes=%" PRIu64 "%s%s%s", dump->index, dump->bytes,
                 failed ? " error=\"" : "", failed ? dump->error.text : "", failed ? "\"" : "");
     if (dump->error.code == Q_CORRUPT) {

@@ -62,7 +62,7 @@ quorate_test(node_loop_queue_test LABEL unit SOURCES node/loop_queue_test.c LINK
 foreach(test library library_calls library_encryption library_end library_host library_inherit library_join library_life library_long_writes library_members library_misuse library_queue library_statements library_stop library_threads library_transactions library_transfer)
     quorate_test(node_${test}_test LABEL unit SOURCES node/${test}_test.c node/embedded.c LINKS quorate_library storage_kit m)
 endforeach()
-foreach(test loop_queue library library_calls library_encryption library_end library_host library_inherit library_join library_life library_long_writes library_members library_misuse library_queue library_statements library_threads library_transactions library_transfer)
+foreach(test loop_queue library library_calls library_encryption library_end library_host library_inherit library_join library_life library_long_writes library_members library_misuse library_queue library_statements library_stop library_threads library_transactions library_transfer)
     quorate_threaded(node_${test}_test)
 endforeach()
 quorate_test(node_table_wait_test LABEL unit SOURCES node/table_wait_test.c node/embedded.c LINKS quorate_library storage_kit m)

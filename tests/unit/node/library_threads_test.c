@@ -1,4 +1,5 @@
 /* Many threads that call one node at once, also while it stops. */
+#include <glob.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -229,4 +230,42 @@ STARTED_TEST(a_stop_loses_no_write_that_was_acknowledged)
     rows = embedded_number(n, "SELECT count(*) FROM t");
     assert_in_range(rows, acknowledged, THREADS * 3000);
     assert_int_equal(rows % 3000, 0);
+}
+
+static void *dump(void *arg)
+{
+    struct worker *w = arg;
+    w->rv = quorate_dump(w->n->node, NULL, QUORATE_DUMP_SQL, NULL, scratch_path(&w->n->scratch, "out/dump"),
+                         NULL, &w->e);
+    atomic_store(&w->over, true);
+    return NULL;
+}
+
+static bool has_spool_file(const struct embedded *n)
+{
+    char pattern[128];
+    glob_t found;
+
+    snprintf(pattern, sizeof pattern, "%s/spool/*", n->scratch.dir);
+    int rc = glob(pattern, 0, NULL, &found);
+    globfree(&found);
+    return rc == 0;
+}
+
+STARTED_TEST(a_dump_that_a_stop_interrupts_does_not_invite_a_retry)
+{
+    struct worker w = {.n = n};
+
+    embedded_execute(n, "CREATE TABLE t (x); INSERT INTO t WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL "
+                        "SELECT x + 1 FROM c LIMIT 10000) SELECT zeroblob(1000) FROM c");
+    assert_int_equal(mkdir(scratch_path(&n->scratch, "out"), 0700), 0);
+    assert_int_equal(pthread_create(&w.thread, NULL, dump, &w), 0);
+    while (!atomic_load(&w.over) && !has_spool_file(n)) {
+        sched_yield();
+    }
+    quorate_stop(n->node);
+    pthread_join(w.thread, NULL);
+    n->node = NULL;
+
+    assert_true(w.rv == 0 || w.rv == QUORATE_CLOSED);
 }
