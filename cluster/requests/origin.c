@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster/requests/requests.h"
+
 int origin_check_key(const char *key, struct error *e)
 {
     if (key[0] == '\0' || strlen(key) > IDEMPOTENCY_KEY_MAX) {
@@ -40,7 +42,7 @@ static int add_key(const struct origin *origin, struct buf *command, struct erro
     free(scope);
     TRY(buf_check(hashed, "the command", e));
     if (hashed != command) {
-        TRY(command_decode(hashed->data, hashed->len, &keyed, e));
+        TRY(command_decode_head(hashed->data, hashed->len, &keyed, e));
         command_put_key(command, &keyed.key);
     }
     return 0;
@@ -52,7 +54,11 @@ int origin_apply(const struct origin *origin, uint8_t command_version, struct bu
     const struct command *given = &request->decoded; /* adding to COMMAND invalidates its cursors */
 
     TRY(buf_check(command, "the command", e));
-    TRY(command_decode(command->data, command->len, &request->decoded, e));
+    TRY(command_decode_head(command->data, command->len, &request->decoded, e));
+    bool is_small = command->len <= REQUESTS_WHOLE_MAX; /* requests.c checks a large one on a thread */
+    if (is_small) {
+        TRY(command_check_statements(given, e));
+    }
     bool has_rights = origin->rights != NULL && given->statements > 0 &&
                       (given->flags & (COMMAND_KEYED | COMMAND_SENT)) == 0;
     if (has_rights) {
@@ -71,7 +77,7 @@ int origin_apply(const struct origin *origin, uint8_t command_version, struct bu
     TRY(buf_check(command, "the command", e));
     request->command = command->data;
     request->len = command->len;
-    request->is_decoded = !has_rights && !dry && !has_key && !has_sender;
+    request->is_decoded = is_small && !has_rights && !dry && !has_key && !has_sender;
     *ret_op = given->op;
     return 0;
 }

@@ -124,7 +124,8 @@ struct replica_request {
     } early;
     struct command decoded;
     bool is_decoded; /* true if origin_apply() has filled DECODED for the next submit */
-    bool reads;      /* true if the request is a read that does not go through the log */
+    bool vacuums, may_split, has_too_large_value; /* results of scan_statements() */
+    bool reads; /* true if the request is a read that does not go through the log */
     /* True if the command only reads, even if it goes through the log. For mixed SQL at READ_STRONG, this is
      * determined only if there is a SPILL. */
     bool only_reads;

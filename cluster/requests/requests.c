@@ -789,13 +789,21 @@ static void send_split(struct replica_request *q)
     }
 }
 
+/* On the loop, the passes over a large command would delay the heartbeats for longer than an election
+ * timeout. */
+static bool is_scanned_on_thread(const struct replica_request *q)
+{
+    return command_is_sql(q->decoded.op) && q->len > q->owner->context->config->split_bytes;
+}
+
 /* Returns false if Q must be sent whole after all. */
 static bool send_in_parts(struct replica_request *q)
 {
     const struct requests *rs = q->owner;
+    bool may_split = is_scanned_on_thread(q) ? q->may_split : split_is_allowed(&q->decoded);
     struct error e;
 
-    if (split_is_allowed(&q->decoded, part_bytes(rs))) {
+    if (may_split && split_has_parts(&q->decoded, part_bytes(rs))) {
         send_split(q);
         return true;
     }
@@ -879,7 +887,7 @@ static void route_write(struct replica_request *q)
     if ((q->decoded.flags & COMMAND_DRY) != 0 && !admit_dry_run(q)) {
         return;
     }
-    if (q->len > DETERMINISM_LENGTH_MAX && has_too_large_value(&q->decoded)) {
+    if (q->has_too_large_value) {
         finish_code(q, Q_TOO_BIG, "a value or statement has more than 64 MiB, the limit: nothing was done");
         return;
     }
@@ -980,6 +988,57 @@ static bool can_classify(const struct requests *rs)
     return !disk_hangs(rs) || consensus_role(rs->context->consensus) == CONSENSUS_LEADER;
 }
 
+/* Does all that needs a pass over the statements of Q. A failure becomes the error of its answer. */
+static void scan_statements(struct replica_request *q, bool is_checked)
+{
+    if (is_checked || command_check_statements(&q->decoded, &q->answer.error) == 0) {
+        q->vacuums = vacuum_statement_works(&q->decoded);
+        q->may_split = is_scanned_on_thread(q) && split_is_allowed(&q->decoded);
+        q->has_too_large_value = q->len > DETERMINISM_LENGTH_MAX && has_too_large_value(&q->decoded);
+    }
+}
+
+/* Follows scan_statements(). */
+static void classify(struct replica_request *q)
+{
+    const struct requests *rs = q->owner;
+
+    if (q->answer.error.code != Q_OK) {
+        const struct error why = q->answer.error;
+
+        finish_error(q, &why);
+    } else if ((q->decoded.flags & COMMAND_DRY) == 0 && q->vacuums) {
+        send_split(q);
+    } else if (q->decoded.op == COMMAND_SQL_REQUEST && (q->level != READ_STRONG || q->spill != NULL) &&
+               can_classify(rs)) {
+        q->phase = REQUEST_CLASSIFY;
+        q->work = (struct env_work){.run = classify_on_thread, .done = on_classified, .thread = ENV_REQUEST};
+        env_run(rs->context->env, &q->work);
+    } else {
+        q->only_reads = command_reads(q->decoded.op);
+        q->reads = q->only_reads && q->level != READ_STRONG;
+        route(q);
+    }
+}
+
+static void scan_on_thread(struct env_work *work)
+{
+    scan_statements(CONTAINER_OF(work, struct replica_request, work), false);
+}
+
+static void on_scanned(struct env_work *work)
+{
+    struct replica_request *q = CONTAINER_OF(work, struct replica_request, work);
+    struct error e;
+
+    assert(q->phase == REQUEST_CLASSIFY);
+    if (context_check(q->owner->context, &e) != 0) {
+        finish_error(q, &e);
+    } else {
+        classify(q);
+    }
+}
+
 void requests_submit(struct requests *rs, struct replica_request *q)
 {
     bool was_deferring = rs->defers_answers; /* calls nest: a request in parts submits its parts */
@@ -1006,21 +1065,17 @@ void requests_submit(struct requests *rs, struct replica_request *q)
 
     rs->defers_answers = true;
     if (context_check(rs->context, &e) != 0 ||
-        (!is_decoded && command_decode(q->command, q->len, &q->decoded, &e) != 0)) {
+        (!is_decoded && command_decode_head(q->command, q->len, &q->decoded, &e) != 0)) {
         finish_error(q, &e);
     } else if (q->decoded.op == COMMAND_MEMBER) {
         finish_code(q, Q_INVALID, "a change of members is no client command");
-    } else if ((q->decoded.flags & COMMAND_DRY) == 0 && vacuum_statement_works(&q->decoded)) {
-        send_split(q);
-    } else if (q->decoded.op == COMMAND_SQL_REQUEST && (q->level != READ_STRONG || q->spill != NULL) &&
-               can_classify(rs)) {
+    } else if (is_scanned_on_thread(q)) {
         q->phase = REQUEST_CLASSIFY;
-        q->work = (struct env_work){.run = classify_on_thread, .done = on_classified, .thread = ENV_REQUEST};
+        q->work = (struct env_work){.run = scan_on_thread, .done = on_scanned, .thread = ENV_REQUEST};
         env_run(rs->context->env, &q->work);
     } else {
-        q->only_reads = command_reads(q->decoded.op);
-        q->reads = q->only_reads && q->level != READ_STRONG;
-        route(q);
+        scan_statements(q, is_decoded);
+        classify(q);
     }
     rs->defers_answers = was_deferring;
 }

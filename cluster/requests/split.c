@@ -99,9 +99,7 @@ static size_t part_max(size_t part_bytes)
     return part_bytes < SPLIT_BYTES ? part_bytes : SPLIT_BYTES;
 }
 
-/* A part also carries the permissions and the sender, so it can be too large itself. Its statements fit into
- * one part, so it is not split again. */
-bool split_is_allowed(const struct command *command, size_t part_bytes)
+bool split_is_allowed(const struct command *command)
 {
     struct cursor next = command->statement;
 
@@ -115,8 +113,15 @@ bool split_is_allowed(const struct command *command, size_t part_bytes)
             return false;
         }
     }
+    return true;
+}
+
+/* A part also carries the permissions and the sender, so it can be too large itself. Its statements fit into
+ * one part, so it is not split again. */
+bool split_has_parts(const struct command *command, size_t part_bytes)
+{
     return command->statements > COMMAND_STATEMENTS_ENTRY_MAX ||
-           (size_t)(next.p - command->statement.p) > part_max(part_bytes);
+           cursor_left(&command->statement) > part_max(part_bytes);
 }
 
 /* Encodes the statements of WHOLE from FROM to S->next as a command of the same sender. */
@@ -339,7 +344,7 @@ int split_send(struct list *splits, const struct request_sender *by, struct repl
     s->timeout_ms = whole->timeout_ms;
     s->part_bytes = part_max(part_bytes);
     s->progress_ms = env_now_ms(by->context->env);
-    s->vacuums = by->vacuum != NULL && vacuum_statement_works(&whole->decoded);
+    s->vacuums = by->vacuum != NULL && whole->vacuums;
     s->wait.done = on_vacuumed;
     list_init(&s->wait.link);
     buf_init(&s->command, SIZE_MAX);

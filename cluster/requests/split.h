@@ -12,10 +12,12 @@
 
 enum { SPLIT_BYTES = 512 * 1024 }; /* the limit of a part, unless it is one longer statement */
 
-/* True if COMMAND may be split, and would have at least two parts of PART_BYTES. It may be split if it is not
- * a transaction, has no idempotency key, and has no statement that changes how later ones run, or that reads
- * the counters of earlier ones. */
-bool split_is_allowed(const struct command *command, size_t part_bytes);
+/* True if COMMAND may be split: it has several statements, is not a transaction, has no idempotency key, and
+ * has no statement that changes how later ones run, or that reads the counters of earlier ones. Any thread.
+ */
+bool split_is_allowed(const struct command *command);
+/* True if COMMAND, which may be split, would have at least two parts of PART_BYTES. */
+bool split_has_parts(const struct command *command, size_t part_bytes);
 /* Like large_send() (large.h). If statements were done before an error, the error is Q_UNKNOWN, and its text
  * gives their number. */
 int split_send(struct list *splits, const struct request_sender *by, struct replica_request *whole,

@@ -72,6 +72,37 @@ int attempt_seal(struct attempt *a, bool writes, uint32_t step, struct error *e)
     return buf_check(&a->command, "the command", e);
 }
 
+static void run_encode(struct env_work *work)
+{
+    struct attempt *a = CONTAINER_OF(work, struct attempt, work);
+
+    if (a->encode(a, &a->encode_error) == 0) {
+        a->encode_error.code = Q_OK;
+    }
+}
+
+static void on_encoded(struct env_work *work)
+{
+    struct attempt *a = CONTAINER_OF(work, struct attempt, work);
+
+    a->encoded(a, a->encode_error.code != Q_OK ? &a->encode_error : NULL);
+}
+
+void attempt_encode(struct attempt *a, size_t bytes, int (*encode)(struct attempt *a, struct error *e),
+                    void (*encoded)(struct attempt *a, const struct error *failed))
+{
+    buf_clear(&a->command);
+    a->encode = encode;
+    a->encoded = encoded;
+    if (bytes > a->context->config->split_bytes) {
+        a->work = (struct env_work){.run = run_encode, .done = on_encoded, .thread = ENV_REQUEST};
+        env_run(a->context->env, &a->work);
+    } else {
+        run_encode(&a->work);
+        on_encoded(&a->work);
+    }
+}
+
 int attempt_conflict(struct attempt *a, enum replay replay, struct error *e)
 {
     a->replay = replay == REPLAY_NO_ANSWER ? replay : REPLAY_NONE;

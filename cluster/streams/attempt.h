@@ -5,7 +5,7 @@
  * stream, the request's number and the step. So a repeat finds the first answer on any node, even after a
  * change of leader. An attempt that skips a write also takes its key (skip_record.h).
  *
- * Threads: loop only. */
+ * Threads: loop only, except for the ENCODE of attempt_encode(). */
 #ifndef QUORATE_CLUSTER_STREAMS_ATTEMPT_H
 #define QUORATE_CLUSTER_STREAMS_ATTEMPT_H
 
@@ -30,6 +30,10 @@ struct attempt {
     uint32_t step;        /* the step whose key is being taken */
     uint64_t deadline_ms; /* for taking that key */
     void (*recalled)(struct attempt *a, const struct cursor *result, const struct error *failed);
+    struct env_work work; /* runs ENCODE, which sets ENCODE_ERROR */
+    struct error encode_error;
+    int (*encode)(struct attempt *a, struct error *e);
+    void (*encoded)(struct attempt *a, const struct error *failed);
 };
 
 /* BODY is kept. SUMMARY describes its steps. MAX limits the bytes of the outcomes. */
@@ -44,6 +48,12 @@ void attempt_note_index(struct attempt *a, uint64_t index);
 /* Completes the SQL command in A's buffer: adds the rights and, if it WRITES, the key of STEP and the sender.
  * Errors: Q_NOMEM. */
 int attempt_seal(struct attempt *a, bool writes, uint32_t step, struct error *e);
+
+/* Calls ENCODE, which writes a command of about BYTES into A's buffer and seals it, and then ENCODED, with
+ * its error or NULL. For a small command, both are called inside this function. For a large one, ENCODE runs
+ * on a thread: on the loop it would delay the heartbeats for longer than an election timeout. */
+void attempt_encode(struct attempt *a, size_t bytes, int (*encode)(struct attempt *a, struct error *e),
+                    void (*encoded)(struct attempt *a, const struct error *failed));
 
 /* Checks with a linearizable read whether an earlier attempt has done the write of STEP. RECALLED may be
  * called inside this function. It gets the write's RESULT (borrowed), or NULL if there was no such write, or

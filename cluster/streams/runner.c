@@ -331,23 +331,21 @@ static void runner_submit(struct runner *r)
     requests_submit(a->context->requests, &a->request);
 }
 
-/* Sends COUNT statements, which begin at STEPS, as one command. READS is true if it must not write. */
-static void send_steps(struct runner *r, struct cursor steps, uint32_t count, bool reads)
+/* May run on a thread. */
+static int encode_steps(struct attempt *a, struct error *e)
 {
-    struct attempt *a = &r->part.attempt;
-    struct cursor again = steps;
+    struct runner *r = runner_of(a);
+    struct cursor steps = r->steps, again = steps;
+    uint32_t count = r->batch > 0 ? r->batch : 1;
     bool only_reads = true, surely_writes = false;
     struct step step;
-    struct error e;
 
     for (uint32_t i = 0; i < count && steps_next(&again, &step); i++) {
         only_reads = only_reads && (step.kind == STEP_READ || (step.options & STEP_DESCRIBES) != 0);
         surely_writes = surely_writes || step.kind == STEP_WRITE;
     }
-    r->writes = !reads && !only_reads &&
+    r->writes = !r->is_read_only && !only_reads &&
                 (stream_run_may_write(&a->run) || stream_run_may_call(&a->run, steps, count));
-    r->sent = stream_run_mark(&a->run);
-    buf_clear(&a->command);
     command_put_sql(&a->command, r->writes ? COMMAND_SQL_REQUEST : COMMAND_SQL_QUERY,
                     r->batch > 0 ? COMMAND_TRANSACTION : 0, count);
     for (uint32_t i = 0; i < count && steps_next(&steps, &step); i++) {
@@ -355,10 +353,7 @@ static void send_steps(struct runner *r, struct cursor steps, uint32_t count, bo
     }
     const struct command_stream settings = stream_run_settings(&a->run, &step);
     command_add_stream(&a->command, &settings);
-    if (attempt_seal(a, r->writes, a->run.number, &e)) {
-        runner_finish(r, &e);
-        return;
-    }
+    TRY(attempt_seal(a, r->writes, a->run.number, e));
     surely_writes = surely_writes && r->writes; /* saves compiling it on a reader first */
     a->request = (struct replica_request){
         .command = a->command.data,
@@ -369,10 +364,30 @@ static void send_steps(struct runner *r, struct cursor steps, uint32_t count, bo
         .abandoned = r->abandoned != NULL ? is_abandoned : NULL,
         .done = on_answer,
     };
+    return 0;
+}
+
+static void on_steps_encoded(struct attempt *a, const struct error *failed)
+{
+    struct runner *r = runner_of(a);
+
+    if (failed != NULL) {
+        runner_finish(r, failed);
+        return;
+    }
+    r->sent = stream_run_mark(&a->run);
     r->unknown = false;
     r->renewals = 0;
     r->deadline_ms = env_now_ms(a->context->env) + a->body->timeout_ms;
     runner_submit(r);
+}
+
+/* Sends the batch or the single statement at the start of STEPS as one command. */
+static void send_steps(struct runner *r, struct cursor steps, bool is_read_only)
+{
+    r->steps = steps;
+    r->is_read_only = is_read_only;
+    attempt_encode(&r->part.attempt, cursor_left(&steps), encode_steps, on_steps_encoded);
 }
 
 /* PART has not committed. Returns true if another attempt could commit it, or if the attempts could differ in
@@ -432,9 +447,9 @@ static void runner_continue(struct runner *r)
     bool begins = step.kind == STEP_BEGIN || step.kind == STEP_BEGIN_READONLY;
     r->batch = begins ? steps_batch(behind, a->run.number) : 0;
     if (r->batch > 0) {
-        send_steps(r, behind, r->batch, step.kind == STEP_BEGIN_READONLY);
+        send_steps(r, behind, step.kind == STEP_BEGIN_READONLY);
     } else if (step_is_statement(step.kind)) {
-        send_steps(r, a->run.left, 1, false);
+        send_steps(r, (struct cursor){.p = a->run.left.p, .end = step.bytes.end}, false);
     } else {
         transactions_run(a->context->transactions, &r->part);
     }

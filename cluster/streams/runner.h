@@ -34,10 +34,12 @@ struct runner {
     bool (*abandoned)(const struct runner *);
 
     /* Private. */
-    uint32_t batch;    /* the number of statements if the command in progress is a batch, else 0 */
-    bool writes;       /* true if that command has a key */
-    bool unknown;      /* true if an earlier submission of it has an unknown outcome */
-    unsigned renewals; /* of DEADLINE_MS, after a leader has failed during that command */
+    uint32_t batch;      /* the number of statements if the command in progress is a batch, else 0 */
+    struct cursor steps; /* begins with the statements of that command */
+    bool is_read_only;   /* true if that command must not write */
+    bool writes;         /* true if that command has a key */
+    bool unknown;        /* true if an earlier submission of it has an unknown outcome */
+    unsigned renewals;   /* of DEADLINE_MS, after a leader has failed during that command */
     uint64_t deadline_ms;
     struct stream_run_mark sent; /* the state of the run before that command */
     bool may_differ;             /* true if a step so far may end differently in another attempt */

@@ -8,6 +8,8 @@
  * once, on the loop, and never inside replica_submit_stream(). */
 struct stream_request {
     struct stream_request_body body; /* its cursors are kept until DONE */
+    /* Optional: the result of steps_check(). A caller with large steps checks them on a thread. */
+    const struct steps_summary *summary;
     /* Optional: takes the rows of large reads outside of transactions (result_spill.h). */
     struct result_spill *spill;
     void (*done)(struct stream_request *, const struct stream_answer *);

@@ -321,7 +321,10 @@ void streams_submit(struct streams *s, struct stream_request *request)
     q->submitting = true;
     buf_init(&q->bytes, STREAM_REQUEST_BYTES_MAX + 64 * 1024);
     list_push(&s->under_way, &q->link);
-    if (steps_check(request->body.steps, &q->summary, &e)) {
+    if (request->summary != NULL) {
+        q->summary = *request->summary;
+    }
+    if (request->summary == NULL && steps_check(request->body.steps, &q->summary, &e)) {
         streams_fail(q, &e);
     } else {
         route(q);

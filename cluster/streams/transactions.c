@@ -95,7 +95,7 @@ enum state {
     /* It is in the list of blocked transactions until a majority confirms the leader. It may be stopped. */
     CONFIRMING,
     /* It has left the drain. If it is concurrent, commits.h has its COMMIT. The leader is confirmed as in
-       IDLE. */
+     * IDLE. If it is exclusive, a thread may read OPEN to encode the COMMIT. */
     COMMITTING,
     /* It has ended, and has no request, turn, lock or place. A thread uses OPEN. */
     DISCARDING,
@@ -156,6 +156,8 @@ struct led_transaction {
     uint64_t time_ms, disk_bytes; /* the inputs of WORK; END is its output */
     enum open_transaction_end end;
     struct commit check;
+    uint8_t commit_version; /* the input of encode_commit(); DECODED is its output */
+    struct command decoded;
     struct trials_command commit;
     struct large_commit *large; /* NULL if the COMMIT fits into one entry */
 };
@@ -615,22 +617,31 @@ static int push_commit(struct led_transaction *t, const struct command *decoded,
     return trials_push(c->trials, &t->commit, decoded, e);
 }
 
-/* A COMMIT is never withdrawn, so this node knows its outcome for as long as it is the leader. */
-static void send_commit(struct led_transaction *t)
+static struct led_transaction *transaction_of(struct attempt *a)
 {
-    const struct open_transaction_work work = open_transaction_work(t->open);
-    struct attempt *a = &t->part->attempt;
-    struct batcher_answer refused = {.result = NULL};
-    struct buf answer = {.max = SIZE_MAX};
-    struct command decoded;
+    return CONTAINER_OF(a, struct transaction_part, attempt)->transaction;
+}
 
-    assert(t->state == COMMITTING);
+/* May run on a thread. */
+static int encode_commit(struct attempt *a, struct error *e)
+{
+    struct led_transaction *t = transaction_of(a);
+    struct buf answer = {.max = SIZE_MAX};
+
     put_answer(t->part, &answer);
-    buf_clear(&a->command);
-    open_transaction_put_commit(t->open, command_version_next(a->context),
+    open_transaction_put_commit(t->open, t->commit_version,
                                 cursor_of(answer.data, answer.failed == Q_OK ? answer.len : 0), &a->command);
     buf_close(&answer);
-    int rv = attempt_seal(a, true, t->part->key_step, &refused.error);
+    TRY(attempt_seal(a, true, t->part->key_step, e));
+    return command_decode(a->command.data, a->command.len, &t->decoded, e);
+}
+
+static void on_commit_encoded(struct attempt *a, const struct error *failed)
+{
+    struct led_transaction *t = transaction_of(a);
+    const struct open_transaction_work work = open_transaction_work(t->open);
+    struct batcher_answer refused = {.result = NULL};
+
     t->commit = (struct trials_command){
         .bytes = a->command.data,
         .len = a->command.len,
@@ -644,10 +655,26 @@ static void send_commit(struct led_transaction *t)
         .wanted_commands = t->kind == CONCURRENT ? wanted_commands_of(t) : 0,
         .done = on_committed,
     };
-    if (rv != 0 || command_decode(a->command.data, a->command.len, &decoded, &refused.error) != 0 ||
-        push_commit(t, &decoded, &refused.error) != 0) {
-        on_committed(&t->commit, &refused);
+    bool is_too_late = !is_in_its_term(t); /* the next leader may have told the client of a rollback */
+    if (is_too_late) {
+        refused.error = not_leader;
+    } else if (failed != NULL) {
+        refused.error = *failed;
+    } else if (push_commit(t, &t->decoded, &refused.error) == 0) {
+        return;
     }
+    on_committed(&t->commit, &refused);
+}
+
+/* A COMMIT is never withdrawn, so this node knows its outcome for as long as it is the leader. A concurrent
+ * one fits into an entry, and is encoded at once: it must reach the log in the order of the checks. */
+static void send_commit(struct led_transaction *t)
+{
+    size_t bytes = t->kind == EXCLUSIVE ? open_transaction_work(t->open).bytes : 0;
+
+    assert(t->state == COMMITTING);
+    t->commit_version = command_version_next(t->owner->context);
+    attempt_encode(&t->part->attempt, bytes, encode_commit, on_commit_encoded);
 }
 
 /* Fails the COMMIT of a concurrent transaction, which ends the transaction. */

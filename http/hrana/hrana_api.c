@@ -29,6 +29,8 @@ struct hrana_request {
     char sender[COMMAND_SENDER_MAX];
     struct cursor outcomes;
     struct buf kept_outcomes; /* a copy of the statements' results, to render on another thread */
+    struct steps_summary summary;
+    bool has_summary; /* false if the steps are invalid, which the replica then reports */
     bool has_key, may_have_written;
     bool by_name; /* true if the account was admitted only because it may call specific procedures */
     /* The permissions that the request needs. They are derived from its statements if the account may only
@@ -237,6 +239,7 @@ static void hrana_api_submit(struct hrana_request *h)
                  .level = READ_LINEARIZABLE,
                  .timeout_ms = params_change_timeout_ms(r, api->config.request_timeout_ms),
                  .requester = exchange_requester(api, r)},
+        .summary = h->has_summary ? &h->summary : NULL,
         .done = on_done,
         .abandoned = is_abandoned,
     };
@@ -250,8 +253,7 @@ static void hrana_api_submit(struct hrana_request *h)
 /* Returns the permissions that STEPS need. Statements that begin or end a transaction need none. */
 static uint32_t needed_by(struct cursor steps)
 {
-    struct steps_summary summary;
-    uint32_t needed = steps_check(steps, &summary, NULL) != 0 ? RIGHT_QUERY : 0;
+    uint32_t needed = 0;
     struct step step;
 
     while (steps_next(&steps, &step)) {
@@ -265,12 +267,14 @@ static int hrana_api_parse(void *x, struct error *e)
     struct hrana_request *h = deferred_of(x);
     size_t n;
     const void *body = http_body(h->x.http, &n);
-    int rv = pipeline_parse(&h->pipeline, body, n, e);
 
-    if (rv == 0 && h->by_name) {
-        h->needed = needed_by(cursor_of(h->pipeline.steps.bytes.data, h->pipeline.steps.bytes.len));
+    TRY(pipeline_parse(&h->pipeline, body, n, e));
+    const struct cursor steps = cursor_of(h->pipeline.steps.bytes.data, h->pipeline.steps.bytes.len);
+    h->has_summary = steps_check(steps, &h->summary, NULL) == 0;
+    if (h->by_name) {
+        h->needed = needed_by(steps) | (h->has_summary ? 0 : RIGHT_QUERY);
     }
-    return rv;
+    return 0;
 }
 
 static void on_parsed(void *x, const struct error *failed)

@@ -119,18 +119,52 @@ int command_check_text(const struct cursor *sql, struct error *e)
     return !utf8_valid(sql->p, n) ? error_set(e, Q_INVALID, "the SQL text is not UTF-8") : 0;
 }
 
+/* Returns the size of the value at P, of which LEFT bytes exist, at least one. A bad value has more. */
+static uint64_t value_size(const uint8_t *p, size_t left)
+{
+    switch (*p) {
+    case VALUE_NULL: return 1;
+    case VALUE_INTEGER:
+    case VALUE_REAL: return 1 + 8;
+    case VALUE_TEXT:
+    case VALUE_BLOB: return left > 4 ? 1 + 4 + (uint64_t)get_le32(p + 1) : UINT64_MAX;
+    default: return UINT64_MAX;
+    }
+}
+
+/* Moves C past COUNT parameters. Returns true if they follow the format. A command may have millions, and
+ * command_parameter() takes five times as long for each. */
+static bool skip_parameters(struct cursor *c, uint32_t count)
+{
+    size_t at = 0, len = cursor_left(c);
+    bool has_nul = false;
+
+    for (; count > 0 && len - at > 4; count--) {
+        uint32_t name = get_le32(c->p + at);
+
+        at += 4;
+        if (name >= len - at) {
+            break;
+        }
+        if (name > 0) {
+            has_nul = has_nul || memchr(c->p + at, 0, name) != NULL;
+            at += name;
+        }
+        uint64_t value = value_size(c->p + at, len - at);
+        if (value > len - at) {
+            break;
+        }
+        at += value;
+    }
+    c->bad = c->bad || count > 0;
+    return cursor_bytes(c, at) != NULL && !has_nul;
+}
+
 static bool check_parameters(struct cursor *c)
 {
     uint32_t parameters = cursor_u32(c);
-    bool good = !c->bad && parameters <= COMMAND_PARAMETERS_MAX;
 
-    for (uint32_t i = 0; good && i < parameters; i++) {
-        struct cursor name = cursor_blob(c);
-
-        value_get(c);
-        good = !c->bad && memchr(name.p, 0, cursor_left(&name)) == NULL;
-    }
-    return good;
+    return parameters <= COMMAND_PARAMETERS_MAX && skip_parameters(c, parameters);
 }
 
 bool command_check_statement(struct cursor *c)
@@ -152,11 +186,13 @@ static bool check_shared_statement(struct cursor *c, size_t before)
     return n <= distance && distance <= before && check_parameters(c);
 }
 
-static int check_statements(struct cursor c, uint32_t statements, bool shares, struct error *e)
+int command_check_statements(const struct command *command, struct error *e)
 {
+    struct cursor c = command->statement;
     const uint8_t *first = c.p;
+    bool shares = (command->flags & COMMAND_CHECKED) != 0;
 
-    for (uint32_t i = 0; i < statements; i++) {
+    for (uint32_t i = 0; i < command->statements; i++) {
         if (!(shares && has_shared_text(&c) ? check_shared_statement(&c, (size_t)(c.p - first))
                                             : command_check_statement(&c))) {
             return corrupt(e);
@@ -260,7 +296,7 @@ static int get_sql(struct cursor *c, struct command *command, struct error *e)
     if (c->bad || command->statements < 1 || (command->statements > COMMAND_STATEMENTS_MAX && !is_checked)) {
         return corrupt(e);
     }
-    return check_statements(*c, command->statements, is_checked, e);
+    return 0;
 }
 
 static int get_recount(struct cursor *c, struct recount_command *recount, struct error *e)
@@ -447,7 +483,7 @@ static int get_trailers(struct cursor *c, struct command *command, struct error 
     return 0;
 }
 
-int command_decode(const void *p, size_t n, struct command *ret_command, struct error *e)
+int command_decode_head(const void *p, size_t n, struct command *ret_command, struct error *e)
 {
     struct error mine;
     struct cursor c = cursor_of(p, n);
@@ -479,6 +515,16 @@ int command_decode(const void *p, size_t n, struct command *ret_command, struct 
     return 0;
 }
 
+int command_decode(const void *p, size_t n, struct command *ret_command, struct error *e)
+{
+    struct command command;
+
+    TRY(command_decode_head(p, n, &command, e));
+    TRY(command_check_statements(&command, e));
+    *ret_command = command;
+    return 0;
+}
+
 static struct cursor get_shared_text(struct cursor *statement)
 {
     const uint8_t *at = statement->p;
@@ -494,10 +540,7 @@ struct command_sql command_statement(struct cursor *statement)
 
     sql.parameters = cursor_u32(statement);
     sql.parameter = *statement;
-    for (uint32_t i = 0; i < sql.parameters; i++) {
-        struct cursor name;
-        command_parameter(statement, &name);
-    }
+    skip_parameters(statement, sql.parameters);
     return sql;
 }
 

@@ -21,7 +21,7 @@ static bool is_among_separable(const struct command *command)
     struct cursor next = command->statement;
     bool found = false, sets = false, cut = false;
 
-    /* This runs on the event loop, and there may be hundreds of thousands of statements. */
+    /* This may run on the event loop, and there may be hundreds of thousands of statements. */
     for (uint32_t i = 0; i < command->statements && !found; i++) {
         found = vacuum_statement_is(command_statement(&next).sql);
     }

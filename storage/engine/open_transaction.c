@@ -184,6 +184,7 @@ struct open_transaction_work open_transaction_work(const struct open_transaction
                                           .instructions = t->trail.cost.instructions,
                                           .elapsed_ns = t->trail.cost.elapsed_ns,
                                           .rows_affected = t->trail.cost.rows_affected,
+                                          .bytes = t->trail.kept_bytes,
                                           .memory = t->memory,
                                           .disk_bytes = DISK_COPIES * (t->memory + t->written + t->freed),
                                           .needs_trial = t->feeds == FEEDS_SOME || t->has_heavy_call,

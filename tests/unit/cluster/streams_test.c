@@ -90,9 +90,8 @@ static void expect_rows(const char *shown)
                  shown);
 }
 
-static int set_up(void **state)
+static int set_up_clients(void)
 {
-    cluster_set_up_encrypted(state);
     leader = cluster_settled();
     follower = cluster_follower(0);
     other = cluster_follower(1);
@@ -100,6 +99,12 @@ static int set_up(void **state)
     b = (struct streamer){.stream.id = {2}, .request.body.timeout_ms = TIMEOUT_MS};
     assert_int_equal(run(&a, follower, "CREATE TABLE t (x UNIQUE); INSERT INTO t VALUES (1)"), 0);
     return 0;
+}
+
+static int set_up(void **state)
+{
+    cluster_set_up_encrypted(state);
+    return set_up_clients();
 }
 
 CLUSTER_TEST(a_write_waits_for_the_open_transaction_and_a_put_does_not, set_up)
@@ -553,6 +558,136 @@ CLUSTER_TEST(the_statements_behind_a_begin_that_got_no_turn_do_not_run_alone, se
     assert_int_equal(run_without_turn("BEGIN IMMEDIATE"), SQLITE_BUSY);
     assert_int_equal(a.stream.phase, STREAM_AUTOCOMMIT);
     expect_rows("rows 1,3");
+}
+
+/* ---- large commands ---- */
+
+enum { SPLIT_BYTES = 512 };
+
+static const struct env_ops *real_ops;
+static struct env_work *held;
+
+static void lower_split_bytes(UNUSED struct group_node *node, struct replica_config *config)
+{
+    config->split_bytes = SPLIT_BYTES;
+}
+
+static int set_up_large(UNUSED void **state)
+{
+    cluster_new(11);
+    cluster.tune = lower_split_bytes;
+    group_init(&cluster, cluster.sim, 3);
+    return set_up_clients();
+}
+
+static const char *large_insert(void)
+{
+    static char sql[2 * SPLIT_BYTES];
+
+    snprintf(sql, sizeof sql, "INSERT INTO t VALUES (%*d)", SPLIT_BYTES, 2);
+    return sql;
+}
+
+static void run_or_hold(struct env *env, struct env_work *work)
+{
+    if (work->thread == ENV_REQUEST) {
+        held = work;
+        env->ops = real_ops;
+    } else {
+        real_ops->run(env, work);
+    }
+}
+
+/* The leader's next work for a thread of requests does not run, and is kept in HELD. */
+static void hold_next_work(void)
+{
+    static struct env_ops ops;
+
+    real_ops = leader->env->ops;
+    ops = *real_ops;
+    ops.run = run_or_hold;
+    leader->env->ops = &ops;
+    held = NULL;
+}
+
+static void send_and_hold(struct group_node *node, const char *sql)
+{
+    hold_next_work();
+    send(&a, node, sql);
+    CLUSTER_UNTIL(held != NULL);
+}
+
+/* Other clients are served, and the large write is not done. Then runs the HELD work. */
+static void expect_service(void)
+{
+    cluster_run_ms(TURN_MS + 1000);
+    expect_done(ask_put(&client.a, follower, "key", "value"));
+    expect_rows("rows 1");
+    env_run(leader->env, held);
+}
+
+CLUSTER_TEST(the_leader_serves_others_while_it_encodes_and_scans_a_large_write, set_up_large)
+{
+    send_and_hold(leader, large_insert());
+    expect_service();
+    hold_next_work();
+    CLUSTER_UNTIL(held != NULL);
+    expect_service();
+
+    assert_int_equal(code_of(&a), 0);
+    expect_rows("rows 1,2");
+}
+
+CLUSTER_TEST(a_large_command_that_ends_early_is_refused, set_up_large)
+{
+    expect_done(ask_sql(&client.a, leader, COMMAND_SQL_EXECUTE, large_insert()));
+
+    ask_bytes(&client.b, leader, client.a.command.data, client.a.command.len - 1);
+
+    expect_failed(&client.b, Q_CORRUPT, NULL);
+}
+
+CLUSTER_TEST(the_leader_serves_others_while_it_encodes_a_large_commit, set_up_large)
+{
+    run(&a, leader, "BEGIN");
+    run(&a, leader, large_insert());
+
+    send_and_hold(leader, "COMMIT");
+    expect_service();
+
+    assert_int_equal(code_of(&a), 0);
+    expect_rows("rows 1,2");
+}
+
+CLUSTER_TEST(a_commit_that_was_encoded_beyond_its_term_is_not_stored, set_up_large)
+{
+    run(&a, follower, "BEGIN");
+    run(&a, follower, large_insert());
+    send_and_hold(follower, "COMMIT");
+    cluster_cut(leader, true);
+    assert_int_equal(code_of(&a), SQLITE_ABORT);
+    cluster_cut(leader, false);
+    assert_int_equal(cluster_transfer(cluster_settled(), status_of(leader).id).code, Q_OK);
+    CLUSTER_UNTIL(cluster_leader() == leader);
+
+    env_run(leader->env, held);
+    cluster_run_ms(TIMEOUT_MS);
+
+    expect_rows("rows 1");
+}
+
+CLUSTER_TEST(a_node_can_stop_while_it_encodes_a_commit, set_up_large)
+{
+    run(&a, follower, "BEGIN");
+    run(&a, follower, large_insert());
+    send_and_hold(follower, "COMMIT");
+    env_run(leader->env, held);
+
+    cluster_stop(leader);
+
+    bool has_committed = code_of(&a) == 0;
+    cluster_settled();
+    expect_rows(has_committed ? "rows 1,2" : "rows 1");
 }
 
 /* ---- the age of keys ---- */
