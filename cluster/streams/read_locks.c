@@ -8,7 +8,9 @@
 #include "storage/command/token.h"
 #include "storage/execute/row_ids.h"
 
-enum { CREDIT_FULL = 255, STEPS_LOOKED_AT = 64 };
+enum { CREDIT_FULL = 255 };
+/* The loop reads only the start of a request and of each text. A missed lock can only cause a conflict. */
+enum { STEPS_LOOKED_AT = 64, TEXT_LOOKED_AT = 16 * 1024 };
 /* A rank credit above these values counts down the INSERTs without a rank until the table is no longer
  * locked. */
 enum { RANKS_UNKNOWN, RANKS_NONE };
@@ -82,15 +84,16 @@ static const struct text_habit *habit_of(struct read_locks *l, const struct step
     struct text_habit *habit = &l->habit[text % READ_LOCKS_SLOTS];
 
     if (habit->text != text) {
-        uint32_t table = read_locks_table_of(sql);
+        struct cursor start = cursor_left(&sql) > TEXT_LOOKED_AT ? cursor_of(sql.p, TEXT_LOOKED_AT) : sql;
+        uint32_t table = read_locks_table_of(start);
 
         *habit = (struct text_habit){
             .text = text,
             .table = table,
             .credit = step->kind == STEP_READ ? table != 0 : has_returning(sql),
-            .inserts = token_first_is((const char *)sql.p, (const char *)sql.end, "insert replace"),
-            .sums = step->kind == STEP_READ && has_aggregate(sql),
-            .ranks = step->kind == STEP_READ && counts_lower_rows(sql)};
+            .inserts = token_first_is((const char *)start.p, (const char *)start.end, "insert replace"),
+            .sums = step->kind == STEP_READ && has_aggregate(start),
+            .ranks = step->kind == STEP_READ && counts_lower_rows(start)};
     }
     return habit;
 }

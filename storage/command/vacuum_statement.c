@@ -6,11 +6,13 @@
 bool vacuum_statement_is(struct cursor sql)
 {
     const char *at = (const char *)sql.p, *end = (const char *)sql.end;
-    struct token_statement first, second;
+    struct token t;
+    bool is_vacuum = token_next(&at, end, &t) && token_is(&t, "vacuum");
 
-    return token_first_is(at, end, "vacuum") && token_next_statement(&at, end, &first) &&
-           (first.words == 1 || (first.words == 2 && token_names(&first.word[1], "main"))) &&
-           !token_next_statement(&at, end, &second);
+    for (bool is_second = true; is_vacuum && token_next(&at, end, &t); is_second = false) {
+        is_vacuum = token_is_byte(&t, ';') || (is_second && token_names(&t, "main"));
+    }
+    return is_vacuum;
 }
 
 /* True if VACUUM is one of several statements that may run in pieces: they are not a transaction, have no

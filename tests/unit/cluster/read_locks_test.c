@@ -74,6 +74,18 @@ TEST_CASE(a_sum_over_a_table_that_was_written_waits_longer)
     assert_int_equal(wait_ms(SUM_UP, "SELECT 1"), READ_LOCKS_PATIENT_ALL_MS);
 }
 
+TEST_CASE(only_the_start_of_a_long_text_decides_its_lock)
+{
+    static char sql[100000];
+
+    reset();
+    snprintf(sql, sizeof sql, "%s %90000s", READ_ONE, "LIMIT 1");
+    assert_int_equal(wait_ms(sql, NULL), READ_LOCKS_HOLDER_MS);
+    reset();
+    snprintf(sql, sizeof sql, "SELECT balance %90000s", "FROM account");
+    assert_int_equal(wait_ms(sql, NULL), 0);
+}
+
 TEST_CASE(inserts_wait_for_each_other_only_if_transactions_rank_their_rows)
 {
     reset();
