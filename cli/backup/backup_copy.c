@@ -127,22 +127,29 @@ static uint64_t applied(const struct node_view *n)
     return answer_number(n->own, "applied");
 }
 
-/* Chooses the node to copy from; NULL if none is ready. FROM "follower" means the most advanced ready
- * follower that is at most LAG_MAX entries behind the leader. "leader" means the leader. "any" prefers such a
- * follower to the leader. */
-static const struct node_view *backup_create_choose(const struct cluster_view *view, const char *from)
+static bool serves_index(const struct node_view *n, uint64_t index)
+{
+    return n != NULL && serves(n) && applied(n) >= index;
+}
+
+/* Chooses the node to copy from, among the ready nodes that have applied INDEX; NULL if there is none. FROM
+ * "follower" means the most advanced follower that is at most LAG_MAX entries behind the leader. "leader"
+ * means the leader. "any" prefers such a follower to the leader. */
+static const struct node_view *backup_create_choose(const struct cluster_view *view, const char *from,
+                                                    uint64_t index)
 {
     const struct node_view *leader = cluster_view_leader(view), *best = NULL;
     uint64_t commit = leader != NULL ? answer_number(leader->own, "commit") : 0;
 
     for (unsigned i = 0; i < view->count && from[0] != 'l'; i++) {
         const struct node_view *n = &view->nodes[i];
-        if (serves(n) && n->id != view->leader && strcmp(answer_text(n->own, "state"), "follower") == 0 &&
-            commit <= applied(n) + LAG_MAX && (best == NULL || applied(n) > applied(best) + LEAD_MIN)) {
+        if (serves_index(n, index) && n->id != view->leader &&
+            strcmp(answer_text(n->own, "state"), "follower") == 0 && commit <= applied(n) + LAG_MAX &&
+            (best == NULL || applied(n) > applied(best) + LEAD_MIN)) {
             best = n;
         }
     }
-    return best == NULL && from[0] != 'f' && leader != NULL && serves(leader) ? leader : best;
+    return best == NULL && from[0] != 'f' && serves_index(leader, index) ? leader : best;
 }
 
 /* Returns the ids that select the cluster's backup folder, as node N reports them (place_owner()). They
@@ -188,7 +195,7 @@ static int choose_node(struct copy *c, struct error *e)
 
     if (c->only.count == 0) {
         rv = cluster_view_fetch(c->config->client, CLUSTER_VIEW_PROBE_MS, &view, e);
-        n = rv == 0 ? backup_create_choose(&view, from) : NULL;
+        n = rv == 0 ? backup_create_choose(&view, from, 0) : NULL;
     } else {
         rv = cluster_view_ask(c->config->client, c->only.url[0], CLUSTER_VIEW_PROBE_MS, &view, e);
     }
@@ -307,6 +314,36 @@ static bool should_leave_node(const struct copy *c)
     return hangs;
 }
 
+/* True if the source node reports that it is fenced, or has not applied the entries that the backup needs. */
+static bool is_source_behind(const struct copy *c)
+{
+    json_t *own = ask_for_status(c);
+    bool is_behind = own != NULL && (answer_flag(own, "fenced") || answer_number(own, "applied") < c->index);
+
+    json_decref(own);
+    return is_behind;
+}
+
+/* Replaces a source node that is behind, if another node can take the snapshot now. A node that was ready
+ * when it was chosen may never catch up, for example if it has lost its connection to the leader. */
+static void replace_source_if_behind(struct copy *c)
+{
+    const struct node_view *n = NULL;
+    struct cluster_view view = {0};
+    struct error ignored;
+
+    if (!c->has_spare || c->only.count > 0 || !is_source_behind(c)) {
+        return;
+    }
+    if (cluster_view_fetch(c->config->client, CLUSTER_VIEW_PROBE_MS, &view, &ignored) == 0) {
+        n = backup_create_choose(&view, c->config->from, c->index);
+    }
+    if (n != NULL) {
+        note_node(c, &view, n);
+    }
+    cluster_view_close(&view);
+}
+
 /* True if the node has written more of a snapshot since the last call, or is catching up to the required log
  * index. */
 static bool is_taking(void *ctx)
@@ -317,7 +354,7 @@ static bool is_taking(void *ctx)
     bool applies = answer_number(own, "applied") < c->index && c->index <= answer_number(own, "commit");
     bool works = (bytes != 0 && bytes != c->taken_bytes) || applies || work_node_catches_up(own);
 
-    works = works && !work_disk_hangs(own);
+    works = works && !work_disk_hangs(own) && !answer_flag(own, "fenced");
     c->taken_bytes = bytes != 0 ? bytes : c->taken_bytes;
     json_decref(own);
     return works;
@@ -385,9 +422,13 @@ static int take_snapshot(struct copy *c, struct error *e)
         }
         clock_pause(ASK_AGAIN_MS);
         if (work_limit_is_over(&limit, is_taking, c)) {
+            if (rv == Q_TIMEOUT && is_source_behind(c)) {
+                error_set(e, Q_TIMEOUT, "node %" PRIu64 " is still behind entry %" PRIu64, c->id, c->index);
+            }
             return error_append(e, " after %.1f s%s (--timeout)", (double)limit.ms / 1000,
                                 limit.is_default ? " without progress" : "");
         }
+        replace_source_if_behind(c);
     }
     return read_manifest(c, index, term, e);
 }
