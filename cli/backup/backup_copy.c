@@ -24,6 +24,7 @@ enum {
      * to hash. */
     LEAD_MIN = 100,
     ASK_AGAIN_MS = 200,
+    LEADER_WAIT_MS = 5000, /* long enough for several elections */
     /* The longest time that one request waits for the source node to take a snapshot. */
     TAKE_TURN_MS = 20000,
     /* The longest time that one request waits for a snapshot, if the node continues an unfinished snapshot
@@ -67,12 +68,16 @@ struct copy {
     /* The number of files last seen in chunks/. If it changes, the process that has locked the backup
      * directory is still working. */
     uint64_t files_seen;
+    /* The leader's commit index after the command began; 0 until a leader has reported it. A follower's own
+     * commit index can lack writes that are already acknowledged. */
+    uint64_t acknowledged;
     /* The next fields describe the node that the backup is copied from. */
     char url[ENDPOINT_MAX];
     uint64_t id, index; /* The source node's id, and the lowest log index that its snapshot may have. */
     /* LEADS is true if the source node is the leader. HAS_SPARE is true if another node could be the
      * source. */
     bool leads, has_spare;
+    bool is_alone; /* true if no other node is known, or --from names this one */
     unsigned command_version;
     uint64_t taken_bytes; /* bytes of the node's unfinished snapshot at the last poll */
     struct history_mark position;
@@ -127,29 +132,45 @@ static uint64_t applied(const struct node_view *n)
     return answer_number(n->own, "applied");
 }
 
-static bool serves_index(const struct node_view *n, uint64_t index)
+/* What a ready node needs to become the source of a backup. */
+struct needs {
+    uint64_t index; /* it has applied this log index */
+    bool room;      /* its disk is not full */
+};
+
+static bool meets(const struct node_view *n, struct needs needs)
 {
-    return n != NULL && serves(n) && applied(n) >= index;
+    return n != NULL && serves(n) && applied(n) >= needs.index && !(needs.room && work_disk_is_full(n->own));
 }
 
-/* Chooses the node to copy from, among the ready nodes that have applied INDEX; NULL if there is none. FROM
- * "follower" means the most advanced follower that is at most LAG_MAX entries behind the leader. "leader"
- * means the leader. "any" prefers such a follower to the leader. */
-static const struct node_view *backup_create_choose(const struct cluster_view *view, const char *from,
-                                                    uint64_t index)
+/* Returns the best node that meets NEEDS, or NULL. FROM "follower" means the most advanced follower that is
+ * at most LAG_MAX entries behind the leader. "leader" means the leader. "any" prefers such a follower to the
+ * leader. */
+static const struct node_view *best_source(const struct cluster_view *view, const char *from,
+                                           struct needs needs)
 {
     const struct node_view *leader = cluster_view_leader(view), *best = NULL;
     uint64_t commit = leader != NULL ? answer_number(leader->own, "commit") : 0;
 
     for (unsigned i = 0; i < view->count && from[0] != 'l'; i++) {
         const struct node_view *n = &view->nodes[i];
-        if (serves_index(n, index) && n->id != view->leader &&
+        if (meets(n, needs) && n->id != view->leader &&
             strcmp(answer_text(n->own, "state"), "follower") == 0 && commit <= applied(n) + LAG_MAX &&
             (best == NULL || applied(n) > applied(best) + LEAD_MIN)) {
             best = n;
         }
     }
-    return best == NULL && from[0] != 'f' && serves_index(leader, index) ? leader : best;
+    return best == NULL && from[0] != 'f' && meets(leader, needs) ? leader : best;
+}
+
+/* Chooses the node to copy from, among those that have applied INDEX; NULL if there is none. Nodes with a
+ * full disk come last, because the checkpoint before a snapshot may need room. */
+static const struct node_view *backup_create_choose(const struct cluster_view *view, const char *from,
+                                                    uint64_t index)
+{
+    const struct node_view *n = best_source(view, from, (struct needs){.index = index, .room = true});
+
+    return n != NULL ? n : best_source(view, from, (struct needs){.index = index});
 }
 
 /* Returns the ids that select the cluster's backup folder, as node N reports them (place_owner()). They
@@ -178,9 +199,55 @@ static void note_node(struct copy *c, const struct cluster_view *view, const str
     c->leads = n->id == view->leader;
     snprintf(c->url, sizeof c->url, "%s", n->url);
     c->position = owner_in(view, n);
+    c->is_alone = view->count == 1 || c->only.count > 0;
     c->has_spare = false;
     for (const struct node_view *other = view->nodes; other < view->nodes + view->count; other++) {
         c->has_spare |= other != n && serves(other) && !(followers_only && other->id == view->leader);
+    }
+}
+
+/* Sets c->acknowledged if VIEW has a ready leader of the source node's cluster. A leader is ready only after
+ * it has committed an entry of its own term, so its commit index includes the writes of all earlier leaders.
+ */
+static void note_acknowledged(struct copy *c, const struct cluster_view *view)
+{
+    const struct node_view *leader = cluster_view_leader(view);
+
+    if (leader == NULL || !serves(leader) || strcmp(answer_text(leader->own, "state"), "leader") != 0) {
+        return;
+    }
+    const struct history_mark leaders = place_owner(leader->own);
+    if (memcmp(leaders.cluster_id, c->position.cluster_id, sizeof leaders.cluster_id) == 0) {
+        c->acknowledged = answer_number(leader->own, "commit");
+    }
+}
+
+/* Asks the node that --from names, or else all nodes. */
+static int fetch_view(const struct copy *c, struct cluster_view *ret_view, struct error *e)
+{
+    return c->only.count > 0
+               ? cluster_view_ask(c->config->client, c->only.url[0], CLUSTER_VIEW_PROBE_MS, ret_view, e)
+               : cluster_view_fetch(c->config->client, CLUSTER_VIEW_PROBE_MS, ret_view, e);
+}
+
+/* Waits until a leader reports what is acknowledged. The wait is limited, because the last node of a cluster
+ * must still give a backup. */
+static void await_leader(struct copy *c)
+{
+    uint64_t until_ms = clock_ms() + LEADER_WAIT_MS;
+    struct error ignored;
+
+    while (c->acknowledged == 0 && clock_ms() < until_ms) {
+        struct cluster_view view = {0};
+
+        if (fetch_view(c, &view, &ignored) == 0) {
+            cluster_view_ask_others(c->config->client, CLUSTER_VIEW_PROBE_MS, &view);
+            note_acknowledged(c, &view);
+        }
+        cluster_view_close(&view);
+        if (c->acknowledged == 0) {
+            clock_pause(ASK_AGAIN_MS);
+        }
     }
 }
 
@@ -191,15 +258,12 @@ static int choose_node(struct copy *c, struct error *e)
     const char *from = c->config->from;
     const struct node_view *n = NULL;
     struct cluster_view view = {0};
-    int rv;
+    int rv = fetch_view(c, &view, e);
 
-    if (c->only.count == 0) {
-        rv = cluster_view_fetch(c->config->client, CLUSTER_VIEW_PROBE_MS, &view, e);
-        n = rv == 0 ? backup_create_choose(&view, from, 0) : NULL;
-    } else {
-        rv = cluster_view_ask(c->config->client, c->only.url[0], CLUSTER_VIEW_PROBE_MS, &view, e);
+    if (rv == 0 && c->only.count == 0) {
+        n = backup_create_choose(&view, from, 0);
     }
-    c->index = c->config->min_index;
+    c->index = MAX(c->config->min_index, c->acknowledged);
     for (unsigned i = 0; i < view.count; i++) {
         uint64_t commit = answer_number(view.nodes[i].own, "commit");
         c->index = commit > c->index ? commit : c->index;
@@ -221,6 +285,9 @@ static int choose_node(struct copy *c, struct error *e)
     }
     if (rv == 0) {
         note_node(c, &view, n);
+    }
+    if (rv == 0 && c->only.count == 0) {
+        note_acknowledged(c, &view);
     }
     cluster_view_close(&view);
     return rv;
@@ -332,7 +399,7 @@ static void replace_source_if_behind(struct copy *c)
     struct cluster_view view = {0};
     struct error ignored;
 
-    if (!c->has_spare || c->only.count > 0 || !is_source_behind(c)) {
+    if (c->is_alone || !is_source_behind(c)) {
         return;
     }
     if (cluster_view_fetch(c->config->client, CLUSTER_VIEW_PROBE_MS, &view, &ignored) == 0) {
@@ -409,7 +476,7 @@ static int take_snapshot(struct copy *c, struct error *e)
     work_limit_start(&limit);
     while ((rv = ask_to_take(c, work_limit_turn_ms(&limit, turn_ms), &again, &index, &term, e)) != 0) {
         if (!again) {
-            return rv;
+            return rv == Q_NO_SPACE ? error_wrap(e, "node %" PRIu64, c->id) : rv;
         }
         if ((rv != Q_TIMEOUT || clock_ms() >= stays_until_ms) && should_leave_node(c)) {
             return error_set(e, Q_UNKNOWN, "node %" PRIu64 " gives no snapshot: its disk hangs", c->id);
@@ -877,7 +944,14 @@ static int copy_and_prune(struct copy *c, struct error *e)
     }
     TRY(try_often(c, choose_node, e));
     TRY(open_directory(c, e));
+    await_leader(c);
     TRY(try_often(c, copy_snapshot, e));
+    if (c->acknowledged == 0) {
+        fprintf(stderr,
+                "warning: no ready leader answers, so the backup from node %" PRIu64
+                " may lack the newest writes\n",
+                c->id);
+    }
     return remove_older(c, e);
 }
 

@@ -21,15 +21,18 @@ static int vacuum_command_ask(struct client *client, const char *url, const char
     return answer_probe(client, url, method, "/v1/vacuum", 0, ret_state, e);
 }
 
-/* Finds the node that runs a vacuum already, or starts one on any node that can. RET_URL gets its URL. */
+/* Finds the node that runs a vacuum already, or starts one on any node that can. The leader is asked first,
+ * because another node may be cut off. RET_URL gets the node's URL. */
 static int vacuum_begin(struct client *client, const struct cluster_view *view, const char **ret_url,
                         json_t **ret_state, struct error *e)
 {
+    const struct node_view *leader = cluster_view_leader(view);
+    unsigned first = leader != NULL ? (unsigned)(leader - view->nodes) : 0;
     int rv = error_set(e, Q_NO_LEADER, "no node answers");
 
     for (unsigned i = 0; i < 2 * view->count; i++) {
         /* NOLINTNEXTLINE(clang-analyzer-core.DivideZero): without nodes the loop does not run */
-        const struct node_view *node = &view->nodes[i % view->count];
+        const struct node_view *node = &view->nodes[(first + i) % view->count];
         bool looks = i < view->count;
 
         if (!node->answered) {

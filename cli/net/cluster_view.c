@@ -179,6 +179,22 @@ static void add_silent(struct cluster_view *view, const char *url, const struct 
     }
 }
 
+void cluster_view_ask_others(struct client *c, uint64_t probe_ms, struct cluster_view *view)
+{
+    struct error why;
+
+    for (unsigned i = 0; i < view->count; i++) {
+        struct node_view *node = &view->nodes[i];
+        if (!node->answered && node->url[0] != 0 && node->error[0] == 0) {
+            char url[ENDPOINT_MAX];
+            snprintf(url, sizeof url, "%s", node->url);
+            if (probe(c, view, url, probe_ms, false, &why) != 0) {
+                cluster_view_reason(&why, node->error, sizeof node->error);
+            }
+        }
+    }
+}
+
 int cluster_view_fetch(struct client *c, uint64_t probe_ms, struct cluster_view *ret_view, struct error *e)
 {
     const struct endpoints *given = &c->endpoints;
@@ -210,16 +226,7 @@ int cluster_view_fetch(struct client *c, uint64_t probe_ms, struct cluster_view 
             add_silent(view, given->url[i], &why[i]);
         }
     }
-    for (unsigned i = 0; i < view->count; i++) {
-        struct node_view *node = &view->nodes[i];
-        if (!node->answered && node->url[0] != 0 && node->error[0] == 0) {
-            char url[ENDPOINT_MAX];
-            snprintf(url, sizeof url, "%s", node->url);
-            if (probe(c, view, url, probe_ms, false, &last) != 0) {
-                cluster_view_reason(&last, node->error, sizeof node->error);
-            }
-        }
-    }
+    cluster_view_ask_others(c, probe_ms, view);
     qsort(view->nodes, view->count, sizeof view->nodes[0], by_id);
     return 0;
 }

@@ -48,6 +48,8 @@ int cluster_view_await(struct client *c, struct cluster_view *ret_view, struct e
  * a probe, Q_CORRUPT. */
 int cluster_view_ask(struct client *c, const char *url, uint64_t probe_ms, struct cluster_view *ret_view,
                      struct error *e);
+/* Asks each node that VIEW names, and that was not asked yet. */
+void cluster_view_ask_others(struct client *c, uint64_t probe_ms, struct cluster_view *view);
 void cluster_view_close(struct cluster_view *view);
 /* Copies the message of error E into RET_WHY without its closing advice (CURL_ADVICE), which applies only if
  * no node answers. */

@@ -45,9 +45,14 @@ bool work_disk_hangs(const json_t *own)
     return answer_flag(json_object_get(own, "disk"), "hangs");
 }
 
+bool work_disk_is_full(const json_t *own)
+{
+    return answer_flag(json_object_get(own, "disk"), "full");
+}
+
 static bool can_write(const json_t *own)
 {
-    return own != NULL && !work_disk_hangs(own) && !answer_flag(json_object_get(own, "disk"), "full");
+    return own != NULL && !work_disk_hangs(own) && !work_disk_is_full(own);
 }
 
 static bool needs_snapshot(const json_t *own)

@@ -25,8 +25,9 @@ uint64_t work_limit_turn_ms(const struct work_limit *limit, uint64_t most_ms);
  * true. That callback is polled ten times within the limit, and once more at its end. */
 bool work_limit_is_over(struct work_limit *limit, bool (*is_working)(void *ctx), void *ctx);
 
-/* True if a node reports that its disk hangs. OWN is the object "quorate" of its /status. */
+/* True if a node reports that its disk hangs, or is full. OWN is the object "quorate" of its /status. */
 bool work_disk_hangs(const json_t *own);
+bool work_disk_is_full(const json_t *own);
 /* True if a node is receiving a snapshot, or is applying the entries that it needs to become ready. OWN is
  * the object "quorate" of its /status. */
 bool work_node_catches_up(const json_t *own);
