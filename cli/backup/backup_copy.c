@@ -77,7 +77,8 @@ struct copy {
     /* LEADS is true if the source node is the leader. HAS_SPARE is true if another node could be the
      * source. */
     bool leads, has_spare;
-    bool is_alone; /* true if no other node is known, or --from names this one */
+    bool is_alone;    /* true if no other node is known */
+    bool told_behind; /* true once the user knows that the backup waits for this node to catch up */
     unsigned command_version;
     uint64_t taken_bytes; /* bytes of the node's unfinished snapshot at the last poll */
     struct history_mark position;
@@ -199,7 +200,8 @@ static void note_node(struct copy *c, const struct cluster_view *view, const str
     c->leads = n->id == view->leader;
     snprintf(c->url, sizeof c->url, "%s", n->url);
     c->position = owner_in(view, n);
-    c->is_alone = view->count == 1 || c->only.count > 0;
+    c->is_alone = view->count == 1;
+    c->told_behind = false;
     c->has_spare = false;
     for (const struct node_view *other = view->nodes; other < view->nodes + view->count; other++) {
         c->has_spare |= other != n && serves(other) && !(followers_only && other->id == view->leader);
@@ -270,8 +272,9 @@ static int choose_node(struct copy *c, struct error *e)
         n = c->only.count > 0 && view.nodes[i].answered ? &view.nodes[i] : n;
     }
     if (rv == 0 && n == NULL) {
-        rv = error_set(e, Q_NOT_FOUND, "no %s is ready to give a backup (quorate status shows why)",
-                       from[0] == 'a' ? "node" : from);
+        rv = error_set(e, Q_NOT_FOUND, "no %s is ready to give a backup (quorate status shows why)%s",
+                       from[0] == 'a' ? "node" : from,
+                       c->config->purges ? "" : "; without a majority, use --from URL");
     }
     /* A backup that purges deleted data needs the leader, because other nodes may not know the latest
      * deletions. */
@@ -402,11 +405,14 @@ static void replace_source_if_behind(struct copy *c)
     if (c->is_alone || !is_source_behind(c)) {
         return;
     }
-    if (cluster_view_fetch(c->config->client, CLUSTER_VIEW_PROBE_MS, &view, &ignored) == 0) {
+    if (c->only.count == 0 && fetch_view(c, &view, &ignored) == 0) {
         n = backup_create_choose(&view, c->config->from, c->index);
     }
     if (n != NULL) {
         note_node(c, &view, n);
+    } else if (!c->told_behind) {
+        progress_note("waiting for node %" PRIu64 " to reach entry %" PRIu64, c->id, c->index);
+        c->told_behind = true;
     }
     cluster_view_close(&view);
 }
