@@ -286,7 +286,7 @@ class History(Sql):
             self.mark()
             return
         self.add(self.weighted([
-            (2, f"backup at={self.node()} {self.one('', '', 'keep=1')}"),
+            (2, f"backup at={self.node()} {self.one('', 'from=url', 'keep=1')}"),
             (2, f"restore_file {self.moment()}"),
             (3, f"restore_tables {self.moment()} {self.one(tables, tables, tables, 'search', 'boxes')}"),
             (1 * ("encrypted" in self.features), "backup_without_key"),

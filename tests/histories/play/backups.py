@@ -37,8 +37,13 @@ def backup(world: World, step: Step) -> None:
     put(world, Step("put backup made"))  # A cluster that began empty has no backups before its first write.
     world.cluster.read(world.cluster.at(step), ["SELECT 1"])  # That node has applied it now.
     keep = ["--keep", step.option("keep")] if step.option("keep") else []
-    made = world.cluster.command("backup", "create", "--to", world.cluster.backups, "--json", *keep, at=world.cluster.at(step))
-    world.place = json.loads(made)["dir"]
+    source = ["--from", f"http://{world.cluster.at(step).http}"] if step.option("from") else []
+    leader = world.nodes.leader()
+    put(world, Step(f"put backup begins at={leader.number}"))  # The followers may not know yet that this one is committed.
+    committed = leader.status()["commit"]
+    made = json.loads(world.cluster.command("backup", "create", "--to", world.cluster.backups, "--json", *keep, *source, at=world.cluster.at(step)))
+    require(made["index"] >= committed, "a backup has each write that was acknowledged before it", f"{made}, committed {committed}")
+    world.place = made["dir"]
     if keep:
         world.moments = {name: moment for name, moment in world.moments.items() if moment.history != world.history}
 
