@@ -156,7 +156,7 @@ def judge_commit(world: World, transaction: Concurrent, came: Result) -> None:
 def judge(world: World, transaction: Concurrent, seen: Seen) -> bool:
     """False: the transaction is over."""
     if seen.result.error == ABORT:
-        require(has_only_read(transaction) or transaction.is_exclusive or transaction.term != world.cluster.term(), "a transaction is ended for a stated cause", seen)
+        require(has_only_read(transaction) or transaction.is_exclusive or world.may_have_lost_transactions(transaction.term), "a transaction is ended for a stated cause", seen)
     elif seen.result.error == CONFLICT:
         judge_conflict(world, transaction, seen.sql)
     elif seen.sql == "COMMIT":

@@ -32,6 +32,8 @@ def after_step(world: World, number: int) -> None:
     wrong = sum(seconds != 0 for seconds in world.cluster.clocks.values())
     if world.cluster.clocks[leader] or wrong > 1 or (wrong and (term > world.term + 1 or world.cluster.old)):
         world.wrong_times.add(world.history)
+    if wrong > 1 and world.nodes.faulty:  # Any leader may then take the faulty node's clock for the right one.
+        world.handover_terms.add((world.history, term))
     world.term = term
     for stream in world.streams.values():
         if stream.transaction and stream.transaction.stores[-1] != world.plain.stores:

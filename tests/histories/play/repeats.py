@@ -19,7 +19,7 @@ def is_awaited(world: World, sent: Sent) -> bool:
     if not sent.stream:
         return True
     is_last = sent.stream in world.streams.values() and sent.stream.baton == sent.answer.json["baton"]
-    return is_last and not (sent.uncommitted and sent.term != world.cluster.term())
+    return is_last and not (sent.uncommitted and world.may_have_lost_transactions(sent.term))
 
 
 def require_first_answer(world: World, step: Step, sent: Sent) -> None:

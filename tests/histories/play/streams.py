@@ -89,7 +89,7 @@ def end_turn(world: World, unless: str = "") -> None:
 
 def may_abort(world: World, transaction: Transaction | None) -> bool:
     """The manual lets the server end a transaction after an election, if it has used the stores, or if it only reads."""
-    return transaction is not None and (transaction.read_only or bool(transaction.seen) or transaction.term != world.cluster.term())
+    return transaction is not None and (transaction.read_only or bool(transaction.seen) or world.may_have_lost_transactions(transaction.term))
 
 
 def give_up(world: World, stream: Stream) -> None:
@@ -167,7 +167,7 @@ def blocked(world: World, step: Step) -> None:
     holder, stream = world.streams[name], stream_of(world, step)
     sent = exchange(world, step, stream, step.lines[:1], pipeline(stream.baton, executes(step.lines[:1])).within("200ms"))
     if sent.results != [Result(BUSY)]:
-        if holder.transaction and holder.transaction.term != world.cluster.term():
+        if holder.transaction and world.may_have_lost_transactions(holder.transaction.term):
             give_up(world, holder)
         judge(world, stream, sent)
 

@@ -105,7 +105,12 @@ class World:
         self.place = ""  # where this history has its backups, once that is known
         self.term = self.cluster.term()  # after the last step
         self.wrong_times: set[int] = set()  # the histories that may have had a leader with a wrong clock
+        self.handover_terms: set[tuple[int, int]] = set()  # (history, term) in which the leader may have tried to hand over to a faulty node
         self.log_judged = {node: 0 for node in nodes}  # characters of each node's log
+
+    def may_have_lost_transactions(self, term: int) -> bool:
+        """True if the leader of TERM has changed, or had a reason to begin a handover that failed."""
+        return term != self.cluster.term() or (self.history, term) in self.handover_terms
 
     def new_file(self, name: str) -> Path:
         return self.cluster.directory / f"{next(self.numbers)}-{name}"
