@@ -85,8 +85,9 @@ def mark(world: World, step: Step) -> None:
     world.moments[step.words[0]] = Moment(plain, world.place, world.history, status["history"], status["applied"], now)
 
 
-def wait_archived(world: World) -> None:
-    index = max((moment.index for moment in world.moments.values() if moment.history == world.history), default=0)
+def wait_archived(world: World, index: int = 0) -> None:
+    """Without INDEX, it waits for the last recorded moment."""
+    index = index or max((moment.index for moment in world.moments.values() if moment.history == world.history), default=0)
     world.nodes.wait(lambda: any(status["log"]["last_index"] >= index for status in world.nodes.backup_statuses()) or not index,
                      f"the archive reaches index {index}")
 
