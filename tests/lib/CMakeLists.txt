@@ -6,3 +6,8 @@ add_library(quorate_testlib STATIC
 target_include_directories(quorate_testlib PUBLIC ${CMAKE_SOURCE_DIR})
 target_compile_definitions(quorate_testlib PRIVATE _GNU_SOURCE)
 target_link_libraries(quorate_testlib PUBLIC quorate_base PRIVATE PkgConfig::SQLITE quorate_warnings)
+
+# Each program of a build with ThreadSanitizer links this (cmake/QuorateBuild.cmake).
+add_library(visible_close OBJECT EXCLUDE_FROM_ALL visible_close.c)
+target_compile_definitions(visible_close PRIVATE _GNU_SOURCE)
+set_property(TARGET visible_close PROPERTY LINK_LIBRARIES quorate_warnings)

@@ -10,3 +10,5 @@ quorate_test(testlib_file_test LABEL unit SOURCES testlib/file_test.c LINKS quor
 quorate_test(testlib_disk_damage_test LABEL unit SOURCES testlib/disk_damage_test.c testlib/disk_rig.c LINKS quorate_testlib)
 quorate_test(testlib_net_link_test LABEL unit SOURCES testlib/net_link_test.c testlib/net_rig.c LINKS quorate_testlib)
 quorate_test(testlib_clock_test LABEL unit SOURCES testlib/clock_test.c LINKS quorate_testlib)
+quorate_test(testlib_visible_close_test LABEL unit SOURCES testlib/visible_close_test.c LINKS PkgConfig::UV Threads::Threads)
+quorate_threaded(testlib_visible_close_test)
