@@ -28,7 +28,7 @@ if(QUORATE_SANITIZE)
     add_link_options(-fsanitize=${QUORATE_SANITIZE})
 endif()
 if(QUORATE_SANITIZE STREQUAL "thread" AND QUORATE_TESTS)
-    link_libraries($<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:visible_close>)
+    link_libraries($<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:$<BUILD_INTERFACE:visible_close>>)
 endif()
 if(QUORATE_SANITIZE MATCHES "undefined")
     # UBSan's descriptors hold half a million addresses. To relocate them took nearly half of the time of a short command.
