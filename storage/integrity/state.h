@@ -69,6 +69,7 @@ int state_check_content(sqlite3 *db, uint8_t ret_found[DIGEST_BYTES], struct buf
 int state_give_layouts(sqlite3 *db, struct digest *blind, struct error *e);
 
 #define STATE_FORMAT_SQL "SELECT value FROM quorate_state WHERE key = 'format'"
+#define STATE_SQLITE_SQL "SELECT ifnull((SELECT value FROM quorate_state WHERE key = 'sqlite'), '')"
 #define STATE_INDEX_SQL  "SELECT value FROM quorate_state WHERE key = 'index'"
 /* Steps INDEX, a statement of STATE_INDEX_SQL, to its row. Until it is reset, other statements see the
  * database as of that index. Errors: Q_CORRUPT; SQLite's. */

@@ -8,6 +8,7 @@
 #include "storage/integrity/page_check.h"
 #include "storage/integrity/state.h"
 #include "storage/sql/authorizer.h"
+#include "storage/sql/build.h"
 #include "storage/sqlite/page_vfs.h"
 #include "storage/sqlite/statement.h"
 #include "storage/sqlite/vfs_layer.h"
@@ -171,11 +172,16 @@ static int view_open(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, int
                : vfs_layer_pass(layer, name, file, flags, ret_flags);
 }
 
+/* The linked SQLite may not understand a schema that the system's has written. */
+enum schema_use { SCHEMA_CHECKED, SCHEMA_IGNORED };
+
 /* With an exclusive lock SQLite keeps the index of the WAL in memory, so each connection recovers anew. */
-static int open_view(const char *name, const char *vfs, sqlite3 **ret_db, struct error *e)
+static int open_view(const char *name, const char *vfs, enum schema_use schema, sqlite3 **ret_db,
+                     struct error *e)
 {
     TRY(connection_open_file(name, vfs, SQLITE_OPEN_READWRITE, name, ret_db, e));
     connection_keep_wal(*ret_db);
+    sqlite3_db_config(*ret_db, SQLITE_DBCONFIG_WRITABLE_SCHEMA, schema == SCHEMA_IGNORED, NULL);
     return statement_once(*ret_db, "PRAGMA locking_mode = EXCLUSIVE", e);
 }
 
@@ -184,15 +190,14 @@ static int open_view(const char *name, const char *vfs, sqlite3 **ret_db, struct
 /* What a view shows. */
 struct shown {
     int64_t index, format;
-    int reserved; /* bytes of each page */
+    int reserved;                /* bytes of each page */
+    char sqlite[BUILD_TEXT_MAX]; /* the build that has written it */
 };
 
-/* Fails if the view's index is below LEAST. Checks the content, too, unless LEAST is negative. */
-static int read_view(const struct connection_place *view, int64_t least, struct shown *shown, struct error *e)
+static int read_view(const struct connection_place *view, struct shown *shown, struct error *e)
 {
-    struct authorizer authorizer;
     sqlite3 *db = NULL;
-    int rv = open_view(view->name, view->vfs, &db, e);
+    int rv = open_view(view->name, view->vfs, SCHEMA_IGNORED, &db, e);
 
     *shown = (struct shown){.reserved = -1};
     if (rv == 0) {
@@ -202,12 +207,43 @@ static int read_view(const struct connection_place *view, int64_t least, struct 
         rv = statement_ask(db, STATE_FORMAT_SQL, NULL, &shown->format, e);
         sqlite3_file_control(db, "main", SQLITE_FCNTL_RESERVE_BYTES, &shown->reserved);
     }
-    if (rv == 0 && least >= 0) {
-        rv = shown->index >= least ? page_check_content(db, view, &authorizer, e)
-                                   : error_set(e, Q_CORRUPT, "it is of an earlier use of the WAL");
+    if (rv == 0) {
+        rv = statement_ask_text(db, STATE_SQLITE_SQL, NULL, shown->sqlite, sizeof shown->sqlite, e);
     }
     sqlite3_close(db);
     return rv;
+}
+
+static int check_content(const struct connection_place *view, enum which_sqlite which, struct error *e)
+{
+    struct vfs_layer *bridge = NULL;
+    struct authorizer authorizer;
+    sqlite3 *db = NULL;
+
+    if (which == LOADED_SQLITE) {
+        TRY(vfs_layer_new_bridge(view->vfs, &bridge, e));
+    }
+    WITH_SQLITE(which);
+    int rv = open_view(view->name, view->vfs, SCHEMA_CHECKED, &db, e);
+    if (rv == 0) {
+        rv = page_check_content(db, view, &authorizer, e);
+    }
+    sqlite3_close(db);
+    vfs_layer_free(bridge);
+    return rv;
+}
+
+/* Fails if the view's index is below LEAST, or its content is wrong. The SQLite that has written the content
+ * checks it, if this program has that one: another may compute other index entries. */
+static int check_view(const struct connection_place *view, int64_t least, struct shown *shown,
+                      struct error *e)
+{
+    enum which_sqlite which = LINKED_SQLITE;
+
+    TRY(read_view(view, shown, e));
+    int rv = shown->index >= least ? build_check(shown->sqlite, &which, e)
+                                   : error_set(e, Q_CORRUPT, "it is of an earlier use of the WAL");
+    return rv == 0 || rv == Q_MISMATCH ? check_content(view, which, e) : rv;
 }
 
 /* Any other failure may come from pages of two states. */
@@ -222,7 +258,7 @@ static int choose_end(struct view *v, const struct connection_place *view, const
 {
     for (size_t i = ends->n; i-- > 0;) {
         v->end = ends->frame[i];
-        int rv = read_view(view, least, ret_shown, e);
+        int rv = check_view(view, least, ret_shown, e);
         if (rv == 0 || is_of_machine(rv)) {
             return rv;
         }
@@ -244,7 +280,7 @@ static int copy_view(const struct connection_place *view, bool has_sums, struct 
     if (has_sums) {
         TRY(page_vfs_new(view->vfs, &pages, e));
     }
-    int rv = open_view(view->name, has_sums ? page_vfs_name(pages) : view->vfs, &db, e);
+    int rv = open_view(view->name, has_sums ? page_vfs_name(pages) : view->vfs, SCHEMA_IGNORED, &db, e);
     if (rv == 0) {
         rv = statement_once(db, "PRAGMA synchronous = NORMAL; PRAGMA wal_checkpoint(TRUNCATE)", e);
     }
@@ -262,7 +298,7 @@ static int rescue(struct view *v, const char *name, const struct ends *ends,
 
     v->start = ends->start;
     v->end = ends->frame[0];
-    int rv = read_view(&view, -1, &first, e);
+    int rv = read_view(&view, &first, e);
     if (is_of_machine(rv)) {
         return rv;
     }
