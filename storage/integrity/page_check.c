@@ -204,11 +204,44 @@ static int check_page_layout(const struct check *c, sqlite3 *db, struct error *e
     return 0;
 }
 
+/* Intact rows can break a constraint, for example with the default of an added column. Only the digest
+ * shows whether they have changed. */
+static bool is_about_constraint(const char *line)
+{
+    return sqlite3_strglob("[A-Z]* value in *", line) == 0 ||
+           sqlite3_strglob("non-[A-Z]* value in *", line) == 0 ||
+           sqlite3_strglob("CHECK constraint failed in *", line) == 0;
+}
+
+/* Gets the first line of the integrity check that is not about a constraint, or "ok". */
+static int find_other_line(sqlite3 *db, char ret_line[VALUE_MAX], struct error *e)
+{
+    sqlite3_stmt *lines = NULL;
+    int rv = statement_new(db, "PRAGMA integrity_check(2000000000)", &lines, e);
+
+    snprintf(ret_line, VALUE_MAX, "ok");
+    while (statement_next(lines, "checking it", &rv, e)) {
+        const char *line = (const char *)sqlite3_column_text(lines, 0);
+
+        if (line == NULL) {
+            rv = error_set(e, Q_NOMEM, "out of memory for a check");
+        } else if (!is_about_constraint(line)) {
+            snprintf(ret_line, VALUE_MAX, "%s", line);
+            break;
+        }
+    }
+    sqlite3_finalize(lines);
+    return rv;
+}
+
 static int check_content(const struct check *c, sqlite3 *db, struct error *e)
 {
     char value[VALUE_MAX];
 
     TRY(statement_ask_text(db, "PRAGMA integrity_check(1)", NULL, value, VALUE_MAX, e));
+    if (is_about_constraint(value)) {
+        TRY(find_other_line(db, value, e));
+    }
     if (strcmp(value, "ok") != 0) {
         return error_set(e, Q_CORRUPT, "%s is damaged: %s", c->place->name, value);
     }

@@ -241,9 +241,14 @@ static int check_view(const struct connection_place *view, int64_t least, struct
     enum which_sqlite which = LINKED_SQLITE;
 
     TRY(read_view(view, shown, e));
-    int rv = shown->index >= least ? build_check(shown->sqlite, &which, e)
-                                   : error_set(e, Q_CORRUPT, "it is of an earlier use of the WAL");
-    return rv == 0 || rv == Q_MISMATCH ? check_content(view, which, e) : rv;
+    if (shown->index < least) {
+        return error_set(e, Q_CORRUPT, "it is of an earlier use of the WAL");
+    }
+    int rv = build_check(shown->sqlite, &which, e);
+    if (rv != 0 && rv != Q_MISMATCH) {
+        return rv;
+    }
+    return check_content(view, which, e);
 }
 
 /* Any other failure may come from pages of two states. */
@@ -262,6 +267,13 @@ static int choose_end(struct view *v, const struct connection_place *view, const
         if (rv == 0 || is_of_machine(rv)) {
             return rv;
         }
+    }
+    const char *writer = ret_shown->sqlite;
+    if (build_check(writer, NULL, e) == Q_MISMATCH) {
+        return error_set(
+            e, Q_MISMATCH,
+            "its WAL has commits without checksums, and needs the build of SQLite %.*s that wrote them%s",
+            (int)strcspn(writer, " "), writer, build_advice(writer));
     }
     return error_set(e, Q_CORRUPT,
                      "%s-wal is damaged: it has commits without checksums, and none of them fits the "
