@@ -213,38 +213,70 @@ static bool is_about_constraint(const char *line)
            sqlite3_strglob("CHECK constraint failed in *", line) == 0;
 }
 
-/* Gets the first line of the integrity check that is not about a constraint, or "ok". */
-static int find_other_line(sqlite3 *db, char ret_line[VALUE_MAX], struct error *e)
+struct check_run {
+    bool began, saw_constraint;
+};
+
+/* Runs PRAGMA, an integrity check, and fails at its first finding that is not about a constraint.
+ * Errors: Q_CORRUPT; Q_SQL an expression fails for a row. */
+static int run_check(const struct check *c, sqlite3 *db, const char *pragma, struct check_run *ret_run,
+                     struct error *e)
 {
     sqlite3_stmt *lines = NULL;
-    int rv = statement_new(db, "PRAGMA integrity_check(2000000000)", &lines, e);
+    int rv = statement_new(db, pragma, &lines, e);
 
-    snprintf(ret_line, VALUE_MAX, "ok");
+    *ret_run = (struct check_run){.began = rv == 0};
     while (statement_next(lines, "checking it", &rv, e)) {
         const char *line = (const char *)sqlite3_column_text(lines, 0);
 
         if (line == NULL) {
             rv = error_set(e, Q_NOMEM, "out of memory for a check");
-        } else if (!is_about_constraint(line)) {
-            snprintf(ret_line, VALUE_MAX, "%s", line);
-            break;
+        } else if (is_about_constraint(line)) {
+            ret_run->saw_constraint = true;
+        } else if (strcmp(line, "ok") != 0) {
+            rv = error_set(e, Q_CORRUPT, "%s is damaged: %.*s", c->place->name, VALUE_MAX, line);
         }
     }
     sqlite3_finalize(lines);
     return rv;
 }
 
+/* An added generated column can fail for an intact row. That ends SQLite's check after the structure of the
+ * file has passed. This check leaves out only the index entries of such a table. */
+static int check_each_table(const struct check *c, sqlite3 *db, struct error *e)
+{
+    sqlite3_stmt *pragmas = NULL;
+    struct check_run run;
+    int rv = statement_new(
+        db, "SELECT 'PRAGMA integrity_check(' || quote(name) || ')' FROM sqlite_schema WHERE type = 'table'",
+        &pragmas, e);
+
+    while (statement_next(pragmas, "listing the tables", &rv, e)) {
+        const char *pragma = (const char *)sqlite3_column_text(pragmas, 0);
+
+        if (pragma == NULL) {
+            rv = error_set(e, Q_NOMEM, "out of memory for a check");
+        } else if (run_check(c, db, pragma, &run, e) != 0 && e->code != Q_SQL) {
+            rv = (int)e->code;
+        }
+    }
+    sqlite3_finalize(pragmas);
+    return rv;
+}
+
 static int check_content(const struct check *c, sqlite3 *db, struct error *e)
 {
-    char value[VALUE_MAX];
+    struct check_run run;
+    /* The limit keeps the report about a badly damaged file small. */
+    int rv = run_check(c, db, "PRAGMA integrity_check(1)", &run, e);
 
-    TRY(statement_ask_text(db, "PRAGMA integrity_check(1)", NULL, value, VALUE_MAX, e));
-    if (is_about_constraint(value)) {
-        TRY(find_other_line(db, value, e));
+    if (rv == 0 && run.saw_constraint) {
+        rv = run_check(c, db, "PRAGMA integrity_check(2000000000)", &run, e);
     }
-    if (strcmp(value, "ok") != 0) {
-        return error_set(e, Q_CORRUPT, "%s is damaged: %s", c->place->name, value);
+    if (rv == Q_SQL && run.began) {
+        rv = check_each_table(c, db, e);
     }
+    TRY(rv);
     return compare_digest(c, db, e);
 }
 
