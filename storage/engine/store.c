@@ -1194,12 +1194,7 @@ static int check_pages(struct store *s, sqlite3 *db, struct reading *reading, bo
     if (!malformed) {
         return 0;
     }
-    /* A row that breaks a CHECK is no damage, and many of them would hide damage from the scan. */
-    int rv = statement_once(db, "PRAGMA ignore_check_constraints = ON", e);
-    if (rv == 0) {
-        rv = page_scan_structure(db, found->wrong_index, sizeof found->wrong_index, e);
-    }
-    statement_once(db, "PRAGMA ignore_check_constraints = OFF", NULL); /* acts even if it is interrupted */
+    int rv = page_scan_structure(db, found->wrong_index, sizeof found->wrong_index, e);
     page_vfs_take_malformed(s->pages); /* a virtual table may have made SQLite report it again */
     return rv;
 }

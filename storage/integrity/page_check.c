@@ -3,9 +3,9 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "storage/functions/determinism.h"
+#include "storage/integrity/findings.h"
 #include "storage/integrity/state.h"
 #include "storage/integrity/state_sum.h"
 #include "storage/sqlite/page_sum.h"
@@ -204,79 +204,16 @@ static int check_page_layout(const struct check *c, sqlite3 *db, struct error *e
     return 0;
 }
 
-/* Intact rows can break a constraint, for example with the default of an added column. Only the digest
- * shows whether they have changed. */
-static bool is_about_constraint(const char *line)
+static int refuse_finding(void *ctx, const char *line, struct error *e)
 {
-    return sqlite3_strglob("[A-Z]* value in *", line) == 0 ||
-           sqlite3_strglob("non-[A-Z]* value in *", line) == 0 ||
-           sqlite3_strglob("CHECK constraint failed in *", line) == 0;
+    const struct check *c = ctx;
+
+    return error_set(e, Q_CORRUPT, "%s is damaged: %.*s", c->place->name, VALUE_MAX, line);
 }
 
-struct check_run {
-    bool began, saw_constraint;
-};
-
-/* Runs PRAGMA, an integrity check, and fails at its first finding that is not about a constraint.
- * Errors: Q_CORRUPT; Q_SQL an expression fails for a row. */
-static int run_check(const struct check *c, sqlite3 *db, const char *pragma, struct check_run *ret_run,
-                     struct error *e)
+static int check_content(struct check *c, sqlite3 *db, struct error *e)
 {
-    sqlite3_stmt *lines = NULL;
-    int rv = statement_new(db, pragma, &lines, e);
-
-    *ret_run = (struct check_run){.began = rv == 0};
-    while (statement_next(lines, "checking it", &rv, e)) {
-        const char *line = (const char *)sqlite3_column_text(lines, 0);
-
-        if (line == NULL) {
-            rv = error_set(e, Q_NOMEM, "out of memory for a check");
-        } else if (is_about_constraint(line)) {
-            ret_run->saw_constraint = true;
-        } else if (strcmp(line, "ok") != 0) {
-            rv = error_set(e, Q_CORRUPT, "%s is damaged: %.*s", c->place->name, VALUE_MAX, line);
-        }
-    }
-    sqlite3_finalize(lines);
-    return rv;
-}
-
-/* An added generated column can fail for an intact row. That ends SQLite's check after the structure of the
- * file has passed. This check leaves out only the index entries of such a table. */
-static int check_each_table(const struct check *c, sqlite3 *db, struct error *e)
-{
-    sqlite3_stmt *pragmas = NULL;
-    struct check_run run;
-    int rv = statement_new(
-        db, "SELECT 'PRAGMA integrity_check(' || quote(name) || ')' FROM sqlite_schema WHERE type = 'table'",
-        &pragmas, e);
-
-    while (statement_next(pragmas, "listing the tables", &rv, e)) {
-        const char *pragma = (const char *)sqlite3_column_text(pragmas, 0);
-
-        if (pragma == NULL) {
-            rv = error_set(e, Q_NOMEM, "out of memory for a check");
-        } else if (run_check(c, db, pragma, &run, e) != 0 && e->code != Q_SQL) {
-            rv = (int)e->code;
-        }
-    }
-    sqlite3_finalize(pragmas);
-    return rv;
-}
-
-static int check_content(const struct check *c, sqlite3 *db, struct error *e)
-{
-    struct check_run run;
-    /* The limit keeps the report about a badly damaged file small. */
-    int rv = run_check(c, db, "PRAGMA integrity_check(1)", &run, e);
-
-    if (rv == 0 && run.saw_constraint) {
-        rv = run_check(c, db, "PRAGMA integrity_check(2000000000)", &run, e);
-    }
-    if (rv == Q_SQL && run.began) {
-        rv = check_each_table(c, db, e);
-    }
-    TRY(rv);
+    TRY(findings_visit(db, refuse_finding, c, e));
     return compare_digest(c, db, e);
 }
 
@@ -394,7 +331,7 @@ int page_check(const struct connection_place *plain, const struct store_config *
 int page_check_content(sqlite3 *db, const struct connection_place *plain, struct authorizer *authorizer,
                        struct error *e)
 {
-    const struct check c = {.place = plain};
+    struct check c = {.place = plain};
 
     TRY(determinism_attach_own(authorizer, db, e));
     TRY(check_content(&c, db, e));

@@ -6,9 +6,8 @@
  *
  *   1. A page that matches its checksum except for one bit is damaged. In an encrypted file, which no other
  *      program writes, every failing page that is not blank is damaged.
- *   2. The file is damaged unless SQLite's integrity check passes, its rows match the saved digest, and
- *      quorate_state matches its checksum (state_sum.h). A constraint or generated column that fails for a
- *      row is no damage.
+ *   2. The file is damaged unless SQLite's integrity check passes (findings.h), its rows match the saved
+ *      digest, and quorate_state matches its checksum (state_sum.h).
  *   3. If only one page fails, it may hold data that step 2 does not see. It is damaged if it is the first
  *      page of a file with a WAL, or the page of quorate_state in a database that was found bad before. A
  *      repair is cheap for a node with peers, so such a node treats any other page as damaged too, unless it

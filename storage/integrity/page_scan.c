@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/object.h"
+#include "storage/integrity/findings.h"
 #include "storage/sqlite/connection.h"
 #include "storage/sqlite/page_sum.h"
 #include "storage/sqlite/statement.h"
@@ -171,25 +172,30 @@ static bool is_own_index(const char *name)
            sqlite3_strglob("sqlite_autoindex_quorate_*", name) == 0;
 }
 
-/* Other lines are about constraints and virtual tables, which a client can break. */
+struct wrong_index {
+    char *name;
+    size_t size;
+};
+
+/* Other lines are about UNIQUE constraints and virtual tables, which a client can break. */
+static int judge_finding(void *ctx, const char *line, struct error *e)
+{
+    const struct wrong_index *first = ctx;
+    const char *index = wrong_index_of(line);
+
+    if (index != NULL ? is_own_index(index) : line[0] == '*') {
+        return error_set(e, Q_CORRUPT, "the database is malformed: %s", line);
+    }
+    if (index != NULL && first->name[0] == '\0') {
+        snprintf(first->name, first->size, "%s", index);
+    }
+    return 0;
+}
+
 int page_scan_structure(sqlite3 *db, char *ret_index, size_t size, struct error *e)
 {
-    sqlite3_stmt *lines = NULL;
-    int rv = statement_new(db, "PRAGMA integrity_check", &lines, e);
-
     ret_index[0] = '\0';
-    while (statement_next(lines, "checking the structure", &rv, e)) {
-        const char *line = (const char *)sqlite3_column_text(lines, 0);
-        const char *index = line != NULL ? wrong_index_of(line) : NULL;
-
-        if (index != NULL ? is_own_index(index) : line != NULL && line[0] == '*') {
-            rv = error_set(e, Q_CORRUPT, "the database is malformed: %s", line);
-        } else if (index != NULL && ret_index[0] == '\0') {
-            snprintf(ret_index, size, "%s", index);
-        }
-    }
-    sqlite3_finalize(lines);
-    return rv;
+    return findings_visit(db, judge_finding, &(struct wrong_index){.name = ret_index, .size = size}, e);
 }
 
 int page_scan_table(sqlite3 *db, const char *name, size_t n, struct error *e)
@@ -204,5 +210,5 @@ int page_scan_table(sqlite3 *db, const char *name, size_t n, struct error *e)
         return error_set(e, Q_INVALID, "table %.*s is damaged: %s", (int)n, name,
                          rv == 0 ? line : "database disk image is malformed");
     }
-    return rv == Q_SQL ? 0 : rv;
+    return findings_is_expression_error(rv) ? 0 : rv;
 }

@@ -285,12 +285,12 @@ KIT_TEST(zeros_in_a_wal_that_was_copied_do_not_mix_two_states, fill)
 
 /* ---- pages with a right checksum ---- */
 
-KIT_TEST(a_read_that_meets_a_lost_write_makes_the_check_find_it, fill)
+static void lose_write_and_find_it(struct kit *k)
 {
     uint8_t old[PAGE_BYTES];
     struct store_check check;
     struct error e;
-    RUN(k, "CREATE TABLE u (a, b)", "CREATE INDEX by_a ON u (a)", "INSERT INTO u VALUES (1, 1), (2, 2)");
+    RUN(k, "CREATE INDEX by_a ON u (a)", "INSERT INTO u VALUES (1, 1), (2, 2)");
     kit_stop(k);
     long index = root_of(k, "by_a");
     get_page(k->path, index, old);
@@ -306,6 +306,22 @@ KIT_TEST(a_read_that_meets_a_lost_write_makes_the_check_find_it, fill)
     must(store_check(k->s, &check, &e), &e);
     assert_string_equal(check.wrong_index, "by_a");
     assert_false(store_is_malformed(k->s));
+}
+
+KIT_TEST(a_read_that_meets_a_lost_write_makes_the_check_find_it, fill)
+{
+    RUN(k, "CREATE TABLE u (a, b)");
+
+    lose_write_and_find_it(k);
+}
+
+KIT_TEST(generated_columns_that_fail_hide_no_lost_write, fill)
+{
+    RUN(k, "CREATE TABLE early AS SELECT 'no JSON' AS x", "ALTER TABLE early ADD a TEXT AS (x ->> 'a')",
+        "CREATE TABLE u (a, b)", "CREATE TABLE late AS SELECT 3e9 AS x",
+        "ALTER TABLE late ADD a TEXT AS (zeroblob(x))");
+
+    lose_write_and_find_it(k);
 }
 
 KIT_TEST(a_lost_write_that_breaks_a_tree_is_damage, fill)
