@@ -32,7 +32,8 @@ def after_step(world: World, number: int) -> None:
     wrong = sum(seconds != 0 for seconds in world.cluster.clocks.values())
     if world.cluster.clocks[leader] or wrong > 1 or (wrong and (term > world.term + 1 or world.cluster.old)):
         world.wrong_times.add(world.history)
-    if wrong > 1 and world.nodes.faulty:  # Any leader may then take the faulty node's clock for the right one.
+    far_apart = max(world.cluster.clocks.values()) - min(world.cluster.clocks.values()) > 10  # docs/DURABILITY.md#clocks
+    if wrong > 1 and far_apart and world.nodes.faulty:  # Any leader may then take the faulty node's clock for the right one.
         world.handover_terms.add((world.history, term))
     world.term = term
     for stream in world.streams.values():
