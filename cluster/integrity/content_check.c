@@ -211,7 +211,9 @@ static void check_on_thread(struct env_work *work)
     struct replica_check *check = CONTAINER_OF(work, struct replica_check, work);
 
     read_meter_begin_sum(&check->read_bytes);
-    store_check(check->owner->context->store, &check->found, &check->error);
+    if (store_check(check->owner->context->store, &check->found, &check->error) == 0) {
+        check->error = (struct error){.code = Q_OK}; /* the scan continues after some errors */
+    }
     read_meter_end();
 }
 

@@ -2,8 +2,8 @@
  * store a row that breaks a constraint, or for which a generated column fails: ALTER TABLE ADD does not check
  * every row. Such a row is no finding. Only the digest shows whether it has changed.
  *
- * If a generated column fails, each table is checked alone. SQLite ends that check at the table's first
- * failing row or at its 100th line, so a wrong index of such a table can be missed.
+ * If an expression fails, each table is checked alone. That can miss a wrong index: SQLite stops at a table's
+ * first failing row or at its 100th line, and 3.40 reads a name that begins with a digit as a limit.
  *
  * Threads: that of the connection; calls block. */
 #ifndef QUORATE_STORAGE_INTEGRITY_FINDINGS_H
