@@ -460,6 +460,10 @@ static void begin_waiting(struct exchange *x)
 
 void exchange_wait(struct exchange *x, uint64_t due_us, void (*again)(struct exchange *x))
 {
+    if (http_client_left(x->http)) { /* on_client_left() would never end the wait */
+        refuse_closed(x, "the client has left");
+        return;
+    }
     x->again = again;
     x->waiting.due_us = due_us;
     x->waiting.wakes = 2;

@@ -126,7 +126,7 @@ int exchange_read_wait(struct exchange *x, struct error *e);
 /* Suspends the request X until a table that it has read changes, and then calls AGAIN. The wait also ends at
  * x->wait_until_us, or at DUE_US unless that is 0. Call it from the callback continues(), after a read with
  * x->records_tables set. Identical requests wake gradually: one at first, then two more for each that is
- * answered. */
+ * answered. X is refused at once if its client has left. */
 void exchange_wait(struct exchange *x, uint64_t due_us, void (*again)(struct exchange *x));
 /* Reads the condition of a write from If-Match and If-None-Match. If the result is KV_IF_VERSION, the caller
  * must read the required ETag from If-Match. Errors: Q_INVALID. */

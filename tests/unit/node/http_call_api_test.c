@@ -1,5 +1,6 @@
 /* Calls whose requests to the replica are counted, held or failed. The rest is in
  * tests/sessions/route_call.session. */
+#include "http/api/waiting.h"
 #include "tests/unit/node/api_world.h"
 
 static struct reply call(struct api_world *w, const char *name, const char *parameters)
@@ -34,6 +35,42 @@ API_TEST(a_call_that_never_finds_anything_does_not_fill_the_log)
               "{\"queue\":\"q\",\"max\":0}");
     WORLD_UNTIL(&w->http, w->replica.submitted - before >= 3);
     world_leave(fd);
+}
+
+static void leave_held_call(struct api_world *w)
+{
+    expect_part(call(w, "queue.put", "{\"queue\":\"other\",\"body\":1}"), 200, "id");
+    w->replica.holds = true;
+    int fd = world_dial(&w->http);
+    world_say(&w->http, fd,
+              "POST /v1/call/queue.take?wait=1m HTTP/1.1\r\nHost: h\r\nContent-Length: 13\r\n\r\n"
+              "{\"queue\":\"q\"}");
+    WORLD_UNTIL(&w->http, w->replica.held_count == 1);
+    world_leave(fd);
+    world_settle(&w->http);
+}
+
+static void release_and_expect_no_wait(struct api_world *w)
+{
+    w->replica.holds = false;
+    fake_replica_release(&w->replica);
+    WORLD_UNTIL(&w->http, w->replica.under_way == 0);
+    assert_int_equal(waiting_check_room(w->api->waiting, 0, 1, NULL), 0); /* with room for one request */
+}
+
+API_TEST(a_call_does_not_begin_to_wait_when_its_client_has_left)
+{
+    leave_held_call(w);
+
+    release_and_expect_no_wait(w);
+}
+
+API_TEST(a_call_does_not_begin_to_wait_when_its_server_has_closed)
+{
+    leave_held_call(w);
+    world_stop(&w->http);
+
+    release_and_expect_no_wait(w);
 }
 
 API_TEST(forgetting_ends_when_its_client_has_left)
