@@ -33,6 +33,7 @@ struct follow_client {
     struct http_request *http;
     enum state state;
     struct env_timer *timer;
+    bool has_left; /* on_left() was called */
     bool has_positions;
     /* The following fields are used for long polling. */
     /* The maximum number of changes in the response, and the deadline of the long poll (0: do not wait). */
@@ -60,9 +61,15 @@ static void client_free(struct follow_client *c)
     free(c);
 }
 
+/* The timer also ends the request of a client that has left. A later call must not postpone that. */
+static void start_timer_at(struct follow_client *c, uint64_t at_us)
+{
+    env_timer_start(c->api->config.env, c->timer, c->has_left ? 0 : at_us);
+}
+
 static void start_timer(struct follow_client *c, uint64_t ms)
 {
-    env_timer_start(c->api->config.env, c->timer, env_now_us(c->api->config.env) + ms * 1000);
+    start_timer_at(c, env_now_us(c->api->config.env) + ms * 1000);
 }
 
 /* Frees the client state C, and returns its HTTP request, which the caller answers. Answering may start the
@@ -230,7 +237,7 @@ static void answer_or_wait(struct follow_client *c, const struct follow_page *pa
     if (found || (!page->more && env_now_us(env) >= c->until_us)) {
         respond_changes(c, page, from);
     } else if (c->until_us != 0) {
-        env_timer_start(env, c->timer, c->until_us);
+        start_timer_at(c, c->until_us);
     }
 }
 
@@ -311,7 +318,10 @@ static void on_time(void *owner)
 
 static void on_left(void *ctx)
 {
-    start_timer(ctx, 0);
+    struct follow_client *c = ctx;
+
+    c->has_left = true;
+    start_timer(c, 0);
 }
 
 /* ---- parsing requests to follow changes ---- */
@@ -456,7 +466,7 @@ static void follow(struct api *api, struct http_request *r, enum follow_source_k
     }
     if (c->until_us != 0 && subscribers_are_at(api, &source, c->subscriber.from)) {
         c->subscriber.checked = true;
-        env_timer_start(api->config.env, c->timer, c->until_us);
+        start_timer_at(c, c->until_us);
     } else {
         start_timer(c, params_duration_ms(r, "timeout", api->config.request_timeout_ms));
     }
