@@ -32,7 +32,7 @@ enum {
     SECRET_BYTES = 32,
     PEER_PORT_OFFSET = 1000,
     CERTIFICATE_DAYS = 800,
-    LOCAL_PORTS_FIRST = 10000,
+    LOCAL_PORTS_FIRST = 10081, /* 10080 is the highest port that browsers and fetch() refuse */
     QUIET_TRIES = 32,
     READY_PROBE_MS = 1000,
     LOG_TAIL = 1000,

@@ -87,7 +87,7 @@ CLUSTER_TEST(free_ports_are_all_different)
     }
 }
 
-SCENE_TEST(free_ports_are_none_that_an_outgoing_connection_may_take)
+SCENE_TEST(free_ports_are_none_that_a_browser_refuses_or_an_outgoing_connection_may_take)
 {
     FILE *f = fopen("/proc/sys/net/ipv4/ip_local_port_range", "re");
     char line[64];
@@ -101,10 +101,12 @@ SCENE_TEST(free_ports_are_none_that_an_outgoing_connection_may_take)
         skip(); /* this machine leaves hardly any */
     }
 
-    assert_int_equal(local_ports_free(LOCAL_PORTS_MAX, ports, &w->e), 0);
+    for (unsigned round = 0; round < 100; round++) {
+        assert_int_equal(local_ports_free(LOCAL_PORTS_MAX, ports, &w->e), 0);
 
-    for (unsigned i = 0; i < LOCAL_PORTS_MAX; i++) {
-        assert_in_range(ports[i], 1024, first - 1);
+        for (unsigned i = 0; i < LOCAL_PORTS_MAX; i++) {
+            assert_in_range(ports[i], 10081, first - 1);
+        }
     }
 }
 
