@@ -19,6 +19,7 @@ from .streams import end_turn
 from .world import World, verb
 
 RUNS = "a job runs to its end"
+RULE_SAMPLE_ROWS = 1000
 WHOLE_SCRIPT_BYTES = 16 * 2**20  # A smaller script is one request.
 
 
@@ -129,6 +130,13 @@ def job(world: World, step: Step) -> None:
             world.cluster.insist(Request("DELETE", route), world.nodes.other())
 
 
+def sample_may_orphan_a_row(connection: Connection, table: str) -> bool:
+    """A new rule is tried on a sample, which may have a parent without its child in the same table."""
+    keys = connection.column("""SELECT "from" FROM pragma_foreign_key_list(?), pragma_foreign_keys
+                                WHERE foreign_keys AND "table" = ? COLLATE NOCASE AND on_delete = 'NO ACTION'""", table, table)
+    return any(connection.value(f"SELECT count(*) > {RULE_SAMPLE_ROWS} AND max({key} <> id) FROM {table}") for key in keys)
+
+
 @verb
 def rule(world: World, step: Step) -> None:
     """Deletes the old rows of a table. The cluster refuses a rule that would break a constraint when other rows are old.
@@ -137,7 +145,7 @@ def rule(world: World, step: Step) -> None:
     table, name = step.words[0], f"rule{next(world.numbers)}"
     end_turn(world)
     with world.plain.copy(world.new_file("trial.db")).connected() as trial:
-        if not trial.has_rowids(table) or trial.run(f"DELETE FROM {table}").error:
+        if not trial.has_rowids(table) or sample_may_orphan_a_row(trial, table) or trial.run(f"DELETE FROM {table}").error:
             return
     if done_in_plain(world, lambda plain: not plain.run(f"DELETE FROM {table} WHERE at < {RECENT}").error):
         age = int(time.time()) - RECENT + (1800 if world.cluster.has_one_clock else 2 * 365 * 86400)
