@@ -19,7 +19,7 @@ from .streams import end_turn
 from .world import World, verb
 
 RUNS = "a job runs to its end"
-RULE_SAMPLE_ROWS = 1000
+RULE_BATCH_ROWS = 1000
 WHOLE_SCRIPT_BYTES = 16 * 2**20  # A smaller script is one request.
 
 
@@ -130,25 +130,34 @@ def job(world: World, step: Step) -> None:
             world.cluster.insist(Request("DELETE", route), world.nodes.other())
 
 
-def sample_may_orphan_a_row(connection: Connection, table: str) -> bool:
-    """A new rule is tried on a sample, which may have a parent without its child in the same table."""
+def batch_may_orphan_a_row(connection: Connection, table: str, condition: str = "true") -> bool:
+    """Whether a batch of the rows with CONDITION may have a parent without its child in the same table."""
     keys = connection.column("""SELECT "from" FROM pragma_foreign_key_list(?), pragma_foreign_keys
                                 WHERE foreign_keys AND "table" = ? COLLATE NOCASE AND on_delete = 'NO ACTION'""", table, table)
-    return any(connection.value(f"SELECT count(*) > {RULE_SAMPLE_ROWS} AND max({key} <> id) FROM {table}") for key in keys)
+    return any(connection.value(f"SELECT count(*) > {RULE_BATCH_ROWS} AND max({key} <> id) FROM {table} WHERE {condition}") for key in keys)
 
 
 @verb
 def rule(world: World, step: Step) -> None:
     """Deletes the old rows of a table. The cluster refuses a rule that would break a constraint when other rows are old.
 
+    It tries one batch of its choice, so it may also refuse a rule for rows that refer to each other. Then no row may change.
     The rows of the time RECENT are young by half an hour, or by two years if most clocks may be wrong."""
-    table, name = step.words[0], f"rule{next(world.numbers)}"
+    table, name, is_old = step.words[0], f"rule{next(world.numbers)}", f"at < {RECENT}"
     end_turn(world)
     with world.plain.copy(world.new_file("trial.db")).connected() as trial:
-        if not trial.has_rowids(table) or sample_may_orphan_a_row(trial, table) or trial.run(f"DELETE FROM {table}").error:
+        if not trial.has_rowids(table) or trial.run(f"SELECT at FROM {table} LIMIT 0").error:
             return
-    if done_in_plain(world, lambda plain: not plain.run(f"DELETE FROM {table} WHERE at < {RECENT}").error):
-        age = int(time.time()) - RECENT + (1800 if world.cluster.has_one_clock else 2 * 365 * 86400)
-        world.cluster.command("rule", "add", table, "--name", name, "--time", "at:s", "--after", f"{age}s", "--delete", "--confirm")
+        may_be_refused = batch_may_orphan_a_row(trial, table)
+        if batch_may_orphan_a_row(trial, table, is_old) or trial.run(f"DELETE FROM {table}").error:
+            return
+    age = int(time.time()) - RECENT + (1800 if world.cluster.has_one_clock else 2 * 365 * 86400)
+    add = ("rule", "add", table, "--name", name, "--time", "at:s", "--after", f"{age}s", "--delete")
+    if may_be_refused:
+        if not world.cluster.command(*add, refusal="FOREIGN KEY"):
+            return
+        world.cluster.command("rule", "delete", name)
+    if done_in_plain(world, lambda plain: not plain.run(f"DELETE FROM {table} WHERE {is_old}").error):
+        world.cluster.command(*add, "--confirm")
         world.nodes.wait(lambda: world.cluster.insist(Request("GET", "/v1/rules"), world.nodes.other()).json["rows"][0]["runs"], RUNS)
         world.cluster.command("rule", "delete", name)

@@ -160,13 +160,17 @@ class Cluster:
         return subprocess.run([self.nodes.programs / "quorate", *map(str, arguments)], cwd=self.directory, env=environment, stdin=subprocess.DEVNULL,
                               capture_output=True, text=True, errors="replace", timeout=2 * WAIT_SECONDS)
 
-    def command(self, *arguments: object, at: Node | None = None) -> str:
-        """Runs quorate, which must succeed. It runs again if an election came between, or a node was using the backups."""
+    def command(self, *arguments: object, at: Node | None = None, refusal: str = "") -> str:
+        """Runs quorate, which must succeed. It runs again if an election came between, or a node was using the backups.
+
+        REFUSAL: words of the one error that is allowed. The output is then empty."""
         while True:
             term = self.term() if self.nodes.answering() else 0
             done = self.try_command(*arguments, at=at)
             if done.returncode == 0:
                 return done.stdout
+            if refusal and refusal in done.stderr:
+                return ""
             if "another process works on it" in done.stderr:  # A faulty node keeps the lock of the backups.
                 self.nodes.cure()
             require("another process works on it" in done.stderr or (term and term != self.term()), "a command succeeds", f"quorate {' '.join(map(str, arguments))}\n{done.stderr}")
