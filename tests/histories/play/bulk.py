@@ -131,10 +131,11 @@ def job(world: World, step: Step) -> None:
 
 
 def batch_may_orphan_a_row(connection: Connection, table: str, condition: str = "true") -> bool:
-    """Whether a batch of the rows with CONDITION may have a parent without its child in the same table."""
-    keys = connection.column("""SELECT "from" FROM pragma_foreign_key_list(?), pragma_foreign_keys
-                                WHERE foreign_keys AND "table" = ? COLLATE NOCASE AND on_delete = 'NO ACTION'""", table, table)
-    return any(connection.value(f"SELECT count(*) > {RULE_BATCH_ROWS} AND max({key} <> id) FROM {table} WHERE {condition}") for key in keys)
+    """Whether a batch of the rows with CONDITION may delete the parent of another of them, directly or by a cascade."""
+    keys = connection.column("""SELECT k."from" FROM pragma_foreign_key_list(?) AS k, pragma_foreign_keys
+                                WHERE foreign_keys AND k.on_delete = 'NO ACTION' AND (k."table" = ? COLLATE NOCASE
+                                    OR 'CASCADE' IN (SELECT on_delete FROM pragma_foreign_key_list(k."table")))""", table, table)
+    return any(connection.value(f"SELECT count(*) > {RULE_BATCH_ROWS} AND count({key}) FROM {table} WHERE {condition}") for key in keys)
 
 
 @verb
