@@ -59,12 +59,15 @@ def stream_of(world: World, step: Step) -> Stream:
     return world.streams[name]
 
 
-def exchange(world: World, step: Step, stream: Stream, lines: tuple[str, ...], request: Request) -> Sent:
-    answer = world.cluster.deliver(request, step)
+def take_answer(world: World, stream: Stream, lines: tuple[str, ...], request: Request, answer: Answer) -> Sent:
     sent = Sent(request, answer, stream, lines, results(lines, answer), world.term)
     stream.baton = answer.json["baton"]
     world.sent.append(sent)
     return sent
+
+
+def exchange(world: World, step: Step, stream: Stream, lines: tuple[str, ...], request: Request) -> Sent:
+    return take_answer(world, stream, lines, request, world.cluster.deliver(request, step))
 
 
 def writer(world: World) -> str | None:
@@ -142,6 +145,13 @@ def default_keys(world: World, step: Step) -> None:
     world.plain.foreign_keys = step.words[0] == "on"
 
 
+def judge_refused_repetition(world: World, stream: Stream, lines: tuple[str, ...], answer: Answer) -> None:
+    """The first attempt must have done all lines, and its write must make the read before it fail."""
+    is_done = not any(stream.plain.run_as_client(sql).error for sql in lines)
+    require(is_done and is_read(lines[0]) and bool(stream.plain.run(lines[0]).error), "a request is served", answer)
+    give_up(world, stream)
+
+
 @verb
 def batch(world: World, step: Step) -> None:
     """Each line runs if the one before it has succeeded."""
@@ -151,7 +161,12 @@ def batch(world: World, step: Step) -> None:
     steps: list[dict[str, Any]] = [{"stmt": {"sql": sql}, "condition": {"type": "ok", "step": i - 1} if i else None} for i, sql in enumerate(lines)]
     if "transaction" in step.words:
         steps.append({"stmt": {"sql": "ROLLBACK"}, "condition": {"type": "not", "cond": {"type": "ok", "step": len(lines) - 1}}})
-    sent = exchange(world, step, stream, tuple(s["stmt"]["sql"] for s in steps), pipeline(stream.baton, [{"type": "batch", "batch": {"steps": steps}}]))
+    request = pipeline(stream.baton, [{"type": "batch", "batch": {"steps": steps}}])
+    answer = world.cluster.deliver(request, step)
+    if answer.status == 409 and world.cluster.term() != world.term:
+        judge_refused_repetition(world, stream, lines, answer)
+        return
+    sent = take_answer(world, stream, tuple(s["stmt"]["sql"] for s in steps), request, answer)
     succeeded = [came is not None and not came.error for came in sent.results]
     ran = [True, *succeeded[:len(lines) - 1]] + [not succeeded[len(lines) - 1]] * (len(steps) - len(lines))
     require_equal(SAME, "the steps that ran", [came is not None for came in sent.results], ran)
