@@ -103,15 +103,22 @@ def give_up(world: World, stream: Stream) -> None:
 
 
 def judge(world: World, stream: Stream, sent: Sent) -> None:
+    """After an election the request may have been repeated. Then a read outside of a transaction can see the writes behind it."""
+    late_reads: list[tuple[str, Result]] = []
     for sql, came in zip(sent.lines, sent.results, strict=True):
         if came is None:
             continue
         sent.uncommitted = sent.uncommitted or stream.transaction is not None
         if came.error == ABORT and may_abort(world, stream.transaction):
             give_up(world, stream)
-            return
-        require_equal(SAME, sql, came, stream.plain.run_as_client(sql))
+            break
+        expected = stream.plain.run_as_client(sql)
+        if came != expected and is_read(sql) and not stream.transaction and world.cluster.term() != world.term:
+            late_reads.append((sql, came))
+        else:
+            require_equal(SAME, sql, came, expected)
         if not stream.plain.in_transaction:
+            late_reads = [(read, seen) for read, seen in late_reads if seen != stream.plain.run_as_client(read)]
             if stream.transaction and stream.transaction.has_written and sql == "COMMIT" and not came.error:
                 sent.uncommitted = False
             stream.transaction = None
@@ -119,6 +126,7 @@ def judge(world: World, stream: Stream, sent: Sent) -> None:
             stream.transaction = Transaction(world.term, [copy.deepcopy(world.plain.stores)])
         else:
             stream.transaction.has_written = (stream.transaction.has_written or bool(came.changed)) and not sql.startswith("ROLLBACK")
+    require(not late_reads, SAME, late_reads)
     sent.uncommitted = sent.uncommitted or stream.transaction is not None
 
 
@@ -146,9 +154,9 @@ def default_keys(world: World, step: Step) -> None:
 
 
 def judge_refused_repetition(world: World, stream: Stream, lines: tuple[str, ...], answer: Answer) -> None:
-    """The first attempt must have done all lines, and its write must make the read before it fail."""
-    is_done = not any(stream.plain.run_as_client(sql).error for sql in lines)
-    require(is_done and is_read(lines[0]) and bool(stream.plain.run(lines[0]).error), "a request is served", answer)
+    """The first attempt must have done all lines, and its write must make one of its reads fail."""
+    is_done = answer.json.get("outcome") == "done" and not any(stream.plain.run_as_client(sql).error for sql in lines)
+    require(is_done and any(stream.plain.run(sql).error for sql in lines if is_read(sql)), "a request is served", answer)
     give_up(world, stream)
 
 
