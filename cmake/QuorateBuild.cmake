@@ -42,18 +42,11 @@ endif()
 
 find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
+include(QuorateRaft)
 include(QuorateSqlite)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash>=0.8)
 pkg_check_modules(LZ4 REQUIRED IMPORTED_TARGET liblz4>=1.9)
 pkg_check_modules(PCRE2 REQUIRED IMPORTED_TARGET libpcre2-8>=10.42)
-pkg_check_modules(RAFT REQUIRED IMPORTED_TARGET raft>=0.22.1)
-# For packages: Debian 12 has this version in its backports suite only, which few machines use.
-option(QUORATE_STATIC_RAFT "Link libraft.a into the programs" OFF)
-if(QUORATE_STATIC_RAFT)
-    find_library(raft_archive libraft.a REQUIRED)
-    set_property(TARGET PkgConfig::RAFT PROPERTY INTERFACE_LINK_LIBRARIES
-        "$<IF:$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>,${raft_archive},${RAFT_LINK_LIBRARIES}>")
-endif()
 pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv>=1.44)
 pkg_check_modules(URING REQUIRED IMPORTED_TARGET liburing>=2.3)
 pkg_check_modules(CRYPTO REQUIRED IMPORTED_TARGET libcrypto>=3.0)
@@ -148,9 +141,17 @@ function(quorate_test name)
     set_tests_properties(${name} PROPERTIES LABELS ${arg_LABEL} COST ${arg_COST})
 endfunction()
 
+# quorate_short(TESTS...)
+#
+# The short run of scripts/test has these tests of the current folder, beside the unit tests. They may need only the packages of
+# `scripts/install-deps --short`, and no root.
+function(quorate_short)
+    set_property(TEST ${ARGN} APPEND PROPERTY LABELS short)
+endfunction()
+
 # quorate_nightly_test(NAME COMMAND...)
 #
-# A test that takes too long for scripts/test. Only ctest -C nightly runs it, as scripts/nightly does in an optimized build.
+# A test that takes too long for scripts/test --full. Only ctest -C nightly runs it, as scripts/nightly does in an optimized build.
 function(quorate_nightly_test name)
     add_test(NAME ${name} CONFIGURATIONS nightly COMMAND ${ARGN})
     set_tests_properties(${name} PROPERTIES LABELS nightly SKIP_RETURN_CODE 77)
@@ -158,7 +159,7 @@ endfunction()
 
 # quorate_move_to_nightly(TESTS...)
 #
-# scripts/test leaves these tests of the current folder to scripts/nightly, which runs them under ASan and UBSan. Plain ctest runs them, too.
+# scripts/test --full leaves these tests of the current folder to scripts/nightly, which runs them under ASan and UBSan. Plain ctest runs them, too.
 function(quorate_move_to_nightly)
     set_property(TEST ${ARGN} APPEND PROPERTY LABELS nightly sanitized)
 endfunction()

@@ -1,14 +1,12 @@
 # Which SQLite there is inside (docs/internals/sqlite.md). Each is linked as PkgConfig::SQLITE. One that is built in is the target
 # quorate_sqlite, and no other part of the process sees its functions.
 
+include(${CMAKE_CURRENT_LIST_DIR}/QuoratePinned.cmake)
 include(${CMAKE_CURRENT_LIST_DIR}/QuorateSqlitePin.cmake)
 include(${CMAKE_CURRENT_LIST_DIR}/QuorateSqliteSource.cmake)
 
 set(QUORATE_SQLITE auto CACHE STRING "system: link the system's SQLite; pinned: build ${QUORATE_SQLITE_PIN} in; auto: the pinned one if its source can be had")
 set(QUORATE_SQLITE_SOURCE "" CACHE PATH "Folder with the source of the pinned SQLite (default: from the environment, or it is downloaded)")
-if(NOT QUORATE_SQLITE_SOURCE)
-    set(QUORATE_SQLITE_SOURCE "$ENV{QUORATE_SQLITE_SOURCE}")
-endif()
 set(QUORATE_SQLITE_AMALGAMATION "" CACHE PATH "Folder of another sqlite3.c and sqlite3.h to build in")
 
 # What decides results is as Debian has it.
@@ -91,51 +89,16 @@ function(sqlite_change folder out)
     set(${out} ${name} PARENT_SCOPE)
 endfunction()
 
-# All kinds of builds share one optimized object file, so the tests run the SQLite that ships. No flag of the build reaches it.
 function(sqlite_use_pinned folder)
     list(APPEND sqlite_options SQLITE_ENABLE_UPDATE_DELETE_LIMIT
         SQLITE_ALLOW_ROWID_IN_VIEW # as in Debian: `SELECT rowid FROM a_view` gives NULL, and no error
         SQLITE_DIRECT_OVERFLOW_READ=0 # it reads parts of pages, whose checksums cannot be checked
         HAVE_FDATASYNC=1 HAVE_GMTIME_R=1 HAVE_LOCALTIME_R=1 HAVE_STRCHRNUL=1)
     list(TRANSFORM sqlite_options PREPEND -D)
-    # A fused multiply-add would round reals differently on arm64 than on x86-64.
-    set(flags -O2 -g1 -fPIC -fvisibility=hidden -ffp-contract=off -fstack-protector-strong -w ${sqlite_options})
-    if(CMAKE_C_COMPILER_TARGET)
-        list(APPEND flags --target=${CMAKE_C_COMPILER_TARGET})
-    endif()
-    if(CMAKE_SYSROOT)
-        list(APPEND flags --sysroot=${CMAKE_SYSROOT})
-    endif()
     sqlite_change(${folder} source)
-    string(SHA1 key "${source} ${CMAKE_C_COMPILER} ${CMAKE_C_COMPILER_VERSION} ${CMAKE_SYSTEM_PROCESSOR} ${flags}")
-    set(archive ${CMAKE_CURRENT_BINARY_DIR}/libsqlite3-${key}.a)
-    add_custom_command(OUTPUT ${archive}
-        COMMAND ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/compile_once ${folder}/${key}.o
-            ${CMAKE_C_COMPILER} ${flags} -ffile-prefix-map=${folder}=sqlite -c ${folder}/${source}
-        COMMAND ${CMAKE_AR} rcs ${archive} ${folder}/${key}.o
-        COMMENT "Building SQLite ${QUORATE_SQLITE_PIN}" VERBATIM)
-    add_custom_target(quorate_sqlite_archive DEPENDS ${archive})
-    add_library(quorate_sqlite STATIC IMPORTED GLOBAL)
-    set_target_properties(quorate_sqlite PROPERTIES IMPORTED_LOCATION ${archive} INTERFACE_INCLUDE_DIRECTORIES ${folder}
-        INTERFACE_COMPILE_DEFINITIONS QUORATE_PINNED_SQLITE)
-    # Ninja sees by itself that a link needs the file, and compiles the other sources meanwhile. A dependency would make them wait.
-    if(NOT CMAKE_GENERATOR MATCHES Ninja)
-        add_dependencies(quorate_sqlite quorate_sqlite_archive)
-    endif()
-endfunction()
-
-# sqlite_cache(OUT): the user's cache, or the build's own folder if that cannot be written.
-function(sqlite_cache out)
-    set(cache $ENV{XDG_CACHE_HOME})
-    if(NOT cache)
-        set(cache $ENV{HOME}/.cache)
-    endif()
-    set(folder ${cache}/quorate/sqlite-${QUORATE_SQLITE_PIN})
-    execute_process(COMMAND sh -c "mkdir -p \"$0\" && test -w \"$0\"" ${folder} RESULT_VARIABLE failed ERROR_QUIET)
-    if(failed)
-        set(folder ${CMAKE_CURRENT_BINARY_DIR}/sqlite-${QUORATE_SQLITE_PIN})
-    endif()
-    set(${out} ${folder} PARENT_SCOPE)
+    # A fused multiply-add would round reals differently on arm64 than on x86-64.
+    pinned_library(sqlite ${folder} SOURCES ${source} FLAGS -ffp-contract=off -fstack-protector-strong -w ${sqlite_options})
+    set_target_properties(quorate_sqlite PROPERTIES INTERFACE_INCLUDE_DIRECTORIES ${folder} INTERFACE_COMPILE_DEFINITIONS QUORATE_PINNED_SQLITE)
 endfunction()
 
 if(NOT QUORATE_SQLITE MATCHES "^(auto|pinned|system)$")
@@ -143,8 +106,8 @@ if(NOT QUORATE_SQLITE MATCHES "^(auto|pinned|system)$")
 elseif(QUORATE_SQLITE_AMALGAMATION)
     sqlite_use_amalgamation(${QUORATE_SQLITE_AMALGAMATION})
 elseif(NOT QUORATE_SQLITE STREQUAL system)
-    sqlite_cache(sqlite_folder)
-    sqlite_provide(${sqlite_folder} "${QUORATE_SQLITE_SOURCE}")
+    pinned_cache(sqlite-${QUORATE_SQLITE_PIN} sqlite_folder)
+    sqlite_provide(${sqlite_folder})
     if(NOT problem)
         sqlite_use_pinned(${sqlite_folder})
         set(pinned_sqlite_header ${sqlite_folder}/sqlite3.h)
@@ -160,4 +123,13 @@ if(TARGET quorate_sqlite)
     add_library(PkgConfig::SQLITE ALIAS quorate_sqlite)
 else()
     pkg_check_modules(SQLITE REQUIRED IMPORTED_TARGET sqlite3>=3.40)
+endif()
+
+# For the summary of scripts/test.
+if(pinned_sqlite_header)
+    set(QUORATE_SQLITE_USED pinned CACHE INTERNAL "")
+elseif(QUORATE_SQLITE_AMALGAMATION)
+    set(QUORATE_SQLITE_USED ${QUORATE_SQLITE_AMALGAMATION}/sqlite3.c CACHE INTERNAL "")
+else()
+    set(QUORATE_SQLITE_USED "the system's ${SQLITE_VERSION}" CACHE INTERNAL "")
 endif()

@@ -1,4 +1,4 @@
-# Gets the source of the pinned SQLite, checks it, and makes sqlite3.c and sqlite3.h from it.
+# Checks the source of the pinned SQLite, and makes sqlite3.c and sqlite3.h from it.
 
 # sqlite_copy_checked(FROM TO): copies the files that the manifest in FROM lists. Sets `problem` if the manifest is not the pinned
 # one, or a file has another hash. No other file is copied, so none can take part in the build.
@@ -53,52 +53,6 @@ function(sqlite_take place work)
     set(problem "${problem}" PARENT_SCOPE)
 endfunction()
 
-# sqlite_take_named(FOLDER WORK): the same from the folder that the user names. It has the source, or one of its two archives.
-function(sqlite_take_named folder work)
-    set(place ${folder})
-    foreach(file ${sqlite_debian_file} ${sqlite_site_file})
-        if(EXISTS ${folder}/${file})
-            set(place ${folder}/${file})
-        endif()
-    endforeach()
-    set(problem "there is no such folder")
-    if(EXISTS ${place})
-        sqlite_take(${place} ${work})
-    endif()
-    set(problem "${problem}" PARENT_SCOPE)
-endfunction()
-
-# sqlite_take_from_debian(WORK): the same from this machine's mirror of Debian. apt fetches the file, so its proxy and logins apply.
-function(sqlite_take_from_debian work)
-    set(problem "this machine has no mirror of Debian")
-    execute_process(COMMAND apt-get indextargets --format "$(ORIGIN) $(LABEL) $(REPO_URI)" "Created-By: Packages"
-        OUTPUT_VARIABLE lists ERROR_QUIET)
-    if("\n${lists}" MATCHES "\nDebian Debian ([^\n]*[^/\n])")
-        set(mirror ${CMAKE_MATCH_1})
-        execute_process(COMMAND /usr/lib/apt/apt-helper -o APT::Sandbox::User=root -o Acquire::Retries=0 -o Acquire::http::Timeout=20
-            download-file ${mirror}/pool/main/s/sqlite3/${sqlite_debian_file} ${work}/${sqlite_debian_file} SHA256:${sqlite_debian_sha256}
-            RESULT_VARIABLE failed OUTPUT_QUIET ERROR_QUIET)
-        set(problem "the mirror of Debian does not give ${sqlite_debian_file}")
-        if(NOT failed)
-            sqlite_take(${work}/${sqlite_debian_file} ${work})
-        endif()
-    endif()
-    set(problem "${problem}" PARENT_SCOPE)
-endfunction()
-
-# sqlite_take_from_site(WORK): the same from SQLite's own site.
-function(sqlite_take_from_site work)
-    file(DOWNLOAD ${sqlite_site}/${sqlite_site_file} ${work}/${sqlite_site_file} STATUS status TLS_VERIFY ON INACTIVITY_TIMEOUT 20 TIMEOUT 300)
-    list(POP_FRONT status failed problem)
-    if(NOT failed)
-        sqlite_take(${work}/${sqlite_site_file} ${work})
-    endif()
-    if(problem)
-        set(problem "${sqlite_site}/${sqlite_site_file}: ${problem}")
-    endif()
-    set(problem "${problem}" PARENT_SCOPE)
-endfunction()
-
 # sqlite_amalgamate(WORK FOLDER): puts sqlite3.h and sqlite3.c of WORK/source into FOLDER. SQLite's published amalgamation would not
 # do: its parser lacks UPDATE ... LIMIT. The tools run on this machine, also in a cross-build.
 function(sqlite_amalgamate work folder)
@@ -116,34 +70,14 @@ function(sqlite_amalgamate work folder)
     file(REMOVE_RECURSE ${work})
 endfunction()
 
-# sqlite_provide(FOLDER NAMED): makes sure that FOLDER has the amalgamation, or sets `problem`. NAMED is the user's folder with the
-# source, or empty. A wrong one is an error, because the user expects it to be used.
-function(sqlite_provide folder named)
+# sqlite_provide(FOLDER): makes sure that FOLDER has the amalgamation, or sets `problem`.
+function(sqlite_provide folder)
     set(problem "")
-    set(work ${folder}/work)
     file(LOCK ${folder}/lock GUARD FUNCTION)
     if(NOT EXISTS ${folder}/sqlite3.c)
-        file(REMOVE_RECURSE ${work})
-        file(MAKE_DIRECTORY ${work})
-        if(named)
-            sqlite_take_named(${named} ${work})
-            if(problem)
-                message(FATAL_ERROR "QUORATE_SQLITE_SOURCE: ${named}: ${problem}. "
-                    "It must have ${sqlite_debian_file} or ${sqlite_site_file}, or be one of them, unpacked")
-            endif()
-        else()
-            message(STATUS "Fetching the source of SQLite ${QUORATE_SQLITE_PIN}")
-            sqlite_take_from_debian(${work})
-            if(problem)
-                set(first "${problem}")
-                sqlite_take_from_site(${work})
-            endif()
-            if(problem)
-                set(problem "${first}; ${problem}")
-            endif()
-        endif()
+        pinned_fetch(sqlite QUORATE_SQLITE_SOURCE ${folder}/work)
         if(NOT problem)
-            sqlite_amalgamate(${work} ${folder})
+            sqlite_amalgamate(${folder}/work ${folder})
         endif()
     endif()
     set(problem "${problem}" PARENT_SCOPE)

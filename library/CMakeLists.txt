@@ -6,13 +6,11 @@ file(MAKE_DIRECTORY ${public})
 foreach(header quorate.h quorate_sqlite3.h)
     file(CREATE_LINK ${PROJECT_SOURCE_DIR}/node/${header} ${public}/${header} SYMBOLIC)
 endforeach()
-file(GLOB public_sources CONFIGURE_DEPENDS *.c)
-add_library(libquorate SHARED ${public_sources})
+add_library(libquorate SHARED $<TARGET_OBJECTS:quorate_library>)
 set_target_properties(libquorate PROPERTIES OUTPUT_NAME quorate VERSION ${PROJECT_VERSION} SOVERSION 0
     LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/lib)
-target_compile_definitions(libquorate PRIVATE _GNU_SOURCE)
 target_include_directories(libquorate INTERFACE $<BUILD_INTERFACE:${public}>)
-target_link_libraries(libquorate PRIVATE quorate_library quorate_warnings)
+target_link_libraries(libquorate PRIVATE quorate_library)
 # A thread that waits for a name server may be left behind: its code must stay when the program unloads the library.
 target_link_options(libquorate PRIVATE -Wl,-z,nodelete -Wl,--version-script=${PROJECT_SOURCE_DIR}/packaging/libquorate.map)
 set_target_properties(libquorate PROPERTIES LINK_DEPENDS ${PROJECT_SOURCE_DIR}/packaging/libquorate.map)
@@ -20,21 +18,20 @@ set_target_properties(libquorate PROPERTIES LINK_DEPENDS ${PROJECT_SOURCE_DIR}/p
 # The same as an archive: one object whose other names are local, so that a program may use them, too.
 set(parts quorate_node quorate_http quorate_backup quorate_stores quorate_env quorate_cluster quorate_raft_glue
     quorate_snapshots quorate_storage quorate_base)
-if(TARGET quorate_sqlite)
-    list(APPEND parts quorate_sqlite)
-endif()
+foreach(built_in quorate_sqlite quorate_raft)
+    if(TARGET ${built_in})
+        list(APPEND parts ${built_in})
+    endif()
+endforeach()
 set(archive ${PROJECT_BINARY_DIR}/lib/libquorate.a)
-add_library(quorate_public OBJECT ${public_sources})
-target_compile_definitions(quorate_public PRIVATE _GNU_SOURCE)
-target_link_libraries(quorate_public PRIVATE quorate_library quorate_warnings)
 list(TRANSFORM parts REPLACE "(.+)" "$<TARGET_FILE:\\1>" OUTPUT_VARIABLE part_files)
 add_custom_command(OUTPUT ${archive}
     COMMAND ${CMAKE_COMMAND} -E make_directory ${PROJECT_BINARY_DIR}/lib
     COMMAND ${CMAKE_COMMAND} -E rm -f ${archive}
-    COMMAND ${CMAKE_LINKER} -r -o quorate.o $<TARGET_OBJECTS:quorate_public> --start-group ${part_files} --end-group
+    COMMAND ${CMAKE_LINKER} -r -o quorate.o $<TARGET_OBJECTS:quorate_library> --start-group ${part_files} --end-group
     COMMAND ${CMAKE_OBJCOPY} --wildcard --keep-global-symbol=quorate_* quorate.o
     COMMAND ${CMAKE_AR} rcs ${archive} quorate.o
-    DEPENDS $<TARGET_OBJECTS:quorate_public> ${parts}
+    DEPENDS quorate_library ${parts}
     COMMAND_EXPAND_LISTS VERBATIM)
 add_custom_target(quorate_archive ALL DEPENDS ${archive})
 add_library(quorate_static INTERFACE)

@@ -99,6 +99,7 @@ build_archive() {
     find "$all" -name 'libquorate.so*' -exec mv {} "$top/lib" ';'
     add_units "$all/lib/systemd/system" "$top"
     bundle_libraries "$top"
+    mv "$all/share/licences/quorate/libraft" "$top/share/licences"
     if [ "$release" = debian12 ]; then
         check_glibc "$top" "$glibc" || return
     else # The libraries of Debian 13 need a later glibc. Its archive still serves that release, and the image.

@@ -23,10 +23,8 @@ fetch_packages() (
 APT { Architecture "$1"; Architectures { "$1"; }; };
 Dir::State { Lists "$PWD/lists"; status "/dev/null"; };
 Dir::Cache "$PWD" { pkgcache "pkgcache.bin"; };
-Dir::Etc::Preferences "$PWD/preferences";
 Acquire::Languages "none";
 END
-    printf '%s\n' 'Package: libraft*' 'Pin: release n=bookworm-backports' 'Pin-Priority: 990' >preferences
     local packages
     { apt-get -c apt.conf -q update && read -ra packages <<<"$(with_libraries apt.conf "${@:2}")" &&
         apt-get -c apt.conf -q download "${packages[@]}"; } >log 2>&1 ||

@@ -9,6 +9,7 @@ add_test(NAME install_ported_example
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/ported_example ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}/include $<TARGET_FILE_DIR:libquorate>
         ${CMAKE_C_COMPILER} "${QUORATE_SANITIZE}")
 set_tests_properties(install_ported_example PROPERTIES LABELS api)
+quorate_short(install_ported_example)
 add_test(NAME install_subproject
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/subproject ${PROJECT_SOURCE_DIR} ${CMAKE_C_COMPILER})
 set_tests_properties(install_subproject PROPERTIES LABELS api COST 600)
@@ -16,7 +17,8 @@ add_test(NAME install_amalgamation
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/amalgamation ${PROJECT_SOURCE_DIR} ${CMAKE_C_COMPILER})
 add_test(NAME install_pinned_sqlite
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/pinned_sqlite ${PROJECT_SOURCE_DIR} ${CMAKE_C_COMPILER})
-set_tests_properties(install_amalgamation install_pinned_sqlite PROPERTIES LABELS api)
+add_test(NAME install_pinned_raft COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/pinned_raft ${PROJECT_SOURCE_DIR} ${CMAKE_C_COMPILER})
+set_tests_properties(install_amalgamation install_pinned_raft install_pinned_sqlite PROPERTIES LABELS api)
 add_test(NAME install_manual_pages
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/manual_pages ${PROJECT_BINARY_DIR}/packaging/generate $<TARGET_FILE_DIR:quorate>)
 set_tests_properties(install_manual_pages PROPERTIES LABELS api)
