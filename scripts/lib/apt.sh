@@ -4,10 +4,6 @@
 # package_lists FORMAT: one line for each package list, in the words of `apt-get indextargets --format`.
 package_lists() { apt-get indextargets --format "$1" 'Created-By: Packages'; }
 
-# has_suite CODENAME: whether that suite is among them.
-# shellcheck disable=SC2016 # the dollars are apt's
-has_suite() { package_lists '$(CODENAME)' | grep -qxF "$1"; }
-
 # signed_by FILE:NUMBER: the Signed-By field, a key within it and all, of the stanza (of a .sources file) or line with that
 # number; nothing if it has none.
 signed_by() {
