@@ -1,6 +1,8 @@
 # shellcheck shell=bash
 # The functions that each session has.
 set -o pipefail
+# A command that fails ends its line of the session, also in a loop.
+trap 'return 2>/dev/null' ERR
 
 # cluster NODES [OPTION...] [-- FLAG...]: starts a local cluster in ./c on the ports from $PORT on, and makes it the endpoint. The options are
 # those of quorate local start, the flags those of quorated.

@@ -32,7 +32,7 @@ mount_secret() {
     local version file
     version=$(mktemp -dp "$HOME") && mkdir -p mounted || return
     for file in "$1"/*; do
-        sed "s|/etc/quorate|$HOME/mounted|" "$file" | install -m "$(printf %o "$(pod_spec '.volumes[0].secret.defaultMode')")" /dev/stdin "$version/${file##*/}"
+        sed "s|/etc/quorate|$HOME/mounted|" "$file" | install -m "$(printf %o "$(pod_spec '.volumes[0].secret.defaultMode')")" /dev/stdin "$version/${file##*/}" || return
     done
     ln -sf "$version"/* mounted && find mounted -type l ! -lname "$version/*" -delete
 }

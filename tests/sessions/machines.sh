@@ -75,7 +75,7 @@ export -f machine on_machine ssh scp systemctl chgrp chown install
 programs_on_path() {
     mkdir -p "$HOME/bin" && PATH=$HOME/bin:$PATH || return
     for name in ssh scp; do
-        printf '#!/bin/bash\n. %q\n%s "$@"\n' "$SOURCE/tests/sessions/machines.sh" $name >"$HOME/bin/$name" && chmod +x "$HOME/bin/$name"
+        printf '#!/bin/bash\n. %q\n%s "$@"\n' "$SOURCE/tests/sessions/machines.sh" $name >"$HOME/bin/$name" && chmod +x "$HOME/bin/$name" || return
     done
 }
 

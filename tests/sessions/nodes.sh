@@ -26,7 +26,7 @@ start_node() {
 # start_nodes N...: starts them, and waits until they are ready. nodes COUNT [FLAG...]: plans and starts a cluster.
 start_nodes() {
     local n
-    for n; do start_node "$n"; done
+    for n; do start_node "$n" || return; done
     ready "$@"
 }
 # shellcheck disable=SC2046 # a word for each node

@@ -3,9 +3,6 @@
 #
 #   $ PUT /v1/kv/app/k value -H 'If-Match: "1"' | gives 200 '{"version":2,...}' 'ETag: "2"'
 
-# A command that fails ends its line of the session, also in a loop.
-trap 'return 2>/dev/null' ERR
-
 # node [FLAG...]: starts one node with these flags of quorated, and waits until it has its stores.
 node() { cluster 1 -- --request-timeout 50s "$@" && eventually 'quorate call queue.stats queue=none' >/dev/null; }
 
