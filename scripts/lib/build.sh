@@ -3,30 +3,31 @@
 # step WORDS: says what begins now, with the seconds since the script began.
 step() { printf '== %4ds  %s\n' "$SECONDS" "$*"; }
 
-# configure_preset PRESET: shows only cmake's lines about the source of the pinned SQLite, as they come, or all lines if it fails.
+# configure_preset PRESET: shows only cmake's lines about the pinned sources, as they come, or all lines if it fails.
 configure_preset() {
     local log status=0
     log=$(mktemp)
-    (set -o pipefail && cmake --preset "$1" 2>&1 | tee "$log" | sed -nuE "s/^-- (.* of SQLite [0-9])/\1/p; /^This build uses the system's SQLite/p") ||
+    (set -o pipefail && cmake --preset "$1" 2>&1 | tee "$log" | sed -nuE "s/^-- (.* of (SQLite|libraft) [0-9])/\1/p; /^This build uses the system's SQLite/p") ||
         { status=1 && cat "$log" >&2; }
     rm -f "$log"
     return $status
 }
 
 # build PRESET [TARGET...]: configures and builds build/PRESET, all of it or those targets. Ninja shows its progress on a
-# terminal; elsewhere only the steps and the compiler's words appear.
+# terminal; elsewhere each hundredth step and the compiler's words appear.
 build() {
     step "building ($1)"
     local preset=$1 sqlite
     shift
     configure_preset "$preset" || return
     # Ninja names a command only when it has ended.
-    sqlite=$(grep -soP -m 1 'compile_once"? "?\K.*?/[0-9a-f]{40}\.o' "build/$preset/build.ninja") || true
+    sqlite=$(grep -soP -m 1 'compile_once"? "?\K.*?/sqlite-[^/]*/[0-9a-f]{40}\.o' "build/$preset/build.ninja") || true
     [ -z "$sqlite" ] || [ -e "$sqlite" ] || echo "Compiling SQLite beside the other sources; this takes one to two minutes, once"
     if [ -t 1 ]; then
         cmake --build --preset "$preset" ${1:+--target "$@"}
     else
-        cmake --build --preset "$preset" ${1:+--target "$@"} | grep -vE '^\[[0-9]+/[0-9]+\] (Building|Linking|Generating)' || [ "${PIPESTATUS[0]}" -eq 0 ]
+        cmake --build --preset "$preset" ${1:+--target "$@"} | sed -uE 's/^\[([0-9]+00)\/([0-9]+)\] .*/\1 of \2 steps/; /^\[[0-9]+\/[0-9]+\] /d'
+        [ "${PIPESTATUS[0]}" -eq 0 ]
     fi
 }
 

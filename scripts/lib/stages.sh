@@ -10,41 +10,63 @@ test_ldflags=${LDFLAGS:--fuse-ld=mold -Wl,-z,separate-loadable-segments}
 # Less freed memory waits before it is used again: a tenth of the time went into fresh pages.
 export ASAN_OPTIONS=quarantine_size_mb=32
 
-stage_rows=() failures=() causes=() test_count=0
+stage_rows=() failures=() causes=() skips=() notes=() passed_count=0 skipped_count=0
 
 # stage NAME COMMAND...: runs the command, and records its time and verdict. It counts as one test, unless it calls run_ctest.
 # `set -e` does not act inside the command.
 stage() {
-    local name=$1 began=$SECONDS verdict=passed status=0 tests_before=$test_count failures_before=${#failures[@]}
+    local name=$1 began=$SECONDS verdict=passed status=0 counted=$((passed_count + skipped_count)) failures_before=${#failures[@]}
     step "$name"
     "${@:2}" || status=$?
     if [ $status -eq 77 ]; then
-        verdict=skipped
+        verdict=skipped skipped_count=$((skipped_count + 1)) skips+=("$name: all")
     elif [ $status -ne 0 ]; then
         verdict=FAILED
-        [ ${#failures[@]} -gt "$failures_before" ] || failures+=("$name") test_count=$((test_count + 1))
-    elif [ $test_count -eq "$tests_before" ]; then
-        test_count=$((test_count + 1))
+        [ ${#failures[@]} -gt "$failures_before" ] || failures+=("$name")
+    elif [ $((passed_count + skipped_count)) -eq $counted ]; then
+        passed_count=$((passed_count + 1))
     fi
     stage_rows+=("$(printf '%5d s  %-7s  %s' $((SECONDS - began)) $verdict "$name")")
 }
 
 # run_ctest BUILD OPTION...: runs ctest in that folder, and adds its tests to the totals. $ctest_prefix is a command that starts ctest.
 run_ctest() {
-    local log status=0 name count
-    log=$(mktemp)
+    local files status=0 verdict name
+    files=$(mktemp -d)
     # shellcheck disable=SC2086 # the prefix is several words
-    ${ctest_prefix:-} ctest --test-dir "$1" --output-on-failure --no-tests=error --output-log "$log" "${@:2}" || status=1
-    count=$(sed -nE 's/^[0-9]+% tests passed.* out of ([0-9]+)$/\1/p' "$log" | tail -n 1)
-    test_count=$((test_count + ${count:-0}))
-    # The output of a failed test may hold the summary of another ctest: only the last one counts.
-    while read -r name; do
-        failures+=("$name in $1")
-    done < <(tac "$log" | sed '/^[0-9]*% tests passed/q' | tac | sed -nE '/^The following tests FAILED:/,$ s/^\t *[0-9]+ - ([^ ]+ \([^)]*\)).*/\1/p')
+    ${ctest_prefix:-} ctest --test-dir "$1" --output-on-failure --no-tests=error --output-log "$files/log" --output-junit "$files/junit" \
+        --test-output-size-passed 10000000 "${@:2}" || status=1
+    python3 -B scripts/lib/verdicts.py "$files/junit" >"$files/verdicts" || status=1
+    while IFS=$'\t' read -r verdict name; do
+        case $verdict in
+        passed) passed_count=$((passed_count + 1)) ;;
+        skipped) skipped_count=$((skipped_count + 1)) ;;
+        part) skips+=("$name") ;;
+        failed) failures+=("$name in $1") ;;
+        esac
+    done <"$files/verdicts"
     # The lines in which sanitizers, assertions, cmocka and sessions name a failure.
-    [ $status = 0 ] || mapfile -t -O ${#causes[@]} causes < <(grep -aE '\*\*\*(Failed|Timeout|Exception)|^SUMMARY: |runtime error:|Assertion .* failed|^\[ +(ERROR|LINE|FAILED) +\]|^failed |\.session:[0-9]+: ' "$log" | cut -c1-240 | head -n 20)
-    rm -f "$log"
+    [ $status = 0 ] || mapfile -t -O ${#causes[@]} causes < <(grep -aE '\*\*\*(Failed|Timeout|Exception)|^SUMMARY: |runtime error:|Assertion .* failed|^\[ +(ERROR|LINE|FAILED) +\]|^failed |\.session:[0-9]+: ' "$files/log" | cut -c1-240 | head -n 20)
+    rm -r "$files"
     return $status
+}
+
+# refuse_skips FILE CONDITION...: each skip so far is a failure, unless FILE has the line "CONDITION | TEST: PART" for one of these conditions.
+refuse_skips() {
+    local skip condition expected=()
+    for condition in "${@:2}"; do
+        mapfile -t -O ${#expected[@]} expected < <(sed -n "s/^$condition *| //p" "$1")
+    done
+    while read -r skip; do
+        failures+=("a skip that $1 does not expect: $skip")
+    done < <(comm -23 <(printf '%s\n' "${skips[@]}" | sed '/^$/d' | sort -u) <(printf '%s\n' "${expected[@]}" | sort -u))
+}
+
+# note_sqlite BUILD: the summary says so if that build has another SQLite than the one that ships.
+note_sqlite() {
+    local used
+    used=$(sed -n 's/^QUORATE_SQLITE_USED:INTERNAL=//p' "$1/CMakeCache.txt" 2>/dev/null) || return 0
+    [[ $used == '' || $used == pinned ]] || notes+=("The tests of $1 did not run on the pinned SQLite, but on $used.")
 }
 
 # fixed_addresses: prints the command that starts a program with ThreadSanitizer. It needs a memory layout that kernels with more than 28
@@ -58,16 +80,16 @@ fixed_addresses() {
     fi
 }
 
-# summary: repeats the causes of failures, then prints the time of each stage, and the totals in the form of ctest. Fails if a stage has failed.
+# list TITLE LINE...: prints nothing without a line.
+list() { [ $# -eq 1 ] || { printf '\n%s\n' "$1" && printf '\t%s\n' "${@:2}" | awk '!seen[$0]++'; }; }
+
+# summary: repeats the causes of failures, then prints the time of each stage, what was skipped or has failed, and the totals. Fails if anything has.
 summary() {
-    local failed=${#failures[@]}
     [ ${#causes[@]} -eq 0 ] || { step "what has failed" && printf '%s\n' "${causes[@]}"; }
     step "summary"
     printf '%s\n' "${stage_rows[@]}"
-    printf '\n%d%% tests passed, %d tests failed out of %d\n' $((test_count > 0 ? (test_count - failed) * 100 / test_count : 100)) "$failed" $test_count
-    printf '\nTotal Test time (real) = %d sec\n' $SECONDS
-    [ "$failed" -gt 0 ] || return 0
-    printf '\nThe following tests FAILED:\n'
-    printf '\t%s\n' "${failures[@]}"
-    return 1
+    list "Skipped:" "${skips[@]}"
+    list "FAILED:" "${failures[@]}"
+    printf '%s\n' '' "${notes[@]}" "$passed_count passed, ${#failures[@]} failed, $skipped_count skipped"
+    [ ${#failures[@]} -eq 0 ]
 }

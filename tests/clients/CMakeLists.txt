@@ -2,7 +2,7 @@
 set(run ${CMAKE_CURRENT_SOURCE_DIR}/run ${PROJECT_SOURCE_DIR} $<TARGET_FILE_DIR:quorate>)
 foreach(language python javascript)
     add_test(NAME clients_${language} COMMAND ${run} ${language})
-    set_tests_properties(clients_${language} PROPERTIES LABELS cluster SKIP_RETURN_CODE 77)
+    set_tests_properties(clients_${language} PROPERTIES LABELS cluster COST 700 SKIP_RETURN_CODE 77)
 endforeach()
 foreach(language go rust java)
     quorate_nightly_test(clients_${language} ${run} ${language})

@@ -10,7 +10,7 @@ foreach(scene ${scenes})
     endif()
 endforeach()
 
-# Leaves the file NAME to scripts/nightly. scripts/test runs only its scene that has WORDS, as scene_NAME_sample.
+# Leaves the file NAME to scripts/nightly. scripts/test --full runs only its scene that has WORDS, as scene_NAME_sample.
 function(long_scene name words)
     quorate_move_to_nightly(scene_${name})
     add_test(NAME scene_${name}_sample
@@ -23,12 +23,13 @@ long_scene(full "a full tmpfs refuses writes")
 long_scene(grow "after the log was dropped")
 long_scene(heal "a page that was flipped")
 long_scene(long_work "gives up on a large write")
-quorate_move_to_nightly(scene_upgrade) # session_upgrade_fourth_release upgrades under load, too
+quorate_move_to_nightly(scene_upgrade) # it begins with the first release
 # No mutant needs these, and the simulator and the histories have their faults.
 quorate_move_to_nightly(scene_minority scene_pause scene_restart scene_storm scene_vacuum)
-quorate_move_to_nightly(scene_crash) # scripts/test runs it in the optimized build
 quorate_move_to_nightly(scene_away) # session_log_sample has a node that catches up, too
 quorate_move_to_nightly(scene_appends) # scene_transfers kills a leader among concurrent transactions, too
+set_tests_properties(scene_concurrent_commits scene_deferred scene_side_by_side PROPERTIES COST 700) # they take longest, and begin first
+quorate_short(scene_crash scene_grow_sample)
 
 add_executable(change_rows change_rows.c)
 target_compile_definitions(change_rows PRIVATE _GNU_SOURCE)

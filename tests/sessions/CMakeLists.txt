@@ -1,17 +1,39 @@
+set(play ${CMAKE_CURRENT_SOURCE_DIR}/run $<TARGET_FILE_DIR:quorate>)
+
+# session_test(NAME FILE [ARGUMENT...]): the test session_NAME plays that file, with these arguments of `run`.
+function(session_test name file)
+    add_test(NAME session_${name} COMMAND ${play} ${CMAKE_CURRENT_SOURCE_DIR}/${file}.session ${ARGN})
+    set_tests_properties(session_${name} PROPERTIES LABELS cluster COST 200 SKIP_RETURN_CODE 77)
+endfunction()
+
+# Sessions that need the programs of an earlier release than the last run at night, as session_NAME_earlier_releases. These files have no others.
+set(only_earlier built_in_sqlite formats formats_third_release formats_fourth_release upgrade upgrade_third_release upgrade_fourth_release)
+
 # Each NAME.session is the test session_NAME. Those in nightly/ take long, and run only with ctest -C nightly.
 file(GLOB sessions CONFIGURE_DEPENDS *.session nightly/*.session)
 foreach(session ${sessions})
     cmake_path(GET session STEM name)
-    set(command ${CMAKE_CURRENT_SOURCE_DIR}/run $<TARGET_FILE_DIR:quorate> ${session})
+    file(STRINGS ${session} last REGEX "^[$>] .*${needs_last_release}")
+    file(STRINGS ${session} earlier REGEX "^[$>] .*(${needs_earlier_release})")
+    set(with_earlier session_${name})
     if(session MATCHES "/nightly/[^/]*$")
-        quorate_nightly_test(session_${name} ${command})
+        quorate_nightly_test(session_${name} ${play} ${session})
+    elseif(name IN_LIST only_earlier)
+        session_test(${name} ${name})
+        quorate_move_to_nightly(session_${name})
+    elseif(earlier)
+        set(with_earlier session_${name}_earlier_releases)
+        session_test(${name} ${name} --without ${needs_earlier_release})
+        session_test(${name}_earlier_releases ${name} --with ${needs_earlier_release})
+        quorate_move_to_nightly(${with_earlier})
     else()
-        add_test(NAME session_${name} COMMAND ${command})
-        set_tests_properties(session_${name} PROPERTIES LABELS cluster COST 200 SKIP_RETURN_CODE 77)
+        session_test(${name} ${name})
     endif()
-    file(STRINGS ${session} needs_release REGEX "^[$>] .*(release [0-9a-f]+|old_release)")
-    if(needs_release)
-        set_tests_properties(session_${name} PROPERTIES FIXTURES_REQUIRED releases)
+    if(last)
+        set_property(TEST session_${name} APPEND PROPERTY FIXTURES_REQUIRED last_release)
+    endif()
+    if(earlier)
+        set_property(TEST ${with_earlier} APPEND PROPERTY FIXTURES_REQUIRED releases)
     endif()
 endforeach()
 
@@ -19,19 +41,17 @@ endforeach()
 set_property(TEST session_restore session_route_kv session_small session_sql_command session_transactions APPEND PROPERTY LABELS quick)
 set_tests_properties(session_files_large PROPERTIES TIMEOUT 3600)
 # These take longest, and begin first.
-set_tests_properties(session_compatibility session_import session_python session_retries PROPERTIES COST 300)
+set_tests_properties(session_accounts session_bad_disk session_damage session_python session_setup_disks session_slow_work PROPERTIES COST 700)
 
-# Leaves the file NAME to scripts/nightly. scripts/test runs only its session that has WORDS, as session_NAME_sample.
+# Leaves the file NAME to scripts/nightly. scripts/test --full runs only its session that has WORDS, as session_NAME_sample.
 function(long_session name words)
     quorate_move_to_nightly(session_${name})
-    add_test(NAME session_${name}_sample
-        COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run $<TARGET_FILE_DIR:quorate> ${CMAKE_CURRENT_SOURCE_DIR}/${name}.session ${words})
-    set_tests_properties(session_${name}_sample PROPERTIES LABELS cluster COST 200 SKIP_RETURN_CODE 77)
+    session_test(${name}_sample ${name} ${words})
 endfunction()
-quorate_move_to_nightly(session_backup_large session_formats_third_release session_upgrade_third_release)
+quorate_move_to_nightly(session_backup_large)
 # These take long, and no mutant needs them.
 quorate_move_to_nightly(session_advice session_django_functions session_layers session_page_backup
-    session_page_growing session_page_kubernetes session_page_security session_secret session_upgrade)
+    session_page_growing session_page_kubernetes session_page_security session_secret)
 long_session(backup_cluster "a backup costs what has changed")
 long_session(certificates "moves from the secret to certificates")
 long_session(copy "what is hard to copy")
@@ -51,12 +71,16 @@ long_session(restore_table "tables of each kind")
 long_session(restore_test "fires the alert")
 long_session(sqlite_versions "one machine after another")
 
-# These two files begin with the last release. The nightly also plays them with each earlier one.
+# The short run of scripts/test.
+session_test(python_client python "the client has SQL")
+session_test(python_failures python "no write is lost")
+quorate_short(session_formats_first_release session_log_sample session_python_client session_python_failures)
+
+# These two files begin with 4be7cd9, the last release with the system's SQLite. The nightly also plays them with each earlier one.
 foreach(session built_in_sqlite.session nightly/built_in_sqlite_more.session)
     cmake_path(GET session STEM name)
     foreach(release 0ca60b5 fc6d3a2 5aa4fa1)
-        quorate_nightly_test(session_${name}_${release}
-            ${CMAKE_CURRENT_SOURCE_DIR}/run $<TARGET_FILE_DIR:quorate> ${CMAKE_CURRENT_SOURCE_DIR}/${session})
+        quorate_nightly_test(session_${name}_${release} ${play} ${CMAKE_CURRENT_SOURCE_DIR}/${session})
         set_tests_properties(session_${name}_${release} PROPERTIES ENVIRONMENT SESSION_RELEASE=${release} FIXTURES_REQUIRED releases)
     endforeach()
 endforeach()

@@ -26,19 +26,26 @@ foreach(name sqlite3_step sqlite3_progress_handler dladdr1 clock_gettime nanosle
     target_link_options(quorate-sim PRIVATE LINKER:--wrap=${name})
 endforeach()
 
-# A plain and an encrypted seed twice with the same end, and some never seen before. The long run is scripts/test's own step, optimized.
+# A plain and an encrypted seed twice with the same end, and at night some never seen before.
 add_test(NAME sim_same_seed_same_trace COMMAND quorate-sim --first 8 --seeds 2 --until 20000 --twice --jobs 1)
 add_test(NAME sim_fresh_seeds COMMAND quorate-sim --seeds 2 --until 30000 --jobs 1)
 set_tests_properties(sim_same_seed_same_trace sim_fresh_seeds PROPERTIES LABELS sim COST 200)
+quorate_short(sim_same_seed_same_trace)
+quorate_move_to_nightly(sim_fresh_seeds)
 quorate_nightly_test(sim_same_seed_same_trace_in_full quorate-sim --first 4 --seeds 3 --twice --jobs 1)
 set_property(TEST sim_same_seed_same_trace_in_full APPEND PROPERTY LABELS sanitized)
 
-# The seeds that failed once, and a bug on purpose. These check decisions, not memory: under a sanitizer they would take minutes.
+# Fixed seeds, those that failed once, and a bug on purpose. These check decisions, not memory: under a sanitizer they would take minutes.
 if(NOT QUORATE_SANITIZE)
+    foreach(first 100 200)
+        add_test(NAME sim_seeds_from_${first} COMMAND quorate-sim --first ${first} --seeds 10 --jobs 1)
+        set_tests_properties(sim_seeds_from_${first} PROPERTIES LABELS sim COST 500)
+        quorate_short(sim_seeds_from_${first})
+    endforeach()
     quorate_nightly_test(sim_kept_seeds ${CMAKE_CURRENT_SOURCE_DIR}/kept_seeds $<TARGET_FILE:quorate-sim>)
     if(QUORATE_MUTANTS)
         add_test(NAME sim_finds_a_mutant COMMAND quorate-sim --first 1 --seeds 20 --stop --jobs 1 --no-long-writes --no-deferred)
-        set_tests_properties(sim_finds_a_mutant PROPERTIES LABELS sim
+        set_tests_properties(sim_finds_a_mutant PROPERTIES LABELS "sim;nightly"
             ENVIRONMENT QUORATE_MUTANT=doubled_questions_are_served_twice PASS_REGULAR_EXPRESSION "VIOLATION seed [0-9]+ ")
     endif()
 endif()

@@ -2,5 +2,4 @@
 foreach(name status_page data_pages)
     add_test(NAME ui_${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py $<TARGET_FILE_DIR:quorate>)
     set_tests_properties(ui_${name} PROPERTIES LABELS cluster COST 600 SKIP_RETURN_CODE 77)
-    quorate_move_to_nightly(ui_${name})
 endforeach()

@@ -83,12 +83,9 @@ endif()
 add_test(NAME node_header_c COMMAND ${CMAKE_C_COMPILER} -std=c99 -pedantic-errors -Wall -Wextra -Werror -fsyntax-only
     -x c -include ${CMAKE_SOURCE_DIR}/node/quorate.h /dev/null)
 set_tests_properties(node_header_c PROPERTIES LABELS unit)
-find_program(CXX_COMPILER NAMES c++ g++ clang++)
-if(CXX_COMPILER)
-    add_test(NAME node_header_cxx COMMAND ${CXX_COMPILER} -std=c++11 -pedantic-errors -Wall -Wextra -Werror -fsyntax-only
-        -x c++ -include ${CMAKE_SOURCE_DIR}/node/quorate.h /dev/null)
-    set_tests_properties(node_header_cxx PROPERTIES LABELS unit)
-endif()
+add_test(NAME node_header_cxx COMMAND c++ -std=c++11 -pedantic-errors -Wall -Wextra -Werror -fsyntax-only
+    -x c++ -include ${CMAKE_SOURCE_DIR}/node/quorate.h /dev/null)
+set_tests_properties(node_header_cxx PROPERTIES LABELS api)
 # A whole cluster in the simulator.
 quorate_test(node_archiver_test LABEL unit SOURCES node/archiver_test.c cluster/cluster.c LINKS quorate_node quorate_group)
 # The replica is a fake one, the disk a simulated one.
