@@ -256,8 +256,8 @@ static const struct http_route routes[] = {
      "`{\"to\":2}`, or none: the member with the most recent log",
      "`{\"done\":false}`; with `wait` `{\"done\":true,\"leader\":N}`"},
     {"/v1/cluster/overview", GET, RIGHT_STATUS, members_api_overview,
-     .help = "get `/status` and `/metrics` of every member, from any one, and with `after` the events and "
-             "the last hour's curves",
+     .help = "get `/status` and `/metrics` of every member, from any one, and with `after` the events, "
+             "the last hour's curves and recent digests",
      "after" OF_ALL, NULL,
      "`{\"id\":N,\"leader\":N,\"nodes\":[{\"id\":N,\"api_address\":URL,\"reachable\":true,"
      "\"report\":{\"status\":{...},\"metrics\":{NAME:N}}}]}`; `report` is null if the member does not "

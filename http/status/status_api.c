@@ -10,6 +10,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "cluster/replica/committed_log.h"
 #include "cluster/replica/member_status.h"
 #include "cluster/replica/replica_long_writes.h"
 #include "cluster/streams/streams_part.h"
@@ -532,6 +533,25 @@ static void put_vars(struct json *j, const struct api *api)
     js_end_object(j);
 }
 
+/* Nodes that report during writes have applied different indexes, but share some of these. */
+static void put_digests(struct json *j, const struct api *api, uint64_t applied)
+{
+    enum { STEP = 64, COUNT = 8 };
+    uint64_t index = applied - applied % STEP;
+    uint8_t digest[DIGEST_BYTES];
+
+    js_put_array(j, "digests");
+    for (unsigned i = 0; i < COUNT && index > 0; i++, index -= STEP) {
+        if (replica_digest(api->config.replica, index, digest)) {
+            js_begin_object(j);
+            js_put_unsigned(j, "index", index);
+            js_put_hex(j, "digest", digest, sizeof digest);
+            js_end_object(j);
+        }
+    }
+    js_end_array(j);
+}
+
 void status_api_report(const struct api *api, uint64_t after, struct buf *to)
 {
     struct replica_status status;
@@ -549,6 +569,9 @@ void status_api_report(const struct api *api, uint64_t after, struct buf *to)
     }
     if (api->config.put_metric_history != NULL && after != UINT64_MAX) {
         api->config.put_metric_history(api->config.ctx, &j);
+    }
+    if (after != UINT64_MAX) {
+        put_digests(&j, api, status.applied);
     }
     js_end_object(&j);
 }

@@ -9,9 +9,9 @@
 
 #include "http/api/api.h"
 
-/* Writes this node's report for other members: {"status":{...},"metrics":{...},"events":[...],"curves":{...}}
- * with /status, the metrics by name, the events whose id is above AFTER, and the metrics of the last hour. If
- * AFTER is UINT64_MAX, the last two are omitted. */
+/* Writes this node's report for other members, an object with "status" (/status), "metrics" (by name),
+ * "events" (those whose id is above AFTER), "curves" (the metrics of the last hour) and "digests" (at a few
+ * recent indexes, the same on each node). If AFTER is UINT64_MAX, the last three are omitted. */
 void status_api_report(const struct api *api, uint64_t after, struct buf *to);
 
 #endif
