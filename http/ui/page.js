@@ -24,20 +24,22 @@ function p99(now, before, histogram) {
     return edge === undefined ? null : edge[1] * 1000;
 }
 
-const last = new Map(); // of each node: its report before this one, and when it came
+const last = new Map(); // of each node: its report before this one, and the node's uptime then
 
-function ratesOf(node, at) {
+// The counters are those of the curves. The time is the node's own, because a node that hangs delays all reports.
+function ratesOf(node) {
     const before = last.get(node.id), metrics = node.report?.metrics;
     if (!metrics) {
         last.delete(node.id);
         return null;
     }
+    const at = node.report.status.quorate.uptime_ms;
     last.set(node.id, { at, metrics });
     const seconds = before ? (at - before.at) / 1000 : 0;
     if (!(seconds > 0) || metrics.process_start_time_seconds !== before.metrics.process_start_time_seconds) return null;
     const rate = (prefix) => Math.max(0, sum(metrics, prefix) - sum(before.metrics, prefix)) / seconds;
     return {
-        writes: rate("quorate_batched_commands_total"),
+        writes: rate("quorate_apply_commands_total"),
         reads: rate('quorate_requests_total{kind="read'),
         write99: p99(metrics, before.metrics, "quorate_command_seconds"),
     };
@@ -54,7 +56,16 @@ const total = (values) => values.reduce((all, value) => all + value, 0);
 const highestOf = (values) => (values.length ? Math.max(...values) : null);
 const curves = new Map(); // of each node: what it has sent last, which stays when it dies
 
-// The cluster's values by time. Each node applies all writes, but one that catches up applies them later: so the median counts.
+// The cluster's values from those of its nodes. Each node applies all writes, but one that catches up applies them later: so the median counts.
+function clusterRates(rates) {
+    if (rates.length === 0) return { writes: null, reads: null, write99: null };
+    return {
+        writes: rates.map((r) => r.writes).sort((a, b) => a - b)[(rates.length - 1) >> 1],
+        reads: total(rates.map((r) => r.reads)),
+        write99: highestOf(rates.map((r) => r.write99).filter((ms) => ms !== null)),
+    };
+}
+
 function pointsOf(overview) {
     const byTime = new Map();
     let stepMs = 0;
@@ -68,9 +79,8 @@ function pointsOf(overview) {
     return [...byTime].sort((a, b) => a[0] - b[0]).map(([time, points]) => ({
         time,
         end: time + stepMs,
-        writes: (points.map((p) => p[1]).sort((a, b) => a - b)[(points.length - 1) >> 1] * 1000) / stepMs,
-        reads: (total(points.map((p) => p[2])) * 1000) / stepMs,
-        write99: highestOf(points.filter((p) => p[3] !== null).map((p) => (p[3] < 0 ? Infinity : p[3] / 1000))),
+        ...clusterRates(points.map(([, writes, reads, us]) =>
+            ({ writes: (writes * 1000) / stepMs, reads: (reads * 1000) / stepMs, write99: us === null ? null : us < 0 ? Infinity : us / 1000 }))),
     }));
 }
 
@@ -95,13 +105,12 @@ function lineOf(points, name, x) {
     return points.map((p, i) => `${points[i - 1]?.end === p.time ? "L" : "M"}${x(p.time)},${44 - (Math.min(p[name], top) / top) * 42}H${x(p.end)}`).join("");
 }
 
+// The current values are the last step of each curve, in place of the point that the nodes have not finished.
 function drawCharts(overview, rates, elections, now) {
-    const known = rates.filter((r) => r !== null), points = pointsOf(overview).filter((p) => p.end > now - HOUR_MS);
-    const current = {
-        writes: known.length ? total(known.map((r) => r.writes)) : null,
-        reads: known.length ? total(known.map((r) => r.reads)) : null,
-        write99: highestOf(known.map((r) => r.write99).filter((ms) => ms !== null)),
-    };
+    const points = pointsOf(overview).filter((p) => p.end > now - HOUR_MS), newest = points.at(-1);
+    const follows = newest && newest.end <= now && now - newest.end < 2 * (newest.end - newest.time);
+    const current = { time: follows ? newest.end : now - POLL_MS, end: now, ...clusterRates(rates.filter((r) => r !== null)) };
+    points.push(current);
     const from = Math.max(now - HOUR_MS, Math.min(now - SPAN_MIN_MS, points[0]?.time ?? now));
     const x = (time) => (((time - from) * 100) / (now - from)).toFixed(2);
     for (const [name, title, text] of charts) {
@@ -130,6 +139,8 @@ function troublesOf(node, overview) {
 
 /* ---- what is wrong, and what to do ---- */
 
+const lastHeard = (node) => (node.last_heard_ms ? `${duration(node.last_heard_ms)} ago` : "unknown");
+
 // The other nodes have a copy of the leader's list.
 function longWritesOf(overview) {
     const reportOf = (id) => overview.nodes.find((n) => n.id === id)?.report;
@@ -152,7 +163,7 @@ function findingsOf(overview) {
         const refusal = here?.report?.status.quorate.members.find((m) => m.id === node.id)?.refusal;
         say(away.length * 2 >= all ? "bad" : "warn", refusal
             ? `Node ${node.id} and this one refuse each other: ${refusal}. Delete no directory: one can be the last copy of older data.`
-            : `Node ${node.id} does not answer (${node.error}, last heard ${duration(node.last_heard_ms)} ago). Start it${lost ? "" : ", or replace the machine if its disk is lost"}.`);
+            : `Node ${node.id} does not answer (${node.error}${node.last_heard_ms ? `, last heard ${lastHeard(node)}` : ""}). Start it${lost ? "" : ", or replace the machine if its disk is lost"}.`);
     }
     for (const node of overview.nodes) {
         const q = node.report?.status.quorate;
@@ -162,7 +173,7 @@ function findingsOf(overview) {
         if (q.disk.trouble) say(q.disk.hangs ? "bad" : "warn", `The disk of node ${node.id} ${q.disk.hangs ? "hangs" : "is slow"}: ${q.disk.trouble}.`);
         if (q.disk.full) say("bad", `The disk of node ${node.id} is full: ${bytes(q.disk.free_bytes)} free, ${bytes(q.disk.needed_bytes)} needed. Writes are refused while it leads.`);
         if (q.files_missing) say("bad", `Files of node ${node.id} were deleted, moved or replaced: it loses its data when it stops. Move the originals back, or replace the node.`);
-        if (q.recovery) say("warn", `The log of node ${node.id} is damaged: ${q.recovery.lost} entries are being repaired.`);
+        if (q.recovery) say("warn", `The log of node ${node.id} is damaged: it repairs ${entries(q.recovery.lost)}.`);
         if (q.transaction?.waiting > 0 && q.transaction.open_ms >= 1000 && !q.long_writes?.some((w) => w.stage === "transaction")) say("warn", `A transaction has been open for ${duration(q.transaction.open_ms)}. SQL writes that wait for it: ${q.transaction.waiting}. Keep transactions short.`);
         if (q.applied < appliedBefore) say("warn", `Node ${node.id} is late: it has not applied ${entries(appliedBefore - q.applied)} that another node had at the last refresh.`);
         if (q.waits) say("warn", `Node ${node.id}: ${q.waits}`);
@@ -193,7 +204,23 @@ function showState(overview) {
 
 /* ---- nodes ---- */
 
-function nodeCard(node, rates, commit, troubles) {
+// During writes the nodes report at different log indexes, where their digests differ. So each node's digest is taken
+// at the newest of the indexes that most nodes report. Returns { index, digest, isLatest } by node.
+function digestsOf(overview) {
+    const reported = overview.nodes.filter((node) => node.report).map(({ id, report }) => {
+        const { applied, digest } = report.status.quorate;
+        return { id, applied, byIndex: new Map([...(report.digests ?? []).map((d) => [d.index, d.digest]), [applied, digest]]) };
+    });
+    const nodesWith = (index) => reported.filter((node) => node.byIndex.has(index)).length;
+    const [common] = reported.flatMap((node) => [...node.byIndex.keys()]).sort((a, b) => nodesWith(b) - nodesWith(a) || b - a);
+    return new Map(reported.map(({ id, applied, byIndex }) => {
+        const index = byIndex.has(common) ? common : applied;
+        return [id, { index, digest: byIndex.get(index), isLatest: index === applied }];
+    }));
+}
+
+// LEADER is the leader's status, if it has reported one.
+function nodeCard(node, rates, leader, digest, troubles) {
     const card = make("article", null, { "data-node": node.id }), title = make("h3");
     const q = node.report?.status.quorate, metrics = node.report?.metrics;
     const voter = q?.members.find((m) => m.id === node.id)?.voter;
@@ -206,25 +233,27 @@ function nodeCard(node, rates, commit, troubles) {
     address.append(node.api_address ? make("a", node.api_address, { href: `${node.api_address}/ui` }) : "no HTTP");
     facts.append(make("dt", "Address"), address);
     if (q) {
-        fact("Behind the leader", commit > q.applied ? entries(commit - q.applied) : "nothing", marked("late"));
-        fact("Writes, reads a second", rates ? `${count(rates.writes)}, ${count(rates.reads)}` : "–");
-        fact("Digest", q.digest.slice(0, 12));
+        if (q.state === "leader") fact("Leads in term", q.term);
+        else fact("Behind the leader", !leader ? "–" : leader.applied > q.applied ? entries(leader.applied - q.applied) : "nothing", marked("late"));
+        fact("Writes applied a second", count(rates?.writes ?? null));
+        fact("Reads a second", count(rates?.reads ?? null));
+        fact(`Digest at index ${count(digest.index)}`, digest.digest.slice(0, 12));
         fact("Database + WAL, log", `${bytes((metrics.quorate_database_bytes ?? 0) + (metrics.quorate_wal_bytes ?? 0))}, ${bytes(metrics.quorate_log_bytes ?? 0)}`);
         fact("Disk free", `${bytes(q.disk.free_bytes)}${q.disk.full ? ", full" : ""}`, q.disk.full ? { class: "bad" } : {});
         fact("Memory", bytes(metrics.process_resident_memory_bytes ?? 0));
         fact("Runs for", duration(q.uptime_ms));
         fact("Version", q.version, marked("old"));
     } else if (!node.reachable) {
-        fact("Last heard", `${duration(node.last_heard_ms)} ago`);
+        fact("Last heard", lastHeard(node));
     }
     card.append(title, facts);
     return card;
 }
 
-// Different digests alone are no fault: during writes, the nodes report at different log indexes.
-function showEquality(overview) {
-    const digests = overview.nodes.flatMap((node) => node.report?.status.quorate.digest ?? []);
-    $("equal").textContent = digests.length > 1 && new Set(digests).size === 1 ? `data equal on ${digests.length} nodes` : "";
+function showEquality(digests) {
+    const isEqual = digests.length > 1 && digests.every((d) => d.digest === digests[0].digest);
+    const when = digests.every((d) => d.isLatest) ? "" : ` at index ${count(digests[0].index)}`;
+    $("equal").textContent = isEqual ? `data equal on ${digests.length} nodes${when}` : "";
 }
 
 function showTable(id, columns, rows) {
@@ -267,11 +296,21 @@ function showBackups(overview) {
 const events = new Map(); // by node and id
 let after = 0;            // the newest event that every node has sent
 
+// A node replaces an event by its repetition, which differs only in numbers and counts the earlier ones.
+function dropRepeated(node, repetition) {
+    const shape = (e) => JSON.stringify([e.event, e.cause, e.evidence]).replace(/\d+/g, "0");
+    const earlier = [...events].findLast(([, e]) => e.node === node && e.id < repetition.id && e.times < repetition.times && shape(e) === shape(repetition));
+    if (earlier) events.delete(earlier[0]);
+}
+
 function takeEvents(overview) {
     const newest = [];
     for (const node of overview.nodes) {
         const sent = node.report?.events ?? [];
-        for (const event of sent) events.set(`${node.id} ${event.id}`, { node: node.id, ...event });
+        for (const event of sent.filter((e) => !events.has(`${node.id} ${e.id}`))) {
+            if (event.times > 1) dropRepeated(node.id, event);
+            events.set(`${node.id} ${event.id}`, { node: node.id, ...event });
+        }
         const ids = [...events.values()].filter((event) => event.node === node.id).map((event) => event.id);
         if (node.report) newest.push(Math.max(0, ...ids));
     }
@@ -281,21 +320,30 @@ function takeEvents(overview) {
     return sorted.slice(-EVENTS_KEPT).map(([, event]) => event);
 }
 
+// Why a node lost its leader, or "" if it had none before. The old leader's own words would mislead in the row of another node.
+function lossOf(event) {
+    if (event.cause === "no leader is known") return "";
+    return event.cause.startsWith("a majority does not answer") ? `node ${event.node} lost its majority, or learned of a newer term` : event.cause;
+}
+
 // The reason that explains most: what the old leader did or saw, then its silence.
 function causeOf(election, losses, all) {
     const before = (e) => e.time_ms <= election.time_ms && e.time_ms > election.time_ms - CAUSE_MS && e.node === election.replaces;
-    const acts = { stopping: "was stopped", transfer: "has trouble with its disk or clock", transfer_begun: "handed over", hand_over: "gives up its vote" };
-    const act = Object.keys(acts).find((name) => all.some((e) => before(e) && (e.event === name || e.evidence?.step === name)));
+    const isAgain = election.replaces === election.node;
+    const acts = isAgain ? { stopping: "was restarted" } : { stopping: "was stopped", transfer: "was unfit to lead", transfer_begun: "transferred leadership" };
+    const act = Object.keys(acts).find((name) => all.some((e) => before(e) && e.event === name));
     if (act) return `node ${election.replaces} ${acts[act]}`;
-    const loss = losses.find((e) => e.cause.startsWith("no message")) ?? losses.find((e) => e.node !== election.replaces) ?? losses[0];
-    return loss?.cause ?? (election.replaces ? `node ${election.replaces} no longer leads` : "there was no leader");
+    const told = losses.filter((e) => lossOf(e) && !(isAgain && e.cause.endsWith("no longer leads")));
+    const loss = told.find((e) => e.cause.startsWith("no message")) ?? told.find((e) => e.node !== election.replaces) ?? told[0];
+    if (loss) return lossOf(loss);
+    return election.replaces && !isAgain ? `node ${election.replaces} no longer leads` : "";
 }
 
 // Each node tells each change of its role. These become one row for each election, and one for a node that lost
 // its leader without an election.
 function joinRoles(all) {
     const elections = new Map(), searches = new Map(), rows = all.filter((e) => e.event !== "role");
-    const lost = (e) => rows.push({ ...e, level: "warn", meaning: "knew no leader:", evidence: {} });
+    const lost = (e) => rows.push({ ...e, level: "warn", meaning: "knew no leader", cause: lossOf(e), evidence: {} });
     for (const event of all.filter((e) => e.event === "role")) {
         const { term, leader } = event.evidence, search = searches.get(event.node);
         if (!leader) {
@@ -304,7 +352,7 @@ function joinRoles(all) {
         }
         if (!elections.has(term)) {
             const replaces = [...elections.values()].at(-1)?.node;
-            elections.set(term, { time_ms: event.time_ms, node: leader, level: "info", meaning: "became leader:", evidence: { term }, replaces, losses: [] });
+            elections.set(term, { time_ms: event.time_ms, node: leader, level: "info", meaning: `became leader in term ${term}`, replaces, losses: [] });
         }
         if (search?.time_ms < elections.get(term).time_ms + CAUSE_MS && search.evidence.term <= term) {
             elections.get(term).losses.push(search);
@@ -318,13 +366,54 @@ function joinRoles(all) {
     return { elections: [...elections.values()], rows: [...rows, ...elections.values()].sort((a, b) => b.time_ms - a.time_ms) };
 }
 
+// These say more than the event's "meaning", which cannot name a value. {KEY} is a value of its evidence.
+const TITLES = {
+    started: "started with version {version}",
+    stopping: "was asked to stop",
+    peer_up: "connected to node {id}",
+    peer_down: "lost the connection to node {id}",
+    transfer: "transfers leadership to node {to}, because it is unfit to lead",
+    transfer_begun: "transfers leadership to node {to}",
+    transfer_failed: "could not transfer leadership to node {to}",
+    joined: "joined the cluster as node {id}",
+    member_added: "node {id} was added",
+    member_removed: "node {id} was removed",
+    member_moved: "node {id} moved from {from} to {to}",
+    member_promoted: "node {id} became a voter",
+    member_role: "the role of node {id} is now \"{role}\"",
+    replace_ignored: "is a member already, so the option replace has no effect",
+    log_lines_dropped: "nothing read the log; lines lost: {count}",
+    write_end_requested: "the long write {id} was ended by {client}",
+};
+
+// A name at the beginning, such as db.sqlite or ulimit -f, keeps its case.
+const sentence = (text) => `${text.replace(/^[a-z](?=[a-z]*[ :,](?!-))/, (first) => first.toUpperCase())}${text.endsWith(".") ? "" : "."}`;
+
+// The unit moves from the key to the value: wait_ms=7000 is "wait: 7 s".
+function valueText([key, value]) {
+    const name = ({ ms: "time", bytes: "size" }[key] ?? key.replace(/_(ms|bytes)$/, "")).replaceAll("_", " ");
+    if (typeof value !== "number") return `${name}: ${value}`;
+    if (/(^|_)ms$/.test(key)) return `${name}: ${key === "last_event_ms" ? timeOf(value) : duration(value)}`;
+    return `${name}: ${/(^|_)bytes$|^(free|needed|ballast|wire)$/.test(key) ? bytes(value) : value}`;
+}
+
+// The event in bold, its cause, the advice, and at the end the values that the sentences lack.
+function eventText(event) {
+    const values = new Map(Object.entries(event.evidence ?? {})), text = make("span"), own = TITLES[event.event];
+    const keys = [...(own ?? "").matchAll(/\{(\w+)\}/g)].map((match) => match[1]), fits = own && keys.every((key) => values.get(key));
+    const title = fits ? own.replace(/\{(\w+)\}/g, (_, key) => values.get(key)) : event.meaning || event.event;
+    const rest = [...values].filter(([key, value]) => value !== "" && !(fits && keys.includes(key)));
+    const more = [event.times > 1 && `${count(event.times)} times`, event.cause && `cause: ${event.cause}`, event.advice].filter(Boolean);
+    text.append(make("b", sentence(title)), ...more.map((part) => ` ${sentence(part)}`));
+    if (rest.length) text.append(" ", make("small", rest.map(valueText).join(", ")));
+    return text;
+}
+
 function showEvents(rows) {
     $("events").hidden = rows.length === 0;
     $("events").querySelector("ol").replaceChildren(...rows.slice(0, EVENTS_SHOWN).map((event) => {
-        const item = make("li", null, { class: event.level === "error" ? "bad" : event.level }), text = make("span");
-        const facts = Object.entries(event.evidence ?? {}).map(([name, value]) => `${name} ${value}`).join(", ");
-        text.append(make("b", event.meaning || event.event), ` ${[event.cause, facts, event.advice].filter(Boolean).join(". ")}`);
-        item.append(make("time", shortTime(event.time_ms)), make("span", `Node ${event.node}`, { class: "node" }), text);
+        const item = make("li", null, { class: event.level === "error" ? "bad" : event.level });
+        item.append(make("time", shortTime(event.time_ms)), make("span", `Node ${event.node}`, { class: "node" }), eventText(event));
         return item;
     }));
 }
@@ -353,8 +442,8 @@ function showConflicts(overview) {
 let known = []; // the members, for the day when this node does not answer
 
 function show(overview, at) {
-    const rates = overview.nodes.map((node) => ratesOf(node, at));
-    const commit = Math.max(0, ...overview.nodes.map((n) => n.report?.status.quorate.commit ?? 0));
+    const rates = overview.nodes.map((node) => ratesOf(node)), digests = digestsOf(overview);
+    const leader = overview.nodes.find((n) => n.id === overview.leader)?.report?.status.quorate;
     known = overview.nodes.filter((n) => n.id !== overview.id && n.api_address);
     const own = overview.nodes.find((n) => n.id === overview.id)?.report?.status.quorate, name = own?.cluster_name ?? "";
     const { elections, rows } = joinRoles(takeEvents(overview));
@@ -363,10 +452,10 @@ function show(overview, at) {
     showState(overview);
     drawCharts(overview, rates, elections, own?.time_ms ?? at); // the browser's clock may be wrong
     const focused = document.activeElement?.closest?.("[data-node]")?.dataset.node;
-    $("nodes").replaceChildren(...overview.nodes.map((node, i) => nodeCard(node, rates[i], commit, troublesOf(node, overview))));
+    $("nodes").replaceChildren(...overview.nodes.map((node, i) => nodeCard(node, rates[i], leader, digests.get(node.id), troublesOf(node, overview))));
     appliedBefore = Math.max(0, ...overview.nodes.map((n) => n.report?.status.quorate.applied ?? 0));
     if (focused) $("nodes").querySelector(`[data-node="${focused}"] a`)?.focus({ preventScroll: true });
-    showEquality(overview);
+    showEquality([...digests.values()]);
     showBackups(overview);
     showLongWrites(overview);
     showSlow(overview);
@@ -388,6 +477,7 @@ function showFailure(error) {
     if (last.size === 0) $("updated").textContent = "";
     $("equal").textContent = "";
     fill($("findings"), item);
+    document.querySelectorAll("figure strong").forEach((current) => (current.textContent = "–"));
     document.querySelectorAll("article").forEach((card) => card.classList.add("stale"));
 }
 

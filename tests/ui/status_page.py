@@ -46,9 +46,9 @@ class StatusPage(Cluster):
                       f"!{STATE}.textContent.includes('node {leader} leads') && {STATE}.className == 'warn' && "
                       f"document.getElementById('findings').innerText.includes('Node {leader} does not answer')")
             self.assertIn("away", page.value(f"{card(leader)}.innerText"))
-            page.wait("[...document.querySelectorAll('#events li')].some((e) => e.innerText.includes('became leader'))")
-            page.wait(f"[...document.querySelectorAll('#events li')].some((e) => /became leader:.*node {leader}/.test(e.innerText))")
-            terms = page.value("[...document.querySelectorAll('#events li')].filter((e) => e.innerText.includes('became leader')).map((e) => e.innerText.match(/term \\d+/)[0])")
+            page.wait("[...document.querySelectorAll('#events li')].some((e) => e.innerText.includes('Became leader'))")
+            page.wait(f"[...document.querySelectorAll('#events li')].some((e) => /Became leader in term.*Cause: .*node {leader}/.test(e.innerText))")
+            terms = page.value("[...document.querySelectorAll('#events li')].filter((e) => e.innerText.includes('Became leader')).map((e) => e.innerText.match(/term \\d+/)[0])")
             self.assertEqual(len(terms), len(set(terms)))
             self.assertEqual(page.value(f"{card(leader)}.className"), "bad")
             self.assert_fits(page)
@@ -153,6 +153,151 @@ class ThePast(Cluster):
             self.assertIn("51 s ago; now: chunks 7 %", page.value("document.getElementById('backups').innerText"))
             self.assertIn("no space", page.value("document.getElementById('findings').innerText"))
             self.assertIn("restore test failed on node 2: a hole", page.value("document.getElementById('findings').innerText"))
+
+
+class GivenReports(Cluster):
+    """The page gets made-up reports of three nodes, of which node 1 leads. They are copies of a real one."""
+
+    nodes = 1
+    now_ms = 1_800_000_005_000
+
+    def setUp(self):
+        super().setUp()
+        self.page = self.enterContext(Browser(1280, 900))
+        self.page.open(self.url[1] + "/ui")
+        self.page.wait(f"{STATE}.className == 'good'")
+        self.page.value("new Promise((paused) => { ask = () => new Promise(paused); }).then(() => [events, curves, last].forEach((m) => m.clear()))")
+        self.overview = self.real_overview()
+        self.overview["nodes"] = [dict(copy.deepcopy(self.overview["nodes"][0]), id=node) for node in (1, 2, 3)]
+        self.report = {node["id"]: node["report"] for node in self.overview["nodes"]}
+        self.own = {node: report["status"]["quorate"] for node, report in self.report.items()}
+        for node, report in self.report.items():
+            report.update(events=[], curves={"step_ms": 10000, "points": []})
+            self.own[node].update(state="leader" if node == 1 else "follower", time_ms=self.now_ms)
+
+    def real_overview(self):
+        with urllib.request.urlopen(self.url[1] + "/v1/cluster/overview?after=0", timeout=30) as answer:
+            return json.load(answer)
+
+    def show(self, browser_ms=0):
+        self.page.value(f"show({json.dumps(self.overview)}, {self.now_ms + browser_ms})")
+
+    def texts(self, selector):
+        return self.page.value(f"[...document.querySelectorAll({json.dumps(selector)})].map((e) => e.textContent)")
+
+    def facts(self, node):
+        return dict(zip(self.texts(f"[data-node='{node}'] dt"), self.texts(f"[data-node='{node}'] dd"), strict=True))
+
+    def rows_of(self, *events):
+        """The texts that the page makes of EVENTS, oldest first. Each is a node, a name, a cause and more fields; they are 100 ms apart."""
+        self.page.value("events.clear()")
+        for report in self.report.values():
+            report["events"] = []
+        for number, (node, name, cause, fields) in enumerate(events):
+            time_ms = self.now_ms + 100 * number
+            self.report[node]["events"].append({"id": time_ms * 1000, "time_ms": time_ms, "event": name, "level": "info", "times": 1, "meaning": "it was so",
+                                                "evidence": {}, "cause": cause, "advice": ""} | fields)
+        self.show()
+        return self.texts("#events li > span:last-child")[::-1]
+
+    def test_the_rates_agree_with_the_curves_and_the_nodes(self):
+        for report in self.report.values():
+            report["curves"]["points"] = [[self.now_ms - 15000, 5000, 0, 1000]]
+        self.show()
+        for node, report in self.report.items():
+            self.own[node]["uptime_ms"] += 2000
+            report["metrics"]["quorate_apply_commands_total"] += 1800
+        self.report[1]["metrics"]["quorate_batched_commands_total"] += 1800
+
+        self.show(browser_ms=3000)  # the answer was slow
+
+        with self.subTest("the current rate is not above the highest"):
+            self.assertEqual(self.texts("#chart-writes strong, #chart-writes .peak"), ["900", "highest: 900 at 08:00 UTC"])
+        with self.subTest("followers write, too"):
+            self.assertEqual([self.facts(node).get("Writes applied a second") for node in (1, 2, 3)], ["900"] * 3)
+        with self.subTest("without an answer there is no current rate"):
+            self.page.value("showFailure(new Error('refused'))")
+            self.assertEqual(self.texts("figure strong"), ["–"] * 3)
+
+    def test_only_a_follower_can_be_behind_the_leader(self):
+        for node, applied in ((1, 500), (2, 498), (3, 501)):
+            self.own[node].update(commit=502, applied=applied)
+        self.show()
+        self.assertEqual([self.facts(node).get("Behind the leader") for node in (1, 2, 3)], [None, "2 entries", "nothing"])
+
+        self.overview["leader"] = 0
+        self.overview["nodes"][0].update(reachable=False, report=None, error="not connected", last_heard_ms=0)
+        self.show()
+        self.assertEqual(self.facts(2)["Behind the leader"], "–")
+
+    def test_a_node_that_was_never_heard_was_not_heard_just_now(self):
+        self.overview["nodes"][2].update(reachable=False, report=None, error="not connected", last_heard_ms=0)
+        self.show()
+        self.assertEqual(self.facts(3)["Last heard"], "unknown")
+        self.assertIn("Node 3 does not answer (not connected).", self.texts("#findings")[0])
+
+    def test_one_damaged_entry_is_singular(self):
+        self.own[2]["recovery"] = {"lost": 1}
+        self.show()
+        self.assertIn("1 entry", self.texts("#findings")[0])
+
+    def test_digests_are_compared_at_one_index(self):
+        for number in range(70):
+            self.sql(f"CREATE TABLE t{number} (x)")
+            if number >= 67:
+                self.report[70 - number].update(self.real_overview()["nodes"][0]["report"])
+        self.assertEqual(len({report["status"]["quorate"]["digest"] for report in self.report.values()}), 3)
+
+        self.show()
+
+        digest = self.report[1]["digests"][0]["digest"]
+        self.assertEqual([self.facts(node)["Digest at index 64"] for node in (1, 2, 3)], [digest[:12]] * 3)
+        self.assertEqual(self.texts("#equal"), ["data equal on 3 nodes at index 64"])
+
+        self.report[2]["digests"][0]["digest"] = "0123456789abcdef"
+        self.show()
+        self.assertEqual(self.facts(2)["Digest at index 64"], "0123456789ab")
+        self.assertEqual(self.texts("#equal"), [""])
+
+    def test_a_long_label_does_not_break_the_address(self):
+        self.own[1]["applied"] = 10 ** 15
+        self.show()
+        self.assertEqual(self.page.value(f"{card(1)}.querySelector('a').getClientRects().length"), 1)
+
+    def test_an_election_has_a_cause_only_if_that_explains_it(self):
+        def role(node, term, leader, cause=""):
+            return node, "role", cause, {"evidence": {"term": term, "leader": leader}}
+
+        first = [role(1, 1, 0, "no leader is known"), role(1, 2, 1)]
+        silence = "no message from the leader, node 1, for 400 ms"
+        for events, last_row in (
+                ([], "Became leader in term 2."),
+                ([role(2, 2, 0, silence), role(2, 3, 2)], f"Became leader in term 3. Cause: {silence}."),
+                ([role(2, 2, 0, "no leader is known"), role(2, 3, 2)], "Became leader in term 3. Cause: node 1 no longer leads."),
+                ([role(2, 2, 0, "node 1 no longer leads"), role(1, 3, 1), role(2, 3, 1)], "Became leader in term 3."),
+                ([(1, "stopping", "", {}), role(1, 3, 1)], "Became leader in term 3. Cause: node 1 was restarted."),
+                ([(1, "transfer", "", {}), role(2, 3, 2)], "Became leader in term 3. Cause: node 1 was unfit to lead."),
+                ([role(1, 2, 0, "a majority does not answer, or has a newer term"), role(1, 3, 2)],
+                 "Became leader in term 3. Cause: node 1 lost its majority, or learned of a newer term."),
+                ([role(2, 2, 0, "no leader is known")], "Knew no leader.")):
+            with self.subTest(last_row):
+                self.assertEqual(self.rows_of(*first, *events)[-1], last_row)
+
+    def test_an_event_is_a_sentence_and_its_values_have_units(self):
+        for name, cause, fields, row in (
+                ("transfer_begun", "", {"evidence": {"to": 2}}, "Transfers leadership to node 2."),
+                ("transfer_failed", "no voter answers", {}, "It was so. Cause: no voter answers."),
+                ("peer_down", "", {"evidence": {"id": 3}}, "Lost the connection to node 3."),
+                ("member_added", "", {"evidence": {"id": 4, "address": "db4:7001"}}, "Node 4 was added. address: db4:7001"),
+                ("disk_full", "", {"evidence": {"free": 2500000}, "advice": "Free space"}, "It was so. Free space. free: 2.5 MB"),
+                ("stalled", "", {"evidence": {"ms": 7000}, "times": 3}, "It was so. 3 times. time: 7 s"),
+                ("ended_unexpectedly", "", {"evidence": {"last_event_ms": self.now_ms}}, "It was so. last event: 2027-01-15 08:00:05 UTC")):
+            with self.subTest(name):
+                self.assertEqual(self.rows_of((1, name, cause, fields)), [row])
+
+        with self.subTest("a repetition replaces the event"):
+            self.assertEqual(self.rows_of((1, "take_failed", "9 bytes", {}), (1, "take_failed", "no disk", {}), (1, "take_failed", "10 bytes", {"times": 2})),
+                             ["It was so. Cause: no disk.", "It was so. 2 times. Cause: 10 bytes."])
 
 
 class Queries(Cluster):
