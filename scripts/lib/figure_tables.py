@@ -16,6 +16,8 @@ WORKS = [work + pause for work in ("tpcb", "update", "reading", "compute") for p
 PAIR = ("quorate", "postgresql")
 SUMMARY = [("put of a key", "put_unshared", 64), ("put of a key", "put", 1), ("get of a key", "get_unshared", 64), ("message through a queue", "queue", 64),
            ("single `INSERT`", "single", 16), *(("concurrent TPC-B", "tpcb", clients) for clients in CLIENTS), ("concurrent, mostly reading", "reading", 16)]
+README_CLIENTS = 64
+README_ROWS = [("keys written", "put_unshared", "quorate"), ("keys read", "get_unshared", "quorate"), ("SQL transactions (TPC-B)", "tpcb", "quorate-plain")]
 
 
 class Results:
@@ -60,21 +62,11 @@ def table(head: list[str], rows: list[list[str]]) -> str:
     return "\n".join([first, "|" + "---|" * len(head), *others])
 
 
-def readme_table(r: Results) -> str:
-    def row(title: str, work: str, clients: int, system: str = "quorate") -> list[str]:
-        return [title, str(clients), r.cell(work, clients, system), r.cell(work, clients, "postgresql")]
-
-    (few, small), (many, large) = r.updates()[0], r.updates()[-1]
-    return table(["operations a second", "clients", "Quorate", "PostgreSQL"], [
-        row("put of a key", "put_unshared", 64), row("single `INSERT`, mode `concurrent`", "single", 16),
-        row(f"`UPDATE` among {few} rows", small, 64), row(f"among {many}", large, 64),
-        row("TPC-B, plain `BEGIN`", "tpcb", 64, "quorate-plain"), *(row("TPC-B, `BEGIN CONCURRENT`", "tpcb", clients) for clients in (1, 64)),
-        row("concurrent, mostly reading", "reading", 64)])
-
-
-def readme_means(r: Results) -> str:
-    least, *_, most = sorted((r.mean_ratio(clients) for clients in CLIENTS), key=float)
-    return f"Concurrent transactions average {least}–{most} times PostgreSQL's rate."
+def readme_summary(r: Results, machine: str, commit: str) -> str:
+    """Only figures with the options of a new cluster. docs/performance.md names the processor."""
+    rows = [[title, r.cell(work, README_CLIENTS, system), r.cell(work, README_CLIENTS, "postgresql")] for title, work, system in README_ROWS]
+    return (f"Three nodes and {README_CLIENTS} clients share one {machine.partition(' of ')[0]} (commit {commit}):\n\n"
+            + table(["each second", "Quorate", "PostgreSQL"], rows))
 
 
 def page_tables(r: Results) -> dict[str, str]:
@@ -107,14 +99,13 @@ def filled(page: Path, sections: dict[str, str]) -> str:
 def write_pages(folder: Path, root: Path) -> None:
     """Changes no page if results or marks are missing."""
     r, run = Results(folder), json.loads((folder / "settings.json").read_text())
-    place = f"Three nodes and their clients share one {run['machine']}"
     conditions = "\n".join([
-        f"- {place}: {run['system']}.",
+        f"- Three nodes and their clients share one {run['machine']}: {run['system']}.",
         f"- Commit {run['commit']}: {(folder / 'versions').read_text()}.",
         f"- `scripts/figures --rounds {run['rounds']} --seconds {run['seconds']}`; updates take {run['update_seconds']} seconds. "
         f"The fastest round typically had {r.spread():.2f} times the rate of the slowest.",
         f"- Conflicts and failed requests: {r.errors()}."])
-    pages = {root / "README.md": {"summary": f"{place}; commit {run['commit']}.\n\n{readme_table(r)}\n\n{readme_means(r)}"},
+    pages = {root / "README.md": {"summary": readme_summary(r, run["machine"], run["commit"])},
              root / "docs/performance.md": {**page_tables(r), "run": conditions}}
     for page, text in [(page, filled(page, sections)) for page, sections in pages.items()]:
         page.write_text(text)

@@ -11,7 +11,7 @@ add_test(NAME scripts_mutant_verdicts COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/mutant
 set_tests_properties(scripts_install_deps_check scripts_install_deps scripts_loops scripts_apt_sources scripts_compare_summary scripts_figures_pages
     scripts_stages scripts_linker scripts_mutant_verdicts PROPERTIES LABELS api SKIP_RETURN_CODE 77)
 add_test(NAME scripts_readme_commands
-    COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/readme_commands ${PROJECT_SOURCE_DIR} $<TARGET_FILE_DIR:quorate>)
+    COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/readme_commands ${PROJECT_SOURCE_DIR} $<TARGET_FILE_DIR:quorate> ${CMAKE_C_COMPILER} "${QUORATE_SANITIZE}")
 set_tests_properties(scripts_readme_commands PROPERTIES LABELS cluster)
 add_test(NAME scripts_setup_cluster
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/setup_cluster ${PROJECT_SOURCE_DIR} $<TARGET_FILE_DIR:quorate>)
