@@ -13,6 +13,7 @@ set_tests_properties(scripts_install_deps_check scripts_install_deps scripts_loo
 add_test(NAME scripts_readme_commands
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/readme_commands ${PROJECT_SOURCE_DIR} $<TARGET_FILE_DIR:quorate> ${CMAKE_C_COMPILER} "${QUORATE_SANITIZE}")
 set_tests_properties(scripts_readme_commands PROPERTIES LABELS cluster)
+quorate_short(scripts_readme_commands)
 add_test(NAME scripts_setup_cluster
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/setup_cluster ${PROJECT_SOURCE_DIR} $<TARGET_FILE_DIR:quorate>)
 set_tests_properties(scripts_setup_cluster PROPERTIES LABELS cluster SKIP_RETURN_CODE 77)
