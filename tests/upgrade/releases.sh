@@ -53,9 +53,9 @@ fill_fourth() {
         old file link shop shop.db && with_file old "CREATE TABLE orders (round INTEGER, note)" "INSERT INTO orders VALUES (0, zeroblob(20000))"
 } >fill_fourth.log
 
-# goes_on_fourth: the link of that release works with its library and with today's, and ids go on behind the highest.
+# goes_on_fourth [RELEASE]: the link of that release works with today's library and with that of RELEASE, by default "old". Ids go on behind the highest.
 goes_on_fourth() {
-    goes_on_third && with_file quorate "INSERT INTO orders VALUES (-1, 'new')" && with_file old "INSERT INTO orders VALUES (-1, 'old')" &&
+    goes_on_third && with_file quorate "INSERT INTO orders VALUES (-1, 'new')" && with_file "${1:-old}" "INSERT INTO orders VALUES (-1, 'old')" &&
         [ "$(with_file quorate "SELECT sum(length(note)) FROM orders WHERE round <= 0" "PRAGMA integrity_check" | xargs)" = "20006 ok" ] &&
         printf 'BEGIN CONCURRENT;\nINSERT INTO tickets (round) VALUES (-1);\nCOMMIT;\n' | quorate sql --interactive &&
         [ "$(value "SELECT round FROM tickets ORDER BY id DESC LIMIT 1")" = -1 ]
@@ -85,3 +85,43 @@ write_orders() {
         sleep 0.2
     done
 }
+
+# ---- what 3b0024c has added
+
+# fill_fifth: behind fill; also fill_fourth. It sets the limit of instructions, migrates a table that has rows, and makes a long write. Only the
+# built-in SQLite gives these entries of the index.
+fill_fifth() {
+    fill_fourth && old sql "PRAGMA cluster_sql_instructions = 5000000000" \
+        "CREATE TABLE ledger (id INTEGER PRIMARY KEY, total INTEGER, rate REAL DEFAULT (0.1 + 0.2))" "INSERT INTO ledger (total) VALUES (1)" &&
+        printf '%s;\n' 'BEGIN IMMEDIATE' "ALTER TABLE ledger ADD COLUMN note TEXT DEFAULT 'none'" 'ALTER TABLE ledger RENAME COLUMN total TO balance' \
+            'CREATE INDEX by_rate ON ledger (quote(rate))' COMMIT | old sql --interactive &&
+        old sql "INSERT INTO loose (a) WITH RECURSIVE c (x) AS (VALUES (1) UNION ALL SELECT x + 1 FROM c LIMIT 500000) SELECT sum(x) FROM c" &&
+        add_to_ledger old
+} >fill_fifth.log
+
+# add_to_ledger RELEASE [OPTION...]: a deferred transaction reads the ledger, and adds a row with the next balance. Prints its id.
+add_to_ledger() {
+    printf '%s;\n' 'PRAGMA transactions = deferred' BEGIN 'SELECT id FROM ledger WHERE balance < 0' \
+        'INSERT INTO ledger (balance) SELECT max(balance) + 1 FROM ledger RETURNING id' COMMIT | "$1" sql --interactive --list --no-header "${@:2}" | tail -n 1
+}
+
+# goes_on_fifth [RELEASE]: also goes_on_fourth. The limit holds, and the migrated table takes a row and another migration.
+goes_on_fifth() {
+    goes_on_fourth "$@" && [ "$(value "PRAGMA cluster_sql_instructions")" = 5000000000 ] && add_to_ledger quorate &&
+        quorate sql "ALTER TABLE ledger ADD COLUMN later DEFAULT 7" && [ "$(value "SELECT count(*) > 2 AND sum(balance = id AND note = 'none' AND later = 7) = count(*)
+            FROM ledger INDEXED BY by_rate WHERE quote(rate) = quote(0.1 + 0.2)")" = 1 ] && quorate verify
+}
+
+# write_ledger RELEASE NODE: deferred transactions, until there is a file ./stop. ./ledger gets the id of each that has committed.
+write_ledger() {
+    local id
+    while [ ! -e stop ]; do
+        if id=$(add_to_ledger "$1" --endpoint "$(url "$2")" 2>"ledger$2.error") && [ ! -s "ledger$2.error" ]; then
+            echo "$id" >>ledger
+        fi
+        sleep 0.1
+    done
+}
+
+# differences DIR: how many chunks of these backups are differences.
+differences() { find "$1/chunks" -name '*d1ffd1ff' | wc -l; }

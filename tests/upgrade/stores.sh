@@ -14,7 +14,7 @@ calls() {
     done
 }
 
-# fill: tables, keys, stores, procedures, rules, imports and blobs.
+# fill: tables, keys, stores, procedures, rules, imports and blobs. The blob is the file ./numbers, which it writes if there is none.
 fill() (
     set -e
     eventually "old call queue.configure queue=mail attempts:=1"
@@ -35,7 +35,7 @@ fill() (
         kv.patch '{"ns":"app","key":"doc","patch":{"b":2}}' task.claim '{"task":"t","agent":"a","lease":"6h"}'
     grep -oP '"token":\K[0-9]+' answer >token
     calls task.save "{\"task\":\"t\",\"token\":$(<token),\"data\":\"saved\",\"lease\":\"6h\"}"
-    seq 100000 >numbers
+    [ -e numbers ] || seq 100000 >numbers
     old blob put files/numbers numbers
     printf 'code,price\n007,1.5\n010,2\n' >prices.csv
     old import prices.csv --table prices
@@ -62,10 +62,11 @@ goes_on_third() {
         quorate follow settings --keys --no-wait | grep mode && quorate procedure list | grep -F '0 3 29 2 *'
 }
 
-# list_tables: writes the names of the tables to ./tables. Only nodes of the releases list those of the stores, too. The times at which the leader last ran
+# list_tables: writes the names of the tables to ./tables. The pattern makes a node list its hidden tables, too. The times at which the leader last ran
 # its jobs are left out.
 list_tables() {
-    old sql --list --no-header "SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB 'quorate_*' AND name NOT IN ('stored_jobs', 'stored_rule_status') ORDER BY 1" >tables
+    old sql --list --no-header "SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT LIKE 'quorate\_%' ESCAPE '\'
+        AND name NOT IN ('stored_jobs', 'stored_rule_status') ORDER BY 1" >tables
 }
 
 # content: the keys, and the rows of these tables, as node 1 answers.
