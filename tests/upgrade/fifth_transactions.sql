@@ -1,0 +1,15 @@
+PRAGMA transactions = deferred;
+BEGIN;
+SELECT count(*) FROM wide;
+INSERT INTO wide (x) SELECT sum(x) FROM wide;
+SAVEPOINT s;
+DELETE FROM wide;
+ROLLBACK TO s;
+INSERT INTO loose (a, b) VALUES (changes(), last_insert_rowid());
+COMMIT;
+BEGIN IMMEDIATE;
+CREATE TABLE rebuilt (id INTEGER PRIMARY KEY, x, shown AS (quote(x)) STORED);
+INSERT INTO rebuilt (id, x) SELECT id, x FROM wide;
+DROP TABLE wide;
+ALTER TABLE rebuilt RENAME TO wide;
+COMMIT;
