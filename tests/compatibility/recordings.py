@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 HERE = Path(__file__).parent
-RELEASES = ["0ca60b5", "fc6d3a2", "5aa4fa1", "4be7cd9"]  # the oldest first
+RELEASES = ["0ca60b5", "fc6d3a2", "5aa4fa1", "4be7cd9", "3b0024c"]  # the oldest first
 ANY_NUMBER = "<number>"
 # Numbers that depend on the moment, on chance, or on how many log entries the node has written for itself.
 VARYING = {"index", "raft_index", "log_index", "sequence_number", "term", "time", "query_duration_ms", "lease", "token", "duration_ms", "ms"}
