@@ -13,7 +13,8 @@ two_sqlites() {
     fi
 }
 
-# old_release: as release, for the commit in $SESSION_RELEASE or else the last one. $OLD_RULES is its command version.
+# old_release: as release, for the commit in $SESSION_RELEASE or else 4be7cd9, the last one with the system's SQLite.
+# $OLD_RULES is its command version.
 old_release() {
     local -A rules=([0ca60b5]=0 [fc6d3a2]=1 [5aa4fa1]=2 [4be7cd9]=3)
     # shellcheck disable=SC2034 # the sessions use it

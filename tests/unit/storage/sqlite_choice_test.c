@@ -21,7 +21,7 @@ static void keep_line(UNUSED void *ctx, const char *line)
     snprintf(logged, sizeof logged, "%s", line);
 }
 
-/* The next entries are those of the last release. */
+/* The next entries are those of the release 0.3.0. */
 static void begin_old(struct kit *k)
 {
     struct error e;
