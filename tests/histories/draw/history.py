@@ -18,9 +18,9 @@ FEATURES = ("case", "long_values", "without_rowid", "generated", "foreign_keys",
             "links", "members", "long_writes")
 SLOW = {"one_clock", "pauses", "bad_disks", "links", "members"}  # Their steps cost seconds, so fewer histories have them.
 FREQUENT = {"concurrent", "names"}  # Their faults need several coincidences.
-# The earlier release has known faults with the others.
+# The features that a history uses while it upgrades the nodes of the last release.
 OF_RELEASE = {"case", "long_values", "savepoints", "kills"}
-RELEASE = "4be7cd9"
+RELEASE = "3b0024c"
 STEPS = 70
 HOUR = 3600
 
@@ -360,11 +360,12 @@ class History(Sql):
                 self.add(f"follow {name}")
 
     def upgrade(self) -> None:
-        """One node after another, between transactions. Until the last one they are exclusive."""
+        """One node after another, between exclusive, concurrent and deferred transactions."""
         features, self.features = self.features, self.features & OF_RELEASE
         for node in self.dice.sample((1, 2, 3), 3):
-            self.side_by_side("BEGIN")
-            self.add(f"beside U at={self.node()}", ["BEGIN", self.concurrent_write()])
+            opening = self.one("BEGIN", "BEGIN CONCURRENT")
+            self.side_by_side(opening)
+            self.add(f"beside U at={self.node()}", [opening, self.concurrent_write()])
             self.add(f"upgrade {node}")
             self.add(f"beside U at={self.node()}", [self.concurrent_write(), "COMMIT"])
             self.add(f"lead {self.node()}")

@@ -23,7 +23,7 @@ NEEDED = "a conflict has a cause"
 AS_A_FILE = "a deferred transaction has no conflict after its first write"
 CONFLICT = "SQLITE_BUSY_SNAPSHOT"
 INSERT = re.compile(r"((?:INSERT|REPLACE) .*?INTO \w+ )\(([^)]*)\) VALUES \(")
-CONCURRENT_RULES = 4  # during an upgrade, a history has only exclusive transactions
+CONCURRENT_RULES = 4  # below this command version, as beside a node of 4be7cd9, a history has only exclusive transactions
 LESSONS = 16  # reading transactions, after which the leader lets their reads run without the turn
 REORDERED_MAX = 7  # commits
 SCHEMA = ("ALTER", "CREATE", "ANALYZE")
@@ -181,9 +181,9 @@ def is_upgraded(world: World) -> bool:
     return bool(world.nodes.leader().status()["rules"] >= CONCURRENT_RULES)
 
 
-def new_transaction(world: World) -> Concurrent:
+def new_transaction(world: World, opening: str = "") -> Concurrent:
     baton = world.cluster.insist(pipeline(None, [{"type": "get_autocommit"}]), world.nodes.other()).json["baton"]
-    return Concurrent(baton, world.term, is_exclusive=not is_upgraded(world))
+    return Concurrent(baton, world.term, is_exclusive=opening == "BEGIN" or not is_upgraded(world))
 
 
 def new_deferred(world: World, step: Step) -> Concurrent:
@@ -236,7 +236,8 @@ def beside(world: World, step: Step) -> None:
     if any(sql.startswith(SCHEMA) for sql in step.lines) and step.lines[-1] != "COMMIT":
         return
     make_way(world, name, step.lines)
-    transaction = world.concurrent.get(name) or (new_deferred(world, step) if step.lines[0] == "BEGIN DEFERRED" and is_upgraded(world) else new_transaction(world))
+    opening = step.lines[0]
+    transaction = world.concurrent.get(name) or (new_deferred(world, step) if opening == "BEGIN DEFERRED" and is_upgraded(world) else new_transaction(world, opening))
     world.concurrent[name] = transaction
     if (version := world.plain.keeper.value("PRAGMA data_version")) != transaction.version:
         transaction.version = version

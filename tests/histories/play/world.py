@@ -59,7 +59,7 @@ class Concurrent:
     """A concurrent transaction, on a stream of its own."""
     baton: str
     term: int  # before its BEGIN was sent
-    is_exclusive: bool  # it began during an upgrade
+    is_exclusive: bool  # it began with a plain BEGIN, or below CONCURRENT_RULES
     is_deferred: bool = False
     has_turn: bool = False  # it is deferred, and others would wait for it
     trail: list[Seen] = field(default_factory=list)
