@@ -14,7 +14,8 @@ unpack() {
 
 # set_clock SECONDS: programs that start from now on run so long after the data was made.
 set_clock() {
-    export WRONG_CLOCK_S=$(($(<"$HOME/made") + $1 - EPOCHSECONDS)) ASAN_OPTIONS=$ASAN_OPTIONS:verify_asan_link_order=0
+    WRONG_CLOCK_S=$(($(<"$HOME/made") + $1 - $(WRONG_CLOCK_S=0 date +%s)))
+    export WRONG_CLOCK_S WRONG_CLOCK_READS=1 ASAN_OPTIONS=$ASAN_OPTIONS:verify_asan_link_order=0
     [[ $LD_PRELOAD == *"$PROGRAMS/wrong_clock.so"* ]] || export LD_PRELOAD="$PROGRAMS/wrong_clock.so $LD_PRELOAD"
 }
 
@@ -52,7 +53,8 @@ all_goes_on() {
     [ ${#additions_go_on[@]} = 0 ] || "${additions_go_on[@]}"
     answers 1 200 /db/execute -H 'Idempotency-Key: once' -d "[\"INSERT INTO word VALUES ('once', 0)\"]" | grep rows_affected
     quorate sql "DELETE FROM word WHERE w = 'once'"
-    [ "$(value "SELECT substr(statement, 1, 6) FROM quorate_audit WHERE statement LIKE '% word %' AND result LIKE 'done%' ORDER BY log_index" | xargs)" = "INSERT DELETE" ]
+    [ "$(value "SELECT substr(statement, 1, 6) FROM quorate_audit WHERE statement LIKE '% word %' AND result LIKE 'done%'
+        ORDER BY log_index" | xargs)" = "INSERT DELETE" ]
 }
 
 # ---- the checks
