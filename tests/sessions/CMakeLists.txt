@@ -41,7 +41,8 @@ endforeach()
 set_property(TEST session_restore session_route_kv session_small session_sql_command session_transactions APPEND PROPERTY LABELS quick)
 set_tests_properties(session_files_large PROPERTIES TIMEOUT 3600)
 # These take longest, and begin first.
-set_tests_properties(session_accounts session_bad_disk session_damage session_python session_setup_disks session_slow_work PROPERTIES COST 700)
+set_tests_properties(session_accounts session_bad_disk session_damage session_python session_setup_disks session_slow_work session_stored_data
+    session_upgrade_fifth_release PROPERTIES COST 700)
 
 # Leaves the file NAME to scripts/nightly. scripts/test --full runs only its session that has WORDS, as session_NAME_sample.
 function(long_session name words)
@@ -74,7 +75,7 @@ long_session(sqlite_versions "one machine after another")
 # The short run of scripts/test.
 session_test(python_client python "the client has SQL")
 session_test(python_failures python "no write is lost")
-quorate_short(session_formats_first_release session_log_sample session_python_client session_python_failures)
+quorate_short(session_formats_first_release session_log_sample session_python_client session_python_failures session_stored_data)
 
 # These two files begin with 4be7cd9, the last release with the system's SQLite. The nightly also plays them with each earlier one.
 foreach(session built_in_sqlite.session nightly/built_in_sqlite_more.session)
