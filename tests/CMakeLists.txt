@@ -4,6 +4,15 @@ add_compile_options(-Wno-unused-parameter)
 # The seconds after which ctest ends any test. The limit is for a test that hangs: a busy machine makes a test ten times slower.
 file(WRITE ${PROJECT_BINARY_DIR}/DartConfiguration.tcl "TimeOut: 1500\n")
 
+# For the folders with many executables. Where only the product is optimized, their own code is compiled and linked as fast as possible.
+# The build with sanitizers has what a debugger needs.
+macro(quorate_build_quickly)
+    if(NOT QUORATE_SANITIZE)
+        add_compile_options(-O0 -g0)
+        add_link_options(LINKER:--strip-debug)
+    endif()
+endmacro()
+
 add_subdirectory(mutants)
 add_subdirectory(lib)
 add_subdirectory(unit)

@@ -1,3 +1,5 @@
+quorate_build_quickly()
+
 # Each target is one file and one executable: fuzz_NAME with libFuzzer where the compiler has it (preset fuzz), else
 # fuzz_replay_NAME, a unit test that tries the kept crashes, the seeds, and simple damage to them.
 #

@@ -1,3 +1,5 @@
+quorate_build_quickly()
+
 # Each folder lists its own tests, so that changes to different folders do not meet in one file.
 # Tests of what has threads run under ThreadSanitizer, too: the target `threaded` builds them all.
 add_custom_target(threaded)
