@@ -2,7 +2,7 @@
 
 # How many tests run at once. Tests with real processes mostly wait: for elections, timeouts and the disk.
 # shellcheck disable=SC2034 # the scripts use them
-computing_jobs=$(($(nproc) + 1)) waiting_jobs=$(($(nproc) * 3))
+computing_jobs=$(($(nproc) + 2)) waiting_jobs=$(($(nproc) * 3))
 # mold links the tests. If the code of a program ends just before a page does, mold 1.10 puts its thread-local variables there, and the
 # program cannot be loaded. So each segment begins on a page of its own.
 # shellcheck disable=SC2034

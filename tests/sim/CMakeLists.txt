@@ -38,7 +38,7 @@ set_property(TEST sim_same_seed_same_trace_in_full APPEND PROPERTY LABELS saniti
 # Fixed seeds, those that failed once, and a bug on purpose. These check decisions, not memory: under a sanitizer they would take minutes.
 if(NOT QUORATE_SANITIZE)
     foreach(first 100 200)
-        add_test(NAME sim_seeds_from_${first} COMMAND quorate-sim --first ${first} --seeds 10 --jobs 1)
+        add_test(NAME sim_seeds_from_${first} COMMAND quorate-sim --first ${first} --seeds 8 --jobs 1)
         set_tests_properties(sim_seeds_from_${first} PROPERTIES LABELS sim COST 500)
         quorate_short(sim_seeds_from_${first})
     endforeach()

@@ -27,7 +27,7 @@ include(sim.cmake)
 # No mutant needs these, and the simulator has their faults.
 quorate_move_to_nightly(cluster_membership_storm_test cluster_snapshot_crash_test)
 
-# These take 4 seconds or more under ASan. scripts/test --quick leaves them out.
+# These take 4 seconds or more under ASan. scripts/test runs them only without it, and scripts/nightly with it.
 set_property(TEST
     cluster_bootstrap_test cluster_job_times_test cluster_jobs_test cluster_membership_storm_test cluster_recovery_test
     cluster_repair_test cluster_requests_test cluster_snapshot_crash_test cluster_snapshot_damage_test cluster_snapshot_test

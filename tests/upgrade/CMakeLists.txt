@@ -18,8 +18,9 @@ file(REMOVE ${PROJECT_BINARY_DIR}/releases/raft.pc)
 if(TARGET quorate_raft)
     get_target_property(archive quorate_raft IMPORTED_LOCATION)
     get_target_property(headers quorate_raft INTERFACE_INCLUDE_DIRECTORIES)
+    string(REGEX REPLACE "(.*)/lib(.*)[.]a" "\"-L\\1\" -l\\2" libs ${archive})
     file(WRITE ${PROJECT_BINARY_DIR}/releases/raft.pc
-        "Name: raft\nDescription: ${raft_title}\nVersion: ${QUORATE_RAFT_PIN}\nLibs: \"${archive}\"\nCflags: \"-I${headers}\"\n")
+        "Name: raft\nDescription: ${raft_title}\nVersion: ${QUORATE_RAFT_PIN}\nLibs: ${libs}\nCflags: \"-I${headers}\"\n")
 endif()
 
 foreach(commit ${commits})
