@@ -4,10 +4,11 @@
 step() { printf '== %4ds  %s\n' "$SECONDS" "$*"; }
 
 # configure_preset PRESET: shows only cmake's lines about the pinned sources, as they come, or all lines if it fails.
+# $cmake_option is one more option of cmake.
 configure_preset() {
     local log status=0
     log=$(mktemp)
-    (set -o pipefail && cmake --preset "$1" 2>&1 | tee "$log" | sed -nuE "s/^-- (.* of (SQLite|libraft) [0-9])/\1/p; /^This build uses the system's SQLite/p") ||
+    (set -o pipefail && cmake --preset "$1" ${cmake_option:+"$cmake_option"} 2>&1 | tee "$log" | sed -nuE "s/^-- (.* of (SQLite|libraft) [0-9])/\1/p; /^This build uses the system's SQLite/p") ||
         { status=1 && cat "$log" >&2; }
     rm -f "$log"
     return $status
