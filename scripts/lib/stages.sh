@@ -29,6 +29,13 @@ stage() {
     stage_rows+=("$(printf '%5d s  %-7s  %s' $((SECONDS - began)) $verdict "$name")")
 }
 
+# build_stage NAME COMMAND...: a stage that is no test, and so counts only if it fails.
+build_stage() {
+    local passed=$passed_count
+    stage "$@"
+    passed_count=$passed
+}
+
 # run_ctest BUILD OPTION...: runs ctest in that folder, and adds its tests to the totals. $ctest_prefix is a command that starts ctest.
 run_ctest() {
     local files status=0 verdict name

@@ -31,7 +31,7 @@ debian_programs() {
     fi
     DEBIAN=$(realpath "$place/root/usr")
     # paths PATTERN...: those that exist, among the unpacked files or on the machine.
-    paths() { for pattern; do compgen -G "$DEBIAN/$pattern"; compgen -G "/usr/$pattern" || true; done | paste -sd:; }
+    paths() { for pattern; do compgen -G "$DEBIAN/$pattern" || true; compgen -G "/usr/$pattern" || true; done | paste -sd:; }
     LD_LIBRARY_PATH=$(paths 'lib/*-linux-gnu') PERL5LIB=$(paths 'lib/*/perl5/5*') PYTHONPATH=$(paths lib/python3/dist-packages)
     RUBYLIB=$(paths lib/ruby/vendor_ruby 'lib/*/ruby/vendor_ruby/3*' 'lib/ruby/3*' 'lib/*-gnu/ruby/3*' 'share/rubygems-integration/all/gems/*/lib' \
         'share/rubygems-integration/all/gems/*/lib/concurrent-ruby' 'lib/*/rubygems-integration/3*/gems/*/lib' 'lib/*/rubygems-integration/3*/extensions/*/*/*')

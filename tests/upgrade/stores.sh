@@ -117,11 +117,11 @@ write_rounds() {
             \"INSERT INTO loose (a, b) VALUES (last_insert_rowid(), changes())\"]" -f -H "Idempotency-Key: $i" >round && ! grep -q '"error"' round; then
             echo $i >>acknowledged
         fi
-        ask /v1/call/queue.take '{"queue":"jobs","visible":"50ms"}'
-        ask /v1/call/kv.patch "{\"ns\":\"app\",\"key\":\"doc\",\"patch\":{\"\\u0061\":$i}}"
-        ask /v1/call/task.claim "{\"task\":\"t$((i % 5))\",\"agent\":\"a$((i % 2))\",\"lease\":\"100ms\"}"
-        ask '/db/request' '["CALL log.read(\"rounds\", 1000000)", "CALL usage.total(\"b\")", "CALL log.trim(\"steps\", NULL, 1)"]'
-        ask "/v1/blobs/round$((i % 4))" "$i" -X PUT
+        ask /v1/call/queue.take '{"queue":"jobs","visible":"50ms"}' || true
+        ask /v1/call/kv.patch "{\"ns\":\"app\",\"key\":\"doc\",\"patch\":{\"\\u0061\":$i}}" || true
+        ask /v1/call/task.claim "{\"task\":\"t$((i % 5))\",\"agent\":\"a$((i % 2))\",\"lease\":\"100ms\"}" || true
+        ask '/db/request' '["CALL log.read(\"rounds\", 1000000)", "CALL usage.total(\"b\")", "CALL log.trim(\"steps\", NULL, 1)"]' || true
+        ask "/v1/blobs/round$((i % 4))" "$i" -X PUT || true
         sleep 0.02
     done >rounds.log
 }

@@ -15,7 +15,7 @@ start_rows() {
     : >acknowledged && eventually 'quorate sql "CREATE TABLE IF NOT EXISTS t (n INTEGER PRIMARY KEY)"' || return
     for ((n = 1; ; n++)); do
         [ ! -e enough ] || break
-        quorate sql "INSERT INTO t VALUES ($n)" >/dev/null 2>>unacknowledged && echo $n >>acknowledged
+        ! quorate sql "INSERT INTO t VALUES ($n)" >/dev/null 2>>unacknowledged || echo $n >>acknowledged
         sleep 0.1
     done &
     writer=$!
