@@ -55,6 +55,7 @@ const charts = [
 const total = (values) => values.reduce((all, value) => all + value, 0);
 const highestOf = (values) => (values.length ? Math.max(...values) : null);
 const curves = new Map(); // of each node: what it has sent last, which stays when it dies
+let shown = []; // the current values of the last hour: they cover less time than a point, and so can be higher than any
 
 // The cluster's values from those of its nodes. Each node applies all writes, but one that catches up applies them later: so the median counts.
 function clusterRates(rates) {
@@ -111,11 +112,12 @@ function drawCharts(overview, rates, elections, now) {
     const follows = newest && newest.end <= now && now - newest.end < 2 * (newest.end - newest.time);
     const current = { time: follows ? newest.end : now - POLL_MS, end: now, ...clusterRates(rates.filter((r) => r !== null)) };
     points.push(current);
+    shown = [...shown.filter((p) => p.end > now - HOUR_MS), current];
     const from = Math.max(now - HOUR_MS, Math.min(now - SPAN_MIN_MS, points[0]?.time ?? now));
     const x = (time) => (((time - from) * 100) / (now - from)).toFixed(2);
     for (const [name, title, text] of charts) {
         const figure = chartOf(name, title), drawn = points.filter((p) => p[name] !== null);
-        const peak = drawn.reduce((best, p) => (p[name] > (best?.[name] ?? 0) ? p : best), null);
+        const peak = [...drawn, ...shown].reduce((best, p) => (p[name] > (best?.[name] ?? 0) ? p : best), null);
         const [marks, line] = figure.querySelectorAll("path");
         figure.querySelector("strong").textContent = text(current[name]);
         figure.querySelector(".peak").textContent = peak ? `highest: ${text(peak[name])} at ${clockOf(peak.time)}` : "";

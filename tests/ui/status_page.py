@@ -215,6 +215,11 @@ class GivenReports(Cluster):
             self.assertEqual(self.texts("#chart-writes strong, #chart-writes .peak"), ["900", "highest: 900 at 08:00 UTC"])
         with self.subTest("followers write, too"):
             self.assertEqual([self.facts(node).get("Writes applied a second") for node in (1, 2, 3)], ["900"] * 3)
+        with self.subTest("the highest stays when the rate falls"):
+            for own in self.own.values():
+                own["uptime_ms"] += 2000
+            self.show()
+            self.assertEqual(self.texts("#chart-writes strong, #chart-writes .peak"), ["0", "highest: 900 at 08:00 UTC"])
         with self.subTest("without an answer there is no current rate"):
             self.page.value("showFailure(new Error('refused'))")
             self.assertEqual(self.texts("figure strong"), ["–"] * 3)
