@@ -19,6 +19,11 @@ has_content() {
     ninja-build) command -v ninja ;;
     golang-go) command -v go ;;
     xz-utils) command -v xz ;;
+    iproute2) command -v ip ;;
+    dpkg-dev) command -v dpkg-shlibdeps ;;
+    systemd) command -v systemd-analyze ;;
+    locales) test -e /usr/share/i18n/locales/tr_TR ;;
+    fonts-dejavu-core) fc-list -q DejaVuSans ;;
     ca-certificates) test -e /etc/ssl/certs/ca-certificates.crt ;;
     tzdata) test -e /usr/share/zoneinfo/Europe ;;
     python3) test -x /usr/bin/python3 ;;
