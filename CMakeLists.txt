@@ -33,6 +33,11 @@ elseif(NOT PROJECT_IS_TOP_LEVEL AND (BUILD_SHARED_LIBS OR NOT DEFINED BUILD_SHAR
     # The installed programs of the other project need it to run.
     install(TARGETS libquorate LIBRARY NAMELINK_SKIP)
 endif()
+# The terms of a libraft that is built in go with whatever contains it. The Debian packages have them in their file "copyright".
+if(TARGET quorate_raft)
+    include(GNUInstallDirs)
+    install(FILES ${raft_licence} DESTINATION ${CMAKE_INSTALL_DATADIR}/licences/quorate RENAME libraft COMPONENT licences)
+endif()
 
 if(QUORATE_TESTS)
     enable_testing()

@@ -7,7 +7,8 @@ set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 # Assertions stay on in every build, also in that of another project: a stopped replica is better than a wrong one.
 add_compile_options(-UNDEBUG)
-set(CMAKE_C_FLAGS_RELWITHDEBINFO "-O2 -g")
+set(QUORATE_DEBUG_LEVEL 2 CACHE STRING "Debug information of RelWithDebInfo: 1 has functions and lines, and compiles faster; 2 also has variables")
+set(CMAKE_C_FLAGS_RELWITHDEBINFO "-O2 -g${QUORATE_DEBUG_LEVEL}")
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 # Links of lists are inside the objects of many types: with this assumption, GCC 12 takes an item out of a list and goes on with
 # the list's old first item.

@@ -57,8 +57,15 @@ endfunction()
 # do: its parser lacks UPDATE ... LIMIT. The tools run on this machine, also in a cross-build.
 function(sqlite_amalgamate work folder)
     message(STATUS "Making sqlite3.c of SQLite ${QUORATE_SQLITE_PIN}; this takes half a minute, once")
-    execute_process(COMMAND ${CMAKE_COMMAND} -E env --unset=CC --unset=CFLAGS --unset=CPPFLAGS --unset=LDFLAGS --unset=MAKEFLAGS
-        sh -c "sh configure --disable-tcl --disable-readline --update-limit && make sqlite3.c"
+    # SQLite's configure refuses a path with a space, which the user's cache may have.
+    execute_process(COMMAND ${CMAKE_COMMAND} -E env --unset=CC --unset=CFLAGS --unset=CPPFLAGS --unset=LDFLAGS --unset=MAKEFLAGS sh -ec [[
+        source=$PWD copy=$(mktemp -d)
+        trap 'rm -rf "$copy"' EXIT
+        cp -R . "$copy"
+        cd "$copy"
+        sh configure --disable-tcl --disable-readline --update-limit
+        make -j2 sqlite3.c
+        cp sqlite3.c sqlite3.h sqlite3ext.h "$source"]]
         WORKING_DIRECTORY ${work}/source RESULT_VARIABLE failed OUTPUT_FILE ${work}/log ERROR_FILE ${work}/log)
     if(failed)
         set(problem "`make sqlite3.c` failed, see ${work}/log" PARENT_SCOPE)

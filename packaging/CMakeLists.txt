@@ -31,11 +31,6 @@ install(EXPORT quorateTargets NAMESPACE quorate:: DESTINATION ${CMAKE_INSTALL_LI
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/quorateConfig.cmake ${CMAKE_CURRENT_BINARY_DIR}/quorateConfigVersion.cmake
     DESTINATION ${CMAKE_INSTALL_LIBDIR}/cmake/quorate)
 
-# The terms of a libraft that is built in. The Debian packages have them in their file "copyright".
-if(TARGET quorate_raft)
-    install(FILES ${raft_licence} DESTINATION ${CMAKE_INSTALL_DATADIR}/licences/quorate RENAME libraft COMPONENT licences)
-endif()
-
 function(install_unit UNIT UNIT_ETC UNIT_STATE UNIT_PRIVATE_USERS UNIT_DESCRIPTION)
     configure_file(quorated.service.in ${UNIT}.service @ONLY)
     install(FILES ${CMAKE_CURRENT_BINARY_DIR}/${UNIT}.service DESTINATION lib/systemd/system COMPONENT server)

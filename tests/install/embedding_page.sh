@@ -16,6 +16,7 @@ blocks() {
 install_library() {
     cmake --install "$1" --prefix "$PWD/prefix" --component library >/dev/null
     cmake --install "$1" --prefix "$PWD/prefix" --component dev >/dev/null
+    cmake --install "$1" --prefix "$PWD/prefix" --component licences >/dev/null
     LD_LIBRARY_PATH=$(dirname "$(find "$PWD/prefix" -name libquorate.so)")
     export LD_LIBRARY_PATH PKG_CONFIG_PATH=$LD_LIBRARY_PATH/pkgconfig CMAKE_PREFIX_PATH=$PWD/prefix
     cp -r "$embedding_checkout/examples" .
