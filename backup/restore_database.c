@@ -27,10 +27,20 @@ void restore_note(struct restore_notes *notes, const char *format, ...)
     va_end(args);
 }
 
+static bool leaves_out(const struct restore_database *d)
+{
+    return d->left_out != NULL && d->left_out->count > 0;
+}
+
 int restore_database_open(struct restore_database *d, const struct backup_place *place, struct error *e)
 {
     TRY(restore_source_open(place, BACKUP_READ, &d->source, e));
-    return restore_point_find(&d->source, &d->target, &d->point, e);
+    TRY(restore_point_find(&d->source, &d->target, &d->point, e));
+    const struct catalog_entry *backups = d->source.backup->catalog->entry;
+    while (leaves_out(d) && backups[d->point.backup].index >= d->left_out->entry[0].index &&
+           d->target.index == 0 && restore_point_older(&d->source, &d->point)) {
+    }
+    return replay_left_out_check(d->left_out, backups[d->point.backup].index, d->point.index, e);
 }
 
 void restore_database_close(struct restore_database *d)
@@ -247,7 +257,7 @@ static int confirm_end(struct replaying *r, struct error *e)
 
     TRY(compare_later_entries(r, e));
     uint64_t confirmed = replay_confirmed(r->replay)->index;
-    if (confirmed >= r->batch_index || (r->end_sum != 0 && has_end_sum(r))) {
+    if (confirmed >= r->batch_index || leaves_out(d) || (r->end_sum != 0 && has_end_sum(r))) {
         return 0;
     }
     if (d->ignores_digests) {
@@ -327,7 +337,7 @@ static int replay_archive(struct replaying *r, const struct archive_reader_confi
 
     TRY(archive_reader_open(from, &r->reader, e));
     TRY(seed_open_store(config, false, &r->store, e));
-    TRY(replay_new(r->store, !r->database->ignores_digests, &r->replay, e));
+    TRY(replay_new(r->store, !r->database->ignores_digests, r->database->left_out, &r->replay, e));
     TRY(apply_entries(r, e));
     return store_checkpoint(r->store, &durable, e);
 }

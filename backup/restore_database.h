@@ -9,6 +9,8 @@
 
 #include "backup/restore_point.h"
 
+struct replay_left_out;
+
 #define RESTORE_DATABASE_NAME "db.sqlite"
 
 enum {
@@ -34,9 +36,10 @@ struct restore_progress {
 struct restore_database {
     /* Set by the caller. */
     struct restore_target target;
-    bool ignores_digests;        /* a digest that differs from the leader's does not end the replay */
-    uint64_t compared_index;     /* the caller compares the digest if the restore ends here; 0: nowhere */
-    struct restore_notes *notes; /* kept */
+    bool ignores_digests;    /* a digest that differs from the leader's does not end the replay */
+    uint64_t compared_index; /* the caller compares the digest if the restore ends here; 0: nowhere */
+    struct replay_left_out *left_out; /* kept; may be NULL */
+    struct restore_notes *notes;      /* kept */
     struct restore_progress progress;
     /* To be read after restore_database_make(). */
     struct restore_point point;
@@ -49,7 +52,8 @@ struct restore_database {
     struct restore_source source;
 };
 
-/* PLACE is kept. Errors: those of restore_source_open() and restore_point_find(). To be closed also then. */
+/* PLACE is kept. Errors: those of restore_source_open(), restore_point_find() and replay_left_out_check(). To
+ * be closed also then. */
 int restore_database_open(struct restore_database *d, const struct backup_place *place, struct error *e);
 /* Writes DIR/db.sqlite, which needs no file beside it, through ENV and the SQLite VFS, which may be NULL. If
  * the backup is damaged, an older one and more of the log stand in for it. What is in DIR after an error is

@@ -92,6 +92,7 @@ endfunction()
 function(sqlite_use_pinned folder)
     list(APPEND sqlite_options SQLITE_ENABLE_UPDATE_DELETE_LIMIT
         SQLITE_ALLOW_ROWID_IN_VIEW # as in Debian: `SELECT rowid FROM a_view` gives NULL, and no error
+        SQLITE_ENABLE_DBPAGE_VTAB # only for storage/sqlite/page_writer.h
         SQLITE_DIRECT_OVERFLOW_READ=0 # it reads parts of pages, whose checksums cannot be checked
         HAVE_FDATASYNC=1 HAVE_GMTIME_R=1 HAVE_LOCALTIME_R=1 HAVE_STRCHRNUL=1)
     list(TRANSFORM sqlite_options PREPEND -D)

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 static uint64_t lower(uint64_t a, uint64_t b)
@@ -64,10 +65,18 @@ uint64_t machine_memory_cgroup_limit(const char *list, const char *root)
     return limit;
 }
 
+static uint64_t process_limit(int resource)
+{
+    struct rlimit limit;
+
+    return getrlimit(resource, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY ? limit.rlim_cur : UINT64_MAX;
+}
+
 uint64_t machine_memory_bytes(void)
 {
     long pages = sysconf(_SC_PHYS_PAGES);
     uint64_t bytes = pages > 0 ? (uint64_t)pages * (uint64_t)sysconf(_SC_PAGESIZE) : UINT64_MAX;
 
+    bytes = lower(bytes, lower(process_limit(RLIMIT_DATA), process_limit(RLIMIT_AS)));
     return lower(bytes, machine_memory_cgroup_limit("/proc/self/cgroup", "/sys/fs/cgroup"));
 }

@@ -1081,6 +1081,7 @@ static int open_events(struct quorate *node, UNUSED struct error *e)
             " why=\"the last run was killed or failed, or the machine lost power\"",
             ended_ms);
     }
+    replica_read_mark(node->replica, ended_ms != 0);
     return 0;
 }
 

@@ -10,9 +10,8 @@
 enum {
     APPLIER_MAGIC = 0x51c0de03,
     RUNS = 2,
-    RUN_ENTRIES_MAX = 64,
+    RUN_ENTRIES_MAX = APPLIER_RUN_ENTRIES_MAX,
     RUN_BYTES_MAX = 1024 * 1024, /* payload limit of a run; one larger entry may exceed it */
-    URGENT_BYTES_MAX = 8 * 1024, /* a run with at most this much payload is probably short */
     DIGESTS = 1024,              /* number of recent digests that are kept for comparison */
 };
 
@@ -65,6 +64,7 @@ struct applier {
     struct apply_run runs[RUNS];
     uint64_t last_queued;       /* last index given to the thread */
     uint64_t limit;             /* applier_limit() */
+    uint64_t paused;            /* applier_pause_before() */
     uint64_t needed;            /* applier_need() */
     uint64_t held, held_term;   /* applier_held_index(), and the term of that entry */
     uint64_t pace_us, began_us; /* applier_pace(); when the last run began */
@@ -173,7 +173,7 @@ static void run_done(struct env_work *work)
 
     assert(run->on_thread);
     run->on_thread = false;
-    if (a->failed || (run->rv != 0 && run->rv != Q_NO_SPACE)) {
+    if (a->failed || (run->rv != 0 && run->rv != Q_NO_SPACE && run->rv != Q_CLOSED)) {
         run->busy = false;
         die(a, &run->error);
         return;
@@ -302,13 +302,16 @@ static void submit_run(struct applier *a, struct apply_run *run)
     assert(run->busy);
     assert(!run->on_thread);
     run->on_thread = true;
-    run->work.is_urgent = a->pace_us == 0 && run->payload.len <= URGENT_BYTES_MAX && !is_long_run(run);
+    run->work.is_urgent =
+        a->pace_us == 0 && run->payload.len <= APPLIER_URGENT_BYTES_MAX && !is_long_run(run);
     env_run(a->config.env, &run->work);
 }
 
 static uint64_t last_wanted(const struct applier *a)
 {
     uint64_t applicable = consensus_applicable(a->config.consensus);
+
+    applicable = a->paused != 0 && a->paused <= applicable ? a->paused - 1 : applicable;
     return applicable < a->limit ? applicable : a->limit;
 }
 
@@ -357,7 +360,7 @@ void applier_poll(struct applier *a)
 bool applier_lacks_room(const struct applier *a)
 {
     for (unsigned i = 0; i < RUNS; i++) {
-        if (a->runs[i].busy && !a->runs[i].on_thread) {
+        if (a->runs[i].busy && !a->runs[i].on_thread && a->runs[i].rv != Q_CLOSED) {
             return true;
         }
     }
@@ -390,6 +393,14 @@ void applier_retry(struct applier *a)
 void applier_limit(struct applier *a, uint64_t index)
 {
     a->limit = index;
+}
+
+void applier_pause_before(struct applier *a, uint64_t index)
+{
+    a->paused = index;
+    if (index == 0) {
+        applier_poll(a);
+    }
 }
 
 void applier_pace(struct applier *a, uint64_t us)

@@ -10,7 +10,8 @@
  * The owner decides when it may begin.
  *
  * If the disk is too full for an entry, the database stays unchanged. That entry and all later ones wait for
- * applier_retry(). Every other failure of the store is fatal.
+ * applier_retry(). After store_interrupt_entry() they wait for good. Every other failure of the store is
+ * fatal.
  *
  * Threads: loop only; the work runs on the apply thread. */
 #ifndef QUORATE_RAFT_GLUE_APPLIER_H
@@ -21,6 +22,11 @@
 #include "storage/engine/store.h"
 
 struct applier;
+
+enum {
+    APPLIER_RUN_ENTRIES_MAX = 64,
+    APPLIER_URGENT_BYTES_MAX = 8 * 1024, /* a run with at most this much payload is probably short */
+};
 
 struct applier_config {
     struct env *env;
@@ -61,6 +67,8 @@ void applier_stop(struct applier *a);
 /* Applies no entry after INDEX until the limit changes; UINT64_MAX removes the limit. INDEX must be at least
  * the applicable index, because entries up to that index may already be in a run. */
 void applier_limit(struct applier *a, uint64_t index);
+/* Applies no entry from INDEX on, until a call with 0. No run may have that entry. */
+void applier_pause_before(struct applier *a, uint64_t index);
 /* The long entry that may_apply_long() holds back; 0 if there is none. */
 uint64_t applier_held_index(const struct applier *a);
 /* The time since the run of a long entry began, and at least 1; 0 if there is no such run. */

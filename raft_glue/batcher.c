@@ -7,7 +7,7 @@
 
 #include "base/object.h"
 
-enum { BATCHER_MAGIC = 0x51c0de02 };
+enum { BATCHER_MAGIC = 0x51c0de02, MS = 1000000 };
 
 enum counter {
     C_BATCHES,
@@ -36,11 +36,12 @@ static const struct metric counter_table[BATCHER_COUNTERS] = {
                    "Time from the arrival of a write at the leader to its result."},
 };
 
-/* A batch that was submitted. COMMANDS is in the order of the entry; a cancelled command is NULL. */
+/* A batch that runs, or is in the log. COMMANDS is in the order of the entry; a cancelled command is NULL. */
 struct batcher_batch {
     struct list link;
     uint64_t index, term, sent_us;
-    bool is_long; /* true if its entry has BATCH_LONG */
+    bool is_long;          /* true if its entry has BATCH_LONG */
+    bool has_long_command; /* also under a command version without that flag */
     uint32_t count;
     struct batcher_command *commands[];
 };
@@ -64,7 +65,20 @@ struct batcher {
     uint64_t sent_us, took_us; /* when the last entry was submitted; mean time until an entry is answered */
     uint8_t command_version;   /* of the next entry, as of the last poll */
     struct env_timer *grace_timer, *poll_timer;
+    struct batcher_batch *running; /* NULL if there is no run, or if it was stopped */
+    bool is_on_thread;             /* true until batcher_ran(); the thread reads the next three */
     struct buf payload;
+    uint64_t command_ns[BATCH_COMMANDS_MAX];
+    atomic_bool ends;
+    uint64_t allowed_ms[BATCH_COMMANDS_MAX];
+    uint64_t pending_index, pending_term; /* of the last entry that the next one can run behind */
+    uint32_t count_max;                   /* of the next batch, after one that was too large as a whole */
+    bool has_taken_back; /* true if commands have returned to the queue since the last poll */
+    struct {
+        struct batcher_command command;
+        struct buf bytes;
+        bool is_under_way;
+    } header; /* batcher_write_header() */
     struct histogram latency;
     struct metric counters[BATCHER_COUNTERS];
 };
@@ -76,7 +90,7 @@ static void answer_command(struct batcher *b, struct batcher_command *command,
         histogram_add(&b->latency, env_now_us(b->config.env) - command->since_us);
     }
     metric_add(&b->counters[C_UNKNOWN], answer->error.code == Q_UNKNOWN);
-    metric_add(&b->counters[C_NO_SPACE], answer->error.code == Q_NO_SPACE);
+    metric_add(&b->counters[C_NO_SPACE], answer->error.code == Q_NO_SPACE && answer->over_limit == NULL);
     command->batch = NULL;
     command->done(command, answer);
 }
@@ -89,6 +103,14 @@ static void dequeue(struct batcher *b, struct batcher_command *command)
     b->queued_bytes -= command->len;
 }
 
+/* Puts COMMAND into the queue, in front of NEXT. */
+static void enqueue(struct batcher *b, struct list *next, struct batcher_command *command)
+{
+    list_push(next, &command->link);
+    b->queued_commands++;
+    b->queued_bytes += command->len;
+}
+
 /* True if COMMAND is refused now; E gets the reason. With COMMAND NULL: true if some commands may be. */
 static bool is_refused(const struct batcher *b, const struct batcher_command *command, struct error *e)
 {
@@ -97,7 +119,8 @@ static bool is_refused(const struct batcher *b, const struct batcher_command *co
         error_set(e, Q_BUSY, BATCHER_OTHER_VERSION);
         return true;
     }
-    return b->conditions.short_of_room && b->config.refuses(b->config.ctx, NULL, e) != 0 &&
+    return b->conditions.short_of_room && command != &b->header.command &&
+           b->config.refuses(b->config.ctx, NULL, e) != 0 &&
            b->config.refuses(b->config.ctx, command, e) != 0;
 }
 
@@ -253,6 +276,8 @@ int batcher_new(const struct batcher_config *config, struct batcher **ret_batche
     list_init(&b->batches);
     memcpy(b->counters, counter_table, sizeof counter_table);
     b->counters[H_LATENCY].histogram = &b->latency;
+    b->count_max = BATCH_COMMANDS_MAX;
+    buf_init(&b->header.bytes, BATCH_BYTES_MAX);
     buf_init(&b->payload, consensus_entry_max(config->consensus));
     b->grace_timer = env_timer_new(config->env, on_grace_timer, b);
     b->poll_timer = env_timer_new(config->env, on_poll_timer, b);
@@ -278,6 +303,8 @@ void batcher_free(struct batcher *b)
     }
     env_timer_free(b->config.env, b->grace_timer);
     env_timer_free(b->config.env, b->poll_timer);
+    free(b->running);
+    buf_close(&b->header.bytes);
     buf_close(&b->payload);
     b->magic = 0;
     free(b);
@@ -302,6 +329,7 @@ struct batcher_conditions batcher_conditions(const struct batcher *b)
 void batcher_halt(struct batcher *b)
 {
     b->halted = true;
+    atomic_store(&b->ends, true);
 }
 
 int batcher_check(struct batcher *b, const struct batcher_command *command, struct error *e)
@@ -337,18 +365,64 @@ int batcher_push(struct batcher *b, struct batcher_command *command, struct erro
     b->wanted_commands = b->queued_commands == 0 || command->wanted_commands < b->wanted_commands
                              ? command->wanted_commands
                              : b->wanted_commands;
-    list_push(&b->queue, &command->link);
-    b->queued_commands++;
-    b->queued_bytes += command->len;
+    command->alone = command->saves || command->is_long || command->ignores_options;
+    command->cost = 0;
+    enqueue(b, &b->queue, command);
     env_timer_start(b->config.env, b->poll_timer, 0);
     return 0;
+}
+
+/* After a failure, the entry that has asked for the header would ask again at once. */
+static void on_header_written(struct batcher_command *command, const struct batcher_answer *answer)
+{
+    struct batcher *b = CONTAINER_OF(command, struct batcher, header.command);
+
+    b->header.is_under_way = false;
+    if (answer->over_limit != NULL) {
+        filter_queue(b, &answer->error);
+    }
+}
+
+void batcher_write_header(struct batcher *b)
+{
+    static const char nothing[] = "SELECT 1";
+    struct buf *bytes = &b->header.bytes;
+
+    if (b->header.is_under_way) {
+        return;
+    }
+    buf_clear(bytes);
+    command_put_sql(bytes, COMMAND_SQL_EXECUTE, 0, 1);
+    command_put_statement(bytes, nothing, sizeof nothing - 1, 0);
+    if (command_version_has(b->command_version, ABILITY_PERMISSIONS)) {
+        command_add_sender(bytes, "", 0); /* an empty sender keeps it out of the audit */
+    }
+    if (bytes->failed != Q_OK) {
+        fail_queue(b, Q_NOMEM, "out of memory for a batch");
+        return;
+    }
+    b->header.is_under_way = true;
+    b->header.command = (struct batcher_command){.bytes = bytes->data,
+                                                 .len = bytes->len,
+                                                 .done = on_header_written,
+                                                 .alone = true,
+                                                 .since_us = env_now_us(b->config.env)};
+    b->wanted_commands = 0;
+    enqueue(b, b->queue.next, &b->header.command);
+    env_timer_start(b->config.env, b->poll_timer, 0);
+}
+
+bool batcher_writes_header(const struct batcher *b)
+{
+    return b->header.is_under_way;
 }
 
 int batcher_cancel(struct batcher *b, struct batcher_command *command, struct error *e)
 {
     struct batcher_batch *sent = command->batch;
-    bool committed =
-        sent != NULL && sent->index <= consensus_commit(b->config.consensus) && !is_from_lost_term(b, sent);
+    bool is_running = sent != NULL &&
+                      (sent == b->running ||
+                       (sent->index <= consensus_commit(b->config.consensus) && !is_from_lost_term(b, sent)));
     double waited = (double)(env_now_us(b->config.env) - command->since_us) / 1e6;
 
     if (sent == NULL) {
@@ -358,7 +432,7 @@ int batcher_cancel(struct batcher *b, struct batcher_command *command, struct er
     }
     sent->commands[command->position] = NULL;
     command->batch = NULL;
-    if (committed) {
+    if (is_running) {
         return error_set(e, Q_UNKNOWN,
                          "the write is still running after %.1f s: it will be completed or refused; a "
                          "longer timeout waits for its result",
@@ -370,45 +444,33 @@ int batcher_cancel(struct batcher *b, struct batcher_command *command, struct er
                      waited);
 }
 
-/* How many of the waiting commands go into the next batch. */
+/* How many of the waiting commands go into the next batch. While some may be refused for lack of room, each
+ * has its own entry, whose run tells its cost. */
 static uint32_t next_batch_size(const struct batcher *b)
 {
     size_t max = b->payload.max < BATCH_BYTES_MAX ? b->payload.max : BATCH_BYTES_MAX;
-    uint32_t count = 0;
+    struct error ignored;
+    uint32_t count = 0, count_max = is_refused(b, NULL, &ignored) ? 1 : b->count_max;
     size_t bytes = BATCH_HEADER_MAX;
+
     LIST_EACH (&b->queue, item) {
         const struct batcher_command *command = CONTAINER_OF(item, struct batcher_command, link);
-        bool alone = command->alone || command->is_long;
 
         bytes += 4 + command->len;
-        if (count > 0 && (bytes > max || count == BATCH_COMMANDS_MAX || alone)) {
+        if (count > 0 && (bytes > max || count == count_max || command->alone)) {
             break;
         }
         count++;
-        if (alone) {
+        if (command->alone) {
             break;
         }
     }
     return count;
 }
 
-/* The budget of an entry with the next COUNT commands. */
-static uint8_t budget_of(const struct batcher *b, uint32_t count)
+static struct batcher_command *first_queued(const struct batcher *b)
 {
-    uint8_t most = 0;
-
-    LIST_EACH (&b->queue, item) {
-        uint8_t budget = CONTAINER_OF(item, struct batcher_command, link)->budget;
-
-        if (count-- == 0) {
-            break;
-        }
-        if (budget == 0) {
-            return 0;
-        }
-        most = budget > most ? budget : most;
-    }
-    return most;
+    return CONTAINER_OF(b->queue.next, struct batcher_command, link);
 }
 
 /* Each batch that names the pinned SQLite may cause a long attempt to change to it. So the next one does only
@@ -436,7 +498,7 @@ static void encode_batch(struct batcher *b, const struct store_position *positio
         .durable_index = consensus_floor(b->config.consensus),
         .digest_index = position->index,
         .command_version = position->command_version,
-        .budget = budget_of(b, sent->count),
+        .budget = first_queued(b)->saves ? BATCH_BUDGET_MAX + BATCH_SAVES : BATCH_BUDGET_MAX,
         .instructions_max =
             b->config.instructions_max != NULL ? b->config.instructions_max(b->config.ctx) : 0,
         .is_long = sent->is_long,
@@ -476,8 +538,23 @@ static void add_batch(struct batcher *b, struct batcher_batch *sent)
     list_push(before->next, &sent->link);
 }
 
-/* Submits one batch. Returns false if that failed. */
-static bool submit_batch(struct batcher *b, const struct store_position *position)
+/* Moves the next commands from the queue into SENT. */
+static void take_commands(struct batcher *b, struct batcher_batch *sent)
+{
+    for (uint32_t i = 0; i < sent->count; i++) {
+        struct batcher_command *command = sent->commands[i] = first_queued(b);
+        uint64_t time_ms = command->time_ms > 0 ? command->time_ms : BATCHER_TIME_MS;
+
+        dequeue(b, command);
+        command->batch = sent;
+        command->position = i;
+        b->command_ns[i] = time_ms * MS;
+        b->allowed_ms[i] = command->allowed_ms > time_ms ? command->allowed_ms : time_ms;
+    }
+}
+
+/* Forms one batch, and lets it run. Returns false if that failed. */
+static bool start_run(struct batcher *b, const struct store_position *position)
 {
     struct consensus *consensus = b->config.consensus;
     uint32_t count = next_batch_size(b);
@@ -493,29 +570,163 @@ static bool submit_batch(struct batcher *b, const struct store_position *positio
     *sent = (struct batcher_batch){.index = consensus_last(consensus) + 1,
                                    .term = consensus_term(consensus),
                                    .sent_us = b->sent_us,
+                                   .has_long_command = first_queued(b)->is_long,
                                    .count = count};
-    sent->is_long = CONTAINER_OF(b->queue.next, struct batcher_command, link)->is_long &&
-                    command_version_has(position->command_version, ABILITY_LONG_WRITES);
+    sent->is_long =
+        sent->has_long_command && command_version_has(position->command_version, ABILITY_LONG_WRITES);
     encode_batch(b, position, sent);
     if (buf_check(&b->payload, "a batch", &e) != 0) {
         free(sent);
         fail_queue(b, e.code, e.text);
         return false;
     }
-    for (uint32_t i = 0; i < count; i++) {
-        sent->commands[i] = CONTAINER_OF(list_pop(&b->queue), struct batcher_command, link);
-        dequeue(b, sent->commands[i]);
-        sent->commands[i]->batch = sent;
-        sent->commands[i]->position = i;
-    }
-    add_batch(b, sent);
-    metric_add(&b->counters[C_BATCHES], 1);
-    metric_add(&b->counters[C_COMMANDS], count);
-    if (consensus_submit(consensus, LOG_COMMANDS, b->payload.data, (uint32_t)b->payload.len, &e) != 0) {
-        complete_batch(b, sent, (struct cursor){.p = NULL}, &e);
+    take_commands(b, sent);
+    b->running = sent;
+    b->is_on_thread = true;
+    atomic_store(&b->ends, false);
+    b->config.run(b->config.ctx,
+                  &(struct batcher_run){.entry = {.index = sent->index,
+                                                  .term = sent->term,
+                                                  .p = b->payload.data,
+                                                  .n = b->payload.len,
+                                                  .is_long = sent->is_long},
+                                        .is_long = sent->has_long_command,
+                                        .ignores_options = sent->commands[0]->ignores_options,
+                                        .has_no_client = sent->commands[0] == &b->header.command,
+                                        .command_ns = b->command_ns,
+                                        .ends = &b->ends});
+    return true;
+}
+
+bool batcher_stop_run(struct batcher *b)
+{
+    struct batcher_batch *sent = b->running;
+
+    if (sent == NULL) {
         return false;
     }
+    atomic_store(&b->ends, true);
+    b->running = NULL;
+    for (uint32_t i = sent->count; i-- > 0;) {
+        if (sent->commands[i] != NULL) {
+            sent->commands[i]->batch = NULL;
+            enqueue(b, b->queue.next, sent->commands[i]);
+        }
+    }
+    b->wanted_commands = 0;
+    b->has_taken_back = true;
+    free(sent);
     return true;
+}
+
+/* Stops the run, and fails its command at POSITION with ANSWER, unless that was cancelled. */
+static void refuse_at(struct batcher *b, uint32_t position, const struct batcher_answer *answer)
+{
+    struct batcher_command *command = b->running->commands[position];
+
+    b->running->commands[position] = NULL;
+    batcher_stop_run(b);
+    if (command != NULL) {
+        answer_command(b, command, answer);
+    }
+}
+
+/* If no command is to blame, the next batch has half of them. */
+void batcher_refuse_running(struct batcher *b, uint32_t position, const struct write_cost *cost)
+{
+    if (b->running == NULL) {
+        return;
+    }
+    if (position == HEAD_NO_COMMAND && b->running->count > 1) {
+        b->count_max = b->running->count / 2;
+        batcher_stop_run(b);
+        return;
+    }
+    refuse_at(b, position != HEAD_NO_COMMAND ? position : 0,
+              &(struct batcher_answer){.error = cost->why, .index = b->running->index, .over_limit = cost});
+}
+
+/* True if the entry that runs can still be appended where it has run. */
+static bool runs_at_end_of_log(const struct batcher *b)
+{
+    const struct consensus *consensus = b->config.consensus;
+
+    return consensus_leads(consensus) && b->running->term == consensus_term(consensus) &&
+           b->running->index == consensus_last(consensus) + 1;
+}
+
+/* The entry has passed its run. Returns true if it was appended. */
+static bool append_running(struct batcher *b, const struct head_outcome *outcome)
+{
+    struct batcher_batch *sent = b->running;
+    struct batcher_answer refused;
+
+    if (b->conditions.short_of_room && sent->count == 1 && sent->commands[0] != NULL) {
+        refused = (struct batcher_answer){.result = NULL};
+        sent->commands[0]->cost = outcome->cost.bytes;
+        if (is_refused(b, sent->commands[0], &refused.error)) {
+            refuse_at(b, 0, &refused);
+            return false;
+        }
+    }
+    b->running = NULL;
+    b->count_max = BATCH_COMMANDS_MAX;
+    add_batch(b, sent);
+    metric_add(&b->counters[C_BATCHES], 1);
+    metric_add(&b->counters[C_COMMANDS], sent->count);
+    b->pending_index = outcome->end == HEAD_PENDING ? sent->index : 0;
+    b->pending_term = sent->term;
+    b->is_on_thread = true; /* a callback must not begin the next run in the payload */
+    int rv = consensus_submit(b->config.consensus, LOG_COMMANDS, b->payload.data, (uint32_t)b->payload.len,
+                              &refused.error);
+    b->is_on_thread = false;
+    if (rv != 0) {
+        b->pending_index = 0;
+        complete_batch(b, sent, (struct cursor){.p = NULL}, &refused.error);
+    }
+    return rv == 0;
+}
+
+bool batcher_ran(struct batcher *b, const struct head_outcome *outcome)
+{
+    assert(b->is_on_thread);
+    b->is_on_thread = false;
+    if (b->running == NULL || b->halted || outcome == NULL || !runs_at_end_of_log(b)) {
+        batcher_stop_run(b);
+        return false;
+    }
+    switch (outcome->end) {
+    case HEAD_PENDING:
+    case HEAD_PASSED: return append_running(b, outcome);
+    case HEAD_REFUSED: batcher_refuse_running(b, outcome->position, &outcome->cost); return false;
+    case HEAD_NOT_ALONE:
+        if (b->running->commands[outcome->position] != NULL) {
+            b->running->commands[outcome->position]->alone = true;
+        }
+        break;
+    case HEAD_TOO_EARLY: b->pending_index = 0; break;
+    case HEAD_CHANGES_SQLITE: break;
+    }
+    batcher_stop_run(b);
+    if (outcome->end == HEAD_CHANGES_SQLITE) {
+        batcher_write_header(b);
+    }
+    return false;
+}
+
+bool batcher_runs_alone(const struct batcher *b, const struct batcher_command *command)
+{
+    return b->running != NULL && b->running->count == 1 && b->running->commands[0] == command;
+}
+
+uint64_t batcher_allowed_ms(const struct batcher *b, uint32_t position)
+{
+    return position != HEAD_NO_COMMAND ? b->allowed_ms[position] : UINT32_MAX;
+}
+
+uint64_t batcher_last_index(const struct batcher *b)
+{
+    return b->running != NULL ? b->running->index : consensus_last(b->config.consensus);
 }
 
 static unsigned count_own_batches(const struct batcher *b)
@@ -539,6 +750,23 @@ uint64_t batcher_long_index(const struct batcher *b)
     return 0;
 }
 
+bool batcher_has_long(const struct batcher *b)
+{
+    return (b->running != NULL && b->running->has_long_command) || batcher_long_index(b) != 0;
+}
+
+/* True if the head has the state at the end of the log. A long command would keep pending entries from being
+ * stored, so it waits for them. */
+static bool head_is_ready(const struct batcher *b)
+{
+    const struct consensus *consensus = b->config.consensus;
+    uint64_t last = consensus_last(consensus);
+
+    return !b->is_on_thread &&
+           (b->position->index == last || (b->pending_index == last && !first_queued(b)->is_long &&
+                                           b->pending_term == consensus_term(consensus)));
+}
+
 uint64_t batcher_poll(struct batcher *b)
 {
     struct consensus *consensus = b->config.consensus;
@@ -551,17 +779,21 @@ uint64_t batcher_poll(struct batcher *b)
     position.command_version = b->conditions.command_version > position.command_version
                                    ? b->conditions.command_version
                                    : position.command_version;
+    if (b->running != NULL && !runs_at_end_of_log(b)) {
+        batcher_stop_run(b);
+    }
     if (!consensus_leads(consensus)) {
         fail_queue(b, Q_NOT_LEADER, "this node does not lead any more");
-    } else if (!list_empty(&b->queue) &&
-               (position.command_version != b->command_version || is_refused(b, NULL, &e))) {
+    } else if (!list_empty(&b->queue) && (position.command_version != b->command_version ||
+                                          b->has_taken_back || is_refused(b, NULL, &e))) {
         b->command_version = position.command_version;
+        b->has_taken_back = false;
         filter_queue(b, NULL);
     }
     b->command_version = position.command_version;
     while (!list_empty(&b->queue) && consensus_leads(consensus) && gathers_until(b) == 0 &&
-           count_own_batches(b) < b->config.inflight_max && batcher_long_index(b) == 0 &&
-           consensus_last(consensus) < position.index + b->config.backlog_max && submit_batch(b, &position)) {
+           head_is_ready(b) && count_own_batches(b) < b->config.inflight_max && batcher_long_index(b) == 0 &&
+           consensus_last(consensus) < position.index + b->config.backlog_max && start_run(b, &position)) {
     }
     start_grace_period(b);
     metric_set(&b->counters[G_QUEUED], (int64_t)b->queued_commands);
@@ -623,26 +855,34 @@ void batcher_fail_unknown(struct batcher *b, uint64_t index, const char *reason)
 
 void batcher_stop(struct batcher *b)
 {
+    batcher_stop_run(b);
     fail_queue(b, Q_CLOSED, "this node is stopping");
     give_up_batches(b, true, "this node is stopping");
 }
 
 void batcher_abandon(struct batcher *b)
 {
+    batcher_stop_run(b);
     fail_queue(b, Q_NOT_LEADER, "this node does not lead any more");
-    give_up_batches(b, true, "the database of this node is damaged");
+    give_up_batches(b, true, "the database of this node is damaged, or is being replaced");
+}
+
+static uint64_t count_commands(const struct batcher_batch *sent)
+{
+    uint64_t commands = 0;
+
+    for (uint32_t i = 0; i < sent->count; i++) {
+        commands += sent->commands[i] != NULL;
+    }
+    return commands;
 }
 
 uint64_t batcher_commands(const struct batcher *b)
 {
-    uint64_t commands = b->queued_commands;
+    uint64_t commands = b->queued_commands + (b->running != NULL ? count_commands(b->running) : 0);
 
     LIST_EACH (&b->batches, item) {
-        const struct batcher_batch *sent = CONTAINER_OF(item, struct batcher_batch, link);
-
-        for (uint32_t i = 0; i < sent->count; i++) {
-            commands += sent->commands[i] != NULL;
-        }
+        commands += count_commands(CONTAINER_OF(item, struct batcher_batch, link));
     }
     return commands;
 }
@@ -689,6 +929,9 @@ const char *batcher_check_state(const struct batcher *b)
     }
     if (commands != b->queued_commands || bytes != b->queued_bytes) {
         return "batcher: the counts of commands and bytes are those of the queue";
+    }
+    if (b->running != NULL && !b->is_on_thread) {
+        return "batcher: a batch that is not in the log runs";
     }
     return check_batches(b);
 }

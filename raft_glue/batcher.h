@@ -1,5 +1,14 @@
 /* batcher: puts all waiting commands into one log entry, and returns each command's result.
  *
+ * It is the only way of a command into the log, and it appends an entry only if exactly these bytes have run
+ * on exactly the state before them:
+ *
+ *     queue ──> one batch runs at the head ──> is appended ──> is applied ──> DONE
+ *       ^          |    `── a command passes a limit ──> its DONE
+ *       `──────────'  the other commands; all, if another entry has taken the index
+ *
+ * A batch runs behind this leader's pending entries. It waits until any other entry is applied.
+ *
  * A batch holds at most BATCH_COMMANDS_MAX commands and BATCH_BYTES_MAX bytes, or one larger command. A few
  * batches are in flight at a time; meanwhile commands collect in a bounded queue for the next one (group
  * commit).
@@ -30,35 +39,50 @@
 struct batcher;
 struct batcher_batch;
 
-enum { BATCHER_GATHER_US = 2000, BATCHER_WAIT_MAX_US = 5000 };
+enum { BATCHER_GATHER_US = 2000, BATCHER_WAIT_MAX_US = 5000, BATCHER_TIME_MS = 60000 };
 
 struct batcher_answer {
     struct error error; /* Q_OK: RESULT is set. Q_NOT_LEADER: nothing was done. Q_UNKNOWN: it may be done */
     const uint8_t *result; /* borrowed until done returns */
     size_t len;
     uint64_t index;
+    const struct write_cost
+        *over_limit; /* borrowed; NULL unless the command has passed a limit at the head */
 };
 
 struct batcher_command {
     const uint8_t *bytes; /* kept until DONE */
     size_t len;
     void (*done)(struct batcher_command *, const struct batcher_answer *); /* never inside batcher_push() */
-    /* The command's budget (storage/command/batch.h); 0: the largest. An entry gets the largest budget of its
-     * commands. */
-    uint8_t budget;
-    bool alone;     /* true if the command needs an entry of its own */
-    bool is_long;   /* true if applying it may take long (BATCH_LONG) */
-    bool version_0; /* true if it needs an entry of COMMAND_VERSION_0; it fails with Q_BUSY otherwise */
-    uint64_t cost;  /* bytes of disk space that the command needs; 0: unknown */
+    uint64_t time_ms;     /* its limit at the head; 0: BATCHER_TIME_MS */
+    uint64_t allowed_ms;  /* for batcher_allowed_ms() */
+    bool saves;           /* true if it needs an entry of its own with BATCH_SAVES */
+    bool is_long;         /* true if applying it may take long (BATCH_LONG) */
+    bool ignores_options; /* true if it needs an entry of its own, with the default limits */
+    bool version_0;       /* true if it needs an entry of COMMAND_VERSION_0; it fails with Q_BUSY otherwise */
     /* The number of commands, itself included, that the command wants in its entry; 0: any. It waits for them
      * until the last entry is twice as old as the mean time of an entry, and at most BATCHER_WAIT_MAX_US
      * old. */
     uint32_t wanted_commands;
+    /* Read-only. */
+    uint64_t cost; /* bytes of disk space that it needs; 0 unless it has run while the disk is short */
     /* Private. */
+    bool alone;                  /* true if it needs an entry of its own */
     struct list link;            /* while it waits in the queue */
-    struct batcher_batch *batch; /* its batch, once that is submitted */
+    struct batcher_batch *batch; /* its batch, while that runs or is in the log */
     uint32_t position;           /* index in its batch */
     uint64_t since_us;
+};
+
+/* An entry that must run at the head. Its pointers are valid until batcher_ran(). */
+struct batcher_run {
+    struct store_entry entry;
+    bool is_long;         /* true if its command is, whatever the header can say */
+    bool ignores_options; /* as its command */
+    /* As in struct head_limits. */
+    bool has_no_client;
+    const uint64_t *command_ns;
+    const atomic_bool *ends;
 };
 
 struct batcher_config {
@@ -71,6 +95,7 @@ struct batcher_config {
     /* Called only while disk space is short. Returns 0, or the error with which COMMAND is refused now. With
      * COMMAND NULL, returns an error if some commands may be refused. */
     int (*refuses)(void *ctx, const struct batcher_command *command, struct error *e);
+    void (*run)(void *ctx, const struct batcher_run *run); /* starts it; the owner then calls batcher_ran() */
     uint64_t (*time_ms)(void *ctx); /* returns the Unix time of the next entry; NULL: env_wall_ms() */
     uint64_t (*instructions_max)(void *ctx); /* returns the limit of the next entry (batch.h); may be NULL */
     void *ctx;
@@ -95,7 +120,7 @@ void batcher_set_position(struct batcher *b, const struct store_position *positi
 void batcher_set_conditions(struct batcher *b, struct batcher_conditions conditions);
 /* Returns the conditions that were set last. */
 struct batcher_conditions batcher_conditions(const struct batcher *b);
-/* Makes all later polls do nothing. Call it when this node must not write any more. */
+/* Stops the run, and makes all later polls do nothing. Call it when this node must not write any more. */
 void batcher_halt(struct batcher *b);
 
 /* Queues COMMAND. Errors (nothing was queued): Q_NOT_LEADER; Q_BUSY the queue is full; Q_TOO_BIG the command
@@ -105,10 +130,29 @@ int batcher_push(struct batcher *b, struct batcher_command *command, struct erro
 int batcher_check(struct batcher *b, const struct batcher_command *command, struct error *e);
 /* Cancels the wait for a pending command: its DONE is not called, and its memory belongs to the owner again.
  * Returns the error for the client. Q_TIMEOUT: the command was still queued, and is never executed.
- * Q_UNKNOWN: it was submitted; the text states whether it is committed. */
+ * Q_UNKNOWN: it runs, or is in the log; the text states whether it is committed. */
 int batcher_cancel(struct batcher *b, struct batcher_command *command, struct error *e);
 
-/* Submits the batches that are due, and fails the commands that cannot succeed. Call it after a change of
+/* Queues an entry without a client's command, so that its header takes effect; unless one is under way. */
+void batcher_write_header(struct batcher *b);
+bool batcher_writes_header(const struct batcher *b);
+
+/* The run has ended with OUTCOME, which is NULL after a failure of this node. Returns true if its entry was
+ * appended. The owner polls afterwards. */
+bool batcher_ran(struct batcher *b, const struct head_outcome *outcome);
+/* True if COMMAND is the only one of the entry that runs. NULL stands for one that was cancelled. */
+bool batcher_runs_alone(const struct batcher *b, const struct batcher_command *command);
+/* Stops the run, and puts its commands back into the queue. Returns false if there is none. */
+bool batcher_stop_run(struct batcher *b);
+/* The most time that the command at POSITION of the last run may get anywhere: its TIME_MS, or its ALLOWED_MS
+ * if that is more. HEAD_NO_COMMAND has all time. */
+uint64_t batcher_allowed_ms(const struct batcher *b, uint32_t position);
+/* Stops the run, if there is one, as if the command at POSITION had passed a limit with COST. */
+void batcher_refuse_running(struct batcher *b, uint32_t position, const struct write_cost *cost);
+/* The last index of the log, or that of the entry that runs. */
+uint64_t batcher_last_index(const struct batcher *b);
+
+/* Starts the batch that is due, and fails the commands that cannot succeed. Call it after a change of
  * leadership or of the applied index. After batcher_push() a timer calls it, so that commands that arrive
  * together share an entry. If commands wait for others, returns the time (env_now_us) of the next poll;
  * otherwise 0. */
@@ -119,14 +163,16 @@ void batcher_applied(struct batcher *b, uint64_t index, uint64_t term, struct cu
 /* The index of the entry with BATCH_LONG that this node has written in the term in which it leads, until that
  * entry has its results; else 0. */
 uint64_t batcher_long_index(const struct batcher *b);
+/* True if there is such an entry, or if a long command runs. */
+bool batcher_has_long(const struct batcher *b);
 /* True if commands wait for the results of entry INDEX. */
 bool batcher_waits_for(const struct batcher *b, uint64_t index);
 /* Instead of batcher_applied(): fails the commands of entry INDEX with Q_UNKNOWN and REASON. */
 void batcher_fail_unknown(struct batcher *b, uint64_t index, const char *reason);
-/* Fails queued commands with Q_NOT_LEADER, and submitted ones with Q_UNKNOWN. Call it when this node's
+/* Fails the commands in the log with Q_UNKNOWN, and the others with Q_NOT_LEADER. Call it when this node's
  * results cannot be trusted any more. */
 void batcher_abandon(struct batcher *b);
-/* Fails queued commands with Q_CLOSED, and submitted ones with Q_UNKNOWN. */
+/* Fails the commands in the log with Q_UNKNOWN, and the others with Q_CLOSED. */
 void batcher_stop(struct batcher *b);
 
 /* The number of commands that wait for their DONE. It visits each of them. */

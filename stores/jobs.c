@@ -48,6 +48,7 @@ struct job {
     bool is_scanning;          /* true if NAME.ready continues at POSITION */
     bool reports_more;         /* true if NAME.ready returns a column "more" */
     int64_t position;
+    uint64_t rows;                      /* of a store's job with the parameter max: its next value; else 0 */
     uint64_t table;                     /* of a rule: a hash of the SQL of its table, as it was last seen */
     char version[JOBS_VERSION_MAX + 1]; /* of a rule: content_id() of its procedure, as it was last seen */
     uint64_t counted_ms;                /* of a rule: its run's duration is recorded up to this time */
@@ -77,6 +78,8 @@ struct jobs {
 };
 
 typedef void (*answer_callback)(struct replica_request *, const struct replica_answer *);
+
+static void on_called(struct replica_request *request, const struct replica_answer *answer);
 
 static struct replica_role role_of(const struct jobs *j)
 {
@@ -190,12 +193,15 @@ static void submit_command(struct jobs *j, answer_callback done)
     }
     j->busy = true;
     j->since_us = env_now_us(j->config->env);
-    j->request = (struct replica_request){.command = j->command.data,
-                                          .len = j->command.len,
-                                          .level = READ_NONE,
-                                          .timeout_ms = TIMEOUT_MS,
-                                          .only_here = true,
-                                          .done = done};
+    j->request = (struct replica_request){
+        .command = j->command.data,
+        .len = j->command.len,
+        .level = READ_NONE,
+        .timeout_ms = TIMEOUT_MS,
+        .only_here = true,
+        .can_be_smaller = done == on_called && j->running->rows > 1,
+        .is_own_work = done == on_called && (j->running->of_store || j->running->version[0] != '\0'),
+        .done = done};
     replica_submit(j->replica, &j->request);
 }
 
@@ -442,6 +448,15 @@ static void on_called(struct replica_request *request, const struct replica_answ
         (!outcome.first_failed && restart_if_rule_changed(j, job, &outcome, Q_CONFLICT))) {
         return;
     }
+    if (request->can_be_smaller && (answer->error.code == Q_SQL || answer->error.code == Q_NO_SPACE)) {
+        job->rows /= 2; /* it has passed a limit */
+        job->due_ms = now_ms(j);
+        return;
+    }
+    if (job->rows > 0) {
+        outcome.is_full = outcome.changed >= job->rows;
+        job->rows = outcome.is_full ? job->rows : JOB_BATCH;
+    }
     metric_add(&j->counters[C_RUNS], 1);
     metric_add(&j->counters[C_ROWS], (int64_t)outcome.changed);
     if (outcome.failed[0] != '\0') {
@@ -487,10 +502,15 @@ static void call_job(struct jobs *j, struct job *job, const struct outcome *foun
 {
     char sql[PROCEDURES_NAME_MAX + 20];
     int n = snprintf(sql, sizeof sql, "CALL \"%s\"", job->name);
+    const struct value rows = number_value(job->rows);
+    bool is_smaller = job->rows > 0 && job->rows < JOB_BATCH;
 
     begin_call(j, job, count_statements(j, job));
-    command_put_statement(&j->command, sql, (size_t)n, put_found(j, found, true));
+    command_put_statement(&j->command, sql, (size_t)n, put_found(j, found, true) + is_smaller);
     put_found(j, found, false);
+    if (is_smaller) {
+        command_put_parameter(&j->command, "max", strlen("max"), &rows);
+    }
     if (has_statistics(j, job)) {
         put_statistics(j, job, NULL, true);
     } else if (!job->of_store) {
@@ -777,6 +797,7 @@ static void add_store_jobs(struct jobs *j)
             snprintf(job->name, sizeof job->name, "%.*s", (int)one.name.n, one.name.p);
             job->every_ms = one.every_ms;
             job->of_store = true;
+            job->rows = one.parameters.n > 0 && strncmp(one.parameters.p, "max=", 4) == 0 ? JOB_BATCH : 0;
         }
     }
 }

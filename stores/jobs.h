@@ -23,6 +23,8 @@
  * statement changed JOB_BATCH rows and the job works in batches. The jobs of the stores all do; for a
  * client's job, the leader reads its SQL to find out (job_batch.h).
  *
+ * If a store's job with the parameter "max" passes a limit of writes, it goes on with half as many rows.
+ *
  * NAME.ready returns one row, whose first column is the time. If a column "more" is not 0, there may be more
  * rows after the column "position", and the next NAME.ready gets that position as its only argument. All
  * other columns are the parameters of the call. So a reader thread does the search, and the log entry only

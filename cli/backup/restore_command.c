@@ -10,6 +10,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "cli/backup/left_out.h"
 #include "cli/backup/place.h"
 #include "cli/backup/restore.h"
 #include "cli/backup/restore_file.h"
@@ -49,6 +50,7 @@ static const struct args_option options[] = {
     {"sql-instructions", ARGS_NUMBER, "N", NULL, 100000, INT64_C(1) << 50, "the same option of quorated"},
     {"no-scan", .help = "do not read the database of a backup again to compare it with its digest"},
     {"ignore-digests", .help = "go on where the applied log gives other data than the leader had"},
+    LEFT_OUT_OPTION,
     WHOSE_OPTION,
     NODE_KEY_OPTION,
     PLACE_OPTIONS,
@@ -63,6 +65,7 @@ struct job {
     struct backup_place *place;
     struct whose whose;
     struct restore_database database;
+    struct replay_left_out left_out;
     struct restore_notes notes;
     struct progress progress;
     uint64_t started_us;
@@ -146,6 +149,7 @@ static int take_target(struct job *job, struct error *e)
     const struct args *a = job->args;
     struct restore_target *t = &job->database.target;
 
+    TRY(left_out_take(a, &job->left_out, e));
     t->before = (uint64_t)args_number(a, "before");
     return args_given(a, "index") ? take_backup_name(args_text(a, "index"), t, e)
                                   : time_option(a, "at", env_wall_ms(job->env), &t->at_ms, e);
@@ -194,6 +198,13 @@ static int open_source(struct job *job, struct client *client, struct error *e)
                   args_given(a, "file") ? "file" : *first_given(a, moments));
         return OUTCOME_USAGE;
     }
+    if (args_given(a, "leave-out")) {
+        error_set(e, Q_INVALID,
+                  "%s is a file, and --leave-out needs a directory of backups; for the directory "
+                  "of a node: quorate recover DIR --leave-out INDEX",
+                  job->from);
+        return OUTCOME_USAGE;
+    }
     command_warn_unused(a, "ignore-digests", "with an SQLite file");
     command_warn_unused(a, "backup-credentials", "with an SQLite file");
     command_warn_unused(a, "backup-key-file", "with an SQLite file");
@@ -235,6 +246,7 @@ static int tell_json(const struct job *job, json_t *object)
         sodium_bin2hex(digest, sizeof digest, d->at.digest, sizeof d->at.digest);
         json_object_set_new(object, "digest", json_string(digest));
         whose_put_json(&job->whose, object);
+        left_out_put_json(&job->left_out, object);
         json_object_update_missing_new(
             object,
             json_pack("{s:I,s:I,s:I,s:s,s:I,s:I,s:I,s:b}", "index", (json_int_t)d->at.index, "term",
@@ -262,6 +274,7 @@ static void tell_moment(const struct job *job)
             printf(" and the archived log up to index %" PRIu64, d->at.index);
         }
         printf(".\nIt comes from %s.\n", job->whose.text);
+        left_out_print(&job->left_out);
     }
     fflush(stdout);
     for (const char *line = job->notes.text; *line != '\0';) {
@@ -395,6 +408,9 @@ static void tell_other_members(const struct job *job)
     } else if (job->of_backups) {
         printf(" and --before %" PRIu64, d->at.index + 1);
     }
+    for (unsigned i = 0; i < job->left_out.count; i++) {
+        printf(" --leave-out %" PRIu64, job->left_out.entry[i].index);
+    }
     printf("\n");
 }
 
@@ -471,6 +487,7 @@ static int restore_command_run(const struct args *a, struct env *env, struct err
         .env = env,
         .from = args_text(a, "from"),
         .database = {.ignores_digests = args_flag(a, "ignore-digests"),
+                     .left_out = &job.left_out,
                      .notes = &job.notes,
                      .progress = {show_phase, show_step, &job.progress}},
         .started_us = clock_us(),
@@ -489,6 +506,7 @@ static int restore_command_run(const struct args *a, struct env *env, struct err
         rv = to_node(&job, e);
     }
     restore_database_close(&job.database);
+    replay_left_out_close(&job.left_out);
     backup_place_close(job.place);
     return rv;
 }

@@ -59,6 +59,9 @@ static const struct {
         {"leader", "writes and linearizable reads fail",
          "start the missing voters; if their disks are lost: quorate recover DIR on a machine that is left"},
     [DOCTOR_READY] = {"ready", "the node answers no requests", "read the reasons: curl URL/readyz"},
+    [DOCTOR_STUCK_ENTRY] =
+        {"stuck-entry", "the node applies no later write",
+         "if it is a migration, wait; otherwise leave the entry out: docs/run/recovery.md"},
     [DOCTOR_CLOCK] = {"clock",
                       "SQL takes its time from the leader: when another node leads, locks, leases and ttl "
                       "end too early or too late",
@@ -387,6 +390,10 @@ static void look_at_one(const struct doctor_node *node, uint64_t applied, uint64
         snprintf(fix, sizeof fix, "read the reasons: curl %s/readyz", node->url);
         add(d, DOCTOR_READY, node->id, waits[0] != '\0' ? cure_in_reason : fix, "is not ready%s%s",
             waits[0] != '\0' ? ": " : "", waits);
+    }
+    const json_t *stuck = json_object_get(own(node), "stuck_entry");
+    if (stuck != NULL) {
+        add(d, DOCTOR_STUCK_ENTRY, node->id, NULL, "%s", answer_text(stuck, "trouble"));
     }
     look_at_disk(node, d);
     if (answer_flag(own(node), "files_missing")) {

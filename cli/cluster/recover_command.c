@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/backup/left_out.h"
 #include "cli/cluster/peer_probe.h"
 #include "cli/common/clock.h"
 #include "cli/common/command.h"
@@ -33,6 +34,7 @@ static const struct args_option options[] = {
      "as the nodes were started; only for a directory that version 0.1 has used last"},
     {"foreign-keys", .help = "as --cluster-name"},
     {"sql-instructions", ARGS_NUMBER, "N", NULL, 100000, INT64_C(1) << 50, "as --cluster-name"},
+    LEFT_OUT_OPTION,
     NODE_KEY_OPTION,
 };
 
@@ -56,6 +58,7 @@ struct recover_run {
     struct voter voters[PEERS_MAX];
     /* The number of all voters, and of those that could still take part in an election. */
     unsigned voter_count, votes;
+    struct replay_left_out left_out;
     struct progress progress;
 };
 
@@ -227,6 +230,9 @@ static void print_plan(const struct recover_run *r)
     printf("\nNode %" PRIu64 " becomes the only member of a new cluster, with all entries up to %" PRIu64
            " of term %" PRIu64 ". ",
            best->id, best->index, best->term);
+    for (unsigned i = 0; i < r->left_out.count; i++) {
+        printf("Entry %" PRIu64 " is left out. ", r->left_out.entry[i].index);
+    }
     print_age(best);
     printf(
         "If other members are left on other machines, run this command there with --dry-run first, and "
@@ -269,10 +275,14 @@ static void print_json(const struct recover_run *r, bool recovered)
     for (unsigned i = 0; i < r->voter_count; i++) {
         json_array_append_new(voters, voter_json(&r->voters[i]));
     }
-    answer_print(json_pack("{s:b,s:I,s:s,s:o,s:o}", "recovered", recovered, "node",
-                           (json_int_t)(r->best != NULL ? r->best->id : 0), "dir",
-                           r->best != NULL ? r->best->dir : "", "directories", directories, "voters",
-                           voters));
+    json_t *answer = memory_or_end(json_pack("{s:b,s:I,s:s,s:o,s:o}", "recovered", recovered, "node",
+                                             (json_int_t)(r->best != NULL ? r->best->id : 0), "dir",
+                                             r->best != NULL ? r->best->dir : "", "directories", directories,
+                                             "voters", voters));
+    if (recovered) {
+        left_out_put_json(&r->left_out, answer);
+    }
+    answer_print(answer);
 }
 
 /* ---- checks ---- */
@@ -296,6 +306,20 @@ static int check_majority(const struct recover_run *r, struct error *e)
         "%u of %u voters are there (node %s), which is a majority: nothing is lost, start them. If "
         "one of them has lost its disk, stop it, and repeat this command",
         r->votes, r->voter_count, ids);
+}
+
+/* The members that lack an entry begin another history, so none may go on with the old one. */
+static int check_all_stopped(const struct recover_run *r, struct error *e)
+{
+    for (unsigned i = 0; i < r->voter_count; i++) {
+        const struct voter *voter = &r->voters[i];
+
+        if (voter->here == NULL && voter->found.answer == PEER_RUNS) {
+            return error_set(e, Q_CONFLICT, "node %" PRIu64 " at %s runs: stop all nodes before --leave-out",
+                             voter->member->id, voter->member->address);
+        }
+    }
+    return replay_left_out_check(&r->left_out, r->best->applied, r->best->index, e);
 }
 
 static int check_others(const struct recover_run *r, struct error *e)
@@ -377,11 +401,15 @@ static int recover(struct recover_run *r, struct recovery *which, struct error *
         .foreign_keys = args_flag(r->args, "foreign-keys"),
         .instructions_max = (uint64_t)args_number(r->args, "sql-instructions"),
         .result_max = RESULT_MAX,
+        .left_out = &r->left_out,
         .copied = on_copied,
         .ctx = r,
     };
     char done[PATH_MAX];
 
+    if (which->under_way) { /* its database is complete */
+        r->left_out.count = 0;
+    }
     progress_begin(&r->progress, "MB", "copied");
     int rv = recovery_run(which, &how, e);
     progress_end(&r->progress);
@@ -394,6 +422,7 @@ static int recover(struct recover_run *r, struct recovery *which, struct error *
     if (args_flag(r->args, "json")) {
         print_json(r, true);
     } else {
+        left_out_print(&r->left_out);
         print_next(which);
     }
     return 0;
@@ -418,7 +447,7 @@ static int recover_look(struct recover_run *r, struct error *e)
         return r->count == 1 ? error_set(e, Q_CONFLICT, "%.200s: %.250s", r->at[0].dir, r->at[0].problem)
                              : error_set(e, Q_CONFLICT, "none of these directories can be recovered");
     }
-    TRY(check_majority(r, e));
+    TRY(r->left_out.count > 0 ? check_all_stopped(r, e) : check_majority(r, e));
     TRY(check_others(r, e));
     return check_room(r, e);
 }
@@ -477,7 +506,7 @@ static int recover_run(const struct args *a, struct env *env, struct error *e)
     struct recover_run *r = memory_or_end(calloc(1, sizeof *r));
 
     r->args = a;
-    int rv = open_directories(r, env, e);
+    int rv = left_out_take(a, &r->left_out, e) == 0 ? open_directories(r, env, e) : OUTCOME_USAGE;
     if (rv == 0) {
         rv = work(r, e);
     }
@@ -485,6 +514,7 @@ static int recover_run(const struct args *a, struct env *env, struct error *e)
         recovery_close(&r->at[i]);
         crypt_dir_close(&r->files[i]);
     }
+    replay_left_out_close(&r->left_out);
     free(r);
     return rv;
 }
@@ -495,6 +525,8 @@ const struct command recover_commands[] = {
      "shows what each has, and asks before it changes anything. It refuses if a majority of the\n"
      "members is among the directories or runs: then nothing is lost. Repeat --key-file if the\n"
      "directories are encrypted with different keys.\n"
+     "\n"
+     "With --leave-out, it is the way out of a log entry in which all nodes hang or die. Stop them first.\n"
      "\n"
      "If it is interrupted, run it again.\n",
      COMMAND_OPTIONS(options), .words_min = 1, .words_max = DIRS_MAX, .files = recover_run},

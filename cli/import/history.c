@@ -5,9 +5,6 @@
 
 #include "cli/common/json_text.h"
 
-/* The SQL that updates the import history with each batch of rows avoids loops and subqueries. Otherwise the
- * leader would run the batch twice, first as a trial run (storage/execute/bounded.h). */
-
 void history_note_rowid(struct history_rowids *ids, const struct insert_value *value)
 {
     if (value->type == INSERT_NULL) {

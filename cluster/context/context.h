@@ -71,6 +71,7 @@ struct context {
     struct compactor *compactor;
     struct drain *drain;
     struct trials *trials;
+    struct head_runs *head_runs;
     struct long_writes *long_writes;
     struct long_entries *long_entries;
     struct turn *turn;

@@ -7,7 +7,10 @@
 #include "raft_glue/applier.h"
 
 enum {
-    FITNESS_FRAME_BYTES = 5, /* without the optional byte */
+    FITNESS_FRAME_BYTES = 5, /* without the optional fields */
+    LAGS_AT = 5,
+    MEMORY_AT = 6,
+    WHOLE_FRAME_BYTES = 14,
     LAG_MS = 500,
     /* Disks that hang on the same entry are found within this time, so none of them is taken for fit. */
     HANG_SPREAD_MS = 500,
@@ -77,9 +80,10 @@ unsigned fitness_of(const struct fitness *f, uint64_t id)
 
 void fitness_up(struct fitness *f, uint64_t id)
 {
-    uint8_t body[FITNESS_FRAME_BYTES + 1] = {(uint8_t)f->own.reasons, [FITNESS_FRAME_BYTES] = f->own.lags};
+    uint8_t body[WHOLE_FRAME_BYTES] = {(uint8_t)f->own.reasons, [LAGS_AT] = f->own.lags};
 
     put_le32(body + 1, f->own.disk_wait_ms);
+    put_le64(body + MEMORY_AT, f->context->config->memory_bytes);
     context_send(f->context, id, PEERS_URGENT, FRAME_FITNESS, body, sizeof body);
 }
 
@@ -106,8 +110,9 @@ int fitness_received(struct fitness *f, uint64_t from, const uint8_t *body, size
         i = members_find_active(f->context->members, f->members[k].id) == NULL ? k : i;
     }
     if (i < PEERS_MAX) {
-        f->members[i] = (struct member_fitness){from, body[0], get_le32(body + 1),
-                                                n > FITNESS_FRAME_BYTES && body[FITNESS_FRAME_BYTES] != 0};
+        f->members[i] =
+            (struct member_fitness){from, body[0], get_le32(body + 1), n > LAGS_AT && body[LAGS_AT] != 0,
+                                    n >= WHOLE_FRAME_BYTES ? get_le64(body + MEMORY_AT) : 0};
     }
     return 0;
 }

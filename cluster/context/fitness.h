@@ -11,9 +11,9 @@
  * Without a fitter voter it leads as usual. Leadership only moves to a lower sum of reasons, so it never
  * moves in a circle.
  *
- * FRAME_FITNESS, little-endian: u8 reasons, u32 disk_wait_ms, optional u8 lags; further bytes are ignored. A
- * node sends it on each new connection, and after each change to the members that have sent one. A member of
- * an older release sends none, and counts as fit.
+ * FRAME_FITNESS, little-endian: u8 reasons, u32 disk_wait_ms, optional u8 lags, optional u64 memory_bytes;
+ * further bytes are ignored. A node sends it on each new connection, and after each change to the members
+ * that have sent one. A member of an older release sends none, and counts as fit.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_CONTEXT_FITNESS_H
@@ -39,6 +39,7 @@ struct member_fitness {
     unsigned reasons;
     uint32_t disk_wait_ms; /* see cluster/disk/disk_watch.h */
     bool lags;             /* true if it applies committed entries late */
+    uint64_t memory_bytes; /* as in struct replica_config; 0: unknown */
 };
 
 /* The owner provides the memory, which starts zeroed, and sets the first two fields. */
@@ -48,9 +49,9 @@ struct fitness {
 
     /* Read-only for other modules. */
     struct member_fitness own;
-    uint64_t successor; /* the voter to which this node leaves leadership; 0: none */
+    uint64_t successor;                       /* the voter to which this node leaves leadership; 0: none */
+    struct member_fitness members[PEERS_MAX]; /* what they have announced last */
     /* Private. */
-    struct member_fitness members[PEERS_MAX];
     enum consensus_claim limit;
     uint64_t changed_ms;    /* when the reasons last changed */
     uint64_t leaderless_ms; /* since when this node knows no leader; 0: it knows one */

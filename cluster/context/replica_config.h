@@ -43,8 +43,9 @@ struct replica_config {
     bool keys_by_client;         /* true if no option sets FOREIGN_KEYS: a new cluster has KEYS_BY_CLIENT */
     bool has_accounts;           /* true if clients of this node have accounts */
     uint64_t instructions_max;   /* as in struct store_config; the same on all members */
-    /* Limits of a write that this node tries as leader. 0 selects half of the request's time, 512 MiB, and
-     * the free disk space. */
+    uint64_t memory_bytes;       /* that this process may use; 0: unknown */
+    /* Limits of a write while this node leads. 0 selects half of the request's time, the default of
+     * write_memory.h, and the free disk space. */
     uint64_t write_time_max_ms, write_memory_max, write_disk_max;
     /* Limits of an open transaction: how long it keeps the turn if others wait, how long it lasts, and the
      * bytes of its statements. 0 selects 5 s, 30 s and 256 MiB. */

@@ -373,11 +373,11 @@ static int replay_entries(const struct recovery *r, struct replayer *replay, str
 }
 
 /* Digests are not compared: no other copy is left, whatever the leader's digest was. */
-static int apply_log(const struct recovery *r, struct store *s, struct error *e)
+static int apply_log(const struct recovery *r, struct replay_left_out *left, struct store *s, struct error *e)
 {
     struct replayer *replay;
 
-    TRY(replay_new(s, false, &replay, e));
+    TRY(replay_new(s, false, left, &replay, e));
     int rv = replay_entries(r, replay, e);
     replay_free(replay);
     return rv;
@@ -397,12 +397,12 @@ static void choose_semantics(const struct recovery *r, const struct recovery_opt
     }
 }
 
-static int bring_up_to_date(const struct recovery *r, const struct seed_config *config, struct error *e)
+static int bring_up_to_date(const struct copying *c, const struct seed_config *config, struct error *e)
 {
     struct store *s;
 
     TRY(seed_open_store(config, true, &s, e)); /* checks all pages: no other node could repair one later */
-    int rv = apply_log(r, s, e);
+    int rv = apply_log(c->recovery, c->options->left_out, s, e);
     store_close(s);
     return rv;
 }
@@ -428,7 +428,7 @@ static int build_database(struct copying *c, const struct seed_config *config, s
     for (unsigned i = 0; i < sizeof database_files / sizeof database_files[0]; i++) {
         TRY(copy_file(c, database_files[i], e));
     }
-    return bring_up_to_date(c->recovery, config, e);
+    return bring_up_to_date(c, config, e);
 }
 
 static int build_new_state(const struct recovery *r, const struct recovery_options *options, struct error *e)
@@ -448,6 +448,7 @@ static int build_new_state(const struct recovery *r, const struct recovery_optio
     struct store_position at;
 
     assert(!r->under_way);
+    TRY(replay_left_out_check(options->left_out, r->applied, r->index, e));
     int rv = recovery_prepare(r, dir, e);
 
     choose_semantics(r, options, &config);

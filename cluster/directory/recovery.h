@@ -26,6 +26,7 @@
 #define RECOVERY_OLD  "before-recovery"
 
 struct offline;
+struct replay_left_out;
 
 /* The directory of a node that does not run. */
 struct recovery {
@@ -74,13 +75,14 @@ struct recovery_options {
     bool foreign_keys;
     uint64_t instructions_max;
     uint64_t result_max;
+    struct replay_left_out *left_out;                        /* may be NULL */
     void (*copied)(void *ctx, uint64_t bytes, uint64_t all); /* optional: reports progress */
     void *ctx;
 };
 
 /* Makes the new cluster, or completes an interrupted recovery. After an error the old state is unchanged,
  * unless UNDER_WAY is set: then the call must be repeated. Errors: Q_CORRUPT the database is damaged;
- * Q_NO_SPACE; those of store_open() and store_apply(). */
+ * Q_INVALID an entry cannot be left out; Q_NO_SPACE; those of store_open() and store_apply(). */
 int recovery_run(struct recovery *r, const struct recovery_options *options, struct error *e);
 
 #endif

@@ -28,8 +28,8 @@ enum removal {
     REMOVAL_ROWS, /* SQL: a statement deletes, and the others only go with it */
 };
 
-/* Procedures of the stores and of `quorate file` that delete. The leader tries a call like any DELETE, so the
- * reserve is safe even if a client has given such a name to another procedure. */
+/* Procedures of the stores and of `quorate file` that delete. The leader runs a call first, like any DELETE,
+ * so the reserve is safe even if a client has given such a name to another procedure. */
 static const char *const deleting_procedures[] = {
     "audit.sweep", "blob.delete",  "blob.sweep",   "changes.disable*", "changes.forget",
     "file.delete", "file.sweep",   "job.prune",    "kv.delete",        "kv.sweep",
@@ -127,7 +127,7 @@ static uint64_t room_for_deletes(const struct capacity *c)
     return room > taken ? room - taken : 0;
 }
 
-/* The most space that a delete uses. For SQL, the leader tries the command, and asks again with the cost
+/* The most space that a delete uses. For SQL, the batcher runs the command, and asks again with the cost
  * TRIED. */
 static uint64_t cost_of(const struct capacity *c, enum removal removal, uint64_t tried)
 {
@@ -316,7 +316,7 @@ uint64_t capacity_room(void *ctx)
     return space->free > keep ? space->free - keep : 0;
 }
 
-uint64_t capacity_for_write(void *ctx, bool *ret_full)
+uint64_t capacity_for_write(void *ctx, bool by_option, bool *ret_full)
 {
     const struct capacity *c = ((struct context *)ctx)->capacity;
     uint64_t free = c->space->free, room = capacity_room(ctx), max = c->context->config->write_disk_max;
@@ -330,8 +330,10 @@ uint64_t capacity_for_write(void *ctx, bool *ret_full)
         room = room_for_deletes(c);
     } else if (room > margin) {
         room = room - margin > margin ? room - margin : margin;
+    } else if (room < reserve(c)) {
+        room = reserve(c); /* writes go on until the disk is full */
     }
-    return max > 0 && max < room ? max : room;
+    return by_option && max > 0 && max < room ? max : room;
 }
 
 uint64_t capacity_spare_bytes(const struct capacity *c, bool saves)

@@ -4,7 +4,7 @@
  * (cluster/context/fitness.h), and refuses no write until another node has taken over. Otherwise the leader
  * refuses writes. Reads, votes and forwarding continue, and writes that were accepted earlier wait for room.
  *
- * Deletes continue in the space that the ballast has freed. The leader tries them (trials.h), and accepts
+ * Deletes continue in the space that the ballast has freed. The leader runs them first, and accepts
  * those that leave the reserve free, which is half of the space that writes need: there must always be room
  * to apply a committed entry. So that a DROP TABLE needs little space, SQLite does not overwrite freed pages
  * while a disk is full.
@@ -43,8 +43,9 @@ bool capacity_hands_over(const struct capacity *c);
 bool capacity_member_is_full(const struct capacity *c, uint64_t id);
 /* The refuses() of struct batcher_config. Returns 0 or Q_NO_SPACE. A NULL COMMAND stands for any write. */
 int capacity_refuses(void *ctx, const struct batcher_command *command, struct error *e);
-/* Returns the bytes that one write may use. RET_FULL is true if only deletes are allowed. */
-uint64_t capacity_for_write(void *ctx, bool *ret_full);
+/* Returns the bytes that one write may use; with BY_OPTION at most write-disk-max. RET_FULL is true if only
+ * deletes are allowed. */
+uint64_t capacity_for_write(void *ctx, bool by_option, bool *ret_full);
 /* The free bytes beyond those that must stay free. CTX is the context. */
 uint64_t capacity_room(void *ctx);
 /* The bytes of the disk that a copy of the database must leave free. On a full disk no writes need them, so a

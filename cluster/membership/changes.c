@@ -64,8 +64,7 @@ static int write_proposal(struct proposal *p, const struct member_change *change
     buf_init(&p->bytes, COMMAND_MAX);
     command_put_member(&p->bytes, changes, count);
     TRY(buf_check(&p->bytes, "a change of the members", e));
-    p->writing = (struct batcher_command){
-        .bytes = p->bytes.data, .len = p->bytes.len, .done = on_written, .budget = BATCH_BUDGET_LEAST};
+    p->writing = (struct batcher_command){.bytes = p->bytes.data, .len = p->bytes.len, .done = on_written};
     return batcher_push(p->owner->context->batcher, &p->writing, e);
 }
 

@@ -232,7 +232,7 @@ void replica_on_compacted(void *ctx, uint64_t index, const struct error *failed)
     }
 }
 
-void replica_on_trial_hung(void *ctx)
+void replica_on_write_hung(void *ctx)
 {
     struct replica *r = replica_of(ctx);
     struct error e;
@@ -407,9 +407,9 @@ static void on_peer_up(void *ctx, uint64_t id)
     if (!r->config.first_release) {
         peers_send(r->context.peers, id, PEERS_URGENT, FRAME_COMMAND_VERSION, &r->versions.own, 1);
         sqlite_versions_up(&r->sqlite_versions, id);
-        fitness_up(&r->fitness, id);
         clocks_report(&r->clocks, id);
     }
+    fitness_up(&r->fitness, id); /* else two unfit nodes would each take the other for fit */
     capacity_on_connected(&r->capacity, id);
     EACH_PART(r, connected, id);
     repair_up(&r->repair);
@@ -445,6 +445,11 @@ static void on_peer_refused(void *ctx, const char *address, uint64_t id, const s
 }
 
 /* ---- start ---- */
+
+void replica_read_mark(struct replica *r, bool after_crash)
+{
+    entry_watch_start(&r->entry_watch, after_crash);
+}
 
 int replica_start(struct replica *r, struct error *e)
 {
@@ -547,9 +552,9 @@ static bool snapshots_are_idle(const struct replica *r)
 
 static bool modules_are_idle(struct replica *r)
 {
-    return applier_idle(r->context.applier) && trials_idle(r->context.trials) && rpc_idle(r->context.rpc) &&
-           !r->space.busy && !r->check.busy && r->context.dumps == 0 && membership_idle(&r->membership) &&
-           snapshots_are_idle(r);
+    return applier_idle(r->context.applier) && trials_idle(r->context.trials) &&
+           head_runs_idle(&r->head_runs) && rpc_idle(r->context.rpc) && !r->space.busy && !r->check.busy &&
+           r->context.dumps == 0 && membership_idle(&r->membership) && snapshots_are_idle(r);
 }
 
 static void close_peers(struct replica *r)
@@ -727,6 +732,8 @@ void replica_on_tick(void *owner)
     requests_tick(&r->requests);
     EACH_PART(r, tick);
     turn_poll(&r->turn);
+    entry_watch_tick(&r->entry_watch);
+    head_runs_tick(&r->head_runs);
     trials_tick(r->context.trials);
     long_writes_tick(&r->long_writes);
     long_entries_tick(&r->long_entries);

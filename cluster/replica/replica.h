@@ -39,6 +39,8 @@ enum { REPLICA_LEADERLESS_MS = 3000 };
 int replica_open(const struct replica_config *config, struct replica **ret_replica, struct error *e);
 /* Sets the URL of the HTTP port, if it was unknown at replica_open(). Call it before replica_start(). */
 void replica_set_api_address(struct replica *r, const char *api_address);
+/* As entry_watch_start(). Optional; call it before replica_start(). */
+void replica_read_mark(struct replica *r, bool after_crash);
 /* Listens, connects to the members, and starts consensus. replica_stop() must follow, also after an error. */
 int replica_start(struct replica *r, struct error *e);
 /* As peers_set_secrets(). Call it after replica_start(). */

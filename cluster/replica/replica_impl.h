@@ -25,8 +25,10 @@
 #include "cluster/integrity/repair.h"
 #include "cluster/membership/membership.h"
 #include "cluster/replica/confirmations.h"
+#include "cluster/replica/entry_watch.h"
 #include "cluster/replica/operator_log.h"
 #include "cluster/replica/replica.h"
+#include "cluster/requests/head_runs.h"
 #include "cluster/requests/key_clock.h"
 #include "cluster/requests/long_entries.h"
 #include "cluster/requests/requests.h"
@@ -50,6 +52,7 @@ struct replica {
 
     struct env_file *lock;
     struct requests requests;
+    struct head_runs head_runs;
     struct long_writes long_writes;
     struct long_entries long_entries;
     struct turn turn;
@@ -87,6 +90,7 @@ struct replica {
     struct list waits; /* struct replica_wait */
 
     struct bootstrap_log bootstrap_log;
+    struct entry_watch entry_watch;
     struct role_log role_log;
     struct clock_log clock;
     atomic_bool readable;         /* true if replica_read_on_caller_thread() may read */
@@ -127,7 +131,7 @@ void replica_on_consensus_send(void *ctx, uint64_t to, const uint8_t *bytes, siz
 void replica_update_writes(void *ctx);
 void replica_on_space_changed(void *ctx);
 void replica_on_compacted(void *ctx, uint64_t index, const struct error *failed);
-void replica_on_trial_hung(void *ctx);
+void replica_on_write_hung(void *ctx);
 /* Starts consensus, or the recovery of a damaged log. The peer connections must be open. */
 int replica_run(void *ctx, struct error *e);
 void replica_on_advanced(void *ctx);

@@ -424,6 +424,8 @@ static int open_store(struct replica *r, struct error *e)
         .hash_ctx = r,
         .say = r->config.log,
         .say_ctx = r->config.ctx,
+        .entering = entry_watch_enter,
+        .entering_ctx = &r->entry_watch,
     };
     struct error absent = {.code = Q_OK};
     char notice[BUILD_NOTICE_MAX];
@@ -623,6 +625,7 @@ static int open_batcher_and_applier(struct replica *r, struct error *e)
         .queue_commands = r->config.queue_commands,
         .grace_ms = r->config.election_ms / 2,
         .refuses = capacity_refuses,
+        .run = head_runs_start,
         .time_ms = time_of_entry,
         .instructions_max = limit_of_entry,
         .ctx = r,
@@ -670,6 +673,9 @@ static void configure_modules(struct replica *r)
         .heard = confirmations_heard,
     };
     divergence_init(&r->divergence);
+    r->head_runs = (struct head_runs){
+        .context = &r->context, .fatal = fence_apply_failed, .hangs = replica_on_write_hung};
+    r->context.head_runs = &r->head_runs;
     r->capacity = (struct capacity){.context = &r->context, .space = &r->space};
     disk_watch_init(&r->disk_watch);
 }
@@ -681,13 +687,14 @@ static int open_modules(struct replica *r, struct error *e)
     TRY(open_batcher_and_applier(r, e));
     r->versions.own = r->config.first_release ? COMMAND_VERSION_0
                                               : (uint8_t)(COMMAND_VERSION_MAX - r->config.versions_held_back);
+    r->entry_watch = (struct entry_watch){.context = &r->context, .lock = r->lock};
     operator_log_clock_init(&r->clock);
     consensus_watch_applicable(r->context.consensus, applier_on_applicable, r->context.applier);
     r->logged_version = applier_position(r->context.applier)->command_version;
     TRY(confirmations_open(&r->confirmations, e));
     TRY(rpc_new(&r->context, &r->context.rpc, e));
     long_writes_init(&r->long_writes);
-    TRY(trials_new(&r->context, fence_apply_failed, replica_on_trial_hung, &r->context.trials, e));
+    TRY(trials_new(&r->context, fence_apply_failed, replica_on_write_hung, &r->context.trials, e));
     TRY(turn_open(&r->turn, e));
     TRY(drain_open(&r->drain, e));
     TRY(requests_open(&r->requests, e));

@@ -135,10 +135,11 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
     s->disk_hangs = fitness_disk_hangs(&r->fitness);
     s->disk_slow = (r->fitness.own.reasons & UNFIT_DISK_SLOW) != 0;
     disk_watch_describe(&r->disk_watch, s->disk_trouble);
+    entry_watch_describe(&r->entry_watch, &s->stuck);
     /* A node that receives a snapshot is not ready: the log cannot bring it up to date. */
     s->ready = s->leader != 0 && s->behind == NULL && at->term == s->term && !r->fence.raised &&
                !r->divergence.suspect && !r->context.stopping && !s->disk_hangs &&
-               strcmp(s->snapshot_transfer.role, "target") != 0;
+               (s->stuck.index == 0 || s->stuck.may_end) && strcmp(s->snapshot_transfer.role, "target") != 0;
     s->term_changes = r->role_log.term_changes;
     s->leader_changes = r->role_log.leader_changes;
     s->fenced = r->fence.raised;

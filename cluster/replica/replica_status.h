@@ -5,6 +5,7 @@
 #include "cluster/directory/members.h"
 #include "cluster/disk/disk_watch.h"
 #include "cluster/membership/policy.h"
+#include "cluster/replica/entry_watch.h"
 #include "cluster/replica/replica.h"
 #include "cluster/snapshot/takes.h"
 #include "snapshots/chunks/history_mark.h"
@@ -53,6 +54,7 @@ struct replica_status {
     uint64_t last_leader_contact_ms; /* time since then; 0 on the leader; UINT64_MAX: never */
     bool ready;                      /* true if an entry of the current term is applied here */
     const char *behind;              /* why applying has lagged for long, which clears READY; NULL: no lag */
+    struct stuck_entry stuck;        /* clears READY, unless it may end */
     uint64_t term_changes, leader_changes;
     bool fenced;              /* true if its database is known to be wrong; it serves nothing */
     uint64_t fence_index;     /* where that was found */

@@ -31,16 +31,22 @@ struct forwarded_query {
 
 /* Commands. */
 
-/* Reports a write that exceeded a limit in its trial as a failed statement, which nodes of the first release
- * also understand. */
+/* Reports a write that has passed a limit in its result, which nodes of the first release also understand:
+ * for SQL as a failed statement. */
 static void reply_refused(struct forwarded_command *q, const struct error *why)
 {
     struct rpc_reply reply = {.index = consensus_commit(q->context->consensus)};
+    struct command command;
     struct buf result;
 
     buf_init(&result, SIZE_MAX);
-    result_put_header(&result, RESULT_SQL);
-    result_put_statement_error(&result, 0, why->text);
+    if (command_decode(q->writing.bytes, q->writing.len, &command, NULL) == 0 &&
+        (command_is_sql(command.op) || (command.op == COMMAND_LOAD && command.load.step == LOAD_RUN))) {
+        result_put_header(&result, RESULT_SQL);
+        result_put_statement_error(&result, 0, why->text);
+    } else {
+        result_put_error(&result, why);
+    }
     if (buf_check(&result, "the reason", &reply.error) == 0) {
         reply.result = result.data;
         reply.len = result.len;

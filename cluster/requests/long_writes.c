@@ -320,12 +320,11 @@ static const struct error *end_own(const struct long_writes *l, uint64_t id)
         if (w->id != id || w->is_repeat) {
             continue;
         }
-        if (w->stage(w) == LONG_WRITE_APPLYING) {
+        uint64_t age_ms = env_now_ms(l->context->env) - w->since_ms;
+        if (!w->end(w)) {
             return &in_log;
         }
-        context_log(l->context, "write_ended id=%" PRIu64 " ms=%" PRIu64, id,
-                    env_now_ms(l->context->env) - w->since_ms);
-        w->end(w);
+        context_log(l->context, "write_ended id=%" PRIu64 " ms=%" PRIu64, id, age_ms);
         return NULL;
     }
     return &unknown;

@@ -25,7 +25,7 @@ enum long_write_stage {
     LONG_WRITE_WAITING,     /* for another long write, or for the turn */
     LONG_WRITE_TRIAL,       /* the leader tries it; it delays only large writes */
     LONG_WRITE_TRANSACTION, /* in an open transaction, which has the turn */
-    LONG_WRITE_APPLYING,    /* in the log: it cannot be ended any more */
+    LONG_WRITE_APPLYING,    /* it runs at the head or is in the log; other writes wait */
     LONG_WRITE_STAGES
 };
 
@@ -44,8 +44,8 @@ struct long_write_view {
 /* A long write on the leader. The caller embeds it, starts it zeroed, and sets the first part. */
 struct long_write {
     enum long_write_stage (*stage)(struct long_write *);
-    /* Ends the write, so that nothing of it is done. Never called in LONG_WRITE_APPLYING. */
-    void (*end)(struct long_write *);
+    /* Ends the write, so that nothing of it is done. Returns false if it is too late for that. */
+    bool (*end)(struct long_write *);
     uint64_t since_ms;
     uint64_t from, call; /* the node and the request that forwarded it; else 0 */
     uint64_t key;        /* a hash of its idempotency key and its request; 0 if it has no key */

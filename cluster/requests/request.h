@@ -93,6 +93,10 @@ struct replica_request {
     /* True if the command is valid only under COMMAND_VERSION_0, because it lacks its sender's rights. */
     bool version_0;
     bool only_here; /* true: fail with Q_NOT_LEADER instead of forwarding, so that the caller can redirect */
+    /* True if the caller sends a smaller write after a refusal. Then the pages that it frees are overwritten,
+     * even if it would fit only without that. */
+    bool can_be_smaller;
+    bool is_own_work; /* true for a sweep or a rule; see struct trials_command */
     /* Optional. Called on the reader thread with a result that was computed there, so that the loop does not
      * have to turn rows into reply bytes. */
     void (*format)(struct replica_request *, const uint8_t *result, size_t n);

@@ -903,6 +903,8 @@ static void route_write(struct replica_request *q)
                                          .deadline_ms = q->deadline_ms,
                                          .requester = q->requester,
                                          .version_0 = q->version_0,
+                                         .can_be_smaller = q->can_be_smaller,
+                                         .is_own_work = q->is_own_work,
                                          .done = on_write_done};
     q->phase = REQUEST_WRITING;
     int rv = trials_push(rs->context->trials, &q->writing, &q->decoded, &e);

@@ -9,43 +9,43 @@
 #include "base/object.h"
 #include "cluster/context/clocks.h"
 #include "cluster/context/command_version.h"
-#include "cluster/context/fitness.h"
+#include "cluster/context/write_memory.h"
 #include "cluster/disk/capacity.h"
 #include "cluster/disk/disk_watch.h"
 #include "raft_glue/applier.h"
 #include "storage/command/instruction_limit.h"
-#include "storage/execute/bounded.h"
 #include "storage/execute/idempotency.h"
 #include "storage/execute/row_ids.h"
+#include "storage/execute/uninterruptible.h"
 #include "storage/transfer/load.h"
 
 enum {
     TRIALS_MAGIC = 0x51c0de21,
-    RUN_COMMANDS = 32,
-    RUN_BYTES = 1024 * 1024,           /* the limit of a run, unless it is one larger command */
-    RUN_US = 10000,                    /* after this time, the remaining commands wait for the next run */
     LONG_US = 50000,                   /* the COMMIT of a transaction that ran this long is a long entry */
     LARGE_BYTES = 16 * 1024 * 1024,    /* so is a write of this size */
-    COUNTED_BELOW = 256 * 1024 * 1024, /* with less disk space, the bytes of a write are counted exactly */
-    MEMORY_MAX = 512 * 1024 * 1024,    /* the default limit of one trial */
+    COUNTED_BELOW = 256 * 1024 * 1024, /* with less disk space, the bytes of a trial are counted exactly */
     SIDE_AFTER_MS = 1000,              /* from this age of a long trial on, others get a side trial */
     SIDE_BYTES = 64 * 1024 * 1024,     /* the limit of a side trial */
     SETTLE_US = 2000,                  /* between two looks at whether earlier writes have left the turn */
     MEASURE_US = 1500000,              /* until the node has measured its disk without the files of a trial */
-    BOUNDED_MAX = 4096,                /* shapes that are remembered */
     LONG_STATEMENTS = 10000,           /* they take about TRIALS_SHORT_MS */
-    INSTRUCTIONS_PER_BYTE = 64,        /* the budget of a bounded command */
+    COMMAND_BYTES_PER_MS = 2 * 1024,   /* at the head, a write gets more time for the data that it brings */
+    DISK_BYTES_PER_MS = 32 * 1024,     /* and a COMMIT for the pages that its transaction has not written */
+    TRIAL_TIMES = 4,                   /* its time at the head, as a multiple of that of its trial */
+    PAUSE_TIMES = 3,                   /* the pause of a refusal, as a multiple of the wasted time */
+    PAUSE_MAX_US = 3000000,
+    MS = 1000000,
     MINUTE_MS = 60000,
     PROPOSED_MINUTES_MIN = 10,      /* the least timeout that an error message proposes */
     PROPOSED_MINUTES_MAX = 24 * 60, /* the most that the command line accepts */
 };
 
-enum counter { C_TRIED, C_BOUNDED, C_REFUSED, C_AGAIN, G_WAITING, H_TIME, TRIALS_COUNTERS };
+enum counter { C_TRIED, C_UNTRIED, C_REFUSED, C_AGAIN, G_WAITING, H_TIME, TRIALS_COUNTERS };
 
 static const struct metric counter_table[TRIALS_COUNTERS] = {
     [C_TRIED] = {METRIC_COUNTER, "quorate_writes_tried_total", NULL,
-                 "Writes that this node tried before they went into the log."},
-    [C_BOUNDED] = {METRIC_COUNTER, "quorate_writes_untried_total", NULL, "SQL writes that needed no try."},
+                 "Long writes that this node tried beside the writer."},
+    [C_UNTRIED] = {METRIC_COUNTER, "quorate_writes_untried_total", NULL, "SQL writes that needed no try."},
     [C_REFUSED] = {METRIC_COUNTER, "quorate_writes_refused_total", NULL,
                    "Writes refused because they exceeded a limit."},
     [C_AGAIN] = {METRIC_COUNTER, "quorate_writes_tried_again_total", NULL,
@@ -54,32 +54,35 @@ static const struct metric counter_table[TRIALS_COUNTERS] = {
     [H_TIME] = {METRIC_HISTOGRAM, "quorate_try_seconds", NULL, "Time of one try."},
 };
 
+static const struct error not_leader = {.code = Q_NOT_LEADER, .text = "this node does not lead any more"};
 static const struct error ended = {.code = Q_SQL,
                                    .text = "an operator has ended this write: nothing was done"};
 
-/* Commands that a thread tries one after the other. Each is rolled back before the next. */
+/* A thread that tries one command at a time. */
 struct trials_run {
     struct env_work work;
     struct trials *owner;
     bool on_thread;
-    bool is_long;        /* true if the run is one long trial or side trial */
-    atomic_uint running; /* IS_LONG: see struct trial_limits */
-    unsigned listed;     /* IS_LONG: the value of RUNNING that the list of long writes shows */
-    unsigned count;
-    atomic_uint tried; /* set by the thread: how many commands it has tried */
+    struct trials_command *command; /* NULL if it was withdrawn */
+    unsigned listed;                /* the value of RUNNING that the list of long writes shows */
     uint64_t began_ms;
     uint64_t wal_bytes; /* when it began */
-    uint64_t until_ms;  /* after this time, the run counts as hanging */
-    struct {
-        struct trials_command *command; /* NULL if it was withdrawn */
-        size_t at, len;                 /* in BYTES */
-        struct trial_limits limits;
-        atomic_bool ends;
-        struct trial trial;
-    } of[RUN_COMMANDS];
+    uint64_t until_ms;  /* after this time, the trial counts as hanging */
+    struct trial_limits limits;
+    atomic_bool ends;
+    atomic_uint running;
     struct buf bytes, results;
+    struct trial trial;
     int rv;
     struct error error;
+};
+
+struct trials_refusal {
+    struct list link;
+    struct trials_command *command;
+    struct error why;
+    uint64_t until_us;
+    uint64_t index; /* the write has run behind this entry */
 };
 
 struct trials {
@@ -87,28 +90,29 @@ struct trials {
     struct context *context;
     void (*fatal)(void *ctx, const struct error *why);
     void (*hangs)(void *ctx);
-    struct list waiting, waiting_long; /* struct trials_command */
-    uint64_t count;                    /* the commands in both lists */
-    struct list repeats;               /* they wait for the long write with their key */
-    struct list passed;                /* long writes between their trial and their result */
+    struct list waiting, dry;  /* struct trials_command */
+    uint64_t count;            /* the commands in both lists */
+    struct list repeats;       /* they wait for the long write with their key */
+    struct list passed;        /* long writes between their trial and their result */
+    struct list refused;       /* struct trials_refusal */
+    uint64_t paused_until_us;  /* the end of the last such pause */
     uint64_t term, from_index; /* the term in which this node leads, and its last index at the start */
     uint64_t next_long_us;     /* no long trial starts before this time */
     struct env_timer *timer;
-    struct {
-        struct batcher_command writing;
-        struct buf bytes;
-        bool is_pending;
-        uint8_t command_version; /* the last version for which it was sent in this term */
-    } raising;                   /* see waits_for_version() */
-    struct long_write left;      /* in the list while a long entry is applied that has no client */
+    uint8_t raised_version; /* see waits_for_version() */
+    struct long_write left; /* in the list while a long entry is applied that has no client */
     struct ended_write {
         uint64_t key, term, at_ms;
     } ended[LONG_WRITES_MAX]; /* by an operator; the newest is first */
-    struct trials_run short_run, long_run, side_run;
-    uint64_t bounded[BOUNDED_MAX]; /* shapes, mixed with the version of the schema */
+    struct trials_run long_run, side_run;
     struct histogram time;
     struct metric counters[TRIALS_COUNTERS];
 };
+
+static struct trials_command *command_of(const struct list *link)
+{
+    return CONTAINER_OF(link, struct trials_command, link);
+}
 
 static void end_ids(const struct trials *t, struct trials_command *c)
 {
@@ -135,49 +139,17 @@ static void trials_fail(struct trials *t, struct trials_command *c, const struct
     trials_complete(t, c, &answer);
 }
 
-/* ---- Shapes of writes that are always cheap ---- */
-
-static uint64_t *place_of(struct trials *t, uint64_t shape, uint64_t *ret_key)
+static uint64_t at_most(uint64_t n, uint64_t max)
 {
-    *ret_key = (shape ^ store_schema_version(t->context->store) * UINT64_C(0x9e3779b97f4a7c15)) | 1;
-    return &t->bounded[(*ret_key >> 1) % BOUNDED_MAX];
+    return n < max ? n : max;
 }
 
-static bool is_known_bounded(struct trials *t, uint64_t shape)
+static uint64_t at_least(uint64_t n, uint64_t min)
 {
-    uint64_t key;
-
-    return *place_of(t, shape, &key) == key;
-}
-
-static void remember(struct trials *t, uint64_t shape, bool bounded)
-{
-    uint64_t key, *place = place_of(t, shape, &key);
-
-    if (bounded || *place == key) {
-        *place = bounded ? key : 0;
-    }
-}
-
-/* The exponent of the smallest power of two that covers the least budget plus N. */
-static uint8_t budget_for(uint64_t n)
-{
-    uint8_t budget = BATCH_BUDGET_LEAST;
-
-    n += UINT64_C(1) << BATCH_BUDGET_LEAST;
-    while (budget < BATCH_BUDGET_MAX && UINT64_C(1) << budget < n) {
-        budget++;
-    }
-    return budget;
+    return n > min ? n : min;
 }
 
 /* ---- As a long write ---- */
-
-/* True if other writes wait for C while it is tried. */
-static bool keeps_turn(const struct trials_command *c)
-{
-    return c->again || c->tried == TRIALS_BY_RUN;
-}
 
 static enum long_write_stage stage_of(struct long_write *listed)
 {
@@ -186,7 +158,7 @@ static enum long_write_stage stage_of(struct long_write *listed)
     if (trials_has_begun(c)) {
         return LONG_WRITE_APPLYING;
     }
-    if (keeps_turn(c) && c->stage != TRIALS_BEFORE_TURN) {
+    if (c->keeps_turn && c->stage != TRIALS_BEFORE_TURN) {
         return LONG_WRITE_TRANSACTION;
     }
     return c->stage == TRIALS_RUNNING ? LONG_WRITE_TRIAL : LONG_WRITE_WAITING;
@@ -212,18 +184,23 @@ static bool was_ended(const struct trials *t, uint64_t key)
     return false;
 }
 
-void trials_end(struct trials_command *c)
+bool trials_end(struct trials_command *c)
 {
+    struct batcher *batcher = c->owner->context->batcher;
     struct error ignored;
 
+    if (trials_has_begun(c) && !(batcher_runs_alone(batcher, &c->writing) && batcher_stop_run(batcher))) {
+        return false;
+    }
     trials_withdraw(c, &ignored);
     note_ended(c->owner, c->listed.key);
     c->done(c, &(struct batcher_answer){.error = ended});
+    return true;
 }
 
-static void end_for_operator(struct long_write *listed)
+static bool end_for_operator(struct long_write *listed)
 {
-    trials_end(CONTAINER_OF(listed, struct trials_command, listed));
+    return trials_end(CONTAINER_OF(listed, struct trials_command, listed));
 }
 
 /* Lists C, a long write, with its string of SQL at POSITION. */
@@ -241,22 +218,11 @@ static void list_statement(struct trials_command *c, unsigned position)
     long_write_set_sql(&c->listed, sql);
 }
 
-static void list_running_statement(struct trials_run *run)
-{
-    struct trials_command *c = run->on_thread ? run->of[0].command : NULL;
-    unsigned running = atomic_load(&run->running);
-
-    if (c != NULL && trials_is_long(c) && running != run->listed) {
-        run->listed = running;
-        list_statement(c, running);
-    }
-}
-
 /* A COMMIT is listed by its transaction. */
 static void list_as_long(const struct trials *t, struct trials_command *c)
 {
     c->listed.is_repeat = false;
-    if (c->tried == TRIALS_BY_RUN || trials_is_long(c)) {
+    if (c->kind == TRIALS_COMMIT || trials_is_long(c)) {
         return;
     }
     c->listed.stage = stage_of;
@@ -264,6 +230,21 @@ static void list_as_long(const struct trials *t, struct trials_command *c)
     c->listed.since_ms = c->since_us / 1000;
     long_writes_add(t->context->long_writes, &c->listed, c->requester.account);
     list_statement(c, 0);
+}
+
+/* A dry run is listed only if it takes long. */
+static void list_running_statement(const struct trials *t, struct trials_run *run)
+{
+    struct trials_command *c = run->on_thread ? run->command : NULL;
+    unsigned running = atomic_load(&run->running);
+
+    if (c != NULL && env_now_ms(t->context->env) - run->began_ms >= TRIALS_SHORT_MS) {
+        list_as_long(t, c);
+    }
+    if (c != NULL && trials_is_long(c) && running != run->listed) {
+        run->listed = running;
+        list_statement(c, running);
+    }
 }
 
 /* Returns true if C repeats a long write, and now waits for it. */
@@ -280,6 +261,125 @@ static bool waits_as_repeat(struct trials *t, struct trials_command *c)
     return true;
 }
 
+/* ---- Time limits ---- */
+
+/* True if nobody has chosen a time limit for C. */
+static bool is_patient(const struct trials_command *c)
+{
+    return c->requester.is_patient && c->time_max_ms == UINT64_MAX;
+}
+
+/* The time limit of a trial: half of the remaining time, because the run at the head takes as long again. */
+static uint64_t time_for(const struct trials *t, const struct trials_command *c)
+{
+    uint64_t now = env_now_ms(t->context->env), left = c->deadline_ms > now ? (c->deadline_ms - now) / 2 : 1;
+
+    return at_most(c->requester.is_patient ? long_writes_patience_ms(t->context) : left, c->time_max_ms);
+}
+
+/* C has exceeded its time limit. Sets RET_WHY to a message that names the limit and how to raise it. */
+static void explain_too_long(const struct trials *t, const struct trials_command *c, struct error *ret_why)
+{
+    uint64_t allowed_ms = c->writing.allowed_ms;
+    uint64_t minutes = 20 * allowed_ms / MINUTE_MS; /* ten times its timeout */
+
+    if (t->context->disk_watch->stalled_ms > c->began_ms) {
+        error_set(ret_why, Q_TIMEOUT,
+                  "the disk of node %" PRIu64 " did not answer in time: nothing was done, try again",
+                  t->context->id);
+        return;
+    }
+    if (allowed_ms == c->time_max_ms) {
+        error_set(ret_why, Q_SQL,
+                  "this write takes more than %" PRIu64
+                  " ms, the time limit of the option write-time-max: nothing "
+                  "was done. Write less at once, or raise that option and the timeout of the request",
+                  allowed_ms);
+        return;
+    }
+    minutes = at_most(at_least(minutes, PROPOSED_MINUTES_MIN), PROPOSED_MINUTES_MAX);
+    error_set(ret_why, Q_SQL,
+              "this write takes more than %" PRIu64 " ms, %s: "
+              "nothing was done. Write less at once, or give it a longer timeout: --timeout %" PRIu64
+              "m on the command line, ?timeout=%" PRIu64 "m in HTTP, connect(timeout=%" PRIu64
+              ") in Python, quorate_limit_calls(%" PRIu64 ", NULL) in C",
+              allowed_ms,
+              c->requester.is_patient ? "the limit for a database of this size"
+                                      : "half of its timeout, and applying it takes as long again",
+              minutes, minutes, minutes * MINUTE_MS / 1000, minutes * MINUTE_MS);
+}
+
+/* ---- Refusals ---- */
+
+/* Ends the pause of C. Returns false if C has run on entries that are not applied yet, and so may be lost. */
+static bool take_refusal(const struct trials *t, struct trials_command *c, struct error *ret_why)
+{
+    bool holds = applier_position(t->context->applier)->index >= c->refusal->index;
+
+    *ret_why = c->refusal->why;
+    list_remove(&c->refusal->link);
+    free(c->refusal);
+    c->refusal = NULL;
+    return holds;
+}
+
+/* Callbacks may withdraw other commands. */
+static void end_pauses(struct trials *t)
+{
+    bool leads = consensus_leads(t->context->consensus);
+    struct error why;
+
+    while (!list_empty(&t->refused)) {
+        /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): a refusal leaves the list before it is freed */
+        const struct trials_refusal *first = CONTAINER_OF(t->refused.next, struct trials_refusal, link);
+        struct trials_command *c = first->command;
+
+        if (leads && (env_now_us(t->context->env) < first->until_us ||
+                      applier_position(t->context->applier)->index < first->index)) {
+            return;
+        }
+        trials_fail(t, c, take_refusal(t, c, &why) ? &why : &not_leader);
+    }
+}
+
+/* C has passed a limit behind entry INDEX, which may be 0. A COMMIT has no pause, because its transaction
+ * keeps the turn. */
+static void refuse(struct trials *t, struct trials_command *c, const struct write_cost *cost, uint64_t index)
+{
+    uint64_t now = env_now_us(t->context->env);
+    uint64_t until_us = at_least(t->paused_until_us, c->wasted_until_us) + PAUSE_TIMES * c->wasted_us;
+    struct error why = cost->why;
+
+    metric_add(&t->counters[C_REFUSED], 1);
+    if (cost->too_long) {
+        explain_too_long(t, c, &why);
+    } else if (why.code == Q_NO_SPACE && capacity_hands_over(t->context->capacity)) {
+        error_set(&why, Q_NOT_LEADER, "the disk of this node is full, and another node is about to lead");
+    }
+    bool pauses = c->kind != TRIALS_COMMIT && c->wasted_us > 0 && (until_us > now || index != 0);
+    if (!pauses || (c->refusal = malloc(sizeof *c->refusal)) == NULL) {
+        trials_fail(t, c, &why);
+        return;
+    }
+    t->paused_until_us = at_most(until_us, now + PAUSE_MAX_US);
+    *c->refusal =
+        (struct trials_refusal){.command = c, .why = why, .until_us = t->paused_until_us, .index = index};
+    list_push(&t->refused, &c->refusal->link);
+    c->stage = TRIALS_REFUSED;
+    list_remove(&c->link);
+    long_writes_remove(&c->listed);
+    turn_leave(t->context->turn, &c->ticket);
+}
+
+/* Returns true if C has lacked room, and gets another run with BATCH_SAVES. */
+static bool may_save_room(struct trials_command *c, const struct write_cost *cost)
+{
+    bool may = cost->why.code == Q_NO_SPACE && !c->writing.saves && !c->can_be_smaller;
+
+    c->writing.saves = c->writing.saves || may;
+    return may;
+}
+
 /* ---- Into the log ---- */
 
 static void count_waiting(struct trials *t, int more)
@@ -292,9 +392,9 @@ static void count_waiting(struct trials *t, int more)
 /* The place in the queue of long trials behind the commands that keep the turn. */
 static struct list *behind_keepers(struct trials *t)
 {
-    struct list *link = t->waiting_long.next;
+    struct list *link = t->waiting.next;
 
-    while (link != &t->waiting_long && keeps_turn(CONTAINER_OF(link, struct trials_command, link))) {
+    while (link != &t->waiting && command_of(link)->keeps_turn) {
         link = link->next;
     }
     return link;
@@ -303,44 +403,24 @@ static struct list *behind_keepers(struct trials *t)
 static void wait_before(struct trials *t, struct list *next, struct trials_command *c)
 {
     c->stage = TRIALS_WAITING;
+    list_remove(&c->link);
     list_push(next, &c->link);
     count_waiting(t, 1);
+    env_timer_start(t->context->env, t->timer, 0);
 }
 
+/* From now on C is a long write, unless it is a dry run that may still be short. */
 static void wait_for_trial(struct trials *t, struct trials_command *c)
 {
-    struct list *queue = c->is_long ? &t->waiting_long : &t->waiting;
-
-    wait_before(t, c->is_long && keeps_turn(c) ? behind_keepers(t) : queue, c);
-}
-
-static bool exceeded_budget(const struct batcher_answer *answer)
-{
-    struct cursor result = cursor_of(answer->result, answer->len);
-    enum result_kind kind;
-    struct error result_error, ignored;
-
-    return answer->error.code == Q_OK && result_decode(&result, &kind, &result_error, &ignored) == 0 &&
-           kind == RESULT_ERROR && result_error.code == Q_BUSY;
-}
-
-static void on_written(struct batcher_command *writing, const struct batcher_answer *answer)
-{
-    struct trials_command *c = CONTAINER_OF(writing, struct trials_command, writing);
-    struct trials *t = CAST(struct trials, c->owner, TRIALS_MAGIC);
-
-    assert(c->stage == TRIALS_WRITING);
-    if (writing->budget > 0 && exceeded_budget(answer)) {
-        metric_add(&t->counters[C_AGAIN], 1);
-        remember(t, c->shape, false);
-        list_remove(&c->link);
-        end_ids(t, c);
-        c->again = true;
-        wait_for_trial(t, c);
-    } else {
-        trials_complete(t, c, answer);
+    if (c->kind == TRIALS_DRY && !c->is_large) {
+        wait_before(t, &t->dry, c);
+        return;
     }
-    trials_poll(t);
+    list_as_long(t, c);
+    if (!c->keeps_turn) {
+        turn_leave(t->context->turn, &c->ticket);
+    }
+    wait_before(t, c->keeps_turn ? behind_keepers(t) : &t->waiting, c);
 }
 
 /* While concurrent transactions are open, a single write must not use a row id that they have reserved. */
@@ -361,9 +441,12 @@ static void take_ids(const struct trials *t, struct trials_command *c)
 
 static int write(struct trials *t, struct trials_command *c, struct error *e)
 {
-    if (c->tried == TRIALS_BY_SHAPE) {
+    if (c->kind == TRIALS_STATEMENTS) {
         take_ids(t, c);
     }
+    c->began_ms = env_now_ms(t->context->env);
+    c->writing.time_ms = at_most(c->head_ms, c->time_max_ms);
+    c->writing.allowed_ms = at_least(time_for(t, c), c->writing.time_ms);
     if (batcher_push(t->context->batcher, &c->writing, e) != 0) {
         end_ids(t, c);
         return (int)e->code;
@@ -377,59 +460,58 @@ static int write(struct trials *t, struct trials_command *c, struct error *e)
     return 0;
 }
 
-/* True if the run of C's transaction can replace a trial, with ROOM bytes on the disk. */
-static bool can_skip_trial(const struct trials *t, const struct trials_command *c, uint64_t room)
+/* C has passed a limit at the head, in the entry INDEX. */
+static void settle_run(struct trials *t, struct trials_command *c, const struct write_cost *cost,
+                       uint64_t index)
 {
-    uint64_t time_max_ms = t->context->config->write_time_max_ms;
+    uint64_t spent_ms = at_least(c->writing.time_ms, cost->elapsed_ns / MS);
+    struct error e;
 
-    return !c->ran.needs_trial && room >= COUNTED_BELOW + c->ran.disk_bytes &&
-           (time_max_ms == 0 || c->runs_commit || c->ran.elapsed_ns / 1000000 < time_max_ms);
+    list_remove(&c->link);
+    end_ids(t, c);
+    c->wasted_us += cost->elapsed_ns / 1000 + 1;
+    c->wasted_until_us = env_now_us(t->context->env);
+    if (may_save_room(c, cost)) {
+        if (write(t, c, &e) != 0) {
+            trials_fail(t, c, &e);
+        }
+    } else if (!cost->too_long || spent_ms >= c->writing.allowed_ms) {
+        refuse(t, c, cost, index - 1);
+    } else if (!waits_as_repeat(t, c)) {
+        c->has_outgrown = c->run != NULL;
+        c->keeps_turn = c->kind == TRIALS_COMMIT;
+        metric_add(&t->counters[C_AGAIN], c->has_outgrown);
+        wait_for_trial(t, c);
+    }
 }
 
-/* C has the turn again after its long trial. A new trigger or index may have made it far more expensive. It
- * keeps the turn during the next trial, so that no migration comes between again. */
-static int write_tried(struct trials *t, struct trials_command *c, struct error *e)
+static void on_written(struct batcher_command *writing, const struct batcher_answer *answer)
 {
-    c->is_tried = false;
-    if (c->again || c->schema == store_schema_version(t->context->store)) {
-        return write(t, c, e);
+    struct trials_command *c = CONTAINER_OF(writing, struct trials_command, writing);
+    struct trials *t = CAST(struct trials, c->owner, TRIALS_MAGIC);
+
+    assert(c->stage == TRIALS_WRITING);
+    if (answer->over_limit != NULL) {
+        settle_run(t, c, answer->over_limit, answer->index);
+    } else {
+        metric_add(&t->counters[C_UNTRIED],
+                   c->kind == TRIALS_STATEMENTS && c->run == NULL && answer->error.code == Q_OK);
+        trials_complete(t, c, answer);
     }
-    metric_add(&t->counters[C_AGAIN], 1);
-    c->again = true;
-    list_remove(&c->link);
-    wait_for_trial(t, c);
-    env_timer_start(t->context->env, t->timer, 0);
-    return 0;
+    trials_poll(t);
 }
 
 /* C has the turn, or needs none. */
 static int admit(struct trials *t, struct trials_command *c, struct error *e)
 {
-    bool full = false;
-
-    if (c->tried == TRIALS_NEVER) {
+    if (!c->needs_trial) {
         return write(t, c, e);
-    }
-    if (c->is_tried) {
-        return write_tried(t, c, e);
     }
     TRY(batcher_check(t->context->batcher, &c->writing, e));
-    uint64_t room = capacity_for_write(t->context, &full);
-    if (c->tried == TRIALS_BY_SHAPE && !full && is_known_bounded(t, c->shape)) {
-        metric_add(&t->counters[C_BOUNDED], 1);
-        c->writing.budget = budget_for(c->len * INSTRUCTIONS_PER_BYTE);
-        return write(t, c, e);
-    }
-    if (c->tried == TRIALS_BY_RUN && !full && can_skip_trial(t, c, room)) {
-        c->writing.is_long = c->ran.elapsed_ns / 1000 >= LONG_US || c->ran.disk_bytes / 4 >= LARGE_BYTES;
-        c->writing.budget = budget_for(c->ran.instructions * 4);
-        return write(t, c, e);
-    }
     if (t->count >= t->context->config->queue_commands) {
         return error_set(e, Q_BUSY, "%" PRIu64 " writes wait to be tried: try again later", t->count);
     }
     wait_for_trial(t, c);
-    env_timer_start(t->context->env, t->timer, 0); /* later: writes that arrive together share a run */
     return 0;
 }
 
@@ -437,7 +519,7 @@ static void on_turn(struct turn_ticket *ticket, bool has)
 {
     struct trials_command *c = CONTAINER_OF(ticket, struct trials_command, ticket);
     struct trials *t = CAST(struct trials, c->owner, TRIALS_MAGIC);
-    struct error e = {.code = Q_NOT_LEADER, .text = "this node does not lead any more"};
+    struct error e = not_leader;
 
     assert(c->stage == TRIALS_BEFORE_TURN);
     if (!has || admit(t, c, &e) != 0) {
@@ -451,7 +533,8 @@ static int admit_or_queue(struct trials *t, struct trials_command *c, const stru
 {
     struct turn *turn = t->context->turn;
 
-    if (c->runs_commit || turn_take_for(turn, &c->ticket, decoded)) {
+    c->stage = TRIALS_BEFORE_TURN;
+    if (c->runs_commit || turn_is_granted(&c->ticket) || turn_take_for(turn, &c->ticket, decoded)) {
         return admit(t, c, e);
     }
     if (turn_waiting(turn) > t->context->config->queue_commands) {
@@ -461,6 +544,17 @@ static int admit_or_queue(struct trials *t, struct trials_command *c, const stru
     return batcher_check(t->context->batcher, &c->writing, e);
 }
 
+/* C has been here before. */
+static void ask_for_turn_again(struct trials *t, struct trials_command *c)
+{
+    struct command decoded;
+    struct error e;
+
+    if (command_decode(c->bytes, c->len, &decoded, &e) != 0 || admit_or_queue(t, c, &decoded, &e) != 0) {
+        trials_fail(t, c, &e);
+    }
+}
+
 static int take_turn(struct trials *t, struct trials_command *c, const struct command *decoded,
                      struct error *e)
 {
@@ -468,7 +562,7 @@ static int take_turn(struct trials *t, struct trials_command *c, const struct co
 
     c->ticket = (struct turn_ticket){.called = on_turn, .patient = is_from_leader};
     c->stage = TRIALS_BEFORE_TURN;
-    bool has_key = (decoded->flags & COMMAND_KEYED) != 0 && c->tried == TRIALS_BY_SHAPE && !is_from_leader;
+    bool has_key = (decoded->flags & COMMAND_KEYED) != 0 && c->kind == TRIALS_STATEMENTS && !is_from_leader;
     c->listed.key = has_key ? (get_le64(decoded->key.name) ^ get_le64(decoded->key.request)) | 1 : 0;
     if (was_ended(t, c->listed.key)) {
         *e = ended;
@@ -484,57 +578,74 @@ static int take_turn(struct trials *t, struct trials_command *c, const struct co
     return rv;
 }
 
-/* True for the commands without a trial that may work on whole tables, or on very many rows. */
-static bool may_take_long(const struct command *decoded)
+/* True for the node's own work on whole tables. It ends by itself, so a trial would only double its time. */
+static bool works_on_whole_tables(const struct command *decoded)
 {
     enum load_step step = decoded->load.step;
 
     return decoded->op == COMMAND_RECOUNT ||
-           (command_is_sql(decoded->op) && decoded->statements >= LONG_STATEMENTS) ||
            (decoded->op == COMMAND_LOAD &&
             (step == LOAD_FINISH || step == LOAD_ADD || step == LOAD_ABORT ||
              (step == LOAD_PIECE && load_piece_has_schema(decoded->load.bytes))));
 }
 
+/* Sets the kind of C, and the time of its first run at the head. */
+static void plan_first_run(const struct trials *t, struct trials_command *c, const struct command *decoded)
+{
+    bool is_sql = command_is_sql(decoded->op);
+    uint64_t max_ms = t->context->config->write_time_max_ms, data_ms = c->len / COMMAND_BYTES_PER_MS;
+
+    c->writing.ignores_options = works_on_whole_tables(decoded) || (c->is_own_work && !c->can_be_smaller);
+    c->time_max_ms = max_ms > 0 && !c->writing.ignores_options ? max_ms : UINT64_MAX;
+    c->head_ms = TRIALS_SHORT_MS + data_ms;
+    c->writing.is_long = is_sql && decoded->statements >= LONG_STATEMENTS;
+    c->kind = is_sql ? TRIALS_STATEMENTS : TRIALS_OTHER;
+    if ((decoded->flags & COMMAND_DRY) != 0) {
+        c->kind = TRIALS_DRY;
+    } else if ((decoded->flags & COMMAND_RECORDED) != 0 || c->runs_commit) {
+        c->kind = TRIALS_COMMIT;
+        c->head_ms = at_least(TRIAL_TIMES * c->ran.elapsed_ns / MS, TRIALS_LEAST_MS) + data_ms +
+                     c->ran.disk_bytes / DISK_BYTES_PER_MS;
+        c->writing.is_long = c->ran.elapsed_ns / 1000 >= LONG_US || c->ran.disk_bytes / 4 >= LARGE_BYTES;
+    } else if (works_on_whole_tables(decoded)) {
+        c->head_ms = long_writes_patience_ms(t->context);
+        c->writing.is_long = true;
+    } else if (!is_sql && (decoded->op != COMMAND_LOAD || decoded->load.step != LOAD_RUN)) {
+        c->head_ms = TRIALS_LEAST_MS + data_ms;
+    }
+    c->keeps_turn = c->kind == TRIALS_COMMIT;
+    c->needs_trial =
+        c->kind == TRIALS_DRY || (c->kind == TRIALS_STATEMENTS && uninterruptible_compile(decoded));
+}
+
 int trials_push(struct trials *t, struct trials_command *c, const struct command *decoded, struct error *e)
 {
-    bool sql = command_is_sql(decoded->op);
-    bool parts = decoded->op == COMMAND_LOAD && decoded->load.step == LOAD_RUN;
-
     c->owner = t;
-    c->again = c->is_long = c->is_large = c->is_tried = c->saves = false;
+    c->run = NULL;
+    c->is_large = c->has_outgrown = false;
+    c->wasted_us = c->wasted_until_us = 0;
     c->ids = NULL;
-    c->dry = (decoded->flags & COMMAND_DRY) != 0;
     c->since_us = env_now_us(t->context->env);
     c->writing = (struct batcher_command){.bytes = c->bytes,
                                           .len = c->len,
                                           .done = on_written,
-                                          .budget = sql || parts ? 0 : BATCH_BUDGET_LEAST,
-                                          .is_long = may_take_long(decoded),
                                           .version_0 = c->version_0,
                                           .wanted_commands = c->wanted_commands};
-    if ((!sql && !parts) || t->context->config->first_release) {
-        c->tried = TRIALS_NEVER;
-    } else if ((decoded->flags & COMMAND_RECORDED) != 0 || c->runs_commit) {
-        c->tried = TRIALS_BY_RUN;
-    } else if (sql && !c->dry) {
-        c->tried = TRIALS_BY_SHAPE;
-    } else {
-        c->tried = TRIALS_ALWAYS;
-    }
+    plan_first_run(t, c, decoded);
     list_init(&c->link);
     if ((decoded->flags & COMMAND_KEYED) != 0 && !idempotency_can_keep(decoded)) {
         return error_set(e, Q_INVALID,
                          "EXPLAIN cannot be in a write with an idempotency key: its answer differs from node "
                          "to node; nothing was done");
     }
-    if (c->dry && t->context->config->first_release) {
+    if (c->kind == TRIALS_DRY && t->context->config->first_release) {
         return error_set(e, Q_BUSY, "this node tries no writes");
     }
     if (!consensus_leads(t->context->consensus)) {
         return error_set(e, Q_NOT_LEADER, "this node does not lead");
     }
-    if (sql && !command_version_has(command_version_next(t->context), ABILITY_CHANGING_LIMIT) &&
+    if (command_is_sql(decoded->op) &&
+        !command_version_has(command_version_next(t->context), ABILITY_CHANGING_LIMIT) &&
         instruction_setting_is_in(decoded)) { /* in the log, it must fail as on the older member */
         error_set(e, Q_BUSY,
                   "PRAGMA " INSTRUCTION_LIMIT_PRAGMA
@@ -542,7 +653,6 @@ int trials_push(struct trials *t, struct trials_command *c, const struct command
         error_because(e, REASON_OLD_MEMBER, 0);
         return Q_BUSY;
     }
-    c->shape = c->tried == TRIALS_BY_SHAPE ? bounded_shape(decoded) : 0;
     return take_turn(t, c, decoded, e);
 }
 
@@ -551,361 +661,149 @@ int trials_push(struct trials *t, struct trials_command *c, const struct command
 static void run_on_thread(struct env_work *work)
 {
     struct trials_run *run = CONTAINER_OF(work, struct trials_run, work);
-    struct trials *t = run->owner;
-    uint64_t began_us = env_now_us(t->context->env);
 
-    for (unsigned i = 0; i < run->count && run->rv == 0; i++) {
-        if (i > 0 && env_now_us(t->context->env) - began_us > RUN_US) {
-            break;
-        }
-        run->rv = (run->is_long ? store_try_aside : store_try)(
-            t->context->store, &run->of[i].limits, run->bytes.data + run->of[i].at, run->of[i].len,
-            &run->of[i].trial, &run->error);
-        atomic_store(&run->tried, i + 1);
-    }
-}
-
-/* True if nobody has chosen a time limit for C. */
-static bool is_patient(const struct trials *t, const struct trials_command *c)
-{
-    return c->requester.is_patient && t->context->config->write_time_max_ms == 0;
-}
-
-/* The time limit of a trial: half of the remaining time, because applying the write takes as long again. */
-static uint64_t time_for(const struct trials *t, const struct trials_command *c)
-{
-    uint64_t now = env_now_ms(t->context->env), left = c->deadline_ms > now ? (c->deadline_ms - now) / 2 : 1;
-
-    left = c->requester.is_patient ? long_writes_patience_ms(t->context) : left;
-    return t->context->config->write_time_max_ms > 0 && t->context->config->write_time_max_ms < left
-               ? t->context->config->write_time_max_ms
-               : left;
-}
-
-/* C has exceeded its time limit. Sets RET_WHY to a message that names the limit and how to raise it. */
-static void explain_too_long(struct trials *t, const struct trials_command *c, struct error *ret_why)
-{
-    uint64_t minutes = 20 * c->allowed_ms / MINUTE_MS; /* ten times its timeout */
-
-    if (t->context->disk_watch->stalled_ms > c->run->began_ms) {
-        error_set(ret_why, Q_TIMEOUT,
-                  "the disk of node %" PRIu64 " did not answer in time: nothing was done, try again",
-                  t->context->id);
-        return;
-    }
-    if (c->allowed_ms == t->context->config->write_time_max_ms) {
-        error_set(ret_why, Q_SQL,
-                  "this write takes more than %" PRIu64
-                  " ms, the time limit of the option write-time-max: nothing "
-                  "was done. Write less at once, or raise that option and the timeout of the request",
-                  c->allowed_ms);
-        return;
-    }
-    minutes = minutes < PROPOSED_MINUTES_MIN ? PROPOSED_MINUTES_MIN : minutes;
-    minutes = minutes > PROPOSED_MINUTES_MAX ? PROPOSED_MINUTES_MAX : minutes;
-    error_set(ret_why, Q_SQL,
-              "this write takes more than %" PRIu64 " ms, %s: "
-              "nothing was done. Write less at once, or give it a longer timeout: --timeout %" PRIu64
-              "m on the command line, ?timeout=%" PRIu64 "m in HTTP, connect(timeout=%" PRIu64
-              ") in Python, quorate_limit_calls(%" PRIu64 ", NULL) in C",
-              c->allowed_ms,
-              c->requester.is_patient ? "the limit for a database of this size"
-                                      : "half of its timeout, and applying it takes as long again",
-              minutes, minutes, minutes * MINUTE_MS / 1000, minutes * MINUTE_MS);
+    run->rv = store_try(run->owner->context->store, &run->limits, run->bytes.data, run->bytes.len,
+                        &run->trial, &run->error);
 }
 
 /* Answers a dry run with the result of its trial. */
-static void answer_dry(struct trials *t, struct trials_command *c, const struct trial *trial)
+static void answer_dry(struct trials *t, struct trials_command *c)
 {
-    struct batcher_answer answer = {.len = trial->result_len,
+    const struct buf *result = &c->run->results;
+    struct batcher_answer answer = {.len = result->len,
                                     .index = applier_position(t->context->applier)->index};
 
-    if (buf_check(&c->run->results, "the answer of a dry run", &answer.error) == 0) {
+    if (buf_check(result, "the answer of a dry run", &answer.error) == 0) {
         answer.error.code = Q_OK;
-        answer.result = c->run->results.data + trial->result;
+        answer.result = result->data;
     }
     trials_complete(t, c, &answer);
 }
 
-/* From now on C is a long write. */
-static void make_long(struct trials *t, struct trials_command *c)
+/* C has passed its trial, and returns to the head. */
+static void pass(struct trials *t, struct trials_command *c, const struct trial *trial)
 {
-    c->is_long = true;
-    list_as_long(t, c);
-    if (!c->again) {
-        turn_leave(t->context->turn, &c->ticket);
+    if (trial->end == TRIAL_SKIPPED) {
+        metric_add(&t->counters[C_UNTRIED], 1);
+        c->head_ms = c->writing.allowed_ms;
+    } else {
+        metric_add(&t->counters[C_TRIED], 1);
+        histogram_add(&t->time, trial->cost.elapsed_ns / 1000);
+        c->head_ms = at_least(TRIAL_TIMES * trial->cost.elapsed_ns / MS, TRIALS_LEAST_MS);
     }
-}
-
-/* C has passed its trial. Errors: see trials_push(). */
-static int write_after_turn(struct trials *t, struct trials_command *c, struct error *e)
-{
-    struct command decoded;
-
-    if (!c->is_long || c->tried == TRIALS_BY_RUN || turn_is_granted(&c->ticket)) {
-        return write(t, c, e);
-    }
-    TRY(command_decode(c->bytes, c->len, &decoded, e));
-    c->is_tried = true;
-    c->stage = TRIALS_BEFORE_TURN;
+    c->needs_trial = false;
+    c->writing.is_long = true;
     list_push(&t->passed, &c->link);
-    return admit_or_queue(t, c, &decoded, e);
+    ask_for_turn_again(t, c);
 }
 
-/* Tries C again while other SQL writes wait. */
-static void try_with_turn(struct trials *t, struct trials_command *c)
+/* After its trial, C goes to the head, waits for another trial, or is answered. */
+static void settle_trial(struct trials *t, struct trials_command *c, const struct trial *trial)
 {
-    struct command decoded;
-    struct error e;
-
-    metric_add(&t->counters[C_AGAIN], 1);
-    list_remove(&c->link);
-    c->again = c->is_large = true;
-    c->stage = TRIALS_BEFORE_TURN;
-    if (command_decode(c->bytes, c->len, &decoded, &e) != 0 || admit_or_queue(t, c, &decoded, &e) != 0) {
-        trials_fail(t, c, &e);
-    }
-}
-
-/* After its trial, C goes to the log, waits for another trial, or is answered. */
-static void trials_settle(struct trials *t, struct trials_command *c, const struct trial *trial)
-{
-    bool needs_time = trial->too_long && !c->is_long && time_for(t, c) > TRIALS_SHORT_MS;
-    bool needs_room = trial->end == TRIAL_REFUSED && trial->why.code == Q_NO_SPACE && !c->saves;
-    struct error e;
+    const struct write_cost *cost = &trial->cost;
 
     assert(c->stage == TRIALS_RUNNING);
-    if (c->run == &t->side_run && trial->end == TRIAL_REFUSED &&
-        (trial->why.code == Q_NO_SPACE || (trial->too_long && c->allowed_ms > TRIALS_SIDE_MS))) {
+    if (c->run == &t->side_run &&
+        (cost->why.code == Q_NO_SPACE || (cost->too_long && c->writing.allowed_ms > TRIALS_SIDE_MS))) {
         c->is_large = true;
         wait_for_trial(t, c);
-        return;
-    }
-    if (needs_time && waits_as_repeat(t, c)) {
-        return;
-    }
-    if (needs_time || needs_room) {
-        list_remove(&c->link);
-        if (needs_time) {
-            make_long(t, c);
-        }
-        c->saves = c->saves || needs_room;
+    } else if (may_save_room(c, cost)) {
         wait_for_trial(t, c);
-        return;
-    }
-    if (trial->end == TRIAL_REFUSED) {
-        metric_add(&t->counters[C_REFUSED], 1);
-        e = trial->why;
-        if (trial->too_long) {
-            explain_too_long(t, c, &e);
-        } else if (e.code == Q_NO_SPACE && capacity_hands_over(t->context->capacity)) {
-            error_set(&e, Q_NOT_LEADER, "the disk of this node is full, and another node is about to lead");
-        }
-        trials_fail(t, c, &e);
-        return;
-    }
-    if (c->dry) {
-        answer_dry(t, c, trial);
-        return;
-    }
-    if (trial->end == TRIAL_BOUNDED) {
-        remember(t, c->shape, true);
-        c->writing.budget = budget_for(c->len * INSTRUCTIONS_PER_BYTE);
+    } else if (trial->end == TRIAL_REFUSED) {
+        refuse(t, c, cost, 0);
+    } else if (c->kind == TRIALS_DRY) {
+        answer_dry(t, c);
     } else {
-        metric_add(&t->counters[trial->end == TRIAL_SKIPPED ? C_BOUNDED : C_TRIED], 1);
-        if (trial->end != TRIAL_SKIPPED) {
-            histogram_add(&t->time, trial->elapsed_ns / 1000);
-        }
-        c->writing.is_long = c->is_long || trial->bytes > LARGE_BYTES;
-        c->writing.budget = (uint8_t)(budget_for(trial->instructions * 4) + (c->saves ? BATCH_SAVES : 0));
-        c->writing.alone = trial->rolls_back || c->saves;
-        c->writing.cost = trial->bytes + 1;
+        pass(t, c, trial);
     }
-    list_remove(&c->link);
-    if (write_after_turn(t, c, &e) != 0) {
-        trials_fail(t, c, &e);
-    }
-}
-
-static uint64_t at_most(uint64_t n, uint64_t max)
-{
-    return n < max ? n : max;
 }
 
 static void run_done(struct env_work *work)
 {
     struct trials_run *run = CONTAINER_OF(work, struct trials_run, work);
     struct trials *t = CAST(struct trials, run->owner, TRIALS_MAGIC);
-    struct error lost;
+    const struct write_cost *cost = &run->trial.cost;
 
     assert(run->on_thread);
-    run->on_thread = false;
     if (run->rv != 0) {
         t->fatal(t->context, &run->error);
     }
-    error_set(&lost, Q_NOT_LEADER, "this node does not lead any more");
-    for (unsigned i = 0; i < run->count; i++) {
-        struct trials_command *c = run->of[i].command;
-
-        if (c == NULL) {
-            continue;
-        }
-        if (!consensus_leads(t->context->consensus) || run->rv != 0) {
-            trials_fail(t, c, &lost);
-        } else if (i < atomic_load(&run->tried)) {
-            trials_settle(t, c, &run->of[i].trial);
-        } else {
-            list_remove(&c->link);
-            wait_for_trial(t, c);
-        }
-    }
-    if (run == &t->long_run && run->of[0].trial.end != TRIAL_REFUSED) {
-        uint64_t pause_us = at_most(run->of[0].trial.elapsed_ns / 1000, UINT64_C(1000) * TRIALS_SIDE_MS);
-
-        t->next_long_us = env_now_us(t->context->env) + pause_us;
-    } else if (run == &t->long_run && run->of[0].trial.why.code == Q_NO_SPACE &&
-               run->of[0].trial.bytes > LARGE_BYTES) {
+    if (run == &t->long_run && run->trial.end != TRIAL_REFUSED) {
+        t->next_long_us =
+            env_now_us(t->context->env) + at_most(cost->elapsed_ns / 1000, UINT64_C(1000) * TRIALS_SIDE_MS);
+    } else if (run == &t->long_run && cost->why.code == Q_NO_SPACE && cost->bytes > LARGE_BYTES) {
         t->next_long_us = env_now_us(t->context->env) + MEASURE_US;
     }
+    struct trials_command *c = run->command;
+    run->command = NULL;
+    if (c != NULL && (!consensus_leads(t->context->consensus) || run->rv != 0)) {
+        trials_fail(t, c, &not_leader);
+    } else if (c != NULL) {
+        settle_trial(t, c, &run->trial);
+    }
+    run->on_thread = false;
     trials_poll(t);
 }
 
-static void trials_add(struct trials *t, struct trials_run *run, struct trials_command *c)
+static void set_limits(struct trials *t, struct trials_run *run, const struct trials_command *c)
 {
-    unsigned i = run->count++;
-    uint64_t time_ms = time_for(t, c);
-    uint64_t until_ms = env_now_ms(t->context->env) + time_ms + TRIALS_HANG_MS;
-    bool full = false;
+    bool is_full = false;
+    bool by_options = !c->writing.ignores_options;
+    uint64_t time_ms = c->writing.allowed_ms, bytes = capacity_for_write(t->context, by_options, &is_full);
+    bool is_exact = is_full || bytes < COUNTED_BELOW;
 
-    assert(i < RUN_COMMANDS);
-    assert(c->stage == TRIALS_WAITING);
-    c->allowed_ms = time_ms;
-    c->schema = store_schema_version(t->context->store);
-    run->until_ms = until_ms > run->until_ms ? until_ms : run->until_ms;
-    time_ms = c->is_long || time_ms < TRIALS_SHORT_MS ? time_ms : TRIALS_SHORT_MS;
-
-    run->of[i].command = c;
-    run->of[i].at = run->bytes.len;
-    run->of[i].len = c->len;
-    run->of[i].trial = (struct trial){.end = TRIAL_BOUNDED};
-    atomic_store(&run->of[i].ends, false);
-    run->of[i].limits = (struct trial_limits){.time_ms = clocks_time_ms(t->context->clocks),
-                                              .elapsed_ns = time_ms * 1000000,
-                                              .memory = t->context->config->write_memory_max > 0
-                                                            ? t->context->config->write_memory_max
-                                                            : MEMORY_MAX,
-                                              .ends = &run->of[i].ends};
-    run->of[i].limits.bytes = capacity_for_write(t->context, &full);
-    run->of[i].limits.exact = full || run->of[i].limits.bytes < COUNTED_BELOW;
-    run->of[i].limits.always = c->again || c->dry || full;
-    /* Only a trial can show that a write keeps to limits of time or memory that somebody has chosen. */
-    run->of[i].limits.may_skip = c->is_long && is_patient(t, c) &&
-                                 t->context->config->write_memory_max == 0 && !run->of[i].limits.exact;
     if (run == &t->side_run) {
-        run->of[i].limits.elapsed_ns = at_most(time_ms, TRIALS_SIDE_MS) * 1000000;
-        run->of[i].limits.bytes = at_most(run->of[i].limits.bytes, SIDE_BYTES);
+        time_ms = at_most(time_ms, TRIALS_SIDE_MS);
+        bytes = at_most(bytes, SIDE_BYTES);
     }
-    run->of[i].limits.running = run->is_long ? &run->running : NULL;
-    run->of[i].limits.saves = c->saves;
-    run->of[i].limits.instructions = store_instructions_max(t->context->store);
-    run->of[i].limits.results = c->dry ? &run->results : NULL;
-    buf_put_bytes(&run->bytes, c->bytes, c->len);
-    c->stage = TRIALS_RUNNING;
-    c->run = run;
-    c->place = i;
+    run->limits = (struct trial_limits){
+        .write = {.elapsed_ns = time_ms * MS,
+                  .memory = write_memory_max(t->context, by_options),
+                  .bytes = bytes,
+                  .ends = &run->ends,
+                  .running = &run->running},
+        .time_ms = clocks_time_ms(t->context->clocks),
+        .instructions = store_instructions_max(t->context->store),
+        /* A write that will probably pass a limit should do so here, where it delays nobody. */
+        .may_skip = is_patient(c) && !is_exact && !c->has_outgrown && c->kind != TRIALS_DRY,
+        .exact = is_exact,
+        .saves = c->writing.saves,
+        .results = c->kind == TRIALS_DRY ? &run->results : NULL};
 }
 
-/* Tries FIRST, which waits. A short run also takes the commands behind it. */
-static void start_run(struct trials *t, struct trials_run *run, struct list *first)
+/* Tries C, which waits. */
+static void start_run(struct trials *t, struct trials_run *run, struct trials_command *c)
 {
-    struct list *waiting = run->is_long ? &t->waiting_long : &t->waiting;
-
     assert(!run->on_thread);
-    run->count = 0;
-    run->began_ms = env_now_ms(t->context->env);
+    assert(c->stage == TRIALS_WAITING);
+    list_remove(&c->link);
+    count_waiting(t, -1);
+    c->stage = TRIALS_RUNNING;
+    c->run = run;
+    c->began_ms = run->began_ms = env_now_ms(t->context->env);
+    c->writing.allowed_ms = time_for(t, c);
+    run->command = c;
     run->wal_bytes = store_wal_bytes(t->context->store);
-    run->until_ms = 0;
-    run->rv = 0;
-    atomic_store(&run->tried, 0);
-    atomic_store(&run->running, 0);
+    run->until_ms = run->began_ms + c->writing.allowed_ms + TRIALS_HANG_MS;
     run->listed = UINT_MAX;
-    buf_clear(&run->bytes);
+    atomic_store(&run->ends, false);
+    atomic_store(&run->running, 0);
+    set_limits(t, run, c);
     buf_clear(&run->results);
-    for (struct list *next = first; next != waiting && run->count < (run->is_long ? 1 : RUN_COMMANDS);
-         next = waiting->next) {
-        struct trials_command *c = CONTAINER_OF(next, struct trials_command, link);
-
-        if (run->count > 0 && run->bytes.len + c->len > RUN_BYTES) {
-            break;
-        }
-        list_remove(&c->link);
-        count_waiting(t, -1);
-        trials_add(t, run, c);
-    }
+    buf_clear(&run->bytes);
+    buf_put_bytes(&run->bytes, c->bytes, c->len);
     run->on_thread = true;
     env_run(t->context->env, &run->work);
 }
 
-/* True if other writes wait for the thread on which command AT of RUN hangs. */
-static bool blocks_other_writes(const struct trials *t, const struct trials_run *run, unsigned at)
+/* Stops the trial in RUN, and returns its command. The thread notices it later. */
+static struct trials_command *take_from_run(struct trials_run *run)
 {
-    if (run->is_long) {
-        return !list_empty(&t->waiting_long);
-    }
-    bool waits = !list_empty(&t->waiting) ||
-                 applier_position(t->context->applier)->index < consensus_last(t->context->consensus);
+    struct trials_command *c = run->command;
 
-    for (unsigned i = 0; i < run->count; i++) {
-        waits = waits || (i != at && run->of[i].command != NULL);
-    }
-    return waits;
-}
-
-/* Stops the trial of command AT in RUN, and returns that command. The thread notices it later. */
-static struct trials_command *take_from_run(struct trials_run *run, unsigned at)
-{
-    struct trials_command *c = run->of[at].command;
-
-    run->of[at].command = NULL;
-    atomic_store(&run->of[at].ends, true);
+    run->command = NULL;
+    atomic_store(&run->ends, true);
     return c;
-}
-
-/* Ends the run for its commands, which go to the next leader. Callbacks may withdraw other commands. */
-static void leave_run(struct trials *t, struct trials_run *run)
-{
-    for (unsigned i = 0; i < run->count; i++) {
-        if (run->of[i].command != NULL) {
-            trials_fail(t, take_from_run(run, i), ERROR_OF(Q_NOT_LEADER, "this node does not lead any more"));
-        }
-    }
-}
-
-static void on_version_raised(struct batcher_command *writing, const struct batcher_answer *answer)
-{
-    struct trials *t = CONTAINER_OF(writing, struct trials, raising.writing);
-
-    (void)answer; /* after a failure, the dry run reports what the old command version lacks */
-    t->raising.is_pending = false;
-    trials_poll(t);
-}
-
-/* Appends an entry that changes no row, so that its header takes effect. Trials wait for it. */
-static void write_nothing(struct trials *t)
-{
-    static const char nothing[] = "SELECT 1";
-    struct buf *bytes = &t->raising.bytes;
-    struct error ignored;
-
-    buf_clear(bytes);
-    command_put_sql(bytes, COMMAND_SQL_EXECUTE, 0, 1);
-    command_put_statement(bytes, nothing, sizeof nothing - 1, 0);
-    command_add_sender(bytes, "", 0); /* an empty sender keeps it out of the audit */
-    t->raising.command_version = command_version_next(t->context);
-    t->raising.writing =
-        (struct batcher_command){.bytes = bytes->data, .len = bytes->len, .done = on_version_raised};
-    t->raising.is_pending =
-        bytes->failed == Q_OK && batcher_push(t->context->batcher, &t->raising.writing, &ignored) == 0;
 }
 
 /* True if the next entry changes the SQLite. Reads get the newer SQL only then, so the entry does not wait
@@ -924,28 +822,20 @@ static bool changes_sqlite(const struct trials *t)
  * write is not to blame. */
 static void watch_run(struct trials *t, struct trials_run *run)
 {
-    struct error why;
     bool leads = consensus_leads(t->context->consensus);
-    bool is_left =
-        run->is_long ? !leads || t->context->stopping : !leads && fitness_disk_hangs(t->context->fitness);
 
-    if (run->on_thread && is_left) {
-        leave_run(t, run);
+    if (run->command != NULL && (!leads || t->context->stopping)) {
+        trials_fail(t, take_from_run(run), &not_leader);
     }
     if (!run->on_thread || env_now_ms(t->context->env) < run->until_ms || !leads ||
         disk_watch_is_stalled(t->context->disk_watch)) {
         return;
     }
-    unsigned at = atomic_load(&run->tried);
-    struct trials_command *c = at < run->count ? run->of[at].command : NULL;
     run->until_ms = env_now_ms(t->context->env) + TRIALS_HANG_MS;
-    if (c != NULL) {
-        take_from_run(run, at);
-        metric_add(&t->counters[C_REFUSED], 1);
-        explain_too_long(t, c, &why);
-        trials_fail(t, c, &why);
+    if (run->command != NULL) {
+        refuse(t, take_from_run(run), &(struct write_cost){.too_long = true}, 0);
     }
-    if (blocks_other_writes(t, run, at)) {
+    if (!list_empty(&t->waiting)) {
         t->hangs(t->context);
     }
 }
@@ -957,13 +847,14 @@ static void watch_wal(struct trials *t)
     struct trials_run *run = &t->long_run;
     const struct store *store = t->context->store;
 
-    if (!run->on_thread || run->of[0].command == NULL || !store_wal_is_full(store) ||
-        store_wal_bytes(store) <= 2 * run->wal_bytes) {
+    if (run->command == NULL || !store_wal_is_full(store) || store_wal_bytes(store) <= 2 * run->wal_bytes) {
         return;
     }
-    struct trials_command *c = take_from_run(run, 0);
-    if (!keeps_turn(c) && !c->dry) {
-        try_with_turn(t, c);
+    struct trials_command *c = take_from_run(run);
+    if (!c->keeps_turn && c->kind != TRIALS_DRY) {
+        metric_add(&t->counters[C_AGAIN], 1);
+        c->needs_trial = c->keeps_turn = c->is_large = true;
+        ask_for_turn_again(t, c);
         return;
     }
     metric_add(&t->counters[C_REFUSED], 1);
@@ -981,7 +872,7 @@ static bool has_caught_up(struct trials *t)
     if (term != t->term) {
         t->term = term;
         t->from_index = consensus_last(t->context->consensus);
-        t->raising.command_version = COMMAND_VERSION_0;
+        t->raised_version = COMMAND_VERSION_0;
     }
     return applier_position(t->context->applier)->index >= t->from_index;
 }
@@ -989,6 +880,20 @@ static bool has_caught_up(struct trials *t)
 static enum long_write_stage stage_of_left(UNUSED struct long_write *listed)
 {
     return LONG_WRITE_APPLYING;
+}
+
+static bool end_left(struct long_write *listed)
+{
+    struct trials *t = CONTAINER_OF(listed, struct trials, left);
+    struct batcher *batcher = t->context->batcher;
+
+    if (!batcher_runs_alone(batcher, NULL) || !batcher_has_long(batcher)) {
+        return false;
+    }
+    batcher_stop_run(batcher);
+    note_ended(t, listed->key);
+    long_writes_remove(listed);
+    return true;
 }
 
 /* Lists a long entry that this node has inherited, and removes one that has been applied. */
@@ -1000,13 +905,13 @@ static void update_left(struct trials *t)
 
     if (run_ms > 0 && consensus_leads(c->consensus) && !has_caught_up(t)) {
         if (!long_write_is_listed(&t->left)) {
-            t->left =
-                (struct long_write){.stage = stage_of_left, .since_ms = env_now_ms(c->env) + 1 - run_ms};
+            t->left = (struct long_write){
+                .stage = stage_of_left, .end = end_left, .since_ms = env_now_ms(c->env) + 1 - run_ms};
             long_writes_add(c->long_writes, &t->left, cursor_of(NULL, 0));
             long_write_set_sql(&t->left, cursor_of(sql, sizeof sql - 1));
         }
         t->left.is_inherited = true;
-    } else if (batcher_long_index(c->batcher) == 0) {
+    } else if (!batcher_has_long(c->batcher)) {
         long_writes_remove(&t->left);
     }
 }
@@ -1021,7 +926,7 @@ static void resume_repeats(struct trials *t)
 
     list_take(&pending, &t->repeats);
     while ((link = list_pop(&pending)) != NULL) {
-        struct trials_command *c = CONTAINER_OF(link, struct trials_command, link);
+        struct trials_command *c = command_of(link);
 
         if (long_writes_has_first_of(t->context->long_writes, &c->listed)) {
             list_push(&t->repeats, link);
@@ -1034,63 +939,50 @@ static void resume_repeats(struct trials *t)
 
 void trials_tick(struct trials *t)
 {
-    if (consensus_leads(t->context->consensus) && !t->raising.is_pending && changes_sqlite(t)) {
-        write_nothing(t);
+    if (consensus_leads(t->context->consensus) && changes_sqlite(t)) {
+        batcher_write_header(t->context->batcher);
     }
     update_left(t);
-    watch_run(t, &t->short_run);
     watch_run(t, &t->long_run);
     watch_run(t, &t->side_run);
     watch_wal(t);
     resume_repeats(t);
-    list_running_statement(&t->long_run);
-    list_running_statement(&t->side_run);
+    list_running_statement(t, &t->long_run);
+    list_running_statement(t, &t->side_run);
+    trials_poll(t);
 }
 
 /* Callbacks may push new commands. Only the commands that wait now are failed. */
 static void fail_waiting(struct trials *t, struct list *waiting)
 {
-    struct error lost;
     struct list pending;
 
-    error_set(&lost, Q_NOT_LEADER, "this node does not lead any more");
     list_take(&pending, waiting);
     while (!list_empty(&pending)) {
         count_waiting(t, -1);
-        trials_fail(t, CONTAINER_OF(pending.next, struct trials_command, link), &lost);
+        trials_fail(t, command_of(pending.next), &not_leader);
     }
 }
 
-static bool has_dry_run(const struct list *waiting)
-{
-    LIST_EACH (waiting, item) {
-        if (CONTAINER_OF(item, struct trials_command, link)->dry) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* A new command version takes effect with a log entry, and a dry run appends none. So a write that changes
- * nothing goes first. It also does in a large database: a write that the old version refuses at once would
- * pass its trial, however long it is under the new one. */
+/* A new command version takes effect with a log entry, and a trial appends none. So an entry that changes
+ * nothing goes first, once for each version in a term. After a failure, the trial reports what the old
+ * command version lacks. */
 static bool waits_for_version(struct trials *t)
 {
     uint8_t next = command_version_next(t->context);
 
-    if (!t->raising.is_pending && next != applier_position(t->context->applier)->command_version &&
-        next != t->raising.command_version &&
-        (has_dry_run(&t->waiting) || store_database_bytes(t->context->store) >= LARGE_BYTES)) {
-        write_nothing(t);
+    if (next != applier_position(t->context->applier)->command_version && next != t->raised_version) {
+        t->raised_version = next;
+        batcher_write_header(t->context->batcher);
     }
-    return t->raising.is_pending;
+    return batcher_writes_header(t->context->batcher);
 }
 
 /* The next long trial must see the room that this write takes. */
 static bool is_any_writing(const struct trials *t)
 {
     LIST_EACH (&t->passed, item) {
-        if (CONTAINER_OF(item, struct trials_command, link)->stage == TRIALS_WRITING) {
+        if (command_of(item)->stage == TRIALS_WRITING) {
             return true;
         }
     }
@@ -1104,20 +996,20 @@ static bool bar_writes(struct trials *t)
     const struct list *end = behind_keepers(t);
     uint64_t keepers = 0;
 
-    for (struct list *link = t->waiting_long.next; link != end; link = link->next, keepers++) {
-        turn_bar(t->context->turn, &CONTAINER_OF(link, struct trials_command, link)->ticket);
+    for (struct list *link = t->waiting.next; link != end; link = link->next, keepers++) {
+        turn_bar(t->context->turn, &command_of(link)->ticket);
     }
-    return !turn_is_granted(&CONTAINER_OF(t->waiting_long.next, struct trials_command, link)->ticket) ||
+    return !turn_is_granted(&command_of(t->waiting.next)->ticket) ||
            turn_writing(t->context->turn) <= keepers;
 }
 
 /* The command that gets the next side trial, or NULL. None passes a command that keeps the turn. */
 static struct trials_command *next_for_side(const struct trials *t)
 {
-    LIST_EACH (&t->waiting_long, link) {
-        struct trials_command *c = CONTAINER_OF(link, struct trials_command, link);
+    LIST_EACH (&t->waiting, link) {
+        struct trials_command *c = command_of(link);
 
-        if (!c->is_large || keeps_turn(c)) {
+        if (!c->is_large || c->keeps_turn) {
             return c->is_large ? NULL : c;
         }
     }
@@ -1128,16 +1020,16 @@ static struct trials_command *next_for_side(const struct trials *t)
  * not, nor for its pause. */
 static void poll_run(struct trials *t, struct trials_run *run, struct trials_command *c)
 {
-    bool is_urgent = keeps_turn(c);
+    bool is_urgent = c->keeps_turn;
 
     if (run->on_thread) {
-        if (is_urgent && run->of[0].command != NULL && !keeps_turn(run->of[0].command)) {
-            wait_before(t, behind_keepers(t), take_from_run(run, 0));
+        if (is_urgent && run->command != NULL && !run->command->keeps_turn) {
+            wait_before(t, behind_keepers(t), take_from_run(run));
         }
     } else if (is_urgent && !bar_writes(t)) {
         env_timer_start(t->context->env, t->timer, env_now_us(t->context->env) + SETTLE_US);
     } else if (is_urgent || env_now_us(t->context->env) >= t->next_long_us) {
-        start_run(t, run, &c->link);
+        start_run(t, run, c);
     } else {
         env_timer_start(t->context->env, t->timer, t->next_long_us);
     }
@@ -1148,34 +1040,36 @@ static void poll_long(struct trials *t)
     struct trials_command *side = t->long_run.on_thread ? next_for_side(t) : NULL;
     uint64_t side_ms = t->long_run.began_ms + SIDE_AFTER_MS;
 
-    if (side != NULL && (keeps_turn(side) || env_now_ms(t->context->env) >= side_ms)) {
+    if (side != NULL && (side->keeps_turn || env_now_ms(t->context->env) >= side_ms)) {
         poll_run(t, &t->side_run, side);
     } else if (side != NULL) {
         env_timer_start(t->context->env, t->timer, side_ms * 1000);
     } else {
-        poll_run(t, &t->long_run, CONTAINER_OF(t->waiting_long.next, struct trials_command, link));
+        poll_run(t, &t->long_run, command_of(t->waiting.next));
     }
 }
 
 void trials_poll(struct trials *t)
 {
-    if (list_empty(&t->waiting) && list_empty(&t->waiting_long)) {
+    if (!list_empty(&t->refused)) {
+        end_pauses(t);
+    }
+    if (t->count == 0) {
         return;
     }
     if (!consensus_leads(t->context->consensus)) {
+        fail_waiting(t, &t->dry);
         fail_waiting(t, &t->waiting);
-        fail_waiting(t, &t->waiting_long);
         return;
     }
-    /* A short trial would wait behind a long entry, and count as hanging. */
-    if (!has_caught_up(t) || waits_for_version(t) || batcher_long_index(t->context->batcher) != 0) {
+    if (!has_caught_up(t) || waits_for_version(t) || batcher_has_long(t->context->batcher)) {
         return;
     }
-    if (!t->short_run.on_thread && !list_empty(&t->waiting)) {
-        start_run(t, &t->short_run, t->waiting.next);
-    }
-    if (!list_empty(&t->waiting_long) && !is_any_writing(t)) {
+    if (!list_empty(&t->waiting) && !is_any_writing(t)) {
         poll_long(t);
+    }
+    if (!list_empty(&t->dry) && !t->side_run.on_thread) {
+        start_run(t, &t->side_run, command_of(t->dry.next));
     }
 }
 
@@ -1192,6 +1086,7 @@ static void keep_listed(struct trials *t, struct trials_command *c)
     long_writes_remove(&t->left);
     long_writes_move(&c->listed, &t->left);
     t->left.stage = stage_of_left;
+    t->left.end = end_left;
 }
 
 static int leave_stage(struct trials *t, struct trials_command *c, double waited, struct error *e)
@@ -1213,8 +1108,13 @@ static int leave_stage(struct trials *t, struct trials_command *c, double waited
     }
     case TRIALS_WAITING: count_waiting(t, -1); break;
     case TRIALS_RUNNING:
-        assert(c->run->of[c->place].command == c);
-        take_from_run(c->run, c->place);
+        assert(c->run->command == c);
+        take_from_run(c->run);
+        break;
+    case TRIALS_REFUSED:
+        if (take_refusal(t, c, e)) {
+            return (int)e->code;
+        }
         break;
     }
     return error_set(e, Q_TIMEOUT, "the write waited for %.1f s and had not begun: nothing was done", waited);
@@ -1231,10 +1131,10 @@ int trials_withdraw(struct trials_command *c, struct error *e)
         keep_listed(t, c);
     }
     long_writes_remove(&c->listed);
-    if (leave_stage(t, c, (double)waited_us / 1e6, e) != Q_UNKNOWN &&
+    if (leave_stage(t, c, (double)waited_us / 1e6, e) != Q_UNKNOWN && c->stage != TRIALS_REFUSED &&
         (c->stage == TRIALS_BEFORE_TURN || long_writes_block_log(t->context->long_writes))) {
         long_writes_explain_wait(t->context->long_writes, waited_us / 1000, e);
-    } else if (c->stage == TRIALS_WAITING && c->is_long) {
+    } else if (c->stage == TRIALS_WAITING) {
         long_writes_explain_trial(t->context->long_writes, waited_us / 1000, e);
     }
     env_timer_start(t->context->env, t->timer, 0); /* a long trial may have waited for it */
@@ -1256,7 +1156,6 @@ static void init_run(struct trials *t, struct trials_run *run, enum env_thread t
     buf_init(&run->bytes, SIZE_MAX);
     buf_init(&run->results, SIZE_MAX);
     run->owner = t;
-    run->is_long = thread != ENV_APPLY;
     run->work = (struct env_work){.run = run_on_thread, .done = run_done, .thread = thread};
 }
 
@@ -1283,13 +1182,12 @@ int trials_new(struct context *context, void (*fatal)(void *ctx, const struct er
     t->fatal = fatal;
     t->hangs = hangs;
     list_init(&t->waiting);
-    list_init(&t->waiting_long);
+    list_init(&t->dry);
+    list_init(&t->refused);
     list_init(&t->passed);
     list_init(&t->repeats);
-    init_run(t, &t->short_run, ENV_APPLY);
     init_run(t, &t->long_run, ENV_TRIAL);
     init_run(t, &t->side_run, ENV_SIDE_TRIAL);
-    buf_init(&t->raising.bytes, RUN_BYTES);
     memcpy(t->counters, counter_table, sizeof counter_table);
     t->counters[H_TIME].histogram = &t->time;
     *ret_trials = t;
@@ -1300,10 +1198,11 @@ void trials_free(struct trials *t)
 {
     if (t != NULL) {
         env_timer_free(t->context->env, t->timer);
-        close_run(&t->short_run);
         close_run(&t->long_run);
         close_run(&t->side_run);
-        buf_close(&t->raising.bytes);
+        LIST_EACH_SAFE (&t->refused, link) {
+            free(CONTAINER_OF(link, struct trials_refusal, link));
+        }
         t->magic = 0;
         free(t);
     }
@@ -1311,45 +1210,38 @@ void trials_free(struct trials *t)
 
 void trials_abandon(struct trials *t)
 {
-    atomic_store(&t->long_run.of[0].ends, true);
-    atomic_store(&t->side_run.of[0].ends, true);
+    atomic_store(&t->long_run.ends, true);
+    atomic_store(&t->side_run.ends, true);
 }
 
 bool trials_idle(const struct trials *t)
 {
-    return !t->short_run.on_thread && !t->long_run.on_thread && !t->side_run.on_thread;
+    return !t->long_run.on_thread && !t->side_run.on_thread;
 }
 
 uint64_t trials_commands(const struct trials *t)
 {
-    return t->count + (t->short_run.on_thread ? t->short_run.count : 0) + t->long_run.on_thread +
-           t->side_run.on_thread;
+    return t->count + t->long_run.on_thread + t->side_run.on_thread;
 }
 
 static const char *check_run(const struct trials_run *run)
 {
-    for (unsigned i = 0; run->on_thread && i < run->count; i++) {
-        const struct trials_command *c = run->of[i].command;
+    const struct trials_command *c = run->on_thread ? run->command : NULL;
 
-        if (c != NULL &&
-            (c->stage != TRIALS_RUNNING || c->run != run || c->place != i || c->is_long != run->is_long)) {
-            return "trials: a write that is being tried knows its run, and its place there";
-        }
-    }
-    return NULL;
+    return c != NULL && (c->stage != TRIALS_RUNNING || c->run != run)
+               ? "trials: a write that is being tried knows its run"
+               : NULL;
 }
 
 const char *trials_check_state(const struct trials *t)
 {
-    const struct list *const lists[] = {&t->waiting, &t->waiting_long};
+    const struct list *const lists[] = {&t->waiting, &t->dry};
     uint64_t count = 0;
 
     for (unsigned i = 0; i < sizeof lists / sizeof lists[0]; i++) {
         LIST_EACH (lists[i], item) {
-            const struct trials_command *c = CONTAINER_OF(item, struct trials_command, link);
-
-            if (c->stage != TRIALS_WAITING || c->is_long != (lists[i] == &t->waiting_long)) {
-                return "trials: a write waits on the list of its kind";
+            if (command_of(item)->stage != TRIALS_WAITING) {
+                return "trials: a write that is on a waiting list waits";
             }
             count++;
         }
@@ -1360,12 +1252,11 @@ const char *trials_check_state(const struct trials *t)
     LIST_EACH (&t->passed, item) {
         const struct trials_command *c = CONTAINER_OF(item, struct trials_command, link);
 
-        if (c->stage != TRIALS_WRITING && (c->stage != TRIALS_BEFORE_TURN || !c->is_tried)) {
+        if (c->stage != TRIALS_WRITING && (c->stage != TRIALS_BEFORE_TURN || c->needs_trial)) {
             return "trials: a long write that has passed waits for the turn, or is in the batcher";
         }
     }
-    const char *broken = check_run(&t->short_run);
-    broken = broken != NULL ? broken : check_run(&t->long_run);
+    const char *broken = check_run(&t->long_run);
     return broken != NULL ? broken : check_run(&t->side_run);
 }
 

@@ -1,41 +1,38 @@
-/* trials: the leader tries a write before it appends the write to the log, because every node must apply all
- * entries, and again after each restart. A write that exceeds a limit is refused, and reaches no other node.
- * The store runs the trial (storage/command/store_types.h).
+/* trials: a client's write on its way to the batcher, which runs each entry at the head before it appends it.
+ * That run decides whether a write keeps its limits. This module decides how long the write may make others
+ * wait there, and tries a write that needs more beside the writer first.
  *
- *     push ── known to be cheap ───────────────────> log ──> done
- *       `───> waits ──> is tried ──> passes ─────────^  |
- *               ^          `──> refused ──> done        |
- *               `── exceeds its budget when applied <───'
+ *     push ──> turn ──> at the head ──> log ──> done
+ *               ^          |   `── passes a limit ──> pause ──> done
+ *               |          v needs more time            ^
+ *               `──────  trial ── passes a limit ───────'
  *
- * Before all that, a write waits for its turn if a transaction is open (turn.h).
+ * At the head, a statement first gets TRIALS_SHORT_MS, and more if it brings much data. A write that needs
+ * more is a long write (long_writes.h). It gives up the turn (turn.h), and is tried on a private snapshot, so
+ * that it delays nobody if it is refused. Then it returns to the head with four times the time of its trial.
+ * If other writes have made it larger than that, it is tried again. The run of an open transaction counts as
+ * the trial of its COMMIT, and a plain change of the schema needs none.
  *
- * The module remembers by the shape of its text that a write is always cheap (bounded), so ordinary writes
- * are not tried at all. Each log entry has a budget for its commands, derived from their trials. So other
- * writes between the trial and the entry cannot turn a short write into an endless one.
+ * A refusal waits for three times the time that the write has wasted at the head. So clients that repeat such
+ * writes take at most a quarter of that time from the others.
  *
- * A write for which the disk has no room is tried once more with BATCH_SAVES (storage/command/batch.h), so
- * that a table can always be dropped.
+ * A write for which the disk has no room runs once more with BATCH_SAVES (storage/command/batch.h), so that a
+ * table can always be dropped.
  *
- * A new leader starts no trial before it has applied the entries that were in its log. Otherwise a write
- * could fail in its trial only because its table does not exist yet.
- *
- * Each write first gets a short trial of TRIALS_SHORT_MS, between the applying of entries. A write that needs
- * more is a long write (long_writes.h). It gives up the turn, and is tried on a private snapshot, so that it
- * delays nobody if it is refused. A change of the schema whose cost has a bound is not even run there. Long
- * writes are tried one at a time. After each that passes, the next waits for the same length of time, up to
- * TRIALS_SIDE_MS. A COMMIT, and a write that is tried again, keep the turn. So they go first, and a trial
- * that is in their way begins again.
+ * Long writes are tried one at a time. After each that passes, the next waits for the same length of time, up
+ * to TRIALS_SIDE_MS. A COMMIT, and a write beside which the WAL has filled up, keep the turn. So they go
+ * first, and a trial that is in their way begins again. A new leader starts no trial before it has applied
+ * the entries that were in its log.
  *
  * A long trial may take minutes. After its first second, each further long write gets a side trial, with
- * small limits of time and bytes. Only a write that needs more waits for the long trial.
+ * small limits of time and bytes. Only a write that needs more waits for the long trial. A dry run gets a
+ * side trial at once.
  *
  * A client that has lost its node repeats its write with the same idempotency key. If the first one is a long
  * write, the repeat waits for it, and an operator ends both. Otherwise the client could be told that nothing
  * was done, while the first one goes on.
  *
- * The run of an open transaction counts as the trial of its COMMIT, unless the disk may be too small.
- *
- * Threads: loop only; short trials run on the apply thread, the others on ENV_TRIAL and ENV_SIDE_TRIAL. */
+ * Threads: loop only; trials run on ENV_TRIAL and ENV_SIDE_TRIAL. */
 #ifndef QUORATE_CLUSTER_REQUESTS_TRIALS_H
 #define QUORATE_CLUSTER_REQUESTS_TRIALS_H
 
@@ -49,6 +46,7 @@ struct trials;
 
 enum {
     TRIALS_SHORT_MS = 50,
+    TRIALS_LEAST_MS = 1000, /* the least time at the head of any other write */
     TRIALS_SIDE_MS = 5000,
     TRIALS_HANG_MS = 1000, /* a trial hangs if it exceeds its time limit by this much */
 };
@@ -61,16 +59,19 @@ struct trials_command {
     uint64_t deadline_ms; /* when the caller stops waiting */
     bool version_0;       /* this and the next: see struct batcher_command */
     uint32_t wanted_commands;
+    bool can_be_smaller; /* as in struct replica_request */
+    /* True for the node's own work. Unless it can be smaller, it has the default limits, as a load has:
+     * nobody could make it fit the options. */
+    bool is_own_work;
     /* True for the last step of a COMMAND_RECORDED in parts, whose transaction has the turn. */
     bool runs_commit;
     struct {
-        uint64_t instructions, elapsed_ns, bytes;
+        uint64_t elapsed_ns;
         uint64_t disk_bytes;    /* an estimate of the room that it needs */
-        bool needs_trial;       /* true if change feeds or calls may cost far more than this */
     } ran;                      /* for a COMMAND_RECORDED: the cost of its transaction */
     struct requester requester; /* its account is kept until DONE */
     struct long_write listed;   /* the caller sets only FROM and CALL */
-    /* Like the batcher's DONE, with further errors from a trial: Q_SQL the write exceeded a limit;
+    /* Like the batcher's DONE, with the errors of the limits: Q_SQL the write exceeded a limit;
      * Q_NO_SPACE, Q_NOMEM and the like. Nothing was done then, and there is no point in asking another
      * node. */
     void (*done)(struct trials_command *, const struct batcher_answer *);
@@ -78,25 +79,31 @@ struct trials_command {
     struct trials *owner;
     struct list link;
     struct turn_ticket ticket;
-    enum { TRIALS_REPEATING, TRIALS_BEFORE_TURN, TRIALS_WAITING, TRIALS_RUNNING, TRIALS_WRITING } stage;
-    struct trials_run *run; /* of its last trial */
-    unsigned place;         /* RUNNING: its position in the run */
-    bool again;             /* true if it is tried again, and keeps the turn meanwhile */
-    bool is_long;           /* true if it needs more than a short trial */
-    bool is_large;          /* true if it needs more than a side trial */
-    bool is_tried;          /* BEFORE_TURN: true if it has passed a long trial, and needs only the turn */
-    bool saves;             /* true if the disk has room for it only with BATCH_SAVES */
-    bool dry;               /* true if it is only tried, and never appended */
-    enum { TRIALS_NEVER, TRIALS_BY_SHAPE, TRIALS_BY_RUN, TRIALS_ALWAYS } tried; /* when it needs a trial */
-    uint64_t shape, since_us;
-    uint64_t schema;           /* store_schema_version() when its last trial began */
-    uint64_t allowed_ms;       /* the time limit of its last trial, if that is a long one */
-    struct row_ids_write *ids; /* owns the bytes of WRITING if they differ from BYTES */
+    enum {
+        TRIALS_REPEATING,
+        TRIALS_BEFORE_TURN,
+        TRIALS_WAITING,
+        TRIALS_RUNNING,
+        TRIALS_WRITING,
+        TRIALS_REFUSED
+    } stage;
+    enum { TRIALS_STATEMENTS, TRIALS_COMMIT, TRIALS_DRY, TRIALS_OTHER } kind;
+    struct trials_run *run;      /* of its last trial */
+    bool needs_trial;            /* true if it is tried when it has the turn */
+    bool keeps_turn;             /* true if other writes wait during its trial */
+    bool is_large;               /* true if it needs more than a side trial */
+    bool has_outgrown;           /* true if it has needed far more time at the head than in its trial */
+    uint64_t head_ms;            /* the time that it needs at the head */
+    uint64_t time_max_ms;        /* the limit that the operator has set for it; UINT64_MAX: none */
+    uint64_t since_us, began_ms; /* when it arrived; when its last run or trial began */
+    uint64_t wasted_us, wasted_until_us; /* at the head */
+    struct trials_refusal *refusal;      /* REFUSED: owned */
+    struct row_ids_write *ids;           /* owns the bytes of WRITING if they differ from BYTES */
     struct batcher_command writing;
 };
 
 /* FATAL is called if the database is damaged. HANGS is called, at most once a second, if a trial did not end
- * at its limit and other writes wait for it: another node should then become the leader. */
+ * at its limit and other trials wait for it: another node should then become the leader. */
 int trials_new(struct context *context, void (*fatal)(void *ctx, const struct error *why),
                void (*hangs)(void *ctx), struct trials **ret_trials, struct error *e);
 /* Pending commands get no callback. T must be idle, unless the simulator has crashed the node. Accepts
@@ -107,8 +114,9 @@ void trials_free(struct trials *t);
 int trials_push(struct trials *t, struct trials_command *c, const struct command *decoded, struct error *e);
 /* See batcher_cancel(). */
 int trials_withdraw(struct trials_command *c, struct error *e);
-/* For an operator: withdraws C, which has not begun, and calls its DONE with Q_SQL. */
-void trials_end(struct trials_command *c);
+/* For an operator: withdraws C, and calls its DONE with Q_SQL. Returns false if C is in the log, or runs
+ * together with others. */
+bool trials_end(struct trials_command *c);
 /* True if C is listed as a long write, or as the repeat of one. */
 static inline bool trials_is_long(const struct trials_command *c)
 {
@@ -116,7 +124,7 @@ static inline bool trials_is_long(const struct trials_command *c)
 }
 /* True if C, whose DONE is still to come, has its trial or waits for it. */
 bool trials_is_being_tried(const struct trials_command *c);
-/* True if C may be in the log. */
+/* True if C runs at the head, or may be in the log. */
 bool trials_has_begun(const struct trials_command *c);
 
 /* Call after a change of leadership, and after entries were applied. */

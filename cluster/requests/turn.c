@@ -162,7 +162,7 @@ static bool is_settled(const struct turn *t)
 {
     uint64_t applied = applier_position(t->context->applier)->index;
 
-    return t->writing == 0 && (applied >= t->index || applied >= consensus_last(t->context->consensus));
+    return t->writing == 0 && (applied >= t->index || applied >= batcher_last_index(t->context->batcher));
 }
 
 static void find_rest(const struct turn *t, struct turn_ticket *ticket)
@@ -296,7 +296,7 @@ void turn_leave(struct turn *t, struct turn_ticket *ticket)
 
 void turn_wait_for_log(struct turn *t)
 {
-    t->index = consensus_last(t->context->consensus);
+    t->index = batcher_last_index(t->context->batcher);
 }
 
 uint64_t turn_held_ms(const struct turn *t)

@@ -100,7 +100,7 @@ static inline bool turn_is_granted(const struct turn_ticket *ticket)
 /* Releases the turn or leaves the queue. The ticket may be in any state. */
 void turn_leave(struct turn *t, struct turn_ticket *ticket);
 /* Call when a write leaves although it may still be applied. The next transaction then waits until the
- * current log is applied. */
+ * current log, and the entry that runs at the head, are applied. */
 void turn_wait_for_log(struct turn *t);
 
 /* Call after a change of leadership, after entries were applied, and about every 50 ms. */

@@ -7,6 +7,7 @@
 #include "cluster/disk/compactor.h"
 #include "cluster/integrity/fence.h"
 #include "cluster/integrity/repair.h"
+#include "cluster/requests/head_runs.h"
 #include "cluster/requests/trials.h"
 
 enum { LEFT_OVER_MS = 30000 };
@@ -229,7 +230,7 @@ static void try_swap(struct installer *i)
 {
     const struct context *c = i->context;
 
-    if (!i->swapping && applier_idle(c->applier) && trials_idle(c->trials) &&
+    if (!i->swapping && applier_idle(c->applier) && trials_idle(c->trials) && head_runs_idle(c->head_runs) &&
         !snapshots_taking(c->snapshots)) {
         i->swapping = true;
         i->work = (struct env_work){.run = swap_on_thread, .done = swap_done, .thread = ENV_WORKER};

@@ -56,8 +56,7 @@ static void submit_last_step(struct replica_request *whole, struct replica_reque
                                      .ran = l->commit->ran,
                                      .requester = l->commit->requester,
                                      .done = on_run};
-    l->run.ran.bytes += whole->len;
-    l->run.ran.disk_bytes += COMMIT_COPIES * l->run.ran.bytes;
+    l->run.ran.disk_bytes += COMMIT_COPIES * whole->len;
     if (!is_in_its_term(l) || command_decode(step->command, step->len, &decoded, &refused.error) != 0 ||
         trials_push(l->context->trials, &l->run, &decoded, &refused.error) != 0) {
         on_run(&l->run, &refused);

@@ -10,6 +10,7 @@
 #include "cluster/context/clocks.h"
 #include "cluster/context/command_version.h"
 #include "cluster/context/handover.h"
+#include "cluster/context/write_memory.h"
 #include "cluster/disk/capacity.h"
 #include "cluster/disk/drain.h"
 #include "cluster/requests/long_entries.h"
@@ -24,7 +25,6 @@ enum {
     /* Defaults of settings. */
     TIMEOUT_MS = 30000,
     BYTES_MAX = 256 * 1024 * 1024,
-    MEMORY_MAX = 512 * 1024 * 1024,
 
     LISTED_MS = 200,     /* from this age on, a migration or a COMMIT is listed as a long write */
     ABANDONED_MS = 3000, /* for the client of a running migration to repeat its request, after it has left */
@@ -647,11 +647,7 @@ static void on_commit_encoded(struct attempt *a, const struct error *failed)
         .len = a->command.len,
         .deadline_ms = env_now_ms(a->context->env) + 2 * transactions_timeout_ms(a->context),
         .requester = a->body->requester,
-        .ran = {.instructions = work.instructions,
-                .elapsed_ns = work.elapsed_ns,
-                .bytes = work.memory,
-                .disk_bytes = work.disk_bytes,
-                .needs_trial = work.needs_trial},
+        .ran = {.elapsed_ns = work.elapsed_ns, .disk_bytes = work.disk_bytes},
         .wanted_commands = t->kind == CONCURRENT ? wanted_commands_of(t) : 0,
         .done = on_committed,
     };
@@ -1118,7 +1114,7 @@ static void run_blocked(struct led_transaction *t)
     t->is_on_thread = true;
     t->run_ms = now_ms(t);
     t->time_ms = clocks_time_ms(c->clocks);
-    t->disk_bytes = capacity_for_write(c, &full);
+    t->disk_bytes = capacity_for_write(c, true, &full);
     t->work = (struct env_work){
         .run = run_on_thread, .done = run_done, .thread = thread, .is_urgent = thread == ENV_TRANSACTION};
     env_run(c->env, &t->work);
@@ -1145,32 +1141,41 @@ static void run_statements(struct led_transaction *t, struct transaction_part *p
 
 /* ---- as a long write ---- */
 
-/* The COMMIT of T, which is exclusive, while that needs a trial; else NULL. */
-static struct trials_command *commit_in_trial(struct led_transaction *t)
+/* The COMMIT of T, which is exclusive; NULL if it has none yet. */
+static struct trials_command *commit_of(struct led_transaction *t)
 {
-    struct trials_command *c = t->large != NULL ? large_commit_last_step(t->large) : &t->commit;
+    if (t->state != COMMITTING) {
+        return NULL;
+    }
+    return t->large != NULL ? large_commit_last_step(t->large) : &t->commit;
+}
 
-    return t->state == COMMITTING && c != NULL && trials_is_being_tried(c) ? c : NULL;
+static bool has_commit_in_trial(struct led_transaction *t)
+{
+    return commit_of(t) != NULL && trials_is_being_tried(commit_of(t));
 }
 
 static enum long_write_stage stage_of(struct long_write *listed)
 {
     struct led_transaction *t = CONTAINER_OF(listed, struct led_transaction, listed);
 
-    return t->state == COMMITTING && commit_in_trial(t) == NULL ? LONG_WRITE_APPLYING
-                                                                : LONG_WRITE_TRANSACTION;
+    return t->state == COMMITTING && !has_commit_in_trial(t) ? LONG_WRITE_APPLYING : LONG_WRITE_TRANSACTION;
 }
 
-static void end_for_operator(struct long_write *listed)
+static bool end_for_operator(struct long_write *listed)
 {
     struct led_transaction *t = CONTAINER_OF(listed, struct led_transaction, listed);
     bool is_known = command_version_has(command_version_next(t->owner->context), ABILITY_LONG_WRITES);
+    struct trials_command *commit = commit_of(t);
 
-    if (commit_in_trial(t) != NULL) {
-        trials_end(commit_in_trial(t));
-    } else {
+    if (t->state != COMMITTING) {
         stop_transaction(t, is_known ? STREAM_ENDED : STREAM_LOST);
+        return true;
     }
+    return commit != NULL &&
+           (trials_is_being_tried(commit) ||
+            batcher_runs_alone(t->owner->context->batcher, &commit->writing)) &&
+           trials_end(commit);
 }
 
 /* Lists T if it is a migration, or if its COMMIT is long. It keeps the last statement that was seen
@@ -1182,8 +1187,8 @@ static void list_if_long(struct led_transaction *t)
     if (t->kind != EXCLUSIVE || t->state == WAITING || t->state == DISCARDING || t->stopped) {
         return;
     }
-    bool is_long = open_transaction_migrates(t->open) || commit_in_trial(t) != NULL ||
-                   (t->state == COMMITTING && batcher_long_index(c->batcher) != 0);
+    bool is_long = open_transaction_migrates(t->open) || has_commit_in_trial(t) ||
+                   (t->state == COMMITTING && batcher_has_long(c->batcher));
     if (!long_write_is_listed(&t->listed) && is_long && now_ms(t) - t->since_ms >= LISTED_MS) {
         const char *first = t->state == COMMITTING ? "COMMIT" : "BEGIN";
 
@@ -1344,7 +1349,7 @@ static int create_transaction(struct transaction_part *part, bool writes, struct
         .bytes_max =
             bytes < room || command_version_has(command_version_next(c), ABILITY_BULK) ? bytes : room,
         .entry_bytes = room,
-        .memory_max = c->config->write_memory_max > 0 ? c->config->write_memory_max : MEMORY_MAX,
+        .memory_max = write_memory_max(c, true),
     };
     struct led_transaction *t = calloc(1, sizeof *t);
     struct forecast_trace *trace = kind == DEFERRED ? calloc(1, sizeof *trace) : NULL;

@@ -16,6 +16,8 @@
 #define DISK_SLOW  "\n[-]disk slow: this node leads only if no other voter can"
 #define DISPUTED   "\n[-]content disputed: another member has other content, see /status"
 
+enum { LINES_MAX = ERROR_TEXT_MAX + 100 };
+
 /* A request that waits for this node to catch up. A linearizable read, which may run on another node, finds
  * the leader's commit index; then the request waits until this node has applied it. */
 struct ready_wait {
@@ -131,11 +133,22 @@ static bool put_trouble(const struct replica_status *status, char *text, size_t 
     return true;
 }
 
+static void respond(struct http_request *r, int code, const char *lines, const struct stuck_entry *stuck)
+{
+    char text[LINES_MAX + ENTRY_WATCH_TEXT_MAX + 100];
+
+    if (stuck->index != 0) {
+        snprintf(text, sizeof text, "%s\n[-]stuck: this node %s; see docs/run/recovery.md", lines,
+                 stuck->text);
+    }
+    http_respond_text(r, code, stuck->index != 0 ? text : lines);
+}
+
 void ready_api_readyz(void *ctx, struct http_request *r)
 {
     struct api *api = ctx;
     struct replica_status status;
-    char text[ERROR_TEXT_MAX + 100] = READY_NODE "\n";
+    char text[LINES_MAX] = READY_NODE "\n";
 
     if (params_flag(r, "noleader")) {
         http_respond_text(r, 200, READY_NODE);
@@ -143,7 +156,7 @@ void ready_api_readyz(void *ctx, struct http_request *r)
     }
     replica_status(api->config.replica, &status);
     if (put_trouble(&status, text + strlen(text), sizeof text - strlen(text))) {
-        http_respond_text(r, 503, text);
+        respond(r, 503, text, &status.stuck);
     } else if (params_flag(r, "sync")) {
         sync(api, r);
     } else {
@@ -151,6 +164,6 @@ void ready_api_readyz(void *ctx, struct http_request *r)
          * ready: it reads, votes and forwards, and a restart would not help. */
         snprintf(text, sizeof text, READY_ALL "%s%s%s", status.disk_full ? DISK_FULL : "",
                  status.disk_slow ? DISK_SLOW : "", status.dispute.open ? DISPUTED : "");
-        http_respond_text(r, 200, text);
+        respond(r, 200, text, &status.stuck);
     }
 }

@@ -253,6 +253,12 @@ static void put_quorate(struct json *j, const struct api *api, const struct repl
     if (status->waits[0] != '\0') {
         js_put_string(j, "waits", status->waits);
     }
+    if (status->stuck.index != 0) {
+        js_put_object(j, "stuck_entry");
+        js_put_unsigned(j, "index", status->stuck.index);
+        js_put_string(j, "trouble", status->stuck.text);
+        js_end_object(j);
+    }
     js_put_bool(j, "fenced", status->fenced);
     if (status->fenced) {
         js_put_object(j, "fence");

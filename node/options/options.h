@@ -115,12 +115,12 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
       "The default is about 20 s of work, and grows with the database. After the first start, use [`PRAGMA " \
       "cluster_sql_instructions`](../use/sql.md#the-limit-of-instructions).")                                \
     X(write_time_max, "write-time-max", OPTION_TIME, "0", 0, INT64_C(31) * 86400000,                         \
-      "time that a write may take when the leader tries it; 0: half of the request's time limit",            \
+      "time that a write may take at the leader; 0: half of the request's time limit",                       \
       "See [the limits of a request without one](../use/large-tables.md#limits).")                           \
     X(write_memory_max, "write-memory-max", OPTION_SIZE, "512M", 1 << 20, INT64_C(1) << 50,                  \
-      "memory that a write may need when the leader tries it", "Lower it on a machine with little memory.")  \
+      "memory that a write may need", "The default is at most a third of the memory of the smallest voter.") \
     X(write_disk_max, "write-disk-max", OPTION_SIZE, "0", 0, INT64_C(1) << 50,                               \
-      "bytes that a write may put on the disk when the leader tries it; 0: all that are free", "")           \
+      "bytes that a write may put on the disk; 0: all that are free", "")                                    \
     X(transactions, "transactions", OPTION_TEXT, "exclusive", 1, 16,                                         \
       "what a plain BEGIN opens: exclusive, deferred or concurrent",                                         \
       "See [which to take](../use/transaction-modes.md). Set it on every node.")                             \

@@ -11,6 +11,7 @@
 #include "cluster/directory/members.h"
 #include "cluster/directory/restoring.h"
 #include "env/address.h"
+#include "env/machine_memory.h"
 
 enum {
     HEARTBEATS_PER_ELECTION_MIN = 2,
@@ -408,6 +409,7 @@ static int make(const struct options *o, struct settings *s, struct error *e)
     s->replica.instructions_max = chosen_number(o, OPTION_sql_instructions);
     s->replica.write_time_max_ms = (uint64_t)options_number(o, OPTION_write_time_max);
     s->replica.write_memory_max = chosen_number(o, OPTION_write_memory_max);
+    s->replica.memory_bytes = machine_memory_bytes();
     s->replica.write_disk_max = (uint64_t)options_number(o, OPTION_write_disk_max);
     s->replica.transactions = begins_named(options_text(o, OPTION_transactions));
     s->replica.concurrent_max = concurrent_max();

@@ -1,5 +1,5 @@
-/* store_types: the configuration of a store, and the types that describe its state, its entries and its
- * trials. The writer and the readers share them. */
+/* store_types: the configuration of a store, and the types that describe its state, its entries and the
+ * limits of writes. The writer and the readers share them. */
 #ifndef QUORATE_STORAGE_COMMAND_STORE_TYPES_H
 #define QUORATE_STORAGE_COMMAND_STORE_TYPES_H
 
@@ -66,7 +66,17 @@ struct store_config {
     void (*say)(void *ctx, const char *line); /* logs `event key=value ...` while the store is opened, and
                                                  later from any thread; may be NULL */
     void *say_ctx;
+    /* Called when the writer begins to apply the entry INDEX, and with 0 when it is in none; may be NULL. */
+    void (*entering)(void *ctx, uint64_t index);
+    void *entering_ctx;
 };
+
+static inline void store_note_entry(const struct store_config *config, uint64_t index)
+{
+    if (config->entering != NULL) {
+        config->entering(config->entering_ctx, index);
+    }
+}
 
 /* Returns the time of CONFIG's clock, or 0 if it has none. */
 static inline uint64_t store_now_ns(const struct store_config *config)
@@ -78,6 +88,7 @@ static inline uint64_t store_now_ns(const struct store_config *config)
 struct store_shared {
     atomic_bool is_cancelled;          /* store_cancel_scans() */
     atomic_bool ends;                  /* store_end_reads() */
+    atomic_bool interrupts;            /* store_interrupt_entry() */
     atomic_bool saves_room;            /* store_save_room() */
     atomic_bool audits;                /* true if the audit is on */
     _Atomic uint64_t wal_bytes;        /* of the WAL, as of the last commit or checkpoint */
@@ -112,6 +123,7 @@ struct store_entry {
     bool is_long;                /* as in struct batch */
     size_t results, results_len; /* in the buffer that all share */
     struct store_position after;
+    uint64_t elapsed_ns; /* of running it */
 };
 /* What a scan of the whole content found. */
 enum { STORE_CHECK_NAMES_MAX = 256 };
@@ -132,37 +144,73 @@ struct store_recount {
     char tables[STORE_CHECK_NAMES_MAX]; /* the tables that were wrong; as in struct store_check */
 };
 
-/* The limits of a trial, in which the leader runs a write before it goes into the log. */
-struct trial_limits {
-    uint64_t time_ms;        /* the time that the write sees, Unix ms */
+/* The limits within which the leader runs a write that is not in the log yet. */
+struct write_limits {
     uint64_t elapsed_ns;     /* how long it may run */
-    uint64_t instructions;   /* store_instructions_max(); 0: the limit of an entry that carries none */
     uint64_t memory;         /* bytes that SQLite may need besides what it has */
     uint64_t bytes;          /* to the WAL and to temporary files */
-    bool always;             /* run it also if it is bounded */
-    bool may_skip;           /* do not run it if it only changes the schema, and ends by itself */
-    bool exact;              /* count also what would only be written at the commit */
-    bool saves;              /* run it with BATCH_SAVES, if the command version has that */
-    struct buf *results;     /* gets the command's result; may be NULL */
-    const atomic_bool *ends; /* stops it at any time; kept until the return */
+    const atomic_bool *ends; /* stops it at any time; may be NULL */
     atomic_uint *running;    /* gets the position of each string of SQL when that begins; may be NULL */
 };
 
+struct write_cost {
+    /* Q_OK unless the write is refused. Q_SQL: the statement is to blame; else this node, or a client that
+     * has left. */
+    struct error why;
+    bool too_long; /* true if it has reached its time limit */
+    uint64_t instructions, bytes, elapsed_ns;
+};
+
+/* The position of the work that an entry does besides its commands. */
+#define HEAD_NO_COMMAND UINT32_MAX
+
+/* The limits of an entry at the head. Its header has that of instructions. */
+struct head_limits {
+    /* The memory is for each command, and the bytes are for all together. The time is for the work besides
+     * the commands. */
+    struct write_limits write;
+    const uint64_t *command_ns; /* the time of each command; NULL: as in WRITE */
+    uint64_t room;              /* bytes that the disk has for the entry's pages, in all copies */
+    bool has_no_client;         /* true if its commands do nothing, and only its header matters */
+    atomic_uint *position;      /* gets that of each command when it begins; may be NULL */
+};
+
+enum head_end {
+    HEAD_PENDING, /* it has run, and the next entry can run behind it */
+    HEAD_PASSED,  /* it has run, but its pages were not kept: the next entry waits until it is applied */
+    /* After the other ends it must not go into the log. */
+    HEAD_REFUSED,        /* it has passed a limit */
+    HEAD_NOT_ALONE,      /* a command rolls the whole transaction back, and needs an entry of its own */
+    HEAD_TOO_EARLY,      /* the entry before it is neither pending nor applied */
+    HEAD_CHANGES_SQLITE, /* its header changes the SQLite, so an entry without a client must come first */
+};
+
+struct head_outcome {
+    enum head_end end;
+    uint32_t position;      /* REFUSED, NOT_ALONE: of the command that is to blame, or HEAD_NO_COMMAND */
+    struct write_cost cost; /* REFUSED: the time is that of the command */
+};
+
+/* The limits of a trial, which runs one long write beside the writer and rolls it back. */
+struct trial_limits {
+    struct write_limits write;
+    uint64_t time_ms;      /* the time that the write sees, Unix ms */
+    uint64_t instructions; /* store_instructions_max(); 0: the limit of an entry that carries none */
+    bool may_skip;         /* do not run a plain change of the schema (plain_change.h) */
+    bool exact;            /* count also what would only be written at the commit */
+    bool saves;            /* run it with BATCH_SAVES, if the command version has that */
+    struct buf *results;   /* gets the command's result; may be NULL */
+};
+
 enum trial_end {
-    TRIAL_BOUNDED, /* it is known to be cheap (bounded.h) and was not run */
-    TRIAL_SKIPPED, /* with MAY_SKIP: it was not run, and its cost is an estimate */
+    TRIAL_SKIPPED, /* with MAY_SKIP: it was not run */
     TRIAL_PASSED,  /* it ran, with any result, and was rolled back */
-    TRIAL_REFUSED, /* it exceeded a limit, which WHY names: it must not go into the log */
+    TRIAL_REFUSED, /* it exceeded a limit */
 };
 
 struct trial {
     enum trial_end end;
-    struct error why; /* Q_SQL: the statement is to blame; else this node, or a client that has left */
-    uint64_t instructions, bytes, elapsed_ns;
-    size_t result, result_len; /* PASSED: in the results */
-    bool too_long;             /* REFUSED: it reached its time limit */
-    bool rolls_back; /* it ended the whole transaction, as ON CONFLICT ROLLBACK does; in an entry with other
-                        commands it would make those run again */
+    struct write_cost cost;
 };
 
 #endif

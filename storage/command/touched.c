@@ -53,6 +53,22 @@ void touched_set(struct touched *t, const char *name, uint64_t index)
     atomic_store(&t->index[name != NULL ? slot_of(name) : SCHEMA_SLOT], index);
 }
 
+void touched_slots_add(struct touched_slots *slots, const char *name)
+{
+    uint16_t slot = slot_of(name);
+
+    slots->bits[slot / 64] |= UINT64_C(1) << slot % 64;
+}
+
+void touched_set_each(struct touched *t, const struct touched_slots *slots, uint64_t index)
+{
+    for (unsigned i = 0; i < TOUCHED_SLOTS / 64; i++) {
+        for (uint64_t bits = slots->bits[i]; bits != 0; bits &= bits - 1) {
+            atomic_store(&t->index[64 * i + (unsigned)__builtin_ctzll(bits)], index);
+        }
+    }
+}
+
 void touched_set_all(struct touched *t, uint64_t index)
 {
     for (unsigned i = 0; i < TOUCHED_SLOTS; i++) {

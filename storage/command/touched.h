@@ -22,6 +22,13 @@ struct touched {
     _Atomic uint64_t index[TOUCHED_SLOTS];
 };
 
+/* The tables that one commit has changed. It starts zeroed. */
+struct touched_slots {
+    uint64_t bits[TOUCHED_SLOTS / 64];
+};
+
+void touched_slots_add(struct touched_slots *slots, const char *name);
+
 void touched_init_tables(struct touched_tables *t);
 void touched_add_table(struct touched_tables *t, const char *name);
 void touched_add_tables(struct touched_tables *t, const struct touched_tables *more);
@@ -29,6 +36,8 @@ void touched_add_tables(struct touched_tables *t, const struct touched_tables *m
 /* Records that entry INDEX has changed table NAME, or the schema if NAME is NULL. Call before INDEX is
  * reported as applied. */
 void touched_set(struct touched *t, const char *name, uint64_t index);
+/* The same for each of SLOTS. */
+void touched_set_each(struct touched *t, const struct touched_slots *slots, uint64_t index);
 /* Records that the whole content was replaced at INDEX. */
 void touched_set_all(struct touched *t, uint64_t index);
 /* True if an entry after INDEX may have changed one of TABLES. Any thread. */

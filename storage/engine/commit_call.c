@@ -24,18 +24,6 @@ static bool is_called_for_answer(const struct stores_procedure *p)
     return found;
 }
 
-bool commit_call_is_heavy(struct cursor sql)
-{
-    const char *at = (const char *)sql.p;
-    struct token_statement statement;
-    struct call_statement call;
-
-    return token_next_statement(&at, (const char *)sql.end, &statement) &&
-           call_statement_read(&statement, &call) &&
-           token_is_one_of(&(struct token){.kind = TOKEN_WORD, .p = call.name, .n = call.name_len},
-                           "changes.enable kv.patch rule.add");
-}
-
 int commit_call_check(struct cursor sql, uint8_t command_version, struct error *e)
 {
     const char *at = (const char *)sql.p;

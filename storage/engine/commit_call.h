@@ -9,7 +9,5 @@
 /* Checks SQL, which is a STEP_CALL, for an entry of COMMAND_VERSION. Errors: Q_SQL, with the reason and an
  * alternative. */
 int commit_call_check(struct cursor sql, uint8_t command_version, struct error *e);
-/* True if the call in SQL may take long in few instructions, so that its COMMIT needs a trial. */
-bool commit_call_is_heavy(struct cursor sql);
 
 #endif

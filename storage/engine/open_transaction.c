@@ -19,7 +19,6 @@ enum {
     SAVEPOINTS_MAX = 10000,
     RESULT_LEAST = 4096,       /* bytes: room for an error */
     CALL_INSTRUCTIONS = 20000, /* expected cost of a call */
-    FEEDS_NS = 50 * MS,        /* see look_for_feeds() */
     CHEAP_NS = 20 * MS,        /* up to this cost, a trail is replayed for a checkpoint, a lock or the head */
     BRIEF_NS = 25 * MS,        /* time that a transaction without the turn may occupy a shared thread */
     LONG_READ_NS = 2 * MS,     /* the tables of a longer read are recorded, so that a replay can skip it */
@@ -60,11 +59,9 @@ struct open_transaction {
     uint32_t numbers;     /* statements that have run */
     uint64_t elapsed_ns;  /* of all of them */
     uint64_t memory;
-    uint64_t spilled;        /* the size of its connection's temporary file */
-    uint64_t written, freed; /* bytes: to all temporary files; of the pages that it has freed */
-    enum { FEEDS_UNKNOWN, FEEDS_NONE, FEEDS_SOME } feeds; /* known after a long run with writes of rows */
-    bool has_heavy_call;                                  /* see commit_call_is_heavy() */
-    _Atomic(const uint8_t *) runs;                        /* open_transaction_statement() */
+    uint64_t spilled;              /* the size of its connection's temporary file */
+    uint64_t written, freed;       /* bytes: to all temporary files; of the pages that it has freed */
+    _Atomic(const uint8_t *) runs; /* open_transaction_statement() */
     bool is_concurrent, is_deferred;
     bool may_hold, is_long, has_violations; /* as of the end of its last run */
     bool has_written;                       /* even if the write was rolled back */
@@ -181,13 +178,10 @@ struct open_transaction_work open_transaction_work(const struct open_transaction
                                           .is_long = t->is_long,
                                           .can_move = can_move(t),
                                           .is_behind = t->is_behind,
-                                          .instructions = t->trail.cost.instructions,
                                           .elapsed_ns = t->trail.cost.elapsed_ns,
                                           .rows_affected = t->trail.cost.rows_affected,
                                           .bytes = t->trail.kept_bytes,
-                                          .memory = t->memory,
                                           .disk_bytes = DISK_COPIES * (t->memory + t->written + t->freed),
-                                          .needs_trial = t->feeds == FEEDS_SOME || t->has_heavy_call,
                                           .conflict = t->conflict};
 }
 
@@ -537,20 +531,6 @@ static int run_counting_freed(struct open_transaction *t, const struct trail_ite
     return 0;
 }
 
-/* A change feed copies rows at the COMMIT, not here. A short run cannot have changed enough to matter. */
-static int look_for_feeds(struct open_transaction *t, struct error *e)
-{
-    bool any = false;
-
-    if (t->feeds != FEEDS_UNKNOWN || is_stopped(t) || t->limits.is_late ||
-        t->elapsed_ns + (store_now_ns(t->limits.config) - t->statement_ns) < FEEDS_NS) {
-        return 0;
-    }
-    TRY(changes_follow_any(t->lease.connection->db, &any, e));
-    t->feeds = any ? FEEDS_SOME : FEEDS_NONE;
-    return 0;
-}
-
 static int run_write(struct open_transaction *t, struct trail_item *item, const struct step *step,
                      struct stream_result *ret_result, struct error *e)
 {
@@ -561,14 +541,10 @@ static int run_write(struct open_transaction *t, struct trail_item *item, const 
     c->ids.reserve = t->config.concurrent ? reserve_ids : NULL;
     c->ids.ctx = t;
     c->ids.reserved = 0;
-    bool changes_schema = step_changes_schema(step->statement.sql);
-    if (changes_schema) {
+    if (step_changes_schema(step->statement.sql)) {
         atomic_store(&t->limits.migrates, true);
     }
     int rv = run_counting_freed(t, item, step, ret_result, e);
-    if (rv == 0 && !changes_schema) {
-        rv = look_for_feeds(t, e);
-    }
     c->ids.reserve = NULL;
     if (rv == 0 && budget_exceeded(&c->budget)) {
         open_transaction_stop(t, STREAM_TOO_MANY_INSTRUCTIONS);
@@ -737,7 +713,6 @@ static int add_call(struct open_transaction *t, const struct step *step, struct 
     struct trail_item item = new_item(t, step, TRAIL_CALL);
     item.kept = t->has_written = true;
     item.cost.instructions = CALL_INSTRUCTIONS;
-    t->has_heavy_call = t->has_heavy_call || commit_call_is_heavy(step->statement.sql);
     t->ids.footprint.is_unknown = t->ids.footprint.is_unknown || may_read_tables(step->statement.sql);
     TRY(add_to_trail(t, &item, step->bytes, e));
     if (!is_stopped(t)) {

@@ -91,10 +91,8 @@ struct open_transaction_work {
     bool can_move;  /* true if it may still reach a newer snapshot before it writes */
     bool is_behind; /* true if a newer snapshot gave another answer */
     /* Totals of the kept statements. */
-    uint64_t instructions, elapsed_ns, rows_affected, bytes;
-    uint64_t memory;        /* bytes of the pages that it has read or changed */
+    uint64_t elapsed_ns, rows_affected, bytes;
     uint64_t disk_bytes;    /* an estimate of what its COMMIT writes, in all copies */
-    bool needs_trial;       /* true if change feeds or calls may make the COMMIT cost far more */
     struct cursor conflict; /* the SQL whose answer changed, borrowed; empty if not known */
 };
 struct open_transaction_work open_transaction_work(const struct open_transaction *t);

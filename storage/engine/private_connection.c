@@ -50,6 +50,7 @@ void private_connection_free(struct private_connection *c)
         transaction_abandon(&c->transaction, NULL);
     }
     kept_statements_clear(&c->kept);
+    shadow_guard_close(&c->shadows);
     given_ids_close(&c->ids);
     footprint_finder_close(&c->finder);
     EVP_MD_CTX_free(c->hash);
@@ -230,11 +231,13 @@ int private_connection_run(struct private_connection *c, const struct command *c
     }
     determinism_begin(c->determinism, record->time_ms, seed, record->number);
     if (!reads) {
+        TRY(shadow_guard_begin(&c->shadows, &c->writes, true, e));
         digest_begin_effect(c->digest);
     }
     authorizer_as_reader(authorizer, reads);
     private_vfs_watch(c->vfs, reads ? interrupt_if_over : NULL, c);
     int rv = sql_run(reads ? &c->reads : &c->writes, command, 0, result, e);
+    shadow_guard_end(&c->shadows, &c->writes, NULL);
     private_vfs_watch(c->vfs, NULL, NULL);
     authorizer_as_reader(authorizer, false);
     authorizer_trust(authorizer, true);

@@ -12,6 +12,7 @@
 #include "storage/engine/pin.h"
 #include "storage/engine/store_names.h"
 #include "storage/execute/read_tables.h"
+#include "storage/execute/shadow_guard.h"
 #include "storage/execute/sql.h"
 
 enum { PRIVATE_HASH_BYTES = 16 };
@@ -43,6 +44,7 @@ struct private_connection {
     struct kept_statements kept;
     struct evp_md_ctx_st *hash;
     struct evp_md_st *sha256;
+    struct shadow_guard shadows;
     struct sql writes, reads;
 };
 

@@ -20,7 +20,7 @@ struct private_pool {
     const struct connection_place *place;
     struct gate *writing;
     struct reads *reads;
-    const struct store_shared *shared;
+    struct store_shared *shared;
     const struct store_position *position; /* this and the next are read with WRITING held exclusively */
     bool has_database;
 

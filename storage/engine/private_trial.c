@@ -1,13 +1,9 @@
 #include "storage/engine/private_trial.h"
 
-#include <stdlib.h>
-
 #include "storage/engine/writer.h"
 #include "storage/sqlite/private_vfs.h"
 
-/* A writer publishes its state in SHARED, so the second writer has one of its own. */
 struct second_writer {
-    struct store_shared shared;
     struct connection_place place;
     struct private_vfs *vfs;
     struct writer *writer;
@@ -16,13 +12,11 @@ struct second_writer {
 static int open_second(struct second_writer *s, const struct private_pool *pool, const struct pin *pin,
                        struct error *e)
 {
-    s->shared.row_ids = pool->shared->row_ids;
-    s->shared.saves_room = atomic_load(&pool->shared->saves_room);
     TRY(private_vfs_new(pool->place->vfs, &s->vfs, e));
     TRY(private_vfs_show(s->vfs, &pin->wal_index, e));
     s->place = *pool->place;
     s->place.vfs = private_vfs_name(s->vfs);
-    return writer_new_for_trials(pool->config, &s->place, &s->shared, &s->writer, e);
+    return writer_new_beside(pool->config, &s->place, pool->shared, WRITER_OF_TRIAL, &s->writer, e);
 }
 
 static int try_on_pin(const struct private_pool *pool, const struct pin *pin,
@@ -30,18 +24,14 @@ static int try_on_pin(const struct private_pool *pool, const struct pin *pin,
                       struct error *e)
 {
     WITH_SQLITE(pin->sqlite);
-    struct second_writer *s = calloc(1, sizeof *s);
+    struct second_writer s = {.writer = NULL};
+    int rv = open_second(&s, pool, pin, e);
 
-    if (s == NULL) {
-        return error_set(e, Q_NOMEM, "out of memory for a trial");
-    }
-    int rv = open_second(s, pool, pin, e);
     if (rv == 0) {
-        rv = writer_try(s->writer, limits, command.p, cursor_left(&command), ret_trial, e);
+        rv = writer_try(s.writer, limits, command.p, cursor_left(&command), ret_trial, e);
     }
-    writer_free(s->writer);
-    private_vfs_free(s->vfs);
-    free(s);
+    writer_free(s.writer);
+    private_vfs_free(s.vfs);
     return rv;
 }
 
@@ -66,7 +56,7 @@ int private_trial_run(struct private_pool *pool, const struct trial_limits *limi
     }
     if (rv != 0) {
         *ret_trial = (struct trial){.end = TRIAL_REFUSED};
-        error_set(&ret_trial->why, e->code, "%s: nothing was done", e->text);
+        error_set(&ret_trial->cost.why, e->code, "%s: nothing was done", e->text);
     }
     return 0;
 }

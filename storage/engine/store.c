@@ -10,6 +10,7 @@
 
 #include "base/object.h"
 #include "storage/command/instruction_limit.h"
+#include "storage/engine/ahead.h"
 #include "storage/engine/checkpoint.h"
 #include "storage/engine/gate.h"
 #include "storage/engine/private_pool.h"
@@ -89,8 +90,10 @@ struct store {
     struct vfs_layer *loaded_temps, *loaded_pages; /* bridges to these two; NULL until they are needed */
     struct connection_place place;
 
-    /* Either all of these are open, or none is; WHY then explains why there is no database. */
+    /* At most one of these two is open: see use_writer() and use_head(). */
     struct writer *writer;
+    struct ahead *ahead;
+    /* Either all of these are open, or none is; WHY then explains why there is no database. */
     struct checkpoint *checkpoint;
     struct readers *readers;
     pthread_mutex_t caller_readers_lock;      /* held while CALLER_READERS is opened */
@@ -117,17 +120,22 @@ struct store {
     pthread_mutex_t position_lock;
     struct store_position position;
     struct store_recount recount; /* under the same lock */
+    sqlite3 *applying;            /* under the same lock: the writer's connection while it runs statements */
     struct store_shared shared;
     struct slow_list slow;
     struct metric checkpoints;
     struct histogram checkpoint_times;
 };
 
-static void publish_position(struct store *s)
+/* A writer that was opened later knows nothing of the last recount. */
+static void publish_position(struct store *s, const struct commit_news *news)
 {
     atomic_fetch_add(&s->shared.changes, 1);
     pthread_mutex_lock(&s->position_lock);
-    writer_position(s->writer, &s->position, &s->recount);
+    s->position = news->position;
+    if (news->recount.index >= s->recount.index) {
+        s->recount = news->recount;
+    }
     pthread_mutex_unlock(&s->position_lock);
     atomic_store(&s->shared.shown, s->position.index);
     bool will_be_by_client =
@@ -138,6 +146,23 @@ static void publish_position(struct store *s)
     atomic_store(
         &s->shared.instructions_max,
         instruction_limit_of(s->position.instructions, s->config.instructions_max, store_database_bytes(s)));
+}
+
+/* Publishes the last commit of the writer. */
+static void publish_commit(struct store *s)
+{
+    commit_news_publish(writer_news(s->writer), &s->shared);
+    publish_position(s, writer_news(s->writer));
+}
+
+/* The writer has opened another database, or has another SQLite. */
+static void publish_new_writer(struct store *s)
+{
+    atomic_store(&s->shared.sqlite, dispatch_current());
+    commit_news_publish_first(writer_news(s->writer), &s->shared);
+    pthread_mutex_lock(&s->position_lock);
+    s->recount = writer_news(s->writer)->recount;
+    pthread_mutex_unlock(&s->position_lock);
 }
 
 uint64_t store_instructions_max(const struct store *s)
@@ -478,16 +503,63 @@ static void keep_snapshots(struct readers *r, bool keeps)
 
 /* ---- the connections ---- */
 
+static void close_writers(struct store *s)
+{
+    WITH_SQLITE(LINKED_SQLITE);
+    ahead_free(s->ahead);
+    writer_free(s->writer);
+    s->ahead = NULL;
+    s->writer = NULL;
+}
+
+/* After this call, closing the writer leaves the database file and the WAL unchanged. */
+static void keep_wal(struct store *s)
+{
+    WITH_SQLITE(LINKED_SQLITE);
+    if (s->writer != NULL) {
+        writer_keep_wal(s->writer);
+    } else if (s->ahead != NULL) {
+        ahead_keep_wal(s->ahead);
+    }
+}
+
+/* Opens the ordinary writer, unless it is open. Pending entries are dropped. */
+static int use_writer(struct store *s, struct error *e)
+{
+    WITH_SQLITE(store_sqlite(s));
+    if (s->writer != NULL) {
+        return 0;
+    }
+    keep_wal(s);
+    close_writers(s);
+    return writer_new_beside(&s->config, &s->place, &s->shared, WRITER_APPLIES, &s->writer, e);
+}
+
+/* Replaces the ordinary writer by the head. Returns false if there is none: only the pinned SQLite can write
+ * pages. */
+static bool use_head(struct store *s)
+{
+    struct ahead *ahead = NULL;
+    struct error ignored; /* the ordinary writer meets the same failure, or does without */
+
+    if (s->ahead == NULL && build_pinned() != 0 && store_sqlite(s) == LINKED_SQLITE &&
+        ahead_new(&s->config, &s->place, &s->shared, &s->position, &ahead, &ignored) == 0) {
+        keep_wal(s);
+        close_writers(s);
+        s->ahead = ahead;
+    }
+    return s->ahead != NULL;
+}
+
 static void close_connections(struct store *s)
 {
     private_pool_disconnect(&s->transactions);
     close_readers(s->readers);
     close_readers(atomic_exchange(&s->caller_readers, NULL));
     checkpoint_free(s->checkpoint);
-    writer_free(s->writer);
     s->readers = NULL;
     s->checkpoint = NULL;
-    s->writer = NULL;
+    close_writers(s);
 }
 
 /* The file without its page_vfs. */
@@ -500,11 +572,8 @@ static struct connection_place plain_place(const struct store *s)
 static int open_checkpoint(struct store *s, struct error *e)
 {
     const struct connection_place plain = plain_place(s);
-    struct store_position at;
-    struct store_recount ignored;
 
-    writer_position(s->writer, &at, &ignored);
-    TRY(page_check_wal(&plain, at.index, e));
+    TRY(page_check_wal(&plain, writer_news(s->writer)->position.index, e));
     TRY(checkpoint_new(&s->place, &s->checkpoint, e));
     return checkpoint_settle(s->checkpoint, e);
 }
@@ -542,6 +611,7 @@ static int open_writer_and_readers(struct store *s, struct error *e)
 
     TRY(writer_take_over(&s->config, &s->place, &s->shared, s->takeover, &s->writer, e));
     s->takeover = TAKEOVER_NONE;
+    publish_new_writer(s);
     measure_takeover(s);
     TRY(open_checkpoint(s, e));
     TRY(open_readers(s, s->config.readers, TIMED_WAIT_NO_LIMIT, &s->readers, e));
@@ -555,13 +625,11 @@ static int open_once(struct store *s, struct error *e)
     int rv = open_writer_and_readers(s, e);
 
     if (rv != 0) {
-        if (s->writer != NULL) {
-            writer_keep_wal(s->writer); /* a sync that failed must not be tried again */
-        }
+        keep_wal(s); /* a sync that failed must not be tried again */
         close_connections(s);
         return rv;
     }
-    publish_position(s);
+    publish_position(s, writer_news(s->writer));
     s->transactions.has_database = true;
     return 0;
 }
@@ -654,7 +722,7 @@ int store_open(const struct store_config *config, struct store **ret_store, stru
         return (int)e->code;
     }
     s->config.keys_by_client = config->keys_by_client && s->position.time_ms == 0;
-    publish_position(s);
+    publish_position(s, writer_news(s->writer));
     *ret_store = s;
     return 0;
 }
@@ -698,15 +766,33 @@ static int check_present(const struct store *s, struct error *e)
 
 /* ---- writes ---- */
 
-static void begin_write(struct store *s)
+/* Returns a pin for a long write, or NULL. Transactions that begin meanwhile share it. If there is none, they
+ * wait. */
+static struct pin *begin_write(struct store *s, bool is_long)
 {
+    struct pin *pin = NULL;
+    struct error ignored;
+
     assert(s->magic == STORE_MAGIC);
-    gate_lock_shared(&s->writing);
+    if (!is_long) {
+        gate_lock_shared(&s->writing);
+        return NULL;
+    }
+    bool has_pin = private_pool_pin(&s->transactions, &pin, &ignored) == 0;
+    gate_lock_for_long(&s->writing);
+    return has_pin ? pin : NULL;
 }
 
-static void end_write(struct store *s)
+static void end_write(struct store *s, bool is_long, struct pin *pin)
 {
-    gate_unlock(&s->writing);
+    if (pin != NULL) {
+        private_pool_unpin(&s->transactions, pin);
+    }
+    if (is_long) {
+        gate_unlock_after_long(&s->writing);
+    } else {
+        gate_unlock(&s->writing);
+    }
 }
 
 enum which_sqlite store_sqlite(const struct store *s)
@@ -775,72 +861,135 @@ static int change_sqlite(struct store *s, uint64_t index, struct error *e)
     writer_keep_wal(s->writer);
     writer_free(s->writer);
     s->writer = next;
-    publish_position(s);
+    publish_new_writer(s);
+    publish_position(s, writer_news(s->writer));
     say_sqlite(s, index, NULL);
     return 0;
 }
 
-static int apply_some(struct store *s, struct store_entry *entries, unsigned count, struct buf *results,
-                      unsigned *ret_applied, struct error *e)
+static void set_applying(struct store *s, sqlite3 *db)
+{
+    pthread_mutex_lock(&s->position_lock);
+    s->applying = db;
+    pthread_mutex_unlock(&s->position_lock);
+}
+
+bool store_interrupt_entry(struct store *s)
+{
+    pthread_mutex_lock(&s->position_lock);
+    bool applies = s->applying != NULL;
+    if (applies) {
+        WITH_SQLITE(store_sqlite(s));
+        atomic_store(&s->shared.interrupts, true);
+        sqlite3_interrupt(s->applying);
+    }
+    pthread_mutex_unlock(&s->position_lock);
+    return applies;
+}
+
+/* An interrupted writer may be left in any state, so the next use opens another. */
+static int apply_interruptibly(struct store *s, struct store_entry *entries, unsigned count,
+                               struct buf *results, unsigned *ret_applied, struct error *e)
+{
+    set_applying(s, writer_connection(s->writer));
+    int rv = writer_apply_some(s->writer, entries, count, results, ret_applied, e);
+    set_applying(s, NULL);
+    if (rv == 0 || !atomic_load(&s->shared.interrupts)) {
+        return rv;
+    }
+    keep_wal(s);
+    close_writers(s);
+    return error_set(e, Q_CLOSED, "entry %" PRIu64 " was interrupted", entries->index);
+}
+
+/* Runs the statements of the entries. */
+static int apply_statements(struct store *s, struct store_entry *entries, unsigned count, struct buf *results,
+                            unsigned *ret_applied, struct error *e)
 {
     uint64_t began_ns = store_now_ns(&s->config);
 
-    TRY(check_present(s, e));
+    TRY(use_writer(s, e));
     count = sqlite_choice_count(store_sqlite(s), &s->position, entries, count);
     if (count == 0) {
         TRY(change_sqlite(s, entries->index, e));
         count = 1;
     }
     uint64_t wal_before = store_wal_bytes(s);
-    TRY(writer_apply_some(s->writer, entries, count, results, ret_applied, e));
+    TRY(apply_interruptibly(s, entries, count, results, ret_applied, e));
+    assert(*ret_applied > 0);
+    assert(*ret_applied <= count);
+    publish_commit(s);
     uint64_t wal = store_wal_bytes(s);
     s->unmeasured_bytes += wal >= wal_before ? wal - wal_before : wal;
     measure_takeover(s);
-    assert(*ret_applied > 0);
-    assert(*ret_applied <= count);
     uint64_t each_ns = (store_now_ns(&s->config) - began_ns) / *ret_applied;
-    for (const struct store_entry *at = entries; at < entries + *ret_applied; at++) {
-        slow_record_write(
-            &s->slow, each_ns, at->index, cursor_of(at->p, at->n),
-            cursor_of(at->results_len > 0 ? results->data + at->results : NULL, at->results_len));
+    for (unsigned i = 0; i < *ret_applied; i++) {
+        entries[i].elapsed_ns = each_ns;
     }
-    /* The position is published before the gate is released. A checkpoint reads it with the gate held, and
-     * must not pair an old index with a WAL that has newer commits. */
-    publish_position(s);
     return 0;
 }
 
-/* Transactions that begin meanwhile share the pin. If there is none, they wait. */
-static int apply_long(struct store *s, struct store_entry *entry, struct buf *results, unsigned *ret_applied,
-                      struct error *e)
+static bool is_damage(int rv)
 {
-    struct pin *pin = NULL;
-    struct error ignored;
-    bool has_pin = private_pool_pin(&s->transactions, &pin, &ignored) == 0;
+    return rv == Q_IO || rv == Q_CORRUPT;
+}
 
-    gate_lock_for_long(&s->writing);
-    uint64_t wal_before = store_wal_bytes(s);
-    int rv = apply_some(s, entry, 1, results, ret_applied, e);
-    if (store_wal_bytes(s) >= wal_before + s->config.checkpoint_bytes) {
-        atomic_fetch_add(&s->large_bytes, store_wal_bytes(s) - wal_before);
+/* Stores the pages of the leading entries that are pending. *RET_APPLIED is 0 if there are none, or after a
+ * lack of room or memory: the statements may need less. */
+static int apply_pages(struct store *s, struct store_entry *entries, unsigned count, struct buf *results,
+                       unsigned *ret_applied, struct error *e)
+{
+    const struct commit_news *news = NULL;
+
+    *ret_applied = s->ahead != NULL ? ahead_count(s->ahead, entries, count) : 0;
+    if (*ret_applied == 0) {
+        return 0;
     }
-    if (has_pin) {
-        private_pool_unpin(&s->transactions, pin);
+    int rv = ahead_store(s->ahead, entries, *ret_applied, results, &news, e);
+    if (rv == 0) {
+        publish_position(s, news);
+        return 0;
     }
-    gate_unlock_after_long(&s->writing);
-    return rv;
+    *ret_applied = 0;
+    keep_wal(s);
+    close_writers(s);
+    return is_damage(rv) ? error_wrap(e, "entry %" PRIu64, entries->index) : 0;
+}
+
+/* The position is published before the gate is released. A checkpoint reads it with the gate held, and must
+ * not pair an old index with a WAL that has newer commits. */
+static int apply_some(struct store *s, struct store_entry *entries, unsigned count, struct buf *results,
+                      unsigned *ret_applied, struct error *e)
+{
+    TRY(check_present(s, e));
+    TRY(apply_pages(s, entries, count, results, ret_applied, e));
+    if (*ret_applied == 0) {
+        TRY(apply_statements(s, entries, count, results, ret_applied, e));
+    }
+    for (const struct store_entry *at = entries; at < entries + *ret_applied; at++) {
+        slow_record_write(
+            &s->slow, at->elapsed_ns, at->index, cursor_of(at->p, at->n),
+            cursor_of(at->results_len > 0 ? results->data + at->results : NULL, at->results_len));
+    }
+    return 0;
 }
 
 int store_apply_some(struct store *s, struct store_entry *entries, unsigned count, struct buf *results,
                      unsigned *ret_applied, struct error *e)
 {
     assert(count > 0);
-    if (entries->is_long) {
-        return apply_long(s, entries, results, ret_applied, e);
+    struct pin *pin = begin_write(s, entries->is_long);
+    uint64_t wal_before = store_wal_bytes(s);
+
+    store_note_entry(&s->config, entries->index);
+    int rv = apply_some(s, entries, entries->is_long ? 1 : count, results, ret_applied, e);
+    if (rv != Q_NOMEM) { /* the node dies in that entry */
+        store_note_entry(&s->config, 0);
     }
-    begin_write(s);
-    int rv = apply_some(s, entries, count, results, ret_applied, e);
-    end_write(s);
+    if (entries->is_long && store_wal_bytes(s) >= wal_before + s->config.checkpoint_bytes) {
+        atomic_fetch_add(&s->large_bytes, store_wal_bytes(s) - wal_before);
+    }
+    end_write(s, entries->is_long, pin);
     return rv;
 }
 
@@ -853,20 +1002,76 @@ int store_apply(struct store *s, uint64_t index, uint64_t term, const void *p, s
     return store_apply_some(s, &entry, 1, results, &applied, e);
 }
 
-int store_try(struct store *s, const struct trial_limits *limits, const void *command, size_t n,
-              struct trial *ret_trial, struct error *e)
+/* Without a head, the ordinary writer runs the entry and rolls it back. */
+static int run_and_take_back(struct store *s, const struct store_entry *entry,
+                             const struct head_limits *limits, struct head_outcome *ret_outcome,
+                             struct error *e)
 {
-    begin_write(s);
-    int rv = check_present(s, e);
-    if (rv == 0) {
-        rv = writer_try(s->writer, limits, command, n, ret_trial, e);
+    struct buf results = {.max = SIZE_MAX / 2};
+
+    TRY(use_writer(s, e));
+    int rv = writer_run_ahead(s->writer, entry, limits, &results, ret_outcome, e);
+    buf_close(&results);
+    if (writer_is_spoiled(s->writer)) {
+        keep_wal(s);
+        close_writers(s);
     }
-    end_write(s);
     return rv;
 }
 
-int store_try_aside(struct store *s, const struct trial_limits *limits, const void *command, size_t n,
-                    struct trial *ret_trial, struct error *e)
+static int run_ahead(struct store *s, const struct store_entry *entry, const struct head_limits *limits,
+                     struct head_outcome *ret_outcome, struct error *e)
+{
+    TRY(check_present(s, e));
+    if (s->ahead != NULL) {
+        ahead_drop(s->ahead, entry->index);
+    }
+    const struct store_position *before = s->ahead != NULL ? ahead_position(s->ahead) : &s->position;
+    bool changes_sqlite = sqlite_choice_count(store_sqlite(s), before, entry, 1) == 0;
+
+    if (entry->index != before->index + 1) {
+        ret_outcome->end = HEAD_TOO_EARLY;
+        return 0;
+    }
+    if (changes_sqlite && !limits->has_no_client) {
+        ret_outcome->end = HEAD_CHANGES_SQLITE;
+        return 0;
+    }
+    return !changes_sqlite && use_head(s) ? ahead_run(s->ahead, entry, limits, ret_outcome, e)
+                                          : run_and_take_back(s, entry, limits, ret_outcome, e);
+}
+
+int store_run_ahead(struct store *s, const struct store_entry *entry, const struct head_limits *limits,
+                    struct head_outcome *ret_outcome, struct error *e)
+{
+    struct pin *pin = begin_write(s, entry->is_long);
+    struct write_cost *cost = &ret_outcome->cost;
+
+    cost->why.code = Q_OK;
+    cost->too_long = false;
+    cost->instructions = cost->bytes = cost->elapsed_ns = 0;
+    ret_outcome->position = HEAD_NO_COMMAND;
+    int rv = run_ahead(s, entry, limits, ret_outcome, e);
+    end_write(s, entry->is_long, pin);
+    if (rv == 0 || is_damage(rv)) {
+        return rv;
+    }
+    ret_outcome->end = HEAD_REFUSED;
+    error_set(&cost->why, e->code, "%s: nothing was done", e->text);
+    return 0;
+}
+
+void store_drop_ahead(struct store *s, uint64_t index)
+{
+    begin_write(s, false);
+    if (s->ahead != NULL) {
+        ahead_drop(s->ahead, index);
+    }
+    end_write(s, false, NULL);
+}
+
+int store_try(struct store *s, const struct trial_limits *limits, const void *command, size_t n,
+              struct trial *ret_trial, struct error *e)
 {
     return private_trial_run(&s->transactions, limits, command, n, ret_trial, e);
 }
@@ -1532,8 +1737,8 @@ int store_open_beside(const struct store *s, const char *path, struct store **re
 static int swap_exclusively(struct store *s, int (*swap)(void *ctx, struct error *e), void *ctx,
                             struct error *e)
 {
-    if (s->writer != NULL) {
-        writer_keep_wal(s->writer);
+    keep_wal(s);
+    if (s->checkpoint != NULL) {
         checkpoint_keep_wal(s->checkpoint);
     }
     close_connections(s);
@@ -1567,15 +1772,17 @@ int store_swap(struct store *s, unsigned wait_ms, int (*swap)(void *ctx, struct 
 
 int store_leave_cluster(struct store *s, struct error *e)
 {
+    TRY(use_writer(s, e));
     TRY(writer_leave_cluster(s->writer, e));
-    publish_position(s);
+    publish_commit(s);
     return 0;
 }
 
 int store_recount_all(struct store *s, struct store_recount *ret_recount, struct error *e)
 {
+    TRY(use_writer(s, e));
     TRY(writer_change_outside_entry(s->writer, NULL, e));
-    publish_position(s);
+    publish_commit(s);
     store_last_recount(s, ret_recount);
     return 0;
 }
@@ -1583,19 +1790,22 @@ int store_recount_all(struct store *s, struct store_recount *ret_recount, struct
 int store_verify(struct store *s, struct error *e)
 {
     TRY(check_present(s, e));
+    TRY(use_writer(s, e));
     return writer_verify(s->writer, e);
 }
 
 int store_forget_keys(struct store *s, struct error *e)
 {
+    TRY(use_writer(s, e));
     TRY(writer_forget_keys(s->writer, e));
-    publish_position(s);
+    publish_commit(s);
     return 0;
 }
 
 int store_forget_instructions(struct store *s, struct error *e)
 {
+    TRY(use_writer(s, e));
     TRY(writer_forget_instructions(s->writer, e));
-    publish_position(s);
+    publish_commit(s);
     return 0;
 }

@@ -8,10 +8,10 @@
  * The struct error argument is never NULL. Any function may fail because of this node's disk, memory or
  * database; the comments name only further errors.
  *
- * Threads: store_apply(), store_try() and store_verify() on the apply thread, one at a time; functions that
- * read on any thread that may wait for a free reader, many at a time; store_checkpoint(), store_sync_wal(),
- * store_trim_wal(), store_hold() and store_swap() on the worker thread, one at a time; store_release() and
- * functions without a struct error on any thread. */
+ * Threads: store_apply(), store_run_ahead() and store_verify() on the apply thread, one at a time; functions
+ * that read on any thread that may wait for a free reader, many at a time; store_checkpoint(),
+ * store_sync_wal(), store_trim_wal(), store_hold() and store_swap() on the worker thread, one at a time;
+ * store_release() and functions without a struct error on any thread. */
 #ifndef QUORATE_STORAGE_ENGINE_STORE_H
 #define QUORATE_STORAGE_ENGINE_STORE_H
 
@@ -64,16 +64,24 @@ int store_apply(struct store *s, uint64_t index, uint64_t term, const void *p, s
  * each entry. Errors: as store_apply(), for the first entry. */
 int store_apply_some(struct store *s, struct store_entry *entries, unsigned count, struct buf *results,
                      unsigned *ret_applied, struct error *e);
+/* For a node that stops: makes the entry that is being applied fail with Q_CLOSED and change nothing, like
+ * all later ones. Repeat the call until it returns false, which means that no statement runs. Any thread. */
+bool store_interrupt_entry(struct store *s);
 
-/* Runs a command as if it were the next entry and rolls it back, to decide whether it may go into the log.
- * Only for SQL commands and LOAD_RUN; the cost of the others is bounded. A lack of memory or of disk space is
- * a refusal, too. Errors: Q_CORRUPT, Q_IO. */
+/* For the leader: runs ENTRY within LIMITS, on the state that the entries before it leave. Those must be
+ * applied or pending. No reader sees its effects, and the database has none of them. If the same entry is
+ * applied later, the store may use its pages and results instead of running it again. Pending entries from
+ * its index on are dropped. A lack of memory or of disk space is a refusal. Errors: Q_CORRUPT, Q_IO. */
+int store_run_ahead(struct store *s, const struct store_entry *entry, const struct head_limits *limits,
+                    struct head_outcome *ret_outcome, struct error *e);
+/* Frees the pending entries from INDEX on, which will not reach the log. */
+void store_drop_ahead(struct store *s, uint64_t index);
+
+/* Runs a command on a private snapshot, as if it were the next entry, and rolls it back. Any thread; entries
+ * are applied meanwhile. Errors: Q_CORRUPT a page fails its checksum. Other failures are refusals. */
 int store_try(struct store *s, const struct trial_limits *limits, const void *command, size_t n,
               struct trial *ret_trial, struct error *e);
-/* As store_try(), on a private snapshot and on any thread. Entries are applied meanwhile. */
-int store_try_aside(struct store *s, const struct trial_limits *limits, const void *command, size_t n,
-                    struct trial *ret_trial, struct error *e);
-/* Changes with each change of the schema; earlier verdicts of TRIAL_BOUNDED are then void. */
+/* Changes with each change of the schema or of a procedure. */
 uint64_t store_schema_version(const struct store *s);
 /* Returns the foreign key default for the next entry; never KEYS_AS_OPTION. Any thread. */
 enum foreign_keys_default store_foreign_keys(const struct store *s);
@@ -182,7 +190,7 @@ void store_watch_pages(struct store *s, void (*watch)(void *ctx, uint64_t offset
  *
  * After success, position and answers are those of the new database, whose index may be lower. After an error
  * of SWAP or of opening there is no database: every call returns Q_CORRUPT, and the caller stops the process
- * or swaps again. Q_BUSY: nothing was done, because a read or a trial lasted longer than WAIT_MS. With
+ * or swaps again. Q_BUSY: nothing was done, because a read or a write lasted longer than WAIT_MS. With
  * TIMED_WAIT_NO_LIMIT, store_check(), store_dump() and store_vacuum() are stopped with Q_TIMEOUT instead. */
 int store_swap(struct store *s, unsigned wait_ms, int (*swap)(void *ctx, struct error *e), void *ctx,
                struct error *e);

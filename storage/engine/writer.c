@@ -10,12 +10,13 @@
 #include "storage/command/parts.h"
 #include "storage/command/result.h"
 #include "storage/command/stream.h"
+#include "storage/engine/write_watch.h"
 #include "storage/engine/writer_ids.h"
 #include "storage/execute/audit.h"
-#include "storage/execute/bounded.h"
 #include "storage/execute/idempotency.h"
 #include "storage/execute/member_table.h"
-#include "storage/execute/schema_cost.h"
+#include "storage/execute/plain_change.h"
+#include "storage/execute/shadow_guard.h"
 #include "storage/execute/sql_inspect.h"
 #include "storage/execute/stream_settings.h"
 #include "storage/functions/functions.h"
@@ -25,13 +26,10 @@
 #include "storage/integrity/trigram_indexes.h"
 #include "storage/sqlite/foreign_keys.h"
 #include "storage/sqlite/journal_vfs.h"
-#include "storage/sqlite/memory_watch.h"
 #include "storage/sqlite/page_sum.h"
-#include "storage/sqlite/read_stop.h"
 #include "storage/sqlite/statement.h"
+#include "storage/sqlite/wal_chain.h"
 #include "storage/sqlite/wal_index.h"
-#include "storage/sqlite/wal_sums.h"
-#include "storage/sqlite/write_quota.h"
 #include "storage/stores/due_times.h"
 #include "storage/stores/kv.h"
 #include "storage/transfer/computed_rows.h"
@@ -44,11 +42,12 @@ struct writer {
     OBJECT_MAGIC;
     struct store_shared *shared;
     enum which_sqlite sqlite;
-    int64_t published_schema; /* schema version last published in SHARED->touched */
-    int64_t wal_frames;       /* in use, as of the last commit; 0: none since it was opened */
+    enum writer_role role;
     bool saving_room;
-    bool is_long;    /* true while the only command of a long entry runs, or a long trial */
-    bool only_tries; /* writer_new_for_trials() */
+    bool is_long;       /* true while the only command of a long entry runs, or a trial */
+    bool takes_back;    /* true while a write runs that is rolled back in any case */
+    bool is_before_log; /* true while a write runs at the head, or in a trial */
+    bool is_spoiled;
     uint8_t command_version_max;
     struct determinism *determinism;
     struct journal_vfs *journal;   /* below the VFS of DETERMINISM */
@@ -62,6 +61,7 @@ struct writer {
     struct sql sql;
     struct procedures procedures; /* used by SQL */
     struct kept_statements kept;
+    struct shadow_guard shadows;
     struct given_ids ids;
     struct writer_ids noted_ids;
     struct kv kv;
@@ -77,32 +77,25 @@ struct writer {
         undone; /* of one long entry: the result of its command if that was taken back; see run_or_recall() */
     struct buf recounted;      /* of one entry: tables whose kept sum was wrong */
     bool has_recounted, asked; /* tables were recounted; a command asked for that */
-    struct store_recount last_recount;
+    struct commit_news news;
+    int64_t schema_of_news; /* digest_schema_version() when the news were collected */
+    struct clients_mark clients_of_news;
 };
 
 enum {
     STATEMENTS_KEPT_BYTES = 4 * 1024 * 1024,
     RESULT_KEPT_BYTES = 1024 * 1024, /* memory of one result that is kept for the next */
-    SHARED_BUDGET_MAX = 20,          /* largest budget that shares a transaction: about 10 ms a command */
+    SHARED_BUDGET_MAX = 20,          /* largest estimate that shares a transaction: about 10 ms a command */
 };
-
-static int on_commit(void *ctx, sqlite3 *db, UNUSED const char *schema, int pages)
-{
-    struct writer *w = CAST(struct writer, ctx, WRITER_MAGIC);
-    atomic_store(&w->shared->wal_bytes, (uint64_t)pages * PAGE_BYTES);
-    w->wal_frames = pages;
-    uint32_t size = wal_index_database_pages(db);
-    if (size > 0) {
-        atomic_store(&w->shared->database_bytes, (uint64_t)size * PAGE_BYTES);
-    }
-    return SQLITE_OK;
-}
 
 /* The index of the WAL knows the size only after a commit. */
 static int publish_first_size(struct writer *w, struct error *e)
 {
     int64_t pages;
 
+    if (w->role != WRITER_APPLIES) {
+        return 0;
+    }
     TRY(statement_ask(w->db, "PRAGMA page_count", NULL, &pages, e));
     atomic_store(&w->shared->database_bytes, (uint64_t)pages * PAGE_BYTES);
     return 0;
@@ -123,13 +116,17 @@ static int open_writer(struct writer *w, const struct store_config *config, cons
     TRY(determinism_new(journal_vfs_name(w->journal), &w->determinism, e));
     w->authorizer = determinism_authorizer(w->determinism);
     place.vfs = determinism_vfs(w->determinism);
-    TRY(connection_open(&place, w->only_tries ? CONNECTION_TRIAL : CONNECTION_WRITE, &w->db, e));
+    TRY(connection_open(&place, w->role == WRITER_APPLIES ? CONNECTION_WRITE : CONNECTION_ASIDE, &w->db, e));
     TRY(extensions_load(w->db, config->extensions, e));
     TRY(determinism_attach(w->determinism, w->db, e));
     journal_vfs_attach(w->journal, w->db);
     /* Some builds of SQLite leave deleted content in the file. */
     TRY(statement_once(w->db, "PRAGMA secure_delete = ON", e));
-    sqlite3_wal_hook(w->db, on_commit, w);
+    if (w->role == WRITER_APPLIES) {
+        commit_news_watch_sizes(w->db, w->shared);
+    } else {
+        sqlite3_wal_autocheckpoint(w->db, 0);
+    }
     TRY(state_open(w->db, other, &w->state, &w->sums, e));
     TRY(publish_first_size(w, e));
     /* The digest reads generated columns, which may call the functions of this command version. */
@@ -149,7 +146,7 @@ static int open_writer(struct writer *w, const struct store_config *config, cons
                          w->state.command_version, w->command_version_max);
     }
     changes_init(&w->changes, w->db, w->digest);
-    writer_ids_init(&w->noted_ids, w->shared->row_ids, w->digest, &w->sql.is_in_trial);
+    writer_ids_init(&w->noted_ids, w->shared->row_ids, w->digest, &w->takes_back);
     w->kept.bytes_max = STATEMENTS_KEPT_BYTES;
     w->sql = (struct sql){
         .db = w->db,
@@ -170,42 +167,63 @@ static int open_writer(struct writer *w, const struct store_config *config, cons
     return audit_refresh(&w->audit, e);
 }
 
-/* The upper 32 bits distinguish databases. The lower ones also cover the procedures, because the effect of a
- * CALL depends on them. */
-static void publish_schema_version(struct writer *w, uint64_t database)
-{
-    uint64_t procedures = digest_table_version(w->digest, PROCEDURES_TABLE);
-
-    atomic_store(&w->shared->schema_version, database << 32 | (uint32_t)(digest_schema_version(w->digest) +
-                                                                         (int64_t)(uint32_t)procedures));
-}
-
 static void on_changed_table(void *ctx, const char *table, bool differs)
 {
-    const struct writer *w = ctx;
-    touched_set(differs ? &w->shared->touched : &w->shared->rewritten, table, w->state.index);
-    if (strcmp(table, MEMBER_TABLE) == 0) {
-        atomic_fetch_add(&w->shared->members_version, 1);
-    }
+    struct commit_news *news = ctx;
+
+    touched_slots_add(differs ? &news->touched : &news->rewritten, table);
+    news->changes_members = news->changes_members || strcmp(table, MEMBER_TABLE) == 0;
 }
 
-/* Publishes the tables that the last entry has changed. */
-static void publish_touched_tables(struct writer *w)
+static void note_recount(struct writer *w)
 {
-    if (digest_schema_version(w->digest) != w->published_schema) {
-        w->published_schema = digest_schema_version(w->digest);
-        touched_set(&w->shared->touched, NULL, w->state.index);
+    struct store_recount *last = &w->news.recount;
+
+    last->index = w->state.index;
+    last->asked = w->asked;
+    last->wrong = w->recounted.len > 0;
+    snprintf(last->tables, sizeof last->tables, "%.*s", (int)w->recounted.len,
+             last->wrong ? (const char *)w->recounted.data : "");
+}
+
+/* Collects what has changed since the last call. */
+static void collect_news(struct writer *w)
+{
+    struct commit_news *news = &w->news;
+    int64_t schema = digest_schema_version(w->digest);
+
+    news->position = w->state;
+    digest_value(w->digest, news->position.digest);
+    if (w->has_recounted) {
+        note_recount(w);
     }
-    digest_report_changed(w->digest, on_changed_table, w);
+    news->audits = audit_is_on(&w->audit);
+    news->schema = (uint32_t)schema + (uint32_t)digest_table_version(w->digest, PROCEDURES_TABLE);
+    news->changes_schema = schema != w->schema_of_news;
+    news->writes_clients_tables = digest_clients_changed(w->digest, &w->clients_of_news);
+    news->changes_members = false;
+    news->touched = news->rewritten = (struct touched_slots){{0}};
+    digest_report_changed(w->digest, on_changed_table, news);
+    w->schema_of_news = schema;
+    w->clients_of_news = digest_mark_clients(w->digest);
 }
 
 static int take_database(struct writer *w, enum writer_takeover takeover, struct error *e);
 
+/* Frees W after the error E. */
+static int give_up(struct writer *w, const struct error *e)
+{
+    if (w->db != NULL) {
+        writer_keep_wal(w);
+    }
+    writer_free(w);
+    return (int)e->code;
+}
+
 static int new_writer(const struct store_config *config, const struct connection_place *place,
-                      struct store_shared *shared, enum writer_takeover takeover, bool only_tries,
+                      struct store_shared *shared, enum writer_role role, enum state_other_sqlite other,
                       struct writer **ret_writer, struct error *e)
 {
-    enum state_other_sqlite other = config->adopt_sqlite ? STATE_ADOPTS : STATE_REFUSES;
     struct writer *w = calloc(1, sizeof *w);
 
     if (w == NULL) {
@@ -213,7 +231,8 @@ static int new_writer(const struct store_config *config, const struct connection
     }
     w->magic = WRITER_MAGIC;
     w->shared = shared;
-    w->only_tries = only_tries;
+    w->role = role;
+    w->takes_back = w->is_before_log = role == WRITER_OF_TRIAL;
     w->sqlite = dispatch_current();
     w->instructions_max =
         config->instructions_max != 0 ? config->instructions_max : STORE_INSTRUCTIONS_DEFAULT;
@@ -223,41 +242,44 @@ static int new_writer(const struct store_config *config, const struct connection
     buf_init(&w->refused, SIZE_MAX);
     buf_init(&w->undone, SIZE_MAX);
     buf_init(&w->recounted, SIZE_MAX);
-    if (open_writer(w, config, place, takeover != TAKEOVER_NONE || only_tries ? STATE_IGNORES : other, e) ||
-        (takeover != TAKEOVER_NONE && take_database(w, takeover, e))) {
-        if (w->db != NULL) {
-            writer_keep_wal(w);
-        }
-        writer_free(w);
-        return (int)e->code;
+    if (open_writer(w, config, place, other, e)) {
+        return give_up(w, e);
     }
-    atomic_store(&w->shared->sqlite, w->sqlite);
-    atomic_store(&w->shared->audits, audit_is_on(&w->audit));
-    atomic_fetch_add(&w->shared->members_version, 1);
-    publish_schema_version(w, (atomic_load(&w->shared->schema_version) >> 32) + 1);
-    publish_touched_tables(w);
-    touched_set_all(&w->shared->touched, w->state.index);
+    collect_news(w);
     *ret_writer = w;
     return 0;
+}
+
+int writer_new(const struct store_config *config, const struct connection_place *place,
+               struct store_shared *shared, struct writer **ret_writer, struct error *e)
+{
+    return new_writer(config, place, shared, WRITER_APPLIES,
+                      config->adopt_sqlite ? STATE_ADOPTS : STATE_REFUSES, ret_writer, e);
+}
+
+int writer_new_beside(const struct store_config *config, const struct connection_place *place,
+                      struct store_shared *shared, enum writer_role role, struct writer **ret_writer,
+                      struct error *e)
+{
+    return new_writer(config, place, shared, role, STATE_IGNORES, ret_writer, e);
 }
 
 int writer_take_over(const struct store_config *config, const struct connection_place *place,
                      struct store_shared *shared, enum writer_takeover takeover, struct writer **ret_writer,
                      struct error *e)
 {
-    return new_writer(config, place, shared, takeover, false, ret_writer, e);
-}
+    struct writer *w = NULL;
 
-int writer_new(const struct store_config *config, const struct connection_place *place,
-               struct store_shared *shared, struct writer **ret_writer, struct error *e)
-{
-    return new_writer(config, place, shared, TAKEOVER_NONE, false, ret_writer, e);
-}
-
-int writer_new_for_trials(const struct store_config *config, const struct connection_place *place,
-                          struct store_shared *shared, struct writer **ret_writer, struct error *e)
-{
-    return new_writer(config, place, shared, TAKEOVER_NONE, true, ret_writer, e);
+    if (takeover == TAKEOVER_NONE) {
+        return writer_new(config, place, shared, ret_writer, e);
+    }
+    TRY(writer_new_beside(config, place, shared, WRITER_APPLIES, &w, e));
+    if (take_database(w, takeover, e)) {
+        return give_up(w, e);
+    }
+    collect_news(w);
+    *ret_writer = w;
+    return 0;
 }
 
 void writer_free(struct writer *w)
@@ -271,6 +293,7 @@ void writer_free(struct writer *w)
     sqlite3_finalize(w->read_base);
     sqlite3_finalize(w->save_base);
     kept_statements_clear(&w->kept);
+    shadow_guard_close(&w->shadows);
     given_ids_close(&w->ids);
     writer_ids_close(&w->noted_ids);
     state_sum_close(&w->state_sum);
@@ -301,12 +324,19 @@ void writer_keep_wal(struct writer *w)
     connection_keep_wal(w->db);
 }
 
-void writer_position(const struct writer *w, struct store_position *ret_position,
-                     struct store_recount *ret_recount)
+const struct commit_news *writer_news(const struct writer *w)
 {
-    *ret_position = w->state;
-    digest_value(w->digest, ret_position->digest);
-    *ret_recount = w->last_recount;
+    return &w->news;
+}
+
+sqlite3 *writer_connection(const struct writer *w)
+{
+    return w->db;
+}
+
+bool writer_is_spoiled(const struct writer *w)
+{
+    return w->is_spoiled;
 }
 
 int writer_verify(struct writer *w, struct error *e)
@@ -538,7 +568,7 @@ static int run_or_recall(struct writer *w, const struct command *command, struct
     int rv = writer_ids_run(&w->noted_ids, &w->sql, command, &w->result, e);
     w->sql.undoes_by_restart = false;
     TRY(rv);
-    w->sql.needs_restart = w->sql.needs_restart && w->result.failed == Q_OK && !w->sql.is_in_trial;
+    w->sql.needs_restart = w->sql.needs_restart && w->result.failed == Q_OK && w->role != WRITER_OF_TRIAL;
     if (w->sql.needs_restart) {
         buf_put_bytes(&w->undone, w->result.data, w->result.len);
     }
@@ -558,7 +588,7 @@ static int run_sql(struct writer *w, const struct command *command, struct error
         TRY(statement_integer(w->read_base, &base, e));
     }
     /* A trial does not see the COMMITs that are proposed but not yet applied. */
-    if (command->recorded.checked ? (uint64_t)base != command->recorded.follows && !w->sql.is_in_trial
+    if (command->recorded.checked ? (uint64_t)base != command->recorded.follows && w->role != WRITER_OF_TRIAL
                                   : (uint64_t)base > command->recorded.follows) {
         result_refuse(&w->result, Q_CONFLICT, "%s", stream_failure_text(STREAM_CHANGED));
         return 0;
@@ -701,10 +731,38 @@ static int run_command(struct writer *w, const struct cursor *bytes, struct erro
     return 0;
 }
 
+static uint8_t op_of(struct cursor command)
+{
+    cursor_u8(&command); /* its version */
+    return cursor_u8(&command);
+}
+
+/* As run_command(), with the checks that only keep a command out of the log. A load brings a schema as it was
+ * stored. Errors: also Q_INVALID, before the log. */
+static int run_guarded(struct writer *w, const struct cursor *bytes, struct error *e)
+{
+    if (!w->is_before_log) {
+        return run_command(w, bytes, e);
+    }
+    TRY(shadow_guard_begin(&w->shadows, &w->sql, op_of(*bytes) != COMMAND_LOAD, e));
+    int rv = run_command(w, bytes, e);
+    return shadow_guard_end(&w->shadows, &w->sql, rv == 0 ? e : NULL) && rv == 0 ? (int)e->code : rv;
+}
+
 /* ---- entries ---- */
+
+/* The run of an entry that is not in the log yet. */
+struct early_run {
+    const struct head_limits *limits;
+    struct write_watch watch; /* of one attempt */
+    uint32_t position;        /* of the command that runs, or HEAD_NO_COMMAND */
+    bool is_not_alone;        /* as HEAD_NOT_ALONE */
+    bool has_tried_commit;
+};
 
 /* An entry that is being applied. */
 struct entry {
+    struct early_run *early;     /* NULL if the entry is in the log */
     struct batch batch;          /* has 0 commands if the entry carries none */
     struct cursor refused;       /* what is left of w->refused in this attempt */
     struct store_position state; /* after the entry, except for the digest */
@@ -735,12 +793,6 @@ static int audit(struct writer *w, const struct cursor *bytes, const struct curs
     return on || audit_is_on(&w->audit) ? audit_write(&w->audit, bytes->p, cursor_left(bytes), result, e) : 0;
 }
 
-static uint8_t op_of(struct cursor command)
-{
-    cursor_u8(&command); /* its version */
-    return cursor_u8(&command);
-}
-
 /* Runs a command of ENTRY. If the command changes clients' tables, ENTRY becomes the base (state.h). A
  * recount changes the sums only on some nodes, so it always moves the base. A COMMIT stores its link as the
  * base even if it changes nothing, because the next COMMIT names that link. */
@@ -751,11 +803,11 @@ static int run_keeping_base(struct writer *w, struct entry *entry, const struct 
 
     if (!command_version_has(w->sql.command_version, ABILITY_STREAMS) || op == COMMAND_KV_PUT ||
         op == COMMAND_KV_DELETE) {
-        return run_command(w, bytes, e);
+        return run_guarded(w, bytes, e);
     }
     const struct clients_mark before = digest_mark_clients(w->digest);
     w->sql.link = 0;
-    TRY(run_command(w, bytes, e));
+    TRY(run_guarded(w, bytes, e));
     if (transaction_lost(&w->transaction) || (entry->is_base && w->sql.link == 0)) {
         return 0;
     }
@@ -787,7 +839,7 @@ static int apply_command(struct writer *w, struct entry *entry, uint32_t positio
     w->sql.needs_restart = false;
     TRY(run_keeping_base(w, entry, bytes, e));
     if (budget_exceeded(&w->budget) && batch_instructions(&entry->batch, w->instructions_max).is_estimate) {
-        /* The command exceeded its entry's budget: its data has changed since the leader tried it. */
+        /* The command exceeded the estimate of a leader of 0.4.0 or earlier, which then tries it again. */
         buf_clear(&w->result);
         result_refuse(&w->result, Q_BUSY,
                       "other writes came before this one and made it larger: nothing was done, try again");
@@ -829,19 +881,6 @@ static int save_state(struct writer *w, const struct store_position *state, stru
                            (int64_t)state->term, (int64_t)state->time_ms, &sums);
 }
 
-static void note_recount(struct writer *w, uint64_t index)
-{
-    struct store_recount *last = &w->last_recount;
-
-    if (w->has_recounted) {
-        last->index = index;
-        last->asked = w->asked;
-        last->wrong = w->recounted.len > 0;
-        snprintf(last->tables, sizeof last->tables, "%.*s", (int)w->recounted.len,
-                 last->wrong ? (const char *)w->recounted.data : "");
-    }
-}
-
 /* Reads the cluster's settings from the table, because the statement that set one may have been rolled
  * back. */
 static int read_settings(struct writer *w, struct entry *entry, struct error *e)
@@ -855,6 +894,37 @@ static int read_settings(struct writer *w, struct entry *entry, struct error *e)
     return 0;
 }
 
+/* Ends the piece of ENTRY that has run, and begins the command at POSITION. Fails if the entry must not go
+ * into the log.
+ *
+ * A command that loses the transaction makes all those before it run again, on every node. Many such commands
+ * in one entry would take quadratic time. */
+static int watch_next(const struct writer *w, const struct entry *entry, uint32_t position, struct error *e)
+{
+    struct early_run *early = entry->early;
+
+    if (early == NULL) { /* the result of an interrupted command is not that of the other nodes */
+        return atomic_load(&w->shared->interrupts) ? error_set(e, Q_CLOSED, "it was interrupted") : 0;
+    }
+    if (write_watch_has_stopped(&early->watch)) {
+        return error_set(e, Q_TIMEOUT, "the write was stopped");
+    }
+    if (early->position != HEAD_NO_COMMAND && entry->batch.commands > 1 &&
+        transaction_lost(&w->transaction)) {
+        early->is_not_alone = true;
+        return error_set(e, Q_CONFLICT, "the write needs an entry of its own");
+    }
+    const struct head_limits *limits = early->limits;
+    bool has_own_time = position != HEAD_NO_COMMAND && limits->command_ns != NULL;
+    write_watch_next(&early->watch, has_own_time ? limits->command_ns[position] : limits->write.elapsed_ns,
+                     has_own_time && !entry->batch.is_long);
+    early->position = position;
+    if (limits->position != NULL) {
+        atomic_store_explicit(limits->position, position, memory_order_relaxed);
+    }
+    return 0;
+}
+
 /* Runs the commands of an entry in the transaction that is open, which may then be lost. */
 static int run_commands(struct writer *w, struct entry *entry, struct error *e)
 {
@@ -862,6 +932,9 @@ static int run_commands(struct writer *w, struct entry *entry, struct error *e)
 
     assert(w->transaction.depth > 0);
     assert(entry->state.index > w->state.index);
+    if (entry->early == NULL) {
+        store_note_entry(w->sql.config, entry->state.index);
+    }
     entry->refused = cursor_of(w->refused.data, w->refused.len);
     entry->is_base = false;
     w->is_long = entry->batch.is_long && entry->batch.commands == 1;
@@ -875,10 +948,12 @@ static int run_commands(struct writer *w, struct entry *entry, struct error *e)
     for (uint32_t i = 0; i < entry->batch.commands && !transaction_lost(&w->transaction); i++) {
         struct cursor bytes = cursor_blob(&commands);
 
+        TRY(watch_next(w, entry, i, e));
         if (apply_command(w, entry, i, &bytes, e)) {
-            return error_wrap(e, "command %u", i);
+            return entry->early != NULL ? (int)e->code : error_wrap(e, "command %u", i);
         }
     }
+    TRY(watch_next(w, entry, HEAD_NO_COMMAND, e));
     if (transaction_lost(&w->transaction)) {
         return 0;
     }
@@ -950,8 +1025,16 @@ static int move_due_times(struct writer *w, struct entry *entry, struct error *e
     return transaction_settle(&w->transaction, rv, e);
 }
 
-/* Makes one attempt at the whole entry. *RET_DONE is true if it is committed, and false if the transaction
- * was lost. */
+/* Writes the changed pages as a commit would, so that they count for the quota. */
+static int flush_pages(struct writer *w, struct error *e)
+{
+    int rc = sqlite3_db_cacheflush(w->db);
+
+    return rc == SQLITE_OK ? 0 : sql_error(w->db, rc, "writing what it changed", e);
+}
+
+/* Makes one attempt at the whole entry. *RET_DONE is true if it is committed, or ready to be taken back. It
+ * is false if the transaction was lost. */
 static int attempt_entry(struct writer *w, struct entry *entry, bool *ret_done, struct error *e)
 {
     TRY(begin_entries(w, entry->state.command_version, entry->batch.budget >= BATCH_SAVES, e));
@@ -976,21 +1059,21 @@ static int attempt_entry(struct writer *w, struct entry *entry, bool *ret_done, 
      * 2. It restarts at index 6, and applies entry 7 a second time.
      * 3. Its content now differs from that of the other nodes. */
     TRY(save_state(w, &entry->state, e));
-    TRY(transaction_commit(&w->transaction, e));
+    if (entry->early != NULL) {
+        entry->early->has_tried_commit = !w->takes_back;
+    }
+    TRY(w->takes_back ? flush_pages(w, e) : transaction_commit(&w->transaction, e));
     *ret_done = true;
     return 0;
 }
 
-/* Adopts STATE, the position after the last commit, and publishes its effects to the readers. */
-static void publish_commit(struct writer *w, const struct store_position *state)
+/* Adopts STATE, the position after the last commit. */
+static void adopt_commit(struct writer *w, const struct store_position *state)
 {
     assert(w->transaction.depth == 0);
     assert(state->index > w->state.index);
     w->state = *state;
-    note_recount(w, state->index);
-    atomic_store(&w->shared->audits, audit_is_on(&w->audit));
-    publish_schema_version(w, atomic_load(&w->shared->schema_version) >> 32);
-    publish_touched_tables(w);
+    collect_news(w);
 }
 
 /* Rolls back a transaction that may have written quorate_state. */
@@ -1000,6 +1083,23 @@ static int abandon_state(struct writer *w, struct error *e)
     return transaction_abandon(&w->transaction, e);
 }
 
+/* As attempt_entry(), within the limits if the entry is not in the log yet. */
+static int attempt_watched(struct writer *w, struct entry *entry, bool *ret_done, struct error *e)
+{
+    struct early_run *early = entry->early;
+
+    if (early == NULL) {
+        return attempt_entry(w, entry, ret_done, e);
+    }
+    early->position = HEAD_NO_COMMAND;
+    early->is_not_alone = false;
+    write_watch_begin(&early->watch, &w->sql, &early->limits->write);
+    int rv = attempt_entry(w, entry, ret_done, e);
+    write_watch_end(&early->watch);
+    return rv;
+}
+
+/* After an error, and if the writer takes back, the entry is rolled back and has no results. */
 static int run_entry(struct writer *w, struct entry *entry, struct error *e)
 {
     size_t at = entry->results->len;
@@ -1015,7 +1115,7 @@ static int run_entry(struct writer *w, struct entry *entry, struct error *e)
         if (!needs_journal) {
             begin_short_journal(w);
         }
-        rv = attempt_entry(w, entry, &done, e);
+        rv = attempt_watched(w, entry, &done, e);
         if (end_short_journal(w)) { /* this attempt does not count */
             assert(!done);
             needs_journal = true;
@@ -1024,13 +1124,17 @@ static int run_entry(struct writer *w, struct entry *entry, struct error *e)
             w->undone.len = undone;
             rv = 0;
         }
-        if (!done && abandon_state(w, e) != 0) {
+        if (rv == 0 && entry->early != NULL && write_watch_has_stopped(&entry->early->watch)) {
+            rv = error_set(e, Q_TIMEOUT, "the write was stopped");
+        }
+        if ((!done || w->takes_back) && abandon_state(w, e) != 0) {
+            w->is_spoiled = true;
             rv = (int)e->code;
         }
     }
     buf_close(&w->undone);
-    if (rv == 0) {
-        publish_commit(w, &entry->state);
+    if (rv == 0 && !w->takes_back) {
+        adopt_commit(w, &entry->state);
     } else {
         entry->results->len = at;
     }
@@ -1063,7 +1167,7 @@ int writer_change_outside_entry(struct writer *w, const char *sql, struct error 
         return rv;
     }
     w->has_recounted = sql == NULL;
-    note_recount(w, w->state.index);
+    collect_news(w);
     return 0;
 }
 
@@ -1169,21 +1273,21 @@ int writer_takeover_bytes(struct writer *w, uint64_t *ret_bytes, struct error *e
 int writer_leave_cluster(struct writer *w, struct error *e)
 {
     TRY(writer_change_outside_entry(w, "DROP TABLE IF EXISTS " MEMBER_TABLE ";" STATE_END_HISTORY_SQL, e));
-    w->state.history = (struct history_id){.began = true};
+    w->news.position.history = w->state.history = (struct history_id){.began = true};
     return 0;
 }
 
 int writer_forget_keys(struct writer *w, struct error *e)
 {
     TRY(writer_change_outside_entry(w, STATE_FORGET_KEYS_SQL, e));
-    w->state.keys = KEYS_AS_OPTION;
+    w->news.position.keys = w->state.keys = KEYS_AS_OPTION;
     return 0;
 }
 
 int writer_forget_instructions(struct writer *w, struct error *e)
 {
     TRY(writer_change_outside_entry(w, STATE_FORGET_INSTRUCTIONS_SQL, e));
-    w->state.instructions = INSTRUCTIONS_AS_OPTION;
+    w->news.position.instructions = w->state.instructions = INSTRUCTIONS_AS_OPTION;
     return 0;
 }
 
@@ -1264,9 +1368,9 @@ static bool can_share_transaction(const struct writer *w, const struct entry *en
         }
         *ret_sql = *ret_sql || command_is_sql(op);
     }
-    return !*ret_sql ||
-           (entry->batch.budget > 0 && entry->batch.budget < BATCH_SAVES &&
-            batch_instructions(&entry->batch, UINT64_MAX).max <= UINT64_C(1) << SHARED_BUDGET_MAX);
+    /* A header with a limit says whether the entry is long. Of other entries, only the estimate tells. */
+    return !*ret_sql || (entry->batch.budget > 0 && entry->batch.budget < BATCH_SAVES &&
+                         (entry->batch.instructions_max > 0 || entry->batch.budget <= SHARED_BUDGET_MAX));
 }
 
 /* Runs ENTRY in the shared transaction, which the first entry begins. STATE is the position before ENTRY. */
@@ -1331,7 +1435,7 @@ static int apply_together(struct writer *w, struct store_entry *entries, unsigne
         e->code = Q_OK;
     }
     if (n > 0 && save_state(w, &state, e) == 0 && transaction_commit(&w->transaction, e) == 0) {
-        publish_commit(w, &state);
+        adopt_commit(w, &state);
         *ret_applied = n;
         return 0;
     }
@@ -1353,7 +1457,7 @@ int writer_apply_some(struct writer *w, struct store_entry *entries, unsigned co
 
     assert(w->magic == WRITER_MAGIC);
     assert(w->transaction.depth == 0);
-    assert(!w->sql.is_in_trial);
+    assert(w->role == WRITER_APPLIES);
     *ret_applied = 0;
     if (count > 1 && apply_together(w, entries, count, results, ret_applied, e)) {
         return error_wrap(e, "entries from %llu", (unsigned long long)entries->index);
@@ -1369,284 +1473,144 @@ int writer_apply_some(struct writer *w, struct store_entry *entries, unsigned co
     return 0;
 }
 
-/* ---- trials: measure the cost of a write by running it and rolling it back ---- */
+/* ---- before the log ---- */
 
-/* A trial may leave this many bytes in the WAL if the disk has room: overwriting them costs less than
+/* A rollback may leave this many bytes in the WAL if the disk has room: overwriting them costs less than
  * truncating. */
-enum { TRIAL_WAL_KEPT_BYTES = 4 * 1024 * 1024 };
-
-/* Watches the limits of a command during its trial. */
-struct watch {
-    struct writer *w;
-    const struct trial_limits *limits;
-    uint64_t began_ns;
-    struct memory_watch memory;
-    enum { RUNNING, TOO_LONG, TOO_MUCH_MEMORY, CANCELLED } end;
-};
-
-/* True if a trial that keeps entries from being applied has announced more work than fits into its time. A
- * trial beside the writer is judged by the clock alone. */
-static bool is_too_heavy(const struct watch *watch)
-{
-    enum { INSTRUCTION_NS = 20 };
-    const struct writer *w = watch->w;
-
-    return !w->only_tries && budget_weight(&w->budget) > watch->limits->elapsed_ns / INSTRUCTION_NS;
-}
-
-static bool trial_must_stop(void *ctx)
-{
-    struct watch *watch = ctx;
-    const struct trial_limits *limits = watch->limits;
-
-    if (watch->end != RUNNING) {
-        return true;
-    }
-    if (limits->ends != NULL && atomic_load(limits->ends)) {
-        watch->end = CANCELLED;
-    } else if (memory_watch_is_exceeded(&watch->memory)) {
-        watch->end = TOO_MUCH_MEMORY;
-    } else if (store_now_ns(watch->w->sql.config) - watch->began_ns > limits->elapsed_ns ||
-               is_too_heavy(watch)) {
-        watch->end = TOO_LONG;
-    }
-    return watch->end != RUNNING;
-}
-
-/* Refuses the command in TRIAL if it must not go into the log. RV and E are the outcome of running it. OVER
- * is true if it exceeded its quota of bytes. */
-static int judge_trial(const struct watch *watch, int rv, bool over, struct trial *trial, struct error *e)
-{
-    const struct trial_limits *limits = watch->limits;
-    struct error *why = &trial->why;
-
-    if (watch->end == TOO_LONG && !memory_watch_has_refused(&watch->memory)) {
-        trial->too_long = true;
-        error_set(why, Q_SQL, "this write takes more than %" PRIu64 " ms: nothing was done",
-                  limits->elapsed_ns / 1000000);
-    } else if (watch->end == TOO_MUCH_MEMORY || memory_watch_has_refused(&watch->memory)) {
-        error_set(why, Q_SQL,
-                  "this write needs more than %" PRIu64
-                  " bytes of memory (option write-memory-max): nothing was done",
-                  limits->memory);
-    } else if (watch->end == CANCELLED) {
-        error_set(why, Q_TIMEOUT, "nobody waits for this write any more: nothing was done");
-    } else if (over) {
-        error_set(why, Q_NO_SPACE,
-                  "this write needs more than the %" PRIu64
-                  " bytes that writes may take on the disk now (options space-min-bytes and write-disk-max, "
-                  "docs/run/repair.md): nothing was done",
-                  limits->bytes);
-    } else if (rv == Q_CORRUPT || rv == Q_IO) {
-        return rv;
-    } else if (rv != 0) {
-        error_set(why, e->code, "%s: nothing was done", e->text);
-    } else if (budget_exceeded(&watch->w->budget)) {
-        error_set(why, Q_SQL,
-                  "this takes more than %" PRIu64
-                  " instructions of SQLite, the limit of one request " INSTRUCTION_LIMIT_NAMES
-                  ": nothing was done",
-                  watch->w->budget.max);
-    }
-    trial->end = why->code != Q_OK ? TRIAL_REFUSED : trial->end;
-    return 0;
-}
-
-static int run_trial(struct writer *w, const struct trial_limits *limits, const struct cursor *bytes,
-                     struct error *e)
-{
-    static const uint8_t seed[BATCH_SEED_BYTES];
-
-    TRY(transaction_begin(&w->transaction, e));
-    determinism_begin(w->determinism, limits->time_ms, seed, 0);
-    buf_clear(&w->result);
-    budget_begin(&w->budget);
-    TRY(run_command(w, bytes, e));
-    int rc = limits->exact && !transaction_lost(&w->transaction) ? sqlite3_db_cacheflush(w->db) : SQLITE_OK;
-    return rc == SQLITE_OK ? 0 : sql_error(w->db, rc, "writing what it changed", e);
-}
+enum { WAL_KEPT_BYTES = 4 * 1024 * 1024 };
 
 /* Truncates the WAL after the last commit. Rolled-back frames would otherwise stay in the file until the WAL
  * restarts. */
 static void shorten_wal(struct writer *w)
 {
+    uint32_t frames = wal_index_last_commit(w->db).frames;
     sqlite3_file *wal = NULL;
 
-    if (w->wal_frames > 0 &&
+    if (frames > 0 &&
         sqlite3_file_control(w->db, "main", SQLITE_FCNTL_JOURNAL_POINTER, (void *)&wal) == SQLITE_OK &&
         wal != NULL && wal->pMethods != NULL) {
-        wal->pMethods->xTruncate(wal,
-                                 WAL_HEADER_BYTES + w->wal_frames * (PAGE_BYTES + WAL_FRAME_HEADER_BYTES));
+        wal->pMethods->xTruncate(wal, wal_frame_offset((uint64_t)frames + 1));
     }
 }
 
-/* Finds out whether COMMAND is bounded (bounded.h), with the foreign keys and triggers that its stream has
- * turned on. */
-static int find_bounded(struct writer *w, const struct command *command, bool *ret_bounded, struct error *e)
+/* The other nodes know nothing of a run that was rolled back. FTS5 adopts a setting before it writes it, so
+ * the schema is reloaded, under every command version. */
+static void forget_run(struct writer *w, bool was_stopped)
 {
-    TRY(stream_settings_use(&w->sql.settings, command->stream.flags, e));
-    int sequence = bounded_sequence(w->db);
-    authorizer_trust(w->authorizer, false);
-    *ret_bounded = bounded_command(w->db, command, sequence);
-    authorizer_trust(w->authorizer, true);
-    authorizer_take_reason(
-        w->authorizer); /* clears the reason, so that it does not explain another failure */
-    return stream_settings_use(&w->sql.settings, 0, e);
-}
+    struct file_failure refusal; /* it would explain a later error */
 
-static uint64_t instructions_of(const struct writer *w, const struct trial_limits *limits)
-{
-    return limits->instructions != 0 ? limits->instructions : w->instructions_max;
-}
-
-/* Ends TRIAL as TRIAL_SKIPPED if the cost of COMMAND has a bound that is within the limits. */
-static int skip_if_cost_fits(struct watch *watch, const struct command *command, struct trial *trial,
-                             struct error *e)
-{
-    struct writer *w = watch->w;
-    struct schema_cost cost;
-
-    TRY(stream_settings_use(&w->sql.settings, command->stream.flags, e));
-    read_stop_begin(trial_must_stop, watch);
-    bool has_bound = schema_cost_find(w->db, w->authorizer, command, &cost);
-    read_stop_end();
-    if (has_bound && cost.bytes <= watch->limits->bytes &&
-        cost.instructions <= instructions_of(w, watch->limits)) {
-        *trial = (struct trial){.end = TRIAL_SKIPPED, .instructions = cost.instructions, .bytes = cost.bytes};
-    }
-    return stream_settings_use(&w->sql.settings, 0, e);
-}
-
-/* Sets the end of TRIAL: TRIAL_PASSED if COMMAND must be run. */
-static int find_need(struct watch *watch, const struct command *command, struct trial *trial, struct error *e)
-{
-    const struct trial_limits *limits = watch->limits;
-    bool bounded = false;
-
-    trial->end = TRIAL_PASSED;
-    if (command->op != COMMAND_LOAD && bounded_compiles_slowly(command)) {
-        if (watch->w->only_tries) {
-            return 0;
-        }
-        watch->end = TOO_LONG;
-        return error_set(e, Q_SQL, "this write needs a long trial");
-    }
-    if (limits->always || command->op == COMMAND_LOAD || (command->flags & COMMAND_RECORDED) != 0) {
-        return 0;
-    }
-    TRY(find_bounded(watch->w, command, &bounded, e));
-    if (bounded) {
-        trial->end = TRIAL_BOUNDED;
-        return 0;
-    }
-    return limits->may_skip ? skip_if_cost_fits(watch, command, trial, e) : 0;
-}
-
-static int try_watched(struct watch *watch, const void *p, size_t n, struct trial *ret_trial, struct error *e)
-{
-    struct writer *w = watch->w;
-    const struct trial_limits *limits = watch->limits;
-    const struct store_config *config = w->sql.config;
-    struct cursor bytes = cursor_of(p, n);
-    struct command command;
-
-    assert(w->transaction.depth == 0);
-    assert(!w->sql.is_in_trial);
-    *ret_trial = (struct trial){.end = TRIAL_BOUNDED};
-    if (command_decode(p, n, &command, e) != 0 ||
-        (!command_is_sql(command.op) && (command.op != COMMAND_LOAD || command.load.step != LOAD_RUN))) {
-        return 0;
-    }
-    w->sql.index = w->state.index + 1;
-    w->is_long = w->only_tries && command_version_has(w->state.command_version, ABILITY_LONG_WRITES);
-    w->sql.time_ms = limits->time_ms;
-    use_keys_of(w, &w->state);
-    if (prepare_transaction(w, w->state.command_version,
-                            limits->saves && command_version_has(w->state.command_version, ABILITY_BUDGET),
-                            e)) {
-        return judge_trial(watch, (int)e->code, false, ret_trial, e);
-    }
-    budget_begin(&w->budget); /* the weight of the last command must not end this trial */
-    authorizer_watch(w->authorizer, trial_must_stop, watch);
-    if (find_need(watch, &command, ret_trial, e)) {
-        authorizer_watch(w->authorizer, NULL, NULL);
-        return judge_trial(watch, (int)e->code, false, ret_trial, e);
-    }
-    if (ret_trial->end != TRIAL_PASSED) {
-        authorizer_watch(w->authorizer, NULL, NULL);
-        return 0;
-    }
-    budget_limit(&w->budget, instructions_of(w, limits));
-    budget_watch(&w->budget, w->db, trial_must_stop, watch);
-    write_quota_begin(limits->bytes, trial_must_stop, watch);
-    read_stop_begin(trial_must_stop, watch);
-    /* With MAY_SKIP, no limit needs the true time of the write. A COMMIT, which may also come in parts,
-     * compares the hashes of its rows. */
-    digest_skip_rows(w->digest, limits->may_skip && command_is_sql(command.op) &&
-                                    (command.flags & COMMAND_RECORDED) == 0);
-    w->sql.is_in_trial = true;
-    w->sql.running = limits->running;
-    int rv = run_trial(w, limits, &bytes, e);
-    w->sql.running = NULL;
-    w->sql.is_in_trial = false;
-    digest_skip_rows(w->digest, false);
-    read_stop_end();
-    bool over = write_quota_end(&ret_trial->bytes);
-    ret_trial->rolls_back = transaction_lost(&w->transaction);
-    ret_trial->instructions = budget_spent(&w->budget) + budget_weight(&w->budget);
-    authorizer_watch(w->authorizer, NULL, NULL);
-    budget_watch(&w->budget, w->db, NULL, NULL); /* the rollback is not interrupted */
-    if (limits->results != NULL) {
-        ret_trial->result = limits->results->len;
-        ret_trial->result_len = w->result.len;
-        buf_put_bytes(limits->results, w->result.data, w->result.len);
-    }
-    struct error left;
-    if (transaction_abandon(&w->transaction, &left) != 0) {
-        *e = left;
-        return (int)e->code;
-    }
-    /* Under every command version the schema is reloaded, because the other nodes know nothing of a trial.
-     * FTS5 adopts a setting before it writes it. */
-    if (digest_take_settings(w->digest) || watch->end != RUNNING || over) {
-        struct file_failure refusal; /* it would explain a later error */
-
+    if (digest_take_settings(w->digest) || was_stopped) {
         w->authorizer->planner = true;
         vfs_layer_take_failure(w->db, &refusal);
     }
-    if (ret_trial->bytes > (limits->exact ? 0 : TRIAL_WAL_KEPT_BYTES)) {
-        shorten_wal(w);
-    }
-    ret_trial->elapsed_ns = store_now_ns(config) - watch->began_ns;
-    return judge_trial(watch, rv, over, ret_trial, e);
 }
 
-/* Runs the trial as an entry runs: with a short journal, and again if that was not enough. */
-static int try_as_entry(struct watch *watch, const void *p, size_t n, struct trial *ret_trial,
-                        struct error *e)
+int writer_run_ahead(struct writer *w, const struct store_entry *from, const struct head_limits *limits,
+                     struct buf *results, struct head_outcome *ret_outcome, struct error *e)
 {
-    const struct trial_limits *limits = watch->limits;
-    size_t at = limits->results != NULL ? limits->results->len : 0;
+    WITH_SQLITE(w->sqlite);
+    struct early_run early = {.limits = limits};
+    struct entry entry = {.early = &early, .results = results};
+    struct write_cost *cost = &ret_outcome->cost;
+    uint64_t began_ns = store_now_ns(w->sql.config);
 
-    begin_short_journal(watch->w);
-    int rv = try_watched(watch, p, n, ret_trial, e);
-    if (!end_short_journal(watch->w) || watch->end != RUNNING) {
-        return rv;
+    assert(w->role != WRITER_OF_TRIAL && !w->is_spoiled);
+    TRY(read_entry(w, &w->state, from, &entry, e));
+    bool raises_version = entry.state.command_version > w->state.command_version;
+    w->takes_back = w->role == WRITER_APPLIES;
+    w->is_before_log = true;
+    int rv = run_entry(w, &entry, e);
+    if (rv != 0 || w->takes_back) {
+        forget_run(w, rv != 0);
+        w->is_spoiled = w->is_spoiled || raises_version || early.has_tried_commit;
     }
-    if (limits->results != NULL) {
-        limits->results->len = at;
+    w->takes_back = w->is_before_log = false;
+    TRY(write_watch_judge(&early.watch, early.is_not_alone ? 0 : rv, cost, e));
+    if (w->role == WRITER_APPLIES && (cost->bytes > WAL_KEPT_BYTES || limits->room < WAL_KEPT_BYTES)) {
+        shorten_wal(w);
     }
-    return try_watched(watch, p, n, ret_trial, e);
+    if (rv == 0) {
+        cost->elapsed_ns = store_now_ns(w->sql.config) - began_ns;
+    }
+    ret_outcome->end = rv != 0 ? HEAD_NOT_ALONE : HEAD_PASSED;
+    if (cost->why.code != Q_OK) {
+        ret_outcome->end = HEAD_REFUSED;
+    }
+    /* The pages of all commands wait in one cache, so no command is to blame for too many bytes. */
+    ret_outcome->position = cost->why.code == Q_NO_SPACE ? HEAD_NO_COMMAND : early.position;
+    return 0;
+}
+
+/* ---- trials ---- */
+
+static int is_plain_change(struct writer *w, const struct command *command, bool *ret_is_plain,
+                           struct error *e)
+{
+    TRY(stream_settings_use(&w->sql.settings, command->stream.flags, e));
+    *ret_is_plain = plain_change_is(w->db, w->authorizer, command);
+    return stream_settings_use(&w->sql.settings, 0, e);
+}
+
+/* The caller rolls back. */
+static int run_trial(struct writer *w, const struct trial_limits *limits, const struct cursor *bytes,
+                     bool *ret_skipped, struct error *e)
+{
+    static const uint8_t seed[BATCH_SEED_BYTES];
+    uint8_t version = w->state.command_version;
+    struct command command;
+
+    TRY(command_decode(bytes->p, cursor_left(bytes), &command, e));
+    w->sql.index = w->state.index + 1;
+    w->sql.time_ms = limits->time_ms;
+    w->is_long = command_version_has(version, ABILITY_LONG_WRITES);
+    use_keys_of(w, &w->state);
+    TRY(prepare_transaction(w, version, limits->saves && command_version_has(version, ABILITY_BUDGET), e));
+    /* With MAY_SKIP, no limit needs the true time of the write. A COMMIT, which may also come in parts,
+     * compares the hashes of its rows. */
+    if (limits->may_skip && command_is_sql(command.op) && (command.flags & COMMAND_RECORDED) == 0) {
+        TRY(is_plain_change(w, &command, ret_skipped, e));
+        digest_skip_rows(w->digest, true);
+    }
+    if (*ret_skipped) {
+        return 0;
+    }
+    budget_limit(&w->budget, limits->instructions != 0 ? limits->instructions : w->instructions_max);
+    TRY(transaction_begin(&w->transaction, e));
+    determinism_begin(w->determinism, limits->time_ms, seed, 0);
+    buf_clear(&w->result);
+    TRY(run_guarded(w, bytes, e));
+    return limits->exact && !transaction_lost(&w->transaction) ? flush_pages(w, e) : 0;
 }
 
 int writer_try(struct writer *w, const struct trial_limits *limits, const void *p, size_t n,
                struct trial *ret_trial, struct error *e)
 {
     WITH_SQLITE(w->sqlite);
-    struct watch watch = {.w = w, .limits = limits, .began_ns = store_now_ns(w->sql.config)};
+    const struct cursor bytes = cursor_of(p, n);
+    uint64_t began_ns = store_now_ns(w->sql.config);
+    bool skipped = false, needs_journal = false, is_over = false;
+    struct write_watch watch;
+    int rv = 0;
 
-    memory_watch_begin(&watch.memory, limits->memory);
-    int rv = try_as_entry(&watch, p, n, ret_trial, e);
-    memory_watch_end(&watch.memory);
-    return rv;
+    assert(w->role == WRITER_OF_TRIAL);
+    for (; !is_over; needs_journal = true) { /* as an entry runs */
+        if (!needs_journal) {
+            begin_short_journal(w);
+        }
+        write_watch_begin(&watch, &w->sql, &limits->write);
+        rv = run_trial(w, limits, &bytes, &skipped, e);
+        write_watch_end(&watch);
+        is_over = !end_short_journal(w) || write_watch_has_stopped(&watch);
+        TRY(transaction_abandon(&w->transaction, e));
+    }
+    TRY(write_watch_judge(&watch, rv, &ret_trial->cost, e));
+    ret_trial->cost.elapsed_ns = store_now_ns(w->sql.config) - began_ns;
+    ret_trial->end = skipped ? TRIAL_SKIPPED : TRIAL_PASSED;
+    if (ret_trial->cost.why.code != Q_OK) {
+        ret_trial->end = TRIAL_REFUSED;
+    }
+    if (limits->results != NULL) {
+        buf_put_bytes(limits->results, w->result.data, w->result.len);
+    }
+    return 0;
 }

@@ -11,17 +11,19 @@
  *      attempts is bounded.
  *   4. Save index, term, time and digest in quorate_state, and commit. Nothing is synced, because the log has
  *      the entry.
- *   5. Publish to the readers which tables have changed.
+ *   5. Collect the news for the readers (commit_news.h).
  * If this node fails in any step, everything is rolled back, and the error is returned.
  *
- * Consecutive small entries share steps 1, 4 and 5. If that fails, each is applied alone. A trial
- * (writer_try()) runs one command under limits, and always rolls back.
+ * Consecutive small entries share steps 1, 4 and 5. If that fails, each is applied alone. The leader takes
+ * the same steps within limits, before the entry is in the log (writer_run_ahead()). A trial (writer_try())
+ * runs one command within limits, and always rolls back.
  *
  * Threads: one at a time. */
 #ifndef QUORATE_STORAGE_ENGINE_WRITER_H
 #define QUORATE_STORAGE_ENGINE_WRITER_H
 
 #include "storage/command/store_types.h"
+#include "storage/engine/commit_news.h"
 #include "storage/integrity/state.h"
 #include "storage/sqlite/connection.h"
 
@@ -31,9 +33,17 @@ struct writer;
  * selected SQLite (dispatch.h). CONFIG, PLACE and SHARED are kept. Errors: as store_open(). */
 int writer_new(const struct store_config *config, const struct connection_place *place,
                struct store_shared *shared, struct writer **ret_writer, struct error *e);
-/* As writer_new(), for a PLACE on a private_vfs. Only writer_try() may be called. */
-int writer_new_for_trials(const struct store_config *config, const struct connection_place *place,
-                          struct store_shared *shared, struct writer **ret_writer, struct error *e);
+
+enum writer_role {
+    WRITER_APPLIES,  /* it writes the database */
+    WRITER_AT_HEAD,  /* on a head_vfs; only writer_run_ahead() may be called */
+    WRITER_OF_TRIAL, /* on a private_vfs; only writer_try() may be called */
+};
+/* As writer_new(), for a database that the store has open. */
+int writer_new_beside(const struct store_config *config, const struct connection_place *place,
+                      struct store_shared *shared, enum writer_role role, struct writer **ret_writer,
+                      struct error *e);
+
 enum writer_takeover {
     TAKEOVER_NONE,
     /* From the other SQLite of this process. Fails with Q_SQL if a value would change (added_defaults.h). */
@@ -58,6 +68,12 @@ void writer_keep_wal(struct writer *w);
 
 int writer_apply_some(struct writer *w, struct store_entry *entries, unsigned count, struct buf *results,
                       unsigned *ret_applied, struct error *e);
+/* Ends with HEAD_PASSED, HEAD_REFUSED or HEAD_NOT_ALONE. If the entry passes, a writer at the head commits it
+ * and appends its results. The other writer rolls it back in any case. */
+int writer_run_ahead(struct writer *w, const struct store_entry *entry, const struct head_limits *limits,
+                     struct buf *results, struct head_outcome *ret_outcome, struct error *e);
+/* True if a rollback in writer_run_ahead() may have left traces. W must then be freed. */
+bool writer_is_spoiled(const struct writer *w);
 int writer_try(struct writer *w, const struct trial_limits *limits, const void *p, size_t n,
                struct trial *ret_trial, struct error *e);
 /* Runs the store's own SQL outside of any entry, or recounts all tables if SQL is NULL. */
@@ -65,9 +81,9 @@ int writer_change_outside_entry(struct writer *w, const char *sql, struct error 
 int writer_leave_cluster(struct writer *w, struct error *e);
 int writer_forget_keys(struct writer *w, struct error *e);
 int writer_forget_instructions(struct writer *w, struct error *e);
-/* As store_position() and store_last_recount(). */
-void writer_position(const struct writer *w, struct store_position *ret_position,
-                     struct store_recount *ret_recount);
+/* The news of the last commit, or else those of the whole database. They are borrowed until the next call. */
+const struct commit_news *writer_news(const struct writer *w);
+sqlite3 *writer_connection(const struct writer *w);
 int writer_verify(struct writer *w, struct error *e);
 
 #endif

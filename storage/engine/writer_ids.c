@@ -2,7 +2,7 @@
 
 static bool is_watching(const struct writer_ids *w)
 {
-    return row_ids_watches(w->ids) && !*w->is_in_trial;
+    return row_ids_watches(w->ids) && !*w->takes_back;
 }
 
 static void on_written(void *ctx, const struct access *write)
@@ -25,11 +25,10 @@ static void on_row(void *ctx, const char *table, int operation, int64_t before, 
     }
 }
 
-void writer_ids_init(struct writer_ids *w, struct row_ids *ids, struct digest *digest,
-                     const bool *is_in_trial)
+void writer_ids_init(struct writer_ids *w, struct row_ids *ids, struct digest *digest, const bool *takes_back)
 {
     w->ids = ids;
-    w->is_in_trial = is_in_trial;
+    w->takes_back = takes_back;
     w->finder.noted = on_written;
     w->finder.ctx = w;
     digest_watch_rows(digest, on_row, w);

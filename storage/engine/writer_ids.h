@@ -12,15 +12,15 @@
 struct writer_ids {
     /* Private. */
     struct row_ids *ids;
-    const bool *is_in_trial;
+    const bool *takes_back;
     struct footprint_finder finder;
     struct footprint footprint;
     bool is_in_command;
 };
 
-/* All three are kept. While *IS_IN_TRIAL is true, nothing is noted. */
+/* All three are kept. While *TAKES_BACK is true, nothing is noted. */
 void writer_ids_init(struct writer_ids *w, struct row_ids *ids, struct digest *digest,
-                     const bool *is_in_trial);
+                     const bool *takes_back);
 void writer_ids_close(struct writer_ids *w);
 
 /* As sql_run(), without a timeout. */

@@ -943,17 +943,3 @@ int changes_enter_history(struct changes *c, bool began, struct error *e)
     TRY(check_tables(c, true, e));
     return changes_end(c, e);
 }
-
-int changes_follow_any(sqlite3 *db, bool *ret_any, struct error *e)
-{
-    int64_t count = 0;
-
-    TRY(statement_ask(
-        db, "SELECT count(*) FROM main.sqlite_schema WHERE type = 'table' AND name = '" FOLLOWED "'",
-        "reading the schema", &count, e));
-    if (count > 0) {
-        TRY(statement_ask(db, "SELECT count(*) FROM main." FOLLOWED, "reading " FOLLOWED, &count, e));
-    }
-    *ret_any = count > 0;
-    return 0;
-}

@@ -96,7 +96,4 @@ int changes_carry_over(struct changes *c, struct error *e);
  * changes_end(). */
 int changes_enter_history(struct changes *c, bool began, struct error *e);
 
-/* Sets *RET_ANY to whether DB, which may be any connection, follows a table or a namespace. */
-int changes_follow_any(sqlite3 *db, bool *ret_any, struct error *e);
-
 #endif

@@ -100,7 +100,11 @@ void row_ids_close(struct row_ids *ids)
 
 void row_ids_watch(struct row_ids *ids, bool watches)
 {
-    if (atomic_exchange(&ids->watches, watches) == watches || watches) {
+    if (row_ids_watches(ids) == watches) {
+        return;
+    }
+    atomic_fetch_add(&ids->period, 1);
+    if (watches) {
         return;
     }
     pthread_mutex_lock(&ids->lock);

@@ -24,10 +24,11 @@
 
 /* One per store. The caller owns the memory; the fields are private. */
 struct row_ids {
-    atomic_bool watches;
-    _Atomic uint64_t clock; /* counts the rows that were noted */
-    atomic_uint holding;    /* the transactions in HOLDERS */
-    pthread_mutex_t lock;   /* guards what follows */
+    _Atomic uint64_t period; /* counts how often watching began or ended: it is odd while ids are watched */
+    _Atomic uint64_t clock;  /* counts the rows that were noted */
+    _Atomic uint64_t held;   /* row_ids_hold_clock(): the clock plus 1, or 0 */
+    atomic_uint holding;     /* the transactions in HOLDERS */
+    pthread_mutex_t lock;    /* guards what follows */
     struct list counters, writes, holders, noted;
     uint64_t ranks;
     uint64_t freed_at[FOOTPRINT_SLOTS]; /* the clock when a key of such a table was last freed */
@@ -66,16 +67,39 @@ void row_ids_init(struct row_ids *ids);
 void row_ids_close(struct row_ids *ids);
 
 /* WATCHES is true while transactions run concurrently; it is false at first. Turn it on before the first of
- * them takes a snapshot. */
+ * them takes a snapshot. One thread at a time. */
 void row_ids_watch(struct row_ids *ids, bool watches);
 static inline bool row_ids_watches(const struct row_ids *ids)
 {
-    return atomic_load(&ids->watches);
+    return atomic_load(&ids->period) % 2 == 1;
 }
-/* Called while the writer is stopped. */
+/* The clock up to which a new snapshot has the noted rows. Called while the writer is stopped. */
 static inline uint64_t row_ids_clock(const struct row_ids *ids)
 {
-    return atomic_load(&ids->clock);
+    uint64_t held = atomic_load(&ids->held);
+
+    return held != 0 ? held - 1 : atomic_load(&ids->clock);
+}
+
+/* The writer at the head notes rows before they are in the database. These three account for that. */
+struct row_ids_moment {
+    uint64_t period, clock;
+};
+static inline struct row_ids_moment row_ids_moment(const struct row_ids *ids)
+{
+    return (struct row_ids_moment){atomic_load(&ids->period), atomic_load(&ids->clock)};
+}
+/* No snapshot has the rows that were noted after SINCE, until the next call. SINCE may be NULL. */
+static inline void row_ids_hold_clock(struct row_ids *ids, const struct row_ids_moment *since)
+{
+    atomic_store(&ids->held, since != NULL ? since->clock + 1 : 0);
+}
+/* True if ids are watched now, and a row that was written after SINCE may have gone unnoted. */
+static inline bool row_ids_may_have_missed(const struct row_ids *ids, const struct row_ids_moment *since)
+{
+    uint64_t period = atomic_load(&ids->period);
+
+    return period % 2 == 1 && period != since->period;
 }
 
 /* True if some transaction has reserved ids. */

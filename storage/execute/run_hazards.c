@@ -6,6 +6,7 @@
 
 #include "storage/command/token.h"
 #include "storage/execute/run_rights.h"
+#include "storage/execute/shadow_guard.h"
 #include "storage/functions/functions.h"
 #include "storage/sql/function_list.h"
 #include "storage/sql/shadow_tables.h"
@@ -282,15 +283,17 @@ int run_hazards_check(struct run *run, sqlite3_stmt *statement, struct error *e)
 int run_hazards_check_result(struct run *run, sqlite3_stmt *statement, struct error *e)
 {
     const char *sql = sqlite3_sql(statement);
-    /* The first write of a new cluster has its trial before an entry has given it any ability. */
-    bool is_first_trial = run->s->is_in_trial && !sql_can(run->s, ABILITY_ANY_TEXT);
+    bool checks_fts5 = sql_can(run->s, ABILITY_WIDER_GUARDS) && shadow_tables_may_matter(sql, strlen(sql));
+    bool checks_rtree = run->s->shadows != NULL && shadow_guard_may_matter(sql);
 
-    if (!(is_first_trial || sql_can(run->s, ABILITY_WIDER_GUARDS)) ||
-        !shadow_tables_may_matter(sql, strlen(sql))) {
+    if (!checks_fts5 && !checks_rtree) {
         return 0;
     }
     sql_trust(run->s, true);
-    int rv = shadow_tables_check(run->s->db, e);
+    int rv = checks_fts5 ? shadow_tables_check(run->s->db, e) : 0;
+    if (rv == 0 && checks_rtree) {
+        rv = shadow_guard_check_result(run->s->shadows, run->s->db, e);
+    }
     TRY(end_trust(run, rv == Q_INVALID ? 0 : rv, e));
     return rv == Q_INVALID ? run_fail_with(run, e) : 0;
 }

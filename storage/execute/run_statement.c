@@ -8,10 +8,10 @@
 #include "storage/command/exact_token.h"
 #include "storage/command/result_spill.h"
 #include "storage/command/token.h"
-#include "storage/execute/bounded.h"
 #include "storage/execute/run_hazards.h"
 #include "storage/execute/run_pragma.h"
 #include "storage/execute/run_rights.h"
+#include "storage/execute/uninterruptible.h"
 #include "storage/functions/functions.h"
 #include "storage/sql/expansion.h"
 #include "storage/sql/own_tables.h"
@@ -366,7 +366,7 @@ int run_statement(struct run *run, sqlite3_stmt *statement, struct sql_bind *giv
     if (!reads && run->may_only_read) {
         return run_fail(run_with_code(run, SQLITE_AUTH), e, "permission denied: this procedure writes");
     }
-    if (s->brief_until_ns > 0 && !s->may_overrun && bounded_is_uninterruptible(statement)) {
+    if (s->brief_until_ns > 0 && !s->may_overrun && uninterruptible_step(statement)) {
         s->is_long = true;
         return run_fail(run, e, "this may not end in time");
     }

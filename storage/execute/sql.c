@@ -333,10 +333,9 @@ static int run_command(struct sql *s, const struct command *command, const struc
 
     if (s->budget != NULL) {
         budget_begin(s->budget);
-        /* The leader has measured the bytes of an open transaction, and its COMMIT writes the same rows.
-         * Only its calls are new, and a trial must weigh those. */
+        /* The estimate for a COMMIT does not include its rows. */
         if (sql_can(s, ABILITY_ROW_WEIGHTS) && !s->stays_open &&
-            (s->is_in_trial || (command->flags & COMMAND_RECORDED) == 0)) {
+            (budget_is_watched(s->budget) || (command->flags & COMMAND_RECORDED) == 0)) {
             budget_weigh_rows(s->budget);
         }
         s->authorizer->statistics = false;

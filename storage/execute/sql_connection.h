@@ -18,6 +18,8 @@
 
 #define SQL_WRITE_REFUSED AUTHORIZER_WRITE_REFUSED
 
+struct shadow_guard;
+
 /* One connection that runs SQL commands. The caller owns the memory and sets the fields, except deadline_ns.
  * The pointers are kept. */
 struct sql {
@@ -30,6 +32,7 @@ struct sql {
     struct kept_statements *kept;      /* statement cache, which needs DIGEST; or NULL */
     struct given_ids *ids;             /* NULL on a reader, and without ABILITY_GIVEN_IDS */
     struct footprint_finder *finder;   /* NULL unless the statements are added to a footprint */
+    struct shadow_guard *shadows;      /* NULL unless the command is not in the log yet */
     uint8_t command_version;           /* of the running command (abilities.h); 0 on a reader */
     const struct store_config *config; /* for its clock */
     struct procedures *procedures;     /* of this connection */
@@ -37,8 +40,7 @@ struct sql {
     uint64_t index, time_ms;           /* of the entry that the writer applies */
     const atomic_bool *ends; /* On a reader: interrupts every statement while it is true. May be NULL. */
     struct reading *reading; /* On a reader: if this read is stopped, the command ends with IS_LONG. */
-    atomic_uint *running;    /* As in struct trial_limits. */
-    bool is_in_trial;
+    atomic_uint *running;    /* As in struct write_limits. */
     struct stream_settings settings;
     struct command_counters counters; /* on a reader: stream_settings_attach_reader() */
     /* True if the commands are parts of one open transaction: deferred foreign keys are not checked, and
@@ -56,8 +58,8 @@ struct sql {
 
     uint64_t deadline_ns; /* of the running string; 0: none. Private */
     /* On a reader: the deadline of the whole command; 0: none. A command that misses it ends at once with an
-     * arbitrary result, and sets IS_LONG. So does a statement that cannot be interrupted (bounded.h), unless
-     * MAY_OVERRUN is true. */
+     * arbitrary result, and sets IS_LONG. So does a statement that cannot be interrupted (uninterruptible.h),
+     * unless MAY_OVERRUN is true. */
     uint64_t brief_until_ns;
     bool may_overrun, is_long;
 };

@@ -540,6 +540,10 @@ static int on_authorize(void *context, int action, const char *third, const char
     if (authorizer_must_stop(a)) {
         return authorizer_refuse(a, "compiling this statement", NULL, " takes too long");
     }
+    const char *barred = a->bars != NULL ? a->bars(a->bars_ctx, action, third) : NULL;
+    if (barred != NULL) {
+        return authorizer_refuse(a, barred, NULL, "");
+    }
     if (a->checks_rights && check_rights(a, action, third, fourth, inside) != SQLITE_OK) {
         return SQLITE_DENY;
     }
@@ -663,6 +667,13 @@ void authorizer_watch(struct authorizer *a, bool (*ends)(void *ctx), void *ctx)
 {
     a->ends = ends;
     a->ctx = ctx;
+}
+
+void authorizer_bar(struct authorizer *a, const char *(*bars)(void *ctx, int action, const char *table),
+                    void *ctx)
+{
+    a->bars = bars;
+    a->bars_ctx = ctx;
 }
 
 bool authorizer_must_stop(const struct authorizer *a)

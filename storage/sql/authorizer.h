@@ -79,6 +79,8 @@ struct authorizer {
     uint32_t held;           /* of enum right */
     bool (*ends)(void *ctx); /* NULL: compiling is never interrupted */
     void *ctx;
+    const char *(*bars)(void *ctx, int action, const char *table); /* may be NULL */
+    void *bars_ctx;
     char reason[AUTHORIZER_REASON_MAX];
 };
 
@@ -94,6 +96,10 @@ int authorizer_check_compiled(struct authorizer *a, sqlite3_stmt **statement);
 /* SQLite cannot be interrupted while it compiles, but it calls the authorizer often. The authorizer then
  * calls ENDS, and refuses the statement if ENDS returns true. NULL removes the callback. */
 void authorizer_watch(struct authorizer *a, bool (*ends)(void *ctx), void *ctx);
+/* Also refuses each ACTION of SQLite's authorizer for which BARS returns a reason. NULL removes the callback.
+ */
+void authorizer_bar(struct authorizer *a, const char *(*bars)(void *ctx, int action, const char *table),
+                    void *ctx);
 /* Calls ENDS. For a slow SQL function, which SQLite cannot interrupt either. */
 bool authorizer_must_stop(const struct authorizer *a);
 /* True if the running statement must give the same result on every node: on the writer, and in the store's

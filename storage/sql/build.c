@@ -52,6 +52,13 @@ bool build_names_architecture(const char *text)
     return strstr(text, ARCHITECTURE) != NULL;
 }
 
+/* No client's statement reaches sqlite_dbpage of the pinned SQLite (pristine.h), and 0.4.0 lacks it. */
+static bool is_hidden(const char *option)
+{
+    return build_pinned() != 0 && dispatch_current() == LINKED_SQLITE &&
+           strcmp(option, "ENABLE_DBPAGE_VTAB") == 0;
+}
+
 int build_text(char ret_text[BUILD_TEXT_MAX], uint8_t command_version, struct error *e)
 {
     int version = sqlite3_libversion_number();
@@ -66,7 +73,7 @@ int build_text(char ret_text[BUILD_TEXT_MAX], uint8_t command_version, struct er
             is_relevant =
                 is_relevant || strncmp(option, relevant_options[j], strlen(relevant_options[j])) == 0;
         }
-        if (is_relevant) {
+        if (is_relevant && !is_hidden(option)) {
             buf_printf(&text, " %s", option);
         }
     }

@@ -6,9 +6,9 @@
  * are decided by the statement, its plan (determinism_refresh()) and the content. It does not count
  * statements that SQLite runs for itself inside of them (FTS5 and R-tree read and write their shadow tables,
  * CREATE TABLE reads the schema), because those depend on what this connection happens to remember since the
- * node's start, nor does it count compiling. Each of them ends by itself. Nothing that is counted depends on
- * the page cache, on the file, or on whether a statement was compiled before: a client's statement is
- * compiled for each run, so its counter starts at 0.
+ * node's start, nor does it count compiling. The leader's limit of time covers them. Nothing that is counted
+ * depends on the page cache, on the file, or on whether a statement was compiled before: a client's statement
+ * is compiled for each run, so its counter starts at 0.
  *
  * SQLite calls a progress handler every BUDGET_STEPS instructions of a statement, but does not identify the
  * statement. A nested statement is deeper on the C stack by a whole virtual machine, which distinguishes the
@@ -20,8 +20,7 @@
  * many megabytes is one instruction too, unless it calls budget_spend().
  *
  * Few instructions can write many bytes. So large rows have a weight in instructions. It counts against the
- * leader's estimate for a command, which then gets a trial (cluster/requests/trials.h), but not against the
- * operator's limit. */
+ * estimate in an entry of 0.4.0 (batch.h), but not against the operator's limit. */
 #ifndef QUORATE_STORAGE_SQLITE_BUDGET_H
 #define QUORATE_STORAGE_SQLITE_BUDGET_H
 
@@ -61,9 +60,13 @@ int budget_attach(struct budget *b, sqlite3 *db, uint64_t max, struct error *e);
 void budget_limit(struct budget *b, uint64_t max);
 /* Call after budget_limit() if that limit is only an estimate. */
 void budget_as_estimate(struct budget *b);
-/* For a trial: ENDS is called every BUDGET_WATCH_STEPS instructions of any statement, nested ones too. If it
+/* ENDS is called every BUDGET_WATCH_STEPS instructions of any statement, nested ones too. If it
  * returns true, the statement stops with SQLITE_INTERRUPT. NULL removes the callback. */
 void budget_watch(struct budget *b, sqlite3 *db, bool (*ends)(void *ctx), void *ctx);
+static inline bool budget_is_watched(const struct budget *b)
+{
+    return b->ends != NULL;
+}
 /* Starts a command with the whole budget. */
 void budget_begin(struct budget *b);
 /* Returns the instructions that the command has spent so far. */

@@ -74,8 +74,12 @@ static int configure(sqlite3 *db, const struct connection_place *place, enum con
         TRY(check_encoding(db, e));
         TRY(connection_reserve(db, place->reserved, e));
         return use_wal(db, e);
+    case CONNECTION_PAGES: /* it lacks the functions and modules that the schema may name */
+        sqlite3_db_config(db, SQLITE_DBCONFIG_WRITABLE_SCHEMA, 1, NULL);
+        TRY(statement_once(db, ALL_PAGES, e));
+        return use_wal(db, e);
     case CONNECTION_READ: connection_keep_wal(db); return statement_once(db, read_settings, e);
-    case CONNECTION_TRIAL:
+    case CONNECTION_ASIDE:
     case CONNECTION_PRIVATE: connection_keep_wal(db); return statement_once(db, private_settings, e);
     case CONNECTION_CHECKPOINT:
         return statement_once(db, "PRAGMA synchronous = NORMAL; PRAGMA wal_autocheckpoint = 0", e);
@@ -83,18 +87,21 @@ static int configure(sqlite3 *db, const struct connection_place *place, enum con
     return 0;
 }
 
+uint64_t connection_cache_bytes(const struct connection_place *place, enum connection_use use)
+{
+    static const unsigned divisors[] = {
+        [CONNECTION_WRITE] = 1, [CONNECTION_READ] = 4,  [CONNECTION_PRIVATE] = 4,
+        [CONNECTION_ASIDE] = 1, [CONNECTION_PAGES] = 4, [CONNECTION_CHECKPOINT] = 16};
+
+    return (place->cache_bytes > 0 ? place->cache_bytes : CACHE_KIB * UINT64_C(1024)) / divisors[use];
+}
+
 static int set_cache(sqlite3 *db, const struct connection_place *place, enum connection_use use,
                      struct error *e)
 {
-    static const unsigned divisors[] = {[CONNECTION_WRITE] = 1,
-                                        [CONNECTION_READ] = 4,
-                                        [CONNECTION_PRIVATE] = 4,
-                                        [CONNECTION_TRIAL] = 1,
-                                        [CONNECTION_CHECKPOINT] = 16};
-    uint64_t kib = place->cache_bytes > 0 ? place->cache_bytes / 1024 : CACHE_KIB;
     char sql[64];
 
-    snprintf(sql, sizeof sql, "PRAGMA cache_size = -%" PRIu64, kib / divisors[use]);
+    snprintf(sql, sizeof sql, "PRAGMA cache_size = -%" PRIu64, connection_cache_bytes(place, use) / 1024);
     return statement_once(db, sql, e);
 }
 
@@ -120,7 +127,7 @@ static int open_flags(enum connection_use use)
     if (use == CONNECTION_WRITE) {
         return SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE;
     }
-    return SQLITE_OPEN_READWRITE;
+    return use == CONNECTION_PAGES ? SQLITE_OPEN_READWRITE | PRISTINE_WITH_PAGES : SQLITE_OPEN_READWRITE;
 }
 
 int connection_open(const struct connection_place *place, enum connection_use use, sqlite3 **ret_db,

@@ -24,7 +24,8 @@ enum connection_use {
     CONNECTION_READ,  /* cannot write */
     CONNECTION_CHECKPOINT,
     CONNECTION_PRIVATE, /* on a private_vfs: it never commits */
-    CONNECTION_TRIAL,   /* the same, with the cache of CONNECTION_WRITE */
+    CONNECTION_ASIDE,   /* on a private_vfs or a head_vfs, with the cache of CONNECTION_WRITE */
+    CONNECTION_PAGES,   /* as CONNECTION_WRITE, for page_writer.h */
 };
 
 enum { CONNECTION_BUSY_MS = 10000 }; /* how long to wait for another process that holds SQLite's locks */
@@ -37,6 +38,8 @@ int connection_open_file(const char *path, const char *vfs, int flags, const cha
  * SQLite's (sql_error.h). */
 int connection_open(const struct connection_place *place, enum connection_use use, sqlite3 **ret_db,
                     struct error *e);
+/* The size of the page cache that such a connection gets. */
+uint64_t connection_cache_bytes(const struct connection_place *place, enum connection_use use);
 /* Opens a file as immutable: without WAL, journal or lock, whatever its header says. No other file is
  * created. VFS is as above. Errors: Q_NOT_FOUND; SQLite's. */
 int connection_open_immutable(const char *path, const char *vfs, sqlite3 **ret_db, struct error *e);

@@ -3,6 +3,7 @@
 #include <limits.h>
 #include <stddef.h>
 
+#include "base/object.h"
 #include "storage/sqlite/dispatch.h"
 
 #define OWN_VFS "unix"
@@ -110,12 +111,25 @@ int pristine_reset(sqlite3 *db)
     return rc == SQLITE_OK ? sqlite3_exec(db, pragmas, NULL, NULL, NULL) : rc;
 }
 
+static int hide_pages(UNUSED sqlite3 *db)
+{
+#ifdef QUORATE_PINNED_SQLITE
+    if (dispatch_current() == LINKED_SQLITE) {
+        return sqlite3_create_module_v2(db, "sqlite_dbpage", NULL, NULL, NULL);
+    }
+#endif
+    return SQLITE_OK;
+}
+
 int pristine_open(const char *path, int flags, const char *vfs, sqlite3 **ret_db)
 {
     flags |= SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_EXRESCODE | SQLITE_OPEN_PRIVATECACHE;
     is_opening = true;
-    int rc = sqlite3_open_v2(path, ret_db, flags, vfs != NULL ? vfs : OWN_VFS);
+    int rc = sqlite3_open_v2(path, ret_db, flags & ~PRISTINE_WITH_PAGES, vfs != NULL ? vfs : OWN_VFS);
     is_opening = false;
+    if (rc == SQLITE_OK && (flags & PRISTINE_WITH_PAGES) == 0) {
+        rc = hide_pages(*ret_db);
+    }
     if (rc == SQLITE_OK) {
         rc = pristine_reset(*ret_db);
     }

@@ -12,6 +12,10 @@
 /* Returns the VFS of that name, or NULL. If NAME is NULL, it is SQLite's own VFS for files. */
 sqlite3_vfs *pristine_find_vfs(const char *name);
 
+/* A flag for pristine_open(). Without it, the pinned SQLite has no table sqlite_dbpage: a statement that
+ * names it must fail with the same error as on a node of 0.4.0. */
+enum { PRISTINE_WITH_PAGES = 1 << 30 };
+
 /* As sqlite3_open_v2(), for one thread at a time and with extended result codes. VFS is as above. */
 int pristine_open(const char *path, int flags, const char *vfs, sqlite3 **ret_db);
 /* True while this thread is in sqlite3_open_v2(), where only an extension writes. temp_vfs refuses that. */

@@ -61,28 +61,6 @@ static int read_watched(sqlite3_file *f, void *p, int n, sqlite3_int64 at)
                           : SQLITE_IOERR_READ;
 }
 
-static int open_spill(struct private_vfs *v)
-{
-    sqlite3_vfs *under = v->layer.under;
-    sqlite3_file *file = calloc(1, (size_t)under->szOsFile);
-    int flags = SQLITE_OPEN_TEMP_JOURNAL | SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE |
-                SQLITE_OPEN_EXCLUSIVE | SQLITE_OPEN_DELETEONCLOSE;
-
-    if (file == NULL) {
-        return SQLITE_IOERR_NOMEM;
-    }
-    int rc = under->xOpen(under, NULL, file, flags, &flags);
-    if (rc == SQLITE_OK) {
-        v->spill = file;
-        return SQLITE_OK;
-    }
-    if (file->pMethods != NULL) {
-        file->pMethods->xClose(file);
-    }
-    free(file);
-    return rc;
-}
-
 /* SQLite appends frames after those of the snapshot, or from the first if all of those are in the database
  * file. It overwrites only its own frames. */
 static int write_aside(sqlite3_file *f, const void *p, int n, sqlite3_int64 at)
@@ -102,7 +80,7 @@ static int write_aside(sqlite3_file *f, const void *p, int n, sqlite3_int64 at)
     int rc = SQLITE_OK;
     if (v->spill == NULL) {
         v->first_frame = frame;
-        rc = open_spill(v);
+        rc = vfs_layer_open_temporary(v->layer.under, &v->spill);
     }
     if (rc != SQLITE_OK || frame < v->first_frame) {
         return rc != SQLITE_OK ? rc : SQLITE_IOERR_WRITE;
@@ -195,10 +173,7 @@ int private_vfs_new(const char *under, struct private_vfs **ret_vfs, struct erro
 void private_vfs_free(struct private_vfs *v)
 {
     if (v != NULL) {
-        if (v->spill != NULL) {
-            v->spill->pMethods->xClose(v->spill);
-            free(v->spill);
-        }
+        vfs_layer_close_temporary(v->spill);
         wal_index_close(&v->index);
         vfs_layer_free(&v->layer);
     }

@@ -287,6 +287,29 @@ int vfs_layer_open(struct vfs_layer *l, const char *name, struct vfs_layer_file 
     return record_failure(&file->base, rc, (flags & SQLITE_OPEN_CREATE) != 0, "opening of ");
 }
 
+int vfs_layer_open_temporary(sqlite3_vfs *vfs, sqlite3_file **ret_file)
+{
+    sqlite3_file *file = calloc(1, (size_t)vfs->szOsFile);
+    int flags = SQLITE_OPEN_TEMP_JOURNAL | SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE |
+                SQLITE_OPEN_EXCLUSIVE | SQLITE_OPEN_DELETEONCLOSE;
+    int rc = file != NULL ? vfs->xOpen(vfs, NULL, file, flags, &flags) : SQLITE_IOERR_NOMEM;
+
+    if (rc == SQLITE_OK) {
+        *ret_file = file;
+    } else {
+        vfs_layer_close_temporary(file);
+    }
+    return rc;
+}
+
+void vfs_layer_close_temporary(sqlite3_file *file)
+{
+    if (file != NULL && file->pMethods != NULL) {
+        file->pMethods->xClose(file);
+    }
+    free(file);
+}
+
 /* Returns a layer on the VFS NAME that is neither named nor registered, or NULL after an error. */
 static struct vfs_layer *new_layer(size_t bytes, const char *name, vfs_layer_opens *open, size_t file_bytes,
                                    struct error *e)

@@ -13,6 +13,8 @@
 #include "base/error.h"
 #include "storage/sqlite/dispatch.h"
 
+/* The opcodes for xFileControl() that only our layers know are above this. */
+enum { VFS_LAYER_OWN_CONTROLS = 0x51000000 };
 /* An opcode for xFileControl(), with a bool *: a layer that encrypts reports whether the file is
  * encrypted. */
 enum { VFS_LAYER_IS_ENCRYPTED = 0x51454e43 };
@@ -75,5 +77,10 @@ int vfs_layer_open(struct vfs_layer *l, const char *name, struct vfs_layer_file 
                    int *ret_flags);
 /* Opens the file below directly in the memory of FILE, so that its calls bypass the layer. */
 int vfs_layer_pass(struct vfs_layer *l, const char *name, sqlite3_file *file, int flags, int *ret_flags);
+
+/* Opens a new temporary file of VFS. Returns SQLite's code. */
+int vfs_layer_open_temporary(sqlite3_vfs *vfs, sqlite3_file **ret_file);
+/* Closes, deletes and frees it. Accepts NULL. */
+void vfs_layer_close_temporary(sqlite3_file *file);
 
 #endif

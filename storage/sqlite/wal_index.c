@@ -97,15 +97,18 @@ int wal_index_copy(struct wal_index *index, const struct wal_index *from, struct
     return copy_changed(index, (struct source){.copy = from}, e);
 }
 
-uint32_t wal_index_database_pages(sqlite3 *db)
+struct wal_commit wal_index_last_commit(sqlite3 *db)
 {
     sqlite3_file *file = NULL;
     void volatile *region = NULL;
-    uint32_t pages = 0;
+    struct wal_commit commit = {0, 0};
 
     sqlite3_file_control(db, "main", SQLITE_FCNTL_FILE_POINTER, (void *)&file);
     if (file->pMethods->xShmMap(file, 0, WAL_INDEX_REGION_BYTES, 0, &region) == SQLITE_OK && region != NULL) {
-        memcpy(&pages, (const uint8_t *)(uintptr_t)region + DATABASE_PAGES_AT, sizeof pages);
+        const uint8_t *header = (const uint8_t *)(uintptr_t)region;
+
+        memcpy(&commit.frames, header + LAST_FRAME_AT, sizeof commit.frames);
+        memcpy(&commit.database_pages, header + DATABASE_PAGES_AT, sizeof commit.database_pages);
     }
-    return pages;
+    return commit;
 }

@@ -33,8 +33,11 @@ bool wal_index_grow(struct wal_index *index);
 /* Errors: Q_NOMEM. */
 int wal_index_copy(struct wal_index *index, const struct wal_index *from, struct error *e);
 
-/* Returns the pages of the database after the commit that DB has just made, without a statement; 0 if the
- * index cannot be read. */
-uint32_t wal_index_database_pages(sqlite3 *db);
+struct wal_commit {
+    uint32_t frames; /* of the WAL */
+    uint32_t database_pages;
+};
+/* Returns the last commit in the WAL of DB, without a statement; zeros if the index cannot be read. */
+struct wal_commit wal_index_last_commit(sqlite3 *db);
 
 #endif

@@ -1,5 +1,5 @@
-/* write_quota: how many bytes SQLite may write to the WAL and to temporary files during a trial or an open
- * transaction, so that a statement cannot fill the disk. A write to a file is also where a single long
+/* write_quota: how many bytes SQLite may write to the WAL and to temporary files during a watched write or an
+ * open transaction, so that a statement cannot fill the disk. A write to a file is also where a single long
  * instruction of SQLite can be stopped, such as that of DROP TABLE.
  *
  * Threads: each has a quota of its own, and none at first. */

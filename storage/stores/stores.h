@@ -5,8 +5,7 @@
  * "-- procedure NAME(PARAMETERS)" begins a procedure, as procedures.h describes it. These words may follow,
  * in this order:
  *
- * - "reads": the procedure only reads, as each NAME.ready does. storage/execute/bounded.c decides which
- *   calls of the other procedures need a trial.
+ * - "reads": the procedure only reads, as each NAME.ready does.
  * - "new": command version 1 had no such procedure, so a client may have one of this name, which is then
  *   called instead.
  * - "every 10s": the leader calls the procedure at that interval (in s, m or h), if the time that NAME.ready

@@ -8,6 +8,7 @@
 #include "tests/sim/administrator.h"
 #include "tests/sim/clients.h"
 #include "tests/sim/disk_keys.h"
+#include "tests/sim/head_judge.h"
 #include "tests/sim/invariants.h"
 #include "tests/sim/long_operator.h"
 #include "tests/sim/long_readers.h"
@@ -367,6 +368,7 @@ void life_run(uint64_t seed, const struct life_limits *limits, bool story, struc
     if (life->swarm.encrypted) {
         disk_keys_start(&life->disk_keys, &life->group, life->sim, &life->coverage, seed);
     }
+    head_judge_start(&life->group, &life->coverage);
     if (life->swarm.long_writes) {
         slow_statements_start(life->sim);
         thread_waits_start(&life->group, &life->coverage);

@@ -27,7 +27,7 @@ foreach(test bootstrap deadlines disk_error dispute divergence fitness job_batch
     quorate_test(cluster_${test}_test LABEL unit
         SOURCES cluster/${test}_test.c cluster/cluster.c LINKS quorate_group storage_kit)
 endforeach()
-foreach(test dump snapshot snapshot_crash snapshot_damage vacuum)
+foreach(test dump head_steps snapshot snapshot_crash snapshot_damage vacuum)
     quorate_test(cluster_${test}_test LABEL unit
         SOURCES cluster/${test}_test.c cluster/snapshot_scene.c cluster/cluster.c cluster/log_damage.c LINKS quorate_group)
 endforeach()

@@ -1,4 +1,4 @@
-add_library(storage_kit STATIC storage/behind.c storage/faulty_vfs.c storage/kit.c storage/plain.c)
+add_library(storage_kit STATIC storage/behind.c storage/faulty_vfs.c storage/generated_sql.c storage/kit.c storage/plain.c)
 target_include_directories(storage_kit PUBLIC ${CMAKE_SOURCE_DIR})
 target_compile_definitions(storage_kit PRIVATE _GNU_SOURCE)
 target_link_libraries(storage_kit PUBLIC quorate_storage PkgConfig::CMOCKA PRIVATE quorate_warnings)

@@ -62,7 +62,7 @@ CLUSTER_TEST(a_leader_whose_disk_hangs_hands_over_within_five_seconds_and_says_w
     cluster_run_ms(2000);
 
     assert_ptr_not_equal(cluster_leader(), sick);
-    assert_int_equal(client.a.code, Q_UNKNOWN);
+    expect_done(&client.a); /* it was not in the log yet */
     expect_done(ask_put(&client.a, other, "key", "y"));
     assert_int_equal(cluster_said(sick, "disk_hangs file=log call=write", NULL), 1);
     assert_false(status_of(sick).ready);

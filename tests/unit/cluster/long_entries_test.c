@@ -69,8 +69,8 @@ static uint64_t index_of_read(struct group_node *node, enum read_level level)
 
 CLUSTER_TEST(reads_go_on_before_a_long_entry_and_followers_apply_it_after_the_leader, set_up)
 {
-    occupy_apply_thread(leader);
     uint64_t entry = write_long_entry();
+    occupy_apply_thread(leader);
     cluster_run_ms(WHILE_MS);
 
     assert_int_equal(role_of(follower).commit, entry);
@@ -97,8 +97,8 @@ CLUSTER_TEST(a_candidate_holds_a_long_entry_back_while_the_old_leader_may_serve_
     uint64_t term = role_of(leader).term;
     struct error e;
 
-    occupy_apply_thread(leader);
     uint64_t entry = write_long_entry();
+    occupy_apply_thread(leader);
     CLUSTER_UNTIL(applier_held_index(follower->replica->context.applier) == entry);
     sim_net_clog(sim_network(cluster.sim), follower->machine, other->machine, true);
     assert_int_equal(consensus_transfer(leader->replica->context.consensus, follower->id, &e), 0);
@@ -126,16 +126,17 @@ CLUSTER_TEST(the_entry_before_a_long_one_is_reported_before_that_is_applied, set
 {
     uint64_t before = role_of(leader).last + 1;
 
-    applier_limit(leader->replica->context.applier, before - 1); /* until both are committed */
-    ask_put(&client.c, leader, "key", "other");
-    CLUSTER_UNTIL(role_of(leader).last == before);
+    applier_limit(follower->replica->context.applier, before - 1); /* until both are committed */
+    expect_done(ask_put(&client.c, leader, "key", "other"));
     uint64_t entry = write_long_entry();
-    CLUSTER_UNTIL(consensus_applicable(leader->replica->context.consensus) == entry);
-    applier_limit(leader->replica->context.applier, UINT64_MAX);
-    applier_poll(leader->replica->context.applier);
-    CLUSTER_UNTIL(role_of(leader).applied >= before);
+    expect_done(&client.a);
+    CLUSTER_UNTIL(consensus_applicable(follower->replica->context.consensus) == entry);
+    long_entries_release(&follower->replica->long_entries, entry);
+    applier_limit(follower->replica->context.applier, UINT64_MAX);
+    applier_poll(follower->replica->context.applier);
+    CLUSTER_UNTIL(role_of(follower).applied >= before);
 
-    assert_int_equal(role_of(leader).applied, before);
+    assert_int_equal(role_of(follower).applied, before);
 }
 
 static void allow_long_lists(struct group_node *node, struct replica_config *config)

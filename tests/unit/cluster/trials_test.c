@@ -3,7 +3,7 @@
 
 #include "cluster/context/clocks.h"
 #include "cluster/context/command_version.h"
-#include "cluster/context/fitness.h"
+#include "cluster/context/write_memory.h"
 #include "cluster/disk/capacity.h"
 #include "cluster/disk/disk_watch.h"
 #include "raft_glue/applier.h"
@@ -11,6 +11,7 @@
 #include "tests/unit/test.h"
 
 enum { WRITES = 4 };
+#define MS UINT64_C(1000000)
 
 struct consensus {
     bool leads;
@@ -18,16 +19,17 @@ struct consensus {
 };
 
 struct batcher {
-    struct batcher_command *pushed[WRITES * 2];
-    unsigned count;
-    uint64_t long_index;
+    struct batcher_command *pushed[WRITES * 4];
+    unsigned count, headers;
+    bool has_long, writes_header;
+    const struct batcher_command *running; /* alone */
 };
 
 struct store {
     struct trial next; /* what the next try finds */
     struct trial_limits limits;
-    unsigned tries, tries_aside;
-    uint64_t schema, bytes, wal_bytes, wal_max;
+    unsigned tries;
+    uint64_t wal_bytes, wal_max;
 };
 
 struct env_timer {
@@ -52,14 +54,14 @@ static struct scene {
     struct batcher batcher;
     struct store store;
     struct env_timer timer;
-    struct env_work *work, *long_work, *side_work;
+    struct replica_config config;
+    struct env_work *long_work, *side_work;
     struct turn turn;
     struct trials *trials;
     struct write write[WRITES];
     uint64_t now_us;
     uint64_t room;
     bool full, hands_over;
-    struct fitness fitness;
     struct disk_watch disk_watch;
     unsigned hangs;
     uint8_t next_version;
@@ -95,9 +97,8 @@ static void timer_free(struct env_timer *timer)
 
 static void run(struct env *env, struct env_work *work)
 {
-    struct env_work **place = work->thread == ENV_TRIAL ? &of(env)->long_work : &of(env)->work;
+    struct env_work **place = work->thread == ENV_TRIAL ? &of(env)->long_work : &of(env)->side_work;
 
-    place = work->thread == ENV_SIDE_TRIAL ? &of(env)->side_work : place;
     assert_null(*place);
     *place = work;
 }
@@ -155,26 +156,45 @@ int store_try(struct store *s, const struct trial_limits *limits, const void *co
     *ret_trial = s->next;
     if (limits->results != NULL) {
         buf_put_bytes(limits->results, "found", 5);
-        ret_trial->result_len = 5;
     }
     return 0;
 }
 
-int store_try_aside(struct store *s, const struct trial_limits *limits, const void *command, size_t n,
-                    struct trial *ret_trial, struct error *e)
+uint64_t write_memory_max(const struct context *c, bool by_option)
 {
-    s->tries_aside++;
-    return store_try(s, limits, command, n, ret_trial, e);
+    return 1000;
 }
 
-uint64_t store_database_bytes(const struct store *s)
+bool batcher_has_long(const struct batcher *b)
 {
-    return s->bytes;
+    return b->has_long;
 }
 
-uint64_t batcher_long_index(const struct batcher *b)
+uint64_t batcher_last_index(const struct batcher *b)
 {
-    return b->long_index;
+    return scene.consensus.last;
+}
+
+void batcher_write_header(struct batcher *b)
+{
+    b->headers++;
+    b->writes_header = true;
+}
+
+bool batcher_writes_header(const struct batcher *b)
+{
+    return b->writes_header;
+}
+
+bool batcher_runs_alone(const struct batcher *b, const struct batcher_command *command)
+{
+    return b->running == command;
+}
+
+bool batcher_stop_run(struct batcher *b)
+{
+    b->running = NULL;
+    return true;
 }
 
 void long_writes_add(struct long_writes *l, struct long_write *w, struct cursor account)
@@ -256,12 +276,7 @@ bool store_wal_is_full(const struct store *s)
     return s->wal_bytes >= s->wal_max;
 }
 
-uint64_t store_schema_version(const struct store *s)
-{
-    return s->schema;
-}
-
-uint64_t capacity_for_write(void *ctx, bool *ret_full)
+uint64_t capacity_for_write(void *ctx, bool by_option, bool *ret_full)
 {
     *ret_full = scene.full;
     return scene.room;
@@ -304,16 +319,14 @@ static void note_hang(void *ctx)
 
 static int set_up(void **state)
 {
-    static const struct replica_config config = {.write_memory_max = 1000, .queue_commands = 3};
     struct error e;
 
-    scene = (struct scene){.env.ops = &ops};
-    scene.context = (struct context){.config = &config,
+    scene = (struct scene){.env.ops = &ops, .config.queue_commands = 3};
+    scene.context = (struct context){.config = &scene.config,
                                      .env = &scene.env,
                                      .consensus = &scene.consensus,
                                      .batcher = &scene.batcher,
                                      .store = &scene.store,
-                                     .fitness = &scene.fitness,
                                      .disk_watch = &scene.disk_watch,
                                      .turn = &scene.turn};
     scene.turn.context = &scene.context;
@@ -390,70 +403,69 @@ static void finish(struct env_work **place)
     work->done(work);
 }
 
-static void finish_run(void)
+/* The command that was pushed as number I has its result. */
+static void applied(unsigned i)
 {
-    finish(&scene.work);
+    scene.batcher.pushed[i]->done(scene.batcher.pushed[i], &(struct batcher_answer){.index = 1});
 }
 
-static void try_all(void)
+static struct batcher_command *last_pushed(void)
 {
-    fire();
-    finish_run();
+    return scene.batcher.pushed[scene.batcher.count - 1];
 }
 
-static void applied(unsigned i, enum error_code code)
+/* The last command passes a limit in the next entry, and counts as not pushed. Q_TIMEOUT stands for its time.
+ */
+static void pass_limit(enum error_code code, uint64_t ms)
 {
-    struct buf result;
-    struct error why;
+    const struct write_cost cost = {
+        .why.code = code == Q_TIMEOUT ? Q_SQL : code, .too_long = code == Q_TIMEOUT, .elapsed_ns = ms * MS};
+    struct batcher_command *command = last_pushed();
 
-    buf_init(&result, SIZE_MAX);
-    error_set(&why, code, "said");
-    if (code == Q_OK) {
-        result_put_header(&result, RESULT_SQL);
-    } else {
-        result_put_error(&result, &why);
-    }
-    struct batcher_answer answer = {.result = result.data, .len = result.len, .index = 9};
-    scene.batcher.pushed[i]->done(scene.batcher.pushed[i], &answer);
-    buf_close(&result);
+    scene.batcher.count--;
+    command->done(command, &(struct batcher_answer){
+                               .error = cost.why, .index = scene.consensus.last + 1, .over_limit = &cost});
 }
 
-TEST_CASE_WITH(a_write_is_tried_and_goes_into_the_log_with_what_it_took, set_up, tear_down)
+static void wait_ms(uint64_t ms)
 {
-    scene.store.next.instructions = 1000000;
+    scene.now_us += ms * 1000;
+    trials_tick(scene.trials);
+}
+
+static void refuse_next_trial(enum error_code code)
+{
+    scene.store.next = (struct trial){.end = TRIAL_REFUSED, .cost.why.code = code};
+}
+
+/* ---- at the head ---- */
+
+TEST_CASE_WITH(a_write_goes_to_the_head_without_a_trial, set_up, tear_down)
+{
     assert_int_equal(push(0, "UPDATE t SET a = 1"), 0);
-    assert_int_equal(scene.batcher.count, 0);
-    try_all();
-    assert_int_equal(scene.batcher.count, 1);
-    assert_int_equal(scene.batcher.pushed[0]->budget, 22); /* 2^22 is four times as much */
-    assert_false(scene.batcher.pushed[0]->alone);
-    applied(0, Q_OK);
+
+    assert_int_equal(last_pushed()->time_ms, TRIALS_SHORT_MS);
+    applied(0);
     assert_int_equal(scene.write[0].answers, 1);
     assert_int_equal(scene.write[0].said.code, Q_OK);
+    assert_int_equal(scene.store.tries, 0);
 }
 
-TEST_CASE_WITH(what_surely_takes_little_is_not_tried_again, set_up, tear_down)
-{
-    scene.store.next.end = TRIAL_BOUNDED;
-    push(0, "INSERT INTO t VALUES (1)");
-    try_all();
-    push(1, "INSERT INTO t VALUES (2)");
-    assert_int_equal(scene.batcher.count, 2);
-    assert_in_range(scene.batcher.pushed[1]->budget, BATCH_BUDGET_LEAST, BATCH_BUDGET_LEAST + 1);
-
-    scene.store.schema++; /* a trigger may have come */
-    push(2, "INSERT INTO t VALUES (3)");
-    assert_int_equal(scene.batcher.count, 2);
-    try_all();
-    assert_int_equal(scene.batcher.count, 3);
-    assert_int_equal(scene.store.tries, 2);
-}
-
-TEST_CASE_WITH(key_value_commands_are_not_tried, set_up, tear_down)
+TEST_CASE_WITH(a_key_and_a_commit_have_a_second_at_the_head_unless_the_operator_allows_less, set_up,
+               tear_down)
 {
     push(0, NULL);
-    assert_int_equal(scene.batcher.count, 1);
-    assert_int_equal(scene.store.tries, 0);
+    assert_int_equal(last_pushed()->time_ms, TRIALS_LEAST_MS);
+    scene.write[1].runs_commit = true;
+    push(1, "UPDATE t SET a = 1");
+    assert_int_equal(last_pushed()->time_ms, TRIALS_LEAST_MS);
+
+    scene.config.write_time_max_ms = 300;
+    push(2, NULL);
+    assert_int_equal(last_pushed()->time_ms, 300);
+    pass_limit(Q_TIMEOUT, 300);
+    wait_ms(1000);
+    assert_says(scene.write[2].said.text, "write-time-max");
 }
 
 TEST_CASE_WITH(explain_is_in_no_write_whose_answer_is_kept, set_up, tear_down)
@@ -468,114 +480,222 @@ TEST_CASE_WITH(explain_is_in_no_write_whose_answer_is_kept, set_up, tear_down)
     assert_int_equal(push(3, "INSERT INTO t VALUES (1); EXPLAIN CALL p"), 0);
 }
 
-TEST_CASE_WITH(a_dry_run_ends_with_what_its_try_answered, set_up, tear_down)
+TEST_CASE_WITH(a_refusal_waits_three_times_as_long_as_the_write_has_held_up_others, set_up, tear_down)
+{
+    push(0, "UPDATE t SET a = 1");
+    pass_limit(Q_SQL, 40);
+    push(1, "UPDATE t SET a = 1");
+    pass_limit(Q_SQL, 40);
+    assert_int_equal(scene.turn.writing, 0);
+
+    wait_ms(119);
+    assert_int_equal(scene.write[0].answers, 0);
+    wait_ms(2);
+    assert_int_equal(scene.write[0].said.code, Q_SQL);
+    assert_int_equal(scene.write[1].answers, 0);
+    wait_ms(120);
+    assert_int_equal(scene.write[1].said.code, Q_SQL);
+}
+
+TEST_CASE_WITH(a_refusal_that_depends_on_a_pending_entry_waits_for_it_and_is_lost_with_it, set_up, tear_down)
+{
+    for (unsigned i = 0; i < 2; i++) {
+        scene.consensus.last++;
+        push(i, "UPDATE t SET a = 1");
+        pass_limit(Q_SQL, 1);
+    }
+    wait_ms(1000);
+    assert_int_equal(scene.write[0].answers, 0);
+
+    scene.at.index = 1;
+    scene.consensus.leads = false;
+    trials_poll(scene.trials);
+
+    assert_int_equal(scene.write[0].said.code, Q_SQL);
+    assert_int_equal(scene.write[1].said.code, Q_NOT_LEADER);
+}
+
+TEST_CASE_WITH(who_leaves_during_the_pause_gets_the_refusal, set_up, tear_down)
+{
+    struct error e;
+    push(0, "UPDATE t SET a = 1");
+    pass_limit(Q_SQL, 40);
+
+    assert_int_equal(trials_withdraw(&scene.write[0].command, &e), Q_SQL);
+
+    wait_ms(1000);
+    assert_int_equal(scene.write[0].answers, 0);
+}
+
+TEST_CASE_WITH(what_a_disk_has_no_room_for_runs_again_and_saves, set_up, tear_down)
+{
+    push(0, "DELETE FROM t");
+    assert_false(last_pushed()->saves);
+
+    pass_limit(Q_NO_SPACE, 1);
+    assert_true(last_pushed()->saves);
+
+    pass_limit(Q_NO_SPACE, 1);
+    wait_ms(50);
+    assert_int_equal(scene.write[0].said.code, Q_NO_SPACE);
+}
+
+TEST_CASE_WITH(a_write_without_room_goes_to_the_leader_that_is_about_to_take_over, set_up, tear_down)
+{
+    scene.hands_over = true;
+    push(0, "UPDATE t SET a = 1");
+
+    pass_limit(Q_NO_SPACE, 1);
+    pass_limit(Q_NO_SPACE, 1); /* with BATCH_SAVES */
+
+    wait_ms(50);
+    assert_int_equal(scene.write[0].said.code, Q_NOT_LEADER);
+}
+
+TEST_CASE_WITH(a_run_that_the_disk_has_made_too_long_may_be_repeated, set_up, tear_down)
+{
+    push(0, "UPDATE t SET a = 1");
+    scene.now_us += 6000 * 1000;
+    scene.disk_watch.stalled_ms = scene.now_us / 1000;
+
+    pass_limit(Q_TIMEOUT, 6000);
+
+    wait_ms(3000);
+    assert_int_equal(scene.write[0].said.code, Q_TIMEOUT);
+    assert_says(scene.write[0].said.text, "disk");
+}
+
+/* ---- dry runs ---- */
+
+TEST_CASE_WITH(a_dry_run_ends_with_what_its_trial_answered, set_up, tear_down)
 {
     scene.write[0].dry = true;
     push(0, "UPDATE t SET a = 1");
-    try_all();
-    assert_true(scene.store.limits.always);
+    fire();
+
+    finish(&scene.side_work);
+
     assert_int_equal(scene.batcher.count, 0);
     assert_int_equal(scene.write[0].said.code, Q_OK);
     assert_int_equal(scene.write[0].result_len, 5);
 }
 
-TEST_CASE_WITH(a_dry_run_waits_for_one_attempt_to_raise_the_rules, set_up, tear_down)
+TEST_CASE_WITH(a_trial_waits_for_one_attempt_to_raise_the_rules, set_up, tear_down)
 {
     scene.next_version = COMMAND_VERSION_MAX;
     scene.write[0].dry = true;
     push(0, "UPDATE t SET a = 1");
     fire();
-    assert_null(scene.work);
-    assert_int_equal(scene.batcher.count, 1);
+    assert_null(scene.side_work);
 
-    scene.batcher.pushed[0]->done(scene.batcher.pushed[0],
-                                  &(struct batcher_answer){.error.code = Q_NO_SPACE});
-    finish_run();
-    assert_int_equal(scene.write[0].answers, 1);
-    assert_int_equal(scene.batcher.count, 1);
+    scene.batcher.writes_header = false;
+    trials_poll(scene.trials);
+
+    assert_non_null(scene.side_work);
+    assert_int_equal(scene.batcher.headers, 1);
 }
 
-TEST_CASE_WITH(in_a_large_database_no_write_is_tried_under_older_rules_than_its_entry_has, set_up, tear_down)
+TEST_CASE_WITH(a_new_leader_applies_what_it_has_before_a_trial, set_up, tear_down)
 {
-    scene.next_version = COMMAND_VERSION_MAX;
-    scene.store.bytes = UINT64_C(1) << 30;
-    push(0, "DROP TABLE t");
-    fire();
-    assert_null(scene.work);
-
-    scene.at.command_version = COMMAND_VERSION_MAX;
-    applied(0, Q_OK);
-
-    assert_non_null(scene.work);
-}
-
-TEST_CASE_WITH(a_refused_write_is_not_in_the_log, set_up, tear_down)
-{
-    scene.store.next.end = TRIAL_REFUSED;
-    error_set(&scene.store.next.why, Q_TOO_BIG, "too much");
+    scene.consensus.term = 7;
+    scene.consensus.last = 20;
+    scene.at.index = 19;
+    scene.write[0].dry = true;
     push(0, "UPDATE t SET a = 1");
-    try_all();
+    fire();
+    assert_null(scene.side_work);
+
+    scene.consensus.last = 30; /* in its own term */
+    scene.at.index = 20;
+    trials_poll(scene.trials);
+
+    assert_non_null(scene.side_work);
+}
+
+TEST_CASE_WITH(more_than_may_wait_are_refused, set_up, tear_down)
+{
+    for (unsigned i = 0; i < WRITES; i++) {
+        scene.write[i].dry = true;
+        assert_int_equal(push(i, "UPDATE t SET a = 1"), i < 3 ? 0 : Q_BUSY);
+    }
+}
+
+/* ---- long writes ---- */
+
+/* Write I needs more time than it has at the head. Its trial passes after 3 s. */
+static void push_long(unsigned i)
+{
+    push(i, "UPDATE t SET a = 1");
+    pass_limit(Q_TIMEOUT, last_pushed()->time_ms);
+    assert_int_equal(scene.write[i].answers, 0);
+    scene.store.next = (struct trial){.end = TRIAL_PASSED, .cost.elapsed_ns = 3000 * MS};
+}
+
+TEST_CASE_WITH(a_long_write_returns_to_the_head_with_four_times_the_time_of_its_trial, set_up, tear_down)
+{
+    push_long(0);
+
+    finish(&scene.long_work);
+
+    assert_int_equal(scene.store.limits.write.elapsed_ns, 5000 * MS); /* half of its timeout */
+    assert_true(last_pushed()->is_long);
+    assert_int_equal(last_pushed()->time_ms, 12000);
+}
+
+TEST_CASE_WITH(a_write_that_others_have_made_larger_is_tried_again_while_they_go_on, set_up, tear_down)
+{
+    scene.write[0].is_patient = true;
+    push_long(0);
+    finish(&scene.long_work);
+    assert_true(scene.store.limits.may_skip);
+
+    pass_limit(Q_TIMEOUT, 12000);
+
+    assert_int_equal(scene.turn.writing, 0);
+    fire();
+    finish(&scene.long_work);
+    assert_false(scene.store.limits.may_skip);
+    assert_int_equal(scene.store.tries, 2);
+}
+
+TEST_CASE_WITH(a_write_that_needs_no_trial_has_all_its_time_at_the_head, set_up, tear_down)
+{
+    scene.write[0].is_patient = true;
+    push_long(0);
+    scene.store.next.end = TRIAL_SKIPPED;
+    finish(&scene.long_work);
+    assert_int_equal(last_pushed()->time_ms, 600000);
+
+    pass_limit(Q_TIMEOUT, 600000);
+
+    wait_ms(3000);
+    assert_says(scene.write[0].said.text, "the limit for a database of this size");
+}
+
+TEST_CASE_WITH(a_write_that_its_trial_refuses_is_not_in_the_log, set_up, tear_down)
+{
+    push_long(0);
+    refuse_next_trial(Q_TOO_BIG);
+    wait_ms(200);
+
+    finish(&scene.long_work);
+
     assert_int_equal(scene.batcher.count, 0);
     assert_int_equal(scene.write[0].said.code, Q_TOO_BIG);
 }
 
-TEST_CASE_WITH(what_a_disk_has_no_room_for_is_tried_again_and_saves, set_up, tear_down)
+TEST_CASE_WITH(an_operator_ends_a_write_at_the_head_but_not_in_the_log, set_up, tear_down)
 {
-    struct trial passes = scene.store.next;
+    push_long(0);
+    finish(&scene.long_work);
+    last_pushed()->batch = (struct batcher_batch *)(void *)&scene;
+    assert_false(trials_end(&scene.write[0].command));
 
-    scene.store.next.end = TRIAL_REFUSED;
-    error_set(&scene.store.next.why, Q_NO_SPACE, "too large");
-    push(0, "DELETE FROM t");
-    try_all();
-    assert_false(scene.store.limits.saves);
-    assert_int_equal(scene.write[0].answers, 0);
-    scene.store.next = passes;
-    finish_run();
-    assert_true(scene.store.limits.saves);
-    assert_int_equal(scene.batcher.pushed[0]->budget, BATCH_BUDGET_LEAST + BATCH_SAVES);
-    assert_true(scene.batcher.pushed[0]->alone);
+    scene.batcher.running = last_pushed();
+    assert_true(trials_end(&scene.write[0].command));
 
-    scene.store.next.end = TRIAL_REFUSED;
-    error_set(&scene.store.next.why, Q_NO_SPACE, "too large");
-    push(1, "UPDATE t SET a = 1");
-    try_all();
-    finish_run();
-    assert_int_equal(scene.write[1].said.code, Q_NO_SPACE);
-}
-
-TEST_CASE_WITH(a_write_that_others_made_larger_is_tried_again, set_up, tear_down)
-{
-    scene.store.next.end = TRIAL_BOUNDED;
-    push(0, "INSERT INTO t VALUES (1)");
-    try_all();
-    applied(0, Q_BUSY);
-    assert_int_equal(scene.write[0].answers, 0);
-    scene.store.next.end = TRIAL_PASSED;
-    finish_run();
-    assert_true(scene.store.limits.always);
-    assert_int_equal(scene.batcher.count, 2);
-    applied(1, Q_OK);
-    assert_int_equal(scene.write[0].answers, 1);
-    assert_int_equal(scene.write[0].said.code, Q_OK);
-}
-
-TEST_CASE_WITH(one_that_rolls_back_gets_an_entry_of_its_own, set_up, tear_down)
-{
-    scene.store.next.rolls_back = true;
-    push(0, "INSERT OR ROLLBACK INTO t VALUES (1)");
-    try_all();
-    assert_true(scene.batcher.pushed[0]->alone);
-}
-
-/* Write I needs more than a short trial. Its next one passes after 3 s. */
-static void push_long(unsigned i)
-{
-    scene.store.next = (struct trial){.end = TRIAL_REFUSED, .too_long = true};
-    push(i, "UPDATE t SET a = 1");
-    try_all();
-    assert_int_equal(scene.store.limits.elapsed_ns, TRIALS_SHORT_MS * 1000000);
-    assert_int_equal(scene.write[i].answers, 0);
-    scene.store.next = (struct trial){.end = TRIAL_PASSED, .elapsed_ns = UINT64_C(3000) * 1000000};
+    assert_null(scene.batcher.running);
+    assert_says(scene.write[0].said.text, "an operator has ended");
 }
 
 TEST_CASE_WITH(long_writes_are_tried_one_by_one_with_pauses_between_them, set_up, tear_down)
@@ -584,12 +704,12 @@ TEST_CASE_WITH(long_writes_are_tried_one_by_one_with_pauses_between_them, set_up
     push_long(1);
 
     finish(&scene.long_work);
-    assert_int_equal(scene.store.limits.elapsed_ns, UINT64_C(5000) * 1000000);
+    assert_int_equal(scene.store.limits.write.elapsed_ns, UINT64_C(5000) * 1000000);
     assert_int_equal(scene.batcher.count, 1);
     assert_true(scene.batcher.pushed[0]->is_long);
     assert_null(scene.long_work); /* the second waits until the first is applied */
 
-    applied(0, Q_OK);
+    applied(0);
     assert_null(scene.long_work); /* and as much time as the try took belongs to others */
     assert_int_equal(scene.timer.at_us - 1 - scene.now_us, 3000000);
     fire();
@@ -597,47 +717,17 @@ TEST_CASE_WITH(long_writes_are_tried_one_by_one_with_pauses_between_them, set_up
     assert_int_equal(scene.batcher.count, 2);
 }
 
-TEST_CASE_WITH(a_long_trial_holds_neither_the_apply_thread_nor_the_turn, set_up, tear_down)
+TEST_CASE_WITH(a_long_trial_does_not_hold_the_turn, set_up, tear_down)
 {
     push_long(0);
     assert_non_null(scene.long_work);
     assert_int_equal(scene.turn.writing, 0);
 
     push(1, "UPDATE t SET a = 3");
-    try_all();
 
     assert_int_equal(scene.batcher.count, 1);
     assert_false(scene.batcher.pushed[0]->is_long);
-    assert_int_equal(scene.store.tries_aside, 0);
-}
-
-TEST_CASE_WITH(a_long_write_is_tried_once_more_if_the_schema_has_changed_meanwhile, set_up, tear_down)
-{
-    push_long(0);
-    scene.store.schema++;
-    finish(&scene.long_work);
-    assert_int_equal(scene.batcher.count, 0);
-    assert_int_equal(scene.turn.writing, 1);
-
-    fire();
-    scene.store.schema++;
-    finish(&scene.long_work);
-
-    assert_int_equal(scene.batcher.count, 1);
-    assert_int_equal(scene.store.tries_aside, 2);
-}
-
-TEST_CASE_WITH(a_write_that_keeps_the_turn_waits_neither_for_another_trial_nor_for_a_pause, set_up, tear_down)
-{
-    push_long(0);
-    finish(&scene.long_work);
-    push_long(1);
-    applied(0, Q_BUSY); /* it has exceeded its budget */
-    assert_non_null(scene.long_work);
-    finish(&scene.long_work);
-
-    assert_int_equal(scene.batcher.count, 2);
-    assert_ptr_equal(scene.batcher.pushed[1], &scene.write[0].command.writing);
+    assert_int_equal(scene.store.tries, 0);
 }
 
 /* The side trial reaches its limit of bytes. */
@@ -645,7 +735,7 @@ static void outgrow_side_trial(void)
 {
     const struct trial next = scene.store.next;
 
-    scene.store.next = (struct trial){.end = TRIAL_REFUSED, .why.code = Q_NO_SPACE};
+    scene.store.next = (struct trial){.end = TRIAL_REFUSED, .cost.why.code = Q_NO_SPACE};
     finish(&scene.side_work);
     scene.store.next = next;
 }
@@ -661,7 +751,7 @@ TEST_CASE_WITH(a_write_of_seconds_waits_only_one_second_for_another_trial, set_u
     finish(&scene.side_work);
 
     assert_int_equal(scene.now_us - began_us, 1000000);
-    assert_int_equal(scene.store.limits.elapsed_ns, TRIALS_SIDE_MS * UINT64_C(1000000));
+    assert_int_equal(scene.store.limits.write.elapsed_ns, TRIALS_SIDE_MS * UINT64_C(1000000));
     assert_ptr_equal(scene.batcher.pushed[0], &scene.write[1].command.writing);
     assert_non_null(scene.long_work);
 }
@@ -676,7 +766,7 @@ TEST_CASE_WITH(a_write_that_outgrows_its_side_trial_waits_and_lets_smaller_ones_
 
     outgrow_side_trial();
     finish(&scene.side_work);
-    applied(0, Q_OK);
+    applied(0);
 
     assert_int_equal(scene.write[2].answers, 1);
     assert_null(scene.side_work);
@@ -687,11 +777,11 @@ TEST_CASE_WITH(a_write_that_outgrows_its_side_trial_waits_and_lets_smaller_ones_
 TEST_CASE_WITH(a_small_commit_is_tried_at_once_and_does_not_disturb_a_long_trial, set_up, tear_down)
 {
     push_long(0);
-    scene.full = scene.write[1].runs_commit = true;
+    scene.write[1].runs_commit = true;
     push_long(1);
 
     finish(&scene.side_work);
-    applied(0, Q_OK);
+    applied(0);
     finish(&scene.long_work);
 
     assert_ptr_equal(scene.batcher.pushed[1], &scene.write[0].command.writing);
@@ -700,7 +790,7 @@ TEST_CASE_WITH(a_small_commit_is_tried_at_once_and_does_not_disturb_a_long_trial
 TEST_CASE_WITH(a_long_trial_begins_again_after_that_of_a_large_commit, set_up, tear_down)
 {
     push_long(0);
-    scene.full = scene.write[1].runs_commit = true;
+    scene.write[1].runs_commit = true;
     push_long(1);
     outgrow_side_trial();
     finish(&scene.long_work);
@@ -708,7 +798,7 @@ TEST_CASE_WITH(a_long_trial_begins_again_after_that_of_a_large_commit, set_up, t
 
     finish(&scene.long_work);
     assert_ptr_equal(scene.batcher.pushed[0], &scene.write[1].command.writing);
-    applied(0, Q_OK);
+    applied(0);
     fire();
     finish(&scene.long_work);
     assert_ptr_equal(scene.batcher.pushed[1], &scene.write[0].command.writing);
@@ -719,14 +809,13 @@ TEST_CASE_WITH(beside_a_full_wal_a_long_write_is_tried_after_earlier_writes_and_
 {
     push_long(0);
     push(1, "UPDATE t SET a = 3");
-    try_all();
     scene.store.wal_bytes = scene.store.wal_max = 1000;
     trials_tick(scene.trials);
     finish(&scene.long_work);
     assert_null(scene.long_work);
 
     push(2, "UPDATE t SET a = 4");
-    applied(0, Q_OK);
+    applied(0);
     finish(&scene.long_work);
 
     assert_ptr_equal(scene.batcher.pushed[1], &scene.write[0].command.writing);
@@ -740,17 +829,16 @@ static void push_long_and_repeat(void)
     push(1, "UPDATE t SET a = 1");
     trials_tick(scene.trials);
     trials_poll(scene.trials);
-    assert_null(scene.work);
+    assert_int_equal(scene.batcher.count, 0);
 }
 
-TEST_CASE_WITH(the_repeat_of_a_long_write_is_tried_only_after_that_is_applied, set_up, tear_down)
+TEST_CASE_WITH(the_repeat_of_a_long_write_runs_only_after_that_is_applied, set_up, tear_down)
 {
     push_long_and_repeat();
     finish(&scene.long_work);
-    applied(0, Q_OK);
+    applied(0);
 
     trials_tick(scene.trials);
-    try_all();
 
     assert_ptr_equal(scene.batcher.pushed[1], &scene.write[1].command.writing);
     assert_false(scene.batcher.pushed[1]->is_long);
@@ -783,7 +871,7 @@ TEST_CASE_WITH(the_repeat_of_an_ended_write_is_refused_for_a_minute, set_up, tea
     assert_int_equal(push(1, "UPDATE t SET a = 1"), 0);
 }
 
-TEST_CASE_WITH(the_repeat_of_an_ended_write_is_tried_in_a_later_term, set_up, tear_down)
+TEST_CASE_WITH(the_repeat_of_an_ended_write_runs_in_a_later_term, set_up, tear_down)
 {
     end_long_write_with_key();
 
@@ -805,7 +893,7 @@ TEST_CASE_WITH(a_long_trial_that_is_refused_causes_no_pause, set_up, tear_down)
     push_long(0);
     push_long(1);
     scene.store.next.end = TRIAL_REFUSED;
-    scene.store.next.why.code = Q_SQL;
+    scene.store.next.cost.why.code = Q_SQL;
 
     finish(&scene.long_work);
 
@@ -816,7 +904,7 @@ TEST_CASE_WITH(a_long_write_is_refused_if_the_wal_is_filled_although_it_has_the_
 {
     scene.store.wal_max = 1000;
     scene.store.wal_bytes = 600;
-    scene.full = scene.write[0].runs_commit = true;
+    scene.write[0].runs_commit = true;
     push_long(0);
 
     scene.store.wal_bytes = 1200;
@@ -835,20 +923,7 @@ TEST_CASE_WITH(the_trial_of_a_patient_write_does_not_end_with_its_timeout, set_u
     push_long(0);
     finish(&scene.long_work);
 
-    assert_int_equal(scene.store.limits.elapsed_ns, UINT64_C(600000) * 1000000);
-    assert_false(scene.store.limits.may_skip); /* the operator has set a limit of memory */
-}
-
-TEST_CASE_WITH(no_trial_waits_on_the_apply_thread_behind_a_long_entry, set_up, tear_down)
-{
-    scene.batcher.long_index = 7;
-    push(0, "UPDATE t SET a = 1");
-    fire();
-    assert_null(scene.work);
-
-    scene.batcher.long_index = 0;
-    trials_poll(scene.trials);
-    assert_non_null(scene.work);
+    assert_int_equal(scene.store.limits.write.elapsed_ns, UINT64_C(600000) * 1000000);
 }
 
 TEST_CASE_WITH(a_long_trial_ends_with_the_leadership, set_up, tear_down)
@@ -859,154 +934,68 @@ TEST_CASE_WITH(a_long_trial_ends_with_the_leadership, set_up, tear_down)
     assert_int_equal(scene.write[0].said.code, Q_NOT_LEADER);
 
     finish(&scene.long_work);
-    assert_true(atomic_load(scene.store.limits.ends));
+    assert_true(atomic_load(scene.store.limits.write.ends));
     assert_int_equal(scene.write[0].answers, 1);
 }
 
-TEST_CASE_WITH(one_that_cannot_be_stopped_is_answered_and_another_node_leads, set_up, tear_down)
+TEST_CASE_WITH(a_trial_that_hangs_is_answered_and_costs_the_leadership_only_when_another_waits, set_up,
+               tear_down)
 {
-    push(0, "UPDATE t SET a = 1");
-    push(1, "UPDATE t SET a = 2");
-    fire();
-    scene.now_us += 5000 * 1000; /* half of the 10 s that both have */
-    trials_tick(scene.trials);
-    assert_int_equal(scene.hangs, 0);
-    scene.now_us += TRIALS_HANG_MS * 1000;
-    trials_tick(scene.trials);
-    trials_tick(scene.trials);
-    assert_int_equal(scene.hangs, 1);
-    assert_int_equal(scene.write[0].said.code, Q_SQL);
-    assert_int_equal(scene.write[1].answers, 0);
-    scene.consensus.leads = false;
-    finish_run();
-    assert_int_equal(scene.write[0].answers, 1);
-    assert_int_equal(scene.write[1].said.code, Q_NOT_LEADER);
-}
+    push_long(0);
 
-TEST_CASE_WITH(a_try_that_hangs_costs_the_leadership_only_when_another_write_waits, set_up, tear_down)
-{
-    push(0, "DROP TABLE t");
-    fire();
-
-    scene.now_us += (5000 + TRIALS_HANG_MS) * 1000;
-    trials_tick(scene.trials);
-    assert_non_null(strstr(scene.write[0].said.text, "--timeout 10m"));
+    wait_ms(5000 + TRIALS_HANG_MS);
+    assert_says(scene.write[0].said.text, "--timeout 10m");
     assert_int_equal(scene.hangs, 0);
 
-    push(1, "UPDATE t SET a = 2");
-    scene.now_us += TRIALS_HANG_MS * 1000;
-    trials_tick(scene.trials);
+    push_long(1); /* it gets a side trial */
+    push_long(2);
+    wait_ms(TRIALS_HANG_MS);
     assert_int_equal(scene.hangs, 1);
 }
 
-TEST_CASE_WITH(a_try_that_waits_for_the_disk_is_not_blamed_and_goes_to_the_next_leader, set_up, tear_down)
+TEST_CASE_WITH(a_trial_that_waits_for_the_disk_is_not_blamed, set_up, tear_down)
 {
-    push(0, "UPDATE t SET a = 1");
-    fire();
+    push_long(0);
     scene.disk_watch.late_looks = 1;
-    scene.now_us += (5000 + TRIALS_HANG_MS) * 1000;
-    trials_tick(scene.trials);
+
+    wait_ms(5000 + TRIALS_HANG_MS);
+
     assert_int_equal(scene.write[0].answers, 0);
-
-    scene.fitness.own.reasons = UNFIT_DISK_HANGS;
-    scene.consensus.leads = false;
-    trials_tick(scene.trials);
-    assert_int_equal(scene.write[0].said.code, Q_NOT_LEADER);
-    finish_run();
-    assert_int_equal(scene.write[0].answers, 1);
 }
 
-TEST_CASE_WITH(a_try_that_the_disk_has_made_too_long_may_be_repeated, set_up, tear_down)
-{
-    push(0, "UPDATE t SET a = 1");
-    fire();
-    scene.now_us += 9990 * 1000;
-    scene.disk_watch.stalled_ms = scene.now_us / 1000;
-    scene.store.next = (struct trial){.end = TRIAL_REFUSED, .too_long = true};
-    finish_run();
-
-    assert_int_equal(scene.write[0].said.code, Q_TIMEOUT);
-    assert_non_null(strstr(scene.write[0].said.text, "disk"));
-}
-
-TEST_CASE_WITH(a_write_without_room_goes_to_the_leader_that_is_about_to_take_over, set_up, tear_down)
-{
-    scene.hands_over = true;
-    scene.store.next = (struct trial){.end = TRIAL_REFUSED, .why.code = Q_NO_SPACE};
-    push(0, "UPDATE t SET a = 1");
-    try_all();
-    finish_run(); /* with BATCH_SAVES */
-
-    assert_int_equal(scene.write[0].said.code, Q_NOT_LEADER);
-}
-
-TEST_CASE_WITH(who_leaves_while_it_is_tried_ends_the_try, set_up, tear_down)
+TEST_CASE_WITH(who_leaves_while_it_is_tried_ends_the_trial, set_up, tear_down)
 {
     struct error e;
+    push_long(0);
 
-    push(0, "UPDATE t SET a = 1");
-    fire();
     assert_int_equal(trials_withdraw(&scene.write[0].command, &e), Q_TIMEOUT);
-    finish_run();
-    assert_true(atomic_load(scene.store.limits.ends));
+
+    finish(&scene.long_work);
+    assert_true(atomic_load(scene.store.limits.write.ends));
     assert_int_equal(scene.batcher.count, 0);
     assert_int_equal(scene.write[0].answers, 0);
-}
-
-TEST_CASE_WITH(who_leaves_before_takes_its_write_along, set_up, tear_down)
-{
-    struct error e;
-
-    push(0, "UPDATE t SET a = 1");
-    assert_int_equal(trials_withdraw(&scene.write[0].command, &e), Q_TIMEOUT);
-    fire();
-    assert_null(scene.work);
 }
 
 TEST_CASE_WITH(what_waits_goes_elsewhere_when_another_node_leads, set_up, tear_down)
 {
-    push(0, "UPDATE t SET a = 1");
-    fire();
-    push(1, "UPDATE t SET a = 1");
+    push_long(0);
+    push_long(1);
     scene.consensus.leads = false;
+
     trials_poll(scene.trials);
     assert_int_equal(scene.write[1].said.code, Q_NOT_LEADER);
-    finish_run();
+    finish(&scene.long_work);
     assert_int_equal(scene.write[0].said.code, Q_NOT_LEADER);
-    assert_int_equal(scene.batcher.count, 0);
 }
 
-TEST_CASE_WITH(a_new_leader_first_applies_what_it_has, set_up, tear_down)
+TEST_CASE_WITH(on_a_full_disk_a_trial_counts_every_byte_and_is_not_skipped, set_up, tear_down)
 {
-    scene.consensus.term = 7;
-    scene.consensus.last = 20;
-    scene.at.index = 19;
-    push(0, "UPDATE t SET a = 1");
-    fire();
-    assert_null(scene.work);
-    scene.consensus.last = 30; /* in its own term */
-    scene.at.index = 20;
-    trials_poll(scene.trials);
-    finish_run();
-    assert_int_equal(scene.batcher.count, 1);
-}
-
-TEST_CASE_WITH(more_than_may_wait_are_refused, set_up, tear_down)
-{
-    for (unsigned i = 0; i < 3; i++) {
-        assert_int_equal(push(i, "UPDATE t SET a = 1"), 0);
-    }
-    assert_int_equal(push(3, "UPDATE t SET a = 1"), Q_BUSY);
-}
-
-TEST_CASE_WITH(on_a_full_disk_every_byte_is_counted, set_up, tear_down)
-{
-    scene.full = true;
+    scene.full = scene.write[0].is_patient = true;
     scene.room = 5000;
-    scene.store.next.bytes = 4000;
-    push(0, "DELETE FROM t WHERE id = 1");
-    try_all();
-    assert_true(scene.store.limits.exact && scene.store.limits.always);
-    assert_int_equal(scene.store.limits.bytes, 5000);
-    assert_in_range(scene.batcher.pushed[0]->cost, 4000, 4001);
+    push_long(0);
+
+    finish(&scene.long_work);
+
+    assert_true(scene.store.limits.exact && !scene.store.limits.may_skip);
+    assert_int_equal(scene.store.limits.write.bytes, 5000);
 }

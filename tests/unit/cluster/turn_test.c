@@ -45,9 +45,9 @@ bool consensus_leads(const struct consensus *c)
     return c->leads;
 }
 
-uint64_t consensus_last(const struct consensus *c)
+uint64_t batcher_last_index(const struct batcher *b)
 {
-    return c->last;
+    return scene.consensus.last;
 }
 
 const struct store_position *applier_position(const struct applier *a)

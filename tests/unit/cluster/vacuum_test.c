@@ -686,6 +686,7 @@ CLUSTER_TEST(a_node_may_stop_or_die_while_a_request_waits_for_its_vacuum, set_up
     buf_close(&command);
     assert_int_equal(a.done, 1);
     assert_int_equal(a.code, Q_CLOSED);
+    cluster_run_ms(20000); /* until that vacuum has lost its turn */
     ask_vacuum(&a, &command, dies, 20000);
     cluster_run_ms(100);
     group_kill(dies);

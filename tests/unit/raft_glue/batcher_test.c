@@ -32,6 +32,9 @@ struct scene {
     unsigned next; /* the next caller to push */
     uint8_t large[2 * 1024 * 1024];
     bool pushing;
+    bool holds_runs;        /* if false, each run passes at once */
+    struct batcher_run run; /* the last one */
+    unsigned runs;
     struct error error; /* for the calls of a test */
 };
 
@@ -57,6 +60,17 @@ static void on_done(struct batcher_command *command, const struct batcher_answer
     }
 }
 
+static void on_run(void *ctx, const struct batcher_run *run)
+{
+    struct scene *s = ctx;
+
+    s->run = *run;
+    s->runs++;
+    if (!s->holds_runs) {
+        batcher_ran(s->batcher, &(struct head_outcome){.end = HEAD_PENDING});
+    }
+}
+
 static void open_scene(struct scene *s)
 {
     struct error e;
@@ -72,6 +86,7 @@ static void open_scene(struct scene *s)
         .queue_bytes = 4 * 1024 * 1024,
         .queue_commands = 2500,
         .grace_ms = GRACE_MS,
+        .run = on_run,
         .ctx = s,
     };
     fake_init(&s->consensus);
@@ -356,30 +371,33 @@ BATCHER_TEST(a_single_client_waits_for_nobody)
     }
 }
 
-BATCHER_TEST(commands_wait_while_the_database_is_far_behind_the_log)
+BATCHER_TEST(commands_wait_until_the_entries_from_elsewhere_are_applied)
 {
-    for (unsigned i = 0; i < 64; i++) {
-        fake_append(&s->consensus, 2, LOG_BARRIER, "", 0);
-    }
-    push_some(s, 1);
-    commit(s, 64);
-    assert_int_equal(s->consensus.last, 64);
-
+    fake_append(&s->consensus, 2, LOG_BARRIER, "", 0);
+    fake_append(&s->consensus, 2, LOG_BARRIER, "", 0);
+    submit(s, 1);
     apply(s, 1, 2, 0);
     poll(s);
-    assert_int_equal(s->consensus.last, 65);
+    assert_int_equal(s->runs, 0);
+
+    apply(s, 2, 2, 0);
+    poll(s);
+    assert_int_equal(s->consensus.last, 3);
 }
 
 BATCHER_TEST(the_header_says_what_the_leader_knows)
 {
     s->consensus.floor = 17;
-    s->position.index = 12;
+    while (s->position.index < 12) {
+        fake_append(&s->consensus, 2, LOG_BARRIER, "", 0);
+        s->position.index++;
+    }
     memset(s->position.digest, 0xd1, DIGEST_BYTES);
     submit(s, 1);
     submit(s, 1);
 
-    struct batch first = batch_at(s, 1);
-    struct batch second = batch_at(s, 2);
+    struct batch first = batch_at(s, 13);
+    struct batch second = batch_at(s, 14);
     assert_int_equal(first.durable_index, 17);
     assert_int_equal(first.digest_index, 12);
     assert_memory_equal(first.digest, s->position.digest, DIGEST_BYTES);
@@ -680,6 +698,7 @@ BATCHER_TEST(entries_that_another_leader_dropped_do_not_hold_up_new_ones)
 BATCHER_TEST(a_new_entry_before_a_dropped_one_gets_its_result)
 {
     fake_append(&s->consensus, 2, LOG_BARRIER, "", 0);
+    apply(s, 1, 2, 0);
     submit(s, 1);
     submit(s, 1); /* entries 2 and 3 */
     lose_leadership(s);
@@ -692,6 +711,183 @@ BATCHER_TEST(a_new_entry_before_a_dropped_one_gets_its_result)
     expect(s, 0, Q_NOT_LEADER, NULL);
     expect_pending(s, 1);
     expect(s, 2, Q_OK, "result 0");
+}
+
+/* Runs at the head. */
+
+/* N commands are in a run that has not ended. */
+static void hold(struct scene *s, unsigned n)
+{
+    s->holds_runs = true;
+    submit(s, n);
+}
+
+static bool end_run(struct scene *s, enum head_end end, uint32_t position)
+{
+    const struct head_outcome outcome = {
+        .end = end,
+        .position = position,
+        .cost.why = {.code = end == HEAD_REFUSED ? Q_SQL : Q_OK, .text = "limit"}};
+    bool is_appended = batcher_ran(s->batcher, &outcome);
+
+    poll(s);
+    return is_appended;
+}
+
+static struct batch running_batch(const struct scene *s)
+{
+    struct batch batch;
+    struct error e;
+
+    assert_int_equal(batch_decode(s->run.entry.p, s->run.entry.n, &batch, &e), 0);
+    return batch;
+}
+
+BATCHER_TEST(exactly_the_bytes_that_have_run_are_appended_and_only_afterwards)
+{
+    hold(s, 2);
+    push_some(s, 1);
+    poll(s);
+    assert_int_equal(s->consensus.last, 0);
+    assert_int_equal(s->runs, 1);
+    size_t n = s->run.entry.n;
+    memcpy(s->large, s->run.entry.p, n);
+
+    assert_true(end_run(s, HEAD_PENDING, 0));
+
+    assert_int_equal(s->consensus.entries[0].len, n);
+    assert_memory_equal(s->consensus.entries[0].data, s->large, n);
+    assert_int_equal(s->run.entry.index, 2);
+}
+
+BATCHER_TEST(a_command_that_passes_a_limit_fails_and_its_neighbours_run_again_in_their_order)
+{
+    hold(s, 3);
+
+    assert_false(end_run(s, HEAD_REFUSED, 1));
+
+    expect(s, 1, Q_SQL, "limit");
+    struct batch again = running_batch(s);
+    assert_int_equal(again.commands, 2);
+    assert_string_equal((const char *)cursor_blob(&again.command).p, "command 0");
+    assert_string_equal((const char *)cursor_blob(&again.command).p, "command 2");
+    assert_int_equal(s->consensus.last, 0);
+}
+
+BATCHER_TEST(an_entry_that_is_too_large_as_a_whole_is_halved_until_one_command_is_to_blame)
+{
+    hold(s, 4);
+
+    end_run(s, HEAD_REFUSED, HEAD_NO_COMMAND);
+    assert_int_equal(running_batch(s).commands, 2);
+    end_run(s, HEAD_REFUSED, HEAD_NO_COMMAND);
+    expect_pending(s, 0);
+    end_run(s, HEAD_REFUSED, HEAD_NO_COMMAND);
+
+    expect(s, 0, Q_SQL, "limit");
+    end_run(s, HEAD_PENDING, 0);
+    assert_int_equal(running_batch(s).commands, 2);
+}
+
+BATCHER_TEST(a_command_that_rolls_the_transaction_back_gets_an_entry_of_its_own)
+{
+    hold(s, 4);
+
+    end_run(s, HEAD_NOT_ALONE, 2);
+
+    assert_int_equal(running_batch(s).commands, 2);
+    end_run(s, HEAD_PENDING, 0);
+    assert_int_equal(running_batch(s).commands, 1);
+}
+
+BATCHER_TEST(an_entry_whose_index_was_taken_during_its_run_runs_again_at_the_next)
+{
+    hold(s, 1);
+    fake_append(&s->consensus, 2, LOG_BARRIER, "", 0);
+
+    assert_false(end_run(s, HEAD_PENDING, 0));
+
+    assert_int_equal(s->consensus.last, 1);
+    assert_int_equal(s->runs, 1);
+    apply(s, 1, 2, 0);
+    poll(s);
+    assert_int_equal(s->run.entry.index, 2);
+}
+
+BATCHER_TEST(a_run_ends_with_the_leadership_and_nothing_was_done)
+{
+    hold(s, 1);
+
+    lose_leadership(s);
+
+    expect(s, 0, Q_NOT_LEADER, NULL);
+    assert_true(atomic_load(s->run.ends));
+    lead_again(s);
+    assert_false(end_run(s, HEAD_PENDING, 0));
+    assert_int_equal(s->consensus.last, 0);
+}
+
+BATCHER_TEST(no_entry_runs_behind_a_pending_one_of_an_earlier_term)
+{
+    submit(s, 1);
+    lose_leadership(s);
+    fake_truncate(&s->consensus, 1);
+    fake_append(&s->consensus, 3, LOG_BARRIER, "", 0);
+    lead_again(s);
+
+    submit(s, 1);
+
+    assert_int_equal(s->runs, 1);
+}
+
+BATCHER_TEST(no_entry_runs_behind_one_whose_pages_were_not_kept)
+{
+    hold(s, 1);
+    assert_true(end_run(s, HEAD_PASSED, 0));
+    submit(s, 1);
+    assert_int_equal(s->runs, 1);
+
+    apply(s, 1, 2, 1);
+    poll(s);
+
+    assert_int_equal(s->runs, 2);
+}
+
+BATCHER_TEST(a_long_command_waits_until_the_pending_entries_are_applied)
+{
+    s->callers[1].command.is_long = true;
+    submit(s, 2);
+    assert_int_equal(s->runs, 1);
+
+    apply(s, 1, 2, 1);
+    poll(s);
+
+    assert_int_equal(s->runs, 2);
+}
+
+BATCHER_TEST(an_entry_without_a_client_changes_the_sqlite_first)
+{
+    hold(s, 2);
+
+    end_run(s, HEAD_CHANGES_SQLITE, 0);
+
+    assert_true(s->run.has_no_client);
+    assert_int_equal(running_batch(s).commands, 1);
+    end_run(s, HEAD_PASSED, 0);
+    apply(s, 1, 2, 1);
+    poll(s);
+    assert_false(s->run.has_no_client);
+    assert_int_equal(running_batch(s).commands, 2);
+}
+
+BATCHER_TEST(a_command_that_is_cancelled_during_its_run_may_still_be_done)
+{
+    hold(s, 2);
+
+    assert_int_equal(batcher_cancel(s->batcher, &s->callers[0].command, &s->error), Q_UNKNOWN);
+
+    assert_int_equal(batcher_last_index(s->batcher), 1);
+    assert_true(end_run(s, HEAD_PENDING, 0));
 }
 
 /* Stop. */
@@ -732,6 +928,7 @@ BATCHER_TEST(an_entry_is_not_marked_as_long_for_older_members_and_counts_only_in
     s->callers[0].command.is_long = s->callers[1].command.is_long = true;
     submit(s, 1);
     assert_int_equal(batcher_long_index(s->batcher), 0);
+    apply(s, 1, 2, 1);
 
     batcher_set_conditions(s->batcher, (struct batcher_conditions){.command_version = COMMAND_VERSION_MAX});
     submit(s, 1);

@@ -57,7 +57,6 @@ static void make_old(const char *path, const char *vfs, unsigned n, struct store
                                         .instructions_max = STORE_INSTRUCTIONS_DEFAULT};
     static struct row_ids unwatched;
     struct store_shared shared = {.row_ids = &unwatched};
-    struct store_recount recount;
     struct writer *writer;
     struct error e;
 
@@ -65,7 +64,7 @@ static void make_old(const char *path, const char *vfs, unsigned n, struct store
     for (unsigned i = 0; i < n; i++) {
         apply_old(writer, i + 1, history[i]);
     }
-    writer_position(writer, ret_position, &recount);
+    *ret_position = writer_news(writer)->position;
     writer_free(writer);
 }
 

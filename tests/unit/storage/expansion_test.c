@@ -367,7 +367,7 @@ KIT_TEST(a_write_is_not_taken_for_a_read_if_the_time_for_its_check_is_over, kit_
 KIT_TEST(compiling_ends_when_its_time_is_over, kit_open_file)
 {
     const struct trial_limits limits = {
-        .time_ms = 1000, .elapsed_ns = 100000000, .memory = 1 << 30, .bytes = 1 << 30};
+        .time_ms = 1000, .write.elapsed_ns = 100000000, .write.memory = 1 << 30, .write.bytes = 1 << 30};
     char *sql = columns_that_double(), write[8000];
     struct trial trial;
     struct error e;
@@ -384,6 +384,6 @@ KIT_TEST(compiling_ends_when_its_time_is_over, kit_open_file)
     must(store_try(k->s, &limits, b.data, b.len, &trial, &e), &e);
     buf_close(&b);
     assert_int_equal(trial.end, TRIAL_REFUSED);
-    assert_int_equal(trial.why.code, Q_SQL);
+    assert_int_equal(trial.cost.why.code, Q_SQL);
     expect_write(k, "INSERT INTO t VALUES (1)", "write 1/1");
 }

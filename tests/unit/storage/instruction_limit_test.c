@@ -33,14 +33,16 @@ TEST_CASE(only_the_default_grows_with_the_database)
 
 static uint64_t instructions_of(struct kit *k, const char *sql, uint64_t limit, struct trial *ret_trial)
 {
-    const struct trial_limits limits = {
-        .elapsed_ns = UINT64_MAX, .instructions = limit, .memory = 1 << 28, .bytes = 1 << 28};
+    const struct trial_limits limits = {.write.elapsed_ns = UINT64_MAX,
+                                        .instructions = limit,
+                                        .write.memory = 1 << 28,
+                                        .write.bytes = 1 << 28};
     struct buf command = EXECUTE(sql);
     struct error e;
 
     must(store_try(k->s, &limits, command.data, command.len, ret_trial, &e), &e);
     buf_close(&command);
-    return ret_trial->instructions;
+    return ret_trial->cost.instructions;
 }
 
 KIT_TEST(the_growth_of_the_default_covers_a_rebuild_of_narrow_rows_with_five_indexes, kit_open_file)
@@ -155,7 +157,7 @@ KIT_TEST(a_trial_has_the_limit_that_it_is_given, open_with_option)
     assert_int_equal(trial.end, TRIAL_PASSED);
     instructions_of(k, HEAVY, needed - 1, &trial);
     assert_int_equal(trial.end, TRIAL_REFUSED);
-    assert_says(trial.why.text, "PRAGMA cluster_sql_instructions");
+    assert_says(trial.cost.why.text, "PRAGMA cluster_sql_instructions");
 }
 
 KIT_TEST(the_limit_in_force_grows_with_the_commit_that_enlarges_the_database, kit_open_file)

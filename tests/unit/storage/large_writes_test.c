@@ -44,7 +44,8 @@ static uint64_t bytes_of(const char *name)
 
 static struct trial_limits wide_limits(void)
 {
-    return (struct trial_limits){.elapsed_ns = 3600 * SECOND, .memory = 64 * MIB, .bytes = 64 * MIB};
+    return (struct trial_limits){
+        .write.elapsed_ns = 3600 * SECOND, .write.memory = 64 * MIB, .write.bytes = 64 * MIB};
 }
 
 static struct trial try(struct kit *k, const struct trial_limits *limits, const char *sql)
@@ -144,12 +145,11 @@ KIT_TEST(a_statement_that_fails_has_its_error_also_if_its_pages_exceed_the_memor
     struct buf results = {.max = SIZE_MAX};
     struct trial_limits limits = wide_limits();
     limits.results = &results;
-    limits.memory = 2 * MIB;
+    limits.write.memory = 2 * MIB;
 
     struct trial trial = try(k, &limits, FAILS);
 
     assert_int_equal(trial.end, TRIAL_PASSED);
-    assert_int_equal(trial.result_len, results.len);
     assert_non_null(memmem(results.data, results.len, "NOT NULL", strlen("NOT NULL")));
     buf_close(&results);
 }
@@ -194,28 +194,17 @@ KIT_TEST(a_full_disk_during_a_rollback_changes_no_result, set_up)
     expect_read(k, "SELECT sum(n) AS n FROM t", "rows n | 0");
 }
 
-KIT_TEST(a_trial_that_hashes_no_rows_leaves_the_digest_right, set_up)
-{
-    struct trial_limits limits = wide_limits();
-    limits.may_skip = true;
-
-    assert_int_equal(try(k, &limits, "UPDATE t SET n = 1 WHERE id < 99").end, TRIAL_PASSED);
-    RUN(k, "UPDATE t SET n = 2 WHERE id < 9");
-
-    kit_check(k);
-}
-
 KIT_TEST(a_drop_that_is_refused_does_not_read_its_pages_back, set_up)
 {
     k->config.cache_bytes = 0;
     kit_reopen(k);
     struct trial_limits limits = wide_limits();
-    limits.bytes = 3 * MIB;
+    limits.write.bytes = 3 * MIB;
     uint64_t before = bytes_of("rchar");
 
     struct trial trial = try(k, &limits, "DROP TABLE t");
 
-    assert_int_equal(trial.why.code, Q_NO_SPACE);
+    assert_int_equal(trial.cost.why.code, Q_NO_SPACE);
     assert_in_range(bytes_of("rchar") - before, 2 * MIB, 4 * MIB);
 }
 
@@ -223,7 +212,7 @@ KIT_TEST(a_trial_stops_within_an_instruction_that_only_reads, set_up)
 {
     static const char *const writes[] = {"INSERT INTO other SELECT count(*) FROM t", "DROP TABLE t"};
     struct trial_limits limits = wide_limits();
-    limits.elapsed_ns = SECOND / 2;
+    limits.write.elapsed_ns = SECOND / 2;
     limits.saves = true;
 
     for (size_t i = 0; i < sizeof writes / sizeof writes[0]; i++) {
@@ -231,7 +220,7 @@ KIT_TEST(a_trial_stops_within_an_instruction_that_only_reads, set_up)
 
         struct trial trial = try(k, &limits, writes[i]);
 
-        assert_true(trial.too_long);
+        assert_true(trial.cost.too_long);
         assert_in_range(bytes_of("rchar") - before, MIB, 3 * MIB);
         expect_write(k, "UPDATE t SET n = n + 1 WHERE id = 1", "write 0/1");
     }

@@ -351,17 +351,6 @@ static void open_bank_with_small_cache(struct kit *k)
     kit_reopen(k);
 }
 
-KIT_TEST(a_commit_with_a_patch_needs_a_trial, open_bank_with_small_cache)
-{
-    struct client c = begin_within(k->s, true, SMALL_MEMORY);
-
-    ask(&c, "CALL kv.put('n', 'k', '{}')");
-    assert_false(open_transaction_work(c.transaction).needs_trial);
-    ask(&c, "CALL kv.patch('n', 'k', '{}')");
-    assert_true(open_transaction_work(c.transaction).needs_trial);
-    open_transaction_free(c.transaction);
-}
-
 KIT_TEST(only_a_migration_may_change_more_pages_than_fit_into_its_memory, open_bank_with_small_cache)
 {
     struct client c = begin_within(k->s, true, SMALL_MEMORY);
@@ -376,7 +365,6 @@ KIT_TEST(only_a_migration_may_change_more_pages_than_fit_into_its_memory, open_b
             "balance + 1");
     assert_int_equal(ask(&c, "DROP TABLE account; ALTER TABLE new RENAME TO account"), 0);
     assert_int_equal(ask(&c, "SELECT sum(balance) FROM account"), SUM + ACCOUNTS);
-    assert_in_range(open_transaction_work(c.transaction).memory, 1, SMALL_MEMORY);
     assert_in_range(open_transaction_work(c.transaction).disk_bytes, 2 * ACCOUNTS * 4096, UINT32_MAX);
     expect_read(k, "SELECT sum(balance) FROM account", "rows ... | 30000");
 

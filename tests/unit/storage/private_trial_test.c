@@ -22,9 +22,9 @@ static void set_up(struct scene *s)
     kit_reopen(&s->k);
     s->results.max = SIZE_MAX;
     s->limits = (struct trial_limits){.time_ms = 1000,
-                                      .elapsed_ns = UINT64_MAX,
-                                      .memory = 2 * MB,
-                                      .bytes = 1024 * MB,
+                                      .write.elapsed_ns = UINT64_MAX,
+                                      .write.memory = 2 * MB,
+                                      .write.bytes = 1024 * MB,
                                       .results = &s->results};
     RUN(&s->k, "CREATE TABLE t (id INTEGER PRIMARY KEY, a, b, twice AS (a || a))", "CREATE INDEX tb ON t (b)",
         "WITH RECURSIVE n(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n LIMIT 1000)"
@@ -45,7 +45,7 @@ static enum trial_end try(struct scene *s, const char *sql)
     struct error e;
 
     buf_clear(&s->results);
-    if (store_try_aside(s->k.s, &s->limits, b.data, b.len, &s->trial, &e) != 0) {
+    if (store_try(s->k.s, &s->limits, b.data, b.len, &s->trial, &e) != 0) {
         fail_msg("%s: %s", sql, e.text);
     }
     buf_close(&b);
@@ -81,7 +81,7 @@ static void expect_trial_to_read_its_own_pages(struct scene *s)
         TRIAL_PASSED);
 
     assert_false(has_failed(s));
-    assert_in_range(s->trial.bytes, 3 * MB, 40 * MB);
+    assert_in_range(s->trial.cost.bytes, 3 * MB, 40 * MB);
     assert_int_equal(size_of(s->k.wal), wal);
     expect_read(&s->k, "SELECT sum(length(a)), sum(b) FROM t", "rows ... | 3000000,500500");
 }
@@ -99,11 +99,11 @@ SCENE_TEST(a_trial_spills_beside_a_wal_that_is_copied_and_changes_no_file)
 
 SCENE_TEST(a_trial_is_refused_if_its_pages_do_not_fit_on_the_disk)
 {
-    s->limits.bytes = MB;
+    s->limits.write.bytes = MB;
 
     assert_int_equal(try(s, "UPDATE t SET a = zeroblob(3001)"), TRIAL_REFUSED);
 
-    assert_int_equal(s->trial.why.code, Q_NO_SPACE);
+    assert_int_equal(s->trial.cost.why.code, Q_NO_SPACE);
     expect_write(&s->k, "DELETE FROM t WHERE id = 1", "write .../1");
 }
 
@@ -127,28 +127,7 @@ SCENE_TEST(a_change_of_the_schema_without_expressions_is_not_run)
     }
 }
 
-SCENE_TEST(the_estimate_is_at_least_what_a_trial_measures)
-{
-    static const char *const sql[] = {"CREATE INDEX i ON t (a, b)", "CREATE INDEX i ON t (late)",
-                                      "DROP TABLE t", "ALTER TABLE t DROP COLUMN other"};
-    char add[10100];
-
-    snprintf(add, sizeof add, "ALTER TABLE t ADD COLUMN late DEFAULT '%010000d'", 0);
-    RUN(&s->k, add, "ALTER TABLE t ADD COLUMN other");
-    s->limits.memory = 64 * MB;
-    for (unsigned i = 0; i < sizeof sql / sizeof sql[0]; i++) {
-        s->limits.may_skip = true;
-        assert_int_equal(try(s, sql[i]), TRIAL_SKIPPED);
-        const struct trial estimate = s->trial;
-        s->limits.may_skip = false;
-        assert_int_equal(try(s, sql[i]), TRIAL_PASSED);
-
-        assert_in_range(s->trial.bytes, MB, estimate.bytes);
-        assert_in_range(s->trial.instructions, 0, estimate.instructions);
-    }
-}
-
-SCENE_TEST(what_evaluates_an_expression_or_may_not_fit_is_run)
+SCENE_TEST(what_evaluates_an_expression_is_run)
 {
     static const char *const sql[] = {
         "CREATE INDEX i ON t (length(a))",
@@ -156,7 +135,6 @@ SCENE_TEST(what_evaluates_an_expression_or_may_not_fit_is_run)
         "CREATE INDEX i ON t (b) WHERE b > 5",
         "CREATE INDEX i ON t (b, x'0102')",
         "CREATE INDEX i ON t (twice)",
-        "CREATE INDEX i ON t (b, b)",
         "CREATE TABLE copy AS SELECT b FROM t",
         "DROP TABLE words",
         "DROP TABLE missing",
@@ -165,14 +143,12 @@ SCENE_TEST(what_evaluates_an_expression_or_may_not_fit_is_run)
 
     RUN(&s->k, "CREATE VIRTUAL TABLE words USING fts5(a)");
     s->limits.may_skip = true;
-    s->limits.memory = 64 * MB;
+    s->limits.write.memory = 64 * MB;
     for (unsigned i = 0; i < sizeof sql / sizeof sql[0]; i++) {
         if (try(s, sql[i]) != TRIAL_PASSED) {
-            fail_msg("%s ended with %d: %s", sql[i], s->trial.end, s->trial.why.text);
+            fail_msg("%s ended with %d: %s", sql[i], s->trial.end, s->trial.cost.why.text);
         }
     }
-    s->limits.bytes = 6 * MB;
-    assert_int_equal(try(s, "CREATE INDEX i ON t (b, id)"), TRIAL_PASSED);
 }
 
 SCENE_TEST(a_table_is_dropped_in_a_trial_if_foreign_keys_have_actions)
@@ -185,29 +161,6 @@ SCENE_TEST(a_table_is_dropped_in_a_trial_if_foreign_keys_have_actions)
     kit_reopen(&s->k);
 
     assert_int_equal(try(s, "DROP TABLE t"), TRIAL_PASSED);
-}
-
-SCENE_TEST(an_index_is_run_if_one_key_among_many_is_large)
-{
-    RUN(&s->k, "CREATE TABLE plain (made AS (1), small, \"la\"\"rge\")",
-        "CREATE TABLE keyed (large, small, id PRIMARY KEY) WITHOUT ROWID",
-        "INSERT INTO plain SELECT nullif(id, 500), iif(id = 500, char(0) || hex(zeroblob(9000)), 1) FROM t",
-        "INSERT INTO keyed SELECT zeroblob(iif(id = 500, 18000, 1)), id, id FROM t");
-    s->limits.may_skip = true;
-
-    assert_int_equal(try(s, "CREATE INDEX i ON plain (small, \"la\"\"rge\")"), TRIAL_PASSED);
-    assert_int_equal(try(s, "CREATE INDEX i ON keyed (large)"), TRIAL_PASSED);
-    assert_int_equal(try(s, "CREATE INDEX i ON plain (small)"), TRIAL_SKIPPED);
-    assert_int_equal(try(s, "CREATE INDEX i ON keyed (small)"), TRIAL_SKIPPED);
-}
-
-SCENE_TEST(the_estimate_covers_keys_that_each_get_a_page)
-{
-    RUN(&s->k, "CREATE TABLE texts AS SELECT hex(randomblob(500)) AS v FROM t, (VALUES (1), (2), (3), (4))");
-    s->limits.may_skip = true;
-    assert_int_equal(try(s, "CREATE INDEX i ON texts (v)"), TRIAL_SKIPPED);
-
-    assert_in_range(s->trial.bytes, 2 * 4000 * 4096, UINT32_MAX); /* in the WAL, and in the file */
 }
 
 /* ALTER TABLE compiles each view within one instruction. */
@@ -225,5 +178,5 @@ SCENE_TEST(a_trial_is_refused_if_one_instruction_needs_far_more_than_its_memory)
 
     assert_int_equal(try(s, "ALTER TABLE t RENAME b TO c"), TRIAL_REFUSED);
 
-    assert_non_null(strstr(s->trial.why.text, "write-memory-max"));
+    assert_non_null(strstr(s->trial.cost.why.text, "write-memory-max"));
 }

@@ -534,10 +534,9 @@ enum { WAITING = 100000, OTHERS = 4000, SHAPES = 4 };
 static uint64_t steps_of(struct kit *k, const char *sql)
 {
     const struct trial_limits limits = {.time_ms = k->time_ms,
-                                        .elapsed_ns = UINT64_C(3600) * 1000000000,
-                                        .memory = 64 * 1024 * 1024,
-                                        .bytes = 64 * 1024 * 1024,
-                                        .always = true};
+                                        .write.elapsed_ns = UINT64_C(3600) * 1000000000,
+                                        .write.memory = 64 * 1024 * 1024,
+                                        .write.bytes = 64 * 1024 * 1024};
     struct buf command = EXECUTE(sql);
     struct trial trial;
     struct error e;
@@ -545,8 +544,8 @@ static uint64_t steps_of(struct kit *k, const char *sql)
     must(store_try(k->s, &limits, command.data, command.len, &trial, &e), &e);
     buf_close(&command);
     assert_int_equal(trial.end, TRIAL_PASSED);
-    assert_true(trial.instructions > 0);
-    return trial.instructions;
+    assert_true(trial.cost.instructions > 0);
+    return trial.cost.instructions;
 }
 
 /* The steps of a put with these ARGUMENTS, of a take and of its acknowledgement. All three are done. */

@@ -20,10 +20,9 @@ static uint64_t steps_of(struct kit *k, const char *call)
 {
     struct buf command = EXECUTE(call), results = {.max = SIZE_MAX};
     const struct trial_limits limits = {.time_ms = k->time_ms,
-                                        .elapsed_ns = UINT64_C(3600) * 1000000000,
-                                        .memory = 1 << 30,
-                                        .bytes = 1 << 30,
-                                        .always = true,
+                                        .write.elapsed_ns = UINT64_C(3600) * 1000000000,
+                                        .write.memory = 1 << 30,
+                                        .write.bytes = 1 << 30,
                                         .results = &results};
     struct result_sql item;
     struct trial trial;
@@ -32,14 +31,14 @@ static uint64_t steps_of(struct kit *k, const char *call)
 
     assert_int_equal(store_try(k->s, &limits, command.data, command.len, &trial, &e), 0);
     assert_int_equal(trial.end, TRIAL_PASSED);
-    assert_int_equal(result_open(results.data + trial.result, trial.result_len, RESULT_SQL, &body, &e), 0);
+    assert_int_equal(result_open(results.data, results.len, RESULT_SQL, &body, &e), 0);
     assert_true(result_next_item(&body, &item));
     if (item.item != RESULT_ROWS || !result_next_row(&body)) {
         fail_msg("%s answers with no row", call);
     }
     buf_close(&command);
     buf_close(&results);
-    return trial.instructions;
+    return trial.cost.instructions;
 }
 
 /* FILLS are statements that add a row for each x of the table c. */

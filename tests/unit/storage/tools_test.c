@@ -350,18 +350,16 @@ KIT_TEST(nothing_may_refer_to_the_index_of_a_full_text_table, kit_open_file)
     expect_write(k, "INSERT INTO f VALUES ('a')", "write 1/1");
 }
 
-KIT_TEST(the_first_trial_of_a_cluster_survives_an_index_on_a_table_of_fts5, kit_open_file)
+KIT_TEST(the_first_write_of_a_cluster_survives_an_index_on_a_table_of_fts5, kit_open_file)
 {
-    const struct trial_limits limits = {
-        .elapsed_ns = UINT64_MAX, .instructions = 1 << 28, .memory = 1 << 28, .bytes = 1 << 28};
-    struct buf command = EXECUTE("CREATE VIRTUAL TABLE f USING fts5(a); CREATE INDEX i ON f_data (abs(id));"
-                                 "INSERT INTO f VALUES (1)");
-    struct trial trial;
-    struct error e;
+    static const char sql[] = "CREATE VIRTUAL TABLE f USING fts5(a); CREATE INDEX i ON f_data (abs(id));"
+                              "INSERT INTO f VALUES (1)";
+    const struct head_limits limits = kit_wide_limits();
 
-    must(store_try(k->s, &limits, command.data, command.len, &trial, &e), &e);
+    kit_add(k, EXECUTE(sql));
+    assert_in_range(kit_run_ahead(k, 0, &limits, NULL).end, HEAD_PENDING, HEAD_PASSED);
 
-    expect_answer(k, command, "...index i refers to an internal table of FTS5...");
+    expect_write(k, sql, "...index i refers to an internal table of FTS5...");
 }
 
 KIT_TEST(old_references_to_the_index_of_a_full_text_table_can_be_dropped, kit_open_file)

@@ -87,7 +87,7 @@ static struct buf commit(struct client *c)
 static void dry_run(struct kit *k, struct buf command)
 {
     const struct trial_limits limits = {
-        .always = true, .elapsed_ns = UINT64_MAX, .memory = 1 << 30, .bytes = UINT64_MAX};
+        .write.elapsed_ns = UINT64_MAX, .write.memory = 1 << 30, .write.bytes = UINT64_MAX};
     struct trial trial;
     struct error e;
 

@@ -1,0 +1,31 @@
+#include "cluster/context/write_memory.h"
+
+#include "cluster/context/fitness.h"
+#include "raft_glue/member/consensus.h"
+
+enum {
+    DEFAULT_MAX = 512 * 1024 * 1024,
+    /* The rest is for caches, answers, a trial beside the write, and one allocation beyond the limit. */
+    SHARE = 3,
+};
+
+static uint64_t fit(uint64_t max, uint64_t memory_bytes)
+{
+    return memory_bytes > 0 && memory_bytes / SHARE < max ? memory_bytes / SHARE : max;
+}
+
+uint64_t write_memory_max(const struct context *c, bool by_option)
+{
+    uint64_t option = c->config->write_memory_max;
+
+    if (by_option && option > 0) {
+        return option;
+    }
+    uint64_t max = fit(DEFAULT_MAX, c->config->memory_bytes);
+    for (const struct member_fitness *m = c->fitness->members; m < c->fitness->members + PEERS_MAX; m++) {
+        if (m->id != 0 && fit(max, m->memory_bytes) < max && consensus_is_voter(c->consensus, m->id)) {
+            max = fit(max, m->memory_bytes);
+        }
+    }
+    return option > max ? option : max;
+}

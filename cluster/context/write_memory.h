@@ -1,0 +1,13 @@
+/* write_memory: the memory that one write may need. Every voter runs the write, so by default it must fit the
+ * smallest one that has announced its memory (fitness.h).
+ *
+ * Threads: loop only. */
+#ifndef QUORATE_CLUSTER_CONTEXT_WRITE_MEMORY_H
+#define QUORATE_CLUSTER_CONTEXT_WRITE_MEMORY_H
+
+#include "cluster/context/context.h"
+
+/* The option write-memory-max, or its default. Without BY_OPTION, the option can only raise the default. */
+uint64_t write_memory_max(const struct context *c, bool by_option);
+
+#endif
