@@ -186,10 +186,28 @@ TEST_CASE_WITH(what_becomes_of_a_command_is_passed_on, set_up, tear_down)
     assert_string_equal(scene.rpc.reply.error.text, "nobody knows");
 }
 
-TEST_CASE_WITH(a_write_over_a_limit_is_a_statement_that_failed, set_up, tear_down)
+TEST_CASE_WITH(a_put_over_a_limit_has_the_error_as_its_result, set_up, tear_down)
 {
     struct batcher_answer answer = {.index = 0};
+    struct cursor body;
+    struct error e;
 
+    serve(RPC_COMMAND, scene.command.data, scene.command.len);
+    error_set(&answer.error, Q_SQL, "no");
+    scene.trials.command->done(scene.trials.command, &answer);
+    expect_reply(Q_OK);
+    assert_int_equal(result_open(scene.rpc.result, scene.rpc.reply.len, RESULT_KV_PUT, &body, &e), Q_SQL);
+    assert_string_equal(e.text, "no");
+}
+
+TEST_CASE_WITH(sql_over_a_limit_is_a_statement_that_failed, set_up, tear_down)
+{
+    static const char sql[] = "DELETE FROM t";
+    struct batcher_answer answer = {.index = 0};
+
+    buf_clear(&scene.command);
+    command_put_sql(&scene.command, COMMAND_SQL_EXECUTE, 0, 1);
+    command_put_statement(&scene.command, sql, sizeof sql - 1, 0);
     serve(RPC_COMMAND, scene.command.data, scene.command.len);
     error_set(&answer.error, Q_SQL, "no");
     scene.trials.command->done(scene.trials.command, &answer);
