@@ -746,7 +746,9 @@ static int run_guarded(struct writer *w, const struct cursor *bytes, struct erro
     }
     TRY(shadow_guard_begin(&w->shadows, &w->sql, op_of(*bytes) != COMMAND_LOAD, e));
     int rv = run_command(w, bytes, e);
-    return shadow_guard_end(&w->shadows, &w->sql, rv == 0 ? e : NULL) && rv == 0 ? (int)e->code : rv;
+    bool is_refused = shadow_guard_end(&w->shadows, &w->sql, rv == 0 ? e : NULL);
+    TRY(rv);
+    return is_refused ? (int)e->code : 0;
 }
 
 /* ---- entries ---- */

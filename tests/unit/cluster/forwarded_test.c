@@ -72,7 +72,7 @@ void requests_submit(struct requests *rs, struct replica_request *request)
 int trials_push(struct trials *b, struct trials_command *command, const struct command *decoded,
                 struct error *e)
 {
-    assert_int_equal(decoded->op, COMMAND_KV_GET);
+    assert_int_equal(decoded->op, command->bytes[1]);
     if (b->refusal.code != Q_OK) {
         return error_set(e, b->refusal.code, "%s", b->refusal.text);
     }
@@ -186,7 +186,7 @@ TEST_CASE_WITH(what_becomes_of_a_command_is_passed_on, set_up, tear_down)
     assert_string_equal(scene.rpc.reply.error.text, "nobody knows");
 }
 
-TEST_CASE_WITH(a_put_over_a_limit_has_the_error_as_its_result, set_up, tear_down)
+TEST_CASE_WITH(a_command_on_keys_over_a_limit_has_the_error_as_its_result, set_up, tear_down)
 {
     struct batcher_answer answer = {.index = 0};
     struct cursor body;
@@ -196,7 +196,7 @@ TEST_CASE_WITH(a_put_over_a_limit_has_the_error_as_its_result, set_up, tear_down
     error_set(&answer.error, Q_SQL, "no");
     scene.trials.command->done(scene.trials.command, &answer);
     expect_reply(Q_OK);
-    assert_int_equal(result_open(scene.rpc.result, scene.rpc.reply.len, RESULT_KV_PUT, &body, &e), Q_SQL);
+    assert_int_equal(result_open(scene.rpc.result, scene.rpc.reply.len, RESULT_KV_GET, &body, &e), Q_SQL);
     assert_string_equal(e.text, "no");
 }
 
