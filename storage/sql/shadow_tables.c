@@ -32,6 +32,13 @@ bool shadow_tables_may_matter(const char *sql, size_t n)
 int shadow_tables_find_users(sqlite3 *db, struct buf *users, struct error *e)
 {
     sqlite3_stmt *rows = NULL;
+    int64_t virtual_tables = 0;
+
+    TRY(statement_ask(db, "SELECT count(*) FROM main.sqlite_schema WHERE type = 'table' AND rootpage = 0",
+                      "reading the schema", &virtual_tables, e));
+    if (virtual_tables == 0) { /* most databases; the long query takes a while to compile */
+        return 0;
+    }
     int rv = statement_new(db, users_sql, &rows, e);
 
     while (statement_next(rows, "reading the schema", &rv, e)) {
