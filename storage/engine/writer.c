@@ -503,8 +503,8 @@ static int run_parts(struct writer *w, const struct load_command *step, struct e
         if (rv == 0 && !transaction_lost(&w->transaction)) {
             rv = run_step(w, step, NULL, &ignored, e);
         }
-    } else if (!sql_error_is_node_failure((enum error_code)rv)) {
-        result_put_error(&w->result, e);
+    } else if (!sql_error_is_node_failure((enum error_code)rv) && w->transaction.depth == 1) {
+        result_put_error(&w->result, e); /* nothing has run; otherwise the caller ends the transaction */
         rv = 0;
     }
     buf_close(&bytes);
@@ -774,6 +774,15 @@ struct entry {
     bool is_base;          /* in this attempt, its index is the base (state.h) */
 };
 
+/* After a stop any statement may have failed, even one that ends a savepoint. So nothing that the run has
+ * left is examined. */
+static int check_running(const struct entry *entry, struct error *e)
+{
+    return entry->early != NULL && write_watch_has_stopped(&entry->early->watch)
+               ? error_set(e, Q_TIMEOUT, "the write was stopped")
+               : 0;
+}
+
 static bool was_refused(struct entry *entry, uint32_t position, struct cursor *ret_result)
 {
     struct cursor next = entry->refused;
@@ -840,6 +849,7 @@ static int apply_command(struct writer *w, struct entry *entry, uint32_t positio
     determinism_begin(w->determinism, entry->state.time_ms, entry->batch.seed, position);
     w->sql.needs_restart = false;
     TRY(run_keeping_base(w, entry, bytes, e));
+    TRY(check_running(entry, e));
     if (budget_exceeded(&w->budget) && batch_instructions(&entry->batch, w->instructions_max).is_estimate) {
         /* The command exceeded the estimate of a leader of 0.4.0 or earlier, which then tries it again. */
         buf_clear(&w->result);
@@ -908,9 +918,7 @@ static int watch_next(const struct writer *w, const struct entry *entry, uint32_
     if (early == NULL) { /* the result of an interrupted command is not that of the other nodes */
         return atomic_load(&w->shared->interrupts) ? error_set(e, Q_CLOSED, "it was interrupted") : 0;
     }
-    if (write_watch_has_stopped(&early->watch)) {
-        return error_set(e, Q_TIMEOUT, "the write was stopped");
-    }
+    TRY(check_running(entry, e));
     if (early->position != HEAD_NO_COMMAND && entry->batch.commands > 1 &&
         transaction_lost(&w->transaction)) {
         early->is_not_alone = true;
@@ -1126,8 +1134,8 @@ static int run_entry(struct writer *w, struct entry *entry, struct error *e)
             w->undone.len = undone;
             rv = 0;
         }
-        if (rv == 0 && entry->early != NULL && write_watch_has_stopped(&entry->early->watch)) {
-            rv = error_set(e, Q_TIMEOUT, "the write was stopped");
+        if (rv == 0) {
+            rv = check_running(entry, e);
         }
         if ((!done || w->takes_back) && abandon_state(w, e) != 0) {
             w->is_spoiled = true;

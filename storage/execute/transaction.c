@@ -90,10 +90,16 @@ int transaction_save(struct transaction *t, struct error *e)
     return 0;
 }
 
+/* SQLite does not report each error of a statement that it runs itself, such as its interruption. */
+static int check_open(const struct transaction *t, struct error *e)
+{
+    return transaction_lost(t) ? error_set(e, Q_SQL, "SQLite rolled the transaction back") : 0;
+}
+
 int transaction_release(struct transaction *t, struct error *e)
 {
     assert(t->depth >= 2);
-    assert(!transaction_lost(t));
+    TRY(check_open(t, e));
     TRY(run_savepoint_control(t, RELEASE, t->depth, e));
     digest_release(t->digest);
     t->depth--;
@@ -103,7 +109,7 @@ int transaction_release(struct transaction *t, struct error *e)
 int transaction_undo(struct transaction *t, struct error *e)
 {
     assert(t->depth >= 2);
-    assert(!transaction_lost(t));
+    TRY(check_open(t, e));
     /* FTS5 flushes its pending changes first, so that the rollback includes them. Otherwise:
      * 1. A statement creates an FTS5 table and inserts rows, which FTS5 holds in memory.
      * 2. The rollback removes the table, and FTS5 is not notified.
@@ -133,7 +139,7 @@ int transaction_settle(struct transaction *t, int rv, struct error *e)
 int transaction_commit(struct transaction *t, struct error *e)
 {
     assert(t->depth == 1);
-    assert(!transaction_lost(t));
+    TRY(check_open(t, e));
     TRY(run_control(t, COMMIT, e));
     digest_release(t->digest);
     t->depth = 0;

@@ -5,8 +5,11 @@
 #include "storage/execute/row_ids.h"
 #include "storage/execute/uninterruptible.h"
 #include "storage/sqlite/memory_watch.h"
+#include "storage/transfer/load_source.h"
+#include "storage/transfer/script_parts.h"
 #include "tests/unit/storage/faulty_vfs.h"
 #include "tests/unit/storage/kit.h"
+#include "tests/unit/storage/plain.h"
 
 #define ENDLESS "WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c) "
 #define MS      UINT64_C(1000000)
@@ -304,6 +307,87 @@ SCENE_TEST(a_write_can_be_stopped_at_any_place)
         assert_in_range(s->ran.end, HEAD_PENDING, HEAD_PASSED);
         expect_read(&s->k, "SELECT count(*) FROM t", "rows count(*) | 3");
     }
+}
+
+/* Stops COMMAND at each look at the clock, and then lets it pass. */
+static void expect_after_all_stops(struct scene *s, struct buf command, const char *shown)
+{
+    s->limits.write.elapsed_ns = 0;
+    do {
+        struct buf copy = {.max = SIZE_MAX};
+
+        buf_put_bytes(&copy, command.data, command.len);
+        kit_add(&s->k, copy);
+        s->limits.write.elapsed_ns += MS;
+    } while (!run_added(s) && s->ran.cost.too_long);
+    buf_close(&command);
+    assert_in_range(s->ran.end, HEAD_PENDING, HEAD_PASSED);
+    commit(s);
+    assert_string_equal(kit_result(&s->k, 0), shown);
+}
+
+static struct buf script_in_one_part(const char *const *statements)
+{
+    struct buf whole = {.max = SIZE_MAX};
+
+    script_parts_put_head(&whole, NULL);
+    for (; *statements != NULL; statements++) {
+        buf_put_blob(&whole, *statements, strlen(*statements));
+    }
+    buf_put_blob(&whole, "", 0);
+    struct buf command = step_command(LOAD_PART, 7, 1, whole.data, whole.len);
+    buf_close(&whole);
+    return command;
+}
+
+/* A stop can fail the statement that takes a savepoint back. */
+SCENE_TEST(a_script_in_parts_can_be_stopped_at_any_place)
+{
+    static const char *const script[] = {"SELECT (" ENDLESS "SELECT max(x) FROM (SELECT x FROM c LIMIT 50));",
+                                         "INSERT INTO logged VALUES (1);", "INSERT INTO f VALUES ('a b');",
+                                         NULL};
+
+    expect_after_all_stops(s, script_in_one_part(script), "load changed");
+    expect_after_all_stops(s, step_command(LOAD_RUN, 7, 1, NULL, 0), "");
+
+    expect_read(&s->k, "SELECT a FROM log", "rows a | 1");
+}
+
+SCENE_TEST(a_put_with_a_feed_and_a_key_can_be_stopped_at_any_place)
+{
+    struct buf put = put_command("n", "k", "v", KV_ALWAYS, 0);
+    RUN(&s->k, "CALL changes.enable_keys('n')");
+    command_add_key(&put, "", "key", 3, false);
+
+    expect_after_all_stops(s, put, "put done v1");
+
+    expect_read(&s->k, "SELECT count(*) AS n FROM log_records WHERE key IS NOT NULL", "rows n | 1");
+}
+
+SCENE_TEST(each_step_of_a_load_can_be_stopped_at_any_place)
+{
+    static atomic_bool is_cancelled;
+    struct buf stream = {.max = SIZE_MAX};
+    struct load_source *source;
+    struct error e;
+    bool end = false;
+    RUN(&s->k, "CALL changes.enable('p')");
+    plain_run_file(
+        kit_beside(&s->k, "source"),
+        "CREATE TABLE p (id INTEGER PRIMARY KEY); CREATE TABLE n (a); CREATE INDEX na ON n (a);"
+        "CREATE VIRTUAL TABLE f USING fts5(a); INSERT INTO f VALUES ('a b'); INSERT INTO n VALUES (7)");
+    must(load_source_open(kit_beside(&s->k, "source"), NULL, &is_cancelled, &source, &e), &e);
+    while (!end) {
+        must(load_source_read(source, LOAD_PIECE_MAX, &stream, &end, &e), &e);
+    }
+    load_source_close(source);
+
+    expect_after_all_stops(s, step_command(LOAD_BEGIN, 7, 0, NULL, 0), "load changed");
+    expect_after_all_stops(s, step_command(LOAD_PIECE, 7, 1, stream.data, stream.len), "load changed");
+    expect_after_all_stops(s, step_command(LOAD_FINISH, 7, 1, NULL, 0), "load changed");
+
+    expect_read(&s->k, "SELECT a FROM n", "rows a | 7");
+    buf_close(&stream);
 }
 
 /* Such a run also stops in a write to the WAL, of which SQLite keeps the error for a while. */
