@@ -12,6 +12,9 @@
 enum {
     PROGRESS_STEPS = 200, /* SQLite instructions between two calls of the progress handler */
     CACHE_KIB = 32000,
+    /* SQLite's fast memory for small objects. A writer's kept statements would fill the default of 40. */
+    LOOKASIDE_SLOTS = 500,
+    LOOKASIDE_SLOT_BYTES = 1200,
 };
 
 #define ALL_PAGES "PRAGMA max_page_count = 4294967294" /* the most that SQLite can number */
@@ -138,6 +141,9 @@ int connection_open(const struct connection_place *place, enum connection_use us
 
     TRY(connection_open_file(place->name, place->vfs, flags, place->name, &db, e));
     sqlite3_busy_timeout(db, CONNECTION_BUSY_MS);
+    if (use == CONNECTION_WRITE || use == CONNECTION_ASIDE) {
+        sqlite3_db_config(db, SQLITE_DBCONFIG_LOOKASIDE, NULL, LOOKASIDE_SLOT_BYTES, LOOKASIDE_SLOTS);
+    }
     if (configure(db, place, use, e) || set_cache(db, place, use, e)) {
         sqlite3_close(db);
         return (int)e->code;

@@ -10,7 +10,9 @@
 #include "storage/sqlite/wal_chain.h"
 #include "storage/sqlite/wal_index.h"
 
-enum { FRAMES_MAX = 2000 }; /* then the WAL restarts, so that its index stays small */
+enum {
+    FRAMES_MAX = 100
+}; /* then the WAL restarts: each frame of a page makes its next one slower to index */
 
 struct head_vfs {
     struct vfs_layer layer;
@@ -23,8 +25,7 @@ struct head_vfs {
     struct wal_index index;
     uint32_t *numbers; /* of the page of each frame; the first frame is at 0 */
     size_t numbers_cap;
-    uint32_t sealed;      /* the frames before the open transaction */
-    bool is_checkpointed; /* true during a checkpoint, which has nothing to copy */
+    uint32_t sealed; /* the frames before the open transaction */
 };
 
 struct head_file {
@@ -90,9 +91,9 @@ static int database_read(sqlite3_file *f, void *p, int n, sqlite3_int64 at)
     return rc;
 }
 
-static int database_write(sqlite3_file *f, UNUSED const void *p, UNUSED int n, UNUSED sqlite3_int64 at)
+static int database_write(UNUSED sqlite3_file *f, UNUSED const void *p, UNUSED int n, UNUSED sqlite3_int64 at)
 {
-    return vfs_of(f)->is_checkpointed ? SQLITE_OK : SQLITE_READONLY;
+    return SQLITE_READONLY;
 }
 
 static int database_size(sqlite3_file *f, sqlite3_int64 *ret_size)
@@ -152,9 +153,6 @@ static int wal_read(sqlite3_file *f, void *p, int n, sqlite3_int64 at)
     const struct head_vfs *v = vfs_of(f);
     uint32_t frame = (uint32_t)wal_frame_at((uint64_t)at);
 
-    if (v->is_checkpointed) {
-        return SQLITE_OK;
-    }
     if (is_page_of(frame, at)) {
         assert(n == PAGE_BYTES);
         return frame > v->sealed ? copy_slot(v->open, frame - v->sealed - 1, p)
@@ -342,10 +340,8 @@ struct page_layer *head_vfs_seal(struct head_vfs *v, sqlite3 *db)
     list_push(v->layers, &l->link);
     v->open = NULL;
     v->sealed = commit.frames;
-    if (v->sealed >= FRAMES_MAX) { /* after a failure, the next commit tries again */
-        v->is_checkpointed = true;
-        sqlite3_wal_checkpoint_v2(db, "main", SQLITE_CHECKPOINT_PASSIVE, NULL, NULL);
-        v->is_checkpointed = false;
+    if (v->sealed >= FRAMES_MAX) { /* the database file shows the sealed layers, too */
+        wal_index_mark_copied(&v->index);
     }
     return l;
 }

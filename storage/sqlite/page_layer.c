@@ -8,6 +8,8 @@
 #include "storage/sqlite/page_sum.h"
 #include "storage/sqlite/write_quota.h"
 
+static const uint8_t zeros[PAGE_BYTES];
+
 struct page_layer *page_layer_new(sqlite3_vfs *vfs, uint64_t memory_bytes)
 {
     struct page_layer *l = malloc(sizeof *l);
@@ -29,28 +31,40 @@ void page_layer_free(struct page_layer *l)
     }
     vfs_layer_close_temporary(l->spill);
     free((void *)l->memory);
+    free(l->place);
     free(l->page);
     free(l);
 }
 
-static sqlite3_int64 spill_offset(const struct page_layer *l, uint32_t slot)
+static sqlite3_int64 offset_of(uint32_t place)
 {
-    return (sqlite3_int64)(slot - l->memory_max) * PAGE_BYTES;
+    return (sqlite3_int64)(place - 1) * PAGE_BYTES;
 }
 
 /* The VFS of a temporary file counts the bytes for the quota. */
 static int spill(struct page_layer *l, uint32_t slot, const void *page)
 {
-    int rc = l->spill == NULL ? vfs_layer_open_temporary(l->vfs, &l->spill) : SQLITE_OK;
-    sqlite3_int64 offset = spill_offset(l, slot);
+    size_t i = slot - l->memory_max;
 
+    assert(i <= l->spilled);
+    if (i == l->spilled) {
+        if (!array_grow(&l->place, l->spilled, &l->place_cap, sizeof *l->place)) {
+            return SQLITE_IOERR_NOMEM;
+        }
+        l->place[l->spilled++] = 0;
+    }
+    if (l->place[i] == 0 && memcmp(page, zeros, PAGE_BYTES) == 0) {
+        return write_quota_take(PAGE_BYTES) ? SQLITE_OK : SQLITE_FULL;
+    }
+    int rc = l->spill == NULL ? vfs_layer_open_temporary(l->vfs, &l->spill) : SQLITE_OK;
     if (rc != SQLITE_OK) {
         return rc;
     }
-    if ((uint64_t)offset >= l->spilled_bytes) {
-        l->spilled_bytes = (uint64_t)offset + PAGE_BYTES;
+    if (l->place[i] == 0) {
+        l->spilled_bytes += PAGE_BYTES;
+        l->place[i] = (uint32_t)(l->spilled_bytes / PAGE_BYTES);
     }
-    return l->spill->pMethods->xWrite(l->spill, page, PAGE_BYTES, offset);
+    return l->spill->pMethods->xWrite(l->spill, page, PAGE_BYTES, offset_of(l->place[i]));
 }
 
 int page_layer_write(struct page_layer *l, uint32_t slot, const void *page)
@@ -79,9 +93,10 @@ int page_layer_read(const struct page_layer *l, uint32_t slot, uint8_t *room, co
         *ret_page = l->memory[slot];
         return SQLITE_OK;
     }
-    assert(l->spill != NULL);
-    *ret_page = room;
-    return l->spill->pMethods->xRead(l->spill, room, PAGE_BYTES, spill_offset(l, slot));
+    assert(slot - l->memory_max < l->spilled);
+    uint32_t place = l->place[slot - l->memory_max];
+    *ret_page = place != 0 ? room : zeros;
+    return place != 0 ? l->spill->pMethods->xRead(l->spill, room, PAGE_BYTES, offset_of(place)) : SQLITE_OK;
 }
 
 static int compare_numbers(const void *x, const void *y)

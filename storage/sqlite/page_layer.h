@@ -1,8 +1,8 @@
 /* page_layer: the pages that one transaction has written, outside of the database (head_vfs.h).
  *
  * While the transaction runs, the layer is an array of *slots*, one for each frame of the WAL. The first
- * slots are in memory, and the others in a temporary file. After the commit the layer is *sealed*: it then
- * lists the last version of each page.
+ * slots are in memory, and the others in a temporary file, unless they are freed pages with only zeros. After
+ * the commit the layer is *sealed*: it then lists the last version of each page.
  *
  * Functions that return an int return SQLite's code. Threads: one at a time. */
 #ifndef QUORATE_STORAGE_SQLITE_PAGE_LAYER_H
@@ -30,6 +30,8 @@ struct page_layer {
     sqlite3_file *spill;
     uint8_t **memory;
     size_t in_memory, memory_cap, memory_max;
+    uint32_t *place; /* of each further slot: its page in SPILL, from 1; 0 if it has only zeros */
+    size_t spilled, place_cap;
 };
 
 /* VFS opens the temporary file, for all that exceeds MEMORY_BYTES. Returns NULL if there is no memory. */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/object.h"
+#include "storage/sqlite/blind_vfs.h"
 #include "storage/sqlite/page_sum.h"
 #include "storage/sqlite/statement.h"
 
@@ -23,10 +24,12 @@ static const char *const sql[STATEMENTS] = {
 };
 
 struct page_writer {
+    struct blind_vfs *blind;
     struct vfs_layer *clock; /* it tells a full disk from other failures */
     sqlite3 *db;
     sqlite3_stmt *statement[STATEMENTS];
     uint32_t pages; /* inside a transaction: the highest page so far */
+    bool has_put;   /* in this transaction */
     uint8_t schema_cookie[SCHEMA_COOKIE_BYTES];
 };
 
@@ -36,7 +39,8 @@ static int open_pages(struct page_writer *p, const struct connection_place *at, 
     uint8_t first[PAGE_BYTES];
     int64_t pages = 0;
 
-    TRY(vfs_layer_new_clock(place.vfs, &p->clock, e));
+    TRY(blind_vfs_new(place.vfs, &p->blind, e));
+    TRY(vfs_layer_new_clock(p->blind->layer.name, &p->clock, e));
     place.vfs = p->clock->name;
     TRY(connection_open(&place, CONNECTION_PAGES, &p->db, e));
     for (unsigned i = 0; i < STATEMENTS; i++) {
@@ -80,6 +84,7 @@ void page_writer_free(struct page_writer *p)
     int rc = sqlite3_close(p->db);
     assert(rc == SQLITE_OK);
     vfs_layer_free(p->clock);
+    vfs_layer_free(p->blind != NULL ? &p->blind->layer : NULL);
     free(p);
 }
 
@@ -139,15 +144,25 @@ static int put_page(struct page_writer *p, unsigned statement, uint32_t number, 
     return statement_write(p->statement[statement], "storing a page", e, "ib", (int64_t)number, &bytes);
 }
 
-/* SQLite reads a page before it replaces it, and page_vfs takes a hole for damage. So the database grows
- * without holes. */
+/* The first statement of a transaction may read the schema. The others read only the page that they
+ * replace. */
+static int replace_page(struct page_writer *p, uint32_t number, const uint8_t *page, struct error *e)
+{
+    p->blind->is_blind = p->has_put;
+    int rv = put_page(p, PUT, number, page, e);
+    p->blind->is_blind = false;
+    p->has_put = true;
+    return rv;
+}
+
+/* page_vfs takes a hole for damage, so the database grows without holes. */
 static int grow_to(struct page_writer *p, uint32_t pages, struct error *e)
 {
     static const uint8_t zeros[PAGE_BYTES];
 
     while (p->pages < pages) {
         if (++p->pages != PAGE_LOCK) {
-            TRY(put_page(p, PUT, p->pages, zeros, e));
+            TRY(replace_page(p, p->pages, zeros, e));
         }
     }
     return 0;
@@ -171,7 +186,7 @@ static int put_layer(struct page_writer *p, const struct page_layer *l, struct e
         if (at->number > 1) {
             TRY(grow_to(p, at->number - 1, e));
             TRY(read_layer(p, l, at, room, &page, e));
-            TRY(put_page(p, PUT, at->number, page, e));
+            TRY(replace_page(p, at->number, page, e));
             p->pages = at->number > p->pages ? at->number : p->pages;
         }
     }
@@ -203,6 +218,7 @@ int page_writer_store(struct page_writer *p, const struct list *layers, unsigned
     const struct page_layer *has_first_page = NULL;
 
     TRY(statement_write(p->statement[BEGIN_WRITE], sql[BEGIN_WRITE], e, ""));
+    p->has_put = false;
     for (const struct list *link = layers->next; count > 0; link = link->next, count--) {
         const struct page_layer *l = CONTAINER_OF(link, const struct page_layer, link);
 

@@ -13,6 +13,7 @@ enum {
     HEADER_FRAMES = HEADER_BYTES / 4,
     LAST_FRAME_AT = 16,
     DATABASE_PAGES_AT = 20,
+    COPIED_FRAMES_AT = 96,
     SALTS_AT = 32, /* the salts change when the WAL restarts */
     SALTS_BYTES = 8,
 };
@@ -95,6 +96,11 @@ int wal_index_take(struct wal_index *index, sqlite3 *pin, struct error *e)
 int wal_index_copy(struct wal_index *index, const struct wal_index *from, struct error *e)
 {
     return copy_changed(index, (struct source){.copy = from}, e);
+}
+
+void wal_index_mark_copied(struct wal_index *index)
+{
+    memcpy(index->region[0] + COPIED_FRAMES_AT, index->region[0] + LAST_FRAME_AT, sizeof(uint32_t));
 }
 
 struct wal_commit wal_index_last_commit(sqlite3 *db)

@@ -32,6 +32,9 @@ int wal_index_take(struct wal_index *index, sqlite3 *pin, struct error *e);
 bool wal_index_grow(struct wal_index *index);
 /* Errors: Q_NOMEM. */
 int wal_index_copy(struct wal_index *index, const struct wal_index *from, struct error *e);
+/* Records that the database file has all frames, as a checkpoint does. Only one connection may use INDEX, and
+ * it is between two transactions. Its next write restarts the WAL. */
+void wal_index_mark_copied(struct wal_index *index);
 
 struct wal_commit {
     uint32_t frames; /* of the WAL */
