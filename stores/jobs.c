@@ -15,6 +15,7 @@
 #include "storage/stores/retention.h"
 #include "storage/stores/stores.h"
 #include "stores/job_batch.h"
+#include "stores/job_piece.h"
 #include "stores/job_times.h"
 #include "stores/rule_metrics.h"
 
@@ -48,7 +49,8 @@ struct job {
     bool is_scanning;          /* true if NAME.ready continues at POSITION */
     bool reports_more;         /* true if NAME.ready returns a column "more" */
     int64_t position;
-    uint64_t rows;                      /* of a store's job with the parameter max: its next value; else 0 */
+    uint64_t halved_rows;               /* the size of its pieces in this run (job_piece.h); 0: whole */
+    struct job_size_parameter size;     /* of a store's job */
     uint64_t table;                     /* of a rule: a hash of the SQL of its table, as it was last seen */
     char version[JOBS_VERSION_MAX + 1]; /* of a rule: content_id() of its procedure, as it was last seen */
     uint64_t counted_ms;                /* of a rule: its run's duration is recorded up to this time */
@@ -71,9 +73,14 @@ struct jobs {
     struct job *running; /* the job of REQUEST, unless that reads the table */
     bool checks_time;    /* true if the first statement of COMMAND checks that the job is due */
     uint64_t since_us;
+    uint64_t piece_rows; /* of the call in COMMAND; 0 if it has no size */
+    struct {
+        bool was_on;
+        int64_t began_at;
+    } scan;                       /* IS_SCANNING and POSITION of RUNNING before its last NAME.ready */
     struct job_batch_call called; /* of RUNNING, while its SQL is read */
     struct replica_request request;
-    struct buf command;
+    struct buf command, keys;
     struct metric counters[JOBS_COUNTERS];
 };
 
@@ -199,7 +206,7 @@ static void submit_command(struct jobs *j, answer_callback done)
         .level = READ_NONE,
         .timeout_ms = TIMEOUT_MS,
         .only_here = true,
-        .can_be_smaller = done == on_called && j->running->rows > 1,
+        .can_be_smaller = done == on_called && j->piece_rows > 1,
         .is_own_work = done == on_called && (j->running->of_store || j->running->version[0] != '\0'),
         .done = done};
     replica_submit(j->replica, &j->request);
@@ -449,13 +456,15 @@ static void on_called(struct replica_request *request, const struct replica_answ
         return;
     }
     if (request->can_be_smaller && (answer->error.code == Q_SQL || answer->error.code == Q_NO_SPACE)) {
-        job->rows /= 2; /* it has passed a limit */
+        job->halved_rows = j->piece_rows / 2; /* it has passed a limit */
         job->due_ms = now_ms(j);
+        job->is_scanning = j->scan.was_on;
+        job->position = j->scan.began_at;
         return;
     }
-    if (job->rows > 0) {
-        outcome.is_full = outcome.changed >= job->rows;
-        job->rows = outcome.is_full ? job->rows : JOB_BATCH;
+    outcome.is_full = outcome.is_full || (job->size.whole > 0 && outcome.changed >= j->piece_rows);
+    if (!outcome.is_full && !outcome.more && !job->is_scanning) {
+        job->halved_rows = 0;
     }
     metric_add(&j->counters[C_RUNS], 1);
     metric_add(&j->counters[C_ROWS], (int64_t)outcome.changed);
@@ -467,6 +476,26 @@ static void on_called(struct replica_request *request, const struct replica_answ
     } else {
         continue_or_end_run(j, job, outcome.more || outcome.is_full);
     }
+}
+
+static uint64_t next_piece_rows(const struct job *job)
+{
+    return job->halved_rows > 0 ? job->halved_rows : JOB_BATCH;
+}
+
+/* Returns the keys of the next piece of JOB, a rule. The next search finds the other rows again. */
+static struct value take_keys(struct jobs *j, struct job *job, struct value found)
+{
+    buf_clear(&j->keys);
+    const struct job_keys taken = job_keys_take(found.bytes, next_piece_rows(job), &j->keys);
+
+    j->piece_rows = taken.rows;
+    if (taken.leaves_some && j->keys.failed == Q_OK) {
+        job->is_scanning = true;
+        job->position = taken.last_rowid;
+        found.bytes = cursor_of(j->keys.data, j->keys.len);
+    }
+    return found;
 }
 
 /* Appends the parameters of a call: the columns of NAME.ready other than the time, "more" and "position".
@@ -482,6 +511,9 @@ static uint32_t put_found(struct jobs *j, const struct outcome *found, bool coun
         if (i > 0 && !is_named(&name, "more") && !is_named(&name, "position")) {
             count++;
             if (!count_only) {
+                if (is_rule(j->running) && is_named(&name, "keys") && v.type == VALUE_TEXT) {
+                    v = take_keys(j, j->running, v);
+                }
                 command_put_parameter(&j->command, name.p, cursor_left(&name), &v);
             }
         }
@@ -502,14 +534,15 @@ static void call_job(struct jobs *j, struct job *job, const struct outcome *foun
 {
     char sql[PROCEDURES_NAME_MAX + 20];
     int n = snprintf(sql, sizeof sql, "CALL \"%s\"", job->name);
-    const struct value rows = number_value(job->rows);
-    bool is_smaller = job->rows > 0 && job->rows < JOB_BATCH;
+    const struct value size = number_value(job->size.whole * job->halved_rows / JOB_BATCH);
+    bool is_smaller = size.integer > 0;
 
+    j->piece_rows = job->size.whole > 0 ? next_piece_rows(job) : 0;
     begin_call(j, job, count_statements(j, job));
     command_put_statement(&j->command, sql, (size_t)n, put_found(j, found, true) + is_smaller);
     put_found(j, found, false);
     if (is_smaller) {
-        command_put_parameter(&j->command, "max", strlen("max"), &rows);
+        command_put_parameter(&j->command, job->size.name.p, job->size.name.n, &size);
     }
     if (has_statistics(j, job)) {
         put_statistics(j, job, NULL, true);
@@ -570,6 +603,8 @@ static void query_ready(struct jobs *j, struct job *job)
     job->due_ms = now_ms(j) + job->every_ms;
     job->counted_ms = job->is_scanning ? job->counted_ms : now_ms(j);
     j->running = job;
+    j->scan.was_on = job->is_scanning;
+    j->scan.began_at = job->position;
     begin_command(j, COMMAND_SQL_QUERY, 1);
     command_put_statement(&j->command, sql, (size_t)n, job->is_scanning ? 1 : 0);
     if (job->is_scanning) {
@@ -797,7 +832,7 @@ static void add_store_jobs(struct jobs *j)
             snprintf(job->name, sizeof job->name, "%.*s", (int)one.name.n, one.name.p);
             job->every_ms = one.every_ms;
             job->of_store = true;
-            job->rows = one.parameters.n > 0 && strncmp(one.parameters.p, "max=", 4) == 0 ? JOB_BATCH : 0;
+            job->size = job_size_parameter_of(&one);
         }
     }
 }
@@ -834,6 +869,7 @@ static void on_free(struct replica_part *part)
 
     rule_metrics_close(&j->rule_metrics);
     buf_close(&j->command);
+    buf_close(&j->keys);
     free(j);
 }
 
@@ -850,6 +886,7 @@ int jobs_attach(struct replica *r, struct error *e)
     j->replica = r;
     j->config = replica_config(r);
     buf_init(&j->command, COMMAND_MAX);
+    buf_init(&j->keys, COMMAND_MAX);
     memcpy(j->counters, counter_table, sizeof counter_table);
     add_store_jobs(j);
     replica_attach(r, &j->part);

@@ -23,7 +23,8 @@
  * statement changed JOB_BATCH rows and the job works in batches. The jobs of the stores all do; for a
  * client's job, the leader reads its SQL to find out (job_batch.h).
  *
- * If a store's job with the parameter "max" passes a limit of writes, it goes on with half as many rows.
+ * If a call of a rule, or of a store's job with a parameter, passes a limit of writes, the run goes on in
+ * pieces of half the size (job_piece.h).
  *
  * NAME.ready returns one row, whose first column is the time. If a column "more" is not 0, there may be more
  * rows after the column "position", and the next NAME.ready gets that position as its only argument. All
