@@ -372,7 +372,9 @@ static int collect_entries(struct archiver *a, const struct replica_committed *l
     }
     a->fill_until_ms = 0;
     TRY(copy_entries(a, log, e));
-    if (a->has_turn && a->collected.last == replica_committed(a->config.replica).last) {
+    /* After a repair from a snapshot, the database can be ahead of what the log knows to be committed. */
+    if (a->has_turn && a->collected.last == replica_committed(a->config.replica).last &&
+        a->collected.last >= a->position.index) {
         a->collected_ms = env_wall_ms(a->env);
     }
     return 0;
