@@ -12,9 +12,9 @@
 enum {
     PROGRESS_STEPS = 200, /* SQLite instructions between two calls of the progress handler */
     CACHE_KIB = 32000,
-    /* SQLite's fast memory for small objects. A writer's kept statements would fill the default of 40. */
-    LOOKASIDE_SLOTS = 500,
-    LOOKASIDE_SLOT_BYTES = 1200,
+    LOOKASIDE_SLOT_BYTES = 1200, /* these two are SQLite's defaults */
+    LOOKASIDE_SLOTS_MIN = 40,
+    CACHE_BYTES_PER_SLOT = 64 * 1024,
 };
 
 #define ALL_PAGES "PRAGMA max_page_count = 4294967294" /* the most that SQLite can number */
@@ -108,6 +108,18 @@ static int set_cache(sqlite3 *db, const struct connection_place *place, enum con
     return statement_once(db, sql, e);
 }
 
+/* Lookaside is SQLite's fast memory for small objects. A writer's kept statements would fill its default
+ * size, and each changed row would then call malloc() several times. A failure only costs that time. */
+static void widen_lookaside(sqlite3 *db, uint64_t cache_bytes)
+{
+    uint64_t slots = (cache_bytes < CACHE_KIB * UINT64_C(1024) ? cache_bytes : CACHE_KIB * UINT64_C(1024)) /
+                     CACHE_BYTES_PER_SLOT;
+
+    if (slots > LOOKASIDE_SLOTS_MIN) {
+        sqlite3_db_config(db, SQLITE_DBCONFIG_LOOKASIDE, NULL, LOOKASIDE_SLOT_BYTES, (int)slots);
+    }
+}
+
 int connection_open_file(const char *path, const char *vfs, int flags, const char *what, sqlite3 **ret_db,
                          struct error *e)
 {
@@ -142,7 +154,7 @@ int connection_open(const struct connection_place *place, enum connection_use us
     TRY(connection_open_file(place->name, place->vfs, flags, place->name, &db, e));
     sqlite3_busy_timeout(db, CONNECTION_BUSY_MS);
     if (use == CONNECTION_WRITE || use == CONNECTION_ASIDE) {
-        sqlite3_db_config(db, SQLITE_DBCONFIG_LOOKASIDE, NULL, LOOKASIDE_SLOT_BYTES, LOOKASIDE_SLOTS);
+        widen_lookaside(db, connection_cache_bytes(place, use));
     }
     if (configure(db, place, use, e) || set_cache(db, place, use, e)) {
         sqlite3_close(db);
