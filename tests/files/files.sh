@@ -20,13 +20,13 @@ inserts_with() {
 # stored_bytes: what the tables of the files take in the database of the cluster.
 stored_bytes() { quorate dump --quiet stored.db && sqlite3 stored.db "SELECT sum(pgsize) FROM dbstat WHERE name LIKE '%stored_file%'" && rm stored.db; }
 
-# debian_programs: makes Ruby, PHP, Perl's DBI and Trac usable. They are unpacked, and not installed.
+# debian_programs: makes Ruby, PHP, Perl's DBI and the libraries of Trac usable. They are unpacked, and not installed.
 debian_programs() {
     local place=${XDG_CACHE_HOME:-$PROGRAMS/..}/debian-programs
     # shellcheck source=scripts/lib/debian_programs.sh
     . "$SOURCE/scripts/lib/debian_programs.sh"
     if [ ! -d "$place/root" ]; then
-        download_packages "$place" ruby ruby-activerecord ruby-sqlite3 php-cli php-sqlite3 libdbd-sqlite3-perl trac &&
+        download_packages "$place" ruby ruby-activerecord ruby-sqlite3 php-cli php-sqlite3 libdbd-sqlite3-perl python3-jinja2 python3-pkg-resources &&
             unpack_packages "$place" "$place/new" && mv "$place/new" "$place/root" || return
     fi
     DEBIAN=$(realpath "$place/root/usr")
@@ -41,14 +41,22 @@ debian_programs() {
     RUBY=${RUBY%%:*} PHP="${PHP%%:*} -n -d extension_dir=${PHP_MODULES%%:*} -d extension=pdo -d extension=pdo_sqlite"
 }
 
-# cpython_source: unpacks Debian's source of its Python as ./cpython. No binary package has the tests of sqlite3.
-cpython_source() {
+# apt_of SUITE TYPE ARG...: runs apt-get for that suite of the machine's mirror, and changes only the current directory. An empty SUITE
+# is the machine's release.
+apt_of() {
     local release apt=(apt-get -qq -o Dir::Etc::SourceList=/dev/null -o Dir::Etc::SourceParts="$PWD" -o Dir::State::Lists="$PWD/lists" -o Dir::Cache="$PWD"
         -o APT::Sandbox::User="$(id -un)")
     # shellcheck source=/dev/null
     . "$SOURCE/scripts/lib/apt.sh" && release=$(. /etc/os-release && echo "$VERSION_CODENAME") && mkdir -p lists/partial &&
-        derive_source "$release" "$release" | sed 's/^Types: deb$/Types: deb-src/' >python.sources && "${apt[@]}" update &&
-        "${apt[@]}" source --only-source "$(basename "$(realpath /usr/bin/python3)")" >/dev/null && mv python3.*/ cpython
+        derive_source "$release" "${1:-$release}" | sed "s/^Types: deb\$/Types: $2/" >own.sources && "${apt[@]}" update && "${apt[@]}" "${@:3}"
+}
+
+# cpython_source: unpacks Debian's source of its Python as ./cpython. No binary package has the tests of sqlite3.
+cpython_source() { apt_of '' deb-src source --only-source "$(basename "$(realpath /usr/bin/python3)")" >/dev/null && mv python3.*/ cpython; }
+
+# trac_program: makes the Trac of Debian 13 usable, after debian_programs. Debian 12 has none.
+trac_program() {
+    apt_of trixie deb download trac && dpkg-deb -x trac_*.deb trac-program && PYTHONPATH+=:$PWD/trac-program/usr/lib/python3/dist-packages
 }
 
 # disturb SECONDS: kills and pauses the leader in turn. A round ends when both programs of `twice` have committed again.
