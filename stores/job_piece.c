@@ -4,6 +4,26 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "stores/job_batch.h"
+
+enum { FITS_TO_GROW = 3 }; /* so at most a quarter of the calls are refused if all rows are large */
+
+uint64_t job_piece_rows(const struct job_piece *piece)
+{
+    return piece->rows > 0 ? piece->rows : JOB_BATCH;
+}
+
+void job_piece_halve(struct job_piece *piece, uint64_t rows)
+{
+    *piece = (struct job_piece){.rows = rows / 2};
+}
+
+void job_piece_fitted(struct job_piece *piece)
+{
+    if (++piece->fits == FITS_TO_GROW) {
+        *piece = (struct job_piece){.rows = 2 * piece->rows < JOB_BATCH ? 2 * piece->rows : 0};
+    }
+}
 
 struct job_size_parameter job_size_parameter_of(const struct stores_procedure *job)
 {

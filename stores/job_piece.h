@@ -7,6 +7,18 @@
 
 #include "storage/stores/stores.h"
 
+/* Zeroed, it is whole. The fields are private. */
+struct job_piece {
+    uint64_t rows; /* 0: whole */
+    unsigned fits; /* calls since the size has changed */
+};
+
+uint64_t job_piece_rows(const struct job_piece *piece);
+/* A call for ROWS rows, at least 2, has passed a limit. */
+void job_piece_halve(struct job_piece *piece, uint64_t rows);
+/* A call has kept the limits. The piece grows again, so that a few large rows do not slow down the rest. */
+void job_piece_fitted(struct job_piece *piece);
+
 /* The parameter of a store's job that says how much one call does, such as max=1000 or bytes=1000000. */
 struct job_size_parameter {
     struct stores_text name;

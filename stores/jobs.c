@@ -49,7 +49,7 @@ struct job {
     bool is_scanning;          /* true if NAME.ready continues at POSITION */
     bool reports_more;         /* true if NAME.ready returns a column "more" */
     int64_t position;
-    uint64_t halved_rows;               /* the size of its pieces in this run (job_piece.h); 0: whole */
+    struct job_piece piece;
     struct job_size_parameter size;     /* of a store's job */
     uint64_t table;                     /* of a rule: a hash of the SQL of its table, as it was last seen */
     char version[JOBS_VERSION_MAX + 1]; /* of a rule: content_id() of its procedure, as it was last seen */
@@ -456,16 +456,14 @@ static void on_called(struct replica_request *request, const struct replica_answ
         return;
     }
     if (request->can_be_smaller && (answer->error.code == Q_SQL || answer->error.code == Q_NO_SPACE)) {
-        job->halved_rows = j->piece_rows / 2; /* it has passed a limit */
+        job_piece_halve(&job->piece, j->piece_rows); /* it has passed a limit */
         job->due_ms = now_ms(j);
         job->is_scanning = j->scan.was_on;
         job->position = j->scan.began_at;
         return;
     }
     outcome.is_full = outcome.is_full || (job->size.whole > 0 && outcome.changed >= j->piece_rows);
-    if (!outcome.is_full && !outcome.more && !job->is_scanning) {
-        job->halved_rows = 0;
-    }
+    job_piece_fitted(&job->piece);
     metric_add(&j->counters[C_RUNS], 1);
     metric_add(&j->counters[C_ROWS], (int64_t)outcome.changed);
     if (outcome.failed[0] != '\0') {
@@ -478,16 +476,11 @@ static void on_called(struct replica_request *request, const struct replica_answ
     }
 }
 
-static uint64_t next_piece_rows(const struct job *job)
-{
-    return job->halved_rows > 0 ? job->halved_rows : JOB_BATCH;
-}
-
 /* Returns the keys of the next piece of JOB, a rule. The next search finds the other rows again. */
 static struct value take_keys(struct jobs *j, struct job *job, struct value found)
 {
     buf_clear(&j->keys);
-    const struct job_keys taken = job_keys_take(found.bytes, next_piece_rows(job), &j->keys);
+    const struct job_keys taken = job_keys_take(found.bytes, job_piece_rows(&job->piece), &j->keys);
 
     j->piece_rows = taken.rows;
     if (taken.leaves_some && j->keys.failed == Q_OK) {
@@ -534,10 +527,10 @@ static void call_job(struct jobs *j, struct job *job, const struct outcome *foun
 {
     char sql[PROCEDURES_NAME_MAX + 20];
     int n = snprintf(sql, sizeof sql, "CALL \"%s\"", job->name);
-    const struct value size = number_value(job->size.whole * job->halved_rows / JOB_BATCH);
-    bool is_smaller = size.integer > 0;
+    const struct value size = number_value(job->size.whole * job_piece_rows(&job->piece) / JOB_BATCH);
+    bool is_smaller = (uint64_t)size.integer < job->size.whole;
 
-    j->piece_rows = job->size.whole > 0 ? next_piece_rows(job) : 0;
+    j->piece_rows = job->size.whole > 0 ? job_piece_rows(&job->piece) : 0;
     begin_call(j, job, count_statements(j, job));
     command_put_statement(&j->command, sql, (size_t)n, put_found(j, found, true) + is_smaller);
     put_found(j, found, false);

@@ -24,7 +24,7 @@
  * client's job, the leader reads its SQL to find out (job_batch.h).
  *
  * If a call of a rule, or of a store's job with a parameter, passes a limit of writes, the run goes on in
- * pieces of half the size (job_piece.h).
+ * smaller pieces, which grow again (job_piece.h).
  *
  * NAME.ready returns one row, whose first column is the time. If a column "more" is not 0, there may be more
  * rows after the column "position", and the next NAME.ready gets that position as its only argument. All
