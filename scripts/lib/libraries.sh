@@ -27,7 +27,7 @@ has_content() {
     ca-certificates) test -e /etc/ssl/certs/ca-certificates.crt ;;
     tzdata) test -e /usr/share/zoneinfo/Europe ;;
     python3) test -x /usr/bin/python3 ;;
-    python3-*) /usr/bin/python3 -c "import ${1#python3-}" ;;
+    python3-*) (cd / && /usr/bin/python3 -c "import ${1#python3-}") ;; # in the checkout, build/ would count as a module
     libc6-dev) has_header stdio.h ;;
     libllhttp-dev | libhttp-parser-dev) has_header llhttp.h || has_header http_parser.h ;;
     libsqlite3-dev) pkg-config sqlite3 ;;
