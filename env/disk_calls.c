@@ -37,10 +37,10 @@ void disk_calls_close(struct disk_calls *calls)
 
 /* The names of the watched files, relative to the node's directory. */
 static const char *const file_names[DISK_FILES] = {
-    [DISK_LOG] = "log",       [DISK_DATABASE] = "db.sqlite",      [DISK_WAL] = "db.sqlite-wal",
-    [DISK_CHUNKS] = "chunks", [DISK_VACUUM] = "db.sqlite-vacuum", [DISK_MANIFESTS] = "manifests",
-    [DISK_STAGE] = "stage",   [DISK_BALLAST] = "ballast",         [DISK_EVENTS] = "events",
-    [DISK_SPOOL] = "spool",
+    [DISK_LOG] = "log",       [DISK_DATABASE] = "db.sqlite",       [DISK_WAL] = "db.sqlite-wal",
+    [DISK_CHUNKS] = "chunks", [DISK_VACUUM] = "db.sqlite-vacuum",  [DISK_MANIFESTS] = "manifests",
+    [DISK_STAGE] = "stage",   [DISK_BALLAST] = "ballast",          [DISK_EVENTS] = "events",
+    [DISK_SPOOL] = "spool",   [DISK_TEMPORARY] = "db.sqlite-temp",
 };
 
 void disk_calls_watch(struct disk_calls *calls, const char *dir)
@@ -62,6 +62,9 @@ static enum disk_file file_by_suffix(const char *suffix)
     }
     if (after_prefix(suffix, "-vacuum") != NULL) {
         return DISK_VACUUM;
+    }
+    if (after_prefix(suffix, "-temp-") != NULL) {
+        return DISK_TEMPORARY;
     }
     return suffix != NULL && strcmp(suffix, "-wal") == 0 ? DISK_WAL : DISK_OTHER;
 }

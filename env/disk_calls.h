@@ -6,10 +6,10 @@
  * since the last sync. A call that begins during another call may have to wait for it, so its deadline is
  * never the earlier one.
  *
- * Auxiliary "side files" (for vacuum, snapshots, spooled data, reserved disk space, and event history) are
- * watched, too: the thread that uses them also prepares the log's segments, so a hang there stops the log.
- * But no commit waits for one such call. So that call, and each operation on a directory, gets
- * DISK_CALLS_SIDE_US more time, and extends no other deadline.
+ * Auxiliary "side files" (for vacuum, snapshots, spooled data, reserved disk space, event history, and
+ * temporary data) are watched, too: the threads that use them also prepare the log's segments and run the
+ * writes, so a hang there stops the log. But an ordinary commit waits for no such call. So that call, and
+ * each operation on a directory, gets DISK_CALLS_SIDE_US more time, and extends no other deadline.
  *
  * Threads: any, unless a function says otherwise. One thread at a time uses a struct disk_call. */
 #ifndef QUORATE_ENV_DISK_CALLS_H
@@ -35,6 +35,7 @@ enum disk_file {
     DISK_WAL,
     /* The remaining values stand for auxiliary files ("side files"): no commit waits for I/O on them. */
     DISK_VACUUM,
+    DISK_TEMPORARY, /* of SQLite, and of the layers at the head */
     DISK_CHUNKS,
     DISK_MANIFESTS,
     DISK_STAGE,
