@@ -10,9 +10,8 @@
 #include "storage/sqlite/wal_chain.h"
 #include "storage/sqlite/wal_index.h"
 
-enum {
-    FRAMES_MAX = 100
-}; /* then the WAL restarts: each frame of a page makes its next one slower to index */
+/* Then the WAL restarts: each frame of a page makes the next one slower to index. */
+enum { FRAMES_MAX = 100 };
 
 struct head_vfs {
     struct vfs_layer layer;
