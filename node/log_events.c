@@ -205,6 +205,10 @@ static const struct log_event events[] = {
      "Delete no directory before you know [which one has the "
      "data](../run/recovery.md#which-directory-has-the-data)"},
     {"peer_up", "info", LOG_HISTORY, "a member is connected", NULL},
+    {"pragma_without_effect", "warn", LOG_BY_REASON,
+     "a client has sent `PRAGMA foreign_keys` as the last statement of its connection, as tools do in a "
+     "migration",
+     "If the client relies on that value, [make it the default](../use/sql.md#foreign-keys)"},
     {"rebuild_started", "info", LOG_ALWAYS, "a received snapshot replaces the database", NULL},
     {"rebuilt", "info", LOG_HISTORY, "a received snapshot replaced wrong or damaged data", NULL},
     {"removed", "info", LOG_HISTORY, "this node learned that it was removed", NULL},

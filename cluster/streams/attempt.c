@@ -23,12 +23,17 @@ void attempt_init(struct attempt *a, struct context *context, const struct strea
     a->run.knows_deferred = command_version_has(command_version_next(context), ABILITY_DEFERRED);
     a->run.knows_concurrent = command_version_has(command_version_next(context), ABILITY_CHAIN);
     a->run.knows_more_flags = command_version_has(command_version_next(context), ABILITY_MORE_FLAGS);
+    a->run.knows_unasked = command_version_has(command_version_next(context), ABILITY_TABLE_REBUILDS);
+    a->run.rebuilds_tables = store_rebuilds_tables(context->store);
     a->run.unused_from = summary->unused_from;
     buf_init(&a->command, SIZE_MAX);
 }
 
 void attempt_close(struct attempt *a)
 {
+    if (a->run.log_line != NULL) {
+        context_log(a->context, "%s", a->run.log_line);
+    }
     stream_run_close(&a->run);
     buf_close(&a->command);
 }

@@ -291,7 +291,9 @@ static void route(struct routed_request *q)
     if (!command_version_has(command_version_next(c), ABILITY_MORE_FLAGS)) {
         q->request->body.stream.settings.flags &= (uint16_t)~STREAM_MORE_FLAGS;
     }
-    if (q->summary.opens || q->request->body.stream.phase == STREAM_OPEN || frees_turn(q, leader)) {
+    /* The answer to a lone OFF depends on a setting, whose last change only the leader surely has. */
+    if (q->summary.opens || q->summary.is_lone_off || q->request->body.stream.phase == STREAM_OPEN ||
+        frees_turn(q, leader)) {
         send_to_leader(q, leader);
     } else {
         run_here(q);

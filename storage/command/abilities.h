@@ -15,8 +15,9 @@ enum command_version {
     COMMAND_VERSION_1, /* the second */
     COMMAND_VERSION_2, /* the third */
     COMMAND_VERSION_3, /* the fourth */
-    COMMAND_VERSION_4,
-    COMMAND_VERSION_MAX = COMMAND_VERSION_4,
+    COMMAND_VERSION_4, /* the fifth */
+    COMMAND_VERSION_5,
+    COMMAND_VERSION_MAX = COMMAND_VERSION_5,
 };
 
 /* The value of each ability is the first command version that has it. It never changes after a release. */
@@ -101,6 +102,9 @@ enum ability {
     ABILITY_DEFERRED = COMMAND_VERSION_4,           /* a stream can have STREAM_BEGINS_DEFERRED */
     ABILITY_KNOWN_STATE = COMMAND_VERSION_4,        /* no stale deferral, count or cookie of FTS5 is used */
     ABILITY_ROW_WEIGHTS = COMMAND_VERSION_4,        /* large rows count against an estimate (budget.h) */
+
+    ABILITY_EXTENSION_ADVICE = COMMAND_VERSION_5, /* the refusal of an extension names quorate run */
+    ABILITY_TABLE_REBUILDS = COMMAND_VERSION_5,   /* table_rebuilds.h; STREAM_FOREIGN_KEYS_UNASKED */
 };
 
 static inline bool command_version_has(unsigned command_version, enum ability ability)

@@ -104,6 +104,8 @@ enum command_flags {
 enum stream_flags {
     STREAM_FOREIGN_KEYS_ON = 1,
     STREAM_FOREIGN_KEYS_OFF = 2,
+    /* With ABILITY_TABLE_REBUILDS: they are on, but the stream has not asked for them (run_drop.h). */
+    STREAM_FOREIGN_KEYS_UNASKED = STREAM_FOREIGN_KEYS_ON | STREAM_FOREIGN_KEYS_OFF,
     STREAM_DEFER_FOREIGN_KEYS = 4,
     STREAM_LEGACY_ALTER_TABLE = 8,
     STREAM_RECURSIVE_TRIGGERS = 16,

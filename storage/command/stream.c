@@ -4,13 +4,15 @@
 
 #include "storage/command/instruction_limit.h"
 
-enum { VERSION_PLAIN = 1, VERSION_WITH_BEGINS = 2 };
+enum { VERSION_PLAIN = 1, VERSION_WITH_MORE = 2, WITHDRAWS_KEYS = 128 };
 
 const char *const stream_begins_names[STREAM_BEGINS + 1] = {"default", "exclusive", "concurrent", "deferred"};
 
 void stream_put(struct buf *b, const struct stream *stream)
 {
-    buf_put_u8(b, stream->begins == STREAM_BEGINS_AS_CLUSTER ? VERSION_PLAIN : VERSION_WITH_BEGINS);
+    uint8_t more = (uint8_t)(stream->begins | (stream->withdraws_keys ? WITHDRAWS_KEYS : 0));
+
+    buf_put_u8(b, more == 0 ? VERSION_PLAIN : VERSION_WITH_MORE);
     buf_put_bytes(b, stream->id, sizeof stream->id);
     buf_put_u64(b, stream->request);
     buf_put_u8(b, (uint8_t)stream->phase);
@@ -18,8 +20,8 @@ void stream_put(struct buf *b, const struct stream *stream)
     buf_put_u64(b, stream->term);
     buf_put_u64(b, stream->transaction);
     command_put_stream(b, &stream->settings);
-    if (stream->begins != STREAM_BEGINS_AS_CLUSTER) {
-        buf_put_u8(b, (uint8_t)stream->begins);
+    if (more != 0) {
+        buf_put_u8(b, more);
     }
 }
 
@@ -33,9 +35,9 @@ bool stream_get(struct cursor *c, struct stream *ret_stream)
     stream.term = cursor_u64(c);
     stream.transaction = cursor_u64(c);
     stream.settings = command_get_stream(c);
-    uint8_t begins = version == VERSION_WITH_BEGINS ? cursor_u8(c) : STREAM_BEGINS_AS_CLUSTER;
-    if (c->bad || version != (begins == STREAM_BEGINS_AS_CLUSTER ? VERSION_PLAIN : VERSION_WITH_BEGINS) ||
-        begins >= STREAM_BEGINS || phase >= STREAM_PHASES || failure >= STREAM_FAILURES ||
+    uint8_t more = version == VERSION_WITH_MORE ? cursor_u8(c) : 0, begins = more & (WITHDRAWS_KEYS - 1);
+    if (c->bad || version != (more == 0 ? VERSION_PLAIN : VERSION_WITH_MORE) || begins >= STREAM_BEGINS ||
+        phase >= STREAM_PHASES || failure >= STREAM_FAILURES ||
         (stream.settings.flags & (STREAM_DESCRIBES | STREAM_USES_STORES)) != 0) {
         return false;
     }
@@ -43,6 +45,7 @@ bool stream_get(struct cursor *c, struct stream *ret_stream)
     stream.phase = (enum stream_phase)phase;
     stream.failure = (enum stream_failure)failure;
     stream.begins = (enum stream_begins)begins;
+    stream.withdraws_keys = (more & WITHDRAWS_KEYS) != 0;
     *ret_stream = stream;
     return true;
 }

@@ -143,6 +143,7 @@ static void publish_position(struct store *s, const struct commit_news *news)
     atomic_store(&s->shared.keys, will_be_by_client
                                       ? KEYS_BY_CLIENT
                                       : foreign_keys_default_or(s->position.keys, s->config.foreign_keys));
+    atomic_store(&s->shared.rebuilds_tables, s->position.rebuilds_tables);
     atomic_store(
         &s->shared.instructions_max,
         instruction_limit_of(s->position.instructions, s->config.instructions_max, store_database_bytes(s)));
@@ -192,6 +193,11 @@ static void note_shown(struct store *s, uint64_t index)
 enum foreign_keys_default store_foreign_keys(const struct store *s)
 {
     return atomic_load(&s->shared.keys);
+}
+
+bool store_rebuilds_tables(const struct store *s)
+{
+    return atomic_load(&s->shared.rebuilds_tables);
 }
 
 bool store_begins_keys_by_client(const struct store *s)

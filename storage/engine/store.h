@@ -85,6 +85,8 @@ int store_try(struct store *s, const struct trial_limits *limits, const void *co
 uint64_t store_schema_version(const struct store *s);
 /* Returns the foreign key default for the next entry; never KEYS_AS_OPTION. Any thread. */
 enum foreign_keys_default store_foreign_keys(const struct store *s);
+/* Returns the setting of table_rebuilds.h after the last applied entry. Any thread. */
+bool store_rebuilds_tables(const struct store *s);
 /* Returns the limit of instructions that is in force for new writes (instruction_limit.h). Any thread. */
 uint64_t store_instructions_max(const struct store *s);
 /* Returns the size of the database as of the last commit, with the pages that are only in the WAL. It differs

@@ -5,6 +5,7 @@
 
 #include "storage/command/follow_rights.h"
 #include "storage/command/statement_rights.h"
+#include "storage/command/table_rebuilds.h"
 #include "storage/command/token.h"
 #include "storage/functions/functions.h"
 #include "storage/sqlite/sql_error.h"
@@ -41,9 +42,9 @@ bool stream_run_may_write(const struct stream_run *run)
 bool stream_run_may_call(const struct stream_run *run, struct cursor steps, uint32_t count)
 {
     /* Other settings would change what a procedure does. */
-    bool allowed =
-        run->rights != NULL && cursor_left(&run->rights->calls) > 0 &&
-        (run->stream.settings.flags & ~(STREAM_FOREIGN_KEYS_ON | STREAM_EXPECTS_FOREIGN_KEYS)) == 0;
+    unsigned flags = run->stream.settings.flags & ~(unsigned)STREAM_EXPECTS_FOREIGN_KEYS;
+    bool allowed = run->rights != NULL && cursor_left(&run->rights->calls) > 0 &&
+                   (flags == 0 || flags == STREAM_FOREIGN_KEYS_ON || flags == STREAM_FOREIGN_KEYS_UNASKED);
     struct step step;
 
     for (uint32_t i = 0; allowed && i < count && steps_next(&steps, &step); i++) {
@@ -63,6 +64,7 @@ struct command_stream stream_run_settings(const struct stream_run *run, const st
     struct command_stream settings = run->stream.settings;
 
     settings.flags |= (step->options & STEP_DESCRIBES) != 0 ? STREAM_DESCRIBES : 0;
+    settings.flags |= run->stream.withdraws_keys ? STREAM_FOREIGN_KEYS_UNASKED : 0;
     return settings;
 }
 
@@ -282,6 +284,7 @@ void stream_run_end_transaction(struct stream_run *run)
     run->stream.phase = STREAM_AUTOCOMMIT;
     run->stream.failure = STREAM_LOST;
     run->stream.term = run->stream.transaction = 0;
+    run->stream.withdraws_keys = false;
     run->stream.settings.flags &= (uint16_t)~STREAM_DEFER_FOREIGN_KEYS;
 }
 
@@ -356,35 +359,58 @@ static void change_begins(struct stream_run *run, enum stream_begins begins)
     }
 }
 
+static bool has_keys_by_default(const struct stream_run *run)
+{
+    return foreign_keys_default_enforces(run->keys, run->stream.settings.flags & STREAM_EXPECTS_FOREIGN_KEYS);
+}
+
 /* True if SETTING would change the stream just before the stream ends. A client that opens a stream for each
  * statement would continue as if the setting held. A client that only restores the initial value loses
  * nothing. */
 static bool would_have_no_effect(const struct stream_run *run, const struct step_setting *setting)
 {
-    bool initial =
-        setting->flag == STREAM_FOREIGN_KEYS_ON &&
-        foreign_keys_default_enforces(run->keys, run->stream.settings.flags & STREAM_EXPECTS_FOREIGN_KEYS);
+    bool initial = setting->flag == STREAM_FOREIGN_KEYS_ON && has_keys_by_default(run);
 
     return run->number >= run->unused_from && run->stream.phase == STREAM_AUTOCOMMIT &&
            setting->flag != STREAM_DEFER_FOREIGN_KEYS && setting->on != initial &&
            setting->on != is_on(run, setting->flag);
 }
 
-static void refuse_without_effect(struct stream_run *run, const struct step_setting *setting)
+/* An ON follows the DROP of a migration, so its refusal would stop that migration half-way. */
+static bool succeeds_without_effect(const struct stream_run *run, const struct step_setting *setting)
 {
-    const char *advice = "send it in one request with the statements that need it";
-
-    if (setting->flag == STREAM_FOREIGN_KEYS_ON) {
-        advice = setting->on ? "turn them on for all clients with PRAGMA " FOREIGN_KEYS_DEFAULT_PRAGMA " = on"
-                             : "send the whole migration with migrate() or executeMultiple(); with "
-                               "drizzle-kit, run generate and migrate, not push";
-    }
-    stream_run_fail(run, SQLITE_ERROR,
-                    "PRAGMA %s = %s would have no effect, because its connection ends with this request: %s",
-                    setting->name, setting->on ? "ON" : "OFF", advice);
+    return setting->flag == STREAM_FOREIGN_KEYS_ON && (setting->on || run->rebuilds_tables);
 }
 
-/* As in SQLite, foreign_keys does not change inside a transaction. */
+static void refuse_without_effect(struct stream_run *run, const struct step_setting *setting)
+{
+    stream_run_fail(run, SQLITE_ERROR,
+                    "PRAGMA %s = %s would have no effect, because its connection ends with this request: %s",
+                    setting->name, setting->on ? "ON" : "OFF",
+                    setting->flag == STREAM_FOREIGN_KEYS_ON
+                        ? "if a migration rebuilds tables, first run " TABLE_REBUILDS_COMMAND
+                          "; otherwise send all statements with migrate() or executeMultiple()"
+                        : "send it in one request with the statements that need it");
+}
+
+/* As in SQLite, the keys do not change inside a transaction. Tools send ON after their OFF to restore the
+ * value that they have read, so that ON asks for nothing where it is the default. */
+static void change_foreign_keys(struct stream_run *run, bool on)
+{
+    uint16_t *flags = &run->stream.settings.flags;
+    unsigned before = *flags & STREAM_FOREIGN_KEYS_UNASKED;
+    unsigned after = on ? STREAM_FOREIGN_KEYS_ON : STREAM_FOREIGN_KEYS_OFF;
+
+    if (run->stream.phase != STREAM_AUTOCOMMIT) {
+        run->stream.withdraws_keys |= run->knows_unasked && !on && before == STREAM_FOREIGN_KEYS_ON;
+        return;
+    }
+    if (run->knows_unasked && on && before == STREAM_FOREIGN_KEYS_OFF && has_keys_by_default(run)) {
+        after = STREAM_FOREIGN_KEYS_UNASKED;
+    }
+    *flags = (uint16_t)((*flags & ~(unsigned)STREAM_FOREIGN_KEYS_UNASKED) | after);
+}
+
 static void change_setting(struct stream_run *run, const struct step_setting *setting)
 {
     uint16_t *flags = &run->stream.settings.flags;
@@ -404,14 +430,16 @@ static void change_setting(struct stream_run *run, const struct step_setting *se
         return;
     }
     if (would_have_no_effect(run, setting)) {
-        refuse_without_effect(run, setting);
-        return;
+        if (!succeeds_without_effect(run, setting)) {
+            refuse_without_effect(run, setting);
+            return;
+        }
+        run->log_line = TABLE_REBUILDS_LOG_LINE(setting->on);
     }
-    if (setting->flag != STREAM_FOREIGN_KEYS_ON) {
+    if (setting->flag == STREAM_FOREIGN_KEYS_ON) {
+        change_foreign_keys(run, setting->on);
+    } else {
         *flags = (uint16_t)(setting->on ? *flags | setting->flag : *flags & ~setting->flag);
-    } else if (run->stream.phase == STREAM_AUTOCOMMIT) {
-        *flags &= (uint16_t) ~(STREAM_FOREIGN_KEYS_ON | STREAM_FOREIGN_KEYS_OFF);
-        *flags |= setting->on ? STREAM_FOREIGN_KEYS_ON : STREAM_FOREIGN_KEYS_OFF;
     }
     stream_run_succeed(run);
 }

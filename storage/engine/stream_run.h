@@ -11,8 +11,8 @@
 #include "storage/command/steps.h"
 #include "storage/command/stream.h"
 
-/* Memory of the caller, which may read all of it, and change the phase of STREAM and the four fields after
- * RIGHTS. */
+/* Memory of the caller, which may read all of it, and change the phase of STREAM and the fields from
+ * KEYS to UNUSED_FROM. */
 struct stream_run {
     struct stream stream;
     const struct rights *rights;    /* NULL for all permissions */
@@ -21,11 +21,14 @@ struct stream_run {
     bool knows_concurrent;          /* true if all members know that setting */
     bool knows_deferred;            /* and its value deferred */
     bool knows_more_flags;          /* true if all members know STREAM_MORE_FLAGS */
+    bool knows_unasked;             /* and STREAM_FOREIGN_KEYS_UNASKED */
+    bool rebuilds_tables;           /* the cluster's setting (table_rebuilds.h) */
     uint32_t unused_from;           /* as in struct steps_summary */
     struct cursor left;             /* the next step and all later ones */
     uint32_t number;                /* of the next step */
     struct buf ends, outcomes;      /* of the earlier steps: enum outcome_end; outcome.h */
     bool next_commits;              /* see stream_run_note_commit() */
+    const char *log_line;           /* for the caller to log; static, or NULL */
 };
 
 /* STEPS have passed steps_check(); they and RIGHTS are kept. MAX: bytes of the outcomes. */

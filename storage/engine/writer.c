@@ -903,6 +903,7 @@ static int read_settings(struct writer *w, struct entry *entry, struct error *e)
     TRY(state_read(w->db, &saved, NULL, NULL, e));
     entry->state.keys = saved.keys;
     entry->state.instructions = saved.instructions;
+    entry->state.rebuilds_tables = saved.rebuilds_tables;
     return 0;
 }
 
@@ -1330,6 +1331,7 @@ static int read_entry(const struct writer *w, const struct store_position *befor
         .history = before->history,
         .keys = before->keys,
         .instructions = before->instructions,
+        .rebuilds_tables = before->rebuilds_tables,
     };
     if (batch->keys_by_client &&
         !command_version_has(before->command_version,

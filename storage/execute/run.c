@@ -107,6 +107,16 @@ int run_fail_sqlite(struct run *run, int rc, struct error *e)
     return run_fail(run, e, "%s", reason != NULL ? reason : sqlite3_errmsg(s->db));
 }
 
+int run_end_trust(struct run *run, int rv, struct error *e)
+{
+    sql_trust(run->s, false);
+    if (rv == 0) {
+        return 0;
+    }
+    return sql_error_is_node_failure((enum error_code)rv) ? run_fail_or_stop(run, e)
+                                                          : run_fail_sqlite(run, sql_error_code(e->code), e);
+}
+
 int run_check_foreign_keys(struct run *run, struct error *e)
 {
     return run->t != NULL && !run->s->stays_open && foreign_keys_are_unresolved(run->s->db)

@@ -26,6 +26,7 @@ struct run {
     bool is_rolled_back;         /* True if the command ended with ROLLBACK. */
     bool enforces_keys;          /* True if foreign keys are on before and after the command. */
     bool had_keys_off;           /* True if they were off for a part of it; a check is needed. */
+    bool has_asked_for_keys;     /* True if its last PRAGMA foreign_keys was an ON that ended no OFF. */
     bool defers;                 /* True if defer_foreign_keys was set. */
     bool has_set_flag;           /* True if a PRAGMA of AUTHORIZER_FLAGS_OFF was turned on. */
     bool is_node_stopping;       /* True if a statement was interrupted by the node's stop. */
@@ -77,6 +78,8 @@ int run_fail_budget(struct run *run, struct error *e);
 int run_fail_or_stop(struct run *run, struct error *e);
 /* Translates RC, which SQLite returned for a client's statement, to RUN_FAILED or a failure of this node. */
 int run_fail_sqlite(struct run *run, int rc, struct error *e);
+/* Ends the authorizer's trust after an internal statement that returned RV, and translates RV. */
+int run_end_trust(struct run *run, int rv, struct error *e);
 /* Fails if a deferred foreign key is violated. The violation would otherwise fail the COMMIT of the whole
  * entry. */
 int run_check_foreign_keys(struct run *run, struct error *e);

@@ -5,25 +5,14 @@
 #include <string.h>
 
 #include "storage/command/token.h"
+#include "storage/execute/run_drop.h"
 #include "storage/execute/run_rights.h"
 #include "storage/execute/shadow_guard.h"
 #include "storage/functions/functions.h"
 #include "storage/sql/function_list.h"
 #include "storage/sql/shadow_tables.h"
-#include "storage/sqlite/foreign_keys.h"
 #include "storage/sqlite/statement.h"
 #include "storage/stores/store_tables.h"
-
-/* Ends the authorizer's trust after an internal statement that returned RV, and translates RV. */
-static int end_trust(struct run *run, int rv, struct error *e)
-{
-    sql_trust(run->s, false);
-    if (rv == 0) {
-        return 0;
-    }
-    return sql_error_is_node_failure((enum error_code)rv) ? run_fail_or_stop(run, e)
-                                                          : run_fail_sqlite(run, sql_error_code(e->code), e);
-}
 
 /* ---- DROP ---- */
 
@@ -35,7 +24,7 @@ static int check_store(struct run *run, const struct token_statement *drop, stru
     struct token name;
 
     sql_trust(run->s, true);
-    TRY(end_trust(run, store_tables_find_dropped(run->s->db, drop, with_files, &name, e), e));
+    TRY(run_end_trust(run, store_tables_find_dropped(run->s->db, drop, with_files, &name, e), e));
     if (name.n == 0) {
         return 0;
     }
@@ -45,38 +34,18 @@ static int check_store(struct run *run, const struct token_statement *drop, stru
                     (int)name.n, name.p, (int)name.n, name.p);
 }
 
-/* A tool that rebuilds a table relies on foreign keys being off, as they are on a file or after its PRAGMA:
- * 1. It copies the table `users` to a new table.
- * 2. It drops `users`. With the keys on, that deletes all rows first, and so the rows of `posts`.
- * 3. It renames the copy, and reports success. */
-static int check_rebuild(struct run *run, const struct token_statement *drop, struct error *e)
+static int check_copy(struct run *run, const struct token_statement *drop, struct error *e)
 {
-    const struct stream_settings *settings = &run->s->settings;
     const char *at = drop->from;
     struct token name = {.n = 0}, t;
-    char child[FOREIGN_KEYS_NAME_MAX];
-    int enforced = 0;
 
-    sqlite3_db_config(run->s->db, SQLITE_DBCONFIG_ENABLE_FKEY, -1, &enforced);
-    if (enforced == 0 || (settings->in_force & STREAM_FOREIGN_KEYS_ON) != 0 ||
-        !token_is(&drop->word[1], "table")) {
+    if (!token_is(&drop->word[1], "table")) {
         return 0;
     }
     while (token_next(&at, drop->to, &t)) {
         name = t.kind != TOKEN_OTHER ? token_unquoted(t) : name;
     }
-    sql_trust(run->s, true);
-    int rv = foreign_keys_find_loss(run->s->db, sql_can(run->s, ABILITY_TABLE_FUNCTIONS),
-                                    cursor_of(name.p, name.n), child, e);
-    TRY(end_trust(run, rv, e));
-    if (child[0] == '\0') {
-        return 0;
-    }
-    return run_fail(run_with_code(run, SQLITE_CONSTRAINT_FOREIGNKEY), e,
-                    "table %.*s was copied, and dropping it would delete or change the rows of %s that refer "
-                    "to it: to keep them, run the migration in one connection after PRAGMA foreign_keys = "
-                    "OFF; to cascade, after PRAGMA foreign_keys = ON",
-                    (int)name.n, name.p, child);
+    return run_drop_check_copy(run, cursor_of(name.p, name.n), e);
 }
 
 static int check_drop(struct run *run, const char *sql, const char *end, struct error *e)
@@ -87,7 +56,7 @@ static int check_drop(struct run *run, const char *sql, const char *end, struct 
         return 0;
     }
     TRY(check_store(run, &drop, e));
-    return check_rebuild(run, &drop, e);
+    return check_copy(run, &drop, e);
 }
 
 /* ---- definitions ---- */
@@ -146,7 +115,7 @@ static int check_like(struct run *run, const char *sql, const char *end, struct 
 
     if (!found && s->schema_without_like != digest_schema_sum(s->digest)) {
         sql_trust(s, true);
-        TRY(end_trust(run, find_like_in_schema(s, &found, e), e));
+        TRY(run_end_trust(run, find_like_in_schema(s, &found, e), e));
     }
     if (found) {
         return run_fail(run, e,
@@ -294,6 +263,6 @@ int run_hazards_check_result(struct run *run, sqlite3_stmt *statement, struct er
     if (rv == 0 && checks_rtree) {
         rv = shadow_guard_check_result(run->s->shadows, run->s->db, e);
     }
-    TRY(end_trust(run, rv == Q_INVALID ? 0 : rv, e));
+    TRY(run_end_trust(run, rv == Q_INVALID ? 0 : rv, e));
     return rv == Q_INVALID ? run_fail_with(run, e) : 0;
 }

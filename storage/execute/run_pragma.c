@@ -2,11 +2,46 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "storage/command/instruction_limit.h"
+#include "storage/command/table_rebuilds.h"
 #include "storage/execute/statistics.h"
 #include "storage/integrity/state.h"
 #include "storage/sqlite/statement.h"
+
+int run_pragma_read_table_rebuilds(struct run *run, bool *ret_on, struct error *e)
+{
+    char value[sizeof "off"] = "";
+
+    sql_trust(run->s, true);
+    int rv =
+        statement_ask_text(run->s->db, TABLE_REBUILDS_SQL, "reading quorate_state", value, sizeof value, e);
+    *ret_on = strcmp(value, "on") == 0;
+    return run_end_trust(run, rv, e);
+}
+
+/* Answers a PRAGMA foreign_keys that cannot change them. */
+static int leave_foreign_keys(struct run *run, bool on, bool followed, struct error *e)
+{
+    const struct store_config *config = run->s->config;
+    bool is_lone = !followed && sql_can(run->s, ABILITY_TABLE_REBUILDS), succeeds = false;
+
+    TRY(is_lone ? run_pragma_read_table_rebuilds(run, &succeeds, e) : 0);
+    if (succeeds) {
+        if (config->say != NULL) {
+            config->say(config->say_ctx, TABLE_REBUILDS_LOG_LINE(on));
+        }
+        return 0;
+    }
+    return run_fail(
+        run, e, "%s%s",
+        on ? "PRAGMA foreign_keys cannot be turned on: this cluster does not enforce them (option "
+             "foreign-keys)"
+           : "PRAGMA foreign_keys = OFF ends with its request: send it in one request with the "
+             "statements that need it",
+        is_lone ? "; if a migration rebuilds tables, first run " TABLE_REBUILDS_COMMAND : "");
+}
 
 /* SQLite's PRAGMA has no effect inside a transaction, and each entry runs in one. OFF lasts until the end of
  * the command. */
@@ -15,21 +50,16 @@ static int set_foreign_keys(struct run *run, bool on, bool followed, struct erro
     int enforced;
 
     sqlite3_db_config(run->s->db, SQLITE_DBCONFIG_ENABLE_FKEY, -1, &enforced);
+    run->has_asked_for_keys = on && enforced != 0 && sql_can(run->s, ABILITY_TABLE_REBUILDS);
     if (on == (enforced != 0)) {
         run->had_keys_off = run->had_keys_off || !on; /* ON may follow, to restore the old value */
         return 0;
     }
     if (on && !run->enforces_keys) {
-        return run->had_keys_off
-                   ? 0
-                   : run_fail(run, e,
-                              "PRAGMA foreign_keys cannot be turned on: this cluster does not enforce them "
-                              "(option foreign-keys)");
+        return run->had_keys_off ? 0 : leave_foreign_keys(run, on, followed, e);
     }
     if (!on && (!followed || run->t == NULL)) {
-        return run_fail(run, e,
-                        "PRAGMA foreign_keys = OFF ends with its request: send it in one request with the "
-                        "statements that need it");
+        return leave_foreign_keys(run, on, followed, e);
     }
     sqlite3_db_config(run->s->db, SQLITE_DBCONFIG_ENABLE_FKEY, on, &enforced);
     run->had_keys_off = true;
@@ -77,28 +107,49 @@ static int optimize(struct run *run, int mask, struct error *e)
     return rc == SQLITE_OK ? 0 : run_fail_sqlite(run, rc, e);
 }
 
-/* Changes a setting of the cluster. The writer applies it when the entry ends. */
-static int change_setting(struct run *run, const struct authorizer_pragma *pragma, struct error *e)
+static int check_setting(struct run *run, const struct authorizer_pragma *pragma, struct error *e)
 {
+    static const char *const names[] = {[SETTING_KEYS] = FOREIGN_KEYS_DEFAULT_PRAGMA,
+                                        [SETTING_LIMIT] = INSTRUCTION_LIMIT_PRAGMA,
+                                        [SETTING_TABLE_REBUILDS] = TABLE_REBUILDS_PRAGMA};
+
     if (run->rights != NULL && !rights_have(run->rights, RIGHT_ALL)) {
         return run_fail(run_with_code(run, SQLITE_AUTH), e,
-                        "permission denied: PRAGMA %s needs the permission all",
-                        pragma->sets_keys ? FOREIGN_KEYS_DEFAULT_PRAGMA : INSTRUCTION_LIMIT_PRAGMA);
+                        "permission denied: PRAGMA %s needs the permission all", names[pragma->setting]);
     }
-    if (pragma->sets_keys && pragma->keys == KEYS_AS_OPTION) {
+    if (pragma->setting == SETTING_KEYS && pragma->keys == KEYS_AS_OPTION) {
         return run_fail(run, e, "PRAGMA " FOREIGN_KEYS_DEFAULT_PRAGMA " must be on, off or by_client");
     }
-    if (pragma->sets_limit && pragma->limit == INSTRUCTIONS_AS_OPTION) {
+    if (pragma->setting == SETTING_TABLE_REBUILDS && pragma->keys != KEYS_ON && pragma->keys != KEYS_OFF) {
+        return run_fail(run, e, "PRAGMA " TABLE_REBUILDS_PRAGMA " must be on or off");
+    }
+    if (pragma->setting == SETTING_LIMIT && pragma->limit == INSTRUCTIONS_AS_OPTION) {
         return run_fail(run, e,
                         "PRAGMA " INSTRUCTION_LIMIT_PRAGMA " must be default, or a whole number from %" PRIu64
                         " to %" PRIu64,
                         STORE_INSTRUCTIONS_MIN, INSTRUCTION_LIMIT_MAX);
     }
+    return 0;
+}
+
+static int save_setting(sqlite3 *db, const struct authorizer_pragma *pragma, struct error *e)
+{
+    switch (pragma->setting) {
+    case SETTING_KEYS: return state_save_keys(db, pragma->keys, e);
+    case SETTING_LIMIT: return state_save_instructions(db, pragma->limit, e);
+    default: return state_save_table_rebuilds(db, pragma->keys == KEYS_ON, e);
+    }
+}
+
+/* Changes a setting of the cluster. That of table rebuilds holds at once; the writer applies the others when
+ * the entry ends. */
+static int change_setting(struct run *run, const struct authorizer_pragma *pragma, struct error *e)
+{
+    TRY(check_setting(run, pragma, e));
     const struct command_counters counters = determinism_counters(run->s->determinism);
     run->s->has_changed_setting = true;
     sql_trust(run->s, true);
-    int rv = pragma->sets_keys ? state_save_keys(run->s->db, pragma->keys, e)
-                               : state_save_instructions(run->s->db, pragma->limit, e);
+    int rv = save_setting(run->s->db, pragma, e);
     int code = rv == 0 ? determinism_set_counters(run->s->determinism, &counters) : SQLITE_OK;
     sql_trust(run->s, false);
     return code == SQLITE_OK ? rv : run_fail_sqlite(run, code, e);
@@ -112,7 +163,7 @@ int run_pragma(struct run *run, const struct authorizer_pragma *pragma, bool fol
     if (pragma->changes && run->t == NULL) {
         return run_refuse_write(run, e);
     }
-    if (pragma->sets_keys || pragma->sets_limit) {
+    if (pragma->setting != SETTING_NONE) {
         return change_setting(run, pragma, e);
     }
     if (pragma->optimizes) {

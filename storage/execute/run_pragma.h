@@ -11,4 +11,7 @@ int run_pragma(struct run *run, const struct authorizer_pragma *pragma, bool fol
 /* Restores the settings that the command has changed. Called at its end. */
 int run_pragma_restore(struct run *run, struct error *e);
 
+/* Reads the setting of table_rebuilds.h, as the running command sees it. */
+int run_pragma_read_table_rebuilds(struct run *run, bool *ret_on, struct error *e);
+
 #endif

@@ -83,6 +83,7 @@ int run_statement_compile(struct run *run, struct cursor *sql, const struct comm
     struct buf changed = {.max = INT_MAX};
     const struct tuning_settings shown = {
         .keys = sql_can(run->s, ABILITY_KEYS_DEFAULT) ? run->s->settings.keys : KEYS_AS_OPTION,
+        .shows_rebuilds = sql_can(run->s, ABILITY_TABLE_REBUILDS),
         .shows_limit = run->s->transaction == NULL,
         .instructions_max = run->s->instructions_max,
     };

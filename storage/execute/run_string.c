@@ -8,6 +8,7 @@
 #include "storage/command/token.h"
 #include "storage/command/transaction_control.h"
 #include "storage/execute/run_call.h"
+#include "storage/execute/run_drop.h"
 #include "storage/execute/run_statement.h"
 #include "storage/execute/statistics.h"
 #include "storage/sql/advice.h"
@@ -162,11 +163,13 @@ static int run_next(struct run *run, struct cursor *sql, struct sql_bind *given,
     }
     bool is_pragma = !has_key && s->transaction != NULL && sql_can(s, ABILITY_PRAGMAS) &&
                      token_first_is((const char *)sql->p, (const char *)sql->end, "pragma");
+    enum run_drop drop = DROP_AS_SQLITE;
+    rv = has_key ? 0 : run_drop_begin(run, *sql, &drop, e);
     s->authorizer->pragma = is_pragma ? &pragma : NULL;
     if (kept != NULL) {
         sql_trust(s, false);
         sql->p = sql->end;
-    } else {
+    } else if (rv == 0) {
         rv = compile_first(run, sql, given, &statement, e);
     }
     *ret_ran = rv != 0 || statement != NULL;
@@ -192,7 +195,7 @@ static int run_next(struct run *run, struct cursor *sql, struct sql_bind *given,
     s->authorizer->gives_ids = false;
     authorizer_take_reason(s->authorizer); /* clears the reason, which would be stale */
     sql_trust(s, true);
-    TRY(rv);
+    TRY(run_drop_end(run, drop, rv, e));
     return wrote ? run_statement_update_digest(run, e) : 0;
 }
 
@@ -209,7 +212,8 @@ static bool is_script(const char *sql, const char *end)
 /* Adds advice (advice.h) to the message of the failed statement at SQL. */
 static int add_advice(struct run *run, const char *sql, const char *end, struct error *e)
 {
-    const char *advice = sql_can(run->s, ABILITY_ADVICE) ? advice_for(run->why, sql, end) : NULL;
+    const char *advice =
+        sql_can(run->s, ABILITY_ADVICE) ? advice_for(sql_command_version(run->s), run->why, sql, end) : NULL;
 
     if (advice == NULL || run->has_advice) {
         return RUN_FAILED;

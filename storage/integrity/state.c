@@ -104,6 +104,7 @@ int state_read(sqlite3 *db, struct store_position *ret_state, struct buf *ret_di
     struct history_id history = {.since = 0};
     enum foreign_keys_default keys = KEYS_AS_OPTION;
     uint64_t instructions = INSTRUCTIONS_AS_OPTION;
+    bool rebuilds_tables = false;
     size_t digest_at = ret_digest != NULL ? ret_digest->len : 0;
     sqlite3_stmt *rows = NULL;
     int rv = statement_new(db, "SELECT key, value FROM quorate_state", &rows, e);
@@ -133,6 +134,8 @@ int state_read(sqlite3 *db, struct store_position *ret_state, struct buf *ret_di
             rv = read_keys(rows, &keys, e);
         } else if (key != NULL && strcmp(key, "instructions") == 0) {
             rv = read_instructions(rows, &instructions, e);
+        } else if (key != NULL && strcmp(key, "table_rebuilds") == 0) {
+            rebuilds_tables = true;
         }
     }
     sqlite3_finalize(rows);
@@ -155,7 +158,8 @@ int state_read(sqlite3 *db, struct store_position *ret_state, struct buf *ret_di
                                          .command_version = (uint8_t)(number[FORMAT] - 1),
                                          .history = history,
                                          .keys = keys,
-                                         .instructions = instructions};
+                                         .instructions = instructions,
+                                         .rebuilds_tables = rebuilds_tables};
     return 0;
 }
 
@@ -344,6 +348,14 @@ int state_save_instructions(sqlite3 *db, uint64_t setting, struct error *e)
     instruction_setting_format(setting, text);
     return statement_run_with(db, "REPLACE INTO quorate_state VALUES ('instructions', ?1)",
                               "writing quorate_state", e, "s", text);
+}
+
+int state_save_table_rebuilds(sqlite3 *db, bool on, struct error *e)
+{
+    return statement_once(db,
+                          on ? "REPLACE INTO quorate_state VALUES ('table_rebuilds', 'on')"
+                             : "DELETE FROM quorate_state WHERE key = 'table_rebuilds'",
+                          e);
 }
 
 int state_save_command_version(sqlite3 *db, uint8_t command_version, struct error *e)

@@ -2,6 +2,7 @@
 
 #include <sqlite3.h>
 
+#include "storage/command/abilities.h"
 #include "storage/command/token.h"
 
 #define NEEDS(minor) 3000000 + (minor)*1000, "this needs SQLite 3." #minor " or later on the nodes"
@@ -29,6 +30,15 @@ static const struct {
     {"no such table: jsonb\\_tree", NEEDS(51)},
 };
 
+/* The errors of libSQL's vectors, and of extensions such as sqlite-vec. */
+static const char *const of_extensions[] = {
+    "no such function: vector%",
+    "no such function: libsql\\_vector%",
+    "no such table: vector\\_top\\_k",
+    "virtual tables of module % are not allowed",
+    "function % is not allowed in what is replicated: it is not SQLite's own%",
+};
+
 /* ALTER TABLE NAME ALTER [COLUMN] ... */
 static bool alters_column(const char *sql, const char *end)
 {
@@ -38,7 +48,7 @@ static bool alters_column(const char *sql, const char *end)
            token_is(&s.word[3], "alter");
 }
 
-const char *advice_for(const char *message, const char *sql, const char *end)
+const char *advice_for(unsigned command_version, const char *message, const char *sql, const char *end)
 {
     if (sqlite3_strlike("%: syntax error", message, 0) == 0 && alters_column(sql, end)) {
         return "to change a column, copy the rows to a new table and rename it; with drizzle-kit, set "
@@ -48,6 +58,12 @@ const char *advice_for(const char *message, const char *sql, const char *end)
         if (sqlite3_libversion_number() < newer[i].version &&
             sqlite3_strlike(newer[i].message, message, '\\') == 0) {
             return newer[i].advice;
+        }
+    }
+    for (unsigned i = 0; i < sizeof of_extensions / sizeof of_extensions[0]; i++) {
+        if (command_version_has(command_version, ABILITY_EXTENSION_ADVICE) &&
+            sqlite3_strlike(of_extensions[i], message, '\\') == 0) {
+            return "under quorate run, a program keeps the vectors and extensions of its own SQLite";
         }
     }
     return NULL;

@@ -9,6 +9,7 @@
 #include "base/stack.h"
 #include "storage/command/instruction_limit.h"
 #include "storage/command/pragma_value.h"
+#include "storage/command/table_rebuilds.h"
 #include "storage/sql/expansion.h"
 #include "storage/sql/function_list.h"
 #include "storage/sql/insert_form.h"
@@ -219,9 +220,35 @@ static bool take_pragma(const struct authorizer *a, const struct pragma *p, cons
     return taken->defers || taken->changes;
 }
 
+/* As take_pragma(), for the settings of the cluster. */
+static bool take_setting(const struct authorizer *a, const char *name, const char *value)
+{
+    struct authorizer_pragma *taken = a->pragma;
+    bool is_limit = a->sets_limit && sqlite3_stricmp(name, INSTRUCTION_LIMIT_PRAGMA) == 0;
+
+    if (value == NULL) {
+        taken->local = taken->local || is_limit;
+        return is_limit;
+    }
+    if (is_limit) {
+        taken->setting = SETTING_LIMIT;
+        taken->limit = instruction_setting_read(value);
+    } else if (a->sets_keys && sqlite3_stricmp(name, FOREIGN_KEYS_DEFAULT_PRAGMA) == 0) {
+        taken->setting = SETTING_KEYS;
+    } else if (a->sets_rebuilds && sqlite3_stricmp(name, TABLE_REBUILDS_PRAGMA) == 0) {
+        taken->setting = SETTING_TABLE_REBUILDS;
+    } else {
+        return false;
+    }
+    taken->keys = foreign_keys_default_read(value);
+    taken->changes = true;
+    return true;
+}
+
 static const char *why_unknown(const struct authorizer *a, const char *pragma)
 {
-    if (sqlite3_stricmp(pragma, FOREIGN_KEYS_DEFAULT_PRAGMA) == 0) {
+    if (sqlite3_stricmp(pragma, FOREIGN_KEYS_DEFAULT_PRAGMA) == 0 ||
+        (sqlite3_stricmp(pragma, TABLE_REBUILDS_PRAGMA) == 0 && !a->writer)) {
         return " can be set only by a write, and when all members of the cluster run this release";
     }
     if (sqlite3_stricmp(pragma, INSTRUCTION_LIMIT_PRAGMA) == 0 && !a->writer) {
@@ -239,16 +266,7 @@ static int authorize_pragma(struct authorizer *a, const char *name, const char *
     const struct pragma *p = find_pragma(name);
     bool replicated = a->writer && a->pragma == NULL;
 
-    if (a->pragma != NULL && a->sets_keys && value != NULL &&
-        sqlite3_stricmp(name, FOREIGN_KEYS_DEFAULT_PRAGMA) == 0) {
-        a->pragma->sets_keys = a->pragma->changes = true;
-        a->pragma->keys = foreign_keys_default_read(value);
-        return SQLITE_IGNORE;
-    }
-    if (a->pragma != NULL && a->sets_limit && sqlite3_stricmp(name, INSTRUCTION_LIMIT_PRAGMA) == 0) {
-        a->pragma->local = value == NULL;
-        a->pragma->sets_limit = a->pragma->changes = value != NULL;
-        a->pragma->limit = value != NULL ? instruction_setting_read(value) : INSTRUCTIONS_AS_OPTION;
+    if (a->pragma != NULL && take_setting(a, name, value)) {
         return SQLITE_IGNORE;
     }
     if (p == NULL && !replicated) {

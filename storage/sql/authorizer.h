@@ -27,6 +27,8 @@ enum { AUTHORIZER_REASON_MAX = 200 };
 
 enum { AUTHORIZER_OPTIMIZE_LISTS = 1, AUTHORIZER_OPTIMIZE_ANALYZE = 2 }; /* of the mask of PRAGMA optimize */
 
+enum authorizer_setting { SETTING_NONE, SETTING_KEYS, SETTING_LIMIT, SETTING_TABLE_REBUILDS };
+
 /* The effects of a PRAGMA statement that the caller must apply or refuse, because SQLite does not. */
 struct authorizer_pragma {
     bool local;         /* True if its answer may differ between nodes. */
@@ -35,12 +37,11 @@ struct authorizer_pragma {
     bool sets_deferral; /* True if it sets defer_foreign_keys to FLAG_ON. */
     const char *flag;   /* the flag that it sets until the request ends; static, or NULL */
     bool flag_on;
-    bool sets_keys; /* True if it makes KEYS the cluster's default; KEYS_AS_OPTION: invalid value. */
-    enum foreign_keys_default keys;
-    bool sets_limit; /* True if it makes LIMIT the setting of instruction_limit.h; 0: invalid value. */
-    uint64_t limit;
-    bool changes;   /* True if it changes the content. */
-    bool optimizes; /* True for PRAGMA optimize with MASK, which SQLite does not run. */
+    enum authorizer_setting setting; /* the setting of the cluster that it changes */
+    enum foreign_keys_default keys;  /* the value, also of table rebuilds; KEYS_AS_OPTION: it is invalid */
+    uint64_t limit;                  /* the value for instruction_limit.h; 0: it is invalid */
+    bool changes;                    /* True if it changes the content. */
+    bool optimizes;                  /* True for PRAGMA optimize with MASK, which SQLite does not run. */
     int mask;
 };
 
@@ -58,6 +59,7 @@ struct authorizer {
     bool sets_flags;
     bool sets_keys;     /* ABILITY_KEYS_DEFAULT */
     bool sets_limit;    /* ABILITY_CHANGING_LIMIT */
+    bool sets_rebuilds; /* ABILITY_TABLE_REBUILDS */
     bool sets_deferral; /* ABILITY_KNOWN_STATE */
     bool is_wider;      /* ABILITY_WIDER_GUARDS */
     bool gives_ids;     /* True if the statement may call INSERT_ID_FUNCTION (insert_form.h). */

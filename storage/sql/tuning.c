@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "storage/command/instruction_limit.h"
+#include "storage/command/table_rebuilds.h"
 #include "storage/command/token.h"
 
 static const struct tuning {
@@ -97,6 +98,11 @@ bool tuning_replace(const char **sql, const char *end, const struct tuning_setti
     if (settings->shows_limit && value.n == 0 && token_is(&name, INSTRUCTION_LIMIT_PRAGMA)) {
         buf_printf(out, "SELECT %" PRIu64 " AS " INSTRUCTION_LIMIT_PRAGMA "%c", settings->instructions_max,
                    0);
+        *sql = at;
+        return true;
+    }
+    if (settings->shows_rebuilds && value.n == 0 && token_is(&name, TABLE_REBUILDS_PRAGMA)) {
+        buf_printf(out, TABLE_REBUILDS_SQL " AS " TABLE_REBUILDS_PRAGMA "%c", 0);
         *sql = at;
         return true;
     }

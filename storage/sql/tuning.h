@@ -11,6 +11,7 @@
 /* The settings of the cluster that a PRAGMA without a value returns. */
 struct tuning_settings {
     enum foreign_keys_default keys; /* KEYS_AS_OPTION: its PRAGMA is not replaced */
+    bool shows_rebuilds;            /* true to replace the PRAGMA of table_rebuilds.h */
     bool shows_limit;               /* false: the same; the limit in force differs between nodes */
     uint64_t instructions_max;
 };

@@ -84,9 +84,9 @@ class Connection(look_alike.Connection):
         self.isolation_level = isolation_level
         self.autocommit = autocommit
         if foreign_keys is not None:
-            self._stream.settings["FOREIGN_KEYS"] = f"PRAGMA foreign_keys = {'ON' if foreign_keys else 'OFF'}"
+            self._stream.keep_setting("FOREIGN_KEYS", f"PRAGMA foreign_keys = {'ON' if foreign_keys else 'OFF'}")
         if transactions is not None:
-            self._stream.settings["TRANSACTIONS"] = f"PRAGMA transactions = {transactions}"
+            self._stream.keep_setting("TRANSACTIONS", f"PRAGMA transactions = {transactions}")
         self._stream.open()
 
     def _renew(self) -> None:
@@ -317,7 +317,7 @@ class Connection(look_alike.Connection):
     def _keep_setting(self, statement: Statement, in_transaction: bool) -> None:
         """As in SQLite, a rollback undoes no PRAGMA, and foreign_keys does not change inside a transaction."""
         if statement.setting and not (in_transaction and statement.setting == "FOREIGN_KEYS"):
-            self._stream.settings[statement.setting] = statement.sql
+            self._stream.keep_setting(statement.setting, statement.sql)
 
     def _note_failed_commit(self, failure: BaseException) -> None:
         """In SQLite the transaction would still be open, so a program may repeat its COMMIT. That must not pass for a commit of nothing."""

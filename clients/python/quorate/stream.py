@@ -55,17 +55,21 @@ class Stream:
         self.in_transaction = False
         self.lost: str | None = None  # why the open transaction is lost
         self.unanswered_savepoint: Json | None = None  # the request that was to open it
-        self.settings: dict[str, str] = {}  # the statement that set each PRAGMA
         self.restarts = 0  # how often the baton was given up, and with it last_insert_rowid()
         self._transport = transport
+        self._settings: dict[str, list[str]] = {}  # the last statements that set each PRAGMA
         self._baton: str | None = None
         self._request = 0  # counts the answers, as the baton does
         self._process = os.getpid()
         self._journal = Journal(None, 0)
 
+    def keep_setting(self, name: str, sql: str) -> None:
+        """A new stream gets the last two statements: foreign_keys = ON asks for cascades of DROP TABLE, but not directly after an OFF."""
+        self._settings[name] = [*self._settings.get(name, [])[-1:], sql]
+
     def open(self) -> None:
         """Gets a baton that has the settings. No statement runs without them."""
-        results, _ = self._exchange(_encode([{"type": "execute", "stmt": {"sql": sql}} for sql in self.settings.values()]), commits=False)
+        results, _ = self._exchange(_encode([{"type": "execute", "stmt": {"sql": sql}} for last in self._settings.values() for sql in last]), commits=False)
         try:
             _responses(results)
         except BaseException:

@@ -1,0 +1,80 @@
+#include "storage/execute/run_drop.h"
+
+#include <string.h>
+
+#include "storage/command/table_rebuilds.h"
+#include "storage/command/token.h"
+#include "storage/execute/run_pragma.h"
+#include "storage/sqlite/foreign_keys.h"
+
+static bool has_keys_unasked(const struct run *run)
+{
+    unsigned known =
+        sql_can(run->s, ABILITY_TABLE_REBUILDS) ? STREAM_FOREIGN_KEYS_UNASKED : STREAM_FOREIGN_KEYS_ON;
+    int enforced = 0;
+
+    sqlite3_db_config(run->s->db, SQLITE_DBCONFIG_ENABLE_FKEY, -1, &enforced);
+    return enforced != 0 && (run->s->settings.in_force & known) != STREAM_FOREIGN_KEYS_ON &&
+           !run->has_asked_for_keys;
+}
+
+/* Other kinds of DROP do not depend on foreign keys. */
+int run_drop_begin(struct run *run, struct cursor sql, enum run_drop *ret_drop, struct error *e)
+{
+    const char *end = (const char *)sql.end;
+    bool keeps_rows;
+
+    *ret_drop = DROP_AS_SQLITE;
+    if (run->t == NULL || !sql_can(run->s, ABILITY_TABLE_REBUILDS) ||
+        !token_first_is(token_skip_ignored((const char *)sql.p, end), end, "drop") ||
+        !has_keys_unasked(run)) {
+        return 0;
+    }
+    TRY(run_pragma_read_table_rebuilds(run, &keeps_rows, e));
+    *ret_drop = keeps_rows ? DROP_KEEPS_ROWS : DROP_UNASKED;
+    if (keeps_rows) {
+        sqlite3_db_config(run->s->db, SQLITE_DBCONFIG_ENABLE_FKEY, 0, NULL);
+    }
+    return 0;
+}
+
+int run_drop_end(struct run *run, enum run_drop drop, int rv, struct error *e)
+{
+    if (drop == DROP_KEEPS_ROWS) {
+        sqlite3_db_config(run->s->db, SQLITE_DBCONFIG_ENABLE_FKEY, 1, NULL);
+    }
+    if (drop == DROP_UNASKED && rv == RUN_FAILED && strcmp(run->why, FOREIGN_KEYS_FAILED) == 0) {
+        return run_fail(run, e,
+                        FOREIGN_KEYS_FAILED ": rows refer to the table; if a migration rebuilds it, first "
+                                            "run " TABLE_REBUILDS_COMMAND);
+    }
+    return rv;
+}
+
+/* A tool that rebuilds a table relies on foreign keys being off, as they are on a file or after its PRAGMA:
+ * 1. It copies the table `users` to a new table.
+ * 2. It drops `users`. With the keys on, that deletes all rows first, and so the rows of `posts`.
+ * 3. It renames the copy, and reports success. */
+int run_drop_check_copy(struct run *run, struct cursor table, struct error *e)
+{
+    char child[FOREIGN_KEYS_NAME_MAX];
+
+    if (!has_keys_unasked(run)) {
+        return 0;
+    }
+    sql_trust(run->s, true);
+    int rv = foreign_keys_find_loss(run->s->db, sql_can(run->s, ABILITY_TABLE_FUNCTIONS), table, child, e);
+    TRY(run_end_trust(run, rv, e));
+    if (child[0] == '\0') {
+        return 0;
+    }
+    return run_fail(run_with_code(run, SQLITE_CONSTRAINT_FOREIGNKEY), e,
+                    "table %.*s was copied, and dropping it would delete or change the rows of %s that refer "
+                    "to it: to keep them, %s",
+                    (int)cursor_left(&table), (const char *)table.p, child,
+                    sql_can(run->s, ABILITY_TABLE_REBUILDS)
+                        ? "first run " TABLE_REBUILDS_COMMAND
+                          "; to cascade, send PRAGMA foreign_keys = ON on this connection"
+                        : "run the migration in one connection after PRAGMA foreign_keys = OFF; to cascade, "
+                          "after PRAGMA foreign_keys = ON");
+}
