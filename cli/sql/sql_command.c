@@ -26,6 +26,7 @@ static const struct args_option options[] = {
     {"wait", ARGS_TIME, "TIME", NULL, 1000, 86400000,
      "if the statements, which only read, return no row, wait for one this long"},
     {"transaction", .help = "run all statements or none"},
+    {"bail", .help = "stop at the first statement that fails; earlier ones stay"},
     {"interactive", .help = "take standard input as typed, also without a terminal: BEGIN opens a "
                             "transaction at once, and an error ends nothing"},
     {"dry-run", .help = "print what it would answer, and change nothing"},
@@ -130,6 +131,17 @@ static int set_parameters(struct sql_session *s, const struct args *a, struct er
     return rv;
 }
 
+/* These options apply to one whole request, which goes on after an error. */
+static int check_bail(const struct sql_session *s, struct error *e)
+{
+    if (s->bails && !s->transaction && (s->dry || s->key != NULL || s->wait_ms != 0)) {
+        return error_set(
+            e, Q_INVALID,
+            "--bail cannot be combined with --dry-run, --idempotency-key or --wait: use --transaction");
+    }
+    return 0;
+}
+
 static int run_all(struct sql_session *s, const struct args *a, struct error *e)
 {
     bool given = a->word_count > 0 || args_given(a, "file");
@@ -173,6 +185,7 @@ static int sql_command_run(const struct args *a, struct client *client, struct e
         .key = args_text(a, "idempotency-key"),
         .json = args_flag(a, "json"),
         .transaction = args_flag(a, "transaction"),
+        .bails = args_flag(a, "bail"),
         .dry = args_flag(a, "dry-run"),
         .wait_ms = (uint64_t)args_number(a, "wait"),
         .out = stdout,
@@ -180,7 +193,8 @@ static int sql_command_run(const struct args *a, struct client *client, struct e
     struct error closing;
 
     interrupt_catch(client);
-    int rv = set_format(&s, a, e) != 0 || set_parameters(&s, a, e) != 0 ? OUTCOME_USAGE : run_all(&s, a, e);
+    bool is_valid = set_format(&s, a, e) == 0 && set_parameters(&s, a, e) == 0 && check_bail(&s, e) == 0;
+    int rv = is_valid ? run_all(&s, a, e) : OUTCOME_USAGE;
     if (sql_stream_close(&stream)) {
         rv = say_rolled_back(&stream, rv, e);
     }
@@ -195,8 +209,8 @@ static int sql_command_run(const struct args *a, struct client *client, struct e
 const struct command sql_commands[] = {
     {"sql", "[STATEMENT...]", "run SQL statements, or open an SQL shell",
      "Runs the statements in one request and prints their results. If one fails, the others still\n"
-     "run, unless --transaction is given. Without statements: opens a shell on a terminal, or runs\n"
-     "the statements of standard input one by one, up to the first that fails.\n"
+     "run, unless --bail or --transaction is given. Without statements: opens a shell on a terminal,\n"
+     "or runs the statements of standard input one by one, up to the first that fails.\n"
      "\n"
      "In the shell, BEGIN opens a transaction, and leaving it without COMMIT rolls it back.\n"
      "\n"

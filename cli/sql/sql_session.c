@@ -366,7 +366,7 @@ static int split(const struct parameters *parameters, const char *text, size_t n
 }
 
 static int print_results(const struct sql_session *s, const struct nature *nature, FILE *body, FILE *to,
-                         struct error *e)
+                         struct sql_later *ret_later, struct error *e)
 {
     struct sql_format format = s->format;
 
@@ -375,23 +375,24 @@ static int print_results(const struct sql_session *s, const struct nature *natur
             return error_errno(e, errno, "reading the answer from a temporary file");
         }
         fputc('\n', to);
-        return sql_result_print(body, NULL, NULL, e);
+        return sql_result_print(body, NULL, NULL, ret_later, e);
     }
     format.all_or_none = format.all_or_none || nature->whole;
     format.terminal = fileno(s->out) >= 0 && isatty(fileno(s->out)) != 0;
     format.changes = &nature->changes;
     format.cancel = s->client->cancel;
-    int rv = sql_result_print(body, &format, to, e);
+    int rv = sql_result_print(body, &format, to, ret_later, e);
     if (rv == 0 && nature->dropped && format.mode == SQL_MODE_TABLE) {
         fputs("rolled back: nothing was changed\n", to);
     }
     return rv;
 }
 
-static int print_answer(const struct sql_session *s, const struct nature *nature, FILE *body, struct error *e)
+static int print_answer(const struct sql_session *s, const struct nature *nature, FILE *body,
+                        struct sql_later *ret_later, struct error *e)
 {
     FILE *pager = s->out == stdout ? pager_open() : NULL;
-    int rv = print_results(s, nature, body, pager != NULL ? pager : s->out, e);
+    int rv = print_results(s, nature, body, pager != NULL ? pager : s->out, ret_later, e);
 
     if (pager != NULL) {
         fclose(pager);
@@ -485,11 +486,21 @@ static enum client_policy request_policy(const struct sql_session *s, const stru
     return nature->explains && s->key == NULL ? CLIENT_ONCE : CLIENT_KEYED;
 }
 
+static void say_what_ran_later(const struct sql_later *later, struct error *e)
+{
+    error_append(e, " (%zu later statement%s still ran", later->ran, later->ran == 1 ? "" : "s");
+    if (later->failed > 0) {
+        error_append(e, ", and %zu failed", later->failed);
+    }
+    error_append(e, ": --bail stops at the first error)");
+}
+
 /* Sends BODY, the statements as JSON for /db/request, in one request, and prints the results. */
 static int run_request(struct sql_session *s, const struct nature *nature, const char *body, struct error *e)
 {
     struct client_response response;
     char target[TARGET_MAX], key[KEY_MAX];
+    struct sql_later later = {.ran = 0};
 
     put_target(s, nature, target);
     if (s->key != NULL && !nature->reads) {
@@ -523,7 +534,7 @@ static int run_request(struct sql_session *s, const struct nature *nature, const
     }
     rv = client_refusal(&response, e);
     if (rv == 0) {
-        rv = print_answer(s, nature, client_response_file(&response), e);
+        rv = print_answer(s, nature, client_response_file(&response), &later, e);
     }
     if (rv == 0 && nature->vacuums && !s->dry) {
         name_left_out(s, response.endpoint);
@@ -534,6 +545,9 @@ static int run_request(struct sql_session *s, const struct nature *nature, const
     client_response_close(&response);
     if (rv != 0 && s->hints) {
         sql_session_hint(s, e);
+    }
+    if (later.ran > 0 && !s->dry) {
+        say_what_ran_later(&later, e);
     }
     return rv;
 }
@@ -558,8 +572,9 @@ static int print_items(const struct sql_session *s, const struct nature *nature,
     done_or_end(answer.failed == Q_OK);
     if (rv == 0) {
         FILE *body = memory_or_end(fmemopen(answer.data, answer.len, "r"));
+        struct sql_later none;
 
-        rv = print_answer(s, nature, body, e);
+        rv = print_answer(s, nature, body, &none, e);
         fclose(body);
     }
     buf_close(&answer);
@@ -632,6 +647,9 @@ static bool needs_stream(struct sql_session *s, const struct nature *nature)
 
     if (s->stream->phase != SQL_AUTOCOMMIT || !may_use_stream(s)) {
         return s->stream->phase != SQL_AUTOCOMMIT;
+    }
+    if (s->bails && nature->changes.len > 1 && nature->shape != SHAPE_ENDED) {
+        return true;
     }
     if (s->stream->settings != NULL) {
         return needs || nature->sets || (!nature->reads && !nature->vacuums);

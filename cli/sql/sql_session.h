@@ -48,6 +48,7 @@ struct sql_session {
     const char *level; /* the consistency level of reads */
     bool json;         /* If true, the node's JSON answers are printed unchanged. */
     bool transaction;
+    bool bails;          /* true with --bail: statements that are no transaction are sent one by one */
     bool dry;            /* true with --dry-run, under which statements leave the database unchanged */
     uint64_t timeout_ms; /* the timeout of each request; 0 means the client's timeout */
     /* For --wait: how long a query is repeated until it returns a row; 0 runs it only once. */
