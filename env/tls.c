@@ -159,19 +159,23 @@ static void explain_name(struct tls_session *s, const X509 *certificate)
              one ? first.text : "nothing", more ? ", " : "", more ? second.text : "", s->name);
 }
 
-/* Writes to S->refusal why the peer's CERTIFICATE is refused. */
-static void explain_refusal(struct tls_session *s, int error, const X509 *certificate)
+/* Writes to S->refusal why STORE has refused the peer's certificate. */
+static void explain_refusal(struct tls_session *s, const X509_STORE_CTX *store)
 {
+    const X509 *certificate = X509_STORE_CTX_get_current_cert(store);
+    const char *whose = X509_STORE_CTX_get_error_depth(store) > 0 ? "the CA of the" : "the";
+    int error = X509_STORE_CTX_get_error(store);
     char text[160] = "";
 
     switch (error) {
     case X509_V_ERR_CERT_HAS_EXPIRED:
         print_time(X509_get0_notAfter(certificate), text, sizeof text);
-        snprintf(s->refusal, sizeof s->refusal, "the received certificate expired on %s", text);
+        snprintf(s->refusal, sizeof s->refusal, "%s received certificate expired on %s", whose, text);
         break;
     case X509_V_ERR_CERT_NOT_YET_VALID:
         print_time(X509_get0_notBefore(certificate), text, sizeof text);
-        snprintf(s->refusal, sizeof s->refusal, "the received certificate is not valid before %s", text);
+        snprintf(s->refusal, sizeof s->refusal, "%s received certificate is not valid before %s", whose,
+                 text);
         break;
     case X509_V_ERR_HOSTNAME_MISMATCH:
     case X509_V_ERR_IP_ADDRESS_MISMATCH: explain_name(s, certificate); break;
@@ -207,7 +211,7 @@ static int on_verify(int ok, X509_STORE_CTX *store)
     struct tls_session *s = verified_by(store);
 
     if (!ok) {
-        explain_refusal(s, X509_STORE_CTX_get_error(store), X509_STORE_CTX_get_current_cert(store));
+        explain_refusal(s, store);
     }
     return ok;
 }
@@ -225,7 +229,7 @@ static int on_verify_noted(int ok, X509_STORE_CTX *store)
         snprintf(s->refusal, sizeof s->refusal,
                  "the other side has shown no certificate of a CA, only a self-made one");
     } else {
-        explain_refusal(s, X509_STORE_CTX_get_error(store), X509_STORE_CTX_get_current_cert(store));
+        explain_refusal(s, store);
     }
     return 1;
 }
@@ -461,8 +465,54 @@ static int check_use(const struct tls_context *c, X509_STORE_CTX *store, const c
     if (X509_verify_cert(store) == 1) {
         return 0;
     }
-    explain_refusal(&other, X509_STORE_CTX_get_error(store), X509_STORE_CTX_get_current_cert(store));
+    explain_refusal(&other, store);
     return error_set(e, Q_DENIED, "%s", other.refusal);
+}
+
+static void take_earlier_end(const STACK_OF(X509) * chain, struct tls_chain_end *end)
+{
+    for (int i = 0; i < sk_X509_num(chain); i++) {
+        const X509 *x = sk_X509_value(chain, i);
+
+        if (seconds_of(X509_get0_notAfter(x)) < end->expires) {
+            end->expires = seconds_of(X509_get0_notAfter(x));
+            X509_NAME_oneline(X509_get_subject_name(x), end->issuer, sizeof end->issuer);
+        }
+    }
+}
+
+/* Returns true if the certificate of C has a valid chain at the time AT. Otherwise OpenSSL builds as much of
+ * the chain as it finds. */
+static bool find_end_at(const struct tls_context *c, int64_t at, struct tls_chain_end *ret_end)
+{
+    X509_STORE_CTX *store = X509_STORE_CTX_new();
+    STACK_OF(X509) *sent = NULL;
+    bool is_valid = false, has_ca = false;
+
+    *ret_end = (struct tls_chain_end){.expires = c->expires};
+    SSL_CTX_get0_chain_certs(c->ssl, &sent);
+    if (store != NULL && X509_STORE_CTX_init(store, SSL_CTX_get_cert_store(c->ssl),
+                                             SSL_CTX_get0_certificate(c->ssl), sent) == 1) {
+        X509_STORE_CTX_set_time(store, 0, (time_t)at);
+        is_valid = X509_verify_cert(store) == 1;
+        has_ca = X509_STORE_CTX_get_num_untrusted(store) < sk_X509_num(X509_STORE_CTX_get0_chain(store));
+    }
+    take_earlier_end(has_ca ? X509_STORE_CTX_get0_chain(store) : sent, ret_end);
+    X509_STORE_CTX_free(store);
+    ERR_clear_error();
+    return is_valid;
+}
+
+/* While a CA is renewed, its file has the old and the new certificate. The chain then goes on with the new
+ * one. */
+void tls_context_chain_end(const struct tls_context *c, int64_t now, struct tls_chain_end *ret_end)
+{
+    struct tls_chain_end next;
+    bool is_valid = find_end_at(c, now, ret_end);
+
+    while (is_valid && find_end_at(c, ret_end->expires + 1, &next) && next.expires > ret_end->expires) {
+        *ret_end = next;
+    }
 }
 
 int tls_context_check(const struct tls_context *c, int64_t now, struct error *e)

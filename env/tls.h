@@ -79,6 +79,16 @@ int64_t tls_context_begins(const struct tls_context *c);
 /* Checks that a peer with the same CA accepts C's certificate, for a client and for a server, at NOW in
  * seconds since 1970. Errors: Q_DENIED, with the text that the peer would report; Q_NOMEM. */
 int tls_context_check(const struct tls_context *c, int64_t now, struct error *e);
+
+struct tls_chain_end {
+    int64_t expires;  /* seconds since 1970 */
+    char issuer[100]; /* the subject of the CA's certificate that ends then; "": it is the context's own */
+};
+
+/* Finds until when the certificate of C has a valid chain, from NOW on: the earliest end among the
+ * certificate, those that are sent with it, and its CA, if C has that. */
+void tls_context_chain_end(const struct tls_context *c, int64_t now, struct tls_chain_end *ret_end);
+
 struct tls_name;
 /* Gets the first subject alternative name that begins with PREFIX from the TLS context's own certificate. */
 bool tls_context_find(const struct tls_context *c, const char *prefix, struct tls_name *ret_name);

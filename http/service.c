@@ -86,6 +86,7 @@ int service_new(const struct api_config *config, struct api **ret_api, struct er
     }
     memcpy(api->metrics, counters, sizeof counters);
     metrics_register(config->metrics, api->metrics, API_METRICS);
+    condition_watch_init(&api->conditions, config->metrics);
     *ret_api = api;
     return 0;
 }

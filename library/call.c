@@ -1,6 +1,7 @@
 #include "library/call.h"
 
 #include <inttypes.h>
+#include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -712,4 +713,36 @@ int call_status(struct quorate *node, struct node_status *ret_status, struct err
     struct status_call *c = call_new(sizeof *c, node, status_enter, call_timeout_ms(node), e);
 
     return c != NULL ? call_finish(&c->call, &c->status, ret_status, sizeof *ret_status, e) : Q_NOMEM;
+}
+
+struct conditions_call {
+    struct call call;
+    json_t *list;
+};
+
+static void conditions_enter(struct loop_queue_item *visit)
+{
+    struct conditions_call *c = CONTAINER_OF(visit, struct conditions_call, call.visit);
+
+    c->list = node_conditions(c->call.node);
+    call_end(&c->call);
+}
+
+static void conditions_close(struct call *call)
+{
+    json_decref(CONTAINER_OF(call, struct conditions_call, call)->list);
+}
+
+int call_conditions(struct quorate *node, json_t **ret_list, struct error *e)
+{
+    struct conditions_call *c = call_new(sizeof *c, node, conditions_enter, call_timeout_ms(node), e);
+
+    if (c == NULL) {
+        return Q_NOMEM;
+    }
+    c->call.close = conditions_close;
+    int rv = call_wait(&c->call, e);
+    *ret_list = rv == 0 ? json_incref(c->list) : NULL;
+    call_release(&c->call);
+    return rv;
 }

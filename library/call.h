@@ -107,5 +107,7 @@ struct node_status {
 
 /* Copies the node's status to RET_STATUS. Errors: Q_CLOSED. */
 int call_status(struct quorate *node, struct node_status *ret_status, struct error *e);
+/* Gets node_conditions(), which the caller releases. Errors: Q_CLOSED. */
+int call_conditions(struct quorate *node, struct json_t **ret_list, struct error *e);
 
 #endif

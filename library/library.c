@@ -15,6 +15,7 @@
 #include "storage/functions/determinism.h"
 #include "storage/sqlite/extension_copy.h"
 #include "stores/call_sql.h"
+#include "stores/json_tree.h"
 
 #define SAME_CODE(a, b) _Static_assert((int)(a) == (int)(b), "the public codes are the internal ones")
 SAME_CODE(QUORATE_INVALID, Q_INVALID);
@@ -302,7 +303,7 @@ int quorate_http_port(struct quorate *node)
     return node != NULL ? node_http_port(node) : 0;
 }
 
-/* A struct quorate_status with all the strings and arrays that it points to, in one allocation. */
+/* A struct quorate_status with all the strings and arrays that it points to. */
 struct told {
     struct quorate_status status;
     struct node_status from;
@@ -310,7 +311,36 @@ struct told {
     struct quorate_member members[PEERS_MAX];
     const struct quorate_long_write *write_pointers[LONG_WRITES_MAX];
     struct quorate_long_write writes[LONG_WRITES_MAX];
+    json_t *found; /* has the texts of CONDITIONS */
+    const struct quorate_condition **condition_pointers;
+    struct quorate_condition *conditions;
 };
+
+static int tell_conditions(struct quorate *node, struct told *t, struct error *e)
+{
+    TRY(call_conditions(node, &t->found, e));
+    size_t count = json_array_size(t->found);
+    t->conditions = calloc(count + 1, sizeof *t->conditions);
+    t->condition_pointers = calloc(count + 1, sizeof(struct quorate_condition *));
+    if (t->conditions == NULL || t->condition_pointers == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory for the status");
+    }
+    for (size_t i = 0; i < count; i++) {
+        const json_t *one = json_array_get(t->found, i);
+
+        t->conditions[i] = (struct quorate_condition){
+            .name = json_tree_text(one, "name"),
+            .severity = json_tree_text(one, "severity"),
+            .cause = json_tree_text(one, "cause"),
+            .cure = json_tree_text(one, "cure"),
+            .since_ms = json_tree_number(one, "since_ms"),
+        };
+        t->condition_pointers[i] = &t->conditions[i];
+    }
+    t->status.condition_count = count;
+    t->status.conditions = t->condition_pointers;
+    return 0;
+}
 
 static void library_tell(struct told *t)
 {
@@ -379,16 +409,26 @@ int quorate_get_status(struct quorate *node, struct quorate_status **ret_status,
     *ret_status = NULL;
     if (rv == 0) {
         library_tell(t);
+        rv = tell_conditions(node, t, &e);
+    }
+    if (rv == 0) {
         *ret_status = &t->status;
-    } else {
-        free(t);
+    } else if (t != NULL) {
+        quorate_status_free(&t->status);
     }
     return library_report(error, rv, &e);
 }
 
 void quorate_status_free(struct quorate_status *status)
 {
-    free(status); /* The status is at the start of one allocation that also holds its strings and members. */
+    struct told *t = status != NULL ? CONTAINER_OF(status, struct told, status) : NULL;
+
+    if (t != NULL) {
+        json_decref(t->found);
+        free(t->conditions);
+        free(t->condition_pointers);
+        free(t);
+    }
 }
 
 /* Validates CHANGE, and converts it to a struct replica_change. */

@@ -122,24 +122,32 @@ static int check_node(const struct certificates *c, const struct tls_context *co
 static void certificates_tell(struct certificates *c, int64_t seconds)
 {
     if (seconds <= 0) {
-        log_line(c->config.log, c->config.ctx, "certificate_expired file=\"%s\"", c->config.certificate);
+        log_line(c->config.log, c->config.ctx, "certificate_expired file=\"%s\" ca=\"%s\"",
+                 c->config.certificate, c->end.issuer);
     } else {
-        log_line(c->config.log, c->config.ctx, "certificate_expires file=\"%s\" days=%" PRId64,
-                 c->config.certificate, seconds / DAY_S);
+        log_line(c->config.log, c->config.ctx, "certificate_expires file=\"%s\" days=%" PRId64 " ca=\"%s\"",
+                 c->config.certificate, seconds / DAY_S, c->end.issuer);
     }
 }
 
 void certificates_tick(struct certificates *c)
 {
     uint64_t now = env_now_ms(c->config.env);
-    int64_t seconds = tls_context_expires(c->context) - (int64_t)(env_wall_ms(c->config.env) / 1000);
+    int64_t seconds = c->end.expires - (int64_t)(env_wall_ms(c->config.env) / 1000);
 
-    metric_set(&c->metric, tls_context_expires(c->context));
     if (seconds < (int64_t)CERTIFICATES_WARN_DAYS * DAY_S &&
         (c->told_ms == 0 || now >= c->told_ms + DAY_MS)) {
         c->told_ms = now > 0 ? now : 1;
         certificates_tell(c, seconds);
     }
+}
+
+static void begin_to_use(struct certificates *c)
+{
+    tls_context_chain_end(c->context, (int64_t)(env_wall_ms(c->config.env) / 1000), &c->end);
+    metric_set(&c->metric, c->end.expires);
+    c->told_ms = 0;
+    certificates_tick(c);
 }
 
 /* Reads and checks the files for a reload, on another thread than the loop. */
@@ -171,9 +179,8 @@ static void certificates_take(void *ctx, void *content)
 
     tls_context_release(c->context);
     c->context = content;
-    c->told_ms = 0;
     c->error[0] = '\0';
-    certificates_tick(c);
+    begin_to_use(c);
     c->config.changed(c->config.ctx, c->config.is_node, c->context);
 }
 
@@ -199,6 +206,7 @@ void certificates_watch(struct certificates *c, struct reload *reload)
         .refused = refused,
         .drop = certificates_drop,
         .ctx = c,
+        .refusal = c->error,
     };
     reload_add(reload, &set);
 }
@@ -229,10 +237,11 @@ int certificates_new(const struct certificates_config *config, struct certificat
     }
     c->magic = CERTIFICATES_MAGIC;
     c->config = *config;
-    c->metric = (struct metric){.kind = METRIC_GAUGE,
-                                .name = "quorate_certificate_expires_timestamp_seconds",
-                                .labels = config->is_node ? "port=\"peers\"" : NULL,
-                                .help = "When the certificate of the HTTP port, or of this node, expires."};
+    c->metric = (struct metric){
+        .kind = METRIC_GAUGE,
+        .name = "quorate_certificate_expires_timestamp_seconds",
+        .labels = config->is_node ? "port=\"peers\"" : NULL,
+        .help = "When the certificate of the HTTP port, or of this node, or one of its chain, expires."};
     rv = make_context(config, &c->context, e);
     if (rv == 0 && config->is_node) {
         rv = read_identity(config, c->context, c->identity, e);
@@ -242,7 +251,7 @@ int certificates_new(const struct certificates_config *config, struct certificat
         free(c);
         return rv;
     }
-    certificates_tick(c);
+    begin_to_use(c);
     now = (int64_t)(env_wall_ms(config->env) / 1000);
     if (config->is_node && tls_context_expires(c->context) > now &&
         check_accepted(c, c->context, now, &why) != 0) {
@@ -266,7 +275,8 @@ void certificates_put_status(const struct certificates *c, struct json *j)
 {
     js_put_object(j, c->config.is_node ? "node_certificate" : "certificate");
     js_put_string(j, "file", c->config.certificate);
-    js_put_unsigned(j, "expires_ms", (uint64_t)tls_context_expires(c->context) * 1000);
+    js_put_unsigned(j, "expires_ms", (uint64_t)c->end.expires * 1000);
+    js_put_string(j, "expires_with", c->end.issuer);
     js_put_string(j, "error", c->error);
     js_end_object(j);
 }

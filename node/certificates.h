@@ -37,6 +37,7 @@ struct certificates {
     OBJECT_MAGIC;
     struct certificates_config config;
     struct tls_context *context; /* the current TLS context; replaced before the callback CHANGED runs */
+    struct tls_chain_end end;    /* of CONTEXT */
     uint64_t told_ms;            /* time of the last warning about expiry; 0: none yet */
     struct metric metric;
     /* Why the last reload refused the certificate files; "" if the files on disk are in use. */

@@ -59,6 +59,7 @@
 #include "storage/sql/build.h"
 #include "storage/sqlite/memory_watch.h"
 #include "storage/sqlite/vfs_layer.h"
+#include "stores/jobs.h"
 
 enum {
     NODE_MAGIC = 0x51c0de08,
@@ -70,6 +71,7 @@ enum {
     HTTP_WRITE_MS = 30000,
     JOIN_LOG_MS = 5000,
     TICK_MS = 500,
+    CONDITION_TICKS = 20,  /* between two looks for conditions, if no client asks */
     STALL_MS = 5000,       /* The node logs a stall if its periodic timer fires this late. */
     REPEAT_LOG_MS = 10000, /* The warning descriptors_short is logged at most once in this time. */
     /* This many file descriptors are reserved for log segments, SQLite's temporary files and peers. */
@@ -113,7 +115,7 @@ struct quorate {
      * is how many calls had failed for lack of a file descriptor by then. */
     uint64_t refusals, refusals_logged_ms;
     /* For this many timer ticks in a row, this node's disk has hung while another node was the leader. */
-    unsigned left_behind_ticks;
+    unsigned ticks, left_behind_ticks;
     uint64_t tick_ms; /* monotonic time at which the node's periodic timer last fired; 0: not yet */
     bool files_missing;
     uid_t user; /* the effective user id with which the node started and opened its files */
@@ -449,6 +451,11 @@ static void warn_if_replace_ignored(struct quorate *node)
 static bool can_read_metrics(const struct quorate *node)
 {
     return node->api != NULL && !node->http_closing && !node->loop_queue.closed && !node->has_failed;
+}
+
+json_t *node_conditions(struct quorate *node)
+{
+    return can_read_metrics(node) ? status_api_conditions(node->api) : NULL;
 }
 
 static void node_report(void *ctx, uint64_t after, struct buf *to)
@@ -793,6 +800,9 @@ static void on_tick(void *ctx)
     check_held_files(node);
     check_stall(node, env_now_ms(env));
     drop_stuck_clients(node);
+    if (node->ticks++ % CONDITION_TICKS == 0) {
+        json_decref(node_conditions(node));
+    }
     if (refusals != node->refusals && env_now_ms(env) >= node->refusals_logged_ms + REPEAT_LOG_MS) {
         descriptors_count(&open, &limit);
         say(node,
@@ -822,6 +832,7 @@ static void put_secrets(const struct quorate *node, struct json *j)
 static void put_status(void *ctx, struct json *j)
 {
     struct quorate *node = node_of(ctx);
+    uint64_t open, limit;
 
     js_put_string(j, "version", QUORATE_VERSION);
     js_put_string(j, "sqlite", build_sqlite(replica_sqlite(node->replica)));
@@ -840,6 +851,12 @@ static void put_status(void *ctx, struct json *j)
     put_secrets(node, j);
     encryption_put_status(node->encryption, j);
     reload_put_status(node->reload, j);
+    jobs_put_status(node->replica, j);
+    descriptors_count(&open, &limit);
+    js_put_object(j, "descriptors");
+    js_put_unsigned(j, "open", open);
+    js_put_unsigned(j, "limit", limit <= INT64_MAX ? limit : 0);
+    js_end_object(j);
 }
 
 static void put_metric_history(void *ctx, struct json *j)

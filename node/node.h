@@ -68,6 +68,8 @@ struct replica *node_replica(struct quorate *node);
 struct encryption *node_encryption(struct quorate *node);
 /* Returns the node's startup statistics, which the node owns. Call it only on the event loop's thread. */
 const struct start_figures *node_start_figures(struct quorate *node);
+/* As status_api_conditions(); NULL while the node starts or stops. Loop only. */
+struct json_t *node_conditions(struct quorate *node);
 /* If E was caused by the failure of the node, adds the cause of that failure to E. Call it only on the event
  * loop's thread. */
 void node_explain(const struct quorate *node, struct error *e);

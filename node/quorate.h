@@ -273,6 +273,14 @@ struct quorate_long_write {
     uint64_t age_ms;
 };
 
+/* A lasting problem of a node (docs/reference/conditions.md). Later versions may add fields at the end. */
+struct quorate_condition {
+    const char *name;
+    const char *severity; /* "critical", "warning" or "info" */
+    const char *cause, *cure;
+    uint64_t since_ms; /* Unix time */
+};
+
 struct quorate_status {
     uint64_t id;     /* this node's member id */
     uint64_t leader; /* the leader's id; 0: unknown */
@@ -300,6 +308,9 @@ struct quorate_status {
     size_t long_write_count;
     /* An array of LONG_WRITE_COUNT pointers, one for each long-running write on the leader. */
     const struct quorate_long_write *const *long_writes;
+    size_t condition_count;
+    /* An array of CONDITION_COUNT pointers, one for each lasting problem of this node. */
+    const struct quorate_condition *const *conditions;
 };
 
 /* Returns a copy of the status, including its strings and members. It works without a leader. */

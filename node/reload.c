@@ -2,6 +2,7 @@
 
 #include <assert.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 
 #include "base/log_line.h"
@@ -23,9 +24,11 @@ struct watched {
     /* True if the last check for changes tried to read the files. CONTENT then has their parsed content, or
      * WHY has the error. */
     bool read;
+    bool is_news;  /* true if they have changed, or the operator has asked for them */
     void *content; /* the parsed content of the watched files, such as accounts; NULL if reading failed */
     struct error why;
-    struct error refused; /* why the last reload of these files failed, or Q_OK; loop only */
+    /* Why the last reload of these files failed, or Q_OK. The loop changes it only between two checks. */
+    struct error refused;
 };
 
 struct reload {
@@ -85,7 +88,8 @@ static void on_run(struct env_work *work)
 
         /* Record the files' attributes before reading, so that the next check notices a change during the
          * read. */
-        w->read = has_changed(w) || r->all_now;
+        w->is_news = has_changed(w) || r->all_now;
+        w->read = w->is_news || w->refused.code != Q_OK; /* a certificate may have become valid */
         w->content = NULL;
         if (w->read && w->set.read(w->set.ctx, &w->content, &w->why) != 0) {
             w->content = NULL;
@@ -97,7 +101,7 @@ static void reload_tell(const struct reload *r, const struct watched *w)
 {
     if (w->content != NULL) {
         log_line(r->log, r->ctx, "files_reloaded files=%s", w->set.name);
-    } else {
+    } else if (w->is_news || strcmp(w->why.text, w->refused.text) != 0) {
         log_line(r->log, r->ctx, "files_refused files=%s error=\"%s\" action=\"the old ones count\"",
                  w->set.name, w->why.text);
     }
@@ -189,6 +193,9 @@ void reload_add(struct reload *r, const struct reload_set *set)
     struct watched *w = &r->watched[r->count++];
 
     w->set = *set;
+    if (set->refusal != NULL && set->refusal[0] != '\0') {
+        error_set(&w->refused, Q_INVALID, "%s", set->refusal);
+    }
     has_changed(w);
     if (r->looking == 0) {
         schedule(r, RELOAD_LOOK_MS);

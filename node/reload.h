@@ -1,6 +1,6 @@
 /* reload: reloads files while the node runs, such as accounts and certificates: when a file has changed, and
- * when reload_now() is called. If a file cannot be read, the previous content stays in use. Callbacks parse
- * the content.
+ * when reload_now() is called. If a file cannot be read, the previous content stays in use, and the file is
+ * read again at each check. Callbacks parse the content.
  *
  *     each RELOAD_LOOK_MS --> has a file changed? --> read (both on another thread) --> take (loop)
  *
@@ -32,6 +32,7 @@ struct reload_set {
     /* This callback frees CONTENT, the newly parsed files, if the node stops before using it. Any thread. */
     void (*drop)(void *content);
     void *ctx;
+    const char *refusal; /* why the files are refused from the start; NULL or "": they are not */
 };
 
 /* Creates a file watcher. The callback LOG gets its log lines. Returns NULL if out of memory. */

@@ -1,4 +1,4 @@
-# Alerts for Prometheus: name this file under rule_files. /usr/share/doc/quorate-client/docs/run/monitoring.md says what to do about each.
+# Alerts for Prometheus: name this file under rule_files. /usr/share/doc/quorate-client/docs/reference/conditions.md says what to do about each.
 # The severity is critical if writes stop or data is at risk, warning if somebody must act soon, and else info.
 # Each cluster is a job whose name begins with "quorate". The label "database" tells several databases apart, and may be absent:
 #
@@ -15,6 +15,23 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }}{{ with $labels.database }}/{{ . }}{{ end }} is down or answers no requests"}
+      - alert: QuorateClusterDown
+        expr: max by (job, database) (up{job=~"quorate.*"}) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "No node of {{ $labels.job }}{{ with $labels.database }}/{{ . }}{{ end }} answers"}
+      - alert: QuorateHistoriesDiffer
+        expr: sum by (job, database) (quorate_raft_is_leader) > 1
+        for: 2m
+        labels: {severity: critical}
+        annotations: {summary: "Nodes of {{ $labels.job }}{{ with $labels.database }}/{{ . }}{{ end }} lead separate databases"}
+      # Each condition of a node that has no alert of its own. The metric names the severity.
+      - alert: QuorateCondition
+        expr: >-
+          quorate_condition{name!~"not_ready|wrong_data|content_disputed|disk_hangs|disk_slow|disk_full|disk_nearly_full|few_descriptors|clock_wrong|certificate_expires|backup_fails|rule_not_applied"} == 1
+        for: 2m
+        labels: {severity: "{{ $labels.severity }}"}
+        annotations: {summary: "{{ $labels.instance }}{{ with $labels.database }}/{{ . }}{{ end }} has the condition {{ $labels.name }}: quorate status names the cure"}
       - alert: QuorateNoLeader
         expr: max by (job, database) (quorate_has_leader) == 0
         for: 10s

@@ -46,6 +46,7 @@ struct job {
     uint64_t every_ms, due_ms; /* by env_now_ms() */
     int64_t ran_ms;            /* time of the last call, from the table; -1: none */
     bool unfinished;           /* true if the last call left some work */
+    uint64_t behind_since_ms;  /* since when each call of a store's job has left some; 0: the last has not */
     bool is_scanning;          /* true if NAME.ready continues at POSITION */
     bool reports_more;         /* true if NAME.ready returns a column "more" */
     int64_t position;
@@ -87,6 +88,7 @@ struct jobs {
 typedef void (*answer_callback)(struct replica_request *, const struct replica_answer *);
 
 static void on_called(struct replica_request *request, const struct replica_answer *answer);
+static void on_tick(struct replica_part *part);
 
 static struct replica_role role_of(const struct jobs *j)
 {
@@ -341,6 +343,11 @@ static void log_failure(const struct jobs *j, const struct job *job, const char 
     buf_close(&text);
 }
 
+static bool is_behind(const struct jobs *j, const struct job *job)
+{
+    return job->behind_since_ms != 0 && now_ms(j) >= job->behind_since_ms + JOBS_BEHIND_MS;
+}
+
 /* Pauses all jobs after a call. Time spent waiting for a majority, or in a stopped process, has delayed no
  * other write, so it is capped. */
 static void pause_jobs(struct jobs *j, const struct outcome *outcome)
@@ -348,7 +355,9 @@ static void pause_jobs(struct jobs *j, const struct outcome *outcome)
     uint64_t took_us = env_now_us(j->config->env) - j->since_us, most_us = outcome->ran_us + WAITED_US;
 
     took_us = took_us < most_us ? took_us : most_us;
-    j->paused_until_ms = now_ms(j) + (took_us + 999) / 1000 * JOBS_PAUSE_FACTOR;
+    if (!is_behind(j, j->running)) {
+        j->paused_until_ms = now_ms(j) + (took_us + 999) / 1000 * JOBS_PAUSE_FACTOR;
+    }
 }
 
 /* If a step of a rule failed for REASON, restarts the run after the next read of the table, and returns true.
@@ -404,6 +413,7 @@ static void record_run(struct jobs *j, struct job *job, const char *error)
 /* Counts, logs and records a call that failed. The call has changed nothing. */
 static void fail_job(struct jobs *j, struct job *job, const char *why)
 {
+    job->behind_since_ms = 0;
     metric_add(&j->counters[C_FAILED], 1);
     log_failure(j, job, why);
     if (!job->of_store || !job->has_error) {
@@ -413,7 +423,14 @@ static void fail_job(struct jobs *j, struct job *job, const char *why)
 
 static void continue_or_end_run(struct jobs *j, struct job *job, bool more)
 {
-    if (job->is_scanning || (more && !job->reports_more)) {
+    bool continues = job->is_scanning || (more && !job->reports_more);
+
+    if (!continues) {
+        job->behind_since_ms = 0;
+    } else if (job->of_store && job->behind_since_ms == 0) {
+        job->behind_since_ms = now_ms(j);
+    }
+    if (continues) {
         job->due_ms = now_ms(j);
         job->unfinished = true;
     } else if ((job->unfinished && !job->of_store) || job->has_error || has_statistics(j, job)) {
@@ -473,6 +490,9 @@ static void on_called(struct replica_request *request, const struct replica_answ
         read_sql(j, job, &outcome);
     } else {
         continue_or_end_run(j, job, outcome.more || outcome.is_full);
+    }
+    if (is_behind(j, job)) {
+        on_tick(&j->part);
     }
 }
 
@@ -580,7 +600,9 @@ static void on_ready_queried(struct replica_request *request, const struct repli
     } else if (job->is_scanning) {
         job->due_ms = now_ms(j);
         pause_jobs(j, &found);
-    } else if (!job->of_store && (job->unfinished || job->has_error || is_rule(job) || job->has_times)) {
+    } else if (job->of_store) {
+        job->behind_since_ms = 0;
+    } else if (job->unfinished || job->has_error || is_rule(job) || job->has_times) {
         metric_add(&j->counters[C_RUNS], is_rule(job) && !job->unfinished); /* a run without rows */
         job->unfinished = false;
         record_run(j, job, NULL);
@@ -762,14 +784,15 @@ static bool should_read_table(const struct jobs *j)
 /* ---- scheduling ---- */
 
 /* Returns the job that has been due for longest, or NULL if none is due. */
-static struct job *next_job(struct jobs *j)
+static struct job *next_job(struct jobs *j, bool is_paused)
 {
     struct job *next = NULL;
 
     for (unsigned i = 0; i < j->count; i++) {
         struct job *job = &j->job[i];
 
-        if (job->due_ms <= now_ms(j) && (next == NULL || job->due_ms < next->due_ms)) {
+        if (job->due_ms <= now_ms(j) && (!is_paused || is_behind(j, job)) &&
+            (next == NULL || job->due_ms < next->due_ms)) {
             next = job;
         }
     }
@@ -782,7 +805,7 @@ static void begin_to_lead(struct jobs *j)
     j->leads = true;
     j->look_ms = j->looked_at = 0;
     for (unsigned i = 0; i < j->count; i++) {
-        j->job[i].due_ms = 0;
+        j->job[i].due_ms = j->job[i].behind_since_ms = 0;
         j->job[i].unfinished = j->job[i].is_scanning = j->job[i].listed = false;
     }
     remove_unlisted_jobs(j);
@@ -798,17 +821,18 @@ static void on_tick(struct replica_part *part)
         rule_metrics_clear(&j->rule_metrics);
         return;
     }
-    if (j->busy || now_ms(j) < j->paused_until_ms) {
+    if (j->busy) {
         return;
     }
+    bool is_paused = now_ms(j) < j->paused_until_ms;
     if (!j->leads) {
         begin_to_lead(j);
     }
-    if (should_read_table(j)) {
+    if (!is_paused && should_read_table(j)) {
         read_job_table(j);
         return;
     }
-    struct job *job = next_job(j);
+    struct job *job = next_job(j, is_paused);
     if (job != NULL) {
         query_ready(j, job);
     }
@@ -866,16 +890,38 @@ static void on_free(struct replica_part *part)
     free(j);
 }
 
+static const struct replica_part_type part_type = {
+    .tick = on_tick, .register_metrics = register_metrics, .check_state = check_state, .free = on_free};
+
+void jobs_put_status(const struct replica *r, struct json *to)
+{
+    const struct jobs *j = CONTAINER_OF(replica_part(r, &part_type), const struct jobs, part);
+
+    js_put_object(to, "jobs");
+    js_put_array(to, "sweeps");
+    for (const struct job *job = j->job; j->leads && job < j->job + j->count; job++) {
+        if (job->of_store && (job->behind_since_ms != 0 || job->has_error)) {
+            js_begin_object(to);
+            js_put_string(to, "name", job->name);
+            js_put_unsigned(to, "running_ms",
+                            job->behind_since_ms != 0 ? now_ms(j) - job->behind_since_ms : 0);
+            js_put_bool(to, "failed", job->has_error);
+            js_end_object(to);
+        }
+    }
+    js_end_array(to);
+    rule_metrics_put_status(&j->rule_metrics, to);
+    js_end_object(to);
+}
+
 int jobs_attach(struct replica *r, struct error *e)
 {
-    static const struct replica_part_type type = {
-        .tick = on_tick, .register_metrics = register_metrics, .check_state = check_state, .free = on_free};
     struct jobs *j = calloc(1, sizeof *j);
 
     if (j == NULL) {
         return error_set(e, Q_NOMEM, "out of memory for the jobs");
     }
-    j->part.type = &type;
+    j->part.type = &part_type;
     j->replica = r;
     j->config = replica_config(r);
     buf_init(&j->command, COMMAND_MAX);

@@ -33,20 +33,28 @@
  *
  * After each call, all jobs pause for JOBS_PAUSE_FACTOR times as long as the call took, so that other writes
  * do not wait. The time that a call waited for a majority counts as half a second at most.
+ * Clients can write keys and messages faster than a sweep with such pauses deletes them. So a store's job
+ * whose calls have left work for JOBS_BEHIND_MS runs without pauses until it is done. Other writes still get
+ * their turn between its calls.
  *
  * Threads: loop only. */
 #ifndef QUORATE_STORES_JOBS_H
 #define QUORATE_STORES_JOBS_H
 
+#include "base/json.h"
 #include "cluster/replica/replica.h"
 
 enum {
     JOBS_PAUSE_FACTOR = 9,
+    JOBS_BEHIND_MS = 2000,
     JOBS_MAX = 256,
     JOBS_VERSION_MAX = 64, /* bytes of a content_id() */
 };
 
 /* As replica_attach(). Errors: Q_NOMEM. */
 int jobs_attach(struct replica *r, struct error *e);
+/* Adds the object "jobs": at the leader, the "sweeps" that have work left or have failed, and the "rules"
+ * whose state is not ok. */
+void jobs_put_status(const struct replica *r, struct json *to);
 
 #endif

@@ -187,3 +187,20 @@ void json_tree_write(struct json *j, json_t *tree)
     case JSON_NULL: js_null(j); break;
     }
 }
+
+const char *json_tree_text(const json_t *object, const char *key)
+{
+    const char *text = json_string_value(json_object_get(object, key));
+    return text != NULL ? text : "";
+}
+
+uint64_t json_tree_number(const json_t *object, const char *key)
+{
+    json_int_t v = json_integer_value(json_object_get(object, key));
+    return v > 0 ? (uint64_t)v : 0;
+}
+
+bool json_tree_flag(const json_t *object, const char *key)
+{
+    return json_is_true(json_object_get(object, key));
+}

@@ -20,4 +20,9 @@ json_t *json_tree_parse(const void *text, size_t n, size_t flags, json_error_t *
  */
 void json_tree_write(struct json *j, json_t *tree);
 
+/* These return the member KEY of OBJECT, or "", 0 or false if it is missing or has another type. */
+const char *json_tree_text(const json_t *object, const char *key);
+uint64_t json_tree_number(const json_t *object, const char *key);
+bool json_tree_flag(const json_t *object, const char *key);
+
 #endif

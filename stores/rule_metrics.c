@@ -1,10 +1,12 @@
 #include "stores/rule_metrics.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/utf8.h"
 #include "storage/command/metric_label.h"
+#include "storage/stores/procedures.h"
 
 /* COLUMN is that of rule.list. A series whose value is NULL is left out. */
 static const struct {
@@ -32,6 +34,7 @@ enum { STATE = 0, SERIES = sizeof table / sizeof table[0] }; /* an index into th
 
 struct rule_series {
     struct buf labels, state_labels;
+    char name[PROCEDURES_NAME_MAX + 1], state[sizeof "unconfirmed"];
     struct metric metric[SERIES]; /* without a name: left out */
 };
 
@@ -43,6 +46,7 @@ static bool is_named(const struct cursor *name, const char *text)
 static void take_value(struct rule_series *r, const struct cursor *column, const struct value *v)
 {
     if (is_named(column, "name") && v->type == VALUE_TEXT) {
+        snprintf(r->name, sizeof r->name, "%.*s", (int)cursor_left(&v->bytes), (const char *)v->bytes.p);
         metric_label_put(&r->labels, "rule", v->bytes);
         metric_label_put(&r->state_labels, "rule", v->bytes);
     }
@@ -53,6 +57,8 @@ static void take_value(struct rule_series *r, const struct cursor *column, const
         r->metric[i] = (struct metric){table[i].kind, table[i].name, .help = table[i].help};
         metric_set(&r->metric[i], i == STATE ? 1 : v->integer);
         if (i == STATE) {
+            snprintf(r->state, sizeof r->state, "%.*s", (int)cursor_left(&v->bytes),
+                     (const char *)v->bytes.p);
             metric_label_put(&r->state_labels, "state", v->bytes);
         }
     }
@@ -109,6 +115,20 @@ void rule_metrics_set(struct rule_metrics *m, const struct result_sql *item, str
             }
         }
     }
+}
+
+void rule_metrics_put_status(const struct rule_metrics *m, struct json *j)
+{
+    js_put_array(j, "rules");
+    for (size_t k = 0; k < m->count; k++) {
+        if (strcmp(m->rule[k].state, "ok") != 0) {
+            js_begin_object(j);
+            js_put_string(j, "name", m->rule[k].name);
+            js_put_string(j, "state", m->rule[k].state);
+            js_end_object(j);
+        }
+    }
+    js_end_array(j);
 }
 
 void rule_metrics_clear(struct rule_metrics *m)

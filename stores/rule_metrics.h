@@ -5,6 +5,7 @@
 #ifndef QUORATE_STORES_RULE_METRICS_H
 #define QUORATE_STORES_RULE_METRICS_H
 
+#include "base/json.h"
 #include "base/metrics.h"
 #include "storage/command/result.h"
 
@@ -22,6 +23,8 @@ struct rule_metrics {
 /* Replaces all series with those of the rows of ITEM, which are at ROWS. If memory runs out, some are
  * missing. */
 void rule_metrics_set(struct rule_metrics *m, const struct result_sql *item, struct cursor rows);
+/* Adds the array "rules", with the name and the state of each rule whose state is not ok. */
+void rule_metrics_put_status(const struct rule_metrics *m, struct json *j);
 /* Unregisters and frees all series. */
 void rule_metrics_clear(struct rule_metrics *m);
 /* Frees all series without touching the registry, which may already be freed. The registry must not be

@@ -31,21 +31,19 @@
 #include "env/crypt/master_key.h"
 #include "env/ini.h"
 #include "env/text_file.h"
+#include "http/conditions/cluster_conditions.h"
+#include "http/conditions/node_conditions.h"
 
 enum {
     CLOCK_MS = 500,        /* A larger difference between the clocks of nodes is reported as a problem. */
     BEHIND = 1000,         /* the number of log entries by which a node may lag without being reported */
     SYNC_MS = 20,          /* A disk that takes longer than this to sync one block is reported as slow. */
     TRANSACTION_MS = 1000, /* A transaction that blocks writes is reported if it is older than this. */
-    BACKUP_MS = 86400000,  /* A problem is reported if the newest backup is older than this. */
-    /* A restore test is overdue if none has succeeded for twice backup-test-every plus this time. */
-    TEST_MS = 3600000,
-    CERTIFICATE_MS = 14 * 86400000,
 };
-#define DATA_KEY_MS (365 * UINT64_C(86400000))
-#define FREE_BYTES  UINT64_C(2000000000)
+#define FREE_BYTES UINT64_C(2000000000)
 
-/* For each check: its name for scripts, why it matters, and the default advice. */
+/* For each check: its name for scripts, why it matters, and the default advice. A check that finds only
+ * conditions (conditions.h) has only its name. */
 static const struct {
     const char *name, *why, *fix;
 } rows[DOCTOR_CHECKS] = {
@@ -55,42 +53,29 @@ static const struct {
                         "correct http-advertise, or http, on that node and restart it"},
     [DOCTOR_PEERS] = {"peers", "the node gets no new data, and does not count for a majority",
                       "open the peer port between the two machines"},
-    [DOCTOR_LEADER] =
-        {"leader", "writes and linearizable reads fail",
-         "start the missing voters; if their disks are lost: quorate recover DIR on a machine that is left"},
-    [DOCTOR_READY] = {"ready", "the node answers no requests", "read the reasons: curl URL/readyz"},
-    [DOCTOR_STUCK_ENTRY] =
-        {"stuck-entry", "the node applies no later write",
-         "if it is a migration, wait; otherwise leave the entry out: docs/run/recovery.md"},
+    [DOCTOR_LEADER] = {"leader"},
+    [DOCTOR_READY] = {"ready"},
+    [DOCTOR_STUCK_ENTRY] = {"stuck-entry"},
     [DOCTOR_CLOCK] = {"clock",
                       "SQL takes its time from the leader: when another node leads, locks, leases and ttl "
                       "end too early or too late",
                       "set the clock on that machine: timedatectl set-ntp true"},
     [DOCTOR_DISK_SPACE] = {"disk-space", "a node with a full disk refuses writes",
                            "delete other files, or shrink the database: quorate vacuum"},
-    [DOCTOR_DISK_WAIT] =
-        {"disk-wait", "the node leaves leadership to others, and writes wait for it if another node fails",
-         "look at that disk (iostat -x, dmesg); if it is failing, replace the machine: docs/run/machines.md"},
+    [DOCTOR_DISK_WAIT] = {"disk-wait"},
     [DOCTOR_DISK_SYNC] = {"disk-sync", "each write waits until a majority of disks has synced it",
                           "move dir to a local SSD"},
-    [DOCTOR_OPEN_FILES] = {"open-files", "connections are refused when no file descriptor is left",
-                           "systemctl edit quorated: LimitNOFILE=65536"},
-    [DOCTOR_VERSION] = {"version", "new functions wait until all nodes have the newer version",
-                        "upgrade the nodes with the older version"},
-    [DOCTOR_SQLITE] = {"sqlite", "another version of SQLite can give other rows, and such a node is rebuilt",
-                       "install the same version of SQLite on all machines"},
-    [DOCTOR_SQLITE_KEPT] = {"sqlite-kept",
-                            "each change of the schema repeats the attempt, while reads and writes wait",
-                            "remove the cause that the node logs with sqlite_kept: docs/run/upgrade.md"},
+    [DOCTOR_OPEN_FILES] = {"open-files"},
+    [DOCTOR_VERSION] = {"version"},
+    [DOCTOR_SQLITE] = {"sqlite"},
+    [DOCTOR_SQLITE_KEPT] = {"sqlite-kept"},
     [DOCTOR_BEHIND_OTHERS] = {"behind", "the node answers old data at level none, and cannot take over",
                               "look at its disk and network: quorate events"},
     [DOCTOR_BACKUP] =
         {"backup", "deleted rows, and the loss of a majority of disks, need a backup",
          "set backup-dir and backup-every on all nodes; if quorate backup create or another program makes "
          "the backups, leave out this check: --ignore backup"},
-    [DOCTOR_CERTIFICATE] = {"certificate",
-                            "clients and other nodes refuse one that is expired or of an unknown CA",
-                            "replace the files of http-cert and http-key"},
+    [DOCTOR_CERTIFICATE] = {"certificate"},
     [DOCTOR_ACCOUNTS] = {"accounts", "each node decides with its own accounts what a client may do",
                          "copy the file of the option auth to all nodes"},
     [DOCTOR_SECRETS] = {"secrets", "nodes without a common secret refuse each other",
@@ -102,19 +87,14 @@ static const struct {
                             "chmod 400 the file"},
     [DOCTOR_CONFIG] = {"config", "a node that is restarted with this file fails or does something else",
                        "correct what the reason names"},
-    [DOCTOR_FILES] =
-        {"files", "the node loses its data when it stops",
-         "move the originals back, or replace the node (docs/run/machines.md); if it is the only one, first "
-         "run quorate dump FILE"},
+    [DOCTOR_FILES] = {"files"},
     [DOCTOR_TRANSACTION] =
         {"transaction", "SQL writes wait until it ends, or until its turn is over",
          "commit sooner in the program or shell that has it; begin those that only read with BEGIN READONLY"},
-    [DOCTOR_RULE] = {"rule", "rows stay longer than the rule allows",
-                     "quorate rule list shows its state and error"},
+    [DOCTOR_RULE] = {"rule"},
     [DOCTOR_ENCRYPTION] = {"encryption", "one plain copy shows the data that the others encrypt",
                            "set key-file on that node and restart it, then: quorate key rotate"},
-    [DOCTOR_KEY_AGE] = {"key-age", "a data key that was copied once opens all files that still use it",
-                        "quorate key rotate"},
+    [DOCTOR_KEY_AGE] = {"key-age"},
     [DOCTOR_KEY_FILE] = {"key-file", "the master key opens each copy of the encrypted files",
                          "put the key there; without it, see docs/run/encryption.md"},
     [DOCTOR_KEY_DISK] = {"key-disk", "a stolen disk has both the encrypted files and their key",
@@ -127,6 +107,10 @@ static const struct {
     [DOCTOR_VOTERS] = {"voters",
                        "writes need a majority of all voters, and a restore makes each standby a voter",
                        "quorate member demote ID; if all are to vote, raise voters on all nodes"},
+    [DOCTOR_DATA] = {"data"},
+    [DOCTOR_HISTORY] = {"history"},
+    [DOCTOR_JOBS] = {"jobs"},
+    [DOCTOR_CONDITION] = {"condition"},
 };
 
 static const char cure_in_reason[] = "do what the reason says";
@@ -140,23 +124,66 @@ static const char *cure_refusal(const char *refusal)
                  "docs/run/recovery.md";
 }
 
-/* Adds a finding, unless CHECK is ignored or the list is full. A NULL FIX means the default advice. */
+/* Returns DOCTOR_CHECKS if no check has this NAME. */
+static enum doctor_check check_named(const char *name)
+{
+    enum doctor_check check = 0;
+
+    while (check < DOCTOR_CHECKS && strcmp(rows[check].name, name) != 0) {
+        check++;
+    }
+    return check;
+}
+
+/* Returns NULL if CHECK is ignored, or the list is full. */
+static struct doctor_finding *new_finding(struct doctor *d, enum doctor_check check, uint64_t node,
+                                          const char *why, const char *fix)
+{
+    if (d->found == DOCTOR_FINDINGS_MAX || d->ignored[check]) {
+        return NULL;
+    }
+    struct doctor_finding *to = &d->finding[d->found++];
+    *to = (struct doctor_finding){.check = check, .node = node};
+    snprintf(to->why, sizeof to->why, "%s", why);
+    snprintf(to->fix, sizeof to->fix, "%s", fix);
+    return to;
+}
+
+/* A NULL FIX means the default advice. */
 __attribute__((format(printf, 5, 6))) static void add(struct doctor *d, enum doctor_check check,
                                                       uint64_t node, const char *fix, const char *what, ...)
 {
-    struct doctor_finding *to = &d->finding[d->found];
+    struct doctor_finding *to =
+        new_finding(d, check, node, rows[check].why, fix != NULL ? fix : rows[check].fix);
     va_list args;
 
-    if (d->found == DOCTOR_FINDINGS_MAX || d->ignored[check]) {
-        return;
+    if (to != NULL) {
+        va_start(args, what);
+        vsnprintf(to->what, sizeof to->what, what, args);
+        va_end(args);
     }
-    to->check = check;
-    to->node = node;
-    snprintf(to->fix, sizeof to->fix, "%s", fix != NULL ? fix : rows[check].fix);
-    va_start(args, what);
-    vsnprintf(to->what, sizeof to->what, what, args);
-    va_end(args);
-    d->found++;
+}
+
+/* Takes ownership of LIST. */
+static void add_conditions(struct doctor *d, json_t *list)
+{
+    const json_t *found;
+    size_t i;
+
+    json_array_foreach(memory_or_end(list), i, found)
+    {
+        enum doctor_check check = check_named(answer_text(found, "check"));
+        struct doctor_finding *to =
+            new_finding(d, check < DOCTOR_CHECKS ? check : DOCTOR_CONDITION, answer_number(found, "node"),
+                        answer_text(found, "why"), answer_text(found, "cure"));
+
+        if (to != NULL) {
+            snprintf(to->what, sizeof to->what, "%s", answer_text(found, "cause"));
+            snprintf(to->condition, sizeof to->condition, "%s", answer_text(found, "name"));
+            to->since_ms = answer_number(found, "since_ms");
+        }
+    }
+    json_decref(list);
 }
 
 /* ---- what a status says ---- */
@@ -167,6 +194,18 @@ static const json_t *own(const struct doctor_node *node)
     const json_t *said = json_object_get(node->status, "quorate");
 
     return node->id != 0 && answer_number(said, "id") == node->id ? said : NULL;
+}
+
+/* Returns a new array of these objects. */
+static json_t *all_own(const struct doctor *d)
+{
+    json_t *nodes = memory_or_end(json_array());
+
+    for (const struct doctor_node *node = d->nodes; node < d->nodes + d->count; node++) {
+        done_or_end(own(node) == NULL ||
+                    json_array_append(nodes, json_object_get(node->status, "quorate")) == 0);
+    }
+    return nodes;
 }
 
 /* True if NODE has a new data directory, and its status says what it is waiting for. That reason also
@@ -233,7 +272,7 @@ static const char *refusal_of(const struct doctor *d, uint64_t id)
     return refusal;
 }
 
-static void look_at_address(const struct doctor_node *node, const char *cluster, struct doctor *d)
+static void look_at_address(const struct doctor_node *node, const json_t *first, struct doctor *d)
 {
     const json_t *said = json_object_get(node->status, "quorate");
 
@@ -268,7 +307,9 @@ static void look_at_address(const struct doctor_node *node, const char *cluster,
         }
         add(d, DOCTOR_UNREACHABLE, node->id, refused ? cure_refusal(refusal) : fix, "gives no status: %s%s%s",
             node->error, refusal[0] != '\0' ? "; its connections are refused: " : "", refusal);
-    } else if (strcmp(answer_text(said, "cluster_id"), cluster) != 0) {
+    } else if (own(node) != NULL && cluster_conditions_are_apart(said, first)) {
+        return; /* that is a condition */
+    } else if (strcmp(answer_text(said, "cluster_id"), answer_text(first, "cluster_id")) != 0) {
         add(d, DOCTOR_ADDRESS, node->id, NULL, "a node of another cluster (\"%s\") answers at %s",
             answer_text(said, "cluster_name"), node->url);
     } else if (node->id != 0 && own(node) == NULL) {
@@ -299,7 +340,7 @@ static void look_at_peers(const struct doctor_node *node, struct doctor *d)
             bool explained = refusal[0] != '\0' && (is_waiting(node) || is_waiting(&d->nodes[k]));
 
             if (d->nodes[k].id == id && own(&d->nodes[k]) != NULL && !explained &&
-                json_is_false(json_object_get(member, "reachable"))) {
+                !node_conditions_cannot_dial(member) && json_is_false(json_object_get(member, "reachable"))) {
                 add(d, DOCTOR_PEERS, node->id, refusal[0] != '\0' ? cure_refusal(refusal) : fix,
                     "has no connection to node %" PRIu64 " at %s%s%s", id, address,
                     refusal[0] != '\0' ? ": " : "", refusal);
@@ -357,49 +398,10 @@ static void look_at_clocks(struct doctor *d)
 
 /* ---- one node ---- */
 
-static void look_at_disk(const struct doctor_node *node, struct doctor *d)
+static void look_at_one(const struct doctor_node *node, uint64_t applied, struct doctor *d)
 {
-    const json_t *disk = json_object_get(own(node), "disk");
-    uint64_t free = answer_number(disk, "free_bytes");
-
-    if (answer_flag(disk, "hangs") || answer_flag(disk, "slow")) {
-        add(d, DOCTOR_DISK_WAIT, node->id, NULL, "has a %s: %s",
-            answer_flag(disk, "hangs") ? "disk that hangs" : "slow disk", answer_text(disk, "trouble"));
-    }
-    if (answer_flag(disk, "full")) {
-        add(d, DOCTOR_DISK_SPACE, node->id, NULL, "has a full disk: writes are refused while it leads");
-    } else if (json_is_integer(json_object_get(disk, "free_bytes")) && free < FREE_BYTES) {
-        add(d, DOCTOR_DISK_SPACE, node->id, NULL, "has %" PRIu64 " MB free on its disk", free / 1000000);
-    }
-}
-
-static void look_at_one(const struct doctor_node *node, uint64_t applied, uint64_t now_ms, struct doctor *d)
-{
-    static const struct {
-        const char *key, *fix, *what;
-    } certificates[] = {
-        {"certificate", NULL, "certificate"},
-        {"node_certificate", "replace the files of node-cert, node-key and node-ca-cert",
-         "certificate for the other nodes"},
-    };
     uint64_t has = answer_number(own(node), "applied");
-    const char *waits = answer_text(own(node), "waits");
     char fix[DOCTOR_FIX_MAX];
-
-    if (!answer_flag(own(node), "ready")) {
-        snprintf(fix, sizeof fix, "read the reasons: curl %s/readyz", node->url);
-        add(d, DOCTOR_READY, node->id, waits[0] != '\0' ? cure_in_reason : fix, "is not ready%s%s",
-            waits[0] != '\0' ? ": " : "", waits);
-    }
-    const json_t *stuck = json_object_get(own(node), "stuck_entry");
-    if (stuck != NULL) {
-        add(d, DOCTOR_STUCK_ENTRY, node->id, NULL, "%s", answer_text(stuck, "trouble"));
-    }
-    look_at_disk(node, d);
-    if (answer_flag(own(node), "files_missing")) {
-        add(d, DOCTOR_FILES, node->id, NULL,
-            "runs, but files of its directory were deleted, moved or replaced");
-    }
     const json_t *transaction = json_object_get(own(node), "transaction");
     const json_t *long_write = json_array_get(json_object_get(own(node), "long_writes"), 0);
     if (answer_number(transaction, "waiting") > 0 &&
@@ -411,76 +413,12 @@ static void look_at_one(const struct doctor_node *node, uint64_t applied, uint64
             "has had a transaction open for %.1f s; SQL writes that wait for it: %" PRIu64,
             (double)answer_number(transaction, "open_ms") / 1000, answer_number(transaction, "waiting"));
     }
-    if (node->files_limit > 0 && node->files_open > node->files_limit / 10 * 8) {
-        add(d, DOCTOR_OPEN_FILES, node->id, NULL, "has %" PRIu64 " of %" PRIu64 " possible files open",
-            node->files_open, node->files_limit);
-    }
     if (has + BEHIND < applied && !is_waiting(node)) {
         add(d, DOCTOR_BEHIND_OTHERS, node->id, NULL, "lacks %" PRIu64 " log entries", applied - has);
-    }
-    const char *files;
-    json_t *refused;
-    json_object_foreach(json_object_get(own(node), "files_refused"), files, refused)
-    {
-        add(d, DOCTOR_CONFIG, node->id, NULL, "cannot use the present file of its %s: %s", files,
-            json_string_value(refused));
-    }
-    for (unsigned i = 0; i < 2; i++) {
-        const json_t *certificate = json_object_get(own(node), certificates[i].key);
-        uint64_t expires = answer_number(certificate, "expires_ms");
-
-        if (answer_text(certificate, "error")[0] != '\0') {
-            add(d, DOCTOR_CERTIFICATE, node->id, certificates[i].fix, "cannot use the files of its %s: %s",
-                certificates[i].what, answer_text(certificate, "error"));
-        }
-
-        if (expires != 0 && expires < now_ms + CERTIFICATE_MS) {
-            add(d, DOCTOR_CERTIFICATE, node->id, certificates[i].fix, "has a %s that %s",
-                certificates[i].what, expires < now_ms ? "has expired" : "expires within 14 days");
-        }
     }
 }
 
 /* ---- checks of the cluster as a whole ---- */
-
-/* Returns the version under KEY in NODE's status, or "" if unknown. A status without the key "version" comes
- * from release 0.1. */
-static const char *version_of(const struct doctor_node *node, const char *key)
-{
-    const char *version = answer_text(own(node), key);
-
-    return version[0] == '\0' && own(node) != NULL && strcmp(key, "version") == 0 ? "0.1" : version;
-}
-
-static void look_at_versions(const char *key, enum doctor_check check, struct doctor *d)
-{
-    const struct doctor_node *first = NULL;
-
-    for (unsigned i = 0; i < d->count; i++) {
-        const char *version = version_of(&d->nodes[i], key);
-
-        first = first == NULL && version[0] != '\0' ? &d->nodes[i] : first;
-        if (version[0] != '\0' && strcmp(version, version_of(first, key)) != 0) {
-            add(d, check, d->nodes[i].id, NULL, "runs %s, and node %" PRIu64 " runs %s", version, first->id,
-                version_of(first, key));
-        }
-    }
-}
-
-static void look_at_accounts(struct doctor *d)
-{
-    struct account_list lists[DOCTOR_NODES_MAX];
-    char why[100];
-
-    for (unsigned i = 0; i < d->count; i++) {
-        lists[i] = (struct account_list){d->nodes[i].id, answer_text(own(&d->nodes[i]), "accounts")};
-    }
-    for (unsigned i = 0; i < d->count; i++) {
-        if (account_list_differs(lists, d->count, i, why, sizeof why)) {
-            add(d, DOCTOR_ACCOUNTS, d->nodes[i].id, NULL, "%s", why);
-        }
-    }
-}
 
 static bool has_text(const json_t *texts, const char *text)
 {
@@ -549,18 +487,7 @@ static void look_at_archive(const struct doctor_node *node, const struct doctor_
 {
     const json_t *its = json_object_get(backup_of(node), "log_every_ms");
     const json_t *other = json_object_get(backup_of(first), "log_every_ms");
-    const char *error = answer_text(json_object_get(backup_of(node), "log"), "error");
-    const char *damage = answer_text(backup_of(node), "damage");
 
-    if (damage[0] != '\0') {
-        add(d, DOCTOR_BACKUP, node->id, "wait for the node's next backup, or make one: quorate backup create",
-            "finds that the newest writes cannot be restored: %s", damage);
-    }
-    /* Report a failure to archive the log only if backups do not fail as well. Both likely have the same
-     * cause, such as a missing directory. */
-    if (error[0] != '\0' && answer_text(backup_of(node), "error")[0] == '\0') {
-        add(d, DOCTOR_BACKUP, node->id, cure_in_reason, "cannot archive the log: %s", error);
-    }
     if (its != NULL && other != NULL && !json_equal(its, other)) {
         add(d, DOCTOR_BACKUP, node->id, "set the same backup-log-every on all nodes, and restart them",
             "has backup-log-every = %lld, and node %" PRIu64 " has %lld", json_integer_value(its), first->id,
@@ -568,20 +495,14 @@ static void look_at_archive(const struct doctor_node *node, const struct doctor_
     }
 }
 
-/* Returns the newest restore test status of any node, or NULL if no node sets the option
- * `backup-test-every`. */
+/* The result is borrowed from D. */
 static const json_t *restore_test_of(const struct doctor *d)
 {
-    const json_t *newest = NULL;
+    json_t *nodes = all_own(d);
+    const json_t *test = cluster_conditions_restore_test(nodes);
 
-    for (unsigned i = 0; i < d->count; i++) {
-        const json_t *test = json_object_get(own(&d->nodes[i]), "restore_test");
-
-        if (newest == NULL || answer_number(test, "last_ms") > answer_number(newest, "last_ms")) {
-            newest = test;
-        }
-    }
-    return newest;
+    json_decref(nodes);
+    return test;
 }
 
 /* Ranks a node's BACKUP status, to choose which node to trust about how far the log is archived. The node
@@ -622,21 +543,6 @@ static json_t *backup_times(const struct doctor *d)
                      (json_int_t)doctor_archived_ms(d));
 }
 
-static void look_at_restore_test(uint64_t now_ms, struct doctor *d)
-{
-    const json_t *test = restore_test_of(d);
-    uint64_t success_ms = answer_number(test, "last_success_ms");
-
-    if (answer_text(test, "error")[0] != '\0') {
-        add(d, DOCTOR_BACKUP, answer_number(test, "last_node"),
-            "see docs/run/backup.md, \"Test the restore\"", "failed the restore test: %s",
-            answer_text(test, "error"));
-    } else if (test != NULL && success_ms + 2 * answer_number(test, "every_ms") + TEST_MS < now_ms) {
-        add(d, DOCTOR_BACKUP, 0, "set backup-test-every on all nodes, and wait for the test: quorate events",
-            "%s", success_ms == 0 ? "no restore test has succeeded yet" : "the restore test is overdue");
-    }
-}
-
 /* Reports that the nodes make no backups, unless the database is a copy of another, which needs none. */
 static void add_no_backups(const struct doctor_node *node, struct doctor *d)
 {
@@ -654,28 +560,16 @@ static void add_no_backups(const struct doctor_node *node, struct doctor *d)
     }
 }
 
-static void look_at_backups(uint64_t now_ms, struct doctor *d)
+static void look_at_backups(struct doctor *d)
 {
-    const struct doctor_node *first = NULL, *failing = NULL, *any = NULL, *end = d->nodes + d->count;
-    uint64_t newest = 0;
+    const struct doctor_node *first = NULL, *any = NULL, *end = d->nodes + d->count;
 
     for (const struct doctor_node *node = d->nodes; node < end; node++) {
-        const json_t *backup = backup_of(node);
-        uint64_t last = answer_number(backup, "last_success_ms");
-
         any = own(node) != NULL ? node : any;
-        first = first == NULL && backup != NULL ? node : first;
-        newest = last > newest ? last : newest;
-        failing = answer_flag(backup, "turn") && answer_text(backup, "error")[0] != '\0' ? node : failing;
+        first = first == NULL && backup_of(node) != NULL ? node : first;
     }
     if (any != NULL && first == NULL) {
         add_no_backups(any, d);
-    } else if (failing != NULL) {
-        add(d, DOCTOR_BACKUP, failing->id, cure_in_reason, "cannot make backups: %s",
-            answer_text(backup_of(failing), "error"));
-    } else if (any != NULL && newest + BACKUP_MS < now_ms) {
-        add(d, DOCTOR_BACKUP, 0, "read the reason: quorate events", "%s",
-            newest == 0 ? "no backup has been made yet" : "the newest backup is older than a day");
     }
     for (const struct doctor_node *node = d->nodes; first != NULL && node < end; node++) {
         if (own(node) != NULL) {
@@ -683,7 +577,6 @@ static void look_at_backups(uint64_t now_ms, struct doctor *d)
             look_at_archive(node, first, d);
         }
     }
-    look_at_restore_test(now_ms, d);
 }
 
 static const json_t *encryption_of(const struct doctor_node *node)
@@ -702,24 +595,11 @@ static bool has_plain_disk(const struct doctor_node *node)
 /* Checks the disk encryption of NODE. ENCRYPTING is any node that has encrypted files, or NULL. Nodes may
  * have different master keys. */
 static void look_at_node_encryption(const struct doctor_node *node, const struct doctor_node *encrypting,
-                                    uint64_t now_ms, struct doctor *d)
+                                    struct doctor *d)
 {
-    uint64_t key_ms = answer_number(encryption_of(node), "data_key_ms");
-    uint64_t stale = answer_number(encryption_of(node), "stale_files");
-    bool rotating = answer_flag(encryption_of(node), "rotating");
-
     if (encrypting != NULL && has_plain_disk(node)) {
         add(d, DOCTOR_ENCRYPTION, node->id, NULL, "has plain files, and node %" PRIu64 " has encrypted ones",
             encrypting->id);
-    } else if (answer_text(encryption_of(node), "error")[0] != '\0') {
-        add(d, DOCTOR_ENCRYPTION, node->id, cure_in_reason, "cannot change its keys: %s",
-            answer_text(encryption_of(node), "error"));
-    } else if (stale > 0 && !rotating) {
-        add(d, DOCTOR_ENCRYPTION, node->id, "quorate key rotate",
-            "has %" PRIu64 " files that are not yet stored as its options say", stale);
-    } else if (key_ms != 0 && key_ms + DATA_KEY_MS < now_ms && !rotating) {
-        add(d, DOCTOR_KEY_AGE, node->id, NULL, "has a data key that is %" PRIu64 " days old",
-            (now_ms - key_ms) / 86400000);
     }
     if (encrypting != NULL && backup_of(node) != NULL && !answer_flag(backup_of(node), "encrypted")) {
         add(d, DOCTOR_ENCRYPTION, node->id, "set backup-key-file and a new backup-dir, and restart the node",
@@ -727,7 +607,7 @@ static void look_at_node_encryption(const struct doctor_node *node, const struct
     }
 }
 
-static void look_at_encryption(uint64_t now_ms, struct doctor *d)
+static void look_at_encryption(struct doctor *d)
 {
     const struct doctor_node *encrypting = NULL, *sealing = NULL, *end = d->nodes + d->count;
 
@@ -737,7 +617,7 @@ static void look_at_encryption(uint64_t now_ms, struct doctor *d)
     }
     for (const struct doctor_node *node = d->nodes; node < end; node++) {
         if (own(node) != NULL) {
-            look_at_node_encryption(node, encrypting, now_ms, d);
+            look_at_node_encryption(node, encrypting, d);
         }
         if (encrypting == NULL && sealing != NULL && backup_of(node) != NULL &&
             !answer_flag(backup_of(node), "encrypted")) {
@@ -747,45 +627,29 @@ static void look_at_encryption(uint64_t now_ms, struct doctor *d)
     }
 }
 
-void doctor_look(struct doctor *d, uint64_t now_ms)
+void doctor_look(struct doctor *d)
 {
-    const char *cluster = "";
-    uint64_t applied = 0, leader = 0;
-    bool any = false;
+    json_t *nodes = all_own(d);
+    uint64_t applied = 0;
 
     for (unsigned i = 0; i < d->count; i++) {
-        const json_t *said = own(&d->nodes[i]);
-        uint64_t has = answer_number(said, "applied");
+        uint64_t has = answer_number(own(&d->nodes[i]), "applied");
 
-        cluster = any ? cluster : answer_text(said, "cluster_id");
-        any = any || said != NULL;
-        leader = leader != 0 ? leader : answer_number(said, "leader");
         applied = has > applied ? has : applied;
+        look_at_address(&d->nodes[i], json_array_get(nodes, 0), d);
     }
-    for (unsigned i = 0; i < d->count; i++) {
-        look_at_address(&d->nodes[i], cluster, d);
-    }
-    if (any && leader == 0) {
-        bool refused = false;
-        for (unsigned i = 0; i < d->count; i++) {
-            refused = refused || refusal_of(d, d->nodes[i].id)[0] != '\0';
-        }
-        add(d, DOCTOR_LEADER, 0, refused ? "first correct why nodes refuse each other" : NULL,
-            "the cluster has no leader");
-    }
+    add_conditions(d, cluster_conditions_find(nodes));
+    json_decref(nodes);
     for (unsigned i = 0; i < d->count; i++) {
         if (own(&d->nodes[i]) != NULL) {
             look_at_peers(&d->nodes[i], d);
-            look_at_one(&d->nodes[i], applied, now_ms, d);
+            look_at_one(&d->nodes[i], applied, d);
         }
     }
     look_at_clocks(d);
-    look_at_versions("version", DOCTOR_VERSION, d);
-    look_at_versions("sqlite", DOCTOR_SQLITE, d);
-    look_at_accounts(d);
     look_at_secrets(d);
-    look_at_backups(now_ms, d);
-    look_at_encryption(now_ms, d);
+    look_at_backups(d);
+    look_at_encryption(d);
 }
 
 /* ---- checks of the local machine and its configuration file ---- */
@@ -1010,14 +874,6 @@ static int64_t wall_ms(void)
     return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
-/* Returns the value of a metric, or 0 if it is absent. NAME begins with a newline and ends with a space. */
-static uint64_t metric(const struct client_response *response, const char *name)
-{
-    const char *at = strstr((const char *)response->body.data, name);
-
-    return at != NULL ? (uint64_t)strtod(at + strlen(name), NULL) : 0;
-}
-
 static int ask_status(struct doctor *d, const char *url, json_t **ret_status, struct error *e)
 {
     return answer_probe(d->client, url, "GET", "/status", CLUSTER_VIEW_PROBE_MS, ret_status, e);
@@ -1036,68 +892,6 @@ static void ask_told(struct doctor *d, const struct node_view *view, struct doct
         snprintf(node->told, sizeof node->told, "%.300s is not its URL", view->told);
     }
     json_decref(root);
-}
-
-/* Reads the label value that begins at AT, after its quote. Returns its closing quote, or NULL if none. */
-static const char *read_label(const char *at, char *ret_value, size_t max)
-{
-    size_t n = 0;
-
-    for (; *at != '"' && *at != '\0'; at++) {
-        at += at[0] == '\\' && at[1] == '\\';
-        if (n + 1 < max) {
-            ret_value[n++] = *at;
-        }
-    }
-    ret_value[n] = '\0';
-    return *at == '"' ? at : NULL;
-}
-
-/* Reports retention rules that have failed, are overdue, or await `quorate rule confirm`. Reads their states
- * from the leader's METRICS, which, unlike /v1/rules, need only the permission for /status. */
-static void look_at_rules(const char *metrics, struct doctor *d)
-{
-    static const char begins[] = "\nquorate_rule_state{rule=\"";
-    static const struct {
-        const char *label, *what, *fix;
-    } states[] = {
-        {"\",state=\"unconfirmed\"", "is not confirmed, and does not run",
-         "look at quorate rule show NAME, then quorate rule confirm NAME; or quorate rule delete NAME"},
-        {"\",state=\"failed\"", "failed in its last run", NULL},
-        {"\",state=\"overdue\"", "is overdue by more than 10 minutes",
-         "look for job_failed, changes of leader and full disks: quorate events"},
-    };
-    char name[ERROR_TEXT_MAX];
-
-    for (const char *at = metrics; at != NULL && (at = strstr(at, begins)) != NULL;) {
-        at = read_label(at + strlen(begins), name, sizeof name);
-        for (size_t i = 0; at != NULL && i < sizeof states / sizeof states[0]; i++) {
-            if (strncmp(at, states[i].label, strlen(states[i].label)) == 0) {
-                add(d, DOCTOR_RULE, 0, states[i].fix, "the rule \"%s\" %s", name, states[i].what);
-            }
-        }
-    }
-}
-
-static void ask_metrics(struct doctor *d, struct doctor_node *node)
-{
-    const struct client_request request = {.method = "GET",
-                                           .target = "/metrics",
-                                           .policy = CLIENT_PROBE,
-                                           .endpoint = node->url,
-                                           .timeout_ms = CLUSTER_VIEW_PROBE_MS};
-    struct client_response response;
-    struct error e;
-
-    if (client_ask(d->client, &request, &response, &e) == 0) {
-        node->files_open = metric(&response, "\nprocess_open_fds ");
-        node->files_limit = metric(&response, "\nprocess_max_fds ");
-        if (metric(&response, "\nquorate_sqlite_kept ") != 0) {
-            add(d, DOCTOR_SQLITE_KEPT, node->id, NULL, "cannot change to the built-in SQLite");
-        }
-        look_at_rules((const char *)response.body.data, d);
-        client_response_close(&response);
-    }
 }
 
 /* Reports if the cluster has more voters than LEADER's option `voters` specifies. Members that an operator
@@ -1141,7 +935,6 @@ static void doctor_ask(struct doctor *d, const struct node_view *view)
     node->answered_ms = wall_ms();
     node->denied = rv == Q_DENIED;
     if (rv == 0) {
-        ask_metrics(d, node);
         if (strcmp(answer_text(own(node), "state"), "leader") == 0) {
             ask_voters(d, node);
         }
@@ -1164,7 +957,11 @@ static int ask_all(struct doctor *d, struct error *e)
     int rv = cluster_view_fetch(d->client, CLUSTER_VIEW_PROBE_MS, &view, e);
 
     if (rv != 0) {
-        add(d, DOCTOR_UNREACHABLE, 0, cure_silence(e->reason), "no node answers: %s", e->text);
+        json_t *list = json_array();
+
+        condition_add(list, CONDITION_CLUSTER_DOWN, 0, cure_silence(e->reason), "no node answers: %s",
+                      e->text);
+        add_conditions(d, list);
         cluster_view_close(&view);
         return rv == Q_DENIED && !args_given(d->args, "config") ? rv : 0;
     }
@@ -1174,7 +971,7 @@ static int ask_all(struct doctor *d, struct error *e)
         }
     }
     cluster_view_close(&view);
-    doctor_look(d, (uint64_t)wall_ms());
+    doctor_look(d);
     return 0;
 }
 
@@ -1398,7 +1195,10 @@ static void print_findings(const struct doctor *d)
         if (finding->node != 0) {
             printf("node %" PRIu64 " ", finding->node);
         }
-        printf("%s\n    why: %s\n    fix: %s\n", finding->what, rows[finding->check].why, finding->fix);
+        printf("%s\n    why: %s\n    fix: %s\n", finding->what, finding->why, finding->fix);
+        if (finding->since_ms != 0) {
+            printf("    since: %s\n", time_text(finding->since_ms).text);
+        }
     }
     if (d->found == 0) {
         unsigned count = d->count + d->other_nodes;
@@ -1423,12 +1223,18 @@ static void print_json(const struct doctor *d)
 
     for (unsigned i = 0; i < d->found; i++) {
         const struct doctor_finding *finding = &d->finding[i];
+        json_t *one = json_pack("{s:s,s:s*,s:I,s:s,s:s,s:s}", "check", rows[finding->check].name, "database",
+                                finding->database[0] != '\0' ? finding->database : NULL, "node",
+                                (json_int_t)finding->node, "what", finding->what, "why", finding->why, "fix",
+                                finding->fix);
 
-        json_array_append_new(findings,
-                              json_pack("{s:s,s:s*,s:I,s:s,s:s,s:s}", "check", rows[finding->check].name,
-                                        "database", finding->database[0] != '\0' ? finding->database : NULL,
-                                        "node", (json_int_t)finding->node, "what", finding->what, "why",
-                                        rows[finding->check].why, "fix", finding->fix));
+        if (finding->condition[0] != '\0') {
+            json_object_set_new(one, "condition", json_string(finding->condition));
+        }
+        if (finding->since_ms != 0) {
+            condition_set_since(one, finding->since_ms);
+        }
+        json_array_append_new(findings, one);
     }
     json_t *root = json_pack("{s:i,s:o,s:O*}", "nodes", (int)(d->count + d->other_nodes), "findings",
                              findings, "databases", json_object_size(d->named) > 0 ? d->named : NULL);
@@ -1441,16 +1247,10 @@ static int read_ignored(struct doctor *d, struct error *e)
     const char *name;
 
     for (unsigned i = 0; (name = args_value(d->args, "ignore", i)) != NULL; i++) {
-        bool known = false;
-
-        for (enum doctor_check check = 0; check < DOCTOR_CHECKS; check++) {
-            if (strcmp(rows[check].name, name) == 0) {
-                known = d->ignored[check] = true;
-            }
-        }
-        if (!known) {
+        if (check_named(name) == DOCTOR_CHECKS) {
             return error_set(e, Q_INVALID, "unknown check \"%s\": docs/run/monitoring.md lists them", name);
         }
+        d->ignored[check_named(name)] = true;
     }
     return 0;
 }

@@ -51,6 +51,10 @@ enum doctor_check {
     DOCTOR_LEADERS,
     DOCTOR_MEMORY,
     DOCTOR_VOTERS,
+    DOCTOR_DATA,
+    DOCTOR_HISTORY,
+    DOCTOR_JOBS,
+    DOCTOR_CONDITION, /* of a later release */
     DOCTOR_CHECKS
 };
 
@@ -61,7 +65,9 @@ struct doctor_finding {
     char database[DATABASE_NAME_MAX + 1];
     /* The id of the node that has the problem; 0 means the whole cluster, or this machine. */
     uint64_t node;
-    char what[DOCTOR_WHAT_MAX], fix[DOCTOR_FIX_MAX];
+    char what[DOCTOR_WHAT_MAX], why[DOCTOR_FIX_MAX], fix[DOCTOR_FIX_MAX];
+    char condition[40]; /* its name, if the finding is one (conditions.h) */
+    uint64_t since_ms;  /* Unix time; 0: unknown */
 };
 
 /* A member from the cluster's list of members, and the response at its URL. */
@@ -75,8 +81,6 @@ struct doctor_node {
     bool votes;
     /* The Unix time on this machine before and after the node was asked for its status. */
     int64_t asked_ms, answered_ms;
-    /* The number of files that the node has open, and its limit; 0 if unknown. */
-    uint64_t files_open, files_limit;
 };
 
 struct doctor {
@@ -93,8 +97,8 @@ struct doctor {
     struct doctor_finding finding[DOCTOR_FINDINGS_MAX];
 };
 
-/* Runs all checks that need only the responses of the nodes. NOW_MS is Unix time. */
-void doctor_look(struct doctor *d, uint64_t now_ms);
+/* Runs all checks that need only the responses of the nodes. */
+void doctor_look(struct doctor *d);
 /* Returns the Unix time up to which the backups' archive of the Raft log is complete. Returns 0 if that is
  * unknown, or if the archive cannot be restored. */
 uint64_t doctor_archived_ms(const struct doctor *d);

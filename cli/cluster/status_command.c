@@ -5,15 +5,18 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "backup/time_text.h"
 #include "base/object.h"
 #include "cli/common/clock.h"
 #include "cli/common/command.h"
+#include "cli/common/memory.h"
 #include "cli/common/progress.h"
 #include "cli/common/table.h"
 #include "cli/net/answer.h"
 #include "cli/net/cluster_view.h"
 #include "cli/net/databases.h"
 #include "env/output.h"
+#include "http/conditions/cluster_conditions.h"
 
 static const struct args_option options[] = {
     {"watch", .help = "repeat until interrupted"},
@@ -48,19 +51,6 @@ static void print_snapshot_transfer(const struct node_view *n)
     puts("");
 }
 
-/* Returns a phrase, such as "still encrypted", for the files of a node that do not match its current
- * encryption settings, and that a key rotation would rewrite. */
-static const char *describe_stale_files(const json_t *disk)
-{
-    if (!answer_flag(disk, "encrypts")) {
-        return "still encrypted";
-    }
-    if (strcmp(answer_text(disk, "state"), "partly") == 0) {
-        return "not encrypted";
-    }
-    return "encrypted with an old data key";
-}
-
 /* Prints the progress of node N during a change of its master key or data key. */
 static void print_key_changes(const struct node_view *n)
 {
@@ -74,12 +64,6 @@ static void print_key_changes(const struct node_view *n)
     }
     if (answer_flag(disk, "rotating")) {
         printf("node %" PRIu64 " rotates its data key; files to go: %" PRIu64 "\n", n->id, stale);
-    } else if (stale > 0) {
-        printf("node %" PRIu64 " has files that are %s (%" PRIu64 "): run quorate key rotate\n", n->id,
-               describe_stale_files(disk), stale);
-    }
-    if (answer_text(disk, "error")[0] != '\0') {
-        printf("node %" PRIu64 " could not rotate its data key: %s\n", n->id, answer_text(disk, "error"));
     }
 }
 
@@ -112,31 +96,53 @@ static void print_secrets(const struct cluster_view *view)
     }
 }
 
-static void print_accounts(const struct cluster_view *view)
+/* Returns a new list (conditions.h). */
+static json_t *conditions_of(const struct cluster_view *view)
 {
-    struct account_list lists[CLUSTER_VIEW_MAX];
-    char why[100];
+    json_t *nodes = memory_or_end(json_array());
 
-    for (unsigned i = 0; i < view->count; i++) {
-        lists[i] = (struct account_list){view->nodes[i].id, answer_text(view->nodes[i].own, "accounts")};
+    for (const struct node_view *n = view->nodes; n < view->nodes + view->count; n++) {
+        done_or_end(n->own == NULL || n->removed ||
+                    json_array_append(nodes, (json_t *)(uintptr_t)n->own) == 0);
     }
-    for (unsigned i = 0; i < view->count; i++) {
-        if (account_list_differs(lists, view->count, i, why, sizeof why)) {
-            printf("node %" PRIu64 " %s: copy the file of the option auth to all nodes\n", lists[i].id, why);
-        }
-    }
+    json_t *list = memory_or_end(cluster_conditions_find(nodes));
+    json_decref(nodes);
+    return list;
 }
 
-/* Prints the first report by any node that the members have different SQLite versions. */
-static void print_sqlite_versions(const struct cluster_view *view)
+static void print_conditions(const struct cluster_view *view)
 {
-    for (unsigned i = 0; i < view->count; i++) {
-        const char *text = answer_text(view->nodes[i].own, "sqlite_differs");
+    json_t *list = conditions_of(view), *found;
+    size_t i;
 
-        if (text[0] != '\0') {
-            printf("SQLite differs: %s. Finish the upgrade: docs/run/upgrade.md\n", text);
-            return;
+    json_array_foreach(list, i, found)
+    {
+        if (answer_number(found, "node") != 0) {
+            printf("node %" PRIu64 " ", answer_number(found, "node"));
         }
+        printf("%s\n    %s", answer_text(found, "cause"), answer_text(found, "name"));
+        if (answer_number(found, "since_ms") != 0) {
+            printf(" since %s", time_text(answer_number(found, "since_ms")).text);
+        }
+        printf(": %s\n", answer_text(found, "cure"));
+    }
+    json_decref(list);
+}
+
+/* Prints where the backups of this history are. The node that makes them knows it best. */
+static void print_backup_folder(const struct cluster_view *view)
+{
+    const char *folder = "";
+
+    for (unsigned i = 0; i < view->count; i++) {
+        const json_t *backup = json_object_get(view->nodes[i].own, "backup");
+
+        if (answer_text(backup, "folder")[0] != '\0' && (folder[0] == '\0' || answer_flag(backup, "turn"))) {
+            folder = answer_text(backup, "folder");
+        }
+    }
+    if (folder[0] != '\0') {
+        printf("backups: %s\n", folder);
     }
 }
 
@@ -246,25 +252,12 @@ static void add_row(struct table *t, const struct node_view *n)
     add_or_dash(t, cluster_view_disk(n->own));
 }
 
-/* Prints the notes on node N below the table: its problems and its work in progress. */
+/* Prints the work in progress of node N, and why it gives no status. */
 static void print_notes(const struct node_view *n)
 {
-    const json_t *fence = json_object_get(n->own, "fence"), *dispute = json_object_get(n->own, "dispute"),
-                 *transaction = json_object_get(n->own, "transaction"),
+    const json_t *transaction = json_object_get(n->own, "transaction"),
                  *start = json_object_get(n->own, "start");
 
-    if (answer_flag(n->own, "fenced")) {
-        printf("node %" PRIu64 " is fenced at index %" PRIu64
-               ": %s. It answers nothing until its database is rebuilt from the others'.\n",
-               n->id, answer_number(fence, "index"), answer_text(fence, "reason"));
-    }
-    if (answer_flag(n->own, "disputed")) {
-        printf("node %" PRIu64 " has other content than another member since index %" PRIu64
-               ", and nobody can show which is right: %s.\n",
-               n->id, answer_number(dispute, "index"),
-               answer_flag(dispute, "served_here") ? "its own is served"
-                                                   : "it serves the leader's, and keeps its own");
-    }
     if (transaction != NULL) {
         printf("node %" PRIu64
                ": a transaction has been open for %.1f s; SQL writes that wait for it: %" PRIu64 "\n",
@@ -279,9 +272,6 @@ static void print_notes(const struct node_view *n)
     if (!n->answered && n->error[0] != '\0') {
         printf("no status from %s\n", n->error);
     }
-    if (answer_text(n->own, "waits")[0] != '\0') {
-        printf("node %" PRIu64 ": %s\n", n->id, answer_text(n->own, "waits"));
-    }
     if (n->refusal[0] != '\0') {
         printf("node %" PRIu64 ": %s\n", n->id, n->refusal);
     }
@@ -291,7 +281,7 @@ static void print_notes(const struct node_view *n)
 
 static int print_table(const struct cluster_view *view, struct error *e)
 {
-    bool disputed = false, last_copy = false, refused = false;
+    bool refused = false;
     struct table t;
 
     table_begin(
@@ -302,10 +292,9 @@ static int print_table(const struct cluster_view *view, struct error *e)
     }
     TRY(table_end(&t, e));
     print_history(view);
+    print_backup_folder(view);
     for (unsigned i = 0; i < view->count; i++) {
         print_notes(&view->nodes[i]);
-        disputed |= answer_flag(view->nodes[i].own, "disputed");
-        last_copy |= answer_flag(json_object_get(view->nodes[i].own, "dispute"), "last_copy");
         refused |= view->nodes[i].refused;
     }
     if (refused) {
@@ -314,17 +303,8 @@ static int print_table(const struct cluster_view *view, struct error *e)
                "(docs/run/recovery.md)\n");
     }
     print_long_writes(view);
-    print_sqlite_versions(view);
     print_secrets(view);
-    print_accounts(view);
-    if (last_copy) {
-        printf(
-            "A node has applied writes that the others have lost. It keeps them until you run quorate verify "
-            "--discard ID: see what they are first (docs/run/repair.md).\n");
-    } else if (disputed) {
-        printf("Start the members that are away: a majority decides. Or say whose content is wrong: quorate "
-               "verify --discard ID\n");
-    }
+    print_conditions(view);
     return 0;
 }
 
@@ -357,20 +337,27 @@ static json_t *json_of(const struct cluster_view *view)
                 "accounts", answer_text(own, "accounts"), "refusal", n->refusal, "start",
                 json_object_get(own, "start"), "history", json_object_get(own, "history")));
     }
-    return json_pack("{s:I,s:I,s:o,s:O*,s:O*}", "leader", (json_int_t)view->leader, "term",
+    return json_pack("{s:I,s:I,s:o,s:O*,s:O*,s:o}", "leader", (json_int_t)view->leader, "term",
                      (json_int_t)view->term, "nodes", nodes, "transaction", transaction, "long_writes",
-                     long_writes_of(view));
+                     long_writes_of(view), "conditions", conditions_of(view));
 }
 
-/* Fails if there is no leader, so that a cron job can see that in the exit status. */
+/* Fails if there is no leader, or there are two of different histories, so that a cron job can see that in
+ * the exit status. */
 static int check_leader(const struct cluster_view *view, struct error *e)
 {
+    const struct node_view *leader = cluster_view_leader(view);
     unsigned voters = 0, answering = 0;
 
     for (unsigned i = 0; i < view->count; i++) {
         bool voter = strcmp(view->nodes[i].role, "voter") == 0;
         voters += voter;
         answering += voter && view->nodes[i].answered;
+        if (leader != NULL && strcmp(answer_text(view->nodes[i].own, "state"), "leader") == 0 &&
+            cluster_conditions_are_apart(view->nodes[i].own, leader->own)) {
+            return error_set(e, Q_MISMATCH, "nodes %" PRIu64 " and %" PRIu64 " lead separate databases",
+                             leader->id, view->nodes[i].id);
+        }
     }
     return view->leader != 0 ? 0 : client_explain_majority(answering, voters, e);
 }
@@ -489,7 +476,7 @@ static int status_run(const struct args *a, struct client *client, struct error 
 
 const struct command status_commands[] = {
     {"status", "", "show each node: its role, how far it is, and whether it is ready",
-     "Asks the endpoints and every node that they know. Exits with 1 if there is no leader.\n"
+     "Asks the endpoints and every node that they know. Exits with 1 unless there is one leader.\n"
      "Without --database and --endpoint, each named database of the same directory gets a line, too.\n",
      COMMAND_OPTIONS(options), .ask = status_run},
     {.name = NULL},

@@ -54,23 +54,6 @@ int answer_manage(struct client *client, const char *method, const char *path, c
     return answer_fetch(client, &request, ret_root, e);
 }
 
-const char *answer_text(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-    return text != NULL ? text : "";
-}
-
-uint64_t answer_number(const json_t *object, const char *key)
-{
-    json_int_t v = json_integer_value(json_object_get(object, key));
-    return v > 0 ? (uint64_t)v : 0;
-}
-
-bool answer_flag(const json_t *object, const char *key)
-{
-    return json_is_true(json_object_get(object, key));
-}
-
 void answer_copy(const json_t *object, const char *key, char *to, size_t max)
 {
     snprintf(to, max, "%s", answer_text(object, key));

@@ -6,6 +6,7 @@
 
 #include "cli/common/args.h"
 #include "cli/net/client.h"
+#include "stores/json_tree.h"
 
 /* Parses the body of RESPONSE. The caller releases the result. Returns NULL if the body is not JSON. */
 json_t *answer_read(const struct client_response *response);
@@ -24,10 +25,10 @@ int answer_probe(struct client *client, const char *url, const char *method, con
 int answer_manage(struct client *client, const char *method, const char *path, const char *name, json_t *body,
                   json_t **ret_root, struct error *e);
 
-/* These return the member KEY of OBJECT, or "", 0 or false if it is missing or has another type. */
-const char *answer_text(const json_t *object, const char *key);
-uint64_t answer_number(const json_t *object, const char *key);
-bool answer_flag(const json_t *object, const char *key);
+/* The members of an answer are read as those of any JSON. */
+#define answer_text   json_tree_text
+#define answer_number json_tree_number
+#define answer_flag   json_tree_flag
 /* Copies the string member KEY of OBJECT into TO, truncated to MAX bytes. */
 void answer_copy(const json_t *object, const char *key, char *to, size_t max);
 

@@ -274,46 +274,6 @@ const char *cluster_view_leader_url(const struct cluster_view *view)
 
 /* ---- accounts ---- */
 
-/* Returns the first of the nodes' account lists that has the most common digest, or NULL if no node reported
- * a digest. */
-static const struct account_list *usual(const struct account_list *lists, unsigned count)
-{
-    const struct account_list *found = NULL;
-    unsigned most = 0;
-
-    for (unsigned i = 0; i < count; i++) {
-        unsigned equal = 0;
-
-        for (unsigned k = 0; k < count && lists[i].digest[0] != '\0'; k++) {
-            equal += strcmp(lists[k].digest, lists[i].digest) == 0;
-        }
-        if (equal > most) {
-            most = equal;
-            found = &lists[i];
-        }
-    }
-    return found;
-}
-
-bool account_list_differs(const struct account_list *lists, unsigned count, unsigned i, char *ret_why,
-                          size_t max)
-{
-    const struct account_list *other = usual(lists, count);
-    const char *digest = lists[i].digest;
-
-    if (digest[0] == '\0' || strcmp(digest, other->digest) == 0) {
-        return false;
-    }
-    if (strcmp(digest, "none") == 0) {
-        snprintf(ret_why, max, "has no accounts, and node %" PRIu64 " has some", other->id);
-    } else if (strcmp(other->digest, "none") == 0) {
-        snprintf(ret_why, max, "has accounts, and node %" PRIu64 " has none", other->id);
-    } else {
-        snprintf(ret_why, max, "has other accounts than node %" PRIu64, other->id);
-    }
-    return true;
-}
-
 /* ---- fetching the list of members ---- */
 
 /* Asks ENDPOINT once for the members. If it is NULL, asks any node, with retries. */

@@ -62,20 +62,6 @@ const struct node_view *cluster_view_leader(const struct cluster_view *view);
 /* Returns the leader's URL, or "". */
 const char *cluster_view_leader_url(const struct cluster_view *view);
 
-/* The digest of one node's accounts. Each node checks logins against its own file of accounts. */
-struct account_list {
-    uint64_t id;
-    /* The digest of the node's accounts; "none" if it has none; "" if it did not answer, or its release
-     * reports no digest. */
-    const char *digest;
-};
-
-/* LISTS holds a digest of each node's accounts. True if LISTS[I] differs from the most common digest (the
- * first, if several are equally common). RET_WHY then gets a phrase to print after the node's name, such as
- * "has other accounts than node 2". */
-bool account_list_differs(const struct account_list *lists, unsigned count, unsigned i, char *ret_why,
-                          size_t max);
-
 /* Fetches /v1/cluster/members within TIMEOUT_MS. Prefers the leader's answer, reached through any node, then
  * that of any member, then that of a removed node. With REMOVED_TOO the list includes removed members. The
  * caller releases RET_ROSTER. Errors: as client_call(); Q_CORRUPT if the server is not a node. */

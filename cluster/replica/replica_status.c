@@ -23,6 +23,7 @@ static void member_status(struct replica *r, const struct member *member, struct
         .changed = member->changed,
         .caught_up = consensus_leads(r->context.consensus) && membership_is_close(&r->membership, member->id),
         .reachable = self || peers_connected(r->context.peers, member->id),
+        .dials_here = peers_can_hear(r->context.peers, member->id),
         .match = consensus_match(r->context.consensus, member->id),
         .disk_full = capacity_member_is_full(&r->capacity, member->id),
         .last_heard_ms = heard ? env_now_ms(r->config.env) - heard : 0,
@@ -176,6 +177,8 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
     command_version_common(&r->context, &s->version_waits_for);
     s->sqlite = store_sqlite(r->context.store);
     sqlite_versions_describe(&r->sqlite_versions, s->sqlite_differs);
+    s->sqlite_kept = metric_get(&r->sqlite_versions.gauges[SQLITE_GAUGE_KEPT]) != 0;
+    s->clock_wrong = replica_clock_is_wrong(r);
     s->count = members_count(r->context.members);
     for (unsigned i = 0; i < s->count; i++) {
         member_status(r, members_at(r->context.members, i), &s->members[i]);

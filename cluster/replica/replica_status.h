@@ -15,6 +15,7 @@ struct replica_member {
     uint64_t id;
     char address[PEERS_ADDRESS_MAX + 1], api_address[PEERS_ADDRESS_MAX + 1];
     bool voter, leader, reachable; /* reachable: connected, or this node itself */
+    bool dials_here;               /* true if its connection to this node is open */
     enum member_role role;         /* in the newest configuration that this node knows */
     enum member_state wanted;
     uint64_t changed;             /* index of the last change of WANTED or the address; 0: the first list */
@@ -74,6 +75,8 @@ struct replica_status {
     uint64_t version_waits_for;          /* a member that holds back the newest version; 0: none */
     enum which_sqlite sqlite;            /* as replica_sqlite() */
     char sqlite_differs[ERROR_TEXT_MAX]; /* which member has which SQLite; "" if all have the same */
+    bool sqlite_kept;                    /* true if the built-in SQLite cannot take over */
+    bool clock_wrong;                    /* as replica_clock_is_wrong() */
     unsigned voters;                     /* the wanted number of voters */
     bool removed;                        /* true if this node was removed from the cluster */
     /* "leader not found: ..." if this node has a new directory, and waits for the other members or has lost

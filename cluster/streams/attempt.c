@@ -31,8 +31,8 @@ void attempt_init(struct attempt *a, struct context *context, const struct strea
 
 void attempt_close(struct attempt *a)
 {
-    if (a->run.log_line != NULL) {
-        context_log(a->context, "%s", a->run.log_line);
+    if (a->run.unused_keys != NULL) {
+        context_log(a->context, "pragma_without_effect foreign_keys=%s", a->run.unused_keys);
     }
     stream_run_close(&a->run);
     buf_close(&a->command);

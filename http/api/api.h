@@ -9,6 +9,7 @@
 #include "base/metrics.h"
 #include "cluster/replica/replica.h"
 #include "http/access/origin.h"
+#include "http/conditions/condition_watch.h"
 
 struct accounts;
 struct login;
@@ -98,6 +99,7 @@ struct api {
     struct list followed;    /* the tables and stores whose changes clients follow (subscribers.h) */
     struct login *login;     /* checks clients' credentials; NULL if the node runs without accounts */
     struct metric metrics[API_METRICS];
+    struct condition_watch conditions;
     /* overflow.c uses the following fields to keep large answers in files. */
     char dir[REPLICA_DIR_MAX];  /* path of the node's data directory */
     _Atomic uint64_t overflows; /* a counter that gives each temporary file a unique name */

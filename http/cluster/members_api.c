@@ -9,6 +9,8 @@
 #include "http/api/params.h"
 #include "http/api/refusal.h"
 #include "http/api/routes.h"
+#include "http/conditions/cluster_conditions.h"
+#include "stores/json_tree.h"
 
 enum {
     TIMEOUT_MS = 2000, /* default of `timeout`: how long to wait for each member */
@@ -218,6 +220,28 @@ void members_api_leader(void *ctx, struct http_request *r)
     members_api_ask(ctx, r, NULL, is_leader, put_leader);
 }
 
+static void put_conditions(struct json *j, const struct contacts *c)
+{
+    json_t *nodes = json_array();
+
+    for (unsigned i = 0; i < c->count; i++) {
+        const struct buf *report = &c->contact[i].report;
+        json_t *root = report->failed == Q_OK && report->len > 0
+                           ? json_tree_parse(report->data, report->len, 0, NULL)
+                           : NULL;
+
+        json_array_append(nodes, json_object_get(json_object_get(root, "status"), "quorate"));
+        json_decref(root);
+    }
+    json_t *list = cluster_conditions_find(nodes);
+    if (list != NULL) {
+        js_key(j, "conditions");
+        json_tree_write(j, list);
+    }
+    json_decref(list);
+    json_decref(nodes);
+}
+
 /* Writes each member's report, which has the content of that member's /status and /metrics. */
 static bool put_overview(struct json *j, const struct contacts *c, const struct replica_status *status)
 {
@@ -250,6 +274,7 @@ static bool put_overview(struct json *j, const struct contacts *c, const struct 
         js_end_object(j);
     }
     js_end_array(j);
+    put_conditions(j, c);
     return true;
 }
 

@@ -93,6 +93,7 @@ static void put_members(struct json *j, const struct replica_status *status)
         js_put_bool(j, "voter", m->voter);
         js_put_bool(j, "leader", m->leader);
         js_put_bool(j, "reachable", m->reachable);
+        js_put_bool(j, "dials_here", m->dials_here);
         js_put_string(j, "encryption", m->encryption);
         js_put_string(j, "proof", m->proof);
         js_put_string(j, "refusal", m->refusal);
@@ -238,9 +239,9 @@ static void put_history(struct json *j, const struct history_mark *position)
     js_end_object(j);
 }
 
-static void put_quorate(struct json *j, const struct api *api, const struct replica_status *status)
+/* Writes the members of the object "quorate" from which the conditions follow. */
+static void put_facts(struct json *j, const struct api *api, const struct replica_status *status)
 {
-    js_put_object(j, "quorate");
     js_put_string(j, "cluster_name", status->cluster_name);
     js_put_hex(j, "cluster_id", status->cluster_id, sizeof status->cluster_id);
     js_put_unsigned(j, "id", status->id);
@@ -310,6 +311,8 @@ static void put_quorate(struct json *j, const struct api *api, const struct repl
     if (status->sqlite_differs[0] != '\0') {
         js_put_string(j, "sqlite_differs", status->sqlite_differs);
     }
+    js_put_bool(j, "sqlite_kept", status->sqlite_kept);
+    js_put_bool(j, "clock_wrong", status->clock_wrong);
     js_put_unsigned(j, "term_changes", status->term_changes);
     js_put_unsigned(j, "leader_changes", status->leader_changes);
     js_put_unsigned(j, "time_ms", env_wall_ms(api->config.env));
@@ -319,11 +322,46 @@ static void put_quorate(struct json *j, const struct api *api, const struct repl
     if (api->config.put_status != NULL) {
         api->config.put_status(api->config.ctx, j);
     }
+    put_members(j, status);
+}
+
+static json_t *find_conditions(struct api *api, const struct replica_status *status)
+{
+    struct buf facts = {.max = STATUS_MAX};
+    struct json j;
+
+    js_init(&j, &facts, false);
+    js_begin_object(&j);
+    put_facts(&j, api, status);
+    js_end_object(&j);
+    json_t *list = condition_watch_look(&api->conditions, &facts);
+    buf_close(&facts);
+    return list;
+}
+
+json_t *status_api_conditions(struct api *api)
+{
+    struct replica_status status;
+
+    replica_status(api->config.replica, &status);
+    return find_conditions(api, &status);
+}
+
+static void put_quorate(struct json *j, struct api *api, const struct replica_status *status)
+{
+    json_t *conditions = find_conditions(api, status);
+
+    js_put_object(j, "quorate");
+    put_facts(j, api, status);
     put_long_writes(j, api);
     put_slow(j, api);
     put_conflicts(j, api);
-    put_members(j, status);
+    if (conditions != NULL) {
+        js_key(j, "conditions");
+        json_tree_write(j, conditions);
+    }
     js_end_object(j);
+    json_decref(conditions);
 }
 
 /* Writes a time in RFC 3339, as Go does. */
@@ -397,7 +435,7 @@ static void put_store(struct json *j, const struct replica_status *status)
     js_end_object(j);
 }
 
-static void put_status(struct json *j, const struct api *api, const struct replica_status *status)
+static void put_status(struct json *j, struct api *api, const struct replica_status *status)
 {
     js_begin_object(j);
     js_put_object(j, "build");
@@ -558,7 +596,7 @@ static void put_digests(struct json *j, const struct api *api, uint64_t applied)
     js_end_array(j);
 }
 
-void status_api_report(const struct api *api, uint64_t after, struct buf *to)
+void status_api_report(struct api *api, uint64_t after, struct buf *to)
 {
     struct replica_status status;
     uint64_t ignored = 0;
@@ -598,6 +636,7 @@ void status_api_metrics(void *ctx, struct http_request *r)
     struct api *api = ctx;
     struct buf body;
 
+    json_decref(status_api_conditions(api));
     buf_init(&body, METRICS_MAX);
     metrics_render(api->config.metrics, &body);
     http_respond(r, 200, "text/plain; version=0.0.4; charset=utf-8", &body);

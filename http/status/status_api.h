@@ -12,6 +12,10 @@
 /* Writes this node's report for other members, an object with "status" (/status), "metrics" (by name),
  * "events" (those whose id is above AFTER), "curves" (the metrics of the last hour) and "digests" (at a few
  * recent indexes, the same on each node). If AFTER is UINT64_MAX, the last three are omitted. */
-void status_api_report(const struct api *api, uint64_t after, struct buf *to);
+void status_api_report(struct api *api, uint64_t after, struct buf *to);
+
+/* Returns a new list of this node's conditions (conditions.h), or NULL without memory. Call it every few
+ * seconds, so that the node knows since when it has each. */
+json_t *status_api_conditions(struct api *api);
 
 #endif

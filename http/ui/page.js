@@ -167,30 +167,21 @@ function findingsOf(overview) {
             ? `Node ${node.id} and this one refuse each other: ${refusal}. Delete no directory: one can be the last copy of older data.`
             : `Node ${node.id} does not answer (${node.error}${node.last_heard_ms ? `, last heard ${lastHeard(node)}` : ""}). Start it${lost ? "" : ", or replace the machine if its disk is lost"}.`);
     }
+    // Without a leader, no node is ready.
+    const isSaid = (c) => c.name === "no_leader" || (overview.leader === 0 && c.cause === "is not ready");
+    for (const c of (overview.conditions ?? []).filter((c) => !isSaid(c))) {
+        const cause = c.node ? `Node ${c.node} ${c.cause}` : c.cause[0].toUpperCase() + c.cause.slice(1);
+        say(c.severity === "critical" ? "bad" : "warn", `${cause}. What to do: ${c.cure}.${c.since_ms ? ` Since ${shortTime(c.since_ms)}.` : ""}`);
+    }
     for (const node of overview.nodes) {
         const q = node.report?.status.quorate;
         if (!q) continue;
-        if (q.fenced) say("bad", `Node ${node.id} has wrong data and answers no requests: ${q.fence.reason}. It repairs itself from the others.`);
-        if (q.disputed) say("bad", `Node ${node.id} and others have different data, and no majority can say which is right. Start the missing nodes.`);
-        if (q.disk.trouble) say(q.disk.hangs ? "bad" : "warn", `The disk of node ${node.id} ${q.disk.hangs ? "hangs" : "is slow"}: ${q.disk.trouble}.`);
-        if (q.disk.full) say("bad", `The disk of node ${node.id} is full: ${bytes(q.disk.free_bytes)} free, ${bytes(q.disk.needed_bytes)} needed. Writes are refused while it leads.`);
-        if (q.files_missing) say("bad", `Files of node ${node.id} were deleted, moved or replaced: it loses its data when it stops. Move the originals back, or replace the node.`);
-        if (q.recovery) say("warn", `The log of node ${node.id} is damaged: it repairs ${entries(q.recovery.lost)}.`);
         if (q.transaction?.waiting > 0 && q.transaction.open_ms >= 1000 && !q.long_writes?.some((w) => w.stage === "transaction")) say("warn", `A transaction has been open for ${duration(q.transaction.open_ms)}. SQL writes that wait for it: ${q.transaction.waiting}. Keep transactions short.`);
         if (q.applied < appliedBefore) say("warn", `Node ${node.id} is late: it has not applied ${entries(appliedBefore - q.applied)} that another node had at the last refresh.`);
-        if (q.waits) say("warn", `Node ${node.id}: ${q.waits}`);
-        if (q.backup?.error) say("warn", `Backup on node ${node.id}: ${q.backup.error}`);
-        if (q.backup?.log?.error) say("warn", `Node ${node.id} cannot archive the log: ${q.backup.log.error}`);
     }
     for (const w of longWritesOf(overview).filter((w) => w.stage === "transaction" || w.stage === "applying")) {
         say("warn", `Other writes wait for a long write that began ${duration(w.age_ms)} ago. ${w.stage === "applying" ? "It is in the log, and cannot be ended." : `To end it: quorate write end ${w.id}`}`);
     }
-    const [test] = overview.nodes.flatMap((n) => n.report?.status.quorate.restore_test ?? []).sort((a, b) => b.last_ms - a.last_ms);
-    if (test?.error) say("bad", `The restore test failed on node ${test.last_node}: ${test.error}`);
-    const versions = new Set(overview.nodes.map((n) => n.report && `${n.report.status.quorate.version}, SQLite ${n.report.status.quorate.sqlite}`).filter(Boolean));
-    if (versions.size > 1) say("warn", `The nodes run different versions: ${[...versions].join("; ")}. Upgrade the others.`);
-    const accounts = new Set(overview.nodes.map((n) => n.report?.status.quorate.accounts).filter(Boolean));
-    if (accounts.size > 1) say("warn", "The nodes have different accounts. Copy the file of the option auth to all; quorate status names the node.");
     return found;
 }
 
@@ -287,7 +278,7 @@ function showBackups(overview) {
     for (const node of overview.nodes) {
         const backup = node.report?.status.quorate.backup;
         if (backup) {
-            rows.push([`Node ${node.id}`, backup.dir, backup.last_success_ms ? timeOf(backup.last_success_ms) : "none yet",
+            rows.push([`Node ${node.id}`, backup.folder || backup.dir, backup.last_success_ms ? timeOf(backup.last_success_ms) : "none yet",
                 archiveOf(node.report.status.quorate), restoreTestOf(node.report.status.quorate), duration(backup.every_ms),
                 backup.running ? "running" : backup.error || "idle"]);
         }

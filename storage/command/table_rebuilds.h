@@ -10,8 +10,4 @@
 #define TABLE_REBUILDS_SQL                                                                                   \
     "SELECT ifnull((SELECT value FROM main.quorate_state WHERE key = 'table_rebuilds'), 'off')"
 
-/* The log line for a PRAGMA foreign_keys that has succeeded, although no statement follows it. */
-#define TABLE_REBUILDS_LOG_LINE(on)                                                                          \
-    ((on) ? "pragma_without_effect foreign_keys=on" : "pragma_without_effect foreign_keys=off")
-
 #endif

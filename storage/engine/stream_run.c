@@ -434,7 +434,7 @@ static void change_setting(struct stream_run *run, const struct step_setting *se
             refuse_without_effect(run, setting);
             return;
         }
-        run->log_line = TABLE_REBUILDS_LOG_LINE(setting->on);
+        run->unused_keys = setting->on ? "on" : "off";
     }
     if (setting->flag == STREAM_FOREIGN_KEYS_ON) {
         change_foreign_keys(run, setting->on);

@@ -28,7 +28,8 @@ struct stream_run {
     uint32_t number;                /* of the next step */
     struct buf ends, outcomes;      /* of the earlier steps: enum outcome_end; outcome.h */
     bool next_commits;              /* see stream_run_note_commit() */
-    const char *log_line;           /* for the caller to log; static, or NULL */
+    const char
+        *unused_keys; /* "on" or "off" of a PRAGMA foreign_keys without effect, to be logged; or NULL */
 };
 
 /* STEPS have passed steps_check(); they and RIGHTS are kept. MAX: bytes of the outcomes. */

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/log_line.h"
 #include "storage/command/instruction_limit.h"
 #include "storage/command/table_rebuilds.h"
 #include "storage/execute/statistics.h"
@@ -29,9 +30,7 @@ static int leave_foreign_keys(struct run *run, bool on, bool followed, struct er
 
     TRY(is_lone ? run_pragma_read_table_rebuilds(run, &succeeds, e) : 0);
     if (succeeds) {
-        if (config->say != NULL) {
-            config->say(config->say_ctx, TABLE_REBUILDS_LOG_LINE(on));
-        }
+        log_line(config->say, config->say_ctx, "pragma_without_effect foreign_keys=%s", on ? "on" : "off");
         return 0;
     }
     return run_fail(

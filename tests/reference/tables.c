@@ -16,6 +16,7 @@
 #include "env/tls_certificate.h"
 #include "http/access/accounts.h"
 #include "http/api/routes.h"
+#include "http/conditions/conditions.h"
 #include "node/log_events.h"
 #include "node/options/options.h"
 #include "node/quorate.h"
@@ -167,6 +168,21 @@ static json_t *events(void)
     return all;
 }
 
+static json_t *conditions(void)
+{
+    json_t *all = json_array();
+
+    for (enum condition i = 0; i < CONDITIONS; i++) {
+        const struct condition_row *row = &condition_table[i];
+        json_array_append_new(
+            all,
+            MUST(json_pack("{s:s, s:s, s:s, s:s?, s:s, s:s, s:s, s:b}", "name", row->name, "severity",
+                           row->severity, "check", row->check, "alert", row->alert, "meaning", row->meaning,
+                           "why", row->why, "cure", row->cure, "of_node", i < CONDITIONS_OF_NODE)));
+    }
+    return all;
+}
+
 /* ---- metrics: what a node answers ---- */
 
 static int remove_one(const char *path, const struct stat *st, int kind, struct FTW *at)
@@ -303,11 +319,11 @@ int main(void)
 {
     unsigned common_count;
     const struct args_option *common = args_common_options(&common_count);
-    json_t *all =
-        MUST(json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "options", daemon_options(),
-                       "commands", commands(), "common", command_options(common, common_count), "routes",
-                       routes(), "permissions", permissions(), "parameters", parameters(), "statuses",
-                       statuses(), "codes", error_codes(), "events", events(), "metrics", MUST(metrics())));
+    json_t *all = MUST(
+        json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "options", daemon_options(),
+                  "commands", commands(), "common", command_options(common, common_count), "routes", routes(),
+                  "permissions", permissions(), "parameters", parameters(), "statuses", statuses(), "codes",
+                  error_codes(), "events", events(), "conditions", conditions(), "metrics", MUST(metrics())));
     int rv = json_dumpf(all, stdout, JSON_INDENT(1));
 
     json_decref(all);

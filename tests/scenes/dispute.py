@@ -1,7 +1,10 @@
 """Two of three nodes run, and have different content."""
 import json
+from pathlib import Path
 
 from kit import scene
+
+SESSIONS = Path(__file__).resolve().parents[1] / "sessions"
 
 
 def change_one(nodes, option=""):
@@ -60,11 +63,13 @@ def an_operator_sees_it_and_may_decide(nodes):
 
     status = nodes.shell("quorate status", at=[leader])
     assert "leader (disputed)" in status and "quorate verify --discard" in status
+    nodes.shell(f"{SESSIONS}/condition has content_disputed http://{leader.http} http://{changed.http}")
     decided = nodes.shell(f"quorate verify --discard {changed.number} --json", at=[leader])
     assert json.loads(decided) == {"node": changed.number, "content": "discard"}
 
     changed.wait_said(" rebuilt ")
     leader.wait_said("dispute_ended")
+    nodes.shell(f"{SESSIONS}/condition lacks content_disputed http://{leader.http} http://{changed.http}")
     nodes.start()
     nodes.settle()
     assert row(changed, "none") == [["right!"]]

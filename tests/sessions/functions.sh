@@ -53,6 +53,9 @@ patiently() {
     cat "$HOME/../patiently.out" && cat "$HOME/../patiently.err" >&2 && return $status
 }
 
+# off_by SECONDS COMMAND...: runs the command with a wrong clock.
+off_by() { WRONG_CLOCK_S=$1 LD_PRELOAD=$PROGRAMS/wrong_clock.so ASAN_OPTIONS=$ASAN_OPTIONS:verify_asan_link_order=0 "${@:2}"; }
+
 # needs PROGRAM: skips the session on a machine without this program.
 needs() { command -v "$1" >/dev/null || { echo "needs $1"; return 77; }; }
 
@@ -123,7 +126,7 @@ make_ca() {
 }
 
 # make_certificate CA NAME SUBJECT [YEAR]: replaces NAME.pem and NAME.key by a certificate of CA for SUBJECT, such as IP:127.0.0.1. It is valid from 2020
-# until YEAR begins.
+# until YEAR begins. $STARTS is another beginning, as YYYYMMDDhhmmssZ.
 make_certificate() {
     local work
     work=$(mktemp -dp "$HOME" .certificate.XXXXXX) && : >"$work/index" && openssl rand -hex 8 >"$work/serial" || return
@@ -131,7 +134,7 @@ make_certificate() {
         '[names]' 'commonName = supplied' '[extensions]' "subjectAltName = $3" 'authorityKeyIdentifier = keyid' >"$work/config"
     openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "/CN=a test" -keyout "$work/key" -out "$work/request" &&
         openssl ca -batch -notext -config "$work/config" -name ca -md sha256 -cert "$1.pem" -keyfile "$1.key" -outdir "$work" \
-            -startdate 20200101000000Z -enddate "${4:-2099}0101000000Z" -in "$work/request" -out "$work/pem" &&
+            -startdate "${STARTS:-20200101000000Z}" -enddate "${4:-2099}0101000000Z" -in "$work/request" -out "$work/pem" &&
         chmod 600 "$work/key" && mv "$work/key" "$2.key" && mv "$work/pem" "$2.pem"
 }
 

@@ -127,3 +127,7 @@ check_traffic() {
     settled || return
     for n in "${!node_pids[@]}"; do "$SOURCE/tests/sessions/traffic" check "$(url "$n")" || return; done
 }
+
+# has_condition NAME, lacks_condition NAME: wait until all places show this condition of nodes 1 to 3, or none does (see condition).
+has_condition() { "$SOURCE/tests/sessions/condition" has "$1" "$(url 1)" "$(url 2)" "$(url 3)"; }
+lacks_condition() { "$SOURCE/tests/sessions/condition" lacks "$1" "$(url 1)" "$(url 2)" "$(url 3)"; }

@@ -151,8 +151,6 @@ class ThePast(Cluster):
             page.value(f"ask = async () => {json.dumps(json.dumps(overview))}")
             page.wait("document.getElementById('backups').innerText.includes('42 s ago')")
             self.assertIn("51 s ago; now: chunks 7 %", page.value("document.getElementById('backups').innerText"))
-            self.assertIn("no space", page.value("document.getElementById('findings').innerText"))
-            self.assertIn("restore test failed on node 2: a hole", page.value("document.getElementById('findings').innerText"))
 
 
 class GivenReports(Cluster):
@@ -241,10 +239,13 @@ class GivenReports(Cluster):
         self.assertEqual(self.facts(3)["Last heard"], "unknown")
         self.assertIn("Node 3 does not answer (not connected).", self.texts("#findings")[0])
 
-    def test_one_damaged_entry_is_singular(self):
-        self.own[2]["recovery"] = {"lost": 1}
+    def test_each_condition_is_shown_with_its_cure_and_its_time(self):
+        self.overview["conditions"] = [
+            {"name": "prune_fails", "severity": "warning", "node": 2, "cause": "cannot remove old backups: denied", "cure": "allow it", "since_ms": 86400000},
+            {"name": "no_recent_backup", "severity": "critical", "node": 0, "cause": "no backup has been made yet", "cure": "wait"}]
         self.show()
-        self.assertIn("1 entry", self.texts("#findings")[0])
+        self.assertEqual(self.texts("#findings .warn"), ["Node 2 cannot remove old backups: denied. What to do: allow it. Since 1970-01-02 00:00:00 UTC."])
+        self.assertEqual(self.texts("#findings .bad"), ["No backup has been made yet. What to do: wait."])
 
     def test_digests_are_compared_at_one_index(self):
         for number in range(70):

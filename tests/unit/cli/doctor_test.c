@@ -47,7 +47,7 @@ static void close_scene(struct scene *s)
 static void expect_one(struct scene *s, enum doctor_check check, uint64_t node, const char *what)
 {
     s->d.found = 0;
-    doctor_look(&s->d, NOW_MS);
+    doctor_look(&s->d);
     assert_int_equal(s->d.found, 1);
     assert_int_equal(s->d.finding[0].check, check);
     assert_int_equal(s->d.finding[0].node, node);
@@ -57,7 +57,7 @@ static void expect_one(struct scene *s, enum doctor_check check, uint64_t node, 
 static void expect_none(struct scene *s)
 {
     s->d.found = 0;
-    doctor_look(&s->d, NOW_MS);
+    doctor_look(&s->d);
     assert_int_equal(s->d.found, 0);
 }
 
@@ -83,7 +83,7 @@ SCENE_TEST(what_one_node_says_is_found_and_names_it)
          "{\"members\":[{\"id\":3,\"address\":\"db3:7001\",\"reachable\":false}]}", DOCTOR_PEERS,
          "no connection to node 3 at db3:7001"},
         {"another version of SQLite", 2, "{\"sqlite\":\"3.46.0\"}", DOCTOR_SQLITE,
-         "runs 3.46.0, and node 1 runs 3.40.1"},
+         "runs SQLite 3.46.0, and node 1 runs 3.40.1"},
         {"the first release, which names no version", 2, "{\"version\":null}", DOCTOR_VERSION,
          "runs 0.1, and node 1 runs 1.0"},
         {"files that were deleted", 0, "{\"files_missing\":true}", DOCTOR_FILES, "deleted"},
@@ -197,7 +197,7 @@ SCENE_TEST(an_address_that_belongs_to_no_member_is_to_be_removed)
 
     json_decref(s->d.nodes[1].status); /* the address may be that of this one */
     s->d.nodes[1].status = NULL;
-    doctor_look(&s->d, NOW_MS);
+    doctor_look(&s->d);
     assert_says(s->d.finding[s->d.found - 1].fix, "systemctl start");
     json_decref(status);
 }
@@ -252,7 +252,7 @@ SCENE_TEST(a_node_that_others_refuse_is_not_to_be_started_or_recovered)
 
     json_object_set_new(s->own[0], "leader", json_integer(0));
     json_object_set_new(s->own[1], "leader", json_integer(0));
-    doctor_look(&s->d, NOW_MS);
+    doctor_look(&s->d);
     const struct doctor_finding *last = &s->d.finding[s->d.found - 1];
     assert_int_equal(last->check, DOCTOR_LEADER);
     assert_null(strstr(last->fix, "recover"));
@@ -280,8 +280,7 @@ SCENE_TEST(a_url_that_clients_are_told_and_that_leads_nowhere_is_found)
 
 SCENE_TEST(few_free_file_descriptors_are_found)
 {
-    s->d.nodes[0].files_limit = 1000;
-    s->d.nodes[0].files_open = 900;
+    json_object_set_new(s->own[0], "descriptors", json_pack("{s:i,s:i}", "open", 900, "limit", 1000));
 
     expect_one(s, DOCTOR_OPEN_FILES, 1, "900 of 1000");
 }
@@ -385,7 +384,7 @@ SCENE_TEST(plain_files_beside_encrypted_ones_are_found)
     json_object_del(s->own[0], "disk_encryption");
     expect_one(s, DOCTOR_ENCRYPTION, 1, "plain files");
     add_fields(s, 0, "disk_encryption", "{\"state\":\"partly\",\"stale_files\":4}");
-    expect_one(s, DOCTOR_ENCRYPTION, 1, "4 files");
+    expect_one(s, DOCTOR_ENCRYPTION, 1, "still encrypted (4)");
     add_fields(s, 0, "disk_encryption", "{\"rotating\":true}");
     expect_none(s);
 }
@@ -399,9 +398,11 @@ SCENE_TEST(a_data_key_older_than_a_year_is_found)
     s->d.ignored[DOCTOR_BACKUP] = true;
     s->d.count = 1;
 
-    doctor_look(&s->d, UINT64_C(365) * DAY_MS);
+    json_object_set_new(s->own[0], "time_ms", json_integer(INT64_C(365) * DAY_MS));
+    doctor_look(&s->d);
     assert_int_equal(s->d.found, 0);
-    doctor_look(&s->d, UINT64_C(366) * DAY_MS);
+    json_object_set_new(s->own[0], "time_ms", json_integer(INT64_C(366) * DAY_MS));
+    doctor_look(&s->d);
     assert_int_equal(s->d.found, 1);
     assert_int_equal(s->d.finding[0].check, DOCTOR_KEY_AGE);
 }

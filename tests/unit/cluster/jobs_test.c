@@ -71,6 +71,15 @@ CLUSTER_TEST(what_one_call_leaves_does_not_wait_for_the_next_interval, set_up)
     expect("SELECT count(*) FROM queue_dedup", "rows 0");
 }
 
+/* With its pauses, this sweep would take several intervals. */
+CLUSTER_TEST(a_sweep_that_falls_behind_runs_without_pauses, set_up)
+{
+    add_values(200 * JOB_BATCH, 0);
+    cluster_run_ms(2 * interval_ms);
+
+    expect("SELECT count(*) FROM queue_dedup", "rows 0");
+}
+
 CLUSTER_TEST(a_new_leader_carries_on, set_up)
 {
     add_values(1, 2 * interval_ms);

@@ -154,14 +154,16 @@ RIG_TEST(the_status_names_a_file_that_is_bad_until_it_is_good)
     expect_status(r, "{\"files_refused\":{}}");
 }
 
-RIG_TEST(a_bad_file_changes_nothing_and_is_told_once)
+RIG_TEST(a_bad_file_changes_nothing_is_told_once_and_is_read_again)
 {
     scratch_text(&r->scratch, "a", "bad");
     look(r);
     assert_says(r->said, "files_refused files=texts error=\"line 1: this is bad\"");
+    r->said[0] = '\0';
     look(r);
 
-    assert_int_equal(r->reads, 1);
+    assert_int_equal(r->reads, 2);
+    assert_string_equal(r->said, "");
     assert_int_equal(r->takes, 0);
     scratch_text(&r->scratch, "a", "good");
     look(r);
