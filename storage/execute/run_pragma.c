@@ -30,7 +30,10 @@ static int leave_foreign_keys(struct run *run, bool on, bool followed, struct er
 
     TRY(is_lone ? run_pragma_read_table_rebuilds(run, &succeeds, e) : 0);
     if (succeeds) {
-        log_line(config->say, config->say_ctx, "pragma_without_effect foreign_keys=%s", on ? "on" : "off");
+        if (config->say != NULL) {
+            log_line(config->say, config->say_ctx, "pragma_without_effect foreign_keys=%s",
+                     on ? "on" : "off");
+        }
         return 0;
     }
     return run_fail(

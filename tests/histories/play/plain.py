@@ -11,6 +11,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
+from .foreign_keys import last_handle, turned_off
+
 ENDS = ("COMMIT", "ROLLBACK", "SAVEPOINT", "RELEASE")
 QUEUE_PUT = re.compile(r"CALL queue\.put\('mail', '(.*)'\)")
 DROP = re.compile(r"DROP TABLE (?:IF EXISTS )?(\w+)")
@@ -48,6 +50,9 @@ def changes_rows(sql: str) -> bool:
 
 
 class Connection(sqlite3.Connection):
+    handle: int
+    rebuilds_tables = False
+
     def run(self, sql: str, values: tuple[Any, ...] = ()) -> Result:
         try:
             rows = [list(row) for row in self.execute(sql, values)]
@@ -76,13 +81,16 @@ class Connection(sqlite3.Connection):
                     or (2 * len(shared) > len(columns) and begins_alike))
 
     def cascades_in_rebuild(self, table: str) -> bool:
-        """True if the newest table looks like a copy of TABLE, and other rows depend on TABLE. Its DROP then fails (docs/use/sql.md#foreign-keys)."""
+        """True if the newest table looks like a copy of TABLE, and other rows depend on TABLE. Its DROP then fails (docs/use/sql.md#table-rebuilds)."""
         children = self.execute(CHILDREN, (table,)).fetchall() if self.value("PRAGMA foreign_keys") else []
         cascades = any(self.value(f"SELECT count({column}) FROM {child}") for child, column, action in children if action in ("CASCADE", "SET NULL"))
         return cascades and self.looks_like_copy(self.value(NEWEST), table)
 
     def run_as_client(self, sql: str) -> Result:
         """As run(). FTS5 may write during any later statement, and so change SQLite's counters. Here it writes at once, and they are set back."""
+        if DROP.fullmatch(sql) and self.rebuilds_tables and self.value("PRAGMA foreign_keys"):
+            with turned_off(self.handle):
+                return self.run_as_client(sql)
         if (drop := DROP.fullmatch(sql)) and self.cascades_in_rebuild(drop[1]):
             return Result("SQLITE_CONSTRAINT_FOREIGNKEY")
         before, result, after = self.counters(), self.run(sql), self.counters()
@@ -109,6 +117,7 @@ class Connection(sqlite3.Connection):
 
 def connect(path: Path, foreign_keys: bool = False) -> Connection:
     connection = Connection(path, isolation_level=None, timeout=0, cached_statements=0)
+    connection.handle = last_handle()
     connection.execute(f"PRAGMA foreign_keys = {foreign_keys}")
     connection.execute("PRAGMA synchronous = OFF")
     connection.execute("PRAGMA temp_store = MEMORY")
@@ -120,11 +129,14 @@ def connect(path: Path, foreign_keys: bool = False) -> Connection:
 class Plain:
     def __init__(self, path: Path, foreign_keys: bool) -> None:
         self.path, self.foreign_keys, self.stores = path, foreign_keys, Stores()
+        self.rebuilds_tables = False
         self.keeper = connect(path)  # While a connection is open, SQLite keeps the WAL.
         self.keeper.execute("PRAGMA journal_mode = WAL")
 
     def connect(self) -> Connection:
-        return connect(self.path, self.foreign_keys)
+        connection = connect(self.path, self.foreign_keys)
+        connection.rebuilds_tables = self.rebuilds_tables
+        return connection
 
     def renew(self, old: Connection) -> Connection:
         """With the same counters. In a connection that others have written past, FTS5 can fail for its old settings."""
@@ -142,7 +154,7 @@ class Plain:
         """What is committed."""
         other = Plain(path, self.foreign_keys)
         self.keeper.backup(other.keeper)
-        other.stores = copy.deepcopy(self.stores)
+        other.stores, other.rebuilds_tables = copy.deepcopy(self.stores), self.rebuilds_tables
         return other
 
     def can_follow_all(self, connection: Connection) -> bool:

@@ -16,6 +16,7 @@ from .world import VERBS, Sent, Stream, Transaction, World, verb
 
 SAME = "a statement gives what plain SQLite gives"
 ABORT, BUSY = "SQLITE_ABORT", "SQLITE_BUSY"
+REBUILD_RULES = 5
 PADDING = 70_000
 COUNT = {"queue": "SELECT count(*) FROM queue_messages", "keys": "SELECT count(*) FROM quorate_kv"}
 
@@ -140,17 +141,29 @@ def send(world: World, step: Step) -> None:
     judge(world, stream, exchange(world, step, stream, step.lines, pipeline(stream.baton, executes(lines))))
 
 
-@verb
-def default_keys(world: World, step: Step) -> None:
-    """Turns foreign keys on or off for all clients."""
+def change_setting(world: World, step: Step, pragma: str) -> bool:
+    """Returns False if the cluster does not have the setting yet."""
     if world.cluster.old:
-        return
+        return False
     end_turn(world)
     for name in list(world.concurrent):
         VERBS["beside"](world, Step(f"beside {name}", ("COMMIT",)))
-    (came,) = db_results(world.write(step, "POST", "/db/execute", [f"PRAGMA cluster_foreign_keys = {step.words[0]}"]))
-    require(not came.error, "the default of foreign keys can be changed", came)
-    world.plain.foreign_keys = step.words[0] == "on"
+    (came,) = db_results(world.write(step, "POST", "/db/execute", [f"PRAGMA {pragma} = {step.words[0]}"]))
+    require(not came.error, "a setting of the cluster can be changed", came)
+    return True
+
+
+@verb
+def default_keys(world: World, step: Step) -> None:
+    """Turns foreign keys on or off for all clients."""
+    if change_setting(world, step, "cluster_foreign_keys"):
+        world.plain.foreign_keys = step.words[0] == "on"
+
+
+@verb
+def table_rebuilds(world: World, step: Step) -> None:
+    if world.nodes.leader().status()["rules"] >= REBUILD_RULES and change_setting(world, step, "cluster_table_rebuilds"):
+        world.plain.rebuilds_tables = step.words[0] == "on"
 
 
 def judge_refused_repetition(world: World, stream: Stream, lines: tuple[str, ...], answer: Answer) -> None:

@@ -1,0 +1,37 @@
+"""Turns the foreign keys of a connection of plain SQLite off, also inside a transaction, where the PRAGMA has no effect."""
+
+from __future__ import annotations
+
+import _sqlite3
+import contextlib
+import ctypes
+import threading
+from collections.abc import Iterator
+
+ENABLE_FKEY = 1002
+LIBRARY = ctypes.CDLL(_sqlite3.__file__)
+OPENED = threading.local()
+
+
+@ctypes.CFUNCTYPE(ctypes.c_int, ctypes.c_void_p, ctypes.c_void_p, ctypes.c_void_p)
+def note_handle(handle: int, _message: int, _routines: int) -> int:
+    """The module sqlite3 hides the handle of a connection, but SQLite shows it to each extension."""
+    OPENED.handle = handle
+    return 0
+
+
+LIBRARY.sqlite3_auto_extension(note_handle)
+
+
+def last_handle() -> int:
+    """That of the connection which this thread has opened last."""
+    return int(OPENED.handle)
+
+
+@contextlib.contextmanager
+def turned_off(handle: int) -> Iterator[None]:
+    LIBRARY.sqlite3_db_config(ctypes.c_void_p(handle), ENABLE_FKEY, 0, None)
+    try:
+        yield
+    finally:
+        LIBRARY.sqlite3_db_config(ctypes.c_void_p(handle), ENABLE_FKEY, 1, None)
