@@ -71,11 +71,13 @@ CLUSTER_TEST(what_one_call_leaves_does_not_wait_for_the_next_interval, set_up)
     expect("SELECT count(*) FROM queue_dedup", "rows 0");
 }
 
-/* With its pauses, this sweep would take several intervals. */
+/* With pauses, the leader makes at most one call in a tick of 50 ms. */
 CLUSTER_TEST(a_sweep_that_falls_behind_runs_without_pauses, set_up)
 {
-    add_values(200 * JOB_BATCH, 0);
-    cluster_run_ms(2 * interval_ms);
+    add_values(80 * JOB_BATCH, 0);
+    uint64_t index = client.a.index;
+    CLUSTER_UNTIL(status_of(cluster_leader()).log_last > index);
+    cluster_run_ms(JOBS_BEHIND_MS + 1500);
 
     expect("SELECT count(*) FROM queue_dedup", "rows 0");
 }
