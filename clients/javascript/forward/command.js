@@ -1,0 +1,109 @@
+#!/usr/bin/env node
+// The command quorate-forward: reads its options, starts the forwarder, and stops it at a signal.
+import { X509Certificate } from "node:crypto";
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { parseArgs } from "node:util";
+import { clusterFetch } from "../index.js";
+import { createForwarder } from "./server.js";
+import { createTransport } from "./transport.js";
+
+const USAGE = `usage: quorate-forward [OPTIONS] [URL,URL,...]
+
+Give a client of libSQL one local URL for all nodes of a Quorate cluster.
+
+Sends each request to one node after the other until one answers; the cluster does a write once.
+The URLs of the nodes are the arguments, or else QUORATE_ENDPOINT. Each client sends its own token.
+
+Options:
+  --listen HOST:PORT  address for clients, with plain HTTP; port 0 takes a free one [127.0.0.1:4000]
+  --ca-cert FILE      CA of the nodes' certificates [QUORATE_CA_CERT, or else the CAs of Node.js]
+  --timeout TIME      limit for a request with all its repetitions, such as 500ms, 30s or 2m. Without
+                      it, a request takes as long as a node runs it, and 30 s limit its other waits
+  --help              show this text
+  --version           show the version
+
+After SIGTERM or SIGINT, running requests have 5 s to end.`;
+
+const OPTIONS = {
+  listen: { type: "string", default: "127.0.0.1:4000" },
+  "ca-cert": { type: "string" },
+  timeout: { type: "string" },
+  help: { type: "boolean", short: "h" },
+  version: { type: "boolean" },
+};
+const UNITS_MS = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 };
+const TIMEOUT_MAX_MS = 24 * UNITS_MS.h;
+const STOP_MS = 5000;
+
+function parseAddress(text) {
+  const [, bracketed, name, port] = /^(?:\[(.+)\]|([^:/]+)):(\d+)$/.exec(text) ?? [];
+  if (port === undefined || port > 65535) throw new Error(`invalid --listen "${text}": give HOST:PORT, such as 127.0.0.1:4000`);
+  return { host: bracketed ?? name, port: Number(port) };
+}
+
+function parseTimeout(text) {
+  const [, number, unit] = /^(\d+(?:\.\d+)?)(ms|s|m|h)$/.exec(text) ?? [];
+  const ms = Math.ceil(number * UNITS_MS[unit]);
+  if (!(ms > 0 && ms <= TIMEOUT_MAX_MS)) throw new Error(`invalid --timeout "${text}": give a time from 1ms to 24h, such as 30s`);
+  return ms;
+}
+
+function readCertificates(file) {
+  try {
+    const text = readFileSync(file, "utf8");
+    new X509Certificate(text); // TLS would ignore a file without a certificate
+    return text;
+  } catch (error) {
+    throw new Error(`cannot read the CA "${file}": ${error.syscall ? error.message : "it has no certificate in PEM form"}`, { cause: error });
+  }
+}
+
+function parseNodes(words) {
+  const nodes = words.flatMap((word) => word.split(",")).filter((url) => url.trim() !== "");
+  if (nodes.length === 0) throw new Error("no nodes: give their URLs, or set QUORATE_ENDPOINT");
+  // The message leaves the URL out, because it may have a secret.
+  if (nodes.some((url) => /[@?#]/.test(url))) throw new Error("invalid node: its URL must have no login and no parameters; each client sends its own token");
+  return nodes;
+}
+
+// Returns the address and the fetch for the nodes, or the text that the user has asked for.
+function configure() {
+  const { values, positionals } = parseArgs({ options: OPTIONS, allowPositionals: true });
+  if (values.help) return { text: USAGE };
+  if (values.version) return { text: `quorate-forward ${JSON.parse(readFileSync(new URL("../package.json", import.meta.url))).version}` };
+  const nodes = parseNodes(positionals.length > 0 ? positionals : [process.env.QUORATE_ENDPOINT ?? ""]);
+  const caFile = values["ca-cert"] ?? (process.env.QUORATE_CA_CERT || undefined);
+  const transport = createTransport(caFile === undefined ? undefined : readCertificates(caFile));
+  const timeout = values.timeout === undefined ? undefined : parseTimeout(values.timeout);
+  return { address: parseAddress(values.listen), send: clusterFetch(nodes, { timeout, fetch: transport }) };
+}
+
+function fail(status, message) {
+  console.error(`quorate-forward: error: ${message}`);
+  process.exit(status);
+}
+
+async function serve({ address, send }) {
+  for (const stream of [process.stdout, process.stderr]) stream.on("error", () => {}); // a closed log must not end the requests
+  const log = (error) => console.error(`request_failed code=${error.code} message=${JSON.stringify(error.message)}`);
+  const { server, stop } = createForwarder(send, { log });
+  await once(server.listen(address), "listening").catch((error) => fail(1, `cannot listen: ${error.message}; choose another address with --listen`));
+  for (const signal of ["SIGTERM", "SIGINT"]) {
+    process.on(signal, () => {
+      stop(STOP_MS).then(() => process.exit(0));
+      console.log(`stopping signal=${signal}`);
+    });
+  }
+  const { address: host, family, port } = server.address();
+  console.log(`listening url=http://${family === "IPv6" ? `[${host}]` : host}:${port}`);
+}
+
+let configuration;
+try {
+  configuration = configure();
+} catch (error) {
+  fail(2, error.code === "ERR_PARSE_ARGS_UNKNOWN_OPTION" ? `${error.message.split(". ")[0].replace(/^U/, "u")}: see --help` : error.message);
+}
+if (configuration.text) console.log(configuration.text);
+else await serve(configuration);
