@@ -1,0 +1,213 @@
+// The command quorate-forward, in front of stand-ins for nodes and of a cluster with HTTPS and a token.
+import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { createServer, request } from "node:http";
+import { connect } from "node:net";
+import test from "node:test";
+import { gzipSync } from "node:zlib";
+import { startCluster } from "./kit/cluster.mjs";
+import { block } from "./kit/pages.mjs";
+import { eventually, holdPort, listen, run, succeed } from "./kit/processes.mjs";
+import { FORWARD, startForwarder } from "./kit/proxies.mjs";
+import { createForwarder } from "./node_modules/quorate-fetch/forward/server.js";
+
+const dead = `http://127.0.0.1:${await holdPort()}`;
+
+// A stand-in for a node. `got` has its requests; `answer` gets the response and the body of each.
+async function standIn(t, answer) {
+  const got = [];
+  const server = createServer(async (incoming, response) => {
+    if (incoming.url === "/healthz") return response.end("running\n");
+    const body = Buffer.concat(await incoming.toArray().catch(() => []));
+    got.push({ url: incoming.url, headers: incoming.headers, body, response });
+    answer?.(response, body);
+  });
+  t.after(() => server.close().closeAllConnections());
+  return { url: await listen(server), got, first: () => eventually("a request", () => got[0]) };
+}
+
+async function forwarder(t, words, env) {
+  const started = await startForwarder(words, env);
+  t.after(() => started.stop("SIGKILL"));
+  return started;
+}
+
+// Unlike fetch, this sends any header, adds none, and leaves the answer as it is.
+async function post(url, { path = "/v2/pipeline", body = "{}", ...options } = {}) {
+  const [answer] = await once(request(url + path, { method: "POST", agent: false, ...options }).end(body), "response");
+  const bytes = Buffer.concat(await answer.toArray());
+  return { status: answer.statusCode, headers: answer.headers, bytes, json: () => JSON.parse(bytes) };
+}
+
+test("it explains its options, and refuses wrong ones", async (t) => {
+  assert.match(await succeed(FORWARD, ["--help"]), /--listen .*\[127\.0\.0\.1:4000\]/);
+  assert.match(await succeed(FORWARD, ["--version"]), /^quorate-forward \d+\.\d+/);
+  const anyPort = ["--listen", "127.0.0.1:0"];
+  await Promise.all([
+    [anyPort, 2, "QUORATE_ENDPOINT"],
+    [[...anyPort, "127.0.0.1"], 2, 'invalid node "127.0.0.1"'],
+    [[...anyPort, `${dead}?authToken=secret`], 2, "its own token"],
+    [[...anyPort, dead.replace("//", "//app:secret@")], 2, "its own token"],
+    [[...anyPort, dead, "--port", "1"], 2, "unknown option '--port'"],
+    [[...anyPort, dead, "--timeout", "30"], 2, "such as 30s"],
+    [[...anyPort, dead, "--ca-cert", "missing.pem"], 2, "no such file"],
+    [[...anyPort, dead, "--ca-cert", "package.json"], 2, "no certificate"],
+    [[dead, "--listen", "4000"], 2, "HOST:PORT"],
+    [[dead, "--listen", new URL((await standIn(t)).url).host], 1, "already in use"],
+  ].map(async ([words, status, text]) => {
+    const ended = await run(FORWARD, words);
+    assert.deepEqual([ended.status, ended.output.includes(text), /secret|\n./.test(ended.output)], [status, true, false], ended.output);
+  }));
+});
+
+test("each attempt of a request has the same key, and the next request has another", async (t) => {
+  const nodes = [await standIn(t, (response) => response.destroy()), await standIn(t, (response) => response.writeHead(503).end()),
+    await standIn(t, (response) => response.end("done"))];
+  const { url } = await forwarder(t, [], { QUORATE_ENDPOINT: [dead, ...nodes.map((node) => node.url)].join() });
+  assert.equal(String((await post(url)).bytes), "done");
+  await post(url);
+  await post(url, { headers: { "idempotency-key": "own" } });
+  const keys = nodes.map((node) => node.got.map((got) => got.headers["idempotency-key"]));
+  assert.match(keys[0][0], /^[\da-f-]{36}$/);
+  assert.deepEqual([keys[1][0], keys[2][0], new Set(keys.flat()).size, keys[2].at(-1)], [keys[0][0], keys[0][0], 3, "own"]);
+});
+
+test("large, binary and compressed bodies pass unchanged, and the headers of a connection do not", async (t) => {
+  const answerHeaders = { "content-type": "application/x-protobuf", "content-encoding": "gzip", "x-quorate-index": "7" };
+  const node = await standIn(t, (response, body) => response.writeHead(200, { ...answerHeaders, "x-quorate-leader": dead, "keep-alive": "timeout=1" }).end(body));
+  const { url } = await forwarder(t, [node.url]);
+  const body = gzipSync(randomBytes(20 << 20), { level: 0 });
+  const passed = { authorization: "Bearer token", "content-type": "application/x-protobuf", "content-encoding": "gzip" };
+  const dropped = { connection: "close, x-hop", "x-hop": "1", "transfer-encoding": "chunked", expect: "100-continue", te: "trailers", cookie: "a=b" };
+  const answer = await post(url, { path: "/v3-protobuf/pipeline?timeout=5s", body, headers: { ...passed, ...dropped } });
+  const { url: path, headers } = node.got[0];
+  assert.ok(answer.bytes.equals(body));
+  assert.deepEqual([path, headers.host], ["/v3-protobuf/pipeline?timeout=5s", new URL(node.url).host]);
+  assert.deepEqual({ ...headers, ...passed, "user-agent": "quorate-forward" }, headers);
+  assert.deepEqual(Object.keys(dropped).filter((name) => headers[name] === dropped[name]), []);
+  assert.deepEqual({ ...answer.headers, date: "" }, { ...answerHeaders, "content-length": String(body.length), connection: "close", date: "" });
+});
+
+test("web pages, other routes and a forwarder's own requests reach no node", async (t) => {
+  const node = await standIn(t, (response) => response.end());
+  const { url } = await forwarder(t, [node.url]);
+  for (const origin of ["https://app.example.com", "null", url]) {
+    for (const method of ["POST", "OPTIONS"]) assert.equal((await post(url, { method, body: "", headers: { origin } })).status, 403);
+  }
+  for (const [method, path] of [["GET", "/db/query?q=SELECT+1"], ["POST", "/db/load"], ["DELETE", "/v1/kv/a/v2"], ["GET", "/v2/pipeline"], ["POST", "/v2/pipelines"]]) {
+    assert.match((await post(url, { method, path, body: "" })).json().message, /only the protocol of libSQL/);
+  }
+  assert.equal((await post((await forwarder(t, [url])).url)).status, 508);
+  assert.equal((await post(url, { method: "GET", path: "/healthz", body: "" })).status, 200);
+  assert.deepEqual(node.got, []);
+});
+
+test("a body above the limit gets 413, and reaches no node", async (t) => {
+  const node = await standIn(t);
+  const answer = await post((await forwarder(t, [node.url])).url, { body: Buffer.alloc((256 << 20) + 1) });
+  assert.deepEqual([answer.status, answer.json().code, node.got], [413, "TOO_BIG", []]);
+});
+
+test("if no node answers, it says whether the request may have been done", async (t) => {
+  const resetting = await standIn(t, (response) => response.destroy());
+  await Promise.all([[dead, "UNAVAILABLE", "no_leader", undefined], [resetting.url, "OUTCOME_UNKNOWN", "unknown", "unknown"]].map(async ([node, ...expected]) => {
+    const started = await forwarder(t, [node, "--timeout", "1s"]);
+    const { status, headers, json } = await post(started.url);
+    assert.deepEqual([status, headers["content-type"], json().code, headers["x-quorate-reason"], json().outcome], [503, "application/json", ...expected]);
+    assert.ok(json().message.includes(node));
+    await started.prints(new RegExp(`request_failed code=${expected[0]}`));
+  }));
+});
+
+test("when a client leaves, its request ends at the node, and a request that broke off is not sent", async (t) => {
+  const node = await standIn(t);
+  const started = await forwarder(t, [node.url]);
+  const [half, whole] = [0, 1].map(() => connect(new URL(started.url).port, "127.0.0.1").resume());
+  await once(half.end("POST /v2/pipeline HTTP/1.1\r\nHost: a\r\nContent-Length: 9\r\n\r\nhalf"), "close");
+  whole.write("POST /v2/pipeline HTTP/1.1\r\nHost: a\r\nContent-Length: 5\r\n\r\nwhole");
+  const { response } = await node.first();
+  whole.destroy();
+  await once(response, "close");
+  assert.equal(await started.stop(), 0);
+  assert.deepEqual(node.got.map((got) => String(got.body)), ["whole"]);
+  assert.doesNotMatch(started.output, /error|failed/i);
+});
+
+test("during a long request, interim answers keep the fetch of Node.js waiting", async (t) => {
+  const answers = [];
+  const { server, stop } = createForwarder(() => new Promise((resolve) => answers.push(resolve)), { progressMs: 1 });
+  t.after(() => stop(0));
+  const url = `${await listen(server)}/v2/pipeline`;
+  const interim = { node: 0, other: 0 };
+  const named = Object.keys(interim).map((agent) => request(url, { method: "POST", headers: { "user-agent": agent } }).on("information", () => interim[agent]++).end());
+  const statuses = [...named.map(async (sent) => (await once(sent, "response"))[0].resume().statusCode), fetch(url, { method: "POST" }).then((answer) => answer.status)];
+  await eventually("all requests", () => answers.length === 3);
+  const before = interim.node;
+  await eventually("interim answers", () => interim.node > before + 10);
+  answers.forEach((answer) => answer(new Response("done")));
+  assert.deepEqual([await Promise.all(statuses), interim.other], [[200, 200, 200], 0]);
+});
+
+test("after SIGTERM it takes no connection, answers the running request, and ends with status 0", async (t) => {
+  const node = await standIn(t);
+  const started = await forwarder(t, [node.url]);
+  const idle = connect(new URL(started.url).port, "127.0.0.1").on("error", () => {}).resume();
+  t.after(() => idle.destroy());
+  const answer = post(started.url);
+  const { response } = await node.first();
+  started.signal("SIGTERM");
+  await started.prints(/stopping/);
+  await assert.rejects(post(started.url), { code: "ECONNREFUSED" });
+  response.end("done");
+  assert.deepEqual([String((await answer).bytes), await started.ended], ["done", 0]);
+});
+
+test("a request that outlasts the stop has an unknown outcome", async () => {
+  let reached;
+  const hang = (url, { signal }) => (reached = once(signal, "abort").then(() => signal.throwIfAborted()));
+  const { server, stop } = createForwarder(hang);
+  const answer = post(await listen(server));
+  await eventually("the request", () => reached !== undefined);
+  await stop(0);
+  assert.equal((await answer).json().code, "OUTCOME_UNKNOWN");
+});
+
+test("in front of a cluster with HTTPS and a token", async (t) => {
+  const cluster = await startCluster(3, ["--request-timeout", "50s", "--request-max", "4M"]);
+  t.after(cluster.stop);
+  await cluster.sql("CREATE TABLE t (x)");
+  // The command of the manual, on a free port.
+  const words = block("use/failover", "With one URL", "shell").replace(/https:\S+/, cluster.urls.join()).trim().split(" ");
+  assert.deepEqual(words.shift(), "node_modules/.bin/quorate-forward");
+  const { url } = await forwarder(t, words);
+  const headers = { authorization: `Bearer ${cluster.token}` };
+  const pipeline = (sql) => JSON.stringify({ requests: [{ type: "execute", stmt: { sql } }, { type: "close" }] });
+
+  await t.test("the client needs its token, and learns no URL of a node", async () => {
+    assert.equal((await post(url, { body: pipeline("SELECT 1") })).status, 401);
+    const answer = await post(url, { headers, body: pipeline("SELECT zeroblob(3000000)") });
+    const { base_url: base, results } = answer.json();
+    assert.deepEqual([base, answer.headers["x-quorate-leader"], results[0].response.result.rows[0][0].base64.length], [null, undefined, 4_000_000]);
+    assert.equal((await post(url, { method: "GET", path: "/v3-protobuf", body: "" })).status, 404);
+  });
+
+  await t.test("a node's early refusal of a large request reaches the client", async () => {
+    const body = pipeline(`SELECT '${"x".repeat(30 << 20)}'`);
+    assert.equal((await post(url, { headers, body })).status, 413);
+  });
+
+  await t.test("a node with a certificate of an unknown CA gets nothing", async () => {
+    const answer = await post((await forwarder(t, [...cluster.urls, "--timeout", "2s"])).url, { headers, body: pipeline("INSERT INTO t VALUES (0)") });
+    assert.equal(answer.json().code, "UNAVAILABLE");
+  });
+
+  await t.test("writes go on after the death of the leader, and each is done once", async () => {
+    const write = async (x) => assert.equal((await post(url, { headers, body: pipeline(`INSERT INTO t VALUES (${x})`) })).json().results[0].type, "ok");
+    const leader = await cluster.leader();
+    await write(1);
+    await Promise.all([write(2), cluster.nodes[leader].stop("SIGKILL")]);
+    await write(3);
+    assert.deepEqual(await cluster.sql("SELECT x FROM t"), [[1], [2], [3]]);
+  });
+});
