@@ -4,6 +4,7 @@ import test, { after } from "node:test";
 import { startCluster } from "../kit/cluster.mjs";
 import { holdPort, succeed } from "../kit/processes.mjs";
 import { startForwarder } from "../kit/proxies.mjs";
+import { dropTables } from "../kit/rebuilds.mjs";
 import { importExample } from "./examples.mjs";
 import { drizzleKit } from "./migrations.mjs";
 
@@ -33,6 +34,14 @@ test("Knex keeps its connection after an error of SQL, and goes on after a resta
   await assert.rejects(db("players").insert({ name: "Bob" }));
   forwarder = await startForwarder(words);
   assert.deepEqual(await db("players").pluck("name"), ["Ada"]);
+});
+
+test("MikroORM, whose client uses cursors, works through the forwarder", async (t) => {
+  const forwarder = await startForwarder([...withDeadNode, "--ca-cert", cluster.ca]);
+  t.after(() => forwarder.stop());
+  await dropTables(cluster.sql);
+  await succeed("node", ["tools/programs/mikro_orm.mjs", forwarder.url, "create"], { env: { TOKEN: cluster.token } });
+  assert.deepEqual(await cluster.sql("SELECT count(*) FROM teams_notes"), [[0]]);
 });
 
 test("Prisma passes a dead node, and names violated constraints, also in transactions", async () => {

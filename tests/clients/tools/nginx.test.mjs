@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { createServer } from "node:https";
+import { createServer as createTcpServer } from "node:net";
 import { resolve } from "node:path";
 import test from "node:test";
 import { listen, succeed } from "../kit/processes.mjs";
@@ -14,7 +15,7 @@ if (WITHOUT_NGINX) {
 for (const folder of ["cluster", "other"]) await succeed("quorate", ["setup", folder, "db1", "db2", "db3"]);
 
 // Returns a function that posts through nginx, and the requests that the stand-ins have got. `answer` gets the response and the number of each.
-async function startAll(t, answer, ca = "cluster/ca.pem") {
+async function startAll(t, answer, { ca = "cluster/ca.pem", first } = {}) {
   const got = [];
   const urls = await Promise.all(["db1", "db2", "db3"].map((name) => {
     const files = { cert: readFileSync(`cluster/${name}/http.pem`), key: readFileSync(`cluster/${name}/http.key`) };
@@ -24,7 +25,7 @@ async function startAll(t, answer, ca = "cluster/ca.pem") {
     t.after(() => server.close().closeAllConnections());
     return listen(server);
   }));
-  const nginx = await startNginx(urls, resolve(ca));
+  const nginx = await startNginx(urls.with(0, first ?? urls[0]), resolve(ca));
   t.after(() => nginx.stop());
   return { got, post: (path, options) => fetch(nginx.url + path, { method: "POST", body: "{}", ...options }) };
 }
@@ -52,8 +53,15 @@ test("a node's refusal after a lost answer is an unknown outcome, and the next r
   assert.deepEqual([next.status, next.headers.get("x-quorate-leader"), await next.text()], [409, null, "conflict"]);
 });
 
+test("a node that hangs is left at the handshake", async (t) => {
+  let connections = 0;
+  const silent = createTcpServer((socket) => socket.on("error", () => {}).resume()).on("connection", () => connections++).unref();
+  const { post } = await startAll(t, (response) => response.end("done"), { first: await listen(silent) });
+  assert.deepEqual([await (await post("/v2/pipeline", { signal: AbortSignal.timeout(50_000) })).text(), connections], ["done", 1]);
+});
+
 test("nodes with the certificates of another CA get nothing", async (t) => {
-  const { got, post } = await startAll(t, (response) => response.end(), "other/ca.pem");
+  const { got, post } = await startAll(t, (response) => response.end(), { ca: "other/ca.pem" });
   assert.deepEqual([(await post("/v2/pipeline")).status, got], [503, []]);
 });
 

@@ -12,5 +12,5 @@ const entities = ["authors", "teams"].flatMap((parent) => [
   new EntitySchema({ name: `${parent}_notes`, properties: { id, parent: { kind: "m:1", entity: parent, deleteRule: "cascade" } } }),
 ]);
 
-const orm = await MikroORM.init({ dbName: url.replace("file:", ""), entities });
+const orm = await MikroORM.init({ dbName: url.replace("file:", ""), password: process.env.TOKEN, entities });
 await orm.schema.updateSchema().finally(() => orm.close());
