@@ -511,6 +511,16 @@ static void refuse_syntax(struct stream_run *run, struct cursor near)
     }
 }
 
+/* SQLite describes the first statement of a text. MikroORM joins two PRAGMAs between the rebuilds of two
+ * tables, and a refusal would stop its migration half-way. */
+static bool describes_setting(const struct step *step)
+{
+    struct step_setting setting;
+
+    return (step->options & STEP_DESCRIBES) != 0 && step_setting_of(step->statement.sql, &setting) &&
+           setting.sets;
+}
+
 /* Runs STEP if it needs no database, and returns false otherwise. */
 static bool run_without_database(struct stream_run *run, const struct step *step)
 {
@@ -527,7 +537,7 @@ static bool run_without_database(struct stream_run *run, const struct step *step
         run_in_failed_transaction(run, step);
     } else if (step->kind == STEP_OTHER && step_is_wrong_control(step->statement.sql, &near)) {
         refuse_syntax(run, near);
-    } else if (step->kind == STEP_SEVERAL) {
+    } else if (step->kind == STEP_SEVERAL && !describes_setting(step)) {
         stream_run_fail(run, SQLITE_MISUSE,
                         "the SQL has more than one statement: send one at a time, or all as a script");
     } else if ((step->options & STEP_DESCRIBES) != 0 && step->kind >= STEP_CALL) {
