@@ -3,9 +3,15 @@
  *
  * A condition follows from the object "quorate" of /status, and from nothing else. So it lasts exactly as
  * long as the module that does the work reports its cause, and the command line can find it also for a node
- * of an earlier release. A list of found conditions is a JSON array of objects: name, severity, check, why
- * from the table node                         its id; 0: the whole cluster cause                        for a
- * node, the words after "node ID" cure since_ms                     Unix time; missing if it is not known
+ * of an earlier release.
+ *
+ * A list of found conditions is a JSON array of objects:
+ *
+ *   - name, severity, check, why: from the table
+ *   - node: its id; 0: the whole cluster
+ *   - cause: for a node, the words after "node ID"
+ *   - cure
+ *   - since_ms: Unix time; missing if it is not known
  *
  * Threads: any. Without memory, a condition is missing in its list. */
 #ifndef QUORATE_HTTP_CONDITIONS_CONDITIONS_H

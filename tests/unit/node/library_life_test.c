@@ -246,6 +246,23 @@ LIBRARY_TEST(a_node_without_a_majority_is_not_ready_and_does_nothing)
     expect_ok(n, quorate_query(n->node, QUORATE_NONE, "SELECT 1", NULL, 0, NULL, &n->e));
 }
 
+LIBRARY_TEST(the_status_of_a_node_on_a_full_disk_has_that_condition_with_its_cure)
+{
+    struct quorate_status *status;
+
+    embedded_set(n, "space-min-bytes", "1048576G"); /* more than there is */
+    embedded_start(n);
+
+    expect_ok(n, quorate_get_status(n->node, &status, &n->e));
+    assert_int_equal(status->condition_count, 1);
+    assert_string_equal(status->conditions[0]->name, "disk_full");
+    assert_string_equal(status->conditions[0]->severity, "critical");
+    assert_says(status->conditions[0]->cause, "has a full disk");
+    assert_says(status->conditions[0]->cure, "quorate vacuum");
+    assert_true(status->conditions[0]->since_ms > 0);
+    quorate_status_free(status);
+}
+
 LIBRARY_TEST(a_node_on_a_full_disk_refuses_writes_and_still_reads)
 {
     embedded_set(n, "space-min-bytes", "1048576G"); /* more than there is */
