@@ -9,7 +9,8 @@ from draw.limits import LIMITS
 from script import Step
 
 T = TypeVar("T")
-OPTIONAL = ("at=", "kill=", "padded", "encrypted", "foreign_keys", "compacting", "bad_disks", "links", "dies=", "backups=", *LIMITS)
+OPTIONAL = ("at=", "kill=", "padded", "encrypted", "foreign_keys", "compacting", "bad_disks", "links", "dies=", "backups=", "fault=", "skip=", "careless",
+            *LIMITS)
 
 
 def fewest(items: list[T], fails: Callable[[list[T]], bool]) -> list[T]:

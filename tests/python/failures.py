@@ -4,8 +4,6 @@ Tests that need no second node use a cluster of one in ./single: no election can
 
 import concurrent.futures
 import contextlib
-import http.client
-import http.server
 import json
 import os
 import socket
@@ -17,6 +15,7 @@ import unittest.mock
 import urllib.request
 
 import quorate
+from proxy import Proxy, scripted
 
 NODES = os.environ["NODES"].split(",")
 SINGLE = []
@@ -47,41 +46,6 @@ def transfer_leadership():
     deadline = time.monotonic() + 60
     while subprocess.run(["quorate", "member", "transfer", "--timeout", "20s"], stdout=subprocess.DEVNULL).returncode != 0:
         assert time.monotonic() < deadline, "no transfer has succeeded"
-
-
-class Proxy(http.server.ThreadingHTTPServer):
-    """Passes requests on to a node, and answers in chunks. While LOSE is set, it calls that in place of answering. SCRIPT has answers to give first."""
-
-    def __init__(self, node):
-        super().__init__(("127.0.0.1", 0), Relay)
-        self.node, self.url, self.lose, self.requests, self.script = node, f"http://127.0.0.1:{self.server_port}", None, 0, []
-        threading.Thread(target=self.serve_forever, args=(0.01,), daemon=True).start()
-
-
-class Relay(http.server.BaseHTTPRequestHandler):
-    protocol_version = "HTTP/1.1"
-    disable_nagle_algorithm = True
-
-    def do_POST(self):
-        if self.path == "/healthz":  # only a slow machine causes this question
-            return self.wfile.write(scripted(200, None, "ok"))
-        self.server.requests += 1
-        with contextlib.closing(http.client.HTTPConnection(self.server.node.removeprefix("http://"))) as node:
-            node.request(self.command, self.path, self.rfile.read(int(self.headers["Content-Length"])), dict(self.headers))
-            answer = node.getresponse()
-            body = answer.read()
-        if self.server.script:
-            self.wfile.write(self.server.script.pop(0))
-            self.close_connection = True
-        elif self.server.lose:
-            self.server.lose()
-            self.close_connection = True
-        else:
-            chunks = b"".join(b"%x\r\n%s\r\n" % (len(part), part) for part in (body[:10], body[10:], b""))
-            headers = "".join(f"{name}: {answer.headers[name]}\r\n" for name in ("Content-Type", "ETag", "X-Quorate-Index", "X-Quorate-Reason") if name in answer.headers)
-            self.wfile.write(b"HTTP/1.1 %d X\r\n%sTransfer-Encoding: chunked\r\n\r\n%s" % (answer.status, headers.encode(), chunks))
-
-    do_GET = do_PUT = do_DELETE = do_POST
 
 
 class Cluster(unittest.TestCase):
@@ -417,11 +381,6 @@ class DriverWithThreeNodes(Driver):
                 db.execute("INSERT INTO t VALUES (1)")
             db.commit()
         self.assertEqual((len(tries), self.committed()), (1, [1, 1, 1]))
-
-
-def scripted(status, reason, body):
-    head = f"HTTP/1.1 {status} X\r\nConnection: close\r\nContent-Length: {len(body)}\r\n"
-    return (head + (f"X-Quorate-Index: 1\r\nX-Quorate-Reason: {reason}\r\n" if reason else "") + f"\r\n{body}").encode()
 
 
 class Client(Cluster):

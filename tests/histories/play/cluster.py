@@ -71,7 +71,7 @@ class Cluster:
         self.clocks: dict[Node, int] = {}  # seconds that each is ahead
         self.environment = clean_environment() | {"HOME": str(self.directory), "TMPDIR": str(self.directory)}
         # Only the history ends a transaction or a write, however busy the machine is.
-        nodes.configure("--transaction-turn=1h", "--transaction-timeout=1h", "--write-time-max=1h", "--request-timeout=50s",
+        nodes.configure(f"--transaction-turn={first.option('turn', '1h')}", "--transaction-timeout=1h", "--write-time-max=1h", "--request-timeout=50s",
                         f"--foreign-keys={self.foreign_keys}".lower())
         if "compacting" in first.words:
             nodes.configure("--compact-bytes=64K", "--log-cache-bytes=64K")

@@ -4,26 +4,19 @@ from __future__ import annotations
 
 import copy
 import re
-import subprocess
-from dataclasses import dataclass
+from collections import Counter
 from pathlib import Path
 
 from script import Step
+from search import Verdict
 
 from . import backups, bulk, changes, concurrent, damage, half_dead, long_writes, members, nodes, repeats, requests, stores, streams  # noqa: F401 (they register their verbs)
-from .judge import Violation, compare, require
-from .majority import Majority
+from .judge import compare, require
+from .trial import Trial
 from .world import VERBS, World
 
 SAME = "the cluster has the rows of plain SQLite"
 FENCED = re.compile(r"^.* (?:diverged|fenced|page_bad|rebuilt)\b.*", re.MULTILINE)
-
-
-@dataclass
-class Failure:
-    steps: int  # that were begun
-    promise: str
-    text: str
 
 
 def after_step(world: World, number: int) -> None:
@@ -68,27 +61,12 @@ def at_end(world: World) -> None:
             backups.require_no_plain_text(directory)
 
 
-def play(steps: list[Step], programs: Path, directory: Path) -> Failure | None:
+def play(steps: list[Step], programs: Path, directory: Path) -> Verdict:
     """The first step is `cluster`."""
-    machines, begun, failure = Majority(programs, directory), 1, None
-    try:
-        world = World(machines, steps[0])
-        for begun, step in enumerate(steps[1:], 2):
+    with Trial(programs, directory) as trial:
+        world = World(trial.nodes, steps[0])
+        for trial.begun, step in enumerate(steps[1:], 2):
             VERBS[step.verb](world, step)
-            after_step(world, begun)
+            after_step(world, trial.begun)
         at_end(world)
-    except Violation as violation:
-        failure = Failure(begun, violation.promise, str(violation))
-    except AssertionError as error:  # The kit has waited in vain, or a node has ended.
-        failure = Failure(begun, "the nodes run and answer", f"the nodes run and answer: {error}")
-    except subprocess.TimeoutExpired as error:
-        failure = Failure(begun, "a command ends", f"a command ends: {error}\n{error.stderr!r}")
-    finally:
-        for node in machines.all:
-            node.kill(checked=False)
-            node.connection.close()
-        machines.close_links()
-        for holder in machines.reserved:
-            holder.close()
-    report = next(filter(None, (node.crash_report() for node in machines.all)), None)
-    return Failure(begun, "no node crashes", f"no node crashes: {report}") if report else failure
+    return trial.failure or Counter[str]()
