@@ -1,0 +1,33 @@
+"""Tells when the manual promises SQLite's values of last_insert_rowid() and changes().
+
+After an error, changes() may begin at 0 (docs/use/python.md). An INSERT that fails may leave another rowid (docs/use/sql.md)."""
+
+from __future__ import annotations
+
+from calls import Answer, Call, texts
+
+CHANGES, ROWID = "changes()", "last_insert_rowid()"
+SETS_BOTH = "INSERT INTO journal VALUES"
+
+
+class Counters:
+    def __init__(self) -> None:
+        self.unknown: set[str] = set()
+        self.may_be_refused = False  # A request has failed since the last INSERT.
+
+    def forget(self) -> None:
+        self.unknown = {CHANGES, ROWID}
+
+    def follow(self, call: Call, answer: Answer) -> None:
+        """ANSWER is that of the file, or an error of the cluster."""
+        self.may_be_refused |= "outcome" in answer
+        if "error" in answer or "outcome" in answer:
+            self.unknown |= {CHANGES, ROWID} if any("INSERT" in sql or "REPLACE" in sql for sql in texts(call)) else {CHANGES}
+        elif call["call"] == "execute" and texts(call)[0].startswith(SETS_BOTH):
+            self.unknown, self.may_be_refused = set(), False
+
+    def allow(self, call: Call) -> bool:
+        return not any(function in sql for function in self.unknown for sql in texts(call))
+
+    def unknown_fields(self) -> set[str]:
+        return {"rowid"} if ROWID in self.unknown else set()
