@@ -1,4 +1,4 @@
-"""The call of an interpreter that a step stands for. interpreters/README.md has the format."""
+"""The call of an interpreter that a step stands for. interpreters/wire.py has the format."""
 
 from __future__ import annotations
 

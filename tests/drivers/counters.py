@@ -23,11 +23,11 @@ class Counters:
         self.may_be_refused |= "outcome" in answer
         if "error" in answer or "outcome" in answer:
             self.unknown |= {CHANGES, ROWID} if any("INSERT" in sql or "REPLACE" in sql for sql in texts(call)) else {CHANGES}
-        elif call["call"] == "execute" and texts(call)[0].startswith(SETS_BOTH):
+        elif call["call"] in ("execute", "script") and any(sql.startswith(SETS_BOTH) for sql in texts(call)[-1:]):
             self.unknown, self.may_be_refused = set(), False
 
     def allow(self, call: Call) -> bool:
         return not any(function in sql for function in self.unknown for sql in texts(call))
 
     def unknown_fields(self) -> set[str]:
-        return {"rowid"} if ROWID in self.unknown else set()
+        return {"rowid"} if ROWID in self.unknown or self.may_be_refused else set()

@@ -30,10 +30,10 @@ class Driver:
 
 
 DRIVERS = {
-    "python": Driver("dbapi.py", ("many", "batch"), (*LOSSES, *OUTAGES, "cancel"), survives_elections=True),
-    "asyncio": Driver("awaited.py", ("many", "batch"), (*LOSSES, *OUTAGES, "cancel", "cancel_early"), survives_elections=True),
+    "python": Driver("dbapi.py", ("many", "batch", "other"), (*LOSSES, *OUTAGES, "cancel"), survives_elections=True),
+    "asyncio": Driver("awaited.py", ("many", "batch", "other"), (*LOSSES, *OUTAGES, "cancel", "cancel_early"), survives_elections=True),
     "libsql": Driver("libsql.mjs", ("batch",), (*LOSSES, *OUTAGES, "cancel"), has_connection=False),
-    "c": Driver("c_library.py", ("many",), ("kill_running", "no_majority", "cancel_waiting", "cancel_early")),
+    "c": Driver("c_library.py", ("many", "other"), ("kill_running", "no_majority", "cancel_waiting", "cancel_early")),
     "run": Driver("dbapi.py", ("many", "tune"), (*LOSSES, *OUTAGES), keeps_failures=False, survives_elections=True),
 }
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import time
 from collections import Counter
+from dataclasses import dataclass, field
 from pathlib import Path
 
 from calls import ROLLBACK, Answer, Call, atomic_parts, call_of, is_commit, may_end_transaction, texts
@@ -28,6 +29,16 @@ CALLS_MIN = 50
 SEQUENCES = "SELECT name, seq FROM sqlite_sequence"
 
 
+@dataclass
+class Transaction:
+    """What has happened since the file was last outside of a transaction."""
+    term: int  # at that time
+    has_failed: bool = False  # A call had an error, and the program has not rolled back.
+    has_fault: bool = False  # It has met a fault that the driver need not survive.
+    may_rerun: bool = True  # It has no script and no failed COMMIT.
+    writes_of_others: list[str] = field(default_factory=list)  # They have ended it on the cluster. The file is still locked for them.
+
+
 class Judge:
     """An *error* is an answer that only a cluster can give. A call with such an answer does not run on the file."""
 
@@ -39,10 +50,7 @@ class Judge:
         self.file = cleanup.enter_context(contextlib.closing(Interpreter(self.driver.command(), settings, clean_environment(), directory / "file.log")))
         self.counters, self.figures = Counters(), Counter[str]()
         self.in_transaction = False  # on the file
-        self.has_failed = False  # A call of this transaction had an error, and the program has not rolled back.
-        self.has_fault = False  # This transaction has met a fault that the driver need not survive.
-        self.may_rerun = True  # This transaction has no script and no failed COMMIT.
-        self.term = subject.term()  # before this transaction
+        self.transaction = Transaction(subject.term())
 
     def play(self, step: Step) -> None:
         is_idle = step.verb in ("commit", "rollback") and not self.in_transaction
@@ -55,14 +63,24 @@ class Judge:
         elif step.verb == "tune":
             if not self.in_transaction:
                 self.subject.ask(call_of(step) | {"call": "execute"})
+        elif step.verb == "other":
+            if not self.transaction.may_rerun:
+                self.subject.nodes.leader().execute(*step.lines)
+                self.transaction.has_fault = True
+                self.transaction.writes_of_others += step.lines
         elif self.is_promised(call := call_of(step)):
             self.play_call(call, step)
         if not self.in_transaction:
-            self.has_failed, self.has_fault, self.may_rerun, self.term = False, False, True, self.subject.term()
-            if not self.driver.has_connection:
-                self.counters.forget()
+            self.after_transaction()
             if not is_idle:
                 self.compare_rows()
+
+    def after_transaction(self) -> None:
+        for sql in self.transaction.writes_of_others:
+            self.plain.keeper.execute(sql)
+        self.transaction = Transaction(self.subject.term())
+        if not self.driver.has_connection:
+            self.counters.forget()
 
     def is_promised(self, call: Call) -> bool:
         """After an error, the rest of a transaction runs outside of it. Without a connection, its savepoints are then refused (docs/use/hrana.md)."""
@@ -74,7 +92,7 @@ class Judge:
         answer, has_struck = self.subject.ask(call, fault, int(step.option("skip", "0")))
         seconds = time.monotonic() - began
         self.figures.update(calls=1, faults=has_struck)
-        self.has_fault |= bool(fault) and fault not in LOSSES or seconds >= float(self.subject.first.option("timeout", "inf"))
+        self.transaction.has_fault |= bool(fault) and fault not in LOSSES or seconds >= float(self.subject.first.option("timeout", "inf"))
         if answer.get("outcome") == "dropped" and seconds < 1:  # The cancelled call has run. Only after a second may the driver end it.
             require_equal(SAME_ANSWER, "whether a transaction is open", answer["in_transaction"], self.on_file(call)["in_transaction"])
         elif answer.get("outcome") == "refused":
@@ -88,7 +106,7 @@ class Judge:
         answer = self.file.ask(call)
         require("outcome" not in answer, "the file has no errors of a cluster", answer)
         self.in_transaction = answer["in_transaction"]
-        self.may_rerun &= call["call"] != "script" and not (may_end_transaction(call) and "error" in answer)
+        self.transaction.may_rerun &= call["call"] != "script" and not (may_end_transaction(call) and "error" in answer)
         self.counters.follow(call, answer)
         return answer
 
@@ -99,14 +117,14 @@ class Judge:
 
     def after_error(self, call: Call, answer: Answer, is_careless: bool) -> None:
         """A careless program goes on with its transaction, or repeats its COMMIT. Any other program rolls back."""
-        if not self.has_failed:
+        if not self.transaction.has_failed:
             self.figures["errors"] += 1
-            may_be_lost = not (self.driver.survives_elections and self.in_transaction and self.may_rerun)
-            require(self.has_fault or (may_be_lost and self.subject.term() != self.term), HAS_CAUSE, f"{texts(call)}: {answer}")
-        self.has_failed = True
+            may_be_lost = not (self.driver.survives_elections and self.in_transaction and self.transaction.may_rerun)
+            require(self.transaction.has_fault or (may_be_lost and self.subject.term() != self.transaction.term), HAS_CAUSE, f"{texts(call)}: {answer}")
+        self.transaction.has_failed = True
         self.counters.follow(call, answer)
         is_careless &= self.driver.keeps_failures and self.in_transaction
-        if is_careless and not may_end_transaction(call):
+        if is_careless and len(atomic_parts(call)) == 1 and not may_end_transaction(call):
             return
         may_be_done = answer["outcome"] != "failed"
         if (is_careless and is_commit(call)) or (answer["outcome"] == "repeat" and len(atomic_parts(call)) == 1):
@@ -121,7 +139,7 @@ class Judge:
         answer, _ = self.subject.ask(ROLLBACK)
         require(not answer["in_transaction"], "a rollback ends the transaction", answer)
         self.subject.wait_for_writes()
-        for part in parts:
+        for part in [] if self.transaction.writes_of_others else parts:
             if self.has_same_rows() or "error" in self.on_file(part):
                 break
         self.on_file(ROLLBACK)

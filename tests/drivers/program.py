@@ -13,6 +13,7 @@ from script import Step
 
 FEATURES = ("case", "long_values", "without_rowid", "generated", "foreign_keys", "triggers", "fts5", "rtree", "counters", "savepoints", "pragmas", "migrations",
             "wide", "kills", "outages")
+FREQUENT = ("foreign_keys", "counters", "pragmas", "kills", "outages")  # Their faults need several coincidences.
 STEPS = 120
 GRAVE_FAULTS = 12  # The driver need not hide these, so they must stay below the judge's limit of errors.
 LITERAL = re.compile(r"(?<=[( ])(?:'[^']*'|x'\w*'|-?\d+(?:\.\d+)?|NULL)(?=[,) ]|$)")
@@ -33,7 +34,7 @@ def value_of(literal: str) -> object:
 class Program(Sql):
     def __init__(self, seed: int, driver: str) -> None:
         dice = random.Random(seed)
-        features = {feature for feature in FEATURES if dice.random() < 0.6}
+        features = {feature for feature in FEATURES if dice.random() < (0.8 if feature in FREQUENT else 0.5)}
         super().__init__(dice, features - {"fts5", "rtree"} if "counters" in features else features)
         self.name, self.driver = driver, DRIVERS[driver]
         self.isolation = self.one("implicit", "implicit", "immediate", "none", "none") if self.driver.interpreter in ("dbapi.py", "awaited.py") else ""
@@ -46,16 +47,16 @@ class Program(Sql):
     def has_room_for_grave_fault(self) -> bool:
         return self.grave_faults < GRAVE_FAULTS * min(len(self.steps) / STEPS + 0.25, 1)
 
-    def fault(self, share: float = 0.12) -> str:
+    def fault(self, share: float = 0.18) -> str:
         """The options of a call. Faults that cost much time are rarer. After a kill, a driver sends more requests for one call."""
         def weight(name: str) -> float:
             if name.startswith("kill"):
                 return 0.4 * ("kills" in self.features)
             if name in OUTAGES:
-                return ("outages" in self.features) * (0.1 if self.name == "run" else 0.8)
+                return ("outages" in self.features) * (0.2 if self.name == "run" else 1.5)
             return 2 if name.startswith("lose") else 0.5
 
-        follows_kill, careless = self.steps[-1].verb == "kill", "careless" * self.chance(0.5)
+        follows_kill, careless = self.steps[-1].verb == "kill", "careless" * self.chance(0.7)
         name = self.weighted([(weight(name), name) for name in self.driver.faults])
         if not self.chance(0.4 if follows_kill else share) or not (name.startswith("lose") or self.has_room_for_grave_fault()):
             return careless
@@ -91,7 +92,7 @@ class Program(Sql):
     def writes(self) -> list[str]:
         return [self.write() for _ in range(self.one(1, 2, 3))]
 
-    def execute(self, sql: str, share: float = 0.12) -> None:
+    def execute(self, sql: str, share: float = 0.18) -> None:
         self.add(f"execute {self.fault(share)}", sql)
 
     def some_statements(self) -> None:
@@ -113,8 +114,10 @@ class Program(Sql):
         self.execute("INSERT INTO journal VALUES ('rowid', last_insert_rowid())")
 
     def rowid_after_read(self) -> None:
-        self.execute("INSERT INTO journal VALUES ('new', 0)", 0)
+        self.add(self.one("execute", "execute", "script"), "INSERT INTO journal VALUES ('new', 0)")
         self.execute(self.read(), 0.8)
+        if self.chance(0.6):
+            self.add(self.one("execute", "script"), self.one(self.write(), f"INSERT OR IGNORE INTO {self.table()} (id) VALUES ({self.id()})"))
         self.use_rowid()
 
     def change_schema(self) -> None:
@@ -146,7 +149,7 @@ class Program(Sql):
 
     # ---- transactions
 
-    def end(self, verb: str, share: float = 0.25) -> None:
+    def end(self, verb: str, share: float = 0.35) -> None:
         if self.driver.has_connection and self.chance(0.2):
             self.execute(verb.upper(), share)
         else:
@@ -176,10 +179,10 @@ class Program(Sql):
             self.kill()
         for _ in range(self.one(1, 1, 2, 3)):
             self.in_transaction()
-        if self.uses("foreign_keys", 0.2):
+        if self.uses("foreign_keys", 0.3):
             self.failing_commit()
         if by_savepoint and self.chance(0.7):
-            self.execute("RELEASE outermost", 0.25)
+            self.execute("RELEASE outermost", 0.35)
         else:
             self.end(self.one("commit", "commit", "commit", "rollback"))
         self.add("rollback")
@@ -197,20 +200,24 @@ class Program(Sql):
             self.work()
 
     def failing_commit(self) -> None:
-        """The COMMIT leaves the transaction open. The program may then remove the cause."""
-        self.execute(self.mark(parent=-1))
+        """The COMMIT leaves the transaction open. The program, or another client, may then remove the cause."""
+        parent = -1 - self.marks
+        self.execute(self.mark(parent), 0)
         self.end("commit", 0.1)
-        if self.chance(0.7):
-            self.execute("DELETE FROM marks WHERE parent = -1")
-        if self.chance(0.4):
+        if self.chance(0.5):
             self.kill()
+        if "other" in self.driver.verbs and self.chance(0.5) and self.has_room_for_grave_fault():
+            self.grave_faults += 1
+            self.add("other", f"INSERT INTO marks VALUES ({parent}, NULL)")
+        if self.chance(0.7):
+            self.execute(f"DELETE FROM marks WHERE parent = {parent}")
 
     def script(self) -> None:
-        self.add(f"script {self.fault(0.25)}", self.mark(), *self.writes())
+        self.add(f"script {self.fault(0.35)}", self.mark(), *self.writes())
 
     def script_with_transaction(self) -> None:
         is_left_open = self.driver.has_connection and self.chance(0.3)
-        self.add(f"script {self.fault(0.25)}", "BEGIN", self.mark(), *self.writes(), *["COMMIT"] * (not is_left_open))
+        self.add(f"script {self.fault(0.35)}", "BEGIN", self.mark(), *self.writes(), *["COMMIT"] * (not is_left_open))
         if is_left_open:
             self.work()
             self.end("commit")
@@ -219,7 +226,7 @@ class Program(Sql):
     def batch(self) -> None:
         if "batch" in self.driver.verbs:
             mode = self.one("", "mode=immediate", "mode=migrate") if self.name == "libsql" else ""
-            self.add(f"batch {mode} {self.fault(0.25)}", self.mark(), *map(self.bound, [*self.writes(), *[self.read()] * self.chance(0.3)]))
+            self.add(f"batch {mode} {self.fault(0.35)}", self.mark(), *map(self.bound, [*self.writes(), *[self.read()] * self.chance(0.3)]))
 
     def draw(self) -> list[Step]:
         timeout = "timeout=1" if self.name == "run" and "outages" in self.features else ""

@@ -1,4 +1,16 @@
-"""The lines that the interpreters in Python read and write."""
+"""The lines that an interpreter reads and writes. Its last argument has its settings, such as {"file": PATH} or {"endpoints": URLS}.
+
+A call is {"call": VERB, "statements": [{"sql": TEXT, "values": LIST or OBJECT}], "mode": TEXT}, and may have "timeout" or "cancel_after" in seconds.
+A value is null, a real, a text, {"integer": DIGITS} or {"blob": HEX}. SIGINT cancels the running call.
+
+An answer has "in_transaction", and any other fields that must be equal on both sides: all but "message". An "outcome" marks an error of the cluster:
+
+failed    nothing of the statement was committed
+unknown   it may have been committed
+repeat    as unknown, and a repetition tells the outcome
+dropped   the call has run, but its task was cancelled
+refused   the driver no longer knows last_insert_rowid()
+"""
 
 import json
 import sys
