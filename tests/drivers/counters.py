@@ -18,9 +18,15 @@ class Counters:
     def forget(self) -> None:
         self.unknown = {CHANGES, ROWID}
 
+    def note_failed_request(self) -> None:
+        """A driver reports no error if that request was a rollback."""
+        self.unknown.add(CHANGES)
+        self.may_be_refused = True
+
     def follow(self, call: Call, answer: Answer) -> None:
         """ANSWER is that of the file, or an error of the cluster."""
-        self.may_be_refused |= "outcome" in answer
+        if "outcome" in answer:
+            self.note_failed_request()
         if "error" in answer or "outcome" in answer:
             self.unknown |= {CHANGES, ROWID} if any("INSERT" in sql or "REPLACE" in sql for sql in texts(call)) else {CHANGES}
         elif call["call"] in ("execute", "script") and any(sql.startswith(SETS_BOTH) for sql in texts(call)[-1:]):

@@ -101,6 +101,8 @@ class Judge:
             self.after_error(call, answer, "careless" in step.words)
         else:
             self.compare_answer(call, answer)
+        if has_struck and fault not in LOSSES:
+            self.counters.note_failed_request()
 
     def on_file(self, call: Call) -> Answer:
         answer = self.file.ask(call)

@@ -110,15 +110,15 @@ class Program(Sql):
         rows = ([self.dice.randint(1, 20), value_of(self.number()), self.words()] for _ in range(self.one(1, 2, 4)))
         self.add(f"many {self.fault()}", *(f"{sql}{WITH_VALUES}{row!r}" for row in rows))
 
-    def use_rowid(self) -> None:
-        self.execute("INSERT INTO journal VALUES ('rowid', last_insert_rowid())")
+    def use_rowid(self, verb: str = "execute") -> None:
+        self.add(f"{verb} {self.fault()}", "INSERT INTO journal VALUES ('rowid', last_insert_rowid())")
 
     def rowid_after_read(self) -> None:
         self.add(self.one("execute", "execute", "script"), "INSERT INTO journal VALUES ('new', 0)")
         self.execute(self.read(), 0.8)
         if self.chance(0.6):
             self.add(self.one("execute", "script"), self.one(self.write(), f"INSERT OR IGNORE INTO {self.table()} (id) VALUES ({self.id()})"))
-        self.use_rowid()
+        self.use_rowid(self.one("execute", "execute", "script", "batch" if "batch" in self.driver.verbs else "execute"))
 
     def change_schema(self) -> None:
         table = self.table()
