@@ -17,7 +17,7 @@ from . import endpoints, forks, look_alike, values
 from .cursor import AnyCursor, Cursor, RowFactory
 from .endpoints import File
 from .errors import OutcomeUnknown, error, from_answer, is_conflict, is_of_statement, misuse
-from .statement import Statement, parse, script_parts
+from .statement import Statement, parse, script_parts, script_statements
 from .stream import Stream, chain, transaction_steps
 from .transport import Transport
 from .values import Json, Parameters
@@ -38,6 +38,8 @@ def _unsupported(name: str, advice: str) -> Callable[..., NoReturn]:
 
 _MISSING = re.compile(r"no such (?:function|collation sequence): (\w+)")
 _MAY_BEGIN = re.compile(r"\b(BEGIN|SAVEPOINT)\b", re.IGNORECASE)
+_MAY_INSERT = re.compile(r"\b(INSERT|REPLACE)\b", re.IGNORECASE)
+_READS_ROWID = re.compile(r"\blast_insert_rowid\s*\(", re.IGNORECASE)
 _IN_NODES = "statements run in the nodes; use their functions and collations (docs/use/sql.md), or compute the value in Python"
 
 
@@ -76,7 +78,7 @@ class Connection(look_alike.Connection):
         self._began_with_savepoint = False
         self._failed_commit: tuple[str, bool] | None = None  # its error, and whether it may have been done; until a rollback or new work
         self._last_rowid = 0
-        self._restarts_at_rowid = 0  # those of the stream at the last INSERT
+        self._restarts_at_rowid: int | None = None  # those of the stream when it last had the connection's last_insert_rowid(); None before any INSERT
         self._registered: set[str] = set()  # names of functions and collations
         nodes = endpoints.resolve(database, user=user, password=password, token=token, ca_cert=ca_cert, cert=cert, cert_key=cert_key)
         self._stream = Stream(Transport(nodes, _NO_WAIT_SECONDS if timeout == 0 else timeout))
@@ -151,6 +153,8 @@ class Connection(look_alike.Connection):
         steps = transaction_steps([{"sql": statement.sql, **row} for statement, row in pairs])
         with self._lock:
             self._check_no_transaction("batch")
+            self._check_rowid(statement for statement, _ in pairs)
+            self._expect_rowid(any(statement.may_insert for statement, _ in pairs))
             response, = self._stream.send([{"type": "batch", "batch": {"steps": steps}}], commits=True)
             for (statement, _), result in zip(pairs, response["result"]["step_results"][1:]):
                 if result:
@@ -291,8 +295,8 @@ class Connection(look_alike.Connection):
             if statement.ends_transaction and (self.in_transaction or self._failed_commit):
                 self._end_transaction(statement)
                 return []
-            if self._last_rowid and self._restarts_at_rowid != self._stream.restarts and not self._stream.lost and _reads_rowid(statement):
-                raise error("SQLITE_ERROR", "last_insert_rowid() is lost, because a request has failed since the last INSERT: use lastrowid of its cursor")
+            self._check_rowid([statement])
+            self._expect_rowid(statement.may_insert)
             if statement.is_several:
                 raise misuse("You can only execute one statement at a time: use executescript()")
             outside = not self.in_transaction
@@ -313,6 +317,20 @@ class Connection(look_alike.Connection):
                     self._failed_commit = None
             self._keep_setting(statement, in_transaction=not outside)
             return results
+
+    def _expect_rowid(self, may_insert: bool) -> None:
+        """A script or a request without an answer can set last_insert_rowid(), and the driver does not see the value."""
+        if may_insert and self._restarts_at_rowid is None:
+            self._restarts_at_rowid = self._stream.restarts
+
+    def _check_rowid(self, statements: Iterable[Statement]) -> None:
+        """On a new stream, last_insert_rowid() is 0 until an INSERT sets it. Raises if STATEMENTS would read that 0."""
+        if self._restarts_at_rowid in (None, self._stream.restarts) or self._stream.lost or not _reads_earlier_rowid(statements):
+            return
+        response, = self._stream.send([{"type": "execute", "stmt": {"sql": "SELECT last_insert_rowid()"}}], commits=False)
+        if not int(response["result"]["rows"][0][0]["value"]):
+            raise error("SQLITE_ERROR", "last_insert_rowid() is lost, because a request has failed since the last INSERT: use lastrowid of its cursor")
+        self._restarts_at_rowid = self._stream.restarts
 
     def _keep_setting(self, statement: Statement, in_transaction: bool) -> None:
         """As in SQLite, a rollback undoes no PRAGMA, and foreign_keys does not change inside a transaction."""
@@ -384,6 +402,8 @@ class Connection(look_alike.Connection):
     def _execute_script(self, script: Statement) -> None:
         """A setting goes in a request of its own, which shows whether it has taken effect."""
         with self._lock:
+            self._check_rowid(script_statements(script.sql))
+            self._expect_rowid(bool(_MAY_INSERT.search(script.sql)))
             if self._is_legacy() and self.in_transaction:
                 self.commit()
             if self._begin_is_deferred:
@@ -403,19 +423,30 @@ class Connection(look_alike.Connection):
             if (was_open or may_begin) and not was_lost and not is_of_statement(failure):
                 self._note_failed_commit(failure)
             raise
-        self._failed_commit, self._restarts_at_rowid = None, self._stream.restarts
+        self._failed_commit = None
 
     def _count(self, statement: Statement, result: Json) -> None:
         if result["last_insert_rowid"] is not None:  # a write: the program has begun new work
             self._failed_commit = None
         if statement.is_dml or statement.keyword == "WITH":
             self.total_changes += result["affected_row_count"]
-        if statement.may_insert and result["affected_row_count"] and result["last_insert_rowid"] is not None:
-            self._last_rowid, self._restarts_at_rowid = int(result["last_insert_rowid"]), self._stream.restarts
+        if statement.may_insert and result["last_insert_rowid"] is not None:
+            if rowid := int(result["last_insert_rowid"]):
+                self._restarts_at_rowid = self._stream.restarts
+            if rowid or result["affected_row_count"]:
+                self._last_rowid = rowid
 
 
-def _reads_rowid(statement: Statement) -> bool:
-    return statement.keyword not in ("CREATE", "ALTER") and re.search(r"\blast_insert_rowid\s*\(", statement.sql, re.IGNORECASE) is not None
+def _reads_earlier_rowid(statements: Iterable[Statement]) -> bool:
+    """Whether STATEMENTS call last_insert_rowid() before one of them can have set it. A call in the definition of a table or a trigger runs later."""
+    for statement in statements:
+        if statement.keyword in ("CREATE", "ALTER"):
+            return False
+        if _READS_ROWID.search(statement.sql):
+            return True
+        if statement.may_insert:
+            return False
+    return False
 
 
 def _repeated_commit(first_error: str, may_be_done: bool) -> sqlite3.Error:

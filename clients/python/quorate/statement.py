@@ -66,6 +66,15 @@ def _parse(sql: str) -> Statement:
     return Statement(sql, keyword, bool(_DEFERRED_BEGIN.fullmatch(head)), bool(_END.fullmatch(head)), is_several, setting[1] if setting else None)
 
 
+def script_statements(script: str) -> Iterator[Statement]:
+    """Splits SCRIPT at each semicolon outside of quotes and comments, also in the body of a trigger."""
+    start = 0
+    for found in _SEMICOLON.finditer(script):
+        if found[1] is not None:
+            yield _parse(script[start:found.end()])
+            start = found.end()
+
+
 def script_parts(script: str) -> Iterator[str | Statement]:
     """Each statement of SCRIPT that is a setting, and the texts between them."""
     rest = start = 0
