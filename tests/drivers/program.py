@@ -13,13 +13,13 @@ from script import Step
 
 FEATURES = ("case", "long_values", "without_rowid", "generated", "foreign_keys", "triggers", "fts5", "rtree", "counters", "savepoints", "pragmas", "migrations",
             "wide", "kills", "outages")
-FREQUENT = ("foreign_keys", "counters", "pragmas", "kills", "outages")  # Their faults need several coincidences.
+FREQUENT = ("foreign_keys", "counters", "savepoints", "pragmas", "kills", "outages")  # Their faults need several coincidences.
 STEPS = 120
 GRAVE_FAULTS = 12  # The driver need not hide these, so they must stay below the judge's limit of errors.
 LITERAL = re.compile(r"(?<=[( ])(?:'[^']*'|x'\w*'|-?\d+(?:\.\d+)?|NULL)(?=[,) ]|$)")
 ODD_VALUES = ("", b"", b"\0\xff", "x'00ff'", "it's \"😀\"\n\\", -2**63, 2**53 + 1, 3.0, -0.5, None)
 SETTINGS = ("foreign_keys", "foreign_keys", "recursive_triggers", "case_sensitive_like")
-TUNINGS = ("journal_mode = OFF", "journal_mode = WAL", "journal_mode = DELETE", "locking_mode = EXCLUSIVE", "locking_mode = NORMAL", "cache_size = 2",
+TUNINGS = (*["journal_mode = OFF"] * 4, "journal_mode = WAL", "journal_mode = DELETE", "locking_mode = EXCLUSIVE", "locking_mode = NORMAL", "cache_size = 2",
            "synchronous = OFF")
 # A row of marks makes a transaction's commit visible. One with a parent that does not exist makes the COMMIT fail, if foreign keys are on.
 MARKS = "CREATE TABLE marks (id INTEGER PRIMARY KEY, parent REFERENCES marks (id) DEFERRABLE INITIALLY DEFERRED)"
@@ -115,7 +115,7 @@ class Program(Sql):
 
     def rowid_after_read(self) -> None:
         self.add(self.one("execute", "execute", "script"), "INSERT INTO journal VALUES ('new', 0)")
-        self.execute(self.read(), 0.8)
+        self.execute(self.read(), 1)
         if self.chance(0.6):
             self.add(self.one("execute", "script"), self.one(self.write(), f"INSERT OR IGNORE INTO {self.table()} (id) VALUES ({self.id()})"))
         self.use_rowid(self.one("execute", "execute", "script", "batch" if "batch" in self.driver.verbs else "execute"))
@@ -143,7 +143,7 @@ class Program(Sql):
         has_pragmas = "pragmas" in self.features and self.driver.has_connection
         actions: list[tuple[float, Callable[[], None]]] = [
             (6, self.some_statements), (1, self.odd_value), (0.4, self.wrong_statement), ("many" in self.driver.verbs, self.many),
-            (has_pragmas, self.read_setting), (0.4 * has_pragmas, self.setting), (0.5, self.kill), (0.7 * ("counters" in self.features), self.rowid_after_read),
+            (has_pragmas, self.read_setting), (0.4 * has_pragmas, self.setting), (0.5, self.kill), (1.5 * ("counters" in self.features), self.rowid_after_read),
             (0.3 * ("migrations" in self.features), self.change_schema), (0.2 * ("wide" in self.features), self.wide)]
         self.weighted(actions)()
 
@@ -172,7 +172,7 @@ class Program(Sql):
             self.add(f"begin {self.one('', '', 'mode=immediate')} {self.fault()}")
         if uses_rowid:
             self.use_rowid()
-        elif self.chance(0.05):
+        elif self.chance(0.15):
             self.batch()
         self.execute(self.mark())
         if self.chance(0.1):
