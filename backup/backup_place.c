@@ -238,6 +238,20 @@ static bool gets_folder(const struct backup_place *place, const struct history_m
            history_mark_shares_cluster(owner, &place->archive);
 }
 
+/* Sets PLACE->left if FOLDER has the id of the owner's history. A folder that cannot be read, as with another
+ * key, belongs to another cluster. */
+static void note_if_left(const struct backup_place_config *config, const char *top, const char *folder,
+                         struct backup_place *place)
+{
+    const struct history_id *id = &config->owner->id;
+    struct error ignored;
+
+    try_folder(config, top, folder, place, &ignored);
+    if (history_id_equal(id, &place->backup.id) || history_id_equal(id, &place->archive.id)) {
+        memcpy(place->left, place->dir, sizeof place->left);
+    }
+}
+
 /* A history that has a folder keeps it, also after the backups above it were deleted. */
 static int try_folders(const struct backup_place_config *config, const char *top, const struct buf *names,
                        struct backup_place *place, struct error *e)
@@ -259,6 +273,10 @@ static int try_folders(const struct backup_place_config *config, const char *top
         if (rv != Q_MISMATCH || (!has_cluster_folder && !gets_folder(place, owner))) {
             return rv;
         }
+    }
+    note_if_left(config, top, NULL, place);
+    if (has_folder(names, of_cluster)) {
+        note_if_left(config, top, of_cluster, place);
     }
     return try_folder(config, top, has_id ? of_history : of_cluster, place, e);
 }

@@ -30,6 +30,8 @@ struct backup_place {
     /* Set only if the place was opened for an owner. */
     bool has_others;                     /* the configured directory has backups of other histories, too */
     struct history_mark backup, archive; /* where the backups and the archive here end; index 0: none */
+    /* The folder that the history has left, because a copy of its cluster continued it there; "": none. */
+    char left[WHOLE_FILE_PATH_MAX];
     /* Private. */
     struct env *objects; /* NULL: it is a directory */
 };

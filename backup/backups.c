@@ -111,6 +111,7 @@ struct dir {
     uint64_t newest_ms;                  /* when the newest backup was made; 0: there is none */
     uint64_t oldest_index, newest_index; /* of the backups; 0: there is none */
     bool has_others;                     /* as in struct backup_place */
+    char folder[WHOLE_FILE_PATH_MAX], left[WHOLE_FILE_PATH_MAX]; /* of the place that was opened last */
     struct backup_prune prune;
     struct archive_range range; /* for a CHECK: archiver_range() */
     uint64_t needed_index;      /* for a CHECK: of a backup that no archive can replace; 0: none */
@@ -128,7 +129,10 @@ struct backups {
     struct backups_config config;
     struct env_timer *timer;
     bool running;             /* true unless IDLE; DIR is then busy, or a snapshot is being taken */
-    uint64_t next_ms;         /* monotonic: when the next backup is due */
+    uint64_t next_ms;         /* monotonic: when the next LOOK is due */
+    uint64_t backup_ms;       /* monotonic: when the next backup is due, as of the last LOOK */
+    uint64_t prune_pause_ms;  /* after the last prune, which failed; 0: it succeeded */
+    bool has_looked;          /* true after a LOOK in this turn */
     uint64_t peek_ms;         /* monotonic: when the next PEEK is due */
     uint64_t check_ms;        /* monotonic: when the next CHECK is due */
     uint64_t began_ms;        /* monotonic: when the backup under way began */
@@ -145,7 +149,8 @@ struct backups {
     struct metric counters[COUNTERS];
     uint64_t last_index, last_bytes_new, oldest_index;
     bool has_others;
-    char error[ERROR_TEXT_MAX];
+    char folder[WHOLE_FILE_PATH_MAX];
+    char error[ERROR_TEXT_MAX], prune_error[ERROR_TEXT_MAX], moved[ERROR_TEXT_MAX];
     char damage[ERROR_TEXT_MAX]; /* what the last CHECK found wrong with the newest backup */
 };
 
@@ -164,9 +169,17 @@ static void close_backup_dir(struct dir *d)
     d->place = NULL;
 }
 
+static int open_place(struct dir *d, enum backup_use use, struct error *e)
+{
+    TRY(backup_target_open(&d->target, &d->position, use, &d->place, e));
+    memcpy(d->folder, d->place->dir, sizeof d->folder);
+    memcpy(d->left, d->place->left, sizeof d->left);
+    return 0;
+}
+
 static int open_backup_dir(struct dir *d, enum backup_use use)
 {
-    int rv = backup_target_open(&d->target, &d->position, use, &d->place, &d->failed);
+    int rv = open_place(d, use, &d->failed);
 
     if (rv == 0) {
         d->has_others = d->place->has_others || backup_place_ahead(d->place, &d->position) > d->commit;
@@ -244,7 +257,7 @@ static int check_files(struct dir *d)
     struct error *backup = &d->checked.backup, *archive = &d->checked.archive;
 
     backup->code = archive->code = Q_OK;
-    if (backup_target_open(&d->target, &d->position, BACKUP_READ, &d->place, backup) != 0) {
+    if (open_place(d, BACKUP_READ, backup) != 0) {
         *archive = *backup;
     } else {
         backup->code = (enum error_code)check_newest_backup(d, backup);
@@ -567,6 +580,40 @@ static void after_check(struct backups *b)
     }
 }
 
+static bool has_turn(const struct backups *b)
+{
+    struct replica_status status;
+
+    replica_status(b->config.replica, &status);
+    return backup_turn_is_ours(b->config.replica, &status);
+}
+
+static uint64_t ms_to_backup(const struct backups *b)
+{
+    uint64_t now = env_now_ms(b->config.env);
+
+    return b->backup_ms > now ? b->backup_ms - now : 0;
+}
+
+static void start_prune(struct backups *b)
+{
+    if (replica_clock_is_wrong(b->config.replica)) { /* it would take running backups for abandoned */
+        become_idle(b, ms_to_backup(b));
+        return;
+    }
+    b->dir->prune.keep = b->config.keep;
+    run_step(b->dir, PRUNE);
+}
+
+/* True if a prune of this node has failed, or a turn begins with too many backups: the prune of another node,
+ * or of this node before its restart, may have failed. */
+static bool is_prune_due(const struct backups *b)
+{
+    bool has_too_many = b->config.keep != 0 && b->dir->backup->catalog->count > b->config.keep;
+
+    return b->prune_error[0] != '\0' || (!b->has_looked && has_too_many);
+}
+
 /* Takes a snapshot if the newest backup is old enough. A clock that was set back must not stop backups. */
 static void after_look(struct backups *b)
 {
@@ -579,11 +626,20 @@ static void after_look(struct backups *b)
     }
     set_time(b, G_LAST_MS, newest);
     note_backup_at(b, b->dir->newest_index);
-    if (newest != 0 && apart < b->config.every_ms && !archive_needs_backup(b) && !b->is_requested) {
+    bool is_fresh = newest != 0 && apart < b->config.every_ms, prunes = is_prune_due(b);
+    b->has_looked = true;
+    if ((is_fresh && !archive_needs_backup(b) && !b->is_requested) || (prunes && !has_turn(b))) {
         clear_failure(b);
-        become_idle(b, b->config.every_ms - (now > newest ? apart : 0));
+        b->backup_ms =
+            env_now_ms(b->config.env) + b->config.every_ms - (is_fresh && now > newest ? apart : 0);
+        if (prunes) {
+            start_prune(b);
+        } else {
+            become_idle(b, ms_to_backup(b));
+        }
         return;
     }
+    b->backup_ms = b->began_ms + b->config.every_ms;
     b->take = (struct replica_take){.keep_ms = SNAPSHOT_KEEP_MS, .done = on_taken};
     if (replica_take(b->config.replica, &b->take, &e) != 0) {
         fail_backup(b, &e);
@@ -623,12 +679,7 @@ static void after_copy(struct backups *b)
     }
     if (b->dir->exists || b->dir->complete) {
         record_backup(b);
-        if (replica_clock_is_wrong(b->config.replica)) { /* it would take running backups for abandoned */
-            become_idle(b, b->config.every_ms);
-            return;
-        }
-        b->dir->prune.keep = b->config.keep;
-        run_step(b->dir, PRUNE);
+        start_prune(b);
     } else if (replica_touch_snapshot(b->config.replica, b->dir->index, b->dir->term)) {
         run_step(b->dir, COPY);
     } else {
@@ -636,16 +687,50 @@ static void after_copy(struct backups *b)
     }
 }
 
+/* The backup has succeeded, so the node keeps its turn. A prune may read much, so the pauses grow. */
+static void fail_prune(struct backups *b, const struct error *why)
+{
+    struct error advised = *why;
+
+    path_advice_add(&advised, b->config.dir, true);
+    snprintf(b->prune_error, sizeof b->prune_error, "%s", advised.text);
+    b->prune_pause_ms = MIN(MAX(2 * b->prune_pause_ms, RETRY_MS), b->config.every_ms);
+    uint64_t pause_ms = MIN(b->prune_pause_ms, ms_to_backup(b));
+    metric_add(&b->counters[C_FAILURES], 1);
+    log_event(b, "backup_failed error=\"%s\" retry_ms=%" PRIu64, b->prune_error, pause_ms);
+    become_idle(b, pause_ms);
+}
+
 static void after_prune(struct backups *b)
 {
     const struct backup_prune *prune = &b->dir->prune;
-    uint64_t spent_ms = env_now_ms(b->config.env) - b->began_ms;
 
+    b->prune_error[0] = '\0';
+    b->prune_pause_ms = 0;
     if (prune->backups > 0 || prune->chunks > 0) {
         log_event(b, "backups_pruned removed=%u kept=%u chunks=%" PRIu64 " bytes=%" PRIu64 " damaged=%u",
                   prune->backups, prune->kept, prune->chunks, prune->bytes, prune->damaged);
     }
-    become_idle(b, b->config.every_ms > spent_ms ? b->config.every_ms - spent_ms : 0);
+    become_idle(b, ms_to_backup(b));
+}
+
+static void note_folder(struct backups *b)
+{
+    const struct dir *d = b->dir;
+    bool was_known = b->moved[0] != '\0';
+
+    memcpy(b->folder, d->folder, sizeof b->folder);
+    if (d->left[0] == '\0') {
+        b->moved[0] = '\0';
+    } else if (d->step != PEEK) {
+        snprintf(b->moved, sizeof b->moved,
+                 "the backups have moved to %.150s, because %.150s has writes of this history that this "
+                 "cluster lacks: a copy of the cluster ran, or its disks were set back",
+                 d->folder, d->left);
+        if (!was_known) {
+            log_event(b, "backups_moved from=\"%s\" dir=\"%s\"", d->left, d->folder);
+        }
+    }
 }
 
 static void on_step_done(struct backups *b)
@@ -654,10 +739,15 @@ static void on_step_done(struct backups *b)
 
     b->oldest_index = d->oldest_index;
     b->has_others = d->has_others;
+    note_folder(b);
     if (b->is_hanging) {
         b->is_hanging = false;
         b->error[0] = 0;
         log_event(b, "backup_goes_on dir=\"%s\"", b->config.dir);
+    }
+    if (d->rv != 0 && d->step == PRUNE) {
+        fail_prune(b, &d->failed);
+        return;
     }
     if (d->rv != 0) {
         if (d->source_bad) {
@@ -728,7 +818,7 @@ static bool has_begun_since(const struct history_mark *then, const struct histor
 
 static bool is_backup_due(const struct backups *b, const struct replica_status *status, uint64_t now)
 {
-    if (now >= b->next_ms) {
+    if (now >= b->next_ms || (!b->has_looked && !b->is_backing_off)) {
         return true;
     }
     return b->is_backing_off ? has_begun_since(&b->dir->position, &status->position)
@@ -756,7 +846,8 @@ static void on_tick(void *owner)
         clear_failure(b); /* another node has the turn now */
     }
     if (!turn && status.ready) {
-        b->is_requested = false;
+        b->is_requested = b->has_looked = false;
+        b->moved[0] = '\0'; /* the node that has the turn finds these two again */
         set_damage(b, "");
     }
     backup_turn_tick(&b->turn, b->config.replica, &status,
@@ -765,11 +856,13 @@ static void on_tick(void *owner)
     if (b->running) {
         return;
     }
-    if (turn && is_backup_due(b, &status, now)) {
+    bool repeats_prune = b->prune_error[0] != '\0' && status.ready && now >= b->next_ms;
+    bool has_begun = has_begun_since(&b->dir->position, &status.position);
+    if (repeats_prune || (turn && is_backup_due(b, &status, now))) {
         start_backup(b, now);
     } else if (turn && is_check_due(b, now) && !b->dir->busy) {
         start_check(b);
-    } else if (!turn && now >= b->peek_ms && !b->dir->busy) {
+    } else if (!turn && (now >= b->peek_ms || has_begun) && !b->dir->busy) {
         start_looking(b, PEEK);
     }
 }
@@ -886,14 +979,28 @@ static void put_counter(const struct backups *b, struct json *j, const char *key
     js_put_unsigned(j, key, (uint64_t)metric_get(&b->counters[at]));
 }
 
+void backups_status(const struct backups *b, struct backups_status *ret_status)
+{
+    bool has_hole = b->archiver != NULL && archiver_has_open_hole(b->archiver);
+
+    *ret_status = (struct backups_status){.has_turn = has_turn(b),
+                                          .folder = b->folder,
+                                          .error = b->error,
+                                          .prune_error = b->prune_error,
+                                          .damage = has_hole ? "no backup follows the hole in the archive yet"
+                                                             : b->damage,
+                                          .moved = b->moved};
+}
+
 void backups_put_status(const struct backups *b, struct json *j)
 {
-    struct replica_status status;
+    struct backups_status status;
 
-    replica_status(b->config.replica, &status);
+    backups_status(b, &status);
     js_put_object(j, "backup");
     js_put_string(j, "dir", b->config.dir);
-    js_put_bool(j, "turn", backup_turn_is_ours(b->config.replica, &status));
+    js_put_string(j, "folder", status.folder);
+    js_put_bool(j, "turn", status.has_turn);
     js_put_bool(j, "running", b->running);
     js_put_unsigned(j, "every_ms", b->config.every_ms);
     js_put_unsigned(j, "log_every_ms", b->config.log_every_ms);
@@ -907,11 +1014,10 @@ void backups_put_status(const struct backups *b, struct json *j)
     js_put_bool(j, "other_histories", b->has_others);
     js_put_unsigned(j, "last_index", b->last_index);
     js_put_unsigned(j, "last_bytes_new", b->last_bytes_new);
-    js_put_string(j, "error", b->error);
-    js_put_string(j, "damage",
-                  b->archiver != NULL && archiver_has_open_hole(b->archiver)
-                      ? "no backup follows the hole in the archive yet"
-                      : b->damage);
+    js_put_string(j, "error", status.error[0] != '\0' ? status.error : status.prune_error);
+    js_put_string(j, "prune_error", status.prune_error);
+    js_put_string(j, "damage", status.damage);
+    js_put_string(j, "moved", status.moved);
     if (b->archiver != NULL) {
         archiver_put_status(b->archiver, j);
     }

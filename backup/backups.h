@@ -74,8 +74,25 @@ void backups_note_answer(struct backups *b, uint64_t at_ms);
 
 /* ---- status ---- */
 
+/* The texts are borrowed until the loop continues. A cause is "" if there is none. */
+struct backups_status {
+    bool has_turn;
+    /* The path or URL that has this history: the configured directory, or a folder in it; "": not known yet.
+     * A node out of turn reads it only once an interval. */
+    const char *folder;
+    /* Why this node's last backup failed. */
+    const char *error;
+    /* Why this node's last prune failed. The node repeats the prune until it succeeds, also out of turn. */
+    const char *prune_error;
+    /* Why the newest writes cannot be restored. It stays until the newest backup is whole. */
+    const char *damage;
+    /* Set while the folder that this history has left without a restore or a recovery still has backups of
+     * it. The node that has the turn reads that from the directory, so it outlasts restarts and turns. */
+    const char *moved;
+};
+void backups_status(const struct backups *b, struct backups_status *ret_status);
 /* Adds the key "backup" with an object: whether this node has the turn, the backups that it has made since
- * its start, the last error, and the damage that keeps the newest writes from being restored. */
+ * its start, and the texts of backups_status(). */
 void backups_put_status(const struct backups *b, struct json *j);
 /* Registers the metrics. backups_free() unregisters them. */
 void backups_metrics(struct backups *b, struct metrics *metrics);

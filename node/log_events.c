@@ -23,6 +23,9 @@ static const struct log_event events[] = {
     {"backup_not_encrypted", "warn", LOG_ALWAYS, "the node's files are encrypted, but its backups are plain",
      "Set [`backup-key-file`](../run/encryption.md#backups) and a new `backup-dir`"},
     {"backup_unchanged", "info", LOG_ALWAYS, "a backup was due, but nothing had changed", NULL},
+    {"backups_moved", "warn", LOG_ALWAYS,
+     "a copy of this cluster has continued its backups, so they go to another folder",
+     "Stop the copy, and [remove its backups](../run/backup.md#the-backups-have-moved)"},
     {"backups_pruned", "info", LOG_ALWAYS, "old backups were removed", NULL},
     {"bootstrap_waiting", "warn", LOG_ALWAYS, "the new cluster waits for members",
      "Start them, or wait for `bootstrap-wait`. If the cluster had data, stop this node: else [an empty one "

@@ -12,6 +12,8 @@
 #ifndef QUORATE_STORAGE_COMMAND_HISTORY_ID_H
 #define QUORATE_STORAGE_COMMAND_HISTORY_ID_H
 
+#include <string.h>
+
 #include "storage/command/batch.h"
 
 enum { HISTORY_ID_BYTES = 16, HISTORY_ID_TEXT_MAX = 96 };
@@ -31,6 +33,13 @@ struct history_id {
 static inline bool history_id_is_drawn(const struct history_id *h)
 {
     return h->since != 0;
+}
+
+/* False if one has no id. */
+static inline bool history_id_equal(const struct history_id *a, const struct history_id *b)
+{
+    return history_id_is_drawn(a) && history_id_is_drawn(b) &&
+           memcmp(a->bytes, b->bytes, sizeof a->bytes) == 0;
 }
 
 /* Gives H the id that is derived from BATCH's seed. The id does not reveal the seed. Errors: Q_NOMEM. */
