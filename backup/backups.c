@@ -72,13 +72,14 @@ static const struct metric counter_table[COUNTERS] = {
 };
 
 enum backup_step {
-    PEEK,  /* out of turn: reads NEWEST_MS, and changes nothing; always succeeds */
-    CHECK, /* in turn: looks for lost files, and changes nothing; sets CHECKED; always succeeds */
-    LOOK,  /* opens and locks the place of POSITION, and reads NEWEST_MS */
-    BEGIN, /* begins a backup of the snapshot INDEX-TERM in SOURCE; sets MANIFEST and EXISTS */
-    COPY,  /* copies some missing chunks; after the last one, commits the backup and sets COMPLETE */
-    PRUNE, /* removes all but the newest PRUNE.KEEP backups */
-    CLOSE, /* always succeeds */
+    PEEK,   /* out of turn: reads NEWEST_MS, and changes nothing; always succeeds */
+    CHECK,  /* in turn: looks for lost files, and changes nothing; sets CHECKED; always succeeds */
+    LOOK,   /* opens and locks the place of POSITION, and reads NEWEST_MS */
+    BEGIN,  /* begins a backup of the snapshot INDEX-TERM in SOURCE; sets MANIFEST and EXISTS */
+    COPY,   /* copies some missing chunks; after the last one, commits the backup and sets COMPLETE */
+    VERIFY, /* reads the newest backup; removes its damaged chunks if MAY_REWRITE, and sets REWRITES */
+    PRUNE,  /* removes all but the newest PRUNE.KEEP backups */
+    CLOSE,  /* always succeeds */
 };
 
 /* The directory, and all memory that the thread uses. The owner can therefore detach during a step: when the
@@ -107,6 +108,7 @@ struct dir {
     struct buf encoded;
     uint32_t next_chunk;
     bool exists, complete;
+    bool may_rewrite, rewrites;
     bool source_bad;                     /* true if the snapshot is damaged or lost */
     uint64_t newest_ms;                  /* when the newest backup was made; 0: there is none */
     uint64_t oldest_index, newest_index; /* of the backups; 0: there is none */
@@ -132,6 +134,8 @@ struct backups {
     uint64_t next_ms;         /* monotonic: when the next LOOK is due */
     uint64_t backup_ms;       /* monotonic: when the next backup is due, as of the last LOOK */
     uint64_t prune_pause_ms;  /* after the last prune, which failed; 0: it succeeded */
+    bool doubts_chunks;       /* true if a VERIFY must succeed before the next PRUNE */
+    uint64_t verified_index;  /* of the backup that the last VERIFY found whole */
     bool has_looked;          /* true after a LOOK in this turn */
     uint64_t peek_ms;         /* monotonic: when the next PEEK is due */
     uint64_t check_ms;        /* monotonic: when the next CHECK is due */
@@ -151,7 +155,8 @@ struct backups {
     bool has_others;
     char folder[WHOLE_FILE_PATH_MAX];
     char error[ERROR_TEXT_MAX], prune_error[ERROR_TEXT_MAX], moved[ERROR_TEXT_MAX];
-    char damage[ERROR_TEXT_MAX]; /* what the last CHECK found wrong with the newest backup */
+    char damage[ERROR_TEXT_MAX];    /* what the last CHECK found wrong with the newest backup */
+    char bad_chunk[ERROR_TEXT_MAX]; /* and the last VERIFY */
 };
 
 /* ---- on the thread ---- */
@@ -324,6 +329,30 @@ static void on_prune_progress(void *ctx, UNUSED const char *verb, UNUSED uint64_
     atomic_store(&d->has_progressed, true);
 }
 
+static uint64_t newest_in_catalog(const struct dir *d)
+{
+    const struct catalog *catalog = d->backup->catalog;
+
+    return catalog->count > 0 ? catalog->entry[catalog->count - 1].index : 0;
+}
+
+static int verify_newest(struct dir *d)
+{
+    const struct chunk_progress progress = {on_prune_progress, d};
+    bool removes = d->may_rewrite && newest_in_catalog(d) == d->index;
+    uint64_t removed = 0;
+    int rv = backup_verify_newest(d->backup, &progress, removes ? &removed : NULL, &d->failed);
+
+    d->may_rewrite = false;
+    d->rewrites = removed > 0;
+    if (d->rewrites) {
+        manifest_close(&d->manifest);
+        d->next_chunk = 0;
+        d->complete = false;
+    }
+    return rv;
+}
+
 /* Runs even if no backup has to be removed: an interrupted run may have left chunks with data that was
  * deleted since. */
 static int prune(struct dir *d)
@@ -343,7 +372,7 @@ static int close_all(struct dir *d)
     in_place_release(d->source);
     d->source = NULL;
     d->next_chunk = 0;
-    d->exists = d->complete = d->source_bad = false;
+    d->exists = d->complete = d->source_bad = d->may_rewrite = false;
     return 0;
 }
 
@@ -355,8 +384,8 @@ static struct dir *dir_of(struct env_work *work)
 static void on_thread(struct env_work *work)
 {
     static int (*const steps[])(struct dir *) = {
-        [PEEK] = peek,        [CHECK] = check_files, [LOOK] = look_at_dir, [BEGIN] = begin_backup,
-        [COPY] = copy_chunks, [PRUNE] = prune,       [CLOSE] = close_all};
+        [PEEK] = peek,        [CHECK] = check_files,    [LOOK] = look_at_dir, [BEGIN] = begin_backup,
+        [COPY] = copy_chunks, [VERIFY] = verify_newest, [PRUNE] = prune,      [CLOSE] = close_all};
     struct dir *d = dir_of(work);
 
     d->rv = steps[d->step](d);
@@ -498,6 +527,7 @@ static void on_taken(struct replica_take *take, const struct error *failed)
     b->dir->index = take->index;
     b->dir->term = take->term;
     b->dir->source = replica_hold_snapshots(b->config.replica);
+    b->dir->may_rewrite = true;
     run_step(b->dir, BEGIN);
 }
 
@@ -538,12 +568,28 @@ static void after_peek(struct backups *b)
     }
 }
 
-/* TEXT is "" if there is none. */
-static void set_damage(struct backups *b, const char *text)
+static const char *damage_of(const struct backups *b)
 {
-    snprintf(b->damage, sizeof b->damage, "%s", text);
+    return b->bad_chunk[0] != '\0' ? b->bad_chunk : b->damage;
+}
+
+/* CAUSE is B->damage or B->bad_chunk. TEXT is "" if there is none. */
+static void set_damage(struct backups *b, char cause[ERROR_TEXT_MAX], const char *text)
+{
+    snprintf(cause, ERROR_TEXT_MAX, "%s", text);
     if (b->archiver != NULL) {
-        archiver_note_damage(b->archiver, text[0] != '\0');
+        archiver_note_damage(b->archiver, damage_of(b)[0] != '\0');
+    }
+}
+
+/* Damage that outlasts its backup gets no second one: each backup makes a prune remove an older one. */
+static void report_damage(struct backups *b, char cause[ERROR_TEXT_MAX], const struct error *what)
+{
+    if (cause[0] == '\0') {
+        b->is_requested = true;
+        set_damage(b, cause, what->text);
+        metric_add(&b->counters[C_FAILURES], 1);
+        log_event(b, "backup_damaged error=\"%s\"", cause);
     }
 }
 
@@ -554,7 +600,6 @@ static void start_check(struct backups *b)
     start_looking(b, CHECK);
 }
 
-/* Damage that outlasts its backup gets no second one: each backup makes a prune remove an older one. */
 static void after_check(struct backups *b)
 {
     const struct dir *d = b->dir;
@@ -567,13 +612,10 @@ static void after_check(struct backups *b)
     if (d->range.first != 0 && d->checked.archive.code != Q_OK) {
         archiver_note_loss(b->archiver, &d->checked.archive);
     }
-    if (backup->code == Q_NOT_FOUND && b->damage[0] == '\0') {
-        b->is_requested = true;
-        set_damage(b, backup->text);
-        metric_add(&b->counters[C_FAILURES], 1);
-        log_event(b, "backup_damaged error=\"%s\"", b->damage);
+    if (backup->code == Q_NOT_FOUND) {
+        report_damage(b, b->damage, backup);
     } else if (backup->code == Q_OK) {
-        set_damage(b, "");
+        set_damage(b, b->damage, "");
     }
     if (b->running) {
         start_looking(b, LOOK);
@@ -602,7 +644,12 @@ static void start_prune(struct backups *b)
         return;
     }
     b->dir->prune.keep = b->config.keep;
-    run_step(b->dir, PRUNE);
+    run_step(b->dir, b->doubts_chunks ? VERIFY : PRUNE);
+}
+
+static bool has_unfinished_prune(const struct backups *b)
+{
+    return b->prune_error[0] != '\0' || b->bad_chunk[0] != '\0';
 }
 
 /* True if a prune of this node has failed, or a turn begins with too many backups: the prune of another node,
@@ -611,7 +658,7 @@ static bool is_prune_due(const struct backups *b)
 {
     bool has_too_many = b->config.keep != 0 && b->dir->backup->catalog->count > b->config.keep;
 
-    return b->prune_error[0] != '\0' || (!b->has_looked && has_too_many);
+    return has_unfinished_prune(b) || (!b->has_looked && has_too_many);
 }
 
 /* Takes a snapshot if the newest backup is old enough. A clock that was set back must not stop backups. */
@@ -701,10 +748,42 @@ static void fail_prune(struct backups *b, const struct error *why)
     become_idle(b, pause_ms);
 }
 
+/* No backup is removed while the newest is damaged. */
+static void after_verify(struct backups *b)
+{
+    struct dir *d = b->dir;
+
+    if (d->rv == 0) {
+        b->doubts_chunks = false;
+        b->verified_index = newest_in_catalog(d);
+        set_damage(b, b->bad_chunk, "");
+        start_prune(b);
+        return;
+    }
+    if (d->rv == Q_CORRUPT) {
+        report_damage(b, b->bad_chunk, &d->failed);
+    }
+    if (d->rewrites) {
+        run_step(d, BEGIN);
+    } else {
+        fail_prune(b, &d->failed);
+    }
+}
+
 static void after_prune(struct backups *b)
 {
-    const struct backup_prune *prune = &b->dir->prune;
+    const struct dir *d = b->dir;
+    const struct backup_prune *prune = &d->prune;
 
+    if (d->rv == Q_CORRUPT && b->verified_index != newest_in_catalog(d)) {
+        b->doubts_chunks = true; /* the newest backup may share the damaged chunk */
+        start_prune(b);
+        return;
+    }
+    if (d->rv != 0) {
+        fail_prune(b, &d->failed);
+        return;
+    }
     b->prune_error[0] = '\0';
     b->prune_pause_ms = 0;
     if (prune->backups > 0 || prune->chunks > 0) {
@@ -745,11 +824,7 @@ static void on_step_done(struct backups *b)
         b->error[0] = 0;
         log_event(b, "backup_goes_on dir=\"%s\"", b->config.dir);
     }
-    if (d->rv != 0 && d->step == PRUNE) {
-        fail_prune(b, &d->failed);
-        return;
-    }
-    if (d->rv != 0) {
+    if (d->rv != 0 && d->step != VERIFY && d->step != PRUNE) {
         if (d->source_bad) {
             replica_snapshot_damaged(b->config.replica, d->index, d->term, &d->failed);
         }
@@ -762,6 +837,7 @@ static void on_step_done(struct backups *b)
     case LOOK: after_look(b); break;
     case BEGIN:
     case COPY: after_copy(b); break;
+    case VERIFY: after_verify(b); break;
     case PRUNE: after_prune(b); break;
     case CLOSE: set_running(b, false); break;
     }
@@ -848,7 +924,7 @@ static void on_tick(void *owner)
     if (!turn && status.ready) {
         b->is_requested = b->has_looked = false;
         b->moved[0] = '\0'; /* the node that has the turn finds these two again */
-        set_damage(b, "");
+        set_damage(b, b->damage, "");
     }
     backup_turn_tick(&b->turn, b->config.replica, &status,
                      b->has_failed || b->is_hanging ||
@@ -856,7 +932,7 @@ static void on_tick(void *owner)
     if (b->running) {
         return;
     }
-    bool repeats_prune = b->prune_error[0] != '\0' && status.ready && now >= b->next_ms;
+    bool repeats_prune = has_unfinished_prune(b) && status.ready && now >= b->next_ms;
     bool has_begun = has_begun_since(&b->dir->position, &status.position);
     if (repeats_prune || (turn && is_backup_due(b, &status, now))) {
         start_backup(b, now);
@@ -966,7 +1042,7 @@ enum backups_reach backups_reach(const struct backups *b, uint64_t index)
 
 void backups_request(struct backups *b)
 {
-    b->is_requested = true;
+    b->is_requested = b->doubts_chunks = true;
 }
 
 void backups_note_answer(struct backups *b, uint64_t at_ms)
@@ -988,7 +1064,7 @@ void backups_status(const struct backups *b, struct backups_status *ret_status)
                                           .error = b->error,
                                           .prune_error = b->prune_error,
                                           .damage = has_hole ? "no backup follows the hole in the archive yet"
-                                                             : b->damage,
+                                                             : damage_of(b),
                                           .moved = b->moved};
 }
 

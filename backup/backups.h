@@ -22,6 +22,9 @@
  * of the newest backup and of the archive are still there, and makes a backup if some are lost. A failure is
  * logged, counted and retried; it never stops the node.
  *
+ * If a prune or the restore test finds damage, the node reads the newest backup before it prunes again. While
+ * it still has that snapshot, it removes the damaged chunks and returns to COPYING, once.
+ *
  * The directory may be a remote disk that hangs forever, so it is accessed one step at a time on a thread of
  * its own, ENV_BACKUP. A hang is logged after some minutes, and the node runs and shuts down without waiting
  * for the directory. Call all functions on the loop. */
@@ -66,7 +69,7 @@ enum backups_reach {
 };
 /* Whether INDEX should be restorable, as far as the node that has the turn knows. */
 enum backups_reach backups_reach(const struct backups *b, uint64_t index);
-/* Makes a backup at once, if this node has the turn. */
+/* Makes a backup at once, if this node has the turn, reads it back, and writes its damaged chunks again. */
 void backups_request(struct backups *b);
 /* Records that the directory answered at AT_MS (monotonic). A step that waits for the thread does not count
  * as hanging before that. */

@@ -760,6 +760,7 @@ struct backup_scan {
     struct backup_verify *verify;
     struct chunk_progress progress; /* of a prune */
     struct seen last;
+    bool keeps_unreadable;
     bool pruned; /* true if the backup that is being checked has been pruned */
     uint64_t bytes_done, bytes_all;
 };
@@ -893,7 +894,8 @@ static int verify_chunk(struct backup_scan *r, const struct catalog_entry *entry
     report_damage(r, entry, &what);
     r->verify->chunks_damaged++;
     /* The differences to a lost base stay: they count as missing, and the base may be put back. */
-    return r->verify->remove_damaged && rv != Q_NOT_FOUND ? remove_chunk(r, &m->chunk[i], rv, e) : 0;
+    bool stays = rv == Q_NOT_FOUND || (rv == Q_IO && r->keeps_unreadable);
+    return r->verify->remove_damaged && !stays ? remove_chunk(r, &m->chunk[i], rv, e) : 0;
 }
 
 static int verify_chunks(struct backup_scan *r, const struct catalog_entry *entry, const struct manifest *m,
@@ -962,6 +964,26 @@ static void note_first_damage(void *ctx, const struct error *what)
     if (first->code == Q_OK) {
         *first = *what;
     }
+}
+
+int backup_verify_newest(struct backup *b, const struct chunk_progress *progress, uint64_t *ret_removed,
+                         struct error *e)
+{
+    struct error damage = {.code = Q_OK};
+    struct backup_verify verify = {
+        .damage = note_first_damage, .ctx = &damage, .remove_damaged = ret_removed != NULL};
+    struct backup_scan r = {.backup = b, .verify = &verify, .progress = *progress, .keeps_unreadable = true};
+    int rv = b->catalog->count > 0 ? verify_backup(&r, &b->catalog->entry[b->catalog->count - 1], e) : 0;
+
+    manifest_close(&r.last.manifest);
+    free(r.last.bad);
+    if (ret_removed != NULL) {
+        *ret_removed = verify.chunks_removed;
+    }
+    if (rv == 0 && damage.code != Q_OK) {
+        return error_set(e, Q_CORRUPT, "the newest backup in %.150s is damaged (%s)", b->dir, damage.text);
+    }
+    return rv;
 }
 
 /* Leaves in SHARED the names of the chunks that backup I has at the same position. */
