@@ -453,7 +453,7 @@ static void note_range(struct archiver *a, uint64_t first)
     const struct archive_writer *w = &a->job->writer;
     uint64_t expected = a->knows_range ? MAX(a->range_first, w->oldest_backup + 1) : w->newest_backup + 1;
 
-    if (w->newest_backup != 0 && first > expected && first - 1 != a->hole_last) {
+    if (w->newest_backup != 0 && first > expected && !w->may_begin_earlier && first - 1 != a->hole_last) {
         report_hole(a, w->hole_first, first - 1);
     }
     a->range_first = first;

@@ -174,7 +174,7 @@ static int read_ends(struct backup_place *place, struct error *e)
         manifest_close(&newest);
     }
     if (rv == 0 || rv == Q_NOT_FOUND) {
-        rv = archive_find_end(place->env, place->dir, &place->archive, e);
+        rv = archive_find_end(place->env, place->dir, place->backup.index, &place->archive, e);
     }
     return rv == 0 ? 0 : error_wrap(e, "backup directory %s", place->dir);
 }

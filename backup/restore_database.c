@@ -34,8 +34,12 @@ static bool leaves_out(const struct restore_database *d)
 
 int restore_database_open(struct restore_database *d, const struct backup_place *place, struct error *e)
 {
-    TRY(restore_source_open(place, BACKUP_READ, &d->source, e));
-    TRY(restore_point_find(&d->source, &d->target, &d->point, e));
+    TRY(restore_source_open_near(place, &d->target, &d->source, e));
+    /* An error names the nearest moments, and entries that are left out may need an older backup. */
+    if (leaves_out(d) || restore_point_find(&d->source, &d->target, &d->point, e) != 0) {
+        TRY(restore_source_list_all(&d->source, e));
+        TRY(restore_point_find(&d->source, &d->target, &d->point, e));
+    }
     const struct catalog_entry *backups = d->source.backup->catalog->entry;
     while (leaves_out(d) && backups[d->point.backup].index >= d->left_out->entry[0].index &&
            d->target.index == 0 && restore_point_older(&d->source, &d->point)) {
@@ -135,8 +139,11 @@ static int put_whole_backup(struct restore_database *d, struct env *env, const c
 {
     int rv = put_backup(d, env, dir, e);
 
-    while ((rv == Q_CORRUPT || rv == Q_MISMATCH) && d->target.index == 0 &&
-           restore_point_older(&d->source, &d->point)) {
+    while ((rv == Q_CORRUPT || rv == Q_MISMATCH) && d->target.index == 0) {
+        TRY(restore_source_list_all(&d->source, e));
+        if (!restore_point_older(&d->source, &d->point)) {
+            break;
+        }
         restore_note(d->notes, "used an older backup and more of the log, because of %s", e->text);
         rv = put_backup(d, env, dir, e);
     }
@@ -346,7 +353,7 @@ static int replay_archive(struct replaying *r, const struct archive_reader_confi
 static int apply_archive(struct restore_database *d, const char *vfs, const char *dir, struct error *e)
 {
     const struct archive_reader_config from = {
-        .env = d->source.env, .dir = d->source.dir, .backup = &d->manifest};
+        .env = d->source.env, .dir = d->source.dir, .backup = &d->manifest, .until = d->source.until};
     struct seed_config config = {.dir = dir, .vfs = vfs, .result_max = RESTORE_RESULT_MAX};
     struct replaying r = {.database = d, .index = d->at.index, .time_ms = d->at.time_ms};
 

@@ -77,6 +77,58 @@ static uint64_t last_reached(const struct restore_source *s, const struct catalo
     return range != NULL ? range->last : backup->index;
 }
 
+/* The newest one that can lead to TARGET, judged by the backups alone; NULL: there is none. */
+static const struct catalog_entry *backup_near(const struct restore_source *s,
+                                               const struct restore_target *target)
+{
+    const struct catalog_entry *backup =
+        backup_up_to(s, target->before != 0 ? target->before - 1 : UINT64_MAX);
+
+    while (backup != NULL && target->at_ms != 0 && backup->time_ms > target->at_ms) {
+        backup = backup_up_to(s, backup->index - 1);
+    }
+    return backup;
+}
+
+/* A time can occur twice, if a leader's clock went back. So its listing has one more backup on each side. */
+static int list_near(struct restore_source *s, const struct restore_target *target, struct error *e)
+{
+    const struct catalog_entry *first = backup_near(s, target);
+    const struct catalog_entry *last = backup_behind(s, first != NULL ? first->index : 0);
+
+    if (target->at_ms != 0) {
+        first = first != NULL ? backup_up_to(s, first->index - 1) : NULL;
+        last = last != NULL ? backup_behind(s, last->index) : NULL;
+    }
+    s->until = last != NULL ? last->index : 0;
+    return archive_list_part(s->env, s->dir, first != NULL ? first->index : 0, s->until, &s->log, e);
+}
+
+int restore_source_open_near(const struct backup_place *place, const struct restore_target *target,
+                             struct restore_source *ret_source, struct error *e)
+{
+    struct restore_source s = {.env = place->env, .dir = place->dir};
+
+    TRY(backup_open(s.env, s.dir, BACKUP_READ, &s.backup, e));
+    int rv = list_near(&s, target, e);
+    if (rv != 0) {
+        restore_source_close(&s);
+        return rv;
+    }
+    *ret_source = s;
+    return 0;
+}
+
+int restore_source_list_all(struct restore_source *s, struct error *e)
+{
+    if (s->log.from == 0 && s->until == 0) {
+        return 0;
+    }
+    archive_list_close(&s->log);
+    s->until = 0;
+    return archive_list_read(s->env, s->dir, &s->log, e);
+}
+
 bool restore_source_is_future(const struct restore_source *s, uint64_t time_ms)
 {
     return time_ms > env_wall_ms(s->env) + BACKUP_CLOCKS_DIFFER_MS;
@@ -168,7 +220,8 @@ static void search_names(const struct restore_source *s, struct search *found)
  * first later entry, but with the object behind that entry's. */
 static int search_entries(const struct restore_source *s, struct search *found, struct error *e)
 {
-    const struct archive_reader_config config = {.env = s->env, .dir = s->dir, .after = found->index};
+    const struct archive_reader_config config = {
+        .env = s->env, .dir = s->dir, .after = found->index, .until = s->until};
     struct archive_reader *reader = NULL;
     struct archive_entry entry = {.index = found->index};
     const uint64_t listed = newest_index(s); /* a node may have archived more since */

@@ -13,11 +13,19 @@ struct restore_source {
     const char *dir;
     struct backup *backup;
     struct archive_list log;
+    uint64_t until; /* LOG may lack the objects after this entry; 0: it lacks none of them */
 };
+
+struct restore_target;
 
 /* PLACE is kept. Errors: those of backup_open() and archive_list_read(). */
 int restore_source_open(const struct backup_place *place, enum backup_use use,
                         struct restore_source *ret_source, struct error *e);
+/* The same for reading, but may list only the log near TARGET (archive_list_part()). */
+int restore_source_open_near(const struct backup_place *place, const struct restore_target *target,
+                             struct restore_source *ret_source, struct error *e);
+/* Lists the whole log, if a part was left out. Errors: those of archive_list_read(). */
+int restore_source_list_all(struct restore_source *s, struct error *e);
 void restore_source_close(struct restore_source *s); /* a zeroed one is fine */
 
 /* Whether a time in it is well after this machine's, and so of a clock that was ahead. */

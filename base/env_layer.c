@@ -62,6 +62,12 @@ static int pass_list_dir(struct env *env, const char *path, void (*each)(void *c
     return env_list_dir(below(env), path, each, ctx, e);
 }
 
+static int pass_list_between(struct env *env, const char *path, const char *after, const char *before,
+                             void (*each)(void *ctx, const char *name), void *ctx, struct error *e)
+{
+    return below(env)->ops->list_between(below(env), path, after, before, each, ctx, e);
+}
+
 static int pass_lock(struct env *env, const char *path, struct env_file **ret_file, struct error *e)
 {
     return env_lock(below(env), path, ret_file, e);
@@ -110,6 +116,7 @@ void env_layer_init(struct env_layer *layer, struct env *env_below)
     layer->ops.make_dir = pass_make_dir;
     layer->ops.sync_dir = pass_sync_dir;
     layer->ops.list_dir = pass_list_dir;
+    layer->ops.list_between = env_below->ops->list_between != NULL ? pass_list_between : NULL;
     layer->ops.lock = pass_lock;
     layer->ops.space = pass_space;
     layer->ops.expect = pass_expect;

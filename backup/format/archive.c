@@ -5,7 +5,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { VERIFY_AHEAD = 8 }; /* objects to prefetch */
+enum {
+    VERIFY_AHEAD = 8, /* objects to prefetch */
+    /* archive_list_part() goes back in steps that begin with so many entries, and grow by this factor. */
+    BACK_ENTRIES = 256,
+    BACK_FACTOR = 4,
+    /* Objects overlap only while two nodes archive, so none spans so many others. */
+    OVERLAP_MAX = 256,
+};
 
 static const char unfinished_end[] = ".new"; /* as whole_file.c names them */
 
@@ -29,6 +36,7 @@ static int object_path(const char *dir, const struct archive_name *name, bool un
 /* The listing does not use dir_list(), which hides or removes the unfinished files of other processes. */
 struct names_found {
     struct archive_list *finished, *unfinished; /* the second may be NULL */
+    uint64_t from, before; /* the first index of each needed object is in this range; 0: no bound */
     bool no_memory;
 };
 
@@ -65,6 +73,25 @@ static void note_name(void *ctx, const char *text)
     }
 }
 
+static bool lists_parts(const struct env *env)
+{
+    return env->ops->list_between != NULL;
+}
+
+/* A name begins with its first index. That number alone is no name, and sorts just before it. */
+static int list_between(struct env *env, const char *path, struct names_found *found, struct error *e)
+{
+    char after[ARCHIVE_NAME_MAX] = "", before[ARCHIVE_NAME_MAX] = "";
+
+    if (found->from != 0) {
+        snprintf(after, sizeof after, "%016" PRIx64, found->from);
+    }
+    if (found->before != 0) {
+        snprintf(before, sizeof before, "%016" PRIx64, found->before);
+    }
+    return env->ops->list_between(env, path, after, before, note_name, found, e);
+}
+
 static int find_names(struct env *env, const char *dir, struct names_found found, struct error *e)
 {
     char path[WHOLE_FILE_PATH_MAX];
@@ -72,7 +99,8 @@ static int find_names(struct env *env, const char *dir, struct names_found found
     int rv = log_dir_of(dir, path, &why);
 
     if (rv == 0) {
-        rv = env_list_dir(env, path, note_name, &found, &why);
+        rv = lists_parts(env) ? list_between(env, path, &found, &why)
+                              : env_list_dir(env, path, note_name, &found, &why);
     }
     if (rv != 0 && rv != Q_NOT_FOUND) {
         return error_copy(e, &why);
@@ -114,10 +142,46 @@ static int find_ranges(struct archive_list *list, struct error *e)
     return 0;
 }
 
+/* True if LIST has the entry INDEX, or shows that no earlier object has it. */
+static bool reaches_back(const struct archive_list *list, uint64_t index)
+{
+    size_t earlier = 0;
+
+    for (const struct archive_name *o = list->object; o != NULL && o < list->object + list->objects; o++) {
+        if (o->first <= index && (o->last >= index || ++earlier == OVERLAP_MAX)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The object with the entry FROM begins at an unknown index before it. */
+static int find_part(struct env *env, const char *dir, uint64_t from, uint64_t until,
+                     struct archive_list *list, struct error *e)
+{
+    struct names_found found = {.finished = list, .from = from, .before = until != 0 ? until + 1 : 0};
+    uint64_t step = BACK_ENTRIES;
+
+    do {
+        found.from = found.from > step && lists_parts(env) ? found.from - step : 0;
+        TRY(find_names(env, dir, found, e));
+        found.before = found.from;
+        step = step < UINT64_MAX / BACK_FACTOR ? step * BACK_FACTOR : UINT64_MAX;
+    } while (found.from != 0 && !reaches_back(list, from));
+    list->from = found.from != 0 ? from : 0;
+    return 0;
+}
+
 int archive_list_read(struct env *env, const char *dir, struct archive_list *ret_list, struct error *e)
 {
+    return archive_list_part(env, dir, 0, 0, ret_list, e);
+}
+
+int archive_list_part(struct env *env, const char *dir, uint64_t from, uint64_t until,
+                      struct archive_list *ret_list, struct error *e)
+{
     struct archive_list list = {.objects = 0};
-    int rv = find_names(env, dir, (struct names_found){.finished = &list}, e);
+    int rv = find_part(env, dir, from, until, &list, e);
 
     if (rv == 0 && list.objects > 0) {
         qsort(list.object, list.objects, sizeof *list.object, by_first_then_longest);
@@ -184,7 +248,9 @@ int archive_prepare(struct env *env, const char *dir, uint64_t node, struct erro
 
     TRY(log_dir_of(dir, path, e));
     TRY(dir_make(env, path, e));
-    TRY(remove_unfinished(env, dir, node, e));
+    if (!env->ops->lockless) { /* an object store gets only whole files */
+        TRY(remove_unfinished(env, dir, node, e));
+    }
     /* A killed process may have left an object whose name is not durable, and the caller appends after it. */
     return env_sync_dir(env, path, e);
 }
@@ -295,12 +361,13 @@ static uint64_t time_up_to(const struct archive_list *list, uint64_t index)
     return ms;
 }
 
-int archive_find_end(struct env *env, const char *dir, struct history_mark *ret_mark, struct error *e)
+int archive_find_end(struct env *env, const char *dir, uint64_t backup, struct history_mark *ret_mark,
+                     struct error *e)
 {
     struct archive_list list = {.objects = 0};
     struct archive_object o = {.first = 0};
     struct history_mark mark = {.index = 0};
-    int rv = archive_list_read(env, dir, &list, e);
+    int rv = archive_list_part(env, dir, backup, 0, &list, e);
 
     if (list.objects > 0) { /* two nodes may have written the same entries, in objects of different length */
         qsort(list.object, list.objects, sizeof *list.object, by_last);
@@ -394,7 +461,8 @@ int archive_prune(struct env *env, const char *dir, uint64_t index, uint64_t nod
 {
     struct archive_list list = {.objects = 0}, unfinished = {.objects = 0};
     uint64_t removed = 0, removed_unfinished = 0;
-    int rv = find_names(env, dir, (struct names_found){.finished = &list, .unfinished = &unfinished}, e);
+    int rv = find_names(
+        env, dir, (struct names_found){.finished = &list, .unfinished = &unfinished, .before = index + 1}, e);
 
     /* Removing comes before cutting: on a full disk it makes room for the new objects. */
     if (rv == 0) {

@@ -27,10 +27,16 @@ struct archive_list {
     size_t objects, object_room;
     struct archive_range *range; /* in the order of their indexes */
     size_t ranges, range_room;
+    uint64_t from; /* objects that end at or before this index may be left out; 0: none is */
 };
 
 /* Without DIR/log the list is empty. Other files in it are ignored. Errors: Q_IO, Q_NOMEM. */
 int archive_list_read(struct env *env, const char *dir, struct archive_list *ret_list, struct error *e);
+/* Like archive_list_read(), but may leave out the objects that have none of the entries from FROM to UNTIL
+ * (0: to the end), so that the older files of an object store cost no requests. The last object before FROM
+ * is listed in any case. */
+int archive_list_part(struct env *env, const char *dir, uint64_t from, uint64_t until,
+                      struct archive_list *ret_list, struct error *e);
 void archive_list_close(struct archive_list *list); /* accepts a zeroed list */
 /* Returns the range with the entry INDEX + 1, or NULL. Its end is how far a backup at INDEX can be rolled
  * forward. */
@@ -60,8 +66,9 @@ void archive_prefetch(struct env *env, const char *dir, const struct archive_nam
 /* ---- all objects ---- */
 
 /* Finds the position at which the archive ends, from its last readable object; index 0: there is none.
- * Errors: Q_MISMATCH an unknown version; Q_IO, Q_NOMEM. */
-int archive_find_end(struct env *env, const char *dir, struct history_mark *ret_mark, struct error *e);
+ * BACKUP is the index of the newest backup, or 0. Errors: Q_MISMATCH an unknown version; Q_IO, Q_NOMEM. */
+int archive_find_end(struct env *env, const char *dir, uint64_t backup, struct history_mark *ret_mark,
+                     struct error *e);
 
 /* Removes the entries up to INDEX, the index of the oldest backup, from all files in DIR/log, finished or
  * not. NODE is passed to archive_cut(); the process that holds the lock of the backups passes 0. RET_REMOVED

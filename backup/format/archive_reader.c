@@ -18,6 +18,7 @@ struct archive_reader {
     } backup;
     struct history_mark history; /* of the backup; if that has no id, of the first object with one */
     uint64_t index, term;        /* of the entry that was returned last; term 0: unknown */
+    uint64_t until;
     struct archive_list list;
     size_t tried, prefetched; /* positions in LIST */
     uint64_t end;             /* the highest index that any listing has shown */
@@ -32,7 +33,7 @@ struct archive_reader {
 static int list_objects(struct archive_reader *r, struct error *e)
 {
     struct archive_list list;
-    TRY(archive_list_read(r->env, r->dir, &list, e));
+    TRY(archive_list_part(r->env, r->dir, r->index, r->until, &list, e));
     archive_list_close(&r->list);
     r->list = list;
     r->tried = r->prefetched = 0;
@@ -54,6 +55,7 @@ int archive_reader_open(const struct archive_reader_config *config, struct archi
     r->env = config->env;
     r->dir = config->dir;
     r->index = config->after;
+    r->until = config->until;
     if (m != NULL) {
         r->has_backup = true;
         r->index = r->backup.index = m->index;

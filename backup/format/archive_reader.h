@@ -18,6 +18,7 @@ struct archive_reader_config {
     const struct manifest *backup;
     /* Without a backup, to inspect entries: reading starts after this index, and accepts any cluster. */
     uint64_t after;
+    uint64_t until; /* the archive may seem to end anywhere after this entry; 0: no limit */
 };
 
 /* Lists the archive, which may be empty or missing. Errors: Q_IO, Q_NOMEM. */

@@ -115,6 +115,7 @@ static int check_last_object(struct archive_writer *w, const struct archive_name
 static int find_readable_end(struct archive_writer *w, const struct archive_list *list, struct error *e)
 {
     w->range = list->range[list->ranges - 1];
+    w->may_begin_earlier = list->from != 0 && w->range.first <= list->from + 1;
     w->hole_first = list->ranges > 1 ? list->range[list->ranges - 2].last + 1 : 0;
     for (size_t i = list->objects; i-- > 0 && w->last_object.first == 0;) {
         const struct archive_name *name = &list->object[i];
@@ -130,7 +131,7 @@ static int find_end(struct archive_writer *w, struct error *e)
 {
     struct archive_list list;
 
-    TRY(archive_list_read(w->env, w->dir, &list, e));
+    TRY(archive_list_part(w->env, w->dir, w->newest_backup, 0, &list, e));
     int rv = list.objects > 0 ? find_readable_end(w, &list, e) : 0;
     archive_list_close(&list);
     return rv;
@@ -148,7 +149,7 @@ int archive_writer_begin(struct archive_writer *w, struct error *e)
 {
     uint64_t term = 0;
 
-    w->other_sqlite = false;
+    w->other_sqlite = w->may_begin_earlier = false;
     w->hole_first = 0;
     w->range = (struct archive_range){.first = 0};
     w->last_entry = (struct archive_mark){.index = 0};
@@ -222,9 +223,10 @@ int archive_writer_check(struct env *env, const char *dir, const struct archive_
     struct archive_list list;
     uint64_t term;
 
-    TRY(archive_list_read(env, dir, &list, e));
-    int rv = list_backups(&w, &term, e);
-    uint64_t after = MAX(range->first - 1, w.oldest_backup);
+    TRY(list_backups(&w, &term, e));
+    TRY(archive_list_part(env, dir, w.newest_backup, 0, &list, e));
+    int rv = list_backups(&w, &term, e); /* a prune may have run meanwhile */
+    uint64_t after = MAX(MAX(range->first - 1, w.oldest_backup), list.from);
     const struct archive_range *found = archive_list_range_after(&list, after);
     uint64_t last = found != NULL ? found->last : after;
     archive_list_close(&list);

@@ -24,6 +24,7 @@ struct archive_writer {
     /* After archive_writer_begin(). */
     bool other_sqlite;          /* true if another SQLite than the node's made the newest backup */
     struct archive_range range; /* the last range, without damaged last objects; zeros: there is none */
+    bool may_begin_earlier;     /* true if RANGE begins before the newest backup, where the listing began */
     uint64_t hole_first;        /* the first entry that no earlier range and no oldest backup has */
     struct archive_mark {
         uint64_t index, term; /* index 0: there is none */
@@ -46,8 +47,8 @@ int archive_writer_begin(struct archive_writer *w, struct error *e);
 int archive_writer_put(struct archive_writer *w, struct archive_object *o, uint64_t *ret_bytes,
                        struct error *e);
 
-/* Checks by the names of the files that DIR still has the entries of RANGE that follow its oldest backup.
- * Errors: Q_NOT_FOUND it lacks some; Q_IO, Q_NOMEM. */
+/* Checks by the names of the files that DIR still has the entries of RANGE that follow its oldest backup, or
+ * in an object store its newest. Errors: Q_NOT_FOUND it lacks some; Q_IO, Q_NOMEM. */
 int archive_writer_check(struct env *env, const char *dir, const struct archive_range *range,
                          struct error *e);
 

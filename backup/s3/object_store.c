@@ -402,7 +402,9 @@ static int objects_make_dir(struct env *env, const char *path, struct error *e)
 struct object_listing {
     void (*each)(void *ctx, const char *name);
     void *ctx;
+    const char *after, *before; /* "": no bound */
     size_t names;
+    bool has_ended; /* true after a name that is not before BEFORE */
     char key[S3_KEY_MAX], token[S3_TOKEN_MAX];
 };
 
@@ -411,7 +413,11 @@ static void on_listed(void *ctx, const char *name)
     struct object_listing *l = ctx;
 
     l->names++;
-    l->each(l->ctx, name);
+    if (l->before[0] != '\0' && strcmp(name, l->before) >= 0) {
+        l->has_ended = true;
+    } else if (strcmp(name, l->after) > 0) { /* a store may ignore start-after */
+        l->each(l->ctx, name);
+    }
 }
 
 /* Lists the page of l->token, and sets l->token to the token of the next page. Some stores answer NoSuchKey
@@ -419,6 +425,7 @@ static void on_listed(void *ctx, const char *name)
 static int list_page(struct object_store *s, struct object_listing *l, struct error *e)
 {
     struct s3_request *r = s3_request_new(S3_LIST, l->key, PAGE_MAX);
+    char after[2 * S3_KEY_MAX];
     struct error why;
 
     if (r == NULL) {
@@ -426,6 +433,9 @@ static int list_page(struct object_store *s, struct object_listing *l, struct er
     }
     if (l->token[0] != '\0') {
         buf_put_bytes(&r->body, l->token, strlen(l->token) + 1);
+    } else if (l->after[0] != '\0') {
+        snprintf(after, sizeof after, "%s%s", l->key, l->after);
+        r->after = after;
     }
     int rv = buf_check(&r->body, "a continuation token", &why);
     if (rv == 0) {
@@ -448,18 +458,18 @@ static int list_page(struct object_store *s, struct object_listing *l, struct er
     return error_set(e, rv == Q_NOMEM ? Q_NOMEM : Q_IO, "%s", why.text);
 }
 
-static int objects_list_dir(struct env *env, const char *path, void (*each)(void *ctx, const char *name),
-                            void *ctx, struct error *e)
+static int objects_list_between(struct env *env, const char *path, const char *after, const char *before,
+                                void (*each)(void *ctx, const char *name), void *ctx, struct error *e)
 {
     struct object_store *s = store_of(env);
-    struct object_listing l = {.each = each, .ctx = ctx};
+    struct object_listing l = {.each = each, .ctx = ctx, .after = after, .before = before};
     int rv = key_of(s, path, true, l.key, e);
 
     wait_for_changes(s);
     if (rv != 0) {
         return rv;
     }
-    for (unsigned pages = 0; pages == 0 || l.token[0] != '\0'; pages++) {
+    for (unsigned pages = 0; pages == 0 || (l.token[0] != '\0' && !l.has_ended); pages++) {
         if (pages >= PAGES_MAX || l.names >= NAMES_MAX) {
             return error_set(e, Q_IO, "the listing of %.300s has more than %d pages or %d names", path,
                              PAGES_MAX, NAMES_MAX);
@@ -470,6 +480,12 @@ static int objects_list_dir(struct env *env, const char *path, void (*each)(void
         return error_set(e, Q_NOT_FOUND, "%.400s does not exist", path);
     }
     return 0;
+}
+
+static int objects_list_dir(struct env *env, const char *path, void (*each)(void *ctx, const char *name),
+                            void *ctx, struct error *e)
+{
+    return objects_list_between(env, path, "", "", each, ctx, e);
 }
 
 static int objects_lock(UNUSED struct env *env, UNUSED const char *path, struct env_file **ret_file,
@@ -504,6 +520,7 @@ static void set_file_functions(struct env_ops *ops)
     ops->make_dir = objects_make_dir;
     ops->sync_dir = objects_sync_dir;
     ops->list_dir = objects_list_dir;
+    ops->list_between = objects_list_between;
     ops->lock = objects_lock;
     ops->space = objects_space;
     ops->expect = objects_expect;

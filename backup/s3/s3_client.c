@@ -112,6 +112,10 @@ static size_t put_target(const struct bucket *bucket, const struct s3_request *r
         buf_put_text(out, "delimiter=%2F&list-type=2&prefix=");
         signature_escape(r->key, false, out);
     }
+    if (r->after != NULL) {
+        buf_put_text(out, "&start-after=");
+        signature_escape(r->after, false, out);
+    }
     buf_put_u8(out, 0);
     return query;
 }

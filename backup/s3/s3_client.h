@@ -27,7 +27,8 @@ struct s3_attempt;
 struct s3_request {
     /* For the caller to set and use. */
     struct list link;
-    struct buf body; /* PUT: the content; LIST: the continuation token with its NUL, or empty */
+    struct buf body;   /* PUT: the content; LIST: the continuation token with its NUL, or empty */
+    const char *after; /* LIST: the key after which to begin, or NULL; kept */
     /* The caller may read these fields. */
     enum s3_method method;
     bool done;

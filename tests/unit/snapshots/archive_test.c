@@ -372,7 +372,7 @@ static uint64_t end_ms(struct scene *s)
 {
     struct history_mark end;
 
-    must(archive_find_end(s->r.env, "a", &end, &s->r.error), &s->r.error);
+    must(archive_find_end(s->r.env, "a", 0, &end, &s->r.error), &s->r.error);
     return end.time_ms;
 }
 
@@ -383,7 +383,7 @@ SCENE_TEST(the_end_is_that_of_the_object_that_reaches_furthest)
     write_object(s, 1, 6, 1);
     write_barrier(s, 2);
 
-    must(archive_find_end(s->r.env, "a", &end, &s->r.error), &s->r.error);
+    must(archive_find_end(s->r.env, "a", 0, &end, &s->r.error), &s->r.error);
     assert_int_equal(end.index, 6);
     assert_int_equal(end.time_ms, FIRST_MS + 6);
 }
