@@ -23,9 +23,9 @@ int replica_entry(struct replica *r, uint64_t index, struct log_entry *ret_entry
 /* As applier_digest(). */
 bool replica_digest(const struct replica *r, uint64_t index, uint8_t ret_digest[DIGEST_BYTES]);
 
-/* Makes compactions keep the entries after WANTED, up to twice log-keep-bytes. A compaction for an operator
- * or a purge keeps only the entries after NEEDED, and a compaction on a full disk keeps none. UINT64_MAX, the
- * initial value, keeps no entries. */
+/* Makes compactions keep the entries after WANTED, up to twice log-keep-bytes. A compaction that a purge
+ * asks for (replica_wipe_log()) keeps only the entries after NEEDED, and a compaction on a full disk keeps
+ * none. UINT64_MAX, the initial value, keeps no entries. */
 void replica_keep_log(struct replica *r, uint64_t wanted, uint64_t needed);
 
 #endif

@@ -546,7 +546,9 @@ static uint64_t keep_for_reader(const struct replica *r)
     if (r->space.full) {
         return UINT64_MAX;
     }
-    return r->compactor.makes_room ? r->log_limit.needed : r->log_limit.wanted;
+    bool purges =
+        r->compactor.makes_room && consensus_wipe(r->context.consensus, 0) == LOG_WIPE_NEEDS_COMPACTION;
+    return purges ? r->log_limit.needed : r->log_limit.wanted;
 }
 
 static uint64_t keep_limit(void *ctx)

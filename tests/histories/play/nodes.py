@@ -7,9 +7,7 @@ import signal
 from kit import Node
 from script import Step
 
-from .backups import wait_archived
 from .cluster import Request, new_key
-from .outages import other_storage
 from .world import World, verb
 
 
@@ -73,8 +71,6 @@ def clock(world: World, step: Step) -> None:
 @verb
 def checkpoint(world: World, step: Step) -> None:
     request = Request("GET", "/db/backup") if "backup" in step.words else Request("POST", "/reap")
-    if "all" in step.words and "reap" in step.words and world.place and not other_storage(world, "away").exists():
-        wait_archived(world, world.nodes.leader().status()["applied"])  # docs/run/backup.md#holes
     for node in world.nodes.answering() if "all" in step.words else [world.nodes.leader()]:
         connection = node.connect()
         connection.ask(request.method, request.target)
