@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "backup/format/archive.h"
@@ -14,7 +15,7 @@
 #include "backup/s3/object_store.h"
 #include "backup/sealed/sealed_backups.h"
 
-enum { FOLDER_DIGITS = 8, FOLDER_BYTES = FOLDER_DIGITS + 1, FOLDERS_MAX = 100000 };
+enum { FOLDER_BYTES = BACKUP_PLACE_FOLDER_MAX, FOLDER_DIGITS = FOLDER_BYTES - 1, FOLDERS_MAX = 100000 };
 
 bool backup_place_is_object_store(const char *dir)
 {
@@ -107,9 +108,19 @@ static int open_sealing(const struct backup_place_config *config, enum backup_us
 
 /* ---- the folder of a history ---- */
 
+static bool is_folder(const char *name)
+{
+    return strlen(name) == FOLDER_DIGITS && strspn(name, "0123456789abcdef") == FOLDER_DIGITS;
+}
+
+bool backup_place_is_history(const char *name)
+{
+    return is_folder(name) || strcmp(name, BACKUP_PLACE_TOP) == 0;
+}
+
 static void collect_folder(void *ctx, const char *name)
 {
-    if (strlen(name) == FOLDER_DIGITS && strspn(name, "0123456789abcdef") == FOLDER_DIGITS) {
+    if (is_folder(name)) {
         buf_put_bytes(ctx, name, FOLDER_BYTES);
     }
 }
@@ -171,6 +182,7 @@ static int read_ends(struct backup_place *place, struct error *e)
     int rv = catalog_read_newest(place->env, place->dir, &newest, e);
     if (rv == 0) {
         place->backup = history_mark_of(&newest);
+        memcpy(place->cluster_name, newest.cluster_name, sizeof place->cluster_name);
         manifest_close(&newest);
     }
     if (rv == 0 || rv == Q_NOT_FOUND) {
@@ -198,6 +210,7 @@ static int read_folder(const struct backup_place_config *config, const char *top
                        struct backup_place *place, struct error *e)
 {
     place->backup = place->archive = (struct history_mark){.index = 0};
+    place->cluster_name[0] = '\0';
     if (folder != NULL) {
         TRY(whole_file_path(top, folder, place->dir, e));
     } else {
@@ -230,10 +243,7 @@ static int try_folder(const struct backup_place_config *config, const char *top,
  * prefix of an object store. */
 static bool gets_folder(const struct backup_place *place, const struct history_mark *owner)
 {
-    const struct history_id *id = &owner->id;
-    bool has_restored_data = id->began && (!history_id_is_drawn(id) || id->before_ms != 0);
-
-    return place->objects != NULL || has_restored_data ||
+    return place->objects != NULL || history_id_is_restored(&owner->id) ||
            history_mark_shares_cluster(owner, &place->backup) ||
            history_mark_shares_cluster(owner, &place->archive);
 }
@@ -310,6 +320,37 @@ static int choose_folder(const struct backup_place_config *config, struct backup
     return rv;
 }
 
+static bool is_empty(const struct backup_place *place)
+{
+    return place->backup.index == 0 && place->archive.index == 0;
+}
+
+/* PLACE is open. Releases up to 0.4.0 recorded no start in a folder. The directory itself needs no record
+ * while it has its first history. Errors: Q_NOT_FOUND the start is unknown. */
+static int find_start(const struct backup_place *place, bool is_top, struct history_start *ret_start,
+                      bool *ret_is_recorded, struct error *e)
+{
+    int rv = history_start_read(place->env, place->dir, ret_start, e);
+
+    *ret_is_recorded = rv == 0 || is_top;
+    return rv == Q_NOT_FOUND && !is_top ? history_start_of_backups(place->env, place->dir, ret_start, e) : rv;
+}
+
+/* A record in an empty place may be that of a history which the operator has deleted. */
+static int record_start(const struct backup_place *place, bool is_top, const struct history_mark *owner,
+                        struct error *e)
+{
+    struct history_start start = {.time_ms = env_wall_ms(place->env)};
+    bool is_recorded = false;
+    int rv = is_empty(place) ? 0 : find_start(place, is_top, &start, &is_recorded, e);
+
+    if (rv != 0 && rv != Q_NOT_FOUND) {
+        return rv;
+    }
+    start.is_restored = history_id_is_restored(&owner->id);
+    return is_recorded ? 0 : history_start_write(place->env, place->dir, &start, e);
+}
+
 /* Continues backup_place_open() after open_storage(). */
 static int prepare_place(const struct backup_place_config *config, enum backup_use use,
                          struct backup_place *place, struct error *e)
@@ -317,10 +358,18 @@ static int prepare_place(const struct backup_place_config *config, enum backup_u
     if (use == BACKUP_CREATE && place->objects == NULL) {
         TRY(own_folders_refuse(config->env, config->dir, Q_CONFLICT, e));
     }
+    size_t top_bytes = strlen(place->dir);
     if (config->owner != NULL) {
         TRY(choose_folder(config, place, e));
     }
-    return config->as_stored ? 0 : open_sealing(config, use, place, e);
+    if (config->as_stored) {
+        return 0;
+    }
+    TRY(open_sealing(config, use, place, e));
+    if (use != BACKUP_CREATE || config->owner == NULL || !place->has_others) {
+        return 0;
+    }
+    return record_start(place, strlen(place->dir) == top_bytes, config->owner, e);
 }
 
 /* ---- the interface ---- */
@@ -415,4 +464,77 @@ int backup_place_list_folders(const struct backup_place_config *config,
     buf_close(&names);
     backup_place_close(place);
     return rv;
+}
+
+/* The caller closes PLACE->sealed, also after a failure. */
+static int read_history(const struct backup_place_config *config, const char *top, struct backup_place *place,
+                        struct place_history *h, struct error *e)
+{
+    bool is_top = !is_folder(h->folder), is_recorded;
+
+    TRY(read_folder(config, top, is_top ? NULL : h->folder, place, e));
+    int rv = find_start(place, is_top, &h->start, &is_recorded, e);
+    h->is_readable = true;
+    h->id = history_id_is_drawn(&place->archive.id) ? place->archive.id : place->backup.id;
+    h->last_write_ms = MAX(place->archive.time_ms, place->backup.time_ms);
+    memcpy(h->cluster_name, place->cluster_name, sizeof h->cluster_name);
+    return rv == Q_NOT_FOUND ? 0 : rv;
+}
+
+/* Adds FOLDER to ALL, unless it is empty. */
+static int add_history(const struct backup_place_config *config, const char *top, const char *folder,
+                       struct backup_place *place, struct buf *all, struct error *e)
+{
+    struct place_history h = {.is_readable = false};
+    struct env *stored = place->env;
+
+    snprintf(h.folder, sizeof h.folder, "%s", folder);
+    int rv = read_history(config, top, place, &h, e);
+    sealed_backups_close(place->sealed);
+    place->sealed = NULL;
+    place->env = stored;
+    if (rv == Q_IO || rv == Q_NOMEM) {
+        return rv;
+    }
+    if (rv != Q_NOT_FOUND && holds_data(stored, place->dir)) {
+        buf_put_bytes(all, &h, sizeof h);
+    }
+    return buf_check(all, "the histories of a backup directory", e);
+}
+
+static int add_histories(const struct backup_place_config *config, const struct buf *names,
+                         struct backup_place *place, struct buf *all, struct error *e)
+{
+    char top[WHOLE_FILE_PATH_MAX];
+
+    memcpy(top, place->dir, sizeof top);
+    TRY(add_history(config, top, BACKUP_PLACE_TOP, place, all, e));
+    for (size_t at = 0; at < names->len; at += FOLDER_BYTES) {
+        TRY(add_history(config, top, (const char *)names->data + at, place, all, e));
+    }
+    return 0;
+}
+
+int backup_place_list_histories(const struct backup_place_config *config, struct place_history **ret_all,
+                                size_t *ret_count, struct error *e)
+{
+    struct backup_place *place = NULL;
+    struct buf names = {.len = 0}, all = {.max = SIZE_MAX};
+    int rv = open_storage(config, &place, e);
+
+    if (rv == 0) {
+        rv = list_folders(place, &names, e);
+    }
+    if (rv == 0 && names.len > 0) {
+        rv = add_histories(config, &names, place, &all, e);
+    }
+    buf_close(&names);
+    backup_place_close(place);
+    if (rv != 0) {
+        buf_close(&all);
+        return rv;
+    }
+    *ret_all = (struct place_history *)(void *)all.data;
+    *ret_count = all.len / sizeof **ret_all;
+    return 0;
 }

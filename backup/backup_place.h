@@ -3,13 +3,18 @@
  *
  * Each history has a place of its own. If DIR has the backups or the archive of another history, as after a
  * restore or the loss of all disks, a history gets the folder DIR/<first 8 digits of its id>. A history
- * without an id uses the digits of the cluster id, and keeps that folder later.
+ * without an id uses the digits of the cluster id, and keeps that folder later. Its first writer records
+ * its start there, for succession.h.
  *
  * Threads: any thread, one at a time per object; calls block. */
 #ifndef QUORATE_BACKUP_BACKUP_PLACE_H
 #define QUORATE_BACKUP_BACKUP_PLACE_H
 
 #include "backup/format/backup.h"
+#include "backup/format/history_start.h"
+
+#define BACKUP_PLACE_TOP "."          /* in place of a folder: the directory itself */
+enum { BACKUP_PLACE_FOLDER_MAX = 9 }; /* with the NUL */
 
 /* The texts are borrowed until backup_place_open() returns. */
 struct backup_place_config {
@@ -33,10 +38,13 @@ struct backup_place {
     /* The folder that the history has left, because a copy of its cluster continued it there; "": none. */
     char left[WHOLE_FILE_PATH_MAX];
     /* Private. */
-    struct env *objects; /* NULL: it is a directory */
+    char cluster_name[MANIFEST_NAME_MAX]; /* of the newest backup */
+    struct env *objects;                  /* NULL: it is a directory */
 };
 
 bool backup_place_is_object_store(const char *dir);
+/* True if NAME has the form of a history's folder, or is BACKUP_PLACE_TOP. */
+bool backup_place_is_history(const char *name);
 /* Changes nothing. Errors: Q_INVALID DIR is a malformed name of an object store, or DIR does not exist and
  * has the syntax that other tools use for a remote location. */
 int backup_place_check_name(const char *dir, struct error *e);
@@ -63,5 +71,18 @@ void backup_place_close(struct backup_place *place);
 int backup_place_list_folders(const struct backup_place_config *config,
                               void (*each)(void *ctx, const char *dir, const struct manifest *newest),
                               void *ctx, struct error *e);
+
+struct place_history {
+    char folder[BACKUP_PLACE_FOLDER_MAX];
+    bool is_readable; /* false with another key; the other fields are then zeros */
+    struct history_id id;
+    char cluster_name[MANIFEST_NAME_MAX]; /* "": it has no backup yet */
+    struct history_start start;           /* zeros for the first history of the directory */
+    uint64_t last_write_ms;
+};
+/* Lists the histories of a directory that has folders of histories, and else none. The caller frees *RET_ALL.
+ * CONFIG->owner must be NULL. Errors: as backup_place_open(). */
+int backup_place_list_histories(const struct backup_place_config *config, struct place_history **ret_all,
+                                size_t *ret_count, struct error *e);
 
 #endif

@@ -37,12 +37,15 @@ struct opened {
     bool *has_chunks;
 };
 
-/* Opens the backups in the directory that the command's first argument names. The caller zeroes O before the
- * call, and closes it even after an error. */
+/* Opens the backups in the directory that the command's first argument names: those of the present history
+ * if the command has --history. The caller zeroes O before the call, and closes it even after an error. */
 static int open_backups(const struct args *a, struct env *env, enum backup_use use, struct opened *o,
                         struct error *e)
 {
-    TRY(place_open(a, env, a->words[0], use, &o->place, e));
+    const struct restore_target newest = {.index = 0};
+
+    TRY(args_knows(a, "history") ? place_open_history(a, env, a->words[0], &newest, use, &o->place, NULL, e)
+                                 : place_open(a, env, a->words[0], use, &o->place, e));
     TRY(restore_source_open(o->place, use, &o->source, e));
     TRY(whose_read(o->place, NULL, &o->whose, e));
     return whose_check(&o->whose, a, a->words[0], use, e);
@@ -404,6 +407,7 @@ static const struct args_option list_options[] = {WHOSE_OPTION, PLACE_OPTIONS};
 static const struct args_option verify_options[] = {
     COMMAND_QUIET,
     {"remove-damaged", .help = "remove damaged chunks; the next backup copies what it needs of them"},
+    PLACE_HISTORY_OPTION,
     WHOSE_OPTION,
     PLACE_OPTIONS,
 };

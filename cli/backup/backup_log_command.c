@@ -26,6 +26,7 @@ static const struct args_option options[] = {
     {"since", ARGS_TEXT, "TIME", .help = "only from this time on: \"2026-03-05 14:00\" (UTC), \"2h ago\""},
     {"until", ARGS_TEXT, "TIME", .help = "only up to this time"},
     {"full", .help = "do not shorten long statements"},
+    PLACE_HISTORY_OPTION,
     WHOSE_OPTION,
     PLACE_OPTIONS,
 };
@@ -297,7 +298,8 @@ static int run_backup_log(const struct args *a, struct env *env, struct error *e
         return OUTCOME_USAGE;
     }
     buf_init(&l.line, SIZE_MAX / 2);
-    int rv = place_open(a, env, a->words[0], BACKUP_READ, &place, e);
+    const struct restore_target target = {.at_ms = l.until_ms != UINT64_MAX ? l.until_ms : 0};
+    int rv = place_open_history(a, env, a->words[0], &target, BACKUP_READ, &place, NULL, e);
     if (rv == 0) {
         rv = restore_source_open(place, BACKUP_READ, &source, e);
     }

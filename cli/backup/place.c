@@ -183,3 +183,60 @@ int place_open(const struct args *a, struct env *env, const char *dir, enum back
 {
     return place_open_for(a, env, dir, NULL, use, ret_place, e);
 }
+
+int place_check_history(const struct args *a, struct error *e)
+{
+    const char *named = args_text(a, "history");
+
+    if (named != NULL && !backup_place_is_history(named)) {
+        return error_set(
+            e, Q_INVALID,
+            "invalid --history \"%.40s\": give the 8 hex digits of a folder of the backups, or . "
+            "for the directory itself",
+            named);
+    }
+    return 0;
+}
+
+static int choose_history(const struct args *a, struct env *env, const char *dir,
+                          const struct restore_target *target, char ret_folder[BACKUP_PLACE_FOLDER_MAX],
+                          struct error *e)
+{
+    const struct backup_place_config config = {
+        .env = env, .dir = dir, .credentials_file = credentials_file(a), .key_file = key_file(a)};
+
+    if (!args_given(a, "history")) {
+        return succession_choose(&config, target, ret_folder, e);
+    }
+    snprintf(ret_folder, BACKUP_PLACE_FOLDER_MAX, "%s", args_text(a, "history"));
+    return place_check_history(a, e);
+}
+
+int place_open_history(const struct args *a, struct env *env, const char *dir,
+                       const struct restore_target *target, enum backup_use use,
+                       struct backup_place **ret_place, char ret_folder[BACKUP_PLACE_FOLDER_MAX],
+                       struct error *e)
+{
+    char folder[BACKUP_PLACE_FOLDER_MAX], path[WHOLE_FILE_PATH_MAX];
+    size_t n = strlen(dir);
+
+    TRY(choose_history(a, env, dir, target, folder, e));
+    if (ret_folder != NULL) {
+        memcpy(ret_folder, folder, sizeof folder);
+    }
+    if (strcmp(folder, BACKUP_PLACE_TOP) == 0) {
+        return place_open(a, env, dir, use, ret_place, e);
+    }
+    if (snprintf(path, sizeof path, "%s%s%s", dir, n > 0 && dir[n - 1] == '/' ? "" : "/", folder) >=
+        (int)sizeof path) {
+        return error_set(e, Q_TOO_BIG, "the name of the backup directory is longer than %d bytes",
+                         WHOLE_FILE_PATH_MAX - 1 - BACKUP_PLACE_FOLDER_MAX);
+    }
+    if (!args_given(a, "history")) {
+        fprintf(stderr,
+                "note: using the backups in %s, whose history succeeds the earlier ones in %s; "
+                "--history chooses another\n",
+                path, dir);
+    }
+    return place_open(a, env, path, use, ret_place, e);
+}

@@ -3,7 +3,7 @@
 #ifndef QUORATE_CLI_BACKUP_PLACE_H
 #define QUORATE_CLI_BACKUP_PLACE_H
 
-#include "backup/backup_place.h"
+#include "backup/succession.h"
 #include "cli/common/args.h"
 #include "cli/net/cluster_view.h"
 
@@ -15,6 +15,13 @@
         "backup-credentials", ARGS_TEXT, "FILE",                                                             \
             .help = "keys for an object store, or role:eks, role:ecs or role:ec2 (or set AWS_ACCESS_KEY_ID " \
                     "and so on)"                                                                             \
+    }
+
+/* Each command that calls place_open_history() must have this option in its option table. */
+#define PLACE_HISTORY_OPTION                                                                                 \
+    {                                                                                                        \
+        "history", ARGS_TEXT, "FOLDER",                                                                      \
+            .help = "the history in this folder of the backups, or with . the one in the directory itself"   \
     }
 
 /* Each command that calls place_check_plain() must have this option in its option table. */
@@ -37,6 +44,14 @@ int place_check_user(const char *dir, struct error *e);
  * lists those on standard error. Errors: as backup_place_open(). */
 int place_open(const struct args *a, struct env *env, const char *dir, enum backup_use use,
                struct backup_place **ret_place, struct error *e);
+/* Checks the value of --history, if it is given. Errors: Q_INVALID. */
+int place_check_history(const struct args *a, struct error *e);
+/* Opens the history of DIR that --history names, or else that succession_choose() finds for TARGET.
+ * RET_FOLDER, if not NULL, gets its value for --history. Errors: those of these two and of place_open(). */
+int place_open_history(const struct args *a, struct env *env, const char *dir,
+                       const struct restore_target *target, enum backup_use use,
+                       struct backup_place **ret_place, char ret_folder[BACKUP_PLACE_FOLDER_MAX],
+                       struct error *e);
 /* Lists on standard error the subfolders in which restored or new clusters have their backups. */
 int place_note_folders(const struct backup_place_config *config, struct error *e);
 

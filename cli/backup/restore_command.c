@@ -51,6 +51,7 @@ static const struct args_option options[] = {
     {"no-scan", .help = "do not read the database of a backup again to compare it with its digest"},
     {"ignore-digests", .help = "go on where the applied log gives other data than the leader had"},
     LEFT_OUT_OPTION,
+    PLACE_HISTORY_OPTION,
     WHOSE_OPTION,
     NODE_KEY_OPTION,
     PLACE_OPTIONS,
@@ -63,6 +64,7 @@ struct job {
     const char *from;
     bool of_backups; /* True if the restore reads from backups, and false if it reads from an SQLite file. */
     struct backup_place *place;
+    char history[BACKUP_PLACE_FOLDER_MAX]; /* of PLACE, as --history names it */
     struct whose whose;
     struct restore_database database;
     struct replay_left_out left_out;
@@ -119,6 +121,7 @@ static int check_options(const struct args *a, struct error *e)
     }
     TRY(check_only_one(a, results, e));
     TRY(check_only_one(a, moments, e));
+    TRY(place_check_history(a, e));
     TRY(args_check_one(a, "key-file", e));
     if (args_given(a, "as") && args_check_one(a, "table", e) != 0) {
         return error_set(e, Q_INVALID, "--as names one table, and --table names several");
@@ -172,7 +175,8 @@ static int open_backups(struct job *job, struct client *client, struct error *e)
 {
     const struct restore_database *d = &job->database;
 
-    TRY(place_open(job->args, job->env, job->from, BACKUP_READ, &job->place, e));
+    TRY(place_open_history(job->args, job->env, job->from, &d->target, BACKUP_READ, &job->place, job->history,
+                           e));
     TRY(restore_database_open(&job->database, job->place, e));
     TRY(whose_read(job->place, &d->source.backup->catalog->entry[d->point.backup], &job->whose, e));
     return check_whose(job, client, e);
@@ -205,6 +209,7 @@ static int open_source(struct job *job, struct client *client, struct error *e)
                   job->from);
         return OUTCOME_USAGE;
     }
+    command_warn_unused(a, "history", "with an SQLite file");
     command_warn_unused(a, "ignore-digests", "with an SQLite file");
     command_warn_unused(a, "backup-credentials", "with an SQLite file");
     command_warn_unused(a, "backup-key-file", "with an SQLite file");
@@ -245,6 +250,7 @@ static int tell_json(const struct job *job, json_t *object)
     if (job->of_backups) {
         sodium_bin2hex(digest, sizeof digest, d->at.digest, sizeof d->at.digest);
         json_object_set_new(object, "digest", json_string(digest));
+        json_object_set_new(object, "history_folder", json_string(job->history));
         whose_put_json(&job->whose, object);
         left_out_put_json(&job->left_out, object);
         json_object_update_missing_new(
@@ -411,6 +417,9 @@ static void tell_other_members(const struct job *job)
     for (unsigned i = 0; i < job->left_out.count; i++) {
         printf(" --leave-out %" PRIu64, job->left_out.entry[i].index);
     }
+    if (job->of_backups) { /* the new cluster may succeed this history before the last member is restored */
+        printf(" --history %s", job->history);
+    }
     printf("\n");
 }
 
@@ -516,6 +525,8 @@ const struct command restore_commands[] = {
      "restore any moment as an SQLite file, some tables, or a node of a new cluster",
      "Without --at, --before or --index it restores the newest state: the last backup and the\n"
      "archived log behind it. What is read is verified, and stays unchanged.\n"
+     "After an earlier restore or recovery it takes the history that succeeded the old one, except\n"
+     "with --index, or --at before that. If histories compete, it fails and asks for --history.\n"
      "\n"
      "--file replaces no file. For all tables of a running cluster: quorate load --replace FILE\n"
      "\n"

@@ -52,6 +52,7 @@ static const struct args_option start_options[] = {
     {"at", ARGS_TEXT, "TIME", .help = "with --restore: the state at this time, as for quorate restore"},
     {"before", ARGS_TEXT, "INDEX", .help = "with --restore: the state before this entry"},
     {"index", ARGS_TEXT, "BACKUP", .help = "with --restore: exactly this backup"},
+    {"history", ARGS_TEXT, "FOLDER", .help = "with --restore: the history in this folder of the backups"},
 };
 
 /* ---- what the commands share ---- */
@@ -368,7 +369,7 @@ static void plan_named(const struct args *a, struct local_plan *plan, char clust
  * may be running on this machine. */
 static int restore_first(const struct args *a, const struct local_cluster *c, struct error *e)
 {
-    static const char *const moments[] = {"--at", "--before", "--index"};
+    static const char *const moments[] = {"--at", "--before", "--index", "--history"};
     static const char *const flags[] = {"--key-file", "--cluster-name", "--sql-instructions"};
     char own[32], members[32], path[PATH_MAX + 16], cluster[DATABASE_CLUSTER_MAX];
     const char *argv[32] = {
@@ -649,8 +650,9 @@ static int local_start(const struct args *a, struct error *e)
         rv = error_set(e, Q_INVALID, "flags for quorated stand behind --");
     }
     if (rv == 0 && !args_given(a, "restore") &&
-        (args_given(a, "at") || args_given(a, "before") || args_given(a, "index"))) {
-        rv = error_set(e, Q_INVALID, "--at, --before and --index go with --restore DIR");
+        (args_given(a, "at") || args_given(a, "before") || args_given(a, "index") ||
+         args_given(a, "history"))) {
+        rv = error_set(e, Q_INVALID, "--at, --before, --index and --history go with --restore DIR");
     }
     if (rv == 0) {
         rv = has_database(a, databases_chosen(a)) ? start_again(a, &c, e) : start_new(a, dir, &c, e);

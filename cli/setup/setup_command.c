@@ -10,6 +10,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "cli/backup/place.h"
 #include "cli/backup/time_option.h"
 #include "cli/common/command.h"
 #include "cli/common/memory.h"
@@ -519,6 +520,10 @@ static int read_moment(struct run *r, struct error *e)
         (index[0] == '\0' || index[strspn(index, "0123456789-")] != '\0' || strlen(index) > 41)) {
         return error_set(e, Q_INVALID, "invalid --index \"%.50s\": name a backup such as 1938-3", index);
     }
+    if (args_given(a, "history") && !args_given(a, "restore")) {
+        return error_set(e, Q_INVALID, "--history goes with --restore DIR");
+    }
+    TRY(place_check_history(a, e));
     clock_gettime(CLOCK_REALTIME, &now);
     int rv = time_option(a, "at", (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000, &at_ms, e);
     if (at_ms != 0) {
@@ -738,6 +743,7 @@ static const struct args_option options[] = {
     {"at", ARGS_TEXT, "TIME", .help = "with --restore: the state at this time, as for quorate restore"},
     {"before", ARGS_NUMBER, "INDEX", NULL, 2, INT64_MAX, "with --restore: the state before this entry"},
     {"index", ARGS_TEXT, "BACKUP", .help = "with --restore: exactly this backup"},
+    {"history", ARGS_TEXT, "FOLDER", .help = "with --restore: the history in this folder of the backups"},
     {"backups-of", ARGS_TEXT, "NAME",
      .help = "with --restore: the backups must be of this database; needed if another one is restored"},
     {"backup-key-file", ARGS_TEXT, "FILE",

@@ -297,6 +297,9 @@ static void put_restore(const struct steps *t, const struct setup *s, const stru
     if (o->source[OPTION_sql_instructions] == FROM_FILE) {
         buf_printf(command, " --sql-instructions %" PRId64, options_number(o, OPTION_sql_instructions));
     }
+    if (args_given(s->args, "history")) {
+        put_option(command, "history", args_text(s->args, "history"));
+    }
     buf_put_text(command, t->moment);
     if (key_option(o, OPTION_key_file)[0] != '\0') {
         put_option(command, "key-file", options_text(o, OPTION_key_file));

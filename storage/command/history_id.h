@@ -35,6 +35,12 @@ static inline bool history_id_is_drawn(const struct history_id *h)
     return h->since != 0;
 }
 
+/* True if a restore or a recovery began the history. */
+static inline bool history_id_is_restored(const struct history_id *h)
+{
+    return h->began && (!history_id_is_drawn(h) || h->before_ms != 0);
+}
+
 /* False if one has no id. */
 static inline bool history_id_equal(const struct history_id *a, const struct history_id *b)
 {

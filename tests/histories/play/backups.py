@@ -103,7 +103,10 @@ def source(world: World, moment: Moment) -> list[object]:
     """The options that name a moment: by its time, if all leaders had the right one."""
     wait_archived(world)
     when = ["--before", str(moment.index + 1)] if moment.history in world.wrong_times else ["--at", f"@{moment.time:.3f}"]
-    return ["--from", place_of(world, moment), *when]
+    # An index names no history. A time does, unless a clock was wrong or a cluster began empty.
+    if world.wrong_times or world.was_lost:
+        return ["--from", place_of(world, moment), "--history", ".", *when]
+    return ["--from", world.cluster.backups, *when]
 
 
 @verb
@@ -169,8 +172,8 @@ def restore_cluster(world: World, step: Step) -> None:
     lose_nodes(world)
     place = place_of(world, moment)
     for node in world.nodes:
-        cluster.command("restore", "--from", place, "--before", moment.index + 1, "--dir", node.dir, "--id", node.number, world.nodes.members_option,
-                        *["--foreign-keys"] * cluster.foreign_keys, *["--key-file", cluster.key_file(node)] * cluster.encrypted)
+        cluster.command("restore", "--from", place, "--history", ".", "--before", moment.index + 1, "--dir", node.dir, "--id", node.number,
+                        world.nodes.members_option, *["--foreign-keys"] * cluster.foreign_keys, *["--key-file", cluster.key_file(node)] * cluster.encrypted)
     world.nodes.start()
     plain = moment.plain.copy(world.new_file("plain.db"))
     plain.foreign_keys = plain.foreign_keys or cluster.foreign_keys
@@ -182,5 +185,6 @@ def lose_cluster(world: World, step: Step) -> None:
     """All nodes start again with empty disks, and with the same options."""
     end_outage(world)
     lose_nodes(world)
+    world.was_lost = True
     world.nodes.start()
     world.begin_history(Plain(world.new_file("plain.db"), world.cluster.foreign_keys))

@@ -102,6 +102,7 @@ class World:
         self.copies: dict[str, Copy] = {}
         self.moments: dict[str, Moment] = {}
         self.history = 0  # how often the cluster was restored or lost
+        self.was_lost = False  # whether a history has begun empty
         self.place = ""  # where this history has its backups, once that is known
         self.term = self.cluster.term()  # after the last step
         self.wrong_times: set[int] = set()  # the histories that may have had a leader with a wrong clock

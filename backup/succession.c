@@ -1,0 +1,92 @@
+#include "backup/succession.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "backup/time_text.h"
+
+static bool had_begun(const struct place_history *h, uint64_t at_ms)
+{
+    return at_ms == 0 || h->start.time_ms <= at_ms;
+}
+
+static bool succeeds(const struct place_history *later, const struct place_history *earlier)
+{
+    bool is_renamed = later->cluster_name[0] != '\0' && earlier->cluster_name[0] != '\0' &&
+                      strcmp(later->cluster_name, earlier->cluster_name) != 0;
+
+    return later->start.is_restored && earlier->is_readable && !is_renamed &&
+           earlier->last_write_ms <= later->start.time_ms;
+}
+
+static bool competes(const struct place_history *last, const struct place_history *other, uint64_t at_ms)
+{
+    return other != last &&
+           (history_id_equal(&last->id, &other->id) || (had_begun(other, at_ms) && !succeeds(last, other)));
+}
+
+/* Before all histories, the first counts. NULL: none is readable, and opening the directory tells why. */
+static const struct place_history *last_begun(const struct place_history *all, size_t count, uint64_t at_ms)
+{
+    const struct place_history *first = NULL, *last = NULL;
+
+    for (size_t i = 0; i < count; i++) {
+        const struct place_history *h = &all[i];
+
+        if (!h->is_readable) {
+            continue;
+        }
+        first = first == NULL || h->start.time_ms < first->start.time_ms ? h : first;
+        last = had_begun(h, at_ms) && (last == NULL || h->start.time_ms > last->start.time_ms) ? h : last;
+    }
+    return last != NULL ? last : first;
+}
+
+static void describe(const struct place_history *h, struct error *e)
+{
+    if (h->is_readable) {
+        error_append(e, "--history %s (last write %s)", h->folder,
+                     h->last_write_ms != 0 ? time_text(h->last_write_ms).text : "none");
+    } else {
+        error_append(e, "--history %s (not readable)", h->folder);
+    }
+}
+
+static int check_present(const char *dir, const struct place_history *last, const struct place_history *all,
+                         size_t count, uint64_t at_ms, struct error *e)
+{
+    int rv = 0;
+
+    for (const struct place_history *h = all; h < all + count; h++) {
+        if (!competes(last, h, at_ms)) {
+            continue;
+        }
+        if (rv == 0) {
+            rv = error_set(e, Q_CONFLICT,
+                           "%.150s has histories of which none succeeds the others: choose one with ", dir);
+            describe(last, e);
+        }
+        error_append(e, " or ");
+        describe(h, e);
+    }
+    return rv;
+}
+
+int succession_choose(const struct backup_place_config *config, const struct restore_target *target,
+                      char ret_folder[BACKUP_PLACE_FOLDER_MAX], struct error *e)
+{
+    struct place_history *all = NULL;
+    size_t count = 0;
+
+    if (target->index == 0) {
+        TRY(backup_place_list_histories(config, &all, &count, e));
+    }
+    const struct place_history *last = last_begun(all, count, target->at_ms);
+    int rv = last != NULL ? check_present(config->dir, last, all, count, target->at_ms, e) : 0;
+    if (rv == 0) {
+        snprintf(ret_folder, BACKUP_PLACE_FOLDER_MAX, "%s", last != NULL ? last->folder : BACKUP_PLACE_TOP);
+    }
+    free(all);
+    return rv;
+}

@@ -1,0 +1,22 @@
+/* succession: chooses among the histories of a directory of backups (backup_place.h) the one that a restore
+ * or a check means.
+ *
+ * A history succeeds another if a restore or a recovery began it after the other's last write, under the same
+ * cluster name. The history that began last is the present one if it succeeds all others. Otherwise they
+ * compete, and only the operator knows which is real. So do two places with one id: a copy of the cluster has
+ * written to one of them.
+ *
+ * Threads: any thread; calls block. */
+#ifndef QUORATE_BACKUP_SUCCESSION_H
+#define QUORATE_BACKUP_SUCCESSION_H
+
+#include "backup/restore_point.h"
+
+/* Sets RET_FOLDER to the folder of CONFIG->dir that has the history for TARGET, or to BACKUP_PLACE_TOP. A
+ * backup's name means the directory itself. For a time, the histories that began later do not count.
+ * CONFIG->owner must be NULL. Errors: Q_CONFLICT histories compete, with the values for --history; those of
+ * backup_place_list_histories(). */
+int succession_choose(const struct backup_place_config *config, const struct restore_target *target,
+                      char ret_folder[BACKUP_PLACE_FOLDER_MAX], struct error *e);
+
+#endif
