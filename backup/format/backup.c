@@ -691,12 +691,31 @@ bool backup_make_room(struct backup *b)
     return count_damaged(b) == 0 && sweep(b, &prune, NULL) == 0 && prune.chunks > 0;
 }
 
+static void lower_to_backup(void *oldest, const char *name)
+{
+    uint64_t index, term;
+
+    if (catalog_parse_name(name, &index, &term) && index < *(uint64_t *)oldest) {
+        *(uint64_t *)oldest = index;
+    }
+}
+
+/* Without a lock, another process may have completed an older backup since the catalog was read. */
 static int prune_archive(struct backup *b, struct backup_prune *prune, struct error *e)
 {
+    char path[WHOLE_FILE_PATH_MAX];
+
     if (b->catalog->count == 0) {
         return 0;
     }
-    int rv = archive_prune(b->env, b->dir, b->catalog->entry[0].index, 0, &prune->log_objects, e);
+    uint64_t oldest = b->catalog->entry[0].index;
+    int rv = whole_file_path(b->dir, "manifests", path, e);
+    if (rv == 0 && is_lockless(b) && !prune->purge) {
+        rv = env_list_dir(b->env, path, lower_to_backup, &oldest, e);
+    }
+    if (rv == 0) {
+        rv = archive_prune(b->env, b->dir, oldest, 0, &prune->log_objects, e);
+    }
     return rv == 0 ? 0 : error_wrap(e, "old entries of the log are left until a prune succeeds");
 }
 
