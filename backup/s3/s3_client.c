@@ -97,10 +97,11 @@ static size_t put_target(const struct bucket *bucket, const struct s3_request *r
     if (!bucket->in_host) {
         buf_printf(out, "/%s", bucket->name);
     }
-    if (r->method != S3_LIST || bucket->in_host) {
+    bool has_key = r->method != S3_LIST && r->method != S3_VERSIONING;
+    if (has_key || bucket->in_host) {
         buf_put_u8(out, '/');
     }
-    signature_escape(r->method != S3_LIST ? r->key : "", true, out);
+    signature_escape(has_key ? r->key : "", true, out);
     buf_put_u8(out, 0);
     size_t query = out->len;
     if (r->method == S3_LIST && r->body.len > 0) {
@@ -111,6 +112,9 @@ static size_t put_target(const struct bucket *bucket, const struct s3_request *r
     if (r->method == S3_LIST) {
         buf_put_text(out, "delimiter=%2F&list-type=2&prefix=");
         signature_escape(r->key, false, out);
+    }
+    if (r->method == S3_VERSIONING) {
+        buf_put_text(out, "versioning=");
     }
     if (r->after != NULL) {
         buf_put_text(out, "&start-after=");
@@ -144,8 +148,11 @@ static int set_headers(struct s3_client *c, struct s3_attempt *a, const struct s
 
 static int set_target(struct s3_client *c, struct s3_request *r, struct error *e)
 {
-    static const char *const methods[] = {
-        [S3_GET] = "GET", [S3_PUT] = "PUT", [S3_DELETE] = "DELETE", [S3_LIST] = "GET"};
+    static const char *const methods[] = {[S3_GET] = "GET",
+                                          [S3_PUT] = "PUT",
+                                          [S3_DELETE] = "DELETE",
+                                          [S3_LIST] = "GET",
+                                          [S3_VERSIONING] = "GET"};
     struct signature_request request = {.method = methods[r->method],
                                         .host = c->bucket.host,
                                         .region = c->bucket.region,
@@ -162,7 +169,7 @@ static int set_target(struct s3_client *c, struct s3_request *r, struct error *e
         request.path = (const char *)target.data;
         request.query = request.path + query;
         buf_printf(&url, "%s://%s%s%s%s%c", c->bucket.tls ? "https" : "http", request.host, request.path,
-                   r->method == S3_LIST ? "?" : "", request.query, '\0');
+                   request.query[0] != '\0' ? "?" : "", request.query, '\0');
         rv = buf_check(&url, "the address of a request", e);
     }
     if (rv == 0 &&
@@ -492,7 +499,19 @@ const struct bucket *s3_client_bucket(const struct s3_client *c)
     return &c->bucket;
 }
 
-bool s3_client_keeps_versions(const struct s3_client *c)
+bool s3_client_keeps_versions(struct s3_client *c)
 {
-    return c->keeps_versions;
+    static const char root[] = "<VersioningConfiguration";
+    struct s3_request *r = c->keeps_versions ? s3_request_new(S3_VERSIONING, "", TEXT_MAX) : NULL;
+    char status[16];
+
+    if (r == NULL) {
+        return c->keeps_versions;
+    }
+    s3_start(c, r);
+    bool never_had = s3_wait(c, r, NULL) == 0 && r->answer.len > 0 &&
+                     memmem(r->answer.data, r->answer.len, root, strlen(root)) != NULL &&
+                     !s3_xml_text(r->answer.data, r->answer.len, "Status", status, sizeof status);
+    s3_request_free(c, r);
+    return !never_had;
 }

@@ -19,7 +19,7 @@
 
 enum { S3_AT_ONCE = 32, S3_ATTEMPTS = 10 };
 
-enum s3_method { S3_GET, S3_PUT, S3_DELETE, S3_LIST };
+enum s3_method { S3_GET, S3_PUT, S3_DELETE, S3_LIST, S3_VERSIONING };
 
 struct s3_client;
 struct s3_attempt;
@@ -50,8 +50,9 @@ int s3_client_new(const char *name, const char *credentials_file, struct s3_clie
 /* Free its requests first. Accepts NULL. */
 void s3_client_free(struct s3_client *c);
 const struct bucket *s3_client_bucket(const struct s3_client *c);
-/* True if a response has named a version or a delete marker. A DELETE then frees no data. */
-bool s3_client_keeps_versions(const struct s3_client *c);
+/* True if a response has named a version or a delete marker. A DELETE then frees no data. Some stores name
+ * versions without keeping any, so it then asks the bucket, and is false if that never had versioning. */
+bool s3_client_keeps_versions(struct s3_client *c);
 
 /* NULL when out of memory. A longer answer than ANSWER_MAX fails with Q_TOO_BIG. */
 struct s3_request *s3_request_new(enum s3_method method, const char *key, size_t answer_max);
