@@ -9,10 +9,11 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "base/spelling.h"
 #include "env/ini.h"
 #include "env/text_file.h"
 
-enum { FILE_MAX = 256 * 1024 };
+enum { FILE_MAX = 256 * 1024, MISTAKES_MAX = 2 };
 enum kind { KEY, WORD, PATH };
 
 #define FIELD(member) offsetof(struct credentials, member), sizeof(((struct credentials *)NULL)->member)
@@ -113,6 +114,13 @@ static bool names_field(const char *name, const struct field *field)
            is_spelling(name, field->variables[1]);
 }
 
+/* Other programs add their own names to the file, so only this mistake is refused. */
+static bool is_misspelled_endpoint(const char *name)
+{
+    return spelling_distance(name, strlen(name), "endpoint_url") <= MISTAKES_MAX ||
+           spelling_distance(name, strlen(name), "endpoint") <= MISTAKES_MAX;
+}
+
 static int on_setting(void *ctx, const struct ini_pair *pair, struct error *e)
 {
     if (!is_wanted(pair->section)) {
@@ -126,6 +134,9 @@ static int on_setting(void *ctx, const struct ini_pair *pair, struct error *e)
     if (is_spelling(pair->name, "credential_process")) {
         return set_field(ctx, &(struct field){"", {NULL}, PATH, FIELD(process)}, "credential_process",
                          pair->value, e);
+    }
+    if (is_misspelled_endpoint(pair->name)) {
+        return error_set(e, Q_INVALID, "unknown setting \"%s\": write endpoint_url", pair->name);
     }
     return strcasecmp(pair->name, "timeout") == 0 ? set_timeout(ctx, pair->value, e) : 0;
 }
