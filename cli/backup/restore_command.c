@@ -182,6 +182,25 @@ static int open_backups(struct job *job, struct client *client, struct error *e)
     return check_whose(job, client, e);
 }
 
+/* Other errors of the file are reported where it is opened. */
+static int check_is_database(const char *path, const struct stat *st, struct error *e)
+{
+    static const char magic[] = "SQLite format 3";
+    char head[sizeof magic] = "";
+    FILE *file = S_ISREG(st->st_mode) ? fopen(path, "rbe") : NULL;
+
+    if (file == NULL) {
+        return 0;
+    }
+    bool is_other = fread(head, 1, sizeof head, file) > 0 && memcmp(head, magic, sizeof magic) != 0;
+    fclose(file);
+    if (is_other && !restore_is_encrypted(path)) {
+        return error_set(e, Q_INVALID, "%s is not a database of SQLite; for SQL text, use quorate load",
+                         path);
+    }
+    return 0;
+}
+
 /* Opens the backups that --from names. If it names an SQLite file instead, refuses the options that need
  * backups. CLIENT is connected to the cluster that gets the data, or NULL if no running cluster does. */
 static int open_source(struct job *job, struct client *client, struct error *e)
@@ -209,6 +228,7 @@ static int open_source(struct job *job, struct client *client, struct error *e)
                   job->from);
         return OUTCOME_USAGE;
     }
+    TRY(check_is_database(job->from, &st, e));
     command_warn_unused(a, "history", "with an SQLite file");
     command_warn_unused(a, "ignore-digests", "with an SQLite file");
     command_warn_unused(a, "backup-credentials", "with an SQLite file");
