@@ -999,8 +999,10 @@ int backup_verify_newest(struct backup *b, const struct chunk_progress *progress
     if (ret_removed != NULL) {
         *ret_removed = verify.chunks_removed;
     }
-    if (rv == 0 && damage.code != Q_OK) {
-        return error_set(e, Q_CORRUPT, "the newest backup in %.150s is damaged (%s)", b->dir, damage.text);
+    if (damage.code != Q_OK) {
+        const struct error why = rv != 0 ? *e : damage;
+
+        return error_set(e, Q_CORRUPT, "the newest backup in %.150s is damaged (%s)", b->dir, why.text);
     }
     return rv;
 }

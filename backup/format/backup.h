@@ -166,7 +166,8 @@ struct backup_verify {
 int backup_verify(struct backup *b, struct backup_verify *verify, struct error *e);
 /* Reads the newest backup. If RET_REMOVED is not NULL, removes the chunks whose bytes are wrong, and counts
  * them: the caller has that snapshot, and completes the backup again. A file that cannot be read stays,
- * because it may be intact. Errors: Q_CORRUPT with the first damage; those of backup_verify(). */
+ * because it may be intact. Errors: Q_CORRUPT it is damaged, also if a removal fails; those of
+ * backup_verify(). */
 int backup_verify_newest(struct backup *b, const struct chunk_progress *progress, uint64_t *ret_removed,
                          struct error *e);
 

@@ -582,6 +582,143 @@ SCENE_TEST(lost_chunks_are_noticed_while_each_backup_fails)
     expect_sound(s);
 }
 
+/* ---- damage, and prunes that fail ---- */
+
+static struct backups_status causes_of(const struct scene *s)
+{
+    struct backups_status status;
+
+    backups_status(s->backups, &status);
+    return status;
+}
+
+static struct {
+    const struct env_ops *below;
+    struct env_ops ops;
+    const char *text; /* files with this text in their path cannot be removed */
+} refusal;
+
+static int unlink_unless_refused(struct env *env, const char *path, struct error *e)
+{
+    return strstr(path, refusal.text) != NULL && strstr(path, ".new") == NULL
+               ? error_set(e, Q_IO, "deleting is denied")
+               : refusal.below->unlink(env, path, e);
+}
+
+static void refuse_removal(struct scene *s, const char *text)
+{
+    refusal.below = s->rig.env->ops;
+    refusal.ops = *refusal.below;
+    refusal.ops.unlink = unlink_unless_refused;
+    refusal.text = text;
+    s->rig.env->ops = &refusal.ops;
+}
+
+static void allow_removal(struct scene *s)
+{
+    s->rig.env->ops = refusal.below;
+}
+
+/* Starts the node anew with a long interval, and makes two backups, of which the second fails its prune. */
+static void fail_a_prune(struct scene *s)
+{
+    s->config.every_ms = 60 * EVERY_MS;
+    s->config.keep = 1;
+    restart(s);
+    run_ms(s, EVERY_MS);
+    refuse_removal(s, "backups/manifests/");
+    change(s);
+    backups_request(s->backups);
+    run_ms(s, 5 * EVERY_MS);
+    assert_says(causes_of(s).prune_error, "deleting is denied");
+}
+
+static void expect_prune_to_succeed(struct scene *s, uint64_t made)
+{
+    allow_removal(s);
+    run_ms(s, 10 * EVERY_MS);
+    assert_string_equal(causes_of(s).prune_error, "");
+    expect_logged(s, "backups_pruned removed=1 kept=1");
+    assert_int_equal(status_of(s).made, made);
+}
+
+SCENE_TEST(a_failed_prune_is_shown_until_it_succeeds)
+{
+    fail_a_prune(s);
+    assert_says(status_of(s).error, "deleting is denied");
+    assert_false(s->replica.passes);
+
+    expect_prune_to_succeed(s, 2);
+}
+
+SCENE_TEST(a_failed_prune_outlasts_the_turn)
+{
+    fail_a_prune(s);
+
+    s->replica.status.leader = 2;
+    change(s);
+    run_ms(s, 5 * EVERY_MS);
+
+    assert_false(causes_of(s).has_turn);
+    assert_says(causes_of(s).prune_error, "deleting is denied");
+    expect_prune_to_succeed(s, 2);
+}
+
+SCENE_TEST(a_failed_prune_is_found_again_after_a_restart)
+{
+    fail_a_prune(s);
+
+    restart(s);
+    run_ms(s, 3000);
+
+    assert_says(causes_of(s).prune_error, "deleting is denied");
+    expect_prune_to_succeed(s, 0);
+}
+
+/* Leaves three backups. The last two share a damaged chunk, which the prune after the next one reads. */
+static void damage_a_shared_chunk(struct scene *s)
+{
+    char path[120];
+
+    run_ms(s, EVERY_MS / 2);
+    s->replica.applied += 10;
+    snapshot_change(&s->snapshot, 20 * CHUNK_PAGES + 1, 7);
+    snprintf(path, sizeof path, "%s", chunk_of(s, "backups"));
+    run_ms(s, EVERY_MS);
+    change(s);
+    run_ms(s, EVERY_MS);
+    assert_true(rig_exists(&s->rig, path));
+    rig_put(&s->rig, path, "damage", 6);
+    change(s);
+}
+
+SCENE_TEST(a_damaged_chunk_that_a_prune_finds_is_written_again)
+{
+    damage_a_shared_chunk(s);
+
+    run_ms(s, EVERY_MS);
+
+    expect_logged(s, "backup_damaged");
+    expect_logged(s, "backups_pruned removed=1 kept=3");
+    assert_string_equal(causes_of(s).damage, "");
+    assert_string_equal(causes_of(s).prune_error, "");
+    expect_sound(s);
+}
+
+SCENE_TEST(damage_is_shown_until_the_newest_backup_is_whole)
+{
+    damage_a_shared_chunk(s);
+    refuse_removal(s, "backups/chunks/");
+
+    run_ms(s, 2 * EVERY_MS);
+    assert_says(causes_of(s).damage, "is damaged");
+    allow_removal(s);
+    run_ms(s, 2 * EVERY_MS);
+
+    assert_string_equal(causes_of(s).damage, "");
+    expect_sound(s);
+}
+
 /* The simulator's clock stands still during work. With these functions, the next listing takes an hour. */
 static struct {
     const struct env_ops *below;
