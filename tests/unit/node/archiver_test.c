@@ -729,16 +729,42 @@ ARCHIVER_TEST(an_object_that_arrives_just_after_a_purge_is_cut_by_its_writer)
     assert_int_equal(contents_of("/b").objects, 0);
 }
 
-ARCHIVER_TEST(a_compaction_that_is_asked_for_does_not_wait_for_the_archive)
+static void compact_on(const struct group_node *node)
+{
+    replica_compact(node->replica);
+    CLUSTER_UNTIL(!replica_is_compacting(node->replica));
+}
+
+ARCHIVER_TEST(a_compaction_on_all_nodes_leaves_no_hole_while_none_archives)
+{
+    begin_with_backup();
+    write_for_seconds(1, 10);
+    cluster_run_ms(LOG_EVERY_MS);
+    scene.store.away = true;
+    write_for_seconds(15, VALUE_BYTES);
+
+    for (unsigned i = 0; i < NODES; i++) {
+        compact_on(&cluster.nodes[i]);
+    }
+    scene.store.away = false;
+
+    expect_no_hole(write_for_seconds(5, 10));
+    assert_int_equal(cluster_said(NULL, "archive_hole", NULL), 0);
+}
+
+ARCHIVER_TEST(a_compaction_for_a_purge_does_not_wait_for_the_archive)
 {
     begin_with_backup();
     write_for_seconds(1, 10);
     uint64_t first = put(10);
-    write_for_seconds(3, 10);
+    write_for_seconds(1, 10);
 
     for (unsigned i = 0; i < NODES; i++) {
-        replica_compact(cluster.nodes[i].replica);
-        CLUSTER_UNTIL(!replica_is_compacting(cluster.nodes[i].replica));
+        while (replica_wipe_log(cluster.nodes[i].replica, first) != LOG_WIPE_NEEDS_COMPACTION) {
+            put(10);
+            cluster_run_ms(20);
+        }
+        compact_on(&cluster.nodes[i]);
         assert_true(status_of(&cluster.nodes[i]).log_first > first);
     }
     cluster_run_ms(LOG_EVERY_MS);

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <ucontext.h>
 
+#include "backup/format/archive.h"
 #include "base/env_layer.h"
 #include "storage/sqlite/page_sum.h"
 #include "tests/unit/snapshots/row_backups.h"
@@ -208,6 +209,29 @@ static void expect_whole_backups(void)
 }
 
 /* ---- one after the other ---- */
+
+RIG_TEST(a_prune_keeps_the_log_after_an_older_backup_that_ended_meanwhile)
+{
+    struct archive_object o = {.first = 0};
+    struct archive_list log;
+    struct backup *later = open_as(second, BACKUP_CREATE);
+
+    must(create(first, 10, 0), &first->e);
+    archive_object_begin(&o, 10, 1);
+    must(archive_object_add(&o, &(struct archive_entry){.index = 11, .term = 1}, &r->error), &r->error);
+    must(archive_prepare(r->env, "backups", 1, &r->error), &r->error);
+    must(archive_write(r->env, "backups", &o, 1, NULL, &r->error), &r->error);
+    archive_object_close(&o);
+    must(begin(second, later, 20, 1), &second->e);
+    must(backup_commit(later, &second->e), &second->e);
+
+    must(backup_prune(later, &(struct backup_prune){.keep = 2}, &second->e), &second->e);
+
+    backup_close(later);
+    must(archive_list_read(r->env, "backups", &log, &r->error), &r->error);
+    assert_int_equal(log.objects, 1);
+    archive_list_close(&log);
+}
 
 RIG_TEST(a_backup_and_a_prune_read_each_new_chunk_once_and_leave_no_claim)
 {
