@@ -80,8 +80,9 @@ struct place_history {
     struct history_start start;           /* zeros for the first history of the directory */
     uint64_t last_write_ms;
 };
-/* Lists the histories of a directory that has folders of histories, and else none. The caller frees *RET_ALL.
- * CONFIG->owner must be NULL. Errors: as backup_place_open(). */
+/* Lists the histories of a directory that has folders of histories, and else none. That of the directory
+ * itself comes first. The caller frees *RET_ALL. CONFIG->owner must be NULL. Errors: as backup_place_open().
+ */
 int backup_place_list_histories(const struct backup_place_config *config, struct place_history **ret_all,
                                 size_t *ret_count, struct error *e);
 

@@ -11,12 +11,31 @@ static bool had_begun(const struct place_history *h, uint64_t at_ms)
     return at_ms == 0 || h->start.time_ms <= at_ms;
 }
 
+static bool names_differ(const struct place_history *a, const struct place_history *b)
+{
+    return a->cluster_name[0] != '\0' && b->cluster_name[0] != '\0' &&
+           strcmp(a->cluster_name, b->cluster_name) != 0;
+}
+
+/* Returns the new count. A restore can give a cluster another name. */
+static size_t drop_other_databases(struct place_history *all, size_t count)
+{
+    size_t kept = 0;
+
+    if (count == 0 || strcmp(all->folder, BACKUP_PLACE_TOP) != 0) {
+        return count;
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (all[i].start.is_restored || !names_differ(all, &all[i])) {
+            all[kept++] = all[i];
+        }
+    }
+    return kept;
+}
+
 static bool succeeds(const struct place_history *later, const struct place_history *earlier)
 {
-    bool is_renamed = later->cluster_name[0] != '\0' && earlier->cluster_name[0] != '\0' &&
-                      strcmp(later->cluster_name, earlier->cluster_name) != 0;
-
-    return later->start.is_restored && earlier->is_readable && !is_renamed &&
+    return later->start.is_restored && earlier->is_readable && !names_differ(later, earlier) &&
            earlier->last_write_ms <= later->start.time_ms;
 }
 
@@ -82,6 +101,7 @@ int succession_choose(const struct backup_place_config *config, const struct res
     if (target->index == 0) {
         TRY(backup_place_list_histories(config, &all, &count, e));
     }
+    count = drop_other_databases(all, count);
     const struct place_history *last = last_begun(all, count, target->at_ms);
     int rv = last != NULL ? check_present(config->dir, last, all, count, target->at_ms, e) : 0;
     if (rv == 0) {

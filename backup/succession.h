@@ -4,7 +4,8 @@
  * A history succeeds another if a restore or a recovery began it after the other's last write, under the same
  * cluster name. The history that began last is the present one if it succeeds all others. Otherwise they
  * compete, and only the operator knows which is real. So do two places with one id: a copy of the cluster has
- * written to one of them.
+ * written to one of them. A folder that began empty under another name than the directory's own history has
+ * another database, and does not count.
  *
  * Threads: any thread; calls block. */
 #ifndef QUORATE_BACKUP_SUCCESSION_H

@@ -429,6 +429,9 @@ static void tell_other_members(const struct job *job)
     const struct restore_database *d = &job->database;
 
     printf("The other members are restored in the same way, from the same backup with the same --members");
+    if (job->of_backups) { /* the new cluster may succeed this history before the last member is restored */
+        printf(", --history %s", job->history);
+    }
     if (job->of_backups && restore_is_of_one_backup(d)) {
         printf(" and --index %" PRIu64 "-%" PRIu64, d->manifest.index, d->manifest.term);
     } else if (job->of_backups) {
@@ -436,9 +439,6 @@ static void tell_other_members(const struct job *job)
     }
     for (unsigned i = 0; i < job->left_out.count; i++) {
         printf(" --leave-out %" PRIu64, job->left_out.entry[i].index);
-    }
-    if (job->of_backups) { /* the new cluster may succeed this history before the last member is restored */
-        printf(" --history %s", job->history);
     }
     printf("\n");
 }
@@ -551,7 +551,7 @@ const struct command restore_commands[] = {
      "--file replaces no file. For all tables of a running cluster: quorate load --replace FILE\n"
      "\n"
      "--dir needs --id and --members. Run it on each machine with the same --members, and the\n"
-     "--before or --index that the first one prints; then start quorated there. Or restore one\n"
+     "--history and --before or --index that the first prints; then start quorated. Or restore one\n"
      "machine, and let the others join it. Nodes of the old cluster and of the new one refuse each\n"
      "other. If the command is killed, remove the directory and run it again.\n",
      COMMAND_OPTIONS(options), .files = restore_command_run},
