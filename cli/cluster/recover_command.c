@@ -384,8 +384,9 @@ static void print_next(const struct recovery *which)
         "%s holds a new cluster now. Start it with the options of before; its backups get a folder of their "
         "own:\n"
         "    quorated --dir %s ...\n"
-        "Add each other machine as a new one: stop its node, move its directory away, and run quorate setup "
-        "DIR --replace NAME, or start it with "
+        "Add each other machine as a new one: run quorate setup DIR --replace NAME, and the commands that it "
+        "prints. "
+        "Without quorate setup: on that machine, stop its node, move its directory away, and start it with "
         "--join "
         "%s in place of --id, --members and --replace, and with --advertise HOST:PORT, its own address, if "
         "--listen is 0.0.0.0. The old members are refused.\n",

@@ -153,6 +153,7 @@ static int replace_node(struct setup *s, struct setup_node *old, struct setup_no
                          old->http_port, old->peer_port);
     }
     node.replaces = old->id;
+    setup_mark(s, old, node.replaced_mark);
     node.replaces_joiner = old->joins;
     node.renewed = true;
     take_out(s, old);
@@ -433,6 +434,21 @@ int setup_options(const struct setup *s, const struct setup_node *node, struct o
     snprintf(path, sizeof path, "%s/%s/quorated.ini", s->files.dir, node->name);
     options_init(ret_options);
     return options_file(ret_options, path, e);
+}
+
+void setup_mark(const struct setup *s, const struct setup_node *node, char ret_line[SETUP_MARK_BYTES])
+{
+    struct options o;
+    const char *address = setup_options(s, node, &o, NULL) == 0 ? options_text(&o, OPTION_advertise) : "";
+
+    if (node->replaces != 0) {
+        memcpy(ret_line, node->replaced_mark, SETUP_MARK_BYTES);
+    } else if (address[0] != '\0') {
+        snprintf(ret_line, SETUP_MARK_BYTES, "advertise=%s", address);
+    } else {
+        snprintf(ret_line, SETUP_MARK_BYTES, "id=%u", node->id);
+    }
+    options_close(&o);
 }
 
 const char *setup_backup_dir(const struct setup *s, const struct setup_node *node, char dir[PATH_MAX])

@@ -28,6 +28,7 @@ enum {
     SETUP_NODES_MAX = 63,
     SETUP_NAME_BYTES = 64, /* A machine's name must fit into the common name of a certificate. */
     SETUP_HOST_BYTES = 200,
+    SETUP_MARK_BYTES = SETUP_HOST_BYTES + 32,
     SETUP_PLACE_BYTES = DATABASE_NAME_MAX + 32,
 };
 
@@ -40,11 +41,12 @@ struct setup_node {
         host[SETUP_HOST_BYTES + 1]; /* The host is written as in a URL, so an IPv6 address has brackets. */
     unsigned peer_port, http_port;
     unsigned replaces; /* the id of the member that this node replaces in this run of setup, or 0 */
-    bool joins;        /* true if the node is configured to join a cluster instead of bootstrapping one */
-    bool added;        /* true if this run of setup adds the node */
-    bool renewed;      /* true if this run of setup renews the node's certificate */
-    bool moved;        /* true if this run of setup gives the node a new host */
-    bool got_backups;  /* true if this run of setup added backup-dir to the node's configuration */
+    char replaced_mark[SETUP_MARK_BYTES]; /* setup_mark() of that member, whose files this run overwrites */
+    bool joins;       /* true if the node is configured to join a cluster instead of bootstrapping one */
+    bool added;       /* true if this run of setup adds the node */
+    bool renewed;     /* true if this run of setup renews the node's certificate */
+    bool moved;       /* true if this run of setup gives the node a new host */
+    bool got_backups; /* true if this run of setup added backup-dir to the node's configuration */
     /* True if this run of setup added the option `join` to a node that bootstrapped the cluster alone. The
      * option keeps the node from bootstrapping a second cluster if it loses its disk. */
     bool got_join;
@@ -113,6 +115,10 @@ int setup_write_admin(struct setup *s, struct error *e);
 /* Reads NODE's configuration file. Close RET_OPTIONS also after an error. Errors: as options_file(). */
 int setup_options(const struct setup *s, const struct setup_node *node, struct options *ret_options,
                   struct error *e);
+/* Sets RET_LINE to the line of a configuration, without blanks, that tells NODE's machine from the others:
+ * its address for the other nodes, or else its id. If NODE replaces a member, it is the line of that member.
+ */
+void setup_mark(const struct setup *s, const struct setup_node *node, char ret_line[SETUP_MARK_BYTES]);
 /* Copies NODE's backup-dir into DIR, without final slashes; "" if unset or unreadable. Returns DIR. */
 const char *setup_backup_dir(const struct setup *s, const struct setup_node *node, char dir[PATH_MAX]);
 bool setup_node_has(const struct setup *s, const struct setup_node *node, const char *file);

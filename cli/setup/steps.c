@@ -142,6 +142,25 @@ static void put_own_check(const char *data, struct buf *command)
                data, data, own_names, data);
 }
 
+/* Appends a shell command that fails if the data directory DATA has a node, and the machine's configuration
+ * is not that of NODE's machine. It comes before each command that stops a node, or moves or deletes its
+ * files: an address may lead to another machine, and an operator may leave out the ssh. */
+static void put_machine_check(const struct setup *s, const struct setup_node *node, const char *data,
+                              struct buf *command)
+{
+    char line[SETUP_MARK_BYTES];
+
+    if (s->trial) {
+        return;
+    }
+    setup_mark(s, node, line);
+    buf_printf(command,
+               "{ test ! -e %s/meta || test ! -e %s/quorated.ini || "
+               "tr -d \" \\t\\042\" <%s/quorated.ini | grep -v \"^[#;]\" | grep -qwF %s || "
+               "{ echo \"this machine is not %s: its %s/quorated.ini lacks\" %s >&2; false; }; } && ",
+               data, s->etc, s->etc, word(line).text, node->name, s->etc, word(line).text);
+}
+
 /* Appends to the shell COMMAND a test that fails if a running node has locked the data directory DATA. */
 static void put_stop_check(const char *data, struct buf *command)
 {
@@ -160,7 +179,8 @@ static void put_move_away(const char *data, bool takes_stage, struct buf *comman
                " && (cd %s && old=$(mktemp -d old.XXXXXX) && touch " RESTORING_NAME " && sync . && "
                "find . -mindepth 1 -maxdepth 1 ! -name \"old.*\" ! -name " RESTORING_NAME " ! -name " STAGE
                " ! -name lost+found -exec mv -t \"$old\" {} +%s && "
-               "chown --reference=. \"$old\" && sync . && rm " RESTORING_NAME " && sync .)",
+               "chown --reference=. \"$old\" && rmdir --ignore-fail-on-non-empty \"$old\" && sync . && "
+               "rm " RESTORING_NAME " && sync .)",
                data, takes_stage ? " && mv " STAGE "/* . && rmdir " STAGE : "");
 }
 
@@ -357,6 +377,7 @@ static void print_restore_command(struct steps *t, const struct setup *s, const 
     struct buf command = {.max = SIZE_MAX};
     const struct word dir = word(options_text(o, OPTION_dir));
 
+    put_machine_check(s, node, dir.text, &command);
     put_own_check(dir.text, &command);
     put_stop_check(dir.text, &command);
     buf_put_text(&command, " && ");
@@ -373,6 +394,7 @@ static void print_join_command(struct steps *t, const struct setup *s, const str
     struct buf command = {.max = SIZE_MAX};
     const struct word dir = word(options_text(o, OPTION_dir));
 
+    put_machine_check(s, node, dir.text, &command);
     put_own_check(dir.text, &command);
     put_stop_check(dir.text, &command);
     put_move_away(dir.text, false, &command);
@@ -485,6 +507,7 @@ static int print_preparation_of(struct steps *t, const struct setup *s, const st
         struct buf command = {.max = SIZE_MAX};
         const struct word dir = word(options_text(&o, OPTION_dir));
 
+        put_machine_check(s, node, dir.text, &command);
         put_own_check(dir.text, &command);
         buf_printf(&command, " && { test -e %s/meta || touch %s/" RESTORING_NAME "; }", dir.text, dir.text);
         there(t, s, node, &command, "");
@@ -639,23 +662,38 @@ static void print_rights(struct steps *t, const struct setup *s, const struct se
     }
 }
 
-static void print_move_away(const struct setup *s, const struct setup_node *node)
+/* Returns NODE's data directory as a shell word. */
+static struct word data_of(const struct setup *s, const struct setup_node *node)
 {
-    struct buf command = {.max = SIZE_MAX};
     struct options o;
     bool is_read = setup_options(s, node, &o, NULL) == 0 && options_text(&o, OPTION_dir)[0] == '/';
     const struct word data = word(is_read ? options_text(&o, OPTION_dir) : s->data);
 
+    options_close(&o);
+    return data;
+}
+
+/* Prints the line that stops the replaced member on NODE's machine, moves its data away, and then copies the
+ * new configuration. So a machine that has the new id has no old data, and a repeated line moves nothing. */
+static void print_replacement(struct steps *t, const struct setup *s, const struct setup_node *node)
+{
+    struct buf command = {.max = SIZE_MAX}, copy = {.max = SIZE_MAX};
+    const struct word data = data_of(s, node);
+
+    printf("  # If it has old data, this stops its node, and moves the data to a folder old.*\n");
+    buf_printf(&command, "grep -sq \"^ *id *= *%u\\b\" %s/quorated.ini || { ", node->id, s->etc);
+    put_machine_check(s, node, data.text, &command);
     put_own_check(data.text, &command);
     buf_printf(&command, " && systemctl stop %s", s->unit);
     put_stop_check(data.text, &command);
     put_move_away(data.text, false, &command);
-    printf("If it has old data, move that away:\n  %s\n", text_of(&command));
-    buf_close(&command);
-    options_close(&o);
+    buf_put_text(&command, "; }");
+    buf_printf(&copy, " && scp %s/%s/* root@%s:%s/", word(s->dir).text, node->name, node->host, s->etc);
+    there(t, s, node, &command, text_of(&copy));
+    buf_close(&copy);
 }
 
-static void print_heading(const struct setup *s, const struct setup_node *node)
+static void print_heading(const struct setup *s)
 {
     bool replaces = args_flag(s->args, "replace");
 
@@ -671,9 +709,6 @@ static void print_heading(const struct setup *s, const struct setup_node *node)
         if (s->database[0] != '\0') {
             printf("Open the ports %u for clients and %u between the machines. ", s->node[0].http_port,
                    s->node[0].peer_port);
-        }
-        if (replaces) {
-            print_move_away(s, node);
         }
         printf("Then:\n");
     }
@@ -800,6 +835,8 @@ static void print_copying(struct steps *t, const struct setup *s, const struct s
         printf("  # It keeps its master keys. A new machine needs key and backup.key of the old %s, too\n",
                s->etc);
         print_files_but_keys(t, s, node);
+    } else if (node->replaces != 0) {
+        print_replacement(t, s, node);
     } else if (node->added || node->moved) {
         here(t, "scp %s/%s/* root@%s:%s/", dir, node->name, node->host, s->etc);
     } else if (s->certified) {
@@ -1025,7 +1062,7 @@ int steps_install(struct steps *t, const struct setup *s, struct error *e)
     for (const struct setup_node *node = s->node; node < s->node + s->count; node++) {
         if (node->added || node->renewed) {
             if (!any) {
-                print_heading(s, node);
+                print_heading(s);
             }
             any = true;
             TRY(print_installation(t, s, node, e));
@@ -1078,14 +1115,12 @@ void steps_drop(struct steps *t, const struct setup *s)
            s->trial ? "Stop its nodes. " : "", s->database);
     for (const struct setup_node *node = s->node; node < s->node + s->count; node++) {
         struct buf command = {.max = SIZE_MAX}, confirmation = {.max = SIZE_MAX};
-        struct options o;
 
         if (setup_node_has(s, node, "dropped")) {
             continue;
         }
-        bool is_read = setup_options(s, node, &o, NULL) == 0 && options_text(&o, OPTION_dir)[0] == '/';
-        const struct word data = word(is_read ? options_text(&o, OPTION_dir) : s->data);
-        options_close(&o);
+        const struct word data = data_of(s, node);
+        put_machine_check(s, node, data.text, &command);
         put_own_check(data.text, &command);
         if (!s->trial) {
             buf_printf(&command, " && systemctl disable --now %s", s->unit);
