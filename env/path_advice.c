@@ -41,7 +41,7 @@ bool path_advice_add(struct error *e, const char *path, bool writes)
     } else if (writes) {
         snprintf(end, sizeof e->text - n,
                  "; the node's user must be its owner: install -d -o %u %s; under systemd, also add "
-                 "ReadWritePaths=%s with systemctl edit quorated, and restart",
+                 "ReadWritePaths=-%s with systemctl edit quorated, and restart",
                  (unsigned)geteuid(), path, path);
     } else if (denied) {
         snprintf(end, sizeof e->text - n, "; the node's user must be able to read it: chown -R %u %s",

@@ -184,12 +184,13 @@ static void put_move_away(const char *data, bool takes_stage, struct buf *comman
                data, takes_stage ? " && mv " STAGE "/* . && rmdir " STAGE : "");
 }
 
-/* Appends the line ReadWritePaths=DIR, escaped for a systemd unit, and a NUL. */
+/* Appends the line ReadWritePaths=-DIR, escaped for a systemd unit, and a NUL. Without the "-", systemd
+ * starts no node while DIR is missing, as it is if the storage of the backups is not mounted. */
 static void put_writable_path(const char *dir, struct buf *line)
 {
     const char *quote = strpbrk(dir, " \t\"'\\") != NULL ? "\"" : "";
 
-    buf_printf(line, "ReadWritePaths=%s", quote);
+    buf_printf(line, "ReadWritePaths=%s-", quote);
     for (const char *p = dir; *p != '\0'; p++) {
         if (*p == '%') {
             buf_put_u8(line, '%');
