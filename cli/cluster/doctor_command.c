@@ -20,6 +20,7 @@
 #include "cli/cluster/peer_probe.h"
 #include "cli/common/clock.h"
 #include "cli/common/command.h"
+#include "cli/common/files.h"
 #include "cli/common/memory.h"
 #include "cli/common/progress.h"
 #include "cli/net/answer.h"
@@ -906,18 +907,17 @@ static uint64_t sync_us(const char *dir)
 {
     static const uint8_t block[ENV_BLOCK];
     uint64_t took[SYNCS];
-    int fd = open(dir, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
-    bool ok = fd >= 0;
+    FILE *file = files_temporary_in(dir);
+    bool ok = file != NULL;
 
     for (unsigned i = 0; ok && i < SYNCS; i++) {
         uint64_t from = clock_us();
 
-        ok = pwrite(fd, block, sizeof block, (off_t)i * ENV_BLOCK) == (ssize_t)sizeof block &&
-             fdatasync(fd) == 0;
+        ok = fwrite(block, sizeof block, 1, file) == 1 && fflush(file) == 0 && fdatasync(fileno(file)) == 0;
         took[i] = clock_us() - from;
     }
-    if (fd >= 0) {
-        close(fd);
+    if (file != NULL) {
+        fclose(file);
     }
     if (!ok) {
         return 0;

@@ -11,6 +11,7 @@
 #include "cli/cluster/peer_probe.h"
 #include "cli/common/clock.h"
 #include "cli/common/command.h"
+#include "cli/common/files.h"
 #include "cli/common/memory.h"
 #include "cli/common/node_directory.h"
 #include "cli/common/progress.h"
@@ -419,7 +420,7 @@ static int recover(struct recover_run *r, struct recovery *which, struct error *
     }
     r->best = which;
     snprintf(done, sizeof done, "%s/" RECOVERY_DONE, which->dir);
-    rmdir(done); /* Ignore a failure of rmdir(): the recovery's folder is now empty and unused. */
+    files_delete_empty_folder(done);
     if (args_flag(r->args, "json")) {
         print_json(r, true);
     } else {

@@ -5,7 +5,6 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -56,24 +55,6 @@ bool input_copy(FILE *from, FILE *to, uint64_t *ret_bytes)
         *ret_bytes = bytes;
     }
     return !ferror(from) && !ferror(to);
-}
-
-FILE *input_temporary(void)
-{
-    /* Prefer /var/tmp, because /tmp is often kept in memory. */
-    const char *const dirs[] = {getenv("TMPDIR"), "/var/tmp", "/tmp"};
-    char path[PATH_MAX];
-    int fd = -1;
-
-    for (size_t i = 0; i < sizeof dirs / sizeof dirs[0] && fd < 0; i++) {
-        if (dirs[i] != NULL && dirs[i][0] != '\0' &&
-            snprintf(path, sizeof path, "%s/quorate-XXXXXX", dirs[i]) < (int)sizeof path &&
-            (fd = mkostemp(path, O_CLOEXEC)) >= 0) {
-            unlink(path);
-        }
-    }
-    fd = fd >= 0 ? fd : memfd_create("quorate", MFD_CLOEXEC);
-    return fd >= 0 ? fdopen(fd, "w+b") : NULL;
 }
 
 /* True if the WAL or journal PATH may hold data. A finished one is missing, empty, or begins with a zero. */

@@ -1,5 +1,4 @@
-/* input: reads and checks the input files of a command, including standard input, and makes temporary
- * files. */
+/* input: reads and checks the input files of a command, including standard input. */
 #ifndef QUORATE_CLI_COMMON_INPUT_H
 #define QUORATE_CLI_COMMON_INPUT_H
 
@@ -21,8 +20,5 @@ int input_check_whole(const char *path, struct error *e);
  * -wal or -journal file. Errors: Q_CONFLICT, which names that file and gives advice; Q_INVALID if PATH is
  * empty or truncated; Q_NOT_FOUND, Q_IO. */
 int input_check_alone(const char *path, struct error *e);
-/* Creates an unlinked file in TMPDIR, /var/tmp or /tmp, or in memory if none of them is writable. On failure,
- * returns NULL with errno set. */
-FILE *input_temporary(void);
 
 #endif

@@ -1,16 +1,14 @@
 #include "cli/file/file_copy.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
-#include <libgen.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "cli/backup/restore_file.h"
+#include "cli/common/files.h"
 #include "cli/common/input.h"
 #include "cli/common/progress.h"
-#include "cli/common/scratch.h"
 #include "cli/file/file_link.h"
 #include "cli/file/file_store.h"
 #include "clients/file/pages.h"
@@ -165,34 +163,24 @@ static int read_page(const struct source *s, int64_t at, uint8_t to[PAGES_BYTES]
 
 static int write_file(const struct source *s, const char *path, struct error *e)
 {
-    char copy[PATH_MAX], dir[PATH_MAX], part[PATH_MAX + 10];
     uint8_t page[PAGES_BYTES];
     struct progress progress;
+    struct files_draft draft;
+    int rv = 0;
 
-    snprintf(copy, sizeof copy, "%s", path);
-    const char *parent = dirname(copy);
-    TRY(scratch_make(parent, dir, e));
-    snprintf(part, sizeof part, "%s/part", dir);
-    int to = open(part, O_WRONLY | O_CREAT | O_CLOEXEC, 0600), folder = open(parent, O_RDONLY | O_CLOEXEC);
-    int rv = to >= 0 ? 0 : error_errno(e, errno, "%s", path);
+    TRY(files_begin(&draft, path, FILES_NEW, FILES_PRIVATE, e));
     progress_begin(&progress, "pages", "copied");
     for (int64_t at = 0; rv == 0 && at < s->size; at += PAGES_BYTES) {
+        size_t n = s->size - at < PAGES_BYTES ? (size_t)(s->size - at) : PAGES_BYTES;
+
         rv = read_page(s, at, page, e);
-        errno = ENOSPC; /* Preset errno, because a short write means a full disk but does not set errno. */
-        if (rv == 0 && write(to, page, PAGES_BYTES) != PAGES_BYTES) {
+        if (rv == 0 && fwrite(page, 1, n, draft.to) != n) {
             rv = error_errno(e, errno, "%s", path);
         }
         progress_step(&progress, (uint64_t)at / PAGES_BYTES, (uint64_t)at, (uint64_t)s->size);
     }
     progress_end(&progress);
-    if (rv == 0 &&
-        (ftruncate(to, s->size) != 0 || fsync(to) != 0 || link(part, path) != 0 || fsync(folder) != 0)) {
-        rv = error_errno(e, errno, "%s", path);
-    }
-    close(folder);
-    close(to);
-    scratch_remove();
-    return rv;
+    return files_end(&draft, rv, e);
 }
 
 int file_copy_out(const char *name, const char *dump, const char *path, int64_t *ret_bytes, struct error *e)

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "cli/common/files.h"
 #include "cli/file/file_store.h"
 #include "clients/file/link.h"
 
@@ -68,56 +69,38 @@ static int find_place(const char *path, struct place *p, struct error *e)
                                                                  : error_errno(e, errno, "%s exists", path);
 }
 
-/* Writes the link file's text to FD. If root creates the file, makes the folder's owner its owner, because
- * SQLite opens the linked database for writing only if the link file is writable. */
-static int write_text(int fd, const char *name, const struct place *p, struct error *e)
+/* Writes the link file's text. If root creates the file, makes the folder's owner its owner, because SQLite
+ * opens the linked database for writing only if the link file is writable. */
+static int write_text(struct files_draft *draft, const char *name, const struct place *p, struct error *e)
 {
-    if (fchown(fd, p->owner.st_uid, p->exists || geteuid() == 0 ? p->owner.st_gid : (gid_t)-1) != 0 &&
-        p->exists) {
+    gid_t group = p->exists || geteuid() == 0 ? p->owner.st_gid : (gid_t)-1;
+
+    if (!files_set_owner(draft, p->owner.st_uid, group) && p->exists) {
         return error_errno(e, errno, "cannot keep the owner of %s", p->path);
     }
-    bool is_done =
-        (!p->exists || fchmod(fd, p->owner.st_mode & 0777) == 0) &&
-        dprintf(fd,
-                LINK_NAME "%s\n" LINK_PATH
-                          "%s\n\nThis is only a link. It has NO DATA, and a copy of it is NO BACKUP.\n"
-                          "The SQLite database is in a Quorate cluster, and in that cluster's backups.\n\n"
-                          "To use it:            quorate run -- PROGRAM\n"
-                          "To get a plain copy:  quorate file export %s copy.db\n",
-                name, p->path, name) > 0 &&
-        fsync(fd) == 0;
-    return is_done ? 0 : error_errno(e, errno, "%s", p->path);
+    fprintf(draft->to,
+            LINK_NAME "%s\n" LINK_PATH
+                      "%s\n\nThis is only a link. It has NO DATA, and a copy of it is NO BACKUP.\n"
+                      "The SQLite database is in a Quorate cluster, and in that cluster's backups.\n\n"
+                      "To use it:            quorate run -- PROGRAM\n"
+                      "To get a plain copy:  quorate file export %s copy.db\n",
+            name, p->path, name);
+    return fflush(draft->to) == 0 ? 0 : error_errno(e, errno, "%s", p->path);
 }
 
 /* Writes the link file for the cluster's file NAME, and the hidden mark file beside it (clients/file/link.h).
  * An existing link is replaced atomically, because programs may be opening it. */
 static int write_link(const char *name, const struct place *p, struct error *e)
 {
-    char new[LINK_PATH_MAX + 8];
+    struct files_draft draft;
 
-    snprintf(new, sizeof new, "%s%s", p->path, p->exists ? ".XXXXXX" : "");
-    int fd = p->exists ? mkostemp(new, O_CLOEXEC) : open(new, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
-    if (fd < 0) {
-        return error_errno(e, errno, "cannot create %s", p->path);
-    }
-    int rv = write_text(fd, name, p, e);
-    close(fd);
+    TRY(files_begin(&draft, p->path, p->exists ? FILES_OWN : FILES_NEW,
+                    p->exists ? p->owner.st_mode & ACCESSPERMS : FILES_BY_UMASK, e));
+    int rv = write_text(&draft, name, p, e);
     if (rv == 0) {
         rv = link_add_mark(p->path, e);
     }
-    if (rv == 0 && p->exists && rename(new, p->path) != 0) {
-        rv = error_errno(e, errno, "cannot replace %s", p->path);
-    }
-    if (rv != 0) {
-        unlink(new);
-        return rv;
-    }
-    fd = open(p->folder, O_RDONLY | O_CLOEXEC);
-    if (fd >= 0) {
-        rv = fsync(fd) == 0 ? 0 : error_errno(e, errno, "%s", p->folder);
-        close(fd);
-    }
-    return rv;
+    return files_end(&draft, rv, e);
 }
 
 int file_link_make(struct client *client, const char *name, const char *path, bool *ret_is_new,
@@ -161,8 +144,8 @@ int file_link_remove(const char *path, struct error *e)
     if (!is_link && !link_has_mark(path)) {
         return error_set(e, Q_NOT_FOUND, "%s is no link, and has no mark of one", path);
     }
-    if (is_link && unlink(path) != 0) {
-        return error_errno(e, errno, "cannot remove %s", path);
+    if (is_link) {
+        TRY(files_delete(path, e));
     }
     return link_remove_mark(path, e);
 }

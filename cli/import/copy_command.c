@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "cli/common/command.h"
+#include "cli/common/files.h"
 #include "cli/common/input.h"
 #include "cli/common/memory.h"
 #include "cli/net/answer.h"
@@ -168,7 +169,7 @@ static int run_dump(const struct args *a, struct error *e)
 /* Copies FROM, which may be a pipe, to a temporary file, so that it can be sent again. */
 static int keep(FILE *from, const char *path, FILE **ret_kept, uint64_t *ret_bytes, struct error *e)
 {
-    FILE *kept = input_temporary();
+    FILE *kept = files_temporary();
     int rv = 0;
 
     if (kept == NULL || !input_copy(from, kept, ret_bytes) || fflush(kept) != 0) {
@@ -575,7 +576,7 @@ int import_sqlite(const struct args *a, const char *path, const char *tables,
                   struct dump_file_facts *ret_facts, uint64_t *ret_bytes, struct error *e)
 {
     TRY(input_check_alone(path, e));
-    struct dump_out out = {.put = copy_put, .ctx = input_temporary()};
+    struct dump_out out = {.put = copy_put, .ctx = files_temporary()};
     if (out.ctx == NULL) {
         return error_errno(e, errno, "creating a temporary file");
     }

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "cli/common/clock.h"
-#include "cli/common/input.h"
+#include "cli/common/files.h"
 #include "cli/common/memory.h"
 #include "cli/import/copy_command.h"
 #include "cli/import/sqlite_records.h"
@@ -266,7 +266,7 @@ int merge_run(struct import *im, struct source *source, const struct args *a,
                                  .has_rule = options->rule != CONFLICT_FAIL},
                       .steps = memory_or_end(calloc(most, sizeof *m.steps)),
                       .counts = memory_or_end(calloc(most, sizeof *m.counts)),
-                      .decisions = input_temporary()};
+                      .decisions = files_temporary()};
     int rv = run_merge(&m, e);
 
     *ret_differs = total(&m, ONLY_IN_CLUSTER) + total(&m, ONLY_IN_FILE) + total(&m, DIFFERENT) > 0;

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/utf8.h"
+#include "cli/common/files.h"
 #include "cli/common/input.h"
 #include "cli/common/memory.h"
 #include "cli/import/bson_file.h"
@@ -164,7 +165,7 @@ static int convert(const struct source *s, FILE *from, FILE *to, struct error *e
     if (fstat(fileno(from), &st) == 0 && S_ISREG(st.st_mode)) {
         return bson_file_to_json(from, s->options->json.is_plain, to, e);
     }
-    FILE *kept = input_temporary();
+    FILE *kept = files_temporary();
     int rv = kept != NULL && input_copy(from, kept, NULL) && fflush(kept) == 0
                  ? bson_file_to_json(kept, s->options->json.is_plain, to, e)
                  : error_errno(e, errno, "copying it to a temporary file");
@@ -182,7 +183,7 @@ static int open_bson(struct source *s, const char *path, struct error *e)
     if (from == NULL) {
         return error_errno(e, errno, "%s", path);
     }
-    FILE *json = input_temporary();
+    FILE *json = files_temporary();
     int rv = json != NULL ? convert(s, from, json, e) : error_errno(e, errno, "creating a temporary file");
     if (!is_stdin) {
         fclose(from);
@@ -286,7 +287,7 @@ static int list_tinydb_tables(struct source *s, struct error *e)
 {
     uint64_t documents = 0;
 
-    s->tinydb = input_temporary();
+    s->tinydb = files_temporary();
     if (s->tinydb == NULL || !input_copy(s->input->from, s->tinydb, NULL) ||
         fseeko(s->tinydb, 0, SEEK_SET) != 0) {
         return error_errno(e, errno, "copying %s to a temporary file", s->path);

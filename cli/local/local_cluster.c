@@ -6,7 +6,6 @@
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <sodium.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,8 +14,8 @@
 #include <unistd.h>
 
 #include "cli/common/command.h"
+#include "cli/common/files.h"
 #include "cli/common/input.h"
-#include "cli/common/local_files.h"
 #include "cli/local/process.h"
 #include "cli/net/answer.h"
 #include "cli/net/credentials.h"
@@ -163,6 +162,15 @@ static void put_path(const struct local_cluster *c, const char *name, char path[
     snprintf(path, LOCAL_FILE_MAX, "%s/%s", c->dir, name);
 }
 
+static int put_line(const char *path, const char *line, struct error *e)
+{
+    struct files_draft draft;
+
+    TRY(files_begin(&draft, path, FILES_OWN, FILES_PRIVATE, e));
+    fprintf(draft.to, "%s\n", line);
+    return files_end(&draft, 0, e);
+}
+
 /* Returns JSON true if IS_SET, and otherwise NULL, which json_pack() leaves out. */
 static json_t *flag(bool is_set)
 {
@@ -189,11 +197,11 @@ int local_cluster_save(const struct local_cluster *c, struct error *e)
         return error_set(e, Q_INVALID, "a path or flag is not UTF-8");
     }
     put_path(c, "cluster.json", path);
-    rv = local_write_file(path, e, "%s", text);
+    rv = put_line(path, text, e);
     free(text);
     TRY(rv);
     put_path(c, DATABASE_ENDPOINTS, path);
-    return local_write_file(path, e, "%s\n", local_cluster_urls(c, urls));
+    return put_line(path, local_cluster_urls(c, urls), e);
 }
 
 static int plan_nodes(struct local_cluster *c, const struct local_plan *plan, struct error *e)
@@ -242,7 +250,8 @@ int local_cluster_create(const char *dir, const struct local_plan *plan, struct 
     struct setup_files files = {.dir = c->dir};
 
     *c = (struct local_cluster){0};
-    if ((mkdir(dir, 0700) != 0 && errno != EEXIST) || realpath(dir, c->dir) == NULL) {
+    TRY(files_make_folder(dir, e));
+    if (realpath(dir, c->dir) == NULL) {
         return error_errno(e, errno, "%s", dir);
     }
     if (setup_files_has(&files, "cluster.json")) {
@@ -280,8 +289,8 @@ void local_cluster_undo_create(const struct local_cluster *c)
         }
     }
     for (unsigned i = 0; i < c->count; i++) {
-        unlink(c->nodes[i].pid_file);
-        unlink(c->nodes[i].program_file);
+        files_delete(c->nodes[i].pid_file, NULL);
+        files_delete(c->nodes[i].program_file, NULL);
     }
     for (size_t i = 0; i < (c->tls ? sizeof names / sizeof names[0] : 3); i++) {
         setup_files_delete(&files, names[i], NULL);
@@ -295,14 +304,13 @@ void local_cluster_undo_create(const struct local_cluster *c)
 int local_cluster_delete(const struct local_cluster *c, struct error *e)
 {
     for (const struct local_node *n = c->nodes; n < c->nodes + c->count; n++) {
-        local_files_remove(n->dir);
-        if (access(n->dir, F_OK) == 0) {
+        if (!files_delete_tree(n->dir)) {
             return error_set(e, Q_IO, "cannot delete %.400s", n->dir);
         }
-        unlink(n->log);
+        files_delete(n->log, NULL);
     }
     local_cluster_undo_create(c);
-    rmdir(c->dir);
+    files_delete_empty_folder(c->dir);
     return 0;
 }
 
@@ -499,20 +507,6 @@ const char *local_cluster_urls(const struct local_cluster *c, char urls[LOCAL_UR
     return urls;
 }
 
-int local_write_file(const char *path, struct error *e, const char *format, ...)
-{
-    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    va_list args;
-
-    if (fd < 0) {
-        return error_errno(e, errno, "%s", path);
-    }
-    va_start(args, format);
-    bool written = vdprintf(fd, format, args) >= 0;
-    va_end(args);
-    return close(fd) == 0 && written ? 0 : error_errno(e, errno, "writing %s", path);
-}
-
 /* ---- processes ---- */
 
 /* Returns the path of the program that NODE was last started with. */
@@ -525,10 +519,10 @@ static const char *read_program(const struct local_cluster *c, const struct loca
 static int write_program(const struct local_cluster *c, const struct local_node *node, struct error *e)
 {
     if (strcmp(c->program, c->quorated) == 0) {
-        unlink(node->program_file);
+        files_delete(node->program_file, NULL);
         return 0;
     }
-    return local_write_file(node->program_file, e, "%s\n", c->program);
+    return put_line(node->program_file, c->program, e);
 }
 
 int local_node_find(const struct local_cluster *c, const struct local_node *node, pid_t *ret_pid, int *ret_fd,
@@ -636,7 +630,10 @@ int local_node_start(const struct local_cluster *c, struct local_node *node, str
     }
     node->started = rv == 0;
     if (rv == 0) {
-        rv = local_write_file(node->pid_file, e, "%d\n", (int)pid);
+        char number[16];
+
+        snprintf(number, sizeof number, "%d", (int)pid);
+        rv = put_line(node->pid_file, number, e);
     }
     return rv != 0 ? error_wrap(e, "node %u", node->id) : 0;
 }
@@ -800,9 +797,9 @@ void local_access_remember(const struct local_cluster *c)
     }
     if (c->tls) {
         /* Ignore a write error: later commands can still reach the cluster through explicit options. */
-        local_write_file(path, NULL, "%s\n", c->dir);
+        put_line(path, c->dir, NULL);
     } else if (c->nodes[0].http_port == COMMAND_DEFAULT_PORT) {
-        unlink(path);
+        files_delete(path, NULL);
     }
 }
 
@@ -811,7 +808,7 @@ void local_access_remember_databases(const char *dir)
     char path[PATH_MAX], real[PATH_MAX];
 
     if (home_file(DATABASES_LAST, path) && realpath(dir, real) != NULL) {
-        local_write_file(path, NULL, "%s\n", real);
+        put_line(path, real, NULL);
     }
 }
 
@@ -820,6 +817,6 @@ void local_access_forget(const struct local_cluster *c)
     char path[PATH_MAX], dir[PATH_MAX];
 
     if (read_last(dir) && strcmp(dir, c->dir) == 0 && home_file(LAST_CLUSTER, path)) {
-        unlink(path);
+        files_delete(path, NULL);
     }
 }

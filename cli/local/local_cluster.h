@@ -141,10 +141,6 @@ void local_access_remember_databases(const char *dir);
 /* Call it after stopping C. Commands that name no endpoint then no longer default to C. */
 void local_access_forget(const struct local_cluster *c);
 
-/* Replaces the content of PATH with the formatted text. A new file gets mode 0600. */
-int local_write_file(const char *path, struct error *e, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
-
 enum { LOCAL_PORTS_MAX = 64 };
 
 /* Finds COUNT different TCP ports of the loopback address that are free now. Errors: Q_IO. */

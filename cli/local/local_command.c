@@ -11,6 +11,7 @@
 #include "base/object.h"
 #include "cli/common/clock.h"
 #include "cli/common/command.h"
+#include "cli/common/files.h"
 #include "cli/common/input.h"
 #include "cli/common/progress.h"
 #include "cli/common/table.h"
@@ -346,7 +347,7 @@ static void plan_named(const struct args *a, struct local_plan *plan, char clust
 {
     struct local_cluster first;
 
-    mkdir(args_text(a, "dir"), 0700);
+    files_make_folder(args_text(a, "dir"), NULL);
     if (local_cluster_load(args_text(a, "dir"), &first, NULL) == 0) {
         plan->tls |= first.tls;
         /* Save the default database again, because older releases did not write its file "endpoints". */
@@ -403,7 +404,7 @@ static int restore_first(const struct args *a, const struct local_cluster *c, st
     }
     argv[n] = flag_value(a, "--foreign-keys") != NULL ? "--foreign-keys" : NULL;
     if (process_run((char *const *)argv, NULL) != 0) {
-        rmdir(c->nodes[0].dir);
+        files_delete_empty_folder(c->nodes[0].dir);
         return error_set(e, Q_IO, "cannot restore %.300s", args_text(a, "restore"));
     }
     return 0;

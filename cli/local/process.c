@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "cli/common/clock.h"
+#include "cli/common/files.h"
 #include "cli/common/memory.h"
 
 enum { STAT_MAX = 1024, CMDLINE_MAX = 64 * 1024 };
@@ -42,11 +43,13 @@ int process_spawn(char *const argv[], const char *log, pid_t *ret_pid, struct er
     posix_spawnattr_t how;
     sigset_t none, changed;
     char argument[2];
+    FILE *output;
     pid_t pid;
 
+    TRY(files_open_growing(log, true, FILES_PRIVATE, &output, e));
     posix_spawn_file_actions_init(&files);
+    posix_spawn_file_actions_adddup2(&files, fileno(output), STDOUT_FILENO);
     posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-    posix_spawn_file_actions_addopen(&files, STDOUT_FILENO, log, O_WRONLY | O_CREAT | O_APPEND, 0600);
     posix_spawn_file_actions_adddup2(&files, STDOUT_FILENO, STDERR_FILENO);
     posix_spawnattr_init(&how);
     sigemptyset(&none);
@@ -57,6 +60,7 @@ int process_spawn(char *const argv[], const char *log, pid_t *ret_pid, struct er
     posix_spawnattr_setflags(&how, POSIX_SPAWN_SETSID | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
     int failed = posix_spawn(&pid, argv[0], &files, &how, argv, environ);
     posix_spawnattr_destroy(&how);
+    fclose(output);
     posix_spawn_file_actions_destroy(&files);
     if (failed != 0) {
         return error_errno(e, failed, "starting %s", argv[0]);

@@ -8,7 +8,7 @@
 
 #include "base/object.h"
 #include "cli/common/clock.h"
-#include "cli/common/input.h"
+#include "cli/common/files.h"
 #include "cli/common/memory.h"
 #include "cli/common/progress.h"
 #include "cli/net/credentials.h"
@@ -140,7 +140,7 @@ FILE *client_response_file(struct client_response *response)
 static bool put_to_file(struct client_response *response, const void *p, size_t n)
 {
     errno = 0;
-    response->file = response->file != NULL ? response->file : input_temporary();
+    response->file = response->file != NULL ? response->file : files_temporary();
     if (response->file == NULL || (n > 0 && fwrite(p, 1, n, response->file) != n) ||
         fflush(response->file) != 0) {
         response->file_failed = errno != 0 ? errno : EIO;

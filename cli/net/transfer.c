@@ -2,7 +2,6 @@
 
 #include <curl/curl.h>
 #include <errno.h>
-#include <libgen.h>
 #include <limits.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -11,15 +10,13 @@
 
 #include "base/object.h"
 #include "cli/common/clock.h"
-#include "cli/common/input.h"
+#include "cli/common/files.h"
 #include "cli/common/memory.h"
 #include "cli/common/progress.h"
-#include "cli/common/scratch.h"
 #include "cli/net/client.h"
 #include "cli/net/credentials.h"
 #include "cli/net/silence.h"
 #include "cli/net/trust.h"
-#include "node/output_path.h"
 
 enum { STATUS_OK = 200, LOSSES_MAX = 3, ANSWER_MAX = 65536, TARGET_MAX = 8192 };
 
@@ -228,7 +225,7 @@ static bool start_over(struct transfer *t)
     silence_begin(&t->silence, t->curl);
     if (t->truncates && t->written > 0) {
         t->written = 0;
-        return fseeko(t->to, 0, SEEK_SET) == 0 && ftruncate(fileno(t->to), 0) == 0;
+        return fseeko(t->to, 0, SEEK_SET) == 0 && files_resize(t->to, 0);
     }
     return t->from == NULL || fseeko(t->from, t->start, SEEK_SET) == 0 || errno == ESPIPE;
 }
@@ -383,41 +380,6 @@ int transfer_get(const struct transfer_config *config, FILE *to, uint64_t *ret_b
     return get(config, to, false, ret_bytes, e);
 }
 
-/* Downloads into a new temporary file at the path PART, then renames that file to PATH. */
-static int get_and_rename(const struct transfer_config *config, const char *part, const char *path,
-                          uint64_t *ret_bytes, struct error *e)
-{
-    /* Make the downloaded file readable only by its owner, as a node's database is. */
-    mode_t before = umask(S_IRWXG | S_IRWXO);
-    FILE *to = fopen(part, "wbex");
-
-    umask(before);
-    if (to == NULL) {
-        return error_errno(e, errno, "%s", path);
-    }
-    int rv = get(config, to, true, ret_bytes, e);
-    if (rv == 0 && (fsync(fileno(to)) != 0 || rename(part, path) != 0)) {
-        rv = error_errno(e, errno, "%s", path);
-    }
-    fclose(to);
-    return rv;
-}
-
-/* Downloads a file, and renames it to PATH. Each download uses its own temporary directory, because several
- * commands may replace PATH at the same time. */
-static int replace_file(const struct transfer_config *config, const char *path, uint64_t *ret_bytes,
-                        struct error *e)
-{
-    char copy[PATH_MAX], dir[PATH_MAX], part[PATH_MAX + 8];
-
-    snprintf(copy, sizeof copy, "%s", path);
-    TRY(scratch_make(dirname(copy), dir, e));
-    snprintf(part, sizeof part, "%s/part", dir);
-    int rv = get_and_rename(config, part, path, ret_bytes, e);
-    scratch_remove();
-    return rv;
-}
-
 bool transfer_names_stdout(const char *path)
 {
     return strcmp(path, "-") == 0 || strcmp(path, "/dev/stdout") == 0 || strcmp(path, "/dev/fd/1") == 0 ||
@@ -427,19 +389,11 @@ bool transfer_names_stdout(const char *path)
 int transfer_get_file(const struct transfer_config *config, const char *path, uint64_t *ret_bytes,
                       struct error *e)
 {
-    struct output_path output;
+    struct files_draft draft;
 
-    TRY(output_path_find(path, &output, e));
-    if (!output.is_stream) {
-        return replace_file(config, output.path, ret_bytes, e);
-    }
-    FILE *to = fopen(path, "we");
-    if (to == NULL) {
-        return error_errno(e, errno, "%s", path);
-    }
-    int rv = transfer_get(config, to, ret_bytes, e);
-    fclose(to);
-    return rv;
+    /* The file is readable only by its owner, as a node's database is. */
+    TRY(files_begin(&draft, path, FILES_OUTPUT, FILES_PRIVATE, e));
+    return files_end(&draft, get(config, draft.to, !draft.is_stream, ret_bytes, e), e);
 }
 
 int transfer_send(const struct transfer_config *config, FILE *from, uint64_t bytes, struct buf *ret_answer,
@@ -448,7 +402,7 @@ int transfer_send(const struct transfer_config *config, FILE *from, uint64_t byt
     off_t at = ftello(from);
     struct transfer t = {.config = config, .from = from, .start = bytes == UINT64_MAX && at > 0 ? at : 0};
 
-    if (config->endpoints->count > 1 && at < 0 && (t.kept = input_temporary()) == NULL) {
+    if (config->endpoints->count > 1 && at < 0 && (t.kept = files_temporary()) == NULL) {
         return error_errno(e, errno, "creating a temporary file");
     }
     int rv = transfer_run(&t, bytes, e);

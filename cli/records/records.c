@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/utf8.h"
+#include "cli/common/files.h"
 #include "cli/common/input.h"
 #include "cli/records/encodings.h"
 #include "cli/records/quoting.h"
@@ -58,7 +59,7 @@ int records_keep(struct records *r, struct error *e)
     if (ftello(r->from) >= 0) {
         return 0;
     }
-    FILE *kept = input_temporary();
+    FILE *kept = files_temporary();
     if (kept == NULL) {
         return error_errno(e, errno, "creating a temporary file for the input");
     }

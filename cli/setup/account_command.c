@@ -4,10 +4,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include "cli/common/command.h"
+#include "cli/common/files.h"
 #include "cli/net/credentials.h"
 #include "cli/setup/setup_files.h"
 #include "http/access/accounts.h"
@@ -90,7 +89,6 @@ static int run_token(const struct args *a, struct error *e)
     const char *name = a->words[0];
     char token[ACCOUNT_TOKEN_MAX], hash[ACCOUNT_HASH_MAX];
     char *permissions = NULL;
-    struct stat st;
 
     if (check_name(name, e) != 0) {
         return OUTCOME_USAGE;
@@ -99,10 +97,7 @@ static int run_token(const struct args *a, struct error *e)
     if (list_permissions(a, &permissions, e) != 0) {
         return e->code == Q_INVALID ? OUTCOME_USAGE : (int)e->code;
     }
-    if (fstat(STDOUT_FILENO, &st) == 0 && S_ISREG(st.st_mode)) {
-        /* Make the output file private, because --token-file refuses a file that all users can read. */
-        fchmod(STDOUT_FILENO, SETUP_OWNER);
-    }
+    files_make_private(stdout); /* --token-file refuses a file that all users can read */
     if (args_flag(a, "json")) {
         printf("{\"token\":\"%s\",\"token_sha256\":\"%s\",\"perms\":%s}\n", token, hash, permissions);
     } else {

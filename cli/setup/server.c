@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "cli/common/files.h"
 #include "cli/common/input.h"
 #include "cli/net/answer.h"
 #include "cli/setup/setup.h"
@@ -225,16 +226,11 @@ static int make_user_and_directories(struct error *e)
  * prints need quorate on each server's PATH. */
 static int put_link(const char *top, const char *program, struct error *e)
 {
-    char path[NAME_BYTES], next[NAME_BYTES], target[PATH_MAX + NAME_BYTES];
+    char path[NAME_BYTES], target[PATH_MAX + NAME_BYTES];
 
     snprintf(path, sizeof path, LINKS "/%s", program);
-    snprintf(next, sizeof next, LINKS "/.%s.new", program);
     snprintf(target, sizeof target, "%s/bin/%s", top, program);
-    unlink(next); /* Remove any temporary symlink that an interrupted installation has left. */
-    if (symlink(target, next) != 0 || rename(next, path) != 0) {
-        return error_errno(e, errno, "cannot make the link %s", path);
-    }
-    return 0;
+    return files_put_link(path, target, e);
 }
 
 static int install(const struct args *a, struct archive *archive, struct error *e)

@@ -1,7 +1,6 @@
 /* quorate setup: decides which databases in the configuration directory the command line affects, and
  * validates the change for all of them before it writes any file. */
 #include <assert.h>
-#include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -12,6 +11,7 @@
 
 #include "cli/backup/time_option.h"
 #include "cli/common/command.h"
+#include "cli/common/files.h"
 #include "cli/common/memory.h"
 #include "cli/common/table.h"
 #include "cli/net/answer.h"
@@ -484,8 +484,8 @@ static int drop(struct run *r, struct steps *t, struct error *e)
         left += !setup_node_has(s, &s->node[i], "dropped");
     }
     snprintf(kept, sizeof kept, "%s/@%s", s->files.top, s->cluster);
-    if (left == 0 && rename(s->dir, kept) != 0) {
-        return error_errno(e, errno, "cannot rename %s", s->dir);
+    if (left == 0) {
+        TRY(files_move_folder(s->dir, kept, e));
     }
     json_t *root = json_pack("{s:s,s:i}", "database", s->database, "machines_left", (int)left);
     if (left == 0) {

@@ -2,7 +2,6 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <limits.h>
 #include <sodium.h>
 #include <stdio.h>
@@ -13,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/base64.h"
+#include "cli/common/files.h"
 #include "cli/setup/shell.h"
 #include "env/text_file.h"
 #include "http/access/accounts.h"
@@ -22,21 +22,16 @@ static void put_path(const struct setup_files *f, const char *name, char ret_pat
     snprintf(ret_path, PATH_MAX, "%s/%s", f->dir, name);
 }
 
-static int make_directory(const char *path, struct error *e)
-{
-    return mkdir(path, 0700) == 0 || errno == EEXIST ? 0 : error_errno(e, errno, "cannot make %s", path);
-}
-
 /* Creates the directory F->dir and, if the file PATH is in a subdirectory of it, that subdirectory. */
 static int make_folders(const struct setup_files *f, char *path, struct error *e)
 {
     char *last = strrchr(path, '/');
     int rv = 0;
 
-    TRY(make_directory(f->dir, e));
+    TRY(files_make_folder(f->dir, e));
     if (last > path + strlen(f->dir)) {
         *last = '\0';
-        rv = make_directory(path, e);
+        rv = files_make_folder(path, e);
         *last = '/';
     }
     return rv;
@@ -56,9 +51,7 @@ static bool is_same(const struct setup_files *f, const char *name, const struct 
 int setup_files_put(struct setup_files *f, const char *name, mode_t mode, bool replaces,
                     const struct buf *text, struct error *e)
 {
-    char path[PATH_MAX], next[PATH_MAX + 8];
-    bool done;
-    int fd, n = (int)text->len;
+    char path[PATH_MAX];
 
     TRY(buf_check(text, name, e));
     if (setup_files_has(f, name) && (!replaces || is_same(f, name, text))) {
@@ -67,21 +60,9 @@ int setup_files_put(struct setup_files *f, const char *name, mode_t mode, bool r
     }
     put_path(f, name, path);
     TRY(make_folders(f, path, e));
-    snprintf(next, sizeof next, "%s.new", path);
-    unlink(next); /* An interrupted run may have left this temporary file. */
-    fd = open(next, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (fd < 0) {
-        return error_errno(e, errno, "cannot write %s", next);
-    }
-    done = dprintf(fd, "%.*s", n, (const char *)text->data) == n && fchmod(fd, mode) == 0 && fsync(fd) == 0 &&
-           rename(next, path) == 0;
-    if (!done) {
-        error_errno(e, errno, "cannot write %s", path);
-        unlink(next);
-    }
-    close(fd);
-    f->written += done;
-    return done ? 0 : (int)e->code;
+    TRY(files_put(path, FILES_OWN, mode, text->data, text->len, e));
+    f->written++;
+    return 0;
 }
 
 int setup_files_get(const struct setup_files *f, const char *name, struct buf *ret_text, struct error *e)
@@ -110,9 +91,10 @@ int setup_files_get(const struct setup_files *f, const char *name, struct buf *r
 bool setup_files_has(const struct setup_files *f, const char *name)
 {
     char path[PATH_MAX];
+    struct stat st;
 
     put_path(f, name, path);
-    return access(path, F_OK) == 0;
+    return lstat(path, &st) == 0;
 }
 
 int setup_files_delete(const struct setup_files *f, const char *name, struct error *e)
@@ -120,9 +102,7 @@ int setup_files_delete(const struct setup_files *f, const char *name, struct err
     char path[PATH_MAX];
 
     put_path(f, name, path);
-    return remove(path) == 0 || errno == ENOENT || errno == ENOTEMPTY
-               ? 0
-               : error_errno(e, errno, "cannot delete %s", path);
+    return files_delete(path, e);
 }
 
 /* ---- the content of the files ---- */

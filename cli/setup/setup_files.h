@@ -32,6 +32,8 @@ int setup_files_put(struct setup_files *f, const char *name, mode_t mode, bool r
 /* Reads the file NAME into RET_TEXT, with a NUL after its len bytes. The caller closes RET_TEXT, also after
  * an error. Errors: Q_NOT_FOUND if there is no such file. */
 int setup_files_get(const struct setup_files *f, const char *name, struct buf *ret_text, struct error *e);
+/* A link to a missing file counts, too: its key or secret may be on a disk that is not mounted, and must not
+ * be made anew. */
 bool setup_files_has(const struct setup_files *f, const char *name);
 /* Deletes the file or folder NAME; a folder stays unless it is empty. Errors: system errors, which name the
  * path. */

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/spelling.h"
+#include "cli/common/files.h"
 #include "cli/common/memory.h"
 #include "cli/net/node_words.h"
 #include "cli/sql/sql_dots.h"
@@ -436,10 +437,14 @@ static void remember(struct shell *shell, const char *line)
         shell->unsaved = true;
     }
     if (shell->unsaved && shell->history_path[0] != 0 && !input_waits()) {
+        FILE *file;
+
         /* Only the owner may read the history file, because statements may contain private data. */
-        mode_t before = umask(S_IRWXG | S_IRWXO);
-        history(shell->history, &event, H_SAVE, shell->history_path);
-        umask(before);
+        if (files_open_growing(shell->history_path, false, FILES_PRIVATE, &file, NULL) == 0) {
+            files_make_private(file);
+            history(shell->history, &event, H_SAVE_FP, file);
+            fclose(file);
+        }
         shell->unsaved = false;
     }
 }

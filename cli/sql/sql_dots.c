@@ -10,11 +10,11 @@
 
 #include "base/spelling.h"
 #include "cli/common/command.h"
+#include "cli/common/files.h"
 #include "cli/common/json_text.h"
 #include "cli/common/memory.h"
 #include "cli/net/transfer.h"
 #include "env/output.h"
-#include "node/output_path.h"
 #include "storage/command/token.h"
 #include "storage/transfer/script.h"
 
@@ -368,19 +368,18 @@ static int dot_timer(struct sql_session *s, const struct words *w, struct error 
 static int dot_output(struct sql_session *s, const struct words *w, struct error *e)
 {
     const char *path = w->count > 0 ? w->word[0].text : "stdout";
-    bool is_stdout = strcmp(path, "stdout") == 0;
-    struct output_path output;
+    FILE *to = stdout;
 
     /* For an argument of .output that begins with | or -, sqlite3 starts a program. This shell does not. */
     if (path[0] == '|' || path[0] == '-') {
         return error_set(e, Q_INVALID,
                          "%s is not a file: for a program, use quorate sql \"SELECT ...\" | PROGRAM", path);
     }
-    if (!is_stdout && !transfer_names_stdout(path) && output_path_find(path, &output, e) != 0) {
+    if (strcmp(path, "stdout") != 0 && !transfer_names_stdout(path) &&
+        files_open_growing(path, false, FILES_BY_UMASK, &to, e) != 0) {
         return error_wrap(e, ".output %s", path);
     }
-    FILE *to = is_stdout ? stdout : fopen(path, "we");
-    return to == NULL ? error_errno(e, errno, ".output %s", path) : sql_session_output(s, to, e);
+    return sql_session_output(s, to, e);
 }
 
 static int dot_once(struct sql_session *s, const struct words *w, struct error *e)
