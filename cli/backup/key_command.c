@@ -1,8 +1,6 @@
 /* key new, show and change: manage master keys, and the keyrings of directories. They contact no node. */
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
-#include <libgen.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -14,38 +12,20 @@
 #include "cli/backup/place.h"
 #include "cli/common/clock.h"
 #include "cli/common/command.h"
+#include "cli/common/files.h"
 #include "cli/common/memory.h"
 #include "cli/net/answer.h"
-#include "node/output_path.h"
 
 /* ---- the command `quorate key new` ---- */
 
 /* Writes the key durably, with mode 0600. Never replaces a file, which may be the only copy of a key. */
-static int write_key_file(struct env *env, const char *path, const char *text, struct error *e)
+static int write_key_file(const char *path, const char *text, struct error *e)
 {
-    char parent[WHOLE_FILE_PATH_MAX];
-    struct output_path output;
+    struct files_draft draft;
 
-    TRY(output_path_find(path, &output, e));
-    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (fd < 0) {
-        return errno == EEXIST
-                   ? error_set(e, Q_CONFLICT, "%.300s exists: a key is not overwritten; choose another name",
-                               path)
-                   : error_errno(e, errno, "cannot create %.300s", path);
-    }
-    int rv = dprintf(fd, "%s\n", text) == MASTER_KEY_TEXT && fsync(fd) == 0
-                 ? 0
-                 : error_errno(e, errno, "cannot write %.300s", path);
-    close(fd);
-    snprintf(parent, sizeof parent, "%s", path);
-    if (rv == 0) {
-        rv = env_sync_dir(env, dirname(parent), e);
-    }
-    if (rv != 0) {
-        unlink(path);
-    }
-    return rv;
+    TRY(files_begin(&draft, path, FILES_NEW, FILES_PRIVATE, e));
+    fprintf(draft.to, "%s\n", text);
+    return files_end(&draft, 0, e);
 }
 
 static int key_new(const struct args *a, struct env *env, struct error *e)
@@ -59,7 +39,7 @@ static int key_new(const struct args *a, struct env *env, struct error *e)
         rv = master_key_parse(text, strlen(text), "the new key", &key, e);
     }
     if (rv == 0 && path != NULL) {
-        rv = write_key_file(env, path, text, e);
+        rv = write_key_file(path, text, e);
     }
     if (rv == 0 && path != NULL) {
         key_id_text(&key->id, id);

@@ -1,7 +1,6 @@
 #include "cli/backup/restore.h"
 
 #include <errno.h>
-#include <ftw.h>
 #include <inttypes.h>
 #include <libgen.h>
 #include <limits.h>
@@ -13,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/whole_file.h"
+#include "cli/common/files.h"
 #include "cli/common/input.h"
 #include "cli/common/memory.h"
 #include "cluster/directory/restoring.h"
@@ -26,7 +26,6 @@
 enum {
     PATH_BYTES = 4096,
     READ_BYTES = 256 * 1024,
-    DIRS_OPEN = 8,
     /* The page cache for checking an SQLite file has at most this many bytes, and at most a quarter of the
      * memory. */
     CACHE_MAX = 384 * 1024 * 1024,
@@ -54,7 +53,7 @@ static int make_empty_dir(struct restore *r, struct error *e)
 {
     char found[64] = "";
 
-    TRY(dir_make(r->env, r->dir, e));
+    TRY(files_make_folder(r->dir, e));
     TRY(restoring_check(r->env, r->dir, e));
     TRY(env_list_dir(r->env, r->dir, on_entry, found, e));
     if (found[0] != 0) {
@@ -85,37 +84,14 @@ static int prepare_dir(struct restore *r, struct seed_config *config, struct err
     return rv;
 }
 
-static bool is_in_lost_and_found(const char *path, const struct FTW *at)
-{
-    const char *top = path + at->base;
-
-    for (int level = at->level; level > 1; level--) {
-        top = (const char *)memrchr(path, '/', (size_t)(top - 1 - path)) + 1;
-    }
-    return strcspn(top, "/") == strlen(lost_and_found) &&
-           strncmp(top, lost_and_found, strlen(lost_and_found)) == 0;
-}
-
-/* Removes PATH, unless it is the target directory itself, is in lost+found, or is the file "restoring", which
- * marks an unfinished restore. The caller removes that file last, so it stays if another removal fails. */
-static int remove_one(const char *path, const struct stat *st, int type, struct FTW *at)
-{
-    (void)st;
-    (void)type;
-    return at->level == 0 || strcmp(path + at->base, RESTORING_NAME) == 0 || is_in_lost_and_found(path, at)
-               ? 0
-               : remove(path);
-}
-
-/* Empties the directory after a failure, so that the restore can be repeated. Resolves the path first,
- * because nftw() with FTW_PHYS follows no symbolic link, not even at its starting point. */
+/* Empties the directory after a failure, so that the restore can be repeated. The mark of an unfinished
+ * restore is deleted last, so it stays if anything else does. */
 static void remove_made(const struct restore *r)
 {
-    char real[PATH_MAX];
+    const char *const kept[] = {RESTORING_NAME, lost_and_found, NULL};
     struct error ignored;
 
-    if (r->made && realpath(r->dir, real) != NULL &&
-        nftw(real, remove_one, DIRS_OPEN, FTW_DEPTH | FTW_PHYS) == 0) {
+    if (r->made && files_empty_folder(r->dir, kept)) {
         restoring_end(r->env, r->dir, &ignored);
     }
 }
@@ -252,28 +228,6 @@ bool restore_is_encrypted(const char *path)
     return encrypted;
 }
 
-static int copy_content(const struct restore *r, struct env *from_env, const char *to, struct error *e)
-{
-    uint8_t *p = memory_or_end(malloc(READ_BYTES));
-    struct env_file *source = NULL, *target = NULL;
-    size_t n = READ_BYTES;
-    int rv = env_open(from_env, r->from, ENV_DATABASE, &source, e);
-
-    if (rv == 0) {
-        rv = env_open(r->files.env, to, ENV_CREATE | ENV_WRITE, &target, e);
-    }
-    for (uint64_t at = 0; rv == 0 && n == READ_BYTES; at += n) {
-        rv = env_read(from_env, source, at, p, READ_BYTES, &n, e);
-        if (rv == 0 && n > 0) {
-            rv = env_write(r->files.env, target, at, p, n, e);
-        }
-    }
-    env_close(r->files.env, target);
-    env_close(from_env, source);
-    free(p);
-    return rv;
-}
-
 /* Copies the database of an encrypted node into the target directory R->dir. SQLite cannot read the original
  * in place: during a restore it decrypts with the target directory's data keys, but the original is encrypted
  * with those of the source node. */
@@ -292,7 +246,7 @@ static int copy_encrypted(const struct restore *r, char ret_copy[WHOLE_FILE_PATH
                        r->from);
     }
     if (rv == 0) {
-        rv = copy_content(r, of_node.env, ret_copy, e);
+        rv = files_copy_database(of_node.env, r->from, r->files.env, ret_copy, e);
     }
     crypt_dir_close(&of_node);
     return rv;
@@ -311,7 +265,7 @@ static int adopt_file(const struct restore *r, struct adopt_notes *ret_notes, st
     TRY(store_adopt(copies ? copy : r->from, to, r->files.vfs, r->foreign_keys,
                     share < CACHE_MAX ? share : CACHE_MAX, ret_notes, e));
     if (copies) {
-        return env_unlink(r->files.env, copy, e);
+        return files_delete(copy, e);
     }
     return 0;
 }

@@ -18,10 +18,10 @@
 #include "cli/backup/time_option.h"
 #include "cli/backup/whose.h"
 #include "cli/common/command.h"
+#include "cli/common/files.h"
 #include "cli/common/memory.h"
 #include "cli/common/node_directory.h"
 #include "cli/common/progress.h"
-#include "cli/common/scratch.h"
 #include "cli/net/answer.h"
 #include "cli/net/credentials.h"
 #include "cli/net/trust.h"
@@ -325,7 +325,7 @@ static int copy_table(struct job *job, struct restore_table *table, struct error
     if (!job->of_backups) {
         return restore_table_run(table, job->from, e);
     }
-    int rv = scratch_make(NULL, dir, e);
+    int rv = files_scratch_make(dir, e);
     if (rv == 0) {
         rv = whole_file_path(dir, RESTORE_DATABASE_NAME, path, e);
     }
@@ -340,7 +340,7 @@ static int copy_table(struct job *job, struct restore_table *table, struct error
         error_append(e,
                      "; for an earlier state use --at or --before (quorate backup log shows when it went)");
     }
-    scratch_remove();
+    files_scratch_delete();
     return rv;
 }
 
