@@ -1,10 +1,7 @@
 #include "cli/common/local_files.h"
 
-#include <ftw.h>
-#include <stdio.h>
 #include <uv.h>
 
-#include "base/object.h"
 #include "env/env_uv.h"
 
 static uv_loop_t loop; /* the only libuv event loop of this process */
@@ -31,17 +28,4 @@ void local_files_close(void)
     env_uv_close(world, NULL, NULL);
     uv_run(&loop, UV_RUN_DEFAULT);
     uv_loop_close(&loop);
-}
-
-static int remove_one(const char *path, UNUSED const struct stat *st, UNUSED int type, UNUSED struct FTW *at)
-{
-    remove(path);
-    return 0;
-}
-
-void local_files_remove(const char *dir)
-{
-    enum { DIRS_OPEN = 8 };
-
-    nftw(dir, remove_one, DIRS_OPEN, FTW_DEPTH | FTW_PHYS);
 }

@@ -11,7 +11,4 @@ struct env *local_files_open(struct error *e);
 /* Frees the env. All files that were opened through it must be closed by now. */
 void local_files_close(void);
 
-/* Deletes DIR recursively, and ignores errors. Follows no symbolic link, and needs no env. */
-void local_files_remove(const char *dir);
-
 #endif
