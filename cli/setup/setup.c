@@ -13,10 +13,7 @@
 #include "env/crypt/master_key.h"
 #include "env/ini.h"
 
-enum {
-    JOIN_MAX = 16, /* the maximum number of addresses in a node's option `join` */
-    SECRET_BYTES = 32,
-};
+enum { SECRET_BYTES = 32 };
 
 static bool is_named(const struct setup *s)
 {
@@ -259,7 +256,7 @@ static void put_join(const struct setup *s, const struct setup_node *node, struc
     const char *between = "";
 
     buf_put_text(text, "join = ");
-    for (const struct setup_node *other = s->node; other < end && other < s->node + JOIN_MAX; other++) {
+    for (const struct setup_node *other = s->node; other < end && other < s->node + SETUP_JOIN_MAX; other++) {
         if (other != node) {
             buf_printf(text, "%s%s:%u", between, other->host, other->peer_port);
             between = ", ";
@@ -913,6 +910,10 @@ static int put_node(struct setup *s, struct setup_node *node, struct error *e)
         snprintf(name, sizeof name, "%s/%s", node->name, shared[i]);
         TRY(setup_copy(s, shared[i], name, SETUP_GROUP, e));
     }
+    if (setup_files_has(&s->files, "backup-credentials")) {
+        snprintf(name, sizeof name, "%s/backup-credentials", node->name);
+        TRY(setup_copy(s, "backup-credentials", name, SETUP_GROUP, e));
+    }
     snprintf(name, sizeof name, "%s/http.pem", node->name);
     snprintf(key_name, sizeof key_name, "%s/http.key", node->name);
     if (node->renewed || !setup_files_has(&s->files, name)) {
@@ -925,8 +926,9 @@ static int put_node(struct setup *s, struct setup_node *node, struct error *e)
 
 static int delete_node(struct setup *s, const struct setup_node *node, struct error *e)
 {
-    static const char *const names[] = {"/quorated.ini",  "/http.pem", "/http.key",   "/ca.pem", "/secret",
-                                        "/accounts.json", "/key",      "/backup.key", ""};
+    static const char *const names[] = {
+        "/quorated.ini", "/http.pem",   "/http.key",           "/ca.pem", "/secret", "/accounts.json",
+        "/key",          "/backup.key", "/backup-credentials", ""};
     char name[SETUP_NAME_BYTES + 32];
     int rv = 0;
 

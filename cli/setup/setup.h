@@ -2,6 +2,7 @@
  *
  *     DIR/nodes               a line for each node: ID NAME HOST PEER_PORT HTTP_PORT first|joins
  *     DIR/secret, accounts.json, ca.pem, ca.key   the shared files, and the CA that signs new certificates
+ *     DIR/backup-credentials  a shared file too, if the operator has put it there
  *     DIR/key, backup.key     with --encrypt: the master keys of nodes and backups
  *     DIR/admin/{env,ca.pem,password}, endpoints  for the user of `quorate` (databases.h)
  *     DIR/trial               all nodes run on this machine, with their files in DIR/NAME
@@ -26,6 +27,7 @@
 
 enum {
     SETUP_NODES_MAX = 63,
+    SETUP_JOIN_MAX = 16,   /* the maximum number of addresses in a node's option `join` */
     SETUP_NAME_BYTES = 64, /* A machine's name must fit into the common name of a certificate. */
     SETUP_HOST_BYTES = 200,
     SETUP_MARK_BYTES = SETUP_HOST_BYTES + 32,

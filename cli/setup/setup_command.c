@@ -733,7 +733,7 @@ static const struct args_option options[] = {
      .help = "the named machines have lost their data: write files for new members in their place"},
     {"remove", .help = "delete the files of the named machines"},
     {"restore", ARGS_TEXT, "DIR|FILE",
-     .help = "change nothing; print the commands that restore all machines from this backup. A new "
+     .help = "change nothing; print a shell script that restores all machines from this backup. A new "
              "--database begins as its copy"},
     {"at", ARGS_TEXT, "TIME", .help = "with --restore: the state at this time, as for quorate restore"},
     {"before", ARGS_NUMBER, "INDEX", NULL, 2, INT64_MAX, "with --restore: the state before this entry"},

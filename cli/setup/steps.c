@@ -103,15 +103,14 @@ static void put_option(struct buf *command, const char *name, const char *value)
     buf_printf(command, " --%s %s", name, word(value).text);
 }
 
-/* Prints the shell command that starts NODE of a --trial setup. The shell text BEFORE begins the line. */
-static void print_trial_start(struct steps *t, const struct setup *s, const struct setup_node *node,
-                              const char *before)
+/* Prints the shell command that starts NODE of a --trial setup. */
+static void print_trial_start(struct steps *t, const struct setup *s, const struct setup_node *node)
 {
     const struct word dir = word(s->dir);
 
     /* Unset QUORATE_BACKUP_KEY_FILE for a named database. The script admin/env sets it to the default
      * database's key, which would override the node's configuration file. */
-    here(t, "%s%squorated --config %s/%s/quorated.ini 2>>%s/%s/log &", before,
+    here(t, "%squorated --config %s/%s/quorated.ini 2>>%s/%s/log &",
          s->database[0] != '\0' ? "env -u QUORATE_BACKUP_KEY_FILE " : "", dir.text, node->name, dir.text,
          node->name);
 }
@@ -290,22 +289,16 @@ static void put_source(const struct steps *t, const struct setup *s, const struc
     }
 }
 
-/* Appends the `quorate restore` command for NODE, whose configuration is O. The new cluster consists of the
- * first MEMBERS nodes of S, which keep their ids because their certificates contain them. The options
+/* Appends the `quorate restore` command for NODE, whose configuration is O. It is the only member of the new
+ * cluster, and keeps its id because its certificate contains it. The options
  * foreign-keys and sql-instructions are copied from O. */
 static void put_restore(const struct steps *t, const struct setup *s, const struct setup_node *node,
-                        unsigned members, const struct options *o, const struct options *source,
-                        struct buf *command)
+                        const struct options *o, const struct options *source, struct buf *command)
 {
-    const struct setup_node *end = s->node + members;
-
     put_key_command(s, o, command);
-    buf_printf(command, "quorate restore --from %s --dir %s%s --id %u --members ",
+    buf_printf(command, "quorate restore --from %s --dir %s%s --id %u --members %u=%s:%u",
                word(args_text(s->args, "restore")).text, word(options_text(o, OPTION_dir)).text,
-               s->is_copy ? "" : "/" STAGE, node->id);
-    for (const struct setup_node *m = s->node; m < end; m++) {
-        buf_printf(command, "%s%u=%s:%u", m > s->node ? "," : "", m->id, m->host, m->peer_port);
-    }
+               s->is_copy ? "" : "/" STAGE, node->id, node->id, node->host, node->peer_port);
     if (o->source[OPTION_cluster_name] == FROM_FILE) {
         put_option(command, "cluster-name", options_text(o, OPTION_cluster_name));
     } else if (args_given(s->args, "backups-of")) {
@@ -333,7 +326,7 @@ static int print_first_of_copy(struct steps *t, const struct setup *s, struct er
 
     if (setup_options(s, s->node, &o, e) == 0 && rv == 0) {
         buf_put_text(&command, "nice ");
-        put_restore(t, s, s->node, 1, &o, &source, &command);
+        put_restore(t, s, s->node, &o, &source, &command);
         if (!s->trial) {
             buf_printf(&command, " && chown -R quorate: %s", s->data);
         }
@@ -346,132 +339,63 @@ static int print_first_of_copy(struct steps *t, const struct setup *s, struct er
     return rv;
 }
 
-static void print_restart(struct steps *t, const struct setup *s, const struct setup_node *node,
-                          const char *data, struct buf *command)
+/* ---- the script that restores an existing database ----
+ *
+ * The first machine restores, and the others join it (docs/internals/decisions/0057-one-restore.md). No node
+ * stops before all machines are checked and the restore has succeeded. */
+
+/* Prints a line of the script that tells what it does next. NAME is that of a machine, or "". */
+static void print_progress(const char *what, const char *name)
 {
-    if (!s->trial) {
-        buf_printf(command, " && chown -R quorate: %s/ && systemctl enable --now --no-block %s", data,
-                   s->unit);
-    }
-    there(t, s, node, command, "");
+    printf("echo '%s%s'\n", what, name);
+}
+
+/* Prints a line of the script that runs COMMAND on NODE's machine, and closes COMMAND. A shell with set -e
+ * ignores a failure within a list of &&, so a line without ssh gets a subshell. */
+static void print_step(struct steps *t, const struct setup *s, const struct setup_node *node,
+                       struct buf *command)
+{
     if (s->trial) {
-        print_trial_start(t, s, node, "");
-    }
-}
-
-/* Appends shell commands that restore a backup into the staging folder STAGE. They first delete that folder,
- * where an interrupted restore may have left files. */
-static void put_staging(const struct steps *t, const struct setup *s, const struct setup_node *node,
-                        unsigned members, const struct options *o, const struct options *source,
-                        struct buf *command)
-{
-    buf_printf(command, "rm -rf %s/" STAGE " && { ", word(options_text(o, OPTION_dir)).text);
-    put_restore(t, s, node, members, o, source, command);
-    buf_put_text(command, "; }");
-}
-
-/* Prints the shell command that restores a backup on NODE. It moves the old data files aside only after the
- * restore has succeeded, because the backup may be among them. */
-static void print_restore_command(struct steps *t, const struct setup *s, const struct setup_node *node,
-                                  unsigned members, const struct options *o, const struct options *source)
-{
-    struct buf command = {.max = SIZE_MAX};
-    const struct word dir = word(options_text(o, OPTION_dir));
-
-    put_machine_check(s, node, dir.text, &command);
-    put_own_check(dir.text, &command);
-    put_stop_check(dir.text, &command);
-    buf_put_text(&command, " && ");
-    put_staging(t, s, node, members, o, source, &command);
-    put_move_away(dir.text, true, &command);
-    print_restart(t, s, node, dir.text, &command);
-}
-
-/* Prints the commands that restart NODE with an empty data directory, so that it joins the node that was
- * restored. */
-static void print_join_command(struct steps *t, const struct setup *s, const struct setup_node *node,
-                               const struct options *o)
-{
-    struct buf command = {.max = SIZE_MAX};
-    const struct word dir = word(options_text(o, OPTION_dir));
-
-    put_machine_check(s, node, dir.text, &command);
-    put_own_check(dir.text, &command);
-    put_stop_check(dir.text, &command);
-    put_move_away(dir.text, false, &command);
-    if (s->trial) {
-        buf_put_text(&command, "; ");
-        print_trial_start(t, s, node, text_of(&command));
-        buf_close(&command);
+        here(t, "(%s)", text_of(command));
+        buf_close(command);
     } else {
-        print_restart(t, s, node, dir.text, &command);
+        there(t, s, node, command, "");
     }
 }
 
-/* True if every node except the first is configured to join the cluster when its data directory is empty. */
-static bool others_join(const struct setup *s)
-{
-    bool join = true;
-
-    for (const struct setup_node *node = s->node + 1; join && node < s->node + s->count; node++) {
-        struct options o;
-
-        join = setup_options(s, node, &o, NULL) == 0 && node->joins && o.source[OPTION_replace] != FROM_FILE;
-        options_close(&o);
-    }
-    return join;
-}
-
-/* Reads the options with which NODE opens the backups. Close RET_OPTIONS also after an error. */
-static int source_options(const struct steps *t, const struct setup *s, const struct setup_node *node,
-                          struct options *ret_options, struct error *e)
-{
-    return setup_options(t->source, t->source == s ? node : t->source->node, ret_options, e);
-}
-
-/* Prints a command that detects unreadable backups, or those of another database, before nodes stop. */
-static int print_check(struct steps *t, const struct setup *s, struct error *e)
-{
-    const char *from = args_text(s->args, "restore");
-    struct buf command = {.max = SIZE_MAX};
-    struct options source;
-    int rv = source_options(t, s, s->node, &source, e);
-
-    if (rv == 0) {
-        printf("\nCheck the backups%s%s. Go on only if each command succeeds:\n",
-               t->backups_of != NULL ? ", which must be those of the database " : "",
-               t->backups_of != NULL ? t->backups_of : "");
-        if (!backup_place_is_object_store(from)) {
-            buf_printf(&command, "test -f %s || ", word(from).text);
-        }
-        buf_printf(&command, "quorate backup list %s", word(from).text);
-        put_source(t, s, &source, &command);
-        there(t, s, s->node, &command, "");
-    }
-    options_close(&source);
-    return rv;
-}
-
-/* Appends to the shell COMMAND a test that fails if NODE's master key is not available for a restore. */
+/* Appends to the shell COMMAND, after &&, a test that fails if NODE's master key is not available. */
 static void put_key_check(const struct setup *s, const struct setup_node *node, const struct options *o,
                           struct buf *command)
 {
     if (key_option(o, OPTION_key_command)[0] != '\0') {
-        buf_printf(command, "sh -c %s >/dev/null", word(options_text(o, OPTION_key_command)).text);
+        buf_printf(command, " && { sh -c %s >/dev/null", word(options_text(o, OPTION_key_command)).text);
     } else if (key_option(o, OPTION_key_file)[0] != '\0') {
-        buf_printf(command, "test -r %s", word(options_text(o, OPTION_key_file)).text);
-    } else if (may_get_key_from_unit(s, o) && setup_has_node_key(s, node)) {
-        buf_printf(command, "test -e %s/key.cred", s->etc);
-    } else if (may_get_key_from_unit(s, o)) {
-        buf_printf(command, "test ! -e %s/keys || test -e %s/key.cred",
-                   word(options_text(o, OPTION_dir)).text, s->etc);
-    } else {
+        buf_printf(command, " && { test -r %s", word(options_text(o, OPTION_key_file)).text);
+    } else if (!may_get_key_from_unit(s, o) || key_option(o, OPTION_key)[0] != '\0') {
         return;
+    } else if (setup_has_node_key(s, node)) {
+        buf_printf(command, " && { test -e %s/key.cred", s->etc);
+    } else {
+        buf_printf(command, " && { test ! -e %s/keys || test -e %s/key.cred",
+                   word(options_text(o, OPTION_dir)).text, s->etc);
     }
     buf_printf(command,
                " || { echo \"no master key: correct key-file or key-command in %s/quorated.ini, and repeat "
-               "quorate setup\" >&2; false; }",
+               "quorate setup\" >&2; false; }; }",
                node->name);
+}
+
+/* Appends to the shell COMMAND, after &&, a test that fails if NODE lacks the file of backup-credentials. */
+static void put_credentials_check(const struct setup_node *node, const struct options *o, struct buf *command)
+{
+    const char *path = options_text(o, OPTION_backup_credentials);
+
+    if (path[0] != '\0' && !credentials_is_role(path)) {
+        buf_printf(command,
+                   " && { test -r %s || { echo %s lacks %s \"(backup-credentials): copy it there, with mode "
+                   "640 and the group quorate\" >&2; false; }; }",
+                   word(path).text, node->name, word(path).text);
+    }
 }
 
 /* Prints the shell command that copies NODE's configuration to a machine that has none yet. The command
@@ -495,159 +419,180 @@ static void print_new_machine(struct steps *t, const struct setup *s, const stru
     buf_close(&copy);
 }
 
-/* Prints the commands that check NODE's data directory, and that copy its configuration if the machine has
- * none. A directory without data first gets a marker file, which keeps a node from bootstrapping an empty
- * cluster if the restore fails. */
-static int print_preparation_of(struct steps *t, const struct setup *s, const struct setup_node *node,
-                                struct error *e)
+/* Prints the lines that check NODE's machine, and that copy its configuration if the machine has none. A
+ * directory without data first gets a marker file, which keeps a node from bootstrapping an empty cluster if
+ * the restore fails. */
+static void print_preparation(struct steps *t, const struct setup *s, const struct setup_node *node,
+                              const struct options *o)
 {
-    struct options o;
-    int rv = setup_options(s, node, &o, e);
+    struct buf directory = {.max = SIZE_MAX}, files = {.max = SIZE_MAX};
+    const struct word dir = word(options_text(o, OPTION_dir));
 
-    if (rv == 0) {
-        struct buf command = {.max = SIZE_MAX};
-        const struct word dir = word(options_text(&o, OPTION_dir));
-
-        put_machine_check(s, node, dir.text, &command);
-        put_own_check(dir.text, &command);
-        buf_printf(&command, " && { test -e %s/meta || touch %s/" RESTORING_NAME "; }", dir.text, dir.text);
-        there(t, s, node, &command, "");
+    print_progress("Checking ", node->name);
+    put_machine_check(s, node, dir.text, &directory);
+    put_own_check(dir.text, &directory);
+    if (s->trial) {
+        put_stop_check(dir.text, &directory);
+        put_key_check(s, node, o, &directory);
     }
-    if (rv == 0 && !s->trial) {
-        struct buf command = {.max = SIZE_MAX};
+    buf_printf(&directory, " && { test -e %s/meta || touch %s/" RESTORING_NAME "; }", dir.text, dir.text);
+    print_step(t, s, node, &directory);
+    if (s->trial) {
+        return;
+    }
+    print_new_machine(t, s, node);
+    buf_printf(&files,
+               "{ grep -q \"^ *id *= *%u\\b\" %s/quorated.ini || { echo \"%s is not that of member %u: "
+               "copy the files of %s, but keep newer keys\" >&2; false; }; }",
+               node->id, s->etc, s->etc, node->id, node->name);
+    put_key_check(s, node, o, &files);
+    put_credentials_check(node, o, &files);
+    print_step(t, s, node, &files);
+}
 
-        print_new_machine(t, s, node);
+/* Prints the line that restores the backup into the folder STAGE of the first machine, whose configuration is
+ * O. It first deletes that folder, where an interrupted script may have left files. */
+static void print_staging(struct steps *t, const struct setup *s, const struct options *o,
+                          const struct options *source)
+{
+    struct buf command = {.max = SIZE_MAX};
+    const struct word dir = word(options_text(o, OPTION_dir));
+
+    print_progress("Restoring on ", s->node->name);
+    put_machine_check(s, s->node, dir.text, &command);
+    buf_printf(&command, "rm -rf %s/" STAGE " && { ", dir.text);
+    put_restore(t, s, s->node, o, source, &command);
+    buf_put_text(&command, "; }");
+    print_step(t, s, s->node, &command);
+}
+
+static void print_stop(struct steps *t, const struct setup *s, const struct setup_node *node,
+                       const struct options *o)
+{
+    struct buf command = {.max = SIZE_MAX};
+
+    print_progress("Stopping ", node->name);
+    put_machine_check(s, node, word(options_text(o, OPTION_dir)).text, &command);
+    buf_printf(&command, "systemctl stop %s", s->unit);
+    print_step(t, s, node, &command);
+}
+
+/* Appends a step to the shell COMMAND that has NODE join the others when its directory is empty. With the
+ * option members it would begin a cluster, and with replace it would remove a member. */
+static void put_joining(const struct setup *s, const struct setup_node *node, struct buf *command)
+{
+    const char *between = "";
+
+    buf_put_text(command, " && sed -i --follow-symlinks -E -e \"/^ *(members|join|replace) *=/d\" "
+                          "-e \"/^ *id *=/a join = ");
+    for (const struct setup_node *other = s->node; other < node && other < s->node + SETUP_JOIN_MAX;
+         other++) {
+        buf_printf(command, "%s%s:%u", between, other->host, other->peer_port);
+        between = ", ";
+    }
+    if (s->trial) {
+        buf_printf(command, "\" %s/%s/quorated.ini", word(s->dir).text, node->name);
+    } else {
+        buf_printf(command, "\" %s/quorated.ini", s->etc);
+    }
+}
+
+/* Prints the line that moves NODE's old data away. On the first machine, the restored files take its place.
+ */
+static void print_exchange(struct steps *t, const struct setup *s, const struct setup_node *node,
+                           const struct options *o)
+{
+    struct buf command = {.max = SIZE_MAX};
+    const struct word dir = word(options_text(o, OPTION_dir));
+
+    print_progress("Moving the old data away on ", node->name);
+    put_machine_check(s, node, dir.text, &command);
+    put_own_check(dir.text, &command);
+    put_stop_check(dir.text, &command);
+    if (node == s->node) {
         buf_printf(&command,
-                   "grep -q \"^ *id *= *%u\\b\" %s/quorated.ini || { echo \"%s is not that of member %u: "
-                   "copy the files of %s, but keep newer keys\" >&2; false; }",
-                   node->id, s->etc, s->etc, node->id, node->name);
-        /* Check for the master key even on a node that restores nothing and only joins the cluster. */
-        if (may_get_key_from_unit(s, &o) && setup_has_node_key(s, node)) {
-            buf_put_text(&command, " && { ");
-            put_key_check(s, node, &o, &command);
-            buf_put_text(&command, "; }");
-        }
-        there(t, s, node, &command, "");
-    }
-    options_close(&o);
-    return rv;
-}
-
-/* Prints the checks to run on NODE before the cluster is stopped. They include a whole restore, since nothing
- * else shows that it will succeed on this machine. */
-static int print_checks_of(struct steps *t, const struct setup *s, const struct setup_node *node,
-                           unsigned members, struct error *e)
-{
-    struct options o, source;
-    int rv = source_options(t, s, node, &source, e);
-
-    if (setup_options(s, node, &o, e) != 0 || rv != 0) {
-        rv = (int)e->code;
-    } else if (key_option(&o, OPTION_key)[0] != '\0') {
-        rv = error_set(e, Q_CONFLICT,
-                       "%.200s/%s/quorated.ini has the option key, which a command would show: use key-file "
-                       "or key-command",
-                       s->dir, node->name);
+                   " && { test -e %s/" STAGE "/meta && test ! -e %s/" STAGE "/" RESTORING_NAME " || "
+                   "{ echo \"nothing is restored yet\" >&2; false; }; }",
+                   dir.text, dir.text);
     } else {
-        struct buf command = {.max = SIZE_MAX};
-
-        put_key_check(s, node, &o, &command);
-        buf_put_text(&command, command.len > 0 ? " && " : "");
-        put_staging(t, s, node, members, &o, &source, &command);
-        buf_printf(&command, " >/dev/null && rm -r %s/" STAGE, word(options_text(&o, OPTION_dir)).text);
-        there(t, s, node, &command, "");
+        put_joining(s, node, &command);
     }
-    options_close(&o);
-    options_close(&source);
-    return rv;
+    put_move_away(dir.text, node == s->node, &command);
+    print_step(t, s, node, &command);
 }
 
-/* Prints commands that demote surplus voters, since a restore makes all MEMBERS nodes voters. Setup does not
- * know which were standbys, so it suggests those that were added last. */
-static void print_demotions(const struct setup *s, unsigned members)
+/* A start waits until the node is a member. So the machines join in their order, and the first ones vote. */
+static void print_restart(struct steps *t, const struct setup *s, const struct setup_node *node,
+                          const struct options *o)
 {
-    struct options o;
-    unsigned voters =
-        setup_options(s, s->node, &o, NULL) == 0 ? (unsigned)options_number(&o, OPTION_voters) : members;
+    struct buf command = {.max = SIZE_MAX};
 
-    options_close(&o);
-    if (members > voters) {
-        printf("\nAll %u nodes are voters now, and the option voters is %u. Demote those that were standbys, "
-               "such as:\n",
-               members, voters);
-    }
-    for (unsigned i = voters; i < members; i++) {
-        printf("  quorate member demote %u%s%s    # %s\n", s->node[i].id,
-               s->database[0] != '\0' ? " --database " : "", s->database, s->node[i].name);
-    }
-}
-
-/* Prints the commands that NODE runs in a restore. MEMBERS is the number of nodes, from the start of the
- * list, that restore the backup; the other nodes join them. */
-static int print_restore_of(struct steps *t, const struct setup *s, const struct setup_node *node,
-                            unsigned members, struct error *e)
-{
-    struct options o, source;
-    int rv = source_options(t, s, node, &source, e);
-
-    if (setup_options(s, node, &o, e) != 0 || rv != 0) {
-        rv = (int)e->code;
-    } else if (node < s->node + members) {
-        print_restore_command(t, s, node, members, &o, &source);
+    print_progress("Starting ", node->name);
+    if (s->trial) {
+        print_trial_start(t, s, node);
     } else {
-        print_join_command(t, s, node, &o);
+        buf_printf(&command, "chown -R quorate: %s/ && systemctl enable --now %s",
+                   word(options_text(o, OPTION_dir)).text, s->unit);
+        print_step(t, s, node, &command);
     }
-    options_close(&o);
-    options_close(&source);
-    return rv;
+}
+
+/* Prints the script. O has the configuration of each node, and SOURCE the one that opens the backups. It is
+ * one subshell, so that it also stops at a failure if it is pasted, and no ssh reads the rest as its input.
+ */
+static void print_script(struct steps *t, const struct setup *s, const struct options *o,
+                         const struct options *source)
+{
+    printf("#!/bin/sh\n(\nset -e\n");
+    for (unsigned i = 0; i < s->count; i++) {
+        print_preparation(t, s, &s->node[i], &o[i]);
+    }
+    print_staging(t, s, o, source);
+    for (unsigned i = 0; !s->trial && i < s->count; i++) {
+        print_stop(t, s, &s->node[i], &o[i]);
+    }
+    for (unsigned i = 0; i < s->count; i++) {
+        print_exchange(t, s, &s->node[i], &o[i]);
+    }
+    for (unsigned i = 0; i < s->count; i++) {
+        print_restart(t, s, &s->node[i], &o[i]);
+    }
+    print_progress("Restored. Let clients write when quorate member list shows all voters.", "");
+    print_progress(
+        "The former files stay in the folder old.* of each data directory: delete it after checking "
+        "the data. Neither encryption nor quorate forget reaches it.",
+        "");
+    printf(
+        ")\n# This is a script: repeat the command with >restore.sh, and run sh restore.sh in this folder.\n"
+        "# %s%s\n",
+        s->trial ? "First stop all nodes." : "New machines need the package quorate-server.",
+        t->moment[0] == '\0' ? " For an earlier moment, add --at or --before." : "");
 }
 
 int steps_restore(struct steps *t, const struct setup *s, struct error *e)
 {
-    const struct setup_node *end = s->node + s->count;
-    const char *from = args_text(s->args, "restore");
-    /* If the backups belong to another database, that database may still be adding log entries to them.
-     * Machines that restore one after another could then reach different states. */
-    bool grows = t->source != s;
-    unsigned members = grows && others_join(s) ? 1 : s->count;
+    struct options *o = memory_or_end(calloc(s->count, sizeof *o)), source;
+    int rv = setup_options(t->source, t->source->node, &source, e);
+    unsigned count = 0;
 
-    if (grows && members > 1 && t->backups_of != NULL && t->moment[0] == '\0') {
-        return error_set(
-            e, Q_INVALID,
-            "another database still writes to %.300s, and all machines must restore the same moment: "
-            "add --at, --before or --index",
-            from);
+    for (; rv == 0 && count < s->count; count++) {
+        rv = setup_options(s, &s->node[count], &o[count], e);
     }
-    printf("Check the data directories%s. Go on only if each command succeeds:\n",
-           s->trial ? "" : ", and configure new machines, which need the package quorate-server");
-    for (const struct setup_node *node = s->node; node < end; node++) {
-        TRY(print_preparation_of(t, s, node, e));
+    if (rv == 0 && key_option(o, OPTION_key)[0] != '\0') {
+        rv = error_set(e, Q_CONFLICT,
+                       "%.200s/%s/quorated.ini has the option key, which a command would show: use key-file "
+                       "or key-command",
+                       s->dir, s->node->name);
     }
-    TRY(print_check(t, s, e));
-    for (const struct setup_node *node = s->node; node < s->node + members; node++) {
-        TRY(print_checks_of(t, s, node, members, e));
+    if (rv == 0) {
+        print_script(t, s, o, &source);
     }
-    printf("\nStop all nodes%s\n", s->trial ? "." : ":");
-    for (const struct setup_node *node = s->node; !s->trial && node < end; node++) {
-        struct buf command = {.max = SIZE_MAX};
-
-        buf_printf(&command, "systemctl stop %s", s->unit);
-        there(t, s, node, &command, "");
+    while (count > 0) {
+        options_close(&o[--count]);
     }
-    printf("\n");
-    if (members < s->count) {
-        printf("The first machine restores; go on only if that succeeds. The others get the data from it. ");
-    } else if (!backup_place_is_object_store(from)) {
-        printf("Each machine needs the same %s. ", from);
-    }
-    printf("%sThen:\n", t->moment[0] == '\0' ? "For an earlier moment, add --at or --before. " : "");
-    for (const struct setup_node *node = s->node; node < end; node++) {
-        TRY(print_restore_of(t, s, node, members, e));
-    }
-    printf("The former files stay in the folder old.* of each data directory: delete it after checking the "
-           "data. Neither encryption nor quorate forget reaches it.\n");
-    print_demotions(s, members);
-    return 0;
+    options_close(&source);
+    free(o);
+    return rv;
 }
 
 /* ---- the steps that install nodes on their machines ---- */
@@ -895,7 +840,7 @@ static int print_installation(struct steps *t, const struct setup *s, const stru
     if (!s->trial) {
         print_start(t, s, node);
     } else if (starts) {
-        print_trial_start(t, s, node, "");
+        print_trial_start(t, s, node);
     }
     return 0;
 }

@@ -21,9 +21,9 @@ int steps_install(struct steps *t, const struct setup *s, struct error *e);
 /* Prints how to connect to the database S. Also prints `quorate member remove` for each node removed from the
  * COUNT databases of ALL. */
 void steps_use(const struct setup *s, struct setup *const *all, unsigned count);
-/* Prints the steps that restore the existing database S. Errors: Q_INVALID if --at, --before or --index is
- * needed; Q_CONFLICT if a node's configuration contains the master key itself (option `key`), which the
- * commands would expose; those of setup_options(). */
+/* Prints the shell script that restores the existing database S. Errors: Q_CONFLICT if the first node's
+ * configuration contains the master key itself (option `key`), which the script would expose; those of
+ * setup_options(). */
 int steps_restore(struct steps *t, const struct setup *s, struct error *e);
 /* Prints the commands that delete the database S on each machine that has not yet confirmed its deletion. */
 void steps_drop(struct steps *t, const struct setup *s);

@@ -16,6 +16,8 @@ block() {
 # page PAGE TEXT: runs that block. printed: runs the commands for the machines that quorate setup has printed in the last block.
 page() { local text && text=$(block "$@") && bash -e -o pipefail -c "$text" | tee "$HOME/.printed"; }
 printed() { bash -e -c "$(grep -E '^  (scp|ssh) ' "$HOME/.printed")"; }
+# restored: runs the script that quorate setup --restore has printed, with the shell that the page names.
+restored() { (programs_on_path && sh "$HOME/.printed"); }
 
 # install_cluster N...: step 2 of install.md for these machines, which the loops of later blocks then visit.
 install_cluster() {
