@@ -7,6 +7,7 @@
 
 #include "base/object.h"
 #include "cli/common/input.h"
+#include "cli/setup/setup_accounts.h"
 #include "cluster/disk/space.h"
 #include "cluster/transport/node_identity.h"
 #include "env/address.h"
@@ -1031,18 +1032,31 @@ int setup_read(struct setup *s, const struct args *a, const char *folder, struct
     return 0;
 }
 
+static int change_account(struct setup *s, const char *name, struct error *e)
+{
+    const struct args *a = s->args;
+
+    if (args_flag(a, "renew")) {
+        return setup_accounts_renew(&s->files, name, e);
+    }
+    if (args_flag(a, "revoke")) {
+        return setup_accounts_revoke(&s->files, name, e);
+    }
+    if (args_flag(a, "remove")) {
+        return setup_accounts_remove(&s->files, name, e);
+    }
+    return setup_add_account(&s->files, name, args_text(a, "perms"), args_flag(a, "token"), e);
+}
+
 /* Writes the files that all nodes share, such as the secret and the CA. They must exist before each machine's
  * own files are written. */
 static int put_common(struct setup *s, struct error *e)
 {
-    const struct args *a = s->args;
-
     TRY(setup_put_random(&s->files, "secret", SECRET_BYTES, e));
     TRY(setup_put_ca(&s->files, e));
     TRY(setup_put_accounts(&s->files, e));
-    if (args_given(a, "account")) {
-        return setup_add_account(&s->files, args_text(a, "account"), args_text(a, "perms"),
-                                 args_flag(a, "token"), e);
+    if (args_given(s->args, "account")) {
+        return change_account(s, args_text(s->args, "account"), e);
     }
     setup_warn_of_accounts(&s->files);
     return 0;

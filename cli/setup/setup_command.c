@@ -287,10 +287,16 @@ static int take_word(struct run *r, const char *word, struct error *e)
                : error_set(e, Q_NOT_FOUND, "%.200s/nodes has no machine \"%s\"", r->chosen->dir, node.name);
 }
 
+/* True if the command gives all machines new certificates. With --account, --renew is for its token. */
+static bool renews_all(const struct args *a)
+{
+    return args_flag(a, "renew") && a->word_count == 1 && !args_given(a, "account");
+}
+
 static int check_changed(const struct run *r, struct setup *s, struct error *e)
 {
     for (struct setup_node *node = s->node; node < s->node + s->count; node++) {
-        node->renewed |= args_flag(r->args, "renew") && r->args->word_count == 1;
+        node->renewed |= renews_all(r->args);
         if (node->added) {
             TRY(check_port(r, s, node->http_port, e));
             TRY(check_port(r, s, node->peer_port, e));
@@ -325,8 +331,8 @@ static int change(struct run *r, struct error *e)
     for (unsigned i = 1; i < a->word_count; i++) {
         TRY(take_word(r, a->words[i], e));
     }
-    if (r->chosen->count == 0 ||
-        ((args_flag(a, "replace") || args_flag(a, "remove")) && a->word_count == 1)) {
+    if (r->chosen->count == 0 || ((args_flag(a, "replace") || args_flag(a, "remove")) && a->word_count == 1 &&
+                                  !args_given(a, "account"))) {
         return error_set(e, Q_INVALID, "name the nodes: quorate setup DIR db1 db2 db3");
     }
     for (unsigned i = 0; i < r->changed_count; i++) {
@@ -533,14 +539,22 @@ static int read_moment(struct run *r, struct error *e)
 
 static int check_options(const struct args *a, struct error *e)
 {
-    bool restores = args_given(a, "restore");
+    bool restores = args_given(a, "restore"), has_account = args_given(a, "account");
+    int changes = args_flag(a, "renew") + args_flag(a, "revoke") + args_flag(a, "remove");
 
-    if (args_flag(a, "renew") + args_flag(a, "replace") + args_flag(a, "remove") + restores +
-            args_given(a, "account") + args_flag(a, "list") + args_flag(a, "drop") >
+    if (changes + (has_account && changes == 0) + args_flag(a, "replace") + restores + args_flag(a, "list") +
+            args_flag(a, "drop") >
         1) {
         return error_set(
             e, Q_INVALID,
-            "use only one of --account, --drop, --list, --remove, --renew, --replace and --restore");
+            "use only one of --account, --drop, --list, --remove, --renew, --replace and --restore; "
+            "--account also takes one of --remove, --renew and --revoke");
+    }
+    if (args_flag(a, "revoke") && !has_account) {
+        return error_set(e, Q_INVALID, "--revoke goes with --account NAME");
+    }
+    if ((args_given(a, "perms") || args_flag(a, "token")) && has_account && changes > 0) {
+        return error_set(e, Q_INVALID, "--perms and --token go only with a new account");
     }
     if ((args_given(a, "perms") || args_flag(a, "token")) && !args_given(a, "account")) {
         return error_set(e, Q_INVALID, "%s goes with --account NAME",
@@ -605,8 +619,7 @@ static int check_database(const struct run *r, struct error *e)
 static int check_directory(const struct run *r, struct error *e)
 {
     const struct setup *first = r->all[0];
-    bool renews_all =
-        args_flag(r->args, "renew") && r->args->word_count == 1 && !args_given(r->args, "database");
+    bool may_make_ca = renews_all(r->args) && !args_given(r->args, "database");
 
     if (first->state == SETUP_NEW) {
         return 0;
@@ -616,7 +629,7 @@ static int check_directory(const struct run *r, struct error *e)
                          first->dir);
     }
     if (setup_node_has(first, first->node, "http.pem") && !setup_files_has(&first->files, "ca.pem") &&
-        !renews_all) {
+        !may_make_ca) {
         return error_set(e, Q_NOT_FOUND,
                          "%.200s/ca.pem is missing: put it back, or make a new CA and new certificates for "
                          "all machines: quorate setup %.200s --renew",
@@ -745,7 +758,10 @@ static const struct args_option options[] = {
     {"backup-credentials", ARGS_TEXT, "FILE",
      .help = "with --restore: these keys of an object store in place of those in quorated.ini"},
     {"encrypt", .help = "write master keys, and the options that encrypt the nodes' files and the backups"},
-    {"account", ARGS_TEXT, "NAME", .help = "add an account with a new password"},
+    {"account", ARGS_TEXT, "NAME",
+     .help = "add an account with a new password; with --renew: give it a second token; with --remove: "
+             "delete it"},
+    {"revoke", .help = "that account keeps only the token that --renew has made"},
     {"token", .help = "that account gets a token in place of a password, in DIR/admin/NAME.token"},
     {"perms", ARGS_LIST, "LIST", "query,status,ui",
      .help = "permissions of that account; by default it can only read"},

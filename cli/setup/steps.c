@@ -851,10 +851,22 @@ static void print_account(struct steps *t, const struct setup *s, const char *na
     const char *dir = shown.text;
     const char *kind = args_flag(s->args, "token") ? "token" : "password";
 
-    printf("\nThe account %s has the %s in %s/admin/%s.%s. The nodes read it within 10 seconds%s\n", name,
-           kind, dir, name, kind, s->trial ? "." : " after:");
+    if (args_flag(s->args, "renew")) {
+        printf("\nThe account %s has a second token in %s/admin/%s.token.new.", name, dir, name);
+    } else if (args_flag(s->args, "revoke")) {
+        printf("\nThe account %s has only its new token, now in %s/admin/%s.token.", name, dir, name);
+    } else if (args_flag(s->args, "remove")) {
+        printf("\nThe account %s is deleted.", name);
+    } else {
+        printf("\nThe account %s has the %s in %s/admin/%s.%s.", name, kind, dir, name, kind);
+    }
+    printf(" The nodes read it within 10 seconds%s\n", s->trial ? "." : " after:");
     for (const struct setup_node *node = s->node; !s->trial && node < s->node + s->count; node++) {
         here(t, "scp %s/%s/accounts.json root@%s:%s/", dir, node->name, node->host, s->etc);
+    }
+    if (args_flag(s->args, "renew")) {
+        printf("Then give the programs the new token, and repeat this command with --revoke in place of "
+               "--renew.\n");
     }
 }
 

@@ -217,14 +217,14 @@ static int take_member(struct reader *r, const char *at, struct account *a, cons
         a->owner->hash = a->hashed ? a->password : a->owner->hash;
         return n == 0 || a->password != NULL ? 0 : no_memory(r->e);
     }
-    if (strcmp(key, "token_sha256") == 0) {
+    if (strcmp(key, ACCOUNTS_TOKEN) == 0 || strcmp(key, ACCOUNTS_NEW_TOKEN) == 0) {
         size_t bytes = 0;
 
         a->has_token = sodium_hex2bin(a->token, sizeof a->token, text, n, NULL, &bytes, NULL) == 0 &&
                        bytes == sizeof a->token;
         return a->has_token
                    ? 0
-                   : refuse_at(r, at, "\"token_sha256\" has %d hexadecimal digits", 2 * ACCOUNTS_TOKEN_BYTES);
+                   : refuse_at(r, at, "\"%s\" has %d hexadecimal digits", key, 2 * ACCOUNTS_TOKEN_BYTES);
     }
     if (strcmp(key, "certificate") == 0) {
         if (!is_certificate_name(text, n)) {
@@ -241,10 +241,10 @@ static int take_member(struct reader *r, const char *at, struct account *a, cons
                    ? 0
                    : refuse_at(r, at, "\"expires\" is a date such as 2027-01-31 or 2027-01-31T12:00:00Z");
     }
-    return refuse_at(
-        r, at,
-        "unknown member \"%.40s\" (known: username, password, token_sha256, certificate, expires, perms)",
-        key);
+    return refuse_at(r, at,
+                     "unknown member \"%.40s\" (known: username, password, token_sha256, new_token_sha256, "
+                     "certificate, expires, perms)",
+                     key);
 }
 
 static void close_account(struct account *a)
@@ -259,18 +259,29 @@ static void close_account(struct account *a)
     free(a->reduced);
 }
 
-/* Fills account A from the JSON OBJECT. AT is the object's position in the file, for error messages. */
-static int take_members(struct reader *r, const char *at, struct account *a, json_t *object)
+/* Adds the account in the JSON OBJECT to ALL, without the member SKIPPED. AT is the object's position in the
+ * file, for error messages. */
+static int take_account(struct reader *r, const char *at, struct accounts *all, json_t *object,
+                        const char *skipped)
 {
+    struct account *a = &all->account[all->count];
     const char *key;
     json_t *value;
 
+    if (all->count == ACCOUNTS_MAX) {
+        return refuse_at(r, at, "there are more than %d accounts", ACCOUNTS_MAX);
+    }
+    *a = (struct account){.owner = all, .expires_ms = UINT64_MAX};
+    all->count++;
     if (!json_is_object(object)) {
         return refuse_at(r, at, "an account is an object in {}");
     }
     json_object_foreach(object, key, value)
     {
-        TRY(take_member(r, at, a, key, value));
+        TRY(strcmp(key, skipped) != 0 ? take_member(r, at, a, key, value) : 0);
+    }
+    for (const struct account *earlier = all->account; a->has_token && earlier < a; earlier++) {
+        a->repeats_token |= earlier->has_token && memcmp(earlier->token, a->token, sizeof a->token) == 0;
     }
     return a->name != NULL ? 0 : refuse_at(r, at, "the account has no \"username\"");
 }
@@ -292,16 +303,14 @@ static int read_account(struct reader *r, struct accounts *all)
         return refuse_at(r, bad, "%s", why.text);
     }
     r->at += why.position;
-    *a = (struct account){.owner = all, .expires_ms = UINT64_MAX};
-    all->count++;
-    int rv = take_members(r, at, a, object);
+    int rv = take_account(r, at, all, object, ACCOUNTS_NEW_TOKEN);
+    if (rv == 0 && json_object_get(object, ACCOUNTS_NEW_TOKEN) != NULL) {
+        rv = a->has_token
+                 ? take_account(r, at, all, object, ACCOUNTS_TOKEN)
+                 : refuse_at(r, at, "\"" ACCOUNTS_NEW_TOKEN "\" needs \"" ACCOUNTS_TOKEN "\" beside it");
+    }
     json_decref(object);
-    if (rv != 0) {
-        return rv;
-    }
-    for (const struct account *earlier = all->account; a->has_token && earlier < a; earlier++) {
-        a->repeats_token |= earlier->has_token && memcmp(earlier->token, a->token, sizeof a->token) == 0;
-    }
+    TRY(rv);
     if (a->certificate != NULL && accounts_find_certificate(all, a->certificate) != a) {
         return refuse_at(r, at, "there is another account with the certificate \"%.200s\"", a->certificate);
     }
@@ -337,9 +346,6 @@ static int read_array(struct reader *r, struct accounts *all)
         return refuse_at(r, r->at, "the file is not a JSON array of accounts");
     }
     for (bool more = !accounts_take(r, ']'); more;) {
-        if (all->count == ACCOUNTS_MAX) {
-            return refuse_at(r, r->at, "there are more than %d accounts", ACCOUNTS_MAX);
-        }
         TRY(read_account(r, all));
         more = accounts_take(r, ',');
         if (!more && !accounts_take(r, ']')) {
@@ -465,10 +471,10 @@ int accounts_parse(const char *text, size_t n, const char *where, struct account
 {
     struct reader r = {.where = where, .text = text, .at = text, .end = text + n, .e = e};
     struct accounts *all = calloc(1, sizeof *all);
-    size_t most = 1;
+    size_t most = 1; /* an account begins with a brace, and may have two tokens */
 
     for (const char *p = text; p < r.end && most < ACCOUNTS_MAX; p++) {
-        most += *p == '{';
+        most += *p == '{' ? 2 : 0;
     }
     if (all == NULL || sodium_init() < 0 || (all->account = calloc(most, sizeof *all->account)) == NULL) {
         free(all);
@@ -539,7 +545,11 @@ void accounts_replace(struct accounts *a, struct accounts *other)
     for (unsigned i = 0; i < a->count; i++) {
         struct account *one = &a->account[i], *now = accounts_find(other, one->name, strlen(one->name));
 
-        one->now = now != NULL && is_same_login(one, now) ? now : NULL;
+        one->now = NULL;
+        for (; now != NULL && now < other->account + other->count && strcmp(now->name, one->name) == 0;
+             now++) {
+            one->now = one->now == NULL && is_same_login(one, now) ? now : one->now;
+        }
     }
     a->everybody->now = other->everybody;
 }

@@ -2,6 +2,7 @@
  * JSON with additional fields.
  *
  *     [{"username": NAME, "password": TEXT or a hash of Argon2id or bcrypt, "token_sha256": HEX,
+ *       "new_token_sha256": HEX, a second token while the first is being changed,
  *       "certificate": "email:NAME", "DNS:NAME" or "URI:NAME", an alternative name of its subject,
  *       "expires": "2027-01-31" or "2027-01-31T12:00:00Z", "perms": [PERMISSION, ...]}, ...]
  *
@@ -23,6 +24,8 @@ enum {
 };
 
 #define ACCOUNTS_EVERYBODY "*"
+#define ACCOUNTS_TOKEN     "token_sha256"
+#define ACCOUNTS_NEW_TOKEN "new_token_sha256"
 /* The prefix of a node's name in its certificate. Such a name never selects an account. */
 #define ACCOUNTS_NODE "URI:quorate://"
 
@@ -60,6 +63,8 @@ struct account {
 struct accounts {
     unsigned holders;
     struct accounts *next; /* the accounts from the next reload of the file; NULL until then */
+    /* An account with two tokens is here twice, with one token each. So a client stays logged in as long as
+     * its own token is valid. */
     struct account *account;
     unsigned count;
     struct account *everybody; /* the account named "*", even if expired; `nobody` if the file has none */

@@ -194,6 +194,29 @@ ACCOUNTS_TEST(who_logged_in_stays_logged_in_unless_the_password_changed)
     assert_null(account_now(three, 1));
 }
 
+/* The SHA-256 of "a" and of "b". */
+#define HASH_A "\"ca978112ca1bbdcafac231b39a23dc4da786eff8147c4e72b9807785afee48bb\""
+#define HASH_B "\"3e23e8160039594a33894f6564e1b1348bbd7a0088d42c4acb73eeaed59c009d\""
+
+ACCOUNTS_TEST(a_client_stays_logged_in_as_long_as_its_own_token_is_valid)
+{
+    struct accounts *before = parse("[{\"username\":\"u\",\"token_sha256\":" HASH_A "}]");
+    struct accounts *both =
+        parse("[{\"new_token_sha256\":" HASH_B ",\"username\":\"u\",\"token_sha256\":" HASH_A "}]");
+    struct accounts *after = parse("[{\"username\":\"u\",\"token_sha256\":" HASH_B "}]");
+    struct account *with_old = accounts_find_token(before, "a", 1),
+                   *with_new = accounts_find_token(both, "b", 1);
+
+    accounts_replace(before, both);
+    assert_string_equal(with_new->name, "u");
+    assert_non_null(account_now(with_old, 1));
+    assert_memory_not_equal(before->digest, both->digest, ACCOUNTS_DIGEST_BYTES);
+
+    accounts_replace(both, after);
+    assert_null(account_now(with_old, 1));
+    assert_ptr_equal(account_now(with_new, 1), find(after, "u"));
+}
+
 ACCOUNTS_TEST(an_account_ends_when_it_expires)
 {
     struct accounts *a = parse("[{\"username\":\"a\",\"expires\":\"2027-01-31\"},"
