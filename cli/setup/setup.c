@@ -407,7 +407,7 @@ static int put_new(const struct setup *s, const struct setup_node *node, struct 
     }
     put_common_option(model, OPTION_peer_security, "tls", "", text);
     if (s->certified) {
-        buf_printf(text, "node-cert = %s/http.pem\nnode-key = %s/http.key\nnode-ca-cert = %s/ca.pem\n", etc,
+        buf_printf(text, "node-cert = %s/node.pem\nnode-key = %s/node.key\nnode-ca-cert = %s/ca.pem\n", etc,
                    etc, etc);
     }
     buf_printf(text, "\nhttp = %s:%u\nhttp-cert = %s/http.pem\nhttp-key = %s/http.key\n", any,
@@ -655,12 +655,13 @@ static int put_configuration(struct setup *s, const struct setup_node *node, con
     return rv;
 }
 
-/* Writes NODE's certificate. Its alternative names are NODE's name, its host and the loopback addresses,
- * which clients check, and a URI with the cluster's name and NODE's id, which other nodes check. The
- * signature alone does not identify the cluster, because one CA signs for all databases. */
-static int put_node_certificate(struct setup *s, const struct setup_node *node, const char *name,
-                                const char *key_name, struct error *e)
+/* Writes NODE's certificate STEM.pem, and STEM.key. Its alternative names are NODE's name, its host and the
+ * loopback addresses, which clients check, and a URI with the cluster's name and NODE's id, which other nodes
+ * check. The signature alone does not identify the cluster, because one CA signs for all databases. */
+static int put_node_certificate(struct setup *s, const struct setup_node *node, const char *stem,
+                                struct error *e)
 {
+    char name[SETUP_NAME_BYTES + 32], key_name[SETUP_NAME_BYTES + 32];
     char by_name[SETUP_NAME_BYTES + 8], by_host[SETUP_HOST_BYTES + 8], with_port[SETUP_HOST_BYTES + 8];
     char identity[SETUP_PLACE_BYTES + 32];
     const char *names[] = {by_name, by_host, "DNS:localhost", "IP:127.0.0.1", "IP:::1", identity};
@@ -669,6 +670,8 @@ static int put_node_certificate(struct setup *s, const struct setup_node *node, 
     struct sockaddr_storage ignored;
     struct address address;
 
+    snprintf(name, sizeof name, "%s/%s.pem", node->name, stem);
+    snprintf(key_name, sizeof key_name, "%s/%s.key", node->name, stem);
     snprintf(with_port, sizeof with_port, "%s:1", node->host);
     TRY(address_parse(with_port, &address, e));
     snprintf(identity, sizeof identity, "URI:" NODE_IDENTITY_PREFIX "%s/%u", s->cluster, node->id);
@@ -905,7 +908,7 @@ static int put_node(struct setup *s, struct setup_node *node, struct error *e)
 {
     static const char *const shared[] = {"secret", "accounts.json", "ca.pem"};
     size_t count = sizeof shared / sizeof shared[0] - (s->certified ? 0 : 1);
-    char name[SETUP_NAME_BYTES + 32], key_name[SETUP_NAME_BYTES + 32];
+    char name[SETUP_NAME_BYTES + 32];
 
     for (size_t i = 0; i < count; i++) {
         snprintf(name, sizeof name, "%s/%s", node->name, shared[i]);
@@ -915,10 +918,14 @@ static int put_node(struct setup *s, struct setup_node *node, struct error *e)
         snprintf(name, sizeof name, "%s/backup-credentials", node->name);
         TRY(setup_copy(s, "backup-credentials", name, SETUP_GROUP, e));
     }
-    snprintf(name, sizeof name, "%s/http.pem", node->name);
-    snprintf(key_name, sizeof key_name, "%s/http.key", node->name);
-    if (node->renewed || !setup_files_has(&s->files, name)) {
-        TRY(put_node_certificate(s, node, name, key_name, e));
+    /* The other nodes get a certificate of their own, so that the one for HTTPS can be replaced by that of a
+     * public CA. Configurations of 0.4.0 and earlier use http.pem for both. */
+    bool has_configuration = setup_node_has(s, node, "quorated.ini");
+    if (s->certified && (node->renewed || (!has_configuration && !setup_node_has(s, node, "node.pem")))) {
+        TRY(put_node_certificate(s, node, "node", e));
+    }
+    if (node->renewed || !setup_node_has(s, node, "http.pem")) {
+        TRY(put_node_certificate(s, node, "http", e));
     }
     snprintf(name, sizeof name, "%s/quorated.ini", node->name);
     TRY(put_configuration(s, node, name, e));
@@ -928,8 +935,8 @@ static int put_node(struct setup *s, struct setup_node *node, struct error *e)
 static int delete_node(struct setup *s, const struct setup_node *node, struct error *e)
 {
     static const char *const names[] = {
-        "/quorated.ini", "/http.pem",   "/http.key",           "/ca.pem", "/secret", "/accounts.json",
-        "/key",          "/backup.key", "/backup-credentials", ""};
+        "/quorated.ini", "/http.pem",      "/http.key", "/node.pem",   "/node.key",           "/ca.pem",
+        "/secret",       "/accounts.json", "/key",      "/backup.key", "/backup-credentials", ""};
     char name[SETUP_NAME_BYTES + 32];
     int rv = 0;
 

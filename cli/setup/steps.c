@@ -735,10 +735,9 @@ static void print_lacking_files(const struct setup *s, const struct setup_node *
  * NODE differs from a node listed before it. */
 static void print_differences(const struct setup *s, const struct setup_node *node)
 {
-    static const enum option written[] = {OPTION_dir,           OPTION_listen,    OPTION_secret_file,
-                                          OPTION_peer_security, OPTION_node_cert, OPTION_node_key,
-                                          OPTION_node_ca_cert,  OPTION_http,      OPTION_http_cert,
-                                          OPTION_http_key,      OPTION_auth};
+    static const enum option written[] = {OPTION_dir,           OPTION_listen,       OPTION_secret_file,
+                                          OPTION_peer_security, OPTION_node_ca_cert, OPTION_http,
+                                          OPTION_http_cert,     OPTION_http_key,     OPTION_auth};
     bool told[OPTION_COUNT] = {false};
     struct options own, o;
     bool compares = setup_options(s, node, &own, NULL) == 0 && node->replaces == 0;
@@ -786,8 +785,8 @@ static void print_copying(struct steps *t, const struct setup *s, const struct s
     } else if (node->added || node->moved) {
         here(t, "scp %s/%s/* root@%s:%s/", dir, node->name, node->host, s->etc);
     } else if (s->certified) {
-        here(t, "scp %s/%s/http.* %s/%s/ca.pem root@%s:%s/", dir, node->name, dir, node->name, node->host,
-             s->etc);
+        here(t, "scp %s/%s/http.* %s/%s/node.* %s/%s/ca.pem root@%s:%s/", dir, node->name, dir, node->name,
+             dir, node->name, node->host, s->etc);
     } else {
         here(t, "scp %s/%s/http.* root@%s:%s/", dir, node->name, node->host, s->etc);
     }
