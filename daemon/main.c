@@ -26,6 +26,7 @@ enum {
      * cluster may be started one after the other. */
     READY_MS = 10000,
     READY_LOOK_MS = 100,
+    LATE_LOOK_MS = 1000, /* after READY_MS */
     /* A watchdog gets as many messages in its time, if the loop answers each question within LOOP_MS. */
     WATCHDOG_MESSAGES = 4,
     LOOP_MS = 1000,
@@ -84,12 +85,6 @@ static void take_signals(sigset_t *ret_signals)
     signal(SIGXFSZ, SIG_IGN); /* a write beyond a limit is an error then, and names the file */
 }
 
-/* Whether a signal ends the node. SIGHUP does, unless it has files to read again. */
-static bool is_end(struct quorate *node, int signal_number)
-{
-    return signal_number != SIGHUP || !node_reload(node);
-}
-
 /* Where a service manager (systemd's Type=notify, and others that speak its protocol) wants to be told how
  * far this process is; NULL: it does not. */
 static const char *socket_name(void)
@@ -97,6 +92,13 @@ static const char *socket_name(void)
     const char *name = getenv("NOTIFY_SOCKET");
 
     return name != NULL && (name[0] == '/' || name[0] == '@') && name[1] != '\0' ? name : NULL;
+}
+
+/* Whether a signal ends the node. SIGHUP does, unless the node has files to read again, or runs under a
+ * service manager, which sends it for a reload. */
+static bool is_end(struct quorate *node, int signal_number)
+{
+    return signal_number != SIGHUP || (!node_reload(node) && socket_name() == NULL);
 }
 
 /* The service manager restarts this process if it gets no "WATCHDOG=1" for so long; 0: it does not ask for
@@ -145,8 +147,8 @@ static void print_url(const struct quorate *node)
 }
 
 /* Says when the node is ready, or has had READY_MS for it; PRINTS: also on standard output. True if one of
- * SIGNALS came meanwhile. */
-static bool tell_ready(struct quorate *node, bool prints, const sigset_t *signals)
+ * SIGNALS came meanwhile. Otherwise RET_IS_LATE says whether the node is not ready yet. */
+static bool tell_ready(struct quorate *node, bool prints, const sigset_t *signals, bool *ret_is_late)
 {
     static const struct timespec at_once;
     struct error e;
@@ -163,27 +165,37 @@ static bool tell_ready(struct quorate *node, bool prints, const sigset_t *signal
         print_url(node);
     }
     notify(rv == 0 ? "READY=1\nSTATUS=ready" : "READY=1\nSTATUS=started, not ready yet");
+    *ret_is_late = rv != 0;
     return false;
 }
 
 /* Waits for one of SIGNALS, and returns it. Meanwhile a watchdog hears from the node, as long as its loop
- * thread answers. */
-static int wait_for_signal(struct quorate *node, const sigset_t *signals)
+ * thread answers. If IS_LATE, the service manager hears when the node has become ready, which clears it. */
+static int wait_for_signal(struct quorate *node, const sigset_t *signals, bool *is_late)
 {
-    uint64_t every_ms = watchdog_ms() / WATCHDOG_MESSAGES;
-    struct timespec every = {.tv_sec = (time_t)(every_ms / 1000),
-                             .tv_nsec = (long)(every_ms % 1000 * 1000000)};
+    uint64_t watchdog_every_ms = watchdog_ms() / WATCHDOG_MESSAGES;
     struct node_status status;
     struct error e;
-    int signal_number;
 
     call_limits()->timeout_ms = LOOP_MS;
-    while ((signal_number = sigtimedwait(signals, NULL, every_ms > 0 ? &every : NULL)) <= 0) {
-        if (every_ms > 0 && call_status(node, &status, &e) == 0) {
+    for (;;) {
+        bool looks = *is_late && (watchdog_every_ms == 0 || watchdog_every_ms > LATE_LOOK_MS);
+        uint64_t every_ms = looks ? LATE_LOOK_MS : watchdog_every_ms;
+        const struct timespec every = {.tv_sec = (time_t)(every_ms / 1000),
+                                       .tv_nsec = (long)(every_ms % 1000 * 1000000)};
+        int signal_number = sigtimedwait(signals, NULL, every_ms > 0 ? &every : NULL);
+
+        if (signal_number > 0) {
+            return signal_number;
+        }
+        if (watchdog_every_ms > 0 && call_status(node, &status, &e) == 0) {
             notify("WATCHDOG=1");
         }
+        if (*is_late && call_wait_ready(node, READY_LOOK_MS, &e) == 0) {
+            notify("STATUS=ready");
+            *is_late = false;
+        }
     }
-    return signal_number;
 }
 
 /* Its last line is written. Others start it again from what is durable. */
@@ -239,8 +251,9 @@ int main(int argc, char **argv)
         complain(e.text);
         return rv == Q_INVALID || rv == Q_DENIED || rv == Q_MISMATCH ? EXIT_USAGE : EXIT_FAILURE;
     }
-    if (!tell_ready(node, temporary, &signals)) {
-        while (!is_end(node, wait_for_signal(node, &signals))) {
+    bool is_late = false;
+    if (!tell_ready(node, temporary, &signals, &is_late)) {
+        while (!is_end(node, wait_for_signal(node, &signals, &is_late))) {
         }
     }
     notify("STOPPING=1\nSTATUS=stopping");

@@ -94,6 +94,19 @@ def a_service_manager_is_told_when_a_node_is_ready_and_when_it_stops(nodes):
 
 
 @scene
+def a_service_manager_is_told_when_a_node_becomes_ready_late_and_its_reload_stops_no_node(nodes):
+    manager = service_manager(nodes, nodes[0])
+    nodes[0].start()
+    assert b"READY=1\nSTATUS=started, not ready yet" in manager.recv(256)
+
+    nodes[0].signal(signal.SIGHUP)
+    nodes[1].start()
+    nodes[2].start()
+
+    assert manager.recv(256) == b"STATUS=ready"
+
+
+@scene
 def a_watchdog_hears_from_a_node_only_while_its_loop_thread_runs(nodes):
     manager = service_manager(nodes, nodes[0])
     nodes[0].environment["WATCHDOG_USEC"] = "400000"
