@@ -40,9 +40,9 @@ bool path_advice_add(struct error *e, const char *path, bool writes)
                  writes ? "elsewhere" : "in /etc/quorate");
     } else if (writes) {
         snprintf(end, sizeof e->text - n,
-                 "; the node's user must be its owner: install -d -o %u %s; under systemd, also add "
+                 "; the node's user must be its owner: %s %u %s; under systemd, also add "
                  "ReadWritePaths=-%s with systemctl edit quorated, and restart",
-                 (unsigned)geteuid(), path, path);
+                 access(path, F_OK) == 0 ? "chown -R" : "install -d -o", (unsigned)geteuid(), path, path);
     } else if (denied) {
         snprintf(end, sizeof e->text - n, "; the node's user must be able to read it: chown -R %u %s",
                  (unsigned)geteuid(), path);
