@@ -45,6 +45,7 @@ kubectl() {
     'delete statefulset '*) for pod in quorate-*.pid; do [ ! -e "$pod" ] || { stop_pod "${pod%.pid}" && rm "$pod"; } || return; done ;;
     'rollout restart statefulset quorate') for pod in quorate-{2,1,0}; do stop_pod "$pod" && start_pod "$pod" && all_ready || return; done ;;
     'rollout status statefulset quorate') all_ready ;;
+    'exec -i '*) kubectl exec "${@:3}" ;;
     'exec '*) local words && pod_command "$2" "${@:4}" && "${words[@]}" ;;
     *) return 1 ;;
     esac
@@ -53,7 +54,7 @@ all_ready() { local pod && for pod in quorate-{0,1,2}; do eventually "probe $pod
 
 # pod_block TEXT: that block of the page, with the addresses of the pods. first_block [OPTION]: the one with quorate setup, which gets OPTION.
 pod_block() { block containers "$1" | sed -E "s/quorate-0.quorate.default.svc:/127.0.0.1:/"; }
-first_block() { block containers 'kubectl apply' | sed -E "1s/=quorate-([0-9])[^ ]*/=\$(address \1)/g; 1s/$/ --http-port $PORT --peer-port $((PORT + 1)) ${1:-}/"; }
+first_block() { block containers 'kubectl apply' | sed -E "s|//quorate-0[^:]*|//127.0.0.1|; 1s/=quorate-([0-9])[^ ]*/=\$(address \1)/g; 1s/$/ --http-port $PORT --peer-port $((PORT + 1)) ${1:-}/"; }
 
 # install_pods [OPTION]: all three run, with the row PLANTED_row in the table t.
 install_pods() {
