@@ -412,6 +412,10 @@ static void add_advice(FILE *from, struct error *e)
         error_append(e, "; %s", advice);
     } else if (has_text(from, "\n-- " SCRIPT_LONG_ROW_NOTE)) {
         error_append(e, "; " SCRIPT_LONG_ROW_NOTE);
+    } else if (e->reason == REASON_NO_SUCH_TABLE && has_text(from, "PRAGMA defer_foreign_keys")) {
+        error_append(e,
+                     "; if rows come before the table that they refer to, as in an export of D1, begin the "
+                     "file with PRAGMA foreign_keys = OFF;");
     } else if (has_text(from, "CREATE TABLE quorate_")) {
         error_append(e,
                      "; this SQL is of the file of a whole cluster: use quorate import FILE for its tables, "

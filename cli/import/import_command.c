@@ -386,20 +386,27 @@ static int import_load(struct import *im, const struct args *a, struct request *
     return rv;
 }
 
-/* Tells the user which views were left out, if all tables of the SQLite file PATH were imported. */
-static void note_views(const struct args *a, const char *path)
+/* Tells the user which views and settings were left out, if all tables of the SQLite file PATH were imported.
+ * The settings belong to the whole database, to which an import only adds. */
+static void note_left_out(const struct args *a, const char *path)
 {
-    struct buf names = {.max = SIZE_MAX};
+    struct buf views = {.max = SIZE_MAX}, settings = {.max = SIZE_MAX};
     struct error ignored; /* If the file cannot be read, the import reports that elsewhere. */
 
     if (FIRST_GIVEN(a, "table", "namespace") == NULL &&
-        sqlite_records_list_views(path, &names, &ignored) == 0) {
-        for (size_t at = 0; at < names.len; at += strlen((const char *)names.data + at) + 1) {
+        sqlite_records_list_views(path, &views, &ignored) == 0 &&
+        sqlite_records_list_settings(path, &settings, &ignored) == 0) {
+        for (size_t at = 0; at < views.len; at += strlen((const char *)views.data + at) + 1) {
             progress_note("the view %s is left out: create it with quorate sql",
-                          (const char *)names.data + at);
+                          (const char *)views.data + at);
+        }
+        for (size_t at = 0; at < settings.len; at += strlen((const char *)settings.data + at) + 1) {
+            progress_note("a setting of the file is left out: to take it, run quorate sql \"PRAGMA %s\"",
+                          (const char *)settings.data + at);
         }
     }
-    buf_close(&names);
+    buf_close(&views);
+    buf_close(&settings);
 }
 
 static void warn_of_stored_columns(const struct args *a, const char *path)
@@ -556,7 +563,7 @@ static int import_run(const struct args *a, struct error *e)
         rv = is_script(&r) ? run_script(a, &r, input.from, e) : run_source(a, &r, e);
     }
     if (rv == 0 && r.format == FORMAT_SQLITE) {
-        note_views(a, r.path);
+        note_left_out(a, r.path);
         warn_of_stored_columns(a, r.path);
     }
     text_input_close(&input);

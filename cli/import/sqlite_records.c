@@ -92,6 +92,15 @@ int sqlite_records_list_views(const char *path, struct buf *names, struct error 
                                names, e);
 }
 
+int sqlite_records_list_settings(const char *path, struct buf *settings, struct error *e)
+{
+    return sqlite_records_list(path,
+                               "SELECT 'application_id = ' || application_id FROM temp.pragma_application_id "
+                               "WHERE application_id <> 0 UNION ALL SELECT 'user_version = ' || user_version "
+                               "FROM temp.pragma_user_version WHERE user_version <> 0",
+                               NULL, settings, e);
+}
+
 /* ---- reading the SQLite file's rows as records to import ---- */
 
 static void rows_free(struct records *records)

@@ -9,6 +9,8 @@
  * omitted. Each table comes after the tables that its foreign keys refer to. */
 int sqlite_records_list_tables(const char *path, struct buf *names, struct error *e);
 int sqlite_records_list_views(const char *path, struct buf *names, struct error *e);
+/* The same for application_id and user_version, each as "NAME = VALUE", unless it is 0. */
+int sqlite_records_list_settings(const char *path, struct buf *settings, struct error *e);
 
 /* Opens a reader for the rows of TABLE, without generated columns. It leaves `text` in each struct record
  * unset. */
