@@ -207,11 +207,11 @@ static int find_place(struct files_draft *d, const char *path, struct error *e)
     if (snprintf(output.path, sizeof output.path, "%s", path) >= (int)sizeof output.path) {
         return error_errno(e, ENAMETOOLONG, "%.200s", path);
     }
-    if (d->place == FILES_NEW && lstat(path, &st) == 0) {
-        return refuse_existing(path, e);
-    }
     if (d->place != FILES_OWN) {
         TRY(output_path_find(path, &output, e));
+    }
+    if (d->place == FILES_NEW && lstat(path, &st) == 0) {
+        return refuse_existing(path, e);
     }
     memcpy(d->path, output.path, sizeof d->path);
     d->is_stream = output.is_stream;

@@ -18,7 +18,7 @@
 
 /* What happens if the path of a file to write exists. */
 enum files_place {
-    FILES_NEW, /* Q_CONFLICT, also for a link. Fails as output_path_find() in a place of a node */
+    FILES_NEW, /* Q_CONFLICT, also for a link. Fails as output_path_find(), too */
     FILES_OWN, /* the command has chosen the name: a file or a link is replaced */
     /* The user has chosen the name: a file, or the file that a link leads to, is replaced. A pipe or a device
      * gets the bytes at once. Fails as output_path_find(). */
