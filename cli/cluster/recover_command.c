@@ -11,6 +11,7 @@
 #include "cli/cluster/peer_probe.h"
 #include "cli/common/clock.h"
 #include "cli/common/command.h"
+#include "cli/common/files.h"
 #include "cli/common/memory.h"
 #include "cli/common/node_directory.h"
 #include "cli/common/progress.h"
@@ -384,8 +385,9 @@ static void print_next(const struct recovery *which)
         "%s holds a new cluster now. Start it with the options of before; its backups get a folder of their "
         "own:\n"
         "    quorated --dir %s ...\n"
-        "Add each other machine as a new one: stop its node, move its directory away, and run quorate setup "
-        "DIR --replace NAME, or start it with "
+        "Add each other machine as a new one: run quorate setup DIR --replace NAME, and the commands that it "
+        "prints. "
+        "Without quorate setup: on that machine, stop its node, move its directory away, and start it with "
         "--join "
         "%s in place of --id, --members and --replace, and with --advertise HOST:PORT, its own address, if "
         "--listen is 0.0.0.0. The old members are refused.\n",
@@ -418,7 +420,7 @@ static int recover(struct recover_run *r, struct recovery *which, struct error *
     }
     r->best = which;
     snprintf(done, sizeof done, "%s/" RECOVERY_DONE, which->dir);
-    rmdir(done); /* Ignore a failure of rmdir(): the recovery's folder is now empty and unused. */
+    files_delete_empty_folder(done);
     if (args_flag(r->args, "json")) {
         print_json(r, true);
     } else {

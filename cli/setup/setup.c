@@ -7,16 +7,14 @@
 
 #include "base/object.h"
 #include "cli/common/input.h"
+#include "cli/setup/setup_accounts.h"
 #include "cluster/disk/space.h"
 #include "cluster/transport/node_identity.h"
 #include "env/address.h"
 #include "env/crypt/master_key.h"
 #include "env/ini.h"
 
-enum {
-    JOIN_MAX = 16, /* the maximum number of addresses in a node's option `join` */
-    SECRET_BYTES = 32,
-};
+enum { SECRET_BYTES = 32 };
 
 static bool is_named(const struct setup *s)
 {
@@ -153,6 +151,7 @@ static int replace_node(struct setup *s, struct setup_node *old, struct setup_no
                          old->http_port, old->peer_port);
     }
     node.replaces = old->id;
+    setup_mark(s, old, node.replaced_mark);
     node.replaces_joiner = old->joins;
     node.renewed = true;
     take_out(s, old);
@@ -258,7 +257,7 @@ static void put_join(const struct setup *s, const struct setup_node *node, struc
     const char *between = "";
 
     buf_put_text(text, "join = ");
-    for (const struct setup_node *other = s->node; other < end && other < s->node + JOIN_MAX; other++) {
+    for (const struct setup_node *other = s->node; other < end && other < s->node + SETUP_JOIN_MAX; other++) {
         if (other != node) {
             buf_printf(text, "%s%s:%u", between, other->host, other->peer_port);
             between = ", ";
@@ -408,7 +407,7 @@ static int put_new(const struct setup *s, const struct setup_node *node, struct 
     }
     put_common_option(model, OPTION_peer_security, "tls", "", text);
     if (s->certified) {
-        buf_printf(text, "node-cert = %s/http.pem\nnode-key = %s/http.key\nnode-ca-cert = %s/ca.pem\n", etc,
+        buf_printf(text, "node-cert = %s/node.pem\nnode-key = %s/node.key\nnode-ca-cert = %s/ca.pem\n", etc,
                    etc, etc);
     }
     buf_printf(text, "\nhttp = %s:%u\nhttp-cert = %s/http.pem\nhttp-key = %s/http.key\n", any,
@@ -433,6 +432,21 @@ int setup_options(const struct setup *s, const struct setup_node *node, struct o
     snprintf(path, sizeof path, "%s/%s/quorated.ini", s->files.dir, node->name);
     options_init(ret_options);
     return options_file(ret_options, path, e);
+}
+
+void setup_mark(const struct setup *s, const struct setup_node *node, char ret_line[SETUP_MARK_BYTES])
+{
+    struct options o;
+    const char *address = setup_options(s, node, &o, NULL) == 0 ? options_text(&o, OPTION_advertise) : "";
+
+    if (node->replaces != 0) {
+        memcpy(ret_line, node->replaced_mark, SETUP_MARK_BYTES);
+    } else if (address[0] != '\0') {
+        snprintf(ret_line, SETUP_MARK_BYTES, "advertise=%s", address);
+    } else {
+        snprintf(ret_line, SETUP_MARK_BYTES, "id=%u", node->id);
+    }
+    options_close(&o);
 }
 
 const char *setup_backup_dir(const struct setup *s, const struct setup_node *node, char dir[PATH_MAX])
@@ -641,12 +655,13 @@ static int put_configuration(struct setup *s, const struct setup_node *node, con
     return rv;
 }
 
-/* Writes NODE's certificate. Its alternative names are NODE's name, its host and the loopback addresses,
- * which clients check, and a URI with the cluster's name and NODE's id, which other nodes check. The
- * signature alone does not identify the cluster, because one CA signs for all databases. */
-static int put_node_certificate(struct setup *s, const struct setup_node *node, const char *name,
-                                const char *key_name, struct error *e)
+/* Writes NODE's certificate STEM.pem, and STEM.key. Its alternative names are NODE's name, its host and the
+ * loopback addresses, which clients check, and a URI with the cluster's name and NODE's id, which other nodes
+ * check. The signature alone does not identify the cluster, because one CA signs for all databases. */
+static int put_node_certificate(struct setup *s, const struct setup_node *node, const char *stem,
+                                struct error *e)
 {
+    char name[SETUP_NAME_BYTES + 32], key_name[SETUP_NAME_BYTES + 32];
     char by_name[SETUP_NAME_BYTES + 8], by_host[SETUP_HOST_BYTES + 8], with_port[SETUP_HOST_BYTES + 8];
     char identity[SETUP_PLACE_BYTES + 32];
     const char *names[] = {by_name, by_host, "DNS:localhost", "IP:127.0.0.1", "IP:::1", identity};
@@ -655,6 +670,8 @@ static int put_node_certificate(struct setup *s, const struct setup_node *node, 
     struct sockaddr_storage ignored;
     struct address address;
 
+    snprintf(name, sizeof name, "%s/%s.pem", node->name, stem);
+    snprintf(key_name, sizeof key_name, "%s/%s.key", node->name, stem);
     snprintf(with_port, sizeof with_port, "%s:1", node->host);
     TRY(address_parse(with_port, &address, e));
     snprintf(identity, sizeof identity, "URI:" NODE_IDENTITY_PREFIX "%s/%u", s->cluster, node->id);
@@ -891,16 +908,24 @@ static int put_node(struct setup *s, struct setup_node *node, struct error *e)
 {
     static const char *const shared[] = {"secret", "accounts.json", "ca.pem"};
     size_t count = sizeof shared / sizeof shared[0] - (s->certified ? 0 : 1);
-    char name[SETUP_NAME_BYTES + 32], key_name[SETUP_NAME_BYTES + 32];
+    char name[SETUP_NAME_BYTES + 32];
 
     for (size_t i = 0; i < count; i++) {
         snprintf(name, sizeof name, "%s/%s", node->name, shared[i]);
         TRY(setup_copy(s, shared[i], name, SETUP_GROUP, e));
     }
-    snprintf(name, sizeof name, "%s/http.pem", node->name);
-    snprintf(key_name, sizeof key_name, "%s/http.key", node->name);
-    if (node->renewed || !setup_files_has(&s->files, name)) {
-        TRY(put_node_certificate(s, node, name, key_name, e));
+    if (setup_files_has(&s->files, "backup-credentials")) {
+        snprintf(name, sizeof name, "%s/backup-credentials", node->name);
+        TRY(setup_copy(s, "backup-credentials", name, SETUP_GROUP, e));
+    }
+    /* The other nodes get a certificate of their own, so that the one for HTTPS can be replaced by that of a
+     * public CA. Configurations of 0.4.0 and earlier use http.pem for both. */
+    bool has_configuration = setup_node_has(s, node, "quorated.ini");
+    if (s->certified && (node->renewed || (!has_configuration && !setup_node_has(s, node, "node.pem")))) {
+        TRY(put_node_certificate(s, node, "node", e));
+    }
+    if (node->renewed || !setup_node_has(s, node, "http.pem")) {
+        TRY(put_node_certificate(s, node, "http", e));
     }
     snprintf(name, sizeof name, "%s/quorated.ini", node->name);
     TRY(put_configuration(s, node, name, e));
@@ -909,8 +934,9 @@ static int put_node(struct setup *s, struct setup_node *node, struct error *e)
 
 static int delete_node(struct setup *s, const struct setup_node *node, struct error *e)
 {
-    static const char *const names[] = {"/quorated.ini",  "/http.pem", "/http.key",   "/ca.pem", "/secret",
-                                        "/accounts.json", "/key",      "/backup.key", ""};
+    static const char *const names[] = {
+        "/quorated.ini", "/http.pem",      "/http.key", "/node.pem",   "/node.key",           "/ca.pem",
+        "/secret",       "/accounts.json", "/key",      "/backup.key", "/backup-credentials", ""};
     char name[SETUP_NAME_BYTES + 32];
     int rv = 0;
 
@@ -1013,18 +1039,31 @@ int setup_read(struct setup *s, const struct args *a, const char *folder, struct
     return 0;
 }
 
+static int change_account(struct setup *s, const char *name, struct error *e)
+{
+    const struct args *a = s->args;
+
+    if (args_flag(a, "renew")) {
+        return setup_accounts_renew(&s->files, name, e);
+    }
+    if (args_flag(a, "revoke")) {
+        return setup_accounts_revoke(&s->files, name, e);
+    }
+    if (args_flag(a, "remove")) {
+        return setup_accounts_remove(&s->files, name, e);
+    }
+    return setup_add_account(&s->files, name, args_text(a, "perms"), args_flag(a, "token"), e);
+}
+
 /* Writes the files that all nodes share, such as the secret and the CA. They must exist before each machine's
  * own files are written. */
 static int put_common(struct setup *s, struct error *e)
 {
-    const struct args *a = s->args;
-
     TRY(setup_put_random(&s->files, "secret", SECRET_BYTES, e));
     TRY(setup_put_ca(&s->files, e));
     TRY(setup_put_accounts(&s->files, e));
-    if (args_given(a, "account")) {
-        return setup_add_account(&s->files, args_text(a, "account"), args_text(a, "perms"),
-                                 args_flag(a, "token"), e);
+    if (args_given(s->args, "account")) {
+        return change_account(s, args_text(s->args, "account"), e);
     }
     setup_warn_of_accounts(&s->files);
     return 0;
