@@ -28,6 +28,7 @@ enum frame_type {
     FRAME_BACKUPS = 16,
     FRAME_RESTORE_RESULT = 17,
     FRAME_LONG_WRITES = 18,
+    FRAME_LIVING = 19,
 };
 
 struct context {

@@ -8,6 +8,7 @@
 #include "cluster/replica/replica_impl.h"
 #include "cluster/transport/inbound.h"
 #include "cluster/transport/peer.h"
+#include "cluster/transport/rivals.h"
 #include "raft_glue/member/consensus_contact.h"
 
 enum {
@@ -312,6 +313,20 @@ static void save_peer_state(struct replica *r)
     consensus_save_peer_state(r->context.consensus);
 }
 
+static void report_living(struct replica *r)
+{
+    const struct context *c = &r->context;
+
+    for (unsigned i = 0; c->peers != NULL && !c->dead && i < members_count(c->members); i++) {
+        uint64_t id = members_at(c->members, i)->id;
+
+        if (command_version_has_announced(c->versions, id) &&
+            !command_version_lacks(c, id, ABILITY_LIVING_REPORTS)) {
+            rivals_report(c->peers, id, FRAME_LIVING);
+        }
+    }
+}
+
 /* Gives a frame to the module or part that handles its type. The switch names all types, so that two with the
  * same number do not compile. */
 static int dispatch_frame(struct replica *r, uint64_t from, uint8_t type, const uint8_t *body, size_t n,
@@ -328,6 +343,7 @@ static int dispatch_frame(struct replica *r, uint64_t from, uint8_t type, const 
     case FRAME_FITNESS: return fitness_received(&r->fitness, from, body, n, e);
     case FRAME_CLOCK: return clocks_received(&r->clocks, from, body, n, e);
     case FRAME_LONG_WRITES: return long_writes_received(&r->long_writes, from, body, n, e);
+    case FRAME_LIVING: return rivals_received(r->context.peers, from, body, n, e);
     case FRAME_SNAPSHOT_QUESTION: return snapshot_sender_received(r->snapshot_sender, from, body, n, e);
     case FRAME_SNAPSHOT_ANSWER: return snapshot_receiver_received(r->installer.receiver, from, body, n, e);
     case FRAME_COMMAND_VERSION:
@@ -421,6 +437,7 @@ static void on_peer_down(void *ctx, uint64_t id)
     struct replica *r = replica_of(ctx);
     replica_log(r, "peer_down id=%" PRIu64, id);
     save_peer_state(r); /* the member may come back with another disk */
+    report_living(r);
     sqlite_versions_down(&r->sqlite_versions, id);
     replica_update_writes(r);
     rpc_down(r->context.rpc, id);
@@ -747,6 +764,7 @@ void replica_on_tick(void *owner)
     divergence_tick(&r->divergence);
     confirmations_tick(&r->confirmations);
     save_peer_state_if_due(r);
+    report_living(r);
     fence_tick(&r->fence);
     content_check_tick(&r->check);
     installer_tick(&r->installer);

@@ -7,6 +7,7 @@
 
 #include "cluster/context/api_address.h"
 #include "cluster/replica/replica_impl.h"
+#include "cluster/transport/rivals.h"
 
 static void member_status(struct replica *r, const struct member *member, struct replica_member *to)
 {
@@ -165,6 +166,7 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
         snprintf(s->waits, sizeof s->waits, "%s", r->context.snapshots->blocked);
     }
     snprintf(s->reconciler, sizeof s->reconciler, "%s", r->membership.reconciler.waits);
+    rivals_describe(r->context.peers, s->second_process);
     s->installs = r->installer.count;
     s->taking = snapshots_taking(r->context.snapshots);
     if (s->taking) {

@@ -105,6 +105,9 @@ static void make_hello(struct handshake *h, uint64_t wanted)
         memcpy(hello.cluster_id, self->cluster_id, sizeof hello.cluster_id);
         self->describe(self->ctx, wanted, &hello.life, &hello.seen);
         hello.life.incarnation = self->incarnation;
+        if (h->role == HANDSHAKE_ACCEPTOR && self->is_copy != NULL && self->is_copy(self->peers, &h->other)) {
+            hello.seen.boots = META_SECOND_PROCESS;
+        }
         snprintf(hello.api_address, sizeof hello.api_address, "%s", self->api_address);
         snprintf(hello.address, sizeof hello.address, "%s", self->address);
     }
@@ -349,8 +352,15 @@ static bool has_named_another_incarnation(const struct handshake *h)
            sent.seen.incarnation != 0 && sent.seen.incarnation != h->other.life.incarnation;
 }
 
-/* The other side has proved the secret. Checks that it is a member with the known incarnation, and that this
- * node's disk is not an old copy. */
+static int refuse_rival(const struct handshake *h, struct error *e)
+{
+    const struct peers_self *self = h->self;
+
+    return !h->guest && self->refuse_rival != NULL ? self->refuse_rival(self->peers, &h->other, e) : 0;
+}
+
+/* The other side has proved the secret. Checks that it is a member with the known incarnation, that no other
+ * process of that member lives, and that this node's disk is not an old copy. */
 static int admit(struct handshake *h, struct buf *out, struct error *e)
 {
     const struct peers_self *self = h->self;
@@ -382,8 +392,11 @@ static int admit(struct handshake *h, struct buf *out, struct error *e)
         return error_wrap(e, "node %" PRIu64 " does not admit node %" PRIu64 " of incarnation %" PRIu64,
                           self->id, h->other.id, h->other.life.incarnation);
     }
-    return self->closing ? error_set(e, Q_CLOSED, "the node is stopping")
-                         : self->check(self->ctx, h->other.id, &h->other.seen, e);
+    if (self->closing) {
+        return error_set(e, Q_CLOSED, "the node is stopping");
+    }
+    TRY(refuse_rival(h, e));
+    return self->check(self->ctx, h->other.id, &h->other.seen, e);
 }
 
 /* The name of one side in error messages. A guest has no id yet. */
@@ -476,6 +489,10 @@ static int authenticate(struct handshake *h, enum handshake_role role, const uin
         return error_set(e, Q_MISMATCH,
                          "the connection is not encrypted though both nodes know TLS: it was disturbed, or "
                          "something between them prevents TLS");
+    }
+    if (h->probes) {
+        h->is_probed = true;
+        return error_set(e, Q_CLOSED, "node %" PRIu64 HANDSHAKE_ONLY_PROBES, h->self->id);
     }
     return h->guest ? 0 : admit(h, out, e);
 }
@@ -612,6 +629,9 @@ static int take_message(struct handshake *h, const struct frame *f, struct buf *
     case HANDSHAKE_WELCOME:
         if (f->len != 0) {
             return refuse_malformed(h, HANDSHAKE_WELCOME, e);
+        }
+        if (refuse_rival(h, e) != 0) { /* another process was admitted since the ANSWER */
+            return refuse_silently(h, (int)e->code);
         }
         handshake_finish(h);
         return 0;

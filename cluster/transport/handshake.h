@@ -29,7 +29,7 @@
  *
  * If the other side remembers this node in a later state, this node's disk is an old copy, and it stops at
  * once (check). The other side records this node's state only after the handshake (met), so an old copy
- * cannot overwrite that memory.
+ * cannot overwrite that memory. A second process of a living member is refused before both steps (rivals.h).
  *
  * If another node answers at the address, the dialler refuses it, but only after that node has proved the
  * secret. So the dialler learns about members that are missing in its list. A node that was away for long may
@@ -116,6 +116,8 @@ enum handshake_state {
 
 /* Part of the error text with which a dialler refuses a node other than the wanted one. */
 #define HANDSHAKE_MEETS_ANOTHER " there, but meets node "
+/* Part of the error text with which a probe ends. */
+#define HANDSHAKE_ONLY_PROBES " only checks which process answers"
 /* Part of the error text with which a node of any release refuses another cluster id. */
 #define HANDSHAKE_OTHER_CLUSTER " belongs to cluster "
 
@@ -134,7 +136,9 @@ struct handshake {
     uint64_t certified;               /* node id in the other side's certificate; 0: not accepted */
     bool mutual;                      /* true if both accept the other's certificate: no secret is needed */
     bool guest;                       /* true if either side is a guest */
-    unsigned secret;                  /* index of the secret that is proved */
+    bool probes;     /* set by the owner of a dialler: true if it only asks which process answers */
+    bool is_probed;  /* with PROBES: true if OTHER is authenticated */
+    unsigned secret; /* index of the secret that is proved */
     /* The other side's hello; id 0: none yet, or a guest's. It is authenticated only in HANDSHAKE_DONE. */
     struct hello other;
 };

@@ -10,6 +10,8 @@
  *   32 bytes nonce, {u32 length, bytes} URL of the sender's HTTP port,
  *   {u32 length, bytes} address at which the sender's peers reach it
  *
+ * The receiver's boots are META_SECOND_PROCESS if it is a copy that runs beside its original (rivals.h).
+ *
  * In a guest's hello, and in the answer to it, all fields except magic, version and nonce are zero or empty.
  *
  * Magic and version keep their place in all versions; a node that finds another version reads no further.

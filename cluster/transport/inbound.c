@@ -131,6 +131,7 @@ static void on_ready(void *owner)
         return;
     }
     close_connections_of(i->member, i);
+    i->member->report.len = 0;
     i->pong_ms = env_now_ms(peers->env);
     bool has_moved = peer_record_handshake(i->member, &i->session.handshake);
     transport_count(peers, TRANSPORT_UP_ACCEPTED, 1);
@@ -250,14 +251,15 @@ void inbounds_watch(struct peers *peers, void (*arriving)(void *ctx, uint64_t fr
     peers->arriving = arriving;
 }
 
-bool inbounds_have(const struct peer *m)
+struct session *inbounds_session(const struct peer *m)
 {
     LIST_EACH (&m->peers->inbounds, item) {
-        if (CONTAINER_OF(item, struct inbound, link)->member == m) {
-            return true;
+        struct inbound *i = CONTAINER_OF(item, struct inbound, link);
+        if (i->member == m) {
+            return &i->session;
         }
     }
-    return false;
+    return NULL;
 }
 
 void inbounds_leave(const struct peer *m)

@@ -3,7 +3,7 @@
  *
  * At most INBOUND_HALF_OPEN_MAX connections may be unauthenticated; one more drops the oldest. A handshake
  * takes one round trip, so a member gets through a flood unless that many connections arrive in this time. A
- * newly authenticated connection replaces the member's older one.
+ * newly authenticated connection replaces the member's older one; rivals.h decides which process may connect.
  *
  * Guests, nodes that proved the secret and want to join, ask one question and get one answer
  * (join_message.h); any other frame closes the connection. At most INBOUND_GUESTS_MAX are connected at once,
@@ -25,9 +25,9 @@ enum {
 void inbounds_accept(struct peers *peers, struct env_conn *conn);
 /* Calls ARRIVING, like a callback of the config, whenever the bytes from a member end inside a frame. */
 void inbounds_watch(struct peers *peers, void (*arriving)(void *ctx, uint64_t from));
-/* True if M has dialled this node, and that connection is open. */
-bool inbounds_have(const struct peer *m);
-/* Closes the connections of M, which is no longer a member. */
+/* The connection that M has dialled, or NULL. */
+struct session *inbounds_session(const struct peer *m);
+/* Closes the connections that M has dialled. */
 void inbounds_leave(const struct peer *m);
 /* Closes the connections whose secret was removed: see session_keeps_secret(). */
 void inbounds_keep_secrets(struct peers *peers, const unsigned now[PEERS_SECRETS_MAX]);

@@ -114,6 +114,7 @@ static void on_ready(void *owner)
     struct peer *p = CAST(struct peer, owner, PEER_MAGIC);
 
     p->delay_ms = PEER_DELAY_MIN_MS;
+    p->told.len = 0;
     peer_record_handshake(p, &p->session.handshake); /* connected, so a new address needs no redial */
     transport_count(p->peers, TRANSPORT_UP_DIALLED, 1);
     count_connected(p, 1);

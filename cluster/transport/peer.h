@@ -30,6 +30,22 @@ enum peer_place {
     PEER_ELSEWHERE    /* PEER_ELSEWHERE + i is peers_config.elsewhere[i] */
 };
 
+enum { PEER_REPORT_ITEM_BYTES = 8 + 4 };
+
+/* The processes that live at a node, in the format of rivals.h. */
+struct peer_report {
+    size_t len;
+    uint8_t bytes[PEERS_MAX * PEER_REPORT_ITEM_BYTES];
+};
+
+/* The second process of a member that was refused last; see rivals.h. */
+struct peer_rival {
+    bool exists;
+    bool is_copy; /* true if a probe has proved that */
+    uint32_t mark;
+    uint64_t first_ms, last_ms; /* of its refusals */
+};
+
 /* Another member, or a former member whose last connection has not ended yet. */
 struct peer {
     OBJECT_MAGIC;
@@ -43,6 +59,8 @@ struct peer {
     uint64_t last_received_ms;
     uint64_t foreign_until_ms; /* see peer_is_foreign() */
     struct transport_reports reports;
+    struct peer_report report, told; /* the last that came from the member, and that went to it */
+    struct peer_rival rival;
     bool gone;
     struct session session;  /* the outgoing connection */
     struct env_timer *timer; /* WAITING: dial; up: ping */

@@ -10,6 +10,7 @@
 #include "base/crc32c.h"
 #include "cluster/transport/inbound.h"
 #include "cluster/transport/peer.h"
+#include "cluster/transport/rivals.h"
 #include "cluster/transport/transport.h"
 
 enum { PEERS_MAGIC = 0x9ee95000 };
@@ -140,6 +141,8 @@ static int configure(struct peers *p, const struct peers_config *c, struct error
     p->self.api_address = p->api_address;
     p->self.address = p->address;
     p->self.member = is_member;
+    p->self.refuse_rival = rivals_refuse;
+    p->self.is_copy = rivals_is_copy;
     p->self.peers = p;
     take_secrets(p, c->self.secrets);
     return 0;
@@ -159,6 +162,7 @@ void peers_free(struct peers *p)
     if (p != NULL) {
         env_listener_close(p->env, p->listener);
         inbounds_free(p);
+        rivals_free(p);
         free_all(&p->members);
         free_all(&p->gone);
         env_timer_free(p->env, p->end);
@@ -242,6 +246,7 @@ void peers_close(struct peers *p, void (*closed)(void *ctx))
         peer_close(CONTAINER_OF(item, struct peer, link));
     }
     inbounds_close(p);
+    rivals_close(p);
     end_if_idle(p);
 }
 
@@ -444,7 +449,7 @@ bool peers_connected(const struct peers *p, uint64_t id)
 bool peers_can_hear(const struct peers *p, uint64_t id)
 {
     const struct peer *peer = peer_of(p, id);
-    return peer != NULL && inbounds_have(peer);
+    return peer != NULL && inbounds_session(peer) != NULL;
 }
 
 struct peers_protection peers_protection(const struct peers *p, uint64_t id)

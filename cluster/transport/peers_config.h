@@ -4,6 +4,7 @@
 
 #include "raft_glue/log/meta.h"
 
+struct hello;
 struct join_ask;
 struct join_answer;
 
@@ -76,6 +77,10 @@ struct peers_self {
     uint8_t *next_secret;
     bool closing; /* true after peers_close(), which a callback may call; only CLOSED follows */
     bool (*member)(const void *peers, uint64_t id); /* true if ID is another member */
+    /* Both may be NULL. The first returns Q_BUSY if the authenticated sender of OTHER is a second process of
+     * a living member. The second is true if that process is proved to be a copy. See rivals.h. */
+    int (*refuse_rival)(const void *peers, const struct hello *other, struct error *e);
+    bool (*is_copy)(const void *peers, const struct hello *other);
     const void *peers;
 };
 

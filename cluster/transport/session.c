@@ -41,6 +41,9 @@ static void session_report(struct session *s, enum transport_metric by, const st
     if ((s->searches || role == HANDSHAKE_ACCEPTOR) && strstr(why->text, HANDSHAKE_MEETS_ANOTHER) != NULL) {
         return;
     }
+    if (role == HANDSHAKE_ACCEPTOR && strstr(why->text, HANDSHAKE_ONLY_PROBES) != NULL) {
+        return;
+    }
     if (s->callbacks->refused != NULL) {
         s->callbacks->refused(s->owner, why);
     } else {

@@ -73,6 +73,7 @@ struct peers {
     struct list members;  /* struct peer */
     struct list gone;     /* struct peer: former members whose last connection has not ended yet */
     struct list inbounds; /* struct inbound */
+    struct probe *probe;  /* see rivals.h; NULL: none runs */
     uint64_t last_guest;  /* number of the latest guest */
     struct transport_reports stranger_reports;
     struct peers_config config; /* only its callbacks and ELSEWHERE stay valid */

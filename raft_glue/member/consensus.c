@@ -41,6 +41,7 @@ struct consensus {
     struct consensus_config config;
     char dir[CONSENSUS_DIR_MAX];
     struct member_files files;
+    struct peer_memory memory;
     struct compaction compaction;
     struct log_recovery recovery;
     struct snapshot_install install;
@@ -1330,14 +1331,17 @@ int consensus_check_own_disk(struct consensus *c, uint64_t from, const struct me
 {
     const struct meta_state *state = meta_state(c->files.meta);
 
-    if (seen->incarnation == 0) {
-        return 0;
+    if (has_failed(c)) {
+        return error_copy(e, &c->cause);
+    }
+    if (seen->incarnation == 0) { /* an empty record passes */
+        return peer_memory_check(&c->memory, &c->files, consensus_term(c), from, &(struct meta_peer){0}, e);
     }
     if (seen->incarnation != state->incarnation) {
         if (c->bootstrap.waits) {
             bootstrap_superseded(&c->bootstrap, from);
             save_superseded(c, true);
-        } else if (!has_failed(c) && was_always_alone(c)) {
+        } else if (was_always_alone(c)) {
             consensus_seed_refuse_superseded(c->config.id, e);
             error_wrap(e, "told by node %" PRIu64, from);
             retire(c, true, e);
@@ -1348,17 +1352,25 @@ int consensus_check_own_disk(struct consensus *c, uint64_t from, const struct me
                          ", and this directory is %016" PRIx64 ". " META_KEEP_BOTH,
                          c->config.id, from, seen->incarnation, state->incarnation);
     }
-    if (peer_memory_check(&c->files, consensus_term(c), from, seen, e) == 0) {
+    /* Two copies can meet, and each then takes the other's original for the second process. */
+    if (seen->boots == META_SECOND_PROCESS && consensus_leader(c) != 0) {
+        return error_set(e, Q_CONFLICT, "node %" PRIu64 " is connected to another process of node %" PRIu64,
+                         from, c->config.id);
+    }
+    int rv = peer_memory_check(&c->memory, &c->files, consensus_term(c), from, seen, e);
+    if (rv == 0) {
         if (c->phase == PHASE_STARTING && c->disk_check_until_ms > 0) {
             c->disk_check_until_ms = 0;
             settle_soon(c);
         }
         return 0;
     }
-    if (!has_failed(c)) {
+    if (rv == Q_CONFLICT) {
         retire(c, false, e);
+    } else {
+        die(c, e);
     }
-    return Q_CONFLICT;
+    return rv;
 }
 
 void consensus_set_foreign_founder(struct consensus *c, uint64_t id)

@@ -241,7 +241,8 @@ void consensus_describe(struct consensus *c, uint64_t id, struct meta_peer *ret_
                         struct meta_peer *ret_seen);
 /* Checks this disk against SEEN, member FROM's record of this node. Q_CONFLICT: the disk is behind that
  * record, or has diverged from it, so it is an old copy. That is then saved (the directory is never opened
- * again), and FATAL has been called. */
+ * again), and FATAL has been called. The same holds for META_SECOND_PROCESS, but a node that knows a leader
+ * only refuses FROM. */
 int consensus_check_own_disk(struct consensus *c, uint64_t from, const struct meta_peer *seen,
                              struct error *e);
 /* Records LIFE, the state that member LIFE->id reports of itself. That member must have been admitted, and

@@ -41,15 +41,15 @@ struct meta_peer peer_memory_describe(const struct member_files *f, uint64_t ter
     };
 }
 
-static bool matches_record(const struct member_files *f, uint64_t term, const struct meta_peer *seen)
+static bool has_boot(const struct meta_state *own, const struct meta_peer *seen)
 {
-    const struct meta_state *own = meta_state(f->meta);
+    return seen->boots <= own->boots && (seen->boots == 0 || own->boots - seen->boots >= META_MARKS ||
+                                         own->marks[seen->boots % META_MARKS] == seen->mark);
+}
 
-    if (seen->boots > own->boots || seen->term > term) {
-        return false;
-    }
-    if (seen->boots > 0 && own->boots - seen->boots < META_MARKS &&
-        own->marks[seen->boots % META_MARKS] != seen->mark) {
+static bool has_term_and_entry(const struct member_files *f, uint64_t term, const struct meta_peer *seen)
+{
+    if (seen->term > term) {
         return false;
     }
     if (log_damaged(f->log)) {
@@ -60,13 +60,49 @@ static bool matches_record(const struct member_files *f, uint64_t term, const st
            (entry_term == 0 || entry_term == seen->durable_term);
 }
 
-int peer_memory_check(const struct member_files *f, uint64_t term, uint64_t from,
+static bool has_passed(const struct peer_memory *m, uint64_t id)
+{
+    for (unsigned i = 0; i < m->count; i++) {
+        if (m->passed[i] == id) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* This process keeps its mark, by which the members know it. */
+static int outlive_copy(struct member_files *f, const struct meta_peer *copy, struct error *e)
+{
+    struct meta_state state = *meta_state(f->meta);
+    uint32_t mark = state.marks[state.boots % META_MARKS];
+
+    state.marks[copy->boots % META_MARKS] = copy->mark;
+    state.boots = copy->boots + 1;
+    state.marks[state.boots % META_MARKS] = mark;
+    return meta_save(f->meta, &state, e);
+}
+
+int peer_memory_check(struct peer_memory *m, struct member_files *f, uint64_t term, uint64_t from,
                       const struct meta_peer *seen, struct error *e)
 {
     const struct meta_state *own = meta_state(f->meta);
+    bool has_promises = has_term_and_entry(f, term, seen);
 
-    if (matches_record(f, term, seen)) {
+    if (seen->boots == META_SECOND_PROCESS) {
+        return error_set(e, Q_CONFLICT,
+                         "node %" PRIu64 " already runs elsewhere, as node %" PRIu64
+                         " has checked: this directory is a copy, and does not start again. Leave the other "
+                         "one alone. To move a node, stop it before you copy its directory",
+                         own->node_id, from);
+    }
+    if (has_promises && has_boot(own, seen)) {
+        if (!has_passed(m, from) && m->count < META_PEERS_MAX) {
+            m->passed[m->count++] = from;
+        }
         return 0;
+    }
+    if (has_promises && seen->boots > own->boots && has_passed(m, from)) {
+        return outlive_copy(f, seen, e);
     }
     return error_set(e, Q_CONFLICT,
                      "the disk of node %" PRIu64 " is an old copy: " META_OLD_COPY " (node %" PRIu64

@@ -7,7 +7,11 @@
  *   3. When two members connect, each sends its record of the other. A disk that is behind that record, or
  *      has another mark for that start, is an old copy.
  *
- * This module saves nothing: meta_save_observed() does. Threads: loop only. */
+ * A member whose record has passed once in this process may later report a higher start. That start was of a
+ * copy, beside this process. Unless the copy has also reached a later term or entry, this node takes the
+ * start into its own history, and goes on with the next number.
+ *
+ * meta_save_observed() saves the records. Threads: loop only. */
 #ifndef QUORATE_RAFT_GLUE_MEMBER_PEER_MEMORY_H
 #define QUORATE_RAFT_GLUE_MEMBER_PEER_MEMORY_H
 
@@ -15,15 +19,21 @@
 
 #include "raft_glue/member/member_files.h"
 
+/* The members whose record of this node has passed since its start. Memory of the caller; zeros at first. */
+struct peer_memory {
+    unsigned count;
+    uint64_t passed[META_PEERS_MAX];
+};
+
 /* Records the term of MESSAGE, if that term is durable on its sender. */
 void peer_memory_note_message(struct member_files *f, const struct raft_message *message);
 /* Records that the committed entry INDEX is durable on member ID. */
 void peer_memory_note_index(struct member_files *f, uint64_t id, uint64_t index);
 /* Returns the state that other members should record for this node, which is in TERM and may apply INDEX. */
 struct meta_peer peer_memory_describe(const struct member_files *f, uint64_t term, uint64_t index);
-/* Checks this directory, which is in TERM, against SEEN, member FROM's record of it. Q_CONFLICT: the disk is
- * an old copy. */
-int peer_memory_check(const struct member_files *f, uint64_t term, uint64_t from,
+/* Checks this directory, which is in TERM, against SEEN, member FROM's record of it. Errors: Q_CONFLICT the
+ * disk is a copy; those of meta_save(). */
+int peer_memory_check(struct peer_memory *m, struct member_files *f, uint64_t term, uint64_t from,
                       const struct meta_peer *seen, struct error *e);
 
 #endif

@@ -104,6 +104,7 @@ enum ability {
     ABILITY_ROW_WEIGHTS = COMMAND_VERSION_4,        /* large rows count against an estimate (budget.h) */
 
     ABILITY_EXTENSION_ADVICE = COMMAND_VERSION_5, /* the refusal of an extension names quorate run */
+    ABILITY_LIVING_REPORTS = COMMAND_VERSION_5,   /* members report which processes live (rivals.h) */
     ABILITY_TABLE_REBUILDS = COMMAND_VERSION_5,   /* table_rebuilds.h; STREAM_FOREIGN_KEYS_UNASKED */
 };
 
