@@ -14,6 +14,7 @@
 
 #include "storage/sqlite/database_file.h"
 #include "storage/sqlite/vfs_layer.h"
+#include "storage/sqlite/wal_locks.h"
 
 enum { FILE_MAGIC = 0xf11e0001 };
 enum { FILE_MODE = 0600, DIR_MODE = 0700 };
@@ -540,6 +541,7 @@ struct disk_vfs_file {
     struct vfs_layer_file layer;
     struct disk_call call;
     struct held_file *held; /* detects a replaced database or WAL file; NULL for other files */
+    struct wal_locks_user user;
 };
 
 static struct disk_call *call_of(sqlite3_file *f)
@@ -566,6 +568,7 @@ static bool file_is_cut(sqlite3_file *f)
 static int file_close(sqlite3_file *f)
 {
     disk_call_remove(call_of(f));
+    wal_locks_leave(&((struct disk_vfs_file *)(void *)f)->user);
     held_file_release(((struct disk_vfs_file *)(void *)f)->held);
     return below(f)->pMethods->xClose(below(f));
 }
@@ -629,14 +632,26 @@ static int file_control(sqlite3_file *f, int op, void *p)
 
 static int file_shm_map(sqlite3_file *f, int page, int page_bytes, int extend, void volatile **ret_p)
 {
+    struct disk_vfs_file *file = (struct disk_vfs_file *)(void *)f;
     sqlite3_file *b = below(f);
-    return extend && file_is_cut(f) ? SQLITE_IOERR_SHMSIZE
-                                    : b->pMethods->xShmMap(b, page, page_bytes, extend, ret_p);
+    int rc = extend && file_is_cut(f) ? SQLITE_IOERR_SHMSIZE : SQLITE_OK;
+
+    if (rc == SQLITE_OK && file->held != NULL) {
+        rc = wal_locks_join(database_file_locks(held_file_database(file->held)), &file->user);
+    }
+    return rc == SQLITE_OK ? b->pMethods->xShmMap(b, page, page_bytes, extend, ret_p) : rc;
+}
+
+static int file_shm_lock(sqlite3_file *f, int first, int n, int flags)
+{
+    return wal_locks_change(&((struct disk_vfs_file *)(void *)f)->user, below(f), first, n, flags);
 }
 
 static int file_shm_unmap(sqlite3_file *f, int delete_flag)
 {
     sqlite3_file *b = below(f);
+
+    wal_locks_leave(&((struct disk_vfs_file *)(void *)f)->user);
     return b->pMethods->xShmUnmap(b, file_is_cut(f) ? 0 : delete_flag);
 }
 
@@ -648,12 +663,14 @@ static const sqlite3_io_methods methods = {
     .xSync = file_sync,
     .xFileControl = file_control,
     .xShmMap = file_shm_map,
+    .xShmLock = file_shm_lock,
     .xShmUnmap = file_shm_unmap,
 };
 
-/* Records F, which SQLite has just opened, if it is the node's database or WAL. Returns false if the other
- * connections use files that are no longer at these paths: the new one would mix old and new pages. */
-static bool hold_sqlite_file(struct env_disk *d, struct disk_vfs_file *f)
+/* Records F, which SQLite has just opened, if it is the node's database or WAL. Returns 0, or the errno of
+ * the failure. ESTALE: the other connections use files that are no longer at these paths, and the new one
+ * would mix old and new pages. */
+static int hold_sqlite_file(struct env_disk *d, struct disk_vfs_file *f)
 {
     char database[DISK_CALLS_PATH_MAX + sizeof "/db.sqlite"], wal[sizeof database + sizeof "-wal"];
     bool is_wal = f->call.file == DISK_WAL;
@@ -662,19 +679,24 @@ static bool hold_sqlite_file(struct env_disk *d, struct disk_vfs_file *f)
     struct error ignored;
 
     f->held = NULL;
+    f->user = (struct wal_locks_user){.locks = NULL};
     if (!is_wal && f->call.file != DISK_DATABASE) {
-        return true;
+        return 0;
     }
     snprintf(database, sizeof database, "%s/db.sqlite", d->calls.dir);
     snprintf(wal, sizeof wal, "%s-wal", database);
     if (held_files_has_moved(&d->held, database) || held_files_has_moved(&d->held, wal)) {
-        return false;
+        return ESTALE;
     }
     f->held = held_files_find(&d->held, path);
     if (f->held == NULL && (is_wal || open_database_retry(d, f->layer.name, &shared, &ignored) == 0)) {
         f->held = held_files_add(&d->held, path, shared);
     }
-    return true;
+    /* Without the record, this connection would wait for the locks that the record of a later one holds. */
+    if (f->held == NULL && !is_wal) {
+        return errno != 0 ? errno : ENOMEM;
+    }
+    return 0;
 }
 
 static int vfs_open(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, int flags, int *ret_flags)
@@ -698,10 +720,11 @@ static int vfs_open(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, int 
     disk_call_add(call_of(file), &v->disk->calls,
                   rc == SQLITE_OK && name != NULL ? disk_calls_sqlite_file(&v->disk->calls, name)
                                                   : DISK_OTHER);
-    if (!hold_sqlite_file(v->disk, (struct disk_vfs_file *)(void *)file)) {
+    int failure = hold_sqlite_file(v->disk, (struct disk_vfs_file *)(void *)file);
+    if (failure != 0) {
         file_close(file);
         f->base.pMethods = NULL;
-        errno = ESTALE;
+        errno = failure;
         return SQLITE_CANTOPEN;
     }
     return rc;

@@ -8,6 +8,8 @@
 #include "storage/sqlite/page_vfs.h"
 #include "storage/sqlite/statement.h"
 #include "storage/sqlite/vfs_layer.h"
+#include "storage/sqlite/wal_chain.h"
+#include "storage/sqlite/wal_index.h"
 #include "storage/sqlite/wal_sums.h"
 
 enum {
@@ -202,6 +204,34 @@ int checkpoint_settle(struct checkpoint *c, struct error *e)
     sqlite3_file *wal = file_of(c, SQLITE_FCNTL_JOURNAL_POINTER);
     int rc = wal != NULL ? rewrite(wal) : SQLITE_OK;
     return rc == SQLITE_OK ? 0 : sql_error(c->db, rc, "writing what was left in the WAL once more", e);
+}
+
+int checkpoint_find_foreign_commit(struct checkpoint *c, bool *ret_found, struct error *e)
+{
+    WITH_SQLITE(c->sqlite);
+    sqlite3_file *wal = file_of(c, SQLITE_FCNTL_JOURNAL_POINTER);
+    uint32_t frames = wal != NULL ? wal_index_last_commit(c->db).frames : 0;
+    uint8_t header[WAL_FRAME_HEADER_BYTES];
+    bool has_state = false, found = false;
+    int64_t state_page = 0;
+
+    if (frames > 0) {
+        TRY(statement_ask(c->db, STATE_PAGE_SQL, NULL, &state_page, e));
+    }
+    for (uint64_t at = 1; at <= frames && !found; at++) {
+        int rc = wal->pMethods->xRead(wal, header, sizeof header, wal_frame_offset(at));
+
+        if (rc != SQLITE_OK) {
+            return sql_error(c->db, rc, "reading the WAL", e);
+        }
+        has_state = has_state || wal_frame_page(header) == state_page;
+        if (wal_frame_commits(header)) {
+            found = !has_state;
+            has_state = false;
+        }
+    }
+    *ret_found = found;
+    return 0;
 }
 
 uint64_t checkpoint_left(const struct checkpoint *c, uint64_t index, uint64_t wal_pages)

@@ -41,6 +41,9 @@ enum which_sqlite checkpoint_sqlite(const struct checkpoint *c);
  * 3. After a power loss only an older prefix of the WAL is left, and recovery lays it over newer pages.
  * Errors: SQLite's; Q_NOMEM. */
 int checkpoint_settle(struct checkpoint *c, struct error *e);
+/* Looks in the WAL for a commit that another program has made while the store was closed. Each commit of the
+ * store writes the page of quorate_state, so it finds one that does not. Errors: SQLite's. */
+int checkpoint_find_foreign_commit(struct checkpoint *c, bool *ret_found, struct error *e);
 /* Accepts NULL. */
 void checkpoint_free(struct checkpoint *c);
 /* After this call, closing the connection leaves the database file and the WAL unchanged. */

@@ -666,6 +666,27 @@ static int fill_blank_pages(struct store *s, struct error *e)
     return open_once(s, e);
 }
 
+/* Pages in the WAL have no checksum of the store, and its next checkpoint would give them one. So if another
+ * program has left a commit there, the content decides. The connections are open at the call, and closed
+ * after an error. */
+static int check_foreign_commits(struct store *s, const struct connection_place *plain, struct error *e)
+{
+    bool found = false;
+    int rv = checkpoint_find_foreign_commit(s->checkpoint, &found, e);
+
+    if (rv == 0 && !found) {
+        return 0;
+    }
+    keep_wal(s);
+    checkpoint_keep_wal(s->checkpoint);
+    close_connections(s);
+    if (rv != 0) {
+        return rv;
+    }
+    TRY(page_check(plain, &s->config, e));
+    return open_once(s, e);
+}
+
 /* Checks the file if it is in doubt, converts it if needed, and opens it. */
 static int check_and_open(struct store *s, const struct connection_place *plain, struct error *e)
 {
@@ -695,6 +716,7 @@ static int open_file(struct store *s, struct error *e)
     if (rv != 0) {
         return rv;
     }
+    TRY(check_foreign_commits(s, &plain, e));
     return fill_blank_pages(s, e);
 }
 

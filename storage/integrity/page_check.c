@@ -224,8 +224,7 @@ static int check_lone_page(const struct check *c, sqlite3 *db, bool state_has_su
 {
     int64_t state_page;
 
-    TRY(statement_ask(db, "SELECT rootpage FROM sqlite_schema WHERE name = 'quorate_state'", NULL,
-                      &state_page, e));
+    TRY(statement_ask(db, STATE_PAGE_SQL, NULL, &state_page, e));
     if (c->bad.first == (uint64_t)state_page) {
         return c->config->doubted || (c->config->has_peers && !state_has_sum)
                    ? error_set(e, Q_CORRUPT, "it holds quorate_state; " ADVICE)

@@ -55,6 +55,8 @@ int state_read(sqlite3 *db, struct store_position *ret_state, struct buf *ret_di
                struct error *e);
 /* Returns 1 in the database of a store. */
 #define STATE_EXISTS_SQL "SELECT count(*) FROM sqlite_schema WHERE name = 'quorate_state'"
+/* Returns the number of the page that has the rows of quorate_state. */
+#define STATE_PAGE_SQL "SELECT rootpage FROM sqlite_schema WHERE name = 'quorate_state'"
 
 /* Creates the tables, at INDEX and TERM, next to the other content of DB. If they exist, it raises their
  * index and term to at least these. Afterwards the digest and the SQLite build are unknown, and there are no

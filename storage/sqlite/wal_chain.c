@@ -51,6 +51,11 @@ bool wal_frame_is_unsigned(const uint8_t header[WAL_FRAME_HEADER_BYTES])
     return get_word(header, true) != 0 && memcmp(header + SALTS_AT, zeros, sizeof zeros) == 0;
 }
 
+uint32_t wal_frame_page(const uint8_t header[WAL_FRAME_HEADER_BYTES])
+{
+    return get_word(header, true);
+}
+
 bool wal_frame_commits(const uint8_t header[WAL_FRAME_HEADER_BYTES])
 {
     return get_word(header + PAGES_AFTER_AT, true) != 0;

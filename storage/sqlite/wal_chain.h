@@ -47,6 +47,7 @@ static inline bool wal_chain_is_sum(uint64_t offset, size_t n)
 }
 
 bool wal_frame_is_unsigned(const uint8_t header[WAL_FRAME_HEADER_BYTES]);
+uint32_t wal_frame_page(const uint8_t header[WAL_FRAME_HEADER_BYTES]);
 bool wal_frame_commits(const uint8_t header[WAL_FRAME_HEADER_BYTES]);
 
 /* Begins before the first frame. Returns false unless HEADER is that of a WAL with pages of PAGE_BYTES. */
