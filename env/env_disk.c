@@ -691,6 +691,7 @@ static int hold_sqlite_file(struct env_disk *d, struct disk_vfs_file *f)
     f->held = held_files_find(&d->held, path);
     if (f->held == NULL && (is_wal || open_database_retry(d, f->layer.name, &shared, &ignored) == 0)) {
         f->held = held_files_add(&d->held, path, shared);
+        held_file_note_sqlite(f->held);
     }
     /* Without the record, this connection would wait for the locks that the record of a later one holds. */
     if (f->held == NULL && !is_wal) {

@@ -425,6 +425,7 @@ static void submit_write(struct env *env, struct env_write *write)
     assert(write->file->durable);
     write->impl[PUT] = write->impl[ERRNO] = 0;
     write->file->writes_in_flight++;
+    held_file_note_write(write->file->held);
     if (u->threads[WRITER].started > 0) {
         thread_submit(&u->threads[WRITER], &write->link);
         return;

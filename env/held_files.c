@@ -1,6 +1,7 @@
 #include "env/held_files.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -16,7 +17,7 @@ struct held_file {
     char *path; /* NULL once the node itself has removed the file */
     dev_t device;
     ino_t inode;
-    bool has_moved;
+    bool has_moved, is_sqlite;
     struct database_file *database;
 };
 
@@ -85,6 +86,9 @@ static bool drop_user(struct held_file *f)
     bool is_last = --f->users == 0;
     if (is_last) {
         list_remove(&f->link);
+        for (unsigned i = 0; i < HELD_WRITTEN; i++) {
+            f->set->written[i] = f->set->written[i] != f ? f->set->written[i] : NULL;
+        }
     }
     pthread_mutex_unlock(&f->set->lock);
     return is_last;
@@ -126,7 +130,29 @@ bool held_files_has_moved(struct held_files *set, const char *path)
     return has_moved;
 }
 
-bool held_files_any_moved(struct held_files *set)
+void held_file_note_write(struct held_file *f)
+{
+    if (f == NULL || f->set == NULL) {
+        return;
+    }
+    pthread_mutex_lock(&f->set->lock);
+    if (f->set->written[0] != f) {
+        f->set->written[1] = f->set->written[0];
+        f->set->written[0] = f;
+    }
+    pthread_mutex_unlock(&f->set->lock);
+}
+
+void held_file_note_sqlite(struct held_file *f)
+{
+    if (f != NULL && f->set != NULL) {
+        pthread_mutex_lock(&f->set->lock);
+        f->is_sqlite = true;
+        pthread_mutex_unlock(&f->set->lock);
+    }
+}
+
+bool held_files_find_moved(struct held_files *set, bool only_written, char *ret_path, size_t size)
 {
     unsigned count = 0;
     bool any = false;
@@ -134,14 +160,18 @@ bool held_files_any_moved(struct held_files *set)
     pthread_mutex_lock(&set->lock);
     LIST_EACH (&set->all, link) {
         struct held_file *f = held_file_of(link);
+        bool is_due = only_written ? f->is_sqlite || f == set->written[0] || f == set->written[1]
+                                   : count++ < CHECKS_PER_CALL;
 
-        if (set->changes == 0 && count < CHECKS_PER_CALL) {
+        if (set->changes == 0 && is_due) {
             f->has_moved = f->path != NULL && is_gone_from(f, f->path);
-            count++;
         }
-        any = any || f->has_moved;
+        if (!any && f->has_moved && f->path != NULL) {
+            snprintf(ret_path, size, "%s", f->path);
+            any = true;
+        }
     }
-    for (; count > 0; count--) {
+    for (unsigned i = 0; count > CHECKS_PER_CALL && i < CHECKS_PER_CALL; i++) {
         list_push(&set->all, list_pop(&set->all));
     }
     pthread_mutex_unlock(&set->lock);

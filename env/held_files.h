@@ -2,7 +2,7 @@
  * its WAL, the log and meta. Another program may delete, move or replace such a file. The node then still
  * writes to the open file, and the path leads to old data or to none.
  *
- * Threads: any. Only held_files_any_moved() accesses the disk under the lock. */
+ * Threads: any. Only held_files_find_moved() accesses the disk under the lock. */
 #ifndef QUORATE_ENV_HELD_FILES_H
 #define QUORATE_ENV_HELD_FILES_H
 
@@ -15,10 +15,13 @@
 struct database_file;
 struct held_file;
 
+enum { HELD_WRITTEN = 2 }; /* the log writes to its last segment and to its mark */
+
 struct held_files {
     pthread_mutex_t lock;
     struct list all;
-    unsigned changes; /* renames and unlinks that the node has in progress */
+    struct held_file *written[HELD_WRITTEN]; /* the latest of held_file_note_write(), or NULL */
+    unsigned changes;                        /* renames and unlinks that the node has in progress */
 };
 
 void held_files_init(struct held_files *set);
@@ -37,8 +40,14 @@ struct database_file *held_file_database(const struct held_file *f);
 
 /* True if a file belongs at PATH, but PATH leads to another file or to none. */
 bool held_files_has_moved(struct held_files *set, const char *path);
-/* True if any file was not at its path when it was last checked. Each call checks a few files, in turn. */
-bool held_files_any_moved(struct held_files *set);
+/* Returns true, and the path, if any file was not at its path when it was last checked. Each call checks a
+ * few files, in turn. With ONLY_WRITTEN it checks only SQLite's files, and those that the log has written
+ * last. */
+bool held_files_find_moved(struct held_files *set, bool only_written, char *ret_path, size_t size);
+/* Records that the log writes to F, which may be NULL. */
+void held_file_note_write(struct held_file *f);
+/* Records that SQLite writes to F, which may be NULL. */
+void held_file_note_sqlite(struct held_file *f);
 
 /* A rename or unlink by the node itself, which must not count as a moved file. */
 struct held_change {

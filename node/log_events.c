@@ -109,7 +109,8 @@ static const struct log_event events[] = {
     {"files_limited", "warn", LOG_ALWAYS, "the size of files is limited for this process",
      "`ulimit -f unlimited`"},
     {"files_missing", "error", LOG_ALWAYS,
-     "files of the running node were deleted, moved or replaced by copies; it loses data when it stops",
+     "files of the running node were deleted, moved or replaced by copies; it loses data when it stops, so "
+     "writes need a majority of other nodes",
      "Move the originals back, or [replace the node](../run/machines.md#replace-a-dead-machine). If it is "
      "the only "
      "one, "

@@ -115,8 +115,7 @@ struct quorate {
     /* For this many timer ticks in a row, this node's disk has hung while another node was the leader. */
     unsigned left_behind_ticks;
     uint64_t tick_ms; /* monotonic time at which the node's periodic timer last fired; 0: not yet */
-    bool files_missing;
-    uid_t user; /* the effective user id with which the node started and opened its files */
+    uid_t user;       /* the effective user id with which the node started and opened its files */
     struct env_uv *env;
     /* The encryption state. It provides the I/O interface and the SQLite VFS for the node's files. */
     struct encryption *encryption;
@@ -469,6 +468,11 @@ static void node_disk_wait(void *ctx, struct disk_wait *ret_wait)
     *ret_wait = env_uv_disk_wait(node_of(ctx)->env);
 }
 
+static bool find_moved_file(void *ctx, bool only_written, char *ret_path, size_t size)
+{
+    return held_files_find_moved(&env_uv_disk(node_of(ctx)->env)->held, only_written, ret_path, size);
+}
+
 /* Sets up the encryption of the data directory. Checks first for a running restore, which holds the
  * directory's lock, because restoring_check() gives a better message than the failed lock. */
 static int open_encryption(struct quorate *node, struct error *e)
@@ -504,6 +508,7 @@ static int open_replica(struct quorate *node, struct error *e)
     config.fatal = on_fatal;
     config.report = node_report;
     config.disk_wait = node_disk_wait;
+    config.find_moved_file = find_moved_file;
     config.ctx = node;
     TRY(replica_open(&config, &node->replica, e));
     node->settings.replica.id = replica_id(node->replica);
@@ -729,19 +734,6 @@ static void check_permissions(struct quorate *node)
     node->lost_rights = lost;
 }
 
-/* Warns if files were deleted, moved or replaced. The node keeps running on its open files: they may be the
- * last copy, and a dump can still save the data. */
-static void check_held_files(struct quorate *node)
-{
-    const char *dir = node->settings.replica.dir;
-    bool missing = held_files_any_moved(&env_uv_disk(node->env)->held);
-
-    if (missing && !node->files_missing) {
-        say(node, "files_missing dir=\"%s\"", dir);
-    }
-    node->files_missing = missing;
-}
-
 static void check_stall(struct quorate *node, uint64_t now_ms)
 {
     if (node->tick_ms != 0 && now_ms >= node->tick_ms + TICK_MS + STALL_MS) {
@@ -790,7 +782,6 @@ static void on_tick(void *ctx)
     }
     descriptors_refill(d);
     check_permissions(node);
-    check_held_files(node);
     check_stall(node, env_now_ms(env));
     drop_stuck_clients(node);
     if (refusals != node->refusals && env_now_ms(env) >= node->refusals_logged_ms + REPEAT_LOG_MS) {
@@ -822,10 +813,12 @@ static void put_secrets(const struct quorate *node, struct json *j)
 static void put_status(void *ctx, struct json *j)
 {
     struct quorate *node = node_of(ctx);
+    struct replica_role role;
 
+    replica_role(node->replica, &role);
     js_put_string(j, "version", QUORATE_VERSION);
     js_put_string(j, "sqlite", build_sqlite(replica_sqlite(node->replica)));
-    js_put_bool(j, "files_missing", node->files_missing);
+    js_put_bool(j, "files_missing", role.files_missing);
     js_put_bool(j, "temporary", node->temporary != NULL);
     start_figures_put_status(node_start_figures(node), j);
     if (node->backups != NULL) {

@@ -119,7 +119,7 @@ static bool is_refused(const struct batcher *b, const struct batcher_command *co
         error_set(e, Q_BUSY, BATCHER_OTHER_VERSION);
         return true;
     }
-    return b->conditions.short_of_room && command != &b->header.command &&
+    return b->conditions.may_refuse && command != &b->header.command &&
            b->config.refuses(b->config.ctx, NULL, e) != 0 &&
            b->config.refuses(b->config.ctx, command, e) != 0;
 }
@@ -661,7 +661,7 @@ static bool append_running(struct batcher *b, const struct head_outcome *outcome
     struct batcher_batch *sent = b->running;
     struct batcher_answer refused;
 
-    if (b->conditions.short_of_room && sent->count == 1 && sent->commands[0] != NULL) {
+    if (b->conditions.may_refuse && sent->count == 1 && sent->commands[0] != NULL) {
         refused = (struct batcher_answer){.result = NULL};
         sent->commands[0]->cost = outcome->cost.bytes;
         if (is_refused(b, sent->commands[0], &refused.error)) {
@@ -767,6 +767,16 @@ static bool head_is_ready(const struct batcher *b)
                                            b->pending_term == consensus_term(consensus)));
 }
 
+/* New conditions may refuse the commands that wait, which the next poll decides. */
+static bool conditions_hold(struct batcher *b)
+{
+    if (b->config.renews_conditions == NULL || !b->config.renews_conditions(b->config.ctx)) {
+        return true;
+    }
+    env_timer_start(b->config.env, b->poll_timer, 0);
+    return false;
+}
+
 uint64_t batcher_poll(struct batcher *b)
 {
     struct consensus *consensus = b->config.consensus;
@@ -793,7 +803,8 @@ uint64_t batcher_poll(struct batcher *b)
     b->command_version = position.command_version;
     while (!list_empty(&b->queue) && consensus_leads(consensus) && gathers_until(b) == 0 &&
            head_is_ready(b) && count_own_batches(b) < b->config.inflight_max && batcher_long_index(b) == 0 &&
-           consensus_last(consensus) < position.index + b->config.backlog_max && start_run(b, &position)) {
+           consensus_last(consensus) < position.index + b->config.backlog_max && conditions_hold(b) &&
+           start_run(b, &position)) {
     }
     start_grace_period(b);
     metric_set(&b->counters[G_QUEUED], (int64_t)b->queued_commands);

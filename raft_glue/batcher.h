@@ -92,9 +92,11 @@ struct batcher_config {
     unsigned backlog_max;  /* limit of the entries that are not yet applied here; commands wait beyond it */
     uint64_t queue_bytes, queue_commands;
     uint64_t grace_ms; /* time from the loss of leadership until outcomes are reported as unknown */
-    /* Called only while disk space is short. Returns 0, or the error with which COMMAND is refused now. With
+    /* Called only with MAY_REFUSE. Returns 0, or the error with which COMMAND is refused now. With
      * COMMAND NULL, returns an error if some commands may be refused. */
     int (*refuses)(void *ctx, const struct batcher_command *command, struct error *e);
+    /* Called before each run; may be NULL. Returns true if it has set other conditions. */
+    bool (*renews_conditions)(void *ctx);
     void (*run)(void *ctx, const struct batcher_run *run); /* starts it; the owner then calls batcher_ran() */
     uint64_t (*time_ms)(void *ctx); /* returns the Unix time of the next entry; NULL: env_wall_ms() */
     uint64_t (*instructions_max)(void *ctx); /* returns the limit of the next entry (batch.h); may be NULL */
@@ -108,7 +110,7 @@ struct batcher_conditions {
     uint8_t command_version;
     bool keys_by_client; /* true if the cluster is new, and no option sets whether it enforces foreign keys */
     uint8_t pinned_sqlite; /* as in struct batch */
-    bool short_of_room;    /* true if disk space is short, so that refuses() is called */
+    bool may_refuse;       /* true if a disk may not keep a write, so that refuses() is called */
 };
 
 int batcher_new(const struct batcher_config *config, struct batcher **ret_batcher, struct error *e);

@@ -27,6 +27,7 @@ static const struct reason_words {
     enum unfit_reason reason;
     const char *name, *text;
 } reason_words[] = {
+    {UNFIT_FILES_MISSING, "files_missing", "its files were deleted, moved or replaced"},
     {UNFIT_DISK_HANGS, "disk_hangs", "its disk hangs"},
     {UNFIT_NO_MAJORITY, "no_majority", "it reaches no majority of voters whose disks work"},
     {UNFIT_CLOCK, "clock", "its clock is far from that of the majority"},

@@ -29,6 +29,7 @@ enum unfit_reason {
     UNFIT_CLOCK = 8,
     UNFIT_NO_MAJORITY = 16, /* it lacks a majority without the voters whose disks hang */
     UNFIT_DISK_HANGS = 32,
+    UNFIT_FILES_MISSING = 64, /* see cluster/disk/file_watch.h */
 };
 
 /* Marks a member that lags, in the policy's view. It is no reason: it only ranks equally fit successors. */

@@ -82,6 +82,9 @@ struct replica_config {
     void (*report)(void *ctx, uint64_t after, struct buf *to);
     /* Tells how long the calls to the log and the database wait now. NULL: the disk is not watched. */
     void (*disk_wait)(void *ctx, struct disk_wait *ret_wait);
+    /* Returns true, and a path, if an open file of the database, the log or meta is not at its path any more.
+     * With ONLY_WRITTEN it checks just the files that the next entry goes to. NULL: no file is watched. */
+    bool (*find_moved_file)(void *ctx, bool only_written, char *ret_path, size_t size);
     void *ctx;
 };
 

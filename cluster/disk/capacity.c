@@ -103,7 +103,7 @@ static enum removal removal_of(const uint8_t *command, size_t n)
     return deletes ? REMOVAL_ROWS : REMOVAL_NONE;
 }
 
-static bool changes_members(const struct batcher_command *command)
+bool capacity_changes_members(const struct batcher_command *command)
 {
     struct command c;
     struct error ignored;
@@ -276,7 +276,7 @@ int capacity_refuses(void *ctx, const struct batcher_command *command, struct er
         return 0;
     }
     /* A membership change is small, and can bring the voter that gives a majority room again. */
-    if (changes_members(command) && has_room(c, c->context->id, 0)) {
+    if (capacity_changes_members(command) && has_room(c, c->context->id, 0)) {
         return 0;
     }
     enum removal removal = command != NULL ? removal_of(command->bytes, command->len) : REMOVAL_NONE;

@@ -43,6 +43,8 @@ bool capacity_hands_over(const struct capacity *c);
 bool capacity_member_is_full(const struct capacity *c, uint64_t id);
 /* The refuses() of struct batcher_config. Returns 0 or Q_NO_SPACE. A NULL COMMAND stands for any write. */
 int capacity_refuses(void *ctx, const struct batcher_command *command, struct error *e);
+/* True if COMMAND, which may be NULL, is a membership change. */
+bool capacity_changes_members(const struct batcher_command *command);
 /* Returns the bytes that one write may use; with BY_OPTION at most write-disk-max. RET_FULL is true if only
  * deletes are allowed. */
 uint64_t capacity_for_write(void *ctx, bool by_option, bool *ret_full);

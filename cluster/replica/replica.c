@@ -116,13 +116,21 @@ enum which_sqlite replica_sqlite(const struct replica *r)
     return store_sqlite(r->context.store);
 }
 
+/* A change of members passes, because it can bring a voter that has its files. */
+int replica_refuses(void *ctx, const struct batcher_command *command, struct error *e)
+{
+    if (!capacity_changes_members(command)) {
+        TRY(file_watch_refuses(&replica_of(ctx)->file_watch, e));
+    }
+    return capacity_refuses(ctx, command, e);
+}
+
 static struct batcher_conditions write_conditions(struct replica *r)
 {
     return (struct batcher_conditions){.command_version = command_version_common(&r->context, NULL),
                                        .keys_by_client = store_begins_keys_by_client(r->context.store),
                                        .pinned_sqlite = sqlite_versions_pinned(&r->sqlite_versions),
-                                       .short_of_room =
-                                           r->space.full || capacity_refuses(r, NULL, NULL) != 0};
+                                       .may_refuse = r->space.full || replica_refuses(r, NULL, NULL) != 0};
 }
 
 void replica_update_writes(void *ctx)
@@ -136,6 +144,16 @@ void replica_update_writes(void *ctx)
         batcher_set_conditions(r->context.batcher, write_conditions(r));
         applier_divert(r->context.applier, confirmations_needed(&r->confirmations));
     }
+}
+
+bool replica_before_entry(void *ctx)
+{
+    bool has_found = file_watch_before_entry(&replica_of(ctx)->file_watch);
+
+    if (has_found) {
+        replica_update_writes(ctx);
+    }
+    return has_found;
 }
 
 void replica_on_space_changed(void *ctx)
@@ -376,7 +394,8 @@ static void replica_on_received(void *ctx, uint64_t from, uint8_t type, const ui
         return;
     }
     int rv = dispatch_frame(r, from, type, body, n, &e);
-    if (type == FRAME_SPACE || type == FRAME_COMMAND_VERSION || type == FRAME_SQLITE) {
+    if (type == FRAME_SPACE || type == FRAME_FITNESS || type == FRAME_COMMAND_VERSION ||
+        type == FRAME_SQLITE) {
         replica_update_writes(r);
     }
     if (rv != 0) {
@@ -427,6 +446,7 @@ static void on_peer_up(void *ctx, uint64_t id)
     }
     fitness_up(&r->fitness, id); /* else two unfit nodes would each take the other for fit */
     capacity_on_connected(&r->capacity, id);
+    replica_update_writes(r);
     EACH_PART(r, connected, id);
     repair_up(&r->repair);
     snapshot_receiver_connected(r->installer.receiver);
@@ -744,6 +764,7 @@ void replica_on_tick(void *owner)
     rpc_tick(r->context.rpc, consensus_leader(r->context.consensus));
     capacity_tick(&r->capacity);
     disk_watch_tick(&r->disk_watch, long_work_ms(r));
+    file_watch_tick(&r->file_watch);
     clocks_tick(&r->clocks);
     fitness_tick(&r->fitness);
     requests_tick(&r->requests);
@@ -787,7 +808,7 @@ static const char *check_write_conditions(struct replica *r)
 {
     struct batcher_conditions set = batcher_conditions(r->context.batcher), now = write_conditions(r);
 
-    if (set.command_version != now.command_version || (now.short_of_room && !set.short_of_room)) {
+    if (set.command_version != now.command_version || (now.may_refuse && !set.may_refuse)) {
         return "replica: the batcher knows the rules of the members, and a lack of room";
     }
     if (!applier_is_diverted(r->context.applier) && confirmations_needed(&r->confirmations)) {

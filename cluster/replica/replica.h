@@ -146,6 +146,7 @@ struct replica_role {
     bool leads, fenced, removed;
     bool accepts_writes;     /* it leads, and neither transfers leadership nor stops */
     bool left_behind;        /* its disk hangs, and another node leads */
+    bool files_missing;      /* see cluster/disk/file_watch.h */
     bool audits;             /* commands must name their sender (storage/execute/audit.h) */
     uint8_t command_version; /* as in struct replica_status */
     uint64_t term, leader, last, commit, applied;

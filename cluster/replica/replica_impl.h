@@ -18,6 +18,7 @@
 #include "cluster/disk/compactor.h"
 #include "cluster/disk/disk_watch.h"
 #include "cluster/disk/drain.h"
+#include "cluster/disk/file_watch.h"
 #include "cluster/disk/space.h"
 #include "cluster/disk/wal_flush.h"
 #include "cluster/integrity/content_check.h"
@@ -66,6 +67,7 @@ struct replica {
     struct fitness fitness;
     struct clocks clocks;
     struct disk_watch disk_watch;
+    struct file_watch file_watch;
     struct confirmations confirmations;
     struct log_limit {
         uint64_t wanted, needed;
@@ -129,6 +131,8 @@ void replica_on_consensus_send(void *ctx, uint64_t to, const uint8_t *bytes, siz
  * it. Call it when a member, or its vote, connection, command version, SQLite or disk space may have
  * changed. */
 void replica_update_writes(void *ctx);
+int replica_refuses(void *ctx, const struct batcher_command *command, struct error *e);
+bool replica_before_entry(void *ctx);
 void replica_on_space_changed(void *ctx);
 void replica_on_compacted(void *ctx, uint64_t index, const struct error *failed);
 void replica_on_write_hung(void *ctx);

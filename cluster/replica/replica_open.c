@@ -624,7 +624,8 @@ static int open_batcher_and_applier(struct replica *r, struct error *e)
         .queue_bytes = r->config.queue_bytes,
         .queue_commands = r->config.queue_commands,
         .grace_ms = r->config.election_ms / 2,
-        .refuses = capacity_refuses,
+        .refuses = replica_refuses,
+        .renews_conditions = replica_before_entry,
         .run = head_runs_start,
         .time_ms = time_of_entry,
         .instructions_max = limit_of_entry,
@@ -743,6 +744,7 @@ static void link_modules(struct replica *r, struct env *env)
     r->fitness = (struct fitness){.context = &r->context, .fitter_voter = membership_fitter_voter};
     r->context.disk_watch = &r->disk_watch;
     r->disk_watch = (struct disk_watch){.context = &r->context, .answers = membership_member_answers};
+    r->file_watch.context = &r->context;
     r->context.confirmations = &r->confirmations;
     r->confirmations = (struct confirmations){.context = &r->context};
     r->context.divergence = &r->divergence;

@@ -76,6 +76,7 @@ void replica_role(struct replica *r, struct replica_role *ret_role)
         .fenced = r->fence.raised,
         .removed = consensus_removed(r->context.consensus),
         .left_behind = fitness_is_left_behind(&r->fitness),
+        .files_missing = r->file_watch.missing[0] != '\0',
         .audits = store_audits(r->context.store),
         .command_version = applier_position(r->context.applier)->command_version,
         .term = consensus_term(r->context.consensus),
@@ -136,6 +137,7 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
     s->disk_hangs = fitness_disk_hangs(&r->fitness);
     s->disk_slow = (r->fitness.own.reasons & UNFIT_DISK_SLOW) != 0;
     disk_watch_describe(&r->disk_watch, s->disk_trouble);
+    memcpy(s->files_missing, r->file_watch.missing, sizeof s->files_missing);
     entry_watch_describe(&r->entry_watch, &s->stuck);
     /* A node that receives a snapshot is not ready: the log cannot bring it up to date. */
     s->ready = s->leader != 0 && s->behind == NULL && at->term == s->term && !r->fence.raised &&

@@ -4,6 +4,7 @@
 
 #include "cluster/directory/members.h"
 #include "cluster/disk/disk_watch.h"
+#include "cluster/disk/file_watch.h"
 #include "cluster/membership/policy.h"
 #include "cluster/replica/entry_watch.h"
 #include "cluster/replica/replica.h"
@@ -64,6 +65,7 @@ struct replica_status {
     uint64_t disk_free, disk_needed, disk_ballast; /* bytes; UINT64_MAX free: no limit is known */
     bool disk_hangs, disk_slow;                    /* see cluster/disk/disk_watch.h; a hang clears READY */
     char disk_trouble[DISK_WATCH_TEXT_MAX];        /* says more about either; else "" */
+    char files_missing[FILE_WATCH_TEXT_MAX];       /* names a file that is not at its path; else "" */
     /* While recovering: how many entries of the log are lost, between which indexes (0: none), and the first
      * damage. */
     uint64_t log_lost, log_lost_first, log_lost_last;

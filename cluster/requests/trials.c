@@ -813,7 +813,7 @@ static bool changes_sqlite(const struct trials *t)
     const struct context *c = t->context;
     struct batcher_conditions now = batcher_conditions(c->batcher);
 
-    return now.pinned_sqlite != 0 && !now.short_of_room && !c->stopping &&
+    return now.pinned_sqlite != 0 && !now.may_refuse && !c->stopping &&
            store_sqlite(c->store) == LOADED_SQLITE && !store_keeps_sqlite(c->store);
 }
 

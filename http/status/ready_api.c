@@ -14,6 +14,7 @@
 #define READY_ALL  READY_NODE "\n[+]leader ok\n[+]store ok\n[+]db ok"
 #define DISK_FULL  "\n[-]disk full: writes are refused unless the leader and a majority have room"
 #define DISK_SLOW  "\n[-]disk slow: this node leads only if no other voter can"
+#define NO_FILES   "\n[-]files missing: writes are refused unless a majority has its files"
 #define DISPUTED   "\n[-]content disputed: another member has other content, see /status"
 
 enum { LINES_MAX = ERROR_TEXT_MAX + 100 };
@@ -160,10 +161,11 @@ void ready_api_readyz(void *ctx, struct http_request *r)
     } else if (params_flag(r, "sync")) {
         sync(api, r);
     } else {
-        /* A full or slow disk, or data that differs between members, only adds a warning. The node is still
-         * ready: it reads, votes and forwards, and a restart would not help. */
-        snprintf(text, sizeof text, READY_ALL "%s%s%s", status.disk_full ? DISK_FULL : "",
-                 status.disk_slow ? DISK_SLOW : "", status.dispute.open ? DISPUTED : "");
+        /* A full or slow disk, a missing file, or data that differs between members, only adds a warning. The
+         * node is still ready: it reads, votes and forwards, and a restart would not help. */
+        snprintf(text, sizeof text, READY_ALL "%s%s%s%s", status.disk_full ? DISK_FULL : "",
+                 status.disk_slow ? DISK_SLOW : "", status.files_missing[0] != '\0' ? NO_FILES : "",
+                 status.dispute.open ? DISPUTED : "");
         respond(r, 200, text, &status.stuck);
     }
 }
