@@ -266,6 +266,20 @@ static uint64_t behind_ms(const struct requests *rs)
     return applied(rs) < rs->goal ? env_now_ms(rs->context->env) - rs->goal_ms : 0;
 }
 
+/* The age of a goal says nothing about the time before it. So a node that has started, has had no leader, or
+ * was far behind must first reach a fresh goal in time, or have all entries up to COMMIT. */
+static void judge_lag(struct requests *rs, uint64_t commit, bool has_contact)
+{
+    bool is_late = env_now_ms(rs->context->env) - rs->goal_ms >= REQUESTS_FAR_BEHIND_MS;
+
+    if (has_contact &&
+        (applied(rs) >= commit || (applied(rs) >= rs->goal && rs->is_goal_fresh && !is_late))) {
+        rs->is_current = true;
+    } else if (!has_contact || is_late) {
+        rs->is_current = false;
+    }
+}
+
 /* No read needs an entry that is held back. */
 static void note_goal(struct requests *rs)
 {
@@ -277,7 +291,10 @@ static void note_goal(struct requests *rs)
         applied(rs) >= rs->goal && env_now_ms(rs->context->env) - rs->goal_ms < REQUESTS_TRAILS_MS;
     rs->trails_long_entry =
         applier_long_run_ms(rs->context->applier) > 0 || (rs->trails_long_entry && !is_steady);
+    bool has_contact = context_leader_contact_us(rs->context) < REQUESTS_FAR_BEHIND_MS * UINT64_C(1000);
+    judge_lag(rs, commit, has_contact);
     if (applied(rs) >= rs->goal || commit < rs->goal) {
+        rs->is_goal_fresh = has_contact;
         rs->goal = commit;
         rs->goal_ms = env_now_ms(rs->context->env);
     }
@@ -297,8 +314,9 @@ const char *requests_why_behind(const struct requests *rs)
         return "its disk has no room for them";
     }
     bool follows = consensus_role(rs->context->consensus) != CONSENSUS_LEADER;
-    return follows && behind_ms(rs) >= REQUESTS_FAR_BEHIND_MS ? "it is still receiving or applying them"
-                                                              : NULL;
+    bool is_far = behind_ms(rs) >= REQUESTS_FAR_BEHIND_MS ||
+                  (!rs->is_current && applied(rs) < consensus_leader_commit(rs->context->consensus));
+    return follows && is_far ? "it is still receiving or applying them" : NULL;
 }
 
 static void read_at(struct replica_request *q, uint64_t index);

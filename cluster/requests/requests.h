@@ -55,6 +55,8 @@ struct requests {
     uint64_t advanced_ms;   /* env_wall_ms() when an entry was last applied; 0: not yet */
     uint64_t goal;          /* the next commit index that this node has to apply */
     uint64_t goal_ms;       /* when this node learned of GOAL */
+    bool is_goal_fresh;     /* true if the leader was in contact then */
+    bool is_current;        /* true if this node has shown that it lags less than REQUESTS_FAR_BEHIND_MS */
     bool trails_long_entry; /* true from a long entry until the entries that waited for it are applied */
     unsigned count;
     struct metric counters[REQUESTS_COUNTERS];

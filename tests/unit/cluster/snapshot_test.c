@@ -432,3 +432,46 @@ CLUSTER_TEST(what_is_staged_in_vain_goes, snapshot_set_up)
     group_boot(node);
     CLUSTER_UNTIL(snapshot_files(node, "/node/stage/db") == 0);
 }
+
+/* Runs until NODE is ready. It must then have what the leader had applied six seconds before. */
+static void expect_ready_only_when_close(const struct group_node *node)
+{
+    enum { STEP_MS = 10, KEPT = 6000 / STEP_MS };
+    uint64_t applied[KEPT];
+    unsigned at = 0;
+
+    for (unsigned i = 0; i < KEPT; i++) {
+        applied[i] = status_of(cluster_leader()).applied;
+    }
+    for (; !status_of(node).ready; at++) {
+        assert_true(at < 20 * KEPT);
+        applied[at % KEPT] = status_of(cluster_leader()).applied;
+        cluster_run_ms(STEP_MS);
+    }
+    assert_in_range(status_of(node).applied, applied[at % KEPT], UINT64_MAX);
+}
+
+CLUSTER_TEST(a_node_that_returns_is_not_ready_before_it_has_its_snapshot, snapshot_set_up)
+{
+    snapshot_start(3);
+    struct group_node *away = snapshot_send_away();
+    cluster_run_ms(6000);
+
+    group_boot(away);
+
+    CLUSTER_UNTIL(status_of(away).ready);
+    assert_int_equal(status_of(away).installs, 1);
+}
+
+CLUSTER_TEST(a_node_is_not_ready_with_a_snapshot_that_has_become_old_on_its_way, snapshot_set_up)
+{
+    struct group_node *away = snapshot_under_way(SNAPSHOT_ROWS, 20000, 0);
+    for (unsigned i = 0; status_of(away).snapshot_transfer.index == 0 || i < 40; i++) {
+        expect_done(ask_put(&client.b, cluster_leader(), "key", "value"));
+        cluster_run_ms(20);
+    }
+    assert_int_equal(status_of(away).installs, 0);
+    sim_net_slow(sim_network(cluster.sim), away->machine, cluster_leader()->machine, 100000);
+
+    expect_ready_only_when_close(away);
+}
