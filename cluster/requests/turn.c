@@ -251,6 +251,9 @@ static void let_holder_rest(struct turn *t)
     }
     t->rest[oldest].party = t->holder->party;
     t->rest[oldest].until_us = now + (now - since < turn_us(t) ? now - since : turn_us(t));
+    LIST_EACH (&t->transactions, link) {
+        find_rest(t, ticket_of(link));
+    }
 }
 
 /* Without this, each client that sends single writes would get only one write into the log between two rounds

@@ -199,6 +199,19 @@ TURN_TEST(a_party_rests_for_as_long_as_it_has_made_others_wait)
     assert_int_equal(scene.client[0].state, HAS_TURN);
 }
 
+TURN_TEST(its_transactions_that_already_wait_rest_too)
+{
+    begin(0, 1);
+    begin(1, 1);
+    begin(2, 2);
+    pass(5);
+    leave(0);
+    assert_int_equal(scene.client[2].state, HAS_TURN);
+    leave(2);
+    pass(5);
+    assert_int_equal(scene.client[1].state, HAS_TURN);
+}
+
 TURN_TEST(it_does_not_rest_for_its_own_transactions)
 {
     begin(0, 1);
