@@ -38,10 +38,9 @@ struct peer_report {
     uint8_t bytes[PEERS_MAX * PEER_REPORT_ITEM_BYTES];
 };
 
-/* The second process of a member that was refused last; see rivals.h. */
+/* A second process of a member that was refused; see rivals.h. */
 struct peer_rival {
     bool exists;
-    bool is_copy; /* true if a probe has proved that */
     uint32_t mark;
     uint64_t first_ms, last_ms; /* of its refusals */
 };
@@ -60,7 +59,7 @@ struct peer {
     uint64_t foreign_until_ms; /* see peer_is_foreign() */
     struct transport_reports reports;
     struct peer_report report, told; /* the last that came from the member, and that went to it */
-    struct peer_rival rival;
+    struct peer_rival rival, copy;   /* the last one, and the last one that a probe has proved to be a copy */
     bool gone;
     struct session session;  /* the outgoing connection */
     struct env_timer *timer; /* WAITING: dial; up: ping */

@@ -36,6 +36,11 @@ static bool is_heard(const struct session *s)
     return is_open(s) && env_now_us(s->peers->env) - s->last_byte_us < RIVALS_SILENT_MS * UINT64_C(1000);
 }
 
+static bool is_process(const struct peer_rival *rival, uint32_t mark)
+{
+    return rival->exists && rival->mark == mark;
+}
+
 /* ---- which process of a member lives ---- */
 
 static bool lives_here(const struct peer *m, uint32_t *ret_mark)
@@ -124,9 +129,9 @@ static void on_probe_refused(void *owner, const struct error *why)
     struct peer *m = transport_member(probe->session.peers, probe->id);
 
     (void)why;
-    if (m != NULL && m->rival.mark == probe->rival && h->is_probed && h->other.id == probe->id &&
+    if (m != NULL && is_process(&m->rival, probe->rival) && h->is_probed && h->other.id == probe->id &&
         h->other.life.mark == probe->living) {
-        m->rival.is_copy = true;
+        m->copy = m->rival;
     }
 }
 
@@ -201,7 +206,7 @@ static void note_rival(struct peer *m, uint32_t mark)
 {
     uint64_t now = env_now_ms(m->peers->env);
 
-    if (!m->rival.exists || m->rival.mark != mark) {
+    if (!is_process(&m->rival, mark)) {
         m->rival = (struct peer_rival){.exists = true, .mark = mark, .first_ms = now};
     }
     m->rival.last_ms = now;
@@ -215,9 +220,13 @@ int rivals_refuse(const void *peers, const struct hello *other, struct error *e)
     if (m == NULL) {
         return 0;
     }
+    if (rivals_is_copy(peers, other)) {
+        return error_set(e, Q_CONFLICT,
+                         "this process of node %" PRIu64 " is a copy: it has run beside the member", m->id);
+    }
     uint64_t witness = find_witness(m, mark, &living);
     if (witness == 0) {
-        if (m->rival.mark == mark) {
+        if (is_process(&m->rival, mark)) {
             m->rival = (struct peer_rival){.exists = false};
         }
         close_other_processes(m, mark);
@@ -236,13 +245,17 @@ int rivals_refuse(const void *peers, const struct hello *other, struct error *e)
 bool rivals_is_copy(const void *peers, const struct hello *other)
 {
     struct peer *m = transport_member(peers, other->id);
-    uint32_t mark = other->life.mark, living;
 
-    if (m == NULL || !m->rival.is_copy || m->rival.mark != mark || find_witness(m, mark, &living) == 0) {
+    if (m == NULL || !is_process(&m->copy, other->life.mark)) {
         return false;
     }
-    note_rival(m, mark); /* the copy ends this handshake, so rivals_refuse() does not see the attempt */
+    m->copy.last_ms = env_now_ms(m->peers->env); /* a copy that is told so ends the handshake itself */
     return true;
+}
+
+static bool still_tries(const struct peers *p, const struct peer_rival *rival)
+{
+    return rival->exists && env_now_ms(p->env) - rival->last_ms < GONE_MS;
 }
 
 void rivals_describe(const struct peers *p, char ret_text[ERROR_TEXT_MAX])
@@ -253,10 +266,9 @@ void rivals_describe(const struct peers *p, char ret_text[ERROR_TEXT_MAX])
     }
     LIST_EACH (&p->members, item) {
         const struct peer *m = CONTAINER_OF(item, struct peer, link);
-        const struct peer_rival *rival = &m->rival;
 
-        if (rival->exists && env_now_ms(p->env) - rival->last_ms < GONE_MS &&
-            (rival->is_copy || rival->last_ms - rival->first_ms >= GONE_MS)) {
+        if (still_tries(p, &m->copy) ||
+            (still_tries(p, &m->rival) && m->rival.last_ms - m->rival.first_ms >= GONE_MS)) {
             snprintf(
                 ret_text, ERROR_TEXT_MAX,
                 "a second process with the identity of node %" PRIu64

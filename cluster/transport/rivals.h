@@ -11,7 +11,8 @@
  *   3. This node also probes: it dials the member, and ends the handshake after the ANSWER. An ANSWER of the
  *      old process proves that both ran at the same time. Bytes on an old connection would not prove that,
  *      because they may have been sent before a restart.
- *   4. With that proof, this node's next hello tells the rival that it is a copy (META_SECOND_PROCESS).
+ *   4. With that proof, this node's next hello tells the rival that it is a copy (META_SECOND_PROCESS). That
+ *      process stays refused, also while the member restarts.
  *
  * A report, little-endian: for each member whose process lives at the sender, u64 id and u32 mark. It counts
  * while the connection on which it came is open and not silent.

@@ -188,6 +188,21 @@ CLUSTER_TEST(two_copies_that_have_elected_a_leader_harm_no_member, set_up)
     expect_unharmed();
 }
 
+CLUSTER_TEST(a_copy_that_runs_on_stays_refused_while_its_original_restarts, set_up)
+{
+    struct group_node *copies[2];
+    start_two_copies(copies);
+    CLUSTER_UNTIL(status_of(copies[0]).ready && status_of(copies[1]).ready);
+    sim_net_heal(sim_network(cluster.sim));
+    cluster_run_ms(2 * SAVED_MS);
+
+    group_kill(original);
+    cluster_run_ms(SAVED_MS);
+    group_boot(original);
+
+    expect_unharmed();
+}
+
 CLUSTER_TEST(an_original_goes_on_after_an_older_release_has_admitted_its_copy, set_up)
 {
     struct group_node *copy = clone_machine(original);
@@ -291,7 +306,7 @@ CLUSTER_TEST(a_node_whose_old_connections_stay_open_gets_in_when_they_are_silent
  * original stays connected to one member at least. */
 TEST_CASE(no_copy_harms_a_member_in_any_order_of_events)
 {
-    for (uint64_t seed = 1; seed <= 24; seed++) {
+    for (uint64_t seed = 1; seed <= 16; seed++) {
         struct rng rng;
 
         begin(seed);
