@@ -251,6 +251,7 @@ CLUSTER_TEST(an_original_that_lacks_what_its_copy_has_acknowledged_stops, set_up
     cluster_cut(original, false);
 
     CLUSTER_UNTIL(original->broken);
+    assert_int_equal(consensus_meta(original->replica->context.consensus)->boots, 1);
 }
 
 /* The members that saw those starts have never met this process. */
