@@ -4,7 +4,10 @@
 #include "cluster/transport/rivals.h"
 #include "tests/unit/cluster/cluster.h"
 
-enum { SAVED_MS = 6000 }; /* by then all have saved what they remember */
+enum {
+    SAVED_MS = 6000,    /* by then all have saved what they remember */
+    SETTLED_MS = 12000, /* by then silent connections have ended, and were dialled again */
+};
 
 static struct group_node *leader, *original, *third;
 static char elsewhere[2][PEERS_ADDRESS_MAX + 1];
@@ -181,7 +184,7 @@ CLUSTER_TEST(two_copies_that_have_elected_a_leader_harm_no_member, set_up)
     uint64_t term = status_of(leader).term;
 
     sim_net_heal(sim_network(cluster.sim));
-    cluster_run_ms(2 * SAVED_MS);
+    cluster_run_ms(SETTLED_MS);
 
     assert_int_equal(status_of(leader).term, term);
     assert_says(status_of(leader).second_process, "second process");
@@ -194,7 +197,7 @@ CLUSTER_TEST(a_copy_that_runs_on_stays_refused_while_its_original_restarts, set_
     start_two_copies(copies);
     CLUSTER_UNTIL(status_of(copies[0]).ready && status_of(copies[1]).ready);
     sim_net_heal(sim_network(cluster.sim));
-    cluster_run_ms(2 * SAVED_MS);
+    cluster_run_ms(SETTLED_MS);
 
     group_kill(original);
     cluster_run_ms(SAVED_MS);
@@ -245,7 +248,7 @@ CLUSTER_TEST(an_original_that_lacks_what_its_copy_has_acknowledged_stops, set_up
     CLUSTER_UNTIL(status_of(copy).applied == status_of(leader).commit);
     put();
     group_kill(copy);
-    cluster_run_ms(2 * SAVED_MS);
+    cluster_run_ms(SETTLED_MS);
 
     sim_node_resume(original->machine);
     cluster_cut(original, false);
@@ -286,7 +289,7 @@ CLUSTER_TEST(a_node_that_restarts_at_once_gets_in_at_once, set_up)
         (i % 3 == 0 ? group_kill : group_crash)(original);
 
         assert_in_range(time_to_get_in(original), 0, 500);
-        cluster_run_ms(i * 130);
+        cluster_run_ms(i * UINT64_C(130));
     }
     assert_int_equal(cluster.fatals, 0);
 }
