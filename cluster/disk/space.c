@@ -242,6 +242,9 @@ static void on_job_done(struct env_work *work)
 
     assert(s->busy);
     s->busy = false;
+    if (s->rv == Q_NOT_FOUND) {
+        return; /* the directory is gone: file_watch.h reports that, and the last measurement stays */
+    }
     if (s->rv != 0 && s->rv != Q_NO_SPACE) {
         s->context->fatal(s->context, &s->error);
         return;
