@@ -8,6 +8,7 @@
 #include "cluster/replica/replica_impl.h"
 #include "cluster/transport/inbound.h"
 #include "cluster/transport/peer.h"
+#include "cluster/transport/rivals.h"
 #include "raft_glue/member/consensus_contact.h"
 
 enum {
@@ -115,13 +116,21 @@ enum which_sqlite replica_sqlite(const struct replica *r)
     return store_sqlite(r->context.store);
 }
 
+/* A change of members passes, because it can bring a voter that has its files. */
+int replica_refuses(void *ctx, const struct batcher_command *command, struct error *e)
+{
+    if (!capacity_changes_members(command)) {
+        TRY(file_watch_refuses(&replica_of(ctx)->file_watch, e));
+    }
+    return capacity_refuses(ctx, command, e);
+}
+
 static struct batcher_conditions write_conditions(struct replica *r)
 {
     return (struct batcher_conditions){.command_version = command_version_common(&r->context, NULL),
                                        .keys_by_client = store_begins_keys_by_client(r->context.store),
                                        .pinned_sqlite = sqlite_versions_pinned(&r->sqlite_versions),
-                                       .short_of_room =
-                                           r->space.full || capacity_refuses(r, NULL, NULL) != 0};
+                                       .may_refuse = r->space.full || replica_refuses(r, NULL, NULL) != 0};
 }
 
 void replica_update_writes(void *ctx)
@@ -135,6 +144,16 @@ void replica_update_writes(void *ctx)
         batcher_set_conditions(r->context.batcher, write_conditions(r));
         applier_divert(r->context.applier, confirmations_needed(&r->confirmations));
     }
+}
+
+bool replica_before_entry(void *ctx)
+{
+    bool has_found = file_watch_before_entry(&replica_of(ctx)->file_watch);
+
+    if (has_found) {
+        replica_update_writes(ctx);
+    }
+    return has_found;
 }
 
 void replica_on_space_changed(void *ctx)
@@ -312,6 +331,20 @@ static void save_peer_state(struct replica *r)
     consensus_save_peer_state(r->context.consensus);
 }
 
+static void report_living(struct replica *r)
+{
+    const struct context *c = &r->context;
+
+    for (unsigned i = 0; c->peers != NULL && !c->dead && i < members_count(c->members); i++) {
+        uint64_t id = members_at(c->members, i)->id;
+
+        if (command_version_has_announced(c->versions, id) &&
+            !command_version_lacks(c, id, ABILITY_LIVING_REPORTS)) {
+            rivals_report(c->peers, id, FRAME_LIVING);
+        }
+    }
+}
+
 /* Gives a frame to the module or part that handles its type. The switch names all types, so that two with the
  * same number do not compile. */
 static int dispatch_frame(struct replica *r, uint64_t from, uint8_t type, const uint8_t *body, size_t n,
@@ -328,6 +361,7 @@ static int dispatch_frame(struct replica *r, uint64_t from, uint8_t type, const 
     case FRAME_FITNESS: return fitness_received(&r->fitness, from, body, n, e);
     case FRAME_CLOCK: return clocks_received(&r->clocks, from, body, n, e);
     case FRAME_LONG_WRITES: return long_writes_received(&r->long_writes, from, body, n, e);
+    case FRAME_LIVING: return rivals_received(r->context.peers, from, body, n, e);
     case FRAME_SNAPSHOT_QUESTION: return snapshot_sender_received(r->snapshot_sender, from, body, n, e);
     case FRAME_SNAPSHOT_ANSWER: return snapshot_receiver_received(r->installer.receiver, from, body, n, e);
     case FRAME_COMMAND_VERSION:
@@ -360,7 +394,8 @@ static void replica_on_received(void *ctx, uint64_t from, uint8_t type, const ui
         return;
     }
     int rv = dispatch_frame(r, from, type, body, n, &e);
-    if (type == FRAME_SPACE || type == FRAME_COMMAND_VERSION || type == FRAME_SQLITE) {
+    if (type == FRAME_SPACE || type == FRAME_FITNESS || type == FRAME_COMMAND_VERSION ||
+        type == FRAME_SQLITE) {
         replica_update_writes(r);
     }
     if (rv != 0) {
@@ -411,6 +446,7 @@ static void on_peer_up(void *ctx, uint64_t id)
     }
     fitness_up(&r->fitness, id); /* else two unfit nodes would each take the other for fit */
     capacity_on_connected(&r->capacity, id);
+    replica_update_writes(r);
     EACH_PART(r, connected, id);
     repair_up(&r->repair);
     snapshot_receiver_connected(r->installer.receiver);
@@ -421,6 +457,7 @@ static void on_peer_down(void *ctx, uint64_t id)
     struct replica *r = replica_of(ctx);
     replica_log(r, "peer_down id=%" PRIu64, id);
     save_peer_state(r); /* the member may come back with another disk */
+    report_living(r);
     sqlite_versions_down(&r->sqlite_versions, id);
     replica_update_writes(r);
     rpc_down(r->context.rpc, id);
@@ -727,6 +764,7 @@ void replica_on_tick(void *owner)
     rpc_tick(r->context.rpc, consensus_leader(r->context.consensus));
     capacity_tick(&r->capacity);
     disk_watch_tick(&r->disk_watch, long_work_ms(r));
+    file_watch_tick(&r->file_watch);
     clocks_tick(&r->clocks);
     fitness_tick(&r->fitness);
     requests_tick(&r->requests);
@@ -747,6 +785,7 @@ void replica_on_tick(void *owner)
     divergence_tick(&r->divergence);
     confirmations_tick(&r->confirmations);
     save_peer_state_if_due(r);
+    report_living(r);
     fence_tick(&r->fence);
     content_check_tick(&r->check);
     installer_tick(&r->installer);
@@ -769,7 +808,7 @@ static const char *check_write_conditions(struct replica *r)
 {
     struct batcher_conditions set = batcher_conditions(r->context.batcher), now = write_conditions(r);
 
-    if (set.command_version != now.command_version || (now.short_of_room && !set.short_of_room)) {
+    if (set.command_version != now.command_version || (now.may_refuse && !set.may_refuse)) {
         return "replica: the batcher knows the rules of the members, and a lack of room";
     }
     if (!applier_is_diverted(r->context.applier) && confirmations_needed(&r->confirmations)) {
