@@ -169,7 +169,7 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
         snprintf(s->waits, sizeof s->waits, "%s", r->context.snapshots->blocked);
     }
     snprintf(s->reconciler, sizeof s->reconciler, "%s", r->membership.reconciler.waits);
-    rivals_describe(r->context.peers, s->second_process);
+    s->second_process_of = rivals_lasting(r->context.peers);
     s->installs = r->installer.count;
     s->taking = snapshots_taking(r->context.snapshots);
     if (s->taking) {

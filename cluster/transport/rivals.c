@@ -1,7 +1,6 @@
 #include "cluster/transport/rivals.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -258,22 +257,18 @@ static bool still_tries(const struct peers *p, const struct peer_rival *rival)
     return rival->exists && env_now_ms(p->env) - rival->last_ms < GONE_MS;
 }
 
-void rivals_describe(const struct peers *p, char ret_text[ERROR_TEXT_MAX])
+uint64_t rivals_lasting(const struct peers *p)
 {
-    ret_text[0] = '\0';
     if (p == NULL) {
-        return;
+        return 0;
     }
     LIST_EACH (&p->members, item) {
         const struct peer *m = CONTAINER_OF(item, struct peer, link);
 
         if (still_tries(p, &m->copy) ||
             (still_tries(p, &m->rival) && m->rival.last_ms - m->rival.first_ms >= GONE_MS)) {
-            snprintf(
-                ret_text, ERROR_TEXT_MAX,
-                "a second process with the identity of node %" PRIu64
-                " tries to connect, and is refused: stop the copy; peer_refused in the log has its address",
-                m->id);
+            return m->id;
         }
     }
+    return 0;
 }

@@ -33,9 +33,9 @@ bool rivals_is_copy(const void *peers, const struct hello *other);
 void rivals_report(struct peers *p, uint64_t to, uint8_t type);
 /* Takes the report of member FROM. Errors: Q_CORRUPT. */
 int rivals_received(struct peers *p, uint64_t from, const uint8_t *body, size_t n, struct error *e);
-/* Describes a rival that keeps trying to connect, and cannot be a restart any more; "" if there is none. P
- * may be NULL. */
-void rivals_describe(const struct peers *p, char ret_text[ERROR_TEXT_MAX]);
+/* Returns the id of a rival that keeps trying to connect, and cannot be a restart any more; else 0. P may be
+ * NULL. */
+uint64_t rivals_lasting(const struct peers *p);
 
 /* Closes the probe; it is freed when its session ends. */
 void rivals_close(struct peers *p);

@@ -61,6 +61,10 @@ const struct condition_row condition_table[CONDITIONS] = {
                                "the two nodes cannot form a majority together",
                                "open the peer port between the two machines; if that member has another "
                                "address: quorate member move ID HOST:PORT"},
+    [CONDITION_SECOND_PROCESS] = {"second_process", "warning", "peers", NULL,
+                                  "the node refuses a second process of a member, such as that of a cloned machine",
+                                  "the copy can take the place of the member when that one restarts",
+                                  "stop the copy, whose address peer_refused in the log has: docs/run/repair.md"},
     [CONDITION_CLOCK_WRONG] = {"clock_wrong", "warning", "clock", "QuorateClockWrong",
                                "the clock of the node is more than 10 s from that of the majority",
                                "SQL takes its time from the leader: when another node leads, locks, leases "
@@ -110,7 +114,7 @@ const struct condition_row condition_table[CONDITIONS] = {
         {"backups_moved", "critical", "backup", NULL,
          "another cluster, such as a copy of this one, has taken over the directory of the backups",
          "a restore from that directory may get the data of the other cluster",
-         "stop the other cluster, and see docs/run/backup.md"},
+         "stop the other cluster, and move its backups away: docs/run/backup.md"},
     [CONDITION_RULE_NOT_APPLIED] =
         {"rule_not_applied", "warning", "rule", "QuorateRuleNotApplied",
          "a retention rule has failed, is overdue by 10 minutes, or is not confirmed",

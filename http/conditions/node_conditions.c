@@ -133,6 +133,10 @@ static void look_at_members(const struct look *l)
                 json_tree_number(member, "id"), json_tree_text(member, "address"));
         }
     }
+    if (json_tree_number(l->own, "second_process_of") != 0) {
+        ADD(l, CONDITION_SECOND_PROCESS, NULL, "refuses a second process with the identity of node %" PRIu64,
+            json_tree_number(l->own, "second_process_of"));
+    }
 }
 
 /* KEY names the certificate in the status, WHAT in a sentence. */

@@ -254,6 +254,9 @@ static void put_facts(struct json *j, const struct api *api, const struct replic
     if (status->waits[0] != '\0') {
         js_put_string(j, "waits", status->waits);
     }
+    if (status->second_process_of != 0) {
+        js_put_unsigned(j, "second_process_of", status->second_process_of);
+    }
     if (status->stuck.index != 0) {
         js_put_object(j, "stuck_entry");
         js_put_unsigned(j, "index", status->stuck.index);

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "storage/command/statement_error.h"
 #include "storage/command/table_rebuilds.h"
 #include "storage/command/token.h"
 #include "storage/execute/run_pragma.h"
@@ -38,12 +39,20 @@ int run_drop_begin(struct run *run, struct cursor sql, enum run_drop *ret_drop, 
     return 0;
 }
 
+static bool violates_a_key(const struct run *run)
+{
+    struct error why;
+
+    statement_error_of(&why, run->why);
+    return why.reason == REASON_FOREIGN_KEY;
+}
+
 int run_drop_end(struct run *run, enum run_drop drop, int rv, struct error *e)
 {
     if (drop == DROP_KEEPS_ROWS) {
         sqlite3_db_config(run->s->db, SQLITE_DBCONFIG_ENABLE_FKEY, 1, NULL);
     }
-    if (drop == DROP_UNASKED && rv == RUN_FAILED && strcmp(run->why, FOREIGN_KEYS_FAILED) == 0) {
+    if (drop == DROP_UNASKED && rv == RUN_FAILED && violates_a_key(run)) {
         return run_fail(run, e,
                         FOREIGN_KEYS_FAILED ": rows refer to the table; if a migration rebuilds it, first "
                                             "run " TABLE_REBUILDS_COMMAND);

@@ -135,7 +135,7 @@ CLUSTER_TEST(a_leader_that_does_not_reach_the_original_refuses_the_copy_and_repo
 
     group_boot(copy);
 
-    CLUSTER_UNTIL(status_of(leader).second_process[0] != '\0');
+    CLUSTER_UNTIL(status_of(leader).second_process_of != 0);
     put();
     assert_int_equal(boots_seen(leader, original), 1);
     expect_unharmed();
@@ -147,11 +147,11 @@ CLUSTER_TEST(the_report_of_a_copy_ends_with_the_copy, set_up)
     cut(copy, third, true);
     group_boot(copy);
     CLUSTER_UNTIL(copy->broken);
-    assert_says(status_of(leader).second_process, "second process");
+    assert_int_not_equal(status_of(leader).second_process_of, 0);
 
     group_kill(copy);
 
-    CLUSTER_UNTIL(status_of(leader).second_process[0] == '\0');
+    CLUSTER_UNTIL(status_of(leader).second_process_of == 0);
 }
 
 static void tell_copies_of_each_other(struct group_node *node, struct replica_config *config)
@@ -187,7 +187,7 @@ CLUSTER_TEST(two_copies_that_have_elected_a_leader_harm_no_member, set_up)
     cluster_run_ms(SETTLED_MS);
 
     assert_int_equal(status_of(leader).term, term);
-    assert_says(status_of(leader).second_process, "second process");
+    assert_int_not_equal(status_of(leader).second_process_of, 0);
     expect_unharmed();
 }
 
@@ -303,7 +303,7 @@ CLUSTER_TEST(a_node_whose_old_connections_stay_open_gets_in_when_they_are_silent
     assert_in_range(time_to_get_in(moved), 0, RIVALS_SILENT_MS + 1200);
 
     assert_int_equal(cluster.fatals, 0);
-    assert_string_equal(status_of(leader).second_process, "");
+    assert_int_equal(status_of(leader).second_process_of, 0);
 }
 
 /* Each seed draws which members are copied and when, which links are cut, and whether clients write. Each
