@@ -101,7 +101,7 @@ static void reload_tell(const struct reload *r, const struct watched *w)
 {
     if (w->content != NULL) {
         log_line(r->log, r->ctx, "files_reloaded files=%s", w->set.name);
-    } else if (w->is_news || strcmp(w->why.text, w->refused.text) != 0) {
+    } else if (w->is_news) {
         log_line(r->log, r->ctx, "files_refused files=%s error=\"%s\" action=\"the old ones count\"",
                  w->set.name, w->why.text);
     }

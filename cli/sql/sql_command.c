@@ -58,6 +58,7 @@ static int run_statements(struct sql_session *s, const struct args *a, unsigned 
     for (; i < a->word_count && !sql_dots_begin(a->words[i]); i++) {
         buf_printf(&text, "%s\n;", a->words[i]);
     }
+    s->is_at_end = i == a->word_count;
     rv = buf_check(&text, "the statements", e);
     if (rv == 0) {
         rv = sql_session_run(s, (const char *)text.data, text.len, e);

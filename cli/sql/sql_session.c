@@ -638,9 +638,19 @@ static bool cluster_enforces_keys(const struct sql_session *s)
     return enforces;
 }
 
-/* True if the statements need a connection that keeps its state between requests (sql_stream.h). A script's
- * PRAGMAs normally do not: they last for one request, which suits the PRAGMAs in an SQL dump. The exception
- * is foreign_keys = ON in a cluster that does not enforce foreign keys. */
+/* A script's PRAGMAs normally last for one request, which suits those of an SQL dump. But a request cannot
+ * turn foreign keys on, and a PRAGMA foreign_keys that is a whole request is meant for the next ones. */
+static bool script_needs_its_keys(const struct sql_session *s, const struct nature *nature)
+{
+    bool is_for_later = nature->names_keys && nature->sets && nature->changes.len == 1 && !s->is_at_end;
+
+    if (!is_for_later && !nature->wants_keys) {
+        return false;
+    }
+    return cluster_enforces_keys(s) ? is_for_later : nature->wants_keys;
+}
+
+/* True if the statements need a connection that keeps its state between requests (sql_stream.h). */
 static bool needs_stream(struct sql_session *s, const struct nature *nature)
 {
     bool needs = nature->shape == SHAPE_BEGUN || nature->shape == SHAPE_OTHER;
@@ -654,7 +664,7 @@ static bool needs_stream(struct sql_session *s, const struct nature *nature)
     if (s->stream->settings != NULL) {
         return needs || nature->sets || (!nature->reads && !nature->vacuums);
     }
-    needs = needs || (is_typed(s) ? nature->sets : nature->wants_keys && !cluster_enforces_keys(s));
+    needs = needs || (is_typed(s) ? nature->sets : script_needs_its_keys(s, nature));
     return needs && sql_stream_is_offered(s->stream);
 }
 

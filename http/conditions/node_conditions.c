@@ -209,9 +209,9 @@ static void look_at_keys(const struct look *l)
 static void look_at_backups(const struct look *l)
 {
     const json_t *backup = json_object_get(l->own, "backup");
-    const char *error = json_tree_text(backup, "error");
+    bool is_of_prune = json_equal(json_object_get(backup, "error"), json_object_get(backup, "prune_error"));
 
-    if (error[0] == '\0' || strcmp(error, json_tree_text(backup, "prune_error")) == 0) {
+    if (json_tree_text(backup, "error")[0] == '\0' || is_of_prune) {
         add_reason(l, CONDITION_ARCHIVE_FAILS, "cannot archive the log", json_object_get(backup, "log"),
                    "error");
     } else if (json_tree_flag(backup, "turn")) {

@@ -69,6 +69,9 @@ struct stream {
     /* True if the open transaction has sent PRAGMA foreign_keys = OFF: the keys stay on, but count as not
      * asked for. Nodes without ABILITY_TABLE_REBUILDS refuse it. */
     bool withdraws_keys;
+    /* With STREAM_EXPECTS_FOREIGN_KEYS: true if an ON has asked for the keys. Before ABILITY_TABLE_REBUILDS,
+     * an ON that only restored the default left the same flags. Nodes without that ability refuse it, too. */
+    bool asks_keys;
 };
 
 void stream_put(struct buf *b, const struct stream *stream);

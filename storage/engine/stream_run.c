@@ -59,12 +59,25 @@ bool stream_run_only_calls(const struct stream_run *run)
            follow_rights_has_others(run->rights);
 }
 
+static bool expects_keys(const struct stream_run *run)
+{
+    return (run->stream.settings.flags & STREAM_EXPECTS_FOREIGN_KEYS) != 0;
+}
+
+static bool hides_its_request_for_keys(const struct stream_run *run)
+{
+    bool is_asking = (run->stream.settings.flags & STREAM_FOREIGN_KEYS_UNASKED) == STREAM_FOREIGN_KEYS_ON;
+
+    return run->stream.withdraws_keys ||
+           (run->knows_unasked && is_asking && expects_keys(run) && !run->stream.asks_keys);
+}
+
 struct command_stream stream_run_settings(const struct stream_run *run, const struct step *step)
 {
     struct command_stream settings = run->stream.settings;
 
     settings.flags |= (step->options & STEP_DESCRIBES) != 0 ? STREAM_DESCRIBES : 0;
-    settings.flags |= run->stream.withdraws_keys ? STREAM_FOREIGN_KEYS_UNASKED : 0;
+    settings.flags |= hides_its_request_for_keys(run) ? STREAM_FOREIGN_KEYS_UNASKED : 0;
     return settings;
 }
 
@@ -408,6 +421,7 @@ static void change_foreign_keys(struct stream_run *run, bool on)
     if (run->knows_unasked && on && before == STREAM_FOREIGN_KEYS_OFF && has_keys_by_default(run)) {
         after = STREAM_FOREIGN_KEYS_UNASKED;
     }
+    run->stream.asks_keys = run->knows_unasked && expects_keys(run) && after == STREAM_FOREIGN_KEYS_ON;
     *flags = (uint16_t)((*flags & ~(unsigned)STREAM_FOREIGN_KEYS_UNASKED) | after);
 }
 

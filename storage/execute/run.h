@@ -26,7 +26,7 @@ struct run {
     bool is_rolled_back;         /* True if the command ended with ROLLBACK. */
     bool enforces_keys;          /* True if foreign keys are on before and after the command. */
     bool had_keys_off;           /* True if they were off for a part of it; a check is needed. */
-    bool has_asked_for_keys;     /* True if its last PRAGMA foreign_keys was an ON that ended no OFF. */
+    bool has_asked_for_keys;     /* True after an ON that follows no OFF, outside of a transaction. */
     bool defers;                 /* True if defer_foreign_keys was set. */
     bool has_set_flag;           /* True if a PRAGMA of AUTHORIZER_FLAGS_OFF was turned on. */
     bool is_node_stopping;       /* True if a statement was interrupted by the node's stop. */

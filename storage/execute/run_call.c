@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "storage/command/statement_error.h"
+#include "storage/execute/run_drop.h"
 #include "storage/execute/run_rights.h"
 #include "storage/execute/run_statement.h"
 #include "storage/sql/own_tables.h"
@@ -17,13 +18,19 @@
 static int step_kept(struct run *run, sqlite3_stmt *statement, struct sql_bind *given, struct error *e)
 {
     struct sql *s = run->s;
+    const char *sql = sqlite3_sql(statement);
     bool wrote = !run_statement_reads(statement);
+    enum run_drop drop = DROP_AS_SQLITE;
 
     sqlite3_stmt_status(statement, SQLITE_STMTSTATUS_VM_STEP, 1); /* as if it was compiled for this run */
+    int rv = wrote ? run_drop_begin(run, cursor_of(sql, strlen(sql)), &drop, e) : 0;
     sql_trust(s, false);
-    int rv = run_statement(run, statement, given, NULL, false, e);
+    if (rv == 0) {
+        rv = run_statement(run, statement, given, NULL, false, e);
+    }
     budget_ended(s->budget, statement);
     statement_end(statement);
+    rv = run_drop_end(run, drop, rv, e);
     authorizer_take_reason(s->authorizer);
     sql_trust(s, true);
     TRY(rv);

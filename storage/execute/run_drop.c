@@ -1,7 +1,5 @@
 #include "storage/execute/run_drop.h"
 
-#include <string.h>
-
 #include "storage/command/statement_error.h"
 #include "storage/command/table_rebuilds.h"
 #include "storage/command/token.h"
@@ -32,8 +30,10 @@ int run_drop_begin(struct run *run, struct cursor sql, enum run_drop *ret_drop, 
         return 0;
     }
     TRY(run_pragma_read_table_rebuilds(run, &keeps_rows, e));
-    *ret_drop = keeps_rows ? DROP_KEEPS_ROWS : DROP_UNASKED;
-    if (keeps_rows) {
+    if (!keeps_rows) {
+        *ret_drop = DROP_UNASKED;
+    } else if (!foreign_keys_are_unresolved(run->s->db)) {
+        *ret_drop = DROP_KEEPS_ROWS;
         sqlite3_db_config(run->s->db, SQLITE_DBCONFIG_ENABLE_FKEY, 0, NULL);
     }
     return 0;
@@ -67,15 +67,24 @@ int run_drop_end(struct run *run, enum run_drop drop, int rv, struct error *e)
 int run_drop_check_copy(struct run *run, struct cursor table, struct error *e)
 {
     char child[FOREIGN_KEYS_NAME_MAX];
+    bool keeps_rows = false;
 
     if (!has_keys_unasked(run)) {
         return 0;
     }
+    TRY(sql_can(run->s, ABILITY_TABLE_REBUILDS) ? run_pragma_read_table_rebuilds(run, &keeps_rows, e) : 0);
     sql_trust(run->s, true);
-    int rv = foreign_keys_find_loss(run->s->db, sql_can(run->s, ABILITY_TABLE_FUNCTIONS), table, child, e);
+    int rv = foreign_keys_find_loss(run->s->db, sql_can(run->s, ABILITY_TABLE_FUNCTIONS), !keeps_rows, table,
+                                    child, e);
     TRY(run_end_trust(run, rv, e));
     if (child[0] == '\0') {
         return 0;
+    }
+    if (keeps_rows) {
+        return run_fail(run_with_code(run, SQLITE_CONSTRAINT_FOREIGNKEY), e,
+                        "dropping %.*s cannot keep the rows of %s while this transaction violates a deferred "
+                        "foreign key: correct that first",
+                        (int)cursor_left(&table), (const char *)table.p, child);
     }
     return run_fail(run_with_code(run, SQLITE_CONSTRAINT_FOREIGNKEY), e,
                     "table %.*s was copied, and dropping it would delete or change the rows of %s that refer "

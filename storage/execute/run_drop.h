@@ -5,6 +5,9 @@
  *     on     the statement runs as with the keys off
  *     off    the statement cascades, but is refused if the table seems to have a copy
  *
+ * With the keys off, SQLite would not adjust its count of deferred violations. So while that count is not 0,
+ * the keys stay on, and with the setting a statement that would cascade is refused.
+ *
  * The functions return as those of run.h. */
 #ifndef QUORATE_STORAGE_EXECUTE_RUN_DROP_H
 #define QUORATE_STORAGE_EXECUTE_RUN_DROP_H
@@ -22,7 +25,7 @@ int run_drop_begin(struct run *run, struct cursor sql, enum run_drop *ret_drop, 
 /* Called after that statement has ended with RV, also if it has failed. Returns RV, or a new error. */
 int run_drop_end(struct run *run, enum run_drop drop, int rv, struct error *e);
 
-/* Refuses to drop TABLE if it seems to have a copy, and other tables would lose rows. */
+/* Refuses to drop TABLE if other tables would lose rows, and it seems to have a copy or the setting is on. */
 int run_drop_check_copy(struct run *run, struct cursor table, struct error *e);
 
 #endif

@@ -52,7 +52,8 @@ static int set_foreign_keys(struct run *run, bool on, bool followed, struct erro
     int enforced;
 
     sqlite3_db_config(run->s->db, SQLITE_DBCONFIG_ENABLE_FKEY, -1, &enforced);
-    run->has_asked_for_keys = on && enforced != 0 && sql_can(run->s, ABILITY_TABLE_REBUILDS);
+    run->has_asked_for_keys = on && enforced != 0 && !run->had_keys_off && !run->is_atomic &&
+                              sql_can(run->s, ABILITY_TABLE_REBUILDS);
     if (on == (enforced != 0)) {
         run->had_keys_off = run->had_keys_off || !on; /* ON may follow, to restore the old value */
         return 0;

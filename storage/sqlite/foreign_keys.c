@@ -153,7 +153,7 @@ static int has_copy(sqlite3 *db, bool qualifies, struct cursor table, int64_t *r
     return rv;
 }
 
-int foreign_keys_find_loss(sqlite3 *db, bool qualifies, struct cursor table,
+int foreign_keys_find_loss(sqlite3 *db, bool qualifies, bool needs_copy, struct cursor table,
                            char ret_child[FOREIGN_KEYS_NAME_MAX], struct error *e)
 {
     sqlite3_stmt *children = NULL;
@@ -172,10 +172,10 @@ int foreign_keys_find_loss(sqlite3 *db, bool qualifies, struct cursor table,
                        sqlite3_mprintf("SELECT EXISTS (SELECT 1 FROM main.\"%w\" WHERE \"%w\" NOT NULL)",
                                        name, column),
                        &refers, e);
-        if (rv == 0 && refers != 0) {
+        if (rv == 0 && refers != 0 && needs_copy) {
             rv = has_copy(db, qualifies, table, &is_copied, e);
         }
-        if (rv == 0 && is_copied != 0) {
+        if (rv == 0 && refers != 0 && (is_copied != 0 || !needs_copy)) {
             sqlite3_snprintf(FOREIGN_KEYS_NAME_MAX, ret_child, "%s", name);
         }
     }

@@ -26,8 +26,9 @@ enum { FOREIGN_KEYS_NAME_MAX = 100 };
  * looks like a rebuild if the newest table has as many rows, shares a column name, and is not a child of
  * TABLE. From command version 4 on, which QUALIFIES implies, the number of rows may differ if the newest
  * table has half of the columns and TABLE's name within its own, or most columns and a first row from TABLE.
- * RET_CHILD gets the truncated name of a table that would change, or "". Errors: SQLite's. */
-int foreign_keys_find_loss(sqlite3 *db, bool qualifies, struct cursor table,
+ * Without NEEDS_COPY, each DROP counts. RET_CHILD gets the truncated name of a table that would change, or
+ * "". Errors: SQLite's. */
+int foreign_keys_find_loss(sqlite3 *db, bool qualifies, bool needs_copy, struct cursor table,
                            char ret_child[FOREIGN_KEYS_NAME_MAX], struct error *e);
 #define FOREIGN_KEYS_FAILED "FOREIGN KEY constraint failed"
 
