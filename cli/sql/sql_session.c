@@ -251,7 +251,8 @@ struct nature {
     enum shape shape;
     bool sets;       /* true if the request has a PRAGMA that changes a setting of the connection */
     bool names_keys; /* true if the request contains PRAGMA foreign_keys */
-    bool wants_keys; /* true if the request's first PRAGMA foreign_keys sets it to ON */
+    bool sets_keys;  /* true if the request's first PRAGMA foreign_keys has a value */
+    bool wants_keys; /* true if that value is ON */
     bool reads;      /* true if no statement of the request writes */
     bool whole;      /* true if the request starts with BEGIN, and so is one transaction */
     bool dropped;    /* true if the request's transaction ends with ROLLBACK */
@@ -327,7 +328,8 @@ static void learn(struct nature *nature, const char *p, size_t n)
         nature->shape = next_shape(nature->shape, kind);
     } else if (!nature->names_keys && token_is(&words.word[1], "foreign_keys")) {
         nature->names_keys = true;
-        nature->wants_keys = words.words > 3 && pragma_value_is_on(words.word[3]);
+        nature->sets_keys = words.words > 3;
+        nature->wants_keys = nature->sets_keys && pragma_value_is_on(words.word[3]);
     }
     nature->sets = nature->sets || kind == SQL_SETTING;
     nature->reads = nature->reads && only_reads(&words);
@@ -642,7 +644,7 @@ static bool cluster_enforces_keys(const struct sql_session *s)
  * turn foreign keys on, and a PRAGMA foreign_keys that is a whole request is meant for the next ones. */
 static bool script_needs_its_keys(const struct sql_session *s, const struct nature *nature)
 {
-    bool is_for_later = nature->names_keys && nature->sets && nature->changes.len == 1 && !s->is_at_end;
+    bool is_for_later = nature->sets_keys && nature->changes.len == 1 && !s->is_at_end;
 
     if (!is_for_later && !nature->wants_keys) {
         return false;
