@@ -232,5 +232,5 @@ NEWCOMERS_TEST(a_node_that_was_held_up_counts_for_how_long)
     sim_node_resume(follower->machine);
     cluster_run_ms(1000);
 
-    assert_in_range(delays->sum_us - before_us, 950 * 1000, 1250 * 1000);
+    assert_in_range(delays->sum_us - before_us, (1000 - REPLICA_IDLE_TICK_MS) * 1000, 1250 * 1000);
 }

@@ -85,9 +85,9 @@ static void check_failure(struct group_node *node, struct sim_disk_faults faults
     assert_says(scene.fatal.text, "/node/");
     assert_says(scene.fatal.text, "Input/output error");
 
-    /* What was under way may end; then nothing more. The log does not hear that the database has failed, and
+    /* What was under way may end; then nothing more. The log does not hear that another file has failed, and
      * tries to save its mark 50 ms later. A real node has cut off its disk by then (env_disk_cut()). */
-    cluster_run_ms(strstr(scene.fatal.text, "db.sqlite") != NULL ? 51 : 1);
+    cluster_run_ms(strstr(scene.fatal.text, "/node/log") == NULL ? 51 : 1);
     uint64_t before = operations(node);
     struct group_node *leader = cluster_settled();
     assert_ptr_not_equal(leader, node);

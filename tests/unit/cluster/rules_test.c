@@ -75,7 +75,7 @@ static void start_on_the_systems_sqlite(void)
     if (build_pinned() == 0 || build_load(&e) != 0) {
         skip();
     }
-    held_back[3] = 1;
+    held_back[3] = COMMAND_VERSION_MAX - COMMAND_VERSION_3;
     group_init(&cluster, cluster.sim, 3);
     version_of_a_write();
 }

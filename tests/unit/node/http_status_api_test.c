@@ -142,11 +142,12 @@ API_TEST(any_node_has_the_reports_of_all)
            "{\"id\":1,\"leader\":1,\"nodes\":[" MEMBER(
                "1",
                "\"reachable\":true,\"report\":{\"status\":{\"of\":"
-               "1}}") "," MEMBER("2", "\"reachable\":true,"
-                                      "\"report\":{\"status\":{"
-                                      "\"of\":2}}") "," MEMBER("3", "\"reachable\":false,\"error\":\"not "
-                                                                    "connected\",\"last_heard_ms\":1234,"
-                                                                    "\"report\":null") "]}");
+               "1}}") "," MEMBER("2",
+                                 "\"reachable\":true,"
+                                 "\"report\":{\"status\":{"
+                                 "\"of\":2}}") "," MEMBER("3", "\"reachable\":false,\"error\":\"not "
+                                                               "connected\",\"last_heard_ms\":1234,"
+                                                               "\"report\":null") "],\"conditions\":[]}");
 }
 
 API_TEST(a_report_is_what_status_and_metrics_say)

@@ -70,13 +70,15 @@ END_TEST(a_limit_on_the_size_of_files_ends_the_node_and_not_the_program)
     assert_in_range(embedded_number(n, "SELECT count(*) FROM t"), written, written + 1);
 }
 
-END_TEST(a_directory_that_is_removed_ends_the_node_and_not_the_program)
+END_TEST(a_node_whose_directory_is_removed_refuses_writes_and_still_reads)
 {
     embedded_start(n);
-    embedded_execute(n, "CREATE TABLE t (x)");
+    embedded_execute(n, "CREATE TABLE t AS SELECT 17 AS x");
     nftw(n->scratch.dir, scratch_remove, 16, FTW_DEPTH | FTW_PHYS);
-    write_until_it_fails(n);
-    expect_end(n, "No such file or directory");
+
+    expect_error(n, quorate_execute(n->node, "DELETE FROM t", NULL, 0, NULL, &n->e), QUORATE_NO_SPACE,
+                 "would lose the write");
+    assert_int_equal(embedded_number(n, "SELECT x FROM t"), 17);
     embedded_stop(n);
 }
 

@@ -85,7 +85,7 @@ SCENE_TEST(unknown_versions_and_reserved_bits_are_a_mismatch)
     }
     for (size_t at = 1; at < 4; at++) {
         put_example(&s->b);
-        s->b.data[at] = COMMAND_VERSION_MAX + 1;
+        s->b.data[at] = at == 3 ? 1 : COMMAND_VERSION_MAX + 1;
         assert_int_equal(decode(&s->b, &s->batch, &s->e), Q_MISMATCH);
     }
 }
