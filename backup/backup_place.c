@@ -15,7 +15,12 @@
 #include "backup/s3/object_store.h"
 #include "backup/sealed/sealed_backups.h"
 
-enum { FOLDER_BYTES = BACKUP_PLACE_FOLDER_MAX, FOLDER_DIGITS = FOLDER_BYTES - 1, FOLDERS_MAX = 100000 };
+enum {
+    FOLDER_BYTES = BACKUP_PLACE_FOLDER_MAX,
+    FOLDER_DIGITS = FOLDER_BYTES - 1,
+    FOLDERS_MAX = 100000,
+    MOVES_MAX = 16
+};
 
 bool backup_place_is_object_store(const char *dir)
 {
@@ -248,18 +253,80 @@ static bool gets_folder(const struct backup_place *place, const struct history_m
            history_mark_shares_cluster(owner, &place->archive);
 }
 
+static bool has_id_of(const struct backup_place *place, const struct history_mark *owner)
+{
+    return history_id_equal(&owner->id, &place->backup.id) ||
+           history_id_equal(&owner->id, &place->archive.id);
+}
+
 /* Sets PLACE->left if FOLDER has the id of the owner's history. A folder that cannot be read, as with another
  * key, belongs to another cluster. */
 static void note_if_left(const struct backup_place_config *config, const char *top, const char *folder,
                          struct backup_place *place)
 {
-    const struct history_id *id = &config->owner->id;
     struct error ignored;
 
     try_folder(config, top, folder, place, &ignored);
-    if (history_id_equal(id, &place->backup.id) || history_id_equal(id, &place->archive.id)) {
+    if (has_id_of(place, config->owner)) {
         memcpy(place->left, place->dir, sizeof place->left);
     }
+}
+
+/* The folder of the owner's history after it has moved MOVES times. */
+static void name_folder(const struct history_mark *owner, uint32_t moves, char ret_name[FOLDER_BYTES])
+{
+    const uint8_t *id = owner->id.bytes;
+    uint32_t first = (uint32_t)id[0] << 24 | (uint32_t)id[1] << 16 | (uint32_t)id[2] << 8 | id[3];
+
+    snprintf(ret_name, FOLDER_BYTES, "%08" PRIx32, first + moves);
+}
+
+/* Returns the moves that lead behind the last folder of the owner's history; 0 if it has none. */
+static uint32_t count_moves(const struct history_mark *owner, const struct buf *names)
+{
+    char name[FOLDER_BYTES];
+    uint32_t moves = 0;
+
+    for (uint32_t i = 0; i < MOVES_MAX; i++) {
+        name_folder(owner, i, name);
+        moves = has_folder(names, name) ? i + 1 : moves;
+    }
+    return moves;
+}
+
+/* Finds the last folder of the owner's history that no copy has continued, or else a new one. */
+static int find_own_folder(const struct backup_place_config *config, const char *top, const struct buf *names,
+                           struct backup_place *place, char ret_name[FOLDER_BYTES], struct error *e)
+{
+    uint32_t moves = count_moves(config->owner, names);
+
+    for (uint32_t i = moves; i-- > 0;) {
+        name_folder(config->owner, i, ret_name);
+        if (!has_folder(names, ret_name)) {
+            continue;
+        }
+        int rv = try_folder(config, top, ret_name, place, e);
+        if (rv != Q_MISMATCH || !has_id_of(place, config->owner) || moves == MOVES_MAX) {
+            return rv;
+        }
+    }
+    name_folder(config->owner, moves, ret_name);
+    return 0;
+}
+
+static int try_own_folders(const struct backup_place_config *config, const char *top, const struct buf *names,
+                           struct backup_place *place, struct error *e)
+{
+    char name[FOLDER_BYTES], own[FOLDER_BYTES];
+
+    TRY(find_own_folder(config, top, names, place, own, e));
+    for (uint32_t i = 0; i < MOVES_MAX; i++) {
+        name_folder(config->owner, i, name);
+        if (has_folder(names, name) && strcmp(name, own) != 0) {
+            note_if_left(config, top, name, place);
+        }
+    }
+    return try_folder(config, top, own, place, e);
 }
 
 /* A history that has a folder keeps it, also after the backups above it were deleted. */
@@ -268,12 +335,10 @@ static int try_folders(const struct backup_place_config *config, const char *top
 {
     const struct history_mark *owner = config->owner;
     bool has_id = history_id_is_drawn(&owner->id);
-    char of_history[FOLDER_BYTES], of_cluster[FOLDER_BYTES];
-    const uint8_t *id = owner->id.bytes;
+    char of_cluster[FOLDER_BYTES];
 
-    snprintf(of_history, sizeof of_history, "%02x%02x%02x%02x", id[0], id[1], id[2], id[3]);
     snprintf(of_cluster, sizeof of_cluster, "%08" PRIx32, get_le32(owner->cluster_id));
-    if (!has_id || !has_folder(names, of_history)) {
+    if (!has_id || count_moves(owner, names) == 0) {
         bool has_cluster_folder = has_folder(names, of_cluster);
         int rv = has_cluster_folder ? try_folder(config, top, of_cluster, place, e) : Q_MISMATCH;
 
@@ -288,7 +353,8 @@ static int try_folders(const struct backup_place_config *config, const char *top
     if (has_folder(names, of_cluster)) {
         note_if_left(config, top, of_cluster, place);
     }
-    return try_folder(config, top, has_id ? of_history : of_cluster, place, e);
+    return has_id ? try_own_folders(config, top, names, place, e)
+                  : try_folder(config, top, of_cluster, place, e);
 }
 
 static bool has_others(const struct backup_place *place, const char *top, const struct buf *names)

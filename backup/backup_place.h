@@ -3,8 +3,9 @@
  *
  * Each history has a place of its own. If DIR has the backups or the archive of another history, as after a
  * restore or the loss of all disks, a history gets the folder DIR/<first 8 digits of its id>. A history
- * without an id uses the digits of the cluster id, and keeps that folder later. Its first writer records
- * its start there, for succession.h.
+ * without an id uses the digits of the cluster id, and keeps that folder later. If a copy of its cluster
+ * continues that folder, the history moves to the next higher number. Its first writer records its start in
+ * each folder, for succession.h.
  *
  * Threads: any thread, one at a time per object; calls block. */
 #ifndef QUORATE_BACKUP_BACKUP_PLACE_H

@@ -1,6 +1,5 @@
 /* quorate: the command line. */
 #include <errno.h>
-#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -166,13 +165,6 @@ static int run_other(int argc, char **argv)
     return complain(e.text);
 }
 
-/* True if --quiet is in effect. It does not suppress a dump to standard output. */
-static bool is_quiet(const struct command *c, const struct args *a)
-{
-    return args_knows(a, "quiet") && args_flag(a, "quiet") &&
-           !(strcmp(c->name, "dump") == 0 && strcmp(a->words[0], "-") == 0);
-}
-
 static int run_command(const struct command *c, const struct args *a, struct error *e)
 {
     struct client *client = NULL;
@@ -198,26 +190,24 @@ static int run_command(const struct command *c, const struct args *a, struct err
     return rv;
 }
 
-/* Runs the command with its standard output captured, and prints that output only if the command fails. */
+/* Runs the command with the stream `stdout` captured, and prints that only if the command fails. Descriptor 1
+ * stays, for data that the user has sent there. */
 static int run_quietly(const struct command *c, const struct args *a, struct error *e)
 {
-    int real = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0);
-    FILE *kept = real >= 0 ? fdopen(memfd_create("output", MFD_CLOEXEC), "w+") : NULL;
+    FILE *real = stdout, *kept = fdopen(memfd_create("output", MFD_CLOEXEC), "w+");
 
     if (kept == NULL) {
         return error_errno(e, errno, "keeping the output");
     }
     progress_be_quiet();
-    dup2(fileno(kept), STDOUT_FILENO);
+    stdout = kept;
     int outcome = run_command(c, a, e);
-    fflush(stdout);
-    dup2(real, STDOUT_FILENO);
+    stdout = real;
     if (outcome != 0) {
         rewind(kept);
         input_copy(kept, stdout, NULL);
     }
     fclose(kept);
-    close(real);
     return outcome;
 }
 
@@ -280,7 +270,7 @@ static int parse_and_run(const struct command *c, struct args *a, int argc, char
     if (check_words(c, a, e) != 0 || take_access(c, a, e) != 0 || command_check_options(a, e) != 0) {
         return OUTCOME_USAGE;
     }
-    return is_quiet(c, a) ? run_quietly(c, a, e) : run_command(c, a, e);
+    return args_knows(a, "quiet") && args_flag(a, "quiet") ? run_quietly(c, a, e) : run_command(c, a, e);
 }
 
 static int run(const struct command *c, int argc, char **argv)

@@ -144,7 +144,7 @@ static int get(const struct args *a, struct error *e)
     }
     int rv = open_transfer(a, prints ? "standard output" : path, &endpoints, &target, &config, e);
     if (rv == 0) {
-        rv = prints ? transfer_get(&config, stdout, &bytes, e) : transfer_get_file(&config, path, &bytes, e);
+        rv = prints ? transfer_get(&config, &bytes, e) : transfer_get_file(&config, path, &bytes, e);
     }
     buf_close(&target);
     if (rv == 0 && !prints) {

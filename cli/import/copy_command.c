@@ -158,8 +158,7 @@ static int run_dump(const struct args *a, struct error *e)
         return OUTCOME_USAGE;
     }
     config.tail = args_flag(a, "sql") ? tail : NULL;
-    TRY(!transfer_names_stdout(a->words[0]) ? dump_to_file(a, &config, e)
-                                            : transfer_get(&config, stdout, &bytes, e));
+    TRY(!transfer_names_stdout(a->words[0]) ? dump_to_file(a, &config, e) : transfer_get(&config, &bytes, e));
     if (memmem(tail, sizeof tail, SCRIPT_LONG_ROW_NOTE, sizeof SCRIPT_LONG_ROW_NOTE - 1) != NULL) {
         fputs("warning: " SCRIPT_LONG_ROW_NOTE "\n", stderr);
     }

@@ -2,6 +2,7 @@
 
 #include <curl/curl.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -375,9 +376,15 @@ static int get(const struct transfer_config *config, FILE *to, bool truncates, u
     return rv;
 }
 
-int transfer_get(const struct transfer_config *config, FILE *to, uint64_t *ret_bytes, struct error *e)
+int transfer_get(const struct transfer_config *config, uint64_t *ret_bytes, struct error *e)
 {
-    return get(config, to, false, ret_bytes, e);
+    FILE *to = fdopen(fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0), "w");
+
+    if (to == NULL) {
+        return error_errno(e, errno, "standard output");
+    }
+    int rv = get(config, to, false, ret_bytes, e);
+    return fclose(to) != 0 && rv == 0 ? error_errno(e, errno, "writing standard output") : rv;
 }
 
 bool transfer_names_stdout(const char *path)

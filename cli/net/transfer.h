@@ -29,10 +29,11 @@ struct transfer_config {
     bool repeats; /* true if the upload may be retried even after it was sent completely */
 };
 
-/* Downloads the URL path config->target into the file TO. If a node breaks off, the next node continues,
- * provided that its body begins with the same bytes. Errors: Q_NO_LEADER if no node is reachable; Q_IO if a
- * node refuses; Q_CORRUPT if the body ends early; Q_NO_SPACE or Q_IO if writing to TO fails. */
-int transfer_get(const struct transfer_config *config, FILE *to, uint64_t *ret_bytes, struct error *e);
+/* Downloads the URL path config->target to standard output, also with --quiet. If a node breaks off, the next
+ * node continues, provided that its body begins with the same bytes. Errors: Q_NO_LEADER if no node is
+ * reachable; Q_IO if a node refuses; Q_CORRUPT if the body ends early; Q_NO_SPACE or Q_IO if writing fails.
+ */
+int transfer_get(const struct transfer_config *config, uint64_t *ret_bytes, struct error *e);
 /* Like transfer_get(), but replaces the file PATH atomically. A pipe or a device is written directly.
  * Errors: also those of output_path_find(). */
 int transfer_get_file(const struct transfer_config *config, const char *path, uint64_t *ret_bytes,

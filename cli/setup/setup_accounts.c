@@ -110,7 +110,8 @@ static int revoke_first(struct edit *d, struct error *e)
         rv = setup_files_put(d->files, d->token_file, SETUP_OWNER, true, &token, e);
     }
     buf_wipe(&token);
-    TRY(rv == Q_NOT_FOUND ? 0 : rv); /* the operator may have moved the file */
+    /* The operator may have moved the file. */
+    TRY(rv == Q_NOT_FOUND ? setup_files_delete(d->files, d->token_file, e) : rv);
     TRY(setup_files_delete(d->files, d->new_token_file, e));
     done_or_end(json_object_set(d->account, ACCOUNTS_TOKEN, second) == 0);
     json_object_del(d->account, ACCOUNTS_NEW_TOKEN);

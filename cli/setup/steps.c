@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "backup/backup_place.h"
 #include "backup/s3/credentials.h"
@@ -847,6 +848,14 @@ static int print_installation(struct steps *t, const struct setup *s, const stru
     return 0;
 }
 
+static void print_token_file(const struct setup *s, const char *name, const char *suffix)
+{
+    char path[PATH_MAX + NAME_MAX];
+
+    snprintf(path, sizeof path, "%s/admin/%s.%s", s->dir, name, suffix);
+    printf(access(path, F_OK) == 0 ? " in %s." : ", whose file %s was moved or deleted.", word(path).text);
+}
+
 static void print_account(struct steps *t, const struct setup *s, const char *name)
 {
     const struct word shown = word(s->dir);
@@ -854,9 +863,11 @@ static void print_account(struct steps *t, const struct setup *s, const char *na
     const char *kind = args_flag(s->args, "token") ? "token" : "password";
 
     if (args_flag(s->args, "renew")) {
-        printf("\nThe account %s has a second token in %s/admin/%s.token.new.", name, dir, name);
+        printf("\nThe account %s has a second token", name);
+        print_token_file(s, name, "token.new");
     } else if (args_flag(s->args, "revoke")) {
-        printf("\nThe account %s has only its new token, now in %s/admin/%s.token.", name, dir, name);
+        printf("\nThe account %s has only its new token", name);
+        print_token_file(s, name, "token");
     } else if (args_flag(s->args, "remove")) {
         printf("\nThe account %s is deleted.", name);
     } else {

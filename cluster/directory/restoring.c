@@ -46,6 +46,7 @@ int restoring_check(struct env *env, const char *dir, struct error *e)
     return error_set(e, Q_CONFLICT,
                      "%s/" RESTORING_NAME
                      " is there: a restore works in this directory, or was broken off in it. If none "
-                     "runs, remove the directory and restore again",
+                     "runs, repeat the script of quorate setup; or empty the directory, but keep folders "
+                     "old.*, and restore again",
                      dir);
 }
