@@ -631,15 +631,6 @@ static bool is_typed(const struct sql_session *s)
     return s->shell && s->depth == 0;
 }
 
-static bool cluster_enforces_keys(const struct sql_session *s)
-{
-    char *answer = sql_session_ask(s, "PRAGMA foreign_keys");
-    bool enforces = answer[0] != '0';
-
-    free(answer);
-    return enforces;
-}
-
 /* A script's PRAGMAs normally last for one request, which suits those of an SQL dump. But a request cannot
  * turn foreign keys on, and a PRAGMA foreign_keys that is a whole request is meant for the next ones. */
 static bool script_needs_its_keys(const struct sql_session *s, const struct nature *nature)
@@ -649,7 +640,11 @@ static bool script_needs_its_keys(const struct sql_session *s, const struct natu
     if (!is_for_later && !nature->wants_keys) {
         return false;
     }
-    return cluster_enforces_keys(s) ? is_for_later : nature->wants_keys;
+    char *enforced = sql_session_ask(s, "PRAGMA foreign_keys");
+    bool needs = (enforced[0] == '1' && is_for_later) || (enforced[0] == '0' && nature->wants_keys);
+
+    free(enforced);
+    return needs;
 }
 
 /* True if the statements need a connection that keeps its state between requests (sql_stream.h). */

@@ -89,7 +89,7 @@ struct replica_status {
         uint64_t ms, waiting; /* for how long; how many writes and transactions wait for it */
     } transaction;
     uint64_t second_process_of; /* as rivals_lasting() */
-    char reconciler[256]; /* on the leader: what a pending membership change waits for, or "" */
+    char reconciler[256];       /* on the leader: what a pending membership change waits for, or "" */
     struct replica_snapshot_transfer snapshot_transfer;
     uint64_t installs; /* snapshots that became the database since the start */
     bool taking;       /* true while a snapshot is being taken; its progress follows */

@@ -61,10 +61,11 @@ const struct condition_row condition_table[CONDITIONS] = {
                                "the two nodes cannot form a majority together",
                                "open the peer port between the two machines; if that member has another "
                                "address: quorate member move ID HOST:PORT"},
-    [CONDITION_SECOND_PROCESS] = {"second_process", "warning", "peers", NULL,
-                                  "the node refuses a second process of a member, such as that of a cloned machine",
-                                  "the copy can take the place of the member when that one restarts",
-                                  "stop the copy, whose address peer_refused in the log has: docs/run/repair.md"},
+    [CONDITION_SECOND_PROCESS] =
+        {"second_process", "warning", "peers", NULL,
+         "the node refuses a second process of a member, such as that of a cloned machine",
+         "the copy can take the place of the member when that one restarts",
+         "stop the copy, whose address peer_refused in the log has: docs/run/repair.md"},
     [CONDITION_CLOCK_WRONG] = {"clock_wrong", "warning", "clock", "QuorateClockWrong",
                                "the clock of the node is more than 10 s from that of the majority",
                                "SQL takes its time from the leader: when another node leads, locks, leases "

@@ -2,25 +2,25 @@
 
 from __future__ import annotations
 
-import _sqlite3
 import contextlib
 import ctypes
+import importlib
 import threading
 from collections.abc import Iterator
 
 ENABLE_FKEY = 1002
-LIBRARY = ctypes.CDLL(_sqlite3.__file__)
+LIBRARY = ctypes.CDLL(importlib.import_module("_sqlite3").__file__)
 OPENED = threading.local()
 
 
-@ctypes.CFUNCTYPE(ctypes.c_int, ctypes.c_void_p, ctypes.c_void_p, ctypes.c_void_p)
 def note_handle(handle: int, _message: int, _routines: int) -> int:
     """The module sqlite3 hides the handle of a connection, but SQLite shows it to each extension."""
     OPENED.handle = handle
     return 0
 
 
-LIBRARY.sqlite3_auto_extension(note_handle)
+EXTENSION = ctypes.CFUNCTYPE(ctypes.c_int, ctypes.c_void_p, ctypes.c_void_p, ctypes.c_void_p)(note_handle)
+LIBRARY.sqlite3_auto_extension(EXTENSION)
 
 
 def last_handle() -> int:
