@@ -384,7 +384,10 @@ int transfer_get(const struct transfer_config *config, uint64_t *ret_bytes, stru
         return error_errno(e, errno, "standard output");
     }
     int rv = get(config, to, false, ret_bytes, e);
-    return fclose(to) != 0 && rv == 0 ? error_errno(e, errno, "writing standard output") : rv;
+    if (fclose(to) != 0 && rv == 0) {
+        return error_errno(e, errno, "writing standard output");
+    }
+    return rv;
 }
 
 bool transfer_names_stdout(const char *path)
