@@ -934,7 +934,9 @@ static void on_tick(void *owner)
     }
     bool repeats_prune = has_unfinished_prune(b) && status.ready && now >= b->next_ms;
     bool has_begun = has_begun_since(&b->dir->position, &status.position);
-    if (repeats_prune || (turn && is_backup_due(b, &status, now))) {
+    /* Only a check ends the damage, also if backups follow each other without a pause. */
+    bool checks_repair = b->damage[0] != '\0' && b->check_ms == 0 && is_check_due(b, now) && !b->dir->busy;
+    if (repeats_prune || (turn && !checks_repair && is_backup_due(b, &status, now))) {
         start_backup(b, now);
     } else if (turn && is_check_due(b, now) && !b->dir->busy) {
         start_check(b);
