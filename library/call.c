@@ -742,7 +742,11 @@ int call_conditions(struct quorate *node, json_t **ret_list, struct error *e)
     }
     c->call.close = conditions_close;
     int rv = call_wait(&c->call, e);
-    *ret_list = rv == 0 ? json_incref(c->list) : NULL;
+    *ret_list = NULL;
+    if (rv == 0) { /* the list changes its owner, so that two threads never share it */
+        *ret_list = c->list;
+        c->list = NULL;
+    }
     call_release(&c->call);
     return rv;
 }
