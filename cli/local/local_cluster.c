@@ -32,7 +32,7 @@ enum {
     PEER_PORT_OFFSET = 1000,
     CERTIFICATE_DAYS = 800,
     LOCAL_PORTS_FIRST = 10081, /* 10080 is the highest port that browsers and fetch() refuse */
-    QUIET_TRIES = 32,
+    BLOCKS_LEAST = 32,
     READY_PROBE_MS = 1000,
     LOG_TAIL = 1000,
     ARGUMENTS_MAX = 128,
@@ -41,77 +41,30 @@ enum {
 
 /* ---- ports ---- */
 
-/* Returns a socket that listens on 127.0.0.1:PORT. On failure, returns -1 and sets errno. */
-static int bind_port(unsigned port, unsigned *ret_port)
+/* Returns a socket of TYPE on 127.0.0.1:PORT, which listens if it can. On failure, returns -1 and sets errno.
+ */
+static int bind_port(int type, unsigned port)
 {
-    struct sockaddr_in address = {
+    const struct sockaddr_in address = {
         .sin_family = AF_INET, .sin_port = htons((uint16_t)port), .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    socklen_t n = sizeof address;
-    int one = 1, fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    int listens = type == SOCK_STREAM, fd = socket(AF_INET, type | SOCK_CLOEXEC, 0);
 
     /* SO_REUSEADDR, so that lingering connections of an earlier process do not block the port. */
-    if (fd >= 0 && (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one) != 0 ||
-                    bind(fd, (struct sockaddr *)&address, n) != 0 || listen(fd, 1) != 0 ||
-                    getsockname(fd, (struct sockaddr *)&address, &n) != 0)) {
+    if (fd >= 0 && (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &listens, sizeof listens) != 0 ||
+                    bind(fd, (const struct sockaddr *)&address, sizeof address) != 0 ||
+                    (listens && listen(fd, 1) != 0))) {
         int failed = errno;
         close(fd);
         errno = failed;
         return -1;
     }
-    *ret_port = ntohs(address.sin_port);
     return fd;
-}
-
-/* Counts the ports from LOCAL_PORTS_FIRST up to the start of the kernel's ephemeral range. Nodes prefer
- * these, because an outgoing connection may take an ephemeral port before the node starts or restarts. */
-static unsigned count_quiet_ports(void)
-{
-    char line[64];
-    unsigned long first =
-        input_line("/proc/sys/net/ipv4/ip_local_port_range", line, sizeof line) ? strtoul(line, NULL, 10) : 0;
-
-    return first > LOCAL_PORTS_FIRST && first <= UINT16_MAX ? (unsigned)first - LOCAL_PORTS_FIRST : 0;
-}
-
-/* Binds any free port, if possible below the ephemeral range. Returns its socket, or -1 with errno. */
-static int bind_any_port(unsigned *ret_port)
-{
-    unsigned count = count_quiet_ports();
-
-    for (int i = 0; count > 0 && i < QUIET_TRIES; i++) {
-        int fd = bind_port(LOCAL_PORTS_FIRST + randombytes_uniform(count), ret_port);
-        if (fd >= 0) {
-            return fd;
-        }
-    }
-    return bind_port(0, ret_port);
-}
-
-int local_ports_free(unsigned count, unsigned *ret_ports, struct error *e)
-{
-    int fds[LOCAL_PORTS_MAX], rv = 0;
-    unsigned n = 0;
-
-    assert(count <= LOCAL_PORTS_MAX);
-    /* Keep the sockets open until all ports are chosen, so that no port is chosen twice. */
-    for (; rv == 0 && n < count; n++) {
-        fds[n] = bind_any_port(&ret_ports[n]);
-        if (fds[n] < 0) {
-            rv = error_errno(e, errno, "no free port");
-            break;
-        }
-    }
-    while (n > 0) {
-        close(fds[--n]);
-    }
-    return rv;
 }
 
 /* Fails with Q_CONFLICT if another process listens on PORT. */
 static int check_port(unsigned port, struct error *e)
 {
-    unsigned bound;
-    int fd = bind_port(port, &bound);
+    int fd = bind_port(SOCK_STREAM, port);
 
     if (fd < 0) {
         return errno == EADDRINUSE ? error_set(e, Q_CONFLICT,
@@ -122,6 +75,49 @@ static int check_port(unsigned port, struct error *e)
     }
     close(fd);
     return 0;
+}
+
+/* Counts the blocks from LOCAL_PORTS_FIRST on. They end below the kernel's ephemeral range if that leaves
+ * enough, because an outgoing connection may take an ephemeral port before the node starts or restarts. */
+static unsigned count_blocks(void)
+{
+    char line[64];
+    unsigned long end =
+        input_line("/proc/sys/net/ipv4/ip_local_port_range", line, sizeof line) ? strtoul(line, NULL, 10) : 0;
+
+    end = end >= LOCAL_PORTS_FIRST + BLOCKS_LEAST * LOCAL_BLOCK_PORTS && end <= UINT16_MAX ? end : UINT16_MAX;
+    return (unsigned)(end - LOCAL_PORTS_FIRST) / LOCAL_BLOCK_PORTS;
+}
+
+static bool is_block_free(unsigned first)
+{
+    unsigned port = first;
+
+    while (port < first + LOCAL_BLOCK_PORTS && check_port(port, NULL) == 0) {
+        port++;
+    }
+    return port == first + LOCAL_BLOCK_PORTS;
+}
+
+/* The claim is a UDP socket on the block's first port, so it is in no node's way. */
+int local_ports_claim(unsigned *ret_first, struct error *e)
+{
+    unsigned blocks = count_blocks(), start = randombytes_uniform(blocks);
+
+    for (unsigned i = 0; i < blocks; i++) {
+        unsigned first = LOCAL_PORTS_FIRST + (start + i) % blocks * LOCAL_BLOCK_PORTS;
+        int claim = bind_port(SOCK_DGRAM, first);
+
+        if (claim >= 0 && is_block_free(first)) {
+            *ret_first = first;
+            return 0;
+        }
+        if (claim >= 0) {
+            close(claim);
+        }
+    }
+    return error_set(e, Q_IO, "no %d free ports in a row: choose ports with --http-port and --peer-port",
+                     LOCAL_BLOCK_PORTS);
 }
 
 /* ---- the local cluster's directory ---- */
@@ -206,22 +202,24 @@ int local_cluster_save(const struct local_cluster *c, struct error *e)
 
 static int plan_nodes(struct local_cluster *c, const struct local_plan *plan, struct error *e)
 {
-    unsigned first_peer = plan->peer_port != 0 ? plan->peer_port : plan->http_port + PEER_PORT_OFFSET;
-    unsigned ports[2 * LOCAL_FIRST_MAX];
-    int rv;
+    unsigned first_http = plan->http_port, first_peer = first_http + PEER_PORT_OFFSET;
+    int rv = 0;
 
     if (plan->nodes < 1 || plan->nodes > LOCAL_FIRST_MAX) {
         return error_set(e, Q_INVALID, "a cluster has 1 to %d nodes", LOCAL_FIRST_MAX);
     }
-    rv = local_ports_free(2 * plan->nodes, ports, e);
+    if (first_http == 0) {
+        TRY(local_ports_claim(&first_http, e));
+        first_peer = first_http + LOCAL_NODES_MAX;
+    }
+    first_peer = plan->peer_port != 0 ? plan->peer_port : first_peer;
     c->count = plan->nodes;
     for (size_t i = 0; rv == 0 && i < c->count; i++) {
         struct local_node *n = &c->nodes[i];
         n->id = (unsigned)i + 1;
         n->joined = plan->is_copy && i > 0;
-        n->http_port = plan->http_port != 0 ? plan->http_port + (unsigned)i : ports[2 * i];
-        n->peer_port =
-            plan->http_port != 0 || plan->peer_port != 0 ? first_peer + (unsigned)i : ports[2 * i + 1];
+        n->http_port = first_http + (unsigned)i;
+        n->peer_port = first_peer + (unsigned)i;
         if (n->http_port > 65535 || n->peer_port > 65535) {
             rv = error_set(e, Q_INVALID, "node %u would need a port beyond 65535", n->id);
         }
@@ -407,12 +405,13 @@ bool local_flags_are_temporary(const json_t *flags)
 static int choose_ports(const struct local_cluster *c, struct local_node *n, struct error *e)
 {
     const struct local_node *last = &c->nodes[c->count - 1];
-    unsigned any[2];
-    TRY(local_ports_free(2, any, e));
     bool http = last->http_port < 65535 && check_port(last->http_port + 1, NULL) == 0;
     bool peer = last->peer_port < 65535 && check_port(last->peer_port + 1, NULL) == 0;
-    n->http_port = http ? last->http_port + 1 : any[0];
-    n->peer_port = peer ? last->peer_port + 1 : any[1];
+    unsigned block = 0;
+
+    TRY(http && peer ? 0 : local_ports_claim(&block, e));
+    n->http_port = http ? last->http_port + 1 : block;
+    n->peer_port = peer ? last->peer_port + 1 : block + LOCAL_NODES_MAX;
     return 0;
 }
 

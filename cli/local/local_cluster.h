@@ -141,9 +141,10 @@ void local_access_remember_databases(const char *dir);
 /* Call it after stopping C. Commands that name no endpoint then no longer default to C. */
 void local_access_forget(const struct local_cluster *c);
 
-enum { LOCAL_PORTS_MAX = 64 };
+enum { LOCAL_BLOCK_PORTS = 2 * LOCAL_NODES_MAX };
 
-/* Finds COUNT different TCP ports of the loopback address that are free now. Errors: Q_IO. */
-int local_ports_free(unsigned count, unsigned *ret_ports, struct error *e);
+/* Finds a block of that many free TCP ports of the loopback address. No other call, in any process, gets that
+ * block while this process runs, or while a node listens on one of its ports. Errors: Q_IO. */
+int local_ports_claim(unsigned *ret_first, struct error *e);
 
 #endif

@@ -91,7 +91,7 @@ SCENE_TEST(free_ports_are_none_that_a_browser_refuses_or_an_outgoing_connection_
 {
     FILE *f = fopen("/proc/sys/net/ipv4/ip_local_port_range", "re");
     char line[64];
-    unsigned ports[LOCAL_PORTS_MAX];
+    unsigned port;
 
     assert_non_null(f);
     assert_non_null(fgets(line, sizeof line, f));
@@ -101,11 +101,23 @@ SCENE_TEST(free_ports_are_none_that_a_browser_refuses_or_an_outgoing_connection_
         skip(); /* this machine leaves hardly any */
     }
 
-    for (unsigned round = 0; round < 100; round++) {
-        assert_int_equal(local_ports_free(LOCAL_PORTS_MAX, ports, &w->e), 0);
+    for (unsigned round = 0; round < 20; round++) {
+        assert_int_equal(local_ports_claim(&port, &w->e), 0);
 
-        for (unsigned i = 0; i < LOCAL_PORTS_MAX; i++) {
-            assert_in_range(ports[i], 10081, first - 1);
+        assert_in_range(port, 10081, first - LOCAL_BLOCK_PORTS);
+    }
+}
+
+SCENE_TEST(clusters_that_have_not_started_yet_get_different_ports)
+{
+    unsigned first[100];
+
+    for (size_t i = 0; i < sizeof first / sizeof first[0]; i++) {
+        assert_int_equal(local_ports_claim(&first[i], &w->e), 0);
+
+        for (size_t earlier = 0; earlier < i; earlier++) {
+            assert_true(first[i] >= first[earlier] + LOCAL_BLOCK_PORTS ||
+                        first[earlier] >= first[i] + LOCAL_BLOCK_PORTS);
         }
     }
 }
