@@ -27,10 +27,12 @@ etcd_stop() {
     [ ${#etcd_pids[@]} -eq 0 ] || end_servers KILL "${etcd_pids[@]}"
     etcd_pids=()
 }
+etcd_bench() { "$programs/etcd_bench" --endpoint "$etcd_endpoint" --keys "$keys" --value-size "$value_size" "$@"; }
+etcd_fill() { etcd_bench --mix get --clients 256 --warmup 1ms --seconds 100ms >/dev/null; }
 # etcd_measure put|get[_unshared] CLIENTS
 etcd_measure() {
     local connections=$((($2 + 31) / 32))
     [[ $1 != *_unshared ]] || connections=$2
-    "$programs/etcd_bench" --endpoint "$etcd_endpoint" --pids "$(IFS=,; echo "${etcd_pids[*]}")" --mix "${1%_unshared}" --clients "$2" \
-        --connections $connections --keys "$keys" --value-size "$value_size" --warmup "${warmup}s" --seconds "${seconds}s" | bench_figures
+    etcd_bench --pids "$(IFS=,; echo "${etcd_pids[*]}")" --mix "${1%_unshared}" --clients "$2" \
+        --connections $connections --filled --warmup "${warmup_ms}ms" --seconds "${seconds}s" | bench_figures
 }

@@ -27,7 +27,7 @@ postgresql_start() {
     [ "$(id -u)" -ne 0 ] || chown -R nobody:nogroup "$data"
     # The standbys begin as copies of a primary that has never run.
     "${as_postgresql[@]}" "$bin/initdb" -D "$data/node1" --username=bench --auth=md5 --pwfile="$data/password" \
-        --locale=C --encoding=UTF8 >"$data.log"
+        --locale=C --encoding=UTF8 --no-sync >"$data.log"
     cat >>"$data/node1/postgresql.conf" <<END
 listen_addresses = '127.0.0.1'
 unix_socket_directories = ''
@@ -48,6 +48,9 @@ END
         [ $node -ne 1 ] || wait_until 60 postgresql_sql "SELECT 1" >/dev/null 2>&1
     done
     wait_until 60 postgresql_ready
+}
+postgresql_fill() {
+    local data=$dir/postgresql
     postgresql_sql "CREATE TABLE kv (key text PRIMARY KEY, value text);
         INSERT INTO kv SELECT 'benchkey' || 10000000 + n, repeat('v', $value_size) FROM generate_series(0, $keys - 1) n;
         CREATE TABLE queue (id bigserial PRIMARY KEY, due timestamptz NOT NULL DEFAULT now(), attempts int NOT NULL DEFAULT 0, body text);
@@ -89,7 +92,7 @@ postgresql_measure() {
         >"$dir/pgbench.log" 2>&1 &
     client=$!
     wait_until 60 postgresql_logged 0
-    sleep "$warmup"
+    sleep "${warmup_ms}e-3"
     cpu=$(tree_cpu_us "${postgresql_pids[@]}") own_cpu=$(tree_cpu_us $client) from=$EPOCHREALTIME
     sleep "$seconds"
     to=$EPOCHREALTIME cpu=$(($(tree_cpu_us "${postgresql_pids[@]}") - cpu)) own_cpu=$(($(tree_cpu_us $client) - own_cpu))

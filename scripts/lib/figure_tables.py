@@ -14,8 +14,13 @@ RATE, P50, P99, CPU, CLIENT_CPU, ERRORS = range(6)  # the figures in a line of r
 CLIENTS = (1, 16, 64)
 WORKS = [work + pause for work in ("tpcb", "update", "reading", "compute") for pause in ("", "_paused")]
 PAIR = ("quorate", "postgresql")
-SUMMARY = [("put of a key", "put_unshared", 64), ("put of a key", "put", 1), ("get of a key", "get_unshared", 64), ("message through a queue", "queue", 64),
-           ("single `INSERT`", "single", 16), *(("concurrent TPC-B", "tpcb", clients) for clients in CLIENTS), ("concurrent, mostly reading", "reading", 16)]
+SUMMARY = [("put of a key", "put_unshared", 64), ("put of a key", "put", 1), ("get of a key", "get_unshared", 64), ("get of a key", "get", 1),
+           ("message through a queue", "queue", 64), ("single `INSERT`", "single", 16),
+           *(("concurrent TPC-B", "tpcb", clients) for clients in CLIENTS), ("concurrent, mostly reading", "reading", 16)]
+OTHERS = ("postgresql", "etcd", "dqlite")
+DELAY_MS = 1
+DELAYED = [("put of a key", "put_unshared", 64, "quorate"), ("put of a key", "put", 1, "quorate"), ("get of a key", "get", 1, "quorate"),
+           ("concurrent TPC-B", "tpcb", 1, "quorate"), ("concurrent TPC-B", "tpcb", 16, "quorate"), ("TPC-B with a plain `BEGIN`", "tpcb", 16, "quorate-plain")]
 README_CLIENTS = 64
 README_ROWS = [("keys written", "put_unshared", "quorate"), ("keys read", "get_unshared", "quorate"), ("SQL transactions (TPC-B)", "tpcb", "quorate-plain")]
 
@@ -23,9 +28,9 @@ README_ROWS = [("keys written", "put_unshared", "quorate"), ("keys read", "get_u
 class Results:
     """The rounds of each work, number of clients and system."""
 
-    def __init__(self, folder: Path) -> None:
+    def __init__(self, folder: Path, *files: str) -> None:
         self.rounds: dict[tuple[str, int, str], list[list[float]]] = {}
-        for name in ("transactions", "plain", "dqlite", "keys", "rows"):
+        for name in files:
             for line in (folder / name).read_text().splitlines():
                 work, clients, _, system, *figures = line.split()
                 if len(figures) != ERRORS + 1:
@@ -69,12 +74,16 @@ def readme_summary(r: Results, machine: str, commit: str) -> str:
             + table(["each second", "Quorate", "PostgreSQL"], rows))
 
 
+def all_systems(r: Results, rows: list[tuple[str, str, int, str]]) -> str:
+    """A row has its title, the work, the clients, and the name of Quorate in the results."""
+    return table(["operations a second", "clients", "Quorate", "PostgreSQL", "etcd", "dqlite", "Quorate's p99, ms"], [
+        [title, str(clients), *(r.cell(work, clients, system) for system in (ours, *OTHERS)), r.cell(work, clients, ours, P99)] for title, work, clients, ours in rows])
+
+
 def page_tables(r: Results) -> dict[str, str]:
     columns = ["1 client", *(f"{clients} clients" for clients in CLIENTS[1:])]
     return {
-        "summary": table(["operations a second", "clients", "Quorate", "PostgreSQL", "etcd", "dqlite", "Quorate's p99, ms"], [
-            [title, str(clients), *(r.cell(work, clients, system) for system in (*PAIR, "etcd", "dqlite")), r.cell(work, clients, which=P99)]
-            for title, work, clients in SUMMARY]),
+        "summary": all_systems(r, [(*row, "quorate") for row in SUMMARY]),
         "transactions": table(["commits a second", *(name for column in columns for name in (f"{column}: Quorate", "PostgreSQL"))], [
             [work.replace("_", " "), *(r.cell(work, clients, system) for clients in CLIENTS for system in PAIR)]
             for work in (*WORKS, "tpcb_mixed", "single_mixed")]),
@@ -98,14 +107,16 @@ def filled(page: Path, sections: dict[str, str]) -> str:
 
 def write_pages(folder: Path, root: Path) -> None:
     """Changes no page if results or marks are missing."""
-    r, run = Results(folder), json.loads((folder / "settings.json").read_text())
+    r = Results(folder, "transactions", "plain", "dqlite", "keys", "rows")
+    delayed = Results(folder, "delayed-transactions", "delayed-plain", "delayed-keys")
+    run = json.loads((folder / "settings.json").read_text())
     conditions = "\n".join([
         f"- Three nodes and their clients share one {run['machine']}: {run['system']}.",
         f"- Commit {run['commit']}: {(folder / 'versions').read_text()}.",
         f"- `scripts/figures --rounds {run['rounds']} --seconds {run['seconds']}`; updates take {run['update_seconds']} seconds. "
         f"The fastest round typically had {r.spread():.2f} times the rate of the slowest.",
-        f"- Conflicts and failed requests: {r.errors()}."])
+        f"- Conflicts and failed requests: {r.errors()}. With the delay: {delayed.errors()}."])
     pages = {root / "README.md": {"summary": readme_summary(r, run["machine"], run["commit"])},
-             root / "docs/performance.md": {**page_tables(r), "run": conditions}}
+             root / "docs/performance.md": {**page_tables(r), "delayed": all_systems(delayed, DELAYED), "run": conditions}}
     for page, text in [(page, filled(page, sections)) for page, sections in pages.items()]:
         page.write_text(text)

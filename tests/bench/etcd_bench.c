@@ -103,6 +103,7 @@ static const struct args_option options[] = {
     {"value-size", ARGS_SIZE, "BYTES", "100", 1, VALUE_MAX, "of each value put"},
     {"warmup", ARGS_TIME, "TIME", "1s", 0, 3600000, "how long to run before"},
     {"seconds", ARGS_TIME, "TIME", "5s", 100, 86400000, "how long to measure"},
+    {"filled", .help = "the keys exist: do not write them first"},
     {"pids", ARGS_TEXT, "PIDS", "", 0, 0, "processes whose CPU time is counted, comma separated"},
 };
 
@@ -496,7 +497,7 @@ int main(int argc, char **argv)
         return 0;
     }
     prepare(&b, &a);
-    if (b.gets) {
+    if (b.gets && !args_flag(&a, "filled")) {
         b.phase = FILLING;
         start_all(&b);
         run_until(&b, UINT64_MAX);
