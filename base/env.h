@@ -52,8 +52,8 @@ struct env_work {
      * has ended before RUN has. The env's file functions work until LEFT returns. */
     void (*left)(struct env_work *);
     enum env_thread thread;
-    /* ENV_APPLY, ENV_TRANSACTION: true if a client waits for the work, and it is probably short. The env may
-     * then run it between two turns of the loop, to save the time of waking the thread. */
+    /* ENV_APPLY, ENV_TRANSACTION, ENV_READER: true if a client waits for the work, and it is probably short.
+     * The env may then run it between two turns of the loop, to save the time of waking the thread. */
     bool is_urgent;
     /* ENV_READER: a part of the pool is reserved for short work. On those threads BRIEF_MS is above 0 when
      * RUN is called. If RUN has not finished after that many milliseconds, it should stop, undo its effects

@@ -310,7 +310,7 @@ void thread_submit(struct thread *l, struct list *item)
 
 void thread_hold(struct thread *l)
 {
-    assert(l->config.pool == 0 && l->in_flight == 0);
+    assert(l->in_flight == 0);
     l->holds = true;
 }
 
@@ -324,7 +324,7 @@ void thread_release(struct thread *l)
 
 void thread_served(struct thread *l, struct list *item)
 {
-    l->holds = --l->in_flight > 0;
+    l->holds = --l->in_flight > 0 && l->holds;
     l->config.done(l, item);
     if (l->in_flight == 0) {
         l->config.settled(l->config.owner);

@@ -121,7 +121,7 @@ void thread_submit(struct thread *l, struct list *item);
 void thread_wake_pool(struct thread *l);
 /* Diverts submitted items to the list l->held, so that the caller can run them itself. This lasts until all
  * of them are done, or until thread_release() passes the items to the worker thread. Call it on the loop, and
- * only if L has one worker thread, not a pool, and no item in flight. */
+ * only if L has no item in flight. */
 void thread_hold(struct thread *l);
 void thread_release(struct thread *l);
 /* Completes a work item that the event loop's thread has run itself instead of a worker thread (see

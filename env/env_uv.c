@@ -442,7 +442,7 @@ static void env_uv_run(struct env *env, struct env_work *work)
     struct env_uv *u = usable(env);
 
     assert((unsigned)work->thread < WRITER && (!env_may_abandon(work->thread) || work->left != NULL));
-    if (work->thread == ENV_APPLY || work->thread == ENV_TRANSACTION) {
+    if (work->thread == ENV_APPLY || work->thread == ENV_TRANSACTION || work->thread == ENV_READER) {
         loop_runner_submit(&u->runner, &u->threads[work->thread], &work->link, work->is_urgent);
     } else {
         thread_submit(&u->threads[work->thread], &work->link);
@@ -738,12 +738,13 @@ int env_uv_new(const struct env_uv_config *config, struct env_uv **ret, struct e
     env_disk_init(&u->disk, config->descriptors_kept);
     u->magic = ENV_UV_MAGIC;
     u->loop = config->loop;
-    u->runner = (struct loop_runner){.loop = u->loop,
-                                     .queues = {&u->threads[ENV_APPLY], &u->threads[ENV_TRANSACTION]},
-                                     .serve = serve_between_turns,
-                                     .before_work = wake_pools,
-                                     .owner = u,
-                                     .at_loop = &u->disk.loop};
+    u->runner = (struct loop_runner){
+        .loop = u->loop,
+        .queues = {&u->threads[ENV_APPLY], &u->threads[ENV_TRANSACTION], &u->threads[ENV_READER]},
+        .serve = serve_between_turns,
+        .before_work = wake_pools,
+        .owner = u,
+        .at_loop = &u->disk.loop};
     atomic_init(&u->uses, 1);
     list_init(&u->timers);
     list_init(&u->listeners);

@@ -23,6 +23,12 @@ static uint64_t clock_us(clockid_t clock)
     return (uint64_t)t.tv_sec * 1000000 + (uint64_t)t.tv_nsec / 1000;
 }
 
+/* True if new items of QUEUE must stay behind the one that the loop's own thread serves. */
+static bool keeps_order(const struct loop_runner *r, const struct thread *queue)
+{
+    return queue == r->serves && queue->config.pool == 0;
+}
+
 /* ---- the spare thread, which runs the event loop while the regular thread is busy ---- */
 
 /* Takes over the event loop until the loop's regular thread has finished its slow work item. The caller holds
@@ -31,7 +37,7 @@ static void replace_own_thread(struct loop_runner *r)
 {
     r->state = RUNNER_REPLACED;
     for (unsigned i = 0; i < LOOP_RUNNER_QUEUES; i++) {
-        if (r->queues[i] != r->serves) {
+        if (!keeps_order(r, r->queues[i])) {
             thread_release(r->queues[i]);
         }
     }
@@ -118,7 +124,8 @@ static void pause_after(struct loop_runner *r, uint64_t now_us, uint64_t took_us
 }
 
 /* Decides whether the load is too high to run work items on the loop's thread. It adds the CPU times of that
- * thread and the worker threads, so the result does not depend on where the items ran. */
+ * thread and the worker threads, so the result does not depend on where the items ran. A pool does not count:
+ * most of its work never runs on the loop. */
 static void measure_load(struct loop_runner *r, uint64_t now_us)
 {
     uint64_t cpu_us = clock_us(CLOCK_THREAD_CPUTIME_ID);
@@ -126,7 +133,9 @@ static void measure_load(struct loop_runner *r, uint64_t now_us)
     for (unsigned i = 0; i < LOOP_RUNNER_QUEUES; i++) {
         clockid_t clock;
 
-        cpu_us += pthread_getcpuclockid(r->queues[i]->threads[0], &clock) == 0 ? clock_us(clock) : 0;
+        if (r->queues[i]->config.pool == 0 && pthread_getcpuclockid(r->queues[i]->threads[0], &clock) == 0) {
+            cpu_us += clock_us(clock);
+        }
     }
     r->is_busy = (cpu_us - r->cpu_us) * 100 > (now_us - r->measured_us) * BUSY_PERCENT;
     r->cpu_us = cpu_us;
@@ -197,7 +206,7 @@ void loop_runner_run(struct loop_runner *r)
 void loop_runner_submit(struct loop_runner *r, struct thread *queue, struct list *item, bool is_urgent)
 {
     assert(queue != NULL);
-    if (!is_urgent && queue != r->serves) {
+    if (!is_urgent && !keeps_order(r, queue)) {
         thread_release(queue);
     } else if (r->runs && r->serves == NULL && queue->in_flight == 0) {
         uint64_t now_us = clock_us(CLOCK_MONOTONIC);

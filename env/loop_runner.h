@@ -11,6 +11,7 @@
  * The spare thread looks at the shared state at intervals. If it finds the same item still running, it takes
  * over the loop (REPLACED). When the item is finished, the loop's own thread asks for the loop back (ASKS).
  * One thread at a time runs the loop, and the items of one queue are served one at a time, in their order.
+ * Those of a pool have no order, so they do not wait for a slow one.
  *
  * Threads: loop only. */
 #ifndef QUORATE_ENV_LOOP_RUNNER_H
@@ -21,7 +22,7 @@
 #include "env/env_thread.h"
 
 enum {
-    LOOP_RUNNER_QUEUES = 2,
+    LOOP_RUNNER_QUEUES = 3,
     LOOP_RUNNER_LOOK_MS = 4,
     /* A work item that takes longer than this counts as too slow for the loop's thread. */
     LOOP_RUNNER_SHORT_US = 400,
@@ -31,8 +32,7 @@ enum {
  * this struct, and sets the fields that are not private. */
 struct loop_runner {
     uv_loop_t *loop;
-    /* The queues whose items may run on the loop's thread. Each has one worker thread, which thread_close()
-     * always joins. */
+    /* The queues whose items may run on the loop's thread. thread_close() always joins their threads. */
     struct thread *queues[LOOP_RUNNER_QUEUES];
     void (*serve)(struct list *item); /* This callback runs the work item ITEM on the event loop's thread. */
     void (*before_work)(void *owner);

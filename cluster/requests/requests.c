@@ -254,7 +254,10 @@ static void start_reading(struct replica_request *q)
     }
     extend_if_check(q);
     q->phase = REQUEST_READING;
-    q->work = (struct env_work){.run = read_on_thread, .done = read_done, .thread = ENV_READER};
+    q->work = (struct env_work){.run = read_on_thread,
+                                .done = read_done,
+                                .thread = ENV_READER,
+                                .is_urgent = q->decoded.op == COMMAND_KV_GET};
     env_run(rs->context->env, &q->work);
 }
 

@@ -172,3 +172,35 @@ WORLD_TEST(work_that_hangs_does_not_hold_up_that_of_another_thread)
 
     assert_int_equal(s.job[1].ran_as, 0);
 }
+
+WORLD_TEST(an_urgent_read_wakes_no_reader)
+{
+    struct scene s = {
+        .w = w, .job = {urgent(ENV_READER), urgent(ENV_READER), urgent(ENV_READER)}, .first = JOBS};
+
+    play(&s, on_timer);
+
+    assert_true(pthread_equal(s.job[0].ran_on, pthread_self()));
+}
+
+WORLD_TEST(a_read_that_hangs_on_the_loop_holds_up_neither_the_loop_nor_later_reads)
+{
+    struct scene s = {.w = w, .job = {urgent(ENV_READER), urgent(ENV_READER), urgent(ENV_READER)}};
+
+    s.job[0].waits = true;
+    play(&s, submit_all);
+
+    assert_true(pthread_equal(s.job[0].ran_on, pthread_self()));
+    assert_false(pthread_equal(s.job[1].ran_on, pthread_self()));
+    assert_true(s.job[1].ran_as < s.job[0].ran_as);
+}
+
+WORLD_TEST(an_urgent_read_does_not_wait_behind_a_long_statement)
+{
+    struct scene s = {.w = w, .job = {urgent(ENV_TRANSACTION), urgent(ENV_READER), urgent(ENV_READER)}};
+
+    s.job[0].waits = true;
+    play(&s, submit_all);
+
+    assert_true(s.job[1].ran_as < s.job[0].ran_as);
+}
