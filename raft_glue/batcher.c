@@ -738,6 +738,14 @@ static unsigned count_own_batches(const struct batcher *b)
     return n;
 }
 
+void batcher_hurry(struct batcher *b)
+{
+    if (b->wanted_commands > 0) {
+        b->wanted_commands = 0;
+        env_timer_start(b->config.env, b->poll_timer, 0);
+    }
+}
+
 uint64_t batcher_long_index(const struct batcher *b)
 {
     LIST_EACH (&b->batches, item) {

@@ -135,6 +135,9 @@ int batcher_check(struct batcher *b, const struct batcher_command *command, stru
  * Q_UNKNOWN: it runs, or is in the log; the text states whether it is committed. */
 int batcher_cancel(struct batcher *b, struct batcher_command *command, struct error *e);
 
+/* Lets the queued commands go without waiting for others, because none will come before they are applied. */
+void batcher_hurry(struct batcher *b);
+
 /* Queues an entry without a client's command, so that its header takes effect; unless one is under way. */
 void batcher_write_header(struct batcher *b);
 bool batcher_writes_header(const struct batcher *b);

@@ -13,18 +13,21 @@ enum {
     COMMITS_REST_US = 8000, /* the longest time for which COMMITs let single writes pass */
 };
 
-enum counter { G_WAITING, H_WAITED };
+enum counter { G_WAITING, H_WAITED, C_PASSED };
 
 static const struct metric counter_table[TURN_COUNTERS] = {
     [G_WAITING] = {METRIC_GAUGE, "quorate_turn_waiting", NULL,
                    "Transactions and SQL writes that wait for their turn."},
     [H_WAITED] = {METRIC_HISTOGRAM, "quorate_turn_wait_seconds", NULL, "Time that one of them has waited."},
+    [C_PASSED] = {METRIC_COUNTER, "quorate_turn_passed_on_total", NULL,
+                  "Transactions that got the turn while the COMMIT before them was still on its way."},
 };
 
 static const struct transitions transitions[TICKET_STATES] = {
     TRANSITIONS_FROM("turn", TICKET_OUT, TICKET_WAITS, TICKET_HAS),
     TRANSITIONS_FROM("turn", TICKET_WAITS, TICKET_HAS, TICKET_OUT),
-    TRANSITIONS_FROM("turn", TICKET_HAS, TICKET_OUT),
+    TRANSITIONS_FROM("turn", TICKET_HAS, TICKET_PASSED, TICKET_OUT),
+    TRANSITIONS_FROM("turn", TICKET_PASSED, TICKET_OUT),
 };
 
 static void set_state(struct turn *t, struct turn_ticket *ticket, enum turn_ticket_state state)
@@ -138,12 +141,18 @@ static void join_queue(struct turn *t, struct turn_ticket *ticket)
     count_waiting(t, 1);
 }
 
+/* True if no transaction keeps single writes waiting. */
+static bool admits_writes(const struct turn *t)
+{
+    return t->holder == NULL && t->passed == 0 && t->barring == 0;
+}
+
 bool turn_take_for(struct turn *t, struct turn_ticket *ticket, const struct command *command)
 {
     if (!may_need_turn(command)) {
         return true;
     }
-    if (t->holder == NULL && t->barring == 0 && list_empty(&t->writes) && next_transaction(t) == NULL) {
+    if (admits_writes(t) && list_empty(&t->writes) && next_transaction(t) == NULL) {
         set_state(t, ticket, TICKET_HAS); /* cheaper than parsing its statements */
         t->writing++;
         t->passing -= t->passing > 0;
@@ -162,7 +171,8 @@ static bool is_settled(const struct turn *t)
 {
     uint64_t applied = applier_position(t->context->applier)->index;
 
-    return t->writing == 0 && (applied >= t->index || applied >= batcher_last_index(t->context->batcher));
+    return t->writing == 0 && t->passed == 0 &&
+           (applied >= t->index || applied >= batcher_last_index(t->context->batcher));
 }
 
 static void find_rest(const struct turn *t, struct turn_ticket *ticket)
@@ -279,6 +289,11 @@ void turn_leave(struct turn *t, struct turn_ticket *ticket)
     if (ticket->state == TICKET_WAITS) {
         list_remove(&ticket->link);
         count_waiting(t, -1);
+    } else if (ticket->state == TICKET_PASSED) {
+        assert(t->passed > 0);
+        if (--t->passed == 0 && t->holder != NULL) {
+            t->holder->since_us = now_us(t);
+        }
     } else if (ticket->is_exclusive) {
         assert(t->holder == ticket);
         let_holder_rest(t);
@@ -317,7 +332,8 @@ bool turn_is_over(const struct turn *t, uint64_t excused_ms)
 {
     uint64_t limit_us = turn_us(t) + (t->context->config->transaction_turn_ms == 0 ? excused_ms * 1000 : 0);
 
-    return t->holder != NULL && now_us(t) - t->holder->since_us >= limit_us && turn_is_wanted(t);
+    return t->holder != NULL && t->passed == 0 && now_us(t) - t->holder->since_us >= limit_us &&
+           turn_is_wanted(t);
 }
 
 /* ---- granting the turn ---- */
@@ -350,6 +366,21 @@ static void notify_queue(struct turn *t, struct list *queue, bool has)
     }
 }
 
+static void pass_on_if_possible(struct turn *t)
+{
+    struct turn_ticket *holder = t->holder, *next = list_empty(&t->writes) ? next_transaction(t) : NULL;
+
+    if (holder->passes_on == NULL || next == NULL || next->of_commits || !holder->passes_on(holder, next)) {
+        return;
+    }
+    let_holder_rest(t);
+    set_state(t, holder, TICKET_PASSED);
+    t->holder = NULL;
+    t->passed++;
+    metric_add(&t->counters[C_PASSED], 1);
+    notify_ticket(t, next, true);
+}
+
 void turn_poll(struct turn *t)
 {
     if (t->waiting == 0) {
@@ -361,13 +392,15 @@ void turn_poll(struct turn *t)
         notify_queue(t, &t->transactions, false);
         return;
     }
-    if (t->holder == NULL && t->barring == 0 && (t->writes_first || next_transaction(t) == NULL)) {
+    if (admits_writes(t) && (t->writes_first || next_transaction(t) == NULL)) {
         t->writes_first = false;
         notify_queue(t, &t->writes, true);
     }
-    if (t->holder == NULL && is_settled(t) && next_transaction(t) != NULL) {
+    if (t->holder != NULL) {
+        pass_on_if_possible(t);
+    } else if (is_settled(t) && next_transaction(t) != NULL) {
         notify_ticket(t, next_transaction(t), true);
-    } else if (t->holder == NULL && list_empty(&t->writes) && lets_writes_pass(t)) {
+    } else if (list_empty(&t->writes) && lets_writes_pass(t)) {
         env_timer_start(t->context->env, t->soon, t->passing_until_us);
     }
 }
@@ -417,7 +450,7 @@ const char *turn_check_state(const struct turn *t, uint64_t writes)
     if (waiting != t->waiting) {
         return "turn: the count of waiting tickets is that of the queues";
     }
-    if (t->holder != NULL && t->writing > 0) {
+    if ((t->holder != NULL || t->passed > 0) && t->writing > 0) {
         return "turn: no single write has the turn beside an exclusive ticket";
     }
     /* The ticket of turn_share() stands for at least one COMMIT, which has no ticket of its own. */
@@ -425,12 +458,16 @@ const char *turn_check_state(const struct turn *t, uint64_t writes)
                                : NULL;
 }
 
-const char *turn_check_exclusive(const struct turn *t, const struct turn_ticket *holder, uint64_t waiting)
+const char *turn_check_exclusive(const struct turn *t, const struct turn_ticket *holder, uint64_t waiting,
+                                 uint64_t passed)
 {
     uint64_t queued = 0;
 
     if (holder != t->holder) {
         return "turn: the holder is the ticket of an open transaction, or that of the COMMITs";
+    }
+    if (passed != t->passed) {
+        return "turn: each ticket that has passed the turn on is that of a pending COMMIT";
     }
     LIST_EACH (&t->transactions, link) {
         queued++;

@@ -5,6 +5,9 @@
  * it ends, all waiting single writes go first, and then the transaction that has waited longest. So a single
  * write waits for at most one transaction.
  *
+ * A holder whose COMMIT is queued may pass the turn on to the next transaction, unless a single write waits.
+ * Only such a successor gets the turn before that COMMIT has ended.
+ *
  * A party is an account, or a stream without an account. A party that has made others wait for long must rest
  * for the same time afterwards: until then, all others go before its next transaction.
  *
@@ -18,12 +21,13 @@
 
 #define TURN_LOCKED "database is locked"
 
-enum { TURN_RESTS_MAX = 8, TURN_COUNTERS = 2 };
+enum { TURN_RESTS_MAX = 8, TURN_COUNTERS = 3 };
 
 enum turn_ticket_state {
-    TICKET_OUT,   /* the turn does not know the ticket */
-    TICKET_WAITS, /* it is in the queue of its kind, and counts in WAITING */
-    TICKET_HAS,   /* it is the HOLDER if it is exclusive; otherwise it counts in WRITING */
+    TICKET_OUT,    /* the turn does not know the ticket */
+    TICKET_WAITS,  /* it is in the queue of its kind, and counts in WAITING */
+    TICKET_HAS,    /* it is the HOLDER if it is exclusive; otherwise it counts in WRITING */
+    TICKET_PASSED, /* it has passed the turn on, and counts in PASSED */
     TICKET_STATES
 };
 
@@ -33,6 +37,8 @@ struct turn_ticket {
     /* HAS is true if the ticket now has the turn. If it is false, this node is not the leader, and the ticket
      * has left the queue. Called only inside turn_poll(). */
     void (*called)(struct turn_ticket *, bool has);
+    /* Asks the holder, inside turn_poll(). Returns true if NEXT gets the turn from it now. May be NULL. */
+    bool (*passes_on)(struct turn_ticket *, struct turn_ticket *next);
     bool is_exclusive; /* true if the ticket needs the turn exclusively, as a transaction does */
     bool of_commits;   /* with IS_EXCLUSIVE: true if it stands for the COMMITs of concurrent transactions */
     bool patient;      /* true if no transaction is ended because this ticket waits; it earns no rest */
@@ -53,7 +59,8 @@ struct turn {
     struct list writes, transactions; /* the waiting tickets */
     uint64_t waiting, writing;        /* how many tickets wait; how many single writes have the turn */
     struct turn_ticket *holder;       /* the exclusive ticket that has the turn; WRITING is 0 then */
-    uint64_t barring;                 /* how many of the single writes keep further ones waiting */
+    uint64_t passed;  /* how many tickets have passed the turn on; WRITING is 0 while any has */
+    uint64_t barring; /* how many of the single writes keep further ones waiting */
     bool writes_first;
     uint64_t passing, passing_until_us; /* single writes that may still go before the next COMMITs */
     uint64_t index;                     /* a withdrawn write may be in the log up to this index */
@@ -91,7 +98,11 @@ static inline uint64_t turn_writing(const struct turn *t)
 void turn_let_writes_pass(struct turn *t, uint64_t commits);
 static inline bool turn_is_requested(const struct turn_ticket *ticket)
 {
-    return ticket->state != TICKET_OUT;
+    return ticket->state == TICKET_WAITS || ticket->state == TICKET_HAS;
+}
+static inline bool turn_is_passed_on(const struct turn_ticket *ticket)
+{
+    return ticket->state == TICKET_PASSED;
 }
 static inline bool turn_is_granted(const struct turn_ticket *ticket)
 {
@@ -123,13 +134,14 @@ bool turn_is_wanted(const struct turn *t);
 /* True if TICKET, which waits, is passed over because its party rests. */
 bool turn_is_resting(const struct turn *t, const struct turn_ticket *ticket);
 /* True if a transaction has had the turn for too long, and a write is waiting. EXCUSED_MS of its time do not
- * count, unless the operator has set the limit. */
+ * count, unless the operator has set the limit. Its time begins when its predecessors have ended. */
 bool turn_is_over(const struct turn *t, uint64_t excused_ms);
 
 /* As replica_check_state(). WRITES is at least the number of commands between the turn and their answer. */
 const char *turn_check_state(const struct turn *t, uint64_t writes);
 /* The same for the owner of all exclusive tickets. HOLDER is its ticket that has the turn, or NULL. WAITING
- * is the number of its tickets that wait. */
-const char *turn_check_exclusive(const struct turn *t, const struct turn_ticket *holder, uint64_t waiting);
+ * is the number of its tickets that wait, and PASSED of those that have passed the turn on. */
+const char *turn_check_exclusive(const struct turn *t, const struct turn_ticket *holder, uint64_t waiting,
+                                 uint64_t passed);
 
 #endif

@@ -15,6 +15,7 @@
 #include "cluster/disk/drain.h"
 #include "cluster/requests/long_entries.h"
 #include "cluster/requests/requests.h"
+#include "cluster/streams/chain.h"
 #include "cluster/streams/large_commit.h"
 #include "cluster/streams/skip_record.h"
 #include "raft_glue/applier.h"
@@ -92,10 +93,12 @@ enum state {
     BLOCKED,
     /* A thread uses OPEN, END and the steps. A concurrent transaction is in the drain. It may be stopped. */
     RUNNING,
-    /* It is in the list of blocked transactions until a majority confirms the leader. It may be stopped. */
+    /* It is in the list of blocked transactions until a majority confirms the leader, or until its
+       predecessors (chain.h) have ended. It may be stopped. */
     CONFIRMING,
     /* It has left the drain. If it is concurrent, commits.h has its COMMIT. The leader is confirmed as in
-     * IDLE. If it is exclusive, a thread may read OPEN to encode the COMMIT. */
+     * IDLE. If it is exclusive, a thread may read OPEN to encode the COMMIT, and it may have passed the turn
+     * on afterwards. */
     COMMITTING,
     /* It has ended, and has no request, turn, lock or place. A thread uses OPEN. */
     DISCARDING,
@@ -109,7 +112,7 @@ static const struct transitions transitions[STATES] = {
     TRANSITIONS_FROM("transactions", IDLE, RUNNING, DISCARDING),
     TRANSITIONS_FROM("transactions", BLOCKED, BLOCKED, RUNNING, COMMITTING, DISCARDING),
     TRANSITIONS_FROM("transactions", RUNNING, IDLE, BLOCKED, CONFIRMING, COMMITTING, DISCARDING),
-    TRANSITIONS_FROM("transactions", CONFIRMING, IDLE, COMMITTING, DISCARDING),
+    TRANSITIONS_FROM("transactions", CONFIRMING, IDLE, BLOCKED, CONFIRMING, COMMITTING, DISCARDING),
     TRANSITIONS_FROM("transactions", COMMITTING, BLOCKED, DISCARDING),
     TRANSITIONS_LAST("transactions", DISCARDING),
 };
@@ -136,6 +139,7 @@ struct led_transaction {
     bool is_report;   /* DEFERRED: true if it has had the turn for long; its end then frees its reads */
     bool is_in_drain; /* true between drain_enter() and drain_leave() */
     bool is_confirmed, stopped;
+    bool is_sent;                        /* true if its COMMIT is on its way into the log, as one command */
     bool is_on_thread;                   /* RUNNING: true unless the request needs no thread */
     bool waits_for_ids, is_order_needed; /* it is BLOCKED by lower ids; some were ORDER_NEEDED */
     enum stream_failure failure;         /* valid if STOPPED */
@@ -151,7 +155,9 @@ struct led_transaction {
     struct open_transaction *open;
     struct turn_ticket ticket; /* patient while it is DEFERRED, and not expected to write */
     struct lock_owner locks;
-    struct forecast_trace *trace; /* NULL unless it began as deferred */
+    struct chain_link chain;
+    struct stream_run_mark first_step; /* of its current request */
+    struct forecast_trace *trace;      /* NULL unless it began as deferred */
     struct env_work work;
     uint64_t time_ms, disk_bytes; /* the inputs of WORK; END is its output */
     enum open_transaction_end end;
@@ -303,6 +309,7 @@ static void transactions_end(struct led_transaction *t, enum counter how)
     t->locks.needs_order = t->began_as == CONCURRENT && open_transaction_needs_order(t->open);
     ts->wakes_again = read_locks_release(&ts->locks, &t->locks, how == C_COMMITTED, t->entry) ||
                       t->began_as == CONCURRENT || t->began_as == DEFERRED || ts->wakes_again;
+    ts->wakes_again = chain_leave(&t->chain, how == C_COMMITTED) || ts->wakes_again;
     open_transaction_release_ids(t->open);
     turn_leave(ts->context->turn, &t->ticket);
     list_remove(&t->blocked);
@@ -606,6 +613,16 @@ static uint32_t wanted_commands_of(const struct led_transaction *t)
     return (active + 1) / 2;
 }
 
+/* The number of COMMITs for which that of T waits, to share their entry. */
+static uint32_t company_of(const struct led_transaction *t)
+{
+    if (t->kind == CONCURRENT) {
+        return wanted_commands_of(t);
+    }
+    uint64_t waiting = turn_waiting(t->owner->context->turn);
+    return waiting > 0 || t->chain.has_inherited ? (uint32_t)(waiting + 2) / 2 : 0;
+}
+
 static int push_commit(struct led_transaction *t, const struct command *decoded, struct error *e)
 {
     struct context *c = t->owner->context;
@@ -636,6 +653,28 @@ static int encode_commit(struct attempt *a, struct error *e)
     return command_decode(a->command.data, a->command.len, &t->decoded, e);
 }
 
+static bool is_held(struct led_transaction *t);
+
+static bool passes_turn_on(struct turn_ticket *ticket, struct turn_ticket *next_ticket)
+{
+    struct led_transaction *t = CONTAINER_OF(ticket, struct led_transaction, ticket);
+    struct led_transaction *next = CONTAINER_OF(next_ticket, struct led_transaction, ticket);
+
+    return t->is_sent && is_in_its_term(t) && next->term == t->term && !is_held(next) &&
+           chain_pass_on(&t->chain, &next->chain);
+}
+
+/* Without a successor, the COMMIT of T would wait in vain for others. */
+static void offer_turn(struct led_transaction *t)
+{
+    struct context *c = t->owner->context;
+
+    turn_poll(c->turn);
+    if (t->commit.wanted_commands > 0 && !turn_is_passed_on(&t->ticket)) {
+        batcher_hurry(c->batcher);
+    }
+}
+
 static void on_commit_encoded(struct attempt *a, const struct error *failed)
 {
     struct led_transaction *t = transaction_of(a);
@@ -648,7 +687,7 @@ static void on_commit_encoded(struct attempt *a, const struct error *failed)
         .deadline_ms = env_now_ms(a->context->env) + 2 * transactions_timeout_ms(a->context),
         .requester = a->body->requester,
         .ran = {.elapsed_ns = work.elapsed_ns, .disk_bytes = work.disk_bytes},
-        .wanted_commands = t->kind == CONCURRENT ? wanted_commands_of(t) : 0,
+        .wanted_commands = company_of(t),
         .done = on_committed,
     };
     bool is_too_late = !is_in_its_term(t); /* the next leader may have told the client of a rollback */
@@ -657,6 +696,10 @@ static void on_commit_encoded(struct attempt *a, const struct error *failed)
     } else if (failed != NULL) {
         refused.error = *failed;
     } else if (push_commit(t, &t->decoded, &refused.error) == 0) {
+        t->is_sent = t->kind == EXCLUSIVE && t->large == NULL;
+        if (t->is_sent) {
+            offer_turn(t);
+        }
         return;
     }
     on_committed(&t->commit, &refused);
@@ -958,6 +1001,20 @@ static bool must_confirm(struct led_transaction *t)
            !is_confirmed(t);
 }
 
+static bool waits_for_predecessor(const struct led_transaction *t)
+{
+    return t->chain.predecessor != NULL && !t->chain.is_orphan &&
+           (t->end == OPEN_NEEDS_PREDECESSOR ||
+            chain_withholds(&t->chain, &t->part->attempt.run, &t->first_step));
+}
+
+static void begin_confirming(struct led_transaction *t)
+{
+    set_state(t, CONFIRMING);
+    t->asked_ms = now_ms(t);
+    list_push(&t->owner->blocked, &t->blocked);
+}
+
 /* The steps of T's request have ended, or the next one is its COMMIT. */
 static void finish_run(struct led_transaction *t)
 {
@@ -972,12 +1029,23 @@ static void finish_run(struct led_transaction *t)
         finish_part(part, &e);
         return;
     }
+    if (waits_for_predecessor(t)) {
+        begin_confirming(t);
+        batcher_hurry(t->owner->context->batcher);
+        return;
+    }
+    if (t->chain.is_orphan) {
+        stream_run_rewind(run, &t->first_step);
+        stream_fail(&run->stream, STREAM_CHANGED);
+    } else if (t->chain.has_inherited) {
+        attempt_note_index(&part->attempt, applied_index(t->owner)); /* it has seen more than its snapshot */
+    }
     if (t->stopped && run->stream.phase == STREAM_OPEN) {
         stream_fail(&run->stream, t->failure);
     }
     if (run->stream.phase == STREAM_FAILED) {
         end_failed(t, run->stream.failure);
-    } else if (t->end == OPEN_IS_LONG) {
+    } else if (t->end == OPEN_IS_LONG || t->end == OPEN_NEEDS_PREDECESSOR) {
         run_blocked(t);
         return;
     } else if (t->end == OPEN_NEEDS_TURN && t->kind == DEFERRED) {
@@ -987,9 +1055,7 @@ static void finish_run(struct led_transaction *t)
         go_on_in_order(t);
         return;
     } else if (must_confirm(t)) {
-        set_state(t, CONFIRMING);
-        t->asked_ms = now_ms(t);
-        list_push(&t->owner->blocked, &t->blocked);
+        begin_confirming(t);
         if (!leader_check_has_entry(&t->owner->leader_check, &t->began)) {
             leader_check_ask(&t->owner->leader_check, &t->began); /* with an entry, the next poll asks */
         }
@@ -1107,6 +1173,9 @@ static void run_blocked(struct led_transaction *t)
     if (confirms_early(t) && !is_confirmed(t)) {
         leader_check_ask(&t->owner->leader_check, &t->began);
     }
+    if (t->chain.predecessor == NULL) {
+        open_transaction_settle(t->open);
+    }
     enum env_thread thread = choose_thread(t);
     set_state(t, RUNNING);
     t->owner->exclusive_runs += t->kind == EXCLUSIVE;
@@ -1128,6 +1197,7 @@ static void run_statements(struct led_transaction *t, struct transaction_part *p
     t->active_ms = now_ms(t);
     t->abandoned_ms = 0;
     t->end = OPEN_CONTINUES;
+    t->first_step = stream_run_mark(&part->attempt.run);
     part->transaction = t;
     if (t->began_as == DEFERRED) {
         forecast_add_request(&t->owner->forecasts, t->trace, part->attempt.run.left);
@@ -1222,8 +1292,9 @@ static void transactions_begin(struct led_transaction *t)
     if (t->kind == CONCURRENT) {
         ts->concurrent_ms = t->since_ms;
         row_ids_watch(store_row_ids(ts->context->store), true);
-    } else if (!is_confirmed(t)) {
-        leader_check_ask(&ts->leader_check, &t->began);
+    } else if (!is_confirmed(t) && (t->kind == READING || turn_waiting(ts->context->turn) == 0)) {
+        leader_check_ask(&ts->leader_check,
+                         &t->began); /* otherwise the entry of another one will confirm it */
     }
     steps->stream.phase = STREAM_OPEN;
     steps->stream.term = t->term;
@@ -1275,7 +1346,10 @@ static void on_turn(struct turn_ticket *ticket, bool has)
 
     if (!has || !is_in_its_term(t)) {
         stop_transaction(t, STREAM_OTHER_LEADER);
-    } else if (t->kind == DEFERRED) {
+        return;
+    }
+    open_transaction_record_footprint(t->open); /* others want the turn, too, so it may get a successor */
+    if (t->kind == DEFERRED) {
         excuse_wait(t);
         open_transaction_need_newest(t->open);
         (t->end == OPEN_NEEDS_TURN ? make_exclusive : run_blocked)(t);
@@ -1381,7 +1455,9 @@ static int create_transaction(struct transaction_part *part, bool writes, struct
     t->began = leader_check_now(&ts->leader_check);
     t->needs = long_entries_read_index(c, consensus_commit(c->consensus));
     list_init(&t->blocked);
+    t->chain.open = t->open;
     t->ticket = (struct turn_ticket){.called = on_turn,
+                                     .passes_on = passes_turn_on,
                                      .is_exclusive = true,
                                      .patient = kind == DEFERRED,
                                      .party = body->account != 0 ? body->account
@@ -1586,7 +1662,7 @@ static void wake_one(struct led_transaction *t)
         go_on_in_order(t);
     } else if (t->state == BLOCKED) {
         run_blocked(t);
-    } else if (t->state == CONFIRMING && is_confirmed(t)) {
+    } else if (t->state == CONFIRMING && !waits_for_predecessor(t) && !must_confirm(t)) {
         finish_run(t);
     } else if (t->state == WAITING && is_in_its_term(t)) {
         try_to_begin(t);
@@ -1816,13 +1892,19 @@ void transactions_close(struct transactions *ts)
 struct totals {
     unsigned open, reading, concurrent, deferred, in_drain, blocked;
     unsigned commits[COMMIT_STATES];
-    unsigned holders, queued;         /* exclusive tickets that have the turn; that wait for it */
+    unsigned holders, queued,
+        passed; /* exclusive tickets that have the turn; wait for it; have passed it on */
     const struct turn_ticket *holder; /* one of the HOLDERS */
 };
 
 static bool is_open(const struct led_transaction *t)
 {
     return t->state != WAITING && t->state != DISCARDING;
+}
+
+static bool has_had_turn(const struct led_transaction *t)
+{
+    return turn_is_granted(&t->ticket) || turn_is_passed_on(&t->ticket);
 }
 
 /* A transaction that waits in no list would never continue. */
@@ -1854,7 +1936,7 @@ static const char *check_waits(const struct led_transaction *t)
 /* For a transaction that began as deferred, and is open. */
 static const char *check_deferred(const struct led_transaction *t)
 {
-    bool has_turn = turn_is_granted(&t->ticket);
+    bool has_turn = has_had_turn(t);
 
     if (t->kind == EXCLUSIVE ? has_turn == t->stopped : has_turn && (t->stopped || t->reads_on)) {
         return "transactions: a deferred transaction that writes has the turn, and one that reads on has not";
@@ -1872,7 +1954,7 @@ static const char *check_possessions(const struct led_transaction *t)
     bool is_concurrent = t->kind == CONCURRENT && is_open(t);
     bool may_lock = is_concurrent && !is_queued(&t->ticket);
 
-    if (turn_is_granted(&t->ticket) != (t->kind == EXCLUSIVE && is_open(t) && !t->stopped)) {
+    if (has_had_turn(t) != (t->kind == EXCLUSIVE && is_open(t) && !t->stopped)) {
         return "transactions: a transaction has the turn exactly while it is exclusive, open and not stopped";
     }
     if (t->kind != t->began_as && (t->kind != EXCLUSIVE || t->began_as == READING || t->state == WAITING)) {
@@ -1930,6 +2012,9 @@ static const char *check_transaction(const struct led_transaction *t)
     if (t->stopped && t->state != RUNNING && t->state != CONFIRMING && t->state != DISCARDING) {
         return "transactions: a stopped transaction ends with its request";
     }
+    if (turn_is_passed_on(&t->ticket) ? t->state != COMMITTING : t->chain.successor != NULL) {
+        return "transactions: only a pending COMMIT has passed the turn on, and has a successor";
+    }
     const char *broken = check_waits(t);
     if (broken == NULL) {
         broken = t->began_as == DEFERRED && is_open(t) ? check_deferred(t) : check_possessions(t);
@@ -1940,6 +2025,7 @@ static const char *check_transaction(const struct led_transaction *t)
 static void add_ticket(struct totals *totals, const struct turn_ticket *ticket)
 {
     totals->queued += is_queued(ticket);
+    totals->passed += turn_is_passed_on(ticket);
     if (turn_is_granted(ticket)) {
         totals->holders++;
         totals->holder = ticket;
@@ -1999,7 +2085,7 @@ const char *transactions_check_state(const struct transactions *ts)
         broken = check_totals(ts, &totals);
     }
     if (broken == NULL) {
-        broken = turn_check_exclusive(ts->context->turn, totals.holder, totals.queued);
+        broken = turn_check_exclusive(ts->context->turn, totals.holder, totals.queued, totals.passed);
     }
     if (broken == NULL) {
         broken = commits_check_state(&ts->commits, totals.commits);

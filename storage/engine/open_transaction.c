@@ -24,6 +24,8 @@ enum {
     LONG_READ_NS = 2 * MS,     /* the tables of a longer read are recorded, so that a replay can skip it */
     ANSWERS_FACTOR = 2, /* the limit of a trail that has all answers, in multiples of concurrent_bytes() */
     DISK_COPIES = 3, /* of a changed page at the COMMIT: the statement journal, the WAL, the database file */
+    /* A connection is passed on while it has at most this part of the limit of a transaction's memory. */
+    INHERITED_SHARE = 16,
     FULL_SHARES = 8, /* all open transactions together get this multiple of the limit of one */
 };
 
@@ -74,6 +76,14 @@ struct open_transaction {
     bool has_lost_its_ids;
     struct cursor conflict;
 
+    /* Of a successor. OFFERED has the connection of its predecessor until its next statement. */
+    struct private_lease offered;
+    uint64_t offered_base;
+    bool has_offer, has_predecessor;
+    bool is_inherited;        /* its last connection came from a predecessor */
+    uint64_t inherited_bytes; /* of that connection's memory */
+    bool records_footprint;   /* also without HAS_FOOTPRINT, but only since it got the turn */
+
     struct store_use use; /* by all its statements, including failed and rolled-back ones */
     bool writes_use_stores;
     bool base_covers;   /* the base covers everything that its checked answers depend on */
@@ -83,6 +93,7 @@ struct open_transaction {
     /* Valid during one open_transaction_run(). */
     struct stream_run *run;
     uint64_t time_ms, began_ns, statement_ns;
+    bool awaits_predecessor;
 };
 
 /* ---- lifetime ---- */
@@ -115,6 +126,7 @@ int open_transaction_new(struct private_pool *pool, const struct open_transactio
     t->base_covers = true;
     t->has_footprint = config->concurrent || (config->writes && row_ids_watches(ids_of(t)));
     private_lease_init(&t->lease, pool);
+    private_lease_init(&t->offered, pool);
     store_use_init(&t->use);
     *ret_transaction = t;
     return 0;
@@ -136,6 +148,9 @@ void open_transaction_free(struct open_transaction *t)
         private_lease_leave(&t->lease);
     } else if (t->may_hold) {
         private_lease_close(&t->lease);
+    }
+    if (t->has_offer) {
+        private_lease_close(&t->offered);
     }
     open_transaction_release_ids(t);
     footprint_close(&t->ids.footprint);
@@ -172,8 +187,10 @@ static bool can_move(const struct open_transaction *t)
 
 struct open_transaction_work open_transaction_work(const struct open_transaction *t)
 {
+    uint64_t memory = t->memory > t->inherited_bytes ? t->memory - t->inherited_bytes : 0;
+
     return (struct open_transaction_work){.index = t->index,
-                                          .may_hold = t->may_hold,
+                                          .may_hold = t->may_hold || t->has_offer,
                                           .has_run = t->numbers > 0,
                                           .is_long = t->is_long,
                                           .can_move = can_move(t),
@@ -181,7 +198,7 @@ struct open_transaction_work open_transaction_work(const struct open_transaction
                                           .elapsed_ns = t->trail.cost.elapsed_ns,
                                           .rows_affected = t->trail.cost.rows_affected,
                                           .bytes = t->trail.kept_bytes,
-                                          .disk_bytes = DISK_COPIES * (t->memory + t->written + t->freed),
+                                          .disk_bytes = DISK_COPIES * (memory + t->written + t->freed),
                                           .conflict = t->conflict};
 }
 
@@ -205,10 +222,15 @@ static bool has_lost_ids(struct open_transaction *t)
     return t->has_lost_its_ids;
 }
 
+static bool knows_footprint(const struct open_transaction *t)
+{
+    return t->has_footprint || t->records_footprint;
+}
+
 /* Makes C add what it runs to the footprint of T, until stop_following(). */
 static int follow(struct open_transaction *t, struct private_connection *c, bool with_reads, struct error *e)
 {
-    return t->has_footprint ? private_connection_follow(c, &t->ids.footprint, with_reads, e) : 0;
+    return knows_footprint(t) ? private_connection_follow(c, &t->ids.footprint, with_reads, e) : 0;
 }
 
 static void stop_following(struct private_connection *c)
@@ -300,6 +322,50 @@ static int replay_on(struct open_transaction *t, struct private_connection *c, s
     return 0;
 }
 
+/* Makes C, on which the trail has just given the same answers, the connection of T. */
+static void adopt_connection(struct open_transaction *t, struct private_connection *c, bool is_inherited)
+{
+    private_lease_keep(&t->lease, c);
+    t->is_inherited = is_inherited;
+    t->inherited_bytes = is_inherited ? private_connection_memory(c) : 0;
+    t->is_interrupted = false;
+    t->index = c->index;
+    t->ids.seen = c->pin->ids_clock;
+    t->ids.first_seen = t->numbers == 0 ? t->ids.seen : t->ids.first_seen;
+    t->sees_higher_ids = row_ids_are_passed(&t->ids);
+    t->ids.may_find_newer = t->ids.may_find_newer || (t->sees_higher_ids && t->has_violations);
+    bool has_old_reads = has_unverified_reads(t, c);
+    t->use_is_old = t->use_is_old || has_use_changed(t, c);
+    t->use_index = t->use_is_old ? t->use_index : c->index;
+    if (t->limits.has_turn && (has_old_reads || (t->trail.has_answers && has_lost_ids(t)))) {
+        open_transaction_stop(t, STREAM_CONFLICT);
+    }
+    t->needs = 0;
+    t->trail.has_answers = t->trail.has_answers && !t->limits.has_turn;
+}
+
+/* Moves T to the connection of its predecessor, if that is still there, and gives the same answers. Other
+ * answers are no conflict yet: the predecessor may be lost. */
+static int move_to_offered(struct open_transaction *t, struct error *e)
+{
+    struct trail_replay replay = {.has_savepoints = true};
+    struct private_connection *c = private_lease_borrow_from(&t->lease, &t->offered);
+
+    t->has_offer = false;
+    if (c == NULL) {
+        return 0;
+    }
+    c->base = t->offered_base;
+    begin_brief_time(t);
+    int rv = t->has_predecessor ? replay_on(t, c, &replay, e) : 0;
+    if (rv == 0 && replay.is_same) {
+        adopt_connection(t, c, true);
+    } else {
+        private_pool_give_back(t->lease.pool, c, rv == 0);
+    }
+    return rv;
+}
+
 /* Moves T to the newest snapshot. If that gives other answers, T keeps its snapshot, or is stopped if it has
  * none. */
 static int move_to_newest(struct open_transaction *t, struct error *e)
@@ -321,21 +387,7 @@ static int move_to_newest(struct open_transaction *t, struct error *e)
         }
         return rv;
     }
-    private_lease_keep(&t->lease, c);
-    t->is_interrupted = false;
-    t->index = c->index;
-    t->ids.seen = c->pin->ids_clock;
-    t->ids.first_seen = t->numbers == 0 ? t->ids.seen : t->ids.first_seen;
-    t->sees_higher_ids = row_ids_are_passed(&t->ids);
-    t->ids.may_find_newer = t->ids.may_find_newer || (t->sees_higher_ids && t->has_violations);
-    bool has_old_reads = has_unverified_reads(t, c);
-    t->use_is_old = t->use_is_old || has_use_changed(t, c);
-    t->use_index = t->use_is_old ? t->use_index : c->index;
-    if (t->limits.has_turn && (has_old_reads || (t->trail.has_answers && has_lost_ids(t)))) {
-        open_transaction_stop(t, STREAM_CONFLICT);
-    }
-    t->needs = 0;
-    t->trail.has_answers = t->trail.has_answers && !t->limits.has_turn;
+    adopt_connection(t, c, false);
     return 0;
 }
 
@@ -353,9 +405,18 @@ static int restart(struct open_transaction *t, struct error *e)
     return 0;
 }
 
-/* On success T is stopped, is late, or has a snapshot that contains all its changes. */
+/* True if the run of T must end before its next step. */
+static bool must_pause(struct open_transaction *t)
+{
+    return is_stopped(t) || t->limits.is_late || t->awaits_predecessor;
+}
+
+/* On success T must pause, or has a snapshot that contains all its changes. */
 static int need_snapshot(struct open_transaction *t, struct error *e)
 {
+    if (t->has_offer) {
+        TRY(move_to_offered(t, e));
+    }
     t->needs = t->needs > t->index ? t->needs : 0;
     /* A transaction that has read without the turn must not write on its old snapshot. Otherwise:
      * 1. It reads a balance of 10, and another transaction commits 20.
@@ -364,10 +425,14 @@ static int need_snapshot(struct open_transaction *t, struct error *e)
     if (t->needs > 0 && t->limits.has_turn) {
         private_lease_give_up(&t->lease, true);
     }
-    if (t->lease.connection == NULL || (t->needs > 0 && can_move(t))) {
-        TRY(move_to_newest(t, e));
+    if (t->is_inherited && t->is_interrupted) { /* a restart would lose the changes of the predecessors */
+        private_lease_give_up(&t->lease, true);
     }
-    if (t->limits.is_late) {
+    if (t->lease.connection == NULL || (t->needs > 0 && can_move(t))) {
+        t->awaits_predecessor = t->has_predecessor; /* no snapshot has its changes yet */
+        TRY(t->awaits_predecessor ? 0 : move_to_newest(t, e));
+    }
+    if (t->limits.is_late || t->awaits_predecessor) {
         return 0;
     }
     return t->lease.connection != NULL && t->is_interrupted ? restart(t, e) : 0;
@@ -591,11 +656,18 @@ static bool write_needs_turn(struct open_transaction *t, const struct step *step
             command_has_rows(&step->statement, COMMAND_MANY_PARAMETER, &rows) || is_large(t, step));
 }
 
+/* True if STEP, which has USE, needs nothing but the rows of the clients' tables. All else may have changed
+ * since the snapshot of an inherited connection. */
+static bool needs_only_rows(const struct step *step, const struct store_use *use)
+{
+    return !use->stores && !use->schema && !use->header &&
+           (step->kind == STEP_READ || step_counts_changes(step->kind, step->statement.sql));
+}
+
 static int run_statement(struct open_transaction *t, const struct step *step,
                          enum open_transaction_end *ret_end, struct error *e)
 {
     struct private_connection *c = t->lease.connection;
-    struct trail_item item = new_item(t, step, TRAIL_READ);
     bool may_write =
         t->config.writes && stream_run_may_write(t->run) && (step->options & STEP_DESCRIBES) == 0;
     bool writes = may_write && step->kind == STEP_WRITE;
@@ -607,6 +679,12 @@ static int run_statement(struct open_transaction *t, const struct step *step,
         open_transaction_stop(t, STREAM_CHANGED);
         return 0;
     }
+    if (t->is_inherited && !needs_only_rows(step, &use)) {
+        stop_following(c);
+        private_lease_give_up(&t->lease, true); /* the step runs again, on a snapshot of its own */
+        return 0;
+    }
+    struct trail_item item = new_item(t, step, TRAIL_READ);
     store_use_add(&t->use, &use);
     if (t->limits.has_turn && step->kind != STEP_WRITE && check_statement_is(step->statement.sql)) {
         atomic_store(&t->limits.migrates, true); /* Django ends each migration with such a check */
@@ -667,7 +745,7 @@ static int end_deferral(struct open_transaction *t, struct error *e)
         return 0;
     }
     TRY(need_snapshot(t, e));
-    if (is_stopped(t) || t->limits.is_late) {
+    if (must_pause(t)) {
         return 0;
     }
     command_put_statement(&bytes, sql, sizeof sql - 1, 0);
@@ -826,7 +904,7 @@ static int commit(struct open_transaction *t, enum open_transaction_end *ret_end
         return ask_for_turn(t, ret_end, e);
     }
     TRY(need_snapshot(t, e));
-    if (is_stopped(t) || t->limits.is_late) {
+    if (must_pause(t)) {
         return 0;
     }
     if (!t->is_concurrent && has_lost_ids(t)) {
@@ -884,7 +962,7 @@ static int run_step(struct open_transaction *t, const struct step *step, enum op
     if (t->defers_keys && (t->run->stream.settings.flags & STREAM_DEFER_FOREIGN_KEYS) == 0 &&
         step->kind != STEP_ROLLBACK) {
         TRY(end_deferral(t, e));
-        if (is_stopped(t) || t->limits.is_late) {
+        if (must_pause(t)) {
             return 0;
         }
         t->defers_keys = false;
@@ -905,7 +983,7 @@ static int run_step(struct open_transaction *t, const struct step *step, enum op
         return 0;
     }
     TRY(need_snapshot(t, e));
-    if (is_stopped(t) || t->limits.is_late) {
+    if (must_pause(t)) {
         return 0;
     }
     t->statement_ns = store_now_ns(t->limits.config);
@@ -915,7 +993,9 @@ static int run_step(struct open_transaction *t, const struct step *step, enum op
     bool was_unknown = t->ids.footprint.is_unknown;
     TRY(follow(t, t->lease.connection, true, e));
     int rv = run_statement(t, step, ret_end, e);
-    stop_following(t->lease.connection);
+    if (t->lease.connection != NULL) {
+        stop_following(t->lease.connection);
+    }
     if (t->limits.is_late && rv == 0) { /* it has not failed, and runs again */
         t->ids.footprint.is_unknown = was_unknown;
     }
@@ -964,6 +1044,7 @@ static enum open_transaction_end run_steps(struct open_transaction *t, uint64_t 
         if (end == OPEN_CONTINUES && cursor_left(&run->left) > 0) {
             private_run_is_over(&t->limits); /* a short statement never checks the clock itself */
         }
+        end = t->awaits_predecessor ? OPEN_NEEDS_PREDECESSOR : end;
         end = t->limits.is_late ? OPEN_IS_LONG : end;
     }
     if (is_stopped(t) && run->stream.phase == STREAM_OPEN) {
@@ -1006,9 +1087,10 @@ enum open_transaction_end open_transaction_run(struct open_transaction *t, struc
     begin_brief_time(t);
     enum open_transaction_end end = run_steps(t, disk_bytes);
     t->is_long = t->is_long || t->limits.is_late;
-    t->limits.is_late = false;
+    t->limits.is_late = t->awaits_predecessor = false;
     bool will_write = t->is_deferred && end == OPEN_NEEDS_TURN;
-    if (end != OPEN_CONTINUES && end != OPEN_IS_LONG && !will_write) {
+    bool goes_on = end == OPEN_CONTINUES || end == OPEN_IS_LONG || end == OPEN_NEEDS_PREDECESSOR;
+    if (!goes_on && !will_write && !(end == OPEN_COMMITS && open_transaction_can_pass_on(t))) {
         private_lease_give_up(&t->lease, true);
     }
     struct private_connection *c = t->lease.connection;
@@ -1063,6 +1145,67 @@ bool open_transaction_run_at_once(struct open_transaction *t, struct stream_run 
     stream_run_succeed(run);
     *ret_end = step.kind == STEP_COMMIT ? OPEN_IS_DONE : OPEN_ENDED;
     return true;
+}
+
+/* ---- predecessor and successor ---- */
+
+void open_transaction_record_footprint(struct open_transaction *t)
+{
+    t->records_footprint = t->records_footprint || !t->has_written;
+}
+
+/* A call of a store's procedure runs only in the entry, and may write the clients' tables by a trigger. */
+static bool has_calls(const struct open_transaction *t)
+{
+    for (uint32_t i = 0; i < t->trail.count; i++) {
+        if (t->trail.item[i].kept && t->trail.item[i].kind == TRAIL_CALL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool open_transaction_can_pass_on(const struct open_transaction *t)
+{
+    bool is_small = t->trail.cost.elapsed_ns <= CHEAP_NS && t->spilled == 0 &&
+                    t->memory <= concurrent_bytes(t) && t->memory <= t->config.memory_max / INHERITED_SHARE;
+
+    return command_version_has(t->config.command_version, ABILITY_CHAIN) && !t->config.concurrent &&
+           is_small && t->base_covers && !t->is_interrupted && t->trail.savepoints == 0 && !t->defers_keys &&
+           !open_transaction_migrates(t) && !has_calls(t);
+}
+
+/* True if a replay would show whether the connection of a predecessor gives T the same answers. */
+static bool can_succeed(const struct open_transaction *t)
+{
+    bool uses_only_rows = !t->use.stores && !t->use.schema && !t->use.header;
+
+    return !t->config.concurrent && !t->has_offer && !t->has_written && uses_only_rows &&
+           (t->numbers == 0 || (can_move(t) && t->elapsed_ns <= CHEAP_NS));
+}
+
+bool open_transaction_pass_on(struct open_transaction *t, struct open_transaction *successor)
+{
+    if (!open_transaction_can_pass_on(t) || !can_succeed(successor) ||
+        successor->config.command_version != t->config.command_version ||
+        !private_lease_pass_on(&t->lease, &successor->offered)) {
+        return false;
+    }
+    t->may_hold = false;
+    successor->offered_base = command_link(t->config.seed, t->base);
+    successor->has_offer = successor->has_predecessor = true;
+    return true;
+}
+
+void open_transaction_settle(struct open_transaction *t)
+{
+    t->has_predecessor = false;
+}
+
+bool open_transaction_depends_on(const struct open_transaction *t, const struct open_transaction *earlier)
+{
+    return !knows_footprint(t) || !knows_footprint(earlier) ||
+           footprint_depends(&earlier->ids.footprint, &t->ids.footprint, 0);
 }
 
 /* ---- the check of a concurrent COMMIT ---- */

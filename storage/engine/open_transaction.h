@@ -16,6 +16,11 @@
  * An exclusive transaction becomes a migration with a statement that changes the schema, or with a write that
  * passes over a large table. Only the disk limits its changed pages, and no checkpoint takes its snapshot.
  *
+ * A transaction that gets the turn while the COMMIT of its *predecessor* is pending continues on that
+ * transaction's connection, and its own COMMIT names that one as its base. The inherited connection is right
+ * only for the clients' tables. For any other statement, and after a checkpoint, the transaction waits for
+ * its predecessor, and replays its trail on a snapshot of its own.
+ *
  * If it has used a table of the stores (store_names.h) that has changed since, it is FAILED when it uses the
  * stores on a newer snapshot.
  *
@@ -65,6 +70,7 @@ enum open_transaction_end {
     OPEN_COMMITS,    /* next is its COMMIT: open_transaction_put_commit(), after a check if concurrent */
     OPEN_IS_LONG,    /* the next step is slow: run it again on a thread where it delays no other */
     OPEN_NEEDS_TURN, /* the next step needs the turn: run again after open_transaction_take_turn() */
+    OPEN_NEEDS_PREDECESSOR, /* run again when the predecessor's COMMIT is applied */
 };
 
 /* Runs the steps of RUN, whose stream is OPEN, until they or the transaction end. TIME_MS is the current Unix
@@ -81,6 +87,18 @@ void open_transaction_need(struct open_transaction *t, uint64_t index);
 void open_transaction_need_newest(struct open_transaction *t);
 /* Makes a concurrent or deferred transaction, which has the turn, exclusive. */
 void open_transaction_take_turn(struct open_transaction *t);
+
+/* Makes T, which has just got the turn, record its footprint from now on. */
+void open_transaction_record_footprint(struct open_transaction *t);
+/* True if another transaction can continue on the connection of T, whose next step is its COMMIT. */
+bool open_transaction_can_pass_on(const struct open_transaction *t);
+/* Gives that connection to SUCCESSOR, which is not running, and gets the turn next. The COMMIT of T must be
+ * pending. Returns false, and changes nothing, if that is not possible. */
+bool open_transaction_pass_on(struct open_transaction *t, struct open_transaction *successor);
+/* Call it between two runs of a successor, when no earlier COMMIT is pending any more. */
+void open_transaction_settle(struct open_transaction *t);
+/* True if the rows that T has read may be others without the COMMIT of EARLIER. Neither is running. */
+bool open_transaction_depends_on(const struct open_transaction *t, const struct open_transaction *earlier);
 
 /* The state of a transaction between two runs. */
 struct open_transaction_work {

@@ -106,6 +106,14 @@ static struct private_connection *detach_connection(struct private_lease *lease)
     return connection;
 }
 
+static void attach_connection(struct private_lease *lease, struct private_connection *connection)
+{
+    assert(lease->connection == NULL);
+    lease->connection = connection;
+    list_push(&lease->pool->connected, &lease->link);
+    atomic_fetch_add(&lease->pool->leases, 1);
+}
+
 static void reclaim_connection(struct private_lease *lease)
 {
     assert(!lease->running);
@@ -359,10 +367,41 @@ void private_lease_keep(struct private_lease *lease, struct private_connection *
     assert(lease->running);
     private_lease_give_up(lease, true);
     pthread_mutex_lock(&lease->pool->lock);
-    lease->connection = connection;
-    list_push(&lease->pool->connected, &lease->link);
-    atomic_fetch_add(&lease->pool->leases, 1);
+    attach_connection(lease, connection);
     pthread_mutex_unlock(&lease->pool->lock);
+}
+
+static bool has_current_settings(const struct pin *pin, const struct store_shared *shared)
+{
+    return pin->keys == atomic_load(&shared->keys) &&
+           pin->instructions_max == atomic_load(&shared->instructions_max) &&
+           pin->sqlite == atomic_load(&shared->sqlite);
+}
+
+bool private_lease_pass_on(struct private_lease *from, struct private_lease *to)
+{
+    struct private_pool *pool = from->pool;
+
+    pthread_mutex_lock(&pool->lock);
+    assert(!from->running && !to->running);
+    bool passes = from->connection != NULL && has_current_settings(from->connection->pin, pool->shared);
+    if (passes) {
+        attach_connection(to, detach_connection(from));
+    }
+    pthread_mutex_unlock(&pool->lock);
+    return passes;
+}
+
+struct private_connection *private_lease_borrow_from(struct private_lease *lease, struct private_lease *from)
+{
+    assert(lease->running);
+    pthread_mutex_lock(&lease->pool->lock);
+    struct private_connection *connection = detach_connection(from);
+    pthread_mutex_unlock(&lease->pool->lock);
+    if (connection != NULL) {
+        dispatch_select(connection->sqlite);
+    }
+    return connection;
 }
 
 /* This is not a read, so only the pool's lock keeps the database open. */

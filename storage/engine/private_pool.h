@@ -92,6 +92,12 @@ void private_lease_keep(struct private_lease *lease, struct private_connection *
 void private_pool_give_back(struct private_pool *pool, struct private_connection *connection, bool sound);
 /* During a run: returns the lease's connection to the pool, if it has one. */
 void private_lease_give_up(struct private_lease *lease, bool sound);
+/* Moves the connection of FROM, with its changes, to TO, which has none. Neither is running. Returns false if
+ * FROM has none, or if a setting of the cluster has changed since its snapshot. */
+bool private_lease_pass_on(struct private_lease *from, struct private_lease *to);
+/* During a run of LEASE: as private_lease_borrow(), but returns the connection of FROM, which is not running.
+ * Returns NULL if FROM has none. */
+struct private_connection *private_lease_borrow_from(struct private_lease *lease, struct private_lease *from);
 /* As private_lease_give_up(), between two runs. */
 void private_lease_close(struct private_lease *lease);
 

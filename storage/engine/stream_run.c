@@ -106,6 +106,25 @@ struct stream_run_mark stream_run_mark(const struct stream_run *run)
     return (struct stream_run_mark){run->stream, run->left, run->number, run->outcomes.len};
 }
 
+enum stream_run_shown stream_run_shown(const struct stream_run *run, const struct stream_run_mark *mark)
+{
+    enum stream_run_shown shown = STREAM_SHOWS_COUNTS;
+    struct outcome outcome;
+
+    if (stream_run_check(run, NULL) != 0) {
+        return STREAM_SHOWS_ERROR;
+    }
+    struct cursor left = cursor_of(run->outcomes.data, run->outcomes.len);
+    cursor_bytes(&left, mark->bytes);
+    while (cursor_left(&left) > 0 && outcome_next(&left, &outcome)) {
+        if (outcome.end == OUTCOME_FAILED) {
+            return STREAM_SHOWS_ERROR;
+        }
+        shown = outcome.end == OUTCOME_DONE && cursor_left(&outcome.items) > 0 ? STREAM_SHOWS_ROWS : shown;
+    }
+    return shown;
+}
+
 void stream_run_rewind(struct stream_run *run, const struct stream_run_mark *mark)
 {
     if (stream_run_check(run, NULL) == 0) {

@@ -69,6 +69,10 @@ struct stream_run_mark stream_run_mark(const struct stream_run *run);
 /* Discards the outcomes of the steps after MARK. */
 void stream_run_rewind(struct stream_run *run, const struct stream_run_mark *mark);
 
+/* The most that the outcomes after a mark tell the client about the database. */
+enum stream_run_shown { STREAM_SHOWS_COUNTS, STREAM_SHOWS_ROWS, STREAM_SHOWS_ERROR };
+enum stream_run_shown stream_run_shown(const struct stream_run *run, const struct stream_run_mark *mark);
+
 /* Records that STEP, which opens a transaction, has failed. STREAM then refuses the statements of that
  * transaction. */
 void stream_run_fail_begin(struct stream *stream, const struct step *step);

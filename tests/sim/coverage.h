@@ -76,6 +76,9 @@
     X(COMMITTED_AT_ONCE, "batch or single write of a stream committed")                                      \
     X(READ_ONLY, "read-only transaction read to its end")                                                    \
     X(DEFERRED_CONFLICT, "deferred transaction had a conflict at its first write")                           \
+    X(TURN_PASSED_ON, "turn passed on at a pending COMMIT")                                                  \
+    X(CHAIN_GREW, "turn passed on by a transaction whose predecessor was pending")                           \
+    X(ORPHANED, "transaction lost its predecessor")                                                          \
     X(ROLLED_BACK, "transaction rolled back by its client")                                                  \
     X(ROLLED_BACK_BY_SQL, "transaction rolled back by a failing statement")                                  \
     X(NO_TURN, "BEGIN or single statement refused")                                                          \

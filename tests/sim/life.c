@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "tests/sim/administrator.h"
+#include "tests/sim/chain_counter.h"
 #include "tests/sim/clients.h"
 #include "tests/sim/disk_keys.h"
 #include "tests/sim/head_judge.h"
@@ -369,6 +370,7 @@ void life_run(uint64_t seed, const struct life_limits *limits, bool story, struc
         disk_keys_start(&life->disk_keys, &life->group, life->sim, &life->coverage, seed);
     }
     head_judge_start(&life->group, &life->coverage);
+    chain_counter_start(&life->coverage);
     if (life->swarm.long_writes) {
         slow_statements_start(life->sim);
         thread_waits_start(&life->group, &life->coverage);

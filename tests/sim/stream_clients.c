@@ -12,6 +12,7 @@
 
 enum {
     CONCURRENT_PHASE_US = 7000000,
+    RUSH_US = 1000000,
     CLIENTS = 4,
     REQUEST_MS = 3000,
     PATIENCE_US = 8000000, /* until a request without an answer is repeated, at most */
@@ -95,11 +96,28 @@ static bool is_reading_phase(const struct stream_clients *all)
     return all->transactions.defers && sim_now_us(all->group->sim) / CONCURRENT_PHASE_US % 3 == 0;
 }
 
+/* The third phase ends with a rush: nobody pauses, so the turn is passed on. Returns 0 during the rush. */
+static uint64_t until_rush_us(const struct stream_clients *all)
+{
+    uint64_t round_us = 3 * (uint64_t)CONCURRENT_PHASE_US;
+    uint64_t left_us = round_us - sim_now_us(all->group->sim) % round_us;
+
+    return left_us > RUSH_US ? left_us - RUSH_US : 0;
+}
+
+/* Lets C act after a pause of up to MOST_US, which ends when a rush begins. */
+static void pause_within(struct client *c, uint64_t most_us)
+{
+    uint64_t rush_us = until_rush_us(c->all) + 1;
+
+    act_within(c, 0, most_us < rush_us ? most_us : rush_us);
+}
+
 static void end_transaction(struct client *c)
 {
     c->transaction = NULL;
     c->from = c->to = 0;
-    act_within(c, 0, is_reading_phase(c->all) ? THINK_US / 8 : THINK_US);
+    pause_within(c, is_reading_phase(c->all) ? THINK_US / 8 : THINK_US);
 }
 
 static void go_on(struct client *c)
@@ -118,7 +136,7 @@ static void go_on(struct client *c)
     } else if (open && one_in(c, SLEEP_IN)) {
         act_within(c, turn_us / 2, turn_us * 4);
     } else {
-        act_within(c, 0, PAUSE_US);
+        pause_within(c, PAUSE_US);
     }
 }
 
@@ -179,7 +197,8 @@ static const char *judge_reply(const struct transaction *t, unsigned i)
     if (i == t->commit && t->index != 0 && r->end != OUTCOME_DONE && !t->may_come_late) {
         return "was acknowledged, and is refused when it is repeated";
     }
-    if (i == t->first && r->end == OUTCOME_DONE && t->kind != TRANSACTION_CONCURRENT && r->first < t->least) {
+    if (i == t->first && r->end == OUTCOME_DONE && t->kind != TRANSACTION_CONCURRENT &&
+        (t->is_quiet ? r->last_rowid : r->first) < t->least) {
         return "does not see a transaction that was acknowledged before";
     }
     if (i == t->first && r->end == OUTCOME_DONE && reads && r->second != TRANSACTION_SUM) {
@@ -393,6 +412,8 @@ static void begin_any_transaction(struct client *c)
     /* They come in phases, so that they meet each other. */
     if (sim_now_us(c->all->group->sim) / CONCURRENT_PHASE_US % 3 == 1 && !one_in(c, 8)) {
         kind = TRANSACTION_CONCURRENT;
+    } else if (until_rush_us(c->all) == 0 && !one_in(c, 8)) {
+        kind = TRANSACTION_QUIET;
     } else if (is_reading_phase(c->all) && one_in(c, 2)) {
         kind = TRANSACTION_READONLY;
     }
@@ -405,7 +426,7 @@ static void choose_request(struct client *c)
 
     c->attempts = 0;
     c->to = c->from + 1;
-    if (one_in(c, SEVERAL_IN)) {
+    if (one_in(c, SEVERAL_IN) || (t->is_quiet && one_in(c, 2))) {
         c->to = (unsigned)rng_between(&c->rng, c->to, t->count);
     }
     if (t->kind == TRANSACTION_BATCH && c->to > 1) {

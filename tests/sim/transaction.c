@@ -27,8 +27,9 @@ const char transaction_setup[] =
 
 const char *const transaction_parameters[] = {":number", ":source", ":target", ":amount"};
 
-static const char journal[] = "INSERT INTO bank_journal VALUES (NULL, :number, last_insert_rowid(), :source,"
-                              " :target, :amount) RETURNING position";
+#define JOURNAL                                                                                              \
+    "INSERT INTO bank_journal VALUES (NULL, :number, last_insert_rowid(), :source, :target, :amount)"
+static const char journal[] = JOURNAL " RETURNING position", quiet_journal[] = JOURNAL;
 static const char order[] = "INSERT INTO shop_order VALUES (NULL, :number, :source) RETURNING id";
 /* The position, the sum, and all content. */
 static const char content[] = "SELECT (SELECT coalesce(max(position), 0) + 1 FROM bank_journal),"
@@ -71,6 +72,14 @@ static phrase rare[] = {
      "WITH RECURSIVE c(x) AS (VALUES(1) UNION ALL SELECT x + 1 FROM c WHERE x < 100000)"
      " UPDATE bank_account SET note = (SELECT max(x) FROM c) WHERE id = :source",
      CREDIT},
+};
+
+static phrase quiet[] = {
+    {NULL},
+    {DEBIT, "UPDATE bank_account SET balance = balance + :amount WHERE id = :target"},
+    {"INSERT INTO bank_entry VALUES (NULL, :source, (SELECT balance FROM bank_account WHERE id = :target))"},
+    {"UPDATE bank_account SET note = nullif(balance % 5, 0) WHERE id >= :target"},
+    {content},
 };
 
 static phrase reading[] = {{READ}, {content}, {DEBIT, content}, {"SAVEPOINT s", READ, "RELEASE s"}};
@@ -145,6 +154,20 @@ static void draw_writing(struct transaction *t, struct rng *rng)
     add(t, "ROLLBACK", rng);
 }
 
+static void draw_quiet(struct transaction *t, struct rng *rng)
+{
+    t->kind = TRANSACTION_OPEN;
+    t->is_quiet = true;
+    t->is_deferred = t->is_deferred && one_in(rng, 2);
+    add(t, t->is_deferred ? "BEGIN" : "BEGIN IMMEDIATE", rng);
+    t->first = add(t, quiet_journal, rng);
+    add_phrase(t, DRAW(rng, quiet), rng);
+    if (!one_in(rng, ROLLBACK_IN)) {
+        t->commit = add(t, "COMMIT", rng);
+    }
+    add(t, "ROLLBACK", rng);
+}
+
 static void draw_concurrent(struct transaction *t, struct rng *rng)
 {
     t->is_deferred = t->is_deferred && one_in(rng, 3);
@@ -188,6 +211,7 @@ struct transaction *transaction_list_add(struct transaction_list *all, enum tran
     switch (kind) {
     case TRANSACTION_OPEN:
     case TRANSACTION_BATCH: draw_writing(t, rng); break;
+    case TRANSACTION_QUIET: draw_quiet(t, rng); break;
     case TRANSACTION_CONCURRENT: draw_concurrent(t, rng); break;
     case TRANSACTION_READONLY: draw_reading(t, rng); break;
     case TRANSACTION_WRITE: t->first = t->commit = add(t, journal, rng); break;
@@ -263,15 +287,33 @@ uint64_t transaction_number_in(struct command_sql statement)
 {
     struct value value = {.integer = 0};
     struct cursor name = cursor_of("[", 1);
+    bool is_first =
+        has_text(&statement, journal) || has_text(&statement, quiet_journal) || has_text(&statement, order);
 
-    while ((has_text(&statement, journal) || has_text(&statement, order)) && *name.p == '[') {
+    while (is_first && *name.p == '[') {
         value = command_parameter(&statement.parameter, &name);
     }
     return (uint64_t)value.integer;
 }
 
+static bool has_row_or_error(const struct transaction *t)
+{
+    bool has = false;
+
+    for (unsigned i = t->first; i < t->cut; i++) {
+        const struct reply *r = &t->statement[i].reply;
+
+        has = has || r->rows != 0 || (r->code & OUTCOME_PRIMARY) == SQLITE_CONSTRAINT;
+    }
+    return has;
+}
+
 int64_t transaction_position(const struct transaction *t)
 {
+    if (t->is_quiet) {
+        return transaction_is_committed(t) || has_row_or_error(t) ? t->statement[t->first].reply.last_rowid
+                                                                  : 0;
+    }
     return t->kind == TRANSACTION_CONCURRENT ? 0 : t->statement[t->first].reply.first;
 }
 

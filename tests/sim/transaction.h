@@ -7,7 +7,10 @@
  *
  * Concurrent transactions have tables of their own, and no position. Their first statement adds an order.
  *
- * A deferred transaction may read before that statement. Such reads must have the answers of its position. */
+ * A deferred transaction may read before that statement. Such reads must have the answers of its position.
+ *
+ * A quiet transaction gets no row from its first statement, so it need not wait for the COMMITs before it.
+ * Its new id is its position only if it commits, or gets a row or an error later. */
 #ifndef QUORATE_TESTS_SIM_TRANSACTION_H
 #define QUORATE_TESTS_SIM_TRANSACTION_H
 
@@ -29,6 +32,7 @@ enum transaction_kind {
     TRANSACTION_WRITE, /* one statement */
     TRANSACTION_READ,  /* one statement */
     TRANSACTION_CONCURRENT,
+    TRANSACTION_QUIET, /* only for transaction_list_add(): it becomes TRANSACTION_OPEN with IS_QUIET */
 };
 
 /* What can be compared of an outcome. */
@@ -59,6 +63,7 @@ struct transaction {
     int64_t least;      /* the lowest position that is not stale */
     uint64_t index;     /* of the answer to its COMMIT */
     bool is_deferred;   /* it may be of any kind that stays open */
+    bool is_quiet;
     bool may_come_late; /* an attempt may commit it after its client was told that it failed */
 };
 

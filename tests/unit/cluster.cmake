@@ -23,9 +23,13 @@ quorate_test(cluster_peers_trap_test LABEL unit
     SOURCES cluster/peers_trap_test.c cluster/intruder.c cluster/station.c LINKS quorate_cluster quorate_testlib)
 quorate_test(cluster_cluster_id_test LABEL unit SOURCES cluster/cluster_id_test.c LINKS quorate_cluster)
 # These stand on a whole cluster in the simulator.
-foreach(test bootstrap copy deadlines disk_error dispute divergence fitness job_batch job_times jobs long_entries neighbours replica requests rules space stale stop streams)
+foreach(test bootstrap copy deadlines disk_error dispute divergence fitness job_batch job_times jobs long_entries neighbours replica requests rules space stale stop)
     quorate_test(cluster_${test}_test LABEL unit
         SOURCES cluster/${test}_test.c cluster/cluster.c LINKS quorate_group storage_kit)
+endforeach()
+foreach(test chain streams)
+    quorate_test(cluster_${test}_test LABEL unit
+        SOURCES cluster/${test}_test.c cluster/streamer.c cluster/cluster.c LINKS quorate_group storage_kit)
 endforeach()
 foreach(test dump head_steps snapshot snapshot_crash snapshot_damage vacuum)
     quorate_test(cluster_${test}_test LABEL unit

@@ -239,6 +239,14 @@ class History(Sql):
             if self.chance(0.25):
                 self.do_one([action for action in self.actions() if action[1] != "concurrent"])
 
+    def chain(self) -> None:
+        """Three to five transactions wait for the turn together. Perhaps their leader dies between two of them."""
+        self.contended = self.one(*self.tables)
+        line = self.one(self.ordered_write, self.contended_line)
+        lines = [sql for _ in range(self.one(3, 4, 5)) for sql in (self.ordered_write(), line())]
+        death = f"kill=leader {self.one('', '', 'when=committed', 'when=answered')}" * self.uses("kills", 0.5)
+        self.add(f"chain {self.one('', 'deferred')} at={self.node()} {death}", [sql + " RETURNING at" * (self.chance(0.3) and not sql.startswith("SELECT")) for sql in lines])
+
     # ---- what writes on its own
 
     def record(self, fields: list[str], number: int) -> dict[str, object]:
@@ -375,6 +383,7 @@ class History(Sql):
     def actions(self) -> list[Action]:
         return [
             (4, "", self.request), (3, "", self.send), (5, "transactions", self.transaction), (1, "transactions", self.read_only),
+            (2, "transactions", self.chain),
             (3, "batches", self.batch), (2, "dry_runs", self.dry_run), (5, "repeats", self.repeat), (2, "migrations", self.migrate),
             (0.7, "large", lambda: self.add("request", [self.fill()])), (3, "follow", self.follow), (1.5, "imports", self.import_),
             (0.7, "jobs", self.job), (0.4, "rules", lambda: self.add(f"rule {self.table()}")), (3, "stores", self.store), (4, "backups", self.backup),

@@ -10,7 +10,7 @@ from pathlib import Path
 from script import Step
 from search import Verdict
 
-from . import backups, bulk, changes, concurrent, damage, half_dead, long_writes, members, nodes, repeats, requests, stores, streams  # noqa: F401 (they register their verbs)
+from . import backups, bulk, chain, changes, concurrent, damage, half_dead, long_writes, members, nodes, repeats, requests, stores, streams  # noqa: F401 (their verbs)
 from .judge import compare, require
 from .trial import Trial
 from .world import VERBS, World

@@ -6,80 +6,9 @@
 #include "cluster/requests/key_clock.h"
 #include "cluster/streams/stream_request.h"
 #include "cluster/streams/streams_part.h"
-#include "tests/unit/cluster/cluster.h"
+#include "tests/unit/cluster/streamer.h"
 
 enum { TURN_MS = 5000, TIMEOUT_MS = 10000 };
-
-/* A client that sends one request at a time. A copy of it repeats its next request. */
-struct streamer {
-    struct stream_request request;
-    struct stream stream;
-    uint8_t steps[1024];
-    bool waits;
-    enum error_code error;
-    enum replay replay;
-    uint32_t code; /* of the step that failed; 0: none did */
-    int64_t value; /* the first of the last row */
-};
-
-static void take_outcome(struct streamer *s, struct outcome *outcome)
-{
-    struct result_sql item;
-
-    s->code = outcome->end == OUTCOME_FAILED ? outcome->code : s->code;
-    if (result_next_item(&outcome->items, &item) && result_next_row(&outcome->items)) {
-        s->value = value_get(&outcome->items).integer;
-    }
-}
-
-static void answered(struct stream_request *request, const struct stream_answer *answer)
-{
-    struct streamer *s = CONTAINER_OF(request, struct streamer, request);
-    struct cursor outcomes = answer->outcomes;
-    struct outcome outcome;
-
-    s->waits = false;
-    s->error = answer->error.code;
-    s->replay = answer->replay;
-    s->code = 0;
-    s->stream = s->error == Q_OK ? answer->stream : s->stream;
-    while (s->error == Q_OK && outcome_next(&outcomes, &outcome)) {
-        take_outcome(s, &outcome);
-    }
-}
-
-/* A | in SQL divides scripts: the step behind it has no condition. */
-static struct streamer *send(struct streamer *s, struct group_node *node, const char *sql)
-{
-    struct steps steps = {.bytes.max = sizeof s->steps};
-
-    for (const char *at = sql; *at != '\0'; at += strcspn(at, "|"), at += *at == '|') {
-        steps_add_script(&steps, 0, cursor_of(at, strcspn(at, "|")));
-    }
-    memcpy(s->steps, steps.bytes.data, steps.bytes.len);
-    s->request = (struct stream_request){.body = {.stream = s->stream,
-                                                  .steps = cursor_of(s->steps, steps.bytes.len),
-                                                  .level = READ_LINEARIZABLE,
-                                                  .timeout_ms = s->request.body.timeout_ms},
-                                         .done = answered};
-    buf_close(&steps.bytes);
-    s->waits = true;
-    replica_submit_stream(node->replica, &s->request);
-    return s;
-}
-
-/* Waits for the answer; returns the code of SQLite. */
-static uint32_t code_of(struct streamer *s)
-{
-    CLUSTER_UNTIL(!s->waits);
-    assert_int_equal(s->error, Q_OK);
-    return s->code;
-}
-
-static uint32_t run(struct streamer *s, struct group_node *node, const char *sql)
-{
-    return code_of(send(s, node, sql));
-}
 
 static struct streamer a, b, copy;
 static struct group_node *leader, *follower, *other;
@@ -124,12 +53,12 @@ CLUSTER_TEST(a_write_waits_for_the_open_transaction_and_a_put_does_not, set_up)
 static void commit_at_once(struct stream_request *request, const struct stream_answer *answer)
 {
     answered(request, answer);
-    send(&a, leader, "COMMIT");
+    ask_stream(&a, leader, "COMMIT");
 }
 
 CLUSTER_TEST(a_client_may_send_its_next_request_from_the_callback_of_an_answer, set_up)
 {
-    send(&a, leader, "BEGIN; INSERT INTO t VALUES (2)")->request.done = commit_at_once;
+    ask_stream(&a, leader, "BEGIN; INSERT INTO t VALUES (2)")->request.done = commit_at_once;
 
     assert_int_equal(code_of(&a), 0);
 
@@ -139,7 +68,7 @@ CLUSTER_TEST(a_client_may_send_its_next_request_from_the_callback_of_an_answer, 
 CLUSTER_TEST(a_transaction_begins_after_the_writes_that_waited, set_up)
 {
     run(&a, leader, "BEGIN");
-    send(&b, leader, "BEGIN; SELECT x FROM t");
+    ask_stream(&b, leader, "BEGIN; SELECT x FROM t");
     ask_sql(&client.a, leader, COMMAND_SQL_EXECUTE, "UPDATE t SET x = 7");
     cluster_run_ms(100);
 
@@ -153,16 +82,16 @@ CLUSTER_TEST(a_waiting_transaction_never_begins_after_its_client_has_sent_anothe
 {
     run(&a, leader, "BEGIN");
     copy = b;
-    send(&b, follower, "BEGIN; INSERT INTO t VALUES (2)");
+    ask_stream(&b, follower, "BEGIN; INSERT INTO t VALUES (2)");
     cluster_run_ms(100);
 
-    send(&copy, follower, "BEGIN READONLY");
+    ask_stream(&copy, follower, "BEGIN READONLY");
     cluster_run_ms(1000);
 
     assert_int_equal(copy.error, Q_CONFLICT);
     assert_false(b.waits);
     assert_int_equal(run(&a, leader, "COMMIT"), 0);
-    send(&a, leader, "INSERT INTO t VALUES (3)");
+    ask_stream(&a, leader, "INSERT INTO t VALUES (3)");
     cluster_run_ms(TURN_MS / 2);
     assert_false(a.waits);
     expect_rows("rows 1,3");
@@ -188,7 +117,7 @@ CLUSTER_TEST(a_client_that_has_made_others_wait_lets_them_pass_for_as_long, set_
     run(&b, leader, "INSERT INTO t VALUES (2)");
     run(&a, leader, "ROLLBACK");
 
-    send(&a, leader, "BEGIN");
+    ask_stream(&a, leader, "BEGIN");
     cluster_run_ms(TURN_MS / 2);
 
     assert_int_equal(run(&b, leader, "BEGIN; INSERT INTO t VALUES (3); COMMIT"), 0);
@@ -201,9 +130,9 @@ CLUSTER_TEST(a_transaction_that_is_stopped_in_a_statement_releases_the_turn_at_o
     run(&a, leader, "BEGIN");
     copy = a;
     copy.stream.request++;
-    send(&a, leader, "UPDATE t SET x = 2");
+    ask_stream(&a, leader, "UPDATE t SET x = 2");
 
-    send(&copy, leader, "SELECT 1"); /* the client has continued without the answer */
+    ask_stream(&copy, leader, "SELECT 1"); /* the client has continued without the answer */
 
     assert_null(replica_check_state(leader->replica));
     assert_int_equal(code_of(&copy), SQLITE_ABORT);
@@ -228,7 +157,7 @@ CLUSTER_TEST(a_concurrent_transaction_that_becomes_exclusive_waits_for_the_turn,
     run(&a, leader, "BEGIN CONCURRENT; INSERT INTO t VALUES (2)");
     run(&b, leader, "BEGIN");
 
-    send(&a, leader, "CREATE TABLE u (y)");
+    ask_stream(&a, leader, "CREATE TABLE u (y)");
     cluster_run_ms(100);
     assert_true(a.waits);
     run(&b, leader, "ROLLBACK");
@@ -243,8 +172,8 @@ CLUSTER_TEST(a_transaction_begins_after_the_concurrent_commits_before_it, set_up
     run(&a, leader, "BEGIN CONCURRENT; INSERT INTO t VALUES (2)");
     run(&b, leader, "UPDATE t SET x = x"); /* so the COMMIT needs a check */
 
-    send(&a, leader, "COMMIT");
-    send(&b, leader, "BEGIN; SELECT count(*) FROM t");
+    ask_stream(&a, leader, "COMMIT");
+    ask_stream(&b, leader, "BEGIN; SELECT count(*) FROM t");
 
     assert_int_equal(code_of(&a), 0);
     assert_int_equal(code_of(&b), 0);
@@ -269,7 +198,7 @@ CLUSTER_TEST(a_transaction_that_waits_for_a_lock_ends_when_its_client_continues,
     run(&a, leader, "BEGIN CONCURRENT; SELECT 1");
     copy = a;
     copy.stream.request++;
-    send(&a, leader, "SELECT x FROM t");
+    ask_stream(&a, leader, "SELECT x FROM t");
     cluster_run_ms(10);
     assert_true(a.waits);
 
@@ -285,7 +214,7 @@ CLUSTER_TEST(a_commit_beside_the_first_statement_waits_until_the_leader_is_confi
 
     cluster_cut(leader, true);
     run(&a, leader, "BEGIN");
-    send(&a, leader, "INSERT INTO t VALUES (2); COMMIT");
+    ask_stream(&a, leader, "INSERT INTO t VALUES (2); COMMIT");
     cluster_run_ms(100);
     assert_int_equal(status_of(leader).log_last, last);
 
@@ -331,7 +260,7 @@ CLUSTER_TEST(an_old_leader_begins_no_transaction, set_up)
     CLUSTER_UNTIL(cluster_leader() != NULL && cluster_leader() != leader);
     run(&b, cluster_leader(), "UPDATE t SET x = 2");
 
-    send(&a, leader, "BEGIN READONLY; SELECT x FROM t");
+    ask_stream(&a, leader, "BEGIN READONLY; SELECT x FROM t");
     sim_node_resume(leader->machine);
 
     CLUSTER_UNTIL(!a.waits);
@@ -344,8 +273,8 @@ CLUSTER_TEST(a_leader_that_is_fenced_shows_no_row_in_an_open_transaction_or_a_ne
     cluster_cut(leader, true);
     fence_page_bad(leader->replica, &(struct error){.code = Q_CORRUPT, .text = "a bad page"});
 
-    send(&a, leader, "SELECT x FROM t");
-    send(&b, leader, "BEGIN CONCURRENT; SELECT x FROM t");
+    ask_stream(&a, leader, "SELECT x FROM t");
+    ask_stream(&b, leader, "BEGIN CONCURRENT; SELECT x FROM t");
 
     CLUSTER_UNTIL(!a.waits && !b.waits);
     assert_int_equal(a.value, 0);
@@ -427,7 +356,7 @@ CLUSTER_TEST(a_repeat_does_not_tell_that_a_write_was_skipped_which_was_done, set
     copy = a;
     assert_int_equal(run(&a, follower, IF_ONE "INSERT INTO t VALUES (2)"), 0);
 
-    send(&copy, other, IF_ONE "INSERT INTO t VALUES (2)");
+    ask_stream(&copy, other, IF_ONE "INSERT INTO t VALUES (2)");
 
     CLUSTER_UNTIL(!copy.waits);
     assert_int_equal(copy.error, Q_CONFLICT);
@@ -455,7 +384,7 @@ CLUSTER_TEST(a_write_that_was_skipped_behind_a_long_answer_is_not_done_late, set
     assert_int_equal(run(&copy, other, sql), SQLITE_ERROR);
     run(&b, leader, "DELETE FROM t WHERE x = 2");
 
-    send(&late, other, sql);
+    ask_stream(&late, other, sql);
 
     CLUSTER_UNTIL(!late.waits);
     assert_int_equal(late.error, Q_CONFLICT);
@@ -613,7 +542,7 @@ static void hold_next_work(void)
 static void send_and_hold(struct group_node *node, const char *sql)
 {
     hold_next_work();
-    send(&a, node, sql);
+    ask_stream(&a, node, sql);
     CLUSTER_UNTIL(held != NULL);
 }
 

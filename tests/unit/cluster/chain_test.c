@@ -1,0 +1,303 @@
+/* The turn is passed on while a COMMIT is pending: what the next transaction may learn, and when it fails. */
+#include <sqlite3.h>
+
+#include "cluster/replica/replica_status.h"
+#include "tests/unit/cluster/streamer.h"
+
+enum { TIMEOUT_MS = 10000, MOMENT_MS = 20, CROWD = 8 };
+
+#define ADD "UPDATE t SET x = x + 1 WHERE id = 1"
+#define X   "SELECT x FROM t WHERE id = 1"
+
+static struct streamer crowd[CROWD];
+static struct streamer *const a = &crowd[0], *const b = &crowd[1], *const c = &crowd[2], *const d = &crowd[3];
+static struct group_node *leader;
+
+static int set_up(void **state)
+{
+    cluster_set_up_encrypted(state);
+    leader = cluster_settled();
+    for (unsigned i = 0; i < CROWD; i++) {
+        crowd[i] = (struct streamer){.stream.id = {(uint8_t)(i + 1)}, .request.body.timeout_ms = TIMEOUT_MS};
+    }
+    assert_int_equal(run(a, leader,
+                         "CREATE TABLE t (id INTEGER PRIMARY KEY, x); CREATE TABLE u (y UNIQUE);"
+                         "INSERT INTO t VALUES (1, 10), (2, 20)"),
+                     0);
+    return 0;
+}
+
+static void expect_rows(const char *shown)
+{
+    expect_shown(ask_sql(&client.d, cluster_settled(), COMMAND_SQL_QUERY,
+                         "SELECT group_concat(x) FROM (SELECT x FROM t UNION ALL SELECT y FROM u)"),
+                 shown);
+}
+
+/* S waits for the turn. The entry of a put confirms the leader for it. */
+static void queue_up(struct streamer *s, const char *sql)
+{
+    ask_stream(s, leader, sql);
+    cluster_run_ms(MOMENT_MS);
+    expect_done(ask_put(&client.a, leader, "key", "value"));
+    assert_true(s->waits);
+}
+
+/* A has the turn before B, and has run SQL. It got the turn from D, so its footprint is known. */
+static void begin_both(const char *sql, const char *of_b)
+{
+    run(d, leader, "BEGIN");
+    queue_up(a, "BEGIN");
+    queue_up(b, of_b);
+    run(d, leader, "ROLLBACK");
+    assert_int_equal(code_of(a), 0);
+    assert_int_equal(run(a, leader, sql), 0);
+}
+
+/* The COMMIT of A stays pending until the leader's links work again. */
+static void commit_without_majority(void)
+{
+    cluster_cut(leader, true);
+    ask_stream(a, leader, "COMMIT");
+    cluster_run_ms(MOMENT_MS);
+    assert_true(a->waits);
+}
+
+static void expect_wait(struct streamer *s, const char *sql)
+{
+    ask_stream(s, leader, sql);
+    cluster_run_ms(MOMENT_MS);
+    assert_true(s->waits);
+    assert_null(replica_check_state(leader->replica));
+}
+
+static void expect_at_once(struct streamer *s, const char *sql)
+{
+    assert_int_equal(run(s, leader, sql), 0);
+    assert_true(a->waits);
+}
+
+/* The leader stays cut off until another one leads, which lacks the pending COMMITs. */
+static void depose_leader(void)
+{
+    CLUSTER_UNTIL(cluster_leader() != NULL && cluster_leader() != leader);
+    cluster_cut(leader, false);
+}
+
+CLUSTER_TEST(the_next_transaction_writes_while_the_commit_before_it_is_pending, set_up)
+{
+    begin_both(ADD, "BEGIN");
+    commit_without_majority();
+
+    assert_false(b->waits);
+    expect_at_once(b, "UPDATE t SET x = x * 10 WHERE id = 1");
+    expect_wait(b, "COMMIT");
+    cluster_cut(leader, false);
+
+    assert_int_equal(code_of(a), 0);
+    assert_int_equal(code_of(b), 0);
+    expect_rows("rows 110,20");
+}
+
+CLUSTER_TEST(a_deferred_transaction_gets_the_turn_in_the_same_way, set_up)
+{
+    run(b, leader, "PRAGMA transactions = deferred");
+    begin_both(ADD, "BEGIN; UPDATE t SET x = x * 10 WHERE id = 1");
+    commit_without_majority();
+
+    assert_false(b->waits);
+    cluster_cut(leader, false);
+
+    assert_int_equal(run(b, leader, "COMMIT"), 0);
+    expect_rows("rows 110,20");
+}
+
+CLUSTER_TEST(only_a_row_that_the_pending_commit_has_written_waits_for_it, set_up)
+{
+    begin_both(ADD, "BEGIN");
+    commit_without_majority();
+
+    expect_at_once(b, "SELECT count(*) FROM u");
+    expect_wait(b, X);
+    cluster_cut(leader, false);
+
+    assert_int_equal(code_of(b), 0);
+    assert_int_equal(b->value, 11);
+}
+
+CLUSTER_TEST(a_row_that_was_copied_from_a_pending_commit_waits_for_it, set_up)
+{
+    begin_both(ADD, "BEGIN");
+    commit_without_majority();
+
+    expect_at_once(b, "INSERT INTO u " X);
+
+    expect_wait(b, "SELECT y FROM u");
+}
+
+CLUSTER_TEST(a_row_waits_for_the_commit_before_the_last_one, set_up)
+{
+    begin_both(ADD, "BEGIN; INSERT INTO u VALUES (5); COMMIT");
+    queue_up(c, "BEGIN");
+    commit_without_majority();
+
+    assert_false(c->waits);
+
+    expect_wait(c, X);
+}
+
+CLUSTER_TEST(a_row_of_a_lost_commit_is_never_shown, set_up)
+{
+    begin_both(ADD, "BEGIN");
+    commit_without_majority();
+    expect_wait(b, X);
+
+    depose_leader();
+
+    assert_int_equal(code_of(b), SQLITE_ABORT);
+    assert_int_equal(b->value, 0);
+    expect_rows("rows 10,20");
+}
+
+CLUSTER_TEST(an_error_that_a_lost_commit_has_caused_is_never_shown, set_up)
+{
+    begin_both("INSERT INTO u VALUES (5)", "BEGIN");
+    commit_without_majority();
+    expect_wait(b, "INSERT INTO u VALUES (5)");
+
+    depose_leader();
+
+    assert_int_equal(code_of(b), SQLITE_ABORT);
+}
+
+CLUSTER_TEST(a_transaction_that_stores_nothing_ends_after_its_predecessor, set_up)
+{
+    begin_both(ADD, "BEGIN");
+    commit_without_majority();
+    expect_at_once(b, "SELECT count(*) FROM u");
+
+    expect_wait(b, "COMMIT");
+
+    depose_leader();
+    assert_int_equal(code_of(b), SQLITE_ABORT);
+}
+
+CLUSTER_TEST(both_transactions_are_lost_with_a_leader_that_dies_between_them, set_up)
+{
+    struct group_node *follower = cluster_follower(0);
+
+    begin_both(ADD, "BEGIN");
+    commit_without_majority();
+    expect_at_once(b, "INSERT INTO u " X);
+
+    group_kill(leader);
+
+    assert_int_equal(run(b, follower, "COMMIT"), SQLITE_ABORT);
+    expect_rows("rows 10,20");
+}
+
+/* The COMMIT of A will be refused: a call of a store needs no turn, and its trigger changes the table. */
+static void begin_doomed(const char *of_b)
+{
+    static const char put[] = "CALL queue.put('q', 'body')";
+
+    expect_done(ask_sql(&client.b, leader, COMMAND_SQL_REQUEST, put));
+    assert_int_equal(run(d, leader,
+                         "CREATE TRIGGER on_put AFTER INSERT ON queue_messages BEGIN"
+                         " UPDATE t SET x = 21 WHERE id = 2; END"),
+                     0);
+    begin_both(ADD, of_b);
+    expect_done(ask_sql(&client.b, leader, COMMAND_SQL_REQUEST, put));
+}
+
+CLUSTER_TEST(a_transaction_fails_if_the_commit_before_it_is_refused, set_up)
+{
+    begin_doomed("BEGIN; INSERT INTO u " X);
+
+    assert_int_equal(run(a, leader, "COMMIT"), SQLITE_ABORT);
+
+    assert_int_equal(code_of(b), 0);
+    assert_int_equal(run(b, leader, "SELECT y FROM u"), SQLITE_ABORT);
+    assert_int_equal(b->value, 0);
+    expect_rows("rows 10,21");
+}
+
+CLUSTER_TEST(all_later_transactions_fail_with_a_refused_commit_and_the_next_one_succeeds, set_up)
+{
+    begin_doomed("BEGIN; INSERT INTO u VALUES (5); COMMIT");
+    queue_up(c, "BEGIN; " X);
+
+    assert_int_equal(run(a, leader, "COMMIT"), SQLITE_ABORT);
+
+    assert_int_not_equal(code_of(b), 0);
+    assert_int_equal(code_of(c), SQLITE_ABORT);
+    assert_int_equal(c->value, 0);
+    assert_int_equal(run(d, leader, "BEGIN; " ADD "; COMMIT"), 0);
+    expect_rows("rows 11,21");
+}
+
+CLUSTER_TEST(a_successor_reads_the_keys_that_were_acknowledged_before_its_begin, set_up)
+{
+    run(a, leader, "BEGIN; " ADD);
+    expect_done(ask_put(&client.b, leader, "another key", "value"));
+    queue_up(b, "BEGIN; SELECT (SELECT count(*) FROM quorate_kv) + (" X ")");
+
+    assert_int_equal(run(a, leader, "COMMIT"), 0);
+
+    assert_int_equal(code_of(b), 0);
+    assert_int_equal(b->value, 2 + 11);
+}
+
+CLUSTER_TEST(a_successor_may_change_the_schema, set_up)
+{
+    begin_both(ADD, "BEGIN; " ADD "; CREATE INDEX of_x ON t (x); " ADD "; COMMIT");
+
+    assert_int_equal(run(a, leader, "COMMIT"), 0);
+
+    assert_int_equal(code_of(b), 0);
+    expect_rows("rows 13,20");
+}
+
+CLUSTER_TEST(a_single_write_that_waits_comes_before_the_next_transaction, set_up)
+{
+    begin_both(ADD, "BEGIN; " X);
+    ask_sql(&client.b, leader, COMMAND_SQL_EXECUTE, "UPDATE t SET x = x * 10 WHERE id = 1");
+    cluster_run_ms(MOMENT_MS);
+
+    assert_int_equal(run(a, leader, "COMMIT"), 0);
+
+    assert_int_equal(code_of(b), 0);
+    assert_int_equal(b->value, 110);
+}
+
+CLUSTER_TEST(a_single_write_waits_until_the_whole_chain_has_ended, set_up)
+{
+    begin_both(ADD, "BEGIN");
+    commit_without_majority();
+    expect_at_once(b, ADD);
+    ask_sql(&client.b, leader, COMMAND_SQL_EXECUTE, "UPDATE t SET x = x * 10 WHERE id = 1");
+    cluster_cut(leader, false);
+    assert_int_equal(code_of(a), 0);
+
+    assert_int_equal(run(b, leader, "COMMIT"), 0);
+
+    expect_done(&client.b);
+    expect_rows("rows 120,20");
+}
+
+CLUSTER_TEST(the_commits_of_a_chain_share_entries, set_up)
+{
+    run(a, leader, "BEGIN; " ADD);
+    for (unsigned i = 1; i < CROWD; i++) {
+        queue_up(&crowd[i], "BEGIN; " ADD "; COMMIT");
+    }
+    uint64_t last = status_of(leader).log_last;
+
+    ask_stream(a, leader, "COMMIT");
+    for (unsigned i = 0; i < CROWD; i++) {
+        assert_int_equal(code_of(&crowd[i]), 0);
+    }
+
+    assert_in_range(status_of(leader).log_last - last, 1, CROWD / 2);
+    expect_rows("rows 18,20");
+}
