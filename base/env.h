@@ -55,6 +55,8 @@ struct env_work {
     /* ENV_APPLY, ENV_TRANSACTION, ENV_READER: true if a client waits for the work, and it is probably short.
      * The env may then run it between two turns of the loop, to save the time of waking the thread. */
     bool is_urgent;
+    /* With IS_URGENT: true if other clients wait for the work, too, so that nothing would run beside it. */
+    bool holds_up_others;
     /* ENV_READER: a part of the pool is reserved for short work. On those threads BRIEF_MS is above 0 when
      * RUN is called. If RUN has not finished after that many milliseconds, it should stop, undo its effects
      * and set AGAIN. It is then called again, with BRIEF_MS = 0, as soon as another thread is free. */

@@ -443,7 +443,7 @@ static void env_uv_run(struct env *env, struct env_work *work)
 
     assert((unsigned)work->thread < WRITER && (!env_may_abandon(work->thread) || work->left != NULL));
     if (work->thread == ENV_APPLY || work->thread == ENV_TRANSACTION || work->thread == ENV_READER) {
-        loop_runner_submit(&u->runner, &u->threads[work->thread], &work->link, work->is_urgent);
+        loop_runner_submit(&u->runner, &u->threads[work->thread], work);
     } else {
         thread_submit(&u->threads[work->thread], &work->link);
     }

@@ -203,22 +203,29 @@ void loop_runner_run(struct loop_runner *r)
     pthread_mutex_destroy(&r->lock);
 }
 
-void loop_runner_submit(struct loop_runner *r, struct thread *queue, struct list *item, bool is_urgent)
+/* A busy loop leaves work to the threads, which run beside it. But work that holds up others loses more by two
+ * wake-ups than it gains, so for a while the loop's thread is kept for that work alone. */
+static bool has_time_for(struct loop_runner *r, const struct env_work *work)
+{
+    uint64_t now_us = clock_us(CLOCK_MONOTONIC);
+
+    if (work->holds_up_others) {
+        r->kept_until_us = now_us + MEASURE_US;
+    } else if (now_us - r->measured_us >= MEASURE_US) {
+        measure_load(r, now_us);
+    }
+    return now_us >= r->pauses_until_us && (work->holds_up_others || (!r->is_busy && now_us >= r->kept_until_us));
+}
+
+void loop_runner_submit(struct loop_runner *r, struct thread *queue, struct env_work *work)
 {
     assert(queue != NULL);
-    if (!is_urgent && !keeps_order(r, queue)) {
+    if (!work->is_urgent && !keeps_order(r, queue)) {
         thread_release(queue);
-    } else if (r->runs && r->serves == NULL && queue->in_flight == 0) {
-        uint64_t now_us = clock_us(CLOCK_MONOTONIC);
-
-        if (now_us - r->measured_us >= MEASURE_US) {
-            measure_load(r, now_us);
-        }
-        if (!r->is_busy && now_us >= r->pauses_until_us) {
-            thread_hold(queue);
-        }
+    } else if (r->runs && r->serves == NULL && queue->in_flight == 0 && has_time_for(r, work)) {
+        thread_hold(queue);
     }
-    thread_submit(queue, item);
+    thread_submit(queue, &work->link);
 }
 
 void loop_runner_before_wait(struct loop_runner *r)

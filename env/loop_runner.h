@@ -19,6 +19,7 @@
 
 #include <stdatomic.h>
 
+#include "base/env.h"
 #include "env/env_thread.h"
 
 enum {
@@ -46,7 +47,7 @@ struct loop_runner {
     pthread_t spare;
     bool is_busy; /* true if the event loop and the worker threads together use most of one CPU */
     uint64_t measured_us, cpu_us;
-    uint64_t pauses_until_us;
+    uint64_t pauses_until_us, kept_until_us;
     struct thread *serves;
 
     pthread_mutex_t lock; /* this mutex guards the remaining fields */
@@ -62,9 +63,9 @@ void loop_runner_start(struct loop_runner *r);
 /* Runs the loop like uv_run() with UV_RUN_DEFAULT. Call loop_runner_start() first; the thread that it starts
  * ends with the loop. */
 void loop_runner_run(struct loop_runner *r);
-/* Use this instead of thread_submit() for the work queues of the runner R. ITEM may run on the event loop's
- * thread only if IS_URGENT is true. */
-void loop_runner_submit(struct loop_runner *r, struct thread *queue, struct list *item, bool is_urgent);
+/* Use this instead of thread_submit() for the work queues of the runner R. Only urgent WORK may run on the
+ * event loop's thread. */
+void loop_runner_submit(struct loop_runner *r, struct thread *queue, struct env_work *work);
 /* Call this before the loop polls for events. If work items wait to run on the loop's thread, it keeps the
  * poll from blocking. */
 void loop_runner_before_wait(struct loop_runner *r);

@@ -1185,7 +1185,8 @@ static void run_blocked(struct led_transaction *t)
     t->time_ms = clocks_time_ms(c->clocks);
     t->disk_bytes = capacity_for_write(c, true, &full);
     t->work = (struct env_work){
-        .run = run_on_thread, .done = run_done, .thread = thread, .is_urgent = thread == ENV_TRANSACTION};
+        .run = run_on_thread, .done = run_done, .thread = thread, .is_urgent = thread == ENV_TRANSACTION,
+.holds_up_others = t->kind == EXCLUSIVE && turn_waiting(c->turn) > 0};
     env_run(c->env, &t->work);
 }
 
