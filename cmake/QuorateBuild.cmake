@@ -10,6 +10,8 @@ add_compile_options(-UNDEBUG)
 set(QUORATE_DEBUG_LEVEL 2 CACHE STRING "Debug information of RelWithDebInfo: 1 has functions and lines, and compiles faster; 2 also has variables")
 set(CMAKE_C_FLAGS_RELWITHDEBINFO "-O2 -g${QUORATE_DEBUG_LEVEL}")
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
+# Without this, such code inlines no public function, because another library might replace it.
+add_compile_options(-fno-semantic-interposition)
 # Links of lists are inside the objects of many types: with this assumption, GCC 12 takes an item out of a list and goes on with
 # the list's old first item.
 add_compile_options(-fno-strict-aliasing)
