@@ -30,8 +30,9 @@ static const struct {
     {"no such table: jsonb\\_tree", NEEDS(51)},
 };
 
-/* The errors of libSQL's vectors, and of extensions such as sqlite-vec. */
-static const char *const of_extensions[] = {
+/* The errors of TEMP objects, of libSQL's vectors, and of extensions such as sqlite-vec. */
+static const char *const of_own_sqlite[] = {
+    "TEMP objects are not allowed%",
     "no such function: vector%",
     "no such function: libsql\\_vector%",
     "no such table: vector\\_top\\_k",
@@ -60,10 +61,11 @@ const char *advice_for(unsigned command_version, const char *message, const char
             return newer[i].advice;
         }
     }
-    for (unsigned i = 0; i < sizeof of_extensions / sizeof of_extensions[0]; i++) {
+    for (unsigned i = 0; i < sizeof of_own_sqlite / sizeof of_own_sqlite[0]; i++) {
         if (command_version_has(command_version, ABILITY_EXTENSION_ADVICE) &&
-            sqlite3_strlike(of_extensions[i], message, '\\') == 0) {
-            return "under quorate run, a program keeps the vectors and extensions of its own SQLite";
+            sqlite3_strlike(of_own_sqlite[i], message, '\\') == 0) {
+            return "under quorate run, a program keeps the TEMP tables, vectors and extensions of its own "
+                   "SQLite";
         }
     }
     return NULL;
