@@ -203,8 +203,8 @@ void loop_runner_run(struct loop_runner *r)
     pthread_mutex_destroy(&r->lock);
 }
 
-/* A busy loop leaves work to the threads, which run beside it. But work that holds up others loses more by two
- * wake-ups than it gains, so for a while the loop's thread is kept for that work alone. */
+/* A busy loop leaves work to the threads, which run beside it. But work that holds up others loses more by
+ * two wake-ups than it gains, so for a while the loop's thread is kept for that work alone. */
 static bool has_time_for(struct loop_runner *r, const struct env_work *work)
 {
     uint64_t now_us = clock_us(CLOCK_MONOTONIC);
@@ -214,7 +214,8 @@ static bool has_time_for(struct loop_runner *r, const struct env_work *work)
     } else if (now_us - r->measured_us >= MEASURE_US) {
         measure_load(r, now_us);
     }
-    return now_us >= r->pauses_until_us && (work->holds_up_others || (!r->is_busy && now_us >= r->kept_until_us));
+    return now_us >= r->pauses_until_us &&
+           (work->holds_up_others || (!r->is_busy && now_us >= r->kept_until_us));
 }
 
 void loop_runner_submit(struct loop_runner *r, struct thread *queue, struct env_work *work)

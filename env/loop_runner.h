@@ -3,7 +3,7 @@
  * A statement takes less time than waking its thread and being woken by it. So while the load is low, the
  * loop's own thread serves the item itself. The item may still be slow, for example if it reads a slow disk.
  * Then a spare thread runs the loop until the item is finished, so Raft and the clients wait for at most
- * twice LOOP_RUNNER_LOOK_MS.
+ * twice LOOP_RUNNER_LOOK_MS. An item that holds up other clients is served in this way under any load.
  *
  *     own thread:    AT_LOOP ──> AT_WORK ──> AT_LOOP ──> AT_WORK ............ ASKS ... AT_LOOP
  *     spare thread:       looks       looks       looks       looks: REPLACED, runs the loop ──'

@@ -613,14 +613,19 @@ static uint32_t wanted_commands_of(const struct led_transaction *t)
     return (active + 1) / 2;
 }
 
+/* True if T has the turn, and other clients want it now, or probably will before T ends. */
+static bool is_contended(const struct led_transaction *t)
+{
+    return t->kind == EXCLUSIVE && (turn_waiting(t->owner->context->turn) > 0 || t->chain.has_inherited);
+}
+
 /* The number of COMMITs for which that of T waits, to share their entry. */
 static uint32_t company_of(const struct led_transaction *t)
 {
     if (t->kind == CONCURRENT) {
         return wanted_commands_of(t);
     }
-    uint64_t waiting = turn_waiting(t->owner->context->turn);
-    return waiting > 0 || t->chain.has_inherited ? (uint32_t)(waiting + 2) / 2 : 0;
+    return is_contended(t) ? (uint32_t)turn_waiting(t->owner->context->turn) / 2 + 1 : 0;
 }
 
 static int push_commit(struct led_transaction *t, const struct command *decoded, struct error *e)
@@ -1184,9 +1189,11 @@ static void run_blocked(struct led_transaction *t)
     t->run_ms = now_ms(t);
     t->time_ms = clocks_time_ms(c->clocks);
     t->disk_bytes = capacity_for_write(c, true, &full);
-    t->work = (struct env_work){
-        .run = run_on_thread, .done = run_done, .thread = thread, .is_urgent = thread == ENV_TRANSACTION,
-.holds_up_others = t->kind == EXCLUSIVE && turn_waiting(c->turn) > 0};
+    t->work = (struct env_work){.run = run_on_thread,
+                                .done = run_done,
+                                .thread = thread,
+                                .is_urgent = thread == ENV_TRANSACTION,
+                                .holds_up_others = is_contended(t)};
     env_run(c->env, &t->work);
 }
 
@@ -1294,8 +1301,8 @@ static void transactions_begin(struct led_transaction *t)
         ts->concurrent_ms = t->since_ms;
         row_ids_watch(store_row_ids(ts->context->store), true);
     } else if (!is_confirmed(t) && (t->kind == READING || turn_waiting(ts->context->turn) == 0)) {
-        leader_check_ask(&ts->leader_check,
-                         &t->began); /* otherwise the entry of another one will confirm it */
+        /* Otherwise the entry of another transaction will confirm the leader. */
+        leader_check_ask(&ts->leader_check, &t->began);
     }
     steps->stream.phase = STREAM_OPEN;
     steps->stream.term = t->term;
@@ -1893,8 +1900,8 @@ void transactions_close(struct transactions *ts)
 struct totals {
     unsigned open, reading, concurrent, deferred, in_drain, blocked;
     unsigned commits[COMMIT_STATES];
-    unsigned holders, queued,
-        passed; /* exclusive tickets that have the turn; wait for it; have passed it on */
+    unsigned holders, queued;         /* exclusive tickets that have the turn; that wait for it */
+    unsigned passed;                  /* tickets that have passed it on */
     const struct turn_ticket *holder; /* one of the HOLDERS */
 };
 

@@ -430,7 +430,9 @@ static int need_snapshot(struct open_transaction *t, struct error *e)
     }
     if (t->lease.connection == NULL || (t->needs > 0 && can_move(t))) {
         t->awaits_predecessor = t->has_predecessor; /* no snapshot has its changes yet */
-        TRY(t->awaits_predecessor ? 0 : move_to_newest(t, e));
+        if (!t->awaits_predecessor) {
+            TRY(move_to_newest(t, e));
+        }
     }
     if (t->limits.is_late || t->awaits_predecessor) {
         return 0;

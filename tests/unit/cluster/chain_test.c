@@ -2,9 +2,10 @@
 #include <sqlite3.h>
 
 #include "cluster/replica/replica_status.h"
+#include "tests/lib/sim_disk.h"
 #include "tests/unit/cluster/streamer.h"
 
-enum { TIMEOUT_MS = 10000, MOMENT_MS = 20, CROWD = 8 };
+enum { TIMEOUT_MS = 10000, MOMENT_MS = 20, CROWD = 8, CHECKPOINT_BYTES = 256 * 1024, LONG_CHAIN = 1000 };
 
 #define ADD "UPDATE t SET x = x + 1 WHERE id = 1"
 #define X   "SELECT x FROM t WHERE id = 1"
@@ -13,9 +14,16 @@ static struct streamer crowd[CROWD];
 static struct streamer *const a = &crowd[0], *const b = &crowd[1], *const c = &crowd[2], *const d = &crowd[3];
 static struct group_node *leader;
 
-static int set_up(void **state)
+static void lower_checkpoint_bytes(UNUSED struct group_node *node, struct replica_config *config)
 {
-    cluster_set_up_encrypted(state);
+    config->checkpoint_bytes = CHECKPOINT_BYTES;
+}
+
+static int set_up(UNUSED void **state)
+{
+    cluster_new(11);
+    cluster.tune = lower_checkpoint_bytes;
+    group_init(&cluster, cluster.sim, 3);
     leader = cluster_settled();
     for (unsigned i = 0; i < CROWD; i++) {
         crowd[i] = (struct streamer){.stream.id = {(uint8_t)(i + 1)}, .request.body.timeout_ms = TIMEOUT_MS};
@@ -300,4 +308,40 @@ CLUSTER_TEST(the_commits_of_a_chain_share_entries, set_up)
 
     assert_in_range(status_of(leader).log_last - last, 1, CROWD / 2);
     expect_rows("rows 18,20");
+}
+
+static void note_wal(void *most, const char *path, uint64_t size)
+{
+    uint64_t *bytes = most;
+
+    *bytes = strstr(path, "-wal") != NULL && size > *bytes ? size : *bytes;
+}
+
+static unsigned begun;
+
+static void commit_again(struct stream_request *request, const struct stream_answer *answer)
+{
+    struct streamer *s = CONTAINER_OF(request, struct streamer, request);
+
+    answered(request, answer);
+    assert_int_equal(s->code, 0);
+    if (begun++ < LONG_CHAIN - CROWD) {
+        ask_stream(s, leader, "BEGIN; " ADD "; COMMIT")->request.done = commit_again;
+    }
+}
+
+CLUSTER_TEST(a_chain_that_never_pauses_lets_checkpoints_empty_the_wal, set_up)
+{
+    uint64_t wal_bytes = 0;
+
+    sim_node_wal_readers(leader->machine, 0);
+    begun = 0;
+    for (unsigned i = 0; i < CROWD; i++) {
+        ask_stream(&crowd[i], leader, "BEGIN; " ADD "; COMMIT")->request.done = commit_again;
+    }
+    CLUSTER_UNTIL(begun == LONG_CHAIN);
+
+    sim_disk_each_file(sim_node_disk(leader->machine), note_wal, &wal_bytes);
+    assert_in_range(wal_bytes, 1, 3 * CHECKPOINT_BYTES);
+    expect_rows("rows 1010,20");
 }
