@@ -244,7 +244,7 @@ class History(Sql):
         self.contended = self.one(*self.tables)
         line = self.one(self.ordered_write, self.contended_line)
         lines = [sql for _ in range(self.one(3, 4, 5)) for sql in (self.ordered_write(), line())]
-        death = f"kill=leader {self.one('', '', 'when=committed', 'when=answered')}" * self.uses("kills", 0.5)
+        death = self.one("lost", "lost", "kill=leader", "kill=leader when=committed") * self.uses("kills", 0.5)
         self.add(f"chain {self.one('', 'deferred')} at={self.node()} {death}", [sql + " RETURNING at" * (self.chance(0.3) and not sql.startswith("SELECT")) for sql in lines])
 
     # ---- what writes on its own

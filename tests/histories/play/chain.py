@@ -9,7 +9,7 @@ import contextlib
 import itertools
 from concurrent.futures import ThreadPoolExecutor
 
-from kit import Answer
+from kit import Answer, Node
 from kit.process import WAIT_SECONDS, within
 from script import Step
 
@@ -22,25 +22,24 @@ from .world import Seen, World, verb
 
 NOTHING_LOST = "no row or error depends on a COMMIT that is lost"
 MARK = "INSERT INTO journal VALUES ('chain', 0)"
-QUEUE_SECONDS = 2  # This decides only whether the transactions meet.
+QUEUE_SECONDS, PENDING_SECONDS = 2, 0.1  # These decide only whether the transactions meet.
 
 
 class Client:
     """One transaction on a stream of its own."""
 
-    def __init__(self, world: World, opening: str, lines: tuple[str, ...]) -> None:
-        self.world, self.trail = world, list[Seen]()
+    def __init__(self, world: World, node: Node, opening: str, lines: tuple[str, ...]) -> None:
+        self.world, self.node, self.trail = world, node, list[Seen]()
         self.first, self.rest = (opening, lines[0]), (*lines[1:], MARK, "COMMIT")
         self.baton = world.cluster.insist(pipeline(None, executes(("PRAGMA transactions = deferred",))), world.nodes.other()).json["baton"]
 
     def insist(self, request: Request) -> Answer:
-        """As Cluster.insist(), but at any node, and on a connection that no other thread uses."""
+        """As Cluster.insist(), but at another node if its own is down, and on a connection that no other thread uses."""
         answers: list[Answer | None] = []
-        numbers = itertools.count()
 
         def settled() -> bool:
-            nodes = self.world.nodes.answering()
-            with contextlib.closing(nodes[next(numbers) % len(nodes)].connect()) as connection:
+            self.node = next((node for node in [self.node, *self.world.nodes] if node in self.world.nodes.answering()), self.node)
+            with contextlib.closing(self.node.connect()) as connection:
                 answers[:] = [connection.ask(request.method, request.target, request.body, request.headers)]
             return is_settled(answers[0])
 
@@ -99,22 +98,45 @@ def judge(world: World, clients: list[Client], term: int) -> None:
             require(any(difference(trial, client.statements, commits=True) == error for trial in trials), SERIAL, client.trail)
 
 
+def lose_commit(world: World, request: Request) -> None:
+    """The leader gets the request while its followers stand still. Then all die, and the followers elect a leader that lacks the entry."""
+    leader = world.nodes.leader()
+    followers = [node for node in world.nodes if node is not leader]
+    world.cluster.read(leader, ["SELECT 1"])  # This confirms the leader for the transactions that wait.
+    for node in followers:
+        node.pause()
+    with contextlib.closing(leader.connect()) as connection:
+        connection.send(request.method, request.target, request.body, request.headers)
+        within(PENDING_SECONDS, connection.readable)
+        for node in leader, *followers:
+            node.kill()
+    for node in followers:
+        node.start()
+    world.nodes.leader()
+
+
 @verb
 def chain(world: World, step: Step) -> None:
-    """Each two lines are a transaction. The first has the turn, and commits when the others wait. With `deferred`, those begin with a plain BEGIN."""
+    """Each two lines are a transaction. The first has the turn, and commits when the others wait. With `deferred`, those begin with a plain BEGIN.
+
+    With `lost`, that COMMIT reaches no follower."""
     if len(step.lines) < 4 or not world.plain.keeper.definition("journal") or not is_upgraded(world):
         return
     end_turn(world)
-    if step.option("kill"):
+    if (is_lost := "lost" in step.words) or step.option("kill"):
         world.nodes.start()
+    node = world.nodes.leader() if is_lost else world.cluster.at(step)
     term, opening = world.cluster.term(), "BEGIN" if "deferred" in step.words else "BEGIN IMMEDIATE"
-    holder = Client(world, "BEGIN IMMEDIATE", step.lines[:2])
-    others = [Client(world, opening, step.lines[at:at + 2]) for at in range(2, len(step.lines), 2)]
+    holder = Client(world, node, "BEGIN IMMEDIATE", step.lines[:2])
+    others = [Client(world, node, opening, step.lines[at:at + 2]) for at in range(2, len(step.lines), 2)]
     holder.send(holder.first)
     with ThreadPoolExecutor(len(others)) as pool:
         played = [pool.submit(client.play) for client in others]
         within(QUEUE_SECONDS, lambda: world.nodes.leader().try_status().get("transaction", {}).get("waiting") == len(others))
-        holder.take(holder.rest, world.cluster.deliver(pipeline(holder.baton, executes(holder.rest)), step))
+        commit = pipeline(holder.baton, executes(holder.rest))
+        if is_lost:
+            lose_commit(world, commit)
+        holder.take(holder.rest, world.cluster.deliver(commit, step))
         holder.close()
     for future in played:
         future.result()
