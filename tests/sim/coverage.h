@@ -78,6 +78,7 @@
     X(DEFERRED_CONFLICT, "deferred transaction had a conflict at its first write")                           \
     X(TURN_PASSED_ON, "turn passed on at a pending COMMIT")                                                  \
     X(CHAIN_GREW, "turn passed on by a transaction whose predecessor was pending")                           \
+    X(DOWN_IN_CHAIN, "leader killed right after it had passed the turn on")                                  \
     X(ORPHANED, "transaction lost its predecessor")                                                          \
     X(ROLLED_BACK, "transaction rolled back by its client")                                                  \
     X(ROLLED_BACK_BY_SQL, "transaction rolled back by a failing statement")                                  \

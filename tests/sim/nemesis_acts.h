@@ -31,6 +31,9 @@ void nemesis_play(struct nemesis *n, enum fault fault);
 /* Ends the faults of the NODES, one bit for each group_number(), and of the links between them. */
 void nemesis_heal(struct nemesis *n, unsigned nodes);
 
+/* Call it after each event. */
+void nemesis_look_at_turn(struct nemesis *n);
+
 /* With fewer voters no clock is far ahead: one step later, that clock could be the only one. */
 enum { NEMESIS_CLOCK_VOTERS = 3 };
 void nemesis_correct_clock(struct nemesis *n);

@@ -25,11 +25,39 @@ void act_POWER(struct nemesis *n)
     nemesis_finish(n, FAULT_POWER);
 }
 
-void act_KILL(struct nemesis *n)
+static void kill_node(struct nemesis *n, struct group_node *node)
 {
     nemesis_begin(n, FAULT_KILL);
-    keeper_take_down(n->keeper, nemesis_victim(n), DOWN_KILL, absence(n));
+    keeper_take_down(n->keeper, node, DOWN_KILL, absence(n));
     nemesis_finish(n, FAULT_KILL);
+}
+
+/* Beside transactions, a leader also dies when it next passes the turn on. */
+void act_KILL(struct nemesis *n)
+{
+    kill_node(n, nemesis_victim(n));
+    n->awaits_passed_turn = n->swarm->transactions;
+}
+
+static void kill_leader(struct errand *errand)
+{
+    struct group_node *leader = group_leader(errand->nemesis->group);
+
+    if (leader != NULL) {
+        coverage_path(errand->nemesis->coverage, PATH_DOWN_IN_CHAIN);
+        kill_node(errand->nemesis, leader);
+    }
+}
+
+void nemesis_look_at_turn(struct nemesis *n)
+{
+    uint64_t passed = n->coverage->paths[PATH_TURN_PASSED_ON];
+
+    if (n->awaits_passed_turn && passed > n->turns_passed) {
+        n->awaits_passed_turn = false;
+        errand_new(n, nemesis_between(n, 1, 2000), kill_leader);
+    }
+    n->turns_passed = passed;
 }
 
 static void take_all_down(struct nemesis *n, struct rng *rng)

@@ -12,7 +12,7 @@
 
 enum {
     CONCURRENT_PHASE_US = 7000000,
-    RUSH_US = 1000000,
+    RUSH_US = 3000000,
     CLIENTS = 4,
     REQUEST_MS = 3000,
     PATIENCE_US = 8000000, /* until a request without an answer is repeated, at most */
