@@ -72,7 +72,8 @@ struct batcher {
     atomic_bool ends;
     uint64_t allowed_ms[BATCH_COMMANDS_MAX];
     uint64_t pending_index, pending_term; /* of the last entry that the next one can run behind */
-    uint32_t count_max;                   /* of the next batch, after one that was too large as a whole */
+    uint64_t unchained_index;
+    uint32_t count_max;  /* of the next batch, after one that was too large as a whole */
     bool has_taken_back; /* true if commands have returned to the queue since the last poll */
     struct {
         struct batcher_command command;
@@ -548,6 +549,7 @@ static void take_commands(struct batcher *b, struct batcher_batch *sent)
         dequeue(b, command);
         command->batch = sent;
         command->position = i;
+        b->unchained_index = command->is_chained ? b->unchained_index : sent->index;
         b->command_ns[i] = time_ms * MS;
         b->allowed_ms[i] = command->allowed_ms > time_ms ? command->allowed_ms : time_ms;
     }
@@ -736,6 +738,11 @@ static unsigned count_own_batches(const struct batcher *b)
         n += !is_from_lost_term(b, CONTAINER_OF(item, struct batcher_batch, link)) ? 1 : 0;
     }
     return n;
+}
+
+uint64_t batcher_unchained_index(const struct batcher *b)
+{
+    return b->unchained_index;
 }
 
 void batcher_hurry(struct batcher *b)

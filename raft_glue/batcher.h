@@ -60,6 +60,7 @@ struct batcher_command {
     bool is_long;         /* true if applying it may take long (BATCH_LONG) */
     bool ignores_options; /* true if it needs an entry of its own, with the default limits */
     bool version_0;       /* true if it needs an entry of COMMAND_VERSION_0; it fails with Q_BUSY otherwise */
+    bool is_chained;      /* true if it does not count for batcher_unchained_index() */
     /* The number of commands, itself included, that the command wants in its entry; 0: any. It waits for them
      * until the last entry is twice as old as the mean time of an entry, and at most BATCHER_WAIT_MAX_US
      * old. */
@@ -135,6 +136,9 @@ int batcher_check(struct batcher *b, const struct batcher_command *command, stru
  * Q_UNKNOWN: it runs, or is in the log; the text states whether it is committed. */
 int batcher_cancel(struct batcher *b, struct batcher_command *command, struct error *e);
 
+/* The index of the last entry with a command that is not chained, also if it still runs; 0 if there was none.
+ */
+uint64_t batcher_unchained_index(const struct batcher *b);
 /* Lets the queued commands go without waiting for others, because none will come before they are applied. */
 void batcher_hurry(struct batcher *b);
 

@@ -660,13 +660,22 @@ static int encode_commit(struct attempt *a, struct error *e)
 
 static bool is_held(struct led_transaction *t);
 
+/* True if the connection of T has all that was written, but for the COMMITs of its chain. Otherwise:
+ * 1. T takes its snapshot. Then a put into a queue is acknowledged, which needs no turn.
+ * 2. Another transaction begins, and inherits that snapshot.
+ * 3. It misses the message, and what a trigger of that put has written. */
+static bool has_all_other_writes(const struct led_transaction *t)
+{
+    return open_transaction_work(t->open).index >= batcher_unchained_index(t->owner->context->batcher);
+}
+
 static bool passes_turn_on(struct turn_ticket *ticket, struct turn_ticket *next_ticket)
 {
     struct led_transaction *t = CONTAINER_OF(ticket, struct led_transaction, ticket);
     struct led_transaction *next = CONTAINER_OF(next_ticket, struct led_transaction, ticket);
 
     return t->is_sent && is_in_its_term(t) && next->term == t->term && !is_held(next) &&
-           chain_pass_on(&t->chain, &next->chain);
+           has_all_other_writes(t) && chain_pass_on(&t->chain, &next->chain);
 }
 
 /* Without a successor, the COMMIT of T would wait in vain for others. */
@@ -693,6 +702,7 @@ static void on_commit_encoded(struct attempt *a, const struct error *failed)
         .requester = a->body->requester,
         .ran = {.elapsed_ns = work.elapsed_ns, .disk_bytes = work.disk_bytes},
         .wanted_commands = company_of(t),
+        .is_chained = t->kind == EXCLUSIVE,
         .done = on_committed,
     };
     bool is_too_late = !is_in_its_term(t); /* the next leader may have told the client of a rollback */

@@ -424,6 +424,7 @@ static int need_snapshot(struct open_transaction *t, struct error *e)
      * 3. Its COMMIT follows an old base and is refused, although its write has succeeded. */
     if (t->needs > 0 && t->limits.has_turn) {
         private_lease_give_up(&t->lease, true);
+        t->needs = 0;
     }
     if (t->is_inherited && t->is_interrupted) { /* a restart would lose the changes of the predecessors */
         private_lease_give_up(&t->lease, true);
@@ -658,8 +659,8 @@ static bool write_needs_turn(struct open_transaction *t, const struct step *step
             command_has_rows(&step->statement, COMMAND_MANY_PARAMETER, &rows) || is_large(t, step));
 }
 
-/* True if STEP, which has USE, needs nothing but the rows of the clients' tables. All else may have changed
- * since the snapshot of an inherited connection. */
+/* True if STEP, which has USE, needs nothing but the rows of the clients' tables. An inherited connection
+ * lacks what the entries of the predecessors write besides: the audit, recorded changes and kept answers. */
 static bool needs_only_rows(const struct step *step, const struct store_use *use)
 {
     return !use->stores && !use->schema && !use->header &&
@@ -681,9 +682,8 @@ static int run_statement(struct open_transaction *t, const struct step *step,
         open_transaction_stop(t, STREAM_CHANGED);
         return 0;
     }
-    if (t->is_inherited && !needs_only_rows(step, &use)) {
-        stop_following(c);
-        private_lease_give_up(&t->lease, true); /* the step runs again, on a snapshot of its own */
+    if (t->is_inherited && !needs_only_rows(step, &use) && (t->limits.has_turn || can_move(t))) {
+        open_transaction_need_newest(t); /* the step runs again */
         return 0;
     }
     struct trail_item item = new_item(t, step, TRAIL_READ);
@@ -995,9 +995,7 @@ static int run_step(struct open_transaction *t, const struct step *step, enum op
     bool was_unknown = t->ids.footprint.is_unknown;
     TRY(follow(t, t->lease.connection, true, e));
     int rv = run_statement(t, step, ret_end, e);
-    if (t->lease.connection != NULL) {
-        stop_following(t->lease.connection);
-    }
+    stop_following(t->lease.connection);
     if (t->limits.is_late && rv == 0) { /* it has not failed, and runs again */
         t->ids.footprint.is_unknown = was_unknown;
     }

@@ -17,9 +17,9 @@
  * passes over a large table. Only the disk limits its changed pages, and no checkpoint takes its snapshot.
  *
  * A transaction that gets the turn while the COMMIT of its *predecessor* is pending continues on that
- * transaction's connection, and its own COMMIT names that one as its base. The inherited connection is right
- * only for the clients' tables. For any other statement, and after a checkpoint, the transaction waits for
- * its predecessor, and replays its trail on a snapshot of its own.
+ * transaction's connection, and its own COMMIT names that one as its base. For a statement that needs more
+ * than the clients' rows, and after a checkpoint, it waits for its predecessor, and replays its trail on a
+ * snapshot of its own.
  *
  * If it has used a table of the stores (store_names.h) that has changed since, it is FAILED when it uses the
  * stores on a newer snapshot.
@@ -93,7 +93,8 @@ void open_transaction_record_footprint(struct open_transaction *t);
 /* True if another transaction can continue on the connection of T, whose next step is its COMMIT. */
 bool open_transaction_can_pass_on(const struct open_transaction *t);
 /* Gives that connection to SUCCESSOR, which is not running, and gets the turn next. The COMMIT of T must be
- * pending. Returns false, and changes nothing, if that is not possible. */
+ * pending, and only its predecessors may have written since its snapshot. Returns false, and changes nothing,
+ * if that is not possible. */
 bool open_transaction_pass_on(struct open_transaction *t, struct open_transaction *successor);
 /* Call it between two runs of a successor, when no earlier COMMIT is pending any more. */
 void open_transaction_settle(struct open_transaction *t);

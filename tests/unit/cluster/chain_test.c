@@ -1,4 +1,5 @@
 /* The turn is passed on while a COMMIT is pending: what the next transaction may learn, and when it fails. */
+#include <inttypes.h>
 #include <sqlite3.h>
 
 #include "cluster/replica/replica_status.h"
@@ -10,7 +11,7 @@ enum { TIMEOUT_MS = 10000, MOMENT_MS = 20, CROWD = 8, CHECKPOINT_BYTES = 256 * 1
 #define ADD "UPDATE t SET x = x + 1 WHERE id = 1"
 #define X   "SELECT x FROM t WHERE id = 1"
 
-static struct streamer crowd[CROWD];
+static struct streamer crowd[CROWD], reader;
 static struct streamer *const a = &crowd[0], *const b = &crowd[1], *const c = &crowd[2], *const d = &crowd[3];
 static struct group_node *leader;
 
@@ -28,6 +29,7 @@ static int set_up(UNUSED void **state)
     for (unsigned i = 0; i < CROWD; i++) {
         crowd[i] = (struct streamer){.stream.id = {(uint8_t)(i + 1)}, .request.body.timeout_ms = TIMEOUT_MS};
     }
+    reader = (struct streamer){.stream.id = {CROWD + 1}, .request.body.timeout_ms = TIMEOUT_MS};
     assert_int_equal(run(a, leader,
                          "CREATE TABLE t (id INTEGER PRIMARY KEY, x); CREATE TABLE u (y UNIQUE);"
                          "INSERT INTO t VALUES (1, 10), (2, 20)"),
@@ -42,12 +44,13 @@ static void expect_rows(const char *shown)
                  shown);
 }
 
-/* S waits for the turn. The entry of a put confirms the leader for it. */
+/* S waits for the turn. The round of another transaction confirms the leader for it. */
 static void queue_up(struct streamer *s, const char *sql)
 {
     ask_stream(s, leader, sql);
     cluster_run_ms(MOMENT_MS);
-    expect_done(ask_put(&client.a, leader, "key", "value"));
+    assert_int_equal(run(&reader, leader, "BEGIN READONLY; SELECT 1"), 0);
+    assert_int_equal(run(&reader, leader, "COMMIT"), 0);
     assert_true(s->waits);
 }
 
@@ -204,25 +207,39 @@ CLUSTER_TEST(both_transactions_are_lost_with_a_leader_that_dies_between_them, se
     expect_rows("rows 10,20");
 }
 
-/* The COMMIT of A will be refused: a call of a store needs no turn, and its trigger changes the table. */
-static void begin_doomed(const char *of_b)
+static struct asker *put_message(void)
 {
-    static const char put[] = "CALL queue.put('q', 'body')";
+    return ask_sql(&client.b, leader, COMMAND_SQL_EXECUTE, "CALL queue.put('q', 'body')");
+}
 
-    expect_done(ask_sql(&client.b, leader, COMMAND_SQL_REQUEST, put));
+/* A put needs no turn, and now changes the table of the transactions. */
+static void add_trigger_to_queue(void)
+{
+    expect_done(put_message());
     assert_int_equal(run(d, leader,
                          "CREATE TRIGGER on_put AFTER INSERT ON queue_messages BEGIN"
                          " UPDATE t SET x = 21 WHERE id = 2; END"),
                      0);
+}
+
+static void begin_doomed(const char *of_b)
+{
+    add_trigger_to_queue();
     begin_both(ADD, of_b);
-    expect_done(ask_sql(&client.b, leader, COMMAND_SQL_REQUEST, put));
+}
+
+/* The put gets into the queue of the log just before the COMMIT of A, which is refused for that. */
+static void commit_doomed(void)
+{
+    put_message();
+    assert_int_equal(run(a, leader, "COMMIT"), SQLITE_ABORT);
 }
 
 CLUSTER_TEST(a_transaction_fails_if_the_commit_before_it_is_refused, set_up)
 {
     begin_doomed("BEGIN; INSERT INTO u " X);
 
-    assert_int_equal(run(a, leader, "COMMIT"), SQLITE_ABORT);
+    commit_doomed();
 
     assert_int_equal(code_of(b), 0);
     assert_int_equal(run(b, leader, "SELECT y FROM u"), SQLITE_ABORT);
@@ -235,7 +252,7 @@ CLUSTER_TEST(all_later_transactions_fail_with_a_refused_commit_and_the_next_one_
     begin_doomed("BEGIN; INSERT INTO u VALUES (5); COMMIT");
     queue_up(c, "BEGIN; " X);
 
-    assert_int_equal(run(a, leader, "COMMIT"), SQLITE_ABORT);
+    commit_doomed();
 
     assert_int_not_equal(code_of(b), 0);
     assert_int_equal(code_of(c), SQLITE_ABORT);
@@ -244,16 +261,61 @@ CLUSTER_TEST(all_later_transactions_fail_with_a_refused_commit_and_the_next_one_
     expect_rows("rows 11,21");
 }
 
-CLUSTER_TEST(a_successor_reads_the_keys_that_were_acknowledged_before_its_begin, set_up)
+CLUSTER_TEST(the_next_transaction_sees_what_the_trigger_of_an_acknowledged_put_has_written, set_up)
 {
+    add_trigger_to_queue();
+    run(d, leader, "BEGIN");
+    queue_up(a, "BEGIN; INSERT INTO u VALUES (5)");
+    run(d, leader, "ROLLBACK");
+    code_of(a);
+    expect_done(put_message());
+    queue_up(b, "BEGIN; SELECT x FROM t WHERE id = 2");
+
+    run(a, leader, "COMMIT");
+
+    assert_int_equal(code_of(b), 0);
+    assert_int_equal(b->value, 21);
+}
+
+CLUSTER_TEST(the_next_transaction_may_refer_to_an_acknowledged_message, set_up)
+{
+    expect_done(put_message());
+    run(a, leader, "CREATE TABLE job (message REFERENCES queue_messages (id))");
+    run(b, leader, "PRAGMA foreign_keys = ON");
     run(a, leader, "BEGIN; " ADD);
-    expect_done(ask_put(&client.b, leader, "another key", "value"));
-    queue_up(b, "BEGIN; SELECT (SELECT count(*) FROM quorate_kv) + (" X ")");
+    expect_done(put_message());
+    assert_int_equal(run(c, leader, "SELECT max(id) FROM queue_messages"), 0);
+    char sql[80];
+    snprintf(sql, sizeof sql, "BEGIN; INSERT INTO job VALUES (%" PRId64 ")", c->value);
+    queue_up(b, sql);
 
     assert_int_equal(run(a, leader, "COMMIT"), 0);
 
     assert_int_equal(code_of(b), 0);
-    assert_int_equal(b->value, 2 + 11);
+}
+
+CLUSTER_TEST(a_successor_reads_what_the_entry_of_its_predecessor_has_written_besides, set_up)
+{
+    assert_int_equal(run(c, leader, "SELECT count(*) FROM quorate_answers"), 0);
+    begin_both(ADD, "BEGIN; " X "; SELECT count(*) FROM quorate_answers");
+
+    assert_int_equal(run(a, leader, "COMMIT"), 0);
+
+    assert_int_equal(code_of(b), 0);
+    assert_int_equal(b->value, c->value + 1);
+}
+
+CLUSTER_TEST(a_reader_that_has_inherited_and_lost_the_turn_keeps_its_snapshot, set_up)
+{
+    run(b, leader, "PRAGMA transactions = deferred");
+    begin_both(ADD, "BEGIN; " X);
+    assert_int_equal(run(a, leader, "COMMIT"), 0);
+    assert_int_equal(code_of(b), 0);
+    assert_int_equal(run(c, leader, ADD), 0);
+
+    assert_int_equal(run(b, leader, "SELECT count(*) FROM sqlite_schema; " X), 0);
+
+    assert_int_equal(b->value, 11);
 }
 
 CLUSTER_TEST(a_successor_may_change_the_schema, set_up)
