@@ -8,6 +8,7 @@
 #include "base/crc32c.h"
 #include "tests/sim/peek.h"
 #include "tests/sim/question.h"
+#include "tests/sim/rush.h"
 
 enum {
     REQUEST_MS = 3000,
@@ -51,8 +52,11 @@ static void act_after(struct client *client, uint64_t after_us)
 
 static void next_soon(struct client *client)
 {
+    const struct clients_config *config = &client->all->config;
+    uint64_t rest_us = config->has_rushes ? rush_rest_us(sim_now_us(config->group->sim)) : 0;
+
     if (!client->all->stopped) {
-        act_after(client, rng_between(&client->rng, 1, client->all->config.think_us * 2));
+        act_after(client, rest_us + rng_between(&client->rng, 1, config->think_us * 2));
     }
 }
 

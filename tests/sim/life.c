@@ -213,7 +213,7 @@ static void judge(struct life *life, bool whole)
         invariants_final(life->invariants);
     }
     if (known && life->streams != NULL) {
-        stream_clients_judge(life->streams, life->invariants, &life->ledger);
+        stream_clients_judge(life->streams, life->invariants);
     }
     if (life->group.failure[0] == 0 &&
         !history_check(&life->history, known ? &final : NULL, why, sizeof why)) {
@@ -389,14 +389,15 @@ void life_run(uint64_t seed, const struct life_limits *limits, bool story, struc
         .count = life->swarm.clients,
         .bulk = life->swarm.large,
         .calls = !life->swarm.upgrade,
+        .has_rushes = life->swarm.transactions,
         .think_us = life->swarm.think_us,
     });
     if (life->swarm.stores) {
         life->workers = workers_new(&life->group, &life->swarm);
     }
     if (life->swarm.transactions) {
-        life->streams = stream_clients_new(&life->group, &life->coverage, seed, life->swarm.turn_ms,
-                                           life->swarm.deferred);
+        life->streams = stream_clients_new(&life->group, &life->ledger, &life->coverage, seed,
+                                           life->swarm.turn_ms, life->swarm.deferred);
     }
     life->wide = wide_client_new(&life->group, &life->coverage, seed);
     if (life->swarm.long_writes) {

@@ -8,11 +8,11 @@
 #include "cluster/streams/stream_request.h"
 #include "cluster/streams/stream_request_body.h"
 #include "cluster/streams/streams_part.h"
+#include "tests/sim/rush.h"
 #include "tests/sim/transaction_oracle.h"
 
 enum {
-    CONCURRENT_PHASE_US = 7000000,
-    RUSH_US = 3000000,
+    CONCURRENT_PHASE_US = RUSH_ROUND_US / 3,
     CLIENTS = 4,
     REQUEST_MS = 3000,
     PATIENCE_US = 8000000, /* until a request without an answer is repeated, at most */
@@ -60,6 +60,7 @@ struct stream_clients {
     struct group *group;
     struct coverage *coverage;
     struct invariants *invariants;
+    const struct ledger *ledger;
     uint64_t turn_us;
     bool ready, stopped;
     int64_t acknowledged; /* the highest position that was committed */
@@ -96,19 +97,10 @@ static bool is_reading_phase(const struct stream_clients *all)
     return all->transactions.defers && sim_now_us(all->group->sim) / CONCURRENT_PHASE_US % 3 == 0;
 }
 
-/* The third phase ends with a rush: nobody pauses, so the turn is passed on. Returns 0 during the rush. */
-static uint64_t until_rush_us(const struct stream_clients *all)
-{
-    uint64_t round_us = 3 * (uint64_t)CONCURRENT_PHASE_US;
-    uint64_t left_us = round_us - sim_now_us(all->group->sim) % round_us;
-
-    return left_us > RUSH_US ? left_us - RUSH_US : 0;
-}
-
 /* Lets C act after a pause of up to MOST_US, which ends when a rush begins. */
 static void pause_within(struct client *c, uint64_t most_us)
 {
-    uint64_t rush_us = until_rush_us(c->all) + 1;
+    uint64_t rush_us = rush_begins_in_us(sim_now_us(c->all->group->sim)) + 1;
 
     act_within(c, 0, most_us < rush_us ? most_us : rush_us);
 }
@@ -227,6 +219,9 @@ static void take_outcome(struct client *c, unsigned i, const struct outcome *out
         t->cut = i;
         c->all->coverage->paths[PATH_DEFERRED_CONFLICT] +=
             t->is_deferred && s->reply.code == SQLITE_BUSY_SNAPSHOT;
+    }
+    if (t->known_at == 0 && transaction_position(t) != 0) {
+        t->known_at = c->all->ledger->commit;
     }
     if (outcome->end != OUTCOME_SKIPPED) {
         group_say(g, "stream client %u: transaction %" PRIu64 ", %u: %.50s: %s %" PRId64 " %.*s", c->number,
@@ -412,7 +407,7 @@ static void begin_any_transaction(struct client *c)
     /* They come in phases, so that they meet each other. */
     if (sim_now_us(c->all->group->sim) / CONCURRENT_PHASE_US % 3 == 1 && !one_in(c, 8)) {
         kind = TRANSACTION_CONCURRENT;
-    } else if (until_rush_us(c->all) == 0 && !one_in(c, 8)) {
+    } else if (rush_begins_in_us(sim_now_us(c->all->group->sim)) == 0 && !one_in(c, 8)) {
         kind = TRANSACTION_QUIET;
     } else if (is_reading_phase(c->all) && one_in(c, 2)) {
         kind = TRANSACTION_READONLY;
@@ -480,16 +475,20 @@ static void act(void *ctx)
     }
 }
 
-struct stream_clients *stream_clients_new(struct group *group, struct coverage *coverage, uint64_t seed,
-                                          uint64_t turn_ms, bool defers)
+struct stream_clients *stream_clients_new(struct group *group, const struct ledger *ledger,
+                                          struct coverage *coverage, uint64_t seed, uint64_t turn_ms,
+                                          bool defers)
 {
     struct stream_clients *all = calloc(1, sizeof *all);
 
     if (all == NULL) {
         abort();
     }
-    *all = (struct stream_clients){
-        .group = group, .coverage = coverage, .turn_us = turn_ms * 1000, .transactions.defers = defers};
+    *all = (struct stream_clients){.group = group,
+                                   .ledger = ledger,
+                                   .coverage = coverage,
+                                   .turn_us = turn_ms * 1000,
+                                   .transactions.defers = defers};
     list_init(&all->attempts);
     for (unsigned i = 0; i < CLIENTS; i++) {
         struct client *c = &all->client[i];
@@ -534,8 +533,7 @@ static bool still_reads(void *ctx)
     return all->client->transaction != NULL && all->group->failure[0] == '\0';
 }
 
-void stream_clients_judge(struct stream_clients *all, struct invariants *invariants,
-                          const struct ledger *ledger)
+void stream_clients_judge(struct stream_clients *all, struct invariants *invariants)
 {
     struct sim *sim = all->group->sim;
     struct client *c = all->client;
@@ -551,7 +549,7 @@ void stream_clients_judge(struct stream_clients *all, struct invariants *invaria
     sim_run_while(sim, still_reads, all, sim_now_us(sim) + LAST_READ_US);
     if (transaction_position(last) == 0) {
         group_fail(all->group, "the last read of a stream fails");
-    } else if (transaction_oracle_check(&all->transactions, ledger, &e) != 0) {
+    } else if (transaction_oracle_check(&all->transactions, all->ledger, &e) != 0) {
         group_fail(all->group, "%s", e.text);
     }
 }

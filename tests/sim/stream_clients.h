@@ -14,15 +14,15 @@
 struct stream_clients;
 
 /* TURN_MS: the nodes' transaction_turn_ms. GROUP and COVERAGE are kept. */
-struct stream_clients *stream_clients_new(struct group *group, struct coverage *coverage, uint64_t seed,
-                                          uint64_t turn_ms, bool defers);
+struct stream_clients *stream_clients_new(struct group *group, const struct ledger *ledger,
+                                          struct coverage *coverage, uint64_t seed, uint64_t turn_ms,
+                                          bool defers);
 /* No new transactions; those under way end. */
 void stream_clients_stop(struct stream_clients *all);
 bool stream_clients_idle(const struct stream_clients *all);
 /* Once all nodes have caught up: reads the content, and asks the oracle. Runs the simulation; group_fail() if
  * something is wrong. */
-void stream_clients_judge(struct stream_clients *all, struct invariants *invariants,
-                          const struct ledger *ledger);
+void stream_clients_judge(struct stream_clients *all, struct invariants *invariants);
 /* All machines are off. NULL is fine. */
 void stream_clients_free(struct stream_clients *all);
 

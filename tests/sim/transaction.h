@@ -62,6 +62,7 @@ struct transaction {
     int64_t last_rowid; /* of the stream, before it */
     int64_t least;      /* the lowest position that is not stale */
     uint64_t index;     /* of the answer to its COMMIT */
+    uint64_t known_at;  /* the highest committed index when its client learned its position */
     bool is_deferred;   /* it may be of any kind that stays open */
     bool is_quiet;
     bool may_come_late; /* an attempt may commit it after its client was told that it failed */

@@ -12,6 +12,7 @@ struct oracle {
     const struct transaction_list *all;
     sqlite3 *db;
     int64_t position;     /* of the next transaction */
+    uint64_t index;       /* of the entry of the transaction before that position */
     int64_t seen;         /* the first value that the running statement gave its client */
     uint64_t *last_entry; /* of each concurrent transaction, by its number: the earlier ones were refused */
     const struct transaction **order; /* the concurrent transactions that have committed */
@@ -100,6 +101,11 @@ static const char *difference(const struct statement *s, const struct reply *exp
 
 static int play(struct oracle *o, const struct transaction *t, struct error *e)
 {
+    if (t->kind != TRANSACTION_CONCURRENT && t->known_at < o->index) {
+        return error_set(e, Q_CORRUPT,
+                         "transaction %" PRIu64 " has shown entry %" PRIu64 " before that was committed",
+                         t->number, o->index);
+    }
     sqlite3_set_last_insert_rowid(o->db, t->last_rowid);
     for (unsigned i = 0; i < t->cut && t->statement[i].reply.end != OUTCOME_SKIPPED; i++) {
         const struct statement *s = &t->statement[i];
@@ -166,6 +172,7 @@ static int play_command(struct oracle *o, struct cursor bytes, uint64_t index, s
             int rc = play(o, t, e);
 
             o->position++;
+            o->index = index;
             return rc != 0 ? rc : play_uncommitted(o, e);
         }
     }

@@ -5,6 +5,8 @@
  * A transaction that is lost, done twice, done by half, or done though its client was told otherwise changes
  * the position or the rows of a later one. So the last transaction must read all content.
  *
+ * No client may get a row or an error of a transaction before that is committed.
+ *
  * It stops where the log has a transaction that may have come late (transaction.h). */
 #ifndef QUORATE_TESTS_SIM_TRANSACTION_ORACLE_H
 #define QUORATE_TESTS_SIM_TRANSACTION_ORACLE_H
