@@ -685,6 +685,28 @@ static int dispatch_command(struct writer *w, const struct command *command, str
     return (command->flags & COMMAND_KEYED) != 0 ? run_idempotent(w, command, e) : run_op(w, command, e);
 }
 
+static uint64_t count_failed_reads(const struct writer *w)
+{
+    struct file_failure failure = {.failed_reads = 0};
+
+    vfs_layer_take_failure(w->db, &failure);
+    return failure.failed_reads;
+}
+
+/* As dispatch_command(). No result counts after a read has failed, whatever became of that error. Otherwise:
+ * 1. A lookup fails on this node's disk, and its caller takes that for "no such table".
+ * 2. The command goes on in another way than on the other nodes, and stores other rows. */
+static int dispatch_with_sound_reads(struct writer *w, const struct command *command, struct error *e)
+{
+    uint64_t failed_reads = count_failed_reads(w);
+    int rv = dispatch_command(w, command, e);
+
+    if (sql_error_is_node_failure((enum error_code)rv) || count_failed_reads(w) == failed_reads) {
+        return rv;
+    }
+    return error_set(e, Q_IO, "a read of the database or of a temporary file has failed");
+}
+
 /* Runs the command in BYTES, and leaves its result in w->result, also after an error of its sender. Errors:
  * failures of this node. */
 static int run_command(struct writer *w, const struct cursor *bytes, struct error *e)
@@ -710,7 +732,7 @@ static int run_command(struct writer *w, const struct cursor *bytes, struct erro
         TRY(determinism_reset_counters(w->determinism, e));
     }
     size_t result_max = w->result.max; /* sql_run() may leave a lower one */
-    rv = dispatch_command(w, &command, e);
+    rv = dispatch_with_sound_reads(w, &command, e);
     int lost = journal_vfs_take_failure(w->journal, e); /* other nodes have not lost their transaction */
     if (rv == 0 && lost == 0) {
         rv = result_finish(&w->result, e);

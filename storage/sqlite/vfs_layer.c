@@ -85,6 +85,7 @@ static int record_failure(const sqlite3_file *f, int rc, bool needs_space, const
     }
     int code = full ? ENOSPC : errno_of(u);
     failure->rc = rc;
+    failure->failed_reads += rc == SQLITE_IOERR_READ || rc == SQLITE_IOERR_CORRUPTFS;
     failure->errno_value = code;
     failure->no_space =
         full || ((needs_space || rc == SQLITE_IOERR_WRITE) && (code == ENOSPC || code == EDQUOT));

@@ -22,8 +22,9 @@ enum { VFS_LAYER_IS_ENCRYPTED = 0x51454e43 };
 /* The last failure that was returned to SQLite; RC is SQLITE_OK if there was none. */
 struct file_failure {
     int rc, errno_value;
-    bool no_space;  /* true if only space for new data was lacking; existing data is intact */
-    char text[384]; /* operation, offset, file, and the system's message */
+    bool no_space;         /* true if only space for new data was lacking; existing data is intact */
+    uint64_t failed_reads; /* since the layer was made; never cleared */
+    char text[384];        /* operation, offset, file, and the system's message */
 };
 
 /* First member of an object from vfs_layer_new(), so the object has the address of its VFS. */

@@ -456,15 +456,16 @@ static void end_find(struct procedures *p, int step)
     }
 }
 
-/* True also after a failure of this node, which find_in_table() then reports. */
-static bool may_be_in_table(struct procedures *p, const char *name, size_t n)
+static int is_in_table(struct procedures *p, const char *name, size_t n, bool *ret_is, struct error *e)
 {
-    if (!has_table(p->db, PROCEDURES_TABLE)) {
-        return false;
+    int step = has_table(p->db, PROCEDURES_TABLE) ? step_find(p, name, n) : SQLITE_DONE, rv = 0;
+
+    if (step != SQLITE_ROW && step != SQLITE_DONE && step != SQLITE_ERROR) {
+        rv = sql_error(p->db, step, "reading a procedure", e);
     }
-    int step = step_find(p, name, n);
     end_find(p, step);
-    return step != SQLITE_DONE && step != SQLITE_ERROR;
+    *ret_is = step == SQLITE_ROW;
+    return rv;
 }
 
 static int find_in_table(struct procedures *p, const char *name, size_t n, struct procedure **place,
@@ -498,10 +499,13 @@ int procedures_find(struct procedures *p, const char *name, size_t n, unsigned s
     }
     bool is_there = is_cached_from_store(*place, name, n);
     bool of_store = is_there || stores_find_by_version(name, n, p->command_version, &one);
+    bool is_hidden = false;
 
-    of_store = of_store && !((is_there ? (*place)->is_new : one.is_new) && may_be_in_table(p, name, n));
-    TRY(of_store ? find_in_stores(p, (struct stores_text){name, n}, place, e)
-                 : find_in_table(p, name, n, place, e));
+    if (of_store && (is_there ? (*place)->is_new : one.is_new)) {
+        TRY(is_in_table(p, name, n, &is_hidden, e));
+    }
+    TRY(of_store && !is_hidden ? find_in_stores(p, (struct stores_text){name, n}, place, e)
+                               : find_in_table(p, name, n, place, e));
     /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): a search that succeeds has filled the place */
     (*place)->last_call = ++p->calls;
     (*place)->settings = settings;

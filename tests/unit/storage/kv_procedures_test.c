@@ -217,6 +217,26 @@ KIT_TEST(a_put_whose_read_of_the_disk_fails_is_done_once, kit_open_faulty)
     }
 }
 
+/* Such a call first looks for a client's procedure with its name. */
+KIT_TEST(no_failed_read_of_the_disk_changes_the_result_of_a_call, kit_open_faulty)
+{
+    bool has_failed = true;
+    struct error e;
+
+    kit_execute(k, "CREATE TABLE stored_procedures (name PRIMARY KEY, parameters, body)");
+    kit_execute(k, "CALL changes.enable_keys('ns')");
+    for (int nth = 1; has_failed; nth++) {
+        kit_reopen(k);
+        kit_add(k, sql_command(COMMAND_SQL_EXECUTE, 0, "CALL changes.enable_keys('ns')", NULL));
+
+        faulty_vfs_fail_read(nth);
+        int rc = kit_try(k, &e);
+        has_failed = faulty_vfs_fail_read(0);
+
+        assert_int_equal(rc, has_failed ? Q_IO : 0);
+    }
+}
+
 KIT_TEST(keys_of_the_first_release_can_expire_and_do_so_after_a_restart, kit_open_file)
 {
     k->time_ms = 1800000000000;
