@@ -441,6 +441,10 @@ static void take_ids(const struct trials *t, struct trials_command *c)
 
 static int write(struct trials *t, struct trials_command *c, struct error *e)
 {
+    if (was_ended(t, c->listed.key)) { /* another attempt of it, after this one had arrived */
+        *e = ended;
+        return (int)e->code;
+    }
     if (c->kind == TRIALS_STATEMENTS) {
         take_ids(t, c);
     }

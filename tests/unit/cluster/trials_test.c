@@ -854,6 +854,22 @@ TEST_CASE_WITH(an_operator_ends_a_long_write_together_with_its_repeat, set_up, t
     assert_int_equal(scene.write[1].said.code, Q_SQL);
 }
 
+TEST_CASE_WITH(an_attempt_that_had_arrived_before_another_was_ended_is_not_written, set_up, tear_down)
+{
+    scene.write[0].keyed = scene.write[1].keyed = true;
+    push(0, "UPDATE t SET a = 1");
+    push(1, "UPDATE t SET a = 1");
+    trials_end(&scene.write[1].command);
+
+    scene.batcher.count = 1;
+    pass_limit(Q_TIMEOUT, last_pushed()->time_ms);
+    scene.store.next = (struct trial){.end = TRIAL_PASSED, .cost.elapsed_ns = 3000 * MS};
+    finish(&scene.long_work);
+
+    assert_int_equal(scene.write[0].said.code, Q_SQL);
+    assert_int_equal(scene.batcher.count, 0);
+}
+
 static void end_long_write_with_key(void)
 {
     scene.write[0].keyed = scene.write[1].keyed = true;
