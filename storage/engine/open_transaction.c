@@ -424,7 +424,6 @@ static int need_snapshot(struct open_transaction *t, struct error *e)
      * 3. Its COMMIT follows an old base and is refused, although its write has succeeded. */
     if (t->needs > 0 && t->limits.has_turn) {
         private_lease_give_up(&t->lease, true);
-        t->needs = 0;
     }
     if (t->is_inherited && t->is_interrupted) { /* a restart would lose the changes of the predecessors */
         private_lease_give_up(&t->lease, true);
@@ -667,6 +666,19 @@ static bool needs_only_rows(const struct step *step, const struct store_use *use
            (step->kind == STEP_READ || step_counts_changes(step->kind, step->statement.sql));
 }
 
+/* Makes T take a snapshot of its own for its next step. Without the turn, that snapshot may give other
+ * answers, and T then keeps the inherited one. Returns false once that has happened. */
+static bool leave_inherited(struct open_transaction *t)
+{
+    if (t->limits.has_turn) {
+        stop_following(t->lease.connection);
+        private_lease_give_up(&t->lease, true);
+    } else if (can_move(t)) {
+        open_transaction_need_newest(t);
+    }
+    return t->limits.has_turn || can_move(t);
+}
+
 static int run_statement(struct open_transaction *t, const struct step *step,
                          enum open_transaction_end *ret_end, struct error *e)
 {
@@ -682,9 +694,8 @@ static int run_statement(struct open_transaction *t, const struct step *step,
         open_transaction_stop(t, STREAM_CHANGED);
         return 0;
     }
-    if (t->is_inherited && !needs_only_rows(step, &use) && (t->limits.has_turn || can_move(t))) {
-        open_transaction_need_newest(t); /* the step runs again */
-        return 0;
+    if (t->is_inherited && !needs_only_rows(step, &use) && leave_inherited(t)) {
+        return 0; /* the step runs again */
     }
     struct trail_item item = new_item(t, step, TRAIL_READ);
     store_use_add(&t->use, &use);
@@ -995,7 +1006,9 @@ static int run_step(struct open_transaction *t, const struct step *step, enum op
     bool was_unknown = t->ids.footprint.is_unknown;
     TRY(follow(t, t->lease.connection, true, e));
     int rv = run_statement(t, step, ret_end, e);
-    stop_following(t->lease.connection);
+    if (t->lease.connection != NULL) {
+        stop_following(t->lease.connection);
+    }
     if (t->limits.is_late && rv == 0) { /* it has not failed, and runs again */
         t->ids.footprint.is_unknown = was_unknown;
     }
