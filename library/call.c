@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "base/stack.h"
+#include "base/text.h"
 #include "cluster/membership/changes.h"
 #include "cluster/replica/member_status.h"
 #include "cluster/replica/peer_call.h"
@@ -16,7 +17,6 @@
 #include "env/thread_state.h"
 #include "node/encryption.h"
 #include "storage/command/check_statement.h"
-#include "storage/command/token.h"
 #include "storage/sql/expansion.h"
 
 /* A caller waits this long beyond its timeout, because the loop ends the call at the deadline with a more
@@ -327,7 +327,7 @@ static bool only_checks(const struct buf *command)
 {
     struct command decoded;
 
-    return token_holds((const char *)command->data, command->len, "_check") &&
+    return text_holds(cursor_of(command->data, command->len), "_check") &&
            command_decode(command->data, command->len, &decoded, NULL) == 0 &&
            check_statement_is_all(&decoded);
 }

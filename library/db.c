@@ -11,9 +11,9 @@
 #include "library/library.h"
 #include "library/repeat.h"
 #include "node/public_error.h"
-#include "storage/command/token.h"
 #include "storage/command/unknown_outcome.h"
 #include "storage/engine/stream_run.h"
+#include "storage/statement/sql_text.h"
 
 enum { ROLLBACK_MS = 1000 };
 
@@ -400,8 +400,7 @@ static bool changes_schema(const struct steps *steps)
     struct cursor c = cursor_of(steps->bytes.data, steps->bytes.failed == Q_OK ? steps->bytes.len : 0);
     struct step step;
 
-    return steps_next(&c, &step) && token_first_is((const char *)step.statement.sql.p,
-                                                   (const char *)step.statement.sql.end, "create drop alter");
+    return steps_next(&c, &step) && sql_text_is(sql_text_in(step.statement.sql), VERBS_DEFINE);
 }
 
 /* Takes the lock for a request, and disables pthread cancellation, which would leave the lock held. Returns

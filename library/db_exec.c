@@ -6,8 +6,8 @@
 
 #include "env/thread_state.h"
 #include "library/stmt.h"
-#include "storage/command/token.h"
 #include "storage/sqlite/sql_text.h"
+#include "storage/statement/sql_text.h"
 
 typedef int (*row_callback)(void *ctx, int columns, char **values, char **names);
 
@@ -36,14 +36,13 @@ static int give_rows(struct quorate_stmt *s, row_callback row, void *ctx)
     return rv;
 }
 
-static int exec_one(struct quorate_db *db, const struct token_statement *text, row_callback row, void *ctx)
+static int exec_one(struct quorate_db *db, struct sql_text text, row_callback row, void *ctx)
 {
     struct quorate_stmt *s = NULL;
-    const size_t n = (size_t)(text->to - text->from);
+    const size_t n = (size_t)(text.end - text.at);
     /* Prepare a WITH statement before running it, because only SQLite can tell whether it writes. If it only
      * reads, a timeout must not be reported as an unknown outcome. */
-    int rv = token_is(&text->word[0], "with") ? stmt_prepare(db, text->from, n, &s)
-                                              : stmt_new(db, text->from, n, &s);
+    int rv = sql_text_is(text, VERB_WITH) ? stmt_prepare(db, text.at, n, &s) : stmt_new(db, text.at, n, &s);
 
     if (rv == 0) {
         rv = quorate_step(s);
@@ -57,12 +56,8 @@ static int exec_one(struct quorate_db *db, const struct token_statement *text, r
 
 static int exec_all(struct quorate_db *db, const char *sql, row_callback row, void *ctx)
 {
-    const char *end = sql + strlen(sql);
-    struct token_statement text;
-
-    for (sql = token_skip_ignored(sql, end); token_next_statement(&sql, end, &text);
-         sql = token_skip_ignored(sql, end)) {
-        TRY(exec_one(db, &text, row, ctx));
+    for (struct sql_text script = sql_text_whole(sql), text; sql_text_next(&script, &text);) {
+        TRY(exec_one(db, text, row, ctx));
     }
     return db_succeed(db);
 }

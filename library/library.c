@@ -11,9 +11,9 @@
 #include "node/public_error.h"
 #include "node/version.h"
 #include "storage/command/command.h"
-#include "storage/command/token.h"
 #include "storage/functions/determinism.h"
 #include "storage/sqlite/extension_copy.h"
+#include "storage/statement/sql_values.h"
 #include "stores/call_sql.h"
 #include "stores/json_tree.h"
 
@@ -543,7 +543,7 @@ int library_check_sql(const char *sql, const struct quorate_value *parameters, s
     if (sql == NULL || (parameters == NULL && count > 0)) {
         return error_set(e, Q_INVALID, "there is no %s", sql == NULL ? "SQL" : "list of parameters");
     }
-    size_t wanted = count > 0 ? token_parameters(sql, strlen(sql)) : 0;
+    size_t wanted = count > 0 ? sql_values_count(sql, strlen(sql)) : 0;
 
     if (count > COMMAND_PARAMETERS_MAX) {
         return error_set(e, Q_TOO_BIG, "%zu parameters are over the limit of %d", count,
@@ -587,7 +587,7 @@ int library_explain_sql(const char *sql, size_t count, struct error *e)
 
     if (refusal != NULL) {
         e->code = refusal->code;
-    } else if (count < token_parameters(sql, strlen(sql))) {
+    } else if (count < sql_values_count(sql, strlen(sql))) {
         e->code = Q_INVALID;
     }
     return (int)e->code;

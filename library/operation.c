@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "library/library.h"
-#include "storage/command/token.h"
 #include "storage/command/transaction_control.h"
 #include "storage/sql/authorizer.h"
+#include "storage/statement/sql_text.h"
 #include "storage/stores/kv.h"
 #include "stores/call_sql.h"
 
@@ -58,12 +58,11 @@ static int parse_sql(struct quorate_result *r, struct error *e)
     return (int)e->code;
 }
 
-static bool is_local_pragma(const struct token *name)
+static bool is_local_pragma(struct cursor name)
 {
-    const struct token word = token_unquoted(*name);
     char text[32];
 
-    snprintf(text, sizeof text, "%.*s", (int)word.n, word.p);
+    snprintf(text, sizeof text, "%.*s", (int)cursor_left(&name), name.p);
     return authorizer_pragma_is_local(text);
 }
 
@@ -72,23 +71,20 @@ static bool is_local_pragma(const struct token *name)
  * idempotency key still matches after an upgrade. */
 static enum command_op op_of_write(const char *sql)
 {
-    const char *end = sql + strlen(sql);
-    struct token_statement s;
+    struct sql_text script = sql_text_whole(sql), s;
+    struct sql_pragma pragma;
     bool reads = false;
 
-    while (token_next_statement(&sql, end, &s)) {
-        if (token_is(&s.word[0], "pragma")) {
-            /* The PRAGMA's name is token 1 in "PRAGMA name", and token 3 in "PRAGMA main.name". */
-            unsigned at = s.words > 3 && token_is_byte(&s.word[2], '.') ? 3 : 1;
-
-            if (s.words == at + 1 && is_local_pragma(&s.word[at])) {
+    while (sql_text_next(&script, &s)) {
+        if (sql_text_pragma(s, &pragma)) {
+            if (pragma.opens == 0 && is_local_pragma(pragma.name)) {
                 /* The result of this PRAGMA, such as page_count, differs between nodes. The command type
                  * COMMAND_SQL_EXECUTE ignores such a PRAGMA, whereas COMMAND_SQL_REQUEST would fail. */
                 return COMMAND_SQL_EXECUTE;
             }
-            reads = s.words == at + 1 || (s.words > at + 1 && token_is_byte(&s.word[at + 1], '('));
-        } else if (!token_is_one_of(&s.word[0], "commit end rollback")) {
-            reads = token_is_one_of(&s.word[0], "select values with");
+            reads = pragma.opens != '=';
+        } else if (!sql_text_is(s, VERB_COMMIT | VERB_ROLLBACK)) {
+            reads = sql_text_is(s, VERBS_QUERY | VERB_WITH);
         }
     }
     return reads ? COMMAND_SQL_REQUEST : COMMAND_SQL_EXECUTE;

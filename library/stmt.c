@@ -4,7 +4,8 @@
 
 #include "storage/command/outcome.h"
 #include "storage/command/steps.h"
-#include "storage/command/token.h"
+#include "storage/statement/sql_text.h"
+#include "storage/statement/sql_values.h"
 
 /* A request has room for a value of 64 MiB, and 1 MiB for everything else. */
 enum { STEPS_BYTES_MAX = 65 * 1024 * 1024 };
@@ -62,7 +63,7 @@ static int refuse_memory(struct quorate_db *db)
 int stmt_new(struct quorate_db *db, const char *sql, size_t n, struct quorate_stmt **ret_stmt)
 {
     struct quorate_stmt *s = allocate(db, sql, n);
-    size_t parameters = token_parameters(sql, n);
+    size_t parameters = sql_values_count(sql, n);
     struct error e;
 
     /* A statement with too many parameters gets no bindings; SQLite reports the error when it runs. */
@@ -78,7 +79,7 @@ int stmt_new(struct quorate_db *db, const char *sql, size_t n, struct quorate_st
 
 static bool is_pragma(const struct quorate_stmt *s)
 {
-    return token_first_is(s->sql, s->sql + strlen(s->sql), "pragma");
+    return sql_text_is(sql_text_whole(s->sql), VERB_PRAGMA);
 }
 
 static int take_description(struct quorate_stmt *s, struct cursor outcomes, struct error *e)
@@ -151,15 +152,13 @@ int quorate_prepare(struct quorate_db *db, const char *sql, int len, struct quor
         return db_refuse(db, QUORATE_DB_MISUSE, "there is no %s",
                          sql == NULL ? "SQL" : "place for the statement");
     }
-    const char *end = sql + (len < 0 ? strlen(sql) : strnlen(sql, (size_t)len));
-    const char *tail = token_skip_ignored(sql, end);
-    struct token_statement first;
-    bool found = token_next_statement(&tail, end, &first);
+    struct sql_text tail = sql_text_of(sql, len < 0 ? strlen(sql) : strnlen(sql, (size_t)len)), first;
+    bool found = sql_text_next(&tail, &first);
 
     if (ret_tail != NULL) {
-        *ret_tail = found ? tail : end;
+        *ret_tail = tail.at;
     }
-    return found ? stmt_prepare(db, first.from, (size_t)(first.to - first.from), ret_stmt) : db_succeed(db);
+    return found ? stmt_prepare(db, first.at, (size_t)(first.end - first.at), ret_stmt) : db_succeed(db);
 }
 
 /* ---- running a statement ---- */

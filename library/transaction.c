@@ -8,8 +8,9 @@
 #include "library/library.h"
 #include "library/stream_call.h"
 #include "storage/command/steps.h"
-#include "storage/command/token.h"
 #include "storage/command/unknown_outcome.h"
+#include "storage/statement/sql_text.h"
+#include "storage/statement/sql_values.h"
 
 enum { ROLLBACK_MS = 1000, CODE_BUSY = 5 /* SQLite's result code SQLITE_BUSY */ };
 
@@ -196,16 +197,14 @@ static int check_not_ended(const struct quorate_transaction *t, struct error *e)
 static void add_statements(struct steps *steps, const char *sql, const struct quorate_value *parameters,
                            size_t count)
 {
-    const char *end = sql + strlen(sql);
+    struct sql_text script = sql_text_whole(sql), s;
     struct buf condition = {.max = SIZE_MAX};
-    struct token_statement s;
 
-    sql = token_skip_ignored(sql, end);
-    for (size_t used = 0; token_next_statement(&sql, end, &s); sql = token_skip_ignored(sql, end)) {
-        size_t n = (size_t)(s.to - s.from), wanted = token_parameters(s.from, n);
+    for (size_t used = 0; sql_text_next(&script, &s);) {
+        size_t wanted = sql_values_count(s.at, (size_t)(s.end - s.at));
         size_t given = wanted < count - used ? wanted : count - used;
 
-        steps_add(steps, 0, cursor_of(condition.data, condition.len), cursor_of(s.from, n), (uint32_t)given);
+        steps_add(steps, 0, cursor_of(condition.data, condition.len), sql_text_bytes(s), (uint32_t)given);
         while (given-- > 0) {
             library_put_parameter(&steps->bytes, &parameters[used++]);
         }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "storage/command/result.h"
+#include "storage/statement/token.h"
 #include "storage/stores/procedures.h"
 
 /* These limit the time spent on the event loop. A job that exceeds a limit is not a batch. */
@@ -15,11 +16,11 @@ enum {
     SQL_BYTES_MAX = 256 * 1024,
 };
 
-enum verb { READS, DELETES, UPDATES, INSERTS, INSERTS_VALUES };
+enum effect { READS, DELETES, UPDATES, INSERTS, INSERTS_VALUES };
 
 struct write {
     const char *from, *to;
-    enum verb verb;
+    enum effect verb;
     struct token table;
 };
 
@@ -73,7 +74,7 @@ static bool next_word(struct walk *w)
 {
     w->before_that = w->before;
     w->before = w->word;
-    if (!token_next(&w->at, w->end, &w->word)) {
+    if (!token_read(&w->at, w->end, TOKEN_AS_SQLITE, &w->word)) {
         return false;
     }
     if (token_is_byte(&w->word, '(')) {
@@ -122,20 +123,6 @@ static void add_column(struct job_text *job, const struct token *name)
     }
 }
 
-/* Reads the name of the table that a statement writes. W is just after the verb. */
-static struct token take_table(struct walk *w)
-{
-    while (next_word(w) && (token_is_one_of(&w->word, "or into from") || token_is(&w->before, "or"))) {
-    }
-    struct token table = w->word;
-    struct walk ahead = *w;
-
-    if (next_word(&ahead) && token_is_byte(&ahead.word, '.') && next_word(&ahead)) {
-        table = ahead.word;
-    }
-    return table;
-}
-
 /* True if the word is the name of a column before the = of SET, or in a list of columns there. */
 static bool is_assigned(struct walk *w)
 {
@@ -146,28 +133,21 @@ static bool is_assigned(struct walk *w)
                         (token_is(&w->before, "set") || token_is_byte(&w->before, ','))));
 }
 
-static void add_statement(struct job_text *job, const struct token_statement *s)
+static void add_statement(struct job_text *job, struct sql_text statement)
 {
-    struct write write = {.from = s->from, .to = s->to};
-    struct walk w = walk_of(s->from, s->to);
+    const struct sql_text change = sql_text_after_with(statement);
+    const struct cursor table = sql_text_table(change);
+    struct write write = {.from = statement.at,
+                          .to = statement.end,
+                          .table = {TOKEN_WORD, (const char *)table.p, cursor_left(&table)}};
+    struct walk w = walk_of(change.at, change.end);
 
-    if (!token_is_one_of(&s->word[0], "with delete update insert replace")) {
-        return;
+    switch (sql_text_verb(change)) {
+    case VERB_DELETE: write.verb = DELETES; break;
+    case VERB_UPDATE: write.verb = UPDATES; break;
+    case VERB_INSERT: write.verb = INSERTS_VALUES; break;
+    default: return;
     }
-    while (next_word(&w) &&
-           (w.depth > 0 || !token_is_one_of(&w.word, "select values delete update insert replace"))) {
-    }
-    if (!token_is_one_of(&w.word, "delete update insert replace")) {
-        return;
-    }
-    if (token_is(&w.word, "delete")) {
-        write.verb = DELETES;
-    } else if (token_is(&w.word, "update")) {
-        write.verb = UPDATES;
-    } else {
-        write.verb = INSERTS_VALUES;
-    }
-    write.table = take_table(&w);
     while (next_word(&w)) {
         if (write.verb == INSERTS_VALUES && w.depth == 0 && token_is(&w.word, "select")) {
             write.verb = INSERTS;
@@ -200,22 +180,21 @@ static struct cursor find_body(const struct job_text *job, const char *name, siz
 static void add_procedure(struct job_text *job, const char *name, size_t n, unsigned depth)
 {
     const struct cursor body = find_body(job, name, n);
-    struct token_statement s;
+    struct sql_text script = sql_text_in(body), s;
     struct call_statement call;
 
     job->bytes += cursor_left(&body);
     job->too_large = job->too_large || job->bytes > SQL_BYTES_MAX || depth > PROCEDURES_DEPTH_MAX;
-    for (const char *at = (const char *)body.p;
-         !job->too_large && token_next_statement(&at, (const char *)body.end, &s);) {
-        if (!call_statement_is(&s)) {
-            add_statement(job, &s);
-        } else if (call_statement_read_nested(&s, &call)) {
+    while (!job->too_large && sql_text_next(&script, &s)) {
+        if (!sql_text_is(s, VERBS_CALL)) {
+            add_statement(job, s);
+        } else if (call_statement_read_nested(s, &call)) {
             add_procedure(job, call.name, call.name_len, depth + 1);
         }
     }
 }
 
-static bool has_write(const struct job_text *job, enum verb verb, const struct token *table)
+static bool has_write(const struct job_text *job, enum effect verb, const struct token *table)
 {
     for (unsigned i = 0; i < job->writes; i++) {
         if (job->write[i].verb == verb && same_name(&job->write[i].table, table)) {
@@ -333,7 +312,8 @@ static struct choice choice_of(const struct job_text *job, const struct write *s
     while (next_word(&w)) {
         const struct place *place = place_of(&w);
 
-        if (place->clause == SET || place->in_value || place->clause == ORDER || w.word.p == s->table.p) {
+        if (place->clause == SET || place->in_value || place->clause == ORDER ||
+            token_unquoted(w.word).p == s->table.p) {
             continue;
         }
         if (token_is(&w.word, "limit") && !place->in_not_in) {

@@ -1,9 +1,10 @@
 #include "cli/backup/full_text.h"
 
+#include <sqlite3.h>
 #include <stdlib.h>
 
-#include "cli/backup/table_definition.h"
 #include "cli/common/memory.h"
+#include "storage/statement/definition.h"
 
 const char *object_text(const json_t *object, enum object_column column)
 {
@@ -31,12 +32,12 @@ static bool reads(const json_t *objects, const char *name, const char *table, bo
             sql = object_text(view, OBJECT_SQL);
         }
     }
-    bool found = sql != NULL && table_definition_names(sql, table);
+    bool found = sql != NULL && sql_text_has_name(sql_text_whole(sql), table);
     for (size_t i = 0; sql != NULL && !found && i < json_array_size(objects); i++) {
         const json_t *view = json_array_get(objects, i);
         const char *other = object_text(view, OBJECT_NAME);
 
-        found = !seen[i] && is_of_type(view, "view") && table_definition_names(sql, other) &&
+        found = !seen[i] && is_of_type(view, "view") && sql_text_has_name(sql_text_whole(sql), other) &&
                 reads(objects, other, table, seen);
     }
     return found;
@@ -44,10 +45,11 @@ static bool reads(const json_t *objects, const char *name, const char *table, bo
 
 bool full_text_indexes(const json_t *objects, const json_t *object, const char *table)
 {
-    char *content = table_definition_content(object_text(object, OBJECT_SQL));
-    bool *seen = content != NULL ? memory_or_end(calloc(json_array_size(objects), sizeof *seen)) : NULL;
-    bool found =
-        content != NULL && (sqlite3_stricmp(content, table) == 0 || reads(objects, content, table, seen));
+    const char *sql = object_text(object, OBJECT_SQL);
+    char *content = memory_or_end(strdup(sql));
+    bool *seen = memory_or_end(calloc(json_array_size(objects), sizeof *seen));
+    bool found = definition_content(sql, content) == CONTENT_EXTERNAL &&
+                 (sqlite3_stricmp(content, table) == 0 || reads(objects, content, table, seen));
 
     free(seen);
     free(content);
@@ -56,14 +58,15 @@ bool full_text_indexes(const json_t *objects, const json_t *object, const char *
 
 bool full_text_is_fed_by(const json_t *objects, const json_t *object, const char *table)
 {
-    bool is_full_text = table_definition_is_full_text(object_text(object, OBJECT_SQL));
+    bool is_full_text = definition_is_full_text(object_text(object, OBJECT_SQL));
 
     for (size_t i = 0; is_full_text && i < json_array_size(objects); i++) {
         const json_t *trigger = json_array_get(objects, i);
 
         if (is_of_type(trigger, "trigger") &&
             sqlite3_stricmp(object_text(trigger, OBJECT_TABLE), table) == 0 &&
-            table_definition_names(object_text(trigger, OBJECT_SQL), object_text(object, OBJECT_NAME))) {
+            sql_text_has_name(sql_text_whole(object_text(trigger, OBJECT_SQL)),
+                              object_text(object, OBJECT_NAME))) {
             return true;
         }
     }

@@ -16,6 +16,7 @@
 #include "storage/command/abilities.h"
 #include "storage/command/command.h"
 #include "storage/command/statement_error.h"
+#include "storage/statement/definition.h"
 #include "storage/stores/store_tables.h"
 #include "storage/transfer/full_text_source.h"
 #include "storage/transfer/stored_columns.h"
@@ -742,7 +743,7 @@ static bool feeds(const struct table_run *run, const char *name)
 
     for (const struct schema_object *o = list->object; !run->is_copy && o < list->object + list->count; o++) {
         if (strcmp(o->type, "trigger") == 0 && sqlite3_stricmp(o->table, run->source.table->name) == 0 &&
-            table_definition_names(o->sql, name)) {
+            sql_text_has_name(sql_text_whole(o->sql), name)) {
             return true;
         }
     }
@@ -774,7 +775,7 @@ static void note_full_text(const struct table_run *run)
         const json_t *object = json_array_get(objects, i);
         const char *name = object_text(object, OBJECT_NAME);
 
-        if (!table_definition_is_full_text(object_text(object, OBJECT_SQL))) {
+        if (!definition_is_full_text(object_text(object, OBJECT_SQL))) {
             continue;
         }
         bool was_fed = full_text_is_fed_by(objects, object, run->name), is_fed = feeds(run, name);

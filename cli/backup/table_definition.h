@@ -1,5 +1,4 @@
-/* table_definition: rewrites the CREATE statement of a table, an index or a trigger with other names, and
- * finds names in such a statement. */
+/* table_definition: rewrites the CREATE statement of a table, an index or a trigger with other names. */
 #ifndef QUORATE_CLI_BACKUP_TABLE_DEFINITION_H
 #define QUORATE_CLI_BACKUP_TABLE_DEFINITION_H
 
@@ -17,13 +16,5 @@ struct table_definition {
 /* Appends the CREATE statement of O, rewritten to use the new names in D, and a NUL. If no name differs, the
  * text is unchanged. A foreign key from a table to itself gets the table's new name. */
 void table_definition_put(struct buf *out, const struct schema_object *o, struct table_definition *d);
-
-/* Whether the statement SQL has NAME anywhere, in any case and with any quotes. */
-bool table_definition_names(const char *sql, const char *name);
-/* True if the statement SQL creates an FTS5 table. */
-bool table_definition_is_full_text(const char *sql);
-/* Returns the unquoted value of content= in SQL, a statement that creates an FTS5 table, or NULL if it has no
- * such option. The caller frees the value. */
-char *table_definition_content(const char *sql);
 
 #endif

@@ -3,13 +3,12 @@
 #include <stdlib.h>
 
 #include "base/spelling.h"
-#include "cli/backup/table_definition.h"
 #include "cli/common/input.h"
-#include "storage/command/token.h"
 #include "storage/functions/determinism.h"
 #include "storage/sql/sql_bind.h"
 #include "storage/sqlite/connection.h"
 #include "storage/sqlite/statement.h"
+#include "storage/statement/definition.h"
 #include "storage/stores/store_tables.h"
 
 enum {
@@ -72,20 +71,6 @@ static int find_table(struct table_source *s, const char *name, struct error *e)
                : error_set(e, Q_INVALID, "%.80s is not a table; create it with: %s", name, s->table->sql);
 }
 
-/* True if SQL has the token WORD, and another token after it, which is stored in RET_NEXT. */
-static bool find_word(const char *sql, const char *word, struct token *ret_next)
-{
-    const char *end = sql + strlen(sql);
-    struct token t;
-
-    while (token_next(&sql, end, &t)) {
-        if (token_is(&t, word)) {
-            return token_next(&sql, end, ret_next);
-        }
-    }
-    return false;
-}
-
 /* Prepares the SQL that sqlite3_mprintf() builds from FORMAT and the table's name. */
 static int prepare(const struct table_source *s, const char *format, sqlite3_stmt **ret_rows, struct error *e)
 {
@@ -106,12 +91,10 @@ static void put_string(struct buf *list, struct cursor text)
 static int read_full_text(struct table_source *s, struct error *e)
 {
     sqlite3_stmt *rows = NULL;
-    char *content = table_definition_content(s->table->sql);
-    bool has_no_text = content != NULL && content[0] == 0;
+    enum definition_content content = definition_content(s->table->sql, NULL);
 
-    s->content = content != NULL ? TABLE_IS_INDEX : TABLE_HAS_ROWS;
-    free(content);
-    if (has_no_text) {
+    s->content = content != CONTENT_OWN ? TABLE_IS_INDEX : TABLE_HAS_ROWS;
+    if (content == CONTENT_NONE) {
         return error_set(e, Q_INVALID,
                          "the full text table %s does not keep its text (content=''), so it cannot be "
                          "copied: create it and fill it again",
@@ -131,19 +114,17 @@ static int read_full_text(struct table_source *s, struct error *e)
 
 static int read_virtual(struct table_source *s, struct error *e)
 {
-    struct token module = {.kind = TOKEN_OTHER};
+    bool is_vocabulary = definition_arguments(sql_text_whole(s->table->sql), "fts5vocab") != NULL;
 
-    find_word(s->table->sql, "using", &module);
-    s->content = token_names(&module, "fts5vocab") ? TABLE_IS_VIEW : TABLE_HAS_ROWS;
-    return token_names(&module, "fts5") ? read_full_text(s, e) : 0;
+    s->content = is_vocabulary ? TABLE_IS_VIEW : TABLE_HAS_ROWS;
+    return definition_is_full_text(s->table->sql) ? read_full_text(s, e) : 0;
 }
 
 static int read_counter(struct table_source *s, struct error *e)
 {
     sqlite3_stmt *row = NULL;
-    struct token next;
 
-    s->autoincrement = find_word(s->table->sql, "autoincrement", &next);
+    s->autoincrement = sql_text_has(sql_text_whole(s->table->sql), "autoincrement");
     int rv = s->autoincrement ? prepare(s, "SELECT seq FROM sqlite_sequence WHERE name = %Q", &row, e) : 0;
     s->has_counter = s->autoincrement && statement_next(row, "reading sqlite_sequence", &rv, e);
     s->counter = s->has_counter ? sqlite3_column_int64(row, 0) : 0;

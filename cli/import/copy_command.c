@@ -22,7 +22,7 @@
 #include "cli/sql/sql_result.h"
 #include "node/output_path.h"
 #include "storage/command/statement_error.h"
-#include "storage/command/token.h"
+#include "storage/statement/token.h"
 #include "storage/stores/store_tables.h"
 #include "storage/transfer/dump.h"
 #include "storage/transfer/script.h"

@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "cli/common/memory.h"
-#include "storage/command/token.h"
 #include "storage/sql/own_tables.h"
+#include "storage/statement/sql_text.h"
 
 /* The format of each column after the first in a CREATE TABLE. It matches the text that SQLite adds to the
  * stored schema for ALTER TABLE ADD COLUMN. */
@@ -184,30 +184,22 @@ static int read_schema(const struct destination *t, json_t **ret_rows, struct er
         table, OWN_TABLES_WITH_STORES, table, table, table);
 }
 
-static bool has_word(const char *sql, const char *word)
+static bool has_word(const json_t *row, const char *word)
 {
-    const char *end = sql + strlen(sql);
-    struct token t;
-
-    while (token_next(&sql, end, &t)) {
-        if (token_is(&t, word)) {
-            return true;
-        }
-    }
-    return false;
+    return sql_text_has(sql_text_whole(import_text_at(row, 2)), word);
 }
 
 static const char *name_of_rowid(const struct destination *t, const json_t *schema)
 {
     static const char *const names[] = {"rowid", "_rowid_", "oid"};
     const json_t *row = import_result_row(schema, 0);
-    bool tells = strcmp(import_text_at(row, 0), "table") == 0 && !has_word(import_text_at(row, 2), "without");
+    bool tells = strcmp(import_text_at(row, 0), "table") == 0 && !has_word(row, "without");
 
     /* Do not identify imported rows by rowid if the table has ON CONFLICT IGNORE or a trigger with
      * RAISE(IGNORE), because a skipped row gets no rowid. */
     for (size_t i = 0; (row = import_result_row(schema, i)) != NULL; i++) {
-        tells = tells && !(import_integer_at(row, 1) != 0 && has_word(import_text_at(row, 2), "ignore") &&
-                           (i == 0 || has_word(import_text_at(row, 2), "raise")));
+        tells = tells && !(import_integer_at(row, 1) != 0 && has_word(row, "ignore") &&
+                           (i == 0 || has_word(row, "raise")));
     }
     for (unsigned i = 0; tells && i < sizeof names / sizeof names[0]; i++) {
         if (fields_find_column(&t->fields, names[i]) < 0) {
@@ -223,7 +215,7 @@ int destination_look(const struct destination *t, struct destination_facts *ret_
     json_t *results;
     TRY(read_schema(t, &results, e));
     facts.rowid = name_of_rowid(t, results);
-    facts.never_reuses = has_word(import_text_at(import_result_row(results, 0), 2), "autoincrement");
+    facts.never_reuses = has_word(import_result_row(results, 0), "autoincrement");
     json_decref(results);
     TRY(import_statement(t->im, &results, e, "SELECT EXISTS (SELECT 1 FROM %w), (SELECT max(%s) FROM %w%s)",
                          t->im->table, facts.rowid != NULL ? facts.rowid : "0", t->im->table,

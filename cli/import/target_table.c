@@ -12,7 +12,7 @@
 #include "cli/import/destination.h"
 #include "cli/import/key_forms.h"
 #include "cli/import/target.h"
-#include "storage/command/token.h"
+#include "storage/statement/sql_text.h"
 
 enum {
     KEYS_MAX = 32,
@@ -148,21 +148,6 @@ static int check_unique(const struct table *x, struct error *e)
     return rv;
 }
 
-static bool can_drop_rows(const char *definition)
-{
-    const char *at = definition, *end = at + strlen(at);
-    bool is_after_conflict = false;
-    struct token t;
-
-    while (token_next(&at, end, &t)) {
-        if (is_after_conflict && token_is_one_of(&t, "ignore replace")) {
-            return true;
-        }
-        is_after_conflict = token_is(&t, "conflict");
-    }
-    return false;
-}
-
 static int read_table(struct table *x, const char *key, struct error *e)
 {
     struct target *t = &x->target;
@@ -176,7 +161,8 @@ static int read_table(struct table *x, const char *key, struct error *e)
 
     t->is_new = import_result_row(results, 0) == NULL;
     for (size_t i = 0; rv == 0 && (row = import_result_row(results, i)) != NULL; i++) {
-        x->drops_rows = x->drops_rows || can_drop_rows(import_text_at(row, 4));
+        x->drops_rows = x->drops_rows || sql_text_has_pair(sql_text_whole(import_text_at(row, 4)), "conflict",
+                                                           "ignore replace");
         rv = fields_add_column(&x->cluster.fields, import_text_at(row, 0), import_text_at(row, 1), e);
         if (rv == 0) {
             fields_set_default(&x->cluster.fields, import_text_at(row, 3));

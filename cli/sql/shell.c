@@ -13,7 +13,7 @@
 #include "cli/common/memory.h"
 #include "cli/net/node_words.h"
 #include "cli/sql/sql_dots.h"
-#include "storage/command/token.h"
+#include "storage/statement/sql_text.h"
 
 /* ---- completion ---- */
 
@@ -340,18 +340,13 @@ static bool input_waits(void)
 static bool is_in_string(struct shell *shell, const char *line, size_t n)
 {
     struct buf *text = &shell->script.text;
-    size_t before = text->len;
-    struct token last = {0};
+    size_t before = text->len, held = shell->script.held;
 
     buf_put_bytes(text, line, n);
-    /* Append a semicolon as a test: it becomes a separate token unless the text ends inside a string. */
-    buf_put_u8(text, ';');
-    const char *at = (const char *)text->data + shell->script.held,
-               *end = (const char *)text->data + text->len;
-    while (token_next(&at, end, &last)) {
-    }
+    bool is_inside = text->len > held &&
+                     *sql_text_unclosed(sql_text_in(cursor_of(text->data + held, text->len - held))) == '\'';
     text->len = before;
-    return last.kind == TOKEN_QUOTED && last.p[0] == '\'';
+    return is_inside;
 }
 
 static unsigned char complete(EditLine *line, int key)

@@ -15,7 +15,7 @@
 #include "cli/common/memory.h"
 #include "cli/net/transfer.h"
 #include "env/output.h"
-#include "storage/command/token.h"
+#include "storage/statement/sql_text.h"
 #include "storage/transfer/script.h"
 
 enum { WORDS_MAX = 32, TOOL_WORDS_MAX = 128, READ_DEPTH_MAX = 16, SQL_MAX = 64 * 1024 };
@@ -621,16 +621,6 @@ const char *sql_dots_name(unsigned i)
 
 enum { SCRIPT_TEXT_MAX = 64 * 1024 * 1024 };
 
-static unsigned count_lines(const char *p, size_t n)
-{
-    unsigned lines = 0;
-
-    for (size_t i = 0; i < n; i++) {
-        lines += p[i] == '\n';
-    }
-    return lines;
-}
-
 /* Runs the N bytes of SQL at P. If they are an SQL dump, first rewrites them to preserve the AUTOINCREMENT
  * counters of tables that are not in the dump. */
 static int run_text(struct sql_session *s, const char *p, size_t n, struct error *e)
@@ -668,15 +658,11 @@ static int run_piece(struct sql_session *s, struct sql_script *script, const cha
     int rv = run_text(s, p, n, e);
 
     if (rv != 0 && !script->typed) {
-        const char *at = p;
-        struct token first = {.p = at};
-
         /* Skip leading SQL comments, so that the error names the line of the statement's first token. */
-        token_next(&at, p + n, &first);
-        error_wrap(e, "the statement that begins in line %u",
-                   script->line + count_lines(p, (size_t)(first.p - p)));
+        error_wrap(e, "the statement that begins in line %zu",
+                   script->line + text_line_ends(p, sql_text_start(sql_text_of(p, n))));
     }
-    script->line += count_lines(p, n);
+    script->line += (unsigned)text_line_ends(p, p + n);
     script->held = 0;
     return rv;
 }
@@ -780,8 +766,8 @@ int sql_dots_run_file(struct sql_session *s, FILE *from, struct error *e)
         rv = error_errno(e, errno, "reading the statements");
     }
     if (rv == 0 && script.held > 0 &&
-        !token_first_is((const char *)text->data + script.held, (const char *)text->data + text->len,
-                        "commit end rollback")) {
+        !sql_text_is(sql_text_in(cursor_of(text->data + script.held, text->len - script.held)),
+                     VERB_COMMIT | VERB_ROLLBACK)) {
         rv = error_set(e, Q_SQL, "COMMIT is missing: nothing of the last transaction was done");
     }
     if (rv == 0 && text->len > 0) {

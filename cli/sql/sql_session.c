@@ -20,40 +20,22 @@
 #include "http/sql/result_json.h"
 #include "http/sql/sql_json.h"
 #include "storage/command/pragma_value.h"
-#include "storage/command/token.h"
+#include "storage/statement/sql_text.h"
+#include "storage/statement/sql_values.h"
 
 /* ---- splitting SQL text into statements ---- */
 
-/* Whether the N bytes at P, which are white space and comments, end within a comment. */
-static bool ends_in_comment(const char *p, size_t n)
-{
-    char *text;
-    int length = asprintf(&text, "%.*s\n;", (int)n, p);
-    const char *at = text;
-    struct token t;
-
-    done_or_end(length >= 0);
-    bool hidden = !token_next(&at, text + length, &t);
-    free(text);
-    return hidden;
-}
-
 size_t splitter_next(const char *p, size_t n, bool *ret_blank)
 {
-    const char *at = p;
-    struct token_statement statement;
-    struct token first;
+    const struct sql_text text = sql_text_of(p, n);
+    const char *first = sql_text_start(text);
 
-    if (!token_next(&at, p + n, &first)) {
-        *ret_blank = !ends_in_comment(p, n);
+    if (first == text.end) {
+        *ret_blank = *sql_text_unclosed(text) != '*';
         return 0;
     }
-    *ret_blank = token_is_byte(&first, ';');
-    if (!*ret_blank) {
-        at = p;
-        token_next_statement(&at, p + n, &statement);
-    }
-    return *ret_blank || statement.ended ? (size_t)(at - p) : 0;
+    *ret_blank = *first == ';';
+    return *ret_blank ? (size_t)(first + 1 - p) : sql_text_complete(text);
 }
 
 /* ---- storing the values that the user gives for SQL parameters ---- */
@@ -216,16 +198,12 @@ json_t *parameters_bind(const struct parameters *p, const char *sql, size_t n, s
     struct binding b = {.parameters = p, .names = json_object(), .statement = json_array()};
     json_t *text = json_stringn(sql, n), *result = NULL;
     int rv = text != NULL ? 0 : error_set(e, Q_INVALID, "the statement is not UTF-8 text");
-    const char *end = sql + n;
-    struct token t;
+    struct cursor rest = cursor_of(sql, n);
 
     json_array_append(b.statement, text);
-    while (rv == 0 && token_next(&sql, end, &t)) {
-        while (token_is_byte(&t, '?') && sql < end && isdigit((unsigned char)*sql)) {
-            sql++;
-        }
-        if (token_is_byte(&t, '?') || (t.kind == TOKEN_OTHER && t.n > 1 && *t.p != '#')) {
-            rv = take_parameter(&b, t.p, (size_t)(sql - t.p), e);
+    for (struct sql_parameter next; rv == 0 && sql_values_next_parameter(&rest, &next);) {
+        if (*next.name.p != '#') {
+            rv = take_parameter(&b, (const char *)next.name.p, cursor_left(&next.name), e);
         }
     }
     if (rv == 0) {
@@ -264,40 +242,16 @@ struct nature {
     struct buf changes; /* One byte per statement of the request: 1 if it is an INSERT, UPDATE or DELETE. */
 };
 
-static bool pragma_reads(const struct token_statement *s)
+static bool only_reads(struct sql_text statement)
 {
-    unsigned at = token_is_byte(&s->word[2], '.') ? 3 : 1;
+    struct sql_pragma p;
 
-    return token_is_one_of(&s->word[at],
-                           "table_info table_xinfo table_list index_list index_info index_xinfo "
-                           "foreign_key_list foreign_key_check integrity_check quick_check") ||
-           (s->words == at + 1 &&
-            !token_is_one_of(&s->word[at], "optimize wal_checkpoint incremental_vacuum"));
-}
-
-/* Returns the first words of the non-empty statement at P. If it starts with WITH, the main verb (the first
- * outside of parentheses) replaces that word. */
-static struct token_statement first_words(const char *p, size_t n)
-{
-    const char *at = p, *end = p + n;
-    struct token_statement s = {.words = 0};
-    struct token t;
-    int depth = 0;
-
-    token_next_statement(&at, end, &s);
-    while (token_is(&s.word[0], "with") && token_next(&p, end, &t)) {
-        depth += token_is_byte(&t, '(') - token_is_byte(&t, ')');
-        if (depth == 0 && token_is_one_of(&t, "select values insert replace update delete")) {
-            s.word[0] = t;
-        }
+    if (!sql_text_pragma(statement, &p)) {
+        return sql_text_is(sql_text_after_with(statement), VERBS_QUERY | VERB_EXPLAIN | VERB_EXPLAIN_CALL);
     }
-    return s;
-}
-
-static bool only_reads(const struct token_statement *s)
-{
-    return token_is(&s->word[0], "pragma") ? pragma_reads(s)
-                                           : token_is_one_of(&s->word[0], "select values explain");
+    return text_is_one_of(p.name, "table_info table_xinfo table_list index_list index_info index_xinfo "
+                                  "foreign_key_list foreign_key_check integrity_check quick_check") ||
+           (p.opens == 0 && !text_is_one_of(p.name, "optimize wal_checkpoint incremental_vacuum"));
 }
 
 static enum shape next_shape(enum shape shape, enum sql_kind kind)
@@ -320,26 +274,27 @@ static enum shape next_shape(enum shape shape, enum sql_kind kind)
 /* Classifies the SQL statement of N bytes at P, and adds it to NATURE, the summary of what a request does. */
 static void learn(struct nature *nature, const char *p, size_t n)
 {
-    struct token_statement words = first_words(p, n);
-    const struct token *verb = &words.word[0];
+    const struct sql_text text = sql_text_after_with(sql_text_of(p, n));
+    enum verb verb = sql_text_verb(text);
     enum sql_kind kind = sql_stream_kind(p, n);
+    struct sql_pragma pragma;
 
-    if (!token_is(verb, "pragma")) {
+    if (!sql_text_pragma(text, &pragma)) {
         nature->shape = next_shape(nature->shape, kind);
-    } else if (!nature->names_keys && token_is(&words.word[1], "foreign_keys")) {
+    } else if (!nature->names_keys && text_is(pragma.name, "foreign_keys")) {
         nature->names_keys = true;
-        nature->sets_keys = words.words > 3;
-        nature->wants_keys = nature->sets_keys && pragma_value_is_on(words.word[3]);
+        nature->sets_keys = pragma.opens != 0;
+        nature->wants_keys = pragma_value_is_on(pragma.value);
     }
     nature->sets = nature->sets || kind == SQL_SETTING;
-    nature->reads = nature->reads && only_reads(&words);
-    nature->whole = nature->whole || (nature->changes.len == 0 && token_is(verb, "begin"));
-    nature->dropped = nature->whole && token_is(verb, "rollback");
-    nature->vacuums = nature->vacuums || token_is(verb, "vacuum");
-    nature->explains = nature->explains || (token_is(verb, "explain") && !token_is(&words.word[1], "call"));
+    nature->reads = nature->reads && only_reads(text);
+    nature->whole = nature->whole || (nature->changes.len == 0 && verb == VERB_BEGIN);
+    nature->dropped = nature->whole && verb == VERB_ROLLBACK;
+    nature->vacuums = nature->vacuums || verb == VERB_VACUUM;
+    nature->explains = nature->explains || verb == VERB_EXPLAIN;
     nature->alters =
-        nature->alters || (token_is_one_of(verb, "alter drop") && token_is(&words.word[1], "table"));
-    buf_put_u8(&nature->changes, token_is_one_of(verb, "insert replace update delete"));
+        nature->alters || verb == VERB_ALTER || (verb == VERB_DROP && sql_text_has(text, "table"));
+    buf_put_u8(&nature->changes, (verb & VERBS_CHANGE) != 0);
 }
 
 /* Splits TEXT into SQL statements, and appends them to the JSON ARRAY for /db/request. Records their
@@ -597,9 +552,8 @@ static int run_in_stream(struct sql_session *s, struct nature *nature, const cha
     }
     for (bool done = rv == 0; done && ran < count; ran++) {
         struct command_sql one = command_statement(&command.statement);
-        struct token_statement words = first_words((const char *)one.sql.p, cursor_left(&one.sql));
 
-        done = sql_stream_run(s->stream, &one, only_reads(&words), &items);
+        done = sql_stream_run(s->stream, &one, only_reads(sql_text_in(one.sql)), &items);
     }
     nature->changes.len = ran;
     nature->whole = nature->dropped = false;

@@ -12,8 +12,8 @@
 #include "storage/command/result.h"
 #include "storage/command/statement_error.h"
 #include "storage/command/step_words.h"
-#include "storage/command/token.h"
 #include "storage/command/unknown_outcome.h"
+#include "storage/statement/sql_text.h"
 
 /* BRIEF_MS is a short timeout for auxiliary requests, whose failure does not fail the user's statement. */
 enum { BRIEF_MS = 2000, STATUS_OK = 200 };
@@ -30,7 +30,7 @@ enum sql_kind sql_stream_kind(const char *p, size_t n)
 
     /* Treat a malformed BEGIN as a BEGIN, because the statements after it were meant to run in a
      * transaction. */
-    return kind == SQL_OTHER && token_first_is(p, p + n, "begin") ? SQL_BEGIN : kind;
+    return kind == SQL_OTHER && sql_text_is(sql_text_of(p, n), VERB_BEGIN) ? SQL_BEGIN : kind;
 }
 
 /* GETs TARGET and returns the HTTP status, or 0 without an answer. RET_NUMBER, unless NULL, gets the body of
@@ -410,11 +410,10 @@ static int run_sql_stream(struct sql_stream *s, const struct command_sql *statem
     }
     s->phase = s->baton == NULL ? SQL_AUTOCOMMIT : s->phase;
 
-    const char *sql = (const char *)statement->sql.p;
-    bool releases = token_first_is(sql, (const char *)statement->sql.end, "release");
+    enum verb verb = sql_text_verb(sql_text_in(statement->sql));
     bool outside = s->phase == SQL_AUTOCOMMIT;
-    bool opens = outside && token_first_is(sql, (const char *)statement->sql.end, "begin savepoint");
-    bool commits = s->phase == SQL_OPEN && (kind == SQL_COMMIT || (releases && s->by_savepoint));
+    bool opens = outside && (verb == VERB_BEGIN || verb == VERB_SAVEPOINT);
+    bool commits = s->phase == SQL_OPEN && (kind == SQL_COMMIT || (verb == VERB_RELEASE && s->by_savepoint));
     bool has_outcome = commits || (outside && !reads && kind == SQL_OTHER);
 
     s->by_savepoint = opens ? kind == SQL_SAVEPOINT : s->by_savepoint;

@@ -9,7 +9,7 @@
 #include "cluster/disk/wal_flush.h"
 #include "raft_glue/applier.h"
 #include "storage/command/command.h"
-#include "storage/command/token.h"
+#include "storage/stores/call_statement.h"
 #include "storage/stores/procedures.h"
 
 enum {
@@ -41,11 +41,11 @@ static const char *const deleting_procedures[] = {
 static const char *const recording_procedures[] = {"rule.ran", NULL};
 
 /* True if STATEMENT calls one of NAMES. A name that ends in '*' is a prefix. */
-static bool calls_one_of(const struct token_statement *statement, const char *const *names)
+static bool calls_one_of(struct sql_text statement, const char *const *names)
 {
     struct call_statement call;
 
-    if (!token_is(&statement->word[0], "call") || !call_statement_read(statement, &call)) {
+    if (!sql_text_is(statement, VERB_CALL) || !call_statement_read(statement, &call)) {
         return false;
     }
     for (; *names != NULL; names++) {
@@ -62,18 +62,17 @@ static bool calls_one_of(const struct token_statement *statement, const char *co
 /* Returns false if a statement of TEXT may write new data. Sets *DELETES if one deletes. */
 static bool adds_nothing(struct cursor text, bool *deletes)
 {
-    const char *sql = (const char *)text.p, *end = sql + cursor_left(&text);
-    struct token_statement s;
+    struct sql_text script = sql_text_in(text), s;
 
     if (cursor_left(&text) == strlen(PROCEDURES_TABLE_SQL) &&
-        memcmp(sql, PROCEDURES_TABLE_SQL, cursor_left(&text)) == 0) {
+        memcmp(text.p, PROCEDURES_TABLE_SQL, cursor_left(&text)) == 0) {
         return true; /* each change of a procedure begins with it */
     }
-    while (token_next_statement(&sql, end, &s)) {
-        if (token_is_one_of(&s.word[0], "delete drop") || calls_one_of(&s, deleting_procedures)) {
+    while (sql_text_next(&script, &s)) {
+        if (sql_text_is(s, VERB_DELETE | VERB_DROP) || calls_one_of(s, deleting_procedures)) {
             *deletes = true;
-        } else if (!token_is_one_of(&s.word[0], "begin commit end select") &&
-                   !calls_one_of(&s, recording_procedures)) {
+        } else if (!sql_text_is(s, VERB_BEGIN | VERB_COMMIT | VERB_SELECT) &&
+                   !calls_one_of(s, recording_procedures)) {
             return false;
         }
     }

@@ -6,8 +6,8 @@
 #include "cluster/context/command_version.h"
 #include "cluster/directory/members.h"
 #include "cluster/requests/turn.h"
-#include "storage/command/token.h"
 #include "storage/engine/store.h"
+#include "storage/statement/sql_values.h"
 
 enum {
     SEND_MS = 200,
@@ -58,7 +58,7 @@ void long_writes_add(struct long_writes *l, struct long_write *w, struct cursor 
 
 void long_write_set_sql(struct long_write *w, struct cursor sql)
 {
-    token_hide_values((const char *)sql.p, cursor_left(&sql), w->sql, sizeof w->sql);
+    sql_values_hide((const char *)sql.p, cursor_left(&sql), w->sql, sizeof w->sql);
 }
 
 void long_writes_move(struct long_write *from, struct long_write *to)

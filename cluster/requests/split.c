@@ -8,8 +8,8 @@
 #include "base/object.h"
 #include "raft_glue/applier.h"
 #include "storage/command/result.h"
-#include "storage/command/token.h"
 #include "storage/command/vacuum_statement.h"
+#include "storage/statement/sql_text.h"
 
 enum { SPLIT_MAGIC = 0x51c0de31, RESULT_HEAD_BYTES = 2 };
 
@@ -31,67 +31,23 @@ struct split {
     struct vacuum_wait wait; /* in a list while the vacuum is under way */
 };
 
-/* As token_next(), but it also skips vertical tabs and byte order marks, as SQLite does. token_next() cannot
- * change, because it decides what entries of the log do. */
-static bool next_token(const char **at, const char *end, struct token *ret_token)
+static bool has_pragma(struct sql_text script)
 {
-    static const char mark[] = "\xef\xbb\xbf";
+    bool found = false;
 
-    while (token_next(at, end, ret_token)) {
-        size_t marks = 0;
-
-        while (ret_token->n - marks >= strlen(mark) &&
-               memcmp(ret_token->p + marks, mark, strlen(mark)) == 0) {
-            marks += strlen(mark);
-        }
-        if (marks > 0) {
-            *at = ret_token->p + marks;
-        } else if (!token_is_byte(ret_token, '\v')) {
-            return true;
-        }
+    for (struct sql_text s; !found && sql_text_next(&script, &s);) {
+        found = sql_text_is(s, VERB_PRAGMA | VERB_EXPLAIN) && sql_text_has(s, "pragma");
     }
-    return false;
+    return found;
 }
 
-static bool has_pragma(const char *at, const char *end)
-{
-    struct token t, before = {.kind = TOKEN_OTHER, .p = ";", .n = 1};
-
-    for (; next_token(&at, end, &t); before = t) {
-        if (token_is(&t, "pragma") &&
-            (token_is_byte(&before, ';') || token_is_one_of(&before, "explain plan"))) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* These functions take no argument, so "changes (a)" is a table with its columns. SQLite takes (*) for (). */
-static bool reads_counter(const char *at, const char *end)
-{
-    struct token t, before = {.kind = TOKEN_OTHER, .p = ""};
-    bool is_in_call = false;
-
-    for (; next_token(&at, end, &t); before = token_unquoted(t)) {
-        if (is_in_call &&
-            (token_is_byte(&t, ')') || token_is_byte(&t, '*') || token_is_one_of(&t, "all distinct"))) {
-            return true;
-        }
-        is_in_call =
-            token_is_byte(&t, '(') && token_is_one_of(&before, "last_insert_rowid changes total_changes");
-    }
-    return false;
-}
-
-/* Each part would start with the defaults of each PRAGMA, and with counters of 0. */
+/* Each part would start with the defaults of each PRAGMA, and with counters of 0. Those functions take no
+ * argument, so "changes (a)" is a table with its columns. */
 static bool needs_one_request(struct cursor sql)
 {
-    const char *at = (const char *)sql.p, *end = (const char *)sql.end;
-    size_t n = cursor_left(&sql);
-
-    return (token_holds(at, n, "pragma") && has_pragma(at, end)) ||
-           ((token_holds(at, n, "changes") || token_holds(at, n, "last_insert_rowid")) &&
-            reads_counter(at, end));
+    return (text_holds(sql, "pragma") && has_pragma(sql_text_in(sql))) ||
+           ((text_holds(sql, "changes") || text_holds(sql, "last_insert_rowid")) &&
+            sql_text_has_call(sql_text_in(sql), "last_insert_rowid changes total_changes", true));
 }
 
 static size_t part_max(size_t part_bytes)

@@ -4,6 +4,7 @@
 
 #include "base/transitions.h"
 #include "raft_glue/applier.h"
+#include "storage/stores/call_statement.h"
 #include "storage/stores/procedures.h"
 #include "storage/stores/stores.h"
 
@@ -60,14 +61,13 @@ static struct turn_ticket *ticket_of(const struct list *link)
 
 /* ---- which commands need the turn ---- */
 
-static bool is_read_or_store_call(const struct token_statement *statement)
+static bool is_read_or_store_call(struct sql_text statement)
 {
     struct stores_procedure procedure;
     struct call_statement call;
 
-    return token_is_one_of(&statement->word[0], "select values explain") ||
-           (call_statement_is(statement) && call_statement_read(statement, &call) &&
-            stores_find(call.name, call.name_len, &procedure));
+    return sql_text_is(statement, VERBS_QUERY | VERB_EXPLAIN | VERB_EXPLAIN_CALL) ||
+           (call_statement_read(statement, &call) && stores_find(call.name, call.name_len, &procedure));
 }
 
 /* True if each statement only reads, or calls a procedure of a store. */
@@ -76,12 +76,10 @@ static bool is_for_stores(const struct command *command)
     struct cursor next = command->statement;
 
     for (uint32_t i = 0; i < command->statements; i++) {
-        struct cursor sql = command_statement(&next).sql;
-        const char *at = (const char *)sql.p;
-        struct token_statement statement;
+        struct sql_text script = sql_text_in(command_statement(&next).sql), statement;
 
-        while (token_next_statement(&at, (const char *)sql.end, &statement)) {
-            if (!is_read_or_store_call(&statement)) {
+        while (sql_text_next(&script, &statement)) {
+            if (!is_read_or_store_call(statement)) {
                 return false;
             }
         }

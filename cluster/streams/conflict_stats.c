@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "storage/command/metric_label.h"
-#include "storage/command/token.h"
+#include "storage/statement/sql_values.h"
 
 static const struct metric series = {.kind = METRIC_COUNTER,
                                      .name = "quorate_statement_conflicts_total",
@@ -54,7 +54,7 @@ const char *conflict_stats_add(struct conflict_stats *c, struct cursor sql, uint
     unsigned at = 0;
 
     if (cursor_left(&sql) > 0) {
-        token_hide_values((const char *)sql.p, cursor_left(&sql), without_values, sizeof without_values);
+        sql_values_hide((const char *)sql.p, cursor_left(&sql), without_values, sizeof without_values);
     }
     while (at < c->count && strcmp(c->statement[at].sql, without_values) != 0) {
         at++;

@@ -5,7 +5,7 @@
 
 #include "cluster/streams/read_locks.h"
 #include "storage/command/steps.h"
-#include "storage/command/token.h"
+#include "storage/statement/sql_values.h"
 
 enum {
     HISTORY = 64, /* bits of read_record.writers */
@@ -17,31 +17,9 @@ enum {
 
 /* ---- texts ---- */
 
-/* Commas and brackets count as values, so that lists of any length have one shape. */
-static bool is_value(const struct token *t)
-{
-    switch (t->kind) {
-    case TOKEN_QUOTED: return t->p[0] == '\'';
-    case TOKEN_WORD: return (t->p[0] >= '0' && t->p[0] <= '9') || token_is_one_of(t, "null true false x");
-    default: return t->p[0] != '<' && t->p[0] != '=' && t->p[0] != '>';
-    }
-}
-
 static struct cursor start_of(struct cursor sql)
 {
     return cursor_left(&sql) > TEXT_LOOKED_AT ? cursor_of(sql.p, TEXT_LOOKED_AT) : sql;
-}
-
-static uint64_t shape_of(struct cursor sql)
-{
-    const char *at = (const char *)sql.p, *end = (const char *)start_of(sql).end;
-    uint64_t shape = 0;
-    struct token t;
-
-    while (token_next(&at, end, &t)) {
-        shape = is_value(&t) ? shape : XXH3_64bits_withSeed(t.p, t.n, shape);
-    }
-    return shape;
 }
 
 static bool is_write(const struct step *step)
@@ -127,7 +105,7 @@ static bool has_read(const struct forecast_trace *trace, uint64_t key)
 
 static void add_read(struct forecasts *f, struct forecast_trace *trace, const struct step *step)
 {
-    const uint64_t shape = shape_of(step->statement.sql),
+    const uint64_t shape = sql_values_shape(start_of(step->statement.sql)),
                    parts[] = {trace->account, trace->last_shape, shape};
     uint64_t key = XXH3_64bits(parts, sizeof parts);
 
@@ -230,7 +208,7 @@ void forecast_learn_reader(struct forecasts *f, const struct forecast_trace *tra
 /* The later reads are guarded, too, so that none of them releases the turn. */
 void forecast_learn_conflict(struct forecasts *f, const struct forecast_trace *trace, struct cursor sql)
 {
-    uint64_t shape = shape_of(sql);
+    uint64_t shape = sql_values_shape(start_of(sql));
     unsigned first = 0;
 
     while (first < trace->reads && trace->read[first].shape != shape) {

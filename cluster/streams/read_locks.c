@@ -5,8 +5,8 @@
 
 #include "base/object.h"
 #include "storage/command/steps.h"
-#include "storage/command/token.h"
 #include "storage/execute/row_ids.h"
+#include "storage/statement/sql_text.h"
 
 enum { CREDIT_FULL = 255 };
 /* The loop reads only the start of a request and of each text. A missed lock can only cause a conflict. */
@@ -29,52 +29,24 @@ uint64_t read_locks_key_of(struct cursor statement)
 
 uint32_t read_locks_table_of(struct cursor sql)
 {
-    const char *at = (const char *)sql.p, *end = (const char *)sql.end;
-    struct token before = {.kind = TOKEN_OTHER}, t;
+    const struct cursor table = sql_text_table(sql_text_in(sql));
 
-    while (token_next(&at, end, &t) &&
-           (t.kind == TOKEN_OTHER || !token_is_one_of(&before, "from into update"))) {
-        before = t;
-    }
-    t = token_is_one_of(&before, "from into update") ? token_unquoted(t) : (struct token){.n = 0};
-    return row_ids_hash(t.p, t.n);
+    return row_ids_hash((const char *)table.p, cursor_left(&table));
 }
 
 static bool counts_lower_rows(struct cursor sql)
 {
-    const char *at = (const char *)sql.p, *end = (const char *)sql.end;
-    bool counts = false;
-    struct token t;
-
-    while (token_next(&at, end, &t)) {
-        counts = counts || token_is(&t, "count");
-        if (counts && token_is_byte(&t, '<') && at < end && *at != '>') {
-            return true;
+    for (const uint8_t *at = sql.end - 1; at > sql.p; at--) {
+        if (at[-1] == '<' && *at != '>') {
+            return sql_text_has(sql_text_in(cursor_of(sql.p, (size_t)(at - sql.p))), "count");
         }
-    }
-    return false;
-}
-
-static bool has_aggregate(struct cursor sql)
-{
-    const char *at = (const char *)sql.p, *end = (const char *)sql.end;
-    struct token before = {.kind = TOKEN_OTHER}, t;
-
-    while (token_next(&at, end, &t)) {
-        if (token_is_byte(&t, '(') && token_is_one_of(&before, "avg count max min sum total")) {
-            return true;
-        }
-        before = t;
     }
     return false;
 }
 
 static bool has_returning(struct cursor sql)
 {
-    const char *at = (const char *)sql.p;
-
-    return token_first_is(at, (const char *)sql.end, "update delete") &&
-           token_holds(at, cursor_left(&sql), "returning");
+    return sql_text_is(sql_text_in(sql), VERB_UPDATE | VERB_DELETE) && text_holds(sql, "returning");
 }
 
 static const struct text_habit *habit_of(struct read_locks *l, const struct step *step)
@@ -91,8 +63,9 @@ static const struct text_habit *habit_of(struct read_locks *l, const struct step
             .text = text,
             .table = table,
             .credit = step->kind == STEP_READ ? table != 0 : has_returning(sql),
-            .inserts = token_first_is((const char *)start.p, (const char *)start.end, "insert replace"),
-            .sums = step->kind == STEP_READ && has_aggregate(start),
+            .inserts = sql_text_is(sql_text_in(start), VERB_INSERT),
+            .sums = step->kind == STEP_READ &&
+                    sql_text_has_call(sql_text_in(start), "avg count max min sum total", false),
             .ranks = step->kind == STEP_READ && counts_lower_rows(start)};
     }
     return habit;

@@ -4,7 +4,8 @@
 
 #include "base/utf8.h"
 #include "env/text_file.h"
-#include "storage/command/token.h"
+#include "storage/statement/token.h"
+#include "storage/stores/call_statement.h"
 #include "storage/stores/procedures.h"
 
 const char *const procedure_file_keys[PROCEDURE_SETTINGS] = {"parameters", "every", "at", "cron"};
@@ -21,7 +22,7 @@ static const char *end_of(const struct procedure_file *f)
 
 static size_t line_at(const struct procedure_file *f, const char *at)
 {
-    return token_line_ends(begin_of(f), at) + 1;
+    return text_line_ends(begin_of(f), at) + 1;
 }
 
 /* True if the lines of TEXT end with CRLF. A CRLF inside a string literal is content, and does not count. */
@@ -115,14 +116,13 @@ static int read_comments(struct procedure_file *f, struct error *e)
 /* Rejects a procedure whose SQL would compile but fail in every call, such as VACUUM. */
 static int check_statements(const struct procedure_file *f, struct error *e)
 {
-    const char *at = begin_of(f);
-    struct token_statement statement;
+    struct sql_text body = sql_text_frozen(begin_of(f), end_of(f)), statement;
     bool has = false;
 
-    while (token_next_statement(&at, end_of(f), &statement)) {
-        if (token_is(&statement.word[0], "vacuum")) {
+    while (sql_text_next(&body, &statement)) {
+        if (sql_text_is(statement, VERB_VACUUM)) {
             return error_set(e, Q_INVALID, "line %zu: a procedure is a transaction, and cannot run VACUUM",
-                             line_at(f, statement.from));
+                             line_at(f, statement.at));
         }
         has = true;
     }
@@ -181,12 +181,11 @@ bool procedure_file_schedules(const struct procedure_file *f)
 
 bool procedure_file_calls(const struct procedure_file *f)
 {
-    const char *at = begin_of(f);
-    struct token_statement statement;
+    struct sql_text body = sql_text_frozen(begin_of(f), end_of(f)), statement;
     bool found = false;
 
-    while (!found && token_next_statement(&at, end_of(f), &statement)) {
-        found = call_statement_is(&statement);
+    while (!found && sql_text_next(&body, &statement)) {
+        found = sql_text_is(statement, VERBS_CALL);
     }
     return found;
 }

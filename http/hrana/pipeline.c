@@ -8,7 +8,7 @@
 #include "base/base64.h"
 #include "base/json.h"
 #include "http/hrana/json_view.h"
-#include "storage/command/token.h"
+#include "storage/statement/sql_text.h"
 
 static_assert((int)PIPELINE_NESTING_MAX < (int)CONDITION_DEPTH_MAX,
               "each level keeps one value on the stack");
@@ -385,7 +385,7 @@ static int put_describe(struct parser *p, const struct members *m)
     struct cursor sql;
     TRY(read_sql(p, m->sql, m->sql_id, &sql));
     steps_add(&p->pipeline->steps, STEP_DESCRIBES, cursor_of(NULL, 0), sql, 0);
-    p->request.explains = token_first_is((const char *)sql.p, (const char *)sql.end, "explain");
+    p->request.explains = sql_text_is(sql_text_in(sql), VERB_EXPLAIN | VERB_EXPLAIN_CALL);
     return 0;
 }
 

@@ -10,7 +10,7 @@
 #include "http/api/routes.h"
 #include "http/sql/sql_json.h"
 #include "storage/command/syntax.h"
-#include "storage/command/token.h"
+#include "storage/statement/sql_text.h"
 
 /* The SQL functions that depend on the time or on random numbers. They use the time and the seed stored in
  * the Raft log entry, so that all nodes compute the same values. */
@@ -34,20 +34,13 @@ struct analysis {
 
 static void put_from_log(struct json *j, const char *sql, size_t n)
 {
-    const char *at = sql, *end = sql + n;
-    bool found[FROM_LOG] = {false}, any = false;
-    struct token t, next;
-    bool more = token_next(&at, end, &t);
+    const struct sql_text text = sql_text_of(sql, n);
+    bool found[FROM_LOG], any = false;
 
-    while (more) {
-        more = token_next(&at, end, &next);
-        for (unsigned i = 0; i < FROM_LOG; i++) {
-            if (token_is(&t, from_log[i].name) &&
-                (!from_log[i].is_function || (more && token_is_byte(&next, '(')))) {
-                found[i] = any = true;
-            }
-        }
-        t = next;
+    for (unsigned i = 0; i < FROM_LOG; i++) {
+        found[i] = from_log[i].is_function ? sql_text_has_call(text, from_log[i].name, false)
+                                           : sql_text_has(text, from_log[i].name);
+        any = any || found[i];
     }
     if (!any) {
         return;

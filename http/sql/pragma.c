@@ -1,6 +1,6 @@
 #include "http/sql/pragma.h"
 
-#include "storage/command/token.h"
+#include "storage/statement/sql_text.h"
 
 static const struct {
     const char *name;
@@ -10,15 +10,15 @@ static const struct {
     {"synchronous", false},  {"query_only", false},
 };
 
-/* True if S is a disallowed PRAGMA. S has the form PRAGMA [SCHEMA.]NAME, optionally with a value. */
-static bool is_disallowed(const struct token_statement *s)
+/* True if STATEMENT is a disallowed PRAGMA. */
+static bool is_disallowed(struct sql_text statement)
 {
-    unsigned at = token_is_byte(&s->word[2], '.') ? 3 : 1;
-    bool sets = token_is_byte(&s->word[at + 1], '=') || token_is_byte(&s->word[at + 1], '(');
+    struct sql_pragma p;
+    bool is_pragma = sql_text_pragma(statement, &p);
 
-    for (unsigned i = 0; token_is(&s->word[0], "pragma") && i < sizeof pragmas / sizeof pragmas[0]; i++) {
-        if (token_names(&s->word[at], pragmas[i].name)) {
-            return pragmas[i].also_read || sets;
+    for (unsigned i = 0; is_pragma && i < sizeof pragmas / sizeof pragmas[0]; i++) {
+        if (text_is(p.name, pragmas[i].name)) {
+            return pragmas[i].also_read || p.opens != 0;
         }
     }
     return false;
@@ -26,12 +26,11 @@ static bool is_disallowed(const struct token_statement *s)
 
 bool pragma_disallowed(const char *sql, size_t n)
 {
-    const char *at = sql;
-    struct token_statement statement;
-    bool may = token_holds(sql, n, "pragma"), found = false;
+    struct sql_text script = sql_text_of(sql, n), statement;
+    bool may = text_holds(cursor_of(sql, n), "pragma"), found = false;
 
-    while (may && !found && token_next_statement(&at, sql + n, &statement)) {
-        found = is_disallowed(&statement);
+    while (may && !found && sql_text_next(&script, &statement)) {
+        found = is_disallowed(statement);
     }
     return found;
 }

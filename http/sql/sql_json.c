@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/json.h"
-#include "storage/command/token.h"
+#include "storage/statement/sql_values.h"
 #include "stores/json_input.h"
 #include "stores/json_tree.h"
 
@@ -380,15 +380,13 @@ static void quote_members(struct quoting *q, size_t i)
 
 static bool has_named_parameter(const char *sql, size_t n)
 {
-    const char *end = sql + n;
-    struct token t;
+    struct cursor rest = cursor_of(sql, n);
+    bool found = false;
 
-    while (token_next(&sql, end, &t)) {
-        if (t.kind == TOKEN_OTHER && t.n > 1 && strchr(":@$#", *t.p) != NULL) {
-            return true;
-        }
+    for (struct sql_parameter next; !found && sql_values_next_parameter(&rest, &next);) {
+        found = *next.name.p != '?';
     }
-    return false;
+    return found;
 }
 
 /* True if the JSON object at offset I begins with the key "[]", whose value has the parameters for many runs
@@ -420,7 +418,7 @@ static int takes_objects(const uint8_t *p, size_t n, size_t i, bool *ret_takes, 
         return 0;
     }
     TRY(read_value(p, end, &i, 0, &sql, e));
-    *ret_takes = token_parameters(json_string_value(sql), json_string_length(sql)) > values &&
+    *ret_takes = sql_values_count(json_string_value(sql), json_string_length(sql)) > values &&
                  !has_named_parameter(json_string_value(sql), json_string_length(sql));
     json_decref(sql);
     return 0;

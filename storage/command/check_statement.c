@@ -1,20 +1,15 @@
 #include "storage/command/check_statement.h"
 
-#include "storage/command/token.h"
+#include "storage/statement/sql_text.h"
 
 bool check_statement_is(struct cursor sql)
 {
-    const char *p = (const char *)sql.p, *end = (const char *)sql.end;
-    struct token_statement first, second;
+    struct sql_text script = sql_text_in(sql), s;
+    struct sql_pragma p;
 
-    if (!token_first_is(p, end, "pragma") || !token_next_statement(&p, end, &first) || first.words < 2 ||
-        token_next_statement(&p, end, &second)) {
-        return false;
-    }
-    bool has_schema = first.words >= 4 && token_is_byte(&first.word[2], '.');
-    const struct token name = token_unquoted(first.word[has_schema ? 3 : 1]);
-
-    return token_is_one_of(&name, "foreign_key_check integrity_check quick_check");
+    return sql_text_pragma(script, &p) &&
+           text_is_one_of(p.name, "foreign_key_check integrity_check quick_check") &&
+           sql_text_next(&script, &s) && !sql_text_next(&script, &s);
 }
 
 bool check_statement_is_all(const struct command *command)

@@ -2,8 +2,8 @@
 
 #include <string.h>
 
+#include "base/text.h"
 #include "storage/command/command.h"
-#include "storage/command/token.h"
 
 static const struct {
     const char *name, *spellings;
@@ -37,10 +37,8 @@ const char *foreign_keys_default_name(enum foreign_keys_default keys)
 
 enum foreign_keys_default foreign_keys_default_read(const char *value)
 {
-    const struct token word = {.kind = TOKEN_WORD, .p = value, .n = strlen(value)};
-
     for (enum foreign_keys_default keys = KEYS_OFF; keys <= KEYS_BY_CLIENT; keys++) {
-        if (token_is_one_of(&word, defaults[keys].spellings)) {
+        if (text_is_one_of(cursor_of(value, strlen(value)), defaults[keys].spellings)) {
             return keys;
         }
     }

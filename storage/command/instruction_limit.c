@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "storage/command/store_types.h"
-#include "storage/command/token.h"
+#include "storage/statement/sql_text.h"
 
 static const char growing[] = "default";
 
@@ -34,10 +34,9 @@ void instruction_setting_format(uint64_t setting, char ret_text[INSTRUCTION_SETT
 
 uint64_t instruction_setting_read(const char *text)
 {
-    const struct token word = {.kind = TOKEN_WORD, .p = text, .n = strlen(text)};
     uint64_t limit = 0;
 
-    if (token_is(&word, growing)) {
+    if (text_is(cursor_of(text, strlen(text)), growing)) {
         return INSTRUCTIONS_GROWING;
     }
     for (; *text >= '0' && *text <= '9' && limit <= INSTRUCTION_LIMIT_MAX; text++) {
@@ -47,26 +46,15 @@ uint64_t instruction_setting_read(const char *text)
     return is_valid ? limit : INSTRUCTIONS_AS_OPTION;
 }
 
-/* True if the text at AT begins with PRAGMA, this name, and = or (. */
-static bool sets(const char *at, const char *end)
-{
-    struct token t;
-
-    if (!token_next(&at, end, &t) || !token_is(&t, "pragma") || !token_next(&at, end, &t) ||
-        !token_names(&t, INSTRUCTION_LIMIT_PRAGMA) || !token_next(&at, end, &t)) {
-        return false;
-    }
-    return token_is_byte(&t, '=') || token_is_byte(&t, '(');
-}
-
 bool instruction_setting_is_in(const struct command *command)
 {
     struct cursor next = command->statement;
 
     for (uint32_t i = 0; i < command->statements; i++) {
-        struct cursor sql = command_statement(&next).sql;
+        struct sql_pragma p;
 
-        if (sets((const char *)sql.p, (const char *)sql.end)) {
+        if (sql_text_pragma(sql_text_in(command_statement(&next).sql), &p) && p.opens != 0 &&
+            text_is(p.name, INSTRUCTION_LIMIT_PRAGMA)) {
             return true;
         }
     }

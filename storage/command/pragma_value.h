@@ -2,9 +2,9 @@
 #ifndef QUORATE_STORAGE_COMMAND_PRAGMA_VALUE_H
 #define QUORATE_STORAGE_COMMAND_PRAGMA_VALUE_H
 
-#include "storage/command/token.h"
+#include "base/buf.h"
 
-/* True if VALUE, with or without quotes, turns a setting on. Log entries depend on the result. */
-bool pragma_value_is_on(struct token value);
+/* True if VALUE, which has no quotes, turns a setting on. Log entries depend on the result. */
+bool pragma_value_is_on(struct cursor value);
 
 #endif

@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "storage/command/token.h"
 #include "storage/command/transaction_control.h"
+#include "storage/statement/token.h"
 
 static bool has_only(const char *p, size_t n, const char *bytes)
 {
@@ -75,7 +75,7 @@ static uint32_t needed_by(const struct token_statement *s)
     if (token_is_one_of(&s->word[0], "select values")) {
         return RIGHT_QUERY;
     }
-    enum control control = transaction_control_of(s);
+    enum control control = transaction_control_of(sql_text_frozen(s->from, s->to));
     return control == CONTROL_NONE || control == CONTROL_SAVEPOINT ? RIGHT_EXECUTE : 0;
 }
 

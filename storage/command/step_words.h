@@ -42,8 +42,6 @@ bool step_opens_without_lock(struct cursor sql);
 enum stream_begins step_begins(struct cursor sql);
 /* True if it is a PRAGMA that tunes a connection, and so depends on no setting of the stream. */
 bool step_only_tunes(struct cursor sql);
-/* True if it begins with CREATE, DROP, ALTER, REINDEX or ANALYZE. */
-bool step_changes_schema(struct cursor sql);
 /* True if it sets changes(), also if it fails. */
 bool step_counts_changes(enum step_kind kind, struct cursor sql);
 

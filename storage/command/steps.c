@@ -1,7 +1,7 @@
 #include "storage/command/steps.h"
 
 #include "storage/command/outcome.h"
-#include "storage/command/token.h"
+#include "storage/statement/sql_text.h"
 
 enum { NUMBERED_BYTES = 5 }; /* of an operation that names a step */
 
@@ -27,16 +27,12 @@ void steps_add(struct steps *steps, unsigned options, struct cursor condition, s
 
 void steps_add_script(struct steps *steps, unsigned options, struct cursor sql)
 {
-    const char *end = (const char *)sql.end, *at = token_skip_ignored((const char *)sql.p, end);
+    struct sql_text script = sql_text_in(sql), s;
     uint8_t after[NUMBERED_BYTES] = {CONDITION_DONE};
-    struct token_statement s;
 
-    for (bool first = true; steps->bytes.failed == Q_OK && token_next_statement(&at, end, &s);
-         first = false) {
+    for (bool first = true; steps->bytes.failed == Q_OK && sql_text_next(&script, &s); first = false) {
         put_le32(after + 1, steps->count - 1);
-        steps_add(steps, options, cursor_of(after, first ? 0 : sizeof after),
-                  cursor_of(s.from, (size_t)(s.to - s.from)), 0);
-        at = token_skip_ignored(at, end);
+        steps_add(steps, options, cursor_of(after, first ? 0 : sizeof after), sql_text_bytes(s), 0);
     }
 }
 
@@ -91,9 +87,8 @@ uint32_t steps_batch(struct cursor rest, uint32_t number)
                           is_after(step.condition, last + 1, negated, sizeof negated);
             return undoes && (!explains || !writes || calls) ? last - number : 0;
         }
-        explains = explains || (step.kind == STEP_READ &&
-                                token_first_is((const char *)step.statement.sql.p,
-                                               (const char *)step.statement.sql.end, "explain"));
+        explains = explains ||
+                   (step.kind == STEP_READ && sql_text_is(sql_text_in(step.statement.sql), VERB_EXPLAIN));
         writes = writes || step.kind == STEP_WRITE;
         calls = calls || step.kind == STEP_CALL;
         if (step.kind != STEP_READ && step.kind != STEP_WRITE && step.kind != STEP_CALL) {

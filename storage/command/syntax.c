@@ -7,8 +7,8 @@
 #include "base/object.h"
 #include "storage/command/command.h"
 #include "storage/command/statement_error.h"
-#include "storage/command/token.h"
 #include "storage/sqlite/pristine.h"
+#include "storage/statement/sql_text.h"
 
 /* Some PRAGMAs act when they are compiled. */
 static int deny_pragmas(UNUSED void *ctx, int action, UNUSED const char *a, UNUSED const char *b,
@@ -26,10 +26,10 @@ static bool is_about_grammar(const char *why)
     return error_reason(&e) == REASON_SYNTAX;
 }
 
-static int check_statement(sqlite3 *db, const struct token_statement *s, struct error *e)
+static int check_statement(sqlite3 *db, struct sql_text s, struct error *e)
 {
     sqlite3_stmt *statement = NULL;
-    int rc = sqlite3_prepare_v2(db, s->from, (int)(s->to - s->from), &statement, NULL);
+    int rc = sqlite3_prepare_v2(db, s.at, (int)(s.end - s.at), &statement, NULL);
 
     sqlite3_finalize(statement);
     if (rc == SQLITE_NOMEM) {
@@ -43,8 +43,7 @@ static int check_statement(sqlite3 *db, const struct token_statement *s, struct 
 int syntax_check(const char *sql, size_t n, struct error *e)
 {
     struct cursor text = cursor_of(sql, n);
-    const char *at = sql, *end = sql + n;
-    struct token_statement statement;
+    struct sql_text script = sql_text_in(text), statement;
     sqlite3 *db = NULL;
     int rv = command_check_text(&text, e);
 
@@ -54,8 +53,8 @@ int syntax_check(const char *sql, size_t n, struct error *e)
     if (rv == 0) {
         sqlite3_set_authorizer(db, deny_pragmas, NULL);
     }
-    while (rv == 0 && token_next_statement(&at, end, &statement)) {
-        rv = check_statement(db, &statement, e);
+    while (rv == 0 && sql_text_next(&script, &statement)) {
+        rv = check_statement(db, statement, e);
     }
     sqlite3_close(db);
     return rv;

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "storage/command/command.h"
+#include "storage/statement/token.h"
 
 enum { FLAGS_AT = 2 }; /* command.h: after version and op */
 
@@ -14,7 +15,7 @@ struct walk {
     const char *at, *end;
 };
 
-enum control transaction_control_of(const struct token_statement *s)
+static enum control control_of(const struct token_statement *s)
 {
     const struct token *word = s->word;
     unsigned at = 1;
@@ -40,6 +41,15 @@ enum control transaction_control_of(const struct token_statement *s)
         return CONTROL_BEGIN;
     }
     return rollback ? CONTROL_ROLLBACK : CONTROL_COMMIT;
+}
+
+enum control transaction_control_of(struct sql_text statement)
+{
+    struct token_statement s;
+
+    return sql_text_is(statement, VERBS_CONTROL) && token_next_statement(&statement.at, statement.end, &s)
+               ? control_of(&s)
+               : CONTROL_NONE;
 }
 
 static struct walk walk_all(struct buf *command, const struct command *c)
@@ -105,7 +115,7 @@ static void leave_out_pairs(struct walk w)
     bool open = false;
 
     while (walk_next(&w, &s)) {
-        enum control control = transaction_control_of(&s);
+        enum control control = control_of(&s);
 
         if (control != CONTROL_NONE && control != (open ? CONTROL_COMMIT : CONTROL_BEGIN)) {
             return;
@@ -113,7 +123,7 @@ static void leave_out_pairs(struct walk w)
         open = open != (control != CONTROL_NONE);
     }
     while (!open && walk_next(&again, &s)) {
-        if (transaction_control_of(&s) != CONTROL_NONE) {
+        if (control_of(&s) != CONTROL_NONE) {
             leave_out(&again, &s);
         }
     }
@@ -139,11 +149,11 @@ static int settle_transaction_control(struct buf *command, const struct command 
     struct token_statement s, begin = {.words = 0}, end = {.words = 0};
 
     while (walk_next(&w, &s)) {
-        enum control control = transaction_control_of(&s);
+        enum control control = control_of(&s);
 
         if (control == CONTROL_NONE) {
             outside = outside || ((begin.words == 0 || end.words > 0) && !token_is(&s.word[0], "pragma"));
-            if (end.words > 0 && transaction_control_of(&end) == CONTROL_ROLLBACK) {
+            if (end.words > 0 && control_of(&end) == CONTROL_ROLLBACK) {
                 return transaction_control_refuse(&end.word[0], e);
             }
         } else if (control == CONTROL_BEGIN && begin.words == 0 && end.words == 0) {
@@ -164,7 +174,7 @@ static int settle_transaction_control(struct buf *command, const struct command 
     if (begin.words > 0) {
         leave_out(&w, &begin);
     }
-    if (transaction_control_of(&end) == CONTROL_COMMIT || c->op == COMMAND_SQL_QUERY) {
+    if (control_of(&end) == CONTROL_COMMIT || c->op == COMMAND_SQL_QUERY) {
         leave_out(&w, &end);
     }
     put_le16(command->data + FLAGS_AT, (uint16_t)(c->flags | COMMAND_TRANSACTION));
@@ -220,7 +230,7 @@ static struct token_statement clean(char *sql, size_t n, bool turns_off, bool *w
     struct token_statement s, off = {.words = 0};
 
     while (token_next_statement(&at, end, &s)) {
-        enum control control = transaction_control_of(&s);
+        enum control control = control_of(&s);
 
         if (control == CONTROL_BEGIN || control == CONTROL_COMMIT ||
             (is_foreign_keys(&s) && (!turns_off || (is_on(&s) && !*was_off)))) {

@@ -12,8 +12,7 @@
 #ifndef QUORATE_STORAGE_COMMAND_TRANSACTION_CONTROL_H
 #define QUORATE_STORAGE_COMMAND_TRANSACTION_CONTROL_H
 
-#include "base/buf.h"
-#include "storage/command/token.h"
+#include "storage/statement/sql_text.h"
 
 /* Rewrites COMMAND as described above. It is an SQL command from the encoders of command.h; any other
  * is left alone. Errors: Q_SQL it must not be sent, with the reason. */
@@ -27,7 +26,8 @@ enum control {
     CONTROL_SAVEPOINT, /* also RELEASE and ROLLBACK TO */
 };
 
-enum control transaction_control_of(const struct token_statement *s);
+/* Reads STATEMENT as a frozen text. */
+enum control transaction_control_of(struct sql_text statement);
 
 /* For a script such as a dump: blanks out the statements in the N bytes of SQL that begin or end a
  * transaction, because the script runs as one transaction anyway. With TURNS_OFF, PRAGMA foreign_keys = OFF

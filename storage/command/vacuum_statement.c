@@ -1,18 +1,13 @@
 #include "storage/command/vacuum_statement.h"
 
 #include "storage/command/rights.h"
-#include "storage/command/token.h"
+#include "storage/statement/sql_text.h"
 
 bool vacuum_statement_is(struct cursor sql)
 {
-    const char *at = (const char *)sql.p, *end = (const char *)sql.end;
-    struct token t;
-    bool is_vacuum = token_next(&at, end, &t) && token_is(&t, "vacuum");
+    const struct sql_text text = sql_text_frozen(sql.p, sql.end);
 
-    for (bool is_second = true; is_vacuum && token_next(&at, end, &t); is_second = false) {
-        is_vacuum = token_is_byte(&t, ';') || (is_second && token_names(&t, "main"));
-    }
-    return is_vacuum;
+    return sql_text_is(text, VERB_VACUUM) && sql_text_is_bare(text);
 }
 
 /* True if VACUUM is one of several statements that may run in pieces: they are not a transaction, have no
@@ -30,13 +25,13 @@ static bool is_among_separable(const struct command *command)
     next = command->statement;
     for (uint32_t i = 0; i < command->statements && found; i++) {
         struct cursor sql = command_statement(&next).sql;
-        const char *from = (const char *)sql.p, *end = (const char *)sql.end;
+        enum verb verb = sql_text_verb(sql_text_in(sql));
         bool vacuum = vacuum_statement_is(sql);
 
-        if (token_first_is(from, end, "begin commit end rollback savepoint release") || (cut && !vacuum)) {
+        if ((verb & VERBS_CONTROL) != 0 || (cut && !vacuum)) {
             return false;
         }
-        sets = sets || token_first_is(from, end, "pragma");
+        sets = sets || verb == VERB_PRAGMA;
         cut = cut || (sets && vacuum);
     }
     return found && (command->flags & (COMMAND_TRANSACTION | COMMAND_KEYED)) == 0;

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "storage/command/abilities.h"
-#include "storage/command/token.h"
+#include "storage/stores/call_statement.h"
 #include "storage/stores/procedures.h"
 #include "storage/stores/stores.h"
 
@@ -26,8 +26,7 @@ static bool is_called_for_answer(const struct stores_procedure *p)
 
 int commit_call_check(struct cursor sql, uint8_t command_version, struct error *e)
 {
-    const char *at = (const char *)sql.p;
-    struct token_statement statement;
+    struct sql_text script = sql_text_frozen(sql.p, sql.end), statement;
     struct stores_procedure procedure;
     struct call_statement call;
 
@@ -36,8 +35,7 @@ int commit_call_check(struct cursor sql, uint8_t command_version, struct error *
             e, Q_SQL,
             "CALL does not work in an open transaction until all members run this release: " OTHER_WAYS);
     }
-    if (!token_next_statement(&at, (const char *)sql.end, &statement) || !call_statement_is(&statement) ||
-        !call_statement_read(&statement, &call)) {
+    if (!sql_text_next(&script, &statement) || !call_statement_read(statement, &call)) {
         return error_set(e, Q_SQL, "invalid: write CALL NAME or CALL NAME(ARGUMENT, ...)");
     }
     if (call.explains || !stores_find_by_version(call.name, call.name_len, command_version, &procedure)) {

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 
 #include "storage/command/check_statement.h"
-#include "storage/command/token.h"
 #include "storage/engine/commit_call.h"
 #include "storage/engine/private_pool.h"
 #include "storage/engine/private_run.h"
@@ -12,7 +11,9 @@
 #include "storage/execute/row_ids.h"
 #include "storage/sqlite/foreign_keys.h"
 #include "storage/sqlite/read_stop.h"
+#include "storage/sqlite/sql_error.h"
 #include "storage/sqlite/write_quota.h"
+#include "storage/statement/sql_text.h"
 
 enum {
     MS = 1000000,
@@ -84,7 +85,7 @@ struct open_transaction {
     uint64_t inherited_bytes; /* of that connection's memory */
     bool records_footprint;   /* also without HAS_FOOTPRINT, but only since it got the turn */
 
-    struct store_use use; /* by all its statements, including failed and rolled-back ones */
+    struct table_use use; /* by all its statements, including failed and rolled-back ones */
     bool writes_use_stores;
     bool base_covers;   /* the base covers everything that its checked answers depend on */
     bool use_is_old;    /* a table in USE has changed between USE_INDEX and its snapshot */
@@ -127,7 +128,7 @@ int open_transaction_new(struct private_pool *pool, const struct open_transactio
     t->has_footprint = config->concurrent || (config->writes && row_ids_watches(ids_of(t)));
     private_lease_init(&t->lease, pool);
     private_lease_init(&t->offered, pool);
-    store_use_init(&t->use);
+    table_use_init(&t->use);
     *ret_transaction = t;
     return 0;
 }
@@ -271,7 +272,7 @@ void open_transaction_take_turn(struct open_transaction *t)
  * changes only with the turn. If the trail has all answers, its replay detects a difference anyway. */
 static bool has_use_changed(const struct open_transaction *t, const struct private_connection *c)
 {
-    const struct store_use *use = &t->use;
+    const struct table_use *use = &t->use;
     bool is_compared = t->trail.has_answers && t->trail.unchecked == 0;
 
     return c->index != t->use_index && !is_compared &&
@@ -500,16 +501,19 @@ static int add_to_trail(struct open_transaction *t, const struct trail_item *ite
 
 /* Records in ITEM, which is a read, what a replay may skip or need not compare. */
 static int classify_read(struct open_transaction *t, struct trail_item *item, const struct step *step,
-                         const struct store_use *use, const struct outcome *outcome, struct error *e)
+                         const struct table_use *use, const struct outcome *outcome, struct error *e)
 {
     bool is_long = outcome->elapsed_ns > LONG_READ_NS;
-    struct read_tables read;
+    struct table_use read;
 
     if (outcome->end != OUTCOME_DONE || (!is_long && !use->stores)) {
         return 0;
     }
-    TRY(private_connection_find_tables(t->lease.connection, step->statement.sql, &read, e));
-    item->is_unchecked = t->is_concurrent && use->stores && !read.of_clients;
+    int rv = table_use_ask(t->lease.connection->db, step->statement.sql, &read, e);
+    if (rv != 0 || read.schema) { /* entries do not report each change of sqlite_schema */
+        return sql_error_is_node_failure((enum error_code)rv) ? rv : 0;
+    }
+    item->is_unchecked = t->is_concurrent && use->stores && !read.clients;
     item->tables = is_long && !read.tables.any ? malloc(sizeof *item->tables) : NULL;
     if (item->tables != NULL) {
         *item->tables = read.tables;
@@ -524,13 +528,12 @@ static bool is_needless(const struct open_transaction *t, const struct trail_ite
 {
     return t->trail.kept >= OPEN_TRANSACTION_BULK_ROWS && !t->trail.has_answers &&
            result->status.counters.total_changes == item->record.stream.counters.total_changes &&
-           token_first_is((const char *)step->statement.sql.p, (const char *)step->statement.sql.end,
-                          "update delete");
+           sql_text_is(sql_text_in(step->statement.sql), VERB_UPDATE | VERB_DELETE);
 }
 
 /* Stores in ITEM what a replay and the COMMIT need: its cost if it is kept, and the hash of its answer. */
 static int describe_item(struct open_transaction *t, struct trail_item *item, const struct step *step,
-                         const struct store_use *use, const struct stream_result *result, struct error *e)
+                         const struct table_use *use, const struct stream_result *result, struct error *e)
 {
     struct private_connection *c = t->lease.connection;
 
@@ -547,7 +550,7 @@ static int describe_item(struct open_transaction *t, struct trail_item *item, co
 /* Adds ITEM, which has run with RESULT, to the trail. The recorded statement names the ids that it has
  * reserved, so that it gets the same ones again. */
 static int record_item(struct open_transaction *t, struct trail_item *item, const struct step *step,
-                       const struct store_use *use, const struct stream_result *result, struct error *e)
+                       const struct table_use *use, const struct stream_result *result, struct error *e)
 {
     struct private_connection *c = t->lease.connection;
     int64_t first_id = item->kind == TRAIL_WRITE ? c->ids.reserved : 0;
@@ -608,7 +611,7 @@ static int run_write(struct open_transaction *t, struct trail_item *item, const 
     c->ids.reserve = t->config.concurrent ? reserve_ids : NULL;
     c->ids.ctx = t;
     c->ids.reserved = 0;
-    if (step_changes_schema(step->statement.sql)) {
+    if (sql_text_is(sql_text_in(step->statement.sql), VERBS_SCHEMA)) {
         atomic_store(&t->limits.migrates, true);
     }
     int rv = run_counting_freed(t, item, step, ret_result, e);
@@ -660,7 +663,7 @@ static bool write_needs_turn(struct open_transaction *t, const struct step *step
 
 /* True if STEP, which has USE, needs nothing but the rows of the clients' tables. An inherited connection
  * lacks what the entries of the predecessors write besides: the audit, recorded changes and kept answers. */
-static bool needs_only_rows(const struct step *step, const struct store_use *use)
+static bool needs_only_rows(const struct step *step, const struct table_use *use)
 {
     return !use->stores && !use->schema && !use->header &&
            (step->kind == STEP_READ || step_counts_changes(step->kind, step->statement.sql));
@@ -687,7 +690,7 @@ static int run_statement(struct open_transaction *t, const struct step *step,
         t->config.writes && stream_run_may_write(t->run) && (step->options & STEP_DESCRIBES) == 0;
     bool writes = may_write && step->kind == STEP_WRITE;
     struct stream_result result = {.outcome.end = OUTCOME_SKIPPED};
-    struct store_use use;
+    struct table_use use;
 
     TRY(private_connection_find_use(c, step->statement.sql, may_write && step->kind != STEP_READ, &use, e));
     if (t->use_is_old && (use.stores || use.schema || use.header)) {
@@ -698,7 +701,7 @@ static int run_statement(struct open_transaction *t, const struct step *step,
         return 0; /* the step runs again */
     }
     struct trail_item item = new_item(t, step, TRAIL_READ);
-    store_use_add(&t->use, &use);
+    table_use_add(&t->use, &use);
     if (t->limits.has_turn && step->kind != STEP_WRITE && check_statement_is(step->statement.sql)) {
         atomic_store(&t->limits.migrates, true); /* Django ends each migration with such a check */
     }
@@ -737,7 +740,7 @@ static int run_statement(struct open_transaction *t, const struct step *step,
 /* Runs STEP as a write that gets no answer. */
 static int run_own_write(struct open_transaction *t, const struct step *step, struct error *e)
 {
-    const struct store_use use = {.stores = false};
+    const struct table_use use = {.stores = false};
     struct trail_item item = new_item(t, step, TRAIL_WRITE);
     struct stream_result result = {.outcome.end = OUTCOME_SKIPPED};
 
@@ -774,19 +777,6 @@ static int end_deferral(struct open_transaction *t, struct error *e)
     return rv;
 }
 
-static bool may_read_tables(struct cursor sql)
-{
-    const char *at = (const char *)sql.p;
-    struct token word;
-
-    while (token_next(&at, (const char *)sql.end, &word)) {
-        if (token_is_one_of(&word, "select in")) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* The call, with its arguments, runs only in the entry of the COMMIT. */
 static int add_call(struct open_transaction *t, const struct step *step, struct error *e)
 {
@@ -804,7 +794,8 @@ static int add_call(struct open_transaction *t, const struct step *step, struct 
     struct trail_item item = new_item(t, step, TRAIL_CALL);
     item.kept = t->has_written = true;
     item.cost.instructions = CALL_INSTRUCTIONS;
-    t->ids.footprint.is_unknown = t->ids.footprint.is_unknown || may_read_tables(step->statement.sql);
+    t->ids.footprint.is_unknown =
+        t->ids.footprint.is_unknown || sql_text_has(sql_text_in(step->statement.sql), "select in");
     TRY(add_to_trail(t, &item, step->bytes, e));
     if (!is_stopped(t)) {
         stream_run_succeed(t->run);

@@ -59,7 +59,7 @@ void private_connection_free(struct private_connection *c)
     sqlite3_finalize(c->read_base);
     sqlite3_finalize(c->read_unused);
     procedures_close(&c->procedures);
-    store_names_close(&c->names);
+    table_use_close_names(&c->names);
     transaction_close(&c->transaction);
     digest_free(c->digest);
     determinism_detach(c->determinism);
@@ -257,20 +257,14 @@ int private_connection_effect(struct private_connection *c, unsigned flags,
 }
 
 int private_connection_find_use(struct private_connection *c, struct cursor sql, bool writes,
-                                struct store_use *ret_use, struct error *e)
+                                struct table_use *ret_use, struct error *e)
 {
     /* The entries after the snapshot may be older than the transaction's version, but not than the pin's. */
     bool base_covers_namesakes = command_version_has(c->pin->command_version, ABILITY_STORE_IDENTITY);
 
-    TRY(store_names_update(&c->names, c->db, c->digest, base_covers_namesakes, e));
-    *ret_use = store_names_find(&c->names, sql, writes);
+    TRY(table_use_update_names(&c->names, c->db, c->digest, base_covers_namesakes, e));
+    *ret_use = table_use_bound(&c->names, sql, writes);
     return 0;
-}
-
-int private_connection_find_tables(struct private_connection *c, struct cursor sql,
-                                   struct read_tables *ret_read, struct error *e)
-{
-    return read_tables_find(c->db, sql, ret_read, e);
 }
 
 int private_connection_follow(struct private_connection *c, struct footprint *footprint, bool with_reads,

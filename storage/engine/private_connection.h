@@ -10,10 +10,9 @@
 #define QUORATE_STORAGE_ENGINE_PRIVATE_CONNECTION_H
 
 #include "storage/engine/pin.h"
-#include "storage/engine/store_names.h"
-#include "storage/execute/read_tables.h"
 #include "storage/execute/shadow_guard.h"
 #include "storage/execute/sql.h"
+#include "storage/execute/table_use.h"
 
 enum { PRIVATE_HASH_BYTES = 16 };
 
@@ -74,13 +73,10 @@ int private_connection_run(struct private_connection *c, const struct command *c
 /* As sql_effect(), for the last write. */
 int private_connection_effect(struct private_connection *c, unsigned flags,
                               const struct result_status *status, uint64_t *ret_effect, struct error *e);
-/* As store_names_find(), with the connection's current schema. */
+/* As table_use_bound(), with the connection's current schema. */
 int private_connection_find_use(struct private_connection *c, struct cursor sql, bool writes,
-                                struct store_use *ret_use, struct error *e);
+                                struct table_use *ret_use, struct error *e);
 
-/* As read_tables_find(). */
-int private_connection_find_tables(struct private_connection *c, struct cursor sql,
-                                   struct read_tables *ret_read, struct error *e);
 /* From now on the rows that statements write are added to FOOTPRINT, and WITH_READS also those that they
  * read. NULL ends that. */
 int private_connection_follow(struct private_connection *c, struct footprint *footprint, bool with_reads,

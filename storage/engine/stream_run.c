@@ -6,9 +6,9 @@
 #include "storage/command/follow_rights.h"
 #include "storage/command/statement_rights.h"
 #include "storage/command/table_rebuilds.h"
-#include "storage/command/token.h"
 #include "storage/functions/functions.h"
 #include "storage/sqlite/sql_error.h"
+#include "storage/statement/sql_values.h"
 
 enum { SPARE_SHARE = 16 }; /* this fraction of the outcomes' bytes is reserved for errors */
 
@@ -275,13 +275,6 @@ static void keep_columns(struct cursor items, struct buf *columns)
     }
 }
 
-static bool counts_rows(const struct step *step)
-{
-    const struct cursor *sql = &step->statement.sql;
-
-    return token_first_is((const char *)sql->p, (const char *)sql->end, "insert replace update delete with");
-}
-
 void stream_run_take(struct stream_run *run, const struct stream_result *result)
 {
     struct outcome outcome = result->outcome;
@@ -296,7 +289,8 @@ void stream_run_take(struct stream_run *run, const struct stream_result *result)
     }
     if (outcome.end == OUTCOME_DONE) {
         run->stream.settings.counters = result->status.counters;
-    } else if (outcome.writes && outcome.code != SQLITE_RANGE && counts_rows(&step)) {
+    } else if (outcome.writes && outcome.code != SQLITE_RANGE &&
+               step_counts_changes(STEP_WRITE, step.statement.sql)) {
         run->stream.settings.counters.changes = 0; /* it has run, and none of its rows is left */
     }
     if (run->stream.phase == STREAM_AUTOCOMMIT) {
@@ -333,7 +327,7 @@ static void describe(struct stream_run *run, const struct step *step)
 {
     const struct cursor *sql = &step->statement.sql;
     size_t parameters =
-        step->kind == STEP_CALL ? token_parameters((const char *)sql->p, cursor_left(sql)) : 0;
+        step->kind == STEP_CALL ? sql_values_count((const char *)sql->p, cursor_left(sql)) : 0;
     struct buf items = {.max = SIZE_MAX};
 
     parameters = parameters < COMMAND_PARAMETERS_MAX ? parameters : COMMAND_PARAMETERS_MAX;

@@ -5,8 +5,8 @@
 
 #include "base/utf8.h"
 #include "storage/command/result.h"
-#include "storage/command/token.h"
 #include "storage/sqlite/statement.h"
+#include "storage/statement/sql_values.h"
 #include "storage/stores/retention.h"
 
 static const char keep_sql[] = "SELECT ifnull(max(keep), 0) FROM quorate_audit_settings";
@@ -82,7 +82,7 @@ static void put_description(struct buf *out, const struct command *command)
         for (uint32_t i = 0; i < command->statements && out->len < AUDIT_STATEMENT_MAX; i++) {
             struct cursor sql = command_statement(&next).sql;
 
-            token_hide_values((const char *)sql.p, cursor_left(&sql), text, sizeof text);
+            sql_values_hide((const char *)sql.p, cursor_left(&sql), text, sizeof text);
             buf_printf(out, "%s%s", i > 0 ? "; " : "", text);
         }
         break;

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/buf.h"
+#include "storage/statement/token.h"
 
 #define KIND(name) (1U << ACCESS_##name)
 
@@ -19,13 +20,7 @@ static const unsigned depending[ACCESS_KINDS] = {
 
 uint64_t footprint_table(const char *name, size_t n)
 {
-    uint64_t hash = UINT64_C(0xcbf29ce484222325); /* FNV-1a */
-
-    for (size_t i = 0; i < n; i++) {
-        hash ^= (uint8_t)(name[i] >= 'A' && name[i] <= 'Z' ? name[i] - 'A' + 'a' : name[i]);
-        hash *= UINT64_C(0x100000001b3);
-    }
-    return hash;
+    return token_hash_name(&(struct token){TOKEN_WORD, name, n});
 }
 
 void footprint_close(struct footprint *f)

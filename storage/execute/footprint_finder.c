@@ -5,6 +5,8 @@
 
 #include "storage/sql/insert_form.h"
 #include "storage/sqlite/statement.h"
+#include "storage/statement/definition.h"
+#include "storage/statement/token.h"
 
 enum { DEPTH_MAX = 32, DIGITS_MAX = 18 };
 
@@ -29,24 +31,15 @@ struct schema_object {
     uint64_t visited;
 };
 
-/* The next token of one statement, and the rest. */
-struct words {
-    const char *at, *end;
-    struct token next; /* N 0: the statement has ended */
-};
-
-static bool next_word(struct words *w)
-{
-    if (!token_next(&w->at, w->end, &w->next) || token_is_byte(&w->next, ';')) {
-        w->next = (struct token){.kind = TOKEN_OTHER, .p = "", .n = 0};
-    }
-    return w->next.n > 0;
-}
-
 static uint64_t name_of(struct token t)
 {
-    t = token_unquoted(t);
-    return footprint_table(t.p, t.n);
+    return token_hash_name(&t);
+}
+
+/* Returns the words of SQL before the first one is read. */
+static struct words words_in(const char *sql)
+{
+    return (struct words){.at = sql, .end = sql + strlen(sql), .rules = TOKEN_AS_SQLITE};
 }
 
 /* ---- the schema ---- */
@@ -97,16 +90,13 @@ static int add_object(struct footprint_finder *f, uint64_t name, enum object_kin
 
 static int add_constraints(struct footprint_finder *f, uint64_t table, const char *sql, struct error *e)
 {
-    struct words w = {.at = sql, .end = sql + strlen(sql)};
-    bool has_action = false;
+    struct words w = words_in(sql);
+    bool has_action = sql_text_has(sql_text_whole(sql), "cascade set");
 
-    for (struct words all = w; next_word(&all);) {
-        has_action = has_action || token_is_one_of(&all.next, "cascade set");
-    }
-    while (next_word(&w)) {
+    while (words_advance(&w)) {
         if (token_is(&w.next, "conflict")) {
             TRY(add_object(f, table, OBJECT_CLAUSE, 0, NULL, e));
-        } else if (token_is(&w.next, "references") && next_word(&w)) {
+        } else if (token_is(&w.next, "references") && words_advance(&w)) {
             TRY(add_object(f, table, OBJECT_PARENT, name_of(w.next), NULL, e));
             TRY(has_action ? add_object(f, name_of(w.next), OBJECT_CHILD, table, NULL, e) : 0);
         }
@@ -155,15 +145,6 @@ static int add_table(struct footprint_finder *f, sqlite3 *db, const char *name, 
     return rv;
 }
 
-static bool is_insert_trigger(const char *sql)
-{
-    struct words w = {.at = sql, .end = sql + strlen(sql)};
-
-    while (next_word(&w) && !token_is_one_of(&w.next, "insert update delete")) {
-    }
-    return token_is(&w.next, "insert");
-}
-
 static int add_schema_row(struct footprint_finder *f, sqlite3 *db, const struct digest *digest,
                           sqlite3_stmt *row, struct error *e)
 {
@@ -175,15 +156,17 @@ static int add_schema_row(struct footprint_finder *f, sqlite3 *db, const struct 
         return error_set(e, Q_NOMEM, "out of memory for the schema");
     }
     uint64_t table = footprint_table(name, strlen(name));
-    f->has_quotes_in_names = f->has_quotes_in_names || strpbrk(name, "\"'`") != NULL;
     if (strcmp(type, "index") == 0) {
         bool is_unique = sqlite3_strnicmp(sql, "CREATE INDEX", 12) != 0;
 
         return is_unique ? add_object(f, table, OBJECT_UNIQUE, 0, NULL, e) : 0;
     }
     if (strcmp(type, "trigger") == 0) {
-        return add_object(f, table, is_insert_trigger(sql) ? OBJECT_INSERT_TRIGGER : OBJECT_CHANGE_TRIGGER, 0,
-                          sql, e);
+        return add_object(f, table,
+                          definition_trigger(sql_text_whole(sql)) != TRIGGER_ON_CHANGE
+                              ? OBJECT_INSERT_TRIGGER
+                              : OBJECT_CHANGE_TRIGGER,
+                          0, sql, e);
     }
     if (sqlite3_column_int64(row, 3) == 0) {
         return add_object(f, table, strcmp(type, "view") == 0 ? OBJECT_VIEW : OBJECT_VIRTUAL, 0, sql, e);
@@ -201,7 +184,7 @@ void footprint_finder_close(struct footprint_finder *f)
     free(f->object);
     f->object = NULL;
     f->count = f->cap = 0;
-    f->knows_schema = f->has_quotes_in_names = false;
+    f->knows_schema = false;
 }
 
 int footprint_finder_update(struct footprint_finder *f, sqlite3 *db, const struct digest *digest,
@@ -243,7 +226,7 @@ static bool visit(struct footprint_finder *f, struct schema_object *o, unsigned 
 /* Moves W from SET to the WHERE of that UPDATE. */
 static void skip_assignments(struct words *w)
 {
-    for (int depth = 0; next_word(w) && (depth != 0 || !token_is(&w->next, "where"));) {
+    for (int depth = 0; words_advance(w) && (depth != 0 || !token_is(&w->next, "where"));) {
         depth += token_is_byte(&w->next, '(') - token_is_byte(&w->next, ')');
     }
 }
@@ -251,11 +234,12 @@ static void skip_assignments(struct words *w)
 /* True if no further row can satisfy a WHERE whose first term ends before W. */
 static bool ends_condition(struct words w)
 {
-    if (!next_word(&w) || token_is_byte(&w.next, ')') || token_is_one_of(&w.next, "limit order returning")) {
+    if (!words_advance(&w) || token_is_byte(&w.next, ')') ||
+        token_is_one_of(&w.next, "limit order returning")) {
         return true;
     }
     bool narrows = token_is(&w.next, "and");
-    while (narrows && next_word(&w)) {
+    while (narrows && words_advance(&w)) {
         narrows = !token_is(&w.next, "or");
     }
     return narrows;
@@ -264,18 +248,19 @@ static bool ends_condition(struct words w)
 /* W is at the name of TABLE, after FROM or UPDATE. True if the statement uses only its row *RET_ID. */
 static bool names_one_row(struct words w, const struct schema_object *table, int64_t *ret_id)
 {
-    if (next_word(&w) && token_is(&w.next, "set")) {
+    if (words_advance(&w) && token_is(&w.next, "set")) {
         skip_assignments(&w);
     }
-    if (!token_is(&w.next, "where") || !next_word(&w)) {
+    if (!token_is(&w.next, "where") || !words_advance(&w)) {
         return false;
     }
     struct token column = w.next;
-    if (next_word(&w) && token_is_byte(&w.next, '.') && name_of(column) == table->name && next_word(&w)) {
+    if (words_advance(&w) && token_is_byte(&w.next, '.') && name_of(column) == table->name &&
+        words_advance(&w)) {
         column = w.next;
-        next_word(&w);
+        words_advance(&w);
     }
-    if (name_of(column) != table->other || !token_is_byte(&w.next, '=') || !next_word(&w) ||
+    if (name_of(column) != table->other || !token_is_byte(&w.next, '=') || !words_advance(&w) ||
         w.next.n > DIGITS_MAX || strspn(w.next.p, "0123456789") != w.next.n) {
         return false;
     }
@@ -301,7 +286,7 @@ static void read_whole(struct footprint_finder *f, uint64_t name, unsigned depth
         add_text(f, view->sql, depth + 1);
     }
     if (module != NULL && visit(f, module, depth)) {
-        for (struct words w = {.at = module->sql, .end = module->sql + strlen(module->sql)}; next_word(&w);) {
+        for (struct words w = words_in(module->sql); words_advance(&w);) {
             read_whole(f, name_of(w.next), depth + 1);
         }
     }
@@ -383,19 +368,19 @@ static bool is_digit(char c)
 /* Moves W to the next word that is not part of a qualified column, or of the OR of INSERT and UPDATE. */
 static bool next_plain_word(struct words *w, const struct token *before, struct write *write)
 {
-    while (next_word(w)) {
+    while (words_advance(w)) {
         struct words after = *w;
 
         if (token_is(&w->next, "or") && token_is_one_of(before, "insert update")) {
             write->clauses++;
-            next_word(w);
-        } else if (w->next.kind != TOKEN_OTHER && !is_digit(*w->next.p) && next_word(&after) &&
+            words_advance(w);
+        } else if (w->next.kind != TOKEN_OTHER && !is_digit(*w->next.p) && words_advance(&after) &&
                    token_is_byte(&after.next, '.') && !is_digit(*after.at)) {
             bool is_schema = token_names(&w->next, "main");
 
             *w = after;
             if (!is_schema) {
-                next_word(w);
+                words_advance(w);
             }
         } else {
             return true;
@@ -417,9 +402,6 @@ static void add_statement(struct footprint_finder *f, struct words *w, unsigned 
 
         if (w->next.kind == TOKEN_OTHER) {
             continue;
-        }
-        if (f->has_quotes_in_names && w->next.kind == TOKEN_QUOTED && *w->at == *w->next.p) {
-            f->into->is_unknown = true; /* a doubled quote splits the name */
         }
         if (token_is(&before, "into")) {
             write = (struct write){name_of(w->next), true, write.clauses + token_is(&earlier, "replace"), 0};
@@ -448,7 +430,7 @@ static void add_statement(struct footprint_finder *f, struct words *w, unsigned 
 
 static void add_text(struct footprint_finder *f, const char *sql, unsigned depth)
 {
-    for (struct words w = {.at = sql, .end = sql + strlen(sql)}; w.at < w.end;) {
+    for (struct words w = words_in(sql); w.at < w.end;) {
         add_statement(f, &w, depth);
     }
 }
@@ -459,14 +441,13 @@ static bool has_joined_parameter(const char *sql, const char *end, bool *ret_sub
 {
     struct token before = {.kind = TOKEN_OTHER, .p = "", .n = 0}, t;
 
-    for (; token_next(&sql, end, &t); before = t) {
+    for (; token_read(&sql, end, TOKEN_AS_SQLITE, &t); before = t) {
         bool is_parameter = t.kind == TOKEN_OTHER && strchr("?:@#$", *t.p) != NULL;
 
         if (before.p + before.n != t.p) {
             continue;
         }
-        if ((is_parameter && before.kind == TOKEN_WORD) ||
-            (token_is_byte(&before, '?') && t.kind == TOKEN_WORD && strspn(t.p, "0123456789") != t.n)) {
+        if ((is_parameter && before.kind == TOKEN_WORD) || (*before.p == '?' && t.kind == TOKEN_WORD)) {
             return true;
         }
         *ret_subtracts = *ret_subtracts || (is_parameter && token_is_byte(&before, '-'));
@@ -477,18 +458,19 @@ static bool has_joined_parameter(const char *sql, const char *end, bool *ret_sub
 void footprint_finder_statement(struct footprint_finder *f, sqlite3_stmt *statement)
 {
     const char *sql = sqlite3_sql(statement), *end = sql + strlen(sql);
+    enum verb verb = sql_text_verb(sql_text_whole(sql));
 
     f->inserts_into = 0;
-    if (f->into->is_unknown || token_first_is(sql, end, "begin commit end savepoint release")) {
+    if (f->into->is_unknown || ((verb & VERBS_CONTROL) != 0 && verb != VERB_ROLLBACK)) {
         return;
     }
     bool has_parameters = sqlite3_bind_parameter_count(statement) > 0, subtracts = false;
-    if (!f->knows_schema || !token_first_is(sql, end, "select values with insert replace update delete") ||
+    if (!f->knows_schema || (verb & (VERBS_QUERY | VERBS_CHANGE | VERB_WITH)) == 0 ||
         (has_parameters && has_joined_parameter(sql, end, &subtracts))) {
         f->into->is_unknown = true;
         return;
     }
-    bool needs_values = has_parameters && !token_first_is(sql, end, "insert replace");
+    bool needs_values = has_parameters && verb != VERB_INSERT;
     char *with_values = needs_values ? sqlite3_expanded_sql(statement) : NULL;
     bool uses_values = with_values != NULL && !(subtracts && strstr(with_values, "--") != NULL);
     f->statements++;

@@ -30,7 +30,7 @@ struct footprint_finder {
     size_t count, cap;
     uint64_t schema, statements;
     uint64_t inserts_into; /* if the last statement is a plain INSERT whose triggers write nothing */
-    bool knows_schema, has_quotes_in_names, has_clause;
+    bool knows_schema, has_clause;
 };
 
 /* Reads the schema if it has changed. Call before each command that the finder is to follow, while the

@@ -6,6 +6,7 @@
 #include "base/object.h"
 #include "storage/sql/function_list.h"
 #include "storage/sqlite/statement.h"
+#include "storage/statement/definition.h"
 
 /* A table that statements insert into. */
 struct id_table {
@@ -48,32 +49,6 @@ static int compile_and_free(sqlite3 *db, char *sql, sqlite3_stmt **ret_statement
     return rv;
 }
 
-static bool inserts_into(struct cursor sql, const char *table)
-{
-    const char *at = (const char *)sql.p;
-    struct token before = {.kind = TOKEN_OTHER}, t;
-
-    for (; token_next(&at, (const char *)sql.end, &t); before = t) {
-        if (token_is(&before, "into") && token_names(&t, table)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static bool names_table(struct cursor sql, const char *table)
-{
-    const char *at = (const char *)sql.p;
-    struct token t;
-
-    while (token_next(&at, (const char *)sql.end, &t)) {
-        if (token_names(&t, table)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static bool has_ids_as_sqlite(const struct digest *digest)
 {
     return command_version_has(digest_command_version(digest), ABILITY_IDS_AS_SQLITE);
@@ -85,7 +60,7 @@ static const char *id_shadow_of(const struct digest *digest, struct cursor sql)
     if (has_ids_as_sqlite(digest)) {
         return insert_form_id_shadow(sql);
     }
-    return token_holds((const char *)sql.p, cursor_left(&sql), "content") ? NULL : "content";
+    return text_holds(sql, "content") ? NULL : "content";
 }
 
 /* Sets the name of T. It stays NULL if the table has a trigger and a trigger inserts into it: that could take
@@ -110,8 +85,9 @@ static int find_name(sqlite3 *db, const struct digest *digest, struct id_table *
             rv = no_memory(e);
         } else if (sqlite3_column_int(rows, 1) != 0) {
             t->has_trigger = t->has_trigger || is_target;
-            t->is_in_trigger = t->is_in_trigger || is_target || names_table(sql, t->spelled);
-            is_filled = is_filled || inserts_into(sql, t->spelled);
+            t->is_in_trigger = t->is_in_trigger || is_target ||
+                               sql_text_has_name(sql_text_frozen(sql.p, sql.end), t->spelled);
+            is_filled = is_filled || definition_inserts_into(sql_text_frozen(sql.p, sql.end), t->spelled);
         } else if (is_target && t->name == NULL && !digest_is_of_store(digest, name) && shadow != NULL) {
             t->name = sqlite3_mprintf("%s%s%s", name, is_virtual ? "_" : "", shadow);
             t->is_rtree = strcmp(shadow, "rowid") == 0;
@@ -167,21 +143,6 @@ static int check_key_is_rowid(sqlite3 *db, struct id_table *t, struct error *e)
     return rv;
 }
 
-/* SQL creates a trigger on T. Without the word AFTER, a trigger fires before its statement. */
-static void describe_trigger(struct id_table *t, struct cursor sql)
-{
-    const char *at = (const char *)sql.p, *end = (const char *)sql.end;
-    struct token earlier = {.kind = TOKEN_OTHER}, before = earlier, word = earlier;
-
-    for (; token_next(&at, end, &word) && !token_is_one_of(&word, "insert update delete"); before = word) {
-        earlier = before;
-    }
-    if (!token_is(&word, "insert") || (token_is(&before, "after") && !token_is(&earlier, "trigger"))) {
-        return;
-    }
-    t->has_before_trigger = true;
-}
-
 static int find_triggers(sqlite3 *db, struct id_table *t, struct error *e)
 {
     sqlite3_stmt *rows = NULL;
@@ -192,7 +153,11 @@ static int find_triggers(sqlite3 *db, struct id_table *t, struct error *e)
                               &rows, e);
 
     while (statement_next(rows, "reading the triggers", &rv, e)) {
-        describe_trigger(t, statement_bytes(rows, 0));
+        const struct cursor trigger = statement_bytes(rows, 0);
+
+        t->has_before_trigger =
+            t->has_before_trigger ||
+            definition_trigger(sql_text_frozen(trigger.p, trigger.end)) == TRIGGER_BEFORE_INSERT;
     }
     sqlite3_finalize(rows);
     return rv;
@@ -242,8 +207,7 @@ void given_ids_close(struct given_ids *ids)
     }
 }
 
-static int find_table(struct given_ids *ids, const struct token *name, struct id_table **ret_table,
-                      struct error *e)
+static int find_table(struct given_ids *ids, struct cursor name, struct id_table **ret_table, struct error *e)
 {
     uint64_t schema = digest_schema_sum(ids->digest) + digest_command_version(ids->digest); /* both decide */
 
@@ -252,14 +216,15 @@ static int find_table(struct given_ids *ids, const struct token *name, struct id
         ids->schema = schema;
     }
     for (unsigned i = 0; i < GIVEN_IDS_TABLES; i++) {
-        if (ids->known[i] != NULL && token_is(name, ids->known[i]->spelled)) {
+        if (ids->known[i] != NULL && text_is(name, ids->known[i]->spelled)) {
             *ret_table = ids->known[i];
             return 0;
         }
     }
     struct id_table *t = calloc(1, sizeof *t);
-    int rv = t != NULL && (t->spelled = strndup(name->p, name->n)) != NULL ? describe_table(ids, t, e)
-                                                                           : no_memory(e);
+    int rv = t != NULL && (t->spelled = strndup((const char *)name.p, cursor_left(&name))) != NULL
+                 ? describe_table(ids, t, e)
+                 : no_memory(e);
     if (rv != 0) {
         free_table(t);
         return rv;
@@ -442,7 +407,7 @@ int given_ids_begin(struct given_ids *ids, struct command_sql *text, struct erro
     if (!has_ids || !insert_form_read(text->sql, &ids->form)) {
         return 0;
     }
-    int rv = find_table(ids, &ids->form.table, &table, e);
+    int rv = find_table(ids, ids->form.table, &table, e);
     bool gives = rv == 0 && table->highest != NULL && (is_decided(ids) || is_safe(&ids->form, table, text)) &&
                  (!table->has_before_trigger || fit_triggers(ids, text));
     ids->table = gives ? table : NULL;

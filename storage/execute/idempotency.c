@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "storage/command/result.h"
-#include "storage/command/token.h"
 #include "storage/sqlite/statement.h"
+#include "storage/statement/sql_text.h"
 
 enum { ROW_BYTES = 96 /* without the answer */, DROPPED_AT_ONCE = 256 };
 
@@ -30,11 +30,11 @@ bool idempotency_can_keep(const struct command *command)
 
     for (uint32_t i = 0; i < command->statements; i++) {
         struct cursor text = command_statement(&next).sql;
-        const char *at = (const char *)text.p, *end = (const char *)text.end;
-        struct token_statement statement;
+        struct sql_text script = sql_text_in(text), statement;
 
-        while (token_holds(at, (size_t)(end - at), "explain") && token_next_statement(&at, end, &statement)) {
-            if (token_is(&statement.word[0], "explain") && !token_is(&statement.word[1], "call")) {
+        for (bool may_explain = text_holds(text, "explain");
+             may_explain && sql_text_next(&script, &statement);) {
+            if (sql_text_is(statement, VERB_EXPLAIN)) {
                 return false;
             }
         }

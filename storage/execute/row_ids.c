@@ -381,7 +381,8 @@ static int64_t count_insert(struct row_ids *ids, struct row_ids_write *write, co
     int64_t first = 0;
 
     pthread_mutex_lock(&ids->lock);
-    struct id_counter *c = counter_of(ids, footprint_table(form->table.p, form->table.n));
+    struct id_counter *c =
+        counter_of(ids, footprint_table((const char *)form->table.p, cursor_left(&form->table)));
     if (c != NULL && may_draw && c->ranges > 0 && c->last < GIVEN_IDS_MAX) {
         first = c->last + 1;
         c->last += form->rows;

@@ -40,16 +40,15 @@ static int step_kept(struct run *run, sqlite3_stmt *statement, struct sql_bind *
 /* If the first statement at TEXT is a CALL, adds it to the cached statements of P. */
 static int keep_call(struct run *run, struct procedure *p, struct cursor text, struct error *e)
 {
-    const char *at = (const char *)text.p;
+    struct sql_text rest = sql_text_frozen(text.p, p->body_end), first;
     struct procedure_statement statement = {.compiled = NULL};
-    struct token_statement first;
 
-    if (!sql_can(run->s, ABILITY_NESTED_CALLS) || !token_next_statement(&at, p->body_end, &first) ||
-        !call_statement_is(&first)) {
+    if (!sql_can(run->s, ABILITY_NESTED_CALLS) || !sql_text_next(&rest, &first) ||
+        !sql_text_is(first, VERBS_CALL)) {
         return 0;
     }
-    return call_statement_read_nested(&first, &statement.call)
-               ? procedures_keep(p, &statement, at, e)
+    return call_statement_read_nested(first, &statement.call)
+               ? procedures_keep(p, &statement, rest.at, e)
                : run_fail(run, e,
                           "invalid: in %s, write CALL NAME(ARGUMENT, ...), or CALL NAME(ARGUMENT, ...) INTO "
                           ":NAME, ...",
@@ -167,7 +166,8 @@ static bool uses_call_id(const struct procedure_statement *statement)
 {
     return statement->compiled != NULL
                ? sqlite3_bind_parameter_index(statement->compiled, ":" PROCEDURES_CALL) != 0
-               : token_holds(statement->call.arguments, statement->call.arguments_len, ":" PROCEDURES_CALL);
+               : text_holds(cursor_of(statement->call.arguments, statement->call.arguments_len),
+                            ":" PROCEDURES_CALL);
 }
 
 /* Generates :call when a statement first uses it. */
@@ -461,17 +461,16 @@ static int explain_statement(struct run *run, unsigned i, struct error *e);
  * number to the message. */
 static int add_line_number(struct run *run, const struct procedure *p, struct error *e)
 {
-    const char *at = p->next;
-    struct token_statement wrong;
+    struct sql_text rest = sql_text_frozen(p->next, p->body_end), wrong;
     struct error why;
 
     statement_error_of(&why, run->why);
-    if (!sql_can(run->s, ABILITY_REVISED_STORES) || !token_next_statement(&at, p->body_end, &wrong) ||
+    if (!sql_can(run->s, ABILITY_REVISED_STORES) || !sql_text_next(&rest, &wrong) ||
         (why.reason != REASON_SYNTAX && !statement_error_is_missing(&why)) ||
-        token_line_ends(p->body, p->body_end - 1) == 0) {
+        text_line_ends(p->body, p->body_end - 1) == 0) {
         return RUN_FAILED;
     }
-    return run_fail(run, e, "%s (line %zu%s%s)", run->why, 1 + token_line_ends(p->body, wrong.from),
+    return run_fail(run, e, "%s (line %zu%s%s)", run->why, 1 + text_line_ends(p->body, wrong.at),
                     p->caller != NULL ? " of " : "", p->caller != NULL ? p->name : "");
 }
 

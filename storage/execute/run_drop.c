@@ -2,9 +2,9 @@
 
 #include "storage/command/statement_error.h"
 #include "storage/command/table_rebuilds.h"
-#include "storage/command/token.h"
 #include "storage/execute/run_pragma.h"
 #include "storage/sqlite/foreign_keys.h"
+#include "storage/statement/sql_text.h"
 
 static bool has_keys_unasked(const struct run *run)
 {
@@ -20,13 +20,11 @@ static bool has_keys_unasked(const struct run *run)
 /* Other kinds of DROP do not depend on foreign keys. */
 int run_drop_begin(struct run *run, struct cursor sql, enum run_drop *ret_drop, struct error *e)
 {
-    const char *end = (const char *)sql.end;
     bool keeps_rows;
 
     *ret_drop = DROP_AS_SQLITE;
     if (run->t == NULL || !sql_can(run->s, ABILITY_TABLE_REBUILDS) ||
-        !token_first_is(token_skip_ignored((const char *)sql.p, end), end, "drop") ||
-        !has_keys_unasked(run)) {
+        !sql_text_is(sql_text_in(sql), VERB_DROP) || !has_keys_unasked(run)) {
         return 0;
     }
     TRY(run_pragma_read_table_rebuilds(run, &keeps_rows, e));

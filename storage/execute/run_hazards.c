@@ -4,14 +4,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "storage/command/token.h"
 #include "storage/execute/run_drop.h"
 #include "storage/execute/run_rights.h"
 #include "storage/execute/shadow_guard.h"
 #include "storage/functions/functions.h"
 #include "storage/sql/function_list.h"
 #include "storage/sql/shadow_tables.h"
+#include "storage/sql/word_checks.h"
 #include "storage/sqlite/statement.h"
+#include "storage/statement/sql_text.h"
+#include "storage/statement/token.h"
 #include "storage/stores/store_tables.h"
 
 /* ---- DROP ---- */
@@ -79,18 +81,6 @@ static bool defines_rows(const char *sql, const char *end)
     return true;
 }
 
-static bool has_like(const char *sql, const char *end)
-{
-    struct token t;
-
-    while (token_next(&sql, end, &t)) {
-        if (token_is(&t, "like")) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static int find_like_in_schema(struct sql *s, bool *ret_found, struct error *e)
 {
     sqlite3_stmt *rows = NULL;
@@ -100,7 +90,7 @@ static int find_like_in_schema(struct sql *s, bool *ret_found, struct error *e)
     while (!*ret_found && statement_next(rows, "reading the schema", &rv, e)) {
         const struct cursor sql = statement_bytes(rows, 0);
 
-        *ret_found = has_like((const char *)sql.p, (const char *)sql.end);
+        *ret_found = sql_text_has(sql_text_frozen(sql.p, sql.end), "like");
     }
     sqlite3_finalize(rows);
     return rv;
@@ -111,7 +101,7 @@ static int find_like_in_schema(struct sql *s, bool *ret_found, struct error *e)
 static int check_like(struct run *run, const char *sql, const char *end, struct error *e)
 {
     struct sql *s = run->s;
-    bool found = defines_rows(sql, end) && has_like(sql, end);
+    bool found = defines_rows(sql, end) && sql_text_has(sql_text_frozen(sql, end), "like");
 
     if (!found && s->schema_without_like != digest_schema_sum(s->digest)) {
         sql_trust(s, true);
@@ -129,26 +119,6 @@ static int check_like(struct run *run, const char *sql, const char *end, struct 
 /* ---- the constraints of ALTER TABLE, from SQLite 3.53 on ---- */
 
 enum { ALTERS_CONSTRAINTS = 3053000 };
-
-/* SQLite copies such a comment into the table's definition, where it hides the columns that follow. */
-static bool ends_in_open_comment(const char *sql, const char *end)
-{
-    const char *last = sql;
-    struct token t;
-
-    while (token_next(&sql, end, &t)) {
-        last = t.p + t.n;
-    }
-    while (last != NULL && (last += strcspn(last, "-/")) < end) {
-        const char *close = *last == '/' ? strstr(last + 1 + (last[1] != '\0'), "*/") : strchr(last, '\n');
-
-        if (close == NULL) {
-            return *last == '/';
-        }
-        last = close + (*last == '/' ? 2 : 1);
-    }
-    return false;
-}
 
 /* True if the node has its own function of that name, because SQLite's differs between nodes, or cannot be
  * stopped. */
@@ -168,7 +138,8 @@ static int check_alter(struct run *run, const char *sql, const char *end, struct
     struct token t, before = {.kind = TOKEN_OTHER, .p = "", .n = 0};
     bool adds_check = false;
 
-    if (ends_in_open_comment(sql, end)) {
+    /* SQLite copies such a comment into the table's definition, where it hides the columns that follow. */
+    if (*sql_text_unclosed(sql_text_frozen(sql, end)) == '*') {
         return run_fail(run, e, "ALTER TABLE ends in a comment that is not closed: add */");
     }
     for (; token_next(&sql, end, &t); before = t) {
@@ -190,8 +161,8 @@ static int check_alter(struct run *run, const char *sql, const char *end, struct
 int run_hazards_check_words(const struct run *run, const char *sql, size_t n, struct error *e)
 {
     TRY(run_rights_check_names(run, sql, n, e));
-    TRY(determinism_check(sql, n, e));
-    return sql_can(run->s, ABILITY_TOKENIZER_CHECK) ? extensions_check_tokenizers(sql, n, e) : 0;
+    TRY(word_checks_reserved_names(sql, n, e));
+    return sql_can(run->s, ABILITY_TOKENIZER_CHECK) ? word_checks_tokenizers(sql, n, e) : 0;
 }
 
 static int check_hazards(struct run *run, const char *sql, struct error *e)
@@ -233,8 +204,7 @@ static int check_change_of_schema(struct run *run, const char *text, const char 
 int run_hazards_check(struct run *run, sqlite3_stmt *statement, struct error *e)
 {
     const char *text = sqlite3_sql(statement), *end = text + strlen(text);
-    const char *start =
-        token_skip_ignored(text, end); /* the text begins with the empty statements before it */
+    const char *start = token_skip(text, end, TOKEN_AS_GUARDS); /* past the empty statements before it */
 
     if (!token_first_is(start, end, "create alter drop")) {
         return check_hazards(run, text, e);

@@ -2,8 +2,9 @@
 
 #include <string.h>
 
-#include "storage/command/exact_token.h"
 #include "storage/command/follow_rights.h"
+#include "storage/sql/word_checks.h"
+#include "storage/statement/sql_text.h"
 #include "storage/stores/stores.h"
 
 const struct rights *run_rights_of(const struct command *command)
@@ -43,41 +44,15 @@ void run_rights_guard_called(const struct run *run)
     authorizer_guard(run->s->authorizer, run->rights != NULL ? &held : NULL);
 }
 
-/* True if SQL creates a virtual table or renames a table, and has a name with a protected prefix. */
-static bool hides_name(const char *sql, const char *end)
-{
-    struct token t, before = {.kind = TOKEN_OTHER};
-    bool defines = false, is_named = false;
-
-    for (; exact_token_next(&sql, end, &t); before = t) {
-        defines = defines || (token_is(&before, "virtual") && token_is(&t, "table")) ||
-                  (token_is(&before, "rename") && token_is(&t, "to"));
-        is_named = is_named || token_begins(&t, AUTHORIZER_OWN_PREFIX) || token_begins(&t, "stored_");
-    }
-    return defines && is_named;
-}
-
-/* The check of entries without ABILITY_WIDER_GUARDS. */
-static bool has_virtual_or_rename(const char *sql, const char *end)
-{
-    struct token t;
-
-    while (token_next(&sql, end, &t)) {
-        if (token_is_one_of(&t, "virtual rename")) {
-            return true;
-        }
-    }
-    return false;
-}
-
 int run_rights_check_names(const struct run *run, const char *p, size_t n, struct error *e)
 {
     if (run->rights == NULL || (run->rights->bits & RIGHT_ALL) != 0 ||
-        (!token_holds(p, n, AUTHORIZER_OWN_PREFIX) && !token_holds(p, n, "stored_"))) {
+        (!text_holds(cursor_of(p, n), AUTHORIZER_OWN_PREFIX) && !text_holds(cursor_of(p, n), "stored_"))) {
         return 0;
     }
-    bool hides =
-        sql_can(run->s, ABILITY_WIDER_GUARDS) ? hides_name(p, p + n) : has_virtual_or_rename(p, p + n);
+    bool hides = sql_can(run->s, ABILITY_WIDER_GUARDS)
+                     ? word_checks_hides_name(p, n)
+                     : sql_text_has(sql_text_frozen(p, p + n), "virtual rename");
     return hides ? error_set(e, Q_DENIED,
                              "permission denied: a virtual table or a new name for what begins with quorate_ "
                              "or stored_")

@@ -5,9 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "storage/command/exact_token.h"
 #include "storage/command/result_spill.h"
-#include "storage/command/token.h"
 #include "storage/execute/run_hazards.h"
 #include "storage/execute/run_pragma.h"
 #include "storage/execute/run_rights.h"
@@ -16,7 +14,9 @@
 #include "storage/sql/expansion.h"
 #include "storage/sql/own_tables.h"
 #include "storage/sql/tuning.h"
+#include "storage/sql/word_checks.h"
 #include "storage/sqlite/statement.h"
+#include "storage/statement/sql_text.h"
 #include "storage/stores/kv.h"
 #include "storage/stores/store_tables.h"
 
@@ -26,7 +26,7 @@ int run_statement_check_text(const struct run *run, const struct cursor *sql, bo
     size_t n = cursor_left(sql);
 
     TRY(command_check_text(sql, e));
-    if (sql_can(run->s, ABILITY_WIDER_GUARDS) && exact_token_has_hiding_parameter(p, n)) {
+    if (sql_can(run->s, ABILITY_WIDER_GUARDS) && word_checks_has_hiding_parameter(p, n)) {
         return error_set(e, Q_INVALID,
                          "punctuation is not allowed in the parentheses of a parameter such as $name(key)");
     }
@@ -234,38 +234,36 @@ static int step(struct run *run, sqlite3_stmt *statement, bool rows, struct erro
     return 0;
 }
 
-static bool begins_with(sqlite3_stmt *statement, const char *word)
+static struct sql_text frozen_text(sqlite3_stmt *statement)
 {
     const char *sql = sqlite3_sql(statement);
 
-    return token_first_is(sql, sql + strlen(sql), word);
+    return sql_text_frozen(sql, sql + strlen(sql));
 }
 
 bool run_statement_reads(sqlite3_stmt *statement)
 {
     return sqlite3_stmt_readonly(statement) != 0 || sqlite3_stmt_isexplain(statement) != 0 ||
-           begins_with(statement, "pragma");
+           sql_text_is(frozen_text(statement), VERB_PRAGMA);
 }
 
 bool run_statement_always_reads(sqlite3_stmt *statement)
 {
-    const char *sql = sqlite3_sql(statement), *end = sql + strlen(sql);
-
     return run_statement_reads(statement) &&
-           !token_first_is(token_skip_ignored(sql, end), end, "create drop alter analyze reindex");
+           !sql_text_is(sql_text_whole(sqlite3_sql(statement)), VERBS_SCHEMA);
 }
 
 /* Counts the CHANGES of STATEMENT, which has written, for the audit. A result has no such number if it has
  * rows, or if another statement follows in the same string. */
 static void count_rows(const struct run *run, sqlite3_stmt *statement, uint64_t changes)
 {
-    const char *sql = sqlite3_sql(statement), *end = sql + strlen(sql);
-    struct token first = {.kind = TOKEN_OTHER};
+    struct sql_text text = frozen_text(statement);
 
-    while (token_next(&sql, end, &first) && token_is_byte(&first, ';')) { /* empty statements */
+    while (*sql_text_start(text) == ';') { /* an empty statement */
+        text.at = sql_text_start(text) + 1;
     }
     if ((run->called == NULL || run->called->tables[0][0] == '\0') &&
-        token_is_one_of(&first, "insert replace update delete with")) {
+        sql_text_is(text, VERBS_CHANGE | VERB_WITH)) {
         run->s->rows_changed += changes;
     }
 }
@@ -330,7 +328,8 @@ static int refuse_vacuum(struct run *run, struct error *e)
 
 static int check_write(struct run *run, sqlite3_stmt *statement, struct error *e)
 {
-    return begins_with(statement, "vacuum") ? refuse_vacuum(run, e) : run_hazards_check(run, statement, e);
+    return sql_text_is(frozen_text(statement), VERB_VACUUM) ? refuse_vacuum(run, e)
+                                                            : run_hazards_check(run, statement, e);
 }
 
 /* Calls a function of the digest while a client's statement has the authorizer. */
@@ -393,7 +392,7 @@ int run_statement(struct run *run, sqlite3_stmt *statement, struct sql_bind *giv
     }
     bool columns = sqlite3_column_count(statement) > 0;
     bool rows = columns && !done && (run->called != NULL || !(reads && run->op == COMMAND_SQL_EXECUTE));
-    if (!reads && sql_can(s, ABILITY_STABLE_SUMS) && begins_with(statement, "alter")) {
+    if (!reads && sql_can(s, ABILITY_STABLE_SUMS) && sql_text_is(frozen_text(statement), VERB_ALTER)) {
         TRY(step_alter(run, statement, rows, e));
     } else if (!done) {
         TRY(step(run, statement, rows, e));

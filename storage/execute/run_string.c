@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "storage/command/token.h"
 #include "storage/command/transaction_control.h"
 #include "storage/execute/run_call.h"
 #include "storage/execute/run_drop.h"
@@ -14,13 +13,12 @@
 #include "storage/sql/advice.h"
 #include "storage/sql/own_tables.h"
 #include "storage/sqlite/statement.h"
+#include "storage/statement/sql_text.h"
 
 /* True if another statement follows AT, in this string or in a later string. */
 static bool is_followed(const struct run *run, const char *at, const char *end)
 {
-    struct token t;
-
-    return !run->last || token_next(&at, end, &t);
+    return !run->last || sql_text_start(sql_text_frozen(at, end)) < end;
 }
 
 /* ANALYZE of all tables. */
@@ -48,35 +46,34 @@ static int analyze_all(struct run *run, struct error *e)
 static int run_if_own_statement(struct run *run, struct cursor *sql, struct sql_bind *given, bool *ret_ran,
                                 struct error *e)
 {
-    const char *at = (const char *)sql->p, *end = (const char *)sql->end;
+    struct sql_text rest = sql_text_frozen(sql->p, sql->end), first;
+    enum verb verb = sql_text_verb(rest);
     bool writer = run->s->transaction != NULL;
-    struct token_statement first;
     struct call_statement call;
 
     if (!sql_can(run->s, ABILITY_OWN_STATEMENTS) ||
-        !token_first_is(at, end, "rollback analyze call explain") ||
-        !token_next_statement(&at, end, &first)) {
+        (verb & (VERB_ROLLBACK | VERB_ANALYZE | VERBS_CALL)) == 0 || !sql_text_next(&rest, &first)) {
         return 0;
     }
-    bool calls = call_statement_is(&first), analyzes = token_is(&first.word[0], "analyze");
     /* A ROLLBACK as the last statement of a COMMAND_TRANSACTION. */
-    bool undoes = writer && run->is_atomic && transaction_control_of(&first) == CONTROL_ROLLBACK &&
-                  !is_followed(run, at, end);
-    *ret_ran = undoes || calls || (writer && analyzes && statistics_covers_all(&first));
+    bool undoes = writer && run->is_atomic && transaction_control_of(first) == CONTROL_ROLLBACK &&
+                  !is_followed(run, rest.at, rest.end);
+    *ret_ran =
+        undoes || (verb & VERBS_CALL) != 0 || (writer && verb == VERB_ANALYZE && sql_text_is_bare(first));
     if (!*ret_ran) {
         return 0;
     }
-    sql->p = undoes ? sql->end : (const uint8_t *)at;
+    sql->p = undoes ? sql->end : (const uint8_t *)rest.at;
     run->statement++;
     if (undoes) {
         run->is_rolled_back = true;
         result_put_empty(run->result, run_elapsed_ns(run));
         return 0;
     }
-    if (analyzes) {
+    if (verb == VERB_ANALYZE) {
         return analyze_all(run, e);
     }
-    if (!call_statement_read(&first, &call)) {
+    if (!call_statement_read(first, &call)) {
         return run_fail(run, e, "invalid: write CALL NAME or CALL NAME(ARGUMENT, ...)");
     }
     return run_call(run, &call, given, e);
@@ -91,8 +88,7 @@ static bool find_key(const struct run *run, struct cursor sql, struct kept_key *
 
     if (s->kept == NULL || s->kept->suspended || a->planner || run->statement > 0 || run->lists_schema ||
         (s->settings.in_force & STREAM_DEFER_FOREIGN_KEYS) != 0 || cursor_left(&sql) > KEPT_SQL_MAX ||
-        !token_first_is((const char *)sql.p, (const char *)sql.end,
-                        "select insert update delete replace with")) {
+        !sql_text_is(sql_text_frozen(sql.p, sql.end), VERB_SELECT | VERBS_CHANGE | VERB_WITH)) {
         return false;
     }
     const struct kept_conditions conditions = {
@@ -162,7 +158,7 @@ static int run_next(struct run *run, struct cursor *sql, struct sql_bind *given,
         return rv;
     }
     bool is_pragma = !has_key && s->transaction != NULL && sql_can(s, ABILITY_PRAGMAS) &&
-                     token_first_is((const char *)sql->p, (const char *)sql->end, "pragma");
+                     sql_text_is(sql_text_frozen(sql->p, sql->end), VERB_PRAGMA);
     enum run_drop drop = DROP_AS_SQLITE;
     rv = has_key ? 0 : run_drop_begin(run, *sql, &drop, e);
     s->authorizer->pragma = is_pragma ? &pragma : NULL;
@@ -202,11 +198,9 @@ static int run_next(struct run *run, struct cursor *sql, struct sql_bind *given,
 /* True if the text has more than one statement, or a comment before its only statement. */
 static bool is_script(const char *sql, const char *end)
 {
-    const char *at = sql;
-    struct token_statement first, second;
+    struct sql_text rest = sql_text_frozen(sql, end), s;
 
-    return token_next_statement(&at, end, &first) &&
-           (sql + strspn(sql, " \t\r\n\f") < first.from || token_next_statement(&at, end, &second));
+    return sql_text_next(&rest, &s) && (sql + strspn(sql, " \t\r\n\f") < s.at || sql_text_next(&rest, &s));
 }
 
 /* Adds advice (advice.h) to the message of the failed statement at SQL. */
@@ -226,15 +220,14 @@ static int add_advice(struct run *run, const char *sql, const char *end, struct 
  * failed statement. */
 static int add_line_number(struct run *run, const char *sql, const char *at, const char *end, struct error *e)
 {
-    const char *next = at;
-    struct token first;
+    const char *first = sql_text_start(sql_text_frozen(at, end));
 
-    if (!sql_can(run->s, ABILITY_ERROR_PLACES) || !token_next(&next, end, &first) ||
+    if (!sql_can(run->s, ABILITY_ERROR_PLACES) || first == end ||
         (at == sql && run->script == NULL &&
          !(sql_can(run->s, ABILITY_FIRST_STATEMENT_LINE) && is_script(sql, end)))) {
         return RUN_FAILED;
     }
-    uint64_t line = 1 + run->lines + token_line_ends(sql, first.p);
+    uint64_t line = 1 + run->lines + text_line_ends(sql, first);
     return line == 1 ? RUN_FAILED : run_fail(run, e, "%s (line %" PRIu64 ")", run->why, line);
 }
 
@@ -328,7 +321,7 @@ int run_string_script(struct run *run, struct error *e)
         }
         run_cut_result(run, at);
         rv = cursor_left(&text.sql) > 0 ? run_string(run, &text, 0, e) : 0;
-        run->lines += token_line_ends((const char *)text.sql.p, (const char *)text.sql.end);
+        run->lines += text_line_ends(text.sql.p, text.sql.end);
     } while (rv == 0 && cursor_left(&text.sql) > 0 && run->result->failed == Q_OK);
     return rv;
 }

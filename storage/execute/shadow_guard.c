@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "storage/command/token.h"
 #include "storage/sql/shadow_tables.h"
+#include "storage/statement/sql_text.h"
 
 static const struct shadow_user *users_of(const struct buf *users, size_t *ret_count)
 {
@@ -85,11 +85,11 @@ bool shadow_guard_end(struct shadow_guard *g, struct sql *s, struct error *e)
 
 bool shadow_guard_may_matter(const char *sql)
 {
-    size_t n = strlen(sql);
+    const struct cursor text = cursor_of(sql, strlen(sql));
 
-    return token_first_is(token_skip_ignored(sql, sql + n), sql + n, "create alter") &&
-           (token_holds(sql, n, "rtree") || token_holds(sql, n, "rename") || token_holds(sql, n, "node") ||
-            token_holds(sql, n, "rowid") || token_holds(sql, n, "parent"));
+    return sql_text_is(sql_text_in(text), VERB_CREATE | VERB_ALTER) &&
+           (text_holds(text, "rtree") || text_holds(text, "rename") || text_holds(text, "node") ||
+            text_holds(text, "rowid") || text_holds(text, "parent"));
 }
 
 static bool is_stored(const struct shadow_guard *g, const struct shadow_user *user)

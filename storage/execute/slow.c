@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "storage/command/batch.h"
-#include "storage/command/token.h"
+#include "storage/statement/sql_values.h"
 
 enum { LINE_BYTES = 128, NS_PER_MS = 1000000 };
 
@@ -29,7 +29,7 @@ void slow_list_add(struct slow_list *list, const char *sql, size_t n, bool write
     struct slow_statement *s = list->statement, *oldest = s;
     char shape[SLOW_SQL_MAX];
 
-    token_hide_values(sql, n, shape, sizeof shape);
+    sql_values_hide(sql, n, shape, sizeof shape);
     pthread_mutex_lock(&list->lock);
     for (; s < list->statement + list->count && (s->writes != writes || strcmp(s->sql, shape) != 0); s++) {
         oldest = s->last_ns < oldest->last_ns ? s : oldest;

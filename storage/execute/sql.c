@@ -3,7 +3,6 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "storage/command/token.h"
 #include "storage/command/vacuum_statement.h"
 #include "storage/execute/run_pragma.h"
 #include "storage/execute/run_rights.h"
@@ -11,6 +10,7 @@
 #include "storage/execute/statistics.h"
 #include "storage/sqlite/foreign_keys.h"
 #include "storage/sqlite/statement.h"
+#include "storage/statement/sql_text.h"
 
 #define COMMIT_DIFFERS                                                                                       \
     "the transaction was rolled back because its writes would now store other rows than it has seen; "       \
@@ -49,7 +49,7 @@ static int use_record(struct run *run, const struct command_recorded *recorded, 
                       struct cursor sql, struct error *e)
 {
     if (!run->has_called && sql_can(run->s, ABILITY_CALLS_AT_COMMIT) &&
-        token_first_is((const char *)sql.p, (const char *)sql.end, "call")) {
+        sql_text_is(sql_text_frozen(sql.p, sql.end), VERB_CALL)) {
         run->has_called = true;
         run->before_calls = digest_mark_clients(run->s->digest);
     }

@@ -4,10 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "storage/execute/read_tables.h"
 #include "storage/execute/run_call.h"
 #include "storage/execute/run_rights.h"
 #include "storage/execute/run_statement.h"
+#include "storage/execute/table_use.h"
 #include "storage/sql/expansion.h"
 
 /* A command that takes longer to compile counts as a write that needs a trial, or as a read of any table. */
@@ -16,7 +16,7 @@ enum { COMPILE_NS = 1000 * 1000000 };
 /* ---- permissions, and whether it writes ---- */
 
 /* True if the CALL can run on a reader: its procedure and all nested procedures exist and only read. */
-static bool call_reads(struct sql *s, const struct token_statement *statement, const struct rights *rights)
+static bool call_reads(struct sql *s, struct sql_text statement, const struct rights *rights)
 {
     struct call_statement call;
 
@@ -27,7 +27,7 @@ static bool call_reads(struct sql *s, const struct token_statement *statement, c
     return reads;
 }
 
-static bool permits_call(struct run *run, const struct token_statement *statement)
+static bool permits_call(struct run *run, struct sql_text statement)
 {
     struct call_statement call;
     struct error e;
@@ -46,13 +46,11 @@ static bool check_statements(struct run *run, struct cursor text, bool reads)
 
     while (ok && cursor_left(&text) > 0) {
         sqlite3_stmt *compiled = NULL;
-        struct token_statement first;
-        const char *at = (const char *)text.p;
+        struct sql_text rest = sql_text_frozen(text.p, end), first;
 
-        if (token_first_is(at, end, "call explain") && token_next_statement(&at, end, &first) &&
-            call_statement_is(&first)) {
-            ok = reads ? call_reads(run->s, &first, run->rights) : permits_call(run, &first);
-            text.p = (const uint8_t *)at;
+        if (sql_text_is(rest, VERBS_CALL) && sql_text_next(&rest, &first)) {
+            ok = reads ? call_reads(run->s, first, run->rights) : permits_call(run, first);
+            text.p = (const uint8_t *)rest.at;
             if (!reads) {
                 run_rights_guard_command(run);
             }
@@ -128,46 +126,33 @@ struct search {
     unsigned calls;
 };
 
-static void add_tables_of_call(struct search *search, const struct token_statement *statement);
+static void add_tables_of_call(struct search *search, struct sql_text statement);
 
-/* Compiles the N bytes of statements at TEXT, so that the authorizer reports their tables; their programs
- * show the rest. A virtual table keeps its rows in other tables, and so counts as any table. */
+/* Adds the tables of the N bytes of statements at TEXT. */
 static void add_tables(struct search *search, const char *text, size_t n)
 {
     struct touched_tables *tables = search->tables;
     sqlite3 *db = search->s->db;
-    char *copy = n < INT_MAX ? strndup(text, n) : NULL;
-    const char *sql = copy, *end = copy != NULL ? copy + strlen(copy) : NULL;
+    struct table_use use;
+    struct error e;
+    int rv = 0;
 
-    tables->any = tables->any || copy == NULL;
-    while (!tables->any && sql < end) {
-        sqlite3_stmt *statement = NULL;
-        struct token_statement first;
-        const char *after = sql;
-
-        if (token_next_statement(&after, end, &first) && call_statement_is(&first)) {
-            add_tables_of_call(search, &first);
-            sql = after;
-            continue;
+    for (struct sql_text script = sql_text_of(text, n), s;
+         rv == 0 && !tables->any && sql_text_next(&script, &s);) {
+        if (sql_text_is(s, VERBS_CALL)) {
+            add_tables_of_call(search, s);
+        } else if (expansion_check(db, s.at, s.end, COMMAND_VERSION_MAX, NULL) != 0) {
+            tables->any = true;
+        } else if ((rv = table_use_ask(db, sql_text_bytes(s), &use, &e)) == 0) {
+            touched_add_tables(tables, &use.tables);
         }
-        int rc = expansion_check(db, sql, end, COMMAND_VERSION_MAX, NULL) != 0
-                     ? SQLITE_TOOBIG
-                     : sqlite3_prepare_v2(db, sql, (int)(end - sql) + 1, &statement, &sql);
-
-        if (rc != SQLITE_OK) { /* an ordinary error persists until the schema changes */
-            tables->any = tables->any || rc != SQLITE_ERROR;
-            break;
-        }
-        if (!tables->any && statement != NULL && !sqlite3_stmt_isexplain(statement)) {
-            read_tables_add(statement, tables);
-        }
-        sqlite3_finalize(statement);
     }
+    tables->any =
+        tables->any || (rv != 0 && rv != Q_SQL);   /* an ordinary error persists until the schema changes */
     authorizer_take_reason(search->s->authorizer); /* clears the reason, which would be stale */
-    free(copy);
 }
 
-static void add_tables_of_call(struct search *search, const struct token_statement *statement)
+static void add_tables_of_call(struct search *search, struct sql_text statement)
 {
     struct touched_tables *tables = search->tables;
     struct call_statement call;
@@ -200,13 +185,11 @@ void sql_tables(struct sql *s, const struct command *command, struct touched_tab
     struct cursor next = command->statement;
 
     s->deadline_ns = store_now_ns(s->config) + COMPILE_NS;
-    s->authorizer->reads = tables;
     for (uint32_t i = 0; i < command->statements && !tables->any; i++) {
         struct cursor text = command_statement(&next).sql;
         struct search search = {.s = s, .tables = tables};
 
         add_tables(&search, (const char *)text.p, cursor_left(&text));
     }
-    s->authorizer->reads = NULL;
     s->deadline_ns = 0;
 }

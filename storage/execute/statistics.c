@@ -30,11 +30,6 @@ static const char analyzed_sql[] = "SELECT count(*) FROM main.sqlite_schema WHER
 /* The same for a database without sqlite_stat1. */
 #define NEW_STATE_SQL(in) "SELECT (SELECT count(*) FROM " in "pragma_index_list(?1)), 1, NULL"
 
-bool statistics_covers_all(const struct token_statement *s)
-{
-    return s->words == 1 || (s->words == 2 && token_names(&s->word[1], "main"));
-}
-
 /* Steps STATEMENT, which has one row at most, and finalizes it. ret_integer may be NULL. */
 static int run_statistics(const struct work *w, sqlite3_stmt *statement, int64_t *ret_integer)
 {

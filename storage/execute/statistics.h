@@ -14,16 +14,12 @@
 #ifndef QUORATE_STORAGE_EXECUTE_STATISTICS_H
 #define QUORATE_STORAGE_EXECUTE_STATISTICS_H
 
-#include "storage/command/token.h"
 #include "storage/execute/sql_connection.h"
 
 enum {
     STATISTICS_ROWS_SMALL = 10 * 1000,
     STATISTICS_ROWS_MAX = 1000 * 1000, /* rows that one PRAGMA optimize reads, including index rows */
 };
-
-/* True if the ANALYZE statement S covers all tables. */
-bool statistics_covers_all(const struct token_statement *s);
 
 /* Runs PRAGMA optimize if OPTIMIZES, otherwise ANALYZE. Called on the writer, in a transaction. Its
  * instructions count against the client's budget. Returns SQLite's code. */

@@ -1,37 +1,23 @@
 #include "storage/execute/uninterruptible.h"
 
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "storage/command/token.h"
+#include "storage/statement/program.h"
+#include "storage/statement/sql_values.h"
 
 enum {
     NAME_PAIRS_MAX = 8 * 1024 * 1024, /* SQLite compares this many names of parameters in about 50 ms */
     SHORT_TEXT_BYTES = 4096,          /* it has too few names to matter */
 };
 
-/* True for :NAME and its like, and for ?NUMBER. END is the end of the text. */
-static bool is_named_parameter(const struct token *t, const char *end)
-{
-    if (token_is_byte(t, '?')) {
-        return t->p + 1 < end && t->p[1] >= '0' && t->p[1] <= '9';
-    }
-    return t->kind == TOKEN_OTHER && t->n > 1;
-}
-
+/* ?NUMBER counts as a name. */
 static uint64_t count_name_pairs(struct cursor string)
 {
-    const char *at = (const char *)string.p, *end = at + cursor_left(&string);
     uint64_t names = 0, pairs = 0;
-    struct token t;
 
-    while (token_next(&at, end, &t)) {
-        if (token_is_byte(&t, ';')) {
-            names = 0;
-        } else if (is_named_parameter(&t, end)) {
-            pairs += names++;
-        }
+    for (struct sql_parameter p; sql_values_next_parameter(&string, &p);) {
+        names = p.follows_semicolon ? 0 : names;
+        pairs += cursor_left(&p.name) > 1 ? names++ : 0;
     }
     return pairs;
 }
@@ -51,21 +37,13 @@ bool uninterruptible_compile(const struct command *command)
 
 bool uninterruptible_step(sqlite3_stmt *statement)
 {
-    char *text = NULL;
-    sqlite3_stmt *explain = NULL;
-    int rc = sqlite3_stmt_isexplain(statement) ? SQLITE_DONE : SQLITE_NOMEM;
+    const char *sql = sqlite3_sql(statement);
 
-    if (rc != SQLITE_DONE && asprintf(&text, "EXPLAIN %s", sqlite3_sql(statement)) > 0) {
-        rc = sqlite3_prepare_v2(sqlite3_db_handle(statement), text, -1, &explain, NULL);
-        free(text);
+    if (sqlite3_stmt_isexplain(statement)) {
+        return false;
     }
-    while (explain != NULL && (rc = sqlite3_step(explain)) == SQLITE_ROW) {
-        const char *name = (const char *)sqlite3_column_text(explain, 1);
-
-        if (name == NULL || strcmp(name, "VFilter") == 0) {
-            break;
-        }
+    struct program p = program_open(sqlite3_db_handle(statement), cursor_of(sql, strlen(sql)));
+    while (program_next(&p) && !program_is(&p, "vfilter")) {
     }
-    sqlite3_finalize(explain);
-    return rc != SQLITE_DONE;
+    return program_close(&p) != SQLITE_DONE;
 }

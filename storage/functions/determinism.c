@@ -7,7 +7,6 @@
 #include "base/object.h"
 #include "base/rng.h"
 #include "storage/command/batch.h"
-#include "storage/command/token.h"
 #include "storage/functions/call_functions.h"
 #include "storage/functions/functions.h"
 #include "storage/sqlite/full_text.h"
@@ -441,25 +440,6 @@ int determinism_set_counters(struct determinism *d, const struct command_counter
     /* A client can send any number: this one cannot overflow. */
     d->changes_before = sqlite3_total_changes64(d->db) - (counters->total_changes & INT64_MAX / 2);
     return rc;
-}
-
-int determinism_check(const char *sql, size_t n, struct error *e)
-{
-    const char *end = sql + n;
-    struct token before = {.kind = TOKEN_OTHER}, t;
-
-    if (!token_holds(sql, n, AUTHORIZER_OWN_PREFIX)) {
-        return Q_OK;
-    }
-    for (; token_next(&sql, end, &t); before = t) {
-        if (token_is_one_of(&before, "references to") && token_begins(&t, AUTHORIZER_OWN_PREFIX)) {
-            return error_set(e, Q_DENIED,
-                             "%.*s is reserved: names that begin with " AUTHORIZER_OWN_PREFIX
-                             " are the store's own",
-                             (int)(t.n < 100 ? t.n : 100), t.p);
-        }
-    }
-    return Q_OK;
 }
 
 /* SQLite does not ask the authorizer about the functions in a column's default. So the functions that reveal

@@ -55,11 +55,6 @@ int determinism_restore_counters(struct determinism *d, const struct command_cou
 /* As determinism_restore_counters(), but also sets total_changes(). */
 int determinism_set_counters(struct determinism *d, const struct command_counters *counters);
 
-/* Called before a client's statement is compiled for the writer. Refuses what the authorizer cannot see:
- * REFERENCES or RENAME TO a quorate_* table. A foreign key would let a client's rows block the store's own
- * statements. SQL is N bytes of UTF-8. Errors: Q_DENIED, with a text for the client. */
-int determinism_check(const char *sql, size_t n, struct error *e);
-
 /* Declares that the connection also runs reads, which may call functions of extensions. Call it before
  * determinism_set_version(). */
 void determinism_allow_reads(struct determinism *d);

@@ -10,7 +10,6 @@
 
 #include "base/buf.h"
 #include "base/object.h"
-#include "storage/command/token.h"
 #include "storage/sql/build.h"
 #include "storage/sqlite/extension_copy.h"
 #include "storage/sqlite/pristine.h"
@@ -183,68 +182,6 @@ int extensions_load(sqlite3 *db, const char *files, struct error *e)
     sqlite3_db_config(db, SQLITE_DBCONFIG_ENABLE_LOAD_EXTENSION, 0, NULL);
     int rc = rv == 0 ? pristine_reset(db) : SQLITE_OK;
     return rc == SQLITE_OK ? rv : sql_error(db, rc, "undoing the settings of extensions", e);
-}
-
-static bool ends_argument(char c)
-{
-    return c == ',' || c == ')' || c == ';';
-}
-
-/* The next word in the argument at *at: quotes are as good as blanks. Empty: there is none. */
-static struct token next_argument_word(const char **at, const char *end)
-{
-    static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-";
-    const char *p = *at;
-
-    while (p < end && !ends_argument(*p) && strchr(letters, *p) == NULL) {
-        p++;
-    }
-    struct token word = {.kind = TOKEN_WORD, .p = p};
-    while (p < end && !ends_argument(*p) && strchr(letters, *p) != NULL) {
-        p++;
-    }
-    word.n = (size_t)(p - word.p);
-    *at = p;
-    return word;
-}
-
-/* Behind `tokenize =`: 'porter unicode61 remove_diacritics 1' */
-static int check_tokenizer(const char *at, const char *end, struct error *e)
-{
-    struct token name = next_argument_word(&at, end);
-
-    if (token_is(&name, "porter")) {
-        name = next_argument_word(&at, end);
-    }
-    if (name.n == 0 || token_is_one_of(&name, "unicode61 ascii trigram porter")) {
-        return 0;
-    }
-    return error_set(
-        e, Q_DENIED,
-        "tokenizer %.*s is not allowed in what is replicated: it is not FTS5's own, and other nodes may "
-        "lack it",
-        (int)(name.n < 100 ? name.n : 100), name.p);
-}
-
-int extensions_check_tokenizers(const char *sql, size_t n, struct error *e)
-{
-    const char *end = sql + n;
-    struct token_statement s;
-    struct token t, before = {.kind = TOKEN_OTHER};
-
-    while (token_holds(sql, (size_t)(end - sql), "tokenize") && token_next_statement(&sql, end, &s)) {
-        const char *at = s.from;
-
-        if (!token_is(&s.word[0], "create") || !token_is(&s.word[1], "virtual")) {
-            continue;
-        }
-        for (; token_next(&at, s.to, &t); before = t) {
-            if (token_is(&before, "tokenize") && token_is_byte(&t, '=')) {
-                TRY(check_tokenizer(at, s.to, e));
-            }
-        }
-    }
-    return 0;
 }
 
 static int compare_nocase(UNUSED void *context, int a_bytes, const void *a, int b_bytes, const void *b)

@@ -73,8 +73,5 @@ int extensions_hide(sqlite3 *db, bool for_reads, struct error *e);
 int extensions_load(sqlite3 *db, const char *files, struct error *e);
 /* Restores SQLite's NOCASE and RTRIM, which an extension may have replaced. */
 int extensions_restore_collations(sqlite3 *db, struct error *e);
-/* Returns Q_DENIED if the N bytes of SQL create a full text table with a tokenizer that is not built into
- * FTS5. SQLite does not call the authorizer for tokenizers. */
-int extensions_check_tokenizers(const char *sql, size_t n, struct error *e);
 
 #endif

@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "storage/command/token.h"
 #include "storage/functions/builtin.h"
+#include "storage/statement/token.h"
 
 enum {
     ARGUMENTS_MAX = 128, /* SQLite allows fewer */
@@ -189,15 +189,11 @@ int newer_dates_attach(sqlite3 *db, struct error *e)
 /* Moves *AT behind the parentheses that begin there, if some do. */
 static void skip_parentheses(const char **at, const char *end)
 {
-    struct token t;
-    int depth = 0;
+    struct words w = words_of(*at, end, TOKEN_FROZEN);
 
-    for (const char *next = *at; token_next(&next, end, &t) && (depth > 0 || token_is_byte(&t, '('));) {
-        depth += token_is_byte(&t, '(') - token_is_byte(&t, ')');
-        *at = next;
-        if (depth == 0) {
-            return;
-        }
+    if (token_is_byte(&w.next, '(')) {
+        words_skip_term(&w);
+        *at = w.previous_end;
     }
 }
 

@@ -3,10 +3,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "storage/command/token.h"
 #include "storage/integrity/trigram_indexes.h"
 #include "storage/sqlite/page_sum.h"
 #include "storage/sqlite/statement.h"
+#include "storage/statement/token.h"
 
 /* Name, definition, and whether the index has computed columns. The condition of a partial index may read
  * any virtual column of its table. */

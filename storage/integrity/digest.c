@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/object.h"
-#include "storage/command/token.h"
+#include "base/text.h"
 #include "storage/integrity/digest_table.h"
 #include "storage/sqlite/budget.h"
 #include "storage/sqlite/statement.h"
@@ -465,7 +465,8 @@ static int follow_table(struct digest *d, const char *name, const char *sql, dig
         t->root = root;
         return Q_OK;
     }
-    d->may_defer_keys = d->may_defer_keys || (sql != NULL && token_holds(sql, strlen(sql), "deferred"));
+    d->may_defer_keys =
+        d->may_defer_keys || (sql != NULL && text_holds(cursor_of(sql, strlen(sql)), "deferred"));
     TRY(digest_table_new(d->db, name, schema, &t, e));
     t->root = root;
     TRY(replace_table(d, t, &inherits, e));

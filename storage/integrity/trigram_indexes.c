@@ -2,18 +2,14 @@
 
 #include <string.h>
 
-#include "storage/command/token.h"
 #include "storage/sqlite/statement.h"
+#include "storage/statement/definition.h"
 
 static bool is_trigram_table(struct cursor definition)
 {
-    const char *at = (const char *)definition.p, *end = (const char *)definition.end;
-    struct token t;
-
-    while (token_next(&at, end, &t) && !token_is(&t, "using")) {
-    }
-    return token_next(&at, end, &t) && token_names(&t, "fts5") &&
-           token_holds(at, (size_t)(end - at), "trigram");
+    definition.p =
+        (const uint8_t *)definition_arguments(sql_text_frozen(definition.p, definition.end), "fts5");
+    return definition.p != NULL && text_holds(definition, "trigram");
 }
 
 /* A table whose texts cannot be read, as without its content table, has none. */

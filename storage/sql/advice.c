@@ -3,7 +3,7 @@
 #include <sqlite3.h>
 
 #include "storage/command/abilities.h"
-#include "storage/command/token.h"
+#include "storage/statement/definition.h"
 
 #define NEEDS(minor) 3000000 + (minor)*1000, "this needs SQLite 3." #minor " or later on the nodes"
 
@@ -40,18 +40,10 @@ static const char *const of_own_sqlite[] = {
     "function % is not allowed in what is replicated: it is not SQLite's own%",
 };
 
-/* ALTER TABLE NAME ALTER [COLUMN] ... */
-static bool alters_column(const char *sql, const char *end)
-{
-    struct token_statement s;
-
-    return token_next_statement(&sql, end, &s) && s.words > 4 && token_is(&s.word[0], "alter") &&
-           token_is(&s.word[3], "alter");
-}
-
 const char *advice_for(unsigned command_version, const char *message, const char *sql, const char *end)
 {
-    if (sqlite3_strlike("%: syntax error", message, 0) == 0 && alters_column(sql, end)) {
+    if (sqlite3_strlike("%: syntax error", message, 0) == 0 &&
+        definition_alters_column(sql_text_frozen(sql, end))) {
         return "to change a column, copy the rows to a new table and rename it; with drizzle-kit, set "
                "dialect: \"sqlite\", and run generate and migrate";
     }

@@ -134,7 +134,7 @@ static bool is_own(const char *name)
 static bool is_on(const struct authorizer *a, const char *value)
 {
     if (a->is_wider || !a->writer) {
-        return pragma_value_is_on((struct token){.kind = TOKEN_WORD, .p = value, .n = strlen(value)});
+        return pragma_value_is_on(cursor_of(value, strlen(value)));
     }
     return (*value >= '0' && *value <= '9' && (uint8_t)strtol(value, NULL, 10) != 0) ||
            sqlite3_stricmp(value, "on") == 0 || sqlite3_stricmp(value, "yes") == 0 ||
@@ -530,28 +530,11 @@ static int check_rights(struct authorizer *a, int action, const char *third, con
     }
 }
 
-/* Adds the table that ACTION reads to READS. PRAGMAs, and tables whose changes are not tracked, may change
- * with any entry, so they count as any table. */
-static void record_read(struct touched_tables *reads, int action, const char *table)
-{
-    if (action == SQLITE_PRAGMA ||
-        (action == SQLITE_READ && table != NULL &&
-         (sqlite3_stricmp(table, AUTHORIZER_OWN_PREFIX "state") == 0 ||
-          sqlite3_strnicmp(table, "sqlite_stat", 11) == 0 || sqlite3_strnicmp(table, "pragma_", 7) == 0))) {
-        reads->any = true;
-    } else if (action == SQLITE_READ && table != NULL) {
-        touched_add_table(reads, table);
-    }
-}
-
 static int on_authorize(void *context, int action, const char *third, const char *fourth,
                         const char *database, const char *inside)
 {
     struct authorizer *a = CAST(struct authorizer, context, AUTHORIZER_MAGIC);
 
-    if (a->reads != NULL) {
-        record_read(a->reads, action, third);
-    }
     if (a->trusted) {
         return SQLITE_OK;
     }

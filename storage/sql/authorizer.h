@@ -13,7 +13,6 @@
 #include "base/error.h"
 #include "storage/command/foreign_keys_default.h"
 #include "storage/command/rights.h"
-#include "storage/command/touched.h"
 
 enum { AUTHORIZER_REASON_MAX = 200 };
 
@@ -65,7 +64,6 @@ struct authorizer {
     bool gives_ids;     /* True if the statement may call INSERT_ID_FUNCTION (insert_form.h). */
     bool planner;       /* True if a compiled statement changes the schema or the planner's statistics. */
     bool statistics;    /* True if a compiled statement changes the statistics. */
-    struct touched_tables *reads; /* collects the tables that compiled statements read; or NULL */
     /* On the writer, while a client's PRAGMA statement is compiled: receives its effects. Otherwise NULL. The
      * pragma_... tables in other statements are checked as usual. */
     struct authorizer_pragma *pragma;

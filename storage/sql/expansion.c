@@ -7,11 +7,11 @@
 #include <strings.h>
 
 #include "base/buf.h"
-#include "storage/command/exact_token.h"
-#include "storage/command/token.h"
 #include "storage/sql/expression.h"
 #include "storage/sql/generated_columns.h"
+#include "storage/sql/word_checks.h"
 #include "storage/sqlite/statement.h"
+#include "storage/statement/token.h"
 
 enum { NONE = UINT32_MAX };
 
@@ -203,8 +203,8 @@ static void read_operator(struct reader *r, struct level *l, const struct token 
 
     expression_measure(&l->height, t);
     p->windows += token_is(t, "over");
-    p->ands +=
-        token_is(t, "and") || (*t->p >= '0' && *t->p <= '9' && token_holds(t->p, t->n, "and")); /* ?1AND */
+    p->ands += token_is(t, "and") ||
+               (*t->p >= '0' && *t->p <= '9' && text_holds(token_bytes(*t), "and")); /* ?1AND */
 }
 
 /* Reads the text from SQL to END into PART. Returns false if it has DEPTH_MAX nested parentheses. */
@@ -214,7 +214,7 @@ static bool read_text(struct reader *r, uint32_t part, const char *sql, const ch
 
     r->depth = 0;
     r->level[0] = (struct level){.with = NONE, .part = part};
-    while (!r->g->failed && (r->g->is_wider ? expression_next : token_next)(&sql, end, &t)) {
+    while (!r->g->failed && token_read(&sql, end, r->g->is_wider ? TOKEN_WHOLE_NAMES : TOKEN_FROZEN, &t)) {
         struct level *l = &r->level[r->depth];
 
         part_at(r->g, l->part)->words++;
@@ -266,7 +266,7 @@ static void index_parts(struct graph *g)
     memset(g->bucket, 0, BUCKETS * sizeof *g->bucket);
     for (uint32_t i = g->parts.count; i > 1; i--) {
         struct part *p = part_at(g, i - 1);
-        uint32_t *first = &g->bucket[expression_hash_name(&p->name) % BUCKETS];
+        uint32_t *first = &g->bucket[token_hash_name(&p->name) % BUCKETS];
 
         p->next = *first;
         *first = i - 1;
@@ -277,13 +277,13 @@ static void index_parts(struct graph *g)
  * table. */
 static struct part *expansion_find(const struct graph *g, const struct named *n)
 {
-    uint32_t with = n->with, first = g->bucket[expression_hash_name(&n->name) % BUCKETS];
+    uint32_t with = n->with, first = g->bucket[token_hash_name(&n->name) % BUCKETS];
 
     for (;;) {
         for (uint32_t i = first; i != 0; i = part_at(g, i)->next) {
             struct part *p = part_at(g, i);
 
-            if (p->with == with && expression_compare_names(&p->name, &n->name) == 0) {
+            if (p->with == with && token_compare_names(&p->name, &n->name) == 0) {
                 return p;
             }
         }
@@ -515,7 +515,7 @@ static bool add_view(struct reader *r, const char *sql, const char *end)
     }
     if (r->g->is_wider) { /* the name may go on after a doubled quote */
         sql = name.p;
-        expression_next(&sql, end, &name);
+        token_read(&sql, end, TOKEN_WHOLE_NAMES, &name);
     }
     uint32_t part = add_part(r->g, &name, NONE);
     return r->g->failed || read_text(r, part, sql, end);
@@ -611,7 +611,7 @@ int expansion_check(sqlite3 *db, const char *sql, const char *end, uint8_t comma
     struct error mine;
 
     e = e != NULL ? e : &mine;
-    sql = is_wider ? token_skip_ignored(sql, end) : sql;
+    sql = is_wider ? token_skip(sql, end, TOKEN_AS_GUARDS) : sql;
     if (!token_next_statement(&sql, end, &s)) {
         return 0;
     }
@@ -652,7 +652,7 @@ static int check_definitions(sqlite3 *db, struct error *e)
 
         if (sql == NULL || name == NULL) {
             rv = error_set(e, Q_NOMEM, "out of memory");
-        } else if (exact_token_has_hiding_parameter(sql, strlen(sql))) {
+        } else if (word_checks_has_hiding_parameter(sql, strlen(sql))) {
             rv = error_set(e, Q_SQL, "%.60s: parameters are not allowed in a definition", name);
         } else if (sqlite3_strnicmp(sql, "create", 6) == 0 &&
                    expansion_check(NULL, sql, sql + strlen(sql), COMMAND_VERSION_MAX, &why) != 0) {

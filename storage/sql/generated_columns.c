@@ -6,6 +6,7 @@
 #include "base/buf.h"
 #include "storage/sql/expression.h"
 #include "storage/sqlite/statement.h"
+#include "storage/statement/token.h"
 
 struct generated {
     struct token name;
@@ -30,7 +31,8 @@ static size_t read_height(const char **sql, const char *end, unsigned depth)
     size_t inner = 0;
     struct token t;
 
-    while (depth <= GENERATED_DEPTH_MAX && expression_next(sql, end, &t) && !token_is_byte(&t, ')')) {
+    while (depth <= GENERATED_DEPTH_MAX && token_read(sql, end, TOKEN_WHOLE_NAMES, &t) &&
+           !token_is_byte(&t, ')')) {
         size_t nested = token_is_byte(&t, '(') ? read_height(sql, end, depth + 1) : 0;
 
         inner = nested > inner ? nested : inner;
@@ -44,7 +46,7 @@ static int read_generated(struct generated_table *table, const char *sql, const 
 {
     struct token t, last = {TOKEN_OTHER, ",", 1}, name = last;
 
-    for (; expression_next(&sql, end, &t) && !token_is_byte(&t, ')'); last = t) {
+    for (; token_read(&sql, end, TOKEN_WHOLE_NAMES, &t) && !token_is_byte(&t, ')'); last = t) {
         name = token_is_byte(&last, ',') ? t : name;
         if (!token_is_byte(&t, '(')) {
             continue;
@@ -70,11 +72,10 @@ static int read_created(struct generated_table *table, const char *sql, const ch
 {
     struct token t, name = {TOKEN_OTHER, "", 0};
 
-    for (; expression_next(&sql, end, &t) && !token_is(&t, "as"); name = t) {
+    for (; token_read(&sql, end, TOKEN_WHOLE_NAMES, &t) && !token_is(&t, "as"); name = t) {
         if (token_is_byte(&t, '(')) {
-            return only == NULL || expression_compare_names(&name, only) == 0
-                       ? read_generated(table, sql, end, e)
-                       : 0;
+            return only == NULL || token_compare_names(&name, only) == 0 ? read_generated(table, sql, end, e)
+                                                                         : 0;
         }
     }
     return 0;
@@ -88,7 +89,7 @@ static int read_altered(sqlite3 *db, struct generated_table *table, const struct
     struct token t, name = s->word[0];
     const char *sql = s->from;
 
-    while (expression_next(&sql, s->to, &t) && !token_is(&t, "add")) {
+    while (token_read(&sql, s->to, TOKEN_WHOLE_NAMES, &t) && !token_is(&t, "add")) {
         name = t;
     }
     if (token_first_is(sql, s->to, "column")) {
@@ -113,8 +114,7 @@ static int read_altered(sqlite3 *db, struct generated_table *table, const struct
 
 static int compare_generated(const void *a, const void *b)
 {
-    return expression_compare_names(&((const struct generated *)a)->name,
-                                    &((const struct generated *)b)->name);
+    return token_compare_names(&((const struct generated *)a)->name, &((const struct generated *)b)->name);
 }
 
 static int find_uses(struct generated_table *table, struct generated *c, struct error *e)
@@ -122,7 +122,7 @@ static int find_uses(struct generated_table *table, struct generated *c, struct 
     struct generated key;
 
     c->first_use = table->uses;
-    for (const char *at = c->from; expression_next(&at, c->to, &key.name); c->words++) {
+    for (const char *at = c->from; token_read(&at, c->to, TOKEN_WHOLE_NAMES, &key.name); c->words++) {
         if (key.name.kind == TOKEN_OTHER || *key.name.p == '\'' || (at < c->to && *at == '(')) {
             continue;
         }

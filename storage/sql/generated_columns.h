@@ -7,7 +7,8 @@
 #include <sqlite3.h>
 
 #include "base/error.h"
-#include "storage/command/token.h"
+
+struct token_statement;
 
 enum {
     GENERATED_DEPTH_MAX = 1500,   /* operators and parentheses of a column, with the columns that it names */

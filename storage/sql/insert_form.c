@@ -2,104 +2,34 @@
 
 #include <string.h>
 
+#include "storage/statement/token.h"
+
 #define NEW_ID INSERT_ID_FUNCTION "(NULL)"
 
 enum { NOT_LISTED = -1, IS_COMMAND = -2 };
-
-struct words {
-    const char *at, *end;
-    const char *previous_end; /* the end of the token before NEXT */
-    struct token next;        /* N 0: the statement has ended */
-};
-
-static void next_word(struct words *w)
-{
-    w->previous_end = w->at;
-    if (!token_next(&w->at, w->end, &w->next) || token_is_byte(&w->next, ';')) {
-        w->next = (struct token){.kind = TOKEN_OTHER, .p = w->previous_end, .n = 0};
-    }
-}
-
-static struct words words_of(const char *from, const char *to)
-{
-    struct words w = {.at = from, .end = to};
-
-    next_word(&w);
-    return w;
-}
-
-static bool is_at(const struct words *w, char byte)
-{
-    return w->next.n > 0 && token_is_byte(&w->next, byte);
-}
-
-static bool take_word(struct words *w, const char *word)
-{
-    bool is = token_is(&w->next, word);
-
-    if (is) {
-        next_word(w);
-    }
-    return is;
-}
-
-static bool take_byte(struct words *w, char byte)
-{
-    bool is = is_at(w, byte);
-
-    if (is) {
-        next_word(w);
-    }
-    return is;
-}
-
-static bool take_name(struct words *w, struct token *ret_name)
-{
-    if (w->next.kind == TOKEN_OTHER) {
-        return false;
-    }
-    *ret_name = token_unquoted(w->next);
-    next_word(w);
-    return true;
-}
-
-/* Moves past one token, or past a pair of parentheses. False if the statement ends first. */
-static bool skip_term(struct words *w)
-{
-    size_t depth = 0;
-
-    do {
-        if (w->next.n == 0 || (depth == 0 && is_at(w, ')'))) {
-            return false;
-        }
-        depth += is_at(w, '(');
-        depth -= is_at(w, ')');
-        next_word(w);
-    } while (depth > 0);
-    return true;
-}
 
 /* ---- reading ---- */
 
 static bool read_head(struct words *w, struct insert_form *form)
 {
-    struct token ignored;
+    struct token table, ignored;
 
-    if (!take_word(w, "replace") &&
-        (!take_word(w, "insert") || (take_word(w, "or") && !take_name(w, &ignored)))) {
+    if (!words_take(w, "replace") &&
+        (!words_take(w, "insert") || (words_take(w, "or") && !words_take_name(w, &ignored)))) {
         return false;
     }
-    if (!take_word(w, "into") || !take_name(w, &form->table) ||
-        (take_byte(w, '.') && !take_name(w, &form->table)) ||
-        (take_word(w, "as") && !take_name(w, &ignored))) {
+    if (!words_take(w, "into") || !words_take_name(w, &table) ||
+        (words_take_byte(w, '.') && !words_take_name(w, &table)) ||
+        (words_take(w, "as") && !words_take_name(w, &ignored))) {
         return false;
     }
-    if (take_byte(w, '(')) {
+    form->table = token_bytes(token_unquoted(table));
+    if (words_take_byte(w, '(')) {
         form->columns = w->previous_end;
-        while (take_name(w, &ignored) && take_byte(w, ',')) {
+        while (words_take_name(w, &ignored) && words_take_byte(w, ',')) {
         }
         form->columns_end = w->previous_end;
-        return take_byte(w, ')');
+        return words_take_byte(w, ')');
     }
     return true;
 }
@@ -109,21 +39,21 @@ static bool ends_source(const struct words *w)
     struct words rest = *w;
 
     return w->next.n == 0 || token_is(&w->next, "returning") ||
-           (take_word(&rest, "on") && token_is(&rest.next, "conflict"));
+           (words_take(&rest, "on") && token_is(&rest.next, "conflict"));
 }
 
 static bool read_source(struct words *w, struct insert_form *form)
 {
     form->from = w->next.p;
     form->rows = 1;
-    if (take_word(w, "default")) {
+    if (words_take(w, "default")) {
         form->source = INSERT_DEFAULTS;
-        return take_word(w, "values") && form->columns == NULL;
+        return words_take(w, "values") && form->columns == NULL;
     }
-    if (take_word(w, "values")) {
+    if (words_take(w, "values")) {
         form->source = INSERT_VALUES;
-        for (; is_at(w, '(') && skip_term(w); form->rows++) {
-            if (!take_byte(w, ',')) {
+        for (; token_is_byte(&w->next, '(') && words_skip_term(w); form->rows++) {
+            if (!words_take_byte(w, ',')) {
                 return true;
             }
         }
@@ -133,7 +63,7 @@ static bool read_source(struct words *w, struct insert_form *form)
     bool selects = token_is_one_of(&w->next, "select with");
     while (selects && !ends_source(w)) {
         form->rows += token_is(&w->next, "union");
-        selects = skip_term(w);
+        selects = words_skip_term(w);
     }
     return selects;
 }
@@ -142,10 +72,10 @@ static bool read_source(struct words *w, struct insert_form *form)
  * they get an affinity, or are no longer JSON. */
 static bool selects_only_values(const struct insert_form *form)
 {
-    for (struct words w = words_of(form->from, form->to); w.next.n > 0; next_word(&w)) {
-        bool fits = take_word(&w, "union") ? token_is(&w.next, "all")
-                                           : token_is_one_of(&w.next, "select null") ||
-                                                 strchr("?:@$'0123456789.-,", w.next.p[0]) != NULL;
+    for (struct words w = words_of(form->from, form->to, TOKEN_FROZEN); w.next.n > 0; words_advance(&w)) {
+        bool fits = words_take(&w, "union") ? token_is(&w.next, "all")
+                                            : token_is_one_of(&w.next, "select null") ||
+                                                  strchr("?:@$'0123456789.-,", w.next.p[0]) != NULL;
         if (!fits) {
             return false;
         }
@@ -155,18 +85,14 @@ static bool selects_only_values(const struct insert_form *form)
 
 const char *insert_form_id_shadow(struct cursor create)
 {
-    struct words w = words_of((const char *)create.p, (const char *)create.end);
+    struct words w = words_of((const char *)create.p, (const char *)create.end, TOKEN_FROZEN);
 
-    while (w.next.n > 0 && !take_word(&w, "using")) {
-        next_word(&w);
-    }
+    words_find(&w, "using");
     if (token_begins(&w.next, "rtree")) {
         return "rowid";
     }
-    while (w.next.n > 0) {
-        if (!take_word(&w, "content")) {
-            next_word(&w);
-        } else if (is_at(&w, '=')) {
+    while (words_find(&w, "content")) {
+        if (token_is_byte(&w.next, '=')) {
             return NULL;
         }
     }
@@ -176,7 +102,7 @@ const char *insert_form_id_shadow(struct cursor create)
 bool insert_form_read(struct cursor sql, struct insert_form *ret_form)
 {
     struct insert_form form = {.begin = (const char *)sql.p, .end = (const char *)sql.end};
-    struct words w = words_of(form.begin, form.end);
+    struct words w = words_of(form.begin, form.end, TOKEN_FROZEN);
     struct token more;
 
     if (!read_head(&w, &form) || !read_source(&w, &form) || !ends_source(&w)) {
@@ -187,7 +113,7 @@ bool insert_form_read(struct cursor sql, struct insert_form *ret_form)
     form.is_plain = form.source == INSERT_SELECT ? !form.has_upsert && selects_only_values(&form)
                                                  : !form.has_upsert || form.rows == 1;
     while (w.next.n > 0) {
-        next_word(&w);
+        words_advance(&w);
     }
     *ret_form = form;
     return !token_next(&w.at, w.end, &more);
@@ -231,15 +157,15 @@ static int place_of_id(const struct insert_form *form, const struct insert_targe
     if (form->columns == NULL) {
         return target->key;
     }
-    struct words w = words_of(form->columns, form->columns_end);
-    for (int i = 0; take_name(&w, &name); i++) {
+    struct words w = words_of(form->columns, form->columns_end, TOKEN_FROZEN);
+    for (int i = 0; words_take_name(&w, &name); i++) {
+        name = token_unquoted(name);
         int column = place_in_table(target, &name);
-
         if (column == NOT_LISTED && !token_is_one_of(&name, "rowid oid") && !token_is(&name, "_rowid_")) {
             return IS_COMMAND;
         }
         place = column == NOT_LISTED || column == target->key ? i : place;
-        take_byte(&w, ',');
+        words_take_byte(&w, ',');
     }
     return place;
 }
@@ -247,12 +173,12 @@ static int place_of_id(const struct insert_form *form, const struct insert_targe
 /* True if the value at PLACE in the row at W is the word NULL. */
 static bool has_null_at(struct words w, int place)
 {
-    next_word(&w);
+    words_advance(&w);
     for (int i = 0; i < place; i++) {
-        while (!take_byte(&w, ',') && skip_term(&w)) {
+        while (!words_take_byte(&w, ',') && words_skip_term(&w)) {
         }
     }
-    return take_word(&w, "null") && (is_at(&w, ',') || is_at(&w, ')'));
+    return words_take(&w, "null") && (token_is_byte(&w.next, ',') || token_is_byte(&w.next, ')'));
 }
 
 bool insert_form_gives_id(const struct insert_form *form, const struct insert_target *target)
@@ -261,10 +187,10 @@ bool insert_form_gives_id(const struct insert_form *form, const struct insert_ta
         return false;
     }
     int place = place_of_id(form, target);
-    struct words w = words_of(form->from, form->to);
+    struct words w = words_of(form->from, form->to, TOKEN_FROZEN);
 
-    take_word(&w, "values");
-    for (bool more = place >= 0; more; more = skip_term(&w) && take_byte(&w, ',')) {
+    words_take(&w, "values");
+    for (bool more = place >= 0; more; more = words_skip_term(&w) && words_take_byte(&w, ',')) {
         if (!has_null_at(w, place)) {
             return true;
         }
@@ -303,28 +229,28 @@ static void put_row_with_id(struct words *w, int place, struct buf *out)
     int i = 0;
 
     do {
-        next_word(w); /* the parenthesis, or a comma */
+        words_advance(w); /* the parenthesis, or a comma */
         const char *value = w->next.p;
-        while (!is_at(w, ',') && skip_term(w)) {
+        while (!token_is_byte(&w->next, ',') && words_skip_term(w)) {
         }
         put_string(out, i == 0 ? "(" : ", ");
         put_string(out, i == place ? INSERT_ID_FUNCTION "(" : "");
         put_part(out, value, value < w->previous_end ? w->previous_end : value);
         put_string(out, i++ == place ? ")" : "");
-    } while (is_at(w, ','));
+    } while (token_is_byte(&w->next, ','));
     put_string(out, place == NOT_LISTED ? ", " NEW_ID ")" : ")");
-    next_word(w);
+    words_advance(w);
 }
 
 static void put_values_with_ids(const struct insert_form *form, int place, struct buf *out)
 {
-    struct words w = words_of(form->from, form->to);
+    struct words w = words_of(form->from, form->to, TOKEN_FROZEN);
 
-    take_word(&w, "values");
-    for (const char *before = "VALUES "; is_at(&w, '('); before = ", ") {
+    words_take(&w, "values");
+    for (const char *before = "VALUES "; token_is_byte(&w.next, '('); before = ", ") {
         put_string(out, before);
         put_row_with_id(&w, place, out);
-        take_byte(&w, ',');
+        words_take_byte(&w, ',');
     }
 }
 

@@ -11,13 +11,12 @@
 #define QUORATE_STORAGE_SQL_INSERT_FORM_H
 
 #include "base/buf.h"
-#include "storage/command/token.h"
 
 #define INSERT_ID_FUNCTION "quorate_row_id"
 
 /* All pointers are borrowed from the SQL. */
 struct insert_form {
-    struct token table; /* without quotes */
+    struct cursor table; /* without quotes */
     enum { INSERT_VALUES, INSERT_DEFAULTS, INSERT_SELECT } source;
     uint32_t rows; /* for a SELECT: the number of terms joined by UNION */
     /* True for one row of VALUES, and for DEFAULT VALUES. Without an upsert, also for several rows, and for a

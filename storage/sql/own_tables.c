@@ -3,9 +3,9 @@
 #include <string.h>
 #include <strings.h>
 
-#include "storage/command/token.h"
 #include "storage/sql/authorizer.h"
 #include "storage/sql/kv_sql.h"
+#include "storage/statement/token.h"
 
 #define OTHERS       "substr(%s, 1, 8) <> '" AUTHORIZER_OWN_PREFIX "'"
 #define SHOWS_STORES "quorate\\_%"

@@ -2,8 +2,8 @@
 
 #include <stdio.h>
 
-#include "storage/command/token.h"
 #include "storage/sqlite/statement.h"
+#include "storage/statement/sql_text.h"
 
 /* A virtual table is one of FTS5, or an R-tree, if it has all three tables. */
 static const char users_sql[] =
@@ -24,9 +24,11 @@ static const char users_sql[] =
 
 bool shadow_tables_may_matter(const char *sql, size_t n)
 {
-    return token_first_is(token_skip_ignored(sql, sql + n), sql + n, "create alter") &&
-           (token_holds(sql, n, "fts5") || token_holds(sql, n, "rename") || token_holds(sql, n, "data") ||
-            token_holds(sql, n, "idx") || token_holds(sql, n, "config"));
+    const struct cursor text = cursor_of(sql, n);
+
+    return sql_text_is(sql_text_in(text), VERB_CREATE | VERB_ALTER) &&
+           (text_holds(text, "fts5") || text_holds(text, "rename") || text_holds(text, "data") ||
+            text_holds(text, "idx") || text_holds(text, "config"));
 }
 
 int shadow_tables_find_users(sqlite3 *db, struct buf *users, struct error *e)

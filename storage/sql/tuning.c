@@ -4,7 +4,7 @@
 
 #include "storage/command/instruction_limit.h"
 #include "storage/command/table_rebuilds.h"
-#include "storage/command/token.h"
+#include "storage/statement/token.h"
 
 static const struct tuning {
     const char *name;

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "storage/command/exact_token.h"
+#include "storage/statement/token.h"
 
 enum { LEVELS_MAX = 256 }; /* of parentheses; each name in deeper ones counts as a table */
 
@@ -23,15 +23,15 @@ static const struct token no_token = {.kind = TOKEN_OTHER, .p = ""};
 /* A quick check: false for most statements. */
 static bool may_have_any(const char *sql, size_t n)
 {
-    return token_holds(sql, n, "using") || token_holds(sql, n, "natural") ||
-           (memchr(sql, '*', n) != NULL && token_holds(sql, n, "into"));
+    return text_holds(cursor_of(sql, n), "using") || text_holds(cursor_of(sql, n), "natural") ||
+           (memchr(sql, '*', n) != NULL && text_holds(cursor_of(sql, n), "into"));
 }
 
 static void find_joins(struct scan *s, const char *sql, const char *end)
 {
     bool in_using = false;
 
-    for (struct token t, before = no_token; exact_token_next(&sql, end, &t); before = t) {
+    for (struct token t, before = no_token; token_read(&sql, end, TOKEN_AS_GUARDS, &t); before = t) {
         bool is_natural = token_is(&t, "natural");
 
         in_using = token_is(&t, "using") || (in_using && !token_is_byte(&t, ')'));
@@ -91,13 +91,13 @@ bool unreported_reads_check(const char *sql, bool (*allows)(void *ctx, const str
     struct token first, t, before = no_token, earlier = no_token;
     const char *at = sql;
 
-    if (!exact_token_next(&at, end, &first) ||
+    if (!token_read(&at, end, TOKEN_AS_GUARDS, &first) ||
         (!token_is(&first, "alter") && !may_have_any(sql, (size_t)(end - sql)))) {
         return true;
     }
     struct scan s = {.depth = 0};
     find_joins(&s, sql, end);
-    for (; exact_token_next(&at, end, &t); earlier = before, before = t) {
+    for (; token_read(&at, end, TOKEN_AS_GUARDS, &t); earlier = before, before = t) {
         struct unreported_read read;
 
         s.inserts = s.inserts || (token_is(&t, "into") && !token_is(&first, "with"));

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "storage/command/token.h"
+#include "storage/statement/token.h"
 
 /* Finds the next CREATE TABLE between AT and END, and moves AT behind it. Its third word is the name. */
 static bool next_table(const char **at, const char *end, struct token_statement *ret_table)

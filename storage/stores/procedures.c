@@ -169,49 +169,6 @@ static int read_parameters(struct procedure *p, struct error *e)
     return 0;
 }
 
-/* Appends ITEM, N bytes with a comma at each end, unless LIST has it. Returns whether it was new. */
-static bool add_to_list(struct buf *list, const char *item, size_t n)
-{
-    bool is_new = list->failed == Q_OK && memmem(list->data, list->len, item, n) == NULL;
-
-    if (is_new) {
-        buf_put_bytes(list, item + 1, n - 1);
-    }
-    return is_new;
-}
-
-/* Returns the parameters that BODY uses, for a row without a list. With KNOWS_INTO it omits the names that
- * first appear behind INTO. */
-static char *list_used_parameters(const char *body, size_t n, bool knows_into)
-{
-    const char *at = body, *end = body + n;
-    struct token t;
-    struct buf list = {.max = SIZE_MAX}, seen = {.max = SIZE_MAX};
-    bool is_into = false;
-
-    buf_put_u8(&list, ',');
-    buf_put_u8(&seen, ',');
-    while (token_next(&at, end, &t)) {
-        bool named = t.kind == TOKEN_OTHER && t.n > 1 && *t.p == ':' &&
-                     !(t.n == sizeof PROCEDURES_CALL && memcmp(t.p + 1, PROCEDURES_CALL, t.n - 1) == 0);
-        char quoted[PROCEDURES_NAME_MAX + 3];
-
-        is_into = knows_into && (token_is(&t, "into") || (is_into && (named || token_is_byte(&t, ','))));
-        if (!named || t.n > PROCEDURES_NAME_MAX) {
-            continue;
-        }
-        size_t len = (size_t)snprintf(quoted, sizeof quoted, ",%.*s,", (int)t.n - 1, t.p + 1);
-        if (add_to_list(&seen, quoted, len) && !is_into) {
-            add_to_list(&list, quoted, len);
-        }
-    }
-    buf_put_u8(&list, 0);
-    char *names = list.failed == Q_OK && seen.failed == Q_OK ? strdup((const char *)list.data + 1) : NULL;
-    buf_close(&list);
-    buf_close(&seen);
-    return names;
-}
-
 /* ---- finding ---- */
 
 static int out_of_memory(struct error *e)
@@ -230,7 +187,7 @@ static int procedures_load(const struct procedures *all, const char *name, size_
         p->name = strndup(name, n);
         p->words = parameters.p != NULL
                        ? strndup(parameters.p, parameters.n)
-                       : list_used_parameters(
+                       : call_statement_parameters(
                              body.p, body.n, command_version_has(all->command_version, ABILITY_NESTED_CALLS));
         p->source = calloc(1, parameters.n + body.n + 2);
     }
@@ -541,14 +498,12 @@ static uint64_t read_only_line(const struct procedure *p, const char *begins, co
     const char *at =
         p->tables[0][0] != '\0' ? memmem(p->next, (size_t)(end - p->next), begins, strlen(begins)) : NULL;
     uint64_t bits = 0;
-    struct token t;
 
     if (at == NULL) {
         return 0;
     }
-    at += strlen(begins);
-    for (const char *line_end = strchr(at, '\n'); token_next(&at, line_end, &t);) {
-        const struct cursor name = cursor_of(t.p, t.n);
+    for (at += strlen(begins) - 1; *at == ' '; at += 1 + strcspn(at + 1, " \n")) {
+        const struct cursor name = cursor_of(at + 1, strcspn(at + 1, " \n"));
         unsigned i = index_of(p, &name);
 
         assert(i < p->parameters);
@@ -697,141 +652,4 @@ int procedures_arguments(const struct procedure *p, struct cursor given, uint32_
     }
     *ret_arguments = all;
     return buf_check(values, "the parameters of a call", e);
-}
-
-/* ---- CALL ---- */
-
-bool call_statement_is(const struct token_statement *s)
-{
-    return token_is(&s->word[token_is(&s->word[0], "explain") ? 1 : 0], "call");
-}
-
-static bool is_part_of_name(const struct token *t)
-{
-    return t->kind == TOKEN_WORD || token_is_byte(t, '.') || token_is_byte(t, '-');
-}
-
-bool call_statement_read(const struct token_statement *s, struct call_statement *ret_call)
-{
-    struct call_statement call = {.explains = token_is(&s->word[0], "explain")};
-    const char *at = s->word[call.explains ? 1 : 0].p + strlen("call"), *end = s->to, *behind;
-    struct token t;
-
-    if (!token_next(&at, end, &t)) {
-        return false;
-    }
-    if (t.kind == TOKEN_QUOTED && *t.p != '\'' && t.n > 2) {
-        call.name = t.p + 1;
-        call.name_len = t.n - 2;
-        behind = at;
-    } else {
-        for (call.name = behind = t.p; is_part_of_name(&t) && t.p == behind;) {
-            behind = t.p + t.n;
-            if (!token_next(&at, end, &t)) {
-                break;
-            }
-        }
-        call.name_len = (size_t)(behind - call.name);
-    }
-    at = behind;
-    if (call.name_len > 0 && token_next(&at, end, &t) && token_is_byte(&t, '(')) {
-        const char *last = at;
-
-        call.arguments = at;
-        while (token_next(&at, end, &t)) {
-            last = token_is_byte(&t, ';') ? last : t.p;
-        }
-        call.arguments_len = (size_t)(last - call.arguments);
-        if (last == end || *last != ')') {
-            return false;
-        }
-    } else if (call.name_len == 0 || (at != behind && !token_is_byte(&t, ';'))) {
-        return false;
-    }
-    *ret_call = call;
-    return true;
-}
-
-bool call_statement_next_into(struct cursor *into, struct cursor *ret_name)
-{
-    const char *at = (const char *)into->p;
-    struct token t;
-
-    while (cursor_left(into) > 0 && token_next(&at, (const char *)into->end, &t)) {
-        if (*t.p == ':') {
-            into->p = (const uint8_t *)at;
-            *ret_name = cursor_of(t.p + 1, t.n - 1);
-            return true;
-        }
-    }
-    return false;
-}
-
-/* True if ":NAME, ..." is all that stands from AT to the END of a statement. */
-static bool is_list_of_names(const char *at, const char *end)
-{
-    unsigned tokens = 0;
-    struct token t;
-
-    for (; token_next(&at, end, &t) && !token_is_byte(&t, ';'); tokens++) {
-        const struct token word = {TOKEN_WORD, t.p + 1, t.n - 1};
-        bool is_name = t.kind == TOKEN_OTHER && *t.p == ':' && t.n > 1 && !token_is(&word, PROCEDURES_CALL);
-
-        if (tokens % 2 == 0 ? !is_name : !token_is_byte(&t, ',')) {
-            return false;
-        }
-    }
-    return tokens % 2 == 1 && tokens < 2 * PROCEDURES_PARAMETERS_MAX;
-}
-
-bool call_statement_read_nested(const struct token_statement *s, struct call_statement *ret_call)
-{
-    struct token_statement head = *s;
-    struct cursor into = cursor_of(NULL, 0);
-    struct call_statement call;
-    const char *at = s->from;
-    struct token t;
-
-    while (token_next(&at, s->to, &t)) {
-        if (token_is(&t, "into") && is_list_of_names(at, s->to)) {
-            into = cursor_of(at, (size_t)(s->to - at));
-            break;
-        }
-        head.to = at;
-    }
-    if (!call_statement_read(&head, &call) || call.explains) {
-        return false;
-    }
-    call.arguments = call.arguments != NULL ? call.arguments : "";
-    call.into = into;
-    *ret_call = call;
-    return true;
-}
-
-char *call_statement_select(const struct call_statement *call, struct cursor *names)
-{
-    static const char select[] = "SELECT ";
-    const char *at = call->arguments, *end = at + call->arguments_len;
-    unsigned argument = 0, depth = 0;
-    struct token t, arrow;
-    char *text;
-
-    if (asprintf(&text, "%s%.*s", select, (int)call->arguments_len, call->arguments) < 0) {
-        return NULL;
-    }
-    for (bool begins = true;
-         names != NULL && argument < PROCEDURES_PARAMETERS_MAX && token_next(&at, end, &t);) {
-        const char *behind = at;
-
-        if (begins && t.kind == TOKEN_WORD && token_next(&behind, end, &arrow) && end - arrow.p >= 2 &&
-            memcmp(arrow.p, "=>", 2) == 0) {
-            names[argument] = cursor_of(t.p, t.n);
-            memset(text + strlen(select) + (t.p - call->arguments), ' ', (size_t)(arrow.p + 2 - t.p));
-        }
-        depth += token_is_byte(&t, '(');
-        depth -= token_is_byte(&t, ')');
-        begins = depth == 0 && token_is_byte(&t, ',');
-        argument += begins;
-    }
-    return text;
 }

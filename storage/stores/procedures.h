@@ -22,31 +22,18 @@
 #include <stdbool.h>
 
 #include "storage/command/command.h"
-#include "storage/command/token.h"
+#include "storage/stores/call_statement.h"
 #include "storage/stores/stores.h"
 
 #define PROCEDURES_TABLE "stored_procedures"
 #define PROCEDURES_TABLE_SQL                                                                                 \
     "CREATE TABLE IF NOT EXISTS " PROCEDURES_TABLE "(name TEXT PRIMARY KEY, parameters TEXT,"                \
     " body TEXT NOT NULL) WITHOUT ROWID"
-#define PROCEDURES_CALL "call" /* no parameter may have this name */
 
 enum {
     PROCEDURES_KEPT = 64,
-    PROCEDURES_PARAMETERS_MAX = 64,
-    PROCEDURES_NAME_MAX = 128,
     PROCEDURES_DEPTH_MAX = 8,     /* of nested calls */
     PROCEDURES_NESTED_MAX = 1000, /* calls that one call of a client makes, at all depths */
-};
-
-/* All pointers are borrowed from the SQL. */
-struct call_statement {
-    const char *name;
-    size_t name_len;
-    const char *arguments; /* between the brackets; NULL: none, and the parameters are the request's */
-    size_t arguments_len;
-    bool explains;      /* True for EXPLAIN CALL, which only compiles. */
-    struct cursor into; /* behind INTO; for call_statement_next_into() */
 };
 
 struct procedure_statement {
@@ -150,22 +137,5 @@ static inline bool procedures_runs(const struct procedure_statement *statement, 
  * not a number or surplus; the text names it. */
 int procedures_arguments(const struct procedure *p, struct cursor given, uint32_t count, struct buf *values,
                          struct procedure_arguments *ret_arguments, struct error *e);
-
-/* ---- "CALL NAME(ARGUMENT, ...)", which SQLite does not know ---- */
-
-/* True if the statement begins with CALL or EXPLAIN CALL. */
-bool call_statement_is(const struct token_statement *s);
-/* Parses such a statement. False: it has a syntax error. */
-bool call_statement_read(const struct token_statement *s, struct call_statement *ret_call);
-/* The same in a procedure: INTO may follow, EXPLAIN is an error, and a call without brackets has no
- * arguments.
- */
-bool call_statement_read_nested(const struct token_statement *s, struct call_statement *ret_call);
-/* The next name of INTO, without its colon. False: there is none. */
-bool call_statement_next_into(struct cursor *into, struct cursor *ret_name);
-/* Returns a SELECT of the arguments of CALL, to be freed; NULL: no memory. NAMES has
- * PROCEDURES_PARAMETERS_MAX elements: the element of an argument "NAME => VALUE" gets the name, borrowed from
- * CALL. NAMES NULL: no argument has a name. */
-char *call_statement_select(const struct call_statement *call, struct cursor *names);
 
 #endif

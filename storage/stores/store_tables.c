@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "storage/sqlite/statement.h"
+#include "storage/statement/token.h"
 #include "storage/stores/stores.h"
 
 /* The tables as cli/import/earlier.c creates them. */

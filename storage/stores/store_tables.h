@@ -7,7 +7,9 @@
 #include <sqlite3.h>
 
 #include "base/buf.h"
-#include "storage/command/token.h"
+
+struct token;
+struct token_statement;
 
 /* Selects the first names of the stored files as one text, which is empty if there is none. It does not
  * compile if the table is missing, or is a client's. */

@@ -2,9 +2,9 @@
 
 #include <string.h>
 
-#include "storage/command/token.h"
 #include "storage/integrity/computed_indexes.h"
 #include "storage/sqlite/statement.h"
+#include "storage/statement/token.h"
 #include "storage/transfer/stored_columns.h"
 
 enum { SHOWN_BYTES = 80 };

@@ -4,13 +4,13 @@
 #include <string.h>
 
 #include "base/utf8.h"
-#include "storage/command/token.h"
 #include "storage/functions/determinism.h"
 #include "storage/integrity/page_scan.h"
 #include "storage/sql/authorizer.h"
 #include "storage/sql/schema_list.h"
 #include "storage/sqlite/connection.h"
 #include "storage/sqlite/statement.h"
+#include "storage/statement/definition.h"
 #include "storage/transfer/full_text_source.h"
 #include "storage/transfer/script.h"
 
@@ -60,32 +60,11 @@ static void put_sql(struct dump *d, const char *text)
     dump_put(d, text, strlen(text));
 }
 
-/* Returns the text that closes a comment which is open at the end of SQL, or "". */
-static const char *comment_closer(const char *sql)
-{
-    const char *end = sql + strlen(sql), *rest = sql;
-    struct token t;
-
-    while (token_next(&sql, end, &t)) {
-        rest = sql;
-    }
-    while ((rest = strpbrk(rest, "-/")) != NULL) {
-        const char *closer = *rest == '-' ? "\n" : "*/";
-
-        rest = strstr(rest + 2, closer);
-        if (rest == NULL) {
-            return closer;
-        }
-        rest += strlen(closer);
-    }
-    return "";
-}
-
 /* SQLite stores a final comment with a view, an index, or a table with options. It must not hide the ';'. */
 static void put_definition(struct dump *d, const char *sql)
 {
     put_sql(d, sql);
-    put_sql(d, comment_closer(sql));
+    put_sql(d, sql_text_unclosed(sql_text_whole(sql)));
     put_sql(d, ";\n");
 }
 
@@ -279,23 +258,23 @@ static bool is_shadow_of(const struct schema_object *shadow, const char *table)
  * table NAME_content exists. */
 static int check_full_text(struct dump *d, const struct schema_object *o, bool has_content)
 {
-    enum full_text_source source = full_text_source_of(o->sql);
+    enum definition_content source = definition_content(o->sql, NULL);
     bool differs = false;
 
-    if (source == FULL_TEXT_NONE) {
+    if (source == CONTENT_NONE) {
         return error_set(
             d->e, Q_INVALID,
             "the full text table %s does not keep its text (content=''), so it cannot be copied: "
             "name the other tables, and fill it again",
             o->name);
     }
-    if (source == FULL_TEXT_EXTERNAL && has_content) {
+    if (source == CONTENT_EXTERNAL && has_content) {
         return error_set(d->e, Q_INVALID,
                          "SQLite takes the table %s_content for a part of the full text table %s, so it "
                          "cannot be copied: rename one of them",
                          o->name, o->name);
     }
-    if (source == FULL_TEXT_EXTERNAL) {
+    if (source == CONTENT_EXTERNAL) {
         TRY(full_text_source_compare(d->db, o, &differs, d->e));
     }
     if (differs) {

@@ -2,50 +2,18 @@
 
 #include <string.h>
 
-#include "storage/command/token.h"
 #include "storage/sqlite/statement.h"
+#include "storage/statement/definition.h"
 
 static const char comparing[] = "comparing a full text index with its rows";
-
-/* Returns the rest of a CREATE VIRTUAL TABLE from the parenthesis before its arguments. */
-static const char *module_arguments(const char *sql)
-{
-    const char *end = sql + strlen(sql);
-    struct token t;
-
-    while (token_next(&sql, end, &t)) {
-        if (token_is_byte(&t, '(')) {
-            return t.p;
-        }
-    }
-    return end;
-}
-
-/* FTS5 accepts any prefix of "content" as the name of the option. */
-enum full_text_source full_text_source_of(const char *sql)
-{
-    const char *at = module_arguments(sql), *end = at + strlen(at);
-    struct token t, name = {.kind = TOKEN_OTHER};
-
-    for (; token_next(&at, end, &t); name = t) {
-        if (token_is_byte(&t, '=') && name.kind == TOKEN_WORD &&
-            sqlite3_strnicmp(name.p, "content", (int)name.n) == 0 && token_next(&at, end, &t)) {
-            bool is_empty = token_is_byte(&t, ',') || token_is_byte(&t, ')') ||
-                            (t.kind == TOKEN_QUOTED && t.n == 2 && *at != t.p[0]);
-
-            return is_empty ? FULL_TEXT_NONE : FULL_TEXT_EXTERNAL;
-        }
-    }
-    return FULL_TEXT_OWN;
-}
 
 static int index_again(sqlite3 *db, const struct schema_object *table, struct error *e)
 {
     struct schema_rows rows;
 
     TRY(schema_rows_open(db, table, &rows, e));
-    char *create =
-        sqlite3_mprintf("CREATE VIRTUAL TABLE temp.quorate_again USING fts5%s", module_arguments(table->sql));
+    char *create = sqlite3_mprintf("CREATE VIRTUAL TABLE temp.quorate_again USING fts5%s",
+                                   definition_arguments(sql_text_whole(table->sql), "fts5"));
     char *fill = sqlite3_mprintf(
         "INSERT INTO temp.quorate_again(rowid, %s) SELECT rowid, %s FROM main.\"%w\";"
         "CREATE VIRTUAL TABLE temp.quorate_old_words USING fts5vocab(main, %Q, instance);"

@@ -6,10 +6,6 @@
 
 #include "storage/sql/schema_list.h"
 
-enum full_text_source { FULL_TEXT_OWN, FULL_TEXT_EXTERNAL, FULL_TEXT_NONE };
-
-/* Where the FTS5 table that SQL creates has its text. */
-enum full_text_source full_text_source_of(const char *sql);
 /* Indexes the rows of the FTS5 table TABLE in a temporary table, and compares both indexes word by word. DB
  * may be read-only; none of its statements may be running. Errors: SQLite's; Q_NOMEM. */
 int full_text_source_compare(sqlite3 *db, const struct schema_object *table, bool *ret_differs,

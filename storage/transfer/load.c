@@ -3,15 +3,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "storage/command/token.h"
 #include "storage/functions/functions.h"
 #include "storage/integrity/digest_table.h"
 #include "storage/sql/expansion.h"
 #include "storage/sql/schema_list.h"
 #include "storage/sql/shadow_tables.h"
 #include "storage/sql/sql_bind.h"
+#include "storage/sql/word_checks.h"
 #include "storage/sqlite/foreign_keys.h"
 #include "storage/sqlite/statement.h"
+#include "storage/statement/token.h"
 #include "storage/stores/store_tables.h"
 
 enum { RECORD_HEADER = 5, VALUES_MAX = 32767, STATE_ROW = -1, KEPT_ROW = -2, FILE_NAMES_MAX = 256 };
@@ -365,9 +366,9 @@ static int check_words(const struct stream *s, const char *sql, size_t n, bool w
     if (command_version_has(s->w->command_version, ABILITY_WIDER_GUARDS)) {
         token_blank_rare_spaces(plain, n);
     }
-    int rv = determinism_check(plain, n, e);
+    int rv = word_checks_reserved_names(plain, n, e);
     if (rv == 0 && with_tokenizers) {
-        rv = extensions_check_tokenizers(plain, n, e);
+        rv = word_checks_tokenizers(plain, n, e);
     }
     free(plain);
     return rv;

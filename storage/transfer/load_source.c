@@ -3,7 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "storage/command/token.h"
 #include "storage/integrity/computed_indexes.h"
 #include "storage/integrity/state.h"
 #include "storage/sql/build.h"
@@ -13,6 +12,7 @@
 #include "storage/sqlite/connection.h"
 #include "storage/sqlite/statement.h"
 #include "storage/sqlite/temp_vfs.h"
+#include "storage/statement/sql_text.h"
 #include "storage/transfer/load.h"
 #include "storage/transfer/stored_columns.h"
 #include "storage/transfer/window_vfs.h"
@@ -263,13 +263,9 @@ static int put_row(struct load_source *s, struct buf *out, struct error *e)
 static bool has_sequence(const struct schema_list *l)
 {
     for (size_t i = 0; i < l->count; i++) {
-        const char *sql = l->object[i].sql, *end = sql + strlen(sql);
-        struct token t;
-
-        while (l->object[i].kind == SCHEMA_TABLE && token_next(&sql, end, &t)) {
-            if (token_is(&t, "autoincrement")) {
-                return true;
-            }
+        if (l->object[i].kind == SCHEMA_TABLE &&
+            sql_text_has(sql_text_whole(l->object[i].sql), "autoincrement")) {
+            return true;
         }
     }
     return false;

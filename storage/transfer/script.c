@@ -2,9 +2,9 @@
 
 #include <inttypes.h>
 
-#include "storage/command/token.h"
 #include "storage/command/transaction_control.h"
 #include "storage/functions/determinism.h"
+#include "storage/statement/token.h"
 
 enum { PIECE_BYTES = 128 * 1024 };
 
@@ -125,7 +125,7 @@ static void note_commits(const struct buf *text, struct script_commits *c)
     struct token_statement s;
 
     while (token_next_statement(&at, end, &s)) {
-        enum control control = transaction_control_of(&s);
+        enum control control = transaction_control_of(sql_text_frozen(s.from, s.to));
         bool begins = control == CONTROL_BEGIN;
 
         c->invalid =
@@ -216,7 +216,7 @@ static int too_long(const struct script_reader *r, struct error *e)
     token_next(&at, (const char *)r->text.data + r->text.len, &first);
     return error_set(e, Q_SQL,
                      "a statement has more than %d MiB, or a quote is never closed (line %" PRIu64 ")",
-                     DETERMINISM_LENGTH_MAX >> 20, 1 + r->lines + token_line_ends(from, first.p));
+                     DETERMINISM_LENGTH_MAX >> 20, 1 + r->lines + text_line_ends(from, first.p));
 }
 
 int script_reader_next(struct script_reader *r, struct cursor *ret_piece, struct error *e)
@@ -224,7 +224,7 @@ int script_reader_next(struct script_reader *r, struct cursor *ret_piece, struct
     struct cursor last = cursor_of(r->piece.data, r->piece.len);
     size_t n;
 
-    r->lines += token_line_ends((const char *)last.p, (const char *)last.end);
+    r->lines += text_line_ends(last.p, last.end);
     buf_clear(&r->piece);
     while ((n = measure_piece(r)) == 0 && !r->ended) {
         if (r->text.len - r->at > DETERMINISM_LENGTH_MAX) {

@@ -3,16 +3,17 @@
 #include <inttypes.h>
 
 #include "storage/command/command.h"
-#include "storage/command/exact_token.h"
 #include "storage/command/statement_error.h"
 #include "storage/command/syntax.h"
-#include "storage/command/token.h"
 #include "storage/functions/determinism.h"
 #include "storage/sql/expansion.h"
 #include "storage/sql/shadow_tables.h"
+#include "storage/sql/word_checks.h"
 #include "storage/sqlite/connection.h"
 #include "storage/sqlite/statement.h"
 #include "storage/sqlite/temp_vfs.h"
+#include "storage/statement/sql_text.h"
+#include "storage/statement/token.h"
 
 struct script_run {
     sqlite3 *db;
@@ -24,15 +25,9 @@ struct script_run {
 
 static bool has_select(const struct token_statement *s)
 {
-    const char *at = token_holds(s->from, (size_t)(s->to - s->from), "select") ? s->from : s->to;
-    struct token t;
+    const struct sql_text text = sql_text_frozen(s->from, s->to);
 
-    while (token_next(&at, s->to, &t)) {
-        if (token_is(&t, "select")) {
-            return true;
-        }
-    }
-    return false;
+    return text_holds(sql_text_bytes(text), "select") && sql_text_has(text, "select");
 }
 
 static bool is_pragma(const struct token_statement *s, const char *names)
@@ -125,7 +120,8 @@ static bool is_short_row(const struct token_statement *s)
 {
     size_t n = (size_t)(s->to - s->from);
 
-    return n < EXPANSION_DEPTH_MAX && token_is(&s->word[0], "insert") && !token_holds(s->from, n, "with");
+    return n < EXPANSION_DEPTH_MAX && token_is(&s->word[0], "insert") &&
+           !text_holds(cursor_of(s->from, n), "with");
 }
 
 static int run_statement(struct script_run *m, const struct token_statement *s, struct error *e)
@@ -156,7 +152,7 @@ static int run_piece(struct script_run *m, struct cursor piece, uint64_t lines, 
     int rv = 0;
 
     m->is_dump = command_check_text(&piece, NULL) == 0 &&
-                 !exact_token_has_hiding_parameter(begin, cursor_left(&piece));
+                 !word_checks_has_hiding_parameter(begin, cursor_left(&piece));
     while (rv == 0 && m->is_dump && token_next_statement(&at, (const char *)piece.end, &s)) {
         if (!is_skipped(&s)) {
             m->is_dump = is_of_dump(m, &s);
@@ -165,7 +161,7 @@ static int run_piece(struct script_run *m, struct cursor piece, uint64_t lines, 
     }
     if (rv == Q_SQL) {
         struct error why = *e;
-        error_set(e, Q_SQL, "%s (line %" PRIu64 ")", why.text, 1 + lines + token_line_ends(begin, s.from));
+        error_set(e, Q_SQL, "%s (line %" PRIu64 ")", why.text, 1 + lines + text_line_ends(begin, s.from));
     }
     return rv;
 }

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "storage/command/token.h"
+#include "base/text.h"
 #include "storage/functions/determinism.h"
 #include "storage/sql/sql_bind.h"
 #include "storage/sqlite/connection.h"
@@ -214,7 +214,7 @@ int stored_columns_compare(sqlite3 *db, const struct schema_object *table, enum 
 {
     struct comparison c = {.table = table, .columns = {.max = SIZE_MAX}, .writer = writer};
 
-    if (table->kind != SCHEMA_TABLE || !token_holds(table->sql, strlen(table->sql), "stored")) {
+    if (table->kind != SCHEMA_TABLE || !text_holds(cursor_of(table->sql, strlen(table->sql)), "stored")) {
         return 0;
     }
     int rv = compare_and_close(&c, db, e);

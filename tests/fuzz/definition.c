@@ -1,6 +1,7 @@
 /* definition: cli/backup/table_definition.h. Each table and index that SQLite accepts is also accepted under
  * another name, with the same columns, and with the foreign keys that should stay. The input is the text
  * after CREATE TABLE, a zero, and the text after CREATE INDEX. */
+#include "storage/statement/definition.h"
 #include "base/object.h"
 #include "cli/backup/table_definition.h"
 #include "tests/fuzz/target.h"
@@ -53,7 +54,7 @@ static void check_object(sqlite3 *db, const struct schema_object *o, const char 
          *table = sqlite3_mprintf("copy \"%s%s%d", o->table, suffix, drops);
     struct buf sql = {.max = SIZE_MAX};
 
-    FUZZ_CHECK(table_definition_names(o->sql, o->table), "a statement names its table");
+    FUZZ_CHECK(sql_text_has_name(sql_text_whole(o->sql), o->table), "a statement names its table");
     table_definition_put(&sql, o, &(struct table_definition){o->name, o->table, drops, 0});
     FUZZ_CHECK(buf_holds(&sql, o->sql, strlen(o->sql) + 1), "the same names give the same text");
     buf_clear(&sql);
@@ -71,13 +72,13 @@ static void check_object(sqlite3 *db, const struct schema_object *o, const char 
 static void run(const uint8_t *p, size_t n)
 {
     struct cursor input = cursor_of(p, n);
-    char *table = input_text(&input), *index = input_text(&input), *content = table_definition_content(table);
+    char *table = input_text(&input), *index = input_text(&input), *content = strdup(table);
     char *suffix = sqlite3_mprintf("%.*c", (int)n, '_'); /* so that the input cannot have the new names */
     struct schema_list list = {.count = 0};
     struct error e;
     sqlite3 *db;
 
-    FUZZ_CHECK(content == NULL || (table_definition_is_full_text(table) && strlen(content) < n),
+    FUZZ_CHECK(definition_content(table, content) == CONTENT_OWN || definition_is_full_text(table),
                "only FTS5 has a content");
     FUZZ_CHECK(sqlite3_open(":memory:", &db) == SQLITE_OK, "there is a connection");
     /* A table with such a name would hide a function of describe_sql. */

@@ -1,16 +1,15 @@
-/* sql_text: what reads SQL without knowing its grammar: storage/command/token.h, http/sql/pragma.h, the
- * refusals of storage/functions/determinism.h, functions.h and expansion.h, and the command line's
+/* sql_text: what reads SQL without knowing its grammar: storage/statement/token.h, http/sql/pragma.h, the
+ * refusals of storage/sql/word_checks.h and expansion.h, and the command line's
  * cli/sql/sql_session.h. Also the patterns of LIKE and GLOB: the first line is one, the rest a text. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "cli/sql/sql_session.h"
 #include "http/sql/pragma.h"
-#include "storage/command/token.h"
-#include "storage/functions/determinism.h"
-#include "storage/functions/functions.h"
 #include "storage/functions/text_pattern.h"
 #include "storage/sql/expansion.h"
+#include "storage/sql/word_checks.h"
+#include "storage/statement/token.h"
 #include "tests/fuzz/target.h"
 
 static void check_tokens(const char *p, size_t n)
@@ -93,8 +92,8 @@ static void run(const uint8_t *bytes, size_t n)
     check_tokens(p, n);
     check_splitter(p, n);
     pragma_disallowed(p, n);
-    FUZZ_CHECK(determinism_check(p, n, &e) == 0 || e.code == Q_DENIED, "it is denied or not");
-    FUZZ_CHECK(extensions_check_tokenizers(p, n, &e) == 0 || e.code == Q_DENIED, "it is denied or not");
+    FUZZ_CHECK(word_checks_reserved_names(p, n, &e) == 0 || e.code == Q_DENIED, "it is denied or not");
+    FUZZ_CHECK(word_checks_tokenizers(p, n, &e) == 0 || e.code == Q_DENIED, "it is denied or not");
     FUZZ_CHECK(expansion_check(database(), p, p + n, COMMAND_VERSION_MAX, &e) == 0 || e.code == Q_SQL,
                "it is too large or not");
     check_patterns(p, n);

@@ -12,6 +12,7 @@ target_link_libraries(storage_determinism_test PRIVATE Threads::Threads m)
 target_link_libraries(storage_rank_test PRIVATE Threads::Threads m)
 target_link_libraries(storage_convert_test PRIVATE quorate_testlib)
 target_link_libraries(storage_settle_test PRIVATE quorate_testlib)
+target_link_libraries(storage_frozen_checks_test PRIVATE PkgConfig::XXHASH)
 if(pinned_sqlite_header) # these tests select the SQLite of their own calls, too
     target_sources(storage_wal_chain_test PRIVATE storage/plain.c)
     target_include_directories(storage_wal_chain_test BEFORE PRIVATE ${PROJECT_BINARY_DIR}/storage/dispatched)

@@ -1,5 +1,5 @@
 #include "cli/sql/sql_session.h"
-#include "storage/command/token.h"
+#include "storage/statement/token.h"
 #include "tests/unit/test.h"
 
 /* The first statement of TEXT is FIRST; NULL: it has not ended. */

@@ -1,5 +1,6 @@
 #include "storage/sql/authorizer.h"
 
+#include "storage/sql/word_checks.h"
 #include "tests/unit/storage/writer.h"
 
 #define COUNT(a) (sizeof(a) / sizeof(a)[0])
@@ -285,13 +286,13 @@ TEST_CASE(what_the_authorizer_cannot_see_is_refused_by_its_words)
     struct error e;
 
     for (size_t i = 0; i < COUNT(reserved); i++) {
-        if (determinism_check(reserved[i], strlen(reserved[i]), &e) != Q_DENIED ||
+        if (word_checks_reserved_names(reserved[i], strlen(reserved[i]), &e) != Q_DENIED ||
             strstr(e.text, "reserved") == NULL) {
             fail_msg("%s passed", reserved[i]);
         }
     }
     for (size_t i = 0; i < COUNT(good); i++) {
-        if (determinism_check(good[i], strlen(good[i]), &e) != Q_OK) {
+        if (word_checks_reserved_names(good[i], strlen(good[i]), &e) != Q_OK) {
             fail_msg("%s was refused", good[i]);
         }
     }

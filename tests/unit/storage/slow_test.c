@@ -2,14 +2,14 @@
 #include "storage/execute/slow.h"
 
 #include "storage/command/batch.h"
-#include "storage/command/token.h"
+#include "storage/statement/sql_values.h"
 #include "tests/unit/test.h"
 
 static void expect_shape(const char *sql, const char *shape)
 {
     char text[SLOW_SQL_MAX];
 
-    token_hide_values(sql, strlen(sql), text, sizeof text);
+    sql_values_hide(sql, strlen(sql), text, sizeof text);
     assert_string_equal(text, shape);
 }
 
@@ -42,12 +42,12 @@ TEST_CASE(a_long_statement_is_cut)
     for (size_t i = 0; i < sizeof sql; i += 5) {
         sql[i] = ' ';
     }
-    token_hide_values(sql, sizeof sql, text, sizeof text);
+    sql_values_hide(sql, sizeof sql, text, sizeof text);
     assert_in_range(strlen(text), SLOW_SQL_MAX - 10, SLOW_SQL_MAX - 1);
     assert_string_equal(text + strlen(text) - 3, "...");
 
     memset(sql, 'a', sizeof sql);
-    token_hide_values(sql, sizeof sql, text, sizeof text);
+    sql_values_hide(sql, sizeof sql, text, sizeof text);
     assert_string_equal(text, "...");
 }
 

@@ -1,6 +1,7 @@
 /* What SQL text holds, word by word. */
-#include "storage/command/token.h"
+#include "storage/statement/token.h"
 
+#include "storage/statement/sql_values.h"
 #include "tests/unit/test.h"
 
 TEST_CASE(parameters_are_counted_as_sqlite_numbers_them)
@@ -24,7 +25,7 @@ TEST_CASE(parameters_are_counted_as_sqlite_numbers_them)
     };
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        if (token_parameters(cases[i].sql, strlen(cases[i].sql)) != cases[i].count) {
+        if (sql_values_count(cases[i].sql, strlen(cases[i].sql)) != cases[i].count) {
             fail_msg("%s", cases[i].sql);
         }
     }
@@ -64,6 +65,6 @@ TEST_CASE(only_a_whole_word_of_a_list_matches)
 
 TEST_CASE(a_text_is_found_also_if_it_begins_with_no_letter)
 {
-    assert_true(token_holds("PRAGMA QUICK_CHECK", 18, "_check"));
-    assert_false(token_holds("PRAGMA QUICK CHECK", 18, "_check"));
+    assert_true(text_holds(cursor_of("PRAGMA QUICK_CHECK", 18), "_check"));
+    assert_false(text_holds(cursor_of("PRAGMA QUICK CHECK", 18), "_check"));
 }
