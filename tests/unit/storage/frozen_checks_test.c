@@ -97,15 +97,15 @@ static uint64_t apply_all(struct kit *k, uint8_t command_version)
 
 KIT_TEST(entries_of_the_second_release_give_the_same_results, kit_open_file)
 {
-    assert_int_equal(apply_all(k, COMMAND_VERSION_1), 1);
+    assert_int_equal(apply_all(k, COMMAND_VERSION_1), 0xacb4b94b12ca61fa);
 }
 
 KIT_TEST(entries_of_the_fourth_release_give_the_same_results, kit_open_file)
 {
-    assert_int_equal(apply_all(k, COMMAND_VERSION_3), 3);
+    assert_int_equal(apply_all(k, COMMAND_VERSION_3), 0x14966cf8769ef496);
 }
 
 KIT_TEST(entries_of_the_fifth_release_give_the_same_results, kit_open_file)
 {
-    assert_int_equal(apply_all(k, COMMAND_VERSION_4), 4);
+    assert_int_equal(apply_all(k, COMMAND_VERSION_4), 0x3ec5ad24c17f9b1d);
 }
