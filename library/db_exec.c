@@ -6,7 +6,7 @@
 
 #include "env/thread_state.h"
 #include "library/stmt.h"
-#include "storage/sqlite/sql_text.h"
+#include "storage/sqlite/sqlite_text.h"
 #include "storage/statement/sql_text.h"
 
 typedef int (*row_callback)(void *ctx, int columns, char **values, char **names);
@@ -192,7 +192,7 @@ char *quorate_mprintf(const char *format, ...)
     }
     va_start(values, format);
     thread_state_enter(&state);
-    char *text = sql_text_format(format, values);
+    char *text = sqlite_text_format(format, values);
     thread_state_leave(&state);
     va_end(values);
     return text;
@@ -200,5 +200,5 @@ char *quorate_mprintf(const char *format, ...)
 
 const char *quorate_db_errstr(int code)
 {
-    return sql_text_of_code(code);
+    return sqlite_text_of_code(code);
 }

@@ -8,13 +8,13 @@
 #include "node/caller_files.h"
 #include "storage/command/result.h"
 #include "storage/command/result_spill.h"
-#include "storage/sqlite/sql_text.h"
+#include "storage/sqlite/sqlite_text.h"
 
 struct rows_column {
     char *name, *declared; /* DECLARED is the column's declared type, or "" if it has none. */
     struct value value;    /* the column's value in the current row; a text or blob is followed by a NUL */
     /* A numeric value is formatted in this buffer when the program reads it as text. */
-    char digits[SQL_TEXT_NUMBER_MAX];
+    char digits[SQLITE_TEXT_NUMBER_MAX];
 };
 
 struct rows {

@@ -127,7 +127,7 @@ static struct cursor bytes_of(struct quorate_stmt *s, int column)
         snprintf(c->digits, sizeof c->digits, "%" PRId64, v->integer);
     } else {
         thread_state_enter(&state);
-        sql_text_of_real(v->real, c->digits);
+        sqlite_text_of_real(v->real, c->digits);
         thread_state_leave(&state);
     }
     return cursor_of(c->digits, strlen(c->digits));

@@ -1,12 +1,10 @@
-# The stores' SQL: stores/queue.sql becomes stores_queue_sql, and stores/rules_1/queue.sql rules_1_queue_sql.
-set(files audit.sql blob.sql changes.sql job.sql kv.sql log.sql queue.sql task.sql usage.sql)
-list(TRANSFORM files PREPEND stores/ OUTPUT_VARIABLE newest)
-list(TRANSFORM files PREPEND stores/rules_1/ OUTPUT_VARIABLE older)
-quorate_constants(stores stores ${newest})
-quorate_constants(rules_1 rules_1 ${older})
-file(GLOB older CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} stores/rules_2/*.sql)
-quorate_constants(rules_2 rules_2 ${older})
-quorate_constants(rules_3 rules_3 stores/rules_3/log.sql)
+# The stores' SQL: stores/queue.sql becomes stores_queue_sql, and older/rules_1/queue.sql rules_1_queue_sql.
+file(GLOB files CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} stores/*.sql)
+quorate_constants(stores stores ${files})
+foreach(rules rules_1 rules_2 rules_3)
+    file(GLOB files CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} older/${rules}/*.sql)
+    quorate_constants(${rules} ${rules} ${files})
+endforeach()
 
 quorate_folder(storage
     GENERATED ${stores} ${rules_1} ${rules_2} ${rules_3}

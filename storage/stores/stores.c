@@ -7,34 +7,25 @@
 #include <string.h>
 
 #include "storage/command/batch.h"
+#include "storage/older/older_stores.h"
 #include "storage/sql/authorizer.h"
 #include "storage/sql/kv_sql.h"
 #include "storage/stores/named_texts.h"
 
 extern const char stores_audit_sql[], stores_queue_sql[], stores_log_sql[], stores_changes_sql[],
     stores_task_sql[], stores_usage_sql[], stores_kv_sql[], stores_job_sql[], stores_blob_sql[];
-extern const char rules_1_audit_sql[], rules_1_queue_sql[], rules_1_log_sql[], rules_1_changes_sql[],
-    rules_1_task_sql[], rules_1_usage_sql[], rules_1_kv_sql[], rules_1_job_sql[], rules_1_blob_sql[];
-extern const char rules_2_queue_sql[], rules_2_log_sql[], rules_2_changes_sql[], rules_2_usage_sql[],
-    rules_2_job_sql[];
-extern const char rules_3_log_sql[];
 
 enum store { AUDIT, QUEUE, LOG, CHANGES, TASK, USAGE, KV, JOB, BLOB, STORES };
 
 static const struct {
     const char *file;  /* before its names are expanded */
     enum store tables; /* the store whose file creates the tables */
-    const char *rules_1, *rules_2;
 } stores[STORES] = {
-    [AUDIT] = {stores_audit_sql, AUDIT, rules_1_audit_sql, ""},
-    [QUEUE] = {stores_queue_sql, QUEUE, rules_1_queue_sql, rules_2_queue_sql},
-    [LOG] = {stores_log_sql, LOG, rules_1_log_sql, rules_2_log_sql},
-    [CHANGES] = {stores_changes_sql, LOG, rules_1_changes_sql, rules_2_changes_sql},
-    [TASK] = {stores_task_sql, TASK, rules_1_task_sql, ""},
-    [USAGE] = {stores_usage_sql, USAGE, rules_1_usage_sql, rules_2_usage_sql},
-    [KV] = {stores_kv_sql, KV, rules_1_kv_sql, ""},
-    [JOB] = {stores_job_sql, JOB, rules_1_job_sql, rules_2_job_sql},
-    [BLOB] = {stores_blob_sql, BLOB, rules_1_blob_sql, ""},
+    [AUDIT] = {stores_audit_sql, AUDIT}, [QUEUE] = {stores_queue_sql, QUEUE},
+    [LOG] = {stores_log_sql, LOG},       [CHANGES] = {stores_changes_sql, LOG},
+    [TASK] = {stores_task_sql, TASK},    [USAGE] = {stores_usage_sql, USAGE},
+    [KV] = {stores_kv_sql, KV},          [JOB] = {stores_job_sql, JOB},
+    [BLOB] = {stores_blob_sql, BLOB},
 };
 
 /* The named texts that C code uses too. */
@@ -112,10 +103,7 @@ static struct {
     const char *file[STORES];
     char expanded[EXPANDED_BYTES_MAX]; /* holds the files that have definitions */
     unsigned count;
-    struct heading {
-        struct stores_procedure procedure;
-        size_t file;
-    } heading[PROCEDURES_MAX];
+    struct stores_procedure procedure[PROCEDURES_MAX];
 } all;
 
 static void expand_files(void)
@@ -140,7 +128,7 @@ static void read_files(void)
         for (const char *at = all.file[k]; next_procedure(&at, &one);) {
             assert(all.count < PROCEDURES_MAX);
             one.store = all.file[stores[k].tables];
-            all.heading[all.count++] = (struct heading){one, k};
+            all.procedure[all.count++] = one;
         }
     }
 }
@@ -152,31 +140,25 @@ static void load(void)
     pthread_once(&once, read_files);
 }
 
-/* Returns the index of the file that has the procedure NAME; STORES: none. */
-static size_t find_stores(const char *name, size_t n, struct stores_procedure *ret_procedure)
-{
-    load();
-    for (unsigned i = 0; i < all.count; i++) {
-        if (is_named(&all.heading[i].procedure, name, n)) {
-            *ret_procedure = all.heading[i].procedure;
-            return all.heading[i].file;
-        }
-    }
-    return STORES;
-}
-
 bool stores_procedure(unsigned i, struct stores_procedure *ret_procedure)
 {
     load();
     if (i < all.count) {
-        *ret_procedure = all.heading[i].procedure;
+        *ret_procedure = all.procedure[i];
     }
     return i < all.count;
 }
 
 bool stores_find(const char *name, size_t n, struct stores_procedure *ret_procedure)
 {
-    return find_stores(name, n, ret_procedure) < STORES;
+    load();
+    for (unsigned i = 0; i < all.count; i++) {
+        if (is_named(&all.procedure[i], name, n)) {
+            *ret_procedure = all.procedure[i];
+            return true;
+        }
+    }
+    return false;
 }
 
 /* Replaces the parameters and the body of P if FILE has a procedure of the same name. */
@@ -196,21 +178,16 @@ static void use_older_text(const char *file, struct stores_procedure *p)
 bool stores_find_by_version(const char *name, size_t n, uint8_t command_version,
                             struct stores_procedure *ret_procedure)
 {
-    size_t k = find_stores(name, n, ret_procedure);
+    const char *file;
 
-    if (k == STORES || command_version_has(command_version, ABILITY_LARGE_RECORDS)) {
-        return k < STORES;
+    if (!stores_find(name, n, ret_procedure)) {
+        return false;
     }
-    use_older_text(k == LOG ? rules_3_log_sql : "", ret_procedure);
-    if (command_version_has(command_version, ABILITY_REVISED_STORES)) {
-        return true;
+    for (unsigned i = 0; (file = older_stores_file(command_version, i)) != NULL; i++) {
+        use_older_text(file, ret_procedure);
     }
-    use_older_text(stores[k].rules_2, ret_procedure);
-    if (command_version_has(command_version, ABILITY_CORRECTED_STORES)) {
-        return ret_procedure->body.n > 0;
-    }
-    use_older_text(stores[k].rules_1, ret_procedure);
-    return !ret_procedure->is_new && ret_procedure->body.n > 0;
+    return ret_procedure->body.n > 0 &&
+           (!ret_procedure->is_new || command_version_has(command_version, ABILITY_CORRECTED_STORES));
 }
 
 bool stores_is_ready_procedure(const char *name, size_t n)

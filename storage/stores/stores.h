@@ -18,9 +18,8 @@
  * Write a table-valued function without a schema, and after a blank: table_function.h adds the schema.
  *
  * Every node must get the same results and count the same instructions. So changing a procedure, or a named
- * text that it uses, needs a new command version (abilities.h), and the old text stays for older entries:
- * stores/rules_N/ has the texts that version N + 1 changed. A heading without a body there means that the
- * version has no such procedure. The SQL of the tables never changes; additions.h describes later tables.
+ * text that it uses, needs a new command version (abilities.h), and the old text stays for older entries
+ * (older_stores.h). The SQL of the tables never changes; additions.h describes later tables.
  *
  * Do not wrap long lines either. SQLite stores the text of a schema and names a column after the text of its
  * expression, and GET /v1/procedures/NAME returns the text of a procedure. */

@@ -3,8 +3,8 @@
  * integer 1 in 3.40, and a text in 3.53. The row's indexes and the digest then no longer match it.
  *
  * Threads: that of the connection. */
-#ifndef QUORATE_STORAGE_INTEGRITY_ADDED_DEFAULTS_H
-#define QUORATE_STORAGE_INTEGRITY_ADDED_DEFAULTS_H
+#ifndef QUORATE_STORAGE_OLDER_ADDED_DEFAULTS_H
+#define QUORATE_STORAGE_OLDER_ADDED_DEFAULTS_H
 
 #include <sqlite3.h>
 

@@ -1,4 +1,4 @@
-#include "storage/integrity/added_defaults.h"
+#include "storage/older/added_defaults.h"
 
 #include <string.h>
 

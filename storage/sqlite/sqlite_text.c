@@ -1,12 +1,12 @@
-#include "storage/sqlite/sql_text.h"
+#include "storage/sqlite/sqlite_text.h"
 
 #include <sqlite3.h>
 #include <stdbool.h>
 #include <string.h>
 
-void sql_text_of_real(double real, char ret_text[SQL_TEXT_NUMBER_MAX])
+void sqlite_text_of_real(double real, char ret_text[SQLITE_TEXT_NUMBER_MAX])
 {
-    sqlite3_snprintf(SQL_TEXT_NUMBER_MAX, ret_text, "%!.15g", real);
+    sqlite3_snprintf(SQLITE_TEXT_NUMBER_MAX, ret_text, "%!.15g", real);
 }
 
 /* SQLite would free the argument of %z with its own allocator. */
@@ -22,7 +22,7 @@ static bool frees_argument(const char *format)
     return false;
 }
 
-char *sql_text_format(const char *format, va_list values)
+char *sqlite_text_format(const char *format, va_list values)
 {
     char *made = frees_argument(format) ? NULL : sqlite3_vmprintf(format, values);
     char *text = made != NULL ? strdup(made) : NULL;
@@ -31,7 +31,7 @@ char *sql_text_format(const char *format, va_list values)
     return text;
 }
 
-const char *sql_text_of_code(int code)
+const char *sqlite_text_of_code(int code)
 {
     return sqlite3_errstr(code);
 }
