@@ -1,6 +1,5 @@
 #include "base/json.h"
 
-#include <ctype.h>
 #include <float.h>
 #include <inttypes.h>
 #include <math.h>
@@ -9,9 +8,10 @@
 #include <string.h>
 
 #include "base/base64.h"
+#include "base/json_scan.h"
 #include "base/utf8.h"
 
-enum { JSON_INDENT = 4, NESTING_MAX = 2048 };
+enum { JSON_INDENT = 4 };
 
 void js_init(struct json *j, struct buf *out, bool pretty)
 {
@@ -307,128 +307,9 @@ void js_put_hex(struct json *j, const char *key, const uint8_t *p, size_t n)
     buf_put_u8(j->out, '"');
 }
 
-/* ---- copies ---- */
-
-static const uint8_t *skip_space(const uint8_t *p, const uint8_t *end)
-{
-    while (p < end && (*p == ' ' || *p == '\t' || *p == '\r' || *p == '\n')) {
-        p++;
-    }
-    return p;
-}
-
-/* This function and the next three return the end of the token that begins at P, or NULL if it is invalid. */
-static const uint8_t *digits_end(const uint8_t *p, const uint8_t *end)
-{
-    const uint8_t *first = p;
-
-    while (p < end && *p >= '0' && *p <= '9') {
-        p++;
-    }
-    return p > first ? p : NULL;
-}
-
-static const uint8_t *number_end(const uint8_t *p, const uint8_t *end)
-{
-    p += *p == '-';
-    p = p < end && *p == '0' ? p + 1 : digits_end(p, end);
-    if (p != NULL && p < end && *p == '.') {
-        p = digits_end(p + 1, end);
-    }
-    if (p != NULL && p < end && (*p == 'e' || *p == 'E')) {
-        p++;
-        p = digits_end(p + (p < end && (*p == '+' || *p == '-')), end);
-    }
-    return p;
-}
-
-static const uint8_t *string_end(const uint8_t *p, const uint8_t *end)
-{
-    for (p++; p < end && *p != '"'; p++) {
-        if (*p < ' ') {
-            return NULL;
-        }
-        if (*p != '\\') {
-            continue;
-        }
-        if (++p == end || *p == '\0' || strchr("\"\\/bfnrtu", *p) == NULL) {
-            return NULL;
-        }
-        for (unsigned digits = *p == 'u' ? 4 : 0; digits > 0; digits--) {
-            if (++p == end || !isxdigit(*p)) {
-                return NULL;
-            }
-        }
-    }
-    return p < end ? p + 1 : NULL;
-}
-
-static const uint8_t *word_end(const uint8_t *p, const uint8_t *end)
-{
-    static const char *const words[] = {"true", "false", "null"};
-
-    for (unsigned i = 0; i < sizeof words / sizeof words[0]; i++) {
-        size_t n = strlen(words[i]);
-        if ((size_t)(end - p) >= n && memcmp(p, words[i], n) == 0) {
-            return p + n;
-        }
-    }
-    return NULL;
-}
-
-static const uint8_t *scalar_end(const uint8_t *p, const uint8_t *end)
-{
-    if (*p == '"') {
-        return string_end(p, end);
-    }
-    return *p == '-' || isdigit(*p) ? number_end(p, end) : word_end(p, end);
-}
-
-static const uint8_t *copy_value(struct buf *out, const uint8_t *p, const uint8_t *end, unsigned depth);
-
-/* Copies the key of an object's member, and its colon. */
-static const uint8_t *copy_key(struct buf *out, const uint8_t *p, const uint8_t *end)
-{
-    p = p < end && *p == '"' ? copy_value(out, p, end, 0) : NULL;
-    p = p != NULL ? skip_space(p, end) : end;
-    buf_put_u8(out, ':');
-    return p < end && *p == ':' ? p + 1 : NULL;
-}
-
-static const uint8_t *copy_value(struct buf *out, const uint8_t *p, const uint8_t *end, unsigned depth)
-{
-    const uint8_t *first = p = skip_space(p, end);
-
-    if (p == end || depth > NESTING_MAX) {
-        return NULL;
-    }
-    if (*p != '{' && *p != '[') {
-        p = scalar_end(p, end);
-        buf_put_bytes(out, first, p != NULL ? (size_t)(p - first) : 0);
-        return p;
-    }
-    uint8_t close = *first == '{' ? '}' : ']';
-    do {
-        bool opens = p == first;
-        buf_put_u8(out, *p);
-        p = skip_space(p + 1, end);
-        if (opens && p < end && *p == close) {
-            break;
-        }
-        p = close == '}' ? copy_key(out, p, end) : p;
-        p = p != NULL ? copy_value(out, p, end, depth + 1) : NULL;
-        p = p != NULL ? skip_space(p, end) : end;
-    } while (p < end && *p == ',');
-    if (p == end || *p != close) {
-        return NULL;
-    }
-    buf_put_u8(out, close);
-    return p + 1;
-}
-
 size_t js_copy(struct buf *out, const void *text, size_t n)
 {
-    const uint8_t *p = text, *end = n > 0 ? copy_value(out, p, p + n, 0) : NULL;
+    struct cursor rest = cursor_of(text, n);
 
-    return end != NULL ? (size_t)(end - p) : 0;
+    return json_scan_value(&rest, JSON_SCAN_NESTING_MAX, out) ? n - cursor_left(&rest) : 0;
 }

@@ -48,7 +48,7 @@ void js_put_hex(struct json *j, const char *key, const uint8_t *p, size_t n);
 
 /* Appends the JSON value that TEXT begins with, without white space and otherwise unchanged. Returns its
  * length in TEXT, or 0 if there is no valid value; the appended bytes are then useless. Strings may hold
- * bytes that are not UTF-8. */
+ * bytes that are not UTF-8. OUT may be NULL. */
 size_t js_copy(struct buf *out, const void *text, size_t n);
 
 #endif

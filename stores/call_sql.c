@@ -203,9 +203,7 @@ static int parse_text(struct cursor text, struct buf *quoted, json_t **ret_root,
 {
     json_error_t why;
 
-    if (quote_nested(text.p, cursor_left(&text), quoted) > JSON_INPUT_VALUES_MAX) {
-        return error_set(e, Q_TOO_BIG, "the body holds more than %d values", JSON_INPUT_VALUES_MAX);
-    }
+    TRY(json_input_check_count(quote_nested(text.p, cursor_left(&text), quoted), e));
     TRY(buf_check(quoted, "the body", e));
     if (cursor_left(&text) == 0) {
         *ret_root = json_object();

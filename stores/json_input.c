@@ -5,6 +5,13 @@
 
 #include "env/text_file.h"
 
+int json_input_check_count(size_t values, struct error *e)
+{
+    return values <= JSON_INPUT_VALUES_MAX
+               ? 0
+               : error_set(e, Q_TOO_BIG, "the body holds more than %d values", JSON_INPUT_VALUES_MAX);
+}
+
 int json_input_text(const void *body, size_t n, struct cursor *ret_text, struct error *e)
 {
     size_t skip;

@@ -4,10 +4,12 @@
 
 #include "storage/command/command.h"
 
-/* The most values in one statement. Each takes about 40 bytes while it is parsed, so this limits that memory
+/* The most values in one statement or body. Each takes about 40 bytes in a tree, so this limits that memory
  * for a body of any size. */
 enum { JSON_INPUT_VALUES_MAX = 2 * 1000 * 1000 };
 
+/* Errors: Q_TOO_BIG if VALUES is above that limit. */
+int json_input_check_count(size_t values, struct error *e);
 /* Finds the text of a JSON body, after any byte order mark. Errors: Q_INVALID the body is compressed, or in
  * UTF-16. */
 int json_input_text(const void *body, size_t n, struct cursor *ret_text, struct error *e);

@@ -6,68 +6,19 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json_scan.h"
 #include "env/thread_state.h"
 
-/* Iterates over the numbers in the N bytes of a JSON text. */
-struct number_scan {
-    const char *text;
-    size_t n;
-    size_t first, end; /* the offsets of the current number */
-    bool is_real;      /* true if that number has a fraction or an exponent */
+/* Iterates over the numbers of a JSON text. */
+struct numbers {
+    const uint8_t *text;
+    struct cursor rest, current;
 };
 
-static char char_at(const struct number_scan *s, size_t i)
+static bool next_real(struct numbers *s)
 {
-    return (char)(i < s->n ? s->text[i] : '\0');
-}
-
-static bool is_digit_at(const struct number_scan *s, size_t i)
-{
-    return char_at(s, i) >= '0' && char_at(s, i) <= '9';
-}
-
-static size_t after_digits(const struct number_scan *s, size_t i)
-{
-    while (is_digit_at(s, i)) {
-        i++;
-    }
-    return i;
-}
-
-/* Moves to the next number outside of strings. Returns false if there is none. */
-static bool scan_number(struct number_scan *s)
-{
-    size_t i = s->end;
-
-    for (; i < s->n && !is_digit_at(s, i); i++) {
-        if (s->text[i] == '"') {
-            for (i++; i < s->n && s->text[i] != '"'; i++) {
-                i += s->text[i] == '\\';
-            }
-        }
-    }
-    if (i >= s->n) {
-        return false;
-    }
-    s->first = i - (i > 0 && s->text[i - 1] == '-');
-    size_t integer_end = s->text[i] == '0' ? i + 1 : after_digits(s, i);
-    i = integer_end;
-    if (char_at(s, i) == '.' && is_digit_at(s, i + 1)) {
-        i = after_digits(s, i + 1);
-    }
-    if (char_at(s, i) == 'e' || char_at(s, i) == 'E') {
-        size_t exponent = i + 1 + (char_at(s, i + 1) == '+' || char_at(s, i + 1) == '-');
-        i = is_digit_at(s, exponent) ? after_digits(s, exponent) : i;
-    }
-    s->end = i;
-    s->is_real = i > integer_end;
-    return true;
-}
-
-static bool scan_real(struct number_scan *s)
-{
-    while (scan_number(s)) {
-        if (s->is_real) {
+    while (json_scan_number(&s->rest, &s->current)) {
+        if (json_scan_is_real(s->current)) {
             return true;
         }
     }
@@ -75,19 +26,19 @@ static bool scan_real(struct number_scan *s)
 }
 
 /* Fills WHY as Jansson does, with the position of the current number. Returns NULL. */
-static json_t *fail_at_number(const struct number_scan *s, enum json_error_code code, json_error_t *why)
+static json_t *fail_at_number(const struct numbers *s, enum json_error_code code, json_error_t *why)
 {
     enum { SHOWN_MAX = 20 };
-    size_t len = s->end - s->first;
+    size_t len = cursor_left(&s->current);
 
     if (why != NULL) {
-        *why = (json_error_t){.line = 1, .position = (int)s->end};
-        for (size_t i = 0; i < s->first; i++) {
-            why->line += s->text[i] == '\n';
+        *why = (json_error_t){.line = 1, .position = (int)(s->current.end - s->text)};
+        for (const uint8_t *p = s->text; p < s->current.p; p++) {
+            why->line += *p == '\n';
         }
         snprintf(why->text, sizeof why->text, "%s near '%.*s'",
                  code == json_error_out_of_memory ? "out of memory" : "real number overflow",
-                 (int)(len < SHOWN_MAX ? len : SHOWN_MAX), s->text + s->first);
+                 (int)(len < SHOWN_MAX ? len : SHOWN_MAX), (const char *)s->current.p);
         why->text[sizeof why->text - 1] = (char)code; /* json_error_code() reads this byte */
     }
     return NULL;
@@ -96,10 +47,10 @@ static json_t *fail_at_number(const struct number_scan *s, enum json_error_code 
 /* Replaces the placeholders in TREE with the reals of the original text, which must end in a NUL. Jansson
  * keeps the order of an object's members, so tree and text have their numbers in the same order. Returns a
  * new reference to TREE or to its replacement, or NULL. */
-static json_t *restore_reals(json_t *tree, struct number_scan *s, json_error_t *why)
+static json_t *restore_reals(json_t *tree, struct numbers *s, json_error_t *why)
 {
-    if (json_is_integer(tree) && scan_number(s) && s->is_real) {
-        double value = strtod(s->text + s->first, NULL);
+    if (json_is_integer(tree) && json_scan_number(&s->rest, &s->current) && json_scan_is_real(s->current)) {
+        double value = strtod((const char *)s->current.p, NULL);
         if (isinf(value)) {
             return fail_at_number(s, json_error_numeric_overflow, why);
         }
@@ -121,10 +72,10 @@ static json_t *restore_reals(json_t *tree, struct number_scan *s, json_error_t *
 
 json_t *json_tree_parse(const void *text, size_t n, size_t flags, json_error_t *why)
 {
-    struct number_scan s = {.text = text, .n = n};
+    struct numbers s = {.text = text, .rest = cursor_of(text, n)};
 
     assert((flags & JSON_DECODE_INT_AS_REAL) == 0);
-    if (!scan_real(&s)) {
+    if (!next_real(&s)) {
         return json_loadb(text, n, flags, why);
     }
     char *copy = calloc(n + 1, 1);
@@ -135,12 +86,12 @@ json_t *json_tree_parse(const void *text, size_t n, size_t flags, json_error_t *
      * invalid text such as --1.5 invalid. */
     memcpy(copy, text, n);
     do {
-        memset(copy + s.first, ' ', s.end - s.first);
-        copy[s.first + 1] = '0';
-    } while (scan_real(&s));
+        char *place = memset(copy + (s.current.p - s.text), ' ', cursor_left(&s.current));
+        place[1] = '0';
+    } while (next_real(&s));
     json_t *masked = json_loadb(copy, n, flags | JSON_REJECT_DUPLICATES, why);
 
-    s = (struct number_scan){.text = memcpy(copy, text, n), .n = n};
+    s = (struct numbers){.text = memcpy(copy, text, n), .rest = cursor_of(copy, n)};
     struct thread_state state;
     thread_state_enter(&state);
     json_t *tree = masked != NULL ? restore_reals(masked, &s, why) : NULL;

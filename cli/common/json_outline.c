@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json_scan.h"
 #include "cli/common/memory.h"
-#include "cli/common/wide_numbers.h"
 
 enum { NAME_BYTES = 64 };
 
@@ -85,6 +85,30 @@ static void skip_array(FILE *from, struct buf *outline)
     buf_printf(outline, "%" PRId64 ",%" PRIu64 "%s", at, count, c == ']' ? "]" : "");
 }
 
+/* Appends JSON to TO, and rewrites the numbers for which jansson would reject a whole document. Integers
+ * beyond 64 bits and -0 get the suffix "e0", so that they parse as reals. 1e999 becomes the string
+ * "Infinity". Returns false if no number needs a change. */
+static bool rewrite_wide_numbers(struct cursor json, struct buf *to)
+{
+    const uint8_t *first = json.p, *copied = first;
+    int64_t integer;
+
+    for (struct cursor number; json_scan_number(&json, &number);) {
+        if (json_scan_is(number, "1e999") || json_scan_is(number, "-1e999")) {
+            buf_put_bytes(to, copied, (size_t)(number.p - copied));
+            buf_put_text(to, *number.p == '-' ? "\"-Infinity\"" : "\"Infinity\"");
+            copied = number.end;
+        } else if (json_scan_is(number, "-0") ||
+                   (!json_scan_is_real(number) && !json_scan_integer(number, &integer))) {
+            buf_put_bytes(to, copied, (size_t)(number.end - copied));
+            buf_put_text(to, "e0");
+            copied = number.end;
+        }
+    }
+    buf_put_bytes(to, copied, (size_t)(json.end - copied));
+    return copied != first;
+}
+
 static json_t *json_outline_parse(const struct buf *text, struct error *e)
 {
     const size_t flags = JSON_ALLOW_NUL | JSON_DECODE_ANY;
@@ -104,7 +128,7 @@ static json_t *json_outline_parse(const struct buf *text, struct error *e)
     /* Nodes of older releases write large SQL REALs, and -0, as JSON integers. Rewrite such numbers as reals,
      * and parse the text again. */
     if ((value == NULL || memmem(p, text->len, "-0,", 3) != NULL || memmem(p, text->len, "-0]", 3) != NULL) &&
-        wide_numbers_rewrite(p, text->len, &marked) && marked.failed == Q_OK) {
+        rewrite_wide_numbers(cursor_of(p, text->len), &marked) && marked.failed == Q_OK) {
         json_decref(value);
         value = json_loadb((const char *)marked.data, marked.len, flags, &where);
     }

@@ -1,9 +1,11 @@
 #include "cli/common/json_text.h"
+#include "base/json_scan.h"
 
 #include <float.h>
 #include <math.h>
 #include <string.h>
 
+#include "base/json_scan.h"
 #include "cli/common/memory.h"
 
 void json_text_real(double v, char to[JSON_TEXT_REAL_MAX])
@@ -21,31 +23,22 @@ char *json_text(const json_t *v)
     char *text = memory_or_end(v != NULL ? json_dumps(v, JSON_ENCODE_ANY | JSON_COMPACT) : strdup("")),
          *to = text;
     char real[JSON_TEXT_REAL_MAX];
+    struct cursor rest = cursor_of(text, strlen(text)), number;
+    const uint8_t *copied = rest.p;
 
-    for (const char *p = text, *end; *p != '\0'; p = end) {
-        size_t n = strspn(p, "-.0123456789");
-
-        end = p + (n > 0 ? n + strspn(p + n, "e+-0123456789") : 1);
-        if (*p == '"') {
-            while (*end != '"') {
-                end += *end == '\\' ? 2 : 1;
-            }
-            end++;
+    while (json_scan_number(&rest, &number)) {
+        if (memchr(number.p, '.', cursor_left(&number)) == NULL) {
+            continue;
         }
-        const char *from = p;
-        size_t len = (size_t)(end - p);
-        if (n > 0 && memchr(p, '.', n) != NULL) {
-            json_text_real(strtod(p, NULL), real);
-            /* Use the reformatted number only if it is still a real (2.0 must not become 2) and is not longer
-             * (1.5e20 must not become 1.5e+20), because the JSON is rewritten in place. */
-            if (strpbrk(real, ".e") != NULL && strlen(real) <= len) {
-                from = real;
-                len = strlen(real);
-            }
+        json_text_real(strtod((const char *)number.p, NULL), real);
+        /* Use the reformatted number only if it is still a real (2.0 must not become 2) and is not longer
+         * (1.5e20 must not become 1.5e+20), because the JSON is rewritten in place. */
+        if (strpbrk(real, ".e") != NULL && strlen(real) <= cursor_left(&number)) {
+            memmove(to, copied, (size_t)(number.p - copied));
+            to = mempcpy(to + (number.p - copied), real, strlen(real));
+            copied = number.end;
         }
-        memmove(to, from, len);
-        to += len;
     }
-    *to = '\0';
+    memmove(to, copied, (size_t)(rest.end - copied) + 1);
     return text;
 }

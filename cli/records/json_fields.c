@@ -7,14 +7,16 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "base/json_scan.h"
 #include "cli/common/memory.h"
 #include "cli/common/progress.h"
-#include "cli/records/json_stream.h"
 #include "cli/records/mongo.h"
 #include "cli/records/numeral.h"
 #include "cli/records/quoting.h"
 
 #define ID_FIELD "doc_id"
+
+static const char own_id[] = "\"" ID_FIELD "\"", renamed[] = "\"" ID_FIELD "_2\"";
 
 enum { GROWN_MAX = 4 * RECORD_MAX_BYTES };
 
@@ -107,7 +109,7 @@ static void replace_words(struct json_fields *f, const char *text, size_t n)
             buf_put_text(&f->finite, "9e999");
             next = p + 8;
         } else {
-            next = *p == '"' ? json_stream_end_of(p, end) : p + 1;
+            next = p + (*p == '"' ? json_scan_skip(p, end) : 1);
             buf_put_bytes(&f->finite, p, (size_t)(next - p));
         }
     }
@@ -156,21 +158,10 @@ static int read_object(struct json_fields *f, struct record *record, struct erro
 
 /* ---- values ---- */
 
-/* Appends the content of the JSON string of N bytes at P. */
+/* Appends the content of the JSON string of N bytes at P. Refuses an unpaired UTF-16 surrogate. */
 static int put_string(const struct json_fields *f, struct buf *to, const char *p, size_t n, struct error *e)
 {
-    if (memchr(p, '\\', n) == NULL) {
-        buf_put_bytes(to, p + 1, n - 2);
-        return 0;
-    }
-    json_t *string = json_loadb(p, n, JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
-    if (string == NULL) {
-        /* Refuse the JSON string, because it has an unpaired UTF-16 surrogate. */
-        return json_fields_refuse(f, p, n, e);
-    }
-    buf_put_bytes(to, json_string_value(string), json_string_length(string));
-    json_decref(string);
-    return 0;
+    return json_scan_unescape(cursor_of(p, n), to) ? 0 : json_fields_refuse(f, p, n, e);
 }
 
 /* Converts the JSON number at P into V. Returns false if it fits no number type and must stay text. */
@@ -246,8 +237,7 @@ static int read_value(struct json_fields *f, const char *p, size_t n, struct err
 /* ---- fields ---- */
 
 /* Adds a field to the row. NAME and VALUE are JSON text. */
-static int add_field(struct json_fields *f, const char *name, size_t name_len, const char *value, size_t len,
-                     struct error *e)
+static int add_field(struct json_fields *f, struct cursor name, struct cursor value, struct error *e)
 {
     size_t at = f->labels.len;
 
@@ -255,14 +245,14 @@ static int add_field(struct json_fields *f, const char *name, size_t name_len, c
         return error_set(e, Q_TOO_BIG, "line %" PRIu64 " has more than %d fields", f->line,
                          INSERT_COLUMNS_MAX);
     }
-    int rv = put_string(f, &f->labels, name, name_len, e);
+    int rv = put_string(f, &f->labels, (const char *)name.p, cursor_left(&name), e);
     if (rv == 0 && f->labels.len > at && memchr(f->labels.data + at, 0, f->labels.len - at) != NULL) {
         return error_set(e, Q_INVALID, "line %" PRIu64 " has a field with \\u0000 in its name", f->line);
     }
     buf_put_u8(&f->labels, 0);
     f->label_at[f->count] = at;
     if (rv == 0) {
-        rv = read_value(f, value, len, e);
+        rv = read_value(f, (const char *)value.p, cursor_left(&value), e);
     }
     f->count++;
     return rv;
@@ -270,35 +260,29 @@ static int add_field(struct json_fields *f, const char *name, size_t name_len, c
 
 static int add_id(struct json_fields *f, const struct buf *id, struct error *e)
 {
+    struct cursor value = cursor_of(id->data, id->len);
     struct numeral x;
-    size_t quote =
+    bool is_number =
         numeral_read(text_of(id) + 1, id->len - 2, 0, &x) && x.is_integer && !x.is_padded && x.sign == 0;
 
-    return add_field(f, "\"" ID_FIELD "\"", sizeof ID_FIELD + 1, text_of(id) + quote, id->len - 2 * quote, e);
+    return add_field(f, cursor_of(own_id, strlen(own_id)), is_number ? json_scan_inside(value) : value, e);
 }
 
 static int add_fields(struct json_fields *f, bool has_id, struct error *e)
 {
-    static const char own_id[] = "\"" ID_FIELD "\"", renamed[] = "\"" ID_FIELD "_2\"";
-    const char *p = text_of(&f->compact) + 1, *end = text_of(&f->compact) + f->compact.len - 1;
-    int rv = 0;
+    struct cursor members = json_scan_inside(cursor_of(f->compact.data, f->compact.len)), name, value;
 
-    while (rv == 0 && p < end) {
-        const char *name = p, *value = json_stream_end_of(name, end) + 1;
-        size_t name_len = (size_t)(value - 1 - name);
-
-        if (has_id && name_len == strlen(own_id) && memcmp(name, own_id, name_len) == 0) {
-            name = renamed;
-            name_len = strlen(renamed);
+    while (json_scan_next(&members, &name) && json_scan_next(&members, &value)) {
+        if (has_id && json_scan_is(name, own_id)) {
+            name = cursor_of(renamed, strlen(renamed));
             if (is_first(f, NOTE_OWN_ID)) {
                 progress_note("line %" PRIu64 " has a field " ID_FIELD " of its own: its column is %s",
                               f->line, renamed);
             }
         }
-        p = json_stream_end_of(value, end) + 1;
-        rv = add_field(f, name, name_len, value, (size_t)(p - 1 - value), e);
+        TRY(add_field(f, name, value, e));
     }
-    return rv;
+    return 0;
 }
 
 static int compare_names(const void *a, const void *b)

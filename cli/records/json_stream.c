@@ -99,26 +99,3 @@ bool json_stream_name(struct json_stream *s, struct buf *to)
 {
     return json_stream_peek(s) == '"' && json_stream_value(s, to) && json_stream_next(s) == ':';
 }
-
-const char *json_stream_end_of(const char *p, const char *end)
-{
-    for (unsigned depth = 0; p < end; p++) {
-        if (*p == '"') {
-            for (p++; p < end - 1 && *p != '"'; p++) {
-                p += *p == '\\';
-            }
-        } else if (*p == '{' || *p == '[') {
-            depth++;
-        } else if (*p != '}' && *p != ']' && *p != ',') {
-            continue;
-        } else if (depth == 0) {
-            return p;
-        } else {
-            depth -= *p != ',';
-        }
-        if (depth == 0 && p < end) {
-            return p + 1;
-        }
-    }
-    return end;
-}

@@ -23,7 +23,4 @@ bool json_stream_value(struct json_stream *s, struct buf *to);
 /* Reads "NAME": and puts the name, with its quotes, into TO. Returns false if the input is anything else. */
 bool json_stream_name(struct json_stream *s, struct buf *to);
 
-/* Returns the end of the JSON value at P, in memory. The value must not be followed by white space. */
-const char *json_stream_end_of(const char *p, const char *end);
-
 #endif

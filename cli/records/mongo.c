@@ -6,7 +6,7 @@
 
 #include "base/base64.h"
 #include "base/json.h"
-#include "cli/records/json_stream.h"
+#include "base/json_scan.h"
 #include "cli/records/moment.h"
 #include "cli/records/numeral.h"
 
@@ -36,10 +36,9 @@ static bool matches(struct match *m, const char *pattern)
 
     for (const char *want = pattern; *want != 0; want++) {
         if (*want == '0' || *want == '1') {
-            const char *end =
-                want[-1] == '\'' ? json_stream_end_of(p - 1, m->end) - 1 : json_stream_end_of(p, m->end);
-            m->part[*want - '0'] = (struct span){.p = p, .len = (size_t)(end - p)};
-            p = end;
+            size_t quote = want[-1] == '\'', len = json_scan_skip(p - quote, m->end) - 2 * quote;
+            m->part[*want - '0'] = (struct span){.p = p, .len = len};
+            p += len;
         } else if (p == m->end || *p++ != (*want == '\'' ? '"' : *want)) {
             return false;
         }
@@ -252,7 +251,7 @@ struct mongo_found mongo_put_plain(struct buf *to, const char *json, size_t n, e
     for (const char *p = json; p < end;) {
         struct match m = {.json = p, .end = end, .dates = dates};
         if (!matches(&m, "{'$")) {
-            p = *p == '"' ? json_stream_end_of(p, end) : p + 1;
+            p += *p == '"' ? json_scan_skip(p, end) : 1;
             continue;
         }
         buf_put_bytes(to, copied, (size_t)(p - copied));

@@ -292,9 +292,8 @@ static int read_account(struct reader *r, struct accounts *all)
     struct account *a = &all->account[all->count];
     json_error_t why;
     const char *at = r->at;
-    struct buf discarded = {.max = 0};
     /* Find the end of the account first, because json_tree_parse() scans all the text that it gets. */
-    size_t rest = (size_t)(r->end - at), n = js_copy(&discarded, at, rest);
+    size_t rest = (size_t)(r->end - at), n = js_copy(NULL, at, rest);
     json_t *object =
         json_tree_parse(at, n > 0 ? n : rest, JSON_DISABLE_EOF_CHECK | JSON_REJECT_DUPLICATES, &why);
 

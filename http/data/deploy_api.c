@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json_scan.h"
 #include "http/api/exchange.h"
 #include "http/api/refusal.h"
 #include "http/api/routes.h"
@@ -498,20 +499,6 @@ static int put_elements(struct deploy_exchange *d, json_t *array, struct error *
     return rv;
 }
 
-/* Returns an upper bound for the number of values in the JSON TEXT. */
-static size_t count_values(struct cursor text)
-{
-    size_t count = 1;
-    bool quoted = false;
-
-    for (size_t i = 0; i < cursor_left(&text); i++) {
-        count += !quoted && (text.p[i] == ',' || text.p[i] == '[' || text.p[i] == '{');
-        quoted = quoted != (text.p[i] == '"');
-        i += text.p[i] == '\\';
-    }
-    return count;
-}
-
 static int put_several(struct exchange *x, struct error *e)
 {
     size_t n;
@@ -523,9 +510,7 @@ static int put_several(struct exchange *x, struct error *e)
         return error_set(e, Q_INVALID, "conditions stand in each element here, as etag or exists");
     }
     TRY(json_input_text(n > 0 ? body : "", n, &text, e));
-    if (count_values(text) > JSON_INPUT_VALUES_MAX) {
-        return error_set(e, Q_TOO_BIG, "the body holds more than %d values", JSON_INPUT_VALUES_MAX);
-    }
+    TRY(json_input_check_count(json_scan_count(text), e));
     json_t *root = json_tree_parse(text.p, cursor_left(&text), JSON_REJECT_DUPLICATES, &why);
     if (root == NULL) {
         return json_error_code(&why) == json_error_out_of_memory

@@ -6,8 +6,7 @@
 #include <string.h>
 
 #include "base/base64.h"
-#include "base/json.h"
-#include "http/hrana/json_view.h"
+#include "base/json_scan.h"
 #include "storage/command/token.h"
 
 static_assert((int)PIPELINE_NESTING_MAX < (int)CONDITION_DEPTH_MAX,
@@ -59,7 +58,7 @@ static bool read_base64(struct parser *p, struct cursor view, struct cursor *ret
     struct cursor letters;
 
     p->blob.len = 0;
-    if (!json_view_text(view, &p->text, &letters) ||
+    if (!json_scan_text(view, &p->text, &letters) ||
         !base64_put_decoded_unpadded(&p->blob, (const char *)letters.p, cursor_left(&letters))) {
         return false;
     }
@@ -69,13 +68,13 @@ static bool read_base64(struct parser *p, struct cursor view, struct cursor *ret
 
 static bool read_real(struct cursor view, double *ret_real)
 {
-    bool positive = json_view_is(view, "\"Infinity\"");
+    bool positive = json_scan_is(view, "\"Infinity\"");
 
-    if (positive || json_view_is(view, "\"-Infinity\"")) {
+    if (positive || json_scan_is(view, "\"-Infinity\"")) {
         *ret_real = positive ? HUGE_VAL : -HUGE_VAL;
         return true;
     }
-    return json_view_real(view, ret_real);
+    return json_scan_real(view, ret_real);
 }
 
 /* Parses a Hrana value into V, which may borrow from P's scratch buffers. */
@@ -83,32 +82,32 @@ static int read_value(struct parser *p, struct cursor view, struct value *v)
 {
     struct cursor type, value, base64;
 
-    if (!JSON_VIEW_MEMBERS(view, {"type", &type}, {"value", &value}, {"base64", &base64})) {
+    if (!JSON_SCAN_MEMBERS(view, {"type", &type}, {"value", &value}, {"base64", &base64})) {
         return invalid(p, "a value must be an object, such as {\"type\":\"integer\",\"value\":\"7\"}");
     }
-    if (json_view_is(type, "\"integer\"")) {
+    if (json_scan_is(type, "\"integer\"")) {
         v->type = VALUE_INTEGER;
-        return json_view_integer(value, &v->integer)
+        return json_scan_integer(value, &v->integer)
                    ? 0
                    : invalid(p, "the value of an integer must be a string of digits that fits into 64 bits");
     }
-    if (json_view_is(type, "\"float\"")) {
+    if (json_scan_is(type, "\"float\"")) {
         v->type = VALUE_REAL;
         return read_real(value, &v->real) ? 0 : invalid(p, "the value of a float must be a number");
     }
-    if (json_view_is(type, "\"text\"") && !json_view_exists(base64)) {
+    if (json_scan_is(type, "\"text\"") && !json_scan_exists(base64)) {
         v->type = VALUE_TEXT;
-        return json_view_text(value, &p->text, &v->bytes)
+        return json_scan_text(value, &p->text, &v->bytes)
                    ? 0
                    : invalid(p, "the value of a text must be a string");
     }
-    if (json_view_is(type, "\"text\"") || json_view_is(type, "\"blob\"")) {
-        v->type = json_view_is(type, "\"text\"") ? VALUE_TEXT : VALUE_BLOB;
+    if (json_scan_is(type, "\"text\"") || json_scan_is(type, "\"blob\"")) {
+        v->type = json_scan_is(type, "\"text\"") ? VALUE_TEXT : VALUE_BLOB;
         return read_base64(p, base64, &v->bytes) ? 0
                                                  : invalid(p, "base64 must be a string in standard base64");
     }
     v->type = VALUE_NULL;
-    return json_view_is(type, "\"null\"")
+    return json_scan_is(type, "\"null\"")
                ? 0
                : invalid(p, "the type of a value must be null, integer, float, text or blob");
 }
@@ -118,8 +117,8 @@ static int put_argument(struct parser *p, struct cursor view, bool named)
     struct cursor name = cursor_of("", 0);
     struct value value = {.type = VALUE_NULL};
 
-    if (named && (!JSON_VIEW_MEMBERS(view, {"name", &name}, {"value", &view}) ||
-                  !json_view_text(name, &p->name, &name) || cursor_left(&name) == 0)) {
+    if (named && (!JSON_SCAN_MEMBERS(view, {"name", &name}, {"value", &view}) ||
+                  !json_scan_text(name, &p->name, &name) || cursor_left(&name) == 0)) {
         return invalid(p, "each of named_args must have a name and a value");
     }
     if (named) {
@@ -186,7 +185,7 @@ static uint32_t count_arguments(struct cursor positional, struct cursor named)
     uint32_t count = 0;
 
     while (count < COMMAND_PARAMETERS_MAX &&
-           (json_view_next(&positional, &one) || json_view_next(&named, &one))) {
+           (json_scan_next(&positional, &one) || json_scan_next(&named, &one))) {
         count++;
     }
     return count;
@@ -198,7 +197,7 @@ static int read_sql_id(const struct parser *p, struct cursor view, int32_t *ret_
 {
     int64_t id;
 
-    if (!json_view_integer(view, &id) || id < INT32_MIN || id > INT32_MAX) {
+    if (!json_scan_integer(view, &id) || id < INT32_MIN || id > INT32_MAX) {
         return invalid(p, "sql_id must be an integer of 32 bits");
     }
     *ret_id = (int32_t)id;
@@ -212,11 +211,11 @@ static int read_sql(struct parser *p, struct cursor sql, struct cursor sql_id, s
     int32_t id = 0;
 
     *ret_sql = cursor_of("", 0);
-    if (json_view_exists(sql) == json_view_exists(sql_id)) {
+    if (json_scan_exists(sql) == json_scan_exists(sql_id)) {
         return invalid(p, "a statement needs either sql or sql_id");
     }
-    if (json_view_exists(sql)) {
-        if (!json_view_text(sql, &p->text, ret_sql)) {
+    if (json_scan_exists(sql)) {
+        if (!json_scan_text(sql, &p->text, ret_sql)) {
             return invalid(p, "sql must be a string");
         }
     } else if (read_sql_id(p, sql_id, &id) != 0) {
@@ -245,15 +244,15 @@ static int put_statement(struct parser *p, struct cursor view, struct cursor con
 {
     struct cursor sql, sql_id, positional, named, want_rows, one;
 
-    if (!JSON_VIEW_MEMBERS(view, {"sql", &sql}, {"sql_id", &sql_id}, {"args", &positional},
+    if (!JSON_SCAN_MEMBERS(view, {"sql", &sql}, {"sql_id", &sql_id}, {"args", &positional},
                            {"named_args", &named}, {"want_rows", &want_rows})) {
         return invalid(p, "stmt must be an object, such as {\"sql\":\"SELECT 1\"}");
     }
-    if (!json_view_elements(positional, &positional) || !json_view_elements(named, &named)) {
+    if (!json_scan_elements(positional, &positional) || !json_scan_elements(named, &named)) {
         return invalid(p, "args and named_args must be arrays");
     }
-    bool drops_rows = json_view_is(want_rows, "false");
-    if (!drops_rows && json_view_exists(want_rows) && !json_view_is(want_rows, "true")) {
+    bool drops_rows = json_scan_is(want_rows, "false");
+    if (!drops_rows && json_scan_exists(want_rows) && !json_scan_is(want_rows, "true")) {
         return invalid(p, "want_rows must be true or false");
     }
     uint32_t count = count_arguments(positional, named);
@@ -265,7 +264,7 @@ static int put_statement(struct parser *p, struct cursor view, struct cursor con
     p->prefix = 0;
     p->mixes_prefixes = false;
     for (uint32_t i = 0; i < count; i++) {
-        bool is_named = !json_view_next(&positional, &one) && json_view_next(&named, &one);
+        bool is_named = !json_scan_next(&positional, &one) && json_scan_next(&named, &one);
 
         if (put_argument(p, one, is_named) != 0) {
             return error_wrap(p->e, "argument %u", i + 1);
@@ -284,10 +283,10 @@ static int put_conditions(struct parser *p, struct cursor view, enum condition_o
 {
     struct cursor elements, one;
 
-    if (!json_view_exists(view) || !json_view_elements(view, &elements)) {
+    if (!json_scan_exists(view) || !json_scan_elements(view, &elements)) {
         return invalid(p, "conds must be an array");
     }
-    if (!json_view_next(&elements, &one)) {
+    if (!json_scan_next(&elements, &one)) {
         condition_put(&p->condition, CONDITION_TRUE, 0);
         if (op == CONDITION_OR) {
             condition_put(&p->condition, CONDITION_NOT, 0);
@@ -295,7 +294,7 @@ static int put_conditions(struct parser *p, struct cursor view, enum condition_o
         return 0;
     }
     int rv = put_condition(p, one, first, depth);
-    while (rv == 0 && json_view_next(&elements, &one)) {
+    while (rv == 0 && json_scan_next(&elements, &one)) {
         rv = put_condition(p, one, first, depth);
         condition_put(&p->condition, op, 0);
     }
@@ -312,29 +311,29 @@ static int put_condition(struct parser *p, struct cursor view, uint32_t first, u
     if (depth == PIPELINE_NESTING_MAX) {
         return error_set(p->e, Q_TOO_BIG, "conditions may be nested %d deep", PIPELINE_NESTING_MAX);
     }
-    if (!JSON_VIEW_MEMBERS(view, {"type", &type}, {"step", &step}, {"cond", &cond}, {"conds", &conds})) {
+    if (!JSON_SCAN_MEMBERS(view, {"type", &type}, {"step", &step}, {"cond", &cond}, {"conds", &conds})) {
         return invalid(p, "a condition must be an object, such as {\"type\":\"ok\",\"step\":0}");
     }
-    if (json_view_is(type, "\"ok\"") || json_view_is(type, "\"error\"")) {
-        if (!json_view_integer(step, &number) || number < 0 || number >= p->pipeline->steps.count - first) {
+    if (json_scan_is(type, "\"ok\"") || json_scan_is(type, "\"error\"")) {
+        if (!json_scan_integer(step, &number) || number < 0 || number >= p->pipeline->steps.count - first) {
             return invalid(p, "the step of a condition must be the number of an earlier step, from 0");
         }
-        condition_put(&p->condition, json_view_is(type, "\"ok\"") ? CONDITION_DONE : CONDITION_FAILED,
+        condition_put(&p->condition, json_scan_is(type, "\"ok\"") ? CONDITION_DONE : CONDITION_FAILED,
                       first + (uint32_t)number);
         return 0;
     }
-    if (json_view_is(type, "\"not\"")) {
+    if (json_scan_is(type, "\"not\"")) {
         int rv = put_condition(p, cond, first, depth + 1);
 
         condition_put(&p->condition, CONDITION_NOT, 0);
         return rv;
     }
-    if (json_view_is(type, "\"and\"") || json_view_is(type, "\"or\"")) {
-        return put_conditions(p, conds, json_view_is(type, "\"or\"") ? CONDITION_OR : CONDITION_AND, first,
+    if (json_scan_is(type, "\"and\"") || json_scan_is(type, "\"or\"")) {
+        return put_conditions(p, conds, json_scan_is(type, "\"or\"") ? CONDITION_OR : CONDITION_AND, first,
                               depth + 1);
     }
     condition_put(&p->condition, CONDITION_AUTOCOMMIT, 0);
-    return json_view_is(type, "\"is_autocommit\"")
+    return json_scan_is(type, "\"is_autocommit\"")
                ? 0
                : invalid(p, "the type of a condition must be ok, error, not, and, or, or is_autocommit");
 }
@@ -343,11 +342,11 @@ static int put_step(struct parser *p, struct cursor view, uint32_t first)
 {
     struct cursor condition, stmt;
 
-    if (!JSON_VIEW_MEMBERS(view, {"condition", &condition}, {"stmt", &stmt})) {
+    if (!JSON_SCAN_MEMBERS(view, {"condition", &condition}, {"stmt", &stmt})) {
         return invalid(p, "a step must be an object with stmt");
     }
     p->condition.len = 0;
-    if (json_view_exists(condition)) {
+    if (json_scan_exists(condition)) {
         TRY(put_condition(p, condition, first, 0));
     }
     return put_statement(p, stmt, cursor_of(p->condition.data, p->condition.len));
@@ -358,11 +357,11 @@ static int put_batch(struct parser *p, struct cursor view)
     struct cursor steps, one;
     uint32_t first = p->pipeline->steps.count;
 
-    if (!JSON_VIEW_MEMBERS(view, {"steps", &steps}) || !json_view_exists(steps) ||
-        !json_view_elements(steps, &steps)) {
+    if (!JSON_SCAN_MEMBERS(view, {"steps", &steps}) || !json_scan_exists(steps) ||
+        !json_scan_elements(steps, &steps)) {
         return invalid(p, "batch must be an object with the array steps");
     }
-    for (uint32_t i = 0; json_view_next(&steps, &one); i++) {
+    for (uint32_t i = 0; json_scan_next(&steps, &one); i++) {
         if (put_step(p, one, first) != 0) {
             return error_wrap(p->e, "steps[%u]", i);
         }
@@ -394,7 +393,7 @@ static int store_sql(struct parser *p, const struct members *m)
     struct cursor sql;
     int32_t id = 0;
 
-    if (!json_view_text(m->sql, &p->text, &sql)) {
+    if (!json_scan_text(m->sql, &p->text, &sql)) {
         return invalid(p, "sql must be a string");
     }
     TRY(read_sql_id(p, m->sql_id, &id));
@@ -463,10 +462,10 @@ static int read_request(struct parser *p, struct cursor view)
 {
     struct members m;
 
-    if (JSON_VIEW_MEMBERS(view, {"type", &m.type}, {"stmt", &m.stmt}, {"batch", &m.batch}, {"sql", &m.sql},
+    if (JSON_SCAN_MEMBERS(view, {"type", &m.type}, {"stmt", &m.stmt}, {"batch", &m.batch}, {"sql", &m.sql},
                           {"sql_id", &m.sql_id})) {
         for (enum pipeline_type type = 0; type < PIPELINE_TYPES; type++) {
-            if (json_view_is(m.type, types[type])) {
+            if (json_scan_is(m.type, types[type])) {
                 return add_request(p, type, &m);
             }
         }
@@ -495,12 +494,12 @@ static int read_body(struct parser *p, struct cursor view)
     struct cursor baton, requests, one;
     struct members m = {.type = {0}};
 
-    if (!JSON_VIEW_MEMBERS(view, {"baton", &baton}, {"requests", &requests}, {"batch", &m.batch})) {
+    if (!JSON_SCAN_MEMBERS(view, {"baton", &baton}, {"requests", &requests}, {"batch", &m.batch})) {
         return invalid(p, "the body must be a JSON object");
     }
-    p->pipeline->has_baton = json_view_exists(baton);
+    p->pipeline->has_baton = json_scan_exists(baton);
     if (p->pipeline->has_baton) {
-        if (!json_view_text(baton, &p->text, &baton)) {
+        if (!json_scan_text(baton, &p->text, &baton)) {
             return invalid(p, "baton must be a string or null");
         }
         TRY(baton_read(&p->pipeline->baton, baton, p->e));
@@ -508,10 +507,10 @@ static int read_body(struct parser *p, struct cursor view)
     if (p->pipeline->is_cursor) {
         return add_request(p, PIPELINE_BATCH, &m);
     }
-    if (!json_view_exists(requests) || !json_view_elements(requests, &requests)) {
+    if (!json_scan_exists(requests) || !json_scan_elements(requests, &requests)) {
         return invalid(p, "the body must have the array requests");
     }
-    for (size_t i = 0; json_view_next(&requests, &one); i++) {
+    for (size_t i = 0; json_scan_next(&requests, &one); i++) {
         if (read_request(p, one) != 0) {
             return error_wrap(p->e, "requests[%zu]", i);
         }
@@ -524,12 +523,11 @@ static int read_body(struct parser *p, struct cursor view)
 }
 
 /* True if BODY is valid JSON. Copies it to COPY without its white space. */
-static bool is_json(struct buf *copy, const uint8_t *body, size_t n)
+static bool is_json(struct buf *copy, struct cursor body)
 {
-    while (n > 0 && body[n - 1] != '\0' && strchr(" \t\r\n", body[n - 1]) != NULL) {
-        n--;
-    }
-    return n > 0 && buf_reserve(copy, n) != NULL && js_copy(copy, body, n) == n;
+    buf_reserve(copy, cursor_left(&body));
+    return json_scan_value(&body, JSON_SCAN_NESTING_MAX, copy) && json_scan_peek(&body) < 0 &&
+           copy->failed == Q_OK;
 }
 
 int pipeline_parse(struct pipeline *pipeline, const void *body, size_t n, struct error *e)
@@ -537,8 +535,8 @@ int pipeline_parse(struct pipeline *pipeline, const void *body, size_t n, struct
     const struct buf empty = {.max = SIZE_MAX};
     struct parser p = {pipeline, .text = empty, .name = empty, .blob = empty, .condition = empty, .e = e};
     struct buf json = empty, *const buffers[] = {&json, &p.text, &p.name, &p.blob, &p.condition};
-    int rv = is_json(&json, body, n) && json.failed == Q_OK ? read_body(&p, cursor_of(json.data, json.len))
-                                                            : invalid(&p, "the body is not JSON");
+    int rv = is_json(&json, cursor_of(body, n)) ? read_body(&p, cursor_of(json.data, json.len))
+                                                : invalid(&p, "the body is not JSON");
 
     for (size_t i = 0; i < sizeof buffers / sizeof buffers[0]; i++) {
         if (buffers[i]->failed != Q_OK) {

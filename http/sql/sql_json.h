@@ -20,8 +20,8 @@
 
 /* Converts the N bytes at BODY, and appends the result to COMMAND. RET_STATEMENTS is the number of
  * statements; if all were empty, it is 0 and nothing is appended. Errors, with rqlite's message where one
- * exists: those of json_input_text(); Q_INVALID "invalid JSON body", "invalid request", a parameter is nested
- * too deeply; Q_NOT_FOUND "no statements" (the array is empty); Q_TOO_BIG (statements, parameters, values, or
+ * exists: those of json_input_text(); Q_INVALID "invalid JSON body", "invalid request";
+ * Q_NOT_FOUND "no statements" (the array is empty); Q_TOO_BIG (statements, parameters, values, or
  * COMMAND's maximum); Q_NOMEM. */
 int sql_json_parse(const void *body, size_t n, enum command_op op, unsigned flags, struct buf *command,
                    uint32_t *ret_statements, struct error *e);

@@ -1,5 +1,5 @@
-/* outline: the large answers that the command line reads from a file (cli/common/json_outline.h and
- * wide_numbers.h). Of a document that jansson reads whole, they give the same rows. */
+/* outline: the large answers that the command line reads from a file (cli/common/json_outline.h).
+ * Of a document that jansson reads whole, they give the same rows. */
 #include "base/object.h"
 #include "cli/common/json_outline.h"
 #include "tests/fuzz/target.h"
