@@ -11,78 +11,20 @@
 
 enum { NAME_BYTES = 64 };
 
-/* Appends the byte C to TO, or discards it if TO is NULL. */
-static void keep(struct buf *to, int c)
-{
-    if (to != NULL && to->len < to->cap) {
-        /* Store the byte without a function call, because this runs for every byte of every row. */
-        to->data[to->len++] = (uint8_t)c;
-    } else if (to != NULL) {
-        buf_put_u8(to, (uint8_t)c);
-    }
-}
-
-static bool ends_escaped(const char *piece, size_t n)
-{
-    size_t backslashes = 0;
-
-    while (backslashes + 1 < n && piece[n - 2 - backslashes] == '\\') {
-        backslashes++;
-    }
-    return backslashes % 2 == 1;
-}
-
-/* Reads the rest of a string whose opening quote is already read, and appends it to TO unless TO is NULL. */
-static void read_string(FILE *from, struct buf *to)
-{
-    char *piece = NULL;
-    size_t room = 0;
-    ssize_t n;
-
-    while ((n = getdelim(&piece, &room, '"', from)) > 0) {
-        if (to != NULL) {
-            buf_put_bytes(to, piece, (size_t)n);
-        }
-        if (!ends_escaped(piece, (size_t)n)) {
-            break;
-        }
-    }
-    free(piece);
-}
-
-/* Reads one array element into TO, which may be NULL. Returns the character after it: ',', ']' or EOF. */
-static int read_element(FILE *from, struct buf *to)
-{
-    int64_t depth = 0;
-    int c;
-
-    while ((c = getc_unlocked(from)) != EOF && (depth > 0 || (c != ',' && c != ']'))) {
-        keep(to, c);
-        depth += (c == '[' || c == '{') - (c == ']' || c == '}');
-        if (c == '"') {
-            read_string(from, to);
-        }
-    }
-    return c;
-}
-
 /* Skips an array whose opening bracket is already read. In OUTLINE, the shortened copy of the JSON, the array
- * becomes [OFFSET,COUNT]: its position in the file, and its number of elements. */
-static void skip_array(FILE *from, struct buf *outline)
+ * becomes [OFFSET,COUNT]: its position in the file, and its number of elements. Returns false if the array
+ * has no end. */
+static bool skip_array(struct json_stream *s, struct buf *outline)
 {
-    int64_t at = ftello(from);
+    int64_t at = ftello(s->from);
     uint64_t count = 0;
-    int c;
+    int c = json_stream_peek(s) == ']' ? json_stream_next(s) : ',';
 
-    while (isspace(c = getc_unlocked(from))) {
-    }
-    if (c != ']') {
-        ungetc(c, from);
-        do {
-            count++;
-        } while ((c = read_element(from, NULL)) == ',');
+    for (; c == ','; count++) {
+        c = json_stream_value(s, NULL) ? json_stream_next(s) : EOF;
     }
     buf_printf(outline, "%" PRId64 ",%" PRIu64 "%s", at, count, c == ']' ? "]" : "");
+    return c == ']';
 }
 
 /* Appends JSON to TO, and rewrites the numbers for which jansson would reject a whole document. Integers
@@ -141,6 +83,7 @@ static json_t *json_outline_parse(const struct buf *text, struct error *e)
 
 json_t *json_outline(FILE *from, const char *name, struct error *e)
 {
+    struct json_stream s = {.from = from, .is_trusted = true};
     struct buf outline = {.max = SIZE_MAX};
     char opening[NAME_BYTES];
     size_t n = (size_t)snprintf(opening, sizeof opening, "\"%s\":[", name);
@@ -154,9 +97,10 @@ json_t *json_outline(FILE *from, const char *name, struct error *e)
         buf_put_u8(&outline, (uint8_t)c);
         last = c;
         if (c == '"') {
-            read_string(from, &outline);
-        } else if (c == '[' && outline.len >= n && memcmp(outline.data + outline.len - n, opening, n) == 0) {
-            skip_array(from, &outline);
+            json_stream_string(&s, &outline);
+        } else if (c == '[' && outline.len >= n && memcmp(outline.data + outline.len - n, opening, n) == 0 &&
+                   !skip_array(&s, &outline)) {
+            break;
         }
     }
     if (ferror(from)) {
@@ -171,7 +115,7 @@ json_t *json_outline(FILE *from, const char *name, struct error *e)
 void json_elements_init(struct json_elements *a, FILE *from, const json_t *array)
 {
     *a = (struct json_elements){.count = (uint64_t)json_integer_value(json_array_get(array, 1)),
-                                .from = from,
+                                .stream = {.from = from, .is_trusted = true},
                                 .text = {.max = SIZE_MAX}};
     fseeko(from, (off_t)json_integer_value(json_array_get(array, 0)), SEEK_SET);
 }
@@ -183,8 +127,8 @@ int json_elements_next(struct json_elements *a, const json_t **ret_element, stru
     if (a->done == a->count) {
         return 0;
     }
-    buf_clear(&a->text);
-    read_element(a->from, &a->text);
+    json_stream_value(&a->stream, &a->text);
+    json_stream_next(&a->stream); /* the comma or the closing bracket */
     a->done++;
     *ret_element = a->element = json_outline_parse(&a->text, e);
     return a->element != NULL ? 0 : (int)e->code;

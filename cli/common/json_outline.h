@@ -5,9 +5,8 @@
 #define QUORATE_CLI_COMMON_JSON_OUTLINE_H
 
 #include <jansson.h>
-#include <stdio.h>
 
-#include "base/buf.h"
+#include "cli/common/json_stream.h"
 
 /* Returns the outline of FROM, without the elements of arrays named NAME. Reads all of FROM, so it detects
  * truncation before any element is used. The caller releases the result. Errors (NULL): Q_CORRUPT, Q_IO. */
@@ -17,7 +16,7 @@ struct json_elements {
     /* The number of elements in the array, and the number read so far; callers must not change them. */
     uint64_t count, done;
     /* The remaining fields are private to this module. */
-    FILE *from;
+    struct json_stream stream;
     struct buf text;
     json_t *element;
 };

@@ -12,10 +12,10 @@
 #include "base/utf8.h"
 #include "cli/common/files.h"
 #include "cli/common/input.h"
+#include "cli/common/json_stream.h"
 #include "cli/common/memory.h"
 #include "cli/import/bson_file.h"
 #include "cli/import/sqlite_records.h"
-#include "cli/records/json_stream.h"
 
 static const char *const bson_endings[] = {".bson", ".bson.gz"};
 

@@ -4,8 +4,8 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "cli/common/json_stream.h"
 #include "cli/common/progress.h"
-#include "cli/records/json_stream.h"
 #include "cli/records/quoting.h"
 
 enum { NAME_MAX_BYTES = 200, LIST_MAX = 200 };

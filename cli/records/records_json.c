@@ -3,9 +3,9 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "cli/common/json_stream.h"
 #include "cli/common/memory.h"
 #include "cli/records/json_fields.h"
-#include "cli/records/json_stream.h"
 #include "cli/records/json_tables.h"
 #include "cli/records/quoting.h"
 #include "cli/records/records.h"

@@ -1,4 +1,6 @@
-#include "cli/records/json_stream.h"
+#include "cli/common/json_stream.h"
+
+#include <stdlib.h>
 
 static int json_stream_take(struct json_stream *s)
 {
@@ -54,9 +56,38 @@ static bool json_stream_put(struct json_stream *s, struct buf *to, int c)
     return true;
 }
 
-/* Reads the rest of a string whose opening quote is already read. */
-static bool read_string(struct json_stream *s, struct buf *to)
+static bool ends_escaped(const char *piece, size_t n)
 {
+    size_t backslashes = 0;
+
+    while (backslashes + 1 < n && piece[n - 2 - backslashes] == '\\') {
+        backslashes++;
+    }
+    return backslashes % 2 == 1;
+}
+
+/* Many times faster than reading each byte, but getdelim() knows no limit and no end of a line. */
+static bool read_trusted_string(struct json_stream *s, struct buf *to)
+{
+    char *piece = NULL;
+    size_t room = 0;
+    ssize_t n;
+
+    do {
+        n = getdelim(&piece, &room, '"', s->from);
+        if (to != NULL && n > 0) {
+            buf_put_bytes(to, piece, (size_t)n);
+        }
+    } while (n > 0 && ends_escaped(piece, (size_t)n));
+    free(piece);
+    return n > 0;
+}
+
+bool json_stream_string(struct json_stream *s, struct buf *to)
+{
+    if (s->is_trusted) {
+        return read_trusted_string(s, to);
+    }
     for (bool escaped = false;;) {
         int c = json_stream_take(s);
         if (c == EOF || !json_stream_put(s, to, c) || c == '\n') {
@@ -79,17 +110,19 @@ bool json_stream_value(struct json_stream *s, struct buf *to)
     json_stream_peek(s);
     for (;;) {
         int c = json_stream_take(s);
+        bool closes = c == '}' || c == ']';
+
         /* A number, true, false or null ends at the next comma or closing bracket. */
-        if (depth == 0 && (c == ',' || c == '}' || c == ']')) {
+        if (depth == 0 && (closes || c == ',')) {
             put_back(s, c);
             return true;
         }
-        if (c == EOF || !json_stream_put(s, to, c) || (c == '"' && !read_string(s, to))) {
+        if (c == EOF || !json_stream_put(s, to, c) || (c == '"' && !json_stream_string(s, to))) {
             return false;
         }
-        depth += c == '{' || c == '[';
-        depth -= c == '}' || c == ']';
-        if (depth == 0 && (c == '"' || c == '}' || c == ']')) {
+        if (c == '{' || c == '[') {
+            depth++;
+        } else if (closes ? --depth == 0 : c == '"' && depth == 0) {
             return true;
         }
     }
