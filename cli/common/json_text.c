@@ -42,3 +42,42 @@ char *json_text(const json_t *v)
     memmove(to, copied, (size_t)(rest.end - copied) + 1);
     return text;
 }
+
+static int append(const char *p, size_t n, void *to)
+{
+    buf_put_bytes(to, p, n);
+    return 0;
+}
+
+void json_text_put(struct buf *to, const json_t *v)
+{
+    done_or_end(json_dump_callback(v, append, to, JSON_ENCODE_ANY | JSON_COMPACT) == 0);
+}
+
+bool json_text_put_string(struct buf *to, const char *p, size_t n)
+{
+    json_t *string = json_stringn(p, n);
+
+    if (string == NULL) {
+        return false;
+    }
+    json_text_put(to, string);
+    json_decref(string);
+    return true;
+}
+
+json_t *json_text_parameter(const char *text, size_t flags)
+{
+    struct cursor rest = cursor_of(text, strlen(text));
+    struct buf copy = {.max = SIZE_MAX};
+    int first = json_scan_peek(&rest);
+
+    if (first != '{' && first != '[') {
+        return json_loads(text, JSON_DECODE_ANY | flags, NULL);
+    }
+    bool whole = json_scan_value(&rest, JSON_SCAN_NESTING_MAX, &copy) && json_scan_peek(&rest) < 0;
+    json_t *value = whole && copy.failed == Q_OK ? json_stringn((const char *)copy.data, copy.len) : NULL;
+
+    buf_close(&copy);
+    return value;
+}

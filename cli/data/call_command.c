@@ -3,13 +3,13 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/json.h"
 #include "cli/common/command.h"
 #include "cli/common/input.h"
+#include "cli/common/json_text.h"
 #include "cli/net/answer.h"
 #include "cli/net/interrupt.h"
 
-enum { TARGET_MAX = 64 * 1024, BODY_MAX = 64 * 1024 * 1024 };
+enum { TARGET_MAX = 64 * 1024 };
 
 static const struct args_option call_options[] = {
     COMMAND_QUIET,
@@ -18,26 +18,6 @@ static const struct args_option call_options[] = {
     {"dry-run", .help = "print what it would answer, and change nothing"},
     COMMAND_KEY,
 };
-
-/* Parses the JSON TEXT as the value of a procedure's parameter; returns NULL if it is invalid. An object or
- * array becomes a string that contains its JSON; a node converts such parameters in the same way. */
-static json_t *call_parse(const char *text)
-{
-    struct buf nested;
-    json_t *value = NULL;
-
-    text += strspn(text, " \t\r\n");
-    if (*text != '{' && *text != '[') {
-        return json_loads(text, JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
-    }
-    buf_init(&nested, BODY_MAX);
-    size_t n = js_copy(&nested, text, strlen(text));
-    if (n > 0 && text[n + strspn(text + n, " \t\r\n")] == '\0' && nested.failed == Q_OK) {
-        value = json_stringn((const char *)nested.data, nested.len);
-    }
-    buf_close(&nested);
-    return value;
-}
 
 /* Adds WORD, which is NAME=TEXT or NAME:=JSON, to PARAMETERS. */
 static int add_parameter(json_t *parameters, const char *word, struct error *e)
@@ -49,7 +29,7 @@ static int add_parameter(json_t *parameters, const char *word, struct error *e)
     }
     bool is_json = equals[-1] == ':';
     size_t n = (size_t)(equals - word) - is_json;
-    json_t *value = is_json ? call_parse(equals + 1) : json_string(equals + 1);
+    json_t *value = is_json ? json_text_parameter(equals + 1, JSON_ALLOW_NUL) : json_string(equals + 1);
     if (value == NULL) {
         return error_set(e, Q_INVALID,
                          is_json ? "%.*s: \"%s\" is not JSON: write NAME=TEXT for text"

@@ -5,7 +5,6 @@
 #include <fcntl.h>
 #include <float.h>
 #include <inttypes.h>
-#include <jansson.h>
 #include <math.h>
 #include <string.h>
 #include <unistd.h>
@@ -13,6 +12,7 @@
 
 #include "base/json.h"
 #include "base/utf8.h"
+#include "cli/common/json_text.h"
 #include "cli/common/memory.h"
 #include "cli/records/mongo.h"
 #include "cli/records/records.h"
@@ -42,16 +42,7 @@ static int put_document(struct reader *r, const uint8_t *p, uint32_t n, bool is_
 /* Appends a JSON string. js_text() would escape < and &, so the text would differ from mongoexport's. */
 static int put_string(struct reader *r, const char *p, size_t n, struct error *e)
 {
-    json_t *string = json_stringn(p, n);
-
-    if (string == NULL) {
-        return error_set(e, Q_INVALID, "a text is not UTF-8");
-    }
-    char *text = memory_or_end(json_dumps(string, JSON_ENCODE_ANY));
-    buf_put_text(&r->text, text);
-    free(text);
-    json_decref(string);
-    return 0;
+    return json_text_put_string(&r->text, p, n) ? 0 : error_set(e, Q_INVALID, "a text is not UTF-8");
 }
 
 /* Appends REAL with the fewest digits that preserve it. libbson would write 0.1 as 0.10000000000000000555. */

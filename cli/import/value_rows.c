@@ -4,6 +4,7 @@
 #include <sodium.h>
 #include <string.h>
 
+#include "cli/common/json_text.h"
 #include "cli/common/memory.h"
 
 enum { BATCH_BYTES = 256 * 1024 };
@@ -80,12 +81,6 @@ bool value_rows_is_full(const struct value_rows *r)
            (r->count + 1) * r->columns > INSERT_PARAMETERS_MAX;
 }
 
-static int append(const char *p, size_t n, void *body)
-{
-    buf_put_bytes(body, p, n);
-    return 0;
-}
-
 int value_rows_finish(struct value_rows *r, const struct buf *before, const struct buf *behind,
                       struct buf *body, struct error *e)
 {
@@ -104,7 +99,7 @@ int value_rows_finish(struct value_rows *r, const struct buf *before, const stru
     /* Remove the closing bracket of the request's JSON array, to append another statement. */
     body->len -= body->len > 0;
     buf_put_u8(body, body->len > 0 ? ',' : '[');
-    done_or_end(json_dump_callback(r->parameters, append, body, JSON_COMPACT) == 0);
+    json_text_put(body, r->parameters);
     buf_put_u8(body, ']');
     buf_close(&sql);
     value_rows_close(r);

@@ -3,12 +3,12 @@
 #include <assert.h>
 #include <ctype.h>
 #include <inttypes.h>
-#include <jansson.h>
 #include <math.h>
 #include <sodium.h>
 #include <string.h>
 
 #include "base/utf8.h"
+#include "cli/common/json_text.h"
 #include "storage/command/command.h"
 
 enum { STATEMENTS_AT = 4 }; /* offset of the statement count in a command, after version, op and flags */
@@ -116,26 +116,6 @@ static void put_bytes(struct buf *b, const char *p, size_t n)
     buf_put_u8(b, ']');
 }
 
-/* Appends the N bytes at P as a JSON string. Returns false if they are not UTF-8. */
-static bool put_string(struct buf *b, const char *p, size_t n)
-{
-    json_t *text = json_stringn(p, n);
-    size_t most = n * 6 + 2, written;
-    uint8_t *to;
-
-    if (text == NULL) {
-        return false;
-    }
-    to = buf_reserve(b, most);
-    if (to != NULL) {
-        written = json_dumpb(text, (char *)to, most, JSON_ENCODE_ANY | JSON_COMPACT);
-        b->len += written;
-        b->failed = written == 0 || written > most ? Q_NOMEM : b->failed;
-    }
-    json_decref(text);
-    return true;
-}
-
 static void put_real(struct buf *b, double v)
 {
     char text[40];
@@ -174,7 +154,7 @@ static const char *put_parameter(struct buf *b, const struct value *v)
         return isinf(v->real) ? "? * 9e999" : "?";
     case VALUE_BLOB: put_hex(b, v->bytes); break;
     case VALUE_TEXT:
-        if (looks_like_blob(text, n) || !put_string(b, text, n)) {
+        if (looks_like_blob(text, n) || !json_text_put_string(b, text, n)) {
             put_bytes(b, text, n);
             return "CAST(? AS TEXT)";
         }
@@ -344,7 +324,7 @@ static void add_json(struct buf *to, const struct buf *sql, const struct buf *pa
     to->len -= to->len > 0; /* Remove the closing bracket of the JSON array, to append another statement. */
     buf_put_text(to, to->len > 0 ? "," : "[");
     buf_put_text(to, parameters != NULL ? "[" : "");
-    if (!put_string(to, (const char *)sql->data, sql->len)) {
+    if (!json_text_put_string(to, (const char *)sql->data, sql->len)) {
         to->failed = Q_NOMEM;
     }
     if (parameters != NULL) {
