@@ -11,6 +11,7 @@
 #include "cli/common/clock.h"
 #include "cli/common/input.h"
 #include "cli/common/json_outline.h"
+#include "cli/common/json_text.h"
 #include "cli/common/memory.h"
 #include "cli/common/progress.h"
 #include "cli/net/answer.h"
@@ -96,20 +97,6 @@ void parameters_unset(struct parameters *p, const char *name)
     json_object_del(p->values, without_mark(name));
 }
 
-/* Parses TEXT as JSON, or returns NULL. An object or array stays text, so its numbers keep their digits. */
-static json_t *typed_value(const char *text)
-{
-    struct buf copy = {.max = SIZE_MAX};
-    size_t n = js_copy(&copy, text, strlen(text));
-    bool whole = n > 0 && copy.failed == Q_OK && text[n + strspn(text + n, " \t\r\n")] == '\0';
-    json_t *value = whole && (copy.data[0] == '{' || copy.data[0] == '[')
-                        ? json_stringn((const char *)copy.data, copy.len)
-                        : json_loads(text, JSON_DECODE_ANY, NULL);
-
-    buf_close(&copy);
-    return value;
-}
-
 int parameters_set_option(struct parameters *p, const char *option, struct error *e)
 {
     const char *equals = strchr(option, '=');
@@ -122,7 +109,7 @@ int parameters_set_option(struct parameters *p, const char *option, struct error
         return error_set(e, Q_INVALID, "--param: \"%s\" is not NAME=TEXT or NAME:=NUMBER", option);
     }
     snprintf(name, sizeof name, "%.*s", (int)(n - typed), option);
-    value = typed ? typed_value(equals + 1) : json_string(equals + 1);
+    value = typed ? json_text_parameter(equals + 1, 0) : json_string(equals + 1);
     if (typed && value == NULL) {
         return error_set(
             e, Q_INVALID,
