@@ -47,7 +47,7 @@ static const uint8_t *number_end(const uint8_t *p, const uint8_t *end)
 }
 
 /* Looks only for the closing quote. Returns END if there is none. */
-static const uint8_t *string_end(const uint8_t *p, const uint8_t *end)
+static inline const uint8_t *string_end(const uint8_t *p, const uint8_t *end)
 {
     size_t backslashes;
 
@@ -213,8 +213,10 @@ size_t json_scan_skip(const void *p, const void *end)
 
 bool json_scan_number(struct cursor *text, struct cursor *ret_number)
 {
-    for (const uint8_t *p = text->p, *end = text->end; p != end; p = *p == '"' ? string_end(p, end) : p + 1) {
-        if (is_digit_at(p, end)) {
+    for (const uint8_t *p = text->p, *end = text->end; p != end; p++) {
+        if (*p == '"') {
+            p = string_end(p, end) - 1;
+        } else if (*p >= '0' && *p <= '9') {
             *ret_number = (struct cursor){.p = p - (p > text->p && p[-1] == '-'), .end = number_end(p, end)};
             text->p = ret_number->end;
             return true;

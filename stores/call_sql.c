@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "base/json_scan.h"
 #include "storage/stores/procedures.h"
 #include "storage/stores/stores.h"
 #include "stores/json_input.h"
@@ -115,8 +116,11 @@ static size_t quote_nested(const uint8_t *p, size_t n, struct buf *quoted)
     for (size_t at = 0, taken; at < n; at += taken) {
         bool nested = is_value && (p[at] == '{' || p[at] == '[');
 
-        buf_clear(&text);
-        taken = nested || p[at] == '"' ? js_copy(&text, p + at, n - at) : 1;
+        if (p[at] == '"') {
+            taken = json_scan_skip(p + at, p + n);
+        } else {
+            taken = nested ? js_copy(&text, p + at, n - at) : 1;
+        }
         if (taken == 0) {
             break;
         }
@@ -124,6 +128,7 @@ static size_t quote_nested(const uint8_t *p, size_t n, struct buf *quoted)
             buf_put_bytes(quoted, p + copied, at - copied);
             put_string(quoted, &text);
             quoted->failed = text.failed != Q_OK ? text.failed : quoted->failed;
+            buf_clear(&text);
             copied = at + taken;
             for (size_t i = at; i < copied; i++) { /* keeps the line numbers of later errors right */
                 if (p[i] == '\n') {

@@ -51,6 +51,11 @@ static bool rewrite_wide_numbers(struct cursor json, struct buf *to)
     return copied != first;
 }
 
+static bool has_negative_zero(const char *p, size_t n)
+{
+    return memchr(p, '-', n) != NULL && (memmem(p, n, "-0,", 3) != NULL || memmem(p, n, "-0]", 3) != NULL);
+}
+
 static json_t *json_outline_parse(const struct buf *text, struct error *e)
 {
     const size_t flags = JSON_ALLOW_NUL | JSON_DECODE_ANY;
@@ -69,7 +74,7 @@ static json_t *json_outline_parse(const struct buf *text, struct error *e)
     json_t *value = json_loadb(p, text->len, flags, &where);
     /* Nodes of older releases write large SQL REALs, and -0, as JSON integers. Rewrite such numbers as reals,
      * and parse the text again. */
-    if ((value == NULL || memmem(p, text->len, "-0,", 3) != NULL || memmem(p, text->len, "-0]", 3) != NULL) &&
+    if ((value == NULL || has_negative_zero(p, text->len)) &&
         rewrite_wide_numbers(cursor_of(p, text->len), &marked) && marked.failed == Q_OK) {
         json_decref(value);
         value = json_loadb((const char *)marked.data, marked.len, flags, &where);
@@ -97,7 +102,7 @@ json_t *json_outline(FILE *from, const char *name, struct error *e)
         buf_put_u8(&outline, (uint8_t)c);
         last = c;
         if (c == '"') {
-            json_stream_string(&s, &outline);
+            json_stream_trusted_string(&s, &outline);
         } else if (c == '[' && outline.len >= n && memcmp(outline.data + outline.len - n, opening, n) == 0 &&
                    !skip_array(&s, &outline)) {
             break;

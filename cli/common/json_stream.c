@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-static int json_stream_take(struct json_stream *s)
+static inline int json_stream_take(struct json_stream *s)
 {
     int c = getc_unlocked(s->from);
 
@@ -42,7 +42,7 @@ int json_stream_peek(struct json_stream *s)
 }
 
 /* Appends C to TO, unless TO is NULL. If TO is full, pushes C back to the stream and returns false. */
-static bool json_stream_put(struct json_stream *s, struct buf *to, int c)
+static inline bool json_stream_put(struct json_stream *s, struct buf *to, int c)
 {
     if (to != NULL && to->len < to->cap) {
         to->data[to->len++] = (uint8_t)c;
@@ -66,8 +66,7 @@ static bool ends_escaped(const char *piece, size_t n)
     return backslashes % 2 == 1;
 }
 
-/* Many times faster than reading each byte, but getdelim() knows no limit and no end of a line. */
-static bool read_trusted_string(struct json_stream *s, struct buf *to)
+bool json_stream_trusted_string(struct json_stream *s, struct buf *to)
 {
     char *piece = NULL;
     size_t room = 0;
@@ -83,11 +82,9 @@ static bool read_trusted_string(struct json_stream *s, struct buf *to)
     return n > 0;
 }
 
-bool json_stream_string(struct json_stream *s, struct buf *to)
+/* Reads the rest of a string whose opening quote is already read. */
+static bool read_string(struct json_stream *s, struct buf *to)
 {
-    if (s->is_trusted) {
-        return read_trusted_string(s, to);
-    }
     for (bool escaped = false;;) {
         int c = json_stream_take(s);
         if (c == EOF || !json_stream_put(s, to, c) || c == '\n') {
@@ -102,30 +99,34 @@ bool json_stream_string(struct json_stream *s, struct buf *to)
 
 bool json_stream_value(struct json_stream *s, struct buf *to)
 {
+    static const bool is_special[UINT8_MAX + 1] = {['"'] = 1, ['{'] = 1, ['['] = 1, ['}'] = 1, [']'] = 1};
     size_t depth = 0;
 
     if (to != NULL) {
         buf_clear(to);
     }
-    json_stream_peek(s);
-    for (;;) {
-        int c = json_stream_take(s);
-        bool closes = c == '}' || c == ']';
-
+    for (int c = json_stream_next(s); c != EOF; c = json_stream_take(s)) {
         /* A number, true, false or null ends at the next comma or closing bracket. */
-        if (depth == 0 && (closes || c == ',')) {
+        if (depth == 0 && (c == ',' || c == '}' || c == ']')) {
             put_back(s, c);
             return true;
         }
-        if (c == EOF || !json_stream_put(s, to, c) || (c == '"' && !json_stream_string(s, to))) {
+        if (!json_stream_put(s, to, c)) {
             return false;
         }
-        if (c == '{' || c == '[') {
-            depth++;
-        } else if (closes ? --depth == 0 : c == '"' && depth == 0) {
+        if (!is_special[c]) {
+            continue;
+        }
+        if (c == '"' && !(s->is_trusted ? json_stream_trusted_string(s, to) : read_string(s, to))) {
+            return false;
+        }
+        depth += c == '{' || c == '[';
+        depth -= c == '}' || c == ']';
+        if (depth == 0) {
             return true;
         }
     }
+    return false;
 }
 
 bool json_stream_name(struct json_stream *s, struct buf *to)
