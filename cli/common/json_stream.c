@@ -1,6 +1,8 @@
-#include "cli/records/json_stream.h"
+#include "cli/common/json_stream.h"
 
-static int json_stream_take(struct json_stream *s)
+#include <stdlib.h>
+
+static inline int json_stream_take(struct json_stream *s)
 {
     int c = getc_unlocked(s->from);
 
@@ -40,7 +42,7 @@ int json_stream_peek(struct json_stream *s)
 }
 
 /* Appends C to TO, unless TO is NULL. If TO is full, pushes C back to the stream and returns false. */
-static bool json_stream_put(struct json_stream *s, struct buf *to, int c)
+static inline bool json_stream_put(struct json_stream *s, struct buf *to, int c)
 {
     if (to != NULL && to->len < to->cap) {
         to->data[to->len++] = (uint8_t)c;
@@ -52,6 +54,32 @@ static bool json_stream_put(struct json_stream *s, struct buf *to, int c)
         }
     }
     return true;
+}
+
+static bool ends_escaped(const char *piece, size_t n)
+{
+    size_t backslashes = 0;
+
+    while (backslashes + 1 < n && piece[n - 2 - backslashes] == '\\') {
+        backslashes++;
+    }
+    return backslashes % 2 == 1;
+}
+
+bool json_stream_trusted_string(struct json_stream *s, struct buf *to)
+{
+    char *piece = NULL;
+    size_t room = 0;
+    ssize_t n;
+
+    do {
+        n = getdelim(&piece, &room, '"', s->from);
+        if (to != NULL && n > 0) {
+            buf_put_bytes(to, piece, (size_t)n);
+        }
+    } while (n > 0 && ends_escaped(piece, (size_t)n));
+    free(piece);
+    return n > 0;
 }
 
 /* Reads the rest of a string whose opening quote is already read. */
@@ -71,54 +99,37 @@ static bool read_string(struct json_stream *s, struct buf *to)
 
 bool json_stream_value(struct json_stream *s, struct buf *to)
 {
+    static const bool is_special[UINT8_MAX + 1] = {['"'] = 1, ['{'] = 1, ['['] = 1, ['}'] = 1, [']'] = 1};
     size_t depth = 0;
 
     if (to != NULL) {
         buf_clear(to);
     }
-    json_stream_peek(s);
-    for (;;) {
-        int c = json_stream_take(s);
+    for (int c = json_stream_next(s); c != EOF; c = json_stream_take(s)) {
         /* A number, true, false or null ends at the next comma or closing bracket. */
         if (depth == 0 && (c == ',' || c == '}' || c == ']')) {
             put_back(s, c);
             return true;
         }
-        if (c == EOF || !json_stream_put(s, to, c) || (c == '"' && !read_string(s, to))) {
+        if (!json_stream_put(s, to, c)) {
+            return false;
+        }
+        if (!is_special[c]) {
+            continue;
+        }
+        if (c == '"' && !(s->is_trusted ? json_stream_trusted_string(s, to) : read_string(s, to))) {
             return false;
         }
         depth += c == '{' || c == '[';
         depth -= c == '}' || c == ']';
-        if (depth == 0 && (c == '"' || c == '}' || c == ']')) {
+        if (depth == 0) {
             return true;
         }
     }
+    return false;
 }
 
 bool json_stream_name(struct json_stream *s, struct buf *to)
 {
     return json_stream_peek(s) == '"' && json_stream_value(s, to) && json_stream_next(s) == ':';
-}
-
-const char *json_stream_end_of(const char *p, const char *end)
-{
-    for (unsigned depth = 0; p < end; p++) {
-        if (*p == '"') {
-            for (p++; p < end - 1 && *p != '"'; p++) {
-                p += *p == '\\';
-            }
-        } else if (*p == '{' || *p == '[') {
-            depth++;
-        } else if (*p != '}' && *p != ']' && *p != ',') {
-            continue;
-        } else if (depth == 0) {
-            return p;
-        } else {
-            depth -= *p != ',';
-        }
-        if (depth == 0 && p < end) {
-            return p + 1;
-        }
-    }
-    return end;
 }

@@ -1,7 +1,7 @@
 /* json_stream: extracts JSON values from a file of any size. It tracks only strings and brackets, so the
  * caller must validate each value. The caller detects read errors with ferror(). */
-#ifndef QUORATE_CLI_RECORDS_JSON_STREAM_H
-#define QUORATE_CLI_RECORDS_JSON_STREAM_H
+#ifndef QUORATE_CLI_COMMON_JSON_STREAM_H
+#define QUORATE_CLI_COMMON_JSON_STREAM_H
 
 #include <stdio.h>
 
@@ -9,8 +9,9 @@
 
 struct json_stream {
     FILE *from;
-    uint64_t line;  /* the number of the input line that is being read */
-    uint64_t bytes; /* the number of bytes read from the JSON file so far */
+    uint64_t line;   /* the number of the input line that is being read */
+    uint64_t bytes;  /* the number of bytes read from the JSON file so far */
+    bool is_trusted; /* true if json_stream_trusted_string() reads the strings, as in the answer of a node */
 };
 
 /* Reads the next character that is no white space; EOF at the end. */
@@ -20,10 +21,10 @@ int json_stream_peek(struct json_stream *s);
 /* Reads the next value into TO, which is emptied first, or skips it if TO is NULL. Returns false if the file
  * ends within the value, a line ends within a string, or TO is full. */
 bool json_stream_value(struct json_stream *s, struct buf *to);
+/* Appends the rest of a string whose opening quote is already read. This is many times faster than reading
+ * each byte, but takes memory without a limit, and counts neither lines nor bytes. */
+bool json_stream_trusted_string(struct json_stream *s, struct buf *to);
 /* Reads "NAME": and puts the name, with its quotes, into TO. Returns false if the input is anything else. */
 bool json_stream_name(struct json_stream *s, struct buf *to);
-
-/* Returns the end of the JSON value at P, in memory. The value must not be followed by white space. */
-const char *json_stream_end_of(const char *p, const char *end);
 
 #endif
