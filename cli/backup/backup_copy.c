@@ -794,8 +794,8 @@ static bool is_directory_changing(void *ctx)
            c->files_seen != before;
 }
 
-/* Opens the backups. A run that is to purge the older backups retries on Q_CONFLICT, which means that another
- * process is writing to them. A node's data directory causes the same error, but fails at once. */
+/* Opens the backups. Retries on Q_CONFLICT, which means that another process, such as a node, has the lock. A
+ * node's data directory causes the same error, but fails at once. */
 static int open_backup(struct copy *c, enum backup_use use, struct error *e)
 {
     struct work_limit limit = c->config->limit;
@@ -804,7 +804,7 @@ static int open_backup(struct copy *c, enum backup_use use, struct error *e)
 
     work_limit_start(&limit);
     while ((rv = backup_open(c->place->env, c->place->dir, use, &c->backup, e)) == Q_CONFLICT &&
-           c->config->purges && !work_limit_is_over(&limit, is_directory_changing, c) &&
+           !work_limit_is_over(&limit, is_directory_changing, c) &&
            !whole_file_is_there(c->place->env, c->place->dir, "meta")) {
         if (!told) {
             progress_note("waiting for another process that works on %s", c->place->dir);

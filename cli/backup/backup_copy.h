@@ -16,8 +16,7 @@ struct backup_copy {
     const char *dir;
     const char *from; /* The node to copy the backup from: "any", "follower", "leader", or a node's URL. */
     uint64_t rate;    /* the download limit in bytes per second; 0 means no limit */
-    /* The time limit for the node to take its snapshot. It also limits how long `quorate backup purge` waits
-     * for the lock of the backup directory. */
+    /* The time limit for the lock of the backup directory, and again for the node to take its snapshot. */
     struct work_limit limit;
     unsigned keep; /* the number of backups to keep; 0 keeps all */
     /* If true, all older backups and their archived log are removed after the new backup is made. The

@@ -12,6 +12,12 @@
         "rate", ARGS_SIZE, "BYTES", "0", 0, INT64_C(1) << 40,                                                \
             "copy at most so many bytes a second; 0: no limit"                                               \
     }
+#define TIMEOUT_OPTION                                                                                       \
+    {                                                                                                        \
+        "timeout", ARGS_TIME, "TIME", "10m", 1, 86400000,                                                    \
+            "give up if the snapshot, or another process in DIR, takes longer; the default does not count "  \
+            "time in which they make progress"                                                               \
+    }
 
 static const struct args_option create_options[] = {
     COMMAND_QUIET,
@@ -21,20 +27,13 @@ static const struct args_option create_options[] = {
      "node to copy from: any (a follower, else the leader), follower, leader or a URL"},
     RATE_OPTION,
     {"keep", ARGS_NUMBER, "N", NULL, 1, 1000000, "keep the newest N backups, remove the others"},
-    {"timeout", ARGS_TIME, "TIME", "10m", 1, 86400000,
-     "give up if the snapshot takes longer; the default counts only time without progress"},
+    TIMEOUT_OPTION,
     PLACE_OPTIONS,
     PLACE_PLAIN_OPTION,
 };
 
 static const struct args_option purge_options[] = {
-    COMMAND_QUIET,
-    RATE_OPTION,
-    {"timeout", ARGS_TIME, "TIME", "10m", 1, 86400000,
-     "give up if the snapshot, or another process in DIR, takes longer; the default does not count time in "
-     "which they make progress"},
-    PLACE_OPTIONS,
-    PLACE_PLAIN_OPTION,
+    COMMAND_QUIET, RATE_OPTION, TIMEOUT_OPTION, PLACE_OPTIONS, PLACE_PLAIN_OPTION,
 };
 
 /* Makes a backup with the settings in COPY, and prints the result. First adds to COPY the options that
