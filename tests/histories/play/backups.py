@@ -7,13 +7,16 @@ import json
 import re
 import shutil
 import time
+from concurrent.futures import ThreadPoolExecutor, wait
 from pathlib import Path
+from typing import Any
 
 from draw.sql import PLANTED
 from kit.process import WAIT_SECONDS, within
 from script import Step
 
 from .judge import compare, require
+from .majority import open_files
 from .outages import end_outage, listed
 from .plain import Connection, Plain, connect
 from .stores import put
@@ -21,12 +24,26 @@ from .streams import end_turn
 from .world import Moment, World, verb
 
 RESTORED = "a restore equals the state of its moment"
+LOCK_SECONDS = 1  # for which a faulty node may delay a backup
 
 
 def require_no_plain_text(directory: Path) -> None:
     for path in directory.rglob("*"):
         with contextlib.suppress(FileNotFoundError, IsADirectoryError):
             require(PLANTED.encode() not in path.read_bytes(), "no file of an encrypted cluster shows its data", path)
+
+
+def create(world: World, step: Step, *options: str) -> Any:
+    """The command runs once. It waits for the directory's lock, so the fault of a node that has the lock is ended (docs/known-problems.md)."""
+    backups = world.cluster.backups
+    with ThreadPoolExecutor(1) as pool:
+        running = pool.submit(world.cluster.try_command, "backup", "create", "--to", backups, "--json", *options, at=world.cluster.at(step))
+        while (faulty := world.nodes.faulty) and not wait([running], LOCK_SECONDS).done:
+            if any(path.startswith(str(backups)) and path.endswith("/lock") for path in open_files(faulty)):
+                world.nodes.cure()
+    done = running.result()
+    require(done.returncode == 0, "a backup succeeds", done.stderr)
+    return json.loads(done.stdout)
 
 
 @verb
@@ -41,7 +58,7 @@ def backup(world: World, step: Step) -> None:
     leader = world.nodes.leader()
     put(world, Step(f"put backup begins at={leader.number}"))  # The followers may not know yet that this one is committed.
     committed = leader.status()["commit"]
-    made = json.loads(world.cluster.command("backup", "create", "--to", world.cluster.backups, "--json", *keep, *source, at=world.cluster.at(step)))
+    made = create(world, step, *keep, *source)
     require(made["index"] >= committed, "a backup has each write that was acknowledged before it", f"{made}, committed {committed}")
     world.place = made["dir"]
     if keep:
@@ -85,9 +102,8 @@ def mark(world: World, step: Step) -> None:
     world.moments[step.words[0]] = Moment(plain, world.place, world.history, status["history"], status["applied"], now)
 
 
-def wait_archived(world: World, index: int = 0) -> None:
-    """Without INDEX, it waits for the last recorded moment."""
-    index = index or max((moment.index for moment in world.moments.values() if moment.history == world.history), default=0)
+def wait_archived(world: World) -> None:
+    index = max((moment.index for moment in world.moments.values() if moment.history == world.history), default=0)
     world.nodes.wait(lambda: any(status["log"]["last_index"] >= index for status in world.nodes.backup_statuses()) or not index,
                      f"the archive reaches index {index}")
 

@@ -161,7 +161,7 @@ class Cluster:
                               capture_output=True, text=True, errors="replace", timeout=2 * WAIT_SECONDS)
 
     def command(self, *arguments: object, at: Node | None = None, refusal: str = "") -> str:
-        """Runs quorate, which must succeed. It runs again if an election came between, or a node was using the backups.
+        """Runs quorate, which must succeed. It runs again if an election came between.
 
         REFUSAL: words of the one error that is allowed. The output is then empty."""
         while True:
@@ -171,6 +171,4 @@ class Cluster:
                 return done.stdout
             if refusal and refusal in done.stderr:
                 return ""
-            if "another process works on it" in done.stderr:  # A faulty node keeps the lock of the backups.
-                self.nodes.cure()
-            require("another process works on it" in done.stderr or (term and term != self.term()), "a command succeeds", f"quorate {' '.join(map(str, arguments))}\n{done.stderr}")
+            require(term and term != self.term(), "a command succeeds", f"quorate {' '.join(map(str, arguments))}\n{done.stderr}")

@@ -16,16 +16,19 @@ from kit.faults import Link
 FAULTY_SECONDS = 5  # for the status of a faulty leader, whose loop may stop at any time
 
 
+def open_files(node: Node) -> set[str]:
+    files = set()
+    for path in Path(f"/proc/{child.pid}/fd").glob("*") if (child := node.child) else ():
+        with contextlib.suppress(OSError):
+            files.add(os.readlink(path))
+    return files
+
+
 def has_dialled(node: Node, accepted: socket.socket) -> bool:
     """True if the other end of a connection belongs to the node's process."""
     ports = [f"{address[1]:04X}" for address in (accepted.getpeername(), accepted.getsockname())]
     rows = [line.split() for line in Path("/proc/net/tcp").read_text().splitlines()]
-    ends = {f"socket:[{row[9]}]" for row in rows if [row[1][-4:], row[2][-4:]] == ports}
-    for path in Path(f"/proc/{child.pid}/fd").glob("*") if (child := node.child) else ():
-        with contextlib.suppress(OSError):
-            if os.readlink(path) in ends:
-                return True
-    return False
+    return not open_files(node).isdisjoint(f"socket:[{row[9]}]" for row in rows if [row[1][-4:], row[2][-4:]] == ports)
 
 
 class Silence:
