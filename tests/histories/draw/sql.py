@@ -112,10 +112,6 @@ class Sql:
             lines += [self.create(name), *self.around(name), f"INSERT OR IGNORE INTO {name} (id, n, name, at) VALUES {self.row()}, {self.row()}"]
         return lines
 
-    def without_copy(self, drop: str) -> list[str]:
-        """With foreign keys, a DROP depends on the newest table. That may be one of a store, which the judge lacks. So an empty one comes first."""
-        return ["CREATE TABLE newest (x)", drop, "DROP TABLE newest"] if "foreign_keys" in self.features else [drop]
-
     def migration(self, rowids: bool) -> list[str]:
         name, state = self.table(), self.names.column("state")
         rebuild = [self.create(name, "rebuilt", rowids), f"INSERT OR IGNORE INTO rebuilt (id, n, name, at) SELECT id, n, name, at FROM {name}"]
@@ -125,11 +121,11 @@ class Sql:
         rebuild += [*drop, f"ALTER TABLE rebuilt RENAME TO {name}", *self.around(name)]
         return self.weighted([
             (4, rebuild),
-            (2, [*self.without_copy(f"DROP TABLE IF EXISTS {name}"), self.create(name, rowids=rowids), *self.around(name)]),
+            (2, [f"DROP TABLE IF EXISTS {name}", self.create(name, rowids=rowids), *self.around(name)]),
             (1, [f"ALTER TABLE {name} ADD extra{self.id()} DEFAULT {self.id()}"]),
             (1, [self.one(f"ALTER TABLE {name} DROP {state}", f"ALTER TABLE {name} RENAME {state} TO phase", "ANALYZE", f"REINDEX {name}")]),
             (0.5, [self.one(f"DROP INDEX {self.names.index(name + '_n')}", f"DROP TRIGGER {self.names.trigger(name + '_journal')}")]),
-            (0.5, self.without_copy(f"DROP TABLE {name}")),
+            (0.5, [f"DROP TABLE {name}"]),
         ])
 
     # ---- statements

@@ -16,8 +16,6 @@ from .foreign_keys import last_handle, turned_off
 ENDS = ("COMMIT", "ROLLBACK", "SAVEPOINT", "RELEASE")
 QUEUE_PUT = re.compile(r"CALL queue\.put\('mail', '(.*)'\)")
 DROP = re.compile(r"DROP TABLE (?:IF EXISTS )?(\w+)")
-NEWEST = "SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB 'sqlite_*' ORDER BY rowid DESC"
-COLUMNS = "SELECT name FROM pragma_table_info(?)"
 CHILDREN = """SELECT name, "from", on_delete FROM sqlite_schema, pragma_foreign_key_list(name)
               WHERE type = 'table' AND "table" = ? COLLATE NOCASE AND name != "table" COLLATE NOCASE"""
 
@@ -69,29 +67,19 @@ class Connection(sqlite3.Connection):
         self.execute("DELETE FROM changed_rows")
         self.execute("WITH RECURSIVE s (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM s) INSERT INTO changed_rows SELECT i FROM s LIMIT ?", (changed,))
 
-    def looks_like_copy(self, new: str, old: str) -> bool:
-        columns, new_columns = self.column(COLUMNS, old), self.column(COLUMNS, new)
-        shared = [f"{column} COLLATE BINARY" for column in columns if column in new_columns]
-        is_new_child = any(child == new and column not in columns for child, column, _ in self.execute(CHILDREN, (old,)).fetchall())
-        if new.lower() == old.lower() or not shared or is_new_child or not (rows := self.value(f"SELECT count(*) FROM {new}")):
-            return False
-        values = ", ".join(shared)
-        begins_alike = self.value(f"SELECT count(*) FROM {old} WHERE ({values}) IS (SELECT {values} FROM {new} NOT INDEXED LIMIT 1)") > 0
-        return bool(rows == self.value(f"SELECT count(*) FROM {old}") or (2 * len(shared) >= len(columns) and old.lower() in new.lower())
-                    or (2 * len(shared) > len(columns) and begins_alike))
-
-    def cascades_in_rebuild(self, table: str) -> bool:
-        """True if the newest table looks like a copy of TABLE, and other rows depend on TABLE. Its DROP then fails (docs/use/sql.md#table-rebuilds)."""
+    def cascades(self, table: str) -> bool:
+        """True if a DROP of TABLE would delete or change rows of other tables."""
         children = self.execute(CHILDREN, (table,)).fetchall() if self.value("PRAGMA foreign_keys") else []
-        cascades = any(self.value(f"SELECT count({column}) FROM {child}") for child, column, action in children if action in ("CASCADE", "SET NULL"))
-        return cascades and self.looks_like_copy(self.value(NEWEST), table)
+        return any(self.value(f"SELECT count({column}) FROM {child}") for child, column, action in children if action in ("CASCADE", "SET NULL"))
 
-    def run_as_client(self, sql: str) -> Result:
-        """As run(). FTS5 may write during any later statement, and so change SQLite's counters. Here it writes at once, and they are set back."""
+    def run_as_client(self, sql: str, has_failed: bool = False) -> Result:
+        """As run(). FTS5 may write during any later statement, and so change SQLite's counters. Here it writes at once, and they are set back.
+
+        HAS_FAILED: in the cluster, which may refuse a DROP that cascades (docs/use/sql.md#table-rebuilds)."""
         if DROP.fullmatch(sql) and self.rebuilds_tables and self.value("PRAGMA foreign_keys"):
             with turned_off(self.handle):
                 return self.run_as_client(sql)
-        if (drop := DROP.fullmatch(sql)) and self.cascades_in_rebuild(drop[1]):
+        if has_failed and (drop := DROP.fullmatch(sql)) and self.cascades(drop[1]):
             return Result("SQLITE_CONSTRAINT_FOREIGNKEY")
         before, result, after = self.counters(), self.run(sql), self.counters()
         if not is_read(sql):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import base64
 
+from kit import Answer
 from script import Step
 
 from .cluster import Request, db_results
@@ -17,14 +18,15 @@ def as_json(value: object) -> object:
     return base64.b64encode(value).decode() if isinstance(value, bytes) else value
 
 
-def run_plain(connection: Connection, lines: tuple[str, ...], stops: bool) -> tuple[list[Result], list[str]]:
+def run_plain(connection: Connection, lines: tuple[str, ...], answer: Answer, stops: bool) -> tuple[list[Result], list[str]]:
     """The results, and the messages that were put. STOPS: the first error ends the request."""
     results: list[Result] = []
     messages = []
-    for sql in lines:
+    failed = [i for i, came in enumerate(answer.json.get("results", [])) if "error" in came]
+    for i, sql in enumerate(lines):
         if put := QUEUE_PUT.fullmatch(sql):
             messages.append(put[1])
-        results.append(Result() if put else connection.run_as_client(sql))
+        results.append(Result() if put else connection.run_as_client(sql, i in failed))
         if stops and results[-1].error:
             break
     return results, messages
@@ -50,7 +52,7 @@ def request(world: World, step: Step) -> None:
     with world.plain.connected() as connection:
         if whole:
             connection.execute("BEGIN")
-        rights, messages = run_plain(connection, step.lines, stops=whole)
+        rights, messages = run_plain(connection, step.lines, answer, stops=whole)
         if whole and not world.plain.can_follow_all(connection):
             require('"error"' in answer.text, "a followed table keeps its rowids", answer)
         elif whole and not rights[-1].error and connection.run("COMMIT").error:
@@ -67,6 +69,6 @@ def dry_run(world: World, step: Step) -> None:
     trial = world.plain.copy(world.new_file("trial.db"))
     with trial.connected() as connection:
         connection.execute("BEGIN")
-        rights, _ = run_plain(connection, step.lines, stops=True)
+        rights, _ = run_plain(connection, step.lines, answer, stops=True)
         if rights[-1].error or not connection.run("COMMIT").error:
             judge(step.lines, db_results(answer), rights)

@@ -113,7 +113,7 @@ def judge(world: World, stream: Stream, sent: Sent) -> None:
         if came.error == ABORT and may_abort(world, stream.transaction):
             give_up(world, stream)
             break
-        expected = stream.plain.run_as_client(sql)
+        expected = stream.plain.run_as_client(sql, bool(came.error))
         if came != expected and is_read(sql) and not stream.transaction and world.cluster.term() != world.term:
             late_reads.append((sql, came))
         else:
