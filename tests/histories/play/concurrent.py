@@ -156,7 +156,8 @@ def judge_commit(world: World, transaction: Concurrent, came: Result) -> None:
 def judge(world: World, transaction: Concurrent, seen: Seen) -> bool:
     """False: the transaction is over."""
     if seen.result.error == ABORT:
-        require(has_only_read(transaction) or transaction.is_exclusive or world.may_have_lost_transactions(transaction.term), "a transaction is ended for a stated cause", seen)
+        is_in_the_way = has_only_read(transaction) and world.may_have_ended_readers(transaction.leader)
+        require(is_in_the_way or transaction.is_exclusive or world.may_have_lost_transactions(transaction.term), "a transaction is ended for a stated cause", seen)
     elif seen.result.error == CONFLICT:
         judge_conflict(world, transaction, seen.sql)
     elif seen.sql == "COMMIT":
@@ -183,7 +184,7 @@ def is_upgraded(world: World) -> bool:
 
 def new_transaction(world: World, opening: str = "") -> Concurrent:
     baton = world.cluster.insist(pipeline(None, [{"type": "get_autocommit"}]), world.nodes.other()).json["baton"]
-    return Concurrent(baton, world.term, is_exclusive=opening == "BEGIN" or not is_upgraded(world))
+    return Concurrent(baton, world.term, world.leader, is_exclusive=opening == "BEGIN" or not is_upgraded(world))
 
 
 def new_deferred(world: World, step: Step) -> Concurrent:
@@ -193,7 +194,7 @@ def new_deferred(world: World, step: Step) -> Concurrent:
     baton = None
     for lines in [("PRAGMA transactions = deferred",), *lessons]:
         baton = world.cluster.insist(pipeline(baton, executes(lines)), world.nodes.other()).json["baton"]
-    return Concurrent(str(baton), world.term, is_exclusive=False, is_deferred=True)
+    return Concurrent(str(baton), world.term, world.leader, is_exclusive=False, is_deferred=True)
 
 
 def make_way(world: World, name: str, lines: tuple[str, ...]) -> None:

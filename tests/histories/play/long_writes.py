@@ -98,6 +98,7 @@ def long(world: World, step: Step) -> None:
         world.nodes.start()
     for node in (nodes := world.nodes.answering()):
         world.cluster.read(node, ["SELECT 1"])
+    world.downloads += bool(step.option("copy"))
     write, over, before = Step(step.head.removeprefix("long "), step.lines), threading.Event(), world.plain.keeper.value(sql)
     with ThreadPoolExecutor(len(nodes) + 1) as pool:
         if step.option("stall") and not step.option("kill") and not world.nodes.faulty:

@@ -33,6 +33,7 @@ class Stores:
     keys: dict[str, str] = field(default_factory=dict)
     queue: list[str] = field(default_factory=list)
     held: int = 0  # further messages, which are delayed or leased until the history is over
+    key_writes: int = 0  # also those that have kept a value
     followed: set[str] = field(default_factory=set)
 
     def count(self, store: str) -> int:

@@ -28,7 +28,7 @@ def after_step(world: World, number: int) -> None:
     far_apart = max(world.cluster.clocks.values()) - min(world.cluster.clocks.values()) > 10  # docs/DURABILITY.md#clocks
     if wrong > 1 and far_apart and world.nodes.faulty:  # Any leader may then take the faulty node's clock for the right one.
         world.handover_terms.add((world.history, term))
-    world.term = term
+    world.term, world.leader = term, world.leader_now()
     for stream in world.streams.values():
         if stream.transaction and stream.transaction.stores[-1] != world.plain.stores:
             stream.transaction.stores.append(copy.deepcopy(world.plain.stores))

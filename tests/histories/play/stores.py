@@ -26,6 +26,7 @@ def put(world: World, step: Step) -> None:
     answer = world.write(step, "PUT", f"/v1/kv/app/{key}" + f"?ttl={LIFE_SECONDS}s" * lasts(world, step), value)
     require(answer.status in (200, 201), STORES, answer)
     world.plain.stores.keys[key] = value
+    world.plain.stores.key_writes += 1
 
 
 @verb
@@ -34,6 +35,7 @@ def renew(world: World, step: Step) -> None:
     for key in sorted(world.plain.stores.keys)[:4] if world.cluster.has_one_clock else ():
         answer = world.write(step, "PATCH", f"/v1/kv/app/{key}?ttl={LIFE_SECONDS}s")
         require(answer.status == 200 and 0 < answer.json["expires"] / 1000 - time.time() < LIFE_SECONDS + 60, TIME, answer)
+        world.plain.stores.key_writes += 1
 
 
 @verb

@@ -92,8 +92,10 @@ def end_turn(world: World, unless: str = "") -> None:
 
 
 def may_abort(world: World, transaction: Transaction | None) -> bool:
-    """The manual lets the server end a transaction after an election, if it has used the stores, or if it only reads."""
-    return transaction is not None and (transaction.read_only or bool(transaction.seen) or world.may_have_lost_transactions(transaction.term))
+    """The manual lets the server end a transaction after an election, after a change of the stores that it has read, or as a reader in the way."""
+    return transaction is not None and (world.may_have_lost_transactions(transaction.term)
+                                        or (bool(transaction.seen) and len(transaction.stores) > 1)
+                                        or (transaction.read_only and world.may_have_ended_readers(transaction.leader)))
 
 
 def give_up(world: World, stream: Stream) -> None:
@@ -124,7 +126,7 @@ def judge(world: World, stream: Stream, sent: Sent) -> None:
                 sent.uncommitted = False
             stream.transaction = None
         elif not stream.transaction:
-            stream.transaction = Transaction(world.term, [copy.deepcopy(world.plain.stores)])
+            stream.transaction = Transaction(world.term, world.leader, [copy.deepcopy(world.plain.stores)])
         else:
             stream.transaction.has_written = (stream.transaction.has_written or bool(came.changed)) and not sql.startswith("ROLLBACK")
     require(not late_reads, SAME, late_reads)
@@ -217,7 +219,7 @@ def read_only(world: World, step: Step) -> None:
         sent.uncommitted = True
         stream.plain.execute("BEGIN")
         stream.plain.value("SELECT count(*) FROM sqlite_schema")
-        stream.transaction = Transaction(world.term, [copy.deepcopy(world.plain.stores)], read_only=True)
+        stream.transaction = Transaction(world.term, world.leader, [copy.deepcopy(world.plain.stores)], read_only=True)
 
 
 @verb

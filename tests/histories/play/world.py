@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import copy
 import itertools
+import re
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -15,10 +17,20 @@ from .cluster import Cluster, Request
 from .majority import Majority
 from .plain import Connection, Plain, Result, Stores
 
+SNAPSHOT = re.compile(r" (?:image_taken|take_failed) ")
+
+
+@dataclass
+class Leader:
+    """The facts that decide whether the leader may end a transaction that only reads."""
+    content: tuple[int, Stores]  # the data_version of plain SQLite, and the stores
+    file_uses: int  # how often a backup or a member has needed its database file
+
 
 @dataclass
 class Transaction:
     term: int  # before its BEGIN was sent
+    leader: Leader  # then
     stores: list[Stores]  # the states of the stores since then
     seen: dict[str, int] = field(default_factory=dict)  # what it has counted in each store
     read_only: bool = False
@@ -59,6 +71,7 @@ class Concurrent:
     """A concurrent transaction, on a stream of its own."""
     baton: str
     term: int  # before its BEGIN was sent
+    leader: Leader  # then
     is_exclusive: bool  # it began with a plain BEGIN, or below CONCURRENT_RULES
     is_deferred: bool = False
     has_turn: bool = False  # it is deferred, and others would wait for it
@@ -105,6 +118,8 @@ class World:
         self.was_lost = False  # whether a history has begun empty
         self.place = ""  # where this history has its backups, once that is known
         self.term = self.cluster.term()  # after the last step
+        self.downloads = 0  # steps that have fetched the whole database, which takes no snapshot
+        self.leader = self.leader_now()  # after the last step
         self.wrong_times: set[int] = set()  # the histories that may have had a leader with a wrong clock
         self.handover_terms: set[tuple[int, int]] = set()  # (history, term) in which the leader may have tried to hand over to a faulty node
         self.log_judged = {node: 0 for node in nodes}  # characters of each node's log
@@ -112,6 +127,15 @@ class World:
     def may_have_lost_transactions(self, term: int) -> bool:
         """True if the leader of TERM has changed, or had a reason to begin a handover that failed."""
         return term != self.cluster.term() or (self.history, term) in self.handover_terms
+
+    def leader_now(self) -> Leader:
+        content = self.plain.keeper.value("PRAGMA data_version"), copy.deepcopy(self.plain.stores)
+        return Leader(content, self.downloads + len(SNAPSHOT.findall(self.nodes.leader().output())))
+
+    def may_have_ended_readers(self, then: Leader) -> bool:
+        """True if tables have changed since THEN, and the leader's file was needed (docs/reference/sql.md#transactions)."""
+        is_taking, now = "taking" in self.nodes.leader().status(), self.leader_now()
+        return now.content != then.content and (is_taking or now.file_uses > then.file_uses)
 
     def new_file(self, name: str) -> Path:
         return self.cluster.directory / f"{next(self.numbers)}-{name}"
