@@ -28,6 +28,7 @@ class Request:
     target: str
     body: Body = None
     headers: dict[str, str] = field(default_factory=dict)
+    attempts: int = 0  # how often it was sent
 
     def within(self, time: str) -> Request:
         return Request(self.method, f"{self.target}{'&' if '?' in self.target else '?'}timeout={time}", self.body, self.headers)
@@ -120,6 +121,7 @@ class Cluster:
         return int(self.nodes.leader().status()["term"])
 
     def try_once(self, request: Request, node: Node) -> Answer | None:
+        request.attempts += 1
         return node.connection.ask(request.method, request.target, request.body, request.headers)
 
     def insist(self, request: Request, node: Node) -> Answer:
@@ -142,6 +144,7 @@ class Cluster:
         if step.option("kill"):
             self.nodes.start()
             leader, connection = self.nodes.leader(), self.at(step).connect()
+            request.attempts += 1
             connection.send(request.method, request.target, request.body, request.headers)
             leader.try_status()
             if when := step.option("when"):

@@ -106,7 +106,10 @@ def give_up(world: World, stream: Stream) -> None:
 
 
 def judge(world: World, stream: Stream, sent: Sent) -> None:
-    """After an election the request may have been repeated. Then a read outside of a transaction can see the writes behind it."""
+    """In a repetition, a read outside of a transaction runs again, and can see the writes behind it (docs/internals/decisions/0029-repeats.md).
+
+    A node repeats a request with a transaction by itself, at the next leader."""
+    may_be_repeated = sent.request.attempts > 1 or stream.transaction or any(sql.startswith(("BEGIN", "SAVEPOINT")) for sql in sent.lines)
     late_reads: list[tuple[str, Result]] = []
     for sql, came in zip(sent.lines, sent.results, strict=True):
         if came is None:
@@ -116,7 +119,7 @@ def judge(world: World, stream: Stream, sent: Sent) -> None:
             give_up(world, stream)
             break
         expected = stream.plain.run_as_client(sql, bool(came.error))
-        if came != expected and is_read(sql) and not stream.transaction and world.cluster.term() != world.term:
+        if came != expected and is_read(sql) and not stream.transaction and may_be_repeated and world.cluster.term() != world.term:
             late_reads.append((sql, came))
         else:
             require_equal(SAME, sql, came, expected)
