@@ -28,6 +28,7 @@ class Request:
     target: str
     body: Body = None
     headers: dict[str, str] = field(default_factory=dict)
+    attempts: int = 0  # how often it was sent
 
     def within(self, time: str) -> Request:
         return Request(self.method, f"{self.target}{'&' if '?' in self.target else '?'}timeout={time}", self.body, self.headers)
@@ -120,6 +121,7 @@ class Cluster:
         return int(self.nodes.leader().status()["term"])
 
     def try_once(self, request: Request, node: Node) -> Answer | None:
+        request.attempts += 1
         return node.connection.ask(request.method, request.target, request.body, request.headers)
 
     def insist(self, request: Request, node: Node) -> Answer:
@@ -142,6 +144,7 @@ class Cluster:
         if step.option("kill"):
             self.nodes.start()
             leader, connection = self.nodes.leader(), self.at(step).connect()
+            request.attempts += 1
             connection.send(request.method, request.target, request.body, request.headers)
             leader.try_status()
             if when := step.option("when"):
@@ -161,7 +164,7 @@ class Cluster:
                               capture_output=True, text=True, errors="replace", timeout=2 * WAIT_SECONDS)
 
     def command(self, *arguments: object, at: Node | None = None, refusal: str = "") -> str:
-        """Runs quorate, which must succeed. It runs again if an election came between, or a node was using the backups.
+        """Runs quorate, which must succeed. It runs again if an election came between.
 
         REFUSAL: words of the one error that is allowed. The output is then empty."""
         while True:
@@ -171,6 +174,4 @@ class Cluster:
                 return done.stdout
             if refusal and refusal in done.stderr:
                 return ""
-            if "another process works on it" in done.stderr:  # A faulty node keeps the lock of the backups.
-                self.nodes.cure()
-            require("another process works on it" in done.stderr or (term and term != self.term()), "a command succeeds", f"quorate {' '.join(map(str, arguments))}\n{done.stderr}")
+            require(term and term != self.term(), "a command succeeds", f"quorate {' '.join(map(str, arguments))}\n{done.stderr}")

@@ -92,8 +92,10 @@ def end_turn(world: World, unless: str = "") -> None:
 
 
 def may_abort(world: World, transaction: Transaction | None) -> bool:
-    """The manual lets the server end a transaction after an election, if it has used the stores, or if it only reads."""
-    return transaction is not None and (transaction.read_only or bool(transaction.seen) or world.may_have_lost_transactions(transaction.term))
+    """The manual lets the server end a transaction after an election, after a change of the stores that it has read, or as a reader in the way."""
+    return transaction is not None and (world.may_have_lost_transactions(transaction.term)
+                                        or (bool(transaction.seen) and len(transaction.stores) > 1)
+                                        or (transaction.read_only and world.may_have_ended_readers(transaction.leader)))
 
 
 def give_up(world: World, stream: Stream) -> None:
@@ -104,7 +106,10 @@ def give_up(world: World, stream: Stream) -> None:
 
 
 def judge(world: World, stream: Stream, sent: Sent) -> None:
-    """After an election the request may have been repeated. Then a read outside of a transaction can see the writes behind it."""
+    """In a repetition, a read outside of a transaction runs again, and can see the writes behind it (docs/internals/decisions/0029-repeats.md).
+
+    A node repeats a request with a transaction by itself, at the next leader."""
+    may_be_repeated = sent.request.attempts > 1 or stream.transaction or any(sql.startswith(("BEGIN", "SAVEPOINT")) for sql in sent.lines)
     late_reads: list[tuple[str, Result]] = []
     for sql, came in zip(sent.lines, sent.results, strict=True):
         if came is None:
@@ -113,8 +118,8 @@ def judge(world: World, stream: Stream, sent: Sent) -> None:
         if came.error == ABORT and may_abort(world, stream.transaction):
             give_up(world, stream)
             break
-        expected = stream.plain.run_as_client(sql)
-        if came != expected and is_read(sql) and not stream.transaction and world.cluster.term() != world.term:
+        expected = stream.plain.run_as_client(sql, bool(came.error))
+        if came != expected and is_read(sql) and not stream.transaction and may_be_repeated and world.cluster.term() != world.term:
             late_reads.append((sql, came))
         else:
             require_equal(SAME, sql, came, expected)
@@ -124,7 +129,7 @@ def judge(world: World, stream: Stream, sent: Sent) -> None:
                 sent.uncommitted = False
             stream.transaction = None
         elif not stream.transaction:
-            stream.transaction = Transaction(world.term, [copy.deepcopy(world.plain.stores)])
+            stream.transaction = Transaction(world.term, world.leader, [copy.deepcopy(world.plain.stores)])
         else:
             stream.transaction.has_written = (stream.transaction.has_written or bool(came.changed)) and not sql.startswith("ROLLBACK")
     require(not late_reads, SAME, late_reads)
@@ -217,7 +222,7 @@ def read_only(world: World, step: Step) -> None:
         sent.uncommitted = True
         stream.plain.execute("BEGIN")
         stream.plain.value("SELECT count(*) FROM sqlite_schema")
-        stream.transaction = Transaction(world.term, [copy.deepcopy(world.plain.stores)], read_only=True)
+        stream.transaction = Transaction(world.term, world.leader, [copy.deepcopy(world.plain.stores)], read_only=True)
 
 
 @verb
