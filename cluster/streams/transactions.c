@@ -16,7 +16,9 @@
 #include "cluster/requests/long_entries.h"
 #include "cluster/requests/requests.h"
 #include "cluster/streams/chain.h"
-#include "cluster/streams/large_commit.h"
+#include "cluster/streams/early_turn.h"
+#include "cluster/streams/id_order.h"
+#include "cluster/streams/listing.h"
 #include "cluster/streams/skip_record.h"
 #include "raft_glue/applier.h"
 #include "storage/execute/idempotency.h"
@@ -27,21 +29,13 @@ enum {
     TIMEOUT_MS = 30000,
     BYTES_MAX = 256 * 1024 * 1024,
 
-    LISTED_MS = 200,     /* from this age on, a migration or a COMMIT is listed as a long write */
-    ABANDONED_MS = 3000, /* for the client of a running migration to repeat its request, after it has left */
-    LONG_MS = 250,       /* no transaction that may only read waits for a statement that has run this long */
-    UNKNOWN_SHARE = 5, /* an unknown read delays a write, or waits for one holder, for this part of a turn */
+    ABANDONED_MS = 3000,  /* for the client of a running migration to repeat its request, after it has left */
+    LONG_MS = 250,        /* no transaction that may only read waits for a statement that has run this long */
     READ_MARGIN_MS = 150, /* with a tenth of its timeout: what a read keeps for a poll and its own run */
 
     /* Row ids are watched this long after the last concurrent transaction (row_ids.h). */
     WATCH_IDS_MS = 10000,
     ACTIVE_MS = 10, /* this long after its last request, a transaction is expected to commit soon */
-    /* A COMMIT waits for lower ids. If it is sure to cause a conflict, it waits while their transaction has
-     * been idle for less than the first limit, up to the second. Otherwise it waits up to the third, and only
-     * for a transaction that is younger than the first. */
-    ORDER_IDLE_MS = 1000,
-    ORDER_ALL_MS = 5000,
-    ORDER_UNSURE_MS = 100,
     KEPT_ANSWER_MAX = IDEMPOTENCY_ANSWER_MAX - 256, /* leaves room for the rest of the result */
     /* The bytes of an entry besides the statements: headers, the answer, rights and sender. */
     ENTRY_EXTRA = BATCH_HEADER_MAX + IDEMPOTENCY_ANSWER_MAX + RIGHTS_CALLS_MAX + COMMAND_SENDER_MAX + 256,
@@ -117,7 +111,8 @@ static const struct transitions transitions[STATES] = {
     TRANSITIONS_LAST("transactions", DISCARDING),
 };
 
-enum kind { READING, EXCLUSIVE, CONCURRENT, DEFERRED };
+enum kind { READING, EXCLUSIVE, CONCURRENT, DEFERRED, KINDS };
+static_assert((int)KINDS == TRANSACTIONS_KINDS, "struct transactions counts each kind");
 
 /* The leader's state of one transaction. */
 struct led_transaction {
@@ -128,21 +123,18 @@ struct led_transaction {
 
     uint8_t id[STREAM_ID_BYTES];
     uint64_t account, request; /* of its stream; REQUEST is the number of the current or the next request */
-    char account_name[LONG_WRITE_ACCOUNT_MAX];
     uint64_t term, number;
     uint64_t since_ms;                 /* when it began to wait, then when it began */
     uint64_t renewed_ms, renewed_rows; /* when its time limit began, and the rows that it had changed then */
     uint64_t asked_ms;        /* when its request began to wait for the turn, a check or a majority */
     uint64_t active_ms;       /* when its last request arrived */
     enum kind kind, began_as; /* they differ if it has become exclusive */
-    bool reads_on;            /* DEFERRED: true if it waits for neither an early turn nor a lock any more */
-    bool is_report;   /* DEFERRED: true if it has had the turn for long; its end then frees its reads */
-    bool is_in_drain; /* true between drain_enter() and drain_leave() */
+    bool is_in_drain;         /* true between drain_enter() and drain_leave() */
     bool is_confirmed, stopped;
-    bool is_sent;                        /* true if its COMMIT is on its way into the log, as one command */
-    bool is_on_thread;                   /* RUNNING: true unless the request needs no thread */
-    bool waits_for_ids, is_order_needed; /* it is BLOCKED by lower ids; some were ORDER_NEEDED */
-    enum stream_failure failure;         /* valid if STOPPED */
+    bool is_sent;                /* true if its COMMIT is on its way into the log, as one command */
+    bool is_on_thread;           /* RUNNING: true unless the request needs no thread */
+    bool waits_for_ids;          /* true if it is BLOCKED by lower ids */
+    enum stream_failure failure; /* valid if STOPPED */
     struct leader_moment began;
     uint64_t needs;              /* the commit index at BEGAN */
     uint64_t entry;              /* the log index of its COMMIT, once that is done */
@@ -150,14 +142,15 @@ struct led_transaction {
     uint64_t excused_ms;         /* of the runs that have ended: see excused_ms() */
     uint64_t renewed_excused_ms; /* excused_ms() at RENEWED_MS */
     uint64_t abandoned_ms;       /* when the client of its request left; 0 if it waits */
-    struct long_write listed;
 
     struct open_transaction *open;
     struct turn_ticket ticket; /* patient while it is DEFERRED, and not expected to write */
     struct lock_owner locks;
     struct chain_link chain;
+    struct id_order_wait order;
+    struct listing listing;            /* its LARGE is owned here */
     struct stream_run_mark first_step; /* of its current request */
-    struct forecast_trace *trace;      /* NULL unless it began as deferred */
+    struct early_turn *early;          /* NULL unless it began as deferred */
     struct env_work work;
     uint64_t time_ms, disk_bytes; /* the inputs of WORK; END is its output */
     enum open_transaction_end end;
@@ -165,7 +158,6 @@ struct led_transaction {
     uint8_t commit_version; /* the input of encode_commit(); DECODED is its output */
     struct command decoded;
     struct trials_command commit;
-    struct large_commit *large; /* NULL if the COMMIT fits into one entry */
 };
 
 static const struct error not_leader = {.code = Q_NOT_LEADER, .text = "this node does not lead any more"};
@@ -206,6 +198,19 @@ static bool is_queued(const struct turn_ticket *ticket)
     return turn_is_requested(ticket) && !turn_is_granted(ticket);
 }
 
+static bool is_open(const struct led_transaction *t)
+{
+    return t->state != WAITING && t->state != DISCARDING;
+}
+
+/* Puts T into the list of blocked transactions, unless it is there. */
+static void block(struct led_transaction *t)
+{
+    if (list_empty(&t->blocked)) {
+        list_push(&t->owner->blocked, &t->blocked);
+    }
+}
+
 static void run_blocked(struct led_transaction *t);
 
 /* The time for which the statements of a migration have run. It counts neither for the turn nor for the
@@ -232,10 +237,10 @@ static void transactions_forget(struct led_transaction *t)
     list_remove(&t->link);
     list_remove(&t->same_id);
     list_remove(&t->blocked);
-    long_writes_remove(&t->listed);
+    long_writes_remove(&t->listing.write);
     open_transaction_free(t->open);
-    free(t->trace);
-    free(t->large);
+    free(t->early);
+    free(t->listing.large);
     free(t);
 }
 
@@ -282,9 +287,11 @@ static void discard(struct led_transaction *t)
 static void learn_from_end(const struct led_transaction *t, enum counter how)
 {
     if (t->began_as == DEFERRED && how == C_CONFLICT) {
-        forecast_learn_conflict(&t->owner->forecasts, t->trace, open_transaction_work(t->open).conflict);
+        forecast_learn_conflict(&t->owner->forecasts, &t->early->trace,
+                                open_transaction_work(t->open).conflict);
     } else if (t->kind == DEFERRED && how != C_FAILED) {
-        forecast_learn_reader(&t->owner->forecasts, t->trace, t->is_report ? FORECAST_READERS : 1);
+        forecast_learn_reader(&t->owner->forecasts, &t->early->trace,
+                              t->early->is_report ? FORECAST_READERS : 1);
     }
 }
 
@@ -294,17 +301,12 @@ static void transactions_end(struct led_transaction *t, enum counter how)
 {
     struct transactions *ts = t->owner;
 
-    assert(t->state != WAITING);
-    assert(t->state != DISCARDING);
-    assert(t->kind != READING || ts->reading > 0);
-    assert(t->began_as != CONCURRENT || ts->concurrent > 0);
-    assert(t->began_as != DEFERRED || ts->deferred > 0);
+    assert(is_open(t));
+    assert(ts->open[t->began_as] > 0);
     metric_add(&ts->counters[how], 1);
     metric_add(&ts->counters[G_OPEN], -1);
     ts->context->handover->open--;
-    ts->reading -= t->kind == READING;
-    ts->concurrent -= t->began_as == CONCURRENT;
-    ts->deferred -= t->began_as == DEFERRED;
+    ts->open[t->began_as]--;
     learn_from_end(t, how);
     t->locks.needs_order = t->began_as == CONCURRENT && open_transaction_needs_order(t->open);
     ts->wakes_again = read_locks_release(&ts->locks, &t->locks, how == C_COMMITTED, t->entry) ||
@@ -313,7 +315,7 @@ static void transactions_end(struct led_transaction *t, enum counter how)
     open_transaction_release_ids(t->open);
     turn_leave(ts->context->turn, &t->ticket);
     list_remove(&t->blocked);
-    long_writes_remove(&t->listed);
+    long_writes_remove(&t->listing.write);
     leave_drain(t);
     if (t->part != NULL) {
         t->part->transaction = NULL;
@@ -326,6 +328,14 @@ static void transactions_end(struct led_transaction *t, enum counter how)
     }
 }
 
+/* Resumes the blocked transactions if something was released for which they may wait. */
+static void wake_if_released(struct transactions *ts)
+{
+    if (ts->wakes_again) {
+        transactions_wake(ts->context);
+    }
+}
+
 /* Answers a request whose transaction has ended. */
 static void finish_part(struct transaction_part *part, const struct error *failed)
 {
@@ -333,9 +343,7 @@ static void finish_part(struct transaction_part *part, const struct error *faile
     struct transactions *ts = part->owner;
 
     part->done(part, failed);
-    if (ts->wakes_again) {
-        transactions_wake(ts->context);
-    }
+    wake_if_released(ts);
 }
 
 /* Returns the text of the statement, like conflict_stats_add(). */
@@ -397,12 +405,17 @@ static void stop_transaction(struct led_transaction *t, enum stream_failure fail
         t->stopped = true;
         t->failure = failure;
         open_transaction_stop(t->open, failure);
-        long_writes_remove(&t->listed);
+        long_writes_remove(&t->listing.write);
         turn_leave(t->owner->context->turn, &t->ticket);
     } else if (t->state == WAITING) {
         struct transaction_part *part = stop_waiting(t);
         part->done(part, &not_leader);
     }
+}
+
+static void stop_for_operator(struct listing *listing, enum stream_failure failure)
+{
+    stop_transaction(CONTAINER_OF(listing, struct led_transaction, listing), failure);
 }
 
 /* ---- making a transaction exclusive ---- */
@@ -435,7 +448,7 @@ static void begin_to_write(struct led_transaction *t)
 {
     set_state(t, BLOCKED);
     t->ticket.patient = false;
-    forecast_learn_write(&t->owner->forecasts, t->trace);
+    forecast_learn_write(&t->owner->forecasts, &t->early->trace);
     leave_drain(t);
     if (take_turn(t)) {
         make_exclusive(t);
@@ -453,9 +466,7 @@ static void ask_for_turn(struct led_transaction *t)
     if (turn_take(ts->context->turn, &t->ticket)) {
         make_exclusive(t);
     }
-    if (ts->wakes_again) {
-        transactions_wake(ts->context);
-    }
+    wake_if_released(ts);
 }
 
 /* ---- COMMIT ---- */
@@ -634,7 +645,7 @@ static int push_commit(struct led_transaction *t, const struct command *decoded,
 
     if (t->kind == EXCLUSIVE && command_version_has(command_version_next(c), ABILITY_BULK) &&
         requests_need_parts(c->requests, decoded, t->commit.len)) {
-        return large_commit_send(c, &t->commit, transactions_timeout_ms(c), &t->large, e);
+        return large_commit_send(c, &t->commit, transactions_timeout_ms(c), &t->listing.large, e);
     }
     return trials_push(c->trials, &t->commit, decoded, e);
 }
@@ -711,7 +722,7 @@ static void on_commit_encoded(struct attempt *a, const struct error *failed)
     } else if (failed != NULL) {
         refused.error = *failed;
     } else if (push_commit(t, &t->decoded, &refused.error) == 0) {
-        t->is_sent = t->kind == EXCLUSIVE && t->large == NULL;
+        t->is_sent = t->kind == EXCLUSIVE && t->listing.large == NULL;
         if (t->is_sent) {
             offer_turn(t);
         }
@@ -783,41 +794,32 @@ static void commit(struct led_transaction *t)
             (struct commit){.open = t->open, .rights = t->part->attempt.run.rights, .checked = on_checked};
         commits_check(&t->owner->commits, &t->check);
     } else {
+        t->listing.commit = &t->commit;
         send_commit(t);
     }
 }
 
 /* ---- waiting for lower ids ---- */
 
-/* True if T should let OTHER commit first. No result depends on this: the check of the COMMIT decides. */
-static bool yields_to(struct led_transaction *t, const struct led_transaction *other, uint64_t now)
-{
-    uint64_t waited_ms = now - t->asked_ms;
-    uint64_t idle_ms = other->waits_for_ids ? 0 : now - other->active_ms;
-    enum open_transaction_state state = other->waits_for_ids ? OPEN_WAITS_TO_COMMIT : OPEN_RESTS;
-
-    if (other == t || other->kind != CONCURRENT || other->stopped || idle_ms >= ORDER_IDLE_MS ||
-        other->state == WAITING || other->state == COMMITTING || other->state == DISCARDING) {
-        return false;
-    }
-    enum open_transaction_order order =
-        open_transaction_order(t->open, other->open, other->state == RUNNING ? OPEN_RUNS : state);
-    if (order == ORDER_FREE || read_locks_waits_for(&other->locks, &t->locks)) {
-        return false;
-    }
-    t->is_order_needed = t->is_order_needed || order == ORDER_NEEDED;
-    if (order == ORDER_NEEDED || (t->is_order_needed && other->state == RUNNING)) {
-        return waited_ms < ORDER_ALL_MS && waited_ms < t->part->attempt.body->timeout_ms / 2;
-    }
-    return waited_ms < ORDER_UNSURE_MS && idle_ms < ORDER_UNSURE_MS && now - other->since_ms < ORDER_IDLE_MS;
-}
-
 static bool must_yield(struct led_transaction *t)
 {
     uint64_t now = now_ms(t);
 
+    t->order.waited_ms = now - t->asked_ms;
+    t->order.timeout_ms = t->part->attempt.body->timeout_ms;
     LIST_EACH (&t->owner->all, link) {
-        if (yields_to(t, CONTAINER_OF(link, struct led_transaction, link), now)) {
+        const struct led_transaction *o = CONTAINER_OF(link, struct led_transaction, link);
+
+        if (o == t || o->kind != CONCURRENT || o->stopped || !is_open(o) || o->state == COMMITTING) {
+            continue;
+        }
+        enum open_transaction_state state = o->waits_for_ids ? OPEN_WAITS_TO_COMMIT : OPEN_RESTS;
+        const struct id_order_other other = {.open = o->open,
+                                             .locks = &o->locks,
+                                             .state = o->state == RUNNING ? OPEN_RUNS : state,
+                                             .age_ms = now - o->since_ms,
+                                             .idle_ms = now - o->active_ms};
+        if (id_order_yields(&t->order, &other)) {
             return true;
         }
     }
@@ -842,9 +844,7 @@ static void go_on_in_order(struct led_transaction *t)
     } else {
         commit(t);
         ts->wakes_again = ts->wakes_again || (is_concurrent && !list_empty(&ts->blocked));
-        if (ts->wakes_again) {
-            transactions_wake(ts->context);
-        }
+        wake_if_released(ts);
     }
 }
 
@@ -855,79 +855,29 @@ static bool runs_long(const struct led_transaction *t)
     return t->is_on_thread && now_ms(t) - t->run_ms >= LONG_MS;
 }
 
-/* The transaction that has the turn, or NULL. */
-static const struct led_transaction *holder_of_turn(const struct transactions *ts)
+static struct early_turn_holder holder_of_turn(const struct transactions *ts)
 {
     const struct turn_ticket *ticket = turn_holder(ts->context->turn);
 
-    return ticket != NULL && !ticket->of_commits ? CONTAINER_OF(ticket, struct led_transaction, ticket)
-                                                 : NULL;
-}
-
-/* True if a wait for the turn is a wait for a long statement. */
-static bool is_turn_delayed(const struct transactions *ts)
-{
-    const struct led_transaction *holder = holder_of_turn(ts);
-
-    return (holder != NULL && runs_long(holder)) || long_writes_delay_others(ts->context->long_writes);
-}
-
-static bool is_turn_held_long(const struct transactions *ts)
-{
-    const struct turn *turn = ts->context->turn;
-
-    return holder_of_turn(ts) != NULL && turn_held_ms(turn) >= turn_limit_ms(turn) / UNKNOWN_SHARE;
-}
-
-static enum forecast update_forecast(struct led_transaction *t)
-{
-    enum forecast forecast = forecast_of(&t->owner->forecasts, t->trace);
-
-    t->ticket.patient = t->ticket.patient && forecast <= FORECAST_UNKNOWN;
-    return forecast;
-}
-
-/* Transactions with the same unknown read wait for the first of them, even if that is slow: they may all be
- * about to write. */
-static bool wants_early_turn(struct led_transaction *t)
-{
-    const struct led_transaction *holder = holder_of_turn(t->owner);
-    const struct turn *turn = t->owner->context->turn;
-    enum forecast forecast = update_forecast(t);
-
-    if (t->reads_on || forecast < FORECAST_UNKNOWN || !open_transaction_work(t->open).can_move) {
-        return false;
+    if (ticket == NULL || ticket->of_commits) {
+        return (struct early_turn_holder){.early = NULL};
     }
-    if (forecast > FORECAST_UNKNOWN) {
-        return forecast == FORECAST_WRITES || !is_turn_delayed(t->owner);
-    }
-    if (holder != NULL && holder->kind == DEFERRED && forecast_follows(t->trace, holder->trace)) {
-        return turn_held_ms(turn) < turn_limit_ms(turn);
-    }
-    return !is_turn_delayed(t->owner) && !is_turn_held_long(t->owner) && !turn_is_resting(turn, &t->ticket);
+    const struct led_transaction *t = CONTAINER_OF(ticket, struct led_transaction, ticket);
+    return (struct early_turn_holder){.early = t->kind == DEFERRED ? t->early : NULL,
+                                      .runs_long = runs_long(t)};
 }
 
-/* Takes or releases what the forecast says. Returns false if T must wait. A transaction with the turn waits
- * for no lock, because the lock's holder may wait for the turn. */
+/* Returns false if T must wait for a lock or for the turn. */
 static bool may_read(struct led_transaction *t)
 {
     struct transactions *ts = t->owner;
-    bool has_turn = turn_is_granted(&t->ticket), wants_turn = !has_turn && wants_early_turn(t);
-    uint64_t keys[FORECAST_READS_EACH], needs = 0;
-    unsigned count = forecast_locks(&ts->forecasts, t->trace, !has_turn && !wants_turn, keys);
+    enum early_turn_next next = early_turn_before_read(t->early, holder_of_turn(ts), &ts->locks, &t->locks);
 
-    if (!read_locks_take_keys(&ts->locks, &t->locks, keys, count, !has_turn && !t->reads_on, now_ms(t),
-                              &needs)) {
-        return false;
-    }
-    open_transaction_need(t->open, needs);
-    if (has_turn && update_forecast(t) == FORECAST_READS) {
-        turn_leave(ts->context->turn, &t->ticket);
-    } else if (wants_turn) {
+    if (next == EARLY_TURN_ASK) {
         metric_add(&ts->counters[C_EARLY_TURNS], 1);
         return take_turn(t);
     }
-    return true;
+    return next == EARLY_TURN_READ;
 }
 
 /* As for an exclusive BEGIN, the wait for the turn does not count for the transaction's timeout. */
@@ -950,7 +900,7 @@ static void dismiss_unknown_reads(struct transactions *ts)
         struct led_transaction *t = CONTAINER_OF(link, struct led_transaction, link);
 
         if (is_queued(&t->ticket) && t->ticket.patient) {
-            t->reads_on = true;
+            t->early->reads_on = true;
             leave_queue(t);
         }
     }
@@ -959,17 +909,14 @@ static void dismiss_unknown_reads(struct transactions *ts)
 /* Ends the early turn of T if it is over, or has come too late. */
 static void review_early_turn(struct led_transaction *t)
 {
-    struct turn *turn = t->owner->context->turn;
-    bool is_long = is_turn_held_long(t->owner);
-    bool is_over = t->ticket.patient ? is_long && turn_is_wanted(turn) : turn_is_over(turn, 0);
+    bool is_over = early_turn_is_over(t->early);
 
-    t->is_report = t->is_report || is_long;
     if (is_over) {
         dismiss_unknown_reads(t->owner);
     }
     if (is_over || (t->state == IDLE && open_transaction_work(t->open).is_behind)) {
-        t->reads_on = true;
-        turn_leave(turn, &t->ticket);
+        t->early->reads_on = true;
+        turn_leave(t->owner->context->turn, &t->ticket);
     }
 }
 
@@ -979,8 +926,9 @@ static void review_wait(struct led_transaction *t)
 {
     uint64_t timeout_ms = t->part->attempt.body->timeout_ms;
 
-    t->reads_on = t->reads_on || now_ms(t) - t->active_ms + timeout_ms / 10 + READ_MARGIN_MS >= timeout_ms;
-    if (is_queued(&t->ticket) && !wants_early_turn(t)) {
+    t->early->reads_on =
+        t->early->reads_on || now_ms(t) - t->active_ms + timeout_ms / 10 + READ_MARGIN_MS >= timeout_ms;
+    if (is_queued(&t->ticket) && !early_turn_is_wanted(t->early, holder_of_turn(t->owner))) {
         leave_queue(t);
     }
 }
@@ -1154,7 +1102,7 @@ static bool confirms_early(const struct led_transaction *t)
 {
     return t->began_as != CONCURRENT ||
            (next_kind(t->part) == STEP_READ && !open_transaction_work(t->open).has_run &&
-            t->owner->concurrent == 1);
+            t->owner->open[CONCURRENT] == 1);
 }
 
 /* A transaction that may only read must not wait behind a long statement. */
@@ -1179,8 +1127,8 @@ static void run_blocked(struct led_transaction *t)
     if (!may_run(t)) {
         if (is_queued(&t->ticket)) {
             list_remove(&t->blocked);
-        } else if (list_empty(&t->blocked)) {
-            list_push(&t->owner->blocked, &t->blocked);
+        } else {
+            block(t);
         }
         return;
     }
@@ -1218,77 +1166,12 @@ static void run_statements(struct led_transaction *t, struct transaction_part *p
     t->first_step = stream_run_mark(&part->attempt.run);
     part->transaction = t;
     if (t->began_as == DEFERRED) {
-        forecast_add_request(&t->owner->forecasts, t->trace, part->attempt.run.left);
+        forecast_add_request(&t->owner->forecasts, &t->early->trace, part->attempt.run.left);
     }
     if (open_transaction_run_at_once(t->open, &part->attempt.run, &t->end)) {
         run_done(&t->work);
     } else {
         run_blocked(t);
-    }
-}
-
-/* ---- as a long write ---- */
-
-/* The COMMIT of T, which is exclusive; NULL if it has none yet. */
-static struct trials_command *commit_of(struct led_transaction *t)
-{
-    if (t->state != COMMITTING) {
-        return NULL;
-    }
-    return t->large != NULL ? large_commit_last_step(t->large) : &t->commit;
-}
-
-static bool has_commit_in_trial(struct led_transaction *t)
-{
-    return commit_of(t) != NULL && trials_is_being_tried(commit_of(t));
-}
-
-static enum long_write_stage stage_of(struct long_write *listed)
-{
-    struct led_transaction *t = CONTAINER_OF(listed, struct led_transaction, listed);
-
-    return t->state == COMMITTING && !has_commit_in_trial(t) ? LONG_WRITE_APPLYING : LONG_WRITE_TRANSACTION;
-}
-
-static bool end_for_operator(struct long_write *listed)
-{
-    struct led_transaction *t = CONTAINER_OF(listed, struct led_transaction, listed);
-    bool is_known = command_version_has(command_version_next(t->owner->context), ABILITY_LONG_WRITES);
-    struct trials_command *commit = commit_of(t);
-
-    if (t->state != COMMITTING) {
-        stop_transaction(t, is_known ? STREAM_ENDED : STREAM_LOST);
-        return true;
-    }
-    return commit != NULL &&
-           (trials_is_being_tried(commit) ||
-            batcher_runs_alone(t->owner->context->batcher, &commit->writing)) &&
-           trials_end(commit);
-}
-
-/* Lists T if it is a migration, or if its COMMIT is long. It keeps the last statement that was seen
- * running. */
-static void list_if_long(struct led_transaction *t)
-{
-    const struct context *c = t->owner->context;
-
-    if (t->kind != EXCLUSIVE || t->state == WAITING || t->state == DISCARDING || t->stopped) {
-        return;
-    }
-    bool is_long = open_transaction_migrates(t->open) || has_commit_in_trial(t) ||
-                   (t->state == COMMITTING && batcher_has_long(c->batcher));
-    if (!long_write_is_listed(&t->listed) && is_long && now_ms(t) - t->since_ms >= LISTED_MS) {
-        const char *first = t->state == COMMITTING ? "COMMIT" : "BEGIN";
-
-        t->listed = (struct long_write){.stage = stage_of, .end = end_for_operator, .since_ms = t->since_ms};
-        long_writes_add(c->long_writes, &t->listed, cursor_of(t->account_name, strlen(t->account_name)));
-        long_write_set_sql(&t->listed, cursor_of(first, strlen(first)));
-    }
-    const uint8_t *running = t->is_on_thread ? open_transaction_statement(t->open) : NULL;
-    if (long_write_is_listed(&t->listed) && running != NULL) {
-        struct cursor statement = {.p = running, .end = t->part->attempt.body->steps.end};
-
-        long_write_set_sql(&t->listed, command_statement(&statement).sql);
     }
 }
 
@@ -1303,9 +1186,7 @@ static void transactions_begin(struct led_transaction *t)
     list_remove(&t->blocked);
     t->since_ms = t->renewed_ms = now_ms(t);
     ts->context->handover->open++;
-    ts->reading += t->kind == READING;
-    ts->concurrent += t->kind == CONCURRENT;
-    ts->deferred += t->kind == DEFERRED;
+    ts->open[t->kind]++;
     metric_add(&ts->counters[G_OPEN], 1);
     if (t->kind == CONCURRENT) {
         ts->concurrent_ms = t->since_ms;
@@ -1334,12 +1215,12 @@ static bool is_held(struct led_transaction *t)
 static bool has_free_place(const struct led_transaction *t)
 {
     const struct transactions *ts = t->owner;
-    unsigned max = ts->context->config->concurrent_max, taken = ts->concurrent + ts->deferred;
+    unsigned max = ts->context->config->concurrent_max, taken = ts->open[CONCURRENT] + ts->open[DEFERRED];
 
     if (t->kind == CONCURRENT || t->kind == DEFERRED) {
         return taken < TRANSACTIONS_CONCURRENT_MAX && (max == 0 || taken < max);
     }
-    return t->kind != READING || ts->reading < TRANSACTIONS_READING_MAX;
+    return t->kind != READING || ts->open[READING] < TRANSACTIONS_READING_MAX;
 }
 
 static void try_to_begin(struct led_transaction *t)
@@ -1347,9 +1228,7 @@ static void try_to_begin(struct led_transaction *t)
     assert(t->state == WAITING);
     assert(!turn_is_requested(&t->ticket));
     if (is_held(t) || !has_free_place(t)) {
-        if (list_empty(&t->blocked)) {
-            list_push(&t->owner->blocked, &t->blocked);
-        }
+        block(t);
         return;
     }
     list_remove(&t->blocked);
@@ -1427,7 +1306,7 @@ static enum kind writing_kind(const struct transaction_part *part)
 static int create_transaction(struct transaction_part *part, bool writes, struct error *e)
 {
     struct transactions *ts = part->owner;
-    const struct context *c = ts->context;
+    struct context *c = ts->context;
     const struct stream_request_body *body = part->attempt.body;
     uint64_t entry = consensus_entry_max(c->consensus), room = entry > ENTRY_EXTRA ? entry - ENTRY_EXTRA : 0;
     uint64_t bytes = c->config->transaction_bytes > 0 ? c->config->transaction_bytes : BYTES_MAX;
@@ -1444,12 +1323,12 @@ static int create_transaction(struct transaction_part *part, bool writes, struct
         .memory_max = write_memory_max(c, true),
     };
     struct led_transaction *t = calloc(1, sizeof *t);
-    struct forecast_trace *trace = kind == DEFERRED ? calloc(1, sizeof *trace) : NULL;
+    struct early_turn *early = kind == DEFERRED ? calloc(1, sizeof *early) : NULL;
 
     env_random(c->env, config.seed, sizeof config.seed);
-    if (t == NULL || (kind == DEFERRED && trace == NULL) ||
+    if (t == NULL || (kind == DEFERRED && early == NULL) ||
         open_transaction_new(store_transactions(c->store), &config, &t->open, e)) {
-        free(trace);
+        free(early);
         free(t);
         return error_set(e, Q_NOMEM, "out of memory for a transaction");
     }
@@ -1458,22 +1337,29 @@ static int create_transaction(struct transaction_part *part, bool writes, struct
     memcpy(t->id, body->stream.id, sizeof t->id);
     t->account = body->account;
     if (writes && cursor_left(&body->requester.account) > 0) {
-        snprintf(t->account_name, sizeof t->account_name, "%.*s", (int)cursor_left(&body->requester.account),
-                 (const char *)body->requester.account.p);
+        snprintf(t->listing.account, sizeof t->listing.account, "%.*s",
+                 (int)cursor_left(&body->requester.account), (const char *)body->requester.account.p);
     }
     t->request = body->stream.request;
     t->term = consensus_term(c->consensus);
     t->number = ++ts->numbers;
     t->since_ms = env_now_ms(c->env);
     t->kind = t->began_as = kind;
-    t->trace = trace;
-    if (trace != NULL) {
-        trace->account = body->account;
+    t->early = early;
+    if (early != NULL) {
+        early->context = c;
+        early->forecasts = &ts->forecasts;
+        early->open = t->open;
+        early->ticket = &t->ticket;
+        early->trace.account = body->account;
     }
     t->began = leader_check_now(&ts->leader_check);
     t->needs = long_entries_read_index(c, consensus_commit(c->consensus));
     list_init(&t->blocked);
-    t->chain.open = t->open;
+    t->chain.open = t->order.open = t->open;
+    t->order.locks = &t->locks;
+    t->listing.context = c;
+    t->listing.stop = stop_for_operator;
     t->ticket = (struct turn_ticket){.called = on_turn,
                                      .passes_on = passes_turn_on,
                                      .is_exclusive = true,
@@ -1494,7 +1380,7 @@ static void open_new(struct transaction_part *part, bool is_confirmed)
                   (stream_run_may_write(&part->attempt.run) || only_calls(part));
     struct error e;
 
-    if (!writes && ts->reading >= TRANSACTIONS_READING_MAX) {
+    if (!writes && ts->open[READING] >= TRANSACTIONS_READING_MAX) {
         error_set(&e, Q_BUSY, TURN_LOCKED ": %d transactions that only read are open, the limit",
                   TRANSACTIONS_READING_MAX);
         refuse_begin(part, &e);
@@ -1729,8 +1615,8 @@ static void refuse_waiting(struct led_transaction *t, uint64_t ms)
         error_set(&e, Q_BUSY, TURN_LOCKED ": the leader was changing for %.1f s", (double)ms / 1000);
     } else if (t->kind == CONCURRENT || t->kind == DEFERRED) {
         error_set(&e, Q_BUSY, TURN_LOCKED ": %u %s transactions, the limit, were open for %.1f s",
-                  t->owner->concurrent + t->owner->deferred, t->kind == DEFERRED ? "deferred" : "concurrent",
-                  (double)ms / 1000);
+                  t->owner->open[CONCURRENT] + t->owner->open[DEFERRED],
+                  t->kind == DEFERRED ? "deferred" : "concurrent", (double)ms / 1000);
     } else {
         explain_no_turn(t->owner->context, ms, &e);
     }
@@ -1853,7 +1739,7 @@ void transactions_poll(struct transactions *ts)
         /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): a transaction leaves the list before it is freed */
         link = end_if_over(CONTAINER_OF(link, struct led_transaction, link)) ? ts->all.next : link->next;
     }
-    bool is_delayed = is_turn_delayed(ts);
+    bool is_delayed = early_turn_is_delayed(ts->context, holder_of_turn(ts));
     LIST_EACH (&ts->all, link) {
         struct led_transaction *t = CONTAINER_OF(link, struct led_transaction, link);
 
@@ -1866,9 +1752,14 @@ void transactions_poll(struct transactions *ts)
     }
     transactions_wake(ts->context);
     LIST_EACH (&ts->all, link) {
-        list_if_long(CONTAINER_OF(link, struct led_transaction, link));
+        struct led_transaction *t = CONTAINER_OF(link, struct led_transaction, link);
+
+        if (t->kind == EXCLUSIVE && is_open(t) && !t->stopped) {
+            listing_poll(&t->listing, t->open, t->since_ms,
+                         t->is_on_thread ? &t->part->attempt.body->steps : NULL);
+        }
     }
-    ts->concurrent_ms = ts->concurrent > 0 ? now : ts->concurrent_ms;
+    ts->concurrent_ms = ts->open[CONCURRENT] > 0 ? now : ts->concurrent_ms;
     if (now - ts->concurrent_ms > WATCH_IDS_MS) {
         row_ids_watch(store_row_ids(ts->context->store), false);
     }
@@ -1908,17 +1799,12 @@ void transactions_close(struct transactions *ts)
 
 /* What the transactions have, for a comparison with the counts that other modules keep. */
 struct totals {
-    unsigned open, reading, concurrent, deferred, in_drain, blocked;
+    unsigned open, of_kind[KINDS], in_drain, blocked;
     unsigned commits[COMMIT_STATES];
     unsigned holders, queued;         /* exclusive tickets that have the turn; that wait for it */
     unsigned passed;                  /* tickets that have passed it on */
     const struct turn_ticket *holder; /* one of the HOLDERS */
 };
-
-static bool is_open(const struct led_transaction *t)
-{
-    return t->state != WAITING && t->state != DISCARDING;
-}
 
 static bool has_had_turn(const struct led_transaction *t)
 {
@@ -1956,7 +1842,7 @@ static const char *check_deferred(const struct led_transaction *t)
 {
     bool has_turn = has_had_turn(t);
 
-    if (t->kind == EXCLUSIVE ? has_turn == t->stopped : has_turn && (t->stopped || t->reads_on)) {
+    if (t->kind == EXCLUSIVE ? has_turn == t->stopped : has_turn && (t->stopped || t->early->reads_on)) {
         return "transactions: a deferred transaction that writes has the turn, and one that reads on has not";
     }
     if (t->kind == EXCLUSIVE) {
@@ -2053,9 +1939,7 @@ static void add_ticket(struct totals *totals, const struct turn_ticket *ticket)
 static void add_transaction(struct totals *totals, const struct led_transaction *t)
 {
     totals->open += is_open(t);
-    totals->reading += is_open(t) && t->kind == READING;
-    totals->concurrent += is_open(t) && t->began_as == CONCURRENT;
-    totals->deferred += is_open(t) && t->began_as == DEFERRED;
+    totals->of_kind[t->began_as] += is_open(t);
     totals->in_drain += t->is_in_drain;
     totals->blocked += !list_empty(&t->blocked);
     totals->commits[t->check.state]++;
@@ -2072,12 +1956,11 @@ static const char *check_totals(const struct transactions *ts, const struct tota
     if (blocked != totals->blocked || ts->is_waking) {
         return "transactions: blocked transactions leave their list only inside a call";
     }
-    if (totals->reading != ts->reading || totals->concurrent != ts->concurrent ||
-        totals->deferred != ts->deferred) {
-        return "transactions: the counts are those of the reading, concurrent and deferred transactions";
+    if (memcmp(totals->of_kind, ts->open, sizeof ts->open) != 0) {
+        return "transactions: the counts are those of the open transactions of each kind";
     }
-    if (ts->reading > TRANSACTIONS_READING_MAX ||
-        ts->concurrent + ts->deferred > TRANSACTIONS_CONCURRENT_MAX) {
+    if (ts->open[READING] > TRANSACTIONS_READING_MAX ||
+        ts->open[CONCURRENT] + ts->open[DEFERRED] > TRANSACTIONS_CONCURRENT_MAX) {
         return "transactions: no more transactions are open than the limits allow";
     }
     if (totals->open != ts->context->handover->open || totals->open != metric_get(&ts->counters[G_OPEN])) {

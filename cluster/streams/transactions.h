@@ -20,8 +20,8 @@
  *     concurrent   a free place           locks (read_locks.h), drain.h     before it ends without an entry
  *     deferred     a free place           locks, the turn, drain.h          before its first answer
  *
- * A deferred transaction becomes exclusive at its first write. It takes the turn *early*, before a read, if
- * it is likely to write (forecast.h). It can lose an early turn at any time, and then reads on.
+ * A deferred transaction becomes exclusive at its first write. It may have the turn before (early_turn.h).
+ * A concurrent one may let others commit first (id_order.h).
  *
  * Each BEGIN also waits for a handover (handover.h), and at a new leader for reruns (reruns.h).
  * The first statement waits until all entries are applied that were committed at the BEGIN.
@@ -31,7 +31,7 @@
  * transaction was rolled back.
  *
  * The time limits of a migration (storage/engine/open_transaction.h) rest while its statements run, unless
- * the operator has set them. It is listed as a long write (long_writes.h).
+ * the operator has set them. It is listed as a long write (listing.h).
  *
  * Threads: loop only. Statements run on ENV_TRANSACTION. Those of a reading or deferred transaction run on
  * ENV_READER, as do those of a concurrent one that takes long or would wait for an exclusive one.
@@ -52,6 +52,7 @@ enum {
     TRANSACTIONS_READING_MAX = 32,     /* read-only transactions that are open at a time */
     TRANSACTIONS_CONCURRENT_MAX = 256, /* concurrent and deferred ones together */
     TRANSACTIONS_FAILURES_KEPT = 256,
+    TRANSACTIONS_KINDS = 4,
     TRANSACTIONS_COUNTERS = 8,
 };
 
@@ -66,11 +67,11 @@ struct transactions {
     bool is_waking;      /* true only inside transactions_wake() */
     bool wakes_again;    /* true if a transaction has released something that a blocked one may wait for */
     uint64_t numbers;    /* the last transaction number that was assigned */
-    unsigned reading, concurrent, deferred; /* open transactions that began as such */
-    unsigned exclusive_runs;                /* exclusive transactions that are on a thread */
-    bool uses_side_thread;                  /* true while a transaction runs on ENV_SIDE_TRIAL */
-    const char *broken;                     /* see transitions.h */
-    uint64_t concurrent_ms;                 /* when a concurrent transaction was last open */
+    unsigned open[TRANSACTIONS_KINDS]; /* open transactions, by the kind as which they began */
+    unsigned exclusive_runs;           /* exclusive transactions that are on a thread */
+    bool uses_side_thread;             /* true while a transaction runs on ENV_SIDE_TRIAL */
+    const char *broken;                /* see transitions.h */
+    uint64_t concurrent_ms;            /* when a concurrent transaction was last open */
     struct commits commits;
     struct forecasts forecasts;
     struct leader_check leader_check;
