@@ -35,7 +35,6 @@ struct replica_config {
     const struct peers_secrets *secrets; /* copied */
     const char *vfs;
     const char *extensions;      /* kept; as in struct store_config */
-    bool first_release;          /* for upgrade tests: behave like the first release (COMMAND_VERSION_0) */
     unsigned sqlite_later;       /* for upgrade tests: added to the SQLite version that is announced */
     unsigned versions_held_back; /* number of the newest command versions that are not used yet */
     bool adopt_sqlite;           /* true to accept a database or snapshot of another SQLite */

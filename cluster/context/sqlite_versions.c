@@ -337,9 +337,7 @@ int sqlite_versions_open(struct sqlite_versions *v, struct error *e)
     if (build_pinned() != 0) {
         v->pinned = v->own;
     }
-    if (!config->first_release) {
-        TRY(load(v, e));
-    }
+    TRY(load(v, e));
     if (config->adopt_sqlite) {
         return assume_last_sqlite(v, e);
     }
@@ -416,8 +414,7 @@ bool sqlite_versions_may_differ(const struct sqlite_versions *v)
 {
     struct support s = support_of(v, v->own);
 
-    return !v->context->config->first_release &&
-           (any_differs(v, false) || s.reported <= s.all / 2 || v->may_change);
+    return any_differs(v, false) || s.reported <= s.all / 2 || v->may_change;
 }
 
 /* True if a connected member is known to have another architecture than this node. */
@@ -631,7 +628,7 @@ void sqlite_versions_tick(struct sqlite_versions *v)
     struct context *c = v->context;
     uint64_t leader = consensus_leader(c->consensus);
 
-    if (c->config->first_release || c->peers == NULL) {
+    if (c->peers == NULL) {
         return;
     }
     bool leaderless = leader == 0 && consensus_is_voter(c->consensus, c->id);
@@ -680,7 +677,7 @@ static void follow_room(struct sqlite_versions *v, uint64_t room)
 {
     uint64_t needed = store_takeover_bytes(v->context->store);
 
-    if (v->lacks_room == (needed > room) || v->context->config->first_release) {
+    if (v->lacks_room == (needed > room)) {
         return;
     }
     v->lacks_room = needed > room;
@@ -702,8 +699,7 @@ void sqlite_versions_follow_store(struct sqlite_versions *v, uint64_t room)
     v->may_change = which == LINKED_SQLITE && v->pinned.number != 0 && v->context->peers != NULL &&
                     sqlite_choice_is_open(applier_position(v->context->applier)) &&
                     sqlite_versions_pinned(v) == 0;
-    if (which == v->which || v->context->config->first_release ||
-        build_id_own(which, &v->own, &ignored) != 0) {
+    if (which == v->which || build_id_own(which, &v->own, &ignored) != 0) {
         return;
     }
     v->which = which;

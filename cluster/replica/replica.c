@@ -364,16 +364,8 @@ static int dispatch_frame(struct replica *r, uint64_t from, uint8_t type, const 
     case FRAME_LIVING: return rivals_received(r->context.peers, from, body, n, e);
     case FRAME_SNAPSHOT_QUESTION: return snapshot_sender_received(r->snapshot_sender, from, body, n, e);
     case FRAME_SNAPSHOT_ANSWER: return snapshot_receiver_received(r->installer.receiver, from, body, n, e);
-    case FRAME_COMMAND_VERSION:
-        if (!r->config.first_release) {
-            return command_version_received(&r->versions, from, body, n, e);
-        }
-        break;
-    case FRAME_SQLITE:
-        if (!r->config.first_release) {
-            return sqlite_versions_received(&r->sqlite_versions, from, body, n, e);
-        }
-        break;
+    case FRAME_COMMAND_VERSION: return command_version_received(&r->versions, from, body, n, e);
+    case FRAME_SQLITE: return sqlite_versions_received(&r->sqlite_versions, from, body, n, e);
     case FRAME_VACUUM:
     case FRAME_BACKUPS:
     case FRAME_RESTORE_RESULT: break;
@@ -439,11 +431,9 @@ static void on_peer_up(void *ctx, uint64_t id)
         replica_log(r, "peer_certificate_refused id=%" PRIu64 " error=\"%s\" action=\"the secret counts\"",
                     id, now.refusal);
     }
-    if (!r->config.first_release) {
-        peers_send(r->context.peers, id, PEERS_URGENT, FRAME_COMMAND_VERSION, &r->versions.own, 1);
-        sqlite_versions_up(&r->sqlite_versions, id);
-        clocks_report(&r->clocks, id);
-    }
+    peers_send(r->context.peers, id, PEERS_URGENT, FRAME_COMMAND_VERSION, &r->versions.own, 1);
+    sqlite_versions_up(&r->sqlite_versions, id);
+    clocks_report(&r->clocks, id);
     fitness_up(&r->fitness, id); /* else two unfit nodes would each take the other for fit */
     capacity_on_connected(&r->capacity, id);
     replica_update_writes(r);

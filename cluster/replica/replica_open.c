@@ -396,8 +396,7 @@ static bool had_bad_page(struct replica *r)
     struct meta_state meta;
     struct error ignored;
 
-    return !r->config.first_release && meta_read(r->config.env, r->dir, &meta, &ignored) == 0 &&
-           meta.fence == META_FENCE_PAGE;
+    return meta_read(r->config.env, r->dir, &meta, &ignored) == 0 && meta.fence == META_FENCE_PAGE;
 }
 
 static int open_store(struct replica *r, struct error *e)
@@ -416,7 +415,6 @@ static int open_store(struct replica *r, struct error *e)
         .concurrent_bytes = r->config.concurrent_bytes,
         .doubted = had_bad_page(r),
         .has_peers = members_count(r->context.members) > 1,
-        .first_release = r->config.first_release,
         .adopt_sqlite = r->config.adopt_sqlite,
         .elapsed_ns = elapsed_ns,
         .ctx = r->config.env,
@@ -688,8 +686,7 @@ static int open_modules(struct replica *r, struct error *e)
     assert(r->context.batcher == NULL);
     configure_modules(r);
     TRY(open_batcher_and_applier(r, e));
-    r->versions.own = r->config.first_release ? COMMAND_VERSION_0
-                                              : (uint8_t)(COMMAND_VERSION_MAX - r->config.versions_held_back);
+    r->versions.own = (uint8_t)(COMMAND_VERSION_MAX - r->config.versions_held_back);
     r->entry_watch = (struct entry_watch){.context = &r->context, .lock = r->lock};
     operator_log_clock_init(&r->clock);
     consensus_watch_applicable(r->context.consensus, applier_on_applicable, r->context.applier);

@@ -643,9 +643,6 @@ int trials_push(struct trials *t, struct trials_command *c, const struct command
                          "EXPLAIN cannot be in a write with an idempotency key: its answer differs from node "
                          "to node; nothing was done");
     }
-    if (c->kind == TRIALS_DRY && t->context->config->first_release) {
-        return error_set(e, Q_BUSY, "this node tries no writes");
-    }
     if (!consensus_leads(t->context->consensus)) {
         return error_set(e, Q_NOT_LEADER, "this node does not lead");
     }

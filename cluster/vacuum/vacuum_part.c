@@ -29,12 +29,7 @@ static void on_applied(struct replica_part *part)
 static int on_received(struct replica_part *part, uint64_t from, const uint8_t *body, size_t n,
                        struct error *e)
 {
-    struct vacuum *v = &vacuum_of(part)->vacuum;
-
-    if (v->context->config->first_release) {
-        return error_set(e, Q_MISMATCH, "frame type %u is not known", FRAME_VACUUM);
-    }
-    return vacuum_received(v, from, body, n, e);
+    return vacuum_received(&vacuum_of(part)->vacuum, from, body, n, e);
 }
 
 static bool is_idle(const struct replica_part *part)

@@ -333,11 +333,6 @@ int chunk_store_read(struct env *env, const char *dir, const struct chunk_name *
     return read_chunk(env, chunks, name, 0, ret_encoded, e);
 }
 
-bool chunk_store_is_damage(int rv)
-{
-    return rv != 0 && rv != Q_NOMEM && rv != Q_CLOSED;
-}
-
 int chunk_store_base(struct chunk_store *s, const struct chunk_name *name, bool *ret_is_over,
                      struct chunk_name *ret_base, struct error *e)
 {

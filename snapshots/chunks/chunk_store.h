@@ -97,9 +97,6 @@ bool chunk_store_is_unavailable(const struct chunk_store *s, int rv);
 /* Like chunk_store_get(), but without a store object, so another thread may use one meanwhile. */
 int chunk_store_read(struct env *env, const char *dir, const struct chunk_name *name, struct buf *ret_encoded,
                      struct error *e);
-/* True if RV, the result of reading a kept chunk or manifest, means that the file is damaged, lost or
- * unreadable, so that the snapshot is unusable. False for success, lack of memory, and a stopping process. */
-bool chunk_store_is_damage(int rv);
 /* A missing chunk is no error. A power failure before the next chunk_store_sync() may undo the removal. A
  * read-only store only forgets the name. Errors: Q_IO. */
 int chunk_store_remove(struct chunk_store *s, const struct chunk_name *name, struct error *e);

@@ -54,8 +54,6 @@ struct store_config {
     uint64_t concurrent_bytes; /* memory of a concurrent transaction; the limits of all together follow */
     bool doubted;   /* the database was found bad before: read all of it, and open it only if it is sound */
     bool has_peers; /* other nodes can replace the database, so a page in doubt counts as damaged */
-    bool first_release; /* refuse entries of any but COMMAND_VERSION_0, as the first release does: for tests
-                           of upgrades */
     bool adopt_sqlite;  /* record this SQLite where another is recorded, instead of Q_MISMATCH: an upgrade */
     bool adopts_pinned; /* with ADOPT_SQLITE: change to the pinned SQLite at once, if there is one */
     uint64_t (*elapsed_ns)(void *ctx); /* a monotonic clock, any thread, for timings and for the timeouts of

@@ -48,7 +48,6 @@ struct writer {
     bool takes_back;    /* true while a write runs that is rolled back in any case */
     bool is_before_log; /* true while a write runs at the head, or in a trial */
     bool is_spoiled;
-    uint8_t command_version_max;
     struct determinism *determinism;
     struct journal_vfs *journal;   /* below the VFS of DETERMINISM */
     struct authorizer *authorizer; /* owned by DETERMINISM */
@@ -141,10 +140,6 @@ static int open_writer(struct writer *w, const struct store_config *config, cons
     TRY(statement_new(w->db, save_sql, &w->save, e));
     TRY(statement_new(w->db, STATE_BASE_SQL, &w->read_base, e));
     TRY(statement_new(w->db, "REPLACE INTO quorate_state VALUES ('base', ?1)", &w->save_base, e));
-    if (w->state.command_version > w->command_version_max) {
-        return error_set(e, Q_MISMATCH, "its rules are %u, this node knows up to %u",
-                         w->state.command_version, w->command_version_max);
-    }
     changes_init(&w->changes, w->db, w->digest);
     writer_ids_init(&w->noted_ids, w->shared->row_ids, w->digest, &w->takes_back);
     w->kept.bytes_max = STATEMENTS_KEPT_BYTES;
@@ -236,7 +231,6 @@ static int new_writer(const struct store_config *config, const struct connection
     w->sqlite = dispatch_current();
     w->instructions_max =
         config->instructions_max != 0 ? config->instructions_max : STORE_INSTRUCTIONS_DEFAULT;
-    w->command_version_max = config->first_release ? COMMAND_VERSION_0 : COMMAND_VERSION_MAX;
     buf_init(&w->result, config->result_max);
     buf_init(&w->sums, SIZE_MAX);
     buf_init(&w->refused, SIZE_MAX);
@@ -1325,8 +1319,8 @@ int writer_forget_instructions(struct writer *w, struct error *e)
 }
 
 /* Decodes FROM into ENTRY, which is applied after position BEFORE. */
-static int read_entry(const struct writer *w, const struct store_position *before,
-                      const struct store_entry *from, struct entry *entry, struct error *e)
+static int read_entry(const struct store_position *before, const struct store_entry *from,
+                      struct entry *entry, struct error *e)
 {
     struct batch *batch = &entry->batch;
 
@@ -1334,10 +1328,6 @@ static int read_entry(const struct writer *w, const struct store_position *befor
     *batch = (struct batch){.commands = 0};
     if (from->n > 0) {
         TRY(batch_decode(from->p, from->n, batch, e));
-        if (batch->command_version > w->command_version_max) {
-            return error_set(e, Q_MISMATCH, "it has rules %u, this node knows up to %u",
-                             batch->command_version, w->command_version_max);
-        }
         if (batch->index != from->index || batch->term != from->term) {
             return error_set(e, Q_CORRUPT, "it has term %llu, and the batch of entry %llu of term %llu",
                              (unsigned long long)from->term, (unsigned long long)batch->index,
@@ -1436,7 +1426,7 @@ static unsigned run_together(struct writer *w, struct store_entry *entries, unsi
     bool sql = false, is_stale = false;
     unsigned n = 0;
 
-    while (n < count && !is_stale && read_entry(w, state, &entries[n], &entry, e) == 0 &&
+    while (n < count && !is_stale && read_entry(state, &entries[n], &entry, e) == 0 &&
            can_share_transaction(w, &entry, &sql)) {
         size_t at = results->len;
 
@@ -1499,7 +1489,7 @@ int writer_apply_some(struct writer *w, struct store_entry *entries, unsigned co
     if (*ret_applied > 0) {
         return 0;
     }
-    if (read_entry(w, &w->state, entries, &entry, e) || run_entry(w, &entry, e)) {
+    if (read_entry(&w->state, entries, &entry, e) || run_entry(w, &entry, e)) {
         return error_wrap(e, "entry %llu", (unsigned long long)entries->index);
     }
     note_applied(w, &w->state, at, entries, results);
@@ -1549,7 +1539,7 @@ int writer_run_ahead(struct writer *w, const struct store_entry *from, const str
     uint64_t began_ns = store_now_ns(w->sql.config);
 
     assert(w->role != WRITER_OF_TRIAL && !w->is_spoiled);
-    TRY(read_entry(w, &w->state, from, &entry, e));
+    TRY(read_entry(&w->state, from, &entry, e));
     bool raises_version = entry.state.command_version > w->state.command_version;
     w->takes_back = w->role == WRITER_APPLIES;
     w->is_before_log = true;

@@ -288,8 +288,11 @@ static void tune(struct group_node *node, struct replica_config *config)
     config->transaction_bytes = life->swarm.transaction_bytes;
     sizes_draw(life->swarm.seed, node, config);
     bool is_old = node->founder && node->boots < 1 + node->id % 3;
-    config->first_release = life->swarm.upgrade && is_old;
-    config->versions_held_back = life->swarm.rules_2 && is_old ? COMMAND_VERSION_MAX - 2 : 0;
+    config->versions_held_back = 0;
+    if (is_old && (life->swarm.upgrade || life->swarm.rules_2)) {
+        config->versions_held_back =
+            COMMAND_VERSION_MAX - (life->swarm.upgrade ? COMMAND_VERSION_0 : COMMAND_VERSION_2);
+    }
     config->sqlite_later = life->swarm.other_sqlite && life->ledger.commit > 1 && node->boots > node->id % 3;
     node->backup_role = life->swarm.ruthless ? BACKUP_ROLE_NONE : BACKUP_ROLE_FOLLOWER;
     config->voters = life->swarm.member_request_us > 0 ? life->swarm.voters : life->swarm.nodes;

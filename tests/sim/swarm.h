@@ -20,7 +20,7 @@ struct swarm {
     uint64_t faults_us; /* how long there are faults */
     uint32_t faults;    /* which kinds: one bit each */
     bool other_sqlite;  /* after some starts a node has a later SQLite */
-    bool upgrade;       /* the founders begin as nodes of the first release */
+    bool upgrade;       /* the founders begin with max-rules 0 */
     bool rules_2;       /* or with the rules of the third, which has no concurrent transactions */
     bool stores;        /* there are workers (workers.h) */
     bool transactions;  /* there are clients with streams (stream_clients.h) */

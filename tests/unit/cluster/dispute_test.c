@@ -309,11 +309,11 @@ CLUSTER_TEST(the_operator_may_keep_what_only_a_doubted_node_has, set_up)
 
 static void be_old(struct group_node *node, struct replica_config *config)
 {
-    config->first_release = true;
+    config->versions_held_back = COMMAND_VERSION_MAX;
 }
 
 /* In an upgrade that is not finished nobody can count anew: a majority has to decide. */
-CLUSTER_TEST(among_nodes_of_the_first_release_the_third_member_decides, set_up)
+CLUSTER_TEST(under_the_first_command_version_the_third_member_decides, set_up)
 {
     cluster.tune = be_old;
     start(3);

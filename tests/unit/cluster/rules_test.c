@@ -3,24 +3,26 @@
 
 #include "cluster/replica/replica_status.h"
 #include "tests/unit/cluster/cluster.h"
+#include "tests/unit/cluster/silent_member.h"
 
 /* By id: the node starts as one of the first release. */
-static bool first_release[GROUP_MAX + 1];
+static bool is_old[GROUP_MAX + 1];
 static unsigned held_back[GROUP_MAX + 1]; /* by id: so many rules are not used yet */
 static bool is_later[GROUP_MAX + 1];      /* by id: its SQLite is */
 
 static void tune(struct group_node *node, struct replica_config *config)
 {
-    config->first_release = first_release[node->id];
     config->versions_held_back = held_back[node->id];
     config->sqlite_later = is_later[node->id];
+    silent_member_tune(node, config, is_old[node->id]);
 }
 
 static int set_up(void **state)
 {
-    memset(first_release, 0, sizeof first_release);
+    memset(is_old, 0, sizeof is_old);
     memset(held_back, 0, sizeof held_back);
     memset(is_later, 0, sizeof is_later);
+    silent_member_reset();
     cluster_new(21);
     cluster.tune = tune;
     return 0;
@@ -28,7 +30,7 @@ static int set_up(void **state)
 
 static void restart(unsigned id, bool old)
 {
-    first_release[id] = old;
+    is_old[id] = old;
     group_kill(&cluster.nodes[id - 1]);
     group_boot(&cluster.nodes[id - 1]);
     cluster_settled();
@@ -53,7 +55,7 @@ static unsigned version_of_a_write(void)
 
 CLUSTER_TEST(new_rules_wait_for_the_last_member_that_is_upgraded, set_up)
 {
-    first_release[1] = first_release[2] = first_release[3] = true;
+    is_old[1] = is_old[2] = is_old[3] = true;
     group_init(&cluster, cluster.sim, 3);
 
     assert_int_equal(version_of_a_write(), COMMAND_VERSION_0);
@@ -155,7 +157,7 @@ CLUSTER_TEST(one_member_holds_the_new_rules_back_until_the_operator_agrees, set_
 
 CLUSTER_TEST(a_member_that_goes_back_to_the_old_release_before_that_can_still_take_part, set_up)
 {
-    first_release[3] = true;
+    is_old[3] = true;
     group_init(&cluster, cluster.sim, 3);
     assert_int_equal(version_of_a_write(), COMMAND_VERSION_0);
 
@@ -185,7 +187,7 @@ CLUSTER_TEST(new_rules_stay_while_a_member_is_away_and_when_all_start_again, set
 CLUSTER_TEST(a_command_for_the_first_rules_alone_is_written_only_by_them, set_up)
 {
     client.a.request.version_0 = true;
-    first_release[3] = true;
+    is_old[3] = true;
     group_init(&cluster, cluster.sim, 3);
     if (cluster_settled() != &cluster.nodes[0]) {
         assert_int_equal(cluster_transfer(&cluster.nodes[0], 1).code, Q_OK);
@@ -203,7 +205,7 @@ CLUSTER_TEST(a_command_for_the_first_rules_alone_is_written_only_by_them, set_up
 CLUSTER_TEST(a_leader_of_the_first_release_gets_no_command_that_its_rules_cannot_judge, set_up)
 {
     client.a.request.version_0 = true;
-    first_release[1] = first_release[2] = first_release[3] = true;
+    is_old[1] = is_old[2] = is_old[3] = true;
     group_init(&cluster, cluster.sim, 3);
     struct group_node *follower =
         cluster_settled() == &cluster.nodes[0] ? &cluster.nodes[1] : &cluster.nodes[0];

@@ -2,6 +2,7 @@
 #include "cluster/replica/replica_impl.h"
 #include "cluster/replica/replica_status.h"
 #include "tests/unit/cluster/newcomers.h"
+#include "tests/unit/cluster/silent_member.h"
 #include "tests/unit/storage/behind.h"
 
 enum { OLD, NEW, NEWEST };
@@ -12,7 +13,7 @@ static unsigned of_first_release;       /* an id; 0: none */
 static void tune(struct group_node *node, struct replica_config *config)
 {
     config->sqlite_later = version[node->id];
-    config->first_release = node->id == of_first_release;
+    silent_member_tune(node, config, node->id == of_first_release);
 }
 
 static struct group_node *node(unsigned id)
@@ -24,6 +25,7 @@ static int set_up(void **state)
 {
     memset(version, 0, sizeof version);
     of_first_release = 0;
+    silent_member_reset();
     cluster_new(33);
     cluster.tune = tune;
     return 0;

@@ -6,6 +6,7 @@
 #include "cluster/replica/replica_impl.h"
 #include "cluster/vacuum/vacuum_part.h"
 #include "storage/command/result.h"
+#include "tests/unit/cluster/silent_member.h"
 #include "tests/unit/cluster/snapshot_scene.h"
 
 enum { ROWS = 4000, KEPT = 100 };
@@ -19,6 +20,7 @@ struct waiting {
 
 static int set_up(void **state)
 {
+    silent_member_reset();
     snapshot_set_up(state);
     scene.rows = ROWS;
     return 0;
@@ -172,7 +174,7 @@ static void (*scene_tune)(struct group_node *node, struct replica_config *config
 static void tune_old(struct group_node *node, struct replica_config *config)
 {
     scene_tune(node, config);
-    config->first_release = node->id == 3;
+    silent_member_tune(node, config, node->id == 3);
 }
 
 CLUSTER_TEST(a_member_of_the_first_release_is_left_out_and_named, set_up)

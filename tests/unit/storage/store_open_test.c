@@ -93,9 +93,6 @@ KIT_TEST(rules_that_an_entry_had_stay_in_force, kit_open_file)
     put_by_version(k, COMMAND_VERSION_2);
     put_by_version(k, COMMAND_VERSION_1);
     expect_read(k, "SELECT value FROM quorate_state WHERE key = 'format'", "rows value | 3");
-    kit_stop(k);
-    k->config.first_release = true;
-    kit_fail_to_start(k, Q_MISMATCH, "");
 }
 
 /* As the first release leaves it, and as it can go on with it. */
