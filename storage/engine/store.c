@@ -15,15 +15,13 @@
 #include "storage/engine/gate.h"
 #include "storage/engine/private_pool.h"
 #include "storage/engine/private_trial.h"
+#include "storage/engine/reader_pool.h"
 #include "storage/engine/sqlite_choice.h"
 #include "storage/engine/writer.h"
 #include "storage/execute/member_table.h"
 #include "storage/execute/reads.h"
 #include "storage/execute/row_ids.h"
-#include "storage/execute/sql.h"
 #include "storage/execute/sql_inspect.h"
-#include "storage/functions/call_functions.h"
-#include "storage/functions/functions.h"
 #include "storage/integrity/convert.h"
 #include "storage/integrity/page_check.h"
 #include "storage/integrity/page_scan.h"
@@ -31,54 +29,17 @@
 #include "storage/integrity/wal_rescue.h"
 #include "storage/sqlite/page_sum.h"
 #include "storage/sqlite/page_vfs.h"
-#include "storage/sqlite/statement.h"
 #include "storage/sqlite/temp_vfs.h"
-#include "storage/stores/kv.h"
 #include "storage/transfer/dump.h"
 #include "storage/transfer/vacuum.h"
 
 enum {
     STORE_MAGIC = 0x51535452,
     CALLER_WAIT_MS = 5,
-    /* In a pool with a wait limit, a waiting thread is woken after this many reads by other threads, or when
-     * its limit expires: waking a thread takes longer than reading a key. */
-    READS_PER_WAKEUP = 16,
     RUNS_MAX = 4, /* runs of one long query that is stopped again and again */
     MEASURE_BYTES = 1024 * 1024,
     STOP_LONG_MS = 200, /* time for long queries to stop; the writer continues */
     STOP_SHORT_MS = 10, /* time for short ones, at the end of a checkpoint; they need microseconds */
-};
-
-/* A read-only connection. A command runs on one snapshot of the database, which is held by the statement that
- * reads the applied index: it stays open, at its one row, until the command has run, and SQLite's other
- * statements share the snapshot of the first. So the index is that of the answer.
- *
- * The connection keeps its snapshot for its next read, which reuses it if nothing was committed since: taking
- * a snapshot costs as much as reading a key. A kept snapshot blocks checkpoints as any reader does, so a
- * checkpoint first ends all kept snapshots. */
-struct reader {
-    enum which_sqlite sqlite, selected_before; /* the second: between begin_read() and end_read() */
-    sqlite3 *db;                               /* NULL if it could not be opened again */
-    sqlite3_stmt *index;
-    struct authorizer authorizer;
-    struct sql sql;
-    struct procedures procedures; /* used by SQL */
-    struct kv kv;
-    struct reader *next_free;
-    /* The snapshot that INDEX holds, after a read and until the next one. */
-    bool has_snapshot;
-    uint64_t held_index, held_changes;
-};
-
-struct readers {
-    unsigned wait_ms; /* limit of the wait for a free reader, or TIMED_WAIT_NO_LIMIT */
-    unsigned count;
-    pthread_mutex_t lock; /* guards what follows */
-    bool keeps_none;
-    unsigned reads_done; /* reads so far */
-    pthread_cond_t freed;
-    struct reader *free_list;
-    struct reader reader[];
 };
 
 struct store {
@@ -95,9 +56,10 @@ struct store {
     struct ahead *ahead;
     /* Either all of these are open, or none is; WHY then explains why there is no database. */
     struct checkpoint *checkpoint;
-    struct readers *readers;
-    pthread_mutex_t caller_readers_lock;      /* held while CALLER_READERS is opened */
-    _Atomic(struct readers *) caller_readers; /* of store_read_on_caller_thread(); NULL until it is called */
+    struct reader_pool *readers;
+    pthread_mutex_t caller_readers_lock; /* held while CALLER_READERS is opened */
+    _Atomic(struct reader_pool *)
+        caller_readers; /* of store_read_on_caller_thread(); NULL until it is called */
     const char *why;
     enum writer_takeover takeover; /* while they are opened */
 
@@ -179,15 +141,6 @@ uint64_t store_database_bytes(const struct store *s)
 uint64_t store_shown_index(const struct store *s)
 {
     return atomic_load(&s->shared.shown);
-}
-
-/* A snapshot can have an entry whose position is not published yet. */
-static void note_shown(struct store *s, uint64_t index)
-{
-    uint64_t shown = store_shown_index(s);
-
-    while (shown < index && !atomic_compare_exchange_weak(&s->shared.shown, &shown, index)) {
-    }
 }
 
 enum foreign_keys_default store_foreign_keys(const struct store *s)
@@ -337,176 +290,6 @@ bool store_is_malformed(const struct store *s)
     return page_vfs_is_malformed(s->pages);
 }
 
-/* ---- readers ---- */
-
-static void end_snapshot(struct reader *reader)
-{
-    WITH_SQLITE(reader->sqlite);
-    statement_end(reader->index);
-    reader->has_snapshot = false;
-}
-
-static int open_reader(struct store *s, struct reader *r, struct error *e)
-{
-    const struct store_config *config = &s->config;
-
-    r->sqlite = store_sqlite(s);
-    WITH_SQLITE(r->sqlite);
-    TRY(connection_open(&s->place, CONNECTION_READ, &r->db, e));
-    TRY(extensions_load(r->db, config->extensions, e));
-    TRY(determinism_attach_reader(&r->authorizer, r->db, e));
-    if (config->hash != NULL) {
-        TRY(call_functions_add_pseudonym(r->db, config->hash, config->hash_ctx, e));
-    }
-    TRY(stream_settings_attach_reader(r->db, &r->sql.counters, e));
-    TRY(statement_new(r->db, STATE_INDEX_SQL, &r->index, e));
-    TRY(kv_init(&r->kv, r->db, false, e));
-    r->sql = (struct sql){
-        .db = r->db,
-        .authorizer = &r->authorizer,
-        .procedures = &r->procedures,
-        .config = config,
-        .ends = &s->shared.ends,
-    };
-    stream_settings_init(&r->sql.settings, r->db, NULL, store_foreign_keys(s));
-    procedures_init(&r->procedures, r->db);
-    sql_allow_timeouts(&r->sql);
-    return 0;
-}
-
-static void close_reader(struct reader *r)
-{
-    WITH_SQLITE(r->sqlite);
-    kv_close(&r->kv);
-    procedures_close(&r->procedures);
-    sqlite3_finalize(r->index);
-    int rc = sqlite3_close(r->db);
-    assert(rc == SQLITE_OK);
-    memset(r, 0, sizeof *r);
-}
-
-/* Opens R again if the writer has changed to the other SQLite. */
-static int follow_writer(struct store *s, struct reader *r, struct error *e)
-{
-    if (r->db != NULL && r->sqlite == store_sqlite(s)) {
-        return 0;
-    }
-    close_reader(r);
-    int rv = open_reader(s, r, e);
-    if (rv != 0) {
-        close_reader(r);
-    }
-    return rv;
-}
-
-/* No reader may be in use. Accepts NULL. */
-static void close_readers(struct readers *r)
-{
-    if (r == NULL) {
-        return;
-    }
-    for (unsigned i = 0; i < r->count; i++) {
-        close_reader(&r->reader[i]);
-    }
-    pthread_cond_destroy(&r->freed);
-    pthread_mutex_destroy(&r->lock);
-    free(r);
-}
-
-/* The database has the store's tables already. */
-static int open_readers(struct store *s, unsigned count, unsigned wait_ms, struct readers **ret_readers,
-                        struct error *e)
-{
-    struct readers *r = calloc(1, sizeof *r + count * sizeof r->reader[0]);
-
-    if (r == NULL) {
-        return error_set(e, Q_NOMEM, "out of memory");
-    }
-    r->wait_ms = wait_ms;
-    pthread_mutex_init(&r->lock, NULL);
-    timed_wait_cond_init(&r->freed);
-    for (; r->count < count; r->count++) {
-        struct reader *reader = &r->reader[r->count];
-
-        if (open_reader(s, reader, e)) {
-            close_reader(reader);
-            close_readers(r);
-            return (int)e->code;
-        }
-        reader->next_free = r->free_list;
-        r->free_list = reader;
-    }
-    *ret_readers = r;
-    return 0;
-}
-
-/* The caller holds the lock. Returns false if no reader became free within the wait limit. */
-static bool wait_for_free(struct readers *r)
-{
-    const struct timed_wait until = timed_wait_begin(r->wait_ms);
-
-    while (r->free_list == NULL && timed_wait_on(&until, &r->freed, &r->lock)) {
-    }
-    return r->free_list != NULL;
-}
-
-/* Returns NULL if no reader became free within the wait limit. */
-static struct reader *take_reader(struct readers *r)
-{
-    struct reader *reader = NULL;
-
-    pthread_mutex_lock(&r->lock);
-    if (r->free_list != NULL || wait_for_free(r)) {
-        reader = r->free_list;
-        r->free_list = reader->next_free;
-    }
-    pthread_mutex_unlock(&r->lock);
-    return reader;
-}
-
-static void return_reader(struct readers *r, struct reader *reader)
-{
-    pthread_mutex_lock(&r->lock);
-    if (r->keeps_none && reader->has_snapshot) {
-        end_snapshot(reader);
-    }
-    reader->next_free = r->free_list;
-    r->free_list = reader;
-    bool wakes = r->wait_ms == TIMED_WAIT_NO_LIMIT || ++r->reads_done % READS_PER_WAKEUP == 0;
-    pthread_mutex_unlock(&r->lock);
-    if (wakes) {
-        pthread_cond_signal(&r->freed);
-    }
-}
-
-/* As take_reader(), for a reader that has the writer's SQLite. Errors: also Q_BUSY. */
-static struct reader *take_open_reader(struct store *s, struct readers *r, struct error *e)
-{
-    struct reader *reader = take_reader(r);
-
-    if (reader == NULL) {
-        error_set(e, Q_BUSY, "all connections are in use");
-    } else if (follow_writer(s, reader, e) != 0) {
-        return_reader(r, reader);
-        return NULL;
-    }
-    return reader;
-}
-
-/* If KEEPS is false, ends the kept snapshots, and keeps none until a call with true. Accepts NULL. */
-static void keep_snapshots(struct readers *r, bool keeps)
-{
-    if (r == NULL) {
-        return;
-    }
-    pthread_mutex_lock(&r->lock);
-    r->keeps_none = !keeps;
-    for (struct reader *reader = r->free_list; reader != NULL && r->keeps_none; reader = reader->next_free) {
-        end_snapshot(reader);
-    }
-    pthread_mutex_unlock(&r->lock);
-}
-
 /* ---- the connections ---- */
 
 static void close_writers(struct store *s)
@@ -560,8 +343,8 @@ static bool use_head(struct store *s)
 static void close_connections(struct store *s)
 {
     private_pool_disconnect(&s->transactions);
-    close_readers(s->readers);
-    close_readers(atomic_exchange(&s->caller_readers, NULL));
+    reader_pool_free(s->readers);
+    reader_pool_free(atomic_exchange(&s->caller_readers, NULL));
     checkpoint_free(s->checkpoint);
     s->readers = NULL;
     s->checkpoint = NULL;
@@ -620,7 +403,8 @@ static int open_writer_and_readers(struct store *s, struct error *e)
     publish_new_writer(s);
     measure_takeover(s);
     TRY(open_checkpoint(s, e));
-    TRY(open_readers(s, s->config.readers, TIMED_WAIT_NO_LIMIT, &s->readers, e));
+    TRY(reader_pool_new(&s->config, &s->place, &s->shared, s->config.readers, TIMED_WAIT_NO_LIMIT,
+                        &s->readers, e));
     return check_no_bad_page(s, bad, e);
 }
 
@@ -1131,79 +915,17 @@ uint64_t store_schema_version(const struct store *s)
 
 /* ---- reads ---- */
 
-/* Takes a snapshot, unless the kept one is still what the database holds. */
-static int begin_snapshot(struct store *s, struct reader *reader, struct error *e)
-{
-    /* Read before the snapshot is taken, so that any later commit counts as a change. */
-    uint64_t changes = atomic_load(&s->shared.changes);
-
-    if (reader->has_snapshot && reader->held_changes == changes &&
-        reader->held_index >= store_shown_index(s)) {
-        return 0;
-    }
-    end_snapshot(reader);
-    reader->held_changes = changes;
-    TRY(state_index(reader->index, &reader->held_index, e));
-    note_shown(s, reader->held_index);
-    reader->has_snapshot = true;
-    return 0;
-}
-
-/* SQLite replaces no function while a statement holds a snapshot. */
-static int use_settings(const struct store *s, struct reader *reader, unsigned flags, struct error *e)
-{
-    struct stream_settings *settings = &reader->sql.settings;
-
-    if (settings->keys == store_foreign_keys(s) && stream_settings_fit_read(settings, flags)) {
-        return 0;
-    }
-    end_snapshot(reader);
-    stream_settings_use_default(settings, store_foreign_keys(s));
-    authorizer_trust(&reader->authorizer, true);
-    int rv = stream_settings_use_for_read(settings, flags, e);
-    authorizer_trust(&reader->authorizer, false);
-    return rv;
-}
-
-static int run_on_snapshot(struct store *s, struct reader *reader, const struct command *command,
-                           uint64_t timeout_ms, struct buf *result, struct error *e)
-{
-    TRY(use_settings(s, reader, command->stream.flags, e));
-    TRY(begin_snapshot(s, reader, e));
-    if (command_is_sql(command->op)) {
-        reader->sql.instructions_max = store_instructions_max(s);
-        return sql_run(&reader->sql, command, timeout_ms, result, e);
-    }
-    if (command_reads(command->op)) {
-        return kv_run(&reader->kv, command, result, e);
-    }
-    result_refuse(result, Q_INVALID, SQL_WRITE_REFUSED);
-    return 0;
-}
-
-static int run_on_reader(struct store *s, struct reader *reader, const struct command *command,
-                         uint64_t timeout_ms, struct buf *result, uint64_t *ret_index, struct error *e)
-{
-    int rv = run_on_snapshot(s, reader, command, timeout_ms, result, e);
-
-    *ret_index = reader->held_index;
-    if (rv != 0) {
-        end_snapshot(reader);
-        return rv;
-    }
-    return result_finish(result, e);
-}
-
 /* Opens these readers on first use. Called between reading_enter() and reading_leave(). Returns NULL after an
  * error. */
-static struct readers *caller_readers(struct store *s, struct error *e)
+static struct reader_pool *caller_readers(struct store *s, struct error *e)
 {
-    struct readers *readers = atomic_load(&s->caller_readers);
+    struct reader_pool *readers = atomic_load(&s->caller_readers);
 
     if (readers == NULL) {
         pthread_mutex_lock(&s->caller_readers_lock);
         readers = atomic_load(&s->caller_readers);
-        if (readers == NULL && open_readers(s, STORE_CALLER_READERS, CALLER_WAIT_MS, &readers, e) == 0) {
+        if (readers == NULL && reader_pool_new(&s->config, &s->place, &s->shared, STORE_CALLER_READERS,
+                                               CALLER_WAIT_MS, &readers, e) == 0) {
             atomic_store(&s->caller_readers, readers);
         }
         pthread_mutex_unlock(&s->caller_readers_lock);
@@ -1211,52 +933,19 @@ static struct readers *caller_readers(struct store *s, struct error *e)
     return readers;
 }
 
-/* A client's command that only reads. */
-struct query {
-    const struct command *command;
-    uint64_t timeout_ms;
-    unsigned brief_ms;
-    bool on_caller_thread, may_overrun;
-    struct reading reading;
-    struct buf answer;
-    uint64_t index; /* of ANSWER */
-};
-
 /* Between reading_enter() and reading_leave(). */
-static int run_query(struct store *s, struct query *q, struct error *e)
+static int run_query(struct store *s, struct reader_query *q, struct error *e)
 {
     TRY(check_present(s, e));
-    struct readers *readers = q->on_caller_thread ? caller_readers(s, e) : s->readers;
+    struct reader_pool *pool = q->on_caller_thread ? caller_readers(s, e) : s->readers;
 
-    if (readers == NULL) {
-        return (int)e->code;
-    }
-    struct reader *reader = take_open_reader(s, readers, e);
-    if (reader == NULL) {
-        return (int)e->code;
-    }
-    WITH_SQLITE(reader->sqlite);
-    struct sql *sql = &reader->sql;
-    assert(sql->reading == NULL);
-    bool brief = q->brief_ms > 0 && s->config.elapsed_ns != NULL;
-    sql->brief_until_ns = brief ? store_now_ns(&s->config) + q->brief_ms * UINT64_C(1000000) : 0;
-    sql->may_overrun = q->may_overrun;
-    sql->reading = &q->reading;
-    int rv = run_on_reader(s, reader, q->command, q->timeout_ms, &q->answer, &q->index, e);
-    if (sql->is_long) { /* the interrupted statement looks like any failure, as do the others */
-        rv = error_set(e, Q_BUSY, "the read takes longer than %u ms", q->brief_ms);
-    }
-    sql->brief_until_ns = 0;
-    sql->is_long = false;
-    sql->reading = NULL;
-    return_reader(readers, reader);
-    return rv;
+    return pool != NULL ? reader_pool_run(pool, q, e) : (int)e->code;
 }
 
 /* Fails if Q, which was stopped, may not run again. WAL_BEFORE is the WAL's size in bytes when its run
  * began. */
-static int check_rerun(const struct store *s, const struct query *q, uint64_t wal_before, unsigned runs,
-                       struct error *e)
+static int check_rerun(const struct store *s, const struct reader_query *q, uint64_t wal_before,
+                       unsigned runs, struct error *e)
 {
     uint64_t wal = store_wal_bytes(s), max = atomic_load(&s->wal_max);
 
@@ -1281,7 +970,7 @@ static int check_rerun(const struct store *s, const struct query *q, uint64_t wa
 }
 
 /* Runs Q until a run is not stopped. */
-static int run_to_end(struct store *s, struct query *q, struct error *e)
+static int run_to_end(struct store *s, struct reader_query *q, struct error *e)
 {
     for (unsigned runs = 1;; runs++) {
         uint64_t index_before = q->index;
@@ -1306,7 +995,7 @@ static int run_to_end(struct store *s, struct query *q, struct error *e)
     }
 }
 
-static int answer_query(struct store *s, struct query *q, struct buf *result, uint64_t *ret_index,
+static int answer_query(struct store *s, struct reader_query *q, struct buf *result, uint64_t *ret_index,
                         struct error *e)
 {
     buf_init(&q->answer, s->config.result_max);
@@ -1328,7 +1017,7 @@ static int answer_query(struct store *s, struct query *q, struct buf *result, ui
 int store_read(struct store *s, const struct command *command, uint64_t timeout_ms, unsigned brief_ms,
                struct buf *result, uint64_t *ret_index, struct error *e)
 {
-    struct query q = {.command = command, .timeout_ms = timeout_ms, .brief_ms = brief_ms};
+    struct reader_query q = {.command = command, .timeout_ms = timeout_ms, .brief_ms = brief_ms};
 
     return answer_query(s, &q, result, ret_index, e);
 }
@@ -1336,7 +1025,7 @@ int store_read(struct store *s, const struct command *command, uint64_t timeout_
 int store_try_read(struct store *s, const struct command *command, uint64_t timeout_ms, unsigned brief_ms,
                    struct buf *result, uint64_t *ret_index, struct error *e)
 {
-    struct query q = {
+    struct reader_query q = {
         .command = command, .timeout_ms = timeout_ms, .brief_ms = brief_ms, .may_overrun = true};
 
     return answer_query(s, &q, result, ret_index, e);
@@ -1345,41 +1034,29 @@ int store_try_read(struct store *s, const struct command *command, uint64_t time
 int store_read_on_caller_thread(struct store *s, const struct command *command, unsigned brief_ms,
                                 struct buf *result, uint64_t *ret_index, struct error *e)
 {
-    struct query q = {.command = command, .brief_ms = brief_ms, .on_caller_thread = true};
+    struct reader_query q = {.command = command, .brief_ms = brief_ms, .on_caller_thread = true};
 
     return answer_query(s, &q, result, ret_index, e);
 }
 
-/* Starts READING and returns a reader without a snapshot, whose SQLite is selected, or NULL after an error.
- * The caller ends with end_read(). */
-static struct reader *begin_read(struct store *s, struct reading *reading, enum reading_kind kind,
-                                 struct error *e)
+/* Starts READING and returns a connection as reader_pool_take() does, or NULL after an error. The caller ends
+ * with end_read(). */
+static struct sql *begin_read(struct store *s, struct reading *reading, enum reading_kind kind,
+                              struct error *e)
 {
     reading_init(reading, &s->reads, kind);
     reading_enter(reading);
-    struct reader *reader = check_present(s, e) == 0 ? take_open_reader(s, s->readers, e) : NULL;
+    struct sql *reader = check_present(s, e) == 0 ? reader_pool_take(s->readers, e) : NULL;
     if (reader == NULL) {
         reading_leave(reading);
-        return NULL;
     }
-    reader->selected_before = dispatch_select(reader->sqlite);
-    end_snapshot(reader);
     return reader;
 }
 
-static void end_read(struct store *s, struct reading *reading, struct reader *reader)
+static void end_read(struct store *s, struct reading *reading, struct sql *reader)
 {
-    dispatch_select(reader->selected_before);
-    return_reader(s->readers, reader);
+    reader_pool_give_back(s->readers, reader);
     reading_leave(reading);
-}
-
-static void end_own_read(struct store *s, struct reading *reading, struct reader *reader)
-{
-    statement_end(reader->index);
-    authorizer_trust(&reader->authorizer, false);
-    sql_allow_timeouts(&reader->sql);
-    end_read(s, reading, reader);
 }
 
 static int scan_must_stop(void *ctx)
@@ -1397,26 +1074,23 @@ static int explain_scan(const struct reading *reading, int rv, struct error *e)
                : rv;
 }
 
-/* As begin_read(), for the store's own statements, on a snapshot whose index is *RET_INDEX. Returns NULL
- * after an error. The caller ends with end_own_read(). */
-static struct reader *begin_own_read(struct store *s, struct reading *reading, enum reading_kind kind,
-                                     uint64_t *ret_index, struct error *e)
+/* As begin_read(), for the store's own statements, on a snapshot whose index is *RET_INDEX. */
+static struct sql *begin_own_read(struct store *s, struct reading *reading, enum reading_kind kind,
+                                  uint64_t *ret_index, struct error *e)
 {
-    struct reader *reader = begin_read(s, reading, kind, e);
+    struct sql *reader = begin_read(s, reading, kind, e);
 
     if (reader == NULL) {
         return NULL;
     }
-    authorizer_trust(&reader->authorizer, true);
     if (kind == READING_SCAN) {
         connection_watch(reader->db, scan_must_stop, reading);
         sqlite3_db_release_memory(reader->db); /* the cache would hide what the disk has */
     }
-    if (state_index(reader->index, ret_index, e)) {
-        end_own_read(s, reading, reader);
+    if (reader_pool_begin_own(s->readers, reader, ret_index, e)) {
+        end_read(s, reading, reader);
         return NULL;
     }
-    note_shown(s, *ret_index);
     return reader;
 }
 
@@ -1439,7 +1113,7 @@ int store_check(struct store *s, struct store_check *ret_check, struct error *e)
     struct buf names = {.max = SIZE_MAX};
     struct reading reading;
     bool malformed = page_vfs_take_malformed(s->pages);
-    struct reader *reader = begin_own_read(s, &reading, READING_SCAN, &found.index, e);
+    struct sql *reader = begin_own_read(s, &reading, READING_SCAN, &found.index, e);
 
     if (reader == NULL) {
         return (int)e->code;
@@ -1448,7 +1122,7 @@ int store_check(struct store *s, struct store_check *ret_check, struct error *e)
     if (rv == 0) {
         rv = check_pages(s, reader->db, &reading, malformed, &found, e);
     }
-    end_own_read(s, &reading, reader);
+    end_read(s, &reading, reader);
     if (rv == 0) {
         found.ok = names.len == 0;
         found.recount = found.ok ? found.recount : difference.recount;
@@ -1464,13 +1138,13 @@ int store_dump(struct store *s, const char *tables, const struct dump_out *out, 
                struct error *e)
 {
     struct reading reading;
-    struct reader *reader = begin_own_read(s, &reading, READING_SCAN, ret_index, e);
+    struct sql *reader = begin_own_read(s, &reading, READING_SCAN, ret_index, e);
 
     if (reader == NULL) {
         return (int)e->code;
     }
     int rv = dump_sql(reader->db, tables, out, false, e);
-    end_own_read(s, &reading, reader);
+    end_read(s, &reading, reader);
     return explain_scan(&reading, rv, e);
 }
 
@@ -1503,13 +1177,13 @@ int store_members(struct store *s, struct member *ret_members, unsigned max, uns
 {
     uint64_t index;
     struct reading reading;
-    struct reader *reader = begin_own_read(s, &reading, READING_LOOKUP, &index, e);
+    struct sql *reader = begin_own_read(s, &reading, READING_LOOKUP, &index, e);
 
     if (reader == NULL) {
         return (int)e->code;
     }
     int rv = member_table_list(reader->db, ret_members, max, ret_count, e);
-    end_own_read(s, &reading, reader);
+    end_read(s, &reading, reader);
     return rv;
 }
 
@@ -1530,11 +1204,11 @@ bool store_is_read_only(struct store *s, const struct command *command)
     }
     struct reading reading;
     struct error ignored;
-    struct reader *reader = begin_read(s, &reading, READING_LOOKUP, &ignored);
+    struct sql *reader = begin_read(s, &reading, READING_LOOKUP, &ignored);
     if (reader == NULL) {
         return false;
     }
-    bool reads = sql_only_reads(&reader->sql, command);
+    bool reads = sql_only_reads(reader, command);
     end_read(s, &reading, reader);
     return reads;
 }
@@ -1549,12 +1223,12 @@ void store_read_tables(struct store *s, const struct command *command, struct to
     }
     struct reading reading;
     struct error e;
-    struct reader *reader = begin_read(s, &reading, READING_LOOKUP, &e);
+    struct sql *reader = begin_read(s, &reading, READING_LOOKUP, &e);
     if (reader == NULL) {
         ret_tables->any = true;
         return;
     }
-    sql_tables(&reader->sql, command, ret_tables);
+    sql_tables(reader, command, ret_tables);
     end_read(s, &reading, reader);
 }
 
@@ -1637,8 +1311,8 @@ static int copy_back(struct store *s, bool force, struct checkpoint_end *ret_end
 
     assert(!s->held);
     TRY(check_present(s, e));
-    keep_snapshots(s->readers, false);
-    keep_snapshots(atomic_load(&s->caller_readers), false);
+    reader_pool_keep_snapshots(s->readers, false);
+    reader_pool_keep_snapshots(atomic_load(&s->caller_readers), false);
     private_pool_trim(&s->transactions);
     int rv = copy_most(s, force, &is_exclusive, e);
     store_position(s, ret_position);
@@ -1657,8 +1331,8 @@ static int copy_back(struct store *s, bool force, struct checkpoint_end *ret_end
         *ret_end = (struct checkpoint_end){.index = ret_position->index};
     }
     reads_resume(&s->reads);
-    keep_snapshots(s->readers, true);
-    keep_snapshots(atomic_load(&s->caller_readers), true);
+    reader_pool_keep_snapshots(s->readers, true);
+    reader_pool_keep_snapshots(atomic_load(&s->caller_readers), true);
     if (rv != 0) {
         return rv;
     }

@@ -1,0 +1,347 @@
+#include "storage/engine/reader_pool.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "storage/functions/call_functions.h"
+#include "storage/functions/functions.h"
+#include "storage/integrity/state.h"
+#include "storage/sqlite/statement.h"
+#include "storage/stores/kv.h"
+
+/* In a pool with a wait limit, a waiting thread is woken after this many reads by other threads, or when its
+ * limit expires: waking a thread takes longer than reading a key. */
+enum { READS_PER_WAKEUP = 16 };
+
+/* A read-only connection. A command runs on one snapshot of the database, which is held by the statement that
+ * reads the applied index: it stays open, at its one row, until the command has run, and SQLite's other
+ * statements share the snapshot of the first. So the index is that of the answer. */
+struct reader {
+    enum which_sqlite sqlite, selected_before; /* the second: while it is lent */
+    sqlite3 *db;                               /* NULL if it could not be opened again */
+    sqlite3_stmt *index;
+    struct authorizer authorizer;
+    struct sql sql;
+    struct procedures procedures; /* used by SQL */
+    struct kv kv;
+    struct reader *next_free;
+    bool is_own; /* true after reader_pool_begin_own(), while it is lent */
+    /* The snapshot that INDEX holds, after a read and until the next one. */
+    bool has_snapshot;
+    uint64_t held_index, held_changes;
+};
+
+struct reader_pool {
+    const struct store_config *config;
+    const struct connection_place *place;
+    struct store_shared *shared;
+    unsigned wait_ms; /* limit of the wait for a free reader, or TIMED_WAIT_NO_LIMIT */
+    unsigned count;
+    pthread_mutex_t lock; /* guards what follows */
+    bool keeps_none;
+    unsigned reads_done; /* reads so far */
+    pthread_cond_t freed;
+    struct reader *free_list;
+    struct reader reader[];
+};
+
+static void end_snapshot(struct reader *reader)
+{
+    WITH_SQLITE(reader->sqlite);
+    statement_end(reader->index);
+    reader->has_snapshot = false;
+}
+
+static int open_reader(const struct reader_pool *pool, struct reader *r, struct error *e)
+{
+    const struct store_config *config = pool->config;
+
+    r->sqlite = atomic_load(&pool->shared->sqlite);
+    WITH_SQLITE(r->sqlite);
+    TRY(connection_open(pool->place, CONNECTION_READ, &r->db, e));
+    TRY(extensions_load(r->db, config->extensions, e));
+    TRY(determinism_attach_reader(&r->authorizer, r->db, e));
+    if (config->hash != NULL) {
+        TRY(call_functions_add_pseudonym(r->db, config->hash, config->hash_ctx, e));
+    }
+    TRY(stream_settings_attach_reader(r->db, &r->sql.counters, e));
+    TRY(statement_new(r->db, STATE_INDEX_SQL, &r->index, e));
+    TRY(kv_init(&r->kv, r->db, false, e));
+    r->sql = (struct sql){
+        .db = r->db,
+        .authorizer = &r->authorizer,
+        .procedures = &r->procedures,
+        .config = config,
+        .ends = &pool->shared->ends,
+    };
+    stream_settings_init(&r->sql.settings, r->db, NULL, atomic_load(&pool->shared->keys));
+    procedures_init(&r->procedures, r->db);
+    sql_allow_timeouts(&r->sql);
+    return 0;
+}
+
+static void close_reader(struct reader *r)
+{
+    WITH_SQLITE(r->sqlite);
+    kv_close(&r->kv);
+    procedures_close(&r->procedures);
+    sqlite3_finalize(r->index);
+    int rc = sqlite3_close(r->db);
+    assert(rc == SQLITE_OK);
+    memset(r, 0, sizeof *r);
+}
+
+/* Opens R again if the writer has changed to the other SQLite. */
+static int follow_writer(const struct reader_pool *pool, struct reader *r, struct error *e)
+{
+    if (r->db != NULL && r->sqlite == atomic_load(&pool->shared->sqlite)) {
+        return 0;
+    }
+    close_reader(r);
+    int rv = open_reader(pool, r, e);
+    if (rv != 0) {
+        close_reader(r);
+    }
+    return rv;
+}
+
+void reader_pool_free(struct reader_pool *pool)
+{
+    if (pool == NULL) {
+        return;
+    }
+    for (unsigned i = 0; i < pool->count; i++) {
+        close_reader(&pool->reader[i]);
+    }
+    pthread_cond_destroy(&pool->freed);
+    pthread_mutex_destroy(&pool->lock);
+    free(pool);
+}
+
+int reader_pool_new(const struct store_config *config, const struct connection_place *place,
+                    struct store_shared *shared, unsigned count, unsigned wait_ms,
+                    struct reader_pool **ret_pool, struct error *e)
+{
+    struct reader_pool *pool = calloc(1, sizeof *pool + count * sizeof pool->reader[0]);
+
+    if (pool == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory");
+    }
+    pool->config = config;
+    pool->place = place;
+    pool->shared = shared;
+    pool->wait_ms = wait_ms;
+    pthread_mutex_init(&pool->lock, NULL);
+    timed_wait_cond_init(&pool->freed);
+    for (; pool->count < count; pool->count++) {
+        struct reader *reader = &pool->reader[pool->count];
+
+        if (open_reader(pool, reader, e)) {
+            close_reader(reader);
+            reader_pool_free(pool);
+            return (int)e->code;
+        }
+        reader->next_free = pool->free_list;
+        pool->free_list = reader;
+    }
+    *ret_pool = pool;
+    return 0;
+}
+
+/* The caller holds the lock. Returns false if no reader became free within the wait limit. */
+static bool wait_for_free(struct reader_pool *pool)
+{
+    const struct timed_wait until = timed_wait_begin(pool->wait_ms);
+
+    while (pool->free_list == NULL && timed_wait_on(&until, &pool->freed, &pool->lock)) {
+    }
+    return pool->free_list != NULL;
+}
+
+/* Returns NULL if no reader became free within the wait limit. */
+static struct reader *take_reader(struct reader_pool *pool)
+{
+    struct reader *reader = NULL;
+
+    pthread_mutex_lock(&pool->lock);
+    if (pool->free_list != NULL || wait_for_free(pool)) {
+        reader = pool->free_list;
+        pool->free_list = reader->next_free;
+    }
+    pthread_mutex_unlock(&pool->lock);
+    return reader;
+}
+
+static void return_reader(struct reader_pool *pool, struct reader *reader)
+{
+    pthread_mutex_lock(&pool->lock);
+    if (pool->keeps_none && reader->has_snapshot) {
+        end_snapshot(reader);
+    }
+    reader->next_free = pool->free_list;
+    pool->free_list = reader;
+    bool wakes = pool->wait_ms == TIMED_WAIT_NO_LIMIT || ++pool->reads_done % READS_PER_WAKEUP == 0;
+    pthread_mutex_unlock(&pool->lock);
+    if (wakes) {
+        pthread_cond_signal(&pool->freed);
+    }
+}
+
+/* As take_reader(), for a reader that has the writer's SQLite. Errors: also Q_BUSY. */
+static struct reader *take_open_reader(struct reader_pool *pool, struct error *e)
+{
+    struct reader *reader = take_reader(pool);
+
+    if (reader == NULL) {
+        error_set(e, Q_BUSY, "all connections are in use");
+    } else if (follow_writer(pool, reader, e) != 0) {
+        return_reader(pool, reader);
+        return NULL;
+    }
+    return reader;
+}
+
+void reader_pool_keep_snapshots(struct reader_pool *pool, bool keeps)
+{
+    if (pool == NULL) {
+        return;
+    }
+    pthread_mutex_lock(&pool->lock);
+    pool->keeps_none = !keeps;
+    for (struct reader *reader = pool->free_list; reader != NULL && pool->keeps_none;
+         reader = reader->next_free) {
+        end_snapshot(reader);
+    }
+    pthread_mutex_unlock(&pool->lock);
+}
+
+/* A snapshot can have an entry whose position is not published yet. */
+static void note_shown(struct store_shared *shared, uint64_t index)
+{
+    uint64_t shown = atomic_load(&shared->shown);
+
+    while (shown < index && !atomic_compare_exchange_weak(&shared->shown, &shown, index)) {
+    }
+}
+
+/* Takes a snapshot, unless the kept one is still what the database holds. */
+static int begin_snapshot(struct store_shared *shared, struct reader *reader, struct error *e)
+{
+    /* Read before the snapshot is taken, so that any later commit counts as a change. */
+    uint64_t changes = atomic_load(&shared->changes);
+
+    if (reader->has_snapshot && reader->held_changes == changes &&
+        reader->held_index >= atomic_load(&shared->shown)) {
+        return 0;
+    }
+    end_snapshot(reader);
+    reader->held_changes = changes;
+    TRY(state_index(reader->index, &reader->held_index, e));
+    note_shown(shared, reader->held_index);
+    reader->has_snapshot = true;
+    return 0;
+}
+
+/* SQLite replaces no function while a statement holds a snapshot. */
+static int use_settings(const struct store_shared *shared, struct reader *reader, unsigned flags,
+                        struct error *e)
+{
+    struct stream_settings *settings = &reader->sql.settings;
+
+    if (settings->keys == atomic_load(&shared->keys) && stream_settings_fit_read(settings, flags)) {
+        return 0;
+    }
+    end_snapshot(reader);
+    stream_settings_use_default(settings, atomic_load(&shared->keys));
+    authorizer_trust(&reader->authorizer, true);
+    int rv = stream_settings_use_for_read(settings, flags, e);
+    authorizer_trust(&reader->authorizer, false);
+    return rv;
+}
+
+static int run_on_snapshot(struct store_shared *shared, struct reader *reader, struct reader_query *q,
+                           struct error *e)
+{
+    const struct command *command = q->command;
+
+    TRY(use_settings(shared, reader, command->stream.flags, e));
+    TRY(begin_snapshot(shared, reader, e));
+    if (command_is_sql(command->op)) {
+        reader->sql.instructions_max = atomic_load(&shared->instructions_max);
+        return sql_run(&reader->sql, command, q->timeout_ms, &q->answer, e);
+    }
+    if (command_reads(command->op)) {
+        return kv_run(&reader->kv, command, &q->answer, e);
+    }
+    result_refuse(&q->answer, Q_INVALID, SQL_WRITE_REFUSED);
+    return 0;
+}
+
+int reader_pool_run(struct reader_pool *pool, struct reader_query *q, struct error *e)
+{
+    struct reader *reader = take_open_reader(pool, e);
+
+    if (reader == NULL) {
+        return (int)e->code;
+    }
+    WITH_SQLITE(reader->sqlite);
+    struct sql *sql = &reader->sql;
+    assert(sql->reading == NULL);
+    bool brief = q->brief_ms > 0 && pool->config->elapsed_ns != NULL;
+    sql->brief_until_ns = brief ? store_now_ns(pool->config) + q->brief_ms * UINT64_C(1000000) : 0;
+    sql->may_overrun = q->may_overrun;
+    sql->reading = &q->reading;
+    int rv = run_on_snapshot(pool->shared, reader, q, e);
+    q->index = reader->held_index;
+    if (rv == 0) {
+        rv = result_finish(&q->answer, e);
+    } else {
+        end_snapshot(reader);
+    }
+    if (sql->is_long) { /* the interrupted statement looks like any failure, as do the others */
+        rv = error_set(e, Q_BUSY, "the read takes longer than %u ms", q->brief_ms);
+    }
+    sql->brief_until_ns = 0;
+    sql->is_long = false;
+    sql->reading = NULL;
+    return_reader(pool, reader);
+    return rv;
+}
+
+struct sql *reader_pool_take(struct reader_pool *pool, struct error *e)
+{
+    struct reader *reader = take_open_reader(pool, e);
+
+    if (reader == NULL) {
+        return NULL;
+    }
+    reader->selected_before = dispatch_select(reader->sqlite);
+    end_snapshot(reader);
+    return &reader->sql;
+}
+
+int reader_pool_begin_own(struct reader_pool *pool, struct sql *sql, uint64_t *ret_index, struct error *e)
+{
+    struct reader *reader = CONTAINER_OF(sql, struct reader, sql);
+
+    reader->is_own = true;
+    authorizer_trust(&reader->authorizer, true);
+    TRY(state_index(reader->index, ret_index, e));
+    note_shown(pool->shared, *ret_index);
+    return 0;
+}
+
+void reader_pool_give_back(struct reader_pool *pool, struct sql *sql)
+{
+    struct reader *reader = CONTAINER_OF(sql, struct reader, sql);
+
+    if (reader->is_own) {
+        reader->is_own = false;
+        statement_end(reader->index);
+        authorizer_trust(&reader->authorizer, false);
+        sql_allow_timeouts(sql);
+    }
+    dispatch_select(reader->selected_before);
+    return_reader(pool, reader);
+}
