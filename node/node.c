@@ -1,22 +1,17 @@
 #include "node/node.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
-#include <limits.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
-#include <sys/resource.h>
 #include <unistd.h>
 
-#include "backup/backup_place.h"
 #include "backup/backups.h"
 #include "backup/restore_schedule.h"
-#include "backup/s3/credentials.h"
 #include "base/log_line.h"
 #include "base/object.h"
 #include "base/whole_file.h"
@@ -27,7 +22,6 @@
 #include "env/env_thread.h"
 #include "env/env_uv.h"
 #include "env/machine_memory.h"
-#include "env/path_advice.h"
 #include "env/tls.h"
 #include "http/access/account_warning.h"
 #include "http/access/accounts.h"
@@ -49,9 +43,11 @@
 #include "node/log_lines.h"
 #include "node/metric_history.h"
 #include "node/node_metrics.h"
+#include "node/options/paths.h"
 #include "node/options/settings.h"
 #include "node/options/small.h"
 #include "node/options/temporary.h"
+#include "node/process_watch.h"
 #include "node/quorate.h"
 #include "node/reload.h"
 #include "node/version.h"
@@ -70,16 +66,8 @@ enum {
     HTTP_BODY_MS = 60000,
     HTTP_WRITE_MS = 30000,
     JOIN_LOG_MS = 5000,
-    TICK_MS = 500,
-    CONDITION_TICKS = 20,  /* between two looks for conditions, if no client asks */
-    STALL_MS = 5000,       /* The node logs a stall if its periodic timer fires this late. */
-    REPEAT_LOG_MS = 10000, /* The warning descriptors_short is logged at most once in this time. */
-    /* This many file descriptors are reserved for log segments, SQLite's temporary files and peers. */
-    DESCRIPTORS_KEPT = 24,
-    /* The node needs this many file descriptors for itself, of which DESCRIPTORS_KEPT are a reserve. Client
-     * connections need additional ones. */
-    DESCRIPTORS_OWN = 96,
-    CLIENTS_MIN = 8,
+    TICK_MS = PROCESS_WATCH_TICK_MS,
+    CONDITION_TICKS = 20, /* between two looks for conditions, if no client asks */
 };
 
 /* The ports that can have a certificate. */
@@ -110,14 +98,10 @@ struct quorate {
     struct leader_latency leader_latency;
     struct events *events; /* the history of recent important log lines, for operators (events.h) */
     struct env_timer *tick, *failure_timer;
-    bool has_failed, http_closing, lost_rights;
-    /* These rate-limit the warning descriptors_short. REFUSALS_LOGGED_MS is when it was last logged. REFUSALS
-     * is how many calls had failed for lack of a file descriptor by then. */
-    uint64_t refusals, refusals_logged_ms;
+    bool has_failed, http_closing;
     /* For this many timer ticks in a row, this node's disk has hung while another node was the leader. */
     unsigned ticks, left_behind_ticks;
-    uint64_t tick_ms; /* monotonic time at which the node's periodic timer last fired; 0: not yet */
-    uid_t user;       /* the effective user id with which the node started and opened its files */
+    struct process_watch watch;
     struct env_uv *env;
     /* The encryption state. It provides the I/O interface and the SQLite VFS for the node's files. */
     struct encryption *encryption;
@@ -187,12 +171,7 @@ static void on_fatal(void *ctx, const struct error *why)
     struct error reason = *why;
 
     env_disk_cut(env_uv_disk(node->env));
-    if (geteuid() != node->user) {
-        error_set(&reason, why->code,
-                  "%s (the process has changed its user since the node started, from %u to %u: change it "
-                  "before the start)",
-                  why->text, (unsigned)node->user, (unsigned)geteuid());
-    }
+    process_watch_explain(&node->watch, &reason);
     say(node, "fatal error=\"%s\"", reason.text);
     pthread_mutex_lock(&node->lock);
     node->ended = true;
@@ -218,24 +197,6 @@ void node_explain(const struct quorate *node, struct error *e)
         error_set(e, Q_CLOSED, "this node has stopped: %s", node->why.text);
         error_because(e, QUORATE_NODE_FAILED, 0);
     }
-}
-
-/* Returns the number of clients for which the process has file descriptors. */
-static unsigned clients_max(struct quorate *node)
-{
-    unsigned wanted = (unsigned)options_number(&node->options, OPTION_connections_max);
-    uint64_t open, limit, room;
-
-    descriptors_count(&open, &limit);
-    room = limit > open + DESCRIPTORS_OWN + CLIENTS_MIN ? limit - open - DESCRIPTORS_OWN : CLIENTS_MIN;
-    if (room >= wanted) {
-        return wanted;
-    }
-    say(node,
-        "clients_limited http_connections=%" PRIu64 " wanted=%u descriptors=%" PRIu64 " open=%" PRIu64
-        " why=\"the process may have no more file descriptors: raise its limit (ulimit -n) to %" PRIu64 "\"",
-        room, wanted, limit, open, open + DESCRIPTORS_OWN + wanted);
-    return (unsigned)room;
 }
 
 /* Writes the node's HTTP URL to TO. If the configured port is 0, the URL has PORT instead: the port that was
@@ -359,7 +320,7 @@ static int open_http(struct quorate *node, struct error *e)
         .gate = service_gate,
         .prepare = service_prepare,
         .sink = service_sink,
-        .connections_max = clients_max(node),
+        .connections_max = process_watch_clients_max(&node->watch, o),
         .crowded = on_crowded,
         .tls = node->certificates[PORT_HTTP] != NULL ? node->certificates[PORT_HTTP]->context : NULL,
         .refused = on_refused,
@@ -724,31 +685,6 @@ static void shut_down_after_failure(void *ctx)
     stop_http(node);
 }
 
-/* Warns if the process has changed its user, and can no longer create files in the data directory. The node
- * will then fail when the Raft log needs its next segment. */
-static void check_permissions(struct quorate *node)
-{
-    const char *dir = node->settings.replica.dir;
-    bool lost = geteuid() != node->user && faccessat(AT_FDCWD, dir, W_OK | X_OK, AT_EACCESS) != 0;
-
-    if (lost && !node->lost_rights) {
-        say(node,
-            "rights_lost dir=\"%s\" user=%u was=%u error=\"the process has changed its user: the node ends "
-            "when "
-            "it needs a new file; change the user before the start\"",
-            dir, (unsigned)geteuid(), (unsigned)node->user);
-    }
-    node->lost_rights = lost;
-}
-
-static void check_stall(struct quorate *node, uint64_t now_ms)
-{
-    if (node->tick_ms != 0 && now_ms >= node->tick_ms + TICK_MS + STALL_MS) {
-        say(node, "stalled ms=%" PRIu64, now_ms - node->tick_ms - TICK_MS);
-    }
-    node->tick_ms = now_ms;
-}
-
 /* Disconnects HTTP clients whose requests are stuck on a hanging disk, so that they can retry. Does so only
  * when another node has been the leader for a timer tick: by then, the requests that are not stuck have been
  * forwarded and answered. */
@@ -770,8 +706,6 @@ static void on_tick(void *ctx)
 {
     struct quorate *node = node_of(ctx);
     struct env *env = env_uv_env(node->env);
-    struct descriptors *d = &env_uv_disk(node->env)->descriptors;
-    uint64_t refusals = atomic_load(&d->refusals), open, limit;
 
     log_lines_tick(node->lines, node->settings.replica.id, call_now_ms(), false);
     events_tick(node->events);
@@ -787,22 +721,11 @@ static void on_tick(void *ctx)
             certificates_tick(node->certificates[i]);
         }
     }
-    descriptors_refill(d);
-    check_permissions(node);
-    check_stall(node, env_now_ms(env));
+    process_watch_tick(&node->watch, &env_uv_disk(node->env)->descriptors, node->settings.replica.dir,
+                       env_now_ms(env));
     drop_stuck_clients(node);
     if (node->ticks++ % CONDITION_TICKS == 0) {
         json_decref(node_conditions(node));
-    }
-    if (refusals != node->refusals && env_now_ms(env) >= node->refusals_logged_ms + REPEAT_LOG_MS) {
-        descriptors_count(&open, &limit);
-        say(node,
-            "descriptors_short open=%" PRIu64 " limit=%" PRIu64 " refused=%" PRIu64
-            " error=\"the process has no file descriptors left, and the node waits for some: raise its limit "
-            "(ulimit -n)\"",
-            open, limit, refusals - node->refusals);
-        node->refusals = refusals;
-        node->refusals_logged_ms = env_now_ms(env);
     }
     env_timer_start(env, node->tick, env_now_us(env) + TICK_MS * UINT64_C(1000));
 }
@@ -981,31 +904,9 @@ static void log_started(struct quorate *node)
     }
 }
 
-/* Checks the resource limits of the process. Fails if the file size limit is too low for the files that the
- * node creates at once. Otherwise only logs any limit on file size or address space. */
 static int check_limits(struct quorate *node, struct error *e)
 {
-    uint64_t segment = (uint64_t)options_number(&node->options, OPTION_segment_bytes);
-    uint64_t ballast = (uint64_t)options_number(&node->options, OPTION_ballast_bytes);
-    uint64_t needed = segment > ballast ? segment : ballast;
-    struct rlimit limit;
-
-    if (getrlimit(RLIMIT_FSIZE, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY) {
-        if (limit.rlim_cur < needed) {
-            return error_set(e, Q_INVALID,
-                             "the process may write files of %" PRIu64 " bytes, and this node needs %" PRIu64
-                             ": raise the limit (ulimit -f)",
-                             (uint64_t)limit.rlim_cur, needed);
-        }
-        say(node,
-            "files_limited bytes=%" PRIu64 " why=\"the node ends when its database needs more (ulimit -f)\"",
-            (uint64_t)limit.rlim_cur);
-    }
-    if (getrlimit(RLIMIT_AS, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY) {
-        say(node, "memory_limited bytes=%" PRIu64 " why=\"the process may not have more (ulimit -v)\"",
-            (uint64_t)limit.rlim_cur);
-    }
-    return 0;
+    return process_watch_check_limits(&node->watch, &node->options, e);
 }
 
 static int read_accounts(void *ctx, void **ret_accounts, struct error *e)
@@ -1103,7 +1004,7 @@ static int open_env(struct quorate *node, struct error *e)
         .no_io_uring = options_number(&node->options, OPTION_io_uring) == 0,
         .tls = strcmp(options_text(&node->options, OPTION_peer_security), "auto") == 0 ? ENV_UV_TLS_OR_PLAIN
                                                                                        : ENV_UV_TLS,
-        .descriptors_kept = DESCRIPTORS_KEPT,
+        .descriptors_kept = PROCESS_WATCH_DESCRIPTORS_KEPT,
     };
     TRY(build_check_threads(e));
     TRY(env_uv_new(&config, &node->env, e));
@@ -1174,7 +1075,7 @@ static int open_parts(struct quorate *node, struct error *e)
     if (node->ended) {
         return error_copy(e, &node->why);
     }
-    if (options_number(&node->options, OPTION_caller_reads) != 0) {
+    if (node_reads_on_callers(node)) {
         open_reading(node);
     }
     caller_files_begin(&node->caller_files, encryption_env(node->encryption), node->settings.replica.dir);
@@ -1216,59 +1117,12 @@ static void publish_success(void *node)
     publish_start(node_of(node), 0, NULL);
 }
 
-/* Makes a path option absolute, because the program may change its working directory later. */
-static int make_path_absolute(struct options *o, enum option option, struct error *e)
-{
-    const char *path = options_text(o, option);
-    char here[PATH_MAX], whole[2 * PATH_MAX];
-
-    if (path[0] == '\0' || path[0] == '/' ||
-        (option == OPTION_backup_dir && backup_place_is_object_store(path))) {
-        return 0;
-    }
-    if (option == OPTION_backup_credentials && credentials_is_role(path)) {
-        return credentials_check_role(path, e) == 0 ? 0 : error_wrap(e, "option backup-credentials");
-    }
-    if (option == OPTION_backup_dir && backup_place_check_name(path, e) != 0) {
-        return error_wrap(e, "option backup-dir");
-    }
-    if (getcwd(here, sizeof here) == NULL) {
-        return error_errno(e, errno,
-                           "option %s: %s is relative to the working directory, which cannot be had",
-                           options_name(option), path);
-    }
-    snprintf(whole, sizeof whole, "%s/%s", strcmp(here, "/") == 0 ? "" : here, path);
-    return options_set(o, options_name(option), whole, FROM_FLAG, e);
-}
-
-static const enum option paths[] = {OPTION_dir,           OPTION_backup_dir,   OPTION_http_cert,
-                                    OPTION_http_key,      OPTION_http_ca_cert, OPTION_secret_file,
-                                    OPTION_secret_file_2, OPTION_node_cert,    OPTION_node_key,
-                                    OPTION_node_ca_cert,  OPTION_auth,         OPTION_backup_credentials,
-                                    OPTION_key_file,      OPTION_key_file_2,   OPTION_backup_key_file};
-
-/* After a failed start, adds advice to the error E if it concerns a path from the options. File options are
- * matched before directory options, because a file can be inside one of the directories. */
-static void advise_on_paths(const struct quorate *node, struct error *e)
-{
-    for (size_t i = sizeof paths / sizeof paths[0]; i > 0; i--) {
-        enum option option = paths[i - 1];
-
-        if (path_advice_add(e, options_text(&node->options, option),
-                            option == OPTION_dir || option == OPTION_backup_dir)) {
-            return;
-        }
-    }
-}
-
 static int node_prepare(struct quorate *node, struct error *e)
 {
     struct log_lines_config log = node->hooks.log;
 
     TRY(options_copy(node->given, &node->options, e));
-    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
-        TRY(make_path_absolute(&node->options, paths[i], e));
-    }
+    TRY(paths_make_absolute(&node->options, e));
     TRY(temporary_new(&node->options, &node->temporary, e));
     TRY(small_set_options(&node->options, e));
     TRY(small_fit_caches(&node->options, machine_memory_bytes(), e));
@@ -1278,35 +1132,35 @@ static int node_prepare(struct quorate *node, struct error *e)
     return log_lines_new(&log, &node->lines, e);
 }
 
+/* Runs the loop until the node has stopped. Returns an error only if the start fails. */
+static int run_loop(struct quorate *node, struct error *e)
+{
+    TRY(loop_queue_open(&node->loop_queue, &node->loop, e));
+    int rv = open_parts(node, e);
+    if (rv == 0) {
+        env_uv_run_loop(node->env, publish_success, node);
+    } else {
+        undo_start(node);
+        loop_queue_destroy(&node->loop_queue);
+    }
+    return rv;
+}
+
 /* The main function of the loop thread. This thread opens and closes all of the node's files. */
 static void *node_run(void *arg)
 {
     struct quorate *node = node_of(arg);
     struct error e;
-    int rv;
+    int rv = node_prepare(node, &e);
 
-    rv = node_prepare(node, &e);
     if (rv == 0 && uv_loop_init(&node->loop) != 0) {
         rv = error_set(&e, Q_NOMEM, "the event loop cannot be made");
+    } else if (rv == 0) {
+        rv = run_loop(node, &e);
+        uv_loop_close(&node->loop);
     }
     if (rv != 0) {
-        advise_on_paths(node, &e);
-        publish_start(node, rv, &e);
-        return NULL;
-    }
-    rv = loop_queue_open(&node->loop_queue, &node->loop, &e);
-    if (rv == 0) {
-        rv = open_parts(node, &e);
-        if (rv == 0) {
-            env_uv_run_loop(node->env, publish_success, node);
-        } else {
-            undo_start(node);
-            loop_queue_destroy(&node->loop_queue);
-        }
-    }
-    uv_loop_close(&node->loop);
-    if (rv != 0) {
-        advise_on_paths(node, &e);
+        paths_advise(&node->options, &e);
         publish_start(node, rv, &e);
     }
     return NULL;
@@ -1352,7 +1206,7 @@ static struct quorate *node_new(void)
     if (node != NULL) {
         node->magic = NODE_MAGIC;
         node->process = getpid();
-        node->user = geteuid();
+        node->watch = (struct process_watch){.log = on_log, .ctx = node, .user = geteuid()};
         node->last_start.began_ms = call_now_ms();
         node->stop.enter = on_stop;
         atomic_init(&node->holders, 1);
