@@ -15,6 +15,13 @@ uint64_t clock_ms(void)
     return clock_us() / 1000;
 }
 
+uint64_t clock_wall_ms(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_REALTIME, &now);
+    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
 void clock_date(uint64_t unix_ms, char text[CLOCK_DATE_MAX])
 {
     time_t s = (time_t)(unix_ms / 1000);

@@ -1,11 +1,12 @@
-/* clock: monotonic time, waiting, and dates as text, for a tool that has no event loop of its own. */
+/* clock: time, waiting, and dates as text, for a tool that has no event loop of its own. */
 #ifndef QUORATE_CLI_COMMON_CLOCK_H
 #define QUORATE_CLI_COMMON_CLOCK_H
 
 #include <stdint.h>
 
-uint64_t clock_us(void);
+uint64_t clock_us(void); /* monotonic, like the next */
 uint64_t clock_ms(void);
+uint64_t clock_wall_ms(void); /* Unix time */
 void clock_pause(uint64_t ms);
 
 enum { CLOCK_DATE_MAX = 32 };
