@@ -1,878 +1,37 @@
-#include "cli/cluster/doctor_command.h"
-
-#include <errno.h>
-#include <fcntl.h>
+/* doctor: asks the nodes of all databases, runs the checks, and prints their findings. */
 #include <inttypes.h>
-#include <limits.h>
 #include <sodium.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <sys/statvfs.h>
-#include <time.h>
-#include <unistd.h>
 
 #include "backup/time_text.h"
-#include "base/env.h"
 #include "base/object.h"
-#include "cli/cluster/config_check.h"
+#include "cli/cluster/doctor_cluster.h"
+#include "cli/cluster/doctor_machine.h"
 #include "cli/cluster/peer_probe.h"
 #include "cli/common/clock.h"
 #include "cli/common/command.h"
-#include "cli/common/files.h"
 #include "cli/common/memory.h"
 #include "cli/common/progress.h"
 #include "cli/net/answer.h"
 #include "cli/net/cluster_view.h"
-#include "cli/net/credentials.h"
-#include "cli/net/node_words.h"
-#include "cli/net/trust.h"
-#include "env/address.h"
-#include "env/crypt/master_key.h"
-#include "env/ini.h"
-#include "env/text_file.h"
-#include "http/conditions/cluster_conditions.h"
-#include "http/conditions/node_conditions.h"
+#include "http/conditions/conditions.h"
 
-enum {
-    CLOCK_MS = 500,        /* A larger difference between the clocks of nodes is reported as a problem. */
-    BEHIND = 1000,         /* the number of log entries by which a node may lag without being reported */
-    SYNC_MS = 20,          /* A disk that takes longer than this to sync one block is reported as slow. */
-    TRANSACTION_MS = 1000, /* A transaction that blocks writes is reported if it is older than this. */
-};
-#define FREE_BYTES UINT64_C(2000000000)
-
-/* For each check: its name for scripts, why it matters, and the default advice. A check that finds only
- * conditions (conditions.h) has only its name. */
-static const struct {
-    const char *name, *why, *fix;
-} rows[DOCTOR_CHECKS] = {
-    [DOCTOR_UNREACHABLE] = {"unreachable", "a cluster without a majority of its voters stops",
-                            "start the node on its machine: systemctl start quorated"},
-    [DOCTOR_ADDRESS] = {"address", "clients and commands that follow this address reach the wrong node",
-                        "correct http-advertise, or http, on that node and restart it"},
-    [DOCTOR_PEERS] = {"peers", "the node gets no new data, and does not count for a majority",
-                      "open the peer port between the two machines"},
-    [DOCTOR_LEADER] = {"leader"},
-    [DOCTOR_READY] = {"ready"},
-    [DOCTOR_STUCK_ENTRY] = {"stuck-entry"},
-    [DOCTOR_CLOCK] = {"clock",
-                      "SQL takes its time from the leader: when another node leads, locks, leases and ttl "
-                      "end too early or too late",
-                      "set the clock on that machine: timedatectl set-ntp true"},
-    [DOCTOR_DISK_SPACE] = {"disk-space", "a node with a full disk refuses writes",
-                           "delete other files, or shrink the database: quorate vacuum"},
-    [DOCTOR_DISK_WAIT] = {"disk-wait"},
-    [DOCTOR_DISK_SYNC] = {"disk-sync", "each write waits until a majority of disks has synced it",
-                          "move dir to a local SSD"},
-    [DOCTOR_OPEN_FILES] = {"open-files"},
-    [DOCTOR_VERSION] = {"version"},
-    [DOCTOR_SQLITE] = {"sqlite"},
-    [DOCTOR_SQLITE_KEPT] = {"sqlite-kept"},
-    [DOCTOR_BEHIND_OTHERS] = {"behind", "the node answers old data at level none, and cannot take over",
-                              "look at its disk and network: quorate events"},
-    [DOCTOR_BACKUP] =
-        {"backup", "deleted rows, and the loss of a majority of disks, need a backup",
-         "set backup-dir and backup-every on all nodes; if quorate backup create or another program makes "
-         "the backups, leave out this check: --ignore backup"},
-    [DOCTOR_CERTIFICATE] = {"certificate"},
-    [DOCTOR_ACCOUNTS] = {"accounts", "each node decides with its own accounts what a client may do",
-                         "copy the file of the option auth to all nodes"},
-    [DOCTOR_SECRETS] = {"secrets", "nodes without a common secret refuse each other",
-                        "copy the secret files of one node to all; while the secret is changed: "
-                        "docs/run/node-security.md"},
-    [DOCTOR_OPEN_PORT] = {"open-port", "everybody who reaches the port can read and change all data",
-                          "set auth and http-cert, or http = 127.0.0.1:4001"},
-    [DOCTOR_SECRET_FILE] = {"secret-file", "who knows the secret can join the cluster and read all data",
-                            "chmod 400 the file"},
-    [DOCTOR_CONFIG] = {"config", "a node that is restarted with this file fails or does something else",
-                       "correct what the reason names"},
-    [DOCTOR_FILES] = {"files"},
-    [DOCTOR_TRANSACTION] =
-        {"transaction", "SQL writes wait until it ends, or until its turn is over",
-         "commit sooner in the program or shell that has it; begin those that only read with BEGIN READONLY"},
-    [DOCTOR_RULE] = {"rule"},
-    [DOCTOR_ENCRYPTION] = {"encryption", "one plain copy shows the data that the others encrypt",
-                           "set key-file on that node and restart it, then: quorate key rotate"},
-    [DOCTOR_KEY_AGE] = {"key-age"},
-    [DOCTOR_KEY_FILE] = {"key-file", "the master key opens each copy of the encrypted files",
-                         "put the key there; without it, see docs/run/encryption.md"},
-    [DOCTOR_KEY_DISK] = {"key-disk", "a stolen disk has both the encrypted files and their key",
-                         "take the key from a TPM, a command or another disk: docs/run/encryption.md"},
-    [DOCTOR_LEADERS] = {"leaders",
-                        "a leader does most of the work, and its loss pauses all these databases at once",
-                        "quorate member transfer"},
-    [DOCTOR_MEMORY] = {"memory", "if all reach their limits, the kernel kills a node",
-                       "lower write-memory-max and http-memory: docs/run/databases.md"},
-    [DOCTOR_VOTERS] = {"voters",
-                       "writes need a majority of all voters, and a restore makes each standby a voter",
-                       "quorate member demote ID; if all are to vote, raise voters on all nodes"},
-    [DOCTOR_DATA] = {"data"},
-    [DOCTOR_HISTORY] = {"history"},
-    [DOCTOR_JOBS] = {"jobs"},
-    [DOCTOR_CONDITION] = {"condition"},
+struct doctor {
+    const struct args *args;
+    struct client *client;
+    struct doctor_cluster cluster;
+    unsigned other_nodes; /* the total number of nodes in all databases other than the default one */
+    json_t *named;        /* maps each of those databases to its doctor_cluster_backup_times() */
 };
 
-static const char cure_in_reason[] = "do what the reason says";
-
-static const char *cure_refusal(const char *refusal)
-{
-    return node_words_in(refusal, WORDS_ADVISES_REPLACE)
-               ? cure_in_reason
-               : "correct what the reason names; before you delete or "
-                 "replace a directory, see which one has the data: "
-                 "docs/run/recovery.md";
-}
-
-/* Returns DOCTOR_CHECKS if no check has this NAME. */
-static enum doctor_check check_named(const char *name)
-{
-    enum doctor_check check = 0;
-
-    while (check < DOCTOR_CHECKS && strcmp(rows[check].name, name) != 0) {
-        check++;
-    }
-    return check;
-}
-
-/* Returns NULL if CHECK is ignored, or the list is full. */
-static struct doctor_finding *new_finding(struct doctor *d, enum doctor_check check, uint64_t node,
-                                          const char *why, const char *fix)
-{
-    if (d->found == DOCTOR_FINDINGS_MAX || d->ignored[check]) {
-        return NULL;
-    }
-    struct doctor_finding *to = &d->finding[d->found++];
-    *to = (struct doctor_finding){.check = check, .node = node};
-    snprintf(to->why, sizeof to->why, "%s", why);
-    snprintf(to->fix, sizeof to->fix, "%s", fix);
-    return to;
-}
-
-/* A NULL FIX means the default advice. */
-__attribute__((format(printf, 5, 6))) static void add(struct doctor *d, enum doctor_check check,
-                                                      uint64_t node, const char *fix, const char *what, ...)
-{
-    struct doctor_finding *to =
-        new_finding(d, check, node, rows[check].why, fix != NULL ? fix : rows[check].fix);
-    va_list args;
-
-    if (to != NULL) {
-        va_start(args, what);
-        vsnprintf(to->what, sizeof to->what, what, args);
-        va_end(args);
-    }
-}
-
-/* Takes ownership of LIST. */
-static void add_conditions(struct doctor *d, json_t *list)
-{
-    const json_t *found;
-    size_t i;
-
-    json_array_foreach(memory_or_end(list), i, found)
-    {
-        enum doctor_check check = check_named(answer_text(found, "check"));
-        struct doctor_finding *to =
-            new_finding(d, check < DOCTOR_CHECKS ? check : DOCTOR_CONDITION, answer_number(found, "node"),
-                        answer_text(found, "why"), answer_text(found, "cure"));
-
-        if (to != NULL) {
-            snprintf(to->what, sizeof to->what, "%s", answer_text(found, "cause"));
-            snprintf(to->condition, sizeof to->condition, "%s", answer_text(found, "name"));
-            to->since_ms = answer_number(found, "since_ms");
-        }
-    }
-    json_decref(list);
-}
-
-/* ---- what a status says ---- */
-
-/* Returns the "quorate" object of NODE's status; NULL if there is none, or if the id in it is not NODE's. */
-static const json_t *own(const struct doctor_node *node)
-{
-    const json_t *said = json_object_get(node->status, "quorate");
-
-    return node->id != 0 && answer_number(said, "id") == node->id ? said : NULL;
-}
-
-/* Returns a new array of these objects. */
-static json_t *all_own(const struct doctor *d)
-{
-    json_t *nodes = memory_or_end(json_array());
-
-    for (const struct doctor_node *node = d->nodes; node < d->nodes + d->count; node++) {
-        done_or_end(own(node) == NULL ||
-                    json_array_append(nodes, json_object_get(node->status, "quorate")) == 0);
-    }
-    return nodes;
-}
-
-/* True if NODE has a new data directory, and its status says what it is waiting for. That reason also
- * explains why the node lags or refuses connections. */
-static bool is_waiting(const struct doctor_node *node)
-{
-    return answer_text(own(node), "waits")[0] != '\0' && !answer_flag(own(node), "ready");
-}
-
-/* ---- addresses ---- */
-
-/* Returns the advice for a node that gives no status because of REASON, or NULL for the default advice. */
-static const char *cure_silence(int reason)
-{
-    static const char certificate[] = "correct the certificate, or give the option that the reason names";
-
-    switch (reason) {
-    case REASON_CERTIFICATE: return certificate;
-    case REASON_NO_TLS:
-        return "use the scheme of the node in its URL: https:// if it has http-cert, else http://";
-    case REASON_UNKNOWN_HOST:
-        return "correct the URL: --endpoint, QUORATE_ENDPOINT, or http-advertise on that node";
-    case REASON_NO_ANSWER: return "start the machine, or open its HTTP port to this one";
-    case Q_DENIED:
-        if (credentials_header() != NULL) {
-            return "log in with an account that may read the status: --user NAME";
-        }
-        if (trust_shows_certificate()) {
-            return certificate;
-        }
-        return "give the option that the reason names; sudo removes variables such as QUORATE_USER";
-    default: return NULL;
-    }
-}
-
-/* Returns member ID from the list of members in STATUS, or NULL. */
-static const json_t *member_in(const json_t *status, uint64_t id)
-{
-    const json_t *members = json_object_get(json_object_get(status, "quorate"), "members");
-
-    for (size_t i = 0; i < json_array_size(members); i++) {
-        if (answer_number(json_array_get(members, i), "id") == id) {
-            return json_array_get(members, i);
-        }
-    }
-    return NULL;
-}
-
-static bool is_connected(const json_t *status, uint64_t id)
-{
-    return answer_flag(member_in(status, id), "reachable");
-}
-
-/* Returns why member ID and another node refuse a connection with each other, or "" if none does. */
-static const char *refusal_of(const struct doctor *d, uint64_t id)
-{
-    const char *refusal = "";
-
-    for (unsigned i = 0; id != 0 && refusal[0] == '\0' && i < d->count; i++) {
-        if (!is_connected(d->nodes[i].status, id)) {
-            refusal = answer_text(member_in(d->nodes[i].status, id), "refusal");
-        }
-    }
-    return refusal;
-}
-
-static void look_at_address(const struct doctor_node *node, const json_t *first, struct doctor *d)
-{
-    const json_t *said = json_object_get(node->status, "quorate");
-
-    if (node->denied) {
-        add(d, DOCTOR_ACCOUNTS, node->id, NULL, "has other accounts than those that accept this login: %s",
-            node->error);
-    } else if (node->status == NULL) {
-        const char *fix = cure_silence(node->reason), *refusal = refusal_of(d, node->id);
-        /* A connection that merely closed early is not a refusal: the node may have exited during startup,
-         * before it could send a reason. */
-        bool refused = refusal[0] != '\0' && !node_words_in(refusal, WORDS_ENDED_EARLY);
-        char start[DOCTOR_FIX_MAX];
-        /* RUNS is true if some node is connected to the node being checked. ALL_ANSWER is true if every
-         * member sent its status. */
-        bool runs = false, all_answer = true;
-
-        for (unsigned i = 0; i < d->count; i++) {
-            runs = runs || (node->id != 0 && is_connected(d->nodes[i].status, node->id));
-            all_answer = all_answer && (d->nodes[i].id == 0 || d->nodes[i].status != NULL);
-        }
-        if (node->id == 0 && all_answer) {
-            fix = "it belongs to no member: remove it from --endpoint or QUORATE_ENDPOINT";
-        } else if (fix == NULL && runs) {
-            fix = "it runs, as another node is connected to it: correct http-advertise, or http, there";
-        } else if (fix == NULL && node->id != 0) {
-            snprintf(start, sizeof start,
-                     "%s; if it ends again, journalctl -u quorated says why; if its files are lost or an old "
-                     "copy: quorate setup DIR --replace %" PRIu64
-                     ", or quorated --join HOST:PORT --replace %" PRIu64,
-                     rows[DOCTOR_UNREACHABLE].fix, node->id, node->id);
-            fix = start;
-        }
-        add(d, DOCTOR_UNREACHABLE, node->id, refused ? cure_refusal(refusal) : fix, "gives no status: %s%s%s",
-            node->error, refusal[0] != '\0' ? "; its connections are refused: " : "", refusal);
-    } else if (own(node) != NULL && cluster_conditions_are_apart(said, first)) {
-        return; /* that is a condition */
-    } else if (strcmp(answer_text(said, "cluster_id"), answer_text(first, "cluster_id")) != 0) {
-        add(d, DOCTOR_ADDRESS, node->id, NULL, "a node of another cluster (\"%s\") answers at %s",
-            answer_text(said, "cluster_name"), node->url);
-    } else if (node->id != 0 && own(node) == NULL) {
-        add(d, DOCTOR_ADDRESS, node->id, NULL, "node %" PRIu64 " answers at %s, its URL",
-            answer_number(said, "id"), node->url);
-    } else if (node->told[0] != '\0') {
-        add(d, DOCTOR_ADDRESS, node->id, NULL, "cannot be reached where it sends clients: %s", node->told);
-    }
-}
-
-/* Reports members that NODE cannot reach. Only the leader knows the state of all members; a follower knows
- * that of the members that it hears from. */
-static void look_at_peers(const struct doctor_node *node, struct doctor *d)
-{
-    const json_t *members = json_object_get(own(node), "members");
-
-    for (size_t i = 0; i < json_array_size(members); i++) {
-        const json_t *member = json_array_get(members, i);
-        const char *address = answer_text(member, "address"), *refusal = answer_text(member, "refusal");
-        uint64_t id = answer_number(member, "id");
-        char fix[DOCTOR_FIX_MAX];
-
-        snprintf(fix, sizeof fix,
-                 "open the peer port between the two machines; if node %" PRIu64
-                 " has another address: quorate member move %" PRIu64 " HOST:PORT",
-                 id, id);
-        for (unsigned k = 0; k < d->count; k++) {
-            bool explained = refusal[0] != '\0' && (is_waiting(node) || is_waiting(&d->nodes[k]));
-
-            if (d->nodes[k].id == id && own(&d->nodes[k]) != NULL && !explained &&
-                !node_conditions_cannot_dial(member) && json_is_false(json_object_get(member, "reachable"))) {
-                add(d, DOCTOR_PEERS, node->id, refusal[0] != '\0' ? cure_refusal(refusal) : fix,
-                    "has no connection to node %" PRIu64 " at %s%s%s", id, address,
-                    refusal[0] != '\0' ? ": " : "", refusal);
-            }
-        }
-    }
-}
-
-/* ---- clocks ---- */
-
-/* Computes bounds for how far NODE's clock is ahead of this machine's. False if NODE reports no time. */
-static bool clock_of(const struct doctor_node *node, int64_t *ret_least, int64_t *ret_most)
-{
-    int64_t its = (int64_t)answer_number(own(node), "time_ms");
-
-    if (its == 0) {
-        return false; /* Nodes of older releases do not report their time. */
-    }
-    *ret_least = its - node->answered_ms;
-    *ret_most = its + 1 - node->asked_ms;
-    return true;
-}
-
-/* Reports each node whose clock is more than CLOCK_MS ahead of all other nodes, or behind all of them. */
-static void look_at_clocks(struct doctor *d)
-{
-    for (unsigned i = 0; i < d->count; i++) {
-        int64_t least, most, other_least, other_most;
-        unsigned ahead = 0, behind = 0, others = 0;
-        int64_t by = 0;
-
-        if (!clock_of(&d->nodes[i], &least, &most)) {
-            continue;
-        }
-        for (unsigned k = 0; k < d->count; k++) {
-            if (k == i || !clock_of(&d->nodes[k], &other_least, &other_most)) {
-                continue;
-            }
-            others++;
-            if (least - other_most > CLOCK_MS) {
-                ahead++;
-                by = least - other_most;
-            } else if (other_least - most > CLOCK_MS) {
-                behind++;
-                by = other_least - most;
-            }
-        }
-        if (others > 0 && (ahead == others || behind == others)) {
-            add(d, DOCTOR_CLOCK, d->nodes[i].id, NULL,
-                "has a clock that is %" PRId64 " ms %s those of the others", by,
-                ahead > 0 ? "ahead of" : "behind");
-        }
-    }
-}
-
-/* ---- one node ---- */
-
-static void look_at_one(const struct doctor_node *node, uint64_t applied, struct doctor *d)
-{
-    uint64_t has = answer_number(own(node), "applied");
-    char fix[DOCTOR_FIX_MAX];
-    const json_t *transaction = json_object_get(own(node), "transaction");
-    const json_t *long_write = json_array_get(json_object_get(own(node), "long_writes"), 0);
-    if (answer_number(transaction, "waiting") > 0 &&
-        answer_number(transaction, "open_ms") >= TRANSACTION_MS) {
-        snprintf(fix, sizeof fix, "it is a migration: wait for it, or run quorate write end %" PRIu64,
-                 answer_number(long_write, "id"));
-        add(d, DOCTOR_TRANSACTION, node->id,
-            strcmp(answer_text(long_write, "stage"), "transaction") == 0 ? fix : NULL,
-            "has had a transaction open for %.1f s; SQL writes that wait for it: %" PRIu64,
-            (double)answer_number(transaction, "open_ms") / 1000, answer_number(transaction, "waiting"));
-    }
-    if (has + BEHIND < applied && !is_waiting(node)) {
-        add(d, DOCTOR_BEHIND_OTHERS, node->id, NULL, "lacks %" PRIu64 " log entries", applied - has);
-    }
-}
-
-/* ---- checks of the cluster as a whole ---- */
-
-static bool has_text(const json_t *texts, const char *text)
-{
-    for (size_t i = 0; i < json_array_size(texts); i++) {
-        if (strcmp(json_string_value(json_array_get(texts, i)), text) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Reports nodes whose sets of cluster secrets differ. The order does not matter, since a node accepts each of
- * its secrets. Nodes without secrets use certificates, and are skipped. */
-static void look_at_secrets(struct doctor *d)
-{
-    const struct doctor_node *first = NULL;
-
-    for (unsigned i = 0; i < d->count; i++) {
-        const json_t *ids = json_object_get(own(&d->nodes[i]), "secrets");
-        const json_t *others = first != NULL ? json_object_get(own(first), "secrets") : ids;
-        bool differ = json_array_size(ids) != json_array_size(others);
-
-        if (json_array_size(ids) == 0) {
-            continue;
-        }
-        first = first == NULL ? &d->nodes[i] : first;
-        for (size_t k = 0; k < json_array_size(ids); k++) {
-            differ = differ || !has_text(others, json_string_value(json_array_get(ids, k)));
-        }
-        if (differ) {
-            add(d, DOCTOR_SECRETS, d->nodes[i].id, NULL, "has other secrets than node %" PRIu64, first->id);
-        }
-    }
-}
-
-static const json_t *backup_of(const struct doctor_node *node)
-{
-    return json_object_get(own(node), "backup");
-}
-
-/* Reports backup settings that differ between the nodes NODE and FIRST. Skips a setting that is missing from
- * a node's status, as in older releases. */
-static void compare_backups(const struct doctor_node *node, const struct doctor_node *first, struct doctor *d)
-{
-    static const char fix[] =
-        "set the same backup-dir, backup-every and backup-keep on all nodes, and restart them";
-    static const struct {
-        const char *key, *option;
-    } settings[] = {{"every_ms", "backup-every"}, {"keep", "backup-keep"}};
-
-    if (backup_of(node) == NULL) {
-        add(d, DOCTOR_BACKUP, node->id, fix, "makes no backups, and node %" PRIu64 " does", first->id);
-    }
-    for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++) {
-        uint64_t its = answer_number(backup_of(node), settings[i].key);
-        uint64_t other = answer_number(backup_of(first), settings[i].key);
-
-        if (its != 0 && other != 0 && its != other) {
-            add(d, DOCTOR_BACKUP, node->id, fix, "has %s = %" PRIu64 ", and node %" PRIu64 " has %" PRIu64,
-                settings[i].option, its, first->id, other);
-        }
-    }
-}
-
-static void look_at_archive(const struct doctor_node *node, const struct doctor_node *first, struct doctor *d)
-{
-    const json_t *its = json_object_get(backup_of(node), "log_every_ms");
-    const json_t *other = json_object_get(backup_of(first), "log_every_ms");
-
-    if (its != NULL && other != NULL && !json_equal(its, other)) {
-        add(d, DOCTOR_BACKUP, node->id, "set the same backup-log-every on all nodes, and restart them",
-            "has backup-log-every = %lld, and node %" PRIu64 " has %lld", json_integer_value(its), first->id,
-            json_integer_value(other));
-    }
-}
-
-/* The result is borrowed from D. */
-static const json_t *restore_test_of(const struct doctor *d)
-{
-    json_t *nodes = all_own(d);
-    const json_t *test = cluster_conditions_restore_test(nodes);
-
-    json_decref(nodes);
-    return test;
-}
-
-/* Ranks a node's BACKUP status, to choose which node to trust about how far the log is archived. The node
- * that archives now ranks highest, because only it notices lost archive files. The other nodes only report
- * when they last archived. */
-static unsigned archive_rank(const json_t *backup)
-{
-    if (!answer_flag(backup, "turn")) {
-        return 0;
-    }
-    return answer_text(json_object_get(backup, "log"), "error")[0] != '\0' ? 1 : 2;
-}
-
-uint64_t doctor_archived_ms(const struct doctor *d)
-{
-    bool is_damaged = answer_text(restore_test_of(d), "error")[0] != '\0';
-    uint64_t newest = 0;
-    unsigned best = 0;
-
-    for (unsigned i = 0; i < d->count; i++) {
-        const json_t *backup = backup_of(&d->nodes[i]);
-        uint64_t ms = answer_number(json_object_get(backup, "log"), "complete_ms");
-        unsigned rank = archive_rank(backup);
-
-        if (rank > best || (rank == best && ms > newest)) {
-            best = rank;
-            newest = ms;
-        }
-        is_damaged = is_damaged || answer_text(backup, "damage")[0] != '\0';
-    }
-    return is_damaged ? 0 : newest;
-}
-
-static json_t *backup_times(const struct doctor *d)
-{
-    return json_pack("{s:I,s:I}", "restore_tested_ms",
-                     (json_int_t)answer_number(restore_test_of(d), "last_success_ms"), "archive_complete_ms",
-                     (json_int_t)doctor_archived_ms(d));
-}
-
-/* Reports that the nodes make no backups, unless the database is a copy of another, which needs none. */
-static void add_no_backups(const struct doctor_node *node, struct doctor *d)
-{
-    char name[DATABASE_CLUSTER_MAX], source[DATABASE_CLUSTER_MAX], fix[DOCTOR_FIX_MAX];
-    bool is_named = databases_of_cluster(answer_text(own(node), "cluster_name"), name);
-
-    snprintf(
-        fix, sizeof fix,
-        "set up backups for the default database, then run quorate setup DIR --database %.32s; if quorate "
-        "backup create or another program makes the backups, leave out this check: --ignore backup",
-        name);
-    if (!is_named || !databases_read(name, DATABASE_SOURCE, source)) {
-        add(d, DOCTOR_BACKUP, 0, is_named ? fix : NULL,
-            "the nodes make no backups; this check cannot see those that `quorate backup create` makes");
-    }
-}
-
-static void look_at_backups(struct doctor *d)
-{
-    const struct doctor_node *first = NULL, *any = NULL, *end = d->nodes + d->count;
-
-    for (const struct doctor_node *node = d->nodes; node < end; node++) {
-        any = own(node) != NULL ? node : any;
-        first = first == NULL && backup_of(node) != NULL ? node : first;
-    }
-    if (any != NULL && first == NULL) {
-        add_no_backups(any, d);
-    }
-    for (const struct doctor_node *node = d->nodes; first != NULL && node < end; node++) {
-        if (own(node) != NULL) {
-            compare_backups(node, first, d);
-            look_at_archive(node, first, d);
-        }
-    }
-}
-
-static const json_t *encryption_of(const struct doctor_node *node)
-{
-    return json_object_get(own(node), "disk_encryption");
-}
-
-/* True if NODE's files are not encrypted. Older releases report no state, and cannot encrypt. */
-static bool has_plain_disk(const struct doctor_node *node)
-{
-    const char *state = answer_text(encryption_of(node), "state");
-
-    return state[0] == '\0' || strcmp(state, "plain") == 0;
-}
-
-/* Checks the disk encryption of NODE. ENCRYPTING is any node that has encrypted files, or NULL. Nodes may
- * have different master keys. */
-static void look_at_node_encryption(const struct doctor_node *node, const struct doctor_node *encrypting,
-                                    struct doctor *d)
-{
-    if (encrypting != NULL && has_plain_disk(node)) {
-        add(d, DOCTOR_ENCRYPTION, node->id, NULL, "has plain files, and node %" PRIu64 " has encrypted ones",
-            encrypting->id);
-    }
-    if (encrypting != NULL && backup_of(node) != NULL && !answer_flag(backup_of(node), "encrypted")) {
-        add(d, DOCTOR_ENCRYPTION, node->id, "set backup-key-file and a new backup-dir, and restart the node",
-            "makes plain backups, and node %" PRIu64 " has encrypted files", encrypting->id);
-    }
-}
-
-static void look_at_encryption(struct doctor *d)
-{
-    const struct doctor_node *encrypting = NULL, *sealing = NULL, *end = d->nodes + d->count;
-
-    for (const struct doctor_node *node = d->nodes; node < end; node++) {
-        encrypting = encrypting == NULL && !has_plain_disk(node) ? node : encrypting;
-        sealing = sealing == NULL && answer_flag(backup_of(node), "encrypted") ? node : sealing;
-    }
-    for (const struct doctor_node *node = d->nodes; node < end; node++) {
-        if (own(node) != NULL) {
-            look_at_node_encryption(node, encrypting, d);
-        }
-        if (encrypting == NULL && sealing != NULL && backup_of(node) != NULL &&
-            !answer_flag(backup_of(node), "encrypted")) {
-            add(d, DOCTOR_ENCRYPTION, node->id, "set the same backup-key-file on all nodes, and restart them",
-                "makes plain backups, and node %" PRIu64 " makes encrypted ones", sealing->id);
-        }
-    }
-}
-
-void doctor_look(struct doctor *d)
-{
-    json_t *nodes = all_own(d);
-    uint64_t applied = 0;
-
-    for (unsigned i = 0; i < d->count; i++) {
-        uint64_t has = answer_number(own(&d->nodes[i]), "applied");
-
-        applied = has > applied ? has : applied;
-        look_at_address(&d->nodes[i], json_array_get(nodes, 0), d);
-    }
-    add_conditions(d, cluster_conditions_find(nodes));
-    json_decref(nodes);
-    for (unsigned i = 0; i < d->count; i++) {
-        if (own(&d->nodes[i]) != NULL) {
-            look_at_peers(&d->nodes[i], d);
-            look_at_one(&d->nodes[i], applied, d);
-        }
-    }
-    look_at_clocks(d);
-    look_at_secrets(d);
-    look_at_backups(d);
-    look_at_encryption(d);
-}
-
-/* ---- checks of the local machine and its configuration file ---- */
-
-enum { SYNCS = 11, US_PER_MS = 1000 };
-
-static int on_pair(void *ctx, const struct ini_pair *pair, struct error *e)
-{
-    static const char *const paths[] = {"dir",        "secret-file",     "secret-file-2",
-                                        "auth",       "http-cert",       "key-file",
-                                        "key-file-2", "backup-key-file", "backup-dir"};
-    size_t max = strcmp(pair->name, "http") == 0 ? ENDPOINT_MAX : SIZE_MAX;
-
-    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
-        max = strcmp(pair->name, paths[i]) == 0 ? PATH_MAX : max;
-    }
-    if (strlen(pair->value) >= max) {
-        return error_set(e, Q_TOO_BIG, "the value of %s is too long", pair->name);
-    }
-    done_or_end(json_object_set_new_nocheck(ctx, pair->name, json_string_nocheck(pair->value)) == 0);
-    return 0;
-}
-
-void doctor_machine_url(const json_t *machine, char ret_url[ENDPOINT_MAX])
-{
-    const char *scheme = answer_text(machine, "http-cert")[0] != '\0' ? "https" : "http";
-    const char *http = answer_text(machine, "http");
-    struct address address;
-
-    ret_url[0] = '\0';
-    if (http[0] == '\0' || address_parse(http, &address, NULL) != 0) {
-        return;
-    }
-    if (address_is_wildcard(&address)) {
-        snprintf(ret_url, ENDPOINT_MAX, "%s://127.0.0.1:%u", scheme, address.port);
-    } else {
-        snprintf(ret_url, ENDPOINT_MAX, "%s://%.250s", scheme, http);
-    }
-}
-
-static void look_at_port(const json_t *machine, struct doctor *d)
-{
-    const char *http = answer_text(machine, "http");
-    struct address address;
-
-    if (http[0] == '\0' || address_parse(http, &address, NULL) != 0 || address_is_loopback(&address)) {
-        return;
-    }
-    if (answer_text(machine, "auth")[0] == '\0') {
-        add(d, DOCTOR_OPEN_PORT, 0, NULL, "http = %s accepts requests of other machines, without accounts",
-            http);
-    } else if (answer_text(machine, "http-cert")[0] == '\0') {
-        add(d, DOCTOR_OPEN_PORT, 0, "set http-cert and http-key",
-            "http = %s accepts passwords of other machines, without encryption", http);
-    }
-}
-
-/* Checks the mode of the secret FILE as quorated does at its start. An OPTIONAL file may be missing. */
-static void look_at_secret(const char *file, bool optional, struct doctor *d)
-{
-    char fix[DOCTOR_FIX_MAX];
-    struct stat st;
-
-    if (file[0] == '\0') {
-        return;
-    }
-    if (stat(file, &st) != 0) {
-        if (optional && errno == ENOENT) {
-            return;
-        }
-        add(d, DOCTOR_SECRET_FILE, 0, "see docs/run/install.md", "%.300s: %s", file, strerror(errno));
-    } else if (!text_file_is_private(&st)) {
-        snprintf(fix, sizeof fix, "chmod 400 %.250s", file);
-        add(d, DOCTOR_SECRET_FILE, 0, fix, "%.300s can be read by others (mode %03o)", file,
-            (unsigned)(st.st_mode & 0777));
-    }
-}
-
-/* Checks the key file that OPTION names in the configuration MACHINE. DIR_OPTION names the directory that the
- * key encrypts. If OPTIONAL is true, a missing file is not reported. */
-static void look_at_key(const json_t *machine, const char *option, const char *dir_option, bool optional,
-                        struct doctor *d)
-{
-    const char *file = answer_text(machine, option), *dir = answer_text(machine, dir_option);
-    struct master_key *key = NULL;
-    char fix[DOCTOR_FIX_MAX];
-    struct stat st, of_dir;
-    struct error e;
-
-    if (file[0] == '\0' || (optional && access(file, F_OK) != 0)) {
-        return;
-    }
-    bool is_there = stat(file, &st) == 0;
-    if (is_there && !text_file_is_private(&st)) {
-        snprintf(fix, sizeof fix, "chmod 400 %.250s", file);
-        add(d, DOCTOR_KEY_FILE, 0, fix, "%.300s can be read by others (mode %03o)", file,
-            (unsigned)(st.st_mode & 0777));
-    } else if (master_key_read(&(struct master_key_source){.file = file}, &key, &e) != 0 &&
-               !(e.reason == REASON_ERRNO && e.number == EACCES)) {
-        /* EACCES is not reported, because the user that runs the node may be able to read the key. */
-        add(d, DOCTOR_KEY_FILE, 0, NULL, "%s: %s", option, e.text);
-    }
-    master_key_free(key);
-    if (is_there && stat(dir, &of_dir) == 0 && of_dir.st_dev == st.st_dev) {
-        add(d, DOCTOR_KEY_DISK, 0, NULL, "%s = %.300s is on the same file system as %s = %.300s", option,
-            file, dir_option, dir);
-    }
-}
-
-static int by_time(const void *a, const void *b)
-{
-    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
-    return (x > y) - (x < y);
-}
-
-/* Returns the median time to write and sync a block in DIR, or 0 if it cannot be measured. */
-static uint64_t sync_us(const char *dir)
-{
-    static const uint8_t block[ENV_BLOCK];
-    uint64_t took[SYNCS];
-    FILE *file = files_temporary_in(dir);
-    bool ok = file != NULL;
-
-    for (unsigned i = 0; ok && i < SYNCS; i++) {
-        uint64_t from = clock_us();
-
-        ok = fwrite(block, sizeof block, 1, file) == 1 && fflush(file) == 0 && fdatasync(fileno(file)) == 0;
-        took[i] = clock_us() - from;
-    }
-    if (file != NULL) {
-        fclose(file);
-    }
-    if (!ok) {
-        return 0;
-    }
-    qsort(took, SYNCS, sizeof took[0], by_time);
-    return took[SYNCS / 2];
-}
-
-static void look_at_own_disk(const char *dir, struct doctor *d)
-{
-    struct statvfs fs;
-    uint64_t us;
-
-    if (dir[0] == '\0' || statvfs(dir, &fs) != 0) {
-        add(d, DOCTOR_DISK_SPACE, 0, "correct dir in the configuration", "dir = %.300s: %s", dir,
-            dir[0] == '\0' ? "it is not set" : strerror(errno));
-        return;
-    }
-    if (fs.f_bavail * fs.f_frsize < FREE_BYTES) {
-        add(d, DOCTOR_DISK_SPACE, 0, NULL, "the disk of %.300s has %" PRIu64 " MB free", dir,
-            (uint64_t)(fs.f_bavail * fs.f_frsize / 1000000));
-    }
-    us = sync_us(dir);
-    if (us > SYNC_MS * (uint64_t)US_PER_MS) {
-        add(d, DOCTOR_DISK_SYNC, 0, NULL, "the disk of %.300s takes %" PRIu64 " ms to sync a block", dir,
-            us / US_PER_MS);
-    }
-}
-
-/* Reports a node that has peers, but is still configured to bootstrap alone. With an empty disk, it would
- * start a second cluster. */
-static void look_at_bootstrap(const json_t *machine, struct doctor *d)
-{
-    const char *first = answer_text(machine, "members");
-    unsigned members = 0;
-
-    for (unsigned i = 0; i < d->count; i++) {
-        members += d->nodes[i].id != 0;
-    }
-    if (members > 1 && first[0] != '\0' && strchr(first, '=') == strrchr(first, '=') &&
-        answer_text(machine, "join")[0] == '\0') {
-        add(d, DOCTOR_CONFIG, 0, "add the option join with the peer addresses of the other members",
-            "members = %.200s names only this node: with a new disk, it can begin a second cluster", first);
-    }
-}
-
-void doctor_machine_look(const json_t *machine, struct doctor *d)
-{
-    look_at_bootstrap(machine, d);
-    look_at_port(machine, d);
-    look_at_secret(answer_text(machine, "secret-file"), false, d);
-    look_at_secret(answer_text(machine, "secret-file-2"), true, d);
-    look_at_key(machine, "key-file", "dir", false, d);
-    look_at_key(machine, "key-file-2", "dir", true, d);
-    look_at_key(machine, "backup-key-file", "backup-dir", false, d);
-    look_at_own_disk(answer_text(machine, "dir"), d);
-}
-
-void doctor_config_look(const char *path, struct doctor *d)
-{
-    struct error reasons[CONFIG_CHECK_MAX];
-    unsigned count = config_check(path, reasons);
-
-    for (unsigned i = 0; i < count; i++) {
-        add(d, DOCTOR_CONFIG, 0, NULL, "%s", reasons[i].text);
-    }
-    unsigned databases;
-    uint64_t limits = config_memory_limits(path, &databases);
-    uint64_t memory = (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
-    if (databases > 1 && limits > memory) {
-        add(d, DOCTOR_MEMORY, 0, NULL,
-            "the limits of %u databases add up to %" PRIu64 " MiB, and this machine has %" PRIu64 " MiB",
-            databases, limits >> 20, memory >> 20);
-    }
-}
-
-/* ---- the command ---- */
+#define add(d, ...) doctor_report_add(&(d)->cluster.report, __VA_ARGS__)
 
 static const struct args_option options[] = {
     {"config", ARGS_TEXT, "FILE",
      .help = "check this machine, too, by the configuration file of its node: /etc/quorate/quorated.ini"},
     {"ignore", ARGS_TEXTS, "CHECK", .help = "leave out this check, such as backup; may be repeated"},
 };
-
-static int64_t wall_ms(void)
-{
-    struct timespec now;
-
-    clock_gettime(CLOCK_REALTIME, &now);
-    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
 
 static int ask_status(struct doctor *d, const char *url, json_t **ret_status, struct error *e)
 {
@@ -922,20 +81,20 @@ static void ask_voters(struct doctor *d, const struct doctor_node *leader)
 
 static void doctor_ask(struct doctor *d, const struct node_view *view)
 {
-    struct doctor_node *node = &d->nodes[d->count++];
+    struct doctor_node *node = &d->cluster.nodes[d->cluster.count++];
     struct error e;
 
     node->id = view->id;
     node->votes = strcmp(view->role, "voter") == 0;
     snprintf(node->url, sizeof node->url, "%s", view->url);
     snprintf(node->peers, sizeof node->peers, "%s", view->address);
-    node->asked_ms = wall_ms();
+    node->asked_ms = (int64_t)clock_wall_ms();
     int rv = view->url[0] != '\0' ? ask_status(d, view->url, &node->status, &e)
                                   : error_set(&e, Q_NOT_FOUND, "no URL of it is known");
-    node->answered_ms = wall_ms();
+    node->answered_ms = (int64_t)clock_wall_ms();
     node->denied = rv == Q_DENIED;
     if (rv == 0) {
-        if (strcmp(answer_text(own(node), "state"), "leader") == 0) {
+        if (doctor_cluster_has_state(node, "leader")) {
             ask_voters(d, node);
         }
         if (view->told[0] != '\0' && strcmp(view->told, view->url) != 0) {
@@ -959,19 +118,19 @@ static int ask_all(struct doctor *d, struct error *e)
     if (rv != 0) {
         json_t *list = json_array();
 
-        condition_add(list, CONDITION_CLUSTER_DOWN, 0, cure_silence(e->reason), "no node answers: %s",
-                      e->text);
-        add_conditions(d, list);
+        condition_add(list, CONDITION_CLUSTER_DOWN, 0, doctor_cluster_cure_silence(e->reason),
+                      "no node answers: %s", e->text);
+        doctor_report_add_conditions(&d->cluster.report, list);
         cluster_view_close(&view);
         return rv == Q_DENIED && !args_given(d->args, "config") ? rv : 0;
     }
-    for (unsigned i = 0; i < view.count && d->count < DOCTOR_NODES_MAX; i++) {
+    for (unsigned i = 0; i < view.count && d->cluster.count < DOCTOR_NODES_MAX; i++) {
         if (!view.nodes[i].removed) {
             doctor_ask(d, &view.nodes[i]);
         }
     }
     cluster_view_close(&view);
-    doctor_look(d);
+    doctor_cluster_look(&d->cluster);
     return 0;
 }
 
@@ -1013,11 +172,11 @@ static void ask_peers(struct doctor *d, const json_t *machine)
     probe.self = answer_number(json_object_get(root, "quorate"), "id");
     const char *hex = answer_text(json_object_get(root, "quorate"), "cluster_id");
     bool known = sodium_hex2bin(probe.cluster_id, CLUSTER_ID_BYTES, hex, strlen(hex), NULL, NULL, NULL) == 0;
-    for (unsigned i = 0; i < d->count && known; i++) {
-        const struct doctor_node *node = &d->nodes[i];
+    for (unsigned i = 0; i < d->cluster.count && known; i++) {
+        const struct doctor_node *node = &d->cluster.nodes[i];
 
         if (node->id != 0 && node->peers[0] != '\0') {
-            check_peer(d, probe, node, node->id == probe.self || is_connected(root, node->id));
+            check_peer(d, probe, node, node->id == probe.self || doctor_cluster_is_connected(root, node->id));
         }
     }
     json_decref(root);
@@ -1027,10 +186,9 @@ static void ask_peers(struct doctor *d, const json_t *machine)
 
 struct survey {
     struct doctor *doctor;
-    json_t
-        /* An object {database, id, host, from} for each follower that could become leader. "from" is the host
-         * of its current leader. */
-        *voters;
+    /* An object {database, id, host, from} for each follower that could become leader. "from" is the host of
+     * its current leader. */
+    json_t *voters;
     json_t *places; /* This object maps each backup directory to the first database that uses it. */
     json_t *leads;  /* This object maps each host to the number of databases whose leader runs there. */
     struct progress progress;
@@ -1046,12 +204,12 @@ static void count_lead(struct survey *s, const char *host, int change)
     json_object_set_new(s->leads, host, json_integer(led_by(s, host) + change));
 }
 
-static void note_leader(struct survey *s, const char *name, const struct doctor *d)
+static void note_leader(struct survey *s, const char *name, const struct doctor_cluster *d)
 {
     char leader[ENDPOINT_MAX] = "", host[ENDPOINT_MAX], port[8];
 
     for (const struct doctor_node *node = d->nodes; node < d->nodes + d->count; node++) {
-        if (strcmp(answer_text(own(node), "state"), "leader") == 0) {
+        if (doctor_cluster_has_state(node, "leader")) {
             endpoint_split(node->url, leader, port);
         }
     }
@@ -1060,7 +218,7 @@ static void note_leader(struct survey *s, const char *name, const struct doctor 
     }
     count_lead(s, leader, 1);
     for (const struct doctor_node *node = d->nodes; node < d->nodes + d->count; node++) {
-        if (strcmp(answer_text(own(node), "state"), "follower") == 0 && node->votes) {
+        if (doctor_cluster_has_state(node, "follower") && node->votes) {
             endpoint_split(node->url, host, port);
             json_array_append_new(s->voters, json_pack("{s:s,s:I,s:s,s:s}", "database", name, "id",
                                                        (json_int_t)node->id, "host", host, "from", leader));
@@ -1096,10 +254,10 @@ static void look_at_leaders(struct survey *s)
 /* Reports if the database NAME, whose nodes are in D, shares a backup-dir with another database. One of them
  * would write its backups to a subfolder, as a cluster does after a restore, and so look like a restored copy
  * of the other. */
-static void note_backup_dir(struct survey *s, const char *name, struct doctor *d)
+static void note_backup_dir(struct survey *s, const char *name, struct doctor_cluster *d)
 {
     for (const struct doctor_node *node = d->nodes; node < d->nodes + d->count; node++) {
-        const char *dir = answer_text(backup_of(node), "dir");
+        const char *dir = doctor_cluster_backup_dir(node);
         size_t n = strlen(dir);
 
         while (n > 0 && dir[n - 1] == '/') {
@@ -1107,7 +265,8 @@ static void note_backup_dir(struct survey *s, const char *name, struct doctor *d
         }
         const char *other = json_string_value(json_object_getn(s->places, dir, n));
         if (other != NULL && strcmp(other, name) != 0) {
-            add(d, DOCTOR_BACKUP, node->id,
+            doctor_report_add(
+                &d->report, DOCTOR_BACKUP, node->id,
                 "give each database a backup-dir of its own: see docs/run/databases.md, \"Backups\"",
                 "has the backup-dir of the database %s, %s", other, dir);
             return;
@@ -1120,8 +279,8 @@ static void note_backup_dir(struct survey *s, const char *name, struct doctor *d
 
 static void doctor_free(struct doctor *d)
 {
-    for (unsigned i = 0; i < d->count; i++) {
-        json_decref(d->nodes[i].status);
+    for (unsigned i = 0; i < d->cluster.count; i++) {
+        json_decref(d->cluster.nodes[i].status);
     }
     json_decref(d->named);
     free(d);
@@ -1136,16 +295,17 @@ static int ask_named(void *ctx, const char *name, struct client *client, UNUSED 
 
     d->args = all->args;
     d->client = client;
-    memcpy(d->ignored, all->ignored, sizeof d->ignored);
+    struct doctor_report *from = &d->cluster.report, *to = &all->cluster.report;
+    memcpy(from->ignored, to->ignored, sizeof from->ignored);
     ask_all(d, &refused);
-    note_leader(s, name, d);
-    note_backup_dir(s, name, d);
-    for (unsigned i = 0; i < d->found && all->found < DOCTOR_FINDINGS_MAX; i++) {
-        snprintf(d->finding[i].database, sizeof d->finding[i].database, "%s", name);
-        all->finding[all->found++] = d->finding[i];
+    note_leader(s, name, &d->cluster);
+    note_backup_dir(s, name, &d->cluster);
+    for (unsigned i = 0; i < from->found && to->found < DOCTOR_FINDINGS_MAX; i++) {
+        snprintf(from->finding[i].database, sizeof from->finding[i].database, "%s", name);
+        to->finding[to->found++] = from->finding[i];
     }
-    all->other_nodes += d->count;
-    json_object_set_new(all->named, name, backup_times(d));
+    all->other_nodes += d->cluster.count;
+    json_object_set_new(all->named, name, doctor_cluster_backup_times(&d->cluster));
     doctor_free(d);
     progress_step(&s->progress, s->progress.facts.rows + 1, 0, 0);
     return 0;
@@ -1156,8 +316,8 @@ static int ask_databases(struct doctor *d, struct error *e)
     struct survey s = {.doctor = d, .voters = json_array(), .places = json_object(), .leads = json_object()};
 
     d->named = json_object();
-    note_leader(&s, DATABASE_DEFAULT, d);
-    note_backup_dir(&s, DATABASE_DEFAULT, d);
+    note_leader(&s, DATABASE_DEFAULT, &d->cluster);
+    note_backup_dir(&s, DATABASE_DEFAULT, &d->cluster);
     progress_begin(&s.progress, "databases", "asked");
     int rv = databases_visit(d->args, d->client, ask_named, &s, e);
     progress_end(&s.progress);
@@ -1185,26 +345,12 @@ static void print_backup_times(const char *prefix, const json_t *times)
 
 static void print_findings(const struct doctor *d)
 {
-    for (unsigned i = 0; i < d->found; i++) {
-        const struct doctor_finding *finding = &d->finding[i];
-
-        printf("%s: ", rows[finding->check].name);
-        if (finding->database[0] != '\0') {
-            printf("database %s: ", finding->database);
-        }
-        if (finding->node != 0) {
-            printf("node %" PRIu64 " ", finding->node);
-        }
-        printf("%s\n    why: %s\n    fix: %s\n", finding->what, finding->why, finding->fix);
-        if (finding->since_ms != 0) {
-            printf("    since: %s\n", time_text(finding->since_ms).text);
-        }
-    }
-    if (d->found == 0) {
-        unsigned count = d->count + d->other_nodes;
+    doctor_report_print(&d->cluster.report);
+    if (d->cluster.report.found == 0) {
+        unsigned count = d->cluster.count + d->other_nodes;
         printf("nothing found on %u node%s\n", count, count == 1 ? "" : "s");
     }
-    json_t *times = backup_times(d);
+    json_t *times = doctor_cluster_backup_times(&d->cluster);
     print_backup_times("", times);
     json_decref(times);
     const char *name;
@@ -1219,26 +365,10 @@ static void print_findings(const struct doctor *d)
 
 static void print_json(const struct doctor *d)
 {
-    json_t *findings = json_array();
-
-    for (unsigned i = 0; i < d->found; i++) {
-        const struct doctor_finding *finding = &d->finding[i];
-        json_t *one = json_pack("{s:s,s:s*,s:I,s:s,s:s,s:s}", "check", rows[finding->check].name, "database",
-                                finding->database[0] != '\0' ? finding->database : NULL, "node",
-                                (json_int_t)finding->node, "what", finding->what, "why", finding->why, "fix",
-                                finding->fix);
-
-        if (finding->condition[0] != '\0') {
-            json_object_set_new(one, "condition", json_string(finding->condition));
-        }
-        if (finding->since_ms != 0) {
-            condition_set_since(one, finding->since_ms);
-        }
-        json_array_append_new(findings, one);
-    }
-    json_t *root = json_pack("{s:i,s:o,s:O*}", "nodes", (int)(d->count + d->other_nodes), "findings",
-                             findings, "databases", json_object_size(d->named) > 0 ? d->named : NULL);
-    json_object_update_new(root, backup_times(d));
+    json_t *root = json_pack("{s:i,s:o,s:O*}", "nodes", (int)(d->cluster.count + d->other_nodes), "findings",
+                             doctor_report_json(&d->cluster.report), "databases",
+                             json_object_size(d->named) > 0 ? d->named : NULL);
+    json_object_update_new(root, doctor_cluster_backup_times(&d->cluster));
     answer_print(root);
 }
 
@@ -1247,10 +377,7 @@ static int read_ignored(struct doctor *d, struct error *e)
     const char *name;
 
     for (unsigned i = 0; (name = args_value(d->args, "ignore", i)) != NULL; i++) {
-        if (check_named(name) == DOCTOR_CHECKS) {
-            return error_set(e, Q_INVALID, "unknown check \"%s\": docs/run/monitoring.md lists them", name);
-        }
-        d->ignored[check_named(name)] = true;
+        TRY(doctor_report_ignore(&d->cluster.report, name, e));
     }
     return 0;
 }
@@ -1275,7 +402,7 @@ static int ask_cluster(struct doctor *d, const char *config, json_t *machine, st
 {
     TRY(read_ignored(d, e));
     if (config != NULL) {
-        TRY(ini_read(config, on_pair, machine, e));
+        TRY(doctor_machine_read(config, machine, e));
     }
     TRY(open_client(d, machine, e));
     return ask_all(d, e);
@@ -1288,9 +415,14 @@ static int examine(struct doctor *d, struct error *e)
     json_t *machine = config != NULL ? json_pack("{s:s}", "http", "127.0.0.1:4001") : NULL;
     int rv = ask_cluster(d, config, machine, e);
     if (rv == 0 && machine != NULL) {
+        unsigned members = 0;
+
+        for (unsigned i = 0; i < d->cluster.count; i++) {
+            members += d->cluster.nodes[i].id != 0;
+        }
         ask_peers(d, machine);
-        doctor_machine_look(machine, d);
-        doctor_config_look(config, d);
+        doctor_machine_look(machine, members, &d->cluster.report);
+        doctor_machine_check_file(config, &d->cluster.report);
     }
     json_decref(machine);
     if (rv == 0) {
@@ -1314,7 +446,7 @@ static int doctor_run(const struct args *a, struct error *e)
         } else {
             print_findings(d);
         }
-        rv = d->found == 0 ? 0 : OUTCOME_SILENT;
+        rv = d->cluster.report.found == 0 ? 0 : OUTCOME_SILENT;
     }
     client_free(d->client);
     doctor_free(d);

@@ -1,8 +1,8 @@
 /* What is found wrong with a cluster, and with the machine of a node. */
-#include "cli/cluster/doctor_command.h"
-
 #include <limits.h>
 
+#include "cli/cluster/doctor_cluster.h"
+#include "cli/cluster/doctor_machine.h"
 #include "cli/cluster/peer_probe.h"
 #include "cli/net/trust.h"
 #include "tests/unit/node/scratch.h"
@@ -10,7 +10,7 @@
 enum { NODES = 3, NOW_MS = 2000000000, DAY_MS = 86400000 };
 
 struct scene {
-    struct doctor d;
+    struct doctor_cluster d;
     json_t *own[NODES]; /* "quorate" in the status of each */
 };
 
@@ -44,21 +44,30 @@ static void close_scene(struct scene *s)
 
 #define SCENE_TEST(name) TEST_CASE_OPENED(name, struct scene, s, open_scene(s), close_scene(s))
 
+static json_int_t archived_ms(const struct scene *s)
+{
+    json_t *times = doctor_cluster_backup_times(&s->d);
+    json_int_t ms = json_integer_value(json_object_get(times, "archive_complete_ms"));
+
+    json_decref(times);
+    return ms;
+}
+
 static void expect_one(struct scene *s, enum doctor_check check, uint64_t node, const char *what)
 {
-    s->d.found = 0;
-    doctor_look(&s->d);
-    assert_int_equal(s->d.found, 1);
-    assert_int_equal(s->d.finding[0].check, check);
-    assert_int_equal(s->d.finding[0].node, node);
-    assert_says(s->d.finding[0].what, what);
+    s->d.report.found = 0;
+    doctor_cluster_look(&s->d);
+    assert_int_equal(s->d.report.found, 1);
+    assert_int_equal(s->d.report.finding[0].check, check);
+    assert_int_equal(s->d.report.finding[0].node, node);
+    assert_says(s->d.report.finding[0].what, what);
 }
 
 static void expect_none(struct scene *s)
 {
-    s->d.found = 0;
-    doctor_look(&s->d);
-    assert_int_equal(s->d.found, 0);
+    s->d.report.found = 0;
+    doctor_cluster_look(&s->d);
+    assert_int_equal(s->d.report.found, 0);
 }
 
 SCENE_TEST(a_healthy_cluster_has_no_finding)
@@ -193,12 +202,12 @@ SCENE_TEST(an_address_that_belongs_to_no_member_is_to_be_removed)
     snprintf(s->d.nodes[2].error, sizeof s->d.nodes[2].error, "Connection refused");
     s->d.nodes[2].id = 0;
     expect_one(s, DOCTOR_UNREACHABLE, 0, "Connection refused");
-    assert_says(s->d.finding[0].fix, "belongs to no member");
+    assert_says(s->d.report.finding[0].fix, "belongs to no member");
 
     json_decref(s->d.nodes[1].status); /* the address may be that of this one */
     s->d.nodes[1].status = NULL;
-    doctor_look(&s->d);
-    assert_says(s->d.finding[s->d.found - 1].fix, "systemctl start");
+    doctor_cluster_look(&s->d);
+    assert_says(s->d.report.finding[s->d.report.found - 1].fix, "systemctl start");
     json_decref(status);
 }
 
@@ -230,13 +239,13 @@ SCENE_TEST(the_cure_fits_the_reason)
         snprintf(s->d.nodes[2].error, sizeof s->d.nodes[2].error, "%s", cases[i].text);
         s->d.nodes[2].reason = cases[i].reason;
         expect_one(s, DOCTOR_UNREACHABLE, 3, cases[i].text);
-        assert_says(s->d.finding[0].fix, cases[i].fix);
+        assert_says(s->d.report.finding[0].fix, cases[i].fix);
     }
     s->d.nodes[2].reason = REASON_NO_LISTENER;
     snprintf(s->d.nodes[2].error, sizeof s->d.nodes[2].error, "Connection refused");
     json_object_set_new(s->own[0], "members", json_pack("[{s:i,s:b}]", "id", 3, "reachable", 1));
     expect_one(s, DOCTOR_UNREACHABLE, 3, "Connection refused");
-    assert_says(s->d.finding[0].fix, "correct http-advertise");
+    assert_says(s->d.report.finding[0].fix, "correct http-advertise");
 }
 
 SCENE_TEST(a_node_that_others_refuse_is_not_to_be_started_or_recovered)
@@ -248,12 +257,12 @@ SCENE_TEST(a_node_that_others_refuse_is_not_to_be_started_or_recovered)
     snprintf(s->d.nodes[2].error, sizeof s->d.nodes[2].error, "no URL of it is known");
     json_object_set_new(s->own[0], "members", members);
     expect_one(s, DOCTOR_UNREACHABLE, 3, "a wrong secret");
-    assert_says(s->d.finding[0].fix, "correct what the reason names");
+    assert_says(s->d.report.finding[0].fix, "correct what the reason names");
 
     json_object_set_new(s->own[0], "leader", json_integer(0));
     json_object_set_new(s->own[1], "leader", json_integer(0));
-    doctor_look(&s->d);
-    const struct doctor_finding *last = &s->d.finding[s->d.found - 1];
+    doctor_cluster_look(&s->d);
+    const struct doctor_finding *last = &s->d.report.finding[s->d.report.found - 1];
     assert_int_equal(last->check, DOCTOR_LEADER);
     assert_null(strstr(last->fix, "recover"));
 }
@@ -264,11 +273,11 @@ SCENE_TEST(a_missing_connection_is_cured_by_what_fits)
 
     json_object_set_new(s->own[0], "members", json_pack("[o]", member));
     expect_one(s, DOCTOR_PEERS, 1, "db9:7001");
-    assert_says(s->d.finding[0].fix, "quorate member move 3 HOST:PORT");
+    assert_says(s->d.report.finding[0].fix, "quorate member move 3 HOST:PORT");
 
     json_object_set_new(member, "refusal", json_string("node id 1 is taken"));
     expect_one(s, DOCTOR_PEERS, 1, "node id 1 is taken");
-    assert_says(s->d.finding[0].fix, "before you delete or replace a directory");
+    assert_says(s->d.report.finding[0].fix, "before you delete or replace a directory");
 }
 
 SCENE_TEST(a_url_that_clients_are_told_and_that_leads_nowhere_is_found)
@@ -359,13 +368,13 @@ SCENE_TEST(an_archive_that_fails_or_has_other_options_is_found)
 SCENE_TEST(the_node_with_the_turn_says_up_to_when_the_archive_is_complete)
 {
     add_fields(s, 0, "backup", "{\"log\":{\"complete_ms\":5000}}");
-    assert_int_equal(doctor_archived_ms(&s->d), 5000);
+    assert_int_equal(archived_ms(s), 5000);
 
     add_fields(s, 1, "backup", "{\"turn\":true,\"log\":{\"complete_ms\":4000,\"error\":\"lost\"}}");
-    assert_int_equal(doctor_archived_ms(&s->d), 4000);
+    assert_int_equal(archived_ms(s), 4000);
 
     add_fields(s, 2, "backup", "{\"turn\":true,\"log\":{\"complete_ms\":0}}");
-    assert_int_equal(doctor_archived_ms(&s->d), 0);
+    assert_int_equal(archived_ms(s), 0);
 }
 
 SCENE_TEST(plain_files_beside_encrypted_ones_are_found)
@@ -395,22 +404,22 @@ SCENE_TEST(a_data_key_older_than_a_year_is_found)
         add_fields(s, i, "backup", "{\"encrypted\":true}");
         add_fields(s, i, "disk_encryption", "{\"state\":\"encrypted\",\"data_key_ms\":1}");
     }
-    s->d.ignored[DOCTOR_BACKUP] = true;
+    s->d.report.ignored[DOCTOR_BACKUP] = true;
     s->d.count = 1;
 
     json_object_set_new(s->own[0], "time_ms", json_integer(INT64_C(365) * DAY_MS));
-    doctor_look(&s->d);
-    assert_int_equal(s->d.found, 0);
+    doctor_cluster_look(&s->d);
+    assert_int_equal(s->d.report.found, 0);
     json_object_set_new(s->own[0], "time_ms", json_integer(INT64_C(366) * DAY_MS));
-    doctor_look(&s->d);
-    assert_int_equal(s->d.found, 1);
-    assert_int_equal(s->d.finding[0].check, DOCTOR_KEY_AGE);
+    doctor_cluster_look(&s->d);
+    assert_int_equal(s->d.report.found, 1);
+    assert_int_equal(s->d.report.finding[0].check, DOCTOR_KEY_AGE);
 }
 
 SCENE_TEST(a_check_that_is_ignored_finds_nothing)
 {
     json_object_set_new(s->own[1], "time_ms", json_integer(1));
-    s->d.ignored[DOCTOR_CLOCK] = true;
+    s->d.report.ignored[DOCTOR_CLOCK] = true;
 
     expect_none(s);
 }
@@ -422,26 +431,26 @@ static void look_at_machine(struct scene *s, const char *http, const char *auth,
     json_t *machine =
         json_pack("{s:s,s:s,s:s,s:s}", "dir", "/tmp", "http", http, "auth", auth, "http-cert", cert);
 
-    s->d.found = 0;
-    s->d.ignored[DOCTOR_DISK_SPACE] = s->d.ignored[DOCTOR_DISK_SYNC] = true;
-    doctor_machine_look(machine, &s->d);
+    s->d.report.found = 0;
+    s->d.report.ignored[DOCTOR_DISK_SPACE] = s->d.report.ignored[DOCTOR_DISK_SYNC] = true;
+    doctor_machine_look(machine, s->d.count, &s->d.report);
     json_decref(machine);
 }
 
 SCENE_TEST(a_port_for_other_machines_needs_accounts_and_encryption)
 {
     look_at_machine(s, "0.0.0.0:4001", "", "");
-    assert_int_equal(s->d.found, 1);
-    assert_says(s->d.finding[0].what, "without accounts");
+    assert_int_equal(s->d.report.found, 1);
+    assert_says(s->d.report.finding[0].what, "without accounts");
     look_at_machine(s, "10.0.0.1:4001", "accounts.json", "");
-    assert_int_equal(s->d.found, 1);
-    assert_says(s->d.finding[0].what, "without encryption");
+    assert_int_equal(s->d.report.found, 1);
+    assert_says(s->d.report.finding[0].what, "without encryption");
     look_at_machine(s, "10.0.0.1:4001", "accounts.json", "cert.pem");
-    assert_int_equal(s->d.found, 0);
+    assert_int_equal(s->d.report.found, 0);
     look_at_machine(s, "127.0.0.1:4001", "", "");
-    assert_int_equal(s->d.found, 0);
+    assert_int_equal(s->d.report.found, 0);
     look_at_machine(s, "[::1]:4001", "", "");
-    assert_int_equal(s->d.found, 0);
+    assert_int_equal(s->d.report.found, 0);
 }
 
 SCENE_TEST(a_secret_that_others_can_read_is_found)
@@ -451,15 +460,15 @@ SCENE_TEST(a_secret_that_others_can_read_is_found)
     scratch_open(&scratch);
     const char *secret = scratch_text(&scratch, "secret", "");
     json_t *machine = json_pack("{s:s,s:s}", "dir", "/tmp", "secret-file", secret);
-    s->d.ignored[DOCTOR_DISK_SPACE] = s->d.ignored[DOCTOR_DISK_SYNC] = true;
-    doctor_machine_look(machine, &s->d);
-    assert_int_equal(s->d.found, 0);
+    s->d.report.ignored[DOCTOR_DISK_SPACE] = s->d.report.ignored[DOCTOR_DISK_SYNC] = true;
+    doctor_machine_look(machine, s->d.count, &s->d.report);
+    assert_int_equal(s->d.report.found, 0);
 
     assert_int_equal(chmod(secret, 0604), 0);
-    doctor_machine_look(machine, &s->d);
+    doctor_machine_look(machine, s->d.count, &s->d.report);
 
-    assert_int_equal(s->d.found, 1);
-    assert_says(s->d.finding[0].fix, "chmod 400 /tmp/quorate-test-");
+    assert_int_equal(s->d.report.found, 1);
+    assert_says(s->d.report.finding[0].fix, "chmod 400 /tmp/quorate-test-");
     json_decref(machine);
     scratch_close(&scratch);
 }
@@ -469,12 +478,12 @@ static void expect_of_key(struct scene *s, const char *dir, const char *file, un
 {
     json_t *machine = json_pack("{s:s,s:s,s:s}", "dir", dir, "key-file", file, "key-file-2", "nowhere");
 
-    s->d.found = 0;
-    s->d.ignored[DOCTOR_DISK_SPACE] = s->d.ignored[DOCTOR_DISK_SYNC] = true;
-    doctor_machine_look(machine, &s->d);
+    s->d.report.found = 0;
+    s->d.report.ignored[DOCTOR_DISK_SPACE] = s->d.report.ignored[DOCTOR_DISK_SYNC] = true;
+    doctor_machine_look(machine, s->d.count, &s->d.report);
     json_decref(machine);
-    assert_int_equal(s->d.found, found);
-    assert_true(found == 0 || s->d.finding[0].check == check);
+    assert_int_equal(s->d.report.found, found);
+    assert_true(found == 0 || s->d.report.finding[0].check == check);
 }
 
 SCENE_TEST(a_key_file_that_is_open_short_missing_or_beside_the_data_is_found)
@@ -526,12 +535,12 @@ SCENE_TEST(a_configuration_with_which_the_next_start_fails_is_found)
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         print_message("%s\n", cases[i].name);
         snprintf(text, sizeof text, "id = 1\ndir = new\n%s\n", cases[i].lines);
-        s->d.found = 0;
-        doctor_config_look(scratch_text(&scratch, "q.ini", text), &s->d);
-        assert_int_equal(s->d.found, cases[i].what != NULL);
+        s->d.report.found = 0;
+        doctor_machine_check_file(scratch_text(&scratch, "q.ini", text), &s->d.report);
+        assert_int_equal(s->d.report.found, cases[i].what != NULL);
         if (cases[i].what != NULL) {
-            assert_int_equal(s->d.finding[0].check, DOCTOR_CONFIG);
-            assert_says(s->d.finding[0].what, cases[i].what);
+            assert_int_equal(s->d.report.finding[0].check, DOCTOR_CONFIG);
+            assert_says(s->d.report.finding[0].what, cases[i].what);
         }
     }
     assert_int_equal(chdir(here), 0);
