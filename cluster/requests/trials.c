@@ -565,7 +565,6 @@ static int take_turn(struct trials *t, struct trials_command *c, const struct co
     bool is_from_leader = (decoded->flags & COMMAND_SENT) != 0 && cursor_left(&decoded->sender) == 0;
 
     c->ticket = (struct turn_ticket){.called = on_turn, .patient = is_from_leader};
-    c->stage = TRIALS_BEFORE_TURN;
     bool has_key = (decoded->flags & COMMAND_KEYED) != 0 && c->kind == TRIALS_STATEMENTS && !is_from_leader;
     c->listed.key = has_key ? (get_le64(decoded->key.name) ^ get_le64(decoded->key.request)) | 1 : 0;
     if (was_ended(t, c->listed.key)) {

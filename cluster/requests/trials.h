@@ -80,13 +80,13 @@ struct trials_command {
     struct trials *owner;
     struct list link;
     struct turn_ticket ticket;
-    enum {
-        TRIALS_REPEATING,
-        TRIALS_BEFORE_TURN,
-        TRIALS_WAITING,
-        TRIALS_RUNNING,
-        TRIALS_WRITING,
-        TRIALS_REFUSED
+    enum {                     /* one function enters each stage: */
+           TRIALS_REPEATING,   /* waits_as_repeat() */
+           TRIALS_BEFORE_TURN, /* admit_or_queue() */
+           TRIALS_WAITING,     /* wait_before() */
+           TRIALS_RUNNING,     /* start_run() */
+           TRIALS_WRITING,     /* write() */
+           TRIALS_REFUSED      /* refuse() */
     } stage;
     enum { TRIALS_STATEMENTS, TRIALS_COMMIT, TRIALS_DRY, TRIALS_OTHER } kind;
     struct trials_run *run;      /* of its last trial */
