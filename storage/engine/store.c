@@ -57,9 +57,8 @@ struct store {
     /* Either all of these are open, or none is; WHY then explains why there is no database. */
     struct checkpoint *checkpoint;
     struct reader_pool *readers;
-    pthread_mutex_t caller_readers_lock; /* held while CALLER_READERS is opened */
-    _Atomic(struct reader_pool *)
-        caller_readers; /* of store_read_on_caller_thread(); NULL until it is called */
+    pthread_mutex_t caller_readers_lock;          /* held while CALLER_READERS is opened */
+    _Atomic(struct reader_pool *) caller_readers; /* opened by the first store_read_on_caller_thread() */
     const char *why;
     enum writer_takeover takeover; /* while they are opened */
 
