@@ -565,7 +565,6 @@ static int take_turn(struct trials *t, struct trials_command *c, const struct co
     bool is_from_leader = (decoded->flags & COMMAND_SENT) != 0 && cursor_left(&decoded->sender) == 0;
 
     c->ticket = (struct turn_ticket){.called = on_turn, .patient = is_from_leader};
-    c->stage = TRIALS_BEFORE_TURN;
     bool has_key = (decoded->flags & COMMAND_KEYED) != 0 && c->kind == TRIALS_STATEMENTS && !is_from_leader;
     c->listed.key = has_key ? (get_le64(decoded->key.name) ^ get_le64(decoded->key.request)) | 1 : 0;
     if (was_ended(t, c->listed.key)) {
@@ -642,9 +641,6 @@ int trials_push(struct trials *t, struct trials_command *c, const struct command
         return error_set(e, Q_INVALID,
                          "EXPLAIN cannot be in a write with an idempotency key: its answer differs from node "
                          "to node; nothing was done");
-    }
-    if (c->kind == TRIALS_DRY && t->context->config->first_release) {
-        return error_set(e, Q_BUSY, "this node tries no writes");
     }
     if (!consensus_leads(t->context->consensus)) {
         return error_set(e, Q_NOT_LEADER, "this node does not lead");
