@@ -192,30 +192,16 @@ static struct survey survey_of(struct cursor parameters)
     return s;
 }
 
-static bool has_named_parameter(const char *sql, size_t n)
+/* True if the JSON objects after SQL are values of positional parameters. They are if the SQL has no named
+ * parameter, and would have too few values with only the VALUES others. */
+static bool takes_objects(struct cursor sql, size_t values)
 {
-    struct cursor rest = cursor_of(sql, n);
-    bool found = false;
+    bool takes = sql_values_count((const char *)sql.p, cursor_left(&sql)) > values;
 
-    for (struct sql_parameter next; !found && sql_values_next_parameter(&rest, &next);) {
-        found = *next.name.p != '?';
+    for (struct sql_parameter next; takes && sql_values_next_parameter(&sql, &next);) {
+        takes = *next.name.p == '?';
     }
-    return found;
-}
-
-/* Sets RET_TAKES if the JSON objects after the SQL TEXT are values of positional parameters. They are if the
- * SQL has no named parameter, and would have too few values with only the VALUES others. */
-static int takes_objects(const struct parser *p, struct cursor text, size_t values, bool *ret_takes)
-{
-    json_t *sql = json_stringn_nocheck((const char *)text.p, cursor_left(&text));
-
-    if (sql == NULL) {
-        return out_of_memory(p);
-    }
-    *ret_takes = token_parameters(json_string_value(sql), json_string_length(sql)) > values &&
-                 !has_named_parameter(json_string_value(sql), json_string_length(sql));
-    json_decref(sql);
-    return 0;
+    return takes;
 }
 
 /* Appends a statement, unless its SQL is empty. PARAMETERS are checked in any case. */
@@ -223,13 +209,11 @@ static int put_statement(struct parser *p, struct cursor sql, struct cursor para
 {
     struct survey s = survey_of(parameters);
     size_t n = cursor_left(&sql);
-    bool takes = false;
+    bool takes =
+        s.objects > s.with_rows && n > 0 && memchr(sql.p, '?', n) != NULL && takes_objects(sql, s.values);
 
     p->values = p->room = 0;
     TRY(add_values(p, 1 + s.values + s.objects));
-    if (s.objects > s.with_rows && n > 0 && memchr(sql.p, '?', n) != NULL) {
-        TRY(takes_objects(p, sql, s.values, &takes));
-    }
     if (n > 0 && p->refusal == 0 && ++p->statements > COMMAND_STATEMENTS_MAX) {
         p->refusal =
             error_set(p->e, Q_TOO_BIG, "the request has more than %d statements", COMMAND_STATEMENTS_MAX);

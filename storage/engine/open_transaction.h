@@ -21,7 +21,7 @@
  * than the clients' rows, and after a checkpoint, it waits for its predecessor, and replays its trail on a
  * snapshot of its own.
  *
- * If it has used a table of the stores (store_names.h) that has changed since, it is FAILED when it uses the
+ * If it has used a table of the stores (table_use.h) that has changed since, it is FAILED when it uses the
  * stores on a newer snapshot.
  *
  * Threads: any for one transaction, one at a time; many transactions at once. */
