@@ -14,9 +14,9 @@
 #include "storage/sql/expansion.h"
 #include "storage/sql/own_tables.h"
 #include "storage/sql/tuning.h"
-#include "storage/sql/word_checks.h"
 #include "storage/sqlite/statement.h"
 #include "storage/statement/sql_text.h"
+#include "storage/statement/sql_values.h"
 #include "storage/stores/kv.h"
 #include "storage/stores/store_tables.h"
 
@@ -26,7 +26,7 @@ int run_statement_check_text(const struct run *run, const struct cursor *sql, bo
     size_t n = cursor_left(sql);
 
     TRY(command_check_text(sql, e));
-    if (sql_can(run->s, ABILITY_WIDER_GUARDS) && word_checks_has_hiding_parameter(p, n)) {
+    if (sql_can(run->s, ABILITY_WIDER_GUARDS) && sql_values_has_hiding_parameter(p, n)) {
         return error_set(e, Q_INVALID,
                          "punctuation is not allowed in the parentheses of a parameter such as $name(key)");
     }

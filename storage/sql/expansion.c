@@ -9,8 +9,8 @@
 #include "base/buf.h"
 #include "storage/sql/expression.h"
 #include "storage/sql/generated_columns.h"
-#include "storage/sql/word_checks.h"
 #include "storage/sqlite/statement.h"
+#include "storage/statement/sql_values.h"
 #include "storage/statement/token.h"
 
 enum { NONE = UINT32_MAX };
@@ -652,7 +652,7 @@ static int check_definitions(sqlite3 *db, struct error *e)
 
         if (sql == NULL || name == NULL) {
             rv = error_set(e, Q_NOMEM, "out of memory");
-        } else if (word_checks_has_hiding_parameter(sql, strlen(sql))) {
+        } else if (sql_values_has_hiding_parameter(sql, strlen(sql))) {
             rv = error_set(e, Q_SQL, "%.60s: parameters are not allowed in a definition", name);
         } else if (sqlite3_strnicmp(sql, "create", 6) == 0 &&
                    expansion_check(NULL, sql, sql + strlen(sql), COMMAND_VERSION_MAX, &why) != 0) {

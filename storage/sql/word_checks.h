@@ -16,8 +16,5 @@ int word_checks_tokenizers(const char *sql, size_t n, struct error *e);
 /* True if the N bytes of SQL create a virtual table or rename a table, and have a name with a protected
  * prefix. */
 bool word_checks_hides_name(const char *sql, size_t n);
-/* True if the N bytes of SQL have a parameter such as $name('), after which a frozen check would miss words.
- */
-bool word_checks_has_hiding_parameter(const char *sql, size_t n);
 
 #endif

@@ -77,6 +77,44 @@ size_t sql_values_count(const char *sql, size_t n)
     return count + p.last;
 }
 
+static bool begins_parameter(char c)
+{
+    return c == ':' || c == '@' || c == '#' || c == '$';
+}
+
+/* A quick check, false for most statements: true if a parenthesis may follow the name of a parameter. */
+static bool may_have_suffix(const char *sql, const char *end)
+{
+    for (const char *open = sql; (open = memchr(open, '(', (size_t)(end - open))) != NULL; open++) {
+        for (const char *p = open; p > sql && p[-1] != ' ' && p[-1] != '('; p--) {
+            if (begins_parameter(p[-1])) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+bool sql_values_has_hiding_parameter(const char *sql, size_t n)
+{
+    const char *end = sql + n;
+    struct token t;
+
+    if (!may_have_suffix(sql, end)) {
+        return false;
+    }
+    while (token_read(&sql, end, TOKEN_AS_GUARDS, &t)) {
+        const char *p = begins_parameter(*t.p) ? memchr(t.p, '(', t.n) : NULL;
+
+        while (p != NULL && ++p < sql) {
+            if (*p != '\0' && strchr("'\"`[(-/;", *p) != NULL) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 /* ---- without values ---- */
 
 static bool is_byte_of(const struct token *t, const char *bytes)

@@ -16,6 +16,9 @@ bool sql_values_next_parameter(struct cursor *sql, struct sql_parameter *ret_par
  * count each time. */
 enum { SQL_VALUES_NAMES_MAX = 1000 };
 size_t sql_values_count(const char *sql, size_t n);
+/* True if the N bytes of SQL have a parameter such as $name('), after which a frozen check would miss words.
+ */
+bool sql_values_has_hiding_parameter(const char *sql, size_t n);
 
 /* Writes the N bytes of SQL with ? in place of each value, without comments, and terminated; a text longer
  * than SIZE is truncated and ends with "...". SQLite treats "x" as a string if no column has that name, so it

@@ -8,11 +8,11 @@
 #include "storage/functions/determinism.h"
 #include "storage/sql/expansion.h"
 #include "storage/sql/shadow_tables.h"
-#include "storage/sql/word_checks.h"
 #include "storage/sqlite/connection.h"
 #include "storage/sqlite/statement.h"
 #include "storage/sqlite/temp_vfs.h"
 #include "storage/statement/sql_text.h"
+#include "storage/statement/sql_values.h"
 #include "storage/statement/token.h"
 
 struct script_run {
@@ -151,8 +151,8 @@ static int run_piece(struct script_run *m, struct cursor piece, uint64_t lines, 
     struct token_statement s;
     int rv = 0;
 
-    m->is_dump = command_check_text(&piece, NULL) == 0 &&
-                 !word_checks_has_hiding_parameter(begin, cursor_left(&piece));
+    m->is_dump =
+        command_check_text(&piece, NULL) == 0 && !sql_values_has_hiding_parameter(begin, cursor_left(&piece));
     while (rv == 0 && m->is_dump && token_next_statement(&at, (const char *)piece.end, &s)) {
         if (!is_skipped(&s)) {
             m->is_dump = is_of_dump(m, &s);
