@@ -6,6 +6,7 @@
 #include "base/object.h"
 #include "storage/integrity/findings.h"
 #include "storage/sqlite/connection.h"
+#include "storage/sqlite/idle_methods.h"
 #include "storage/sqlite/page_sum.h"
 #include "storage/sqlite/statement.h"
 #include "storage/sqlite/vfs_layer.h"
@@ -15,11 +16,6 @@ enum { STEP_PAGES = 256 };
 /* ---- a VFS whose files discard all writes ----
  *
  * Only a backup makes every build of SQLite read all pages of a snapshot, and it needs a destination. */
-
-static int sink_close(UNUSED sqlite3_file *file)
-{
-    return SQLITE_OK;
-}
 
 static int sink_read(UNUSED sqlite3_file *file, void *p, int n, UNUSED sqlite3_int64 offset)
 {
@@ -33,39 +29,6 @@ static int sink_write(UNUSED sqlite3_file *file, UNUSED const void *p, UNUSED in
     return SQLITE_OK;
 }
 
-static int sink_truncate(UNUSED sqlite3_file *file, UNUSED sqlite3_int64 size)
-{
-    return SQLITE_OK;
-}
-
-/* Serves as sync, lock and unlock. */
-static int sink_succeed(UNUSED sqlite3_file *file, UNUSED int how)
-{
-    return SQLITE_OK;
-}
-
-static int sink_size(UNUSED sqlite3_file *file, sqlite3_int64 *ret_size)
-{
-    *ret_size = 0;
-    return SQLITE_OK;
-}
-
-static int sink_check_lock(UNUSED sqlite3_file *file, int *ret_answer)
-{
-    *ret_answer = 0;
-    return SQLITE_OK;
-}
-
-static int sink_control(UNUSED sqlite3_file *file, UNUSED int op, UNUSED void *p)
-{
-    return SQLITE_NOTFOUND;
-}
-
-static int sink_sector_size(UNUSED sqlite3_file *file)
-{
-    return PAGE_BYTES;
-}
-
 static int sink_characteristics(UNUSED sqlite3_file *file)
 {
     return 0;
@@ -76,17 +39,17 @@ static int sink_open(UNUSED sqlite3_vfs *vfs, UNUSED const char *name, sqlite3_f
 {
     static const sqlite3_io_methods methods = {
         .iVersion = 1,
-        .xClose = sink_close,
+        .xClose = idle_close,
         .xRead = sink_read,
         .xWrite = sink_write,
-        .xTruncate = sink_truncate,
-        .xSync = sink_succeed,
-        .xFileSize = sink_size,
-        .xLock = sink_succeed,
-        .xUnlock = sink_succeed,
-        .xCheckReservedLock = sink_check_lock,
-        .xFileControl = sink_control,
-        .xSectorSize = sink_sector_size,
+        .xTruncate = idle_truncate,
+        .xSync = idle_succeed,
+        .xFileSize = idle_size,
+        .xLock = idle_succeed,
+        .xUnlock = idle_succeed,
+        .xCheckReservedLock = idle_check_lock,
+        .xFileControl = idle_control,
+        .xSectorSize = idle_sector_size,
         .xDeviceCharacteristics = sink_characteristics,
     };
 
@@ -94,17 +57,6 @@ static int sink_open(UNUSED sqlite3_vfs *vfs, UNUSED const char *name, sqlite3_f
     if (ret_flags != NULL) {
         *ret_flags = flags;
     }
-    return SQLITE_OK;
-}
-
-static int sink_delete(UNUSED sqlite3_vfs *vfs, UNUSED const char *name, UNUSED int sync_dir)
-{
-    return SQLITE_OK;
-}
-
-static int sink_access(UNUSED sqlite3_vfs *vfs, UNUSED const char *name, UNUSED int flags, int *ret_answer)
-{
-    *ret_answer = 0;
     return SQLITE_OK;
 }
 
@@ -139,8 +91,8 @@ int page_scan_all(sqlite3 *db, const char *vfs, int (*stops)(void *ctx), void *c
     sqlite3 *sink = NULL;
 
     TRY(vfs_layer_new(sizeof *layer, vfs, "sink", sink_open, sizeof(sqlite3_file), &unused, &layer, e));
-    layer->vfs.xDelete = sink_delete;
-    layer->vfs.xAccess = sink_access;
+    layer->vfs.xDelete = idle_delete;
+    layer->vfs.xAccess = idle_access;
     layer->vfs.xFullPathname = sink_path;
     int rv = connection_open_file("sink", layer->name, SQLITE_OPEN_READWRITE, "reading all pages", &sink, e);
     if (rv == 0) {

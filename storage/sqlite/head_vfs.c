@@ -7,6 +7,7 @@
 
 #include "base/buf.h"
 #include "base/object.h"
+#include "storage/sqlite/idle_methods.h"
 #include "storage/sqlite/wal_chain.h"
 #include "storage/sqlite/wal_index.h"
 
@@ -191,54 +192,7 @@ static int wal_write(sqlite3_file *f, const void *p, int n, sqlite3_int64 at)
     return page_layer_write(v->open, frame - v->sealed - 1, p);
 }
 
-/* SQLite asks when it opens the WAL. */
-static int wal_size(UNUSED sqlite3_file *f, sqlite3_int64 *ret_size)
-{
-    *ret_size = 0;
-    return SQLITE_OK;
-}
-
-static int wal_close(UNUSED sqlite3_file *f)
-{
-    return SQLITE_OK;
-}
-
-static int wal_control(UNUSED sqlite3_file *f, UNUSED int op, UNUSED void *p)
-{
-    return SQLITE_NOTFOUND;
-}
-
 /* ---- both: there is no disk, and no other connection ---- */
-
-static int do_nothing(UNUSED sqlite3_file *f, UNUSED int flags)
-{
-    return SQLITE_OK;
-}
-
-static int keep_size(UNUSED sqlite3_file *f, UNUSED sqlite3_int64 size)
-{
-    return SQLITE_OK;
-}
-
-static int find_no_lock(UNUSED sqlite3_file *f, int *ret_is_locked)
-{
-    *ret_is_locked = 0;
-    return SQLITE_OK;
-}
-
-static int pretend_index_lock(UNUSED sqlite3_file *f, UNUSED int at, UNUSED int n, UNUSED int flags)
-{
-    return SQLITE_OK;
-}
-
-static void no_barrier(UNUSED sqlite3_file *f)
-{
-}
-
-static int sector_size(UNUSED sqlite3_file *f)
-{
-    return PAGE_BYTES;
-}
 
 /* Without it, SQLite would repeat the last frame of each commit. */
 static int characteristics(UNUSED sqlite3_file *f)
@@ -247,8 +201,8 @@ static int characteristics(UNUSED sqlite3_file *f)
 }
 
 #define COMMON_METHODS                                                                                       \
-    .xTruncate = keep_size, .xSync = do_nothing, .xLock = do_nothing, .xUnlock = do_nothing,                 \
-    .xCheckReservedLock = find_no_lock, .xSectorSize = sector_size,                                          \
+    .xTruncate = idle_truncate, .xSync = idle_succeed, .xLock = idle_succeed, .xUnlock = idle_succeed,       \
+    .xCheckReservedLock = idle_check_lock, .xSectorSize = idle_sector_size,                                  \
     .xDeviceCharacteristics = characteristics
 
 static const sqlite3_io_methods database_methods = {
@@ -260,14 +214,14 @@ static const sqlite3_io_methods database_methods = {
     .xFileSize = database_size,
     .xFileControl = database_control,
     .xShmMap = map_index,
-    .xShmLock = pretend_index_lock,
-    .xShmBarrier = no_barrier,
-    .xShmUnmap = do_nothing,
+    .xShmLock = idle_index_lock,
+    .xShmBarrier = idle_barrier,
+    .xShmUnmap = idle_succeed,
 };
 
 static const sqlite3_io_methods wal_methods = {
-    COMMON_METHODS,      .iVersion = 1,         .xClose = wal_close,         .xRead = wal_read,
-    .xWrite = wal_write, .xFileSize = wal_size, .xFileControl = wal_control,
+    COMMON_METHODS,      .iVersion = 1,          .xClose = idle_close,         .xRead = wal_read,
+    .xWrite = wal_write, .xFileSize = idle_size, .xFileControl = idle_control,
 };
 
 /* Temporary files are real. */
@@ -286,17 +240,6 @@ static int open_file(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, int
     return SQLITE_OK;
 }
 
-static int delete_nothing(UNUSED sqlite3_vfs *vfs, UNUSED const char *name, UNUSED int sync_dir)
-{
-    return SQLITE_OK;
-}
-
-static int find_nothing(UNUSED sqlite3_vfs *vfs, UNUSED const char *name, UNUSED int flags, int *ret_exists)
-{
-    *ret_exists = 0;
-    return SQLITE_OK;
-}
-
 int head_vfs_new(const char *under, struct page_writer *pages, struct list *layers, uint64_t layer_bytes,
                  struct head_vfs **ret_vfs, struct error *e)
 {
@@ -305,8 +248,8 @@ int head_vfs_new(const char *under, struct page_writer *pages, struct list *laye
 
     TRY(vfs_layer_new(sizeof(struct head_vfs), under, "head", open_file, sizeof(struct head_file), &unused,
                       &layer, e));
-    layer->vfs.xDelete = delete_nothing;
-    layer->vfs.xAccess = find_nothing;
+    layer->vfs.xDelete = idle_delete;
+    layer->vfs.xAccess = idle_access;
     struct head_vfs *v = *ret_vfs = (struct head_vfs *)(void *)layer;
     v->pages = pages;
     v->layers = layers;

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/object.h"
+#include "storage/sqlite/idle_methods.h"
 #include "storage/sqlite/wal_chain.h"
 
 struct private_vfs {
@@ -97,24 +98,10 @@ static int refuse_truncate(UNUSED sqlite3_file *f, UNUSED sqlite3_int64 size)
     return SQLITE_READONLY;
 }
 
-static int do_nothing(UNUSED sqlite3_file *f, UNUSED int flags)
-{
-    return SQLITE_OK;
-}
-
 /* With more than a shared lock, SQLite would believe that this is the last connection. */
 static int pretend_lock(UNUSED sqlite3_file *f, int level)
 {
     return level > SQLITE_LOCK_SHARED ? SQLITE_BUSY : SQLITE_OK;
-}
-
-static int pretend_index_lock(UNUSED sqlite3_file *f, UNUSED int at, UNUSED int n, UNUSED int flags)
-{
-    return SQLITE_OK;
-}
-
-static void no_barrier(UNUSED sqlite3_file *f)
-{
 }
 
 static int map_copy(sqlite3_file *f, int i, int bytes, int extend, void volatile **ret_region)
@@ -143,29 +130,24 @@ static int open_file(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, int
     return vfs_layer_open(layer, name, &own->file, flags, ret_flags);
 }
 
-static int delete_nothing(UNUSED sqlite3_vfs *vfs, UNUSED const char *name, UNUSED int sync_dir)
-{
-    return SQLITE_OK;
-}
-
 int private_vfs_new(const char *under, struct private_vfs **ret_vfs, struct error *e)
 {
     static const sqlite3_io_methods own = {
         .xRead = read_watched,
         .xWrite = write_aside,
         .xTruncate = refuse_truncate,
-        .xSync = do_nothing,
+        .xSync = idle_succeed,
         .xLock = pretend_lock,
-        .xUnlock = do_nothing,
+        .xUnlock = idle_succeed,
         .xShmMap = map_copy,
-        .xShmLock = pretend_index_lock,
-        .xShmBarrier = no_barrier,
-        .xShmUnmap = do_nothing,
+        .xShmLock = idle_index_lock,
+        .xShmBarrier = idle_barrier,
+        .xShmUnmap = idle_succeed,
     };
     struct vfs_layer *layer;
     TRY(vfs_layer_new(sizeof(struct private_vfs), under, "private", open_file, sizeof(struct private_file),
                       &own, &layer, e));
-    layer->vfs.xDelete = delete_nothing;
+    layer->vfs.xDelete = idle_delete;
     *ret_vfs = (struct private_vfs *)(void *)layer;
     return 0;
 }
