@@ -2,6 +2,8 @@
 
 #include <stdint.h>
 
+#include "base/hex.h"
+
 /* Length of the sequence that LEAD begins, and what its second byte may be; 0 if it begins none. */
 static size_t sequence(uint8_t lead, uint8_t *ret_low, uint8_t *ret_high)
 {
@@ -54,13 +56,12 @@ bool utf8_read_hex(const char *p, unsigned digits, uint32_t *ret_code)
     uint32_t code = 0;
 
     for (unsigned i = 0; i < digits; i++) {
-        int letter = p[i] | 0x20;
-        bool is_digit = p[i] >= '0' && p[i] <= '9';
+        int digit = hex_digit(p[i]);
 
-        if (!is_digit && (letter < 'a' || letter > 'f')) {
+        if (digit < 0) {
             return false;
         }
-        code = code << 4 | (uint32_t)(is_digit ? p[i] - '0' : letter - 'a' + 10);
+        code = code << 4 | (uint32_t)digit;
     }
     *ret_code = code;
     return true;

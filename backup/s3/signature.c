@@ -5,6 +5,8 @@
 #include <openssl/hmac.h>
 #include <stdio.h>
 
+#include "base/hex.h"
+
 enum { HASH_BYTES = 32, HASH_HEX = 2 * HASH_BYTES + 1, TEXT_MAX = 64 * 1024, DAY_DIGITS = 8 };
 
 void signature_escape(const char *text, bool in_path, struct buf *out)
@@ -20,19 +22,12 @@ void signature_escape(const char *text, bool in_path, struct buf *out)
     }
 }
 
-static void hash_text(const uint8_t hash[HASH_BYTES], char ret_hex[HASH_HEX])
-{
-    for (size_t i = 0; i < HASH_BYTES; i++) {
-        snprintf(ret_hex + 2 * i, 3, "%02x", hash[i]);
-    }
-}
-
 static bool sha256_text(const void *p, size_t n, char ret_hex[HASH_HEX])
 {
     uint8_t hash[HASH_BYTES] = {0};
     bool done = EVP_Digest(p, n, hash, NULL, EVP_sha256(), NULL) == 1;
 
-    hash_text(hash, ret_hex);
+    hex_text(hash, HASH_BYTES, ret_hex);
     return done;
 }
 
@@ -48,7 +43,7 @@ static bool sign_parts(const char *secret, const char *const *parts, size_t coun
         memcpy(key, mac, sizeof mac);
         key_n = sizeof mac;
     }
-    hash_text(mac, ret_hex);
+    hex_text(mac, HASH_BYTES, ret_hex);
     explicit_bzero(key, sizeof key);
     return done;
 }

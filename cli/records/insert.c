@@ -8,6 +8,7 @@
 #include <sodium.h>
 #include <string.h>
 
+#include "base/hex.h"
 #include "base/utf8.h"
 #include "storage/command/command.h"
 
@@ -147,14 +148,8 @@ static void put_real(struct buf *b, double v)
 
 static void put_hex(struct buf *b, struct cursor bytes)
 {
-    size_t digits = cursor_left(&bytes) * 2;
-
     buf_put_text(b, "\"x'");
-    char *to = (char *)buf_reserve(b, digits + 1);
-    if (to != NULL) {
-        sodium_bin2hex(to, digits + 1, bytes.p, cursor_left(&bytes));
-        b->len += digits;
-    }
+    hex_put(b, bytes.p, cursor_left(&bytes));
     buf_put_text(b, "'\"");
 }
 

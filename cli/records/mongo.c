@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "base/base64.h"
+#include "base/hex.h"
 #include "base/json.h"
 #include "cli/records/json_stream.h"
 #include "cli/records/moment.h"
@@ -178,12 +179,6 @@ static bool read_binary(struct match *m, struct buf *bytes, bool *ret_is_uuid)
     return good;
 }
 
-static void put_hex(struct buf *to, uint8_t byte)
-{
-    buf_put_u8(to, (uint8_t) "0123456789abcdef"[byte >> 4]);
-    buf_put_u8(to, (uint8_t) "0123456789abcdef"[byte & 15]);
-}
-
 static bool put_binary(struct buf *to, struct match *m)
 {
     struct buf bytes;
@@ -195,7 +190,7 @@ static bool put_binary(struct buf *to, struct match *m)
             if (i >= 4 && i <= 10 && i % 2 == 0) {
                 buf_put_u8(to, '-');
             }
-            put_hex(to, bytes.data[i]);
+            hex_put(to, bytes.data + i, 1);
         }
         buf_put_u8(to, '"');
     } else if (found) {
@@ -278,9 +273,7 @@ bool mongo_put_blob(struct buf *to, const char *json, size_t n)
 
     if (found) {
         buf_put_text(to, "x'");
-        for (size_t i = 0; i < bytes.len; i++) {
-            put_hex(to, bytes.data[i]);
-        }
+        hex_put(to, bytes.data, bytes.len);
         buf_put_u8(to, '\'');
     }
     buf_close(&bytes);

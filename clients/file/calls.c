@@ -10,6 +10,7 @@
 
 #include "backup/s3/libcurl.h"
 #include "base/base64.h"
+#include "base/hex.h"
 #include "base/object.h"
 #include "clients/file/process.h"
 
@@ -299,15 +300,8 @@ void calls_add(struct calls *c, const char *procedure, const char *names, const 
 
 void calls_add_data(struct calls *c, const uint8_t *p, size_t n)
 {
-    static const uint8_t digits[] = "0123456789abcdef";
-
     buf_put_text(&c->request, ",\"data\":\"x'");
-    uint8_t *to = buf_reserve(&c->request, 2 * n);
-    for (size_t i = 0; to != NULL && i < n; i++) {
-        to[2 * i] = digits[p[i] >> 4];
-        to[2 * i + 1] = digits[p[i] & 15];
-    }
-    c->request.len += to != NULL ? 2 * n : 0;
+    hex_put(&c->request, p, n);
     buf_put_text(&c->request, "'\"");
 }
 

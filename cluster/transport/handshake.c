@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/hex.h"
 #include "cluster/transport/node_identity.h"
 
 enum { HEX_ID_BYTES = 2 * CLUSTER_ID_BYTES + 1 };
@@ -243,13 +244,6 @@ static int refuse_removed(struct handshake *h, uint64_t index, struct buf *out, 
     return refuse_silently(h, (int)e->code);
 }
 
-static void hex_id(const uint8_t id[CLUSTER_ID_BYTES], char ret_text[HEX_ID_BYTES])
-{
-    for (size_t i = 0; i < CLUSTER_ID_BYTES; i++) {
-        snprintf(ret_text + 2 * i, 3, "%02x", id[i]);
-    }
-}
-
 static int check_listed(const struct handshake *h, uint64_t id, struct error *e)
 {
     const struct peers_self *self = h->self;
@@ -269,8 +263,8 @@ static int check_identity(const struct handshake *h, const struct hello *hello, 
 
     if (memcmp(hello->cluster_id, self->cluster_id, CLUSTER_ID_BYTES) != 0) {
         char ours[HEX_ID_BYTES], theirs[HEX_ID_BYTES];
-        hex_id(self->cluster_id, ours);
-        hex_id(hello->cluster_id, theirs);
+        hex_text(self->cluster_id, CLUSTER_ID_BYTES, ours);
+        hex_text(hello->cluster_id, CLUSTER_ID_BYTES, theirs);
         return error_set(e, Q_MISMATCH,
                          "node %" PRIu64 HANDSHAKE_OTHER_CLUSTER "%s, but node %" PRIu64
                          " to cluster %s: one of the two was recovered or restored, or their name, first "

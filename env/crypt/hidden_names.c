@@ -4,13 +4,13 @@
 #include <openssl/evp.h>
 #include <string.h>
 
+#include "base/hex.h"
+
 enum { NAME_BYTES = 32, NAME_DIGITS = 2 * NAME_BYTES };
 
 struct hidden_names {
     uint8_t key[FILE_KEY_BYTES];
 };
-
-static const char hex_digits[] = "0123456789abcdef";
 
 int hidden_names_new(struct keyring *ring, struct hidden_names **ret_names, struct error *e)
 {
@@ -38,13 +38,8 @@ void hidden_names_free(struct hidden_names *h)
 
 bool hidden_names_applies(const char *name)
 {
-    return strspn(name, hex_digits) == NAME_DIGITS &&
+    return strspn(name, "0123456789abcdef") == NAME_DIGITS &&
            (name[NAME_DIGITS] == '\0' || strcmp(name + NAME_DIGITS, ".new") == 0);
-}
-
-static unsigned digit_value(char digit)
-{
-    return (unsigned)(digit <= '9' ? digit - '0' : digit - 'a' + 10);
 }
 
 static int translate_name(const struct hidden_names *h, bool hides, const char *name,
@@ -52,10 +47,11 @@ static int translate_name(const struct hidden_names *h, bool hides, const char *
 {
     static const uint8_t tweak[16];
     uint8_t from[NAME_BYTES], to[NAME_BYTES];
+    char digits[NAME_DIGITS + 1];
     int n;
 
     for (size_t i = 0; i < NAME_BYTES; i++) {
-        from[i] = (uint8_t)(digit_value(name[2 * i]) << 4 | digit_value(name[2 * i + 1]));
+        from[i] = (uint8_t)(hex_digit(name[2 * i]) << 4 | hex_digit(name[2 * i + 1]));
     }
     EVP_CIPHER_CTX *ctx = EVP_CIPHER_CTX_new();
     bool done = ctx != NULL && EVP_CipherInit_ex(ctx, EVP_aes_256_xts(), NULL, h->key, tweak, hides) == 1 &&
@@ -65,11 +61,9 @@ static int translate_name(const struct hidden_names *h, bool hides, const char *
         ERR_clear_error();
         return error_set(e, Q_NOMEM, "out of memory for the name of an encrypted file");
     }
+    hex_text(to, NAME_BYTES, digits);
     memmove(ret_name, name, strlen(name) + 1);
-    for (size_t i = 0; i < NAME_BYTES; i++) {
-        ret_name[2 * i] = hex_digits[to[i] >> 4];
-        ret_name[2 * i + 1] = hex_digits[to[i] & 15];
-    }
+    memcpy(ret_name, digits, NAME_DIGITS);
     return 0;
 }
 

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "base/hex.h"
+
 bool framing_is_token(uint8_t c)
 {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
@@ -38,13 +40,12 @@ static enum framing_state end_extension(struct framing *f, uint8_t c)
 /* Reads one byte of a chunk's size. The parser itself refuses a size without digits, or with too many. */
 static enum framing_state in_size(struct framing *f, uint8_t c)
 {
-    static const char digits[] = "0123456789abcdef";
-    const char *digit = memchr(digits, c >= 'A' && c <= 'F' ? c - 'A' + 'a' : c, sizeof digits - 1);
+    int digit = hex_digit(c);
 
-    if (digit == NULL) {
+    if (digit < 0) {
         return end_extension(f, c);
     }
-    f->left = f->left << 4 | (uint64_t)(digit - digits);
+    f->left = f->left << 4 | (uint64_t)digit;
     return FRAMING_SIZE;
 }
 

@@ -3,19 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-static int hex_digit(char c)
-{
-    if (c >= '0' && c <= '9') {
-        return c - '0';
-    }
-    if (c >= 'a' && c <= 'f') {
-        return c - 'a' + 10;
-    }
-    if (c >= 'A' && c <= 'F') {
-        return c - 'A' + 10;
-    }
-    return -1;
-}
+#include "base/hex.h"
 
 /* Decodes N bytes into TO. Returns -1 on success, or the offset of a malformed escape. */
 static ptrdiff_t query_decode(const char *from, size_t n, bool plus_is_space, char *to, size_t *ret_len)

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/hex.h"
 #include "base/utf8.h"
 #include "http/sql/timestamp.h"
 #include "storage/command/statement_error.h"
@@ -219,12 +220,7 @@ static bool put_exact(struct json *j, const struct value *v)
         return false;
     }
     js_raw(j, "\"x'", 3);
-    uint8_t *to = buf_reserve(j->out, 2 * cursor_left(&v->bytes));
-    for (const uint8_t *p = v->bytes.p; to != NULL && p < v->bytes.end; p++) {
-        *to++ = (uint8_t) "0123456789abcdef"[*p >> 4];
-        *to++ = (uint8_t) "0123456789abcdef"[*p & 15];
-    }
-    j->out->len += to != NULL ? 2 * cursor_left(&v->bytes) : 0;
+    hex_put(j->out, v->bytes.p, cursor_left(&v->bytes));
     buf_put_text(j->out, "'\"");
     return true;
 }

@@ -3,6 +3,8 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/hex.h"
+
 /* The SHA256_*() calls allocate no memory, so a hash cannot fail. OpenSSL deprecates them only in favour of
  * providers. */
 #define OPENSSL_SUPPRESS_DEPRECATED
@@ -28,20 +30,14 @@ void chunk_name_of(const void *plain, size_t n, struct chunk_name *ret_name)
     assert(good);
 }
 
-static const char digits[] = "0123456789abcdef";
-
 void chunk_name_text(const struct chunk_name *name, char ret_text[CHUNK_HEX])
 {
-    for (unsigned i = 0; i < CHUNK_NAME_BYTES; i++) {
-        ret_text[2 * i] = digits[name->sha256[i] >> 4];
-        ret_text[2 * i + 1] = digits[name->sha256[i] & 15];
-    }
-    ret_text[CHUNK_HEX - 1] = 0;
+    hex_text(name->sha256, CHUNK_NAME_BYTES, ret_text);
 }
 
 bool chunk_name_parse(const char *text, struct chunk_name *ret_name)
 {
-    return strspn(text, digits) == CHUNK_HEX - 1 && text[CHUNK_HEX - 1] == '\0' &&
+    return strspn(text, "0123456789abcdef") == CHUNK_HEX - 1 && text[CHUNK_HEX - 1] == '\0' &&
            OPENSSL_hexstr2buf_ex(ret_name->sha256, CHUNK_NAME_BYTES, NULL, text, '\0') == 1;
 }
 

@@ -2,6 +2,8 @@
 
 #include <assert.h>
 #include <math.h>
+
+#include "base/hex.h"
 /* The SHA256_*() calls allocate no memory, so a hash cannot fail. OpenSSL deprecates them only in favour of
  * providers. */
 #define OPENSSL_SUPPRESS_DEPRECATED
@@ -86,10 +88,9 @@ static void sql_ms(sqlite3_context *context, UNUSED int n, sqlite3_value **argum
 
 static void sql_content_id(sqlite3_context *context, UNUSED int n, sqlite3_value **arguments)
 {
-    static const char digits[] = "0123456789abcdef";
     unsigned char hash[SHA256_DIGEST_LENGTH];
     SHA256_CTX state;
-    char text[2 * SHA256_DIGEST_LENGTH];
+    char text[2 * sizeof hash + 1];
 
     if (sqlite3_value_type(arguments[0]) == SQLITE_NULL) {
         return;
@@ -103,11 +104,8 @@ static void sql_content_id(sqlite3_context *context, UNUSED int n, sqlite3_value
     int good = SHA256_Init(&state) == 1 && SHA256_Update(&state, p != NULL ? p : "", (size_t)size) == 1 &&
                SHA256_Final(hash, &state) == 1;
     assert(good);
-    for (size_t i = 0; i < sizeof hash; i++) {
-        text[2 * i] = digits[hash[i] >> 4];
-        text[2 * i + 1] = digits[hash[i] & 15];
-    }
-    sqlite3_result_text(context, text, sizeof text, SQLITE_TRANSIENT);
+    hex_text(hash, sizeof hash, text);
+    sqlite3_result_text(context, text, sizeof text - 1, SQLITE_TRANSIENT);
 }
 
 static void sql_assert(sqlite3_context *context, UNUSED int n, sqlite3_value **arguments)
@@ -234,9 +232,7 @@ static void sql_pseudonym(sqlite3_context *context, UNUSED int n, sqlite3_value 
         return;
     }
     memcpy(name, begin, PREFIX);
-    for (unsigned i = 0; i < SHOWN; i++) {
-        snprintf(name + PREFIX + (size_t)2 * i, 3, "%02x", hash[i]);
-    }
+    hex_text(hash, SHOWN, name + PREFIX);
     sqlite3_result_text(context, name, LENGTH, SQLITE_TRANSIENT);
 }
 

@@ -4,6 +4,8 @@
 
 #include <assert.h>
 #include <math.h>
+
+#include "base/hex.h"
 /* The calls that need no provider: a machine's policy may forbid MD5 and SHA-1 to the others. */
 #define OPENSSL_SUPPRESS_DEPRECATED
 #include <openssl/md5.h>
@@ -138,11 +140,10 @@ static void sql_reverse(sqlite3_context *context, int n, sqlite3_value **argumen
 /* md5(), sha1() and so on. The data is the length of the hash. */
 static void sql_hash(sqlite3_context *context, int n, sqlite3_value **arguments)
 {
-    static const char digits[] = "0123456789abcdef";
     const size_t *bytes = sqlite3_user_data(context);
     struct text t = text_of(arguments[0]);
     uint8_t hash[SHA512_DIGEST_LENGTH];
-    char hex[2 * sizeof hash];
+    char hex[2 * sizeof hash + 1];
     int good = 0;
     union {
         MD5_CTX md5;
@@ -164,10 +165,7 @@ static void sql_hash(sqlite3_context *context, int n, sqlite3_value **arguments)
     default: good = HASH(SHA512, &s.sha512); break;
     }
     assert(good);
-    for (size_t i = 0; i < *bytes; i++) {
-        hex[2 * i] = digits[hash[i] >> 4];
-        hex[2 * i + 1] = digits[hash[i] & 15];
-    }
+    hex_text(hash, *bytes, hex);
     sqlite3_result_text64(context, hex, 2 * *bytes, SQLITE_TRANSIENT, SQLITE_UTF8);
 }
 
