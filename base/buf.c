@@ -255,6 +255,15 @@ uint64_t cursor_u64(struct cursor *c)
     return p ? get_le64(p) : 0;
 }
 
+bool cursor_copy(struct cursor *c, void *to, size_t n)
+{
+    const uint8_t *p = cursor_bytes(c, n);
+    if (p != NULL && n > 0) {
+        memcpy(to, p, n);
+    }
+    return p != NULL;
+}
+
 struct cursor cursor_blob(struct cursor *c)
 {
     uint32_t n = cursor_u32(c);

@@ -54,6 +54,17 @@ static inline void put_le64(void *p, uint64_t v)
     memcpy(p, &v, sizeof v);
 }
 
+/* The byte order of SQLite's files. */
+static inline uint32_t get_be32(const void *p)
+{
+    return __builtin_bswap32(get_le32(p));
+}
+
+static inline bool is_all_zero(const uint8_t *p, size_t n)
+{
+    return n == 0 || (p[0] == 0 && memcmp(p, p + 1, n - 1) == 0);
+}
+
 struct buf {
     uint8_t *data;
     size_t len, cap, max;
@@ -115,6 +126,12 @@ static inline size_t cursor_left(const struct cursor *c)
     return c->bad || c->p == NULL ? 0 : (size_t)(c->end - c->p);
 }
 
+/* True if the bytes that are left are those of TEXT. */
+static inline bool cursor_is(const struct cursor *c, const char *text)
+{
+    return cursor_left(c) == strlen(text) && memcmp(c->p, text, strlen(text)) == 0;
+}
+
 /* Returns the next N bytes, inside the cursor's memory. If fewer are left, returns NULL and sets BAD. */
 static inline const uint8_t *cursor_bytes(struct cursor *c, size_t n)
 {
@@ -131,6 +148,8 @@ static inline const uint8_t *cursor_bytes(struct cursor *c, size_t n)
     return p;
 }
 
+/* Copies the next N bytes to TO. If fewer are left, returns false and sets BAD. */
+bool cursor_copy(struct cursor *c, void *to, size_t n);
 uint8_t cursor_u8(struct cursor *c);
 uint16_t cursor_u16(struct cursor *c);
 uint32_t cursor_u32(struct cursor *c);

@@ -296,11 +296,6 @@ static void read_at_chunk(struct stage *s, struct env_file *file, uint32_t chunk
     memset(p + got, 0, n - got);
 }
 
-static bool is_zero(const uint8_t *p, size_t n)
-{
-    return p[0] == 0 && memcmp(p, p + 1, n - 1) == 0;
-}
-
 /* Fills S->base with the local data at the offset of CHUNK. Each page comes from the staging file or, if it
  * is zeros there, from the node's database. The result is the same until one of the files is written. Returns
  * false if all pages are zeros. */
@@ -308,16 +303,16 @@ static bool load_base(struct stage *s, uint32_t chunk, size_t n)
 {
     if (!s->has_leftovers) {
         read_at_chunk(s, s->own, chunk, s->base, n);
-        return !is_zero(s->base, n);
+        return !is_all_zero(s->base, n);
     }
     read_at_chunk(s, s->file, chunk, s->base, n);
     read_at_chunk(s, s->own, chunk, s->plain, n);
     for (size_t at = 0; at < n; at += PAGE_BYTES) {
-        if (is_zero(s->base + at, PAGE_BYTES)) {
+        if (is_all_zero(s->base + at, PAGE_BYTES)) {
             memcpy(s->base + at, s->plain + at, PAGE_BYTES);
         }
     }
-    return !is_zero(s->base, n);
+    return !is_all_zero(s->base, n);
 }
 
 int stage_base_sums(struct stage *s, uint32_t chunk, uint8_t ret_sums[DELTA_SUMS_BYTES], bool *ret_has_base,

@@ -38,20 +38,15 @@ struct rule_series {
     struct metric metric[SERIES]; /* without a name: left out */
 };
 
-static bool is_named(const struct cursor *name, const char *text)
-{
-    return cursor_left(name) == strlen(text) && memcmp(name->p, text, strlen(text)) == 0;
-}
-
 static void take_value(struct rule_series *r, const struct cursor *column, const struct value *v)
 {
-    if (is_named(column, "name") && v->type == VALUE_TEXT) {
+    if (cursor_is(column, "name") && v->type == VALUE_TEXT) {
         snprintf(r->name, sizeof r->name, "%.*s", (int)cursor_left(&v->bytes), (const char *)v->bytes.p);
         metric_label_put(&r->labels, "rule", v->bytes);
         metric_label_put(&r->state_labels, "rule", v->bytes);
     }
     for (size_t i = 0; i < SERIES; i++) {
-        if (!is_named(column, table[i].column) || v->type != (i == STATE ? VALUE_TEXT : VALUE_INTEGER)) {
+        if (!cursor_is(column, table[i].column) || v->type != (i == STATE ? VALUE_TEXT : VALUE_INTEGER)) {
             continue;
         }
         r->metric[i] = (struct metric){table[i].kind, table[i].name, .help = table[i].help};

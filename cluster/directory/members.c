@@ -132,15 +132,6 @@ static int use_first_list(struct members *m, const struct peers_member *first, u
     return 0;
 }
 
-static bool is_zero(const uint8_t *p, size_t n)
-{
-    while (n > 0 && *p == 0) {
-        p++;
-        n--;
-    }
-    return n == 0;
-}
-
 /* Decodes one copy of the record. The caller frees *RET_ALL. */
 static int members_decode(const uint8_t *p, size_t n, struct member **ret_all, unsigned *ret_known,
                           struct error *e)
@@ -155,7 +146,7 @@ static int members_decode(const uint8_t *p, size_t n, struct member **ret_all, u
         return error_set(e, Q_CORRUPT, "it does not begin as a list of members of this version");
     }
     if (length > n || length < HEADER_BYTES + 4 || known > MEMBERS_KNOWN_MAX ||
-        !is_zero(p + length, n - length) || get_le32(p + length - 4) != crc32c(0, p, length - 4)) {
+        !is_all_zero(p + length, n - length) || get_le32(p + length - 4) != crc32c(0, p, length - 4)) {
         return error_set(e, Q_CORRUPT, "its length or its checksum is wrong");
     }
     all = calloc(known + 1, sizeof *all);

@@ -91,13 +91,6 @@ static int grow_ballast(struct space *s, struct error *e)
     return first ? env_sync_dir(s->context->env, s->context->config->dir, e) : 0;
 }
 
-/* Reads a big-endian page count from the file's header. */
-static uint64_t pages_at(const uint8_t *header, unsigned at)
-{
-    return (uint64_t)header[at] << 24 | (uint64_t)header[at + 1] << 16 | (uint64_t)header[at + 2] << 8 |
-           header[at + 3];
-}
-
 /* A file that cannot be read counts as empty. The next read that needs the file reports the error. */
 static void measure_database(struct space *s)
 {
@@ -109,8 +102,8 @@ static void measure_database(struct space *s)
     s->seen_content = s->seen_unused = s->seen_wal = 0;
     if (env_open(s->context->env, s->context->database, ENV_DATABASE, &file, NULL) == 0) {
         if (env_read(s->context->env, file, 0, header, sizeof header, &n, NULL) == 0 && n == sizeof header) {
-            s->seen_unused = pages_at(header, UNUSED_PAGES_AT) * PAGE_BYTES;
-            s->seen_content = pages_at(header, PAGES_AT) * PAGE_BYTES - s->seen_unused;
+            s->seen_unused = (uint64_t)get_be32(header + UNUSED_PAGES_AT) * PAGE_BYTES;
+            s->seen_content = (uint64_t)get_be32(header + PAGES_AT) * PAGE_BYTES - s->seen_unused;
         }
         env_close(s->context->env, file);
     }

@@ -448,9 +448,7 @@ static int check_certificate(const struct handshake *h, struct error *e)
 /* A node that can prove nothing sends zeros. */
 static bool proves_nothing(const uint8_t *mac)
 {
-    static const uint8_t nothing[HANDSHAKE_MAC_BYTES];
-
-    return memcmp(mac, nothing, sizeof nothing) == 0;
+    return is_all_zero(mac, HANDSHAKE_MAC_BYTES);
 }
 
 /* Checks the MAC of the other side, which has ROLE, and then its identity. */

@@ -119,11 +119,8 @@ static void decode_format_2_fields(struct cursor *c, struct meta_state *s)
 static bool decode_format_3_fields(struct cursor *c, struct meta_state *s)
 {
     uint32_t flags = cursor_u32(c);
-    const uint8_t *origin = cursor_bytes(c, META_ORIGIN_BYTES);
 
-    if (origin != NULL) {
-        memcpy(s->origin, origin, META_ORIGIN_BYTES);
-    }
+    cursor_copy(c, s->origin, META_ORIGIN_BYTES);
     s->founder = (flags & FLAG_FOUNDER) != 0;
     s->begun = (flags & FLAG_BEGUN) != 0;
     s->removed = (flags & FLAG_REMOVED) != 0;

@@ -272,15 +272,6 @@ int delta_encode(const void *plain, size_t n, const struct chunk_name *name,
 
 /* ---- applying ---- */
 
-static bool move_bytes(struct cursor *from, uint8_t *to, size_t n)
-{
-    const uint8_t *p = cursor_bytes(from, n);
-    if (!from->bad && n > 0) {
-        memcpy(to, p, n);
-    }
-    return !from->bad;
-}
-
 /* Returns false if COPIES and FRESH do not describe a page. */
 static bool make_page(struct cursor *copies, struct cursor *fresh, const uint8_t *base, uint8_t *ret_page)
 {
@@ -290,13 +281,13 @@ static bool make_page(struct cursor *copies, struct cursor *fresh, const uint8_t
         unsigned what = cursor_u8(copies), first = what >> 4, count = (what & 15) + 1;
         size_t length = copied_bytes(first, count);
         if (copies->bad || first + count > PAGE_BLOCKS || before + length > CONTENT_BYTES - at ||
-            !move_bytes(fresh, ret_page + at, before)) {
+            !cursor_copy(fresh, ret_page + at, before)) {
             return false;
         }
         memcpy(ret_page + at + before, base + (size_t)first * DELTA_BLOCK_BYTES, length);
         at += before + length;
     }
-    return !copies->bad && move_bytes(fresh, ret_page + at, CONTENT_BYTES - at);
+    return !copies->bad && cursor_copy(fresh, ret_page + at, CONTENT_BYTES - at);
 }
 
 static void set_page_sum(uint8_t *page, uint64_t number, bool zeros)

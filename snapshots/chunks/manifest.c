@@ -105,14 +105,6 @@ int manifest_encode(struct manifest *m, struct buf *out, struct error *e)
     return buf_check(out, "a manifest", e);
 }
 
-static void get_bytes(struct cursor *c, void *to, size_t n)
-{
-    const uint8_t *p = cursor_bytes(c, n);
-    if (p != NULL) {
-        memcpy(to, p, n);
-    }
-}
-
 /* Copies a blob of at most ROOM bytes, and returns its length. */
 static uint32_t get_blob(struct cursor *c, void *to, size_t room)
 {
@@ -122,7 +114,7 @@ static uint32_t get_blob(struct cursor *c, void *to, size_t room)
         c->bad = true;
         return 0;
     }
-    get_bytes(&blob, to, n);
+    cursor_copy(&blob, to, n);
     return (uint32_t)n;
 }
 
@@ -149,13 +141,13 @@ static void get_sqlite_and_history(struct cursor *c, struct manifest *m)
 /* Reads all fields except the chunk names. */
 static void get_fields(struct cursor *c, struct manifest *m)
 {
-    get_bytes(c, m->cluster_id, sizeof m->cluster_id);
+    cursor_copy(c, m->cluster_id, sizeof m->cluster_id);
     m->index = cursor_u64(c);
     m->term = cursor_u64(c);
     m->time_ms = cursor_u64(c);
     m->configuration_index = cursor_u64(c);
     m->configuration_len = get_blob(c, m->configuration, sizeof m->configuration);
-    get_bytes(c, m->digest, sizeof m->digest);
+    cursor_copy(c, m->digest, sizeof m->digest);
     m->node = cursor_u64(c);
     m->made_ms = cursor_u64(c);
     m->page_bytes = cursor_u32(c);

@@ -28,11 +28,6 @@ static uint64_t sum_of(uint64_t others, const uint64_t number[NUMBERS])
     return XXH3_64bits_withSeed(bytes, sizeof bytes, others);
 }
 
-static bool is_key(const struct cursor *key, const char *name)
-{
-    return cursor_left(key) == strlen(name) && memcmp(key->p, name, strlen(name)) == 0;
-}
-
 /* A known key counts as an unknown one if the key or its value has an unexpected type. */
 static void take_row(struct rows *r, sqlite3_stmt *row)
 {
@@ -41,16 +36,16 @@ static void take_row(struct rows *r, sqlite3_stmt *row)
     const struct cursor key = statement_bytes(row, 0);
 
     for (size_t i = 0; i < NUMBERS && type == SQLITE_INTEGER; i++) {
-        if (is_key(&key, numbers[i])) {
+        if (cursor_is(&key, numbers[i])) {
             r->number[i] = (uint64_t)sqlite3_column_int64(row, 1);
             return;
         }
     }
-    if (is_key(&key, "format")) {
+    if (cursor_is(&key, "format")) {
         r->format = sqlite3_column_int64(row, 1);
     }
     const struct cursor value = statement_bytes(row, 1);
-    if (is_key(&key, "digest") && (type == SQLITE_BLOB || type == SQLITE_NULL)) {
+    if (cursor_is(&key, "digest") && (type == SQLITE_BLOB || type == SQLITE_NULL)) {
         buf_put_bytes(&r->digest, value.p, cursor_left(&value));
         return;
     }

@@ -180,9 +180,7 @@ static int wal_write(sqlite3_file *f, const void *p, int n, sqlite3_int64 at)
         if (!array_grow(&v->numbers, frame - 1, &v->numbers_cap, sizeof *v->numbers)) {
             return SQLITE_IOERR_NOMEM;
         }
-        uint32_t number;
-        memcpy(&number, p, sizeof number);
-        v->numbers[frame - 1] = be32toh(number);
+        v->numbers[frame - 1] = get_be32(p);
         return SQLITE_OK;
     }
     assert(n == PAGE_BYTES);

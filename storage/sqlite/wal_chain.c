@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "base/buf.h"
+
 enum {
     MAGIC = 0x377f0682, /* plus 1 if the checksums take the words as big-endian */
     /* Offsets in the header of the WAL. */
@@ -16,18 +18,13 @@ enum {
 
 static uint32_t get_word(const uint8_t *p, bool big_endian)
 {
-    uint32_t word = 0;
-
-    for (unsigned i = 0; i < sizeof word; i++) {
-        word = word << 8 | p[big_endian ? i : sizeof word - 1 - i];
-    }
-    return word;
+    return big_endian ? get_be32(p) : get_le32(p);
 }
 
 /* N is a multiple of 8. */
 static void add_bytes(struct wal_chain *c, const uint8_t *p, size_t n)
 {
-    uint32_t sum[2] = {get_word(c->sum, true), get_word(c->sum + 4, true)};
+    uint32_t sum[2] = {get_be32(c->sum), get_be32(c->sum + 4)};
 
     for (size_t at = 0; at < n; at += 8) {
         sum[0] += get_word(p + at, c->big_endian) + sum[1];
@@ -48,27 +45,27 @@ bool wal_frame_is_unsigned(const uint8_t header[WAL_FRAME_HEADER_BYTES])
 {
     static const uint8_t zeros[WAL_FRAME_HEADER_BYTES - SALTS_AT];
 
-    return get_word(header, true) != 0 && memcmp(header + SALTS_AT, zeros, sizeof zeros) == 0;
+    return get_be32(header) != 0 && memcmp(header + SALTS_AT, zeros, sizeof zeros) == 0;
 }
 
 uint32_t wal_frame_page(const uint8_t header[WAL_FRAME_HEADER_BYTES])
 {
-    return get_word(header, true);
+    return get_be32(header);
 }
 
 bool wal_frame_commits(const uint8_t header[WAL_FRAME_HEADER_BYTES])
 {
-    return get_word(header + PAGES_AFTER_AT, true) != 0;
+    return get_be32(header + PAGES_AFTER_AT) != 0;
 }
 
 bool wal_chain_begin(struct wal_chain *c, const uint8_t header[WAL_HEADER_BYTES])
 {
-    uint32_t magic = get_word(header, true);
+    uint32_t magic = get_be32(header);
 
     *c = (struct wal_chain){.big_endian = magic == MAGIC + 1};
     memcpy(c->salts, header + HEADER_SALTS_AT, sizeof c->salts);
     add_bytes(c, header, HEADER_SUM_AT);
-    return (magic == MAGIC || c->big_endian) && get_word(header + PAGE_BYTES_AT, true) == PAGE_BYTES &&
+    return (magic == MAGIC || c->big_endian) && get_be32(header + PAGE_BYTES_AT) == PAGE_BYTES &&
            memcmp(header + HEADER_SUM_AT, c->sum, sizeof c->sum) == 0;
 }
 
