@@ -14,6 +14,7 @@
 #include "storage/stores/procedures.h"
 #include "storage/stores/retention.h"
 #include "storage/stores/stores.h"
+#include "stores/call_sql.h"
 #include "stores/job_batch.h"
 #include "stores/job_piece.h"
 #include "stores/job_times.h"
@@ -112,25 +113,6 @@ static void begin_command(struct jobs *j, enum command_op op, uint32_t statement
     command_put_sql(&j->command, op, COMMAND_TRANSACTION, statements);
 }
 
-static struct value text_value(const char *text)
-{
-    return text == NULL ? (struct value){.type = VALUE_NULL}
-                        : (struct value){.type = VALUE_TEXT, .bytes = cursor_of(text, strlen(text))};
-}
-
-static struct value number_value(uint64_t number)
-{
-    return (struct value){.type = VALUE_INTEGER, .integer = (int64_t)number};
-}
-
-static void put_statement(struct jobs *j, const char *sql, const struct value *values, uint32_t count)
-{
-    command_put_statement(&j->command, sql, strlen(sql), count);
-    for (uint32_t i = 0; i < count; i++) {
-        command_put_parameter(&j->command, "", 0, &values[i]);
-    }
-}
-
 static bool is_rule(const struct job *job)
 {
     return job->table != 0;
@@ -148,32 +130,34 @@ static void begin_call(struct jobs *j, const struct job *job, uint32_t statement
     static const char check[] =
         "SELECT assert(EXISTS(SELECT 1 FROM stored_jobs j JOIN stored_job_times t ON " JOB_TIMES_JOIN
         " WHERE j.name = ? AND " JOB_TIMES_DUE " <= now_ms()), 'conflict', 'the job is not due')";
-    const struct value name = text_value(job->name);
+    const struct value name = call_sql_text(job->name);
     bool checks = job->has_times && !job->unfinished;
 
     begin_command(j, COMMAND_SQL_EXECUTE, statements + checks);
     j->checks_time = checks;
     if (checks) {
-        put_statement(j, check, &name, 1);
+        call_sql_put_statement(&j->command, check, &name, 1);
     }
 }
 
 /* Appends the statement that records the call in the table. ERROR is NULL if the call succeeded. */
 static void put_record(struct jobs *j, const struct job *job, const char *error, bool unfinished)
 {
-    const struct value values[] = {text_value(job->name), text_value(error), number_value(unfinished)};
+    const struct value values[] = {call_sql_text(job->name), call_sql_text(error),
+                                   call_sql_number(unfinished)};
 
-    put_statement(j, "CALL job.ran(?, ?, ?)", values, sizeof values / sizeof values[0]);
+    call_sql_put_statement(&j->command, "CALL job.ran(?, ?, ?)", values, sizeof values / sizeof values[0]);
 }
 
 /* Appends a statement that returns the number of rows that the command has changed. It is an UPDATE, because
  * a SELECT among writes would return no row. */
 static void put_total(struct jobs *j, const struct job *job)
 {
-    const struct value name = text_value(job->name);
+    const struct value name = call_sql_text(job->name);
 
-    put_statement(j, "UPDATE stored_jobs SET error = error WHERE name = ? RETURNING total_changes()", &name,
-                  1);
+    call_sql_put_statement(&j->command,
+                           "UPDATE stored_jobs SET error = error WHERE name = ? RETURNING total_changes()",
+                           &name, 1);
 }
 
 /* As put_record(), for a rule with its statistics: after a call of the rule, or alone at the end of its
@@ -181,13 +165,15 @@ static void put_total(struct jobs *j, const struct job *job)
 static void put_statistics(struct jobs *j, struct job *job, const char *error, bool after_call)
 {
     uint64_t now = now_ms(j);
-    const struct value values[] = {text_value(job->name + strlen(RETENTION_PREFIX)), text_value(job->version),
-                                   number_value(now - job->counted_ms), text_value(error)};
+    const struct value values[] = {call_sql_text(job->name + strlen(RETENTION_PREFIX)),
+                                   call_sql_text(job->version), call_sql_number(now - job->counted_ms),
+                                   call_sql_text(error)};
 
     job->counted_ms = now;
-    put_statement(j,
-                  after_call ? RETENTION_RAN "?, ?, changes(), ?, ?, 1)" : RETENTION_RAN "?, ?, 0, ?, ?, 0)",
-                  values, sizeof values / sizeof values[0]);
+    call_sql_put_statement(&j->command,
+                           after_call ? RETENTION_RAN "?, ?, changes(), ?, ?, 1)"
+                                      : RETENTION_RAN "?, ?, 0, ?, ?, 0)",
+                           values, sizeof values / sizeof values[0]);
 }
 
 static void submit_command(struct jobs *j, answer_callback done)
@@ -234,11 +220,6 @@ struct outcome {
     struct result_sql item;
 };
 
-static bool is_named(const struct cursor *name, const char *text)
-{
-    return cursor_left(name) == strlen(text) && memcmp(name->p, text, strlen(text)) == 0;
-}
-
 /* Returns the next value of ROW, and the name of its column. */
 static struct value next_value(struct cursor *column, struct cursor *row, struct cursor *ret_name)
 {
@@ -258,12 +239,12 @@ static void read_row(struct cursor row, const struct result_sql *item, struct ou
         struct value v = next_value(&column, &row, &name);
 
         o->value = i == 0 ? v : o->value;
-        if (is_named(&name, "more")) {
+        if (cursor_is(&name, "more")) {
             o->has_more_column = true;
             o->more = v.type == VALUE_INTEGER && v.integer != 0;
-        } else if (is_named(&name, "position")) {
+        } else if (cursor_is(&name, "position")) {
             o->position = v.integer;
-        } else if (is_named(&name, "changed") && v.type == VALUE_INTEGER) {
+        } else if (cursor_is(&name, "changed") && v.type == VALUE_INTEGER) {
             o->changed = (uint64_t)v.integer;
         }
     }
@@ -452,12 +433,12 @@ static void on_sql_read(struct replica_request *request, const struct replica_an
 
 static void read_sql(struct jobs *j, const struct job *job, const struct outcome *called)
 {
-    const struct value name = text_value(job->name);
+    const struct value name = call_sql_text(job->name);
 
     j->called =
         (struct job_batch_call){.name = job->name, .changed = called->changed, .total = called->total};
     begin_command(j, COMMAND_SQL_QUERY, 1);
-    put_statement(j, JOB_BATCH_SQL, &name, 1);
+    call_sql_put_statement(&j->command, JOB_BATCH_SQL, &name, 1);
     submit_command(j, on_sql_read);
 }
 
@@ -521,10 +502,10 @@ static uint32_t put_found(struct jobs *j, const struct outcome *found, bool coun
     for (uint32_t i = 0; i < found->item.columns; i++) {
         struct value v = next_value(&column, &row, &name);
 
-        if (i > 0 && !is_named(&name, "more") && !is_named(&name, "position")) {
+        if (i > 0 && !cursor_is(&name, "more") && !cursor_is(&name, "position")) {
             count++;
             if (!count_only) {
-                if (is_rule(j->running) && is_named(&name, "keys") && v.type == VALUE_TEXT) {
+                if (is_rule(j->running) && cursor_is(&name, "keys") && v.type == VALUE_TEXT) {
                     v = take_keys(j, j->running, v);
                 }
                 command_put_parameter(&j->command, name.p, cursor_left(&name), &v);
@@ -547,7 +528,7 @@ static void call_job(struct jobs *j, struct job *job, const struct outcome *foun
 {
     char sql[PROCEDURES_NAME_MAX + 20];
     int n = snprintf(sql, sizeof sql, "CALL \"%s\"", job->name);
-    const struct value size = number_value(job->size.whole * job_piece_rows(&job->piece) / JOB_BATCH);
+    const struct value size = call_sql_number(job->size.whole * job_piece_rows(&job->piece) / JOB_BATCH);
     bool is_smaller = (uint64_t)size.integer < job->size.whole;
 
     j->piece_rows = job->size.whole > 0 ? job_piece_rows(&job->piece) : 0;
@@ -674,7 +655,7 @@ static void take_row(struct jobs *j, struct cursor *body)
     uint64_t table = sql.type == VALUE_TEXT ? XXH3_64bits(sql.bytes.p, cursor_left(&sql.bytes)) | 1 : 0;
     bool altered = is_rule(job) && table != job->table;
     job->table = table;
-    if (version.type == VALUE_TEXT && !is_named(&version.bytes, job->version)) {
+    if (version.type == VALUE_TEXT && !cursor_is(&version.bytes, job->version)) {
         altered = altered || job->version[0] != '\0';
         job->is_scanning = false; /* rows before its position may be old now */
         snprintf(job->version, sizeof job->version, "%.*s", (int)cursor_left(&version.bytes),
@@ -766,10 +747,10 @@ static void read_job_table(struct jobs *j)
     j->look_ms = now_ms(j) + LOOK_MS;
     j->looked_at = role_of(j).applied;
     begin_command(j, COMMAND_SQL_QUERY, 2 + knows_times);
-    put_statement(j, sql, NULL, 0);
-    put_statement(j, "CALL rule.list", NULL, 0);
+    call_sql_put_statement(&j->command, sql, NULL, 0);
+    call_sql_put_statement(&j->command, "CALL rule.list", NULL, 0);
     if (knows_times) {
-        put_statement(j, times, NULL, 0); /* last, as its table may be missing */
+        call_sql_put_statement(&j->command, times, NULL, 0); /* last, as its table may be missing */
     }
     submit_command(j, on_listed);
 }
