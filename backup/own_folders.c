@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/text.h"
 #include "base/whole_file.h"
 #include "cluster/directory/recovery.h"
 
@@ -14,12 +15,7 @@ const char *const own_folders[] = {"chunks",       "log",         "log.new",
 
 bool own_folders_include(const char *name, size_t n)
 {
-    for (size_t i = 0; own_folders[i] != NULL; i++) {
-        if (strlen(own_folders[i]) == n && memcmp(own_folders[i], name, n) == 0) {
-            return true;
-        }
-    }
-    return false;
+    return text_is_any(name, n, own_folders);
 }
 
 /* Checks the directory named by the first N bytes of PATH. Opens no file that is locked: closing it would

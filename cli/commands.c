@@ -2,6 +2,7 @@
 #include <stdarg.h>
 #include <string.h>
 
+#include "base/text.h"
 #include "cli/common/command.h"
 #include "cli/common/progress.h"
 #include "cli/local/local_cluster.h"
@@ -66,14 +67,11 @@ int command_client(const struct args *a, struct client **ret_client, struct erro
 
 int command_check_level(const char *level, struct error *e)
 {
-    static const char *const levels[] = {"none", "weak", "linearizable", "strong"};
-
-    for (unsigned i = 0; i < sizeof levels / sizeof levels[0]; i++) {
-        if (strcmp(levels[i], level) == 0) {
-            return 0;
-        }
+    if (!text_is_any(level, strlen(level), TEXTS("none", "weak", "linearizable", "strong"))) {
+        return error_set(e, Q_INVALID, "unknown level \"%s\" (known: none, weak, linearizable, strong)",
+                         level);
     }
-    return error_set(e, Q_INVALID, "unknown level \"%s\" (known: none, weak, linearizable, strong)", level);
+    return 0;
 }
 
 enum { KEY_MAX = 200 };

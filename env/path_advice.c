@@ -6,6 +6,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/text.h"
+
 static bool has_errno(const struct error *e, int errno_value)
 {
     return e->reason == REASON_ERRNO && e->number == (uint64_t)errno_value;
@@ -13,13 +15,7 @@ static bool has_errno(const struct error *e, int errno_value)
 
 bool path_advice_is_hidden(const char *path)
 {
-    static const char *const hidden[] = {"/home/", "/root/", "/run/user/", "/tmp/", "/var/tmp/"};
-    bool found = false;
-
-    for (size_t i = 0; i < sizeof hidden / sizeof hidden[0]; i++) {
-        found = found || strncmp(path, hidden[i], strlen(hidden[i])) == 0;
-    }
-    return found;
+    return text_matches_any(path, TEXTS("/home/*", "/root/*", "/run/user/*", "/tmp/*", "/var/tmp/*"));
 }
 
 bool path_advice_add(struct error *e, const char *path, bool writes)

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "backup/own_folders.h"
+#include "base/text.h"
 #include "env/crypt/node_files.h"
 
 enum { SUFFIXED_MAX = PATH_MAX + sizeof "-journal" };
@@ -32,14 +33,8 @@ static bool holds_node(const char *dir)
 /* True if nodes use NAME for a file or a folder in their data directory. */
 static bool is_name_of_node(const char *name)
 {
-    static const char *const keyrings[] = {"keys", "keys.2", "keys.new", "keys.2.new"};
-
-    for (size_t i = 0; i < sizeof keyrings / sizeof keyrings[0]; i++) {
-        if (strcmp(name, keyrings[i]) == 0) {
-            return true;
-        }
-    }
-    return strcmp(node_files_find(name)->pattern, "*") != 0 || own_folders_include(name, strlen(name));
+    return text_is_any(name, strlen(name), TEXTS("keys", "keys.2", "keys.new", "keys.2.new")) ||
+           strcmp(node_files_find(name)->pattern, "*") != 0 || own_folders_include(name, strlen(name));
 }
 
 /* True if the file NAME in DIR would belong to a node. DIR is an absolute path without symbolic links, and is

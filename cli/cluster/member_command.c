@@ -1,10 +1,10 @@
 /* member: lists and changes the members of the cluster. Requests a change, then polls until it is done. */
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/text.h"
 #include "cli/common/clock.h"
 #include "cli/common/command.h"
 #include "cli/common/progress.h"
@@ -30,11 +30,7 @@ static const struct args_option transfer_options[] = {
 
 static int read_id(const char *word, uint64_t *ret_id, struct error *e)
 {
-    char *end;
-
-    errno = 0;
-    *ret_id = strtoull(word, &end, 10);
-    return *word >= '0' && *word <= '9' && *end == 0 && errno == 0 && *ret_id > 0
+    return text_number(word, 1, UINT64_MAX, ret_id)
                ? 0
                : error_set(e, Q_INVALID, "invalid member id \"%s\": must be a number from 1", word);
 }

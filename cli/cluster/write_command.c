@@ -1,22 +1,21 @@
 /* `quorate write end`: ends one of the long-running writes that `quorate status` lists. */
-#include <errno.h>
 #include <inttypes.h>
 
+#include "base/text.h"
 #include "cli/common/command.h"
 #include "cli/net/answer.h"
 
 static int end_write(const struct args *a, struct client *client, struct error *e)
 {
-    char target[sizeof "/v1/writes/18446744073709551615"], *end;
+    char target[sizeof "/v1/writes/18446744073709551615"];
     /* Do not retry the request: if the first attempt has ended the write, a second would report it as not
      * found. */
     const struct client_request request = {.method = "DELETE", .target = target, .policy = CLIENT_ONCE};
     const char *word = a->words[0];
     json_t *root;
+    uint64_t id;
 
-    errno = 0;
-    uint64_t id = strtoull(word, &end, 10);
-    if (*word < '0' || *word > '9' || *end != '\0' || errno != 0 || id == 0) {
+    if (!text_number(word, 1, UINT64_MAX, &id)) {
         error_set(e, Q_INVALID, "invalid write id \"%s\": must be a number that quorate status shows", word);
         return OUTCOME_USAGE;
     }

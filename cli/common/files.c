@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/object.h"
+#include "base/text.h"
 #include "cli/common/cleanup.h"
 #include "cli/common/memory.h"
 #include "node/output_path.h"
@@ -103,12 +104,7 @@ bool files_delete_tree(const char *path)
 
 static bool is_kept(const char *name, const char *const kept[])
 {
-    bool found = strcmp(name, ".") == 0 || strcmp(name, "..") == 0;
-
-    for (; *kept != NULL; kept++) {
-        found |= strcmp(name, *kept) == 0;
-    }
-    return found;
+    return strcmp(name, ".") == 0 || strcmp(name, "..") == 0 || text_is_any(name, strlen(name), kept);
 }
 
 bool files_empty_folder(const char *dir, const char *const kept[])

@@ -6,6 +6,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "base/text.h"
 #include "cli/common/memory.h"
 #include "cli/records/numeral.h"
 #include "cli/records/quoting.h"
@@ -141,16 +142,9 @@ static bool is_amount(struct column_cell x)
 
 static bool means_null(struct column_cell x)
 {
-    static const char *const words[] = {"NA",     "N/A", "N.A.", "#N/A", "#NA", "<NA>", "NULL",
-                                        "(null)", "\\N", "None", "nil",  "NaN", "-NaN", "-",
-                                        "--",     "–",   "—",    "?",    ".",   ".."};
-
-    for (unsigned i = 0; i < sizeof words / sizeof words[0]; i++) {
-        if (strlen(words[i]) == x.len && strncasecmp(words[i], x.p, x.len) == 0) {
-            return true;
-        }
-    }
-    return false;
+    return text_is_any_caseless(x.p, x.len,
+                                TEXTS("NA", "N/A", "N.A.", "#N/A", "#NA", "<NA>", "NULL", "(null)", "\\N",
+                                      "None", "nil", "NaN", "-NaN", "-", "--", "–", "—", "?", ".", ".."));
 }
 
 /* ---- collecting the traits of values ---- */

@@ -8,6 +8,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "base/text.h"
 #include "cli/common/json_text.h"
 #include "cli/common/memory.h"
 #include "cli/common/progress.h"
@@ -444,16 +445,9 @@ static void end_types(struct table *t)
 
 static bool says_sum(struct column_cell x)
 {
-    static const char *const words[] = {"total", "totals", "grand total", "sum",
-                                        "summe", "gesamt", "totaal",      "totale"};
-
     x.len -= x.len > 0 && x.p[x.len - 1] == ':';
-    for (unsigned i = 0; i < sizeof words / sizeof words[0]; i++) {
-        if (strlen(words[i]) == x.len && strncasecmp(words[i], x.p, x.len) == 0) {
-            return true;
-        }
-    }
-    return false;
+    return text_is_any_caseless(
+        x.p, x.len, TEXTS("total", "totals", "grand total", "sum", "summe", "gesamt", "totaal", "totale"));
 }
 
 /* Records whether the current row may be a footer. LINE_BEFORE is the last line of the row above, or 0. */

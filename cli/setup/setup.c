@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/object.h"
+#include "base/text.h"
 #include "cli/common/input.h"
 #include "cli/setup/setup_accounts.h"
 #include "cluster/disk/space.h"
@@ -291,13 +292,7 @@ static void put_identity(const struct setup *s, const struct setup_node *node, s
  * `join`. put_identity() writes these options. */
 static bool is_identity(const char *name, size_t n)
 {
-    static const char *const own[] = {"id", "members", "join", "replace", "advertise", "http-advertise"};
-    bool found = false;
-
-    for (size_t i = 0; i < sizeof own / sizeof own[0]; i++) {
-        found |= strlen(own[i]) == n && strncmp(own[i], name, n) == 0;
-    }
-    return found;
+    return text_is_any(name, n, TEXTS("id", "members", "join", "replace", "advertise", "http-advertise"));
 }
 
 /* Copies the configuration OLD to TEXT, but regenerates the options that identify NODE and its peers; manual
@@ -480,14 +475,9 @@ static bool is_of_backups(const char *option)
  * backups, and inherits no backup option. */
 static bool is_private(const struct setup *s, const char *option)
 {
-    static const char *const own[] = {"small",      "key",        "key-file",
-                                      "key-file-2", "backup-dir", "backup-key-file"};
-    bool found = s->is_copy && is_of_backups(option);
-
-    for (size_t i = 0; i < sizeof own / sizeof own[0]; i++) {
-        found |= strcmp(own[i], option) == 0;
-    }
-    return found;
+    return (s->is_copy && is_of_backups(option)) ||
+           text_is_any(option, strlen(option),
+                       TEXTS("small", "key", "key-file", "key-file-2", "backup-dir", "backup-key-file"));
 }
 
 struct heir {

@@ -1,12 +1,12 @@
 #include "cluster/directory/recovery.h"
 
 #include <assert.h>
-#include <fnmatch.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/text.h"
 #include "base/whole_file.h"
 #include "cluster/directory/members.h"
 #include "cluster/directory/replay.h"
@@ -478,18 +478,10 @@ static void collect_name(void *ctx, const char *name)
  * serve both states, and other files may be the operator's, such as backups. */
 static bool is_of_state(const char *name)
 {
-    static const char *const patterns[] = {"db.sqlite",  "db.sqlite[-.]*", "log",          "log.new",
-                                           "log.mended", "log.damaged",    "chunks",       "manifests",
-                                           "stage",      "spool",          "restore-test", "restore-result*",
-                                           "restoring",  "members*",       "charter*",     "sqlite-versions*",
-                                           "joining*",   "curves*",        "meta.new"};
-
-    for (unsigned i = 0; i < sizeof patterns / sizeof patterns[0]; i++) {
-        if (fnmatch(patterns[i], name, 0) == 0) {
-            return true;
-        }
-    }
-    return false;
+    return text_matches_any(name, TEXTS("db.sqlite", "db.sqlite[-.]*", "log", "log.new", "log.mended",
+                                        "log.damaged", "chunks", "manifests", "stage", "spool",
+                                        "restore-test", "restore-result*", "restoring", "members*",
+                                        "charter*", "sqlite-versions*", "joining*", "curves*", "meta.new"));
 }
 
 static int move(struct env *env, const char *from, const char *to, const char *name, struct error *e)

@@ -1,18 +1,11 @@
 #include "http/access/account_warning.h"
 
-#include <fnmatch.h>
+#include "base/text.h"
 
 static bool looks_like_hash(const char *password)
 {
-    static const char *const patterns[] = {"$[1-7y]$*",  "$2?$*",     "$gy$*",      "$apr1$*",
-                                           "$argon2*$*", "$scrypt$*", "*pbkdf2*$*", "{*SHA*}*"};
-
-    for (size_t i = 0; i < sizeof patterns / sizeof patterns[0]; i++) {
-        if (fnmatch(patterns[i], password, 0) == 0) {
-            return true;
-        }
-    }
-    return false;
+    return text_matches_any(password, TEXTS("$[1-7y]$*", "$2?$*", "$gy$*", "$apr1$*", "$argon2*$*",
+                                            "$scrypt$*", "*pbkdf2*$*", "{*SHA*}*"));
 }
 
 const char *account_warning(const struct account *a)

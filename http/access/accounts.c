@@ -12,6 +12,7 @@
 #include <time.h>
 
 #include "base/spelling.h"
+#include "base/text.h"
 #include "env/text_file.h"
 #include "env/tls.h"
 #include "storage/command/follow_rights.h"
@@ -104,14 +105,7 @@ static bool is_sound_hash(const char *hash)
 /* True if NAME is an rqlite permission for a feature that this node lacks. It is accepted, and ignored. */
 static bool is_of_rqlite(const char *name)
 {
-    static const char *const names[] = {"join-read-replica", "join_as", "cdc-hwm-update"};
-
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        if (strcmp(names[i], name) == 0) {
-            return true;
-        }
-    }
-    return false;
+    return text_is_any(name, strlen(name), TEXTS("join-read-replica", "join_as", "cdc-hwm-update"));
 }
 
 int accounts_take_permission(const char *name, uint32_t *bits, struct buf *calls, struct error *e)
@@ -175,17 +169,8 @@ static int take_permissions(struct reader *r, const char *at, struct account *a,
  * address is not allowed, because all programs of a machine share it. */
 static bool is_certificate_name(const char *text, size_t n)
 {
-    static const char *const kinds[] = {"email:", "DNS:", "URI:"};
-
-    if (strncmp(text, ACCOUNTS_NODE, strlen(ACCOUNTS_NODE)) == 0 || n >= TLS_NAME_MAX) {
-        return false;
-    }
-    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
-        if (strncmp(text, kinds[i], strlen(kinds[i])) == 0 && text[strlen(kinds[i])] != '\0') {
-            return true;
-        }
-    }
-    return false;
+    return strncmp(text, ACCOUNTS_NODE, strlen(ACCOUNTS_NODE)) != 0 && n < TLS_NAME_MAX &&
+           text_matches_any(text, TEXTS("email:?*", "DNS:?*", "URI:?*"));
 }
 
 static int take_member(struct reader *r, const char *at, struct account *a, const char *key,

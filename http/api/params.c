@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/text.h"
 #include "http/api/path_form.h"
 #include "http/api/routes.h"
 
@@ -215,18 +216,13 @@ int params_number(const struct http_request *r, const char *name, uint64_t low, 
                   uint64_t otherwise, uint64_t *ret_v, struct error *e)
 {
     const char *text = http_param(r, name);
-    char *end;
-    uint64_t v;
 
     if (text == NULL) {
         *ret_v = otherwise;
         return 0;
     }
-    errno = 0;
-    v = strtoull(text, &end, 10);
-    if (*text < '0' || *text > '9' || *end != '\0' || errno != 0 || v < low || v > high) {
+    if (!text_number(text, low, high, ret_v)) {
         return error_set(e, Q_INVALID, "%s must be a number from %" PRIu64 " to %" PRIu64, name, low, high);
     }
-    *ret_v = v;
     return 0;
 }

@@ -6,13 +6,13 @@
  * in place succeeds. A transfer of leadership answers in the same way, with "leader":N in place of the index;
  * but with `wait` it fails if no other member leads in time. rqlite's /remove and /leader answer with a
  * status alone. */
-#include <errno.h>
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/text.h"
 #include "cluster/membership/changes.h"
 #include "cluster/replica/member_status.h"
 #include "cluster/replica/peer_call.h"
@@ -216,19 +216,7 @@ static const struct verb {
 /* Parses TEXT, which may be NULL, as a decimal member id of at least 1, with nothing after it. */
 static bool read_id(const char *text, uint64_t *ret_id)
 {
-    uint64_t id;
-    char *end;
-
-    if (text == NULL || *text < '0' || *text > '9') {
-        return false;
-    }
-    errno = 0;
-    id = strtoull(text, &end, 10);
-    if (errno != 0 || *end != '\0' || id == 0 || id > INT64_MAX) {
-        return false;
-    }
-    *ret_id = id;
-    return true;
+    return text_number(text, 1, INT64_MAX, ret_id);
 }
 
 /* Parses REST, the URL path after .../members ("", /ID or /ID/VERB), into the membership change that it

@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/text.h"
+
 enum { OLD_NAME_MAX = 64 };
 
 /* The member with the lowest id above AFTER; NULL if there is none. */
@@ -119,13 +121,8 @@ int consensus_seed(const struct consensus_seed *seed, struct error *e)
 /* Copies NAME to CTX if it is a file that is created only after meta is durable. */
 static void find_old_file(void *ctx, const char *name)
 {
-    static const char *const made[] = {"log", "db.sqlite"};
-    char *old_name = ctx;
-
-    for (unsigned i = 0; i < sizeof made / sizeof made[0]; i++) {
-        if (strncmp(name, made[i], strlen(made[i])) == 0) {
-            snprintf(old_name, OLD_NAME_MAX, "%s", name);
-        }
+    if (text_matches_any(name, TEXTS("log*", "db.sqlite*"))) {
+        snprintf(ctx, OLD_NAME_MAX, "%s", name);
     }
 }
 

@@ -1,0 +1,48 @@
+#include "base/text.h"
+
+#include <fnmatch.h>
+#include <string.h>
+
+bool text_number(const char *text, uint64_t low, uint64_t high, uint64_t *ret_number)
+{
+    uint64_t number = 0;
+
+    if (text == NULL || *text == '\0') {
+        return false;
+    }
+    for (; *text != '\0'; text++) {
+        if (*text < '0' || *text > '9' || __builtin_mul_overflow(number, 10, &number) ||
+            __builtin_add_overflow(number, *text - '0', &number)) {
+            return false;
+        }
+    }
+    if (number < low || number > high) {
+        return false;
+    }
+    *ret_number = number;
+    return true;
+}
+
+bool text_is_any(const char *p, size_t n, const char *const *texts)
+{
+    while (*texts != NULL && (strlen(*texts) != n || memcmp(*texts, p, n) != 0)) {
+        texts++;
+    }
+    return *texts != NULL;
+}
+
+bool text_is_any_caseless(const char *p, size_t n, const char *const *texts)
+{
+    while (*texts != NULL && (strlen(*texts) != n || strncasecmp(*texts, p, n) != 0)) {
+        texts++;
+    }
+    return *texts != NULL;
+}
+
+bool text_matches_any(const char *text, const char *const *patterns)
+{
+    while (*patterns != NULL && fnmatch(*patterns, text, 0) != 0) {
+        patterns++;
+    }
+    return *patterns != NULL;
+}
