@@ -4,17 +4,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "base/object.h"
-
-static uint64_t monotonic_us(void)
-{
-    struct timespec t = {0};
-
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return (uint64_t)t.tv_sec * 1000000 + (uint64_t)t.tv_nsec / 1000;
-}
+#include "env/clock.h"
 
 static uint64_t higher(uint64_t a, uint64_t b)
 {
@@ -25,7 +17,7 @@ void disk_calls_init(struct disk_calls *calls)
 {
     pthread_mutex_init(&calls->lock, NULL);
     list_init(&calls->all);
-    atomic_init(&calls->looked_us, monotonic_us());
+    atomic_init(&calls->looked_us, clock_us());
 }
 
 void disk_calls_close(struct disk_calls *calls)
@@ -136,8 +128,7 @@ void disk_call_begin(struct disk_call *call, enum disk_verb verb, uint64_t bytes
     }
     atomic_store_explicit(&call->bytes, bytes, memory_order_relaxed);
     atomic_store_explicit(&call->verb, verb, memory_order_relaxed);
-    atomic_store_explicit(&call->began_us,
-                          verb == DISK_READ ? atomic_load(&calls->looked_us) : monotonic_us(),
+    atomic_store_explicit(&call->began_us, verb == DISK_READ ? atomic_load(&calls->looked_us) : clock_us(),
                           memory_order_release);
 }
 
@@ -174,7 +165,7 @@ static void add_to_wait(const struct disk_call *call, uint64_t now_us, struct di
 struct disk_wait disk_calls_look(struct disk_calls *calls)
 {
     struct disk_wait wait = {.late_us = 0};
-    uint64_t now_us = monotonic_us(), busy_until_us = 0;
+    uint64_t now_us = clock_us(), busy_until_us = 0;
 
     atomic_store(&calls->looked_us, now_us);
     pthread_mutex_lock(&calls->lock);

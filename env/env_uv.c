@@ -7,9 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/uio.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "env/clock.h"
 #include "env/env_disk.h"
 #include "env/env_listener.h"
 #include "env/env_net.h"
@@ -109,10 +109,7 @@ static uint64_t now_us(UNUSED struct env *env)
 
 static uint64_t wall_ms(UNUSED struct env *env)
 {
-    struct timespec t;
-
-    clock_gettime(CLOCK_REALTIME, &t);
-    return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
+    return clock_wall_ms();
 }
 
 static void random_bytes(UNUSED struct env *env, void *p, size_t n)

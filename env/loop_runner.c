@@ -2,6 +2,8 @@
 
 #include <time.h>
 
+#include "env/clock.h"
+
 enum {
     MEASURE_US = 20000,
     BUSY_PERCENT = 75,
@@ -14,14 +16,6 @@ enum {
     PAUSE_CREDIT_US = PAUSE_FACTOR * 10000,
     PAUSE_REPLACED_US = 100000,
 };
-
-static uint64_t clock_us(clockid_t clock)
-{
-    struct timespec t = {0};
-
-    clock_gettime(clock, &t);
-    return (uint64_t)t.tv_sec * 1000000 + (uint64_t)t.tv_nsec / 1000;
-}
 
 /* True if new items of QUEUE must stay behind the one that the loop's own thread serves. */
 static bool keeps_order(const struct loop_runner *r, const struct thread *queue)
@@ -128,13 +122,13 @@ static void pause_after(struct loop_runner *r, uint64_t now_us, uint64_t took_us
  * most of its work never runs on the loop. */
 static void measure_load(struct loop_runner *r, uint64_t now_us)
 {
-    uint64_t cpu_us = clock_us(CLOCK_THREAD_CPUTIME_ID);
+    uint64_t cpu_us = clock_read_us(CLOCK_THREAD_CPUTIME_ID);
 
     for (unsigned i = 0; i < LOOP_RUNNER_QUEUES; i++) {
         clockid_t clock;
 
         if (r->queues[i]->config.pool == 0 && pthread_getcpuclockid(r->queues[i]->threads[0], &clock) == 0) {
-            cpu_us += clock_us(clock);
+            cpu_us += clock_read_us(clock);
         }
     }
     r->is_busy = (cpu_us - r->cpu_us) * 100 > (now_us - r->measured_us) * BUSY_PERCENT;
@@ -146,7 +140,7 @@ static void measure_load(struct loop_runner *r, uint64_t now_us)
  * wait for the loop's next iteration. */
 static void serve_held(struct loop_runner *r, struct thread *queue)
 {
-    uint64_t began_us = clock_us(CLOCK_MONOTONIC);
+    uint64_t began_us = clock_us();
 
     for (size_t left = queue->in_flight; left > 0 && queue->holds && began_us >= r->pauses_until_us; left--) {
         struct list *item = list_pop(&queue->held);
@@ -155,11 +149,11 @@ static void serve_held(struct loop_runner *r, struct thread *queue)
         leave_loop(r, queue);
         r->serve(item);
         bool was_replaced = return_to_loop(r);
-        uint64_t now_us = clock_us(CLOCK_MONOTONIC);
+        uint64_t now_us = clock_us();
         pause_after(r, now_us, now_us - began_us, was_replaced);
         uv_update_time(r->loop);
         thread_served(queue, item);
-        began_us = left > 1 ? clock_us(CLOCK_MONOTONIC) : now_us;
+        began_us = left > 1 ? clock_us() : now_us;
     }
     if (began_us < r->pauses_until_us) {
         thread_release(queue);
@@ -207,7 +201,7 @@ void loop_runner_run(struct loop_runner *r)
  * two wake-ups than it gains, so for a while the loop's thread is kept for that work alone. */
 static bool has_time_for(struct loop_runner *r, const struct env_work *work)
 {
-    uint64_t now_us = clock_us(CLOCK_MONOTONIC);
+    uint64_t now_us = clock_us();
 
     if (work->holds_up_others) {
         r->kept_until_us = now_us + MEASURE_US;

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "env/clock.h"
 #include "library/call_options.h"
 #include "library/library.h"
 #include "library/repeat.h"
@@ -30,15 +31,12 @@ static int read_page(struct quorate_follower *f, struct error *e)
     struct buf command = {.max = SIZE_MAX};
     struct follow_page page = {.event = NULL};
     struct call_result result;
-    struct timespec now;
 
     follow_page_put_command(&f->source, f->from, &command);
     int rv = repeat_command(f->node, &f->limits, &command, READ_LINEARIZABLE, &result, e);
 
-    clock_gettime(CLOCK_REALTIME, &now);
-    uint64_t now_ms = (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
     if (rv == 0) {
-        rv = follow_page_read(&page, &f->source, f->from, now_ms, result.bytes, result.len, e);
+        rv = follow_page_read(&page, &f->source, f->from, clock_wall_ms(), result.bytes, result.len, e);
     }
     free(result.bytes);
     if (rv != 0) {

@@ -1,5 +1,7 @@
 #include "node/call_limits.h"
 
+#include "env/clock.h"
+
 static _Thread_local struct call_limits limits;
 
 struct call_limits *call_limits(void)
@@ -14,9 +16,7 @@ bool call_is_cancelled(void)
 
 uint64_t call_now_ms(void)
 {
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+    return clock_ms();
 }
 
 struct timespec call_next_wakeup(uint64_t deadline_ms)

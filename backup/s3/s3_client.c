@@ -2,13 +2,13 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 
 #include "backup/s3/libcurl.h"
 #include "backup/s3/s3_failure.h"
 #include "backup/s3/signature.h"
 #include "backup/s3/temporary_keys.h"
 #include "base/rng.h"
+#include "env/clock.h"
 
 enum {
     FIRST_ATTEMPTS = 3, /* until the store has answered once */
@@ -50,20 +50,9 @@ struct s3_client {
     struct rng rng;
 };
 
-static uint64_t monotonic_ms(void)
-{
-    struct timespec now;
-
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
-
 static time_t wall_s(void)
 {
-    struct timespec now;
-
-    clock_gettime(CLOCK_REALTIME, &now);
-    return now.tv_sec;
+    return (time_t)(clock_wall_ms() / 1000);
 }
 
 static struct s3_request *request_of(struct list *item)
@@ -79,10 +68,10 @@ static void renew_credentials(struct s3_client *c)
 {
     struct credentials fresh;
 
-    if (c->credentials_file[0] == '\0' || monotonic_ms() - c->credentials_ms < CREDENTIALS_MS) {
+    if (c->credentials_file[0] == '\0' || clock_ms() - c->credentials_ms < CREDENTIALS_MS) {
         return;
     }
-    c->credentials_ms = monotonic_ms();
+    c->credentials_ms = clock_ms();
     if (credentials_read(c->credentials_file, &fresh, &c->credentials_error) == 0) {
         c->credentials_error.code = Q_OK;
         c->credentials = fresh;
@@ -238,7 +227,7 @@ static void finish_request(struct s3_client *c, struct s3_request *r, const stru
 
 static void note_unattended(struct s3_client *c)
 {
-    uint64_t now = monotonic_ms();
+    uint64_t now = clock_ms();
 
     LIST_EACH (&c->running, item) {
         request_of(item)->attempt->unattended |= now - c->advanced_ms > UNATTENDED_MS;
@@ -274,7 +263,7 @@ static int begin_attempt(struct s3_client *c, struct s3_request *r, struct error
 static void fail_all(struct s3_client *c, const struct error *why)
 {
     c->unavailable = *why;
-    c->unavailable_until_ms = monotonic_ms() + UNAVAILABLE_MS;
+    c->unavailable_until_ms = clock_ms() + UNAVAILABLE_MS;
     while (!list_empty(&c->running)) {
         finish_request(c, request_of(c->running.next), why);
     }
@@ -295,7 +284,7 @@ static void retry_or_give_up(struct s3_client *c, struct s3_request *r, struct e
     }
     uint64_t pause_ms = (uint64_t)PAUSE_MS << (r->attempts - 1);
     pause_ms = pause_ms < PAUSE_MAX_MS ? pause_ms : PAUSE_MAX_MS;
-    r->not_before_ms = monotonic_ms() + rng_between(&c->rng, pause_ms / 2, pause_ms);
+    r->not_before_ms = clock_ms() + rng_between(&c->rng, pause_ms / 2, pause_ms);
     end_attempt(c, r);
     list_push(&c->waiting, &r->in_client);
 }
@@ -356,7 +345,7 @@ static void handle_attempt_result(struct s3_client *c, struct s3_request *r, CUR
 
 static void begin_due(struct s3_client *c)
 {
-    uint64_t now = monotonic_ms();
+    uint64_t now = clock_ms();
     struct error e;
 
     LIST_EACH_SAFE (&c->waiting, item) {
@@ -400,7 +389,7 @@ void s3_poll(struct s3_client *c)
 
 void s3_start(struct s3_client *c, struct s3_request *r)
 {
-    if (monotonic_ms() < c->unavailable_until_ms) {
+    if (clock_ms() < c->unavailable_until_ms) {
         finish_request(c, r, &c->unavailable);
         return;
     }
@@ -457,7 +446,7 @@ static int set_up_client(struct s3_client *c, const char *name, const char *cred
     }
     c->curl->multi_setopt(c->multi, CURLMOPT_MAXCONNECTS, (long)S3_AT_ONCE);
     c->is_local = bucket_is_local(&c->bucket);
-    c->credentials_ms = monotonic_ms();
+    c->credentials_ms = clock_ms();
     rng_init(&c->rng, c->credentials_ms);
     return 0;
 }

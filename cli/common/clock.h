@@ -1,12 +1,8 @@
-/* clock: monotonic time, waiting, and dates as text, for a tool that has no event loop of its own. */
+/* clock: the clocks of env/clock.h, and dates as text. */
 #ifndef QUORATE_CLI_COMMON_CLOCK_H
 #define QUORATE_CLI_COMMON_CLOCK_H
 
-#include <stdint.h>
-
-uint64_t clock_us(void);
-uint64_t clock_ms(void);
-void clock_pause(uint64_t ms);
+#include "env/clock.h"
 
 enum { CLOCK_DATE_MAX = 32 };
 /* Formats UNIX_MS as "2026-01-31T12:00:00Z". TEXT is "" if UNIX_MS is 0 or out of range. */

@@ -7,6 +7,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "env/clock.h"
+
 static struct process_settings settings;
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static unsigned generation = 1;
@@ -99,18 +101,12 @@ const struct process_settings *process_settings(void)
 
 uint64_t process_now_ms(void)
 {
-    struct timespec now;
-
-    clock_gettime(CLOCK_BOOTTIME, &now);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+    return clock_read_us(CLOCK_BOOTTIME) / 1000;
 }
 
 void process_pause(uint64_t ms)
 {
-    struct timespec left = {.tv_sec = (time_t)(ms / 1000), .tv_nsec = (long)(ms % 1000) * 1000000};
-
-    while (clock_nanosleep(CLOCK_MONOTONIC, 0, &left, &left) == EINTR) {
-    }
+    clock_pause(ms);
 }
 
 int64_t process_random(void)
