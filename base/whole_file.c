@@ -138,6 +138,14 @@ int whole_file_write(struct env *env, const char *dir, const char *name, const v
     return whole_file_end(env, dir, name, file, e);
 }
 
+int whole_file_remove(struct env *env, const char *dir, const char *name, struct error *e)
+{
+    char path[WHOLE_FILE_PATH_MAX];
+    TRY(whole_file_path(dir, name, path, e));
+    int rv = env_unlink(env, path, e);
+    return rv == Q_NOT_FOUND ? 0 : rv;
+}
+
 int dir_make(struct env *env, const char *path, struct error *e)
 {
     char parent[WHOLE_FILE_PATH_MAX];

@@ -30,6 +30,8 @@ void whole_file_drop(struct env *env, const char *dir, const char *name, struct 
  * Q_NO_SPACE, Q_IO, Q_TOO_BIG. */
 int whole_file_write(struct env *env, const char *dir, const char *name, const void *p, size_t n,
                      struct error *e);
+/* Removes DIR/NAME, if it exists. The caller makes that durable with env_sync_dir(DIR). */
+int whole_file_remove(struct env *env, const char *dir, const char *name, struct error *e);
 
 /* Creates the directory PATH durably; its parent must exist. Errors: those of env_make_dir() and
  * env_sync_dir(); Q_INVALID PATH is too long. */

@@ -7,6 +7,8 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "env/text_file.h"
+
 static uint64_t lower(uint64_t a, uint64_t b)
 {
     return a < b ? a : b;
@@ -16,13 +18,8 @@ static uint64_t lower(uint64_t a, uint64_t b)
 static uint64_t read_limit(const char *path)
 {
     char text[32];
-    FILE *file = fopen(path, "re");
+    uint64_t limit = text_file_line(path, text, sizeof text) ? strtoull(text, NULL, 10) : 0;
 
-    if (file == NULL) {
-        return UINT64_MAX;
-    }
-    uint64_t limit = fgets(text, sizeof text, file) != NULL ? strtoull(text, NULL, 10) : 0;
-    fclose(file);
     return limit > 0 ? limit : UINT64_MAX;
 }
 

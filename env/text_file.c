@@ -77,6 +77,18 @@ int text_file_rest(FILE *from, struct buf *to)
     return ferror(from) ? errno : 0;
 }
 
+bool text_file_line(const char *path, char *to, size_t max)
+{
+    FILE *file = fopen(path, "re");
+    bool read = file != NULL && fgets(to, (int)max, file) != NULL;
+
+    if (file != NULL) {
+        fclose(file);
+    }
+    to[read ? strcspn(to, "\n") : 0] = 0;
+    return read;
+}
+
 int text_file_mark(const void *p, size_t n, const char *where, size_t *ret_skip, struct error *e)
 {
     if (n >= 2 && (memcmp(p, "\xff\xfe", 2) == 0 || memcmp(p, "\xfe\xff", 2) == 0)) {

@@ -95,13 +95,7 @@ int incarnation_take(struct env *env, const char *dir, uint64_t *ret_incarnation
 
 int incarnation_forget(struct env *env, const char *dir, struct error *e)
 {
-    char path[WHOLE_FILE_PATH_MAX];
-
-    TRY(whole_file_path(dir, "joining", path, e));
-    int rv = env_unlink(env, path, e);
-    if (rv != 0 && rv != Q_NOT_FOUND) {
-        return rv;
-    }
+    TRY(whole_file_remove(env, dir, "joining", e));
     return env_sync_dir(env, dir, e);
 }
 

@@ -12,6 +12,7 @@
 #include "cluster/replica/replica.h"
 #include "cluster/replica/replica_status.h"
 #include "env/descriptors.h"
+#include "env/text_file.h"
 #include "node/version.h"
 #include "storage/sql/build.h"
 
@@ -88,25 +89,13 @@ static int64_t size_of_files(const char *dir)
     return bytes;
 }
 
-/* Reads the first line of a file in /proc. */
-static bool read_line(const char *path, char *line, int size)
-{
-    FILE *file = fopen(path, "re");
-    bool read = file != NULL && fgets(line, size, file) != NULL;
-
-    if (file != NULL) {
-        fclose(file);
-    }
-    return read;
-}
-
 static void read_memory(struct node_metrics *m)
 {
     char line[256], *resident;
     int64_t page = sysconf(_SC_PAGESIZE);
 
     /* /proc/self/statm begins with the virtual size and the resident size, both in pages. */
-    if (read_line("/proc/self/statm", line, sizeof line)) {
+    if (text_file_line("/proc/self/statm", line, sizeof line)) {
         metric_set(&m->gauges[VIRTUAL_BYTES], strtoll(line, &resident, 10) * page);
         metric_set(&m->gauges[RESIDENT_BYTES], strtoll(resident, NULL, 10) * page);
     }
@@ -157,7 +146,7 @@ static int64_t started_ms(void)
     const char *p;
     int64_t ticks = 0;
 
-    if (!read_line("/proc/self/stat", line, sizeof line)) {
+    if (!text_file_line("/proc/self/stat", line, sizeof line)) {
         return 0;
     }
     /* Count the fields from the end of field 2, the program's name, which may contain spaces and ')'. */

@@ -404,13 +404,9 @@ int catalog_save_with_differences(struct catalog *c, struct manifest *m, struct 
 
 int catalog_remove(struct catalog *c, uint64_t index, uint64_t term, struct error *e)
 {
-    char name[CATALOG_FILE_MAX], path[WHOLE_FILE_PATH_MAX];
+    char name[CATALOG_FILE_MAX];
     file_name(index, term, name);
-    TRY(whole_file_path(c->dir, name, path, e));
-    int rv = env_unlink(c->env, path, e);
-    if (rv != 0 && rv != Q_NOT_FOUND) {
-        return rv;
-    }
+    TRY(whole_file_remove(c->env, c->dir, name, e));
     /* The removal is durable before the caller removes chunks. Otherwise:
      * 1. A sweep removes the chunks of this manifest.
      * 2. The power fails, and the disk has kept only the removal of the chunks.

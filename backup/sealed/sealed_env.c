@@ -60,21 +60,14 @@ static int refuse_lost_keyring(const struct sealed_env *s, uint32_t number, stru
 
 /* ---- names ---- */
 
-static const char *base_name(const char *path)
-{
-    const char *slash = strrchr(path, '/');
-
-    return slash != NULL ? slash + 1 : path;
-}
-
 static bool is_chunk(const char *path)
 {
-    return hidden_names_applies(base_name(path));
+    return hidden_names_applies(basename(path));
 }
 
 static void label_of(const char *path, char ret_label[SEALED_LABEL_MAX])
 {
-    const char *name = base_name(path), *dot = strrchr(name, '.');
+    const char *name = basename(path), *dot = strrchr(name, '.');
     size_t n = dot != NULL && strcmp(dot, ".new") == 0 ? (size_t)(dot - name) : strlen(name);
 
     snprintf(ret_label, SEALED_LABEL_MAX, "%.*s", (int)n, name);
@@ -84,7 +77,7 @@ static void label_of(const char *path, char ret_label[SEALED_LABEL_MAX])
 static int stored_path(const struct backup_keyring *keyring, const char *path,
                        char ret_path[WHOLE_FILE_PATH_MAX], struct error *e)
 {
-    const char *name = base_name(path);
+    const char *name = basename(path);
     char hidden[HIDDEN_NAME_MAX];
     int n;
 
@@ -403,7 +396,7 @@ static int sealed_open(struct env *env, const char *path, unsigned flags, struct
     bool is_new = (flags & ENV_CREATE) != 0;
     struct error why;
 
-    if (is_own_name(base_name(path))) {
+    if (is_own_name(basename(path))) {
         return error_set(e, Q_NOT_FOUND, "%.300s is not a file of the backups", path);
     }
     int rv = is_new ? open_new(s, path, flags, stored, &file, &why)

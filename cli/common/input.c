@@ -30,18 +30,6 @@ int input_read_file(const char *path, struct buf *to, struct error *e)
     return 0;
 }
 
-bool input_line(const char *path, char *to, size_t max)
-{
-    FILE *file = fopen(path, "re");
-    bool read = file != NULL && fgets(to, (int)max, file) != NULL;
-
-    if (file != NULL) {
-        fclose(file);
-    }
-    to[read ? strcspn(to, "\n") : 0] = 0;
-    return read;
-}
-
 bool input_copy(FILE *from, FILE *to, uint64_t *ret_bytes)
 {
     static char part[PART];

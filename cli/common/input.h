@@ -9,8 +9,6 @@
 /* Appends the file PATH to TO; "-" is standard input. The caller must check TO for overflow. Errors: system
  * errors. */
 int input_read_file(const char *path, struct buf *to, struct error *e);
-/* Reads the first line of the file PATH into TO, truncated to MAX bytes. Returns false if there is none. */
-bool input_line(const char *path, char *to, size_t max);
 /* Copies the rest of FROM to TO. RET_BYTES may be NULL. Returns false if a read or write failed. */
 bool input_copy(FILE *from, FILE *to, uint64_t *ret_bytes);
 /* Returns Q_INVALID if the database PATH ends inside a page. SQLite notices missing pages, but pads a partial

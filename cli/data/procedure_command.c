@@ -211,19 +211,12 @@ static bool is_sql_file(const char *path)
     return n >= sizeof sql_ending && strcasecmp(path + n - strlen(sql_ending), sql_ending) == 0;
 }
 
-static const char *file_name(const char *path)
-{
-    const char *slash = strrchr(path, '/');
-
-    return slash != NULL ? slash + 1 : path;
-}
-
 /* True if the arguments of `procedure put` are NAME FILE rather than a list of .sql files. NAME may end in
  * .sql if it equals the base name of FILE. */
 static bool has_name(const struct args *a)
 {
     return a->word_count == 2 && (!is_sql_file(a->words[0]) || !is_sql_file(a->words[1]) ||
-                                  strcmp(a->words[0], file_name(a->words[1])) == 0);
+                                  strcmp(a->words[0], basename(a->words[1])) == 0);
 }
 
 /* Sets KEY in OBJECT to TEXT, unless TEXT is NULL. Returns false if TEXT is not UTF-8. */
@@ -279,7 +272,7 @@ static int add_files(const struct args *a, json_t *array, struct error *e)
     int rv = check_files(a, e) != 0 ? OUTCOME_USAGE : 0;
 
     for (unsigned i = 0; rv == 0 && i < a->word_count; i++) {
-        const char *name = file_name(a->words[i]);
+        const char *name = basename(a->words[i]);
 
         rv = add_procedure(a, array, name, strlen(name) - strlen(sql_ending), a->words[i], e);
     }

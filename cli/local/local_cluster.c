@@ -15,7 +15,6 @@
 
 #include "cli/common/command.h"
 #include "cli/common/files.h"
-#include "cli/common/input.h"
 #include "cli/local/process.h"
 #include "cli/net/answer.h"
 #include "cli/net/credentials.h"
@@ -23,6 +22,7 @@
 #include "cli/net/node_words.h"
 #include "cli/net/trust.h"
 #include "cli/setup/setup_files.h"
+#include "env/text_file.h"
 
 #define LAST_CLUSTER ".quorate_local"
 
@@ -82,8 +82,9 @@ static int check_port(unsigned port, struct error *e)
 static unsigned count_blocks(void)
 {
     char line[64];
-    unsigned long end =
-        input_line("/proc/sys/net/ipv4/ip_local_port_range", line, sizeof line) ? strtoul(line, NULL, 10) : 0;
+    unsigned long end = text_file_line("/proc/sys/net/ipv4/ip_local_port_range", line, sizeof line)
+                            ? strtoul(line, NULL, 10)
+                            : 0;
 
     end = end >= LOCAL_PORTS_FIRST + BLOCKS_LEAST * LOCAL_BLOCK_PORTS && end <= UINT16_MAX ? end : UINT16_MAX;
     return (unsigned)(end - LOCAL_PORTS_FIRST) / LOCAL_BLOCK_PORTS;
@@ -512,7 +513,7 @@ const char *local_cluster_urls(const struct local_cluster *c, char urls[LOCAL_UR
 static const char *read_program(const struct local_cluster *c, const struct local_node *node,
                                 char text[PATH_MAX])
 {
-    return input_line(node->program_file, text, PATH_MAX) ? text : c->quorated;
+    return text_file_line(node->program_file, text, PATH_MAX) ? text : c->quorated;
 }
 
 static int write_program(const struct local_cluster *c, const struct local_node *node, struct error *e)
@@ -528,7 +529,7 @@ int local_node_find(const struct local_cluster *c, const struct local_node *node
                     struct error *e)
 {
     char program[PATH_MAX];
-    long pid = input_line(node->pid_file, program, sizeof program) ? strtol(program, NULL, 10) : 0;
+    long pid = text_file_line(node->pid_file, program, sizeof program) ? strtol(program, NULL, 10) : 0;
     int fd, rv;
 
     if (pid == 0) {
@@ -768,7 +769,7 @@ static bool home_file(const char *name, char path[PATH_MAX])
 static bool read_last(char dir[PATH_MAX])
 {
     char path[PATH_MAX];
-    return home_file(LAST_CLUSTER, path) && input_line(path, dir, PATH_MAX);
+    return home_file(LAST_CLUSTER, path) && text_file_line(path, dir, PATH_MAX);
 }
 
 void local_access_find(const struct args *a, struct endpoints *ret_endpoints)

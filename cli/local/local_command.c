@@ -12,7 +12,6 @@
 #include "cli/common/clock.h"
 #include "cli/common/command.h"
 #include "cli/common/files.h"
-#include "cli/common/input.h"
 #include "cli/common/progress.h"
 #include "cli/common/table.h"
 #include "cli/local/local_cluster.h"
@@ -23,6 +22,7 @@
 #include "cli/net/databases.h"
 #include "cli/net/work_limit.h"
 #include "cli/setup/setup_files.h"
+#include "env/text_file.h"
 
 #define DIR_OPTIONS                                                                                          \
     {"dir", ARGS_TEXT, "DIR", .help = "directory of the cluster"},                                           \
@@ -399,7 +399,7 @@ static int restore_first(const struct args *a, const struct local_cluster *c, st
         }
     }
     snprintf(path, sizeof path, "%s/" DATABASE_CLUSTER, c->dir);
-    if (databases_chosen(a) != NULL && input_line(path, cluster, sizeof cluster)) {
+    if (databases_chosen(a) != NULL && text_file_line(path, cluster, sizeof cluster)) {
         argv[n++] = "--cluster-name";
         argv[n++] = cluster;
     }

@@ -7,10 +7,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cli/common/input.h"
 #include "cli/common/memory.h"
 #include "cli/net/credentials.h"
 #include "cli/net/trust.h"
+#include "env/text_file.h"
 
 enum { FILE_PATH_MAX = PATH_MAX + NAME_MAX + 32, URLS_MAX = ENDPOINTS_MAX * ENDPOINT_MAX };
 
@@ -101,7 +101,7 @@ static bool read_endpoints(const char *dir, const char *name, char urls[URLS_MAX
 {
     char path[FILE_PATH_MAX];
 
-    return input_line(path_of(dir, name, DATABASE_ENDPOINTS, path), urls, URLS_MAX);
+    return text_file_line(path_of(dir, name, DATABASE_ENDPOINTS, path), urls, URLS_MAX);
 }
 
 static bool has_one_of(const char *dir, const char *name, const struct endpoints *others)
@@ -126,7 +126,7 @@ static bool find_directory(char dir[PATH_MAX])
     if (set != NULL) {
         return snprintf(dir, PATH_MAX, "%s", set) < PATH_MAX;
     }
-    return home != NULL && input_line(path_of(home, NULL, DATABASES_LAST, path), dir, PATH_MAX);
+    return home != NULL && text_file_line(path_of(home, NULL, DATABASES_LAST, path), dir, PATH_MAX);
 }
 
 /* Fails if QUORATE_ENDPOINT is set and names no node in DIR: the command would reach an unrelated cluster. */
@@ -157,7 +157,8 @@ bool databases_read(const char *name, const char *file, char ret_line[DATABASE_C
 {
     char dir[PATH_MAX], path[FILE_PATH_MAX];
 
-    return find_directory(dir) && input_line(path_of(dir, name, file, path), ret_line, DATABASE_CLUSTER_MAX);
+    return find_directory(dir) &&
+           text_file_line(path_of(dir, name, file, path), ret_line, DATABASE_CLUSTER_MAX);
 }
 
 bool databases_of_shell(const struct args *a, char ret_name[DATABASE_NAME_MAX + 1])
@@ -229,7 +230,7 @@ static int set_variables(const char *dir, const char *name, bool as_admin, struc
                          name != NULL ? name : DATABASE_DEFAULT);
     }
     set_variable("QUORATE_ENDPOINT", urls);
-    if (input_line(path_of(dir, name, "admin/password", path), password, sizeof password)) {
+    if (text_file_line(path_of(dir, name, "admin/password", path), password, sizeof password)) {
         if (as_admin) {
             set_variable("QUORATE_TOKEN", NULL);
             set_variable("QUORATE_USER", "admin");
@@ -269,7 +270,7 @@ static int log_in(const char *dir, const char *name, struct error *e)
     char path[FILE_PATH_MAX], password[CREDENTIALS_TEXT_MAX];
 
     free(credentials_replace(NULL));
-    if (!input_line(path_of(dir, name, "admin/password", path), password, sizeof password)) {
+    if (!text_file_line(path_of(dir, name, "admin/password", path), password, sizeof password)) {
         return 0;
     }
     int rv = credentials_use("admin", password, e);

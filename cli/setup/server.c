@@ -8,10 +8,10 @@
 #include <unistd.h>
 
 #include "cli/common/files.h"
-#include "cli/common/input.h"
 #include "cli/net/answer.h"
 #include "cli/setup/setup.h"
 #include "env/path_advice.h"
+#include "env/text_file.h"
 
 #define LINKS "/usr/local/bin"
 /* The first line of each installed systemd unit. Do not change it: by this line, later releases recognize the
@@ -157,7 +157,7 @@ static int check_unit(const char *unit, struct error *e)
         }
     }
     snprintf(path, sizeof path, SETUP_UNITS "/%s", unit);
-    if (lstat(path, &st) == 0 && !(input_line(path, line, sizeof line) && strcmp(line, MARK) == 0)) {
+    if (lstat(path, &st) == 0 && !(text_file_line(path, line, sizeof line) && strcmp(line, MARK) == 0)) {
         return error_set(e, Q_CONFLICT, "%s is masked, or was not written by this command: move it away",
                          path);
     }

@@ -7,13 +7,13 @@
 
 #include "base/object.h"
 #include "base/text.h"
-#include "cli/common/input.h"
 #include "cli/setup/setup_accounts.h"
 #include "cluster/disk/space.h"
 #include "cluster/transport/node_identity.h"
 #include "env/address.h"
 #include "env/crypt/master_key.h"
 #include "env/ini.h"
+#include "env/text_file.h"
 
 enum { SECRET_BYTES = 32 };
 
@@ -989,11 +989,11 @@ static void read_name(struct setup *s, const char *folder)
     snprintf(s->data, sizeof s->data, "/var/lib/quorate-%s", s->database);
     snprintf(s->unit, sizeof s->unit, "quorated@%s", s->database);
     snprintf(path, sizeof path, "%s/" DATABASE_CLUSTER, s->dir);
-    if (!input_line(path, s->cluster, sizeof s->cluster)) {
+    if (!text_file_line(path, s->cluster, sizeof s->cluster)) {
         databases_name_cluster(s->database, s->cluster, sizeof s->cluster);
     }
     snprintf(path, sizeof path, "%s/" DATABASE_SOURCE, s->dir);
-    input_line(path, s->source, sizeof s->source);
+    text_file_line(path, s->source, sizeof s->source);
 }
 
 int setup_read(struct setup *s, const struct args *a, const char *folder, struct error *e)

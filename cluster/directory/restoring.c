@@ -16,13 +16,7 @@ int restoring_begin(struct env *env, const char *dir, struct error *e)
 
 int restoring_end(struct env *env, const char *dir, struct error *e)
 {
-    char path[WHOLE_FILE_PATH_MAX];
-
-    TRY(whole_file_path(dir, RESTORING_NAME, path, e));
-    int rv = env_unlink(env, path, e);
-    if (rv != 0 && rv != Q_NOT_FOUND) {
-        return rv;
-    }
+    TRY(whole_file_remove(env, dir, RESTORING_NAME, e));
     return env_sync_dir(env, dir, e);
 }
 

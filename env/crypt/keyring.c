@@ -304,14 +304,8 @@ int keyring_drop_key(struct keyring *ring, uint32_t number, struct error *e)
 
 static int remove_copies(struct keyring *ring, struct error *e)
 {
-    char file[WHOLE_FILE_PATH_MAX];
-
     for (unsigned i = COPIES; i > 0; i--) {
-        TRY(whole_file_path(ring->dir, ring->name[i - 1], file, e));
-        int rv = env_unlink(ring->env, file, e);
-        if (rv != 0 && rv != Q_NOT_FOUND) {
-            return rv;
-        }
+        TRY(whole_file_remove(ring->env, ring->dir, ring->name[i - 1], e));
     }
     return env_sync_dir(ring->env, ring->dir, e);
 }
