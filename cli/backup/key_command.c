@@ -196,17 +196,12 @@ static int show_other_directory(const struct args *a, const struct backup_place 
     }
 }
 
-static const char *given_or_set(const struct args *a, const char *option, const char *variable)
-{
-    return args_given(a, option) ? args_text(a, option) : args_variable(variable);
-}
-
 static struct backup_place_config place_of(const struct args *a, struct env *env)
 {
     return (struct backup_place_config){
         .env = env,
         .dir = a->words[0],
-        .credentials_file = given_or_set(a, "backup-credentials", "QUORATE_BACKUP_CREDENTIALS"),
+        .credentials_file = args_text_or_variable(a, "backup-credentials", "QUORATE_BACKUP_CREDENTIALS"),
         .as_stored = true};
 }
 
@@ -328,7 +323,7 @@ static int change_histories(struct key_change *c, const char *old, const char *f
 
 static int key_change(const struct args *a, struct env *env, struct error *e)
 {
-    const char *old = given_or_set(a, "backup-key-file", "QUORATE_BACKUP_KEY_FILE"),
+    const char *old = args_text_or_variable(a, "backup-key-file", "QUORATE_BACKUP_KEY_FILE"),
                *fresh = args_text(a, "to");
 
     if (old == NULL || old[0] == '\0' || fresh == NULL || fresh[0] == '\0') {

@@ -12,11 +12,6 @@
 #include "cli/common/clock.h"
 #include "cli/net/answer.h"
 
-static const char *option_or_variable(const struct args *a, const char *option, const char *variable)
-{
-    return args_given(a, option) ? args_text(a, option) : args_variable(variable);
-}
-
 static bool is_set(const char *text)
 {
     return text != NULL && text[0] != '\0';
@@ -24,7 +19,7 @@ static bool is_set(const char *text)
 
 static const char *key_file(const struct args *a)
 {
-    return option_or_variable(a, "backup-key-file", "QUORATE_BACKUP_KEY_FILE");
+    return args_text_or_variable(a, "backup-key-file", "QUORATE_BACKUP_KEY_FILE");
 }
 
 /* An empty --backup-key-file does not imply --plain (no encryption), because it may come from a shell
@@ -97,7 +92,7 @@ int place_note_folders(const struct backup_place_config *config, struct error *e
 
 static const char *credentials_file(const struct args *a)
 {
-    return option_or_variable(a, "backup-credentials", "QUORATE_BACKUP_CREDENTIALS");
+    return args_text_or_variable(a, "backup-credentials", "QUORATE_BACKUP_CREDENTIALS");
 }
 
 static void note_database(void *ctx, const char *name)

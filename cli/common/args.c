@@ -367,6 +367,11 @@ const char *args_variable(const char *name)
     return value != NULL && value[0] != '\0' ? value : NULL;
 }
 
+const char *args_text_or_variable(const struct args *a, const char *name, const char *variable)
+{
+    return args_given(a, name) ? args_text(a, name) : args_variable(variable);
+}
+
 int args_common(int argc, char *const *argv)
 {
     const char *name = argc > 0 && strncmp(argv[0], "--", 2) == 0 ? argv[0] + 2 : "";

@@ -85,6 +85,8 @@ int args_check_one(const struct args *a, const char *name, struct error *e);
 
 /* Returns the environment variable NAME, or NULL if it is unset or empty. */
 const char *args_variable(const char *name);
+/* Returns the option NAME if it is given, and otherwise args_variable(VARIABLE). */
+const char *args_text_or_variable(const struct args *a, const char *name, const char *variable);
 
 /* If ARGV begins with a common option, returns how many arguments that option occupies, and otherwise 0. */
 int args_common(int argc, char *const *argv);

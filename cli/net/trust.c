@@ -20,11 +20,6 @@ static const char *ca_file, *cert_file, *key_file;
 static struct tls_context *context; /* the TLS context of the whole process */
 static _Thread_local char failure[CURL_ERROR_SIZE];
 
-static const char *option(const struct args *a, const char *name, const char *variable)
-{
-    return args_text(a, name) != NULL ? args_text(a, name) : args_variable(variable);
-}
-
 static int make_context(struct error *e)
 {
     const char *const files[] = {ca_file, cert_file, key_file};
@@ -61,9 +56,9 @@ static int make_context(struct error *e)
 
 int trust_take(const struct args *a, struct error *e)
 {
-    ca_file = option(a, "ca-cert", "QUORATE_CA_CERT");
-    cert_file = option(a, "cert", "QUORATE_CERT");
-    key_file = option(a, "cert-key", "QUORATE_CERT_KEY");
+    ca_file = args_text_or_variable(a, "ca-cert", "QUORATE_CA_CERT");
+    cert_file = args_text_or_variable(a, "cert", "QUORATE_CERT");
+    key_file = args_text_or_variable(a, "cert-key", "QUORATE_CERT_KEY");
     if (key_file != NULL && cert_file == NULL) {
         return error_set(e, Q_INVALID, "--cert-key needs --cert, the certificate that it belongs to");
     }

@@ -15,7 +15,6 @@
 #include "cluster/transport/join_message.h"
 
 enum {
-    MEMBERS_MAGIC = 0x51c0de20,
     PATH_BYTES = 4096,
     HEADER_BYTES = 16,
     RECORD_MAX = HEADER_BYTES + MEMBERS_KNOWN_MAX * (3 * 8 + 1 + 4 + PEERS_ADDRESS_MAX) + 4,
@@ -27,7 +26,6 @@ static_assert((int)PEERS_ADDRESS_MAX == (int)MEMBER_ADDRESS_MAX, "peers and the 
 static const uint8_t file_magic[8] = {'Q', 'U', 'R', 'B', 'O', 'O', 'K', '1'};
 
 struct members {
-    OBJECT_MAGIC;
     struct env *env;
     char dir[PATH_BYTES];
     struct member *all; /* by id */
@@ -216,7 +214,6 @@ int members_open(struct env *env, const char *dir, const struct peers_member *fi
     if (m == NULL) {
         return error_set(e, Q_NOMEM, "out of memory for the members");
     }
-    m->magic = MEMBERS_MAGIC;
     m->env = env;
     snprintf(m->dir, sizeof m->dir, "%s", dir);
     int rv = members_load(m, &m->damage);
@@ -239,7 +236,6 @@ void members_free(struct members *m)
 {
     if (m != NULL) {
         free(m->all);
-        m->magic = 0;
         free(m);
     }
 }

@@ -277,7 +277,7 @@ bool peer_close(struct peer *p)
 
 bool peer_send(struct peer *p, enum peers_queue queue, uint8_t type, const void *body, size_t n)
 {
-    if (!peer_up(p) || n > PEERS_FRAME_MAX || !send_queue_put(&p->send_queue[queue], type, 0, body, n)) {
+    if (!peer_up(p) || n > PEERS_FRAME_MAX || !send_queue_put(&p->send_queue[queue], type, body, n)) {
         transport_count(p->peers, queue == PEERS_URGENT ? TRANSPORT_DROPPED_URGENT : TRANSPORT_DROPPED_BULK,
                         1);
         return false;

@@ -40,7 +40,7 @@ static struct piece *piece_for(struct send_queue *o, size_t n)
     return p;
 }
 
-bool send_queue_put(struct send_queue *o, uint8_t type, uint8_t flags, const void *body, size_t n)
+bool send_queue_put(struct send_queue *o, uint8_t type, const void *body, size_t n)
 {
     size_t len = FRAME_HEADER_BYTES + n;
 
@@ -50,7 +50,7 @@ bool send_queue_put(struct send_queue *o, uint8_t type, uint8_t flags, const voi
     struct piece *p = piece_for(o, len);
     uint8_t *to = p != NULL ? buf_reserve(&p->bytes, len) : NULL;
     if (to != NULL) {
-        frame_write(to, type, flags, body, n);
+        frame_write(to, type, 0, body, n);
         p->bytes.len += len;
         o->bytes += len;
     } else if (p != NULL && p->bytes.len == 0) {

@@ -23,7 +23,7 @@ void send_queue_init(struct send_queue *o, size_t max);
 /* Drops all frames. The queue may be used again. */
 void send_queue_clear(struct send_queue *o);
 /* Queues a frame. Returns false, with nothing changed, if the queue would exceed MAX or memory is short. */
-bool send_queue_put(struct send_queue *o, uint8_t type, uint8_t flags, const void *body, size_t n);
+bool send_queue_put(struct send_queue *o, uint8_t type, const void *body, size_t n);
 /* The first piece (returned, free with free()); NULL if the queue is empty. */
 uint8_t *send_queue_take(struct send_queue *o, size_t *ret_len);
 

@@ -1130,7 +1130,6 @@ void log_stats(const struct log *l, struct log_stats *ret_stats)
     *ret_stats = (struct log_stats){
         .writes = l->writes,
         .written_bytes = l->written_bytes,
-        .segments = count_list(&l->segments),
         .file_bytes = size_of_segments(l),
         .cached_bytes = l->table.cached_bytes,
         .cold_reads = l->cold_reads,

@@ -155,7 +155,7 @@ bool log_idle(const struct log *l);
 int log_seal(struct log *l, struct error *e);
 
 struct log_stats {
-    uint64_t writes, written_bytes, segments, cached_bytes;
+    uint64_t writes, written_bytes, cached_bytes;
     uint64_t file_bytes;  /* of the segments in use */
     uint64_t cold_reads;  /* entries read back from disk */
     uint64_t cached_from; /* log_get() reads older entries from disk */

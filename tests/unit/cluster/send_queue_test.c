@@ -9,7 +9,7 @@ TEST_CASE(small_frames_share_a_piece_in_the_order_they_came)
     send_queue_init(&o, 1000000);
 
     for (uint8_t i = 0; i < 100; i++) {
-        assert_true(send_queue_put(&o, i, 0, &i, 1));
+        assert_true(send_queue_put(&o, i, &i, 1));
     }
     assert_int_equal(o.bytes, 100 * (FRAME_HEADER_BYTES + 1));
     uint8_t *piece = send_queue_take(&o, &n);
@@ -37,7 +37,7 @@ TEST_CASE(no_piece_but_a_single_frame_passes_the_piece_limit)
     send_queue_init(&o, 10000000);
 
     for (size_t i = 0; i < sizeof sizes / sizeof sizes[0]; i++) {
-        assert_true(send_queue_put(&o, 1, 0, body, sizes[i]));
+        assert_true(send_queue_put(&o, 1, body, sizes[i]));
     }
 
     for (size_t i = 0; i < sizeof wanted / sizeof wanted[0]; i++) {
@@ -54,14 +54,14 @@ TEST_CASE(what_passes_the_maximum_is_not_taken_and_changes_nothing)
     struct send_queue o;
     send_queue_init(&o, 2 * (FRAME_HEADER_BYTES + 100) - 1);
 
-    assert_true(send_queue_put(&o, 1, 0, body, 100));
-    assert_false(send_queue_put(&o, 1, 0, body, 100));
-    assert_true(send_queue_put(&o, 1, 0, body, 99));
-    assert_false(send_queue_put(&o, 1, 0, NULL, 0));
+    assert_true(send_queue_put(&o, 1, body, 100));
+    assert_false(send_queue_put(&o, 1, body, 100));
+    assert_true(send_queue_put(&o, 1, body, 99));
+    assert_false(send_queue_put(&o, 1, NULL, 0));
     assert_int_equal(o.bytes, o.max);
 
     send_queue_clear(&o);
     assert_int_equal(o.bytes, 0);
-    assert_true(send_queue_put(&o, 1, 0, NULL, 0));
+    assert_true(send_queue_put(&o, 1, NULL, 0));
     send_queue_clear(&o);
 }
