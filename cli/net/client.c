@@ -63,7 +63,6 @@ int client_new(const struct endpoints *endpoints, uint64_t timeout_ms, struct cl
         return error_set(e, Q_INVALID, "no endpoint is given");
     }
     struct client *c = memory_or_end(calloc(1, sizeof *c));
-    done_or_end(curl_global_init(CURL_GLOBAL_NOTHING) == CURLE_OK);
     c->curl = memory_or_end(curl_easy_init());
     c->endpoints = *endpoints;
     c->current = silence_first_endpoint(endpoints);
@@ -77,7 +76,6 @@ void client_free(struct client *c)
     if (c != NULL) {
         silence_close(&c->silence);
         curl_easy_cleanup(c->curl);
-        curl_global_cleanup();
         free(c);
     }
 }
@@ -174,12 +172,6 @@ static int check_body(const struct client_response *response, struct error *e)
                : buf_check(&response->body, "the answer", e);
 }
 
-static const char *header(CURL *curl, const char *name)
-{
-    struct curl_header *h;
-    return curl_easy_header(curl, name, 0, CURLH_HEADER, -1, &h) == CURLHE_OK ? h->value : NULL;
-}
-
 /* Returns the HTTP status, with 403 mapped to 401. The client sends X-Requested-With, so a node treats it
  * like a web page: if its account lacks a permission, the node names that permission and answers 403 instead
  * of 401. */
@@ -229,9 +221,6 @@ static void client_prepare(CURL *curl, const struct client_request *request, con
     client_response_close(response);
     response->large = request->large;
     curl_easy_reset(curl);
-    curl_easy_setopt(curl, CURLOPT_URL, url);
-    /* libcurl must not normalize the URL's path, because a key may be called "..". */
-    curl_easy_setopt(curl, CURLOPT_PATH_AS_IS, 1L);
     curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request->method);
     if (request->body != NULL) {
         curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)request->len);
@@ -517,7 +506,7 @@ static int client_judge(const struct client_request *request, const struct clien
 
 int client_reason(void *curl, const struct buf *body)
 {
-    const char *name = header(curl, "X-Quorate-Reason");
+    const char *name = curl_answer_header(curl, "X-Quorate-Reason");
     char words[ERROR_TEXT_MAX];
 
     if (name != NULL || status_of(curl) < 500) {
@@ -529,9 +518,10 @@ int client_reason(void *curl, const struct buf *body)
 
 static void read_head(CURL *curl, struct client_response *response, uint64_t *ret_retry_after_ms)
 {
-    const char *etag = header(curl, "ETag"), *at = header(curl, "X-Quorate-Index"),
-               *after = header(curl, "Retry-After"), *expires = header(curl, "X-Quorate-Expires"),
-               *number = header(curl, "X-Quorate-Number");
+    const char *etag = curl_answer_header(curl, "ETag"), *at = curl_answer_header(curl, "X-Quorate-Index"),
+               *after = curl_answer_header(curl, "Retry-After"),
+               *expires = curl_answer_header(curl, "X-Quorate-Expires"),
+               *number = curl_answer_header(curl, "X-Quorate-Number");
 
     response->status = (int)status_of(curl);
     response->reason = client_reason(curl, &response->body);
@@ -606,7 +596,6 @@ static int attempt(struct client *c, const struct client_request *request, const
 {
     struct curl_slist *headers = make_headers(c, request, true);
     char *url = make_url(c, request, endpoint, timeout_ms);
-    char reason[CURL_REASON_MAX];
     int rv = 0;
 
     *ret_retry_after_ms = 0;
@@ -624,9 +613,8 @@ static int attempt(struct client *c, const struct client_request *request, const
         response->body.len -= response->body.failed == Q_OK;
         rv = client_judge(request, response, e);
     } else if (check_body(response, e) == 0) {
-        int why = curl_reason(c->curl, code, reason);
-
-        rv = error_set(e, nothing_sent(c->curl, code) ? Q_NO_LEADER : Q_UNKNOWN, "%s: %s", endpoint, reason);
+        rv = nothing_sent(c->curl, code) ? Q_NO_LEADER : Q_UNKNOWN;
+        int why = curl_explain(c->curl, code, endpoint, (enum error_code)rv, e);
         error_because(e, why, 0);
     }
     if (code == CURLE_ABORTED_BY_CALLBACK) {

@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/object.h"
 #include "cli/common/clock.h"
 #include "cli/common/memory.h"
 #include "cli/net/trust.h"
@@ -98,7 +97,6 @@ static CURLcode silence_ask(struct silence *s, const char *url, uint64_t timeout
     s->question = s->question != NULL ? s->question : memory_or_end(curl_easy_init());
     snprintf(health, sizeof health, "%.*s/healthz", endpoint_length(url), url);
     snprintf(find, sizeof find, "Quorate-Find-%s", s->header + strlen("Quorate-"));
-    curl_easy_setopt(s->question, CURLOPT_URL, health);
     trust_set(s->question, health);
     curl_easy_setopt(s->question, CURLOPT_HTTPHEADER, s->header[0] != '\0' ? &header : NULL);
     /* Each probe resolves the host and connects anew, because a cached connection may be dead, and the host
@@ -115,13 +113,13 @@ static CURLcode silence_ask(struct silence *s, const char *url, uint64_t timeout
  * "Quorate-Progress: BYTES/TOTAL STAGE". Returns false if that header is missing or invalid. */
 static bool show_stage(const struct silence *s)
 {
-    struct curl_header *header;
+    const char *header = curl_answer_header(s->question, "Quorate-Progress");
     char *at;
 
-    if (curl_easy_header(s->question, "Quorate-Progress", 0, CURLH_HEADER, -1, &header) != CURLHE_OK) {
+    if (header == NULL) {
         return false;
     }
-    uint64_t bytes = strtoull(header->value, &at, 10), total = *at == '/' ? strtoull(at + 1, &at, 10) : 0;
+    uint64_t bytes = strtoull(header, &at, 10), total = *at == '/' ? strtoull(at + 1, &at, 10) : 0;
     if (at[0] != ' ' || at[1] == '\0' || at[strspn(at, " abcdefghijklmnopqrstuvwxyz0123456789")] != '\0') {
         return false;
     }

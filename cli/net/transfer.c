@@ -3,9 +3,7 @@
 #include <curl/curl.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 #include <xxhash.h>
 
@@ -198,8 +196,6 @@ static int refused(struct transfer *t, const char *endpoint, struct error *e)
 
 static int broken(struct transfer *t, const char *endpoint, CURLcode rc, struct error *e)
 {
-    char reason[CURL_REASON_MAX];
-
     if (t->disk_failed != 0) {
         return error_errno(e, t->disk_failed, "%s", t->config->file);
     }
@@ -208,12 +204,13 @@ static int broken(struct transfer *t, const char *endpoint, CURLcode rc, struct 
                          "%s is incomplete: a node broke off, and %s has other content by now; try again",
                          t->config->file, endpoint);
     }
-    curl_reason(t->curl, rc, reason);
     if (t->from != NULL && status_of(t) == 0 && t->sent >= t->size) {
-        return error_set(e, Q_UNKNOWN, "%s: %s; the outcome is unknown: it may or may not have been %s",
-                         endpoint, reason, t->config->method != NULL ? "stored" : "loaded");
+        curl_explain(t->curl, rc, endpoint, Q_UNKNOWN, e);
+        return error_append(e, "; the outcome is unknown: it may or may not have been %s",
+                            t->config->method != NULL ? "stored" : "loaded");
     }
-    return error_set(e, t->received > 0 ? Q_CORRUPT : Q_IO, "%s: %s", endpoint, reason);
+    curl_explain(t->curl, rc, endpoint, t->received > 0 ? Q_CORRUPT : Q_IO, e);
+    return (int)e->code;
 }
 
 /* Resets T and its files for the next attempt. On failure, returns false with errno set. */
@@ -234,7 +231,7 @@ static bool start_over(struct transfer *t)
 /* Makes one attempt at ENDPOINT. After a failure, RET_AGAIN says whether another endpoint may be tried. */
 static int transfer_ask(struct transfer *t, const char *endpoint, bool *ret_again, struct error *e)
 {
-    char url[ENDPOINT_MAX + TARGET_MAX], reason[CURL_REASON_MAX];
+    char url[ENDPOINT_MAX + TARGET_MAX];
     CURLcode rc;
 
     *ret_again = false;
@@ -247,13 +244,12 @@ static int transfer_ask(struct transfer *t, const char *endpoint, bool *ret_agai
         return error_errno(e, errno, "%s", t->config->file);
     }
     snprintf(url, sizeof url, "%s%s", endpoint, t->config->target);
-    curl_easy_setopt(t->curl, CURLOPT_URL, url);
     trust_set(t->curl, url);
     rc = curl_easy_perform(t->curl);
     if (rc == CURLE_COULDNT_CONNECT || rc == CURLE_COULDNT_RESOLVE_HOST || curl_handshake_failed((int)rc)) {
         *ret_again = true;
-        curl_reason(t->curl, rc, reason);
-        return error_set(e, Q_NO_LEADER, "%s: %s", endpoint, reason);
+        curl_explain(t->curl, rc, endpoint, Q_NO_LEADER, e);
+        return Q_NO_LEADER;
     }
     bool is_refused = status_of(t) != 0 && status_of(t) != STATUS_OK;
     t->differs = t->differs || (rc == CURLE_OK && !is_refused && t->received < t->written);
@@ -307,7 +303,6 @@ static int transfer_run(struct transfer *t, uint64_t bytes, struct error *e)
     t->shows = t->to == NULL || !isatty(fileno(t->to));
     t->silence.progress = &t->progress;
     buf_init(&t->answer, ANSWER_MAX);
-    done_or_end(curl_global_init(CURL_GLOBAL_NOTHING) == CURLE_OK);
     t->curl = memory_or_end(curl_easy_init());
     t->of_written = memory_or_end(XXH3_createState());
     t->of_received = memory_or_end(XXH3_createState());
@@ -335,8 +330,6 @@ static int transfer_run(struct transfer *t, uint64_t bytes, struct error *e)
     }
     t->attempt.next = headers;
     curl_easy_setopt(t->curl, CURLOPT_HTTPHEADER, &t->attempt);
-    /* libcurl must not normalize the URL's path, because a blob may be called "..". */
-    curl_easy_setopt(t->curl, CURLOPT_PATH_AS_IS, 1L);
     curl_easy_setopt(t->curl, CURLOPT_TCP_KEEPALIVE, 1L);
     curl_easy_setopt(t->curl, CURLOPT_CONNECTTIMEOUT_MS, (long)config->connect_ms);
     curl_easy_setopt(t->curl, CURLOPT_WRITEFUNCTION, on_body);
@@ -346,9 +339,7 @@ static int transfer_run(struct transfer *t, uint64_t bytes, struct error *e)
     curl_easy_setopt(t->curl, CURLOPT_XFERINFODATA, t);
     int rv = ask_in_turn(t, e);
     progress_end(&t->progress);
-    struct curl_header *header;
-    if (rv == 0 &&
-        curl_easy_header(t->curl, "X-Quorate-Decrypted", 0, CURLH_HEADER, -1, &header) == CURLHE_OK) {
+    if (rv == 0 && curl_answer_header(t->curl, "X-Quorate-Decrypted") != NULL) {
         progress_note("the node encrypts its files or backups, but %s is not encrypted", config->file);
     }
     curl_slist_free_all(headers);
@@ -356,7 +347,6 @@ static int transfer_run(struct transfer *t, uint64_t bytes, struct error *e)
     XXH3_freeState(t->of_received);
     silence_close(&t->silence);
     curl_easy_cleanup(t->curl);
-    curl_global_cleanup();
     return rv;
 }
 

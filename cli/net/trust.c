@@ -101,6 +101,9 @@ void trust_set(void *curl, const char *url)
     struct system_cas cas = {.file = ca_file};
 
     failure[0] = '\0';
+    curl_easy_setopt(curl, CURLOPT_URL, url);
+    /* libcurl must not normalize the URL's path, because a key or a blob may be called "..". */
+    curl_easy_setopt(curl, CURLOPT_PATH_AS_IS, 1L);
     curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, failure);
     /* Connect directly, ignoring any proxy that environment variables name. */
     curl_easy_setopt(curl, CURLOPT_PROXY, "");
@@ -115,6 +118,12 @@ void trust_set(void *curl, const char *url)
         curl_easy_setopt(curl, CURLOPT_SSLCERT, cert_file);
         curl_easy_setopt(curl, CURLOPT_SSLKEY, key_file);
     }
+}
+
+const char *curl_answer_header(void *curl, const char *name)
+{
+    struct curl_header *h;
+    return curl_easy_header(curl, name, 0, CURLH_HEADER, -1, &h) == CURLHE_OK ? h->value : NULL;
 }
 
 /* ---- why a request got no answer ---- */
@@ -205,23 +214,23 @@ bool curl_handshake_was_cut(int code)
     return false;
 }
 
-int curl_reason(void *curl, int code, char ret_text[CURL_REASON_MAX])
+int curl_explain(void *curl, int code, const char *endpoint, enum error_code result, struct error *e)
 {
     long system_error = 0, verified = 0;
 
     curl_easy_getinfo(curl, CURLINFO_OS_ERRNO, &system_error);
     curl_easy_getinfo(curl, CURLINFO_SSL_VERIFYRESULT, &verified);
+    const struct cause *c = find_cause(code, verified);
     if (code == CURLE_COULDNT_CONNECT) {
-        snprintf(ret_text, CURL_REASON_MAX, "%s" CURL_ADVICE,
-                 system_error != 0 ? strerror((int)system_error) : "cannot connect");
+        error_set(e, result, "%s: %s" CURL_ADVICE, endpoint,
+                  system_error != 0 ? strerror((int)system_error) : "cannot connect");
         return REASON_NO_LISTENER;
     }
-    const struct cause *c = find_cause(code, verified);
     if (c == NULL) {
-        snprintf(ret_text, CURL_REASON_MAX, "%s", curl_easy_strerror((CURLcode)code));
+        error_set(e, result, "%s: %s", endpoint, curl_easy_strerror((CURLcode)code));
         return code == CURLE_SSL_CERTPROBLEM ? REASON_CERTIFICATE : 0;
     }
-    snprintf(ret_text, CURL_REASON_MAX, "%s%s%s", c->text, c->end != NULL ? failure : "",
-             c->end != NULL ? c->end : "");
+    error_set(e, result, "%s: %s%s%s", endpoint, c->text, c->end != NULL ? failure : "",
+              c->end != NULL ? c->end : "");
     return c->reason;
 }

@@ -21,13 +21,14 @@ bool trust_shows_certificate(void);
 int trust_use(const char *ca, struct error *e);
 /* Returns a borrowed path, or NULL. I is 0 for the CA file, 1 for the client certificate, 2 for its key. */
 const char *trust_file(unsigned i);
-/* Applies the TLS, proxy and redirect settings to a libcurl handle that is about to request URL. */
+/* Sets the URL of a libcurl handle, and the TLS, proxy and redirect settings for it. */
 void trust_set(void *curl, const char *url);
 /* Returns the process's TLS context, for connections without libcurl. It is borrowed until the next
  * trust_use(). Errors: Q_NOMEM. */
 int trust_context(struct tls_context **ret_context, struct error *e);
 
-enum { CURL_REASON_MAX = 400 };
+/* Returns the header NAME of the last answer on CURL, or NULL. It is borrowed until the next call. */
+const char *curl_answer_header(void *curl, const char *name);
 
 /* Reasons why a request got no answer. They are local to this process, and numbered above base/error.h's. */
 enum {
@@ -46,8 +47,8 @@ enum {
 bool curl_handshake_failed(int code);
 /* True if the handshake failed only because the connection ended, as when a node is killed. */
 bool curl_handshake_was_cut(int code);
-/* Writes to RET_TEXT why a request got no answer, and what the user can check. CODE is the result of
- * curl_easy_perform() on CURL. Returns a reason from REASON_NO_LISTENER to REASON_NO_TLS, or 0. */
-int curl_reason(void *curl, int code, char ret_text[CURL_REASON_MAX]);
+/* Sets E to RESULT, and says why a request to ENDPOINT got no answer, and what the user can check. CODE is
+ * that of curl_easy_perform() on CURL. Returns a reason from REASON_NO_LISTENER to REASON_NO_TLS, or 0. */
+int curl_explain(void *curl, int code, const char *endpoint, enum error_code result, struct error *e);
 
 #endif
