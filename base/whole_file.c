@@ -30,6 +30,18 @@ bool whole_file_is_there(struct env *env, const char *dir, const char *name)
     return true;
 }
 
+int whole_file_size(struct env *env, const char *path, unsigned flags, uint64_t *ret_size, struct error *e)
+{
+    struct env_file *file;
+    *ret_size = 0;
+    int rv = env_open(env, path, flags, &file, e);
+    if (rv == 0) {
+        rv = env_size(env, file, ret_size, e);
+        env_close(env, file);
+    }
+    return rv == Q_NOT_FOUND ? 0 : rv;
+}
+
 static int read_open_file(struct env *env, struct env_file *file, const char *path, struct buf *ret_bytes,
                           struct error *e)
 {

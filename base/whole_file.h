@@ -14,6 +14,8 @@ enum { WHOLE_FILE_PATH_MAX = 4096 };
 int whole_file_path(const char *dir, const char *name, char ret_path[WHOLE_FILE_PATH_MAX], struct error *e);
 /* True if DIR/NAME can be opened. */
 bool whole_file_is_there(struct env *env, const char *dir, const char *name);
+/* FLAGS are those of env_open(). RET_SIZE is 0 if the file is missing or cannot be opened. */
+int whole_file_size(struct env *env, const char *path, unsigned flags, uint64_t *ret_size, struct error *e);
 /* Appends the whole file to RET_BYTES, within its maximum. Errors: Q_NOT_FOUND, Q_TOO_BIG, Q_NOMEM, Q_IO. */
 int whole_file_read(struct env *env, const char *path, struct buf *ret_bytes, struct error *e);
 /* The halves of whole_file_write(), for a caller that writes many files: once the first is synced, the others

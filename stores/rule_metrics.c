@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/utf8.h"
 #include "storage/command/metric_label.h"
 #include "storage/stores/procedures.h"
 

@@ -5,7 +5,6 @@
 
 #include "base/json.h"
 #include "cli/common/command.h"
-#include "cli/common/input.h"
 #include "cli/net/answer.h"
 #include "cli/net/interrupt.h"
 

@@ -52,17 +52,9 @@ int recovery_check(struct env *env, const char *dir, struct error *e)
 static int size_of(const struct recovery *r, const char *name, uint64_t *ret_size, struct error *e)
 {
     char path[PATH_BYTES];
-    struct env_file *f;
 
     path_of(r->dir, name, path);
-    *ret_size = 0;
-    int rv = env_open(r->env, path, ENV_DATABASE, &f, e);
-    if (rv != 0) {
-        return rv == Q_NOT_FOUND ? 0 : rv;
-    }
-    rv = env_size(r->env, f, ret_size, e);
-    env_close(r->env, f);
-    return rv;
+    return whole_file_size(r->env, path, ENV_DATABASE, ret_size, e);
 }
 
 static int inspect_database(struct recovery *r, struct error *e)

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/whole_file.h"
 #include "cluster/disk/compactor.h"
 #include "raft_glue/applier.h"
 #include "storage/sqlite/page_sum.h"
@@ -35,20 +36,6 @@ static const struct metric gauge_table[SPACE_GAUGES] = {
 };
 
 /* The following functions run on the worker thread, or in space_open(). */
-
-/* RET_SIZE is 0 if the file does not exist. */
-static int size_of(const struct space *s, const char *path, uint64_t *ret_size, struct error *e)
-{
-    struct env_file *file;
-    int rv = env_open(s->context->env, path, 0, &file, e);
-
-    *ret_size = 0;
-    if (rv == 0) {
-        rv = env_size(s->context->env, file, ret_size, e);
-        env_close(s->context->env, file);
-    }
-    return rv == Q_NOT_FOUND ? 0 : rv;
-}
 
 /* The blocks become free for other files only when the removal is durable. */
 static int delete_ballast(struct space *s, struct error *e)
@@ -108,7 +95,7 @@ static void measure_database(struct space *s)
         env_close(s->context->env, file);
     }
     snprintf(wal, sizeof wal, "%.*s-wal", (int)sizeof wal - 8, s->context->database);
-    size_of(s, wal, &s->seen_wal, NULL);
+    whole_file_size(s->context->env, wal, 0, &s->seen_wal, NULL);
 }
 
 static int space_measure(struct space *s, struct error *e)
@@ -295,7 +282,7 @@ int space_open(struct space *s, struct error *e)
     s->work = (struct env_work){.run = space_run, .done = on_job_done, .thread = ENV_WORKER};
     memcpy(s->gauges, gauge_table, sizeof gauge_table);
     snprintf(s->path, sizeof s->path, "%.*s/ballast", (int)sizeof s->path - 16, config->dir);
-    TRY(size_of(s, s->path, &s->seen_ballast, e));
+    TRY(whole_file_size(s->context->env, s->path, 0, &s->seen_ballast, e));
     TRY(space_measure(s, e));
     if (s->seen_free < s->low_bytes) {
         s->full = true;

@@ -89,14 +89,10 @@ int spill_file_read(const struct spill_dir *d, struct spill_file *f, uint64_t at
 static uint64_t database_bytes(const struct spill_dir *d)
 {
     char path[WHOLE_FILE_PATH_MAX];
-    struct env_file *file = NULL;
-    struct error ignored;
     uint64_t bytes = 0;
 
-    if (whole_file_path(d->dir, "db.sqlite", path, &ignored) == 0 &&
-        env_open(d->env, path, ENV_DATABASE, &file, &ignored) == 0) {
-        env_size(d->env, file, &bytes, &ignored);
-        env_close(d->env, file);
+    if (whole_file_path(d->dir, "db.sqlite", path, NULL) == 0) {
+        whole_file_size(d->env, path, ENV_DATABASE, &bytes, NULL);
     }
     return bytes;
 }

@@ -12,7 +12,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/object.h"
 #include "storage/command/abilities.h"
 #include "storage/functions/calendar.h"
 

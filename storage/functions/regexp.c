@@ -9,7 +9,6 @@
 #include <pcre2.h>
 #include <stdlib.h>
 
-#include "base/object.h"
 #include "base/utf8.h"
 #include "storage/functions/regexp_dialect.h"
 #include "storage/functions/text_pattern.h"

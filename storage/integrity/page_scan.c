@@ -7,7 +7,6 @@
 #include "storage/integrity/findings.h"
 #include "storage/sqlite/connection.h"
 #include "storage/sqlite/idle_methods.h"
-#include "storage/sqlite/page_sum.h"
 #include "storage/sqlite/statement.h"
 #include "storage/sqlite/vfs_layer.h"
 
