@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import os
 import random
 import statistics
 import sys
@@ -91,7 +90,6 @@ def measure(whole: bool, rounds: int, pages: int) -> None:
 
 def main() -> None:
     nodes.prepare()
-    os.environ["QUORATE_SECRET"] = os.urandom(16).hex()
     cluster = nodes.Cluster(Path(sys.argv[1]) / "quorate", "http", [])
     try:
         cluster.run("sql", "--timeout", "30s", "CREATE TABLE ready(a)")

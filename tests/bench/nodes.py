@@ -1,4 +1,4 @@
-"""Three nodes of the release build on loopback, for the benchmarks."""
+"""Nodes of tests/scenes/kit for the benchmarks, and the commands that run beside them."""
 
 from __future__ import annotations
 
@@ -13,7 +13,10 @@ import sys
 import urllib.request
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any
+
+sys.dont_write_bytecode = True
+sys.path.append(str(Path(__file__).resolve().parents[1] / "scenes"))
+from kit import Nodes as Nodes  # noqa: E402
 
 PROGRAMS = Path(__file__).resolve().parents[2] / "build/release/bin"
 
@@ -57,29 +60,25 @@ def prepare() -> None:
 
 
 class Cluster:
-    """Its nodes run until stop()."""
+    """Its nodes run until stop(). They may not answer yet."""
 
     def __init__(self, directory: Path, scheme: str, options: list[str], login: dict[str, str] | None = None,
-                 fill: Callable[[str], None] | None = None) -> None:
-        """FILL gets the list of members, and makes the nodes' directories before they start."""
-        ports = free_ports(6)
-        members = ",".join(f"{i + 1}=127.0.0.1:{ports[i]}" for i in range(3))
+                 fill: Callable[[Nodes], None] | None = None, count: int = 3, programs: Path | None = None) -> None:
+        """FILL makes the nodes' directories before they start."""
+        self.nodes = Nodes(programs or PROGRAMS, directory, count)
         self.login = login or {}  # variables for the command line
-        self.ports = ports[3:]
-        self.urls = [f"{scheme}://127.0.0.1:{port}" for port in self.ports]
-        self.nodes: list[subprocess.Popen[bytes]] = []
+        self.ports = [node.http_port for node in self.nodes]
+        self.urls = [f"{scheme}://{node.http}" for node in self.nodes]
         self.commands: list[subprocess.Popen[str]] = []
         directory.mkdir()
         if fill:
-            fill(members)
-        for i in range(3):
-            with (directory / f"{i}.log").open("wb") as log:
-                self.nodes.append(subprocess.Popen([PROGRAMS / "quorated", "--id", str(i + 1), "--dir", directory / str(i), "--members",
-                                                    members, "--http", f"127.0.0.1:{ports[3 + i]}", *options], stderr=log))
+            fill(self.nodes)
+        for node in self.nodes:
+            node.start(*options)
 
     def begin(self, *words: str) -> subprocess.Popen[str]:
         """A command of the command line, which stop() ends."""
-        command = subprocess.Popen([PROGRAMS / "quorate", *words, "--endpoint", ",".join(self.urls)], stdout=subprocess.PIPE, text=True,
+        command = subprocess.Popen([self.nodes.programs / "quorate", *words, "--endpoint", ",".join(self.urls)], stdout=subprocess.PIPE, text=True,
                                    env={**os.environ, **self.login})
         self.commands.append(command)
         return command
@@ -94,11 +93,7 @@ class Cluster:
 
     def leader(self) -> str:
         """Its URL. Only for HTTP without accounts."""
-        for url in self.urls:
-            with urllib.request.urlopen(url + "/status?key=store.raft.state", timeout=60) as answer:
-                if b"Leader" in answer.read():
-                    return url
-        raise RuntimeError("no node leads")
+        return f"http://{self.nodes.leader().http}"
 
     def pids(self) -> str:
         return ",".join(str(node.pid) for node in self.nodes)
@@ -109,8 +104,8 @@ class Cluster:
             return {name: float(value) for name, value in re.findall(r"^([a-z_]+(?:\{.*\})?) (\S+)$", answer.read().decode(), re.M)}
 
     def stop(self) -> None:
-        processes: list[subprocess.Popen[Any]] = [*self.commands, *self.nodes]
-        for process in processes:
-            process.terminate()
-        for process in processes:
-            process.wait()
+        for command in self.commands:
+            command.terminate()
+            command.wait()
+        for node in self.nodes:
+            node.kill(checked=False)

@@ -148,13 +148,13 @@ class Node(Process):
 
 
 class Nodes:
-    """At first three members with the ids 1 to 3. nodes[0] is node 1; a loop gives the members."""
+    """At first COUNT members with the ids from 1. nodes[0] is node 1; a loop gives the members."""
 
-    def __init__(self, programs: Path, directory: Path) -> None:
+    def __init__(self, programs: Path, directory: Path, count: int = 3) -> None:
         self.programs, self.directory = programs, directory
         self.options: list[str] = []
         self.reserved: list[socket.socket] = []
-        self.all = [Node(self, number) for number in (1, 2, 3)]
+        self.all = [Node(self, number) for number in range(1, count + 1)]
         self.members_option = "--members=" + ",".join(f"{node.number}={node.peer}" for node in self.all)
         for node in self.all:
             node.member = True
