@@ -2,17 +2,14 @@
 
 #include <string.h>
 
+#include "base/buf.h"
 #include "library/library.h"
 
 /* True if OPTIONS sets a member that this library lacks, as a program built with a newer header may. */
 static bool sets_unknown_member(const struct quorate_call_options *options)
 {
-    for (size_t i = sizeof *options; i < options->size; i++) {
-        if (((const unsigned char *)options)[i] != 0) {
-            return true;
-        }
-    }
-    return false;
+    return options->size > sizeof *options &&
+           !is_all_zero((const uint8_t *)(options + 1), options->size - sizeof *options);
 }
 
 static void set_time(struct call_limits *limits, uint64_t timeout_ms, const volatile int *cancel)

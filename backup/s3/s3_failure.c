@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "backup/s3/s3_xml.h"
+#include "base/text.h"
 
 /* The store's own message is not shown for these: it may repeat a key or a token. */
 static const struct {
@@ -20,17 +21,11 @@ static const struct {
 
 bool s3_failure_is_retryable(long status, const char *code)
 {
-    /* Parts of codes that come with other statuses, mostly 400. */
-    static const char *const passing[] = {"Throttl",          "SlowDown",       "TooManyRequests",
-                                          "LimitExceeded",    "RequestTimeout", "PriorRequestNotComplete",
-                                          "OperationAborted", "BadDigest",      "IDPCommunicationError"};
-
-    for (size_t i = 0; i < sizeof passing / sizeof passing[0]; i++) {
-        if (strstr(code, passing[i]) != NULL) {
-            return true;
-        }
-    }
-    return status == 200 || status == 408 || status == 429 || status == 500 || status == 502 ||
+    /* These codes come with other statuses, mostly 400. */
+    return text_matches_any(code, TEXTS("*Throttl*", "*SlowDown*", "*TooManyRequests*", "*LimitExceeded*",
+                                        "*RequestTimeout*", "*PriorRequestNotComplete*", "*OperationAborted*",
+                                        "*BadDigest*", "*IDPCommunicationError*")) ||
+           status == 200 || status == 408 || status == 429 || status == 500 || status == 502 ||
            status == 503 || status == 504;
 }
 

@@ -18,16 +18,6 @@
 
 /* ---- the command `quorate key new` ---- */
 
-/* Writes the key durably, with mode 0600. Never replaces a file, which may be the only copy of a key. */
-static int write_key_file(const char *path, const char *text, struct error *e)
-{
-    struct files_draft draft;
-
-    TRY(files_begin(&draft, path, FILES_NEW, FILES_PRIVATE, e));
-    fprintf(draft.to, "%s\n", text);
-    return files_end(&draft, 0, e);
-}
-
 static int key_new(const struct args *a, struct env *env, struct error *e)
 {
     const char *path = a->word_count > 0 && strcmp(a->words[0], "-") != 0 ? a->words[0] : NULL;
@@ -39,7 +29,8 @@ static int key_new(const struct args *a, struct env *env, struct error *e)
         rv = master_key_parse(text, strlen(text), "the new key", &key, e);
     }
     if (rv == 0 && path != NULL) {
-        rv = write_key_file(path, text, e);
+        /* Never replace a file, which may be the only copy of a key. */
+        rv = files_put_line(path, FILES_NEW, text, e);
     }
     if (rv == 0 && path != NULL) {
         key_id_text(&key->id, id);

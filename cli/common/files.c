@@ -311,6 +311,15 @@ int files_put(const char *path, enum files_place place, mode_t mode, const void 
     return files_end(&d, 0, e);
 }
 
+int files_put_line(const char *path, enum files_place place, const char *line, struct error *e)
+{
+    struct files_draft d;
+
+    TRY(files_begin(&d, path, place, FILES_PRIVATE, e));
+    fprintf(d.to, "%s\n", line);
+    return files_end(&d, 0, e);
+}
+
 int files_put_link(const char *path, const char *target, struct error *e)
 {
     struct files_draft d = {.place = FILES_OWN};

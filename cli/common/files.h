@@ -56,6 +56,8 @@ int files_end(struct files_draft *d, int rv, struct error *e);
 /* Writes a whole file. */
 int files_put(const char *path, enum files_place place, mode_t mode, const void *p, size_t n,
               struct error *e);
+/* Writes a file of one line, with mode 0600. */
+int files_put_line(const char *path, enum files_place place, const char *line, struct error *e);
 /* Makes PATH a symbolic link to TARGET, in place of a file or a link of that name. */
 int files_put_link(const char *path, const char *target, struct error *e);
 

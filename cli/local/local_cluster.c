@@ -159,15 +159,6 @@ static void put_path(const struct local_cluster *c, const char *name, char path[
     snprintf(path, LOCAL_FILE_MAX, "%s/%s", c->dir, name);
 }
 
-static int put_line(const char *path, const char *line, struct error *e)
-{
-    struct files_draft draft;
-
-    TRY(files_begin(&draft, path, FILES_OWN, FILES_PRIVATE, e));
-    fprintf(draft.to, "%s\n", line);
-    return files_end(&draft, 0, e);
-}
-
 /* Returns JSON true if IS_SET, and otherwise NULL, which json_pack() leaves out. */
 static json_t *flag(bool is_set)
 {
@@ -194,11 +185,11 @@ int local_cluster_save(const struct local_cluster *c, struct error *e)
         return error_set(e, Q_INVALID, "a path or flag is not UTF-8");
     }
     put_path(c, "cluster.json", path);
-    rv = put_line(path, text, e);
+    rv = files_put_line(path, FILES_OWN, text, e);
     free(text);
     TRY(rv);
     put_path(c, DATABASE_ENDPOINTS, path);
-    return put_line(path, local_cluster_urls(c, urls), e);
+    return files_put_line(path, FILES_OWN, local_cluster_urls(c, urls), e);
 }
 
 static int plan_nodes(struct local_cluster *c, const struct local_plan *plan, struct error *e)
@@ -522,7 +513,7 @@ static int write_program(const struct local_cluster *c, const struct local_node 
         files_delete(node->program_file, NULL);
         return 0;
     }
-    return put_line(node->program_file, c->program, e);
+    return files_put_line(node->program_file, FILES_OWN, c->program, e);
 }
 
 int local_node_find(const struct local_cluster *c, const struct local_node *node, pid_t *ret_pid, int *ret_fd,
@@ -633,7 +624,7 @@ int local_node_start(const struct local_cluster *c, struct local_node *node, str
         char number[16];
 
         snprintf(number, sizeof number, "%d", (int)pid);
-        rv = put_line(node->pid_file, number, e);
+        rv = files_put_line(node->pid_file, FILES_OWN, number, e);
     }
     return rv != 0 ? error_wrap(e, "node %u", node->id) : 0;
 }
@@ -797,7 +788,7 @@ void local_access_remember(const struct local_cluster *c)
     }
     if (c->tls) {
         /* Ignore a write error: later commands can still reach the cluster through explicit options. */
-        put_line(path, c->dir, NULL);
+        files_put_line(path, FILES_OWN, c->dir, NULL);
     } else if (c->nodes[0].http_port == COMMAND_DEFAULT_PORT) {
         files_delete(path, NULL);
     }
@@ -808,7 +799,7 @@ void local_access_remember_databases(const char *dir)
     char path[PATH_MAX], real[PATH_MAX];
 
     if (home_file(DATABASES_LAST, path) && realpath(dir, real) != NULL) {
-        put_line(path, real, NULL);
+        files_put_line(path, FILES_OWN, real, NULL);
     }
 }
 

@@ -27,7 +27,7 @@ void trust_set(void *curl, const char *url);
  * trust_use(). Errors: Q_NOMEM. */
 int trust_context(struct tls_context **ret_context, struct error *e);
 
-/* Returns the header NAME of the last answer on CURL, or NULL. It is borrowed until the next call. */
+/* Returns the header NAME of the last answer on CURL, or NULL. It is borrowed until the next request. */
 const char *curl_answer_header(void *curl, const char *name);
 
 /* Reasons why a request got no answer. They are local to this process, and numbered above base/error.h's. */
