@@ -5,11 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
+#include <time.h>
 
 #include "cli/common/command.h"
 #include "cli/common/json_text.h"
 #include "cli/net/answer.h"
-#include "env/clock.h"
 
 enum { TARGET_MAX = 64 * 1024, WAIT_MS = 20000, AT_ONCE = 1000 };
 
@@ -63,9 +63,11 @@ static int call(struct follow *f, const char *target, json_t *parameters, struct
 static json_t *reset_of(const struct error *gone)
 {
     json_int_t next = (json_int_t)error_number(gone);
+    struct timespec now;
 
+    clock_gettime(CLOCK_REALTIME, &now);
     return json_pack("{s:[{s:I, s:I, s:s}], s:I}", "changes", "position", next - 1, "at",
-                     (json_int_t)clock_wall_ms(), "op", "reset", "next", next);
+                     (json_int_t)now.tv_sec * 1000 + now.tv_nsec / 1000000, "op", "reset", "next", next);
 }
 
 /* Fetches the next changes. Uses /v1/changes for tables, because nodes of earlier releases have it too. */

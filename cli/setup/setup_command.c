@@ -18,7 +18,6 @@
 #include "cli/net/answer.h"
 #include "cli/setup/server.h"
 #include "cli/setup/steps.h"
-#include "env/clock.h"
 
 #define USAGE "DIR NAME[=HOST] ..."
 
@@ -517,6 +516,7 @@ static int read_moment(struct run *r, struct error *e)
     const struct args *a = r->args;
     int given = args_given(a, "at") + args_given(a, "before") + args_given(a, "index");
     const char *index = args_text(a, "index");
+    struct timespec now;
     uint64_t at_ms = 0;
 
     if (given > 1 || (given > 0 && !args_given(a, "restore"))) {
@@ -530,7 +530,8 @@ static int read_moment(struct run *r, struct error *e)
         return error_set(e, Q_INVALID, "--history goes with --restore DIR");
     }
     TRY(place_check_history(a, e));
-    int rv = time_option(a, "at", clock_wall_ms(), &at_ms, e);
+    clock_gettime(CLOCK_REALTIME, &now);
+    int rv = time_option(a, "at", (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000, &at_ms, e);
     if (at_ms != 0) {
         snprintf(r->moment, sizeof r->moment, " --at %s", time_text(at_ms).text);
     } else if (args_given(a, "before")) {
