@@ -120,11 +120,6 @@ static void put_be32(struct buf *b, uint32_t v)
     }
 }
 
-static uint32_t get_be32(const uint8_t *p)
-{
-    return (uint32_t)p[0] << 24 | (uint32_t)p[1] << 16 | (uint32_t)p[2] << 8 | p[3];
-}
-
 static void put_frame(struct buf *b, enum frame type, unsigned flags, uint32_t stream, size_t len)
 {
     buf_put_u8(b, (uint8_t)(len >> 16));
