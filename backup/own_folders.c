@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/text.h"
 #include "base/whole_file.h"
+#include "base/word.h"
 #include "cluster/directory/recovery.h"
 
 const char *const own_folders[] = {"chunks",       "log",         "log.new",
@@ -15,7 +15,7 @@ const char *const own_folders[] = {"chunks",       "log",         "log.new",
 
 bool own_folders_include(const char *name, size_t n)
 {
-    return text_is_any(name, n, own_folders);
+    return word_is_any(name, n, own_folders);
 }
 
 /* Checks the directory named by the first N bytes of PATH. Opens no file that is locked: closing it would

@@ -2,7 +2,7 @@
 #include <stdarg.h>
 #include <string.h>
 
-#include "base/text.h"
+#include "base/word.h"
 #include "cli/common/command.h"
 #include "cli/common/progress.h"
 #include "cli/local/local_cluster.h"
@@ -67,7 +67,7 @@ int command_client(const struct args *a, struct client **ret_client, struct erro
 
 int command_check_level(const char *level, struct error *e)
 {
-    if (!text_is_any(level, strlen(level), TEXTS("none", "weak", "linearizable", "strong"))) {
+    if (!word_is_any(level, strlen(level), WORD_LIST("none", "weak", "linearizable", "strong"))) {
         return error_set(e, Q_INVALID, "unknown level \"%s\" (known: none, weak, linearizable, strong)",
                          level);
     }

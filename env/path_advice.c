@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/text.h"
+#include "base/word.h"
 
 static bool has_errno(const struct error *e, int errno_value)
 {
@@ -15,7 +15,7 @@ static bool has_errno(const struct error *e, int errno_value)
 
 bool path_advice_is_hidden(const char *path)
 {
-    return text_matches_any(path, TEXTS("/home/*", "/root/*", "/run/user/*", "/tmp/*", "/var/tmp/*"));
+    return word_matches_any(path, WORD_LIST("/home/*", "/root/*", "/run/user/*", "/tmp/*", "/var/tmp/*"));
 }
 
 bool path_advice_add(struct error *e, const char *path, bool writes)

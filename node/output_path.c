@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "backup/own_folders.h"
-#include "base/text.h"
+#include "base/word.h"
 #include "env/crypt/node_files.h"
 
 enum { SUFFIXED_MAX = PATH_MAX + sizeof "-journal" };
@@ -33,7 +33,7 @@ static bool holds_node(const char *dir)
 /* True if nodes use NAME for a file or a folder in their data directory. */
 static bool is_name_of_node(const char *name)
 {
-    return text_is_any(name, strlen(name), TEXTS("keys", "keys.2", "keys.new", "keys.2.new")) ||
+    return word_is_any(name, strlen(name), WORD_LIST("keys", "keys.2", "keys.new", "keys.2.new")) ||
            strcmp(node_files_find(name)->pattern, "*") != 0 || own_folders_include(name, strlen(name));
 }
 

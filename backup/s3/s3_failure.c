@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "backup/s3/s3_xml.h"
-#include "base/text.h"
+#include "base/word.h"
 
 /* The store's own message is not shown for these: it may repeat a key or a token. */
 static const struct {
@@ -22,9 +22,10 @@ static const struct {
 bool s3_failure_is_retryable(long status, const char *code)
 {
     /* These codes come with other statuses, mostly 400. */
-    return text_matches_any(code, TEXTS("*Throttl*", "*SlowDown*", "*TooManyRequests*", "*LimitExceeded*",
-                                        "*RequestTimeout*", "*PriorRequestNotComplete*", "*OperationAborted*",
-                                        "*BadDigest*", "*IDPCommunicationError*")) ||
+    return word_matches_any(code,
+                            WORD_LIST("*Throttl*", "*SlowDown*", "*TooManyRequests*", "*LimitExceeded*",
+                                      "*RequestTimeout*", "*PriorRequestNotComplete*", "*OperationAborted*",
+                                      "*BadDigest*", "*IDPCommunicationError*")) ||
            status == 200 || status == 408 || status == 429 || status == 500 || status == 502 ||
            status == 503 || status == 504;
 }

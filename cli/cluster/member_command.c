@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/text.h"
+#include "base/word.h"
 #include "cli/common/clock.h"
 #include "cli/common/command.h"
 #include "cli/common/progress.h"
@@ -30,7 +30,7 @@ static const struct args_option transfer_options[] = {
 
 static int read_id(const char *word, uint64_t *ret_id, struct error *e)
 {
-    return text_number(word, 1, UINT64_MAX, ret_id)
+    return word_number(word, 1, UINT64_MAX, ret_id)
                ? 0
                : error_set(e, Q_INVALID, "invalid member id \"%s\": must be a number from 1", word);
 }

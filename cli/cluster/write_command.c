@@ -1,7 +1,7 @@
 /* `quorate write end`: ends one of the long-running writes that `quorate status` lists. */
 #include <inttypes.h>
 
-#include "base/text.h"
+#include "base/word.h"
 #include "cli/common/command.h"
 #include "cli/net/answer.h"
 
@@ -15,7 +15,7 @@ static int end_write(const struct args *a, struct client *client, struct error *
     json_t *root;
     uint64_t id;
 
-    if (!text_number(word, 1, UINT64_MAX, &id)) {
+    if (!word_number(word, 1, UINT64_MAX, &id)) {
         error_set(e, Q_INVALID, "invalid write id \"%s\": must be a number that quorate status shows", word);
         return OUTCOME_USAGE;
     }

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "base/object.h"
-#include "base/text.h"
+#include "base/word.h"
 #include "cli/common/cleanup.h"
 #include "cli/common/memory.h"
 #include "node/output_path.h"
@@ -104,7 +104,7 @@ bool files_delete_tree(const char *path)
 
 static bool is_kept(const char *name, const char *const kept[])
 {
-    return strcmp(name, ".") == 0 || strcmp(name, "..") == 0 || text_is_any(name, strlen(name), kept);
+    return strcmp(name, ".") == 0 || strcmp(name, "..") == 0 || word_is_any(name, strlen(name), kept);
 }
 
 bool files_empty_folder(const char *dir, const char *const kept[])

@@ -6,7 +6,7 @@
 #include <math.h>
 #include <string.h>
 
-#include "base/text.h"
+#include "base/word.h"
 #include "cli/common/memory.h"
 #include "cli/records/numeral.h"
 #include "cli/records/quoting.h"
@@ -142,9 +142,9 @@ static bool is_amount(struct column_cell x)
 
 static bool means_null(struct column_cell x)
 {
-    return text_is_any_caseless(x.p, x.len,
-                                TEXTS("NA", "N/A", "N.A.", "#N/A", "#NA", "<NA>", "NULL", "(null)", "\\N",
-                                      "None", "nil", "NaN", "-NaN", "-", "--", "–", "—", "?", ".", ".."));
+    return word_is_any_caseless(x.p, x.len,
+                                WORD_LIST("NA", "N/A", "N.A.", "#N/A", "#NA", "<NA>", "NULL", "(null)", "\\N",
+                                          "None", "nil", "NaN", "-NaN", "-", "--", "–", "—", "?", ".", ".."));
 }
 
 /* ---- collecting the traits of values ---- */

@@ -8,7 +8,7 @@
 #include <math.h>
 #include <string.h>
 
-#include "base/text.h"
+#include "base/word.h"
 #include "cli/common/json_text.h"
 #include "cli/common/memory.h"
 #include "cli/common/progress.h"
@@ -446,8 +446,9 @@ static void end_types(struct table *t)
 static bool says_sum(struct column_cell x)
 {
     x.len -= x.len > 0 && x.p[x.len - 1] == ':';
-    return text_is_any_caseless(
-        x.p, x.len, TEXTS("total", "totals", "grand total", "sum", "summe", "gesamt", "totaal", "totale"));
+    return word_is_any_caseless(
+        x.p, x.len,
+        WORD_LIST("total", "totals", "grand total", "sum", "summe", "gesamt", "totaal", "totale"));
 }
 
 /* Records whether the current row may be a footer. LINE_BEFORE is the last line of the row above, or 0. */

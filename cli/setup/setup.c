@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "base/object.h"
-#include "base/text.h"
+#include "base/word.h"
 #include "cli/setup/setup_accounts.h"
 #include "cluster/disk/space.h"
 #include "cluster/transport/node_identity.h"
@@ -292,7 +292,7 @@ static void put_identity(const struct setup *s, const struct setup_node *node, s
  * `join`. put_identity() writes these options. */
 static bool is_identity(const char *name, size_t n)
 {
-    return text_is_any(name, n, TEXTS("id", "members", "join", "replace", "advertise", "http-advertise"));
+    return word_is_any(name, n, WORD_LIST("id", "members", "join", "replace", "advertise", "http-advertise"));
 }
 
 /* Copies the configuration OLD to TEXT, but regenerates the options that identify NODE and its peers; manual
@@ -476,8 +476,8 @@ static bool is_of_backups(const char *option)
 static bool is_private(const struct setup *s, const char *option)
 {
     return (s->is_copy && is_of_backups(option)) ||
-           text_is_any(option, strlen(option),
-                       TEXTS("small", "key", "key-file", "key-file-2", "backup-dir", "backup-key-file"));
+           word_is_any(option, strlen(option),
+                       WORD_LIST("small", "key", "key-file", "key-file-2", "backup-dir", "backup-key-file"));
 }
 
 struct heir {

@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/text.h"
 #include "base/whole_file.h"
+#include "base/word.h"
 #include "cluster/directory/members.h"
 #include "cluster/directory/replay.h"
 #include "cluster/directory/seed.h"
@@ -470,10 +470,11 @@ static void collect_name(void *ctx, const char *name)
  * serve both states, and other files may be the operator's, such as backups. */
 static bool is_of_state(const char *name)
 {
-    return text_matches_any(name, TEXTS("db.sqlite", "db.sqlite[-.]*", "log", "log.new", "log.mended",
-                                        "log.damaged", "chunks", "manifests", "stage", "spool",
-                                        "restore-test", "restore-result*", "restoring", "members*",
-                                        "charter*", "sqlite-versions*", "joining*", "curves*", "meta.new"));
+    return word_matches_any(name,
+                            WORD_LIST("db.sqlite", "db.sqlite[-.]*", "log", "log.new", "log.mended",
+                                      "log.damaged", "chunks", "manifests", "stage", "spool", "restore-test",
+                                      "restore-result*", "restoring", "members*", "charter*",
+                                      "sqlite-versions*", "joining*", "curves*", "meta.new"));
 }
 
 static int move(struct env *env, const char *from, const char *to, const char *name, struct error *e)

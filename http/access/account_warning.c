@@ -1,11 +1,11 @@
 #include "http/access/account_warning.h"
 
-#include "base/text.h"
+#include "base/word.h"
 
 static bool looks_like_hash(const char *password)
 {
-    return text_matches_any(password, TEXTS("$[1-7y]$*", "$2?$*", "$gy$*", "$apr1$*", "$argon2*$*",
-                                            "$scrypt$*", "*pbkdf2*$*", "{*SHA*}*"));
+    return word_matches_any(password, WORD_LIST("$[1-7y]$*", "$2?$*", "$gy$*", "$apr1$*", "$argon2*$*",
+                                                "$scrypt$*", "*pbkdf2*$*", "{*SHA*}*"));
 }
 
 const char *account_warning(const struct account *a)

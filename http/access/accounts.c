@@ -12,7 +12,7 @@
 #include <time.h>
 
 #include "base/spelling.h"
-#include "base/text.h"
+#include "base/word.h"
 #include "env/text_file.h"
 #include "env/tls.h"
 #include "storage/command/follow_rights.h"
@@ -105,7 +105,7 @@ static bool is_sound_hash(const char *hash)
 /* True if NAME is an rqlite permission for a feature that this node lacks. It is accepted, and ignored. */
 static bool is_of_rqlite(const char *name)
 {
-    return text_is_any(name, strlen(name), TEXTS("join-read-replica", "join_as", "cdc-hwm-update"));
+    return word_is_any(name, strlen(name), WORD_LIST("join-read-replica", "join_as", "cdc-hwm-update"));
 }
 
 int accounts_take_permission(const char *name, uint32_t *bits, struct buf *calls, struct error *e)
@@ -170,7 +170,7 @@ static int take_permissions(struct reader *r, const char *at, struct account *a,
 static bool is_certificate_name(const char *text, size_t n)
 {
     return strncmp(text, ACCOUNTS_NODE, strlen(ACCOUNTS_NODE)) != 0 && n < TLS_NAME_MAX &&
-           text_matches_any(text, TEXTS("email:?*", "DNS:?*", "URI:?*"));
+           word_matches_any(text, WORD_LIST("email:?*", "DNS:?*", "URI:?*"));
 }
 
 static int take_member(struct reader *r, const char *at, struct account *a, const char *key,

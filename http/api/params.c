@@ -6,7 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/text.h"
+#include "base/word.h"
 #include "http/api/path_form.h"
 #include "http/api/routes.h"
 
@@ -221,7 +221,7 @@ int params_number(const struct http_request *r, const char *name, uint64_t low, 
         *ret_v = otherwise;
         return 0;
     }
-    if (!text_number(text, low, high, ret_v)) {
+    if (!word_number(text, low, high, ret_v)) {
         return error_set(e, Q_INVALID, "%s must be a number from %" PRIu64 " to %" PRIu64, name, low, high);
     }
     return 0;

@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/text.h"
+#include "base/word.h"
 #include "cluster/membership/changes.h"
 #include "cluster/replica/member_status.h"
 #include "cluster/replica/peer_call.h"
@@ -216,7 +216,7 @@ static const struct verb {
 /* Parses TEXT, which may be NULL, as a decimal member id of at least 1, with nothing after it. */
 static bool read_id(const char *text, uint64_t *ret_id)
 {
-    return text_number(text, 1, INT64_MAX, ret_id);
+    return word_number(text, 1, INT64_MAX, ret_id);
 }
 
 /* Parses REST, the URL path after .../members ("", /ID or /ID/VERB), into the membership change that it

@@ -1,7 +1,7 @@
 /* writes_api: the endpoint that stops a long-running write, given its id. /status lists these writes. */
 #include <stdlib.h>
 
-#include "base/text.h"
+#include "base/word.h"
 #include "cluster/replica/replica_long_writes.h"
 #include "http/api/admission.h"
 #include "http/api/deferred.h"
@@ -32,7 +32,7 @@ static void on_write_ended(struct write_end *end, const struct error *failed)
 
 static int read_write_id(const char *text, uint64_t *ret_id, struct error *e)
 {
-    if (!text_number(text, 1, UINT64_MAX, ret_id)) {
+    if (!word_number(text, 1, UINT64_MAX, ret_id)) {
         return error_set(e, Q_INVALID,
                          "invalid write id \"%.40s\": must be a number from long_writes in /status", text);
     }

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/text.h"
+#include "base/word.h"
 
 enum { OLD_NAME_MAX = 64 };
 
@@ -121,7 +121,7 @@ int consensus_seed(const struct consensus_seed *seed, struct error *e)
 /* Copies NAME to CTX if it is a file that is created only after meta is durable. */
 static void find_old_file(void *ctx, const char *name)
 {
-    if (text_matches_any(name, TEXTS("log*", "db.sqlite*"))) {
+    if (word_matches_any(name, WORD_LIST("log*", "db.sqlite*"))) {
         snprintf(ctx, OLD_NAME_MAX, "%s", name);
     }
 }

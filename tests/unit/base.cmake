@@ -4,4 +4,4 @@ quorate_test(base_crc32c_test LABEL unit SOURCES base/crc32c_test.c LINKS quorat
 quorate_test(base_dir_test LABEL unit SOURCES base/dir_test.c LINKS quorate_base quorate_testlib)
 quorate_test(base_metrics_test LABEL unit SOURCES base/metrics_test.c LINKS quorate_base)
 quorate_test(base_pace_test LABEL unit SOURCES base/pace_test.c LINKS quorate_base)
-quorate_test(base_text_test LABEL unit SOURCES base/text_test.c LINKS quorate_base)
+quorate_test(base_word_test LABEL unit SOURCES base/word_test.c LINKS quorate_base)

@@ -1,9 +1,9 @@
-#include "base/text.h"
+#include "base/word.h"
 
 #include <fnmatch.h>
 #include <string.h>
 
-bool text_number(const char *text, uint64_t low, uint64_t high, uint64_t *ret_number)
+bool word_number(const char *text, uint64_t low, uint64_t high, uint64_t *ret_number)
 {
     uint64_t number = 0;
 
@@ -23,7 +23,7 @@ bool text_number(const char *text, uint64_t low, uint64_t high, uint64_t *ret_nu
     return true;
 }
 
-bool text_is_any(const char *p, size_t n, const char *const *texts)
+bool word_is_any(const char *p, size_t n, const char *const *texts)
 {
     while (*texts != NULL && (strlen(*texts) != n || memcmp(*texts, p, n) != 0)) {
         texts++;
@@ -31,7 +31,7 @@ bool text_is_any(const char *p, size_t n, const char *const *texts)
     return *texts != NULL;
 }
 
-bool text_is_any_caseless(const char *p, size_t n, const char *const *texts)
+bool word_is_any_caseless(const char *p, size_t n, const char *const *texts)
 {
     while (*texts != NULL && (strlen(*texts) != n || strncasecmp(*texts, p, n) != 0)) {
         texts++;
@@ -39,7 +39,7 @@ bool text_is_any_caseless(const char *p, size_t n, const char *const *texts)
     return *texts != NULL;
 }
 
-bool text_matches_any(const char *text, const char *const *patterns)
+bool word_matches_any(const char *text, const char *const *patterns)
 {
     while (*patterns != NULL && fnmatch(*patterns, text, 0) != 0) {
         patterns++;

@@ -1,5 +1,5 @@
 #include "base/hex.h"
-#include "base/text.h"
+#include "base/word.h"
 #include "tests/unit/test.h"
 
 TEST_CASE(a_number_has_only_digits_and_lies_in_its_range)
@@ -8,25 +8,25 @@ TEST_CASE(a_number_has_only_digits_and_lies_in_its_range)
     uint64_t number = 5;
 
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
-        assert_false(text_number(wrong[i], 1, UINT64_MAX, &number));
+        assert_false(word_number(wrong[i], 1, UINT64_MAX, &number));
     }
-    assert_false(text_number("8", 1, 7, &number));
+    assert_false(word_number("8", 1, 7, &number));
     assert_int_equal(number, 5);
 
-    assert_true(text_number("007", 7, 7, &number));
+    assert_true(word_number("007", 7, 7, &number));
     assert_int_equal(number, 7);
-    assert_true(text_number("18446744073709551615", 0, UINT64_MAX, &number));
+    assert_true(word_number("18446744073709551615", 0, UINT64_MAX, &number));
     assert_int_equal(number, UINT64_MAX);
 }
 
 TEST_CASE(a_list_has_only_its_whole_texts)
 {
-    assert_true(text_is_any("key-file", 3, TEXTS("id", "key")));
-    assert_false(text_is_any("key-file", 3, TEXTS("ke", "key-file", "KEY")));
-    assert_true(text_is_any_caseless("key-file", 3, TEXTS("id", "KEY")));
-    assert_false(text_is_any_caseless("key-file", 3, TEXTS("KE", "KEY-FILE")));
-    assert_true(text_matches_any("/tmp/a/b", TEXTS("/home/*", "/tmp/*")));
-    assert_false(text_matches_any("/tmp", TEXTS("/home/*", "/tmp/*")));
+    assert_true(word_is_any("key-file", 3, WORD_LIST("id", "key")));
+    assert_false(word_is_any("key-file", 3, WORD_LIST("ke", "key-file", "KEY")));
+    assert_true(word_is_any_caseless("key-file", 3, WORD_LIST("id", "KEY")));
+    assert_false(word_is_any_caseless("key-file", 3, WORD_LIST("KE", "KEY-FILE")));
+    assert_true(word_matches_any("/tmp/a/b", WORD_LIST("/home/*", "/tmp/*")));
+    assert_false(word_matches_any("/tmp", WORD_LIST("/home/*", "/tmp/*")));
 }
 
 TEST_CASE(each_byte_is_written_as_two_digits_that_read_back)
