@@ -45,44 +45,30 @@ function(sqlite_use_amalgamation folder)
     message(STATUS "SQLite is built from ${sqlite}/sqlite3.c")
 endfunction()
 
-# sqlite_change(FOLDER OUT): the name of a copy of FOLDER/sqlite3.c in which the build has replaced these expressions. SQLite has no option
-# for any of them.
-function(sqlite_change folder out)
-    set(changes
-        # Each connection turns a real into text with 15 digits (storage/sqlite/pristine.c). FTS5 deletes a row through a value without a
-        # connection: with 17 digits it would remove other words than it has indexed.
-        "p->db->nFpDigit : 17" "p->db->nFpDigit : 15"
-        # The sixth column with one name gets a random number. A write's stored answer has the names, and must be equal on all nodes.
-        "sqlite3_randomness(sizeof(cnt), &cnt)" "cnt = MAX(cnt, (u32)i)"
-        # After the largest rowid, SQLite draws ids at random. A node refuses that rowid, but only when the statement has ended.
-        "sqlite3_randomness(sizeof(v), &v)" "v = MAX_ROWID / 4 + cnt"
-        # A pragma's table reports a long argument as a lack of memory, which would end every node. Its statement is now too long instead.
-        "pTab->db->aLimit[SQLITE_LIMIT_SQL_LENGTH]" "SQLITE_MAX_LENGTH"
-        # A rename or a load can leave a trigger on a shadow table. In defensive mode, no node could read that schema again.
-        "&& db->pVtabCtx==0" "&& db->pVtabCtx==0 && !db->init.busy"
-        # PRAGMA integrity_check uses FTS5's cache from before another connection's write, and reports damage.
-        "sqlite3Fts5StorageIntegrity(pTab->pStorage, 0)" "(rc = fts5NewTransaction(pTab)) ? rc : sqlite3Fts5StorageIntegrity(pTab->pStorage, 0)"
-        # FTS5 counts cursors and reads since the connection was opened. Its hidden column, and the queries *id and *reads, show the counts.
-        "++pGlobal->iNextId" "pCsr->pNext ? pCsr->pNext->iCsrId + 1 : 1"
-        "iSpecial = sqlite3Fts5IndexReads(" "iSpecial = 0 * sqlite3Fts5IndexReads("
-        # SQLite's status does not show a negative count of deferred violations. Its unused second value now says that the count is 0
-        # and defer_foreign_keys is off. This only saves time (storage/sqlite/foreign_keys.c).
-        "*pCurrent = db->nDeferredImmCons>0"
-        "*pHighwtr = !db->nDeferredImmCons && !db->nDeferredCons && !(db->flags & SQLITE_DeferFKs), *pCurrent = db->nDeferredImmCons>0")
-    string(SHA1 key "${changes}")
+# sqlite_patch(FOLDER OUT): the name of a copy of FOLDER/sqlite3.c with the changes in sqlite_patches/, for which SQLite has no options.
+# Each file has one hunk, whose old lines must occur exactly once. Its line numbers are ignored.
+function(sqlite_patch folder out)
+    file(GLOB patches CONFIGURE_DEPENDS ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/sqlite_patches/*.patch)
+    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${patches})
+    file(READ ${folder}/sqlite3.c source)
+    foreach(patch ${patches})
+        file(READ ${patch} hunk)
+        string(REGEX REPLACE "^.*\n@@[^\n]*" "" hunk "${hunk}")
+        string(REGEX REPLACE "\n[+][^\n]*" "" old "${hunk}")
+        string(REGEX REPLACE "\n-[^\n]*" "" new "${hunk}")
+        string(REGEX REPLACE "\n[ -]" "\n" old "${old}")
+        string(REGEX REPLACE "\n[ +]" "\n" new "${new}")
+        string(FIND "${source}" "${old}" first)
+        string(FIND "${source}" "${old}" last REVERSE)
+        if(first EQUAL -1 OR NOT first EQUAL last)
+            message(FATAL_ERROR "${folder}/sqlite3.c must have these lines exactly once: adapt ${patch} to this version${old}")
+        endif()
+        string(REPLACE "${old}" "${new}" source "${source}")
+    endforeach()
+    string(SHA1 key "${source}")
     set(name sqlite3-${key}.c)
     file(LOCK ${folder}/lock GUARD FUNCTION)
     if(NOT EXISTS ${folder}/${name})
-        file(READ ${folder}/sqlite3.c source)
-        while(changes)
-            list(POP_FRONT changes old new)
-            string(FIND "${source}" "${old}" first)
-            string(FIND "${source}" "${old}" last REVERSE)
-            if(first EQUAL -1 OR NOT first EQUAL last)
-                message(FATAL_ERROR "${folder}/sqlite3.c must have \"${old}\" exactly once: adapt sqlite_change() to this version")
-            endif()
-            string(REPLACE "${old}" "${new}" source "${source}")
-        endwhile()
         file(WRITE ${folder}/${name}.new "${source}")
         file(RENAME ${folder}/${name}.new ${folder}/${name})
     endif()
@@ -96,7 +82,7 @@ function(sqlite_use_pinned folder)
         SQLITE_DIRECT_OVERFLOW_READ=0 # it reads parts of pages, whose checksums cannot be checked
         HAVE_FDATASYNC=1 HAVE_GMTIME_R=1 HAVE_LOCALTIME_R=1 HAVE_STRCHRNUL=1)
     list(TRANSFORM sqlite_options PREPEND -D)
-    sqlite_change(${folder} source)
+    sqlite_patch(${folder} source)
     # A fused multiply-add would round reals differently on arm64 than on x86-64.
     pinned_library(sqlite ${folder} SOURCES ${source} FLAGS -ffp-contract=off -fstack-protector-strong -w ${sqlite_options})
     set_target_properties(quorate_sqlite PROPERTIES INTERFACE_INCLUDE_DIRECTORIES ${folder} INTERFACE_COMPILE_DEFINITIONS QUORATE_PINNED_SQLITE)

@@ -202,7 +202,7 @@ static int compile_pragma(sqlite3 *db, const char *sql, struct error *e)
 }
 
 /* True if the count is 0 and defer_foreign_keys is off. Only the built-in SQLite reports that
- * (cmake/QuorateSqlite.cmake); with any other the answer is false. */
+ * (cmake/sqlite_patches/); with any other the answer is false. */
 static bool is_known_to_be_reset(sqlite3 *db)
 {
     int unresolved, is_reset = 0;
