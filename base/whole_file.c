@@ -30,6 +30,18 @@ bool whole_file_is_there(struct env *env, const char *dir, const char *name)
     return true;
 }
 
+int whole_file_size(struct env *env, const char *path, unsigned flags, uint64_t *ret_size, struct error *e)
+{
+    struct env_file *file;
+    *ret_size = 0;
+    int rv = env_open(env, path, flags, &file, e);
+    if (rv == 0) {
+        rv = env_size(env, file, ret_size, e);
+        env_close(env, file);
+    }
+    return rv == Q_NOT_FOUND ? 0 : rv;
+}
+
 static int read_open_file(struct env *env, struct env_file *file, const char *path, struct buf *ret_bytes,
                           struct error *e)
 {
@@ -136,6 +148,14 @@ int whole_file_write(struct env *env, const char *dir, const char *name, const v
     struct env_file *file;
     TRY(whole_file_begin(env, dir, name, p, n, &file, e));
     return whole_file_end(env, dir, name, file, e);
+}
+
+int whole_file_remove(struct env *env, const char *dir, const char *name, struct error *e)
+{
+    char path[WHOLE_FILE_PATH_MAX];
+    TRY(whole_file_path(dir, name, path, e));
+    int rv = env_unlink(env, path, e);
+    return rv == Q_NOT_FOUND ? 0 : rv;
 }
 
 int dir_make(struct env *env, const char *path, struct error *e)

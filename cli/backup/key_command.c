@@ -18,16 +18,6 @@
 
 /* ---- the command `quorate key new` ---- */
 
-/* Writes the key durably, with mode 0600. Never replaces a file, which may be the only copy of a key. */
-static int write_key_file(const char *path, const char *text, struct error *e)
-{
-    struct files_draft draft;
-
-    TRY(files_begin(&draft, path, FILES_NEW, FILES_PRIVATE, e));
-    fprintf(draft.to, "%s\n", text);
-    return files_end(&draft, 0, e);
-}
-
 static int key_new(const struct args *a, struct env *env, struct error *e)
 {
     const char *path = a->word_count > 0 && strcmp(a->words[0], "-") != 0 ? a->words[0] : NULL;
@@ -39,7 +29,8 @@ static int key_new(const struct args *a, struct env *env, struct error *e)
         rv = master_key_parse(text, strlen(text), "the new key", &key, e);
     }
     if (rv == 0 && path != NULL) {
-        rv = write_key_file(path, text, e);
+        /* Never replace a file, which may be the only copy of a key. */
+        rv = files_put_line(path, FILES_NEW, text, e);
     }
     if (rv == 0 && path != NULL) {
         key_id_text(&key->id, id);
@@ -196,17 +187,12 @@ static int show_other_directory(const struct args *a, const struct backup_place 
     }
 }
 
-static const char *given_or_set(const struct args *a, const char *option, const char *variable)
-{
-    return args_given(a, option) ? args_text(a, option) : args_variable(variable);
-}
-
 static struct backup_place_config place_of(const struct args *a, struct env *env)
 {
     return (struct backup_place_config){
         .env = env,
         .dir = a->words[0],
-        .credentials_file = given_or_set(a, "backup-credentials", "QUORATE_BACKUP_CREDENTIALS"),
+        .credentials_file = args_text_or_variable(a, "backup-credentials", "QUORATE_BACKUP_CREDENTIALS"),
         .as_stored = true};
 }
 
@@ -328,7 +314,7 @@ static int change_histories(struct key_change *c, const char *old, const char *f
 
 static int key_change(const struct args *a, struct env *env, struct error *e)
 {
-    const char *old = given_or_set(a, "backup-key-file", "QUORATE_BACKUP_KEY_FILE"),
+    const char *old = args_text_or_variable(a, "backup-key-file", "QUORATE_BACKUP_KEY_FILE"),
                *fresh = args_text(a, "to");
 
     if (old == NULL || old[0] == '\0' || fresh == NULL || fresh[0] == '\0') {

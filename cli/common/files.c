@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/object.h"
+#include "base/word.h"
 #include "cli/common/cleanup.h"
 #include "cli/common/memory.h"
 #include "node/output_path.h"
@@ -103,12 +104,7 @@ bool files_delete_tree(const char *path)
 
 static bool is_kept(const char *name, const char *const kept[])
 {
-    bool found = strcmp(name, ".") == 0 || strcmp(name, "..") == 0;
-
-    for (; *kept != NULL; kept++) {
-        found |= strcmp(name, *kept) == 0;
-    }
-    return found;
+    return strcmp(name, ".") == 0 || strcmp(name, "..") == 0 || word_is_any(name, strlen(name), kept);
 }
 
 bool files_empty_folder(const char *dir, const char *const kept[])
@@ -312,6 +308,15 @@ int files_put(const char *path, enum files_place place, mode_t mode, const void 
     if (n > 0) {
         fwrite(p, 1, n, d.to); /* files_end() reports a failure */
     }
+    return files_end(&d, 0, e);
+}
+
+int files_put_line(const char *path, enum files_place place, const char *line, struct error *e)
+{
+    struct files_draft d;
+
+    TRY(files_begin(&d, path, place, FILES_PRIVATE, e));
+    fprintf(d.to, "%s\n", line);
     return files_end(&d, 0, e);
 }
 

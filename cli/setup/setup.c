@@ -6,13 +6,14 @@
 #include <unistd.h>
 
 #include "base/object.h"
-#include "cli/common/input.h"
+#include "base/word.h"
 #include "cli/setup/setup_accounts.h"
 #include "cluster/disk/space.h"
 #include "cluster/transport/node_identity.h"
 #include "env/address.h"
 #include "env/crypt/master_key.h"
 #include "env/ini.h"
+#include "env/text_file.h"
 
 enum { SECRET_BYTES = 32 };
 
@@ -291,13 +292,7 @@ static void put_identity(const struct setup *s, const struct setup_node *node, s
  * `join`. put_identity() writes these options. */
 static bool is_identity(const char *name, size_t n)
 {
-    static const char *const own[] = {"id", "members", "join", "replace", "advertise", "http-advertise"};
-    bool found = false;
-
-    for (size_t i = 0; i < sizeof own / sizeof own[0]; i++) {
-        found |= strlen(own[i]) == n && strncmp(own[i], name, n) == 0;
-    }
-    return found;
+    return word_is_any(name, n, WORD_LIST("id", "members", "join", "replace", "advertise", "http-advertise"));
 }
 
 /* Copies the configuration OLD to TEXT, but regenerates the options that identify NODE and its peers; manual
@@ -480,14 +475,9 @@ static bool is_of_backups(const char *option)
  * backups, and inherits no backup option. */
 static bool is_private(const struct setup *s, const char *option)
 {
-    static const char *const own[] = {"small",      "key",        "key-file",
-                                      "key-file-2", "backup-dir", "backup-key-file"};
-    bool found = s->is_copy && is_of_backups(option);
-
-    for (size_t i = 0; i < sizeof own / sizeof own[0]; i++) {
-        found |= strcmp(own[i], option) == 0;
-    }
-    return found;
+    return (s->is_copy && is_of_backups(option)) ||
+           word_is_any(option, strlen(option),
+                       WORD_LIST("small", "key", "key-file", "key-file-2", "backup-dir", "backup-key-file"));
 }
 
 struct heir {
@@ -999,11 +989,11 @@ static void read_name(struct setup *s, const char *folder)
     snprintf(s->data, sizeof s->data, "/var/lib/quorate-%s", s->database);
     snprintf(s->unit, sizeof s->unit, "quorated@%s", s->database);
     snprintf(path, sizeof path, "%s/" DATABASE_CLUSTER, s->dir);
-    if (!input_line(path, s->cluster, sizeof s->cluster)) {
+    if (!text_file_line(path, s->cluster, sizeof s->cluster)) {
         databases_name_cluster(s->database, s->cluster, sizeof s->cluster);
     }
     snprintf(path, sizeof path, "%s/" DATABASE_SOURCE, s->dir);
-    input_line(path, s->source, sizeof s->source);
+    text_file_line(path, s->source, sizeof s->source);
 }
 
 int setup_read(struct setup *s, const struct args *a, const char *folder, struct error *e)

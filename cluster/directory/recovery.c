@@ -1,13 +1,13 @@
 #include "cluster/directory/recovery.h"
 
 #include <assert.h>
-#include <fnmatch.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/whole_file.h"
+#include "base/word.h"
 #include "cluster/directory/members.h"
 #include "cluster/directory/replay.h"
 #include "cluster/directory/seed.h"
@@ -52,17 +52,9 @@ int recovery_check(struct env *env, const char *dir, struct error *e)
 static int size_of(const struct recovery *r, const char *name, uint64_t *ret_size, struct error *e)
 {
     char path[PATH_BYTES];
-    struct env_file *f;
 
     path_of(r->dir, name, path);
-    *ret_size = 0;
-    int rv = env_open(r->env, path, ENV_DATABASE, &f, e);
-    if (rv != 0) {
-        return rv == Q_NOT_FOUND ? 0 : rv;
-    }
-    rv = env_size(r->env, f, ret_size, e);
-    env_close(r->env, f);
-    return rv;
+    return whole_file_size(r->env, path, ENV_DATABASE, ret_size, e);
 }
 
 static int inspect_database(struct recovery *r, struct error *e)
@@ -478,18 +470,11 @@ static void collect_name(void *ctx, const char *name)
  * serve both states, and other files may be the operator's, such as backups. */
 static bool is_of_state(const char *name)
 {
-    static const char *const patterns[] = {"db.sqlite",  "db.sqlite[-.]*", "log",          "log.new",
-                                           "log.mended", "log.damaged",    "chunks",       "manifests",
-                                           "stage",      "spool",          "restore-test", "restore-result*",
-                                           "restoring",  "members*",       "charter*",     "sqlite-versions*",
-                                           "joining*",   "curves*",        "meta.new"};
-
-    for (unsigned i = 0; i < sizeof patterns / sizeof patterns[0]; i++) {
-        if (fnmatch(patterns[i], name, 0) == 0) {
-            return true;
-        }
-    }
-    return false;
+    return word_matches_any(name,
+                            WORD_LIST("db.sqlite", "db.sqlite[-.]*", "log", "log.new", "log.mended",
+                                      "log.damaged", "chunks", "manifests", "stage", "spool", "restore-test",
+                                      "restore-result*", "restoring", "members*", "charter*",
+                                      "sqlite-versions*", "joining*", "curves*", "meta.new"));
 }
 
 static int move(struct env *env, const char *from, const char *to, const char *name, struct error *e)

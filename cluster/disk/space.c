@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/whole_file.h"
 #include "cluster/disk/compactor.h"
 #include "raft_glue/applier.h"
 #include "storage/sqlite/page_sum.h"
@@ -35,20 +36,6 @@ static const struct metric gauge_table[SPACE_GAUGES] = {
 };
 
 /* The following functions run on the worker thread, or in space_open(). */
-
-/* RET_SIZE is 0 if the file does not exist. */
-static int size_of(const struct space *s, const char *path, uint64_t *ret_size, struct error *e)
-{
-    struct env_file *file;
-    int rv = env_open(s->context->env, path, 0, &file, e);
-
-    *ret_size = 0;
-    if (rv == 0) {
-        rv = env_size(s->context->env, file, ret_size, e);
-        env_close(s->context->env, file);
-    }
-    return rv == Q_NOT_FOUND ? 0 : rv;
-}
 
 /* The blocks become free for other files only when the removal is durable. */
 static int delete_ballast(struct space *s, struct error *e)
@@ -91,13 +78,6 @@ static int grow_ballast(struct space *s, struct error *e)
     return first ? env_sync_dir(s->context->env, s->context->config->dir, e) : 0;
 }
 
-/* Reads a big-endian page count from the file's header. */
-static uint64_t pages_at(const uint8_t *header, unsigned at)
-{
-    return (uint64_t)header[at] << 24 | (uint64_t)header[at + 1] << 16 | (uint64_t)header[at + 2] << 8 |
-           header[at + 3];
-}
-
 /* A file that cannot be read counts as empty. The next read that needs the file reports the error. */
 static void measure_database(struct space *s)
 {
@@ -109,13 +89,13 @@ static void measure_database(struct space *s)
     s->seen_content = s->seen_unused = s->seen_wal = 0;
     if (env_open(s->context->env, s->context->database, ENV_DATABASE, &file, NULL) == 0) {
         if (env_read(s->context->env, file, 0, header, sizeof header, &n, NULL) == 0 && n == sizeof header) {
-            s->seen_unused = pages_at(header, UNUSED_PAGES_AT) * PAGE_BYTES;
-            s->seen_content = pages_at(header, PAGES_AT) * PAGE_BYTES - s->seen_unused;
+            s->seen_unused = (uint64_t)get_be32(header + UNUSED_PAGES_AT) * PAGE_BYTES;
+            s->seen_content = (uint64_t)get_be32(header + PAGES_AT) * PAGE_BYTES - s->seen_unused;
         }
         env_close(s->context->env, file);
     }
     snprintf(wal, sizeof wal, "%.*s-wal", (int)sizeof wal - 8, s->context->database);
-    size_of(s, wal, &s->seen_wal, NULL);
+    whole_file_size(s->context->env, wal, 0, &s->seen_wal, NULL);
 }
 
 static int space_measure(struct space *s, struct error *e)
@@ -302,7 +282,7 @@ int space_open(struct space *s, struct error *e)
     s->work = (struct env_work){.run = space_run, .done = on_job_done, .thread = ENV_WORKER};
     memcpy(s->gauges, gauge_table, sizeof gauge_table);
     snprintf(s->path, sizeof s->path, "%.*s/ballast", (int)sizeof s->path - 16, config->dir);
-    TRY(size_of(s, s->path, &s->seen_ballast, e));
+    TRY(whole_file_size(s->context->env, s->path, 0, &s->seen_ballast, e));
     TRY(space_measure(s, e));
     if (s->seen_free < s->low_bytes) {
         s->full = true;
