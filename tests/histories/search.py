@@ -1,4 +1,4 @@
-"""The command line of a generator of histories: it plays seeds or files, and shrinks the first history that fails. tests/drivers uses it, too."""
+"""The command line of a generator of histories: it plays seeds or files, and shrinks the first history that fails. tests/drivers and tests/round_trips use it."""
 
 from __future__ import annotations
 

@@ -1,0 +1,212 @@
+"""Makes the source file of a history, and takes it into a new node in each way, and out again in each way."""
+
+from __future__ import annotations
+
+import random
+import re
+import shlex
+import sqlite3
+import traceback
+from collections import Counter
+from collections.abc import Callable
+from contextlib import closing, suppress
+from pathlib import Path
+
+from database import NEWLINE
+from judge import Content, Part, differences, folded, quoted, read
+from kit import Node, Nodes
+from script import Step
+from search import Failure, Verdict
+
+Causes = dict[str, Callable[[], object]]
+
+
+class Violation(Exception):
+    """Its arguments are the promise, and what was seen."""
+
+
+class Refused(Exception):
+    """A command has failed for a cause that the source has, and has named it."""
+
+
+def make_source(path: Path, steps: list[Step]) -> None:
+    with closing(sqlite3.connect(path, isolation_level=None)) as db:
+        db.create_function("exact", 1, float.fromhex)
+        db.create_function("noise", 1, lambda size: random.Random(size).randbytes(size))
+        db.execute("PRAGMA synchronous = OFF")
+        for line in (line for step in steps for line in step.lines):
+            with suppress(sqlite3.DatabaseError):
+                db.execute(line.replace(NEWLINE, "\n"))
+
+
+def notice_of(part: Part, expected: Content) -> str | None:
+    """The words with which a command must say that it does not keep PART."""
+    if views := [other.name for other in expected if other.kind == "view" and other.table == part.table]:
+        return f"the view {views[0]} is left out"
+    if part.kind == "setting" and part in expected:
+        return f"is left out: to take it, run quorate sql \"PRAGMA {part.name} = {expected[part]}\""
+    if part.aspect == "words":
+        return f"the full text index {part.name} leaves out or changes rows"
+    return None
+
+
+class Trip:
+    def __init__(self, nodes: Nodes, steps: list[Step]) -> None:
+        self.nodes, self.directory = nodes, nodes.directory
+        self.options = ["--foreign-keys"] * ("foreign_keys" in steps[0].words)
+        self.path = self.directory / "source.db"
+        make_source(self.path, steps)
+        self.source = read(self.path)
+        self.tables = [part.name for part in self.source if part.aspect == "rows"]
+        self.figures: Counter[str] = Counter()
+        self.node: Node
+        self.said = ""
+
+    # ---- causes of refusals
+
+    def finds(self, sql: str) -> bool:
+        """True if SQL gives a row in the source, or fails. What it writes is undone."""
+        with closing(sqlite3.connect(self.path)) as db:
+            try:
+                return db.execute(sql).fetchone() is not None
+            except sqlite3.DatabaseError:
+                return True
+
+    def has_stale_index(self) -> bool:
+        return any(self.finds(f"INSERT INTO {quoted(part.name)} ({quoted(part.name)}, rank) VALUES ('integrity-check', 1)")
+                   for part in self.source if part.aspect == "words")
+
+    def has_last_rowid(self) -> bool:
+        """The rowid is the first value of a row."""
+        return any(row.split(",")[0] == str(2**63 - 1) for part, rows in self.source.items() if part.aspect in ("rows", "counter") for row in rows)
+
+    def refusals(self, way: str) -> Causes:
+        """The words of each refusal that WAY may give, and whether the source has its cause."""
+        ways_in: Causes = {"(?i)foreign key": lambda: self.options and self.finds("PRAGMA foreign_key_check"), f"would hold the rowid {2**63 - 1}": self.has_last_rowid}
+        by_rows = ways_in | {"does not keep its text": lambda: self.finds("SELECT 1 FROM sqlite_schema WHERE instr(sql, 'content = ' || quote(''))")}
+        imports = by_rows | {"differs from the rows of its content table": self.has_stale_index, "has no tables": lambda: not self.tables,
+                             "has a comma in its name": lambda: any("," in name for name in self.tables)}
+        causes: dict[str, Causes] = {
+            "load": ways_in,
+            "load_sql": {"writable_schema": lambda: any(part.kind == "virtual" for part in self.source)},
+            "import": imports,
+            "merge": imports,
+            "restore": ways_in | {"its text is UTF-16": lambda: self.finds("SELECT 1 FROM pragma_encoding WHERE encoding <> 'UTF-8'")},
+            "restore_tables": by_rows,
+        }
+        return causes.get(way, {})
+
+    # ---- commands
+
+    def new_node(self, step: Step) -> None:
+        self.node = self.nodes.add(*self.options, *(f"--{word}" for word in step.head.split() if "=" in word))
+        self.node.arguments += ["--id=1", f"--members=1={self.node.peer}"]
+        self.said = ""
+
+    def start(self) -> None:
+        self.node.start()
+        self.node.wait_ready()
+
+    def quorate(self, way: str, *words: str) -> None:
+        said, _, status = self.nodes.shell(f"quorate {shlex.join(words)}; printf '\\n%d' $?", at=[self.node]).rpartition("\n")
+        self.said += said
+        if status == "1" and any(re.search(text, said) and has_cause() for text, has_cause in self.refusals(way).items()):
+            raise Refused
+        if status != "0":
+            raise Violation(f"{way} succeeds", f"quorate {shlex.join(words)}: exit status {status}: {said}")
+
+    def dump(self, *options: str) -> Content:
+        """Plain SQLite runs a dump of SQL."""
+        path = self.directory / f"node{self.node.number}{''.join(options)}.db"
+        self.quorate("dump", "dump", *options, f"{path}.sql" if "--sql" in options else str(path))
+        if "--sql" in options:
+            with closing(sqlite3.connect(path)) as db:
+                db.executescript(Path(f"{path}.sql").read_bytes().decode())
+        return read(path)
+
+    def judge(self, way: str, expected: Content, found: Content, said: str = "") -> None:
+        silent = {part: text for part, text in differences(expected, found).items()
+                  if not (notice := notice_of(part, expected)) or " ".join(notice.split()) not in " ".join(said.split())}
+        if silent:
+            lines = [f"{part.aspect} of {part.kind} {part.name!r}: {text}" for part, text in silent.items()]
+            raise Violation(f"{way} keeps the {next(iter(silent)).aspect}", "\n".join([*lines[:5], said]))
+        self.figures[way] += 1
+
+    # ---- the ways in; each returns what it was asked to copy
+
+    def way_load(self, step: Step) -> Content:
+        self.start()
+        self.quorate("load", "load", "source.db")
+        return self.source
+
+    def way_load_sql(self, step: Step) -> Content:
+        """The source goes through another node, whose dump of SQL this one loads."""
+        target = self.node
+        self.new_node(Step("load"))
+        try:
+            self.way_load(step)
+            self.quorate("dump", "dump", "--sql", "source.sql")
+        finally:
+            self.node.kill()
+            self.node = target
+            self.start()
+        self.quorate("load_sql", "load", "source.sql")
+        return self.source
+
+    def way_import(self, step: Step) -> Content:
+        self.start()
+        self.quorate("import", "import", "source.db")
+        return self.source
+
+    def way_merge(self, step: Step) -> Content:
+        self.start()
+        self.quorate("merge", "import", "source.db", "--on-conflict", "fail")
+        return self.source
+
+    def way_restore(self, step: Step) -> Content:
+        self.quorate("restore", "restore", "--from", "source.db", "--dir", str(self.node.dir), "--id", "1", "--members", f"1={self.node.peer}", *self.options)
+        self.start()
+        return self.source
+
+    def way_restore_tables(self, step: Step) -> Content:
+        self.start()
+        command = ["restore", "--from", "source.db", *(f"--table={name}" for name in self.tables)]
+        if self.tables:
+            self.quorate("restore_tables", *command)
+        if self.tables and "twice" in step.words:
+            self.quorate("restore_tables", *command, "--replace")
+        return {part: value for part, value in self.source.items() if part.aspect == "check" or part.table in map(folded, self.tables)}
+
+    def take(self, step: Step) -> None:
+        self.new_node(step)
+        try:
+            expected = getattr(self, f"way_{step.verb}")(step)
+        except Refused:
+            self.figures["refusals"] += 1
+            if self.node.up and "what was written before stays" not in self.said:
+                self.judge("a refusal", {Part("check", "file", "integrity"): Counter(["text b'ok'"])}, self.dump())
+        else:
+            said, taken = self.said, self.dump()
+            self.judge(step.verb, expected, taken, said)
+            if step.verb in ("load", "restore"):  # the others give a node nothing that these do not
+                self.judge("dump --sql", taken, self.dump("--sql"))
+                self.judge("dump --vacuum", taken, self.dump("--vacuum"))
+        self.nodes.finish()
+
+
+def play(steps: list[Step], programs: Path, directory: Path) -> Verdict:
+    nodes, begun = Nodes(programs, directory), 1
+    nodes.configure("--segment-bytes=256K")  # a node starts faster
+    try:
+        trip = Trip(nodes, steps)
+        for begun, step in enumerate(steps, 1):
+            if step.verb not in ("cluster", "sql"):
+                trip.take(step)
+        return trip.figures
+    except Violation as violation:
+        return Failure(begun, violation.args[0], ": ".join(violation.args))
+    except (AssertionError, sqlite3.Error, ValueError) as error:
+        return Failure(begun, type(error).__name__, traceback.format_exc() + "".join(node.crash_report() for node in nodes.all))
+    finally:
+        for node in nodes.all:
+            node.kill(checked=False)
