@@ -188,16 +188,17 @@ static int put_value(struct dump *d, sqlite3_stmt *row, int column)
     return 0;
 }
 
-/* The rowid is written only if it is not the previous rowid plus one. */
-static int put_row(struct dump *d, const char *insert, const char *name, const struct schema_rows *rows,
-                   int64_t *last)
+/* The rowid is written only if it is not the previous rowid plus one, or if the table is virtual: not each
+ * of those can choose a rowid. */
+static int put_row(struct dump *d, const char *insert, const struct schema_object *table,
+                   const struct schema_rows *rows, int64_t *last)
 {
     int first = rows->rowid != NULL, rv = 0;
     int64_t rowid = first ? sqlite3_column_int64(rows->select, 0) : 0;
-    bool named = first && (rowid != *last + 1 || rows->columns == 0);
+    bool named = first && (rowid != *last + 1 || rows->columns == 0 || table->kind == SCHEMA_VIRTUAL);
 
     put_sql(d, insert);
-    put_quoted(d, name, strlen(name), '"');
+    put_quoted(d, table->name, strlen(table->name), '"');
     if (named || rows->generated) {
         put_sql(d, "(");
         put_sql(d, named ? rows->rowid : "");
@@ -243,7 +244,7 @@ static int dump_rows(struct dump *d, const struct schema_object *table)
     while (d->failed == 0 && statement_next(rows.select, "reading rows", &rv, d->e)) {
         uint64_t before = d->bytes;
 
-        rv = put_row(d, aborts ? "INSERT OR ABORT INTO " : "INSERT INTO ", table->name, &rows, &last);
+        rv = put_row(d, aborts ? "INSERT OR ABORT INTO " : "INSERT INTO ", table, &rows, &last);
         if (rv == 0 && d->bytes - before > DETERMINISM_LENGTH_MAX) {
             rv = note_long_row(d, table->name);
         }

@@ -16,8 +16,8 @@ NEWLINE = "␤"  # stands for a line end, because a statement is one line of a h
 WORDS = ("orders", "Items", "notes", "a", "b", "c1", "c2", "id", "name", "body", "t")
 ODD_NAMES = ("select", "table", "if", "references", "autoincrement", "using", "content", "on conflict", "two words", 'say "x"', "it's", "back`tick", "[x", "x]",
              "a.b", "main", "temp", "new", "1st", "größe", "表", "😀", "50%", "%s", "a;b", "--x", "/*x", "a\\b", f"two{NEWLINE}lines", " x ", "x'00'", "?", "$a",
-             "a,b", "a&b=c", "sqlitex", "quoratex", "x_data", "x_config", "long" * 40)
-ODD_COLUMNS = ("rowid", "_rowid_", "oid", "ROWID", "rank", "true", "", "_line")
+             "", "a,b", "a&b=c", "sqlitex", "quoratex", "x_data", "x_config", "long" * 40)
+ODD_COLUMNS = ("rowid", "_rowid_", "oid", "ROWID", "rank", "true", "_line")
 COMMENTS = ("/* plain */", "/* it's; \"odd\" ( */", "/* AUTOINCREMENT REFERENCES x */", f"-- WITHOUT ROWID, '{NEWLINE}", f"/*{NEWLINE}COMMIT;{NEWLINE}*/", "/**/",
             NEWLINE, "\t")
 LAST_COMMENTS = ("-- the end", "/* the end */", "/* open", "-- ;")
@@ -34,7 +34,8 @@ CHECKS = ("{0} IS NOT 7", "typeof({0}) <> 'none'", "{0} NOT IN ('x)', 255)", '{0
 COLLATIONS = ("NOCASE", "RTRIM", "BINARY")
 ACTIONS = ("", "", "ON DELETE CASCADE", "ON DELETE SET NULL ON UPDATE CASCADE", "ON DELETE RESTRICT", "DEFERRABLE INITIALLY DEFERRED", "MATCH SIMPLE NOT DEFERRABLE")
 PHRASES = ("'red fox'", "'The quick brown fox jumps'", "'running runs'", "'Größe 表'", "''", "NULL", "42", "'it''s'")
-FULL_TEXT_OPTIONS = ("tokenize = porter", "tokenize = 'unicode61 remove_diacritics 0'", "tokenize = trigram", "prefix = '2 3'", "detail = column", "columnsize = 0")
+TOKENIZERS = ("porter", "'unicode61 remove_diacritics 0'", "trigram")
+FULL_TEXT_OPTIONS = ("prefix = '2 3'", "detail = column", "columnsize = 0")
 
 
 @dataclass
@@ -69,6 +70,7 @@ class Database:
 
     def new_name(self, taken: set[str], more: tuple[str, ...] = ()) -> str:
         name = self.pick(ODD_NAMES + more * 3 if self.chance(self.odd) else WORDS)
+        name = self.pick(sorted(taken)) + "_x" if taken and self.chance(0.15) else name
         while name.lower() in taken:
             name += self.pick(("2", "_x", "_old"))
         taken.add(name.lower())
@@ -102,7 +104,7 @@ class Database:
         return self.pick(BLOBS if kind == "BLOB" else TEXTS + NOT_UTF8 * (self.encoding == "UTF-8"))
 
     def rowid(self) -> str:
-        return self.pick(INTEGERS[:-1] if self.chance(0.9) else INTEGERS) if self.chance(0.2) else str(self.random.randrange(-5, 1000))
+        return self.pick(INTEGERS[:-1] if self.chance(0.97) else INTEGERS) if self.chance(0.2) else str(self.random.randrange(-5, 1000))
 
     def over(self, table: Table, forms: Sequence[str], qualified: float = 0) -> str:
         return self.pick(forms).format(self.maybe(qualified, self.spell(table.name) + ".") + self.spell(self.pick(list(table.columns))))
@@ -163,8 +165,8 @@ class Database:
         return self.create("TABLE", table.name, f"({', '.join(columns + constraints)})", ", ".join(options))
 
     def insert(self, table: Table, given: dict[str, str] | None = None, source: str = "") -> str:
-        values = {name: self.value(declared * table.strict) for name, declared in table.columns.items() if name == table.key or self.chance(0.9)}
-        values |= {name: "NULL" for name in table.parents if name in values and self.chance(0.95)}
+        values = {name: self.value(declared * table.strict) for name, declared in table.columns.items() if name == table.key or name in table.parents or self.chance(0.9)}
+        values |= {name: "NULL" for name in table.parents if name in values and self.chance(0.99)}
         if table.is_alias and table.key is not None:
             values[table.key] = self.rowid() if self.chance(0.5) and not source else "NULL"
         elif table.has_rowid and not source and self.chance(0.3):
@@ -177,9 +179,9 @@ class Database:
         roomy = [name for name, declared in table.columns.items() if name != table.key and (not table.strict or declared in ("BLOB", "ANY"))]
         if roomy and self.chance(0.15):  # more than one batch of restore --table
             lines.append(self.insert(table, {self.pick(roomy): f"noise({self.pick((70_000, 1_100_000, 1_100_000))})"}))
-        if self.chance(0.03):
-            numbers = "FROM (WITH RECURSIVE n(i) AS (SELECT 2000 UNION ALL SELECT i + 1 FROM n WHERE i < 12100) SELECT i FROM n)"
-            lines.append(self.insert(table, dict.fromkeys(table.columns, "i") | dict.fromkeys(table.parents, "NULL"), numbers))
+        if not table.parents and self.chance(0.08):  # more than one batch of a merge
+            numbers = "FROM (WITH RECURSIVE n(i) AS (SELECT 2000 UNION ALL SELECT i + 1 FROM n WHERE i < 2520) SELECT i FROM n)"
+            lines.append(self.insert(table, dict.fromkeys(table.columns, "i"), numbers))
         if self.chance(0.3):
             lines.append(f"DELETE FROM {quoted(table.name)} WHERE {self.over(table, ('{0} > 100', '{0} < 2', '{0} IS NULL', '1'))}")
         return lines
@@ -199,8 +201,6 @@ class Database:
             f"{head} DROP COLUMN {self.spell(column)}",
             f"{head} RENAME TO {self.spell(self.new_name(self.taken))}",
             f"CREATE TABLE {self.spell(self.new_name(self.taken))} AS SELECT * FROM {self.spell(table.name)}",
-            f"UPDATE sqlite_sequence SET seq = {self.pick(('0', '-3', '5000', '9223372036854775806', '9223372036854775807'))}",
-            "DELETE FROM sqlite_sequence",
             f"DROP TABLE {self.spell(table.name)}"))]
 
     # ---- other objects
@@ -231,19 +231,21 @@ class Database:
                             "BEGIN", body, "END")]
 
     def full_text(self, _: Table) -> list[str]:
-        name, kind = self.new_name(self.taken), self.pick(("own", "own", "external", "external", "contentless"))
+        name, kind = self.new_name(self.taken), self.pick(("own", "own", "own", "external", "external", "external", "contentless"))
         table, content = quoted(name), self.new_name(self.taken)
-        options = ["title", "words" + self.maybe(0.2, " UNINDEXED"), *self.random.sample(FULL_TEXT_OPTIONS, self.pick((0, 0, 1, 2)))]
+        options = ["title", "words" + self.maybe(0.2, " UNINDEXED"), self.maybe(0.4, "tokenize = " + self.pick(TOKENIZERS))]
+        options += self.random.sample(FULL_TEXT_OPTIONS, self.pick((0, 1, 2)))
         options += {"external": [f"content = {self.declare(content)}", "content_rowid = n"], "contentless": ["content = ''"]}.get(kind, [])
-        lines = [self.create("VIRTUAL TABLE", name, "USING", self.pick(("fts5", "FTS5", '"fts5"')), f"({', '.join(map(self.join, options))})")]
-        rows = [f"({self.rowid()}, {self.pick(PHRASES)}, {self.pick(PHRASES)})" for _ in range(self.random.randint(0, 5))]
+        lines = [self.create("VIRTUAL TABLE", name, "USING", self.pick(("fts5", "FTS5", '"fts5"')), f"({', '.join(map(self.join, filter(None, options)))})")]
+        rowids = dict.fromkeys(self.pick((str(number + 1), self.rowid())) for number in range(self.random.randint(0, 5)))
+        rows = [f"({rowid}, {self.pick(PHRASES)}, {self.pick(PHRASES)})" for rowid in rowids]
         if kind == "external":
             lines.insert(self.random.randint(0, 1), f"CREATE TABLE {quoted(content)} (n INTEGER PRIMARY KEY, title, words)")
             lines += [f"CREATE TRIGGER {quoted(self.new_name(self.taken))} AFTER INSERT ON {quoted(content)} BEGIN "
                       f"INSERT INTO {table} (rowid, title, words) VALUES (new.n, new.title, new.words); END"] * self.chance(0.85)
             lines += [f"INSERT INTO {quoted(content)} VALUES {row}" for row in rows]
         else:
-            lines += [f"INSERT INTO {table} (rowid, title, words) VALUES {row}" for row in dict((row.split(",")[0], row) for row in rows).values()]
+            lines += [f"INSERT INTO {table} (rowid, title, words) VALUES {row}" for row in rows]
             lines += [f"DELETE FROM {table} WHERE rowid % 2"] * (kind == "own" and self.chance(0.3))
         lines += [f"INSERT INTO {table} ({table}, rank) VALUES ({setting})" for setting in ("'rank', 'bm25(10.0, 5.0)'", "'automerge', 8") if self.chance(0.2)]
         return lines + [f"CREATE VIRTUAL TABLE {quoted(self.new_name(self.taken))} USING fts5vocab({table}, row)"] * self.chance(0.2)
@@ -262,9 +264,11 @@ class Database:
                 *(self.maybe(0.4, f"PRAGMA {name} = " + self.pick(("1", "-1", "2147483647", "-2147483648"))) for name in ("user_version", "application_id"))]
         self.tables = [self.plan_table() for _ in range(self.random.randint(1, 5))]
         groups = [file, *([self.create_table(table), *self.fill(table)] for table in self.tables), *map(self.link, self.tables)]
-        for make, most in ((self.index, 4), (self.view, 2), (self.full_text, 1), (self.r_tree, 1), (self.trigger, 2), (self.alter, 3)):
+        for make, most in ((self.index, 4), (self.view, 2), (self.full_text, 2), (self.r_tree, 1), (self.trigger, 2), (self.alter, 3)):
             groups += [make(self.pick(self.tables)) for _ in range(self.random.randint(0, most)) if self.chance(0.7)]
-        groups.append([self.maybe(0.2, "ANALYZE")])
+        groups.append([self.maybe(0.2, "ANALYZE"), self.maybe(0.2, "UPDATE sqlite_sequence SET seq = " + self.pick(INTEGERS)), self.maybe(0.1, "DELETE FROM sqlite_sequence")])
         pieces = self.maybe(0.4, " request-max=64K")
-        ways = ["load", "load_sql" + pieces, "import" + pieces, "merge", "restore", "restore_tables" + self.maybe(0.3, " twice")]
-        return [Step("cluster" + self.maybe(0.3, " foreign_keys")), *(Step("sql", tuple(filter(None, lines))) for lines in groups if any(lines)), *map(Step, ways)]
+        keys = self.maybe(0.3, " foreign_keys")
+        ways = ["load" + self.maybe(0.3, " twice"), "load_sql" + pieces, "import" + pieces, "merge", "merge_rows", "restore",
+                "restore_tables" + self.maybe(0.3, " twice") + self.maybe(0.5 * (not keys), " apart") + self.maybe(0.4, " copies")]
+        return [Step("cluster" + keys), *(Step("sql", tuple(filter(None, lines))) for lines in groups if any(lines)), *map(Step, ways)]

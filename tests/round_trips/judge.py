@@ -21,12 +21,13 @@ class Part:
     """Something that a way keeps or loses."""
 
     aspect: str  # definition, rows, words, counter, ...
-    kind: str  # table, virtual, index, view, trigger, setting or file
+    kind: str  # table, virtual, shadow, index, view, trigger, setting or file
     name: str
-    table: str = ""  # the table or view that it belongs to
+    table: str | None = None  # the table or view that it belongs to
 
 
 Content = dict[Part, Any]
+INTEGRITY = Part("check", "file", "integrity")
 
 
 class Text(bytes):
@@ -78,16 +79,19 @@ class Reader:
         try:
             return Counter(", ".join(map(exact, row)) for row in self.db.execute(sql, parameters))
         except sqlite3.DatabaseError as error:
-            return Counter([f"error: {error}"])
+            return Counter([error.sqlite_errorname])
 
-    def table(self, name: str, has_rowid: bool) -> Iterator[tuple[str, Any]]:
+    def table(self, name: str, has_rowid: bool, ids: bool) -> Iterator[tuple[str, Any]]:
         columns = {folded(column) for (column,) in self.names("SELECT name FROM pragma_table_xinfo(?)", name)}
-        rowid = [word for word in ("rowid", "_rowid_", "oid") if has_rowid and word not in columns][:1]
+        rowid = [word for word in ("rowid", "_rowid_", "oid") if has_rowid and ids and word not in columns][:1]
         yield "rows", self.rows(f"SELECT {', '.join([*rowid, '*'])} FROM {quoted(name)} NOT INDEXED")
         yield "columns", self.rows("SELECT * FROM pragma_table_xinfo(?)", name)
-        yield "indexes", self.rows("SELECT l.name, l.[unique], l.partial, x.* FROM pragma_index_list(?) AS l, pragma_index_xinfo(l.name) AS x", name)
-        if self.names("SELECT 1 FROM sqlite_schema WHERE name = 'sqlite_sequence'") and (counter := self.rows("SELECT seq FROM sqlite_sequence WHERE name = ?", name)):
-            yield "counter", counter
+        yield "indexes", self.rows("SELECT l.[unique], l.partial, x.* FROM pragma_index_list(?) AS l, pragma_index_xinfo(l.name) AS x", name)
+        yield "parents", self.rows("SELECT [from], [to], on_update, on_delete FROM pragma_foreign_key_list(?)", name)
+        yield "triggers", self.names("SELECT count(*) FROM sqlite_schema WHERE type = 'trigger' AND tbl_name = ? COLLATE NOCASE", name)
+        if ids and self.names("SELECT 1 FROM sqlite_schema WHERE name = 'sqlite_sequence'"):
+            if counter := self.rows("SELECT seq FROM sqlite_sequence WHERE name = ?", name):
+                yield "counter", counter
 
     def virtual(self, name: str, sql: str) -> Iterator[tuple[str, Any]]:
         """What a virtual table answers counts, not how its shadow tables store that."""
@@ -103,17 +107,18 @@ class Reader:
         elif words[5] != "fts5vocab":
             yield "check", self.rows("SELECT rtreecheck(?)", name)
 
-    def content(self) -> Content:
+    def content(self, ids: bool) -> Content:
         content: Content = {Part("value", "setting", name): value for name in SETTINGS if (value := self.names(f"PRAGMA {name}")[0][0])}
-        content[Part("check", "file", "integrity")] = self.rows("PRAGMA integrity_check")
+        content[INTEGRITY] = self.rows("PRAGMA integrity_check")
         tables = {name: (kind, not without) for name, kind, without in self.names("SELECT name, type, wr FROM pragma_table_list WHERE schema = 'main'")}
         for kind, name, table, sql in self.names("SELECT type, name, tbl_name, sql FROM sqlite_schema WHERE sql NOT NULL"):
             kind, has_rowid = tables[name] if kind == "table" else (kind, False)
-            if kind == "shadow" or table.startswith(("sqlite_", "quorate_")):
+            if table.startswith(("sqlite_", "quorate_")):
                 continue
-            aspects = [("definition", words_of(sql, table))]
+            table = table.rpartition("_")[0] if kind == "shadow" else table
+            aspects = [("definition", "" if kind == "shadow" else words_of(sql, table))]
             if kind == "table":
-                aspects += self.table(name, has_rowid)
+                aspects += self.table(name, has_rowid, ids)
             elif kind == "virtual":
                 aspects += self.virtual(name, sql)
             content |= {Part(aspect, kind, name, folded(table)): value for aspect, value in aspects}
@@ -122,10 +127,10 @@ class Reader:
         return content
 
 
-def read(path: Path) -> Content:
-    """The file stays as it is: the check of a full text table is a write, and is undone."""
+def read(path: Path, ids: bool = True) -> Content:
+    """IDS: also the rowids and the counters of AUTOINCREMENT. The check of a full text table is a write, and is undone."""
     with closing(sqlite3.connect(path)) as db:
-        return Reader(db).content()
+        return Reader(db).content(ids)
 
 
 def differences(expected: Content, found: Content) -> dict[Part, str]:

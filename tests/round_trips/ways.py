@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+import itertools
 import random
-import re
 import shlex
 import sqlite3
 import traceback
@@ -13,7 +13,7 @@ from contextlib import closing, suppress
 from pathlib import Path
 
 from database import NEWLINE
-from judge import Content, Part, differences, folded, quoted, read
+from judge import INTEGRITY, Content, Part, differences, folded, quoted, read
 from kit import Node, Nodes
 from script import Step
 from search import Failure, Verdict
@@ -45,9 +45,22 @@ def notice_of(part: Part, expected: Content) -> str | None:
         return f"the view {views[0]} is left out"
     if part.kind == "setting" and part in expected:
         return f"is left out: to take it, run quorate sql \"PRAGMA {part.name} = {expected[part]}\""
-    if part.aspect == "words":
-        return f"the full text index {part.name} leaves out or changes rows"
-    return None
+    return {"words": "leaves out or changes rows of its content table", "triggers": "the copy has no triggers",
+            "parents": "the copy has no foreign keys to other tables"}.get(part.aspect)
+
+
+def of_tables(content: Content, tables: list[str]) -> Content:
+    return {part: value for part, value in content.items() if part == INTEGRITY or part.table in list(map(folded, tables))}
+
+
+def alone(content: Content) -> Content:
+    """Without the rows of virtual tables, which may be those of other tables."""
+    return {part: value for part, value in content.items() if part.kind != "virtual" or part.aspect not in ("rows", "check")}
+
+
+def listable(names: list[str]) -> list[str]:
+    """Those that can be written in a list with commas."""
+    return [name for name in names if name and "," not in name]
 
 
 class Trip:
@@ -59,8 +72,10 @@ class Trip:
         self.source = read(self.path)
         self.tables = [part.name for part in self.source if part.aspect == "rows"]
         self.figures: Counter[str] = Counter()
+        self.numbers = itertools.count(1)
         self.node: Node
-        self.said = ""
+        self.said = ""  # by the commands for this node
+        self.writes = 0  # the commands that have written to it
 
     # ---- causes of refusals
 
@@ -80,9 +95,18 @@ class Trip:
         """The rowid is the first value of a row."""
         return any(row.split(",")[0] == str(2**63 - 1) for part, rows in self.source.items() if part.aspect in ("rows", "counter") for row in rows)
 
+    def has_null_key(self) -> bool:
+        return any(self.finds(f"SELECT 1 FROM {quoted(table)} WHERE {quoted(key)} IS NULL") for table, key, _ in self.keys())
+
+    def keys(self) -> list[tuple[str, str, str]]:
+        """The table, the name, and the table's definition for each column of a primary key."""
+        with closing(sqlite3.connect(self.path)) as db:
+            return db.execute("SELECT s.name, c.name, s.sql FROM pragma_table_list AS l JOIN sqlite_schema AS s USING (name, type), pragma_table_info(s.name) AS c "
+                              "WHERE l.type = 'table' AND c.pk").fetchall()
+
     def refusals(self, way: str) -> Causes:
         """The words of each refusal that WAY may give, and whether the source has its cause."""
-        ways_in: Causes = {"(?i)foreign key": lambda: self.options and self.finds("PRAGMA foreign_key_check"), f"would hold the rowid {2**63 - 1}": self.has_last_rowid}
+        ways_in: Causes = {"foreign key": lambda: self.options and self.finds("PRAGMA foreign_key_check"), f"would hold the rowid {2**63 - 1}": self.has_last_rowid}
         by_rows = ways_in | {"does not keep its text": lambda: self.finds("SELECT 1 FROM sqlite_schema WHERE instr(sql, 'content = ' || quote(''))")}
         imports = by_rows | {"differs from the rows of its content table": self.has_stale_index, "has no tables": lambda: not self.tables,
                              "has a comma in its name": lambda: any("," in name for name in self.tables)}
@@ -92,7 +116,8 @@ class Trip:
             "import": imports,
             "merge": imports,
             "restore": ways_in | {"its text is UTF-16": lambda: self.finds("SELECT 1 FROM pragma_encoding WHERE encoding <> 'UTF-8'")},
-            "restore_tables": by_rows,
+            "restore_tables": by_rows | {"the name of the table is empty": lambda: "" in self.tables},
+            "merge_rows": ways_in | {"has no value for the key": self.has_null_key, "foreign key": lambda: self.options},
         }
         return causes.get(way, {})
 
@@ -101,7 +126,7 @@ class Trip:
     def new_node(self, step: Step) -> None:
         self.node = self.nodes.add(*self.options, *(f"--{word}" for word in step.head.split() if "=" in word))
         self.node.arguments += ["--id=1", f"--members=1={self.node.peer}"]
-        self.said = ""
+        self.said, self.writes = "", 0
 
     def start(self) -> None:
         self.node.start()
@@ -110,19 +135,21 @@ class Trip:
     def quorate(self, way: str, *words: str) -> None:
         said, _, status = self.nodes.shell(f"quorate {shlex.join(words)}; printf '\\n%d' $?", at=[self.node]).rpartition("\n")
         self.said += said
-        if status == "1" and any(re.search(text, said) and has_cause() for text, has_cause in self.refusals(way).items()):
-            raise Refused
+        for text, has_cause in self.refusals(way).items():
+            if status == "1" and text.lower() in said.lower() and has_cause():
+                raise Refused(text)
         if status != "0":
             raise Violation(f"{way} succeeds", f"quorate {shlex.join(words)}: exit status {status}: {said}")
+        self.writes += way != "dump"
 
-    def dump(self, *options: str) -> Content:
+    def dump(self, *options: str, ids: bool = True) -> Content:
         """Plain SQLite runs a dump of SQL."""
-        path = self.directory / f"node{self.node.number}{''.join(options)}.db"
+        path = self.directory / f"dump{next(self.numbers)}.db"
         self.quorate("dump", "dump", *options, f"{path}.sql" if "--sql" in options else str(path))
         if "--sql" in options:
             with closing(sqlite3.connect(path)) as db:
                 db.executescript(Path(f"{path}.sql").read_bytes().decode())
-        return read(path)
+        return read(path, ids)
 
     def judge(self, way: str, expected: Content, found: Content, said: str = "") -> None:
         silent = {part: text for part, text in differences(expected, found).items()
@@ -137,6 +164,8 @@ class Trip:
     def way_load(self, step: Step) -> Content:
         self.start()
         self.quorate("load", "load", "source.db")
+        if "twice" in step.words:
+            self.quorate("load", "load", "source.db", "--replace")
         return self.source
 
     def way_load_sql(self, step: Step) -> Content:
@@ -144,11 +173,11 @@ class Trip:
         target = self.node
         self.new_node(Step("load"))
         try:
-            self.way_load(step)
+            self.way_load(Step("load"))
             self.quorate("dump", "dump", "--sql", "source.sql")
         finally:
             self.node.kill()
-            self.node = target
+            self.node, self.writes = target, 0
             self.start()
         self.quorate("load_sql", "load", "source.sql")
         return self.source
@@ -170,27 +199,61 @@ class Trip:
 
     def way_restore_tables(self, step: Step) -> Content:
         self.start()
-        command = ["restore", "--from", "source.db", *(f"--table={name}" for name in self.tables)]
-        if self.tables:
-            self.quorate("restore_tables", *command)
+        plain = [[part.name] for part in self.source if part.aspect == "columns" and "apart" in step.words]
+        rest = [name for name in self.tables if [name] not in plain]
+        for tables in filter(None, [*plain, rest]):
+            self.restore_tables(tables)
         if self.tables and "twice" in step.words:
-            self.quorate("restore_tables", *command, "--replace")
-        return {part: value for part, value in self.source.items() if part.aspect == "check" or part.table in map(folded, self.tables)}
+            self.restore_tables(self.tables, "--replace")
+        return of_tables(self.source, self.tables)
+
+    def way_merge_rows(self, step: Step) -> Content:
+        """The node has the tables with a primary key, without rows. A merge finds rows by that key, so rowids and counters do not count."""
+        definitions = {table: sql for table, _, sql in self.keys() if listable([table])}
+        make_source(self.directory / "empty.db", [Step("sql", tuple(definitions.values()))])
+        self.start()
+        if definitions:
+            self.quorate("load", "load", "empty.db")
+            for option in ("--on-conflict=fail", "--dry-run"):  # which fails if it finds a difference
+                self.quorate("merge_rows", "import", "source.db", "--table=" + ",".join(definitions), option)
+        rows = {part: value for part, value in read(self.path, ids=False).items() if part.aspect == "rows" and part.name in definitions}
+        return read(self.directory / "empty.db", ids=False) | rows
+
+    def restore_tables(self, tables: list[str], *options: str) -> None:
+        self.quorate("restore_tables", "restore", "--from", "source.db", *(f"--table={name}" for name in tables), *options)
+
+    def judge_copies(self, taken: Content) -> None:
+        """A copy has other names, so its definition is judged by what SQLite makes of it."""
+        def aspects(content: Content, name: str) -> Content:
+            return {Part(part.aspect, part.kind, "the copy"): value for part, value in content.items() if part.name == name and part.aspect != "definition"}
+
+        said = {}
+        for number, name in enumerate(self.tables):
+            self.said = ""
+            self.restore_tables([name], f'--as=copy "{number}"')
+            said[name] = self.said
+        found = self.dump()
+        for number, name in enumerate(self.tables):
+            self.judge("restore --as", aspects(taken, name), aspects(found, f'copy "{number}"'), said[name])
 
     def take(self, step: Step) -> None:
         self.new_node(step)
         try:
             expected = getattr(self, f"way_{step.verb}")(step)
-        except Refused:
-            self.figures["refusals"] += 1
-            if self.node.up and "what was written before stays" not in self.said:
-                self.judge("a refusal", {Part("check", "file", "integrity"): Counter(["text b'ok'"])}, self.dump())
+        except Refused as refused:
+            self.figures[f'refused with "{refused}"'] += 1
+            if self.node.up and not self.writes and "what was written before stays" not in self.said:
+                self.judge("a refusal", of_tables(self.source, []), self.dump())
         else:
-            said, taken = self.said, self.dump()
+            said, taken = self.said, self.dump(ids=step.verb != "merge_rows")
             self.judge(step.verb, expected, taken, said)
             if step.verb in ("load", "restore"):  # the others give a node nothing that these do not
                 self.judge("dump --sql", taken, self.dump("--sql"))
                 self.judge("dump --vacuum", taken, self.dump("--vacuum"))
+                for name in listable(self.tables)[-2:]:
+                    self.judge("dump --tables", alone(of_tables(taken, [name])), alone(self.dump("--sql", f"--tables={name}")))
+            if "copies" in step.words:
+                self.judge_copies(taken)
         self.nodes.finish()
 
 
