@@ -273,7 +273,7 @@ static bool is_shadow_of(const struct schema_object *shadow, const char *table)
     size_t n = strlen(table);
 
     return shadow->kind == SCHEMA_SHADOW && sqlite3_strnicmp(shadow->name, table, (int)n) == 0 &&
-           shadow->name[n] == '_';
+           shadow->name + n == strrchr(shadow->name, '_');
 }
 
 /* Refuses the FTS5 table O if inserting its rows would not give the same index. HAS_CONTENT is true if a
