@@ -597,10 +597,12 @@ static int count_rows(sqlite3 *db, const char *path, const char *names, struct d
         if (sql == NULL) {
             return error_set(e, Q_NOMEM, "out of memory");
         }
-        if (n > 0 &&
-            (sqlite3_prepare_v2(db, sql, -1, &s, NULL) != SQLITE_OK || sqlite3_step(s) != SQLITE_ROW)) {
+        /* A virtual table may refuse to be read. dump_virtual() decides whether its rows are needed. */
+        bool found = sqlite3_prepare_v2(db, sql, -1, &s, NULL) == SQLITE_OK &&
+                     (sqlite3_step(s) == SQLITE_ROW || sqlite3_errcode(db) == SQLITE_ERROR);
+        if (!found && n > 0) {
             rv = dump_fail(db, path, e);
-        } else if (n > 0) {
+        } else if (found) {
             facts->tables++;
             facts->rows += (uint64_t)sqlite3_column_int64(s, 0);
             rv = page_scan_table(db, p, n, e);
