@@ -81,7 +81,8 @@ static int add_key(struct table *x, const char *name, struct error *e)
     if (column < 0 && !x->target.is_new) {
         return error_set(e, Q_INVALID, "it has no column %s, which is to be the key", name);
     }
-    if (name[0] == 0 || x->target.key_count == KEYS_MAX || (column >= 0 && x->is_key[column])) {
+    if ((name[0] == 0 && column < 0) || x->target.key_count == KEYS_MAX ||
+        (column >= 0 && x->is_key[column])) {
         return error_set(e, Q_INVALID, "a key has 1 to %d different columns, with commas between their names",
                          KEYS_MAX);
     }

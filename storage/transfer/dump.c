@@ -556,8 +556,8 @@ static int dump_fail(sqlite3 *db, const char *path, struct error *e)
     return error_set(e, Q_INVALID, "%s: %s", path, sqlite3_errmsg(db));
 }
 
-/* Appends the names of all tables, separated by commas. It skips the history of imports, because each cluster
- * has its own. */
+/* Appends the names of all tables, each followed by a comma. It skips the history of imports, because each
+ * cluster has its own. */
 static int list_tables(sqlite3 *db, const char *path, struct buf *names, struct error *e)
 {
     static const char sql[] =
@@ -573,7 +573,7 @@ static int list_tables(sqlite3 *db, const char *path, struct buf *names, struct 
             rv = error_set(e, Q_INVALID, "the table \"%s\" has a comma in its name: rename it first",
                            name != NULL ? name : "");
         } else {
-            buf_printf(names, "%s%s", names->len > 0 ? "," : "", name);
+            buf_printf(names, "%s,", name);
         }
     }
     sqlite3_finalize(s);
