@@ -230,6 +230,27 @@ static int note_long_row(struct dump *d, const char *table)
                      table, DETERMINISM_LENGTH_MAX >> 20);
 }
 
+/* The rows of SELECT give TABLE a counter if it has AUTOINCREMENT. Deletes that if the source has none. */
+static int dump_missing_counter(struct dump *d, const char *table, sqlite3_stmt *select)
+{
+    static const char sql[] = "SELECT 1 FROM main.sqlite_sequence WHERE name = ?1";
+    sqlite3_stmt *counter = NULL;
+    int counts = 0;
+
+    for (int i = 0; !counts && i < sqlite3_column_count(select); i++) {
+        sqlite3_table_column_metadata(d->db, "main", table, sqlite3_column_name(select, i), NULL, NULL, NULL,
+                                      NULL, &counts);
+    }
+    int rv = counts ? statement_with(d->db, sql, &counter, d->e, "s", table) : 0;
+    if (counts && !statement_next(counter, "reading counters", &rv, d->e)) {
+        put_sql(d, "DELETE FROM sqlite_sequence WHERE name=");
+        put_quoted(d, table, strlen(table), '\'');
+        put_sql(d, ";\n");
+    }
+    sqlite3_finalize(counter);
+    return rv;
+}
+
 static int dump_rows(struct dump *d, const struct schema_object *table)
 {
     /* The table's own ON CONFLICT could drop rows for which the store computes other values. Other tables
@@ -237,6 +258,7 @@ static int dump_rows(struct dump *d, const struct schema_object *table)
     bool aborts =
         d->for_store && table->kind == SCHEMA_TABLE && sqlite3_strlike("%on%conflict%", table->sql, 0) == 0;
     struct schema_rows rows;
+    uint64_t begin = d->bytes;
     int64_t last = 0;
     int rv = 0;
 
@@ -248,6 +270,9 @@ static int dump_rows(struct dump *d, const struct schema_object *table)
         if (rv == 0 && d->bytes - before > DETERMINISM_LENGTH_MAX) {
             rv = note_long_row(d, table->name);
         }
+    }
+    if (rv == 0 && d->bytes > begin) {
+        rv = dump_missing_counter(d, table->name, rows.select);
     }
     schema_rows_close(&rows);
     return rv;
