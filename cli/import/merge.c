@@ -103,8 +103,14 @@ static int count_new_table(struct merge *m, unsigned part, struct error *e)
 {
     const char *name = source_name(m->source, part);
     struct dump_file_facts facts = {0};
-    int rv = dump_file(m->source->path, name, &(struct dump_out){.put = discard}, &facts, e);
+    char *list;
 
+    if (strchr(name, ',') != NULL) {
+        return error_set(e, Q_INVALID, "the table \"%s\" has a comma in its name: rename it first", name);
+    }
+    done_or_end(asprintf(&list, "%s,", name) >= 0); /* An empty list would stand for all tables. */
+    int rv = dump_file(m->source->path, list, &(struct dump_out){.put = discard}, &facts, e);
+    free(list);
     m->counts[m->count] = (struct difference_counts){
         .kind = "table", .name = name, .is_new = true, .has_schema = true, .rows[ONLY_IN_FILE] = facts.rows};
     m->steps[m->count++] = (struct step){.part = part};
@@ -186,8 +192,8 @@ static int add_new_tables(struct merge *m, unsigned *at, struct error *e)
     for (; *at < m->count && m->steps[*at].target == NULL; ++*at) {
         buf_printf(&names, "%s,", m->counts[*at].name);
     }
+    buf_put_u8(&names, 0);
     done_or_end(names.failed == Q_OK);
-    names.data[names.len - 1] = 0;
     int rv = import_sqlite(m->a, m->source->path, (const char *)names.data, &facts, &bytes, e);
     buf_close(&names);
     return rv;
