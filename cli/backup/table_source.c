@@ -14,7 +14,6 @@
 
 enum {
     LISTED_BYTES = 250, /* the length limit for the list of table names in an error message */
-    PARENT_COLUMN = 2,  /* the column of PRAGMA foreign_key_list that names the parent table */
     BATCH_BYTES = 1024 * 1024,
     BATCH_ROWS = 10000,
 };
@@ -97,15 +96,19 @@ static int prepare(const struct table_source *s, const char *format, sqlite3_stm
     return rv;
 }
 
-static void put_string(struct buf *list, struct cursor text)
+/* Appends to LIST the texts that FORMAT selects, as UTF-8, each with a NUL. FORMAT is as for prepare(). */
+static int read_texts(const struct table_source *s, const char *format, const char *what, struct buf *list,
+                      struct error *e)
 {
-    buf_put_bytes(list, text.p, cursor_left(&text));
-    buf_put_u8(list, 0);
+    char *sql = sqlite3_mprintf(format, s->table->name);
+    int rc = sql != NULL ? statement_names(s->db, sql, list) : SQLITE_NOMEM;
+
+    sqlite3_free(sql);
+    return rc == SQLITE_OK ? 0 : sql_error(s->db, rc, what, e);
 }
 
 static int read_full_text(struct table_source *s, struct error *e)
 {
-    sqlite3_stmt *rows = NULL;
     char *content = table_definition_content(s->table->sql);
     bool has_no_text = content != NULL && content[0] == 0;
 
@@ -117,16 +120,8 @@ static int read_full_text(struct table_source *s, struct error *e)
                          "copied: create it and fill it again",
                          s->table->name);
     }
-    int rv =
-        prepare(s, "SELECT quote(k) || ',' || quote(v) FROM \"%w_config\" WHERE k <> 'version'", &rows, e);
-    while (statement_next(rows, "reading the settings of a table", &rv, e)) {
-        put_string(&s->settings, statement_bytes(rows, 0));
-    }
-    sqlite3_finalize(rows);
-    if (rv != 0) {
-        return rv;
-    }
-    return buf_check(&s->settings, "the settings of a table", e);
+    return read_texts(s, "SELECT quote(k) || ',' || quote(v) FROM \"%w_config\" WHERE k <> 'version'",
+                      "reading the settings of a table", &s->settings, e);
 }
 
 static int read_virtual(struct table_source *s, struct error *e)
@@ -164,21 +159,6 @@ static int open_rows(struct table_source *s, struct error *e)
     return schema_rows_open(s->db, s->table, &s->rows, e);
 }
 
-static int read_parents(struct table_source *s, struct error *e)
-{
-    sqlite3_stmt *rows = NULL;
-    int rv = prepare(s, "PRAGMA foreign_key_list(%Q)", &rows, e);
-
-    while (statement_next(rows, "reading foreign keys", &rv, e)) {
-        put_string(&s->parents, statement_bytes(rows, PARENT_COLUMN));
-    }
-    sqlite3_finalize(rows);
-    if (rv != 0) {
-        return rv;
-    }
-    return buf_check(&s->parents, "the foreign keys of a table", e);
-}
-
 int table_source_open(struct table_source *s, const char *path, const char *name, struct error *e)
 {
     *s = (struct table_source){
@@ -203,7 +183,8 @@ int table_source_open(struct table_source *s, const char *path, const char *name
     } else {
         TRY(read_counter(s, e));
     }
-    TRY(read_parents(s, e));
+    TRY(read_texts(s, "SELECT \"table\" FROM temp.pragma_foreign_key_list(%Q)", "reading foreign keys",
+                   &s->parents, e));
     if (s->content == TABLE_HAS_ROWS) {
         return open_rows(s, e);
     }
