@@ -7,7 +7,6 @@
 #include "cli/common/input.h"
 #include "storage/command/token.h"
 #include "storage/functions/determinism.h"
-#include "storage/sql/sql_bind.h"
 #include "storage/sqlite/connection.h"
 #include "storage/sqlite/statement.h"
 #include "storage/stores/store_tables.h"
@@ -202,21 +201,6 @@ void table_source_close(struct table_source *s)
     s->db = NULL;
 }
 
-static int put_row(sqlite3_stmt *row, struct buf *out, struct error *e)
-{
-    for (int i = 0; i < sqlite3_column_count(row); i++) {
-        struct value v;
-
-        /* Call sqlite3_column_text() first, to convert text in another encoding to UTF-8. */
-        if ((sqlite3_column_type(row, i) == SQLITE_TEXT && sqlite3_column_text(row, i) == NULL) ||
-            !sql_bind_column(row, i, &v)) {
-            return error_set(e, Q_NOMEM, "out of memory for a row");
-        }
-        value_put(out, &v);
-    }
-    return buf_check(out, "a row", e);
-}
-
 int table_source_next(struct table_source *s, struct error *e)
 {
     int rv = 0;
@@ -226,8 +210,8 @@ int table_source_next(struct table_source *s, struct error *e)
         s->at_end = !statement_next(s->rows.select, "reading rows", &rv, e);
         if (!s->at_end) {
             s->rows_read++;
-            rv = put_row(s->rows.select, &s->batch, e);
+            rv = schema_rows_put(&s->rows, &s->batch, e);
         }
     }
-    return rv;
+    return rv != 0 ? rv : buf_check(&s->batch, "a row", e);
 }

@@ -16,6 +16,7 @@
 #include "cli/import/bson_file.h"
 #include "cli/import/sqlite_records.h"
 #include "cli/records/json_stream.h"
+#include "storage/sql/schema_list.h"
 
 static const char *const bson_endings[] = {".bson", ".bson.gz"};
 
@@ -314,20 +315,6 @@ static int open_tinydb_table(struct source *s, const char *name, struct error *e
 
 /* ---- selecting and opening the source's tables or collections ---- */
 
-/* True if NAME is in the comma-separated LIST, ignoring case. */
-static bool is_listed(const char *list, const char *name)
-{
-    for (const char *p = list; *p != 0; p += *p == ',') {
-        size_t n = strcspn(p, ",");
-
-        if (n == strlen(name) && strncasecmp(p, name, n) == 0) {
-            return true;
-        }
-        p += n;
-    }
-    return false;
-}
-
 static bool has_part(const struct source *s, const char *name, size_t n)
 {
     for (unsigned i = 0; i < s->count; i++) {
@@ -346,7 +333,7 @@ static int source_choose(struct source *s, const char *chosen, struct error *e)
     s->count = 0;
     for (size_t at = 0, n; at < s->names.len; at += n + 1) {
         n = strlen(names + at);
-        if (chosen != NULL && !is_listed(chosen, names + at)) {
+        if (chosen != NULL && !schema_is_listed(chosen, names + at)) {
             continue;
         }
         if (has_part(s, names + at, n) || !utf8_valid(names + at, n)) {

@@ -5,6 +5,7 @@
 
 #include "base/buf.h"
 #include "storage/sql/authorizer.h"
+#include "storage/sql/sql_bind.h"
 #include "storage/sqlite/statement.h"
 #include "storage/sqlite/table_function.h"
 
@@ -132,6 +133,19 @@ struct columns {
 
 static const char *const rowid_names[] = {"rowid", "_rowid_", "oid"};
 
+bool schema_is_listed(const char *list, const char *name)
+{
+    while (*list != '\0') {
+        size_t n = strcspn(list, ",");
+
+        if (n == strlen(name) && sqlite3_strnicmp(list, name, (int)n) == 0) {
+            return true;
+        }
+        list += n + (list[n] == ',');
+    }
+    return false;
+}
+
 void schema_put_name(struct buf *b, const char *name, size_t n)
 {
     buf_put_u8(b, '"');
@@ -243,4 +257,25 @@ void schema_rows_close(struct schema_rows *r)
     sqlite3_finalize(r->select);
     free(r->columns_sql);
     *r = (struct schema_rows){.rowid = NULL};
+}
+
+int schema_read_value(sqlite3_stmt *row, int i, struct value *ret_value, struct error *e)
+{
+    /* sqlite3_column_text() comes first, because it converts other encodings to UTF-8. */
+    if ((sqlite3_column_type(row, i) == SQLITE_TEXT && sqlite3_column_text(row, i) == NULL) ||
+        !sql_bind_column(row, i, ret_value)) {
+        return error_set(e, Q_NOMEM, "out of memory for a row");
+    }
+    return 0;
+}
+
+int schema_rows_put(const struct schema_rows *r, struct buf *out, struct error *e)
+{
+    for (int i = 0, count = sqlite3_column_count(r->select); i < count; i++) {
+        struct value v;
+
+        TRY(schema_read_value(r->select, i, &v, e));
+        value_put(out, &v);
+    }
+    return 0;
 }

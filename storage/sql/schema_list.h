@@ -12,6 +12,8 @@
 
 #include "base/buf.h"
 
+struct value; /* of storage/command/command.h */
+
 enum schema_kind {
     SCHEMA_TABLE,
     SCHEMA_VIRTUAL,  /* holds no rows of its own */
@@ -38,6 +40,8 @@ int schema_list_read_in_entry(sqlite3 *db, bool qualifies, struct schema_list *r
 /* A zeroed struct may be closed. */
 void schema_list_close(struct schema_list *l);
 
+/* True if NAME is in LIST, which has commas between its names. Case is ignored, as in SQL. */
+bool schema_is_listed(const char *list, const char *name);
 /* Appends a name of N bytes as a quoted SQL identifier. */
 void schema_put_name(struct buf *b, const char *name, size_t n);
 
@@ -61,5 +65,11 @@ int schema_rows_open(sqlite3 *db, const struct schema_object *table, struct sche
                      struct error *e);
 /* A zeroed struct may be closed. */
 void schema_rows_close(struct schema_rows *r);
+/* Appends the values of the current row of R, as schema_read_value() gives them. The caller checks OUT.
+ * Errors: Q_NOMEM. */
+int schema_rows_put(const struct schema_rows *r, struct buf *out, struct error *e);
+/* Gets the value in column I, borrowed from ROW. Text is UTF-8, whatever the file's encoding is. Errors:
+ * Q_NOMEM. */
+int schema_read_value(sqlite3_stmt *row, int i, struct value *ret_value, struct error *e);
 
 #endif

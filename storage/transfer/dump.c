@@ -390,16 +390,7 @@ static int dump_virtual(struct dump *d, const struct schema_list *l, const struc
 /* True if the list TABLES contains NAME. NULL or an empty list selects all tables. */
 static bool is_selected(const char *tables, const char *name)
 {
-    size_t n = strlen(name);
-
-    for (const char *p = tables; p != NULL && *p != '\0';) {
-        size_t part = strcspn(p, ",");
-        if (part == n && sqlite3_strnicmp(p, name, (int)n) == 0) {
-            return true;
-        }
-        p += part + (p[part] == ',');
-    }
-    return tables == NULL || tables[0] == '\0';
+    return tables == NULL || tables[0] == '\0' || schema_is_listed(tables, name);
 }
 
 /* Dumps the counters of AUTOINCREMENT. The target database may have counters of other tables, which must

@@ -9,7 +9,6 @@
 #include "storage/sql/build.h"
 #include "storage/sql/expansion.h"
 #include "storage/sql/schema_list.h"
-#include "storage/sql/sql_bind.h"
 #include "storage/sqlite/connection.h"
 #include "storage/sqlite/statement.h"
 #include "storage/sqlite/temp_vfs.h"
@@ -234,19 +233,9 @@ static void put_table(const char *name, const struct schema_rows *rows, struct b
 
 static int put_row(struct load_source *s, struct buf *out, struct error *e)
 {
-    sqlite3_stmt *row = s->rows.select;
     size_t at = begin_record(out, LOAD_ROW);
 
-    for (int i = 0; i < sqlite3_column_count(row); i++) {
-        struct value v;
-
-        /* sqlite3_column_text() comes first, because it converts other encodings to UTF-8. */
-        if ((sqlite3_column_type(row, i) == SQLITE_TEXT && sqlite3_column_text(row, i) == NULL) ||
-            !sql_bind_column(row, i, &v)) {
-            return error_set(e, Q_NOMEM, "out of memory for a row");
-        }
-        value_put(out, &v);
-    }
+    TRY(schema_rows_put(&s->rows, out, e));
     end_record(out, at);
     if (out->failed == Q_OK && out->len - at > LOAD_RECORD_MAX) {
         return error_set(e, Q_TOO_BIG, "a row of table %s is larger than %d bytes",

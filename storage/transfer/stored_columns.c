@@ -101,14 +101,6 @@ static void close_scratch(struct comparison *c)
     sqlite3_close(c->scratch);
 }
 
-/* sqlite3_column_text() converts other encodings to UTF-8. */
-static int read_value(sqlite3_stmt *row, int i, struct value *ret_value, struct error *e)
-{
-    bool is_converted = sqlite3_column_type(row, i) != SQLITE_TEXT || sqlite3_column_text(row, i) != NULL;
-
-    return is_converted && sql_bind_column(row, i, ret_value) ? 0 : no_memory(e);
-}
-
 static bool is_equal(const struct value *a, const struct value *b)
 {
     size_t n = cursor_left(&a->bytes);
@@ -121,7 +113,7 @@ static int bind_column(struct comparison *c, int i, struct error *e)
 {
     struct value v = {.type = VALUE_NULL};
 
-    TRY(read_value(c->rows, i, &v, e));
+    TRY(schema_read_value(c->rows, i, &v, e));
     WITH_SQLITE(c->writer);
     int rc = sql_bind_value(c->insert, i + 1, &v);
     return rc == SQLITE_OK ? 0 : sql_error(c->scratch, rc, "copying a row", e);
@@ -141,9 +133,9 @@ static int compare_column(struct comparison *c, int i, struct error *e)
 {
     struct value stored = {.type = VALUE_NULL}, computed = stored;
 
-    TRY(read_value(c->rows, i, &stored, e));
+    TRY(schema_read_value(c->rows, i, &stored, e));
     WITH_SQLITE(c->writer);
-    TRY(read_value(c->select, i, &computed, e));
+    TRY(schema_read_value(c->select, i, &computed, e));
     if (is_equal(&stored, &computed)) {
         return 0;
     }
@@ -221,19 +213,6 @@ int stored_columns_compare(sqlite3 *db, const struct schema_object *table, enum 
     return rv == Q_SQL ? 0 : rv;
 }
 
-static bool is_listed(const char *tables, const char *name)
-{
-    while (*tables != '\0') {
-        size_t n = strcspn(tables, ",");
-
-        if (n == strlen(name) && sqlite3_strnicmp(tables, name, (int)n) == 0) {
-            return true;
-        }
-        tables += n + (tables[n] == ',');
-    }
-    return false;
-}
-
 int stored_columns_compare_file(const char *path, const char *tables, struct error *e)
 {
     struct schema_list list = {.object = NULL};
@@ -242,7 +221,7 @@ int stored_columns_compare_file(const char *path, const char *tables, struct err
     TRY(connection_open_immutable(path, NULL, &db, e));
     int rv = schema_list_read(db, &list, e);
     for (size_t i = 0; rv == 0 && i < list.count; i++) {
-        if (tables == NULL || is_listed(tables, list.object[i].name)) {
+        if (tables == NULL || schema_is_listed(tables, list.object[i].name)) {
             rv = stored_columns_compare(db, &list.object[i], LINKED_SQLITE, e);
         }
     }
