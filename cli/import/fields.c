@@ -48,6 +48,9 @@ struct insert_value fields_value(const struct fields *f, unsigned column, const 
 {
     struct insert_value v = *value;
 
+    if (v.is_exact) {
+        return v;
+    }
     if (v.type != INSERT_TEXT && v.text != NULL && f->holds_text[column]) {
         v.type = INSERT_TEXT;
     } else if (v.type == INSERT_TEXT && f->holds_blobs[column] && insert_is_blob(v.text, v.len)) {

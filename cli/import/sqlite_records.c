@@ -8,12 +8,17 @@
 
 #include "cli/common/memory.h"
 #include "cli/common/progress.h"
-#include "storage/transfer/file_rows.h"
+#include "storage/command/command.h"
+#include "storage/integrity/page_scan.h"
+#include "storage/sql/schema_list.h"
+#include "storage/sqlite/connection.h"
+#include "storage/sqlite/statement.h"
 
 struct rows {
     /* This member must be first, because the reader's callbacks cast its pointer to the enclosing struct. */
     struct records records;
-    struct file_rows *file;
+    sqlite3 *db;
+    sqlite3_stmt *select;
     /* True if the reader returns key-value entries. Its SELECT then has the entry's value as an extra last
      * column. */
     bool has_text;
@@ -24,37 +29,23 @@ struct rows {
 
 /* ---- reading the schema of the SQLite file ---- */
 
-/* Runs the SELECT in the buffer SQL on the file PATH, and closes that buffer. */
-static int open_select(const char *path, struct buf *sql, struct file_rows **ret_rows, struct error *e)
+static int unreadable(sqlite3 *db, struct error *e)
 {
-    buf_put_u8(sql, 0);
-    done_or_end(sql->failed == Q_OK);
-    int rv = file_rows_open(path, (const char *)sql->data, ret_rows, e);
-    buf_close(sql);
-    return rv;
+    return error_set(e, sqlite3_errcode(db) == SQLITE_NOMEM ? Q_NOMEM : Q_INVALID, "%s", sqlite3_errmsg(db));
 }
 
 /* Appends to NAMES the texts that the query FORMAT selects. FORMAT may have one %Q, for ARGUMENT. */
 static int sqlite_records_list(const char *path, const char *format, const char *argument, struct buf *names,
                                struct error *e)
 {
-    struct buf sql = {.max = SIZE_MAX};
-    struct file_rows *rows = NULL;
-    bool end = false;
+    sqlite3 *db = NULL;
 
-    insert_format(&sql, format, argument);
-    int rv = open_select(path, &sql, &rows, e);
-    while (rv == 0 && (rv = file_rows_next(rows, &end, e)) == 0 && !end) {
-        struct value name = file_rows_value(rows, 0);
-
-        buf_put_text(names, name.type == VALUE_TEXT ? (const char *)name.bytes.p : "");
-        buf_put_u8(names, 0);
-    }
-    file_rows_free(rows);
-    if (rv != 0) {
-        return rv;
-    }
-    return buf_check(names, "the names", e);
+    TRY(connection_open_immutable(path, NULL, &db, e));
+    char *sql = memory_or_end(sqlite3_mprintf(format, argument));
+    int rv = statement_names(db, sql, names) == SQLITE_OK ? 0 : unreadable(db, e);
+    sqlite3_free(sql);
+    sqlite3_close(db);
+    return rv;
 }
 
 /* This SQL condition is true if the database has the tables in which `quorate file` stores files page by
@@ -107,14 +98,20 @@ static void rows_free(struct records *records)
 {
     struct rows *r = (struct rows *)records;
 
-    file_rows_free(r->file);
+    sqlite3_finalize(r->select);
+    sqlite3_close(r->db);
     buf_close(&r->labels);
     buf_close(&r->blobs);
     free(r);
 }
 
-/* Reads the current row into r->values. Returns the total size of its texts and blobs. */
-static size_t read_values(struct rows *r)
+static const char *text_of(const struct value *v)
+{
+    return v->bytes.p != NULL ? (const char *)v->bytes.p : "";
+}
+
+/* Reads the current row into r->values, and adds the size of its texts and blobs to *BYTES. */
+static int read_values(struct rows *r, size_t *bytes, struct error *e)
 {
     static const enum insert_type types[] = {[VALUE_NULL] = INSERT_NULL,
                                              [VALUE_INTEGER] = INSERT_INTEGER,
@@ -122,19 +119,21 @@ static size_t read_values(struct rows *r)
                                              [VALUE_TEXT] = INSERT_TEXT,
                                              [VALUE_BLOB] = INSERT_BLOB};
     unsigned count = r->records.columns.count;
-    size_t bytes = 0, at = 0;
+    size_t at = 0;
 
     buf_clear(&r->blobs);
     for (unsigned i = 0; i < count; i++) {
-        struct value v = file_rows_value(r->file, i);
-        size_t n = v.type == VALUE_TEXT || v.type == VALUE_BLOB ? cursor_left(&v.bytes) : 0;
+        struct value v;
 
+        TRY(schema_read_value(r->select, (int)i, &v, e));
+        size_t n = cursor_left(&v.bytes);
         r->values[i] = (struct insert_value){.type = types[v.type],
+                                             .is_exact = true,
                                              .integer = v.integer,
                                              .real = v.real,
-                                             .text = (const char *)v.bytes.p,
+                                             .text = text_of(&v),
                                              .len = n};
-        bytes += n;
+        *bytes += n;
         if (v.type == VALUE_BLOB) {
             buf_put_text(&r->blobs, "x'");
             sodium_bin2hex(memory_or_end(buf_reserve(&r->blobs, 2 * n + 1)), 2 * n + 1, v.bytes.p, n);
@@ -150,7 +149,7 @@ static size_t read_values(struct rows *r)
             at += r->values[i].len;
         }
     }
-    return bytes;
+    return 0;
 }
 
 static int rows_next(struct records *records, struct record *ret_record, bool *ret_end, struct error *e)
@@ -158,20 +157,22 @@ static int rows_next(struct records *records, struct record *ret_record, bool *r
     struct rows *r = (struct rows *)records;
 
     if (records->place.records == 0) {
-        file_rows_rewind(r->file);
+        sqlite3_reset(r->select);
     }
-    int rv = file_rows_next(r->file, ret_end, e);
-    if (rv != 0 || *ret_end) {
-        return rv;
+    int rc = sqlite3_step(r->select);
+    *ret_end = rc != SQLITE_ROW;
+    if (*ret_end) {
+        return rc == SQLITE_DONE ? 0 : unreadable(r->db, e);
     }
     *ret_record = records->columns;
     ret_record->line = ++records->place.records;
     ret_record->values = r->values;
-    ret_record->bytes = read_values(r);
+    TRY(read_values(r, &ret_record->bytes, e));
     if (r->has_text) {
-        struct value text = file_rows_value(r->file, records->columns.count);
+        struct value text;
 
-        ret_record->text = (const char *)text.bytes.p;
+        TRY(schema_read_value(r->select, (int)records->columns.count, &text, e));
+        ret_record->text = text_of(&text);
         ret_record->text_len = cursor_left(&text.bytes);
     }
     return ret_record->bytes <= RECORD_MAX_BYTES
@@ -196,10 +197,14 @@ static int open_rows(const char *path, const char *table, struct buf *labels, st
          at += strlen((const char *)labels->data + at) + 1) {
         r->names[records->columns.count++] = (const char *)labels->data + at;
     }
-    int rv = open_select(path, sql, &r->file, e);
+    done_or_end(sql->failed == Q_OK);
+    int rv = connection_open_immutable(path, NULL, &r->db, e);
     if (rv == 0) {
-        rv = file_rows_check(r->file, table, e);
+        rv = sqlite3_prepare_v2(r->db, (const char *)sql->data, (int)sql->len, &r->select, NULL) == SQLITE_OK
+                 ? page_scan_table(r->db, table, strlen(table), e)
+                 : unreadable(r->db, e);
     }
+    buf_close(sql);
     if (rv == 0) {
         /* Open the SQLite file as a stream too, because records.c calls ftello() on a reader's stream. */
         records->from = fopen(path, "rbe");

@@ -1,5 +1,6 @@
 /* sqlite_records: reads the tables of an SQLite file as records (records.h). A record's `line` holds its row
- * number. Errors of all functions: those of file_rows.h. */
+ * number. No process may write to the file meanwhile, and no WAL or journal is created. Errors of all
+ * functions: Q_INVALID with SQLite's message; Q_NOT_FOUND if the file does not exist; Q_NOMEM. */
 #ifndef QUORATE_CLI_IMPORT_SQLITE_RECORDS_H
 #define QUORATE_CLI_IMPORT_SQLITE_RECORDS_H
 

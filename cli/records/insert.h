@@ -32,6 +32,7 @@ enum insert_type {
 
 struct insert_value {
     enum insert_type type;
+    bool is_exact; /* True if the input has SQLite's types, so that no spelling stands for another type. */
     int64_t integer;
     double real;      /* A floating-point value may be infinite, but not NaN. */
     const char *text; /* the value's text, borrowed; for a number from CSV, its original spelling */

@@ -6,9 +6,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "storage/integrity/page_scan.h"
+#include "storage/sqlite/connection.h"
 #include "storage/sqlite/read_meter.h"
 #include "storage/transfer/dump.h"
-#include "storage/transfer/file_rows.h"
 #include "tests/unit/storage/kit.h"
 #include "tests/unit/storage/plain.h"
 
@@ -366,7 +367,7 @@ KIT_TEST(a_file_whose_damage_hides_rows_is_neither_adopted_nor_imported, kit_ope
 {
     enum { CELLS_OF_PAGE_2_AT = 4096 + 4 };
     struct dump_file_facts facts;
-    struct file_rows *rows;
+    sqlite3 *db;
     struct error e;
 
     make_source(k, "CREATE TABLE t (a); INSERT INTO t VALUES (1), (2), (3); CREATE TABLE sound (a)");
@@ -378,10 +379,10 @@ KIT_TEST(a_file_whose_damage_hides_rows_is_neither_adopted_nor_imported, kit_ope
     expect_refused(k, Q_CORRUPT, "it is damaged");
     must_fail(dump_file(source(k), NULL, &(struct dump_out){.put = discard}, &facts, &e), &e, Q_INVALID,
               "t is damaged");
-    must(file_rows_open(source(k), "SELECT 1", &rows, &e), &e);
-    assert_int_equal(file_rows_check(rows, "t", &e), Q_INVALID);
-    must(file_rows_check(rows, "sound", &e), &e);
-    file_rows_free(rows);
+    must(connection_open_immutable(source(k), NULL, &db, &e), &e);
+    assert_int_equal(page_scan_table(db, "t", strlen("t"), &e), Q_INVALID);
+    must(page_scan_table(db, "sound", strlen("sound"), &e), &e);
+    sqlite3_close(db);
 }
 
 KIT_TEST(a_table_that_a_vacuum_would_omit_is_refused, kit_open_file)
