@@ -2,8 +2,6 @@
 #ifndef QUORATE_CLI_IMPORT_VALUE_ROWS_H
 #define QUORATE_CLI_IMPORT_VALUE_ROWS_H
 
-#include <jansson.h>
-
 #include "cli/records/insert.h"
 
 enum { VALUE_ROWS_MAX = 500 };
@@ -14,9 +12,7 @@ struct value_rows {
     size_t bytes;   /* the total size of the texts and blobs in the rows; callers must not change it */
     /* The remaining fields are private to this module. */
     unsigned columns;
-    struct buf places; /* The SQL placeholders of the VALUES clause, such as "(?,?),(?,?)". */
-    /* The statement's parameters as a JSON array. Element 0 is reserved for the SQL text. */
-    json_t *parameters;
+    struct buf values; /* as in struct insert */
 };
 
 /* Discards the rows collected in R, and frees their memory. */

@@ -107,15 +107,6 @@ static bool looks_like_blob(const char *p, size_t n)
     return n >= 3 && (p[0] == 'x' || p[0] == 'X') && p[1] == '\'' && p[n - 1] == '\'';
 }
 
-static void put_bytes(struct buf *b, const char *p, size_t n)
-{
-    buf_put_u8(b, '[');
-    for (size_t i = 0; i < n; i++) {
-        buf_printf(b, "%s%u", i == 0 ? "" : ",", (unsigned char)p[i]);
-    }
-    buf_put_u8(b, ']');
-}
-
 /* Appends the N bytes at P as a JSON string. Returns false if they are not UTF-8. */
 static bool put_string(struct buf *b, const char *p, size_t n)
 {
@@ -175,8 +166,9 @@ static const char *put_parameter(struct buf *b, const struct value *v)
     case VALUE_BLOB: put_hex(b, v->bytes); break;
     case VALUE_TEXT:
         if (looks_like_blob(text, n) || !put_string(b, text, n)) {
-            put_bytes(b, text, n);
-            return "CAST(? AS TEXT)";
+            put_hex(b, v->bytes);
+            /* The unary + keeps SQLite from applying the CAST's affinity to the other rows of VALUES. */
+            return "+CAST(? AS TEXT)";
         }
     }
     return "?";
@@ -194,9 +186,6 @@ static void put_rows(struct buf *places, struct buf *parameters, const struct in
             struct value v = value_get(&values);
 
             buf_put_bytes(places, ",", i > 0);
-            /* The placeholder may be a CAST. The unary + keeps SQLite from applying the CAST's affinity to
-             * the other rows of the VALUES subquery. */
-            buf_put_bytes(places, "+", in->kept > 0);
             buf_put_text(places, parameters != NULL ? put_parameter(parameters, &v) : "?");
         }
         buf_put_u8(places, ')');
@@ -396,6 +385,24 @@ int insert_finish(struct insert *in, unsigned parts, struct buf *to, struct erro
     buf_close(&places);
     buf_close(&json);
     drop_rows(in);
+    return rv;
+}
+
+int insert_put_between(const struct insert *in, const struct buf *before, const struct buf *behind,
+                       struct buf *to, struct error *e)
+{
+    struct buf sql = {.max = SIZE_MAX}, json = {.max = SIZE_MAX};
+    bool packed = insert_is_packed(to);
+
+    TRY(buf_check(&in->values, "the values of a request", e));
+    buf_put_bytes(&sql, before->data, before->len);
+    buf_put_text(&sql, "VALUES ");
+    put_rows(&sql, packed ? NULL : &json, in);
+    buf_put_bytes(&sql, behind->data, behind->len);
+    sql.failed =
+        before->failed != Q_OK || behind->failed != Q_OK || json.failed != Q_OK ? Q_NOMEM : sql.failed;
+    int rv = add_statement(to, &sql, packed ? &in->values : &json, e);
+    buf_close(&json);
     return rv;
 }
 

@@ -7,7 +7,7 @@
  *     rows of the table with these keys | of them those with the same values
  *
  * rqlite's parameters cannot express a text that looks like x'00' (it is taken for a blob) or that is not
- * UTF-8. Such a text is sent as a list of bytes and cast back to text.
+ * UTF-8. Such a text is sent as a blob and cast back to text.
  *
  * A packed body is a binary command (storage/command/command.h) instead of JSON. Its INSERT has placeholders
  * for one row, and runs once for each row. This is much faster for the node, but all members must run a
@@ -87,6 +87,10 @@ bool insert_is_full(const struct insert *in, unsigned rows, size_t bytes);
  * enum insert_part, selects the SELECT that compares them with the table, the INSERT, or both. Errors:
  * Q_NOMEM and Q_TOO_BIG, also from earlier insert_add() calls; Q_INVALID if a name is not UTF-8. */
 int insert_finish(struct insert *in, unsigned parts, struct buf *to, struct error *e);
+/* Appends the statement "BEFORE VALUES (...), (...) BEHIND" with the rows of IN to the request body TO. IN
+ * needs only its values, columns and count. Errors: as insert_finish(). */
+int insert_put_between(const struct insert *in, const struct buf *before, const struct buf *behind,
+                       struct buf *to, struct error *e);
 
 /* Starts a packed (binary, not JSON) request for /db/request in the empty BODY. Such a request cannot hold
  * the SELECT that compares rows with the table (INSERT_COMPARISON). */

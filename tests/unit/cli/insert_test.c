@@ -109,8 +109,9 @@ INSERT_TEST(what_has_no_form_as_text_goes_as_bytes)
         text_of("b", 1));
     ADD(text_of(" x'41'\n", 7), text_of("X''", 3));
 
-    expect_body("[[\"INSERT OR REPLACE INTO \\\"t\\\"(\\\"a\\\",\\\"b\\\") VALUES (CAST(? AS TEXT),?),"
-                "(CAST(? AS TEXT),CAST(? AS TEXT))\",[255,97],\"b\",[32,120,39,52,49,39,10],[88,39,39]]]");
+    expect_body(
+        "[[\"INSERT OR REPLACE INTO \\\"t\\\"(\\\"a\\\",\\\"b\\\") VALUES (+CAST(? AS TEXT),?),"
+        "(+CAST(? AS TEXT),+CAST(? AS TEXT))\",\"x'ff61'\",\"b\",\"x'2078273431270a'\",\"x'582727'\"]]");
 }
 
 INSERT_TEST(a_statement_is_full_by_rows_bytes_or_parameters)
