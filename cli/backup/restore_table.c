@@ -391,60 +391,21 @@ static int drop_leftovers(struct table_runs *all, struct error *e)
     return rv;
 }
 
-/* Returns the staging table's column list, such as "c1,c2,c3", NUL-terminated. If PLACES is true, returns a
- * placeholder for each column instead: "?,?,?". */
-static struct buf staging_columns(const struct table_run *run, bool places)
+/* Uses OR ABORT, so that a conflict clause of the table cannot drop rows silently. */
+static int send_batch(const struct table_run *run, struct error *e)
 {
-    struct buf list = {.max = SIZE_MAX};
+    const struct table_source *s = &run->source;
+    const char *rowid = s->rows.rowid;
+    const struct insert rows = {.values = s->batch, .columns = s->rows.columns + (rowid != NULL)};
+    struct buf sql = {.max = SIZE_MAX}, body = new_request();
 
-    for (unsigned i = 1; i <= run->source.rows.columns; i++) {
-        buf_put_bytes(&list, ",", i > 1);
-        if (places) {
-            buf_put_u8(&list, '?');
-        } else {
-            buf_printf(&list, "c%u", i);
-        }
-    }
-    buf_put_u8(&list, 0);
-    return list;
-}
-
-/* Appends the INSERT that copies one restored row to the staging table, and a NUL. It uses OR ABORT, so that
- * a conflict clause of the table cannot drop rows silently. */
-static int put_insert(const struct table_run *run, struct buf *sql, struct error *e)
-{
-    const struct schema_rows *rows = &run->source.rows;
-    struct buf columns = staging_columns(run, false), places = staging_columns(run, true);
-    const char *rowid = "";
-    int rv = buf_check(&columns, "a statement", e);
-
-    if (rows->rowid != NULL) {
-        rowid = run->renames ? rows->rowid : "rowid";
-    }
+    insert_format(&sql, "INSERT OR ABORT INTO %w(%s%s%s) ", run->staging, rowid != NULL ? rowid : "",
+                  rowid != NULL ? "," : "", s->rows.columns_sql);
+    int rv = insert_put_between(&rows, &sql, &(struct buf){0}, &body, e);
     if (rv == 0) {
-        rv = buf_check(&places, "a statement", e);
+        rv = execute(run->all->r->client, &body, CLIENT_KEYED, BATCH_MS, e);
     }
-    if (rv == 0) {
-        insert_format(sql, "INSERT OR ABORT INTO %w(%s%s%s) VALUES (%s%s)", run->staging, rowid,
-                      rows->rowid != NULL ? "," : "", run->renames ? rows->columns_sql : (char *)columns.data,
-                      rows->rowid != NULL ? "?," : "", places.data);
-        rv = buf_check(sql, "a statement", e);
-    }
-    buf_close(&places);
-    buf_close(&columns);
-    return rv;
-}
-
-static int send_batch(const struct table_run *run, const struct buf *sql, struct error *e)
-{
-    const struct buf *values = &run->source.batch;
-    const struct value rows = {.type = VALUE_BLOB, .bytes = cursor_of(values->data, values->len)};
-    struct buf body = {.max = SIZE_MAX};
-
-    command_put_sql(&body, COMMAND_SQL_REQUEST, 0, 1);
-    command_put_statement(&body, sql->data, sql->len, 1);
-    command_put_parameter(&body, COMMAND_ROWS_PARAMETER, strlen(COMMAND_ROWS_PARAMETER), &rows);
-    int rv = execute(run->all->r->client, &body, CLIENT_KEYED, BATCH_MS, e);
+    buf_close(&sql);
     buf_close(&body);
     return rv;
 }
@@ -453,20 +414,18 @@ static int send_batch(const struct table_run *run, const struct buf *sql, struct
 static int fill_staging(struct table_run *run, struct error *e)
 {
     struct table_source *source = &run->source;
-    struct buf sql = {.max = SIZE_MAX};
     struct progress progress;
     uint64_t bytes = 0;
-    int rv = put_insert(run, &sql, e);
+    int rv = 0;
 
     progress_begin(&progress, NULL, "copied");
-    while (rv == 0 && source->batch.len > 0 && (rv = send_batch(run, &sql, e)) == 0) {
+    while (rv == 0 && source->batch.len > 0 && (rv = send_batch(run, e)) == 0) {
         bytes += source->batch.len;
         double expected = (double)bytes * (double)source->rows_all / (double)source->rows_read;
         progress_step(&progress, source->rows_read, bytes, (uint64_t)expected);
         rv = table_source_next(source, e);
     }
     progress_end(&progress);
-    buf_close(&sql);
     return rv;
 }
 
@@ -495,14 +454,8 @@ static int put_staging(struct table_run *run, struct error *e)
     if (run->renames) {
         return put_definition(run, run->source.table, run->staging, &run->first, e);
     }
-    struct buf columns = staging_columns(run, false);
-    int rv = buf_check(&columns, "the names of columns", e);
-
-    if (rv == 0) {
-        rv = insert_statement(&run->first, e, "CREATE TABLE %w(%s)", run->staging, columns.data);
-    }
-    buf_close(&columns);
-    return rv;
+    return insert_statement(&run->first, e, "CREATE TABLE %w(%s)", run->staging,
+                            run->source.rows.columns_sql);
 }
 
 /* Appends to BODY the statements that give the staging table its final name. The old table of that name is
@@ -517,7 +470,7 @@ static int put_rename(const struct table_run *run, struct buf *body, struct erro
 static int put_rows(const struct table_run *run, struct buf *body, struct error *e)
 {
     const struct table_source *s = &run->source;
-    const char *name = run->name, *rowid = s->rows.rowid;
+    const char *name = run->name, *rowid = s->rows.rowid != NULL ? s->rows.rowid : "";
 
     for (size_t at = 0; at < s->settings.len; at += strlen((char *)s->settings.data + at) + 1) {
         TRY(insert_statement(body, e, "INSERT INTO %w(%w, rank) VALUES (%s)", name, name,
@@ -529,9 +482,10 @@ static int put_rows(const struct table_run *run, struct buf *body, struct error 
     if (s->content == TABLE_IS_INDEX) {
         return insert_statement(body, e, "INSERT INTO %w(%w) VALUES ('rebuild')", name, name);
     }
-    TRY(insert_statement(body, e, "INSERT OR ABORT INTO %w(%s%s%s) SELECT %s* FROM %w ORDER BY rowid", name,
-                         rowid != NULL ? rowid : "", rowid != NULL ? "," : "", s->rows.columns_sql,
-                         rowid != NULL ? "rowid," : "", run->staging));
+    /* The staging table has no index, so it gives its rows in the order of the source. */
+    const char *comma = s->rows.rowid != NULL ? "," : "";
+    TRY(insert_statement(body, e, "INSERT OR ABORT INTO %w(%s%s%s) SELECT %s%s* FROM %w", name, rowid, comma,
+                         s->rows.columns_sql, rowid, comma, run->staging));
     return insert_statement(body, e, "DROP TABLE %w", run->staging);
 }
 
@@ -629,7 +583,9 @@ static int put_table(struct table_run *run, struct error *e)
 {
     struct buf *last = &run->all->last;
 
-    TRY(put_staging(run, e));
+    if (run->source.content == TABLE_HAS_ROWS) {
+        TRY(put_staging(run, e));
+    }
     if (run->all->r->replace) {
         TRY(put_drop(run, last, e));
     }
