@@ -96,7 +96,8 @@ class Reader:
     def virtual(self, name: str, sql: str) -> Iterator[tuple[str, Any]]:
         """What a virtual table answers counts, not how its shadow tables store that."""
         words = [folded(unquoted(token)) for token in TOKEN.findall(sql) if not token.startswith(("--", "/*"))]
-        yield "module", words[5]
+        if words[5] == "fts5vocab":  # It shows the words of another table.
+            return
         yield "rows", self.rows(f"SELECT rowid, * FROM {quoted(name)}")
         if words[5] == "fts5":
             self.db.execute(f"CREATE VIRTUAL TABLE temp.[judged words] USING fts5vocab(main, {quoted(name)}, instance)")
@@ -104,12 +105,12 @@ class Reader:
             self.db.execute("DROP TABLE temp.[judged words]")
             yield "settings", self.rows(f"SELECT * FROM {quoted(name + '_config')}")
             yield "check", self.rows(f"INSERT INTO {quoted(name)} ({quoted(name)}) VALUES ('integrity-check')")
-        elif words[5] != "fts5vocab":
+        else:
             yield "check", self.rows("SELECT rtreecheck(?)", name)
 
     def content(self, ids: bool) -> Content:
         content: Content = {Part("value", "setting", name): value for name in SETTINGS if (value := self.names(f"PRAGMA {name}")[0][0])}
-        content[INTEGRITY] = self.rows("PRAGMA integrity_check")
+        content[INTEGRITY] = self.rows("SELECT * FROM pragma_integrity_check WHERE integrity_check <> 'ok'")
         tables = {name: (kind, not without) for name, kind, without in self.names("SELECT name, type, wr FROM pragma_table_list WHERE schema = 'main'")}
         for kind, name, table, sql in self.names("SELECT type, name, tbl_name, sql FROM sqlite_schema WHERE sql NOT NULL"):
             kind, has_rowid = tables[name] if kind == "table" else (kind, False)

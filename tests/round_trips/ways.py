@@ -45,7 +45,7 @@ def notice_of(part: Part, expected: Content) -> str | None:
         return f"the view {views[0]} is left out"
     if part.kind == "setting" and part in expected:
         return f"is left out: to take it, run quorate sql \"PRAGMA {part.name} = {expected[part]}\""
-    return {"words": "leaves out or changes rows of its content table", "triggers": "the copy has no triggers",
+    return {"words": f"the full text index {part.name} leaves out or changes rows", "triggers": "the copy has no triggers",
             "parents": "the copy has no foreign keys to other tables"}.get(part.aspect)
 
 
@@ -69,13 +69,19 @@ class Trip:
         self.options = ["--foreign-keys"] * ("foreign_keys" in steps[0].words)
         self.path = self.directory / "source.db"
         make_source(self.path, steps)
-        self.source = read(self.path)
-        self.tables = [part.name for part in self.source if part.aspect == "rows"]
+        self.complaints = read(self.path)[INTEGRITY]
+        self.source = self.read(self.path)
+        self.tables = [part.name for part in self.source if part.aspect == "definition" and part.kind in ("table", "virtual")]
         self.figures: Counter[str] = Counter()
         self.numbers = itertools.count(1)
         self.node: Node
         self.said = ""  # by the commands for this node
         self.writes = 0  # the commands that have written to it
+
+    def read(self, path: Path, ids: bool = True) -> Content:
+        """Keeps only new complaints of integrity_check: SQLite 3.40 has false ones about some sound tables WITHOUT ROWID."""
+        content = read(path, ids)
+        return content | {INTEGRITY: content[INTEGRITY] - self.complaints}
 
     # ---- causes of refusals
 
@@ -149,7 +155,7 @@ class Trip:
         if "--sql" in options:
             with closing(sqlite3.connect(path)) as db:
                 db.executescript(Path(f"{path}.sql").read_bytes().decode())
-        return read(path, ids)
+        return self.read(path, ids)
 
     def judge(self, way: str, expected: Content, found: Content, said: str = "") -> None:
         silent = {part: text for part, text in differences(expected, found).items()
@@ -216,16 +222,16 @@ class Trip:
             self.quorate("load", "load", "empty.db")
             for option in ("--on-conflict=fail", "--dry-run"):  # which fails if it finds a difference
                 self.quorate("merge_rows", "import", "source.db", "--table=" + ",".join(definitions), option)
-        rows = {part: value for part, value in read(self.path, ids=False).items() if part.aspect == "rows" and part.name in definitions}
-        return read(self.directory / "empty.db", ids=False) | rows
+        rows = {part: value for part, value in self.read(self.path, ids=False).items() if part.aspect == "rows" and part.name in definitions}
+        return self.read(self.directory / "empty.db", ids=False) | rows
 
     def restore_tables(self, tables: list[str], *options: str) -> None:
         self.quorate("restore_tables", "restore", "--from", "source.db", *(f"--table={name}" for name in tables), *options)
 
     def judge_copies(self, taken: Content) -> None:
         """A copy has other names, so its definition is judged by what SQLite makes of it."""
-        def aspects(content: Content, name: str) -> Content:
-            return {Part(part.aspect, part.kind, "the copy"): value for part, value in content.items() if part.name == name and part.aspect != "definition"}
+        def aspects(content: Content, table: str, name: str) -> Content:
+            return {Part(part.aspect, part.kind, name): value for part, value in content.items() if part.table == folded(table) and part.aspect != "definition"}
 
         said = {}
         for number, name in enumerate(self.tables):
@@ -234,7 +240,7 @@ class Trip:
             said[name] = self.said
         found = self.dump()
         for number, name in enumerate(self.tables):
-            self.judge("restore --as", aspects(taken, name), aspects(found, f'copy "{number}"'), said[name])
+            self.judge("restore --as", aspects(taken, name, name), aspects(found, f'copy "{number}"', name), said[name])
 
     def take(self, step: Step) -> None:
         self.new_node(step)
